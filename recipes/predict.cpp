@@ -21,7 +21,7 @@ void predict(const PredictConfig& config) {
   const World world({.device = config.device});
   const std::string schema = read_schema_setting(config.schema, "predict.schema");
   const PromptRows rows(config);
-  const Predictor predictor(config, schema, world.device());
+  const Predictor predictor(config, schema, world.device(), rows);
   PredictionFile output(config, schema, rows);
   predictor.show_prompt(rows);
 

@@ -4,12 +4,14 @@
 #include <rhea/core/error.h>
 #include <rhea/core/files.h>
 #include <rhea/core/log.h>
+#include <rhea/core/log_filter.h>
 #include <rhea/core/storage.h>
+#include <rhea/eval/run_data.h>
 #include <rhea/finetune/export/quantized_export.h>
 #include <rhea/inference/program.h>
 #include <rhea/peft/lora.h>
 #include <rhea/pretrained/adapter.h>
-#include <rhea/pretrained/description.h>
+#include <rhea/pretrained/described_model.h>
 #include <rhea/pretrained/finetune_run.h>
 #include <rhea/pretrained/gguf/export_prompt.h>
 #include <rhea/pretrained/gguf/gguf_model.h>
@@ -134,17 +136,23 @@ void log_tool_support(const Pretrained& source, const ExportPrompt& prompt, cons
       "the Modelfile has no template for tools, so Ollama returns calls as text and may reject requests with tools. " + advice);
 }
 
-void export_folder(Pretrained source, const fs::path& destination, const ExportOptions& options) {
+void export_folder(const DescribedModel& original, const fs::path& destination, const ExportOptions& options) {
+  Pretrained source = original.source;
   const at::ScalarType dtype = folder_type(options.type.empty() ? "BF16" : options.type);
   require_calibrated_type(options, GgmlType::kBF16);
   const auto model = load_model(source, at::kFloat, at::kCPU);
   merge_lora(*model, dtype);
   source.qat_type.clear();  // the folder gets the dequantized weights
-  save_pretrained(destination, *model, source, dtype, description_json(describe_model(source), source));
+  save_pretrained(destination, *model, source, dtype, description_json(original.description, source));
   log_info("written: {}, a Hugging Face folder", destination.string());
 }
 
-void export_gguf(const Pretrained& source, const fs::path& destination, const ExportOptions& options) {
+void export_gguf(DescribedModel original, const fs::path& destination, const ExportOptions& options) {
+  const LogFilter once_for_calibration_and_checks(LogFilter::Drops::kRepeatedWarnings);
+  if (options.evaluates) {
+    keep_table_rows(original.description.dataset);
+  }
+  const Pretrained& source = original.source;
   const std::string default_type = source.qat_type.empty() ? "F16" : source.qat_type;
   const GgmlType type = gguf_file_type(options.type.empty() ? default_type : options.type).type;
   require_calibrated_type(options, type);
@@ -153,12 +161,13 @@ void export_gguf(const Pretrained& source, const fs::path& destination, const Ex
   auto model = load_model(source, at::kFloat, at::kCPU);
   Rounding rounding = Rounding::kNearest;
   if (is_quantized(type)) {
-    rounding = quantize_for_export(*model, source, {.type = type, .calibration = options.calibration});
+    rounding = quantize_for_export(*model, original, {.type = type, .calibration = options.calibration});
   } else {
     merge_lora(*model, type == GgmlType::kF32 ? at::kFloat : at::kHalf);
   }
   const std::optional<Modelfile> modelfile = plan_modelfile(destination, source, prompt);
-  write_gguf_files(destination, modelfile, [&](const fs::path& staged) { save_gguf(staged, *model, source, type); });
+  write_gguf_files(destination, modelfile,
+                   [&](const fs::path& staged) { save_gguf(staged, *model, source, type, original.description); });
   model.reset();
   log_info("written: {0}. To run it: rhea chat {0}, or llama-cli -m {0}", destination.string());
   if (modelfile) {
@@ -167,9 +176,9 @@ void export_gguf(const Pretrained& source, const fs::path& destination, const Ex
   try {
     log_tool_support(source, prompt, destination);
     if (is_quantized(type) && options.evaluates) {
-      check_quantized_export(source, destination, type, rounding);
+      check_quantized_export(original, destination, type, rounding);
     }
-    describe_table_export(source, destination, options.evaluates);
+    describe_table_export(original, destination, options.evaluates);
   } catch (const std::exception& error) {
     if (storage_fault_of(error) == 0) {
       throw;
@@ -180,15 +189,15 @@ void export_gguf(const Pretrained& source, const fs::path& destination, const Ex
 
 void export_model(const std::string& name, const fs::path& destination, const ExportOptions& options) {
   require_new_path(destination);
-  const Pretrained source = open_pretrained(name);
-  warn_of_prompt_template(describe_model(source).dataset);
-  if (source.sees_images) {
+  const DescribedModel original = open_described_model(name);
+  warn_of_prompt_template(original.description.dataset);
+  if (original.source.sees_images) {
     log_warning("{} has an image encoder, which is not exported: the result is a text-only model", name);
   }
   if (destination.extension() == ".gguf") {
-    export_gguf(source, destination, options);
+    export_gguf(original, destination, options);
   } else {
-    export_folder(source, destination, options);
+    export_folder(original, destination, options);
   }
 }
 

@@ -10,6 +10,7 @@ namespace rhea {
 
 class KeyTable;
 struct TableTask;
+struct TaskOrigin;
 
 // The keys of [eval] that `rhea eval` and fine-tuning both have.
 struct ScoringConfig {
@@ -34,8 +35,9 @@ struct TaskConfig {
   std::vector<std::string> stop, ignore, replace;
   std::string extract, extract_last;
   bool ignore_case = false;
-  std::string response_schema = {};             // has no key: the JSON schema under which a table run decodes
-  std::shared_ptr<const TableTask> table = {};  // has no key, and is internal
+  std::string response_schema = {};               // has no key: the JSON schema under which a table run decodes
+  std::shared_ptr<const TableTask> table = {};    // has no key, and is internal
+  std::shared_ptr<const TaskOrigin> origin = {};  // likewise
   void declare(KeyTable& keys);
 };
 

@@ -114,6 +114,7 @@ Task build_corpus_task(const EvalConfig& config, const Pretrained& source, const
   Task task = config.held_out ? held_out_task(dataset, options, tokenizer, config.eval, end_tokens)
                               : corpus_task(dataset.corpora, options, tokenizer, config.eval, end_tokens);
   task.matching = std::move(matching);
+  task.matching.origin = std::make_shared<const TaskOrigin>(TaskOrigin{.dataset = data, .corpora = dataset.corpora});
   set_table_decoding(task, config.eval, config.dataset, tokenizer);
   task.keeps_prompts = format == "prompt";  // as in rollouts
   return with_answer_lists(std::move(task), config.dataset);

@@ -1,5 +1,6 @@
 #include "rhea/eval/candidates.h"
 
+#include "rhea/config/recipes/predict_config.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
@@ -16,7 +17,6 @@
 #include "rhea/eval/scores/teacher_kl.h"
 #include "rhea/eval/table_decoding.h"
 #include "rhea/pretrained/adapter.h"
-#include "rhea/pretrained/shared_weights.h"
 #include "rhea/train/build_dataset.h"
 #include "rhea/train/builders/dataset.h"
 #include "rhea/train/run/held_out.h"
@@ -29,21 +29,23 @@ namespace {
 
 namespace fs = std::filesystem;
 
-std::optional<std::vector<bool>> trained_examples_of(const Candidate& candidate, const EvalConfig& config) {
-  const BuildTask build = [&candidate](const EvalConfig& of_run) {
-    return build_task(of_run, candidate.source, *candidate.tokenizer);
-  };
-  return find_trained_examples(candidate.name, candidate.task, *candidate.tokenizer, build, config.dataset.cache_folder);
+const DescribedModel& model_of(const Candidate& candidate) {
+  return *candidate.task.matching.origin->model;
+}
+
+std::optional<std::vector<bool>> trained_examples_of(const Candidate& candidate) {
+  return find_trained_examples(model_of(candidate), candidate.task.matching.origin->training.get(), candidate.task,
+                               *candidate.tokenizer);
 }
 
 // Finds the rows of a table also under other columns, and in the training of the model's ancestors.
-std::int64_t count_trained_rows(const Candidate& candidate, const DatasetConfig& dataset) {
-  const fs::path checkpoint = checkpoint_behind(candidate.name);
-  if (!is_table(dataset) || checkpoint.empty()) {
+std::int64_t count_trained_rows(const Candidate& candidate) {
+  const TaskOrigin& origin = *candidate.task.matching.origin;
+  const fs::path checkpoint = checkpoint_behind(candidate.name, *origin.model->runs);
+  if (!is_table(origin.dataset) || checkpoint.empty()) {
     return 0;
   }
-  const LogFilter said_before(LogFilter::Drops::kAll);
-  const HeldOutSet all{.corpora = build_dataset(dataset, *candidate.tokenizer).corpora, .options = {}};
+  const HeldOutSet all{.corpora = origin.corpora, .options = {}};
   const auto trained = trained_documents(all, read_trained_examples(checkpoint).value_or(TrainedExamples()), {});
   std::int64_t count = 0;
   for (std::int64_t i = 0; i < candidate.task.size; ++i) {
@@ -52,15 +54,15 @@ std::int64_t count_trained_rows(const Candidate& candidate, const DatasetConfig&
   return count;
 }
 
-void warn_of_trained_examples(const Candidate& candidate, const EvalConfig& config, const DatasetConfig& as_read) {
-  const auto is_trained = trained_examples_of(candidate, config);
+void warn_of_trained_examples(const Candidate& candidate, const EvalConfig& config) {
+  const auto is_trained = trained_examples_of(candidate);
   const std::int64_t same_examples = is_trained ? std::ranges::count(*is_trained, true) : 0;
-  if (const std::int64_t count = std::max(same_examples, count_trained_rows(candidate, as_read)); count > 0) {
+  if (const std::int64_t count = std::max(same_examples, count_trained_rows(candidate)); count > 0) {
     log_warning("{} was trained on {} of these {} examples, so its scores are too optimistic", candidate.name, count,
                 candidate.task.size);
     return;
   }
-  const DatasetConfig trained = describe_run(candidate.name).dataset;
+  const DatasetConfig& trained = model_of(candidate).description.dataset;
   const auto is_evaluated = [&config](const std::string& path) { return lies_within(config.dataset.path.front(), path); };
   if (std::ranges::any_of(trained.path, is_evaluated) && config.dataset.split == trained.split) {
     log_warning("{} was trained on {}, so its scores there are too optimistic", candidate.name, config.dataset.path.front());
@@ -68,12 +70,12 @@ void warn_of_trained_examples(const Candidate& candidate, const EvalConfig& conf
 }
 
 // Keeps the examples that all runs have held out.
-void drop_trained_examples(std::vector<Candidate>& candidates, const EvalConfig& config) {
+void drop_trained_examples(std::vector<Candidate>& candidates) {
   std::vector<bool> is_trained(candidates.front().task.size);
   for (const Candidate& candidate : candidates) {
-    if (const auto own = trained_examples_of(candidate, config)) {
+    if (const auto own = trained_examples_of(candidate)) {
       std::transform(is_trained.begin(), is_trained.end(), own->begin(), is_trained.begin(), std::logical_or<>());
-    } else if (describe_model(candidate.source).is_finetune()) {
+    } else if (model_of(candidate).description.is_finetune()) {
       log_warning("not checked: whether {} was trained on these examples, because it has no record of its own", candidate.name);
     }
   }
@@ -127,14 +129,38 @@ void warn_of_unscored_texts(const EvalConfig& config, const Task& task) {
   }
 }
 
-Candidate build_candidate(const std::string& name, const Pretrained& source, const EvalConfig& config) {
+Candidate build_candidate(const std::string& name, const DescribedModel& model, const EvalConfig& config) {
+  const Pretrained& source = model.source;
   Candidate candidate{.name = name, .source = source};
   candidate.tokenizer = load_tokenizer(source.tokenizer);
   candidate.task = build_task(config, source, *candidate.tokenizer);
   if (const auto table = trained_table(config.dataset); table && is_table(config.dataset)) {
     warn_of_values_outside_sets(*table_records(config.dataset), with_file_columns(*table, config.dataset));
   }
+  std::shared_ptr<const TaskOrigin>& built = candidate.task.matching.origin;
+  TaskOrigin origin = built != nullptr ? *built : TaskOrigin{.dataset = config.dataset};
+  origin.model = model;
+  origin.training = find_training_data(model, *candidate.tokenizer, config.dataset.cache_folder);
+  built = std::make_shared<const TaskOrigin>(std::move(origin));
   return candidate;
+}
+
+// Both get the prompts of the fine-tune, whose chat template the base may lack.
+void add_baseline(std::vector<Candidate>& candidates) {
+  const Candidate& tuned = candidates.front();
+  if (const auto base = open_base_model(tuned.source, *model_of(tuned).runs)) {
+    const std::string name = base->quantization.empty() ? base->name : fmt::format("{} ({})", base->name, base->quantization);
+    Candidate baseline{.name = name, .source = *base, .tokenizer = load_tokenizer(tuned.source.tokenizer), .task = tuned.task};
+    candidates.insert(candidates.begin(), std::move(baseline));
+  }
+}
+
+// Where a table has no limit of its own, only the models that were trained on it get predict's. Others would use all of it.
+void limit_rows_as_predict(Candidate& candidate, const EvalSection& eval) {
+  const DatasetConfig& trained = model_of(candidate).description.dataset;
+  if (eval.max_new_tokens == 0 && candidate.task.matching.table && has_responses(candidate.task) && trained_table(trained)) {
+    set_row_limits(candidate.task, RowDecoder::of_model(trained).with_schema(eval.schema), PredictConfig().max_new_tokens);
+  }
 }
 
 // Each table model decodes by its own description, but all are scored by the first that has kinds.
@@ -184,10 +210,21 @@ void require_same_answers(const Candidate& a, const Candidate& b, const DatasetC
 
 std::vector<Candidate> build_candidates(const EvalConfig& config) {
   const LogFilter once_for_all_models(LogFilter::Drops::kRepeatedWarnings);
+  const auto runs = std::make_shared<SavedRuns>();
+  std::vector<DescribedModel> models;
+  for (const std::string& name : config.eval.models) {
+    models.push_back(open_described_model(name, runs));
+  }
+  return build_candidates(config, std::move(models));
+}
+
+std::vector<Candidate> build_candidates(const EvalConfig& config, std::vector<DescribedModel> models) {
   std::vector<Pretrained> sources;
   std::vector<Description> descriptions;
-  for (const std::string& name : config.eval.models) {
-    descriptions.push_back(describe_model(sources.emplace_back(open_pretrained(name))));
+  for (DescribedModel& model : models) {
+    keep_table_rows(model.description.dataset);
+    sources.push_back(model.source);
+    descriptions.push_back(model.description);
   }
   std::vector<EvalConfig> configs =
       config.dataset.path.empty() ? on_validation_sets(config, descriptions) : config_of_each_model(config, descriptions);
@@ -200,7 +237,7 @@ std::vector<Candidate> build_candidates(const EvalConfig& config) {
     if (matches_examples) {
       detected.eval.max_examples = 0;
     }
-    candidates.push_back(build_candidate(config.eval.models[i], sources[i], detected));
+    candidates.push_back(build_candidate(config.eval.models[i], models[i], detected));
     datasets.push_back(detected.dataset);
   }
   share_column_kinds(candidates);
@@ -216,20 +253,20 @@ std::vector<Candidate> build_candidates(const EvalConfig& config) {
   }
   warn_of_unscored_texts(configs.front(), candidates.front().task);
   if (configs.front().held_out) {
-    drop_trained_examples(candidates, configs.front());
+    drop_trained_examples(candidates);
   }
   for (std::size_t i = 0; i < candidates.size(); ++i) {
     if (!configs.front().held_out) {
-      warn_of_trained_examples(candidates[i], configs.front(), datasets[i]);
+      warn_of_trained_examples(candidates[i], configs.front());
     } else if (!spec_of(descriptions[i].dataset).knows_trained_examples) {
       log_warning("{}: {}", candidates[i].name, kUncheckedHeldOut);
     }
   }
-  if (auto base = config.eval.with_base && candidates.size() == 1 ? open_base_model(candidates.front().source) : std::nullopt) {
-    const Candidate& tuned = candidates.front();  // both get its prompts, whose chat template the base may lack
-    const std::string name = base->quantization.empty() ? base->name : fmt::format("{} ({})", base->name, base->quantization);
-    Candidate baseline{.name = name, .source = *base, .tokenizer = load_tokenizer(tuned.source.tokenizer), .task = tuned.task};
-    candidates.insert(candidates.begin(), std::move(baseline));
+  if (config.eval.with_base && candidates.size() == 1) {
+    add_baseline(candidates);
+  }
+  for (Candidate& candidate : std::span(candidates).last(models.size())) {
+    limit_rows_as_predict(candidate, config.eval);
   }
   return candidates;
 }

@@ -36,7 +36,7 @@ struct RowDecoder {
   RowLengths longest = {};
   std::int64_t label_tokens = 0;  // room for combinations of labels that no training row had
 
-  static RowDecoder of_table(const TableSpec& table, bool constrains_copies, RowLengths longest);
+  static RowDecoder of_table(const TableSpec& table, bool constrains_copies, RowLengths longest = {});
   // Takes the dataset of a Description.
   static RowDecoder of_model(const DatasetConfig& trained, bool constrains_copies = true);
   // Replaces the table's constraints and length by a user's schema, if that is not empty.

@@ -11,6 +11,7 @@
 #include "rhea/data/loader/split.h"
 #include "rhea/data/loader/token_hash.h"
 #include "rhea/data/loader/trained_examples.h"
+#include "rhea/data/survey.h"
 #include "rhea/eval/matching/reference.h"
 #include "rhea/train/build_dataset.h"
 #include "rhea/train/builders/dataset.h"
@@ -93,65 +94,40 @@ class TrainedTexts {
   std::unordered_map<std::string, Hashes> prompts_by_question_;
 };
 
-using Indices = std::unordered_set<std::int64_t>;
-
-Indices held_out_indices(EvalConfig config, const ValidationConfig& validation, const BuildTask& build_task) {
-  Indices indices;
-  if (holds_out_examples(validation)) {
-    config.held_out = validation;
-    const Task task = build_task(config);
-    for (std::int64_t i = 0; i < task.size; ++i) {
-      indices.insert(task.example(i, kUnlimitedContext).index);
-    }
-  }
-  return indices;
-}
-
-// Returns the text of what the run's config says it was trained on. With a record, examples that the file has gained since do not
-// count.
-std::optional<TrainedTexts> trained_texts(const fs::path& checkpoint, const std::optional<TrainedExamples>& record,
-                                          std::int64_t vocab_size, const BuildTask& build_task, const std::string& cache_folder) {
-  const Description data = describe_run(checkpoint);
-  if (!is_small_and_local(data.dataset)) {
-    return std::nullopt;
-  }
-  EvalConfig config;
-  config.dataset = data.dataset;
-  config.dataset.cache_folder = cache_folder;
+// With a record, examples that the file has gained since the training do not count.
+std::optional<TrainedTexts> trained_texts(const RunExamples& data, const std::optional<TrainedExamples>& record,
+                                          std::int64_t vocab_size) {
   TrainedTexts texts(vocab_size);
   try {
-    const Task all = build_task(config);
-    const Indices held_out = record ? Indices() : held_out_indices(config, data.validation, build_task);
-    for (std::int64_t i = 0; i < all.size; ++i) {
-      const Example example = all.example(i, kUnlimitedContext);
-      if (record ? std::ranges::binary_search(record->hashes, example.document_hash) : !held_out.contains(example.index)) {
+    for (std::int64_t i = 0; i < data.all.size; ++i) {
+      const Example example = data.all.example(i, kUnlimitedContext);
+      if (record ? std::ranges::binary_search(record->hashes, example.document_hash) : !data.is_held_out(example)) {
         texts.add(example);
       }
     }
   } catch (const StorageError&) {
     throw;
   } catch (const Error&) {
-    return std::nullopt;  // the files are no longer what the run read
+    return std::nullopt;  // an example has no response
   }
   return texts;
 }
 
+DataLoaderOptions options_of_split(const RunExamples& data, Split split, const Tokenizer& tokenizer) {
+  const TaskOrigin& origin = *data.all.matching.origin;
+  DataLoaderOptions options;
+  options.pairs = origin.dataset.format.starts_with("preference");
+  return with_split(options, split, origin.dataset, data.validation, origin.corpora, tokenizer);
+}
+
 // Returns the held-out examples that the run did not score, because it had trained on their prompts before the data was edited.
-std::set<std::uint64_t> with_trained_prompts(const fs::path& checkpoint, const TrainedExamples& record,
-                                             const Tokenizer& tokenizer, const std::string& cache_folder) {
-  Description run = describe_run(checkpoint);
-  if (!holds_out_examples(run.validation)) {
+std::set<std::uint64_t> with_trained_prompts(const RunExamples& data, const TrainedExamples& record, const Tokenizer& tokenizer) {
+  if (!holds_out_examples(data.validation)) {
     return {};
   }
-  run.dataset.cache_folder = cache_folder;
-  const Corpora corpora = build_dataset(run.dataset, tokenizer).corpora;
-  DataLoaderOptions options;
-  options.pairs = run.dataset.format.starts_with("preference");
-  const auto options_of = [&](Split split) {
-    return with_split(options, split, run.dataset, run.validation, corpora, tokenizer);
-  };
-  const TrainedExamples now = trained_examples("", corpora, options_of(Split::kTraining));
-  return without_trained({corpora, options_of(Split::kHeldOut)}, record, now).options.excluded;
+  const Corpora& corpora = data.all.matching.origin->corpora;
+  const TrainedExamples now = trained_examples("", corpora, options_of_split(data, Split::kTraining, tokenizer));
+  return without_trained({corpora, options_of_split(data, Split::kHeldOut, tokenizer)}, record, now).options.excluded;
 }
 
 // The texts of a mixture are stored, and so recorded, with the BOS and EOS that the run chose.
@@ -240,23 +216,65 @@ bool is_small_and_local(const DatasetConfig& dataset) {
   return bytes <= kMaxBytes;
 }
 
-Task training_task(const Description& data, const BuildTask& build_task, const std::string& cache_folder, std::int64_t sample) {
-  EvalConfig config;
-  config.dataset = data.dataset;
-  config.dataset.cache_folder = cache_folder;
-  const Indices held_out = held_out_indices(config, data.validation, build_task);
-  config.eval.max_examples = sample;
-  Task all = build_task(config);
-  std::vector<bool> is_held_out;
-  for (std::int64_t i = 0; i < all.size; ++i) {
-    is_held_out.push_back(held_out.contains(all.example(i, kUnlimitedContext).index));
+void keep_table_rows(DatasetConfig& trained) {
+  if (!is_table(trained) || trained.path.empty() || !is_small_and_local(trained)) {
+    return;
   }
-  return without_examples(std::move(all), is_held_out);
+  try {
+    if (const DatasetSpec* spec = current_spec(trained); spec != nullptr && spec->rows == nullptr) {
+      survey_dataset(trained);
+    }
+  } catch (const StorageError&) {
+    throw;
+  } catch (const Error&) {
+    return;  // whoever needs the files reports it
+  }
 }
 
-std::optional<std::vector<bool>> find_trained_examples(const fs::path& model, const Task& task, const Tokenizer& tokenizer,
-                                                       const BuildTask& build_task, const std::string& cache_folder) {
-  const fs::path checkpoint = checkpoint_behind(model);
+Task RunExamples::trained(std::int64_t sample) const {
+  std::vector<std::int64_t> kept = sample_indices(all.size, sample);
+  std::erase_if(kept, [this](std::int64_t i) { return is_held_out(all.example(i, kUnlimitedContext)); });
+  return with_examples(all, std::move(kept));
+}
+
+RunExamples read_training_data(const DescribedModel& model, const Tokenizer& tokenizer, const std::string& cache_folder) {
+  EvalConfig config;
+  config.dataset = model.description.dataset;
+  config.dataset.cache_folder = cache_folder;
+  RunExamples data{.all = build_task(config, model.source, tokenizer), .validation = model.description.validation};
+  if (!holds_out_examples(data.validation)) {
+    return data;
+  }
+  const DataLoaderOptions options = options_of_split(data, Split::kHeldOut, tokenizer);
+  const std::int64_t per_example = options.pairs ? 2 : 1;
+  for (const auto& corpus : data.all.matching.origin->corpora) {
+    const CorpusSplit split(corpus, options);
+    for (std::int64_t document = 0; document < corpus->num_documents(); document += per_example) {
+      if (split.contains(document)) {
+        data.held_out.emplace(document / per_example, document_hash(*corpus, document));
+      }
+    }
+  }
+  return data;
+}
+
+std::shared_ptr<const RunExamples> find_training_data(const DescribedModel& model, const Tokenizer& tokenizer,
+                                                      const std::string& cache_folder) {
+  if (model.description.run.empty() || !is_small_and_local(model.description.dataset)) {
+    return nullptr;
+  }
+  try {
+    return std::make_shared<const RunExamples>(read_training_data(model, tokenizer, cache_folder));
+  } catch (const StorageError&) {
+    throw;
+  } catch (const Error&) {
+    return nullptr;
+  }
+}
+
+std::optional<std::vector<bool>> find_trained_examples(const DescribedModel& model, const RunExamples* data, const Task& task,
+                                                       const Tokenizer& tokenizer) {
+  const fs::path checkpoint = checkpoint_behind(model.source.name, *model.runs);
   if (checkpoint.empty()) {
     return std::nullopt;
   }
@@ -264,12 +282,11 @@ std::optional<std::vector<bool>> find_trained_examples(const fs::path& model, co
   if (record && record->hashes.empty()) {
     record.reset();
   }
-  const auto texts = trained_texts(checkpoint, record, tokenizer.vocab_size(), build_task, cache_folder);
+  const auto texts = data != nullptr ? trained_texts(*data, record, tokenizer.vocab_size()) : std::nullopt;
   if (!record && !texts) {
     return std::nullopt;
   }
-  const auto edited =
-      record && texts ? with_trained_prompts(checkpoint, *record, tokenizer, cache_folder) : std::set<std::uint64_t>();
+  const auto edited = record && texts ? with_trained_prompts(*data, *record, tokenizer) : std::set<std::uint64_t>();
   std::vector<bool> is_trained;
   for (std::int64_t i = 0; i < task.size; ++i) {
     const Example example = task.example(i, kUnlimitedContext);

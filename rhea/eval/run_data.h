@@ -2,12 +2,12 @@
 #pragma once
 
 #include "rhea/config/eval_config.h"
-#include "rhea/eval/tasks/task.h"
-#include "rhea/pretrained/description.h"
+#include "rhea/eval/candidates.h"
+#include "rhea/pretrained/described_model.h"
 
 #include <filesystem>
-#include <functional>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -26,18 +26,44 @@ bool has_same_files(const DatasetConfig& a, const DatasetConfig& b);
 // Tells whether the dataset can be read again in less time than an evaluation takes.
 bool is_small_and_local(const DatasetConfig& dataset);
 
-// Builds the task of the examples that `config` names.
-using BuildTask = std::function<Task(const EvalConfig& config)>;
+// Reads the rows of a run's table for all later passes, unless they are read already, are too many, or have changed.
+void keep_table_rows(DatasetConfig& trained);
 
-// Returns the examples that a fine-tuning run, or a checkpoint of one, did not hold out; of a large dataset, a sample of them.
-Task training_task(const Description& data, const BuildTask& build_task, const std::string& cache_folder,
-                   std::int64_t sample = 4096);
+// All examples of a run's dataset.
+struct RunExamples {
+  Task all;
+  ValidationConfig validation;
+  std::set<std::pair<std::int64_t, std::uint64_t>> held_out = {};  // the index and the document_hash of each
+
+  [[nodiscard]] bool is_held_out(const Example& example) const {
+    return held_out.contains({example.index, example.document_hash});
+  }
+  // Returns the others; of a large dataset, a sample of them.
+  [[nodiscard]] Task trained(std::int64_t sample = 4096) const;
+};
+
+// Throws Error if the files are no longer what the run read. The tokenizer must outlive the result.
+RunExamples read_training_data(const DescribedModel& model, const Tokenizer& tokenizer, const std::string& cache_folder);
+// Returns null instead, and also for a model without a run, or a dataset that is not small and local.
+std::shared_ptr<const RunExamples> find_training_data(const DescribedModel& model, const Tokenizer& tokenizer,
+                                                      const std::string& cache_folder);
+
+// What build_task() has read, for the later steps of an evaluation. It travels in TaskConfig::origin, because the public
+// functions hand on only a Candidate.
+struct TaskOrigin {
+  DatasetConfig dataset;
+  Corpora corpora = {};                      // none if templates make the examples
+  std::optional<DescribedModel> model = {};  // build_candidates() adds these two
+  std::shared_ptr<const RunExamples> training = {};
+};
+
+// As in candidates.h, for eval.models that are open already.
+std::vector<Candidate> build_candidates(const EvalConfig& config, std::vector<DescribedModel> models);
 
 // Tells for each example whether `model` was trained on it. It goes by the tokens that the model's run has recorded, and by the
-// text of the run's dataset while that is there. Returns nothing if the model has no run that could tell.
-std::optional<std::vector<bool>> find_trained_examples(const std::filesystem::path& model, const Task& task,
-                                                       const Tokenizer& tokenizer, const BuildTask& build_task,
-                                                       const std::string& cache_folder);
+// text of its data, which may be null. Returns nothing if the model has no run that could tell.
+std::optional<std::vector<bool>> find_trained_examples(const DescribedModel& model, const RunExamples* data, const Task& task,
+                                                       const Tokenizer& tokenizer);
 
 // Returns the task without the examples that are marked.
 Task without_examples(Task task, const std::vector<bool>& is_left_out);

@@ -14,12 +14,14 @@
 #include "rhea/data/loader/token_hash.h"
 #include "rhea/data/table/table_dataset.h"
 #include "rhea/finetune/chat_tokens.h"
+#include "rhea/finetune/plan/parent_model.h"
 #include "rhea/finetune/plan/table_plan.h"
 #include "rhea/finetune/stop_tokens.h"
 #include "rhea/hub/hub.h"
 #include "rhea/hub/model_files.h"
 #include "rhea/hub/ollama_store.h"
 #include "rhea/hub/snapshot.h"
+#include "rhea/pretrained/described_model.h"
 #include "rhea/pretrained/finetune_run.h"
 #include "rhea/pretrained/gguf/export_check.h"
 #include "rhea/pretrained/long_rope.h"
@@ -98,17 +100,17 @@ Provenance identify_base(const std::string& name, const Pretrained& base) {
           .tools = base.tools};
 }
 
-Pretrained open_new_base(const fs::path& name) {
+Pretrained open_new_base(const fs::path& name, SavedRuns& runs) {
   const bool is_finetune = fs::exists(name / kResultName) && fs::exists(name / kConfigName);
-  return is_finetune ? open_finetune_run(name, /*as_base=*/true) : open_pretrained(name.string());
+  return is_finetune ? open_finetune_run(name, runs, /*as_base=*/true) : open_pretrained(name.string(), runs);
 }
 
 // A resumed run opens the checkpoint that it pinned. Its adapter should still name the model/ that PEFT can open.
-void restore_portable_name(Pretrained& base, const fs::path& name) {
+void restore_portable_name(Pretrained& base, const fs::path& name, SavedRuns& runs) {
   if (!fs::exists(fs::path(base.base) / kIndexName) || !fs::exists(name / "model")) {
     return;
   }
-  if (const Pretrained now = open_new_base(name); now.pinned_base == base.pinned_base) {
+  if (const Pretrained now = open_new_base(name, runs); now.pinned_base == base.pinned_base) {
     base.base = now.base;
   }
 }
@@ -191,8 +193,13 @@ void log_learning_rate(const FinetuneConfig& config, const Pretrained& base) {
 }  // namespace
 
 Pretrained open_model_header(const std::string& name, bool needs_tokenizer) {
+  SavedRuns runs;
+  return open_model_header(name, needs_tokenizer, runs);
+}
+
+Pretrained open_model_header(const std::string& name, bool needs_tokenizer, SavedRuns& runs) {
   if (!looks_like_hub_name(name) || is_ollama_name(name) || !parse_model_name(name)) {
-    return open_new_base(name);
+    return open_new_base(name, runs);
   }
   Pretrained header{.name = name, .args = read_model_args(name)};
   if (!needs_tokenizer) {
@@ -215,15 +222,17 @@ Pretrained open_model_header(const std::string& name, bool needs_tokenizer) {
 
 Pretrained open_base_model(const FinetuneConfig& config, const RunFolder& folder) {
   const auto& checkpoints = folder.start().checkpoints;
+  const auto runs = saved_runs_of(config.job);
   Pretrained base;
   if (!checkpoints.empty()) {
     base = open_starting_model(checkpoints.front(), config.model.path);
   } else if (folder.access() == RunFolder::Access::kWrite) {
-    base = open_new_base(config.model.path);
+    base = open_new_base(config.model.path, *runs);
   } else {
-    base = open_model_header(config.model.path, /*needs_tokenizer=*/!config.dataset.path.empty() || !config.teacher().empty());
+    base = open_model_header(config.model.path, /*needs_tokenizer=*/!config.dataset.path.empty() || !config.teacher().empty(),
+                             *runs);
   }
-  restore_portable_name(base, config.model.path);
+  restore_portable_name(base, config.model.path, *runs);
   require_input_survives(config, "the base of model.path", base.pinned_base);
   if (config.model.quantize != "none" && base.weights != nullptr) {
     request_quantization(base, config.model.quantize);

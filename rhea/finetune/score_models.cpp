@@ -2,7 +2,6 @@
 
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
-#include "rhea/core/log_filter.h"
 #include "rhea/core/storage.h"
 #include "rhea/data/table/file_columns.h"
 #include "rhea/data/table/table_dataset.h"
@@ -66,25 +65,27 @@ ReportedConfidence confidence_of_model(const EvalConfig& config, const std::stri
                            [&fitted](std::uint64_t example) { return fitted.empty() || fitted.contains(example); });
 }
 
-Description describe_again(const Pretrained& source) {
-  const LogFilter said_before(LogFilter::Drops::kAll);
-  return describe_model(source);
+// A candidate may have the task of another, as a base and an export do. It is then described here, for the first time.
+DescribedModel described_candidate(const Candidate& candidate) {
+  const TaskOrigin* origin = candidate.task.matching.origin.get();
+  if (origin == nullptr || !origin->model) {
+    return with_description(candidate.source);
+  }
+  const DescribedModel& owner = *origin->model;
+  return owner.source.name == candidate.source.name ? owner : with_description(candidate.source, owner.runs);
 }
 
-NearestExamples nearest_examples_of_run(const Candidate& candidate, const Description& trained, const std::string& cache_folder) {
-  if (trained.run.empty() || !trained.is_finetune() || !is_small_and_local(trained.dataset)) {
+NearestExamples nearest_examples_of_run(const Candidate& candidate) {
+  const TaskOrigin* origin = candidate.task.matching.origin.get();
+  if (origin == nullptr || origin->training == nullptr || !origin->model->description.is_finetune()) {
     return {};
   }
-  const BuildTask build = [&candidate](const EvalConfig& of_run) {
-    return build_task(of_run, candidate.source, *candidate.tokenizer);
-  };
   try {
-    return copy_nearest_examples(training_task(trained, build, cache_folder, kMostNearestExamples), candidate.task,
-                                 *candidate.tokenizer);
+    return copy_nearest_examples(origin->training->trained(kMostNearestExamples), candidate.task, *candidate.tokenizer);
   } catch (const StorageError&) {
     throw;
   } catch (const Error&) {
-    return {};  // the files are no longer what the run read
+    return {};  // an example has no response
   }
 }
 
@@ -103,7 +104,10 @@ Results score_models(const EvalConfig& config, std::span<const Candidate> candid
       world.device().is_cuda() ? config.eval.dtype : resolve_precision(config.eval.dtype, at::kCPU);
   const at::ScalarType dtype = inference_dtype(dtype_name, candidates.front().source, world.device());
   const auto teacher = load_eval_teacher(config, candidates, dtype, world.device());
-  const auto reward = world.rank() == 0 ? build_run_reward(config, candidates.front().task) : std::nullopt;
+  std::vector<DescribedModel> described;
+  std::ranges::transform(candidates, std::back_inserter(described), described_candidate);
+  const auto reward =
+      world.rank() == 0 ? build_run_reward(config, candidates.front().task, *described.front().runs) : std::nullopt;
 
   Results results;
   ResultDetails details{.are_rivals = config.eval.models.size() > 1,
@@ -111,10 +115,10 @@ Results score_models(const EvalConfig& config, std::span<const Candidate> candid
   for (const auto& [name, source, tokenizer, task] : candidates) {
     const auto model = load_for_inference(source, dtype_name, world.device(), config.eval.context);
     const MixedPrecision precision(config.eval.dtype, *model, world.device());
-    const Description trained = describe_again(source);
+    const Description& trained = described[results.models().size()].description;
     const bool is_base = results.models().size() + config.eval.models.size() < candidates.size();
     std::optional<IntegerInference> int16;
-    if (evaluates_in_integers(config.eval.dtype, *model, is_base ? describe_again(candidates.back().source) : trained)) {
+    if (evaluates_in_integers(config.eval.dtype, *model, is_base ? described.back().description : trained)) {
       int16.emplace(*model, config.eval.dtype);
     }
     const std::string integers = dtype_name == "int8" ? "int8" : "int16";
@@ -142,23 +146,17 @@ Results score_models(const EvalConfig& config, std::span<const Candidate> candid
 
 void add_details_of_data(const EvalConfig& config, std::span<const Candidate> candidates, Results& results) {
   const std::span<const Candidate> named = candidates.last(config.eval.models.size());
-  if (!has_responses(named.front().task) || has_task_templates(config)) {
+  const TaskOrigin* origin = named.front().task.matching.origin.get();
+  if (origin == nullptr || !has_responses(named.front().task) || has_task_templates(config)) {
     return;
   }
-  const LogFilter said_before(LogFilter::Drops::kAll);
   ResultDetails details = results.details();
-  std::vector<Pretrained> sources;
-  std::vector<Description> descriptions;
   for (const Candidate& candidate : named) {
-    descriptions.push_back(describe_model(sources.emplace_back(candidate.source)));
     if (details.nearest.outcomes.empty()) {
-      details.nearest = nearest_examples_of_run(candidate, descriptions.back(), config.dataset.cache_folder);
+      details.nearest = nearest_examples_of_run(candidate);
     }
   }
-  const std::vector<EvalConfig> configs =
-      config.dataset.path.empty() ? on_validation_sets(config, descriptions) : config_of_each_model(config, descriptions);
-  const DatasetConfig dataset = with_prompt_of_finetune(configs.front(), sources.front(), sources).dataset;
-  details.records = records_of_examples(named.front().task, dataset, *named.front().tokenizer);
+  details.records = records_of_examples(named.front().task, origin->dataset, *named.front().tokenizer, origin->corpora);
   results.set_details(std::move(details));
 }
 

@@ -12,8 +12,7 @@ class World;
 // run. A collective. Throws Error if nothing can score the responses, or if a signal came.
 Results score_models(const EvalConfig& config, std::span<const Candidate> candidates, const World& world);
 
-// Reads the data again for the columns of each example, and for the baseline that copies the first run's nearest training
-// example.
+// Adds the columns of each example, and the baseline that copies the first run's nearest training example.
 void add_details_of_data(const EvalConfig& config, std::span<const Candidate> candidates, Results& results);
 
 }  // namespace rhea

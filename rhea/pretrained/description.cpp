@@ -12,6 +12,7 @@
 #include "rhea/core/json_view.h"
 #include "rhea/core/log.h"
 #include "rhea/data/table/table_dataset.h"
+#include "rhea/pretrained/described_model.h"
 #include "rhea/pretrained/gguf/tensor_types.h"
 #include "rhea/pretrained/recorded_prompt.h"
 #include "rhea/pretrained/result_step.h"
@@ -153,12 +154,18 @@ fs::path run_of_model(const fs::path& model) {
 }
 
 Description describe_run(const fs::path& model) {
+  SavedRuns runs;
+  return describe_run(model, runs);
+}
+
+Description describe_run(const fs::path& model, SavedRuns& runs) {
   Description description;
   description.run = run_of_model(model);
   if (description.run.empty()) {
     return description;
   }
-  const RunSpec saved = read_run_spec(description.run / kConfigName);
+  const auto spec = runs.read(description.run / kConfigName);
+  const RunSpec& saved = *spec;
   read_saved_config(description.dataset, saved);
   read_saved_config(description.validation, saved);
   description.dataset = as_trained(description.dataset, saved.data);
@@ -176,8 +183,16 @@ Description describe_run(const fs::path& model) {
 }
 
 Description describe_model(const Pretrained& source) {
+  return with_description(source).description;
+}
+
+DescribedModel open_described_model(const std::string& name, const std::shared_ptr<SavedRuns>& runs) {
+  return with_description(open_pretrained(name, *runs), runs);
+}
+
+DescribedModel with_description(Pretrained source, const std::shared_ptr<SavedRuns>& runs) {
   const fs::path place = place_of_description(source);
-  Description description = describe_run(holds_run(source.name) ? fs::path(source.name) : place);
+  Description description = describe_run(holds_run(source.name) ? fs::path(source.name) : place, *runs);
   if (!description.run.empty()) {
     const ResultRecord record = read_result_record(description.run).value_or(ResultRecord());
     description.step = step_of(fs::canonical(place).filename().string()).value_or(record.weights_step());
@@ -197,7 +212,7 @@ Description describe_model(const Pretrained& source) {
     }
   }
   warn_of_edited_template(description.dataset.prompt_template, place);
-  return description;
+  return {.source = std::move(source), .description = std::move(description), .runs = runs};
 }
 
 std::string description_json(Description description, const Pretrained& source) {

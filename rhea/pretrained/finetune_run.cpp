@@ -3,6 +3,7 @@
 #include "rhea/checkpoint/reader.h"
 #include "rhea/checkpoint/step_folders.h"
 #include "rhea/config/finetune_config.h"
+#include "rhea/config/recipe_name.h"
 #include "rhea/config/run_config.h"
 #include "rhea/core/json_view.h"
 #include "rhea/core/log.h"
@@ -12,7 +13,7 @@
 #include "rhea/peft/trainable_tokens.h"
 #include "rhea/pretrained/adapter.h"
 #include "rhea/pretrained/custom_model.h"
-#include "rhea/pretrained/description.h"
+#include "rhea/pretrained/described_model.h"
 #include "rhea/pretrained/long_rope.h"
 #include "rhea/pretrained/provenance.h"
 #include "rhea/pretrained/recorded_prompt.h"
@@ -25,22 +26,22 @@ namespace {
 namespace fs = std::filesystem;
 
 // Returns model.path as the run has it now: it is updated when the run resumes with a moved base.
-std::string current_model_path(const fs::path& checkpoint) {
-  std::string saved = read_finetune_config(checkpoint).model.path;
+std::string current_model_path(const fs::path& checkpoint, SavedRuns& runs) {
+  std::string saved = read_finetune_config(checkpoint, runs).model.path;
   const fs::path run = fs::canonical(checkpoint).parent_path().parent_path();
   const bool has_moved = saved.starts_with('/') && !fs::exists(saved) && fs::exists(run / kConfigName);
-  return has_moved ? read_finetune_config(run).model.path : saved;
+  return has_moved ? read_finetune_config(run, runs).model.path : saved;
 }
 
-Pretrained open_finetune_checkpoint(const fs::path& checkpoint) {
+Pretrained open_finetune_checkpoint(const fs::path& checkpoint, SavedRuns& runs) {
   reject_custom_model(checkpoint);
   CompactIndex text_files = read_complete_index(checkpoint);  // tensors are verified when they are read
   text_files.model.clear();
   text_files.optimizer.clear();
   check_files(checkpoint, text_files);
 
-  const FinetuneConfig config = read_finetune_config(checkpoint);
-  Pretrained source = open_starting_model(checkpoint, current_model_path(checkpoint));
+  const FinetuneConfig config = read_finetune_config(checkpoint, runs);
+  Pretrained source = open_starting_model(checkpoint, current_model_path(checkpoint, runs));
   if (config.adapter.kind == "none") {
     require_starting_model(checkpoint, source);  // the architecture comes from it
     source.adapter.clear();
@@ -62,9 +63,9 @@ std::string saved_dtype(const fs::path& model) {
 }
 
 // Prefers the fp32 master weights of the checkpoint to their rounded copy.
-Pretrained open_master_weights(const fs::path& checkpoint, Pretrained rounded) {
+Pretrained open_master_weights(const fs::path& checkpoint, Pretrained rounded, SavedRuns& runs) {
   try {
-    Pretrained master = open_finetune_checkpoint(checkpoint);
+    Pretrained master = open_finetune_checkpoint(checkpoint, runs);
     master.end_tokens = rounded.end_tokens;
     master.generation = rounded.generation;
     master.base = rounded.base;  // which other programs can open
@@ -78,7 +79,7 @@ Pretrained open_master_weights(const fs::path& checkpoint, Pretrained rounded) {
 }
 
 // Prefers the weights that the run has selected so far to its last ones.
-Pretrained open_unfinished_run(const fs::path& run, const fs::path& newest) {
+Pretrained open_unfinished_run(const fs::path& run, const fs::path& newest, SavedRuns& runs) {
   const std::vector<std::int64_t> best = list_complete_steps(run / "best");
   fs::path weights = best.empty() || best.back() == 0 ? newest : run / "best" / step_folder_name(best.back());
   const auto data_of = [](const fs::path& folder) { return read_provenance(folder).value_or(Provenance()).data_fingerprint; };
@@ -86,7 +87,7 @@ Pretrained open_unfinished_run(const fs::path& run, const fs::path& newest) {
     weights = newest;
   }
   log_warning("{0} has not finished: using {1}. To finish it: rhea resume {0}", run.string(), weights.string());
-  return open_finetune_checkpoint(weights);
+  return open_finetune_checkpoint(weights, runs);
 }
 
 }  // namespace
@@ -103,9 +104,18 @@ void warn_of_prompt_template(const DatasetConfig& config) {
 }
 
 FinetuneConfig read_finetune_config(const fs::path& folder) {
+  SavedRuns runs;
+  return read_finetune_config(folder, runs);
+}
+
+FinetuneConfig read_finetune_config(const fs::path& folder, SavedRuns& runs) {
   FinetuneConfig config;
-  read_saved_config(config, folder / kConfigName);
+  read_saved_config(config, *runs.read(folder / kConfigName));
   return config;
+}
+
+bool holds_finetune(const fs::path& folder, SavedRuns& runs) {
+  return fs::exists(folder / kConfigName) && finetune_recipe_of(runs.read(folder / kConfigName)->config) != nullptr;
 }
 
 Pretrained open_starting_model(const fs::path& checkpoint, const std::string& name) {
@@ -150,14 +160,14 @@ fs::path weights_of_result(const fs::path& run, const FinetuneConfig& config) {
   return run / config.checkpoint.folder / step_folder_name(record.step);
 }
 
-Pretrained open_finetune_run(const fs::path& path, bool as_base) {
+Pretrained open_finetune_run(const fs::path& path, SavedRuns& runs, bool as_base) {
   reject_custom_model(path);
-  const FinetuneConfig config = read_finetune_config(path);
+  const FinetuneConfig config = read_finetune_config(path, runs);
   if (as_base) {
     warn_of_prompt_template(config.dataset);
   }
   if (fs::exists(path / kIndexName)) {
-    return open_finetune_checkpoint(path);
+    return open_finetune_checkpoint(path, runs);
   }
   const bool has_adapter = fs::exists(path / kAdapterName);
   const fs::path result = path / (has_adapter ? kAdapterName : kModelName);
@@ -168,7 +178,7 @@ Pretrained open_finetune_run(const fs::path& path, bool as_base) {
   const fs::path checkpoint = path / config.checkpoint.folder / step_folder_name(newest);
   if (newest > result_step) {
     if (result_step <= 0 || record.is_being_replaced) {
-      return open_unfinished_run(path, checkpoint);
+      return open_unfinished_run(path, checkpoint, runs);
     }
     log_warning(
         "{0} has not finished training further: using its earlier result, of step {1}. Name {2} for the newest weights, or "
@@ -178,12 +188,12 @@ Pretrained open_finetune_run(const fs::path& path, bool as_base) {
   if (result_step < 0) {
     fail_usage("{}: this run has no checkpoint and no fine-tuned model yet", path.string());
   }
-  Pretrained source = open_pretrained(result.string());
+  Pretrained source = open_pretrained(result.string(), runs);
   source.chat_date = config.dataset.chat_date;
   if (has_adapter || newest < result_step || (!as_base && saved_dtype(result) == "float32")) {
     return source;
   }
-  return open_master_weights(weights_of_result(path, config), std::move(source));
+  return open_master_weights(weights_of_result(path, config), std::move(source), runs);
 }
 
 void add_configured_lora(Model& model, const LoraConfig& lora, std::uint64_t seed) {
@@ -197,12 +207,13 @@ void add_configured_lora(Model& model, const LoraConfig& lora, std::uint64_t see
 }
 
 void load_checkpoint_adapter(Model& model, const fs::path& checkpoint, bool verifies_base) {
-  const Pretrained start = open_starting_model(checkpoint, current_model_path(checkpoint));
+  SavedRuns runs;
+  const Pretrained start = open_starting_model(checkpoint, current_model_path(checkpoint, runs));
   if (verifies_base) {
     require_starting_model(checkpoint, start);
   }
   if (start.adapter.empty()) {
-    add_configured_lora(model, read_finetune_config(checkpoint).adapter, /*seed=*/0);
+    add_configured_lora(model, read_finetune_config(checkpoint, runs).adapter, /*seed=*/0);
   } else {
     load_adapter(model, start, verifies_base);
   }

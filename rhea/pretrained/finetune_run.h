@@ -7,6 +7,7 @@
 
 namespace rhea {
 
+class SavedRuns;
 struct DatasetConfig;
 struct FinetuneConfig;
 struct LoraConfig;
@@ -17,6 +18,9 @@ void warn_of_prompt_template(const DatasetConfig& config);
 
 // Reads the config.toml of a run or checkpoint.
 FinetuneConfig read_finetune_config(const std::filesystem::path& folder);
+FinetuneConfig read_finetune_config(const std::filesystem::path& folder, SavedRuns& runs);
+// Tells whether the folder has such a config.
+bool holds_finetune(const std::filesystem::path& folder, SavedRuns& runs);
 
 // Opens the model that the run of this checkpoint started from. `name` is its model.path.
 Pretrained open_starting_model(const std::filesystem::path& checkpoint, const std::string& name);
@@ -28,7 +32,7 @@ std::filesystem::path weights_of_result(const std::filesystem::path& run, const 
 
 // Opens a checkpoint, or a run's selected weights in the highest precision that it holds. `as_base` prefers the checkpoint
 // even to an fp32 model/, which further training would overwrite.
-Pretrained open_finetune_run(const std::filesystem::path& path, bool as_base = false);
+Pretrained open_finetune_run(const std::filesystem::path& path, SavedRuns& runs, bool as_base = false);
 
 void add_configured_lora(Model& model, const LoraConfig& lora, std::uint64_t seed);
 

@@ -2,7 +2,6 @@
 
 #include "rhea/checkpoint/index.h"
 #include "rhea/checkpoint/step_folders.h"
-#include "rhea/config/finetune_config.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/gguf.h"
@@ -11,7 +10,7 @@
 #include "rhea/core/log.h"
 #include "rhea/core/storage.h"
 #include "rhea/hub/hub.h"
-#include "rhea/pretrained/description.h"
+#include "rhea/pretrained/described_model.h"
 #include "rhea/pretrained/end_tokens.h"
 #include "rhea/pretrained/gguf/gguf_model.h"
 #include "rhea/pretrained/hf/config_json.h"
@@ -86,7 +85,7 @@ std::vector<std::string> gguf_files_in(const fs::path& folder) {
   return names;
 }
 
-Pretrained with_provenance(Pretrained source, const fs::path& folder) {
+Pretrained with_provenance(Pretrained source, const fs::path& folder, SavedRuns& runs) {
   const auto provenance = read_provenance(folder);
   if (provenance) {
     apply_provenance(*provenance, source);
@@ -94,7 +93,7 @@ Pretrained with_provenance(Pretrained source, const fs::path& folder) {
     adopt_embedded_prompt_settings(source);
   }
   if ((!provenance || provenance->thinking.empty()) && !run_of_model(folder).empty()) {
-    infer_prompt_settings(describe_run(folder).dataset, source);
+    infer_prompt_settings(describe_run(folder, runs).dataset, source);
   }
   adopt_rope_factors(folder, source);
   return source;
@@ -112,7 +111,7 @@ std::string pinned_name(const std::string& model, const fs::path& path) {
   return fs::absolute(path).lexically_normal().string();
 }
 
-Pretrained open_path(const fs::path& path) {
+Pretrained open_path(const fs::path& path, SavedRuns& runs) {
   if (is_gguf(path)) {
     return open_gguf(path);
   }
@@ -124,17 +123,17 @@ Pretrained open_path(const fs::path& path) {
   }
   reject_custom_model(path);
   if (fs::exists(path / kAdapterConfig)) {
-    return with_provenance(open_adapter(path), path);
+    return with_provenance(open_adapter(path), path, runs);
   }
   if (fs::exists(path / "config.json")) {
-    return with_provenance(open_hf_folder(path), path);
+    return with_provenance(open_hf_folder(path), path, runs);
   }
-  if (fs::exists(path / kConfigName) && configures_finetuning(path / kConfigName)) {
-    return open_finetune_run(path);
+  if (holds_finetune(path, runs)) {
+    return open_finetune_run(path, runs);
   }
   if (const auto steps = list_complete_steps(path); !steps.empty()) {  // a fine-tune's best/ or checkpoint/
     const fs::path newest = path / step_folder_name(steps.back());
-    return configures_finetuning(newest / kConfigName) ? open_finetune_run(newest) : open_run(path);
+    return holds_finetune(newest, runs) ? open_finetune_run(newest, runs) : open_run(path);
   }
   if (is_run(path)) {
     return open_run(path);
@@ -159,12 +158,17 @@ bool begins_with_bos(const Pretrained& source, const Tokenizer& tokenizer) {
 }
 
 Pretrained open_pretrained(const std::string& model) {
+  SavedRuns runs;
+  return open_pretrained(model, runs);
+}
+
+Pretrained open_pretrained(const std::string& model, SavedRuns& runs) {
   const auto check_config = [](const fs::path& config) { read_config(JsonFile(config).top()); };
   const fs::path path = looks_like_hub_name(model) ? find_or_download_model(model, check_config, open_gguf) : fs::path(model);
   if (!fs::exists(path)) {
     fail_usage("{}: no such file or folder{}, nor a name on the Hugging Face hub (org/name)", model, looked_for(model));
   }
-  Pretrained source = open_path(path);
+  Pretrained source = open_path(path, runs);
   source.name = model;
   source.base = source.base.empty() ? model : source.base;
   source.pinned_base = source.pinned_base.empty() ? pinned_name(model, path) : source.pinned_base;

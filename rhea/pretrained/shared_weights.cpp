@@ -1,10 +1,10 @@
 #include "rhea/pretrained/shared_weights.h"
 
-#include "rhea/checkpoint/index.h"
 #include "rhea/checkpoint/step_folders.h"
 #include "rhea/config/finetune_config.h"
 #include "rhea/core/error.h"
 #include "rhea/pretrained/adapter.h"
+#include "rhea/pretrained/described_model.h"
 #include "rhea/pretrained/finetune_run.h"
 #include "rhea/pretrained/quantization/quantize_model.h"
 
@@ -35,16 +35,21 @@ Pretrained renamed(Pretrained source, const std::string& name) {
 }  // namespace
 
 std::optional<Pretrained> open_base_model(const Pretrained& source) {
+  SavedRuns runs;
+  return open_base_model(source, runs);
+}
+
+std::optional<Pretrained> open_base_model(const Pretrained& source, SavedRuns& runs) {
   if (!source.adapter.empty()) {
-    Pretrained base = renamed(open_pretrained(source.pinned_base), source.base);
+    Pretrained base = renamed(open_pretrained(source.pinned_base, runs), source.base);
     base.quantization = source.quantization;
     return base;
   }
   const fs::path run = source.name;
-  if (!fs::exists(run / kConfigName) || !configures_finetuning(run / kConfigName)) {
+  if (!holds_finetune(run, runs)) {
     return std::nullopt;
   }
-  const FinetuneConfig config = read_finetune_config(run);
+  const FinetuneConfig config = read_finetune_config(run, runs);
   const std::vector<std::int64_t> steps = list_complete_steps(run / config.checkpoint.folder);
   const fs::path checkpoint = steps.empty() ? run : run / config.checkpoint.folder / step_folder_name(steps.back());
   const Pretrained start = open_starting_model(checkpoint, config.model.path);

@@ -7,7 +7,7 @@
 #include "rhea/core/storage.h"
 #include "rhea/inference/cache_size.h"
 #include "rhea/pretrained/adapter.h"
-#include "rhea/pretrained/description.h"
+#include "rhea/pretrained/described_model.h"
 #include "rhea/pretrained/finetune_run.h"
 #include "rhea/pretrained/inference_defaults.h"
 #include "rhea/pretrained/integer_inference.h"
@@ -23,13 +23,13 @@ namespace {
 
 struct NamedSource {
   std::string name;
-  Pretrained source;
+  DescribedModel model;
   std::string base_name = {};
 };
 
-std::optional<Pretrained> try_open_base(const Pretrained& source) {
+std::optional<Pretrained> try_open_base(const Pretrained& source, SavedRuns& runs) {
   try {
-    return open_base_model(source);
+    return open_base_model(source, runs);
   } catch (const StorageError&) {
     throw;
   } catch (const Error& error) {
@@ -41,7 +41,7 @@ std::optional<Pretrained> try_open_base(const Pretrained& source) {
 // Returns the name under which the base is served.
 std::string add_base(std::vector<NamedSource>& sources, Pretrained base) {
   const auto same = std::ranges::find_if(sources, [&](const NamedSource& other) {
-    return has_same_base_weights(other.source, base) && other.source.adapter == base.adapter;
+    return has_same_base_weights(other.model.source, base) && other.model.source.adapter == base.adapter;
   });
   if (same != sources.end()) {
     return same->name;
@@ -50,18 +50,19 @@ std::string add_base(std::vector<NamedSource>& sources, Pretrained base) {
   while (std::ranges::count(sources, name, &NamedSource::name) > 0) {
     name += "-base";
   }
-  sources.push_back({.name = name, .source = std::move(base)});
+  sources.push_back({.name = name, .model = with_description(std::move(base), sources.front().model.runs)});
   return name;
 }
 
 std::vector<NamedSource> open_sources(const ServeConfig& config) {
+  const auto runs = std::make_shared<SavedRuns>();
   std::vector<NamedSource> sources;
   for (std::size_t i = 0; i < config.models.size(); ++i) {
-    sources.push_back(
-        {.name = config.names.empty() ? config.models[i] : config.names[i], .source = open_pretrained(config.models[i])});
+    sources.push_back({.name = config.names.empty() ? config.models[i] : config.names[i],
+                       .model = open_described_model(config.models[i], runs)});
   }
   for (std::size_t i = 0; config.with_base && i < config.models.size(); ++i) {
-    if (auto base = try_open_base(sources[i].source)) {
+    if (auto base = try_open_base(sources[i].model.source, *runs)) {
       const std::string name = add_base(sources, std::move(*base));
       sources[i].base_name = name;
     }
@@ -141,7 +142,8 @@ void start_engine(const ServeConfig& config, std::int64_t engines, ServedModel& 
 // Merging each of them would take a copy of the base.
 bool has_sibling_adapter(const NamedSource& named, const std::vector<NamedSource>& sources) {
   return std::ranges::any_of(sources, [&](const NamedSource& other) {
-    return &other != &named && !other.source.adapter.empty() && has_same_base_weights(other.source, named.source);
+    return &other != &named && !other.model.source.adapter.empty() &&
+           has_same_base_weights(other.model.source, named.model.source);
   });
 }
 
@@ -149,7 +151,7 @@ std::vector<ServedModel> load_sources(const ServeConfig& config, const std::vect
   std::vector<ServedModel> models;
   std::vector<std::string> owners;
   for (const NamedSource& named : sources) {
-    const Pretrained& source = named.source;
+    const Pretrained& source = named.model.source;
     ServedModel& served = models.emplace_back();
     served.name = named.name;
     served.base_name = named.base_name;
@@ -162,15 +164,15 @@ std::vector<ServedModel> load_sources(const ServeConfig& config, const std::vect
     served.grammars = std::make_shared<GrammarCompiler>(*served.tokenizer, chat_end_tokens(served));
 
     const auto first = std::ranges::find_if(sources, [&](const NamedSource& other) {
-      const bool holds_its_base = other.source.qat_type.empty();               // otherwise it is merged and quantized
+      const bool holds_its_base = other.model.source.qat_type.empty();         // otherwise it is merged and quantized
       const bool needs_stored = device.is_cuda() && !source.qat_type.empty();  // a GPU holds the other's in 16 bits
-      return &other == &named || (holds_its_base && !needs_stored && has_same_base_weights(other.source, source));
+      return &other == &named || (holds_its_base && !needs_stored && has_same_base_weights(other.model.source, source));
     });
     const ServedModel& owner = models[first - sources.begin()];
     served.model = owner.model ? load_model_sharing(source, *owner.model) : load_own_weights(config, source, device);
     freeze_adapter(*served.model);
     if (config.dtype != "auto" || !has_sibling_adapter(named, sources)) {
-      choose_precision(served, config.dtype, source);
+      choose_precision(served, config.dtype, named.model.description.dataset);
     } else if (!source.adapter.empty() && gains_from_int16(*served.model)) {
       log_info("{}: the precision is float32. The dtype int16 is faster, but takes a copy of the base per adapter", served.name);
     }
@@ -189,10 +191,10 @@ std::vector<ServedModel> load_models(const ServeConfig& config, at::Device devic
   const std::vector<NamedSource> sources = open_sources(config);
   std::vector<ServedModel> models = load_sources(config, sources, device);
   for (std::size_t i = 0; i < models.size(); ++i) {
-    const DatasetConfig trained = describe_model(sources[i].source).dataset;
+    const DatasetConfig& trained = sources[i].model.description.dataset;
     warn_of_prompt_template(trained);
     if (std::optional<ChatFormat>& chat = models[i].chat; chat && !trained.table_schema.empty()) {
-      TrainedTask task(PredictConfig(), sources[i].source, config.chat_template);
+      TrainedTask task(PredictConfig(), sources[i].model, config.chat_template);
       if (const TokenLimit limit = TokenLimit::of(config); limit.is_given) {
         task.limit = limit;
       }
@@ -207,7 +209,11 @@ std::vector<ServedModel> load_models(const ServeConfig& config, at::Device devic
 }
 
 ServedModel load_one_model(const ServeConfig& config, const Pretrained& source, at::Device device) {
-  return std::move(load_sources(config, {{.name = source.name, .source = source}}, device).front());
+  return load_described_model(config, with_description(source), device);
+}
+
+ServedModel load_described_model(const ServeConfig& config, const DescribedModel& model, at::Device device) {
+  return std::move(load_sources(config, {{.name = model.source.name, .model = model}}, device).front());
 }
 
 }  // namespace rhea::serve

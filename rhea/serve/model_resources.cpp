@@ -1,9 +1,7 @@
 #include "rhea/serve/model_resources.h"
 
 #include "rhea/core/log.h"
-#include "rhea/core/log_filter.h"
 #include "rhea/inference/cache_size.h"
-#include "rhea/pretrained/description.h"
 #include "rhea/pretrained/integer_inference.h"
 
 namespace rhea::serve {
@@ -16,15 +14,10 @@ struct IntegerModel {
   IntegerInference inference;
 };
 
-DatasetConfig dataset_of_model(const Pretrained& source) {
-  const LogFilter said_elsewhere(LogFilter::Drops::kAll);
-  return describe_model(source).dataset;
-}
-
 }  // namespace
 
-void choose_precision(ServedModel& served, std::string_view dtype, const Pretrained& source) {
-  if (!infers_in_integers(dtype, *served.model, dataset_of_model(source))) {
+void choose_precision(ServedModel& served, std::string_view dtype, const DatasetConfig& trained) {
+  if (!infers_in_integers(dtype, *served.model, trained)) {
     return;
   }
   if (!has_memory_to_pack(*served.model, dtype == "int8")) {

@@ -1,16 +1,23 @@
 // The precision and the context of a model that is served or predicts.
 #pragma once
 
+#include "rhea/config/serve_config.h"
 #include "rhea/serve/served_model.h"
 
+#include <c10/core/Device.h>
+
 namespace rhea {
-struct Pretrained;
+struct DatasetConfig;
+struct DescribedModel;
 }  // namespace rhea
 
 namespace rhea::serve {
 
+// Does what load_one_model() does.
+ServedModel load_described_model(const ServeConfig& config, const DescribedModel& model, c10::Device device);
+
 // Makes the model compute in integers if infers_in_integers() says so. With little memory, "auto" warns and keeps fp32.
-void choose_precision(ServedModel& served, std::string_view dtype, const Pretrained& source);
+void choose_precision(ServedModel& served, std::string_view dtype, const DatasetConfig& trained);
 
 // Returns what an error about a long prompt adds if the KV cache limits the context; else nothing.
 std::string cache_limit_note(const ServedModel& served);

@@ -78,8 +78,12 @@ std::shared_ptr<const RunSpec> SavedRuns::read(const std::filesystem::path& conf
   return spec;
 }
 
+std::shared_ptr<SavedRuns> saved_runs_of(const JobConfig& job) {
+  return job.saved_runs != nullptr ? job.saved_runs : std::make_shared<SavedRuns>();
+}
+
 std::shared_ptr<const RunSpec> saved_run(const JobConfig& job, const std::filesystem::path& config_toml) {
-  return job.saved_runs != nullptr ? job.saved_runs->read(config_toml) : SavedRuns().read(config_toml);
+  return saved_runs_of(job)->read(config_toml);
 }
 
 std::shared_ptr<const RunSpec> find_saved_run(const JobConfig& job, const std::filesystem::path& folder) {

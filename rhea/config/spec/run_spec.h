@@ -40,7 +40,10 @@ class SavedRuns {
   std::map<std::string, std::shared_ptr<const RunSpec>> specs_;  // by the identity of the file, which a rewrite changes
 };
 
-// Both go through the job's SavedRuns, if it has them. The second returns null for a missing or bad config.
+// Returns the job's, or new ones if it has none.
+std::shared_ptr<SavedRuns> saved_runs_of(const JobConfig& job);
+
+// Both go through those. The second returns null for a missing or bad config.
 std::shared_ptr<const RunSpec> saved_run(const JobConfig& job, const std::filesystem::path& config_toml);
 std::shared_ptr<const RunSpec> find_saved_run(const JobConfig& job, const std::filesystem::path& folder);
 

@@ -14,6 +14,7 @@
 #include "rhea/finetune/plan/finetune_plan.h"
 #include "rhea/ops/device/host_copy.h"
 #include "rhea/pretrained/adapter.h"
+#include "rhea/pretrained/described_model.h"
 #include "rhea/pretrained/inference_defaults.h"
 #include "rhea/pretrained/provenance.h"
 #include "rhea/tokenizers/tokenizer.h"
@@ -32,7 +33,8 @@ Pretrained open_teacher(const FinetuneConfig& config, const Tokenizer& tokenizer
     fail_usage("distill.teacher and job.dump_folder are the same folder. Choose another job.dump_folder");
   }
   require_input_survives(config, "distill.teacher", name);
-  Pretrained source = needs_weights ? open_pretrained(name) : open_model_header(name, /*needs_tokenizer=*/true);
+  Pretrained source =
+      needs_weights ? open_pretrained(name, *saved_runs_of(config.job)) : open_model_header(name, /*needs_tokenizer=*/true);
   const auto vocab_size = [](const auto& args) { return args.vocab_size; };
   const std::int64_t size =
       std::max(std::visit(vocab_size, source.args), std::visit(vocab_size, read_model_args(config.model.path)));

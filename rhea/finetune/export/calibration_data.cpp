@@ -6,7 +6,6 @@
 #include "rhea/eval/candidates.h"
 #include "rhea/eval/run_data.h"
 #include "rhea/eval/run_settings.h"
-#include "rhea/train/builders/dataset.h"
 
 #include <ATen/ops/tensor.h>
 
@@ -99,13 +98,14 @@ Task only_trained_examples(Task task, std::vector<bool> is_trained, bool expects
   return without_examples(std::move(task), is_trained);
 }
 
-Task task_of_file(const std::string& path, const Description& trained, const BuildTask& build) {
+Task task_of_file(const std::string& path, const DescribedModel& model, const Tokenizer& tokenizer) {
   EvalConfig config;
   config.eval.models = {"the model"};
   config.dataset.path = {path};
-  config.dataset.cache_folder = cache_folder_of(trained);
+  config.dataset.cache_folder = cache_folder_of(model.description);
   try {
-    return build(config_of_each_model(config, {trained}).front());
+    config = config_of_each_model(config, {model.description}).front();
+    return build_task(with_prompt_of_finetune(config, model.source, {model.source}), model.source, tokenizer);
   } catch (const StorageError&) {
     throw;
   } catch (const Error& error) {
@@ -120,18 +120,13 @@ std::string cache_folder_of(const Description& trained) {
                                                                      : DatasetConfig().cache_folder;
 }
 
-Task calibration_task(const Pretrained& source, const Tokenizer& tokenizer, const std::string& data_path) {
-  const BuildTask build = [&](EvalConfig config) {
-    if (!mixes_chats_and_text(config.dataset) && config.dataset.column_map.empty()) {
-      config.dataset = resolve_format(config.dataset);  // which would be logged each time
-    }
-    return build_task(with_prompt_of_finetune(config, source, {source}), source, tokenizer);
-  };
-  const Description trained = describe_model(source);
-  const std::string cache = cache_folder_of(trained);
-  Task task = data_path.empty() ? training_task(trained, build, cache) : task_of_file(data_path, trained, build);
-  const auto is_trained =
-      trained.is_finetune() ? find_trained_examples(trained.run, task, tokenizer, build, cache) : std::nullopt;
+Task calibration_task(const DescribedModel& model, const Tokenizer& tokenizer, const std::string& data_path) {
+  const std::string cache = cache_folder_of(model.description);
+  const auto data = data_path.empty() ? std::make_shared<const RunExamples>(read_training_data(model, tokenizer, cache))
+                                      : find_training_data(model, tokenizer, cache);
+  Task task = data_path.empty() ? data->trained() : task_of_file(data_path, model, tokenizer);
+  const RunExamples* texts = is_small_and_local(model.description.dataset) ? data.get() : nullptr;
+  const auto is_trained = model.description.is_finetune() ? find_trained_examples(model, texts, task, tokenizer) : std::nullopt;
   return is_trained ? only_trained_examples(std::move(task), *is_trained, /*expects_all=*/data_path.empty()) : task;
 }
 

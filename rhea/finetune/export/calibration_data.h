@@ -2,7 +2,7 @@
 #pragma once
 
 #include "rhea/eval/tasks/task.h"
-#include "rhea/pretrained/description.h"
+#include "rhea/pretrained/described_model.h"
 
 namespace rhea {
 
@@ -10,7 +10,7 @@ namespace rhea {
 std::string cache_folder_of(const Description& trained);
 
 // Returns the examples to calibrate on: those of `data_path`, or if that is empty the training examples of the model's run.
-Task calibration_task(const Pretrained& source, const Tokenizer& tokenizer, const std::string& data_path);
+Task calibration_task(const DescribedModel& model, const Tokenizer& tokenizer, const std::string& data_path);
 
 // Packs a fixed random sample of the task's examples, each with its reference, into one batch. A prefix that the examples share
 // is computed once, so it does not count towards the batch's size. Throws Error if the task has no tokens.

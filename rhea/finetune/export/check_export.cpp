@@ -10,6 +10,7 @@
 #include "rhea/core/log.h"
 #include "rhea/data/table/table_dataset.h"
 #include "rhea/distributed/world.h"
+#include "rhea/eval/run_data.h"
 #include "rhea/eval/table_decoding.h"
 #include "rhea/finetune/export/calibration_data.h"
 #include "rhea/finetune/export/quantized_export.h"
@@ -22,19 +23,18 @@
 namespace rhea {
 namespace {
 
-Results score_export(const Pretrained& source, const std::filesystem::path& gguf, bool constrains_export = true) {
-  const Description trained = describe_model(source);
+Results score_export(const DescribedModel& original, const std::filesystem::path& gguf, bool constrains_export = true) {
+  const Description& trained = original.description;
   EvalConfig config;
   static_cast<ScoringConfig&>(config.eval) = static_cast<const ScoringConfig&>(trained.eval);
   config.eval.models = {trained.run.string()};
   config.eval.with_base = false;
   config.dataset.cache_folder = cache_folder_of(trained);
-  std::vector<Candidate> candidates = build_candidates(config);
-  candidates.front().name = source.name;
-  candidates.front().source = source;
+  std::vector<Candidate> candidates = build_candidates(config, {original});
+  candidates.front().name = original.source.name;
   candidates.push_back({.name = gguf.string(),
                         .source = open_gguf(gguf),
-                        .tokenizer = load_tokenizer(source.tokenizer),
+                        .tokenizer = load_tokenizer(original.source.tokenizer),
                         .task = constrains_export ? candidates.front().task : without_constraints(candidates.front().task)});
   return score_models(config, candidates, World({.device = "cpu"}));
 }
@@ -93,17 +93,17 @@ ExportCheck compare_with_export(const ModelResults& original, const ModelResults
 
 }  // namespace
 
-ExportCheck check_export(const Pretrained& source, const std::filesystem::path& gguf) {
+ExportCheck check_export(const DescribedModel& original, const std::filesystem::path& gguf) {
   try {
-    const Results results = score_export(source, gguf);
+    const Results results = score_export(original, gguf);
     return compare_with_export(results.models().front(), results.models().back());
   } catch (const Error& error) {
     return {.status = ExportCheck::Status::kNotChecked, .reason = error.what()};
   }
 }
 
-void describe_table_export(const Pretrained& source, const std::filesystem::path& gguf, bool evaluates) {
-  const Description trained = describe_model(source);
+void describe_table_export(const DescribedModel& original, const std::filesystem::path& gguf, bool evaluates) {
+  const Description& trained = original.description;
   const std::optional<TableSpec> table = trained_table(trained.dataset);
   if (!table) {
     return;
@@ -122,7 +122,7 @@ void describe_table_export(const Pretrained& source, const std::filesystem::path
     return;
   }
   try {
-    const Results results = score_export(source, gguf, /*constrains_export=*/false);
+    const Results results = score_export(original, gguf, /*constrains_export=*/false);
     const Metric& own = results.models().front().metrics.front();
     print_wrapped(fmt::format("On the held-out rows, {} is {} in Rhea, and {} for {} without any constraint.\n", own.name,
                               metric_text(own), metric_text(results.models().back().metrics.front()), gguf.string()));

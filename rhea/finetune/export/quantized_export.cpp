@@ -24,6 +24,10 @@ bool was_trained_for(const Pretrained& source, GgmlType type) {
   return !source.qat_type.empty() && gguf_file_type(source.qat_type).type == type;
 }
 
+bool has_finetuning_run(const Description& trained) {
+  return trained.is_finetune() && !trained.run.empty();
+}
+
 bool is_requantized(const Model& model, const TensorTypes& types) {
   return std::ranges::any_of(model.linears(), [&types](const Linear& linear) {
     const GgmlType type = types.at(linear.weight->name);
@@ -31,14 +35,15 @@ bool is_requantized(const Model& model, const TensorTypes& types) {
   });
 }
 
-std::optional<ModelInputs> find_calibration_batch(const Model& model, const Pretrained& source, const std::string& data_path) {
-  if (data_path.empty() && !describe_run(source.name).is_finetune()) {
+std::optional<ModelInputs> find_calibration_batch(const Model& model, const DescribedModel& original,
+                                                  const std::string& data_path) {
+  if (data_path.empty() && !has_finetuning_run(original.description)) {
     log_info("weights are rounded to nearest. To lose less, add --calibration FILE with typical chats or text");
     return std::nullopt;
   }
-  const auto tokenizer = load_tokenizer(source.tokenizer);
+  const auto tokenizer = load_tokenizer(original.source.tokenizer);
   try {
-    const Task task = calibration_task(source, *tokenizer, data_path);
+    const Task task = calibration_task(original, *tokenizer, data_path);
     ModelInputs batch = calibration_batch(task, model);
     log_info("calibrating on {} tokens of {}, shared prefixes included", batch.tokens.numel(), task.dataset);
     if (!data_path.empty() && batch.tokens.numel() < model.shape().dim) {
@@ -94,7 +99,8 @@ std::string remedy_for(GgmlType type, Rounding rounding) {
 
 }  // namespace
 
-Rounding quantize_for_export(Model& model, const Pretrained& source, const QuantizedExport& options) {
+Rounding quantize_for_export(Model& model, const DescribedModel& original, const QuantizedExport& options) {
+  const Pretrained& source = original.source;
   const TensorTypes types = gguf_tensor_types(source, options.type);
   log_tensor_types(model, types);
   const bool names_data = !options.calibration.empty() && options.calibration != "none";
@@ -112,7 +118,7 @@ Rounding quantize_for_export(Model& model, const Pretrained& source, const Quant
                 source.name);
   }
   const bool calibrates = options.type != GgmlType::kQ8_0 && options.calibration != "none";
-  if (const auto batch = calibrates ? find_calibration_batch(model, source, options.calibration) : std::nullopt) {
+  if (const auto batch = calibrates ? find_calibration_batch(model, original, options.calibration) : std::nullopt) {
     TaskProgress progress("calibrating");
     calibrate_model(model, types, *batch, [&progress](double fraction) { progress.show(fraction); });
     return Rounding::kCalibrated;
@@ -121,13 +127,13 @@ Rounding quantize_for_export(Model& model, const Pretrained& source, const Quant
   return Rounding::kNearest;
 }
 
-void check_quantized_export(const Pretrained& source, const fs::path& gguf, GgmlType type, Rounding rounding) {
-  const std::string advice = fmt::format("To score it: rhea eval {} {} dataset.path=FILE", source.name, gguf.string());
-  if (!describe_run(source.name).is_finetune()) {
+void check_quantized_export(const DescribedModel& original, const fs::path& gguf, GgmlType type, Rounding rounding) {
+  const std::string advice = fmt::format("To score it: rhea eval {} {} dataset.path=FILE", original.source.name, gguf.string());
+  if (!has_finetuning_run(original.description)) {
     log_info("{} was not checked, because it does not come from a fine-tuning run. {}", gguf.string(), advice);
     return;
   }
-  const auto [status, reason] = check_export(source, gguf);
+  const auto [status, reason] = check_export(original, gguf);
   if (status == ExportCheck::Status::kFailed) {
     log_warning("{} failed its check: {}, which is worse beyond noise. {}", gguf.string(), reason, remedy_for(type, rounding));
   } else if (status == ExportCheck::Status::kNotChecked) {

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "rhea/core/ggml_type.h"
-#include "rhea/pretrained/pretrained.h"
+#include "rhea/pretrained/described_model.h"
 
 #include <filesystem>
 #include <string>
@@ -17,9 +17,9 @@ struct QuantizedExport {
 // How the blocks were chosen.
 enum class Rounding : std::uint8_t { kNearest, kCalibrated, kTrained };
 
-// Merges and quantizes the model of `source`, which is on the CPU. Without a usable run, it rounds to nearest and says so.
+// Merges and quantizes the model of `original`, which is on the CPU. Without a usable run, it rounds to nearest and says so.
 // Throws Error for a calibration file that cannot be used.
-Rounding quantize_for_export(Model& model, const Pretrained& source, const QuantizedExport& options);
+Rounding quantize_for_export(Model& model, const DescribedModel& original, const QuantizedExport& options);
 
 struct ExportCheck {
   enum class Status : std::uint8_t { kPassed, kNotChecked, kFailed };  // from best to worst
@@ -27,13 +27,13 @@ struct ExportCheck {
   std::string reason = {};
 };
 
-// Scores the written file of a fine-tuning run, and prints its scores beside those of `source`. Never throws for lack of data.
-ExportCheck check_export(const Pretrained& source, const std::filesystem::path& gguf);
+// Scores the written file of a fine-tuning run, and prints its scores beside those of `original`. Never throws for lack of data.
+ExportCheck check_export(const DescribedModel& original, const std::filesystem::path& gguf);
 
 // Logs the answer of that check, with the remedy.
-void check_quantized_export(const Pretrained& source, const std::filesystem::path& gguf, GgmlType type, Rounding rounding);
+void check_quantized_export(const DescribedModel& original, const std::filesystem::path& gguf, GgmlType type, Rounding rounding);
 
 // For a table model, says what other programs must be given, and what it scores without Rhea's constraints.
-void describe_table_export(const Pretrained& source, const std::filesystem::path& gguf, bool evaluates);
+void describe_table_export(const DescribedModel& original, const std::filesystem::path& gguf, bool evaluates);
 
 }  // namespace rhea

@@ -1,12 +1,14 @@
 #include "rhea/finetune/grpo/run_reward.h"
 
 #include "rhea/checkpoint/index.h"
+#include "rhea/config/finetune_recipes.h"
+#include "rhea/config/recipe_name.h"
 #include "rhea/config/run_config.h"
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
 #include "rhea/finetune/grpo/reward_metric.h"
 #include "rhea/finetune/grpo/rollout_steps.h"
-#include "rhea/pretrained/description.h"
+#include "rhea/pretrained/described_model.h"
 
 #include <algorithm>
 
@@ -14,10 +16,6 @@ namespace rhea {
 namespace {
 
 constexpr std::int64_t kWholePrompt = 1 << 20;
-
-bool is_grpo_run(const std::string& model) {
-  return describe_run(model).recipe == "grpo";
-}
 
 // Returns why the run's reward is not applied unless it is asked for, if there is a reason.
 std::string reason_to_ask(const std::filesystem::path& run, const GrpoSection& grpo) {
@@ -42,7 +40,11 @@ void require_references(const Task& task) {
       "add eval.reward=true (in Python, pass the function as `reward`)");
 }
 
-std::optional<Reward> find_run_reward(const EvalConfig& config, const Task& task) {
+std::optional<Reward> find_run_reward(const EvalConfig& config, const Task& task, SavedRuns& runs) {
+  const auto is_grpo_run = [&runs](const std::string& model) {
+    const std::filesystem::path run = run_of_model(model);
+    return !run.empty() && finetune_recipe_of(runs.read(run / kConfigName)->config) == find_finetune_recipe("grpo");
+  };
   const auto run = std::ranges::find_if(config.eval.models, is_grpo_run);
   const bool applies = run != config.eval.models.end() && (task.kind == TaskKind::kGeneration || task.kind == TaskKind::kLabels);
   if (!applies && config.eval.reward == "true") {
@@ -53,7 +55,7 @@ std::optional<Reward> find_run_reward(const EvalConfig& config, const Task& task
   }
   const std::filesystem::path folder = run_of_model(*run);
   GrpoSection grpo;
-  read_saved_config(grpo, folder / kConfigName);
+  read_saved_config(grpo, *runs.read(folder / kConfigName));
   if (const std::string reason = reason_to_ask(folder, grpo); config.eval.reward == "auto" && !reason.empty()) {
     log_info("{} is not scored by its reward, because {}. To apply it, add eval.reward=true", *run, reason);
     return std::nullopt;
@@ -77,7 +79,12 @@ std::optional<Reward> find_run_reward(const EvalConfig& config, const Task& task
 }  // namespace
 
 std::optional<Reward> build_run_reward(const EvalConfig& config, const Task& task) {
-  std::optional<Reward> reward = find_run_reward(config, task);
+  SavedRuns runs;
+  return build_run_reward(config, task, runs);
+}
+
+std::optional<Reward> build_run_reward(const EvalConfig& config, const Task& task, SavedRuns& runs) {
+  std::optional<Reward> reward = find_run_reward(config, task, runs);
   if (!reward && task.keeps_prompts) {
     require_references(task);
   }

@@ -10,9 +10,13 @@
 
 namespace rhea {
 
+class SavedRuns;
+
 // Returns the reward of the first GRPO run among eval.models, as eval.reward asks, if the task generates responses. Throws
 // UsageError for a reference that the reward cannot use, or if eval.reward=true finds none.
 std::optional<Reward> build_run_reward(const EvalConfig& config, const Task& task);
+// Internal: does the same with the runs that the command has read.
+std::optional<Reward> build_run_reward(const EvalConfig& config, const Task& task, SavedRuns& runs);
 
 // Adds the score "reward" to each outcome of the task.
 void add_reward_scores(const Reward& reward, const Task& task, const Tokenizer& tokenizer, std::span<Outcome> outcomes);

@@ -12,6 +12,7 @@
 #include "rhea/distributed/launched_ranks.h"
 #include "rhea/eval/run_data.h"
 #include "rhea/finetune/base_model.h"
+#include "rhea/finetune/plan/parent_model.h"
 #include "rhea/train/build.h"
 #include "rhea/train/builders/dataset.h"
 #include "rhea/train/memory/device_memory.h"
@@ -70,8 +71,8 @@ ExampleLengths measure_examples(const FinetuneConfig& config) {
   if (!is_table(dataset) && !may_exceed(dataset, config.training.seq_len)) {
     return {};
   }
-  const auto tokenizer =
-      build_tokenizer(config.tokenizer, open_model_header(config.model.path, /*needs_tokenizer=*/true).tokenizer);
+  const auto tokenizer = build_tokenizer(
+      config.tokenizer, open_model_header(config.model.path, /*needs_tokenizer=*/true, *saved_runs_of(config.job)).tokenizer);
   const auto format = build_format(dataset, *tokenizer);
   const auto tokens_of = [&](const JsonView& record) {
     std::vector<Sample> samples;
@@ -103,7 +104,7 @@ std::int64_t longest_that_fits(FinetuneConfig& config, std::int64_t wanted, cons
   constexpr std::int64_t kStep = 256;
   constexpr std::int64_t kLongest = 8192;
   constexpr double kUsableMemory = 0.8;  // the run checks its plan again, when less is free
-  const auto shapes = build_model(open_model_header(config.model.path, /*needs_tokenizer=*/false));
+  const auto shapes = build_model(open_model_header(config.model.path, /*needs_tokenizer=*/false, *saved_runs_of(config.job)));
   plan_precision(config.training.mixed_precision_param, *shapes, place.device);
   std::int64_t& length = config.training.seq_len;
   const std::int64_t least = length;

@@ -10,7 +10,7 @@
 #include "rhea/data/table/table_dataset.h"
 #include "rhea/finetune/base_model.h"
 #include "rhea/hub/hub.h"
-#include "rhea/pretrained/description.h"
+#include "rhea/pretrained/described_model.h"
 #include "rhea/pretrained/recorded_prompt.h"
 #include "rhea/train/run/held_out.h"
 
@@ -19,18 +19,18 @@
 namespace rhea {
 namespace {
 
-std::optional<ParentModel> parent_of_source(Pretrained source) {
+std::optional<ParentModel> parent_of_source(Pretrained source, const std::shared_ptr<SavedRuns>& runs) {
   if (source.weights == nullptr) {  // only the header of a model on the hub
     source.base = source.tokenizer;
     apply_provenance(read_provenance(source.tokenizer).value_or(Provenance()), source);
   }
-  const Description description = describe_model(source);
+  const Description description = with_description(source, runs).description;
   if (!description.is_finetune() && source.thinking.empty()) {
     return std::nullopt;
   }
   ParentModel parent{.dataset = description.dataset,
                      .split_by = holds_out_examples(description.validation) ? description.validation.split_by : "",
-                     .records_examples = !checkpoint_behind(source.name).empty()};
+                     .records_examples = !checkpoint_behind(source.name, *runs).empty()};
   copy_prompt_settings(source, parent.dataset);
   return parent;
 }
@@ -51,16 +51,17 @@ bool can_read_as(const DatasetConfig& inherited, const DatasetConfig& given, con
 
 }  // namespace
 
-std::optional<ParentModel> read_parent_model(const std::string& name) {
+std::optional<ParentModel> read_parent_model(const std::string& name, const JobConfig& job) {
   if (name.empty()) {
     return std::nullopt;
   }
+  const auto runs = saved_runs_of(job);
   if (looks_like_hub_name(name)) {
-    return parent_of_source(open_model_header(name, /*needs_tokenizer=*/true));
+    return parent_of_source(open_model_header(name, /*needs_tokenizer=*/true), runs);
   }
   try {
     const LogFilter said_by_the_plan(LogFilter::Drops::kAll);
-    return parent_of_source(open_pretrained(name));
+    return parent_of_source(open_pretrained(name, *runs), runs);
   } catch (const Stopped&) {
     throw;
   } catch (const StorageError&) {

@@ -10,7 +10,7 @@
 #include "rhea/finetune/plan/parent_model.h"
 #include "rhea/hub/hub.h"
 #include "rhea/pretrained/configured_model.h"
-#include "rhea/pretrained/description.h"
+#include "rhea/pretrained/described_model.h"
 #include "rhea/train/build_dataset.h"
 
 namespace rhea {
@@ -40,8 +40,9 @@ void inherit_history(FinetuneConfig& config, const KeyTable& keys, const ParentM
 
 void resolve_new_finetune(FinetuneConfig& config, const KeyTable& keys, const EarlierRuns& earlier) {
   const std::string& initial = config.checkpoint.initial_load_path;
-  const std::optional<ParentModel> parent = read_parent_model(std::filesystem::exists(initial) ? initial : config.model.path);
-  const std::optional<ParentModel> teacher = read_parent_model(config.teacher());
+  const std::optional<ParentModel> parent =
+      read_parent_model(std::filesystem::exists(initial) ? initial : config.model.path, config.job);
+  const std::optional<ParentModel> teacher = read_parent_model(config.teacher(), config.job);
   // A student learns the table of its teacher.
   const std::optional<ParentModel>& task = teacher && trained_table(teacher->dataset) ? teacher : parent;
   if (task) {
@@ -79,11 +80,12 @@ void resolve_finetune(FinetuneConfig& config, const KeyTable& keys, const RunPla
 }  // namespace
 
 void provide_model_facts(FinetuneConfig& config) {
-  config.dependent_defaults.hidden_size = [path = config.model.path] {
-    return std::visit([](const auto& args) { return args.dim; }, read_model_args(path));
+  config.dependent_defaults.hidden_size = [path = config.model.path, runs = saved_runs_of(config.job)] {
+    const ModelArgs model = std::filesystem::exists(path) ? open_pretrained(path, *runs).args : read_model_args(path);
+    return std::visit([](const auto& args) { return args.dim; }, model);
   };
-  config.dependent_defaults.has_adapter = [path = config.model.path] {
-    return std::filesystem::exists(path) && !open_pretrained(path).adapter.empty();
+  config.dependent_defaults.has_adapter = [path = config.model.path, runs = saved_runs_of(config.job)] {
+    return std::filesystem::exists(path) && !open_pretrained(path, *runs).adapter.empty();
   };
 }
 

@@ -37,7 +37,7 @@ bool has_other_examples(const Description& parent, const FinetuneConfig& config)
 TrainedExamples all_trained_examples(const FinetuneConfig& config, const FinetuneParts& parts) {
   TrainedExamples trained = trained_examples("", parts.state.loader.corpora(), parts.state.loader.options());
   for (const std::string& run : {config.job.dump_folder, config.model.path}) {
-    if (const std::filesystem::path checkpoint = checkpoint_behind(run); !checkpoint.empty()) {
+    if (const std::filesystem::path checkpoint = checkpoint_behind(run, *saved_runs_of(config.job)); !checkpoint.empty()) {
       trained.add(read_trained_examples(checkpoint).value_or(TrainedExamples()));
     }
   }
@@ -108,7 +108,7 @@ std::string compare_on_task(const Task& task, const FinetuneConfig& config, cons
 std::string score_parent_examples(const FinetuneConfig& config, const Pretrained& base, const FinetuneParts& parts,
                                   Model& untuned, Model& tuned) {
   try {
-    const Description parent = describe_run(config.model.path);
+    const Description parent = describe_run(config.model.path, *saved_runs_of(config.job));
     if (!has_other_examples(parent, config)) {
       return {};
     }

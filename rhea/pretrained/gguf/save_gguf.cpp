@@ -280,14 +280,14 @@ const Family& gguf_family(const Pretrained& source, const ModelArgs& args) {
   return *candidates.front();
 }
 
-void save_gguf(const fs::path& path, const Model& model, const Pretrained& source, GgmlType type) {
+void save_gguf(const fs::path& path, const Model& model, const Pretrained& source, GgmlType type, const Description& trained) {
   const TensorTypes types = gguf_tensor_types(source, gguf_file_type(type).type);
   const ModelArgs args = exported_args(model, source);
   const GgufFormat& format = gguf_family(source, args).gguf;
   GgufWriter writer;
   const std::vector<GgufTarget> targets = add_model(writer, model, args, format, types);
   add_metadata(writer, source, export_prompt(source), args, format, type);
-  if (const std::string description = description_json(describe_model(source), source); !description.empty()) {
+  if (const std::string description = description_json(trained, source); !description.empty()) {
     writer.add(kGgufDescriptionKey, description);
   }
   write_whole_file(path,

@@ -9,8 +9,8 @@
 #include "rhea/core/stop_signal.h"
 #include "rhea/inference/cache_size.h"
 #include "rhea/serve/choice_decoder.h"
-#include "rhea/serve/load_models.h"
-#include "rhea/serve/predict/trained_task.h"
+#include "rhea/serve/model_resources.h"
+#include "rhea/serve/predict/prompt_reader.h"
 
 #include <algorithm>
 #include <deque>
@@ -60,16 +60,20 @@ struct Predictor::OpenRow {
 };
 
 Predictor::Predictor(const PredictConfig& config, std::string json_schema, c10::Device device)
-    : config_(config), json_schema_(std::move(json_schema)) {
-  const Pretrained source = open_pretrained(config.model);
-  task_ = std::make_shared<const TrainedTask>(config, source);
+    : Predictor(config, std::move(json_schema), device, TrainedTask(config, open_described_model(config.model))) {}
+
+Predictor::Predictor(const PredictConfig& config, std::string json_schema, c10::Device device, const PromptRows& rows)
+    : Predictor(config, std::move(json_schema), device, rows.reader().task()) {}
+
+Predictor::Predictor(const PredictConfig& config, std::string json_schema, c10::Device device, const TrainedTask& task)
+    : config_(config), json_schema_(std::move(json_schema)), task_(std::make_shared<const TrainedTask>(task)) {
   if (task_->has_confidence) {
     log_info("confidence: {}", task_->calibration.text());
   }
   ServeConfig served;
   served.dtype = config.dtype;
   served.max_batch = config.batch_size;
-  model_ = serve::load_one_model(served, source, device);
+  model_ = serve::load_described_model(served, task, device);
   model_.engine.reset();  // each batch gets a new one
   if (const Description& trained = task_->description; trained.has_text_prompts()) {
     model_.chat.reset();

@@ -37,6 +37,8 @@ class Predictor {
  public:
   // Loads the model. `json_schema` constrains the responses; if it is empty, a table run's own schema does.
   Predictor(const PredictConfig& config, std::string json_schema, c10::Device device);
+  // Takes the model that `rows` have opened.
+  Predictor(const PredictConfig& config, std::string json_schema, c10::Device device, const PromptRows& rows);
 
   // Returns nothing if the program was asked to stop. The result depends on no earlier batch, so a resumed run has the same
   // responses. on_row is called for each row that is done.
@@ -50,6 +52,7 @@ class Predictor {
 
  private:
   struct OpenRow;
+  Predictor(const PredictConfig& config, std::string json_schema, c10::Device device, const TrainedTask& task);
   [[nodiscard]] std::string prompt_text(const PromptRow& row) const;
   ScoredPrediction finish_row(OpenRow& open, const Completion& completion) const;
   Request request_of(const PromptRow& row, OpenRow& open) const;

@@ -42,6 +42,7 @@ class PromptRows {
  private:
   friend class AddedColumns;
   friend class PredictionFile;
+  friend class Predictor;
   friend class TableCopy;
 
   // Gets the row's text and its parsed form, and returns false to stop.

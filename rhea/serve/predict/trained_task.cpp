@@ -7,8 +7,8 @@
 
 namespace rhea {
 
-TrainedTask::TrainedTask(const PredictConfig& config, const Pretrained& source, const std::string& chat_template)
-    : description(describe_model(source)), limit(TokenLimit::of(config)) {
+TrainedTask::TrainedTask(const PredictConfig& config, DescribedModel model, const std::string& chat_template)
+    : DescribedModel(std::move(model)), limit(TokenLimit::of(config)) {
   DatasetConfig& dataset = description.dataset;
   if (dataset.column_map.empty()) {
     dataset.column_map = spec_of(dataset).parent_column_map;

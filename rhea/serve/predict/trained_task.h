@@ -5,17 +5,16 @@
 #include "rhea/config/spec/table_spec.h"
 #include "rhea/eval/confidence/calibration.h"
 #include "rhea/eval/row_decoder.h"
-#include "rhea/pretrained/description.h"
+#include "rhea/pretrained/described_model.h"
 
 namespace rhea {
 
-struct TrainedTask {
-  TrainedTask(const PredictConfig& config, const Pretrained& source, const std::string& chat_template = {});
+struct TrainedTask : DescribedModel {
+  TrainedTask(const PredictConfig& config, DescribedModel model, const std::string& chat_template = {});
 
   [[nodiscard]] bool is_table() const { return !table.outputs.empty(); }
   [[nodiscard]] bool checks_columns() const;
 
-  Description description;
   TableSpec table;
   RowDecoder decoder;
   TokenLimit limit;

@@ -92,7 +92,7 @@ TrainedExamples trained_earlier(const RunData& run, const StartingPoint& start) 
     const bool continues_data = !start.model_only && std::ranges::count(start.exclude, "data") == 0;
     return trained_in(start.checkpoints.front(), run, continues_data);
   }
-  const fs::path checkpoint = checkpoint_behind(run.config.base_model());
+  const fs::path checkpoint = checkpoint_behind(run.config.base_model(), *saved_runs_of(run.config.job));
   return checkpoint.empty() ? TrainedExamples() : trained_in(checkpoint, run, /*has_same_data=*/false);
 }
 
@@ -127,7 +127,7 @@ void warn_of_trained(const DataLoader& validation, const TrainedExamples& earlie
 
 }  // namespace
 
-fs::path checkpoint_behind(const fs::path& model) {
+fs::path checkpoint_behind(const fs::path& model, SavedRuns& runs) {
   if (model.empty() || !fs::exists(model)) {
     return {};
   }
@@ -139,7 +139,7 @@ fs::path checkpoint_behind(const fs::path& model) {
       continue;
     }
     CheckpointConfig checkpoint;
-    read_saved_config(checkpoint, run / kConfigName);
+    read_saved_config(checkpoint, *runs.read(run / kConfigName));
     const std::vector<std::int64_t> steps = list_complete_steps(run / checkpoint.folder);
     if (!steps.empty()) {
       return run / checkpoint.folder / step_folder_name(steps.back());

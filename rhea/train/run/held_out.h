@@ -7,6 +7,7 @@ namespace rhea {
 
 class Checkpointer;
 class DataLoader;
+class SavedRuns;
 class Tokenizer;
 struct TrainConfig;
 
@@ -15,7 +16,7 @@ inline constexpr const char* kUncheckedHeldOut =
     "it saw them, scores and confidence are too optimistic: test on new examples.";
 
 // Returns the newest checkpoint behind a run folder, its adapter/, model/ or best/; empty for any other model.
-std::filesystem::path checkpoint_behind(const std::filesystem::path& model);
+std::filesystem::path checkpoint_behind(const std::filesystem::path& model, SavedRuns& runs);
 
 // Takes those examples out of a held-out `validation` loader, with a warning, and has every checkpoint record what was trained
 // on. Returns `validation`, or null if no example is left. Call it after Checkpointer::load().

@@ -140,7 +140,7 @@ TEST_F(Replies, OnlyStoredItemsCanBeReferredTo) {
 TEST_F(Replies, ARowIsPromptedAsInTrainingAndComesBackAsCells) {
   const auto rows = [this](const std::string& members) { return parse_rows_request(body_with(members).top(), models_); };
   expect_has(rejection_of([&] { rows(R"("row": {})"); }), "400*not trained on a table");
-  const auto task = std::make_shared<TrainedTask>(PredictConfig(), open_pretrained(folder_.path()));
+  const auto task = std::make_shared<TrainedTask>(PredictConfig(), open_described_model(folder_.path()));
   task->table = {{.inputs = {"a", "b"}, .outputs = {{.name = "team", .may_be_empty = false, .values = {"post"}}}}};
   task->decoder = RowDecoder::of_table(task->table, true);
   models_.front().chat->set_table(task);
