@@ -3,6 +3,7 @@
 #include "rhea/config/parse.h"
 #include "rhea/config/run_config.h"
 #include "rhea/config/schema_help.h"
+#include "rhea/config/spec/column_kind.h"
 #include "rhea/config/train_config.h"
 #include "rhea/core/error.h"
 
@@ -13,25 +14,10 @@ namespace rhea {
 namespace {
 
 void declare_evaluation_data(DatasetConfig& dataset, KeyTable& keys) {
-  constexpr std::array kShared = {"path",
-                                  "subset",
-                                  "format",
-                                  "text_key",
-                                  "document_start",
-                                  "column_map",
-                                  "prompt_template",
-                                  "chat_template",
-                                  "chat_date",
-                                  "cache_folder",
-                                  "thinking",
-                                  "system_prompt",
-                                  "chat_template_kwargs",
-                                  "tools",
-                                  "inputs",
-                                  "outputs",
-                                  "columns",
-                                  "reader_version",
-                                  "constrain_copies"};
+  constexpr std::array kShared = {
+      "path",          "subset",    "format",       "text_key",       "document_start", "column_map",           "prompt_template",
+      "chat_template", "chat_date", "cache_folder", "thinking",       "system_prompt",  "chat_template_kwargs", "tools",
+      "inputs",        "outputs",   "columns",      "reader_version", "output_kinds",   "constrain_copies"};
   keys.section("dataset", "The examples to evaluate on");
   const KeyTable all = key_table_of(dataset);
   for (const Key& key : all.keys()) {
@@ -92,7 +78,8 @@ void check_held_out_evaluation(const EvalConfig& config) {
   const KeyTable default_keys = key_table_of(defaults);
   for (std::size_t i = 0; i < keys.keys().size(); ++i) {
     const Key& key = keys.keys()[i];
-    const bool says_how_to_read = key.section != "eval" && key.name != "cache_folder" && key.name != "constrain_copies";
+    const bool says_how_to_read =
+        key.section != "eval" && key.name != "cache_folder" && key.name != "constrain_copies" && key.name != "output_kinds";
     require_no_effect_lost(says_how_to_read && to_toml(key.field) != default_keys.keys()[i].default_value, key.full_name(),
                            "dataset.path");
   }
@@ -193,6 +180,7 @@ void check(const EvalConfig& config) {
   if (config.eval.models.empty()) {
     fail_usage("eval.models is not set: name a model, as in rhea eval outputs/mine dataset.path=test.jsonl");
   }
+  parse_output_kinds(config.dataset.output_kinds);
   if (config.dataset.path.empty()) {
     check_held_out_evaluation(config);
     return;

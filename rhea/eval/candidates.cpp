@@ -134,6 +134,9 @@ Candidate build_candidate(const std::string& name, const DescribedModel& model, 
   Candidate candidate{.name = name, .source = source};
   candidate.tokenizer = load_tokenizer(source.tokenizer);
   candidate.task = build_task(config, source, *candidate.tokenizer);
+  if (!config.dataset.output_kinds.empty()) {
+    declare_column_kinds(candidate.task, config.eval, config.dataset);
+  }
   if (const auto table = trained_table(config.dataset); table && is_table(config.dataset)) {
     warn_of_values_outside_sets(*table_records(config.dataset), with_file_columns(*table, config.dataset));
   }
@@ -234,6 +237,7 @@ std::vector<Candidate> build_candidates(const EvalConfig& config, std::vector<De
   std::vector<DatasetConfig> datasets;
   for (std::size_t i = 0; i < sources.size(); ++i) {
     EvalConfig detected = with_prompt_of_finetune(configs[i], sources[i], sources);
+    detected.dataset.output_kinds = config.dataset.output_kinds;  // a run has its own in its table
     if (matches_examples) {
       detected.eval.max_examples = 0;
     }

@@ -1,6 +1,9 @@
 #include "rhea/eval/table_decoding.h"
 
+#include "rhea/core/error.h"
 #include "rhea/core/lower_case.h"
+#include "rhea/data/table/derive_schema.h"
+#include "rhea/data/table/file_columns.h"
 #include "rhea/data/table/table_dataset.h"
 #include "rhea/data/table/table_format.h"
 #include "rhea/train/builders/dataset.h"
@@ -75,6 +78,30 @@ void set_table_decoding(Task& task, const ScoringConfig& scoring, const DatasetC
   if (scoring.max_new_tokens == 0 && has_responses(task)) {
     set_row_limits(task, task.matching.table->decoder);
   }
+}
+
+void declare_column_kinds(Task& task, const ScoringConfig& scoring, const DatasetConfig& dataset) {
+  if (!is_table(dataset) || !has_responses(task)) {
+    fail_usage("dataset.output_kinds would have no effect: it needs a table model, or dataset.inputs and dataset.outputs");
+  }
+  const TableSpec scored = derive_table_spec(dataset);
+  TableTask own = task.matching.table != nullptr ? *task.matching.table : TableTask{.table = scored, .decoder = {}};
+  const std::vector<std::string> in_file = with_file_columns(own.table, dataset).output_names();
+  for (std::size_t i = 0; i < in_file.size(); ++i) {
+    const ColumnRule& declared = scored.rule(in_file[i]);
+    if (!declared.is_declared) {
+      continue;
+    }
+    OutputColumn& column = own.table.outputs[i];
+    ColumnRule& rule = own.table.rules[column.name];
+    if (rule.kind != declared.kind) {  // else the training rows have shown its separator or its median
+      rule = declared;
+      column.values = scored.find_output(in_file[i])->values;
+    }
+    rule.is_declared = true;
+  }
+  task.matching.table = std::make_shared<const TableTask>(std::move(own));
+  adopt_column_kinds(task, scoring, task.matching.table->table);
 }
 
 void set_row_limits(Task& task, const RowDecoder& decoder, std::optional<std::int64_t> otherwise) {

@@ -17,6 +17,9 @@ struct TableTask {
 // Makes the task decode and score as the trained_table() of the dataset says, if it has one and is a table.
 void set_table_decoding(Task& task, const ScoringConfig& scoring, const DatasetConfig& dataset, const Tokenizer& tokenizer);
 
+// Scores the columns that dataset.output_kinds names by those kinds. The decoding stays. Throws UsageError for another column.
+void declare_column_kinds(Task& task, const ScoringConfig& scoring, const DatasetConfig& dataset);
+
 // Gives the examples the decoder's length limit. If it has none, they get `otherwise`, or else what their references need.
 void set_row_limits(Task& task, const RowDecoder& decoder, std::optional<std::int64_t> otherwise = {});
 
