@@ -2,6 +2,7 @@
 
 #include "cli/training_config.h"
 
+#include "rhea/config/child_keys.h"
 #include "rhea/config/finetune_recipes.h"
 #include "rhea/config/generate_config.h"
 #include "rhea/config/help/help.h"
@@ -14,6 +15,7 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <map>
 #include <set>
 #include <string>
 #include <vector>
@@ -138,6 +140,27 @@ std::string section_documentation(const DocumentedKeys& section) {
   return text;
 }
 
+std::string child_run_documentation() {
+  std::map<std::string_view, std::set<std::string>> keys_by_note;
+  for (const Recipe& recipe : builtin_recipes()) {
+    recipe.with_keys([&](KeyTable& table) {
+      for (const Key& key : table.keys()) {
+        keys_by_note[child_run_note(table, key)].insert(key.full_name());
+      }
+      return false;
+    });
+  }
+  keys_by_note.erase("");
+  std::string text =
+      "\n## What a child run inherits\n\nA child run starts from the weights of another run, or has it as its teacher. It "
+      "inherits\n"
+      "only keys that are not given, and has its own value of every key that is not listed.\n\n| rule | keys |\n|---|---|\n";
+  for (const auto& [note, names] : keys_by_note) {
+    text += fmt::format("| {} | `{}` |\n", note, fmt::join(names, "`, `"));
+  }
+  return text;
+}
+
 }  // namespace
 
 const std::vector<Recipe>& builtin_recipes() {
@@ -206,6 +229,7 @@ std::string config_documentation() {
   for (const DocumentedKeys& section : group_keys(keys, &DocumentedKey::section)) {
     text += section_documentation(section);
   }
+  text += child_run_documentation();
   text += "\n## What cannot be combined\n\n| setting or recipe | cannot be used with | note |\n|---|---|---|\n";
   return text + rules_markdown(training_rules()) + rules_markdown(replica_rules());
 }

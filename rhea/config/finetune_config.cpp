@@ -12,34 +12,38 @@
 namespace rhea {
 
 void BaseModelConfig::declare(KeyTable& keys) {
+  using enum InChild;
   keys.section("model", "The model to start from");
   keys.add(
-      "path", &path,
+      kOwn, "path", &path,
       "required: a name on the Hugging Face hub, a Hugging Face folder, a GGUF file, or the folder of a run or of an adapter", {},
       Saved::kPathOrName);
-  keys.add("quantize", &quantize,
+  keys.add(kMustMatch, "quantize", &quantize,
            "QLoRA: quantize the frozen linear layers on load; q8_0 halves their memory, and q4_0 takes 28 % at some cost in "
            "quality",
            one_of({"none", "q8_0", "q4_0"}));
-  keys.add("qat", &qat,
+  keys.add(kOwn, "qat", &qat,
            "quantization-aware training: compute with the merged weights in the blocks that an export of this type writes, so "
            "that the export equals the evaluated model",
            one_of({"none", "q4_0", "q4_k_m", "q5_k_m", "q6_k", "q8_0"}));
 }
 
 void LoraConfig::declare(KeyTable& keys) {
+  using enum InChild;
   keys.section("adapter", "What is trained: a LoRA adapter, or all weights");
-  keys.add("kind", &kind,
+  keys.add(kMustMatch, "kind", &kind,
            "lora: a LoRA adapter on frozen weights, with little memory; dora: LoRA that also trains the norm of each weight "
            "row; none: full fine-tuning, with eight times the memory and a lower default optimizer.lr",
            one_of({"lora", "dora", "none"}));
-  keys.add("rank", &rank, "LoRA rank (r); a larger rank learns more from large datasets, and costs memory", between(1, 4096));
-  keys.add("alpha", &alpha, "LoRA alpha: the adapter's output is multiplied by alpha / rank", greater_than(0));
-  keys.add("dropout", &dropout, "dropout probability on LoRA inputs; reduces overfitting",
+  keys.add(kMustMatch, "rank", &rank, "LoRA rank (r); a larger rank learns more from large datasets, and costs memory",
+           between(1, 4096));
+  keys.add(kMustMatch, "alpha", &alpha, "LoRA alpha: the adapter's output is multiplied by alpha / rank", greater_than(0));
+  keys.add(kOwn, "dropout", &dropout, "dropout probability on LoRA inputs; reduces overfitting",
            {.least = 0, .most = 1, .below_most = true});
-  keys.add("targets", &targets, "layers that get an adapter, such as q_proj,v_proj or wq,wv; empty: all linear layers");
-  keys.add("rank_stabilized", &rank_stabilized, "rsLoRA: scale by alpha / sqrt(rank) instead, for ranks above 64");
-  keys.add("train_tokens", &train_tokens,
+  keys.add(kMustMatch, "targets", &targets,
+           "layers that get an adapter, such as q_proj,v_proj or wq,wv; empty: all linear layers");
+  keys.add(kMustMatch, "rank_stabilized", &rank_stabilized, "rsLoRA: scale by alpha / sqrt(rank) instead, for ranks above 64");
+  keys.add(kMustMatch, "train_tokens", &train_tokens,
            "tokens whose embedding and head rows are trained too; auto: special tokens of the data that are untrained in the "
            "base model; none: no token");
 }

@@ -118,6 +118,16 @@ void KeyTable::add(std::string name, Field field, std::string help, Limits limit
   keys_.push_back(std::move(key));
 }
 
+void KeyTable::add(InChild in_child, std::string name, Field field, std::string help, Limits limits, Saved saved) {
+  add(std::move(name), field, std::move(help), std::move(limits), saved);
+  in_child_[keys_.back().full_name()] = in_child;
+}
+
+std::optional<InChild> KeyTable::in_child(const Key& key) const {
+  const auto found = in_child_.find(key.full_name());
+  return found == in_child_.end() ? std::nullopt : std::optional(found->second);
+}
+
 void KeyTable::set_affects(Affects affects, std::initializer_list<std::string_view> names) {
   const std::string& section = sections_.back().name;
   for (Key& key : keys_) {

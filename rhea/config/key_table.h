@@ -18,6 +18,7 @@
 #include <initializer_list>
 #include <limits>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -61,6 +62,21 @@ enum class Affects {
   kLength,    // the same run, longer or shorter
   kResults,   // the same checkpoints, but other scores or output files
   kNothing,   // speed, memory or logging
+};
+
+// What becomes of a key in a child run: one that starts from the weights of another run, or is distilled from them. A value that
+// the user gives is never replaced.
+enum class InChild : std::uint8_t {
+  kOwn,
+  kMustMatch,  // the checkpoint that the run loads
+  // The others are inherited:
+  kFromCheckpoint,  // that the run loads
+  kWithColumns,     // by a fine-tune that names no columns, and whose records have the parent's
+  kWithTemplate,    // likewise, if the parent's format was instruct
+  kForTables,       // by a fine-tune on a table
+  kForSameOutputs,  // by one that fills in the same columns
+  kForChats,        // by one whose data the chat template renders
+  kForSameData,     // by one on the parent's files
 };
 
 // Where the value of a key came from. kDerived: a default that depends on other settings, the model or the saved run.
@@ -120,6 +136,10 @@ class KeyTable {
   void section(std::string name, std::string help);
   // The field holds its default now, and must live as long as the table.
   void add(std::string name, Field field, std::string help, Limits limits = {}, Saved saved = Saved::kAsIs);
+  // Also says what a child run does with the key, as every key of [dataset], [model] and [adapter] must.
+  void add(InChild in_child, std::string name, Field field, std::string help, Limits limits = {}, Saved saved = Saved::kAsIs);
+  // Returns nothing if the key does not say. A child then has its own value.
+  std::optional<InChild> in_child(const Key& key) const;
   // Declares what these keys of the current section affect; without names, all that it has so far.
   void set_affects(Affects affects, std::initializer_list<std::string_view> names = {});
 
@@ -174,6 +194,7 @@ class KeyTable {
  private:
   std::vector<SectionHelp> sections_;
   std::vector<Key> keys_;
+  std::map<std::string, InChild> in_child_;  // by section.key
   Invocation* invocation_ = nullptr;
   ValueOrigins* origins_ = nullptr;
   TrainConfig* train_config_ = nullptr;

@@ -6,28 +6,33 @@
 namespace rhea {
 
 void ModelConfig::declare(KeyTable& keys) {
+  using enum InChild;
   keys.section("model", "The architecture");
-  keys.add("name", &name, "the model family: llama3, gpt2, qwen3, qwen3_moe, or one that your own program defines");
-  keys.add("flavor", &flavor,
+  keys.add(kMustMatch, "name", &name, "the model family: llama3, gpt2, qwen3, qwen3_moe, or one that your own program defines");
+  keys.add(kMustMatch, "flavor", &flavor,
            "the model size. llama3: debugmodel, debugmodel_2l, debugmodel_gqa, debugmodel_tiny, 134M, 1B, 3B, 7B, 8B, 13B, 40B, "
            "70B, 405B; gpt2: debugmodel, debugmodel_tiny, 124M, 350M, 774M, 1.5B; qwen3: debugmodel, 0.6B, 1.7B, 4B, 8B, 14B, "
            "32B, debugmodel_moe, 30B-A3B");
-  keys.add("config", &config,
+  keys.add(kMustMatch, "config", &config,
            "instead of name and flavor: a Hugging Face config.json, its folder or its model's name on the hub. The run saves its "
            "contents here");
   const Limits size = between(0, 1 << 20);
-  keys.add("dim", &dim, "hidden size; 0: that of the flavor or config, as for the next five keys", size);
-  keys.add("n_layers", &n_layers, "number of layers", between(0, 1024));
-  keys.add("n_heads", &n_heads, "attention heads. Their size follows dim / n_heads, unless the model has its own", size);
-  keys.add("n_kv_heads", &n_kv_heads, "key-value heads; they follow n_heads in a model that has as many of both", size);
-  keys.add("hidden_dim", &hidden_dim, "width of the MLP or of an expert; it follows dim, rounded up to a multiple of 32", size);
-  keys.add("rope_theta", &rope_theta, "the RoPE base", between(0, 1e12));
-  keys.add("vocab_size", &vocab_size, "vocabulary size; 0: the default for the model size", between(0, kMostVocabSize));
-  keys.add("depth_init", &depth_init,
+  keys.add(kMustMatch, "dim", &dim, "hidden size; 0: that of the flavor or config, as for the next five keys", size);
+  keys.add(kMustMatch, "n_layers", &n_layers, "number of layers", between(0, 1024));
+  keys.add(kMustMatch, "n_heads", &n_heads, "attention heads. Their size follows dim / n_heads, unless the model has its own",
+           size);
+  keys.add(kMustMatch, "n_kv_heads", &n_kv_heads, "key-value heads; they follow n_heads in a model that has as many of both",
+           size);
+  keys.add(kMustMatch, "hidden_dim", &hidden_dim,
+           "width of the MLP or of an expert; it follows dim, rounded up to a multiple of 32", size);
+  keys.add(kFromCheckpoint, "rope_theta", &rope_theta, "the RoPE base", between(0, 1e12));
+  keys.add(kMustMatch, "vocab_size", &vocab_size, "vocabulary size; 0: the default for the model size",
+           between(0, kMostVocabSize));
+  keys.add(kOwn, "depth_init", &depth_init,
            "llama: scale each layer's initial residual weights by its own depth; false: by the number of layers");
-  keys.add("qk_norm", &qk_norm,
+  keys.add(kMustMatch, "qk_norm", &qk_norm,
            "llama: QK norm: normalize queries and keys in each head; steadier at high learning rates, a little slower");
-  keys.add("tie_embeddings", &tie_embeddings,
+  keys.add(kMustMatch, "tie_embeddings", &tie_embeddings,
            "llama: use the embedding matrix as the output head, which saves weights; default: as usual for the model size",
            one_of({"default", "true", "false"}));
 }
@@ -44,7 +49,7 @@ std::string PretrainConfig::model_name() const {
 void PretrainConfig::declare(KeyTable& keys) {
   job.declare(keys);
   model.declare(keys);
-  keys.add("document_mask", &dataset.document_mask,
+  keys.add(InChild::kOwn, "document_mask", &dataset.document_mask,
            "each document in a sequence attends only to itself and has its own positions");
   declare_training(keys);
 }

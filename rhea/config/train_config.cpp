@@ -35,21 +35,22 @@ void TokenizerConfig::declare(KeyTable& keys) {
 }
 
 void DatasetConfig::declare(KeyTable& keys) {
+  using enum InChild;
   keys.section("dataset", "The training data");
-  keys.add("path", &path,
+  keys.add(kOwn, "path", &path,
            "required: files, folders or patterns (*) of text, .jsonl, .json, .csv, .tsv, .xlsx, .parquet, .arrow or .bin; .gz, "
            ".dz, .zst and .bz2 files are decompressed while reading; hf://datasets/ORG/NAME is a dataset on the Hugging Face hub",
            {}, Saved::kAbsolutePath);
-  keys.add("weights", &weights,
+  keys.add(kOwn, "weights", &weights,
            "mix several datasets: the fraction of sequences that comes from each path; empty: all paths are one dataset",
            greater_than(0));
-  keys.add("subset", &subset,
+  keys.add(kOwn, "subset", &subset,
            "the subset (config name) of a Hugging Face dataset, or the sheet of an .xlsx file; empty: the default or only one");
   keys.add(
-      "split", &split,
+      kOwn, "split", &split,
       "the split to train on: of a dataset's folder, a sheet, or a value of the column split; empty: train, if there are splits");
   keys.add(
-      "format", &format,
+      kWithTemplate, "format", &format,
       "auto: detect chat or text from the first record of each path; text: plain text; chat: OpenAI messages, ShareGPT, Alpaca, "
       "prompt/completion or question/answer, rendered with the chat template; instruct: prompt_template and a response, "
       "without the chat template; preference: chosen and rejected conversations, for rhea dpo; preference_text: the same as "
@@ -57,93 +58,98 @@ void DatasetConfig::declare(KeyTable& keys) {
       "preference_v1, preference_text_v1: pairs as earlier releases read them, to resume their runs",
       one_of({"text", "instruct", "chat", "preference", "preference_text", "prompt", "auto", "preference_v1",
               "preference_text_v1"}));
-  keys.add("text_key", &text_key, "format=text: the field that holds the text");
-  keys.add("document_start", &document_start,
+  keys.add(kOwn, "text_key", &text_key, "format=text: the field that holds the text");
+  keys.add(kOwn, "document_start", &document_start,
            "a regular expression: a new document starts at each match in a text file; empty: each file is one document");
-  keys.add("inputs", &inputs, "the columns of a table that the model reads, as in subject,body; they become one user message");
-  keys.add("outputs", &outputs, "the columns of a table that the model learns to fill in, as in team,priority; *: all others");
-  keys.add("swap_values", &swap_values,
+  keys.add(kWithColumns, "inputs", &inputs,
+           "the columns of a table that the model reads, as in subject,body; they become one user message");
+  keys.add(kWithColumns, "outputs", &outputs,
+           "the columns of a table that the model learns to fill in, as in team,priority; *: all others");
+  keys.add(kForSameOutputs, "swap_values", &swap_values,
            "tables: after the first epoch, the probability that the value of an optional, copied output is replaced by another "
            "row's, in the input too. That makes a row false if another cell depends on the value",
            between(0, 1));
-  keys.add("constrain_copies", &constrain_copies, std::string(kConstrainCopiesHelp));
-  keys.add("output_kinds", &output_kinds,
-           "tables: COLUMN=KIND pairs that correct how an output is decoded and scored, as in reply=prose. The kinds are label, "
-           "set, copy, amount, exact and prose");
-  keys.add("empty_rows", &empty_rows,
+  keys.add(kForTables, "constrain_copies", &constrain_copies, std::string(kConstrainCopiesHelp));
+  keys.add(
+      kForTables, "output_kinds", &output_kinds,
+      "tables: COLUMN=KIND pairs, as in reply=prose. A guessed kind only adds a score; a declared one decides what counts as "
+      "right, and in training also how the column is decoded. The kinds are label, set, copy, amount, exact and prose");
+  keys.add(kForSameOutputs, "empty_rows", &empty_rows,
            "tables: whether a row without any output is not labelled yet (skip), or shows that nothing is the answer; auto: the "
            "latter if all outputs are optional copies",
            one_of({"auto", "skip", "answer"}));
-  keys.add("column_map", &column_map,
+  keys.add(kWithColumns, "column_map", &column_map,
            "FIELD=COLUMN pairs, as in prompt=text,response=category. Fields of auto and chat: messages, prompt, input, response, "
            "system, history, tools; of instruct: output and the variables of prompt_template; of preference: prompt, chosen, "
            "rejected, input, system, history, tools; of multiple choice: question, choices, answer, context. A column may be "
            "nested: reward_model.ground_truth, output.0");
-  keys.add("columns", &columns, "columns to keep with each example, for your own recipe or a GRPO reward program; *: all");
-  keys.add("weight_column", &weight_column,
+  keys.add(kOwn, "columns", &columns, "columns to keep with each example, for your own recipe or a GRPO reward program; *: all");
+  keys.add(kOwn, "weight_column", &weight_column,
            "the column with each example's weight in the training loss: 2 counts it twice, and 0 leaves it out; empty: none");
   keys.add(
-      "prompt_template", &prompt_template,
+      kWithColumns, "prompt_template", &prompt_template,
       "format=instruct: how to write the prompt. alpaca (from the fields instruction and input), a Jinja template such as {{ "
       "question }}, or a .jinja file");
-  keys.add("chat_template", &chat_template,
+  keys.add(kOwn, "chat_template", &chat_template,
            "chat and preference: a .jinja file, or the name of one of the tokenizer's templates; empty: the tokenizer's default",
            {}, Saved::kAbsolutePath);
-  keys.add("chat_date", &chat_date, "today's date for chat templates; fixed, so that the same data always gives the same tokens");
-  keys.add("chat_template_kwargs", &chat_template_kwargs,
+  keys.add(kForChats, "chat_date", &chat_date,
+           "today's date for chat templates; fixed, so that the same data always gives the same tokens");
+  keys.add(kForChats, "chat_template_kwargs", &chat_template_kwargs,
            R"(variables for the chat template as a JSON object, such as {"reasoning_effort": "low"})");
-  keys.add("system_prompt", &system_prompt, "the system message of chats that have none; empty: the chat template's, if any");
-  keys.add("tools", &tools, "the tools of chats that list none, as a JSON array of function definitions");
+  keys.add(kForChats, "system_prompt", &system_prompt,
+           "the system message of chats that have none; empty: the chat template's, if any");
+  keys.add(kForChats, "tools", &tools, "the tools of chats that list none, as a JSON array of function definitions");
   keys.add(
-      "thinking", &thinking,
+      kOwn, "thinking", &thinking,
       "whether prompts ask a reasoning model to think first. auto: if the data has reasoning, and in evaluation and GRPO as the "
       "model was fine-tuned; false also leaves the data's reasoning out; template: the chat template's default; verbatim: "
       "chats as the template renders finished ones, as in runs of earlier releases",
       one_of({"auto", "true", "false", "template", "verbatim"}));
-  keys.add("train_on", &train_on,
+  keys.add(kOwn, "train_on", &train_on,
            "instruct, chat and preference: which tokens to learn. assistant: everything the assistant says; last: only its last "
            "message; all: the whole text",
            one_of({"assistant", "last", "all"}));
-  keys.add("packing", &packing,
+  keys.add(kOwn, "packing", &packing,
            "how documents fill sequences. concat: one after the other, split where a sequence ends; greedy: whole "
            "documents in their shuffled order, so that a step is a random sample; first_fit and best_fit: less padding, but "
            "best_fit groups documents by length, which harms small batches; none: one document per sequence",
            one_of({"concat", "greedy", "first_fit", "best_fit", "none"}));
-  keys.add("overlong", &overlong,
+  keys.add(kOwn, "overlong", &overlong,
            "unless packing is concat: what to do with documents of more than seq_len + 1 tokens. split: train on the pieces "
            "separately; truncate: keep the beginning; drop: leave them out; auto: split texts, truncate prompts and chats",
            one_of({"auto", "split", "truncate", "drop"}));
-  keys.add("add_bos", &add_bos,
+  keys.add(kWithTemplate, "add_bos", &add_bos,
            "text and instruct: put a begin-of-text token before each document; auto: if the tokenizer has one, unless its "
            "tokenizer_config.json says add_bos_token: false",
            one_of({"auto", "true", "false"}));
-  keys.add("add_eos", &add_eos, "text and instruct: put an end-of-text token after each document");
-  keys.add("shuffle", &shuffle, "shuffle the documents in each epoch; debug.seed decides the order");
-  keys.add("epochs", &epochs,
+  keys.add(kOwn, "add_eos", &add_eos, "text and instruct: put an end-of-text token after each document");
+  keys.add(kOwn, "shuffle", &shuffle, "shuffle the documents in each epoch; debug.seed decides the order");
+  keys.add(kOwn, "epochs", &epochs,
            "stop after this many passes over the data (in a mixture, over any one of the paths); 0: no limit; -1: by "
            "eval.find_length if that is on, "
            "else 2, or more for a small dataset",
            at_least(-1));
-  keys.add("small_dataset_epochs", &small_dataset_epochs,
+  keys.add(kOwn, "small_dataset_epochs", &small_dataset_epochs,
            "with epochs=-1 and without eval.find_length: the passes over a dataset of at most 200 steps, or as many as make 30 "
            "steps; 0: 2, or 6 if the examples average at most 12 target tokens",
            between(0, 30));
-  keys.add("streaming", &streaming,
+  keys.add(kOwn, "streaming", &streaming,
            "pre-training: fetch and tokenize the files while training, a window at a time, instead of all before the first step");
-  keys.add("streaming_window_mb", &streaming_window_mb,
+  keys.add(kOwn, "streaming_window_mb", &streaming_window_mb,
            "streaming: MB of files, as stored, whose documents are shuffled together; the "
            "cache holds the tokens of four",
            between(1, 1 << 20));
-  keys.add("reader_version", &reader_version,
+  keys.add(kForSameData, "reader_version", &reader_version,
            "how files and values are read; a run keeps its version. 3: an empty split cell means train, and no held-out exchange "
            "is trained on; "
            "from 2: class labels as names, lists as responses, merged cells "
            "filled, tool calls converted, stray files skipped; 1: none of these, as in runs of earlier releases. "
            "With dataset.outputs, it is at least 2",
            between(1, 3));
-  keys.add("prefetch", &prefetch, "steps of data to prepare in advance; a larger number hides a slow disk but takes memory",
+  keys.add(kOwn, "prefetch", &prefetch, "steps of data to prepare in advance; a larger number hides a slow disk but takes memory",
            between(1, 1024));
-  keys.add("cache_folder", &cache_folder, "folder for trained tokenizers and tokenized data, shared by all runs", {},
+  keys.add(kOwn, "cache_folder", &cache_folder, "folder for trained tokenizers and tokenized data, shared by all runs", {},
            Saved::kAbsolutePath);
   keys.set_affects(Affects::kLength, {"epochs"});
   keys.set_affects(Affects::kResults, {"constrain_copies", "output_kinds"});
@@ -351,7 +357,7 @@ void ValidationConfig::declare(KeyTable& keys) {
   keys.add("max_examples", &max_examples,
            "lower validation.share so that about this many examples are held out at most; 0: no limit", at_least(0));
   keys.add(
-      "split_by", &split_by,
+      InChild::kForTables, "split_by", &split_by,
       "prompt_hash: a hash of the prompt decides, so the held-out set survives edits of the file; row_hash, a table's default, "
       "also survives another choice of inputs. The others go by position in the file: prompt_text keeps equal prompts together, "
       "prompt only those with equal tokens, and position none",

@@ -1,6 +1,7 @@
 // The key table as people read it: --help and docs/config.md.
 #include "rhea/config/help/help.h"
 
+#include "rhea/config/child_keys.h"
 #include "rhea/config/help/guides.h"
 #include "rhea/core/printable.h"
 #include "rhea/core/text.h"
@@ -175,6 +176,11 @@ std::string options_help(const KeyTable& keys, const HelpOptions& options) {
 std::string requested_help(KeyTable& keys, const Program& program, std::span<const std::string> arguments,
                            const HelpOptions& options) {
   KeyTable applicable = applicable_keys(keys, options.own_rules);
+  for (const Key& key : applicable.keys()) {
+    if (const std::string_view note = child_run_note(keys, key); !note.empty()) {
+      applicable.require_key(key.section, key.name, "").help += fmt::format(". {}", note);
+    }
+  }
   if (const std::string topic = help_topic(arguments); !topic.empty()) {
     return help_of_topic(applicable, topic);
   }

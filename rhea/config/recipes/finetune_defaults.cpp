@@ -8,6 +8,7 @@
 #include <cmath>
 #include <map>
 
+#include "rhea/config/child_keys.h"
 #include "rhea/config/rules/rules.h"
 #include "rhea/config/run_config.h"
 #include "rhea/config/spec/resolve.h"
@@ -70,20 +71,18 @@ bool is_asked_for(const KeyTable& keys, std::string_view name) {
 
 // The parent is not asked again when a run resumes: it may have been trained further.
 void keep_inherited_settings(FinetuneConfig& config, const KeyTable& keys, const EarlierRuns& earlier) {
-  keep_derived(keys, earlier,
-               {"dataset.inputs", "dataset.outputs", "dataset.constrain_copies", "dataset.column_map", "dataset.format",
-                "dataset.prompt_template", "dataset.add_bos", "dataset.system_prompt", "dataset.tools",
-                "dataset.chat_template_kwargs", "dataset.split"});
+  for (const Key& key : keys.keys()) {
+    if (is_inherited(keys, key)) {
+      keep_derived(keys, earlier, {key.full_name()});
+    }
+  }
+  keep_derived(keys, earlier, {"dataset.split"});
   if (config.validation.path.empty()) {
     keep_derived(keys, earlier, {"validation.split", "validation.path"});
   }
-  if (!earlier.saved || config.dataset.format != "prompt") {
-    return;
+  if (earlier.saved && config.dataset.format == "prompt") {
+    inherit_keys(InChild::kForChats, earlier.saved->dataset, keys, config.dataset);
   }
-  const DatasetConfig& source = earlier.saved->dataset;
-  set_default(keys, "dataset.system_prompt", config.dataset.system_prompt, source.system_prompt);
-  set_default(keys, "dataset.tools", config.dataset.tools, source.tools);
-  set_default(keys, "dataset.chat_template_kwargs", config.dataset.chat_template_kwargs, source.chat_template_kwargs);
 }
 
 // Explicit training.steps wins over the default epochs. A run that began with them keeps them.
@@ -151,7 +150,7 @@ void resolve_data_order(FinetuneConfig& config, const KeyTable& keys, const std:
   if (earlier && earlier->dataset.packing == "best_fit" && dataset.packing == "greedy") {
     set_default(keys, "dataset.packing", dataset.packing, earlier->dataset.packing);
   }
-  if (earlier && config.dependent_defaults.finds_length && !dataset.outputs.empty() && dataset.packing != "concat") {
+  if (earlier && !dataset.outputs.empty() && dataset.packing != "concat") {
     set_default(keys, "dataset.swap_values", dataset.swap_values, earlier->dataset.swap_values);
   }
 }
@@ -260,7 +259,7 @@ void resolve_settings(FinetuneConfig& config, const KeyTable& keys, const Earlie
   resolve_data_order(config, keys, earlier.position);
   resolve_validation(config, keys, saved);
   if (earlier.parent) {  // with another split or reader, the run would hold out examples that were trained on
-    set_default(keys, "dataset.reader_version", config.dataset.reader_version, earlier.parent->dataset.reader_version);
+    inherit_keys(InChild::kForSameData, earlier.parent->dataset, keys, config.dataset);
     set_default(keys, "validation.split_by", config.validation.split_by, earlier.parent->validation.split_by);
   }
   resolve_epochs(config, keys, saved);

@@ -1,11 +1,12 @@
 // What a run takes from the checkpoint that it loads, and from the model that it starts from.
 
+#include "rhea/config/child_keys.h"
+#include "rhea/config/pretrain_config.h"
 #include "rhea/config/run_config.h"
 #include "rhea/config/spec/resolve.h"
 #include "rhea/config/spec/upgrade.h"
 
 #include <algorithm>
-#include <array>
 
 namespace rhea {
 namespace {
@@ -52,6 +53,40 @@ void keep_reading_rules(KeyTable& keys, const DatasetConfig& saved, const std::s
   }
 }
 
+void inherit_model(TrainConfig& config, const KeyTable& keys, const RunSpec& loaded) {
+  auto* pretrain = dynamic_cast<PretrainConfig*>(&config);
+  if (pretrain != nullptr && loaded.settings.contains("model.flavor")) {
+    ModelConfig saved;
+    read_saved_config(saved, loaded);
+    inherit_keys(InChild::kFromCheckpoint, saved, keys, pretrain->model);
+  }
+}
+
+// Outputs alone leave the inputs open.
+bool gives_columns(const KeyTable& keys) {
+  return keys.is_given("dataset.text_key") || std::ranges::any_of(keys.keys(), [&keys](const Key& key) {
+           return key.is_given && keys.in_child(key) == InChild::kWithColumns && key.name != "outputs";
+         });
+}
+
+// Returns a config with the parent's columns as they apply to this dataset, if any do.
+std::optional<DatasetConfig> offered_columns(const DatasetConfig& trained, const DatasetConfig& dataset) {
+  DatasetConfig offered;
+  if (const auto table = trained_table(trained); table && (dataset.format == "auto" || dataset.format == "chat")) {
+    offered.inputs = table->inputs;
+    offered.outputs = table->output_names();
+    return offered;
+  }
+  offered.column_map = spec_of(trained).parent_column_map;
+  if (!offered.column_map.empty() && !has_pairs(dataset)) {
+    return offered;
+  }
+  const bool has_same_format = dataset.format == trained.format || (dataset.format == "auto" && !has_pairs(trained)) ||
+                               (dataset.format == "prompt" && trained.format == "chat");
+  const bool has_columns = trained.inputs.empty() && (names_columns(trained) || trained.format == "instruct");
+  return has_same_format && has_columns ? std::optional(trained) : std::nullopt;
+}
+
 }  // namespace
 
 void adopt_loaded_run(TrainConfig& config, KeyTable& keys, const LoadedRun& loaded) {
@@ -59,6 +94,7 @@ void adopt_loaded_run(TrainConfig& config, KeyTable& keys, const LoadedRun& load
   if (loaded.spec != nullptr) {
     DatasetConfig saved;
     read_saved_config(saved, *loaded.spec);
+    inherit_model(config, keys, *loaded.spec);
     if (loaded.resumes) {
       keep_reading_rules(keys, saved, loaded.spec->config.path.string());
       keep_earlier_arithmetic(keys, *loaded.spec);
@@ -77,32 +113,14 @@ void adopt_loaded_run(TrainConfig& config, KeyTable& keys, const LoadedRun& load
 }
 
 std::optional<DatasetConfig> with_parent_columns(DatasetConfig dataset, const KeyTable& keys, const ParentModel& parent) {
-  constexpr std::array kColumnKeys = {"dataset.inputs", "dataset.column_map", "dataset.prompt_template", "dataset.text_key"};
-  const bool is_chosen = std::ranges::any_of(kColumnKeys, [&keys](const char* name) { return keys.is_given(name); });
-  const DatasetConfig& trained = parent.dataset;
-  if (is_chosen || names_columns(dataset)) {
+  const std::optional<DatasetConfig> offered = offered_columns(parent.dataset, dataset);
+  if (!offered || gives_columns(keys) || names_columns(dataset)) {
     return std::nullopt;
   }
-  const std::optional<TableSpec> table = trained_table(trained);
-  if (table && (dataset.format == "auto" || dataset.format == "chat")) {
-    dataset.inputs = table->inputs;
-    dataset.outputs = table->output_names();
-    return dataset;
-  }
-  if (const DatasetSpec spec = spec_of(trained); !spec.parent_column_map.empty() && !has_pairs(dataset)) {
-    dataset.column_map = spec.parent_column_map;
-    return dataset;
-  }
-  const bool has_same_format = dataset.format == trained.format || (dataset.format == "auto" && !has_pairs(trained)) ||
-                               (dataset.format == "prompt" && trained.format == "chat");
-  if (!has_same_format || !(names_columns(trained) || trained.format == "instruct")) {
-    return std::nullopt;
-  }
-  dataset.column_map = trained.column_map;
-  dataset.prompt_template = trained.prompt_template;
-  if (trained.format == "instruct") {
-    dataset.format = trained.format;
-    set_default(keys, "dataset.add_bos", dataset.add_bos, trained.add_bos);
+  inherit_keys(InChild::kWithColumns, *offered, keys, dataset);
+  if (offered->format == "instruct") {
+    dataset.format = offered->format;  // also in place of a given "auto"
+    inherit_keys(InChild::kWithTemplate, *offered, keys, dataset);
   }
   return dataset;
 }
@@ -122,23 +140,23 @@ void inherit_table(FinetuneConfig& config, const KeyTable& keys, const ParentMod
   if (config.dataset.outputs.empty()) {
     return;
   }
-  set_default(keys, "dataset.constrain_copies", config.dataset.constrain_copies, parent.dataset.constrain_copies);
+  DatasetConfig offered = parent.dataset;
+  offered.output_kinds.clear();  // the table hands them on, for the columns that stay
+  inherit_keys(InChild::kForTables, offered, keys, config.dataset);
+  if (config.dataset.outputs == offered.outputs || std::ranges::is_permutation(config.dataset.outputs, table->output_names())) {
+    inherit_keys(InChild::kForSameOutputs, offered, keys, config.dataset);
+  }
   if (!parent.split_by.empty() && !refines_task(parent.dataset)) {
     set_default(keys, "validation.split_by", config.validation.split_by, parent.split_by);
   }
 }
 
 void inherit_prompt(DatasetConfig& dataset, const KeyTable& keys, const ParentModel& parent) {
-  const auto inherit = [&](std::string_view name, std::string DatasetConfig::* setting) {
-    if ((dataset.*setting).empty()) {  // else it is a recipe's own default
-      set_default(keys, name, dataset.*setting, parent.dataset.*setting);
-    }
-  };
-  inherit("dataset.system_prompt", &DatasetConfig::system_prompt);
-  inherit("dataset.tools", &DatasetConfig::tools);
-  if (dataset.chat_template.empty()) {  // another one may not read them
-    inherit("dataset.chat_template_kwargs", &DatasetConfig::chat_template_kwargs);
+  DatasetConfig offered = parent.dataset;
+  if (!dataset.chat_template.empty()) {
+    offered.chat_template_kwargs.clear();  // another template may not read them
   }
+  inherit_keys(InChild::kForChats, offered, keys, dataset);
 }
 
 // The survey compares the keys of two tables.

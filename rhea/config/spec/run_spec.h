@@ -21,7 +21,7 @@ struct RunSpec {
   SavedSettings implied = {};   // what the run had for the keys that its release lacked
   SavedSettings derived = {};   // the defaults that were resolved for it
   DatasetSpec data = {};
-  std::map<std::string, std::int64_t> architecture = {};  // the model's sizes by name
+  std::map<std::string, std::int64_t> architecture = {};  // the sizes that the model's tensors do not show
 
   // Returns a value as TOML; empty if the run has no such key.
   [[nodiscard]] std::string setting(const std::string& name) const;

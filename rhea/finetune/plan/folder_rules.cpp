@@ -1,6 +1,7 @@
 #include "rhea/finetune/plan/folder_rules.h"
 
 #include "rhea/checkpoint/index.h"
+#include "rhea/config/child_keys.h"
 #include "rhea/config/finetune_config.h"
 #include "rhea/config/run_config.h"
 #include "rhea/core/error.h"
@@ -18,10 +19,7 @@ namespace fs = std::filesystem;
 // The base itself is compared when the checkpoint is loaded: it may have moved.
 void require_same_adapter(const TrainConfig& config_before, const FinetuneConfig& now, const std::string& folder,
                           std::string_view advice) {
-  const auto& before = dynamic_cast<const FinetuneConfig&>(config_before);
-  const LoraConfig &a = before.adapter, &b = now.adapter;
-  if (a.kind != b.kind || a.rank != b.rank || a.targets != b.targets || a.alpha != b.alpha ||
-      a.rank_stabilized != b.rank_stabilized || a.train_tokens != b.train_tokens || before.model.quantize != now.model.quantize) {
+  if (!differing_keys(InChild::kMustMatch, keys_of(config_before), keys_of(now)).empty()) {
     fail_usage("{} holds a run that trains something else ({}): {}", folder, changes_of_model(config_before, now, "adapter"),
                advice);
   }

@@ -1,5 +1,6 @@
 #include "rhea/finetune/plan/parent_model.h"
 
+#include "rhea/checkpoint/index.h"
 #include "rhea/config/run_config.h"
 #include "rhea/core/log.h"
 #include "rhea/core/log_filter.h"
@@ -32,6 +33,12 @@ std::optional<ParentModel> parent_of_source(Pretrained source, const std::shared
                      .split_by = holds_out_examples(description.validation) ? description.validation.split_by : "",
                      .records_examples = !checkpoint_behind(source.name, *runs).empty()};
   copy_prompt_settings(source, parent.dataset);
+  if (source.chat_date.empty()) {
+    parent.dataset.chat_date = DatasetConfig().chat_date;
+  }
+  if (!description.run.empty() && runs->read(description.run / kConfigName)->derived.contains("dataset.swap_values")) {
+    parent.dataset.swap_values = 0;  // nobody asked for it
+  }
   return parent;
 }
 

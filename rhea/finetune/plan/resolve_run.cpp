@@ -1,5 +1,6 @@
 #include "rhea/finetune/plan/resolve_run.h"
 
+#include "rhea/config/child_keys.h"
 #include "rhea/config/pretrain_config.h"
 #include "rhea/config/spec/earlier_runs.h"
 #include "rhea/core/log.h"
@@ -22,13 +23,36 @@ bool takes_rate_from_model(const FinetuneConfig& config) {
   return has_model && config.optimizer.lr == config.dependent_defaults.lora_lr;
 }
 
-void inherit_history(FinetuneConfig& config, const KeyTable& keys, const ParentModel& parent) {
-  DatasetSpec spec = spec_of(config.dataset);
-  DatasetConfig detected = config.dataset;
-  detected.format = name_of(spec.format);
-  if (uses_chat_template(detected)) {
-    inherit_prompt(config.dataset, keys, parent);
+// The teacher gets the student's prompts.
+void warn_of_other_teacher_prompts(DatasetConfig teacher, DatasetConfig student) {
+  const ChangedSettings changes = differing_keys(InChild::kForChats, key_table_of(teacher), key_table_of(student));
+  if (!changes.empty()) {
+    log_warning("distill.teacher is prompted with other settings than in its own training: {}", describe(changes));
   }
+}
+
+void inherit_prompts(DatasetConfig& dataset, const KeyTable& keys, const std::optional<ParentModel>& teacher,
+                     const std::optional<ParentModel>& parent) {
+  DatasetConfig detected = dataset;
+  detected.format = name_of(spec_of(dataset).format);
+  if (!uses_chat_template(detected)) {
+    return;
+  }
+  if (teacher) {
+    ParentModel offered = *teacher;
+    offered.dataset.chat_template_kwargs.clear();  // the student's template may not read them
+    inherit_prompt(dataset, keys, offered);
+  }
+  if (parent) {
+    inherit_prompt(dataset, keys, *parent);
+  }
+  if (teacher) {
+    warn_of_other_teacher_prompts(teacher->dataset, dataset);
+  }
+}
+
+void inherit_history(FinetuneConfig& config, const ParentModel& parent) {
+  DatasetSpec spec = spec_of(config.dataset);
   if (refines_task(config.dataset) && config.dataset.column_map.empty() && !has_prompt_template(parent.dataset)) {
     const DatasetConfig& trained = parent.dataset;
     const bool maps_chats = !trained.column_map.empty() && !trained.format.starts_with("preference");
@@ -58,8 +82,9 @@ void resolve_new_finetune(FinetuneConfig& config, const KeyTable& keys, const Ea
   if (!earlier.position && adopt_own_splits(config, keys)) {
     survey_dataset(config.dataset);
   }
+  inherit_prompts(config.dataset, keys, teacher, parent);
   if (parent) {
-    inherit_history(config, keys, *parent);
+    inherit_history(config, *parent);
   }
 }
 

@@ -1,9 +1,11 @@
 #include "rhea/train/run/complete_spec.h"
 
+#include "rhea/config/child_keys.h"
 #include "rhea/config/pretrain_config.h"
 #include "rhea/config/run_config.h"
 #include "rhea/config/spec/run_spec.h"
 #include "rhea/config/train_config.h"
+#include "rhea/core/log.h"
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/data/table/table_dataset.h"
 #include "rhea/models/model.h"
@@ -12,36 +14,41 @@
 #include "rhea/train/run_folder.h"
 #include "rhea/train/training_state.h"
 
+#include <fmt/ranges.h>
+
 namespace rhea {
 namespace {
 
-std::map<std::string, std::int64_t> architecture_of(const ModelShape& shape) {
-  return {{"dim", shape.dim},           {"layers", shape.layers},         {"heads", shape.heads},
-          {"kv_heads", shape.kv_heads}, {"hidden_dim", shape.hidden_dim}, {"vocab_size", shape.vocab_size}};
-}
+constexpr const char* kHeadsName = "heads";
 
-// The same tensors can be divided into other heads.
-void require_same_architecture(const RunSpec& saved, const RunSpec& now, const std::string& folder) {
-  for (const auto& [name, size] : now.architecture) {
-    if (saved.architecture.contains(name) && saved.architecture.at(name) != size) {
-      fail_usage("{} holds a model with {} = {}, but this one has {}: keep its shape, or start anew in another job.dump_folder",
-                 folder, name, saved.architecture.at(name), size);
-    }
+// The same tensors can be divided into other heads, which no key shows if a recipe builds its own model.
+void require_same_heads(const RunSpec& saved, std::int64_t heads, const std::string& folder) {
+  if (saved.architecture.contains(kHeadsName) && saved.architecture.at(kHeadsName) != heads) {
+    fail_usage("{} holds a model with heads = {}, but this one has {}: keep its shape, or start anew in another job.dump_folder",
+               folder, saved.architecture.at(kHeadsName), heads);
   }
 }
 
-// Equal tensors may mean another model: a config.json and a flavor even order the numbers of a head differently.
-void require_same_json(const RunSpec& saved, const TrainConfig& config, const std::string& folder) {
+// Equal tensors may mean another model, and other values the same one: model.dim=0 stands for the flavor's.
+void require_matching_keys(const RunSpec& saved, const TrainConfig& config, const std::string& folder) {
   const auto* now = dynamic_cast<const PretrainConfig*>(&config);
   if (now == nullptr || now->model.custom || !saved.settings.contains("model.flavor")) {
     return;
   }
   ModelConfig model;
   read_saved_config(model, saved);
+  const KeyTable saved_keys = key_table_of(model);
   PretrainConfig before = *now;
-  before.model.config = model.config;
+  copy_keys(InChild::kMustMatch, saved_keys, key_table_of(before.model), [](const Key& /*key*/) { return true; });
   if (configured_model_args(before) != configured_model_args(*now)) {
-    fail_usage("{} holds a model with another model.config: keep it, or start anew in another job.dump_folder", folder);
+    std::vector<std::string> names;
+    std::ranges::transform(differing_keys(InChild::kMustMatch, saved_keys, keys_of(*now)), std::back_inserter(names),
+                           &ChangedSetting::name);
+    fail_usage("{} holds a model with another {}: keep it, or start anew in another job.dump_folder", folder,
+               fmt::join(names, " and "));
+  }
+  if (const ChangedSettings changes = differing_keys(InChild::kFromCheckpoint, saved_keys, keys_of(*now)); !changes.empty()) {
+    log_warning("the weights of {} now run with {}, and need training to adapt", folder, describe(changes));
   }
 }
 
@@ -92,12 +99,12 @@ void complete_spec(const RunFolder& folder, const TrainConfig& config, const Tra
   if (config.dataset.epochs < 0 && !state.loader.is_streaming()) {
     spec.data.epochs = choose_epochs(config.dataset, state.loader.corpora(), state.loader.options());
   }
-  spec.architecture = architecture_of(state.model.shape());
+  spec.architecture = {{kHeadsName, state.model.shape().heads}};
   const StartingPoint& start = folder.start();
   if (const auto saved = start.checkpoints.empty() ? nullptr : find_saved_run(config.job, start.checkpoints.front())) {
     const std::string& source = start.resumes ? config.job.dump_folder : config.checkpoint.initial_load_path;
-    require_same_architecture(*saved, spec, source);
-    require_same_json(*saved, config, source);
+    require_same_heads(*saved, state.model.shape().heads, source);
+    require_matching_keys(*saved, config, source);
   }
 }
 
