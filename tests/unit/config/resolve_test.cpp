@@ -1,6 +1,7 @@
 #include "rhea/config/spec/resolve.h"
 
 #include "rhea/config/parse.h"
+#include "rhea/config/pretrain_config.h"
 #include "rhea/config/recipes/dpo_config.h"
 #include "rhea/config/spec/upgrade.h"
 #include "rhea/core/json_view.h"
@@ -86,6 +87,55 @@ TEST(Resolve, AChildTakesWhatItsUserLeavesOpen) {
 
   const Resolving other({"dataset.column_map=prompt=q"});
   EXPECT_FALSE(with_parent_columns(other.config.dataset, other.keys, ticket_model()));
+}
+
+TEST(Resolve, EveryKeyOfTheDataAndTheModelSaysWhatAChildDoesWithIt) {
+  PretrainConfig pretrain;
+  SftConfig finetune;
+  for (const KeyTable& keys : {key_table_of(pretrain), key_table_of(finetune)}) {
+    for (const Key& key : keys.keys()) {
+      if (key.section == "dataset" || key.section == "model" || key.section == "adapter") {
+        EXPECT_TRUE(keys.in_child(key)) << "declare " << key.full_name() << " with an InChild";
+      }
+    }
+  }
+}
+
+TEST(Resolve, SwappingIsInheritedOnlyForTheSameOutputs) {
+  ParentModel parent = ticket_model();
+  parent.dataset.swap_values = 0.5;
+  const auto swapped = [&parent](const std::vector<std::string>& settings) {
+    Resolving child(settings);
+    inherit_table(child.config, child.keys, parent);
+    return child.config.dataset.swap_values;
+  };
+  EXPECT_EQ(swapped({"dataset.outputs=team"}), 0.5);
+  EXPECT_EQ(swapped({"dataset.outputs=team", "dataset.swap_values=0"}), 0);
+  EXPECT_EQ(swapped({"dataset.outputs=city"}), 0);
+}
+
+TEST(Resolve, ARecipesOwnDefaultIsNotReplaced) {
+  Resolving child;
+  child.config.dataset.system_prompt = "Be brief.";
+  inherit_prompt(child.config.dataset, child.keys, ticket_model());
+  EXPECT_EQ(child.config.dataset.system_prompt, "Be brief.");
+}
+
+TEST(Resolve, TheRopeBaseComesFromTheCheckpointUnlessItIsGiven) {
+  RunSpec saved{.config = {.path = "config.toml", .text = "[model]\nflavor = '1B'\nrope_theta = 100.0\n"}};
+  saved.settings = read_toml_values("config.toml", saved.config.text);
+  const auto theta = [&saved](const std::vector<std::string>& settings, bool resumes) {
+    PretrainConfig config;
+    KeyTable keys = key_table_of(config);
+    apply_overrides(keys, settings);
+    adopt_loaded_run(config, keys, {.spec = std::make_shared<const RunSpec>(saved), .resumes = resumes});
+    return config.model.rope_theta;
+  };
+  for (const bool resumes : {false, true}) {
+    EXPECT_EQ(theta({}, resumes), 100);
+    EXPECT_EQ(theta({"model.rope_theta=7"}, resumes), 7);
+    EXPECT_EQ(theta({"model.rope_theta=0"}, resumes), 0);
+  }
 }
 
 TEST(RunSpecFile, ReadsBackWhatItWrites) {
