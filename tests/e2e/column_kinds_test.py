@@ -15,7 +15,6 @@ from tiny_base import require_error, warnings_of
 KINDS = {"team": "label", "tags": "set", "id": "copy", "sum": "amount", "say": "prose"}
 WORDS = ["we", "do", "go", "so", "up", "on", "it", "us", "my"]
 LEARN = ["adapter.kind=none", "optimizer.lr=4e-3", "optimizer.beta2=0.95", "training.steps=150"]
-MAX_NEW_TOKENS = 128  # by default, scoring cuts a runaway response off sooner than predict, and says so
 
 
 @pytest.fixture(autouse=True)
@@ -90,13 +89,13 @@ def test_an_independent_scorer_agrees(seed):
         rows[index]["team"] = "law"
     test = write_rows("test.csv", random_rows(draw, range(300, 340)))
     columns = ["dataset.inputs=text", f"dataset.outputs={','.join(outputs)}", f"validation.path={test}"]
-    log = train("run", "base", write_rows("t.csv", rows), *columns, *LEARN, f"eval.max_new_tokens={MAX_NEW_TOKENS}")
+    log = train("run", "base", write_rows("t.csv", rows), *columns, *LEARN)
     assert warnings_of(log, f't.csv:{dirty + 2}: the column "team"')
     assert f"{len(rows) - 160} of {len(rows)} rows repeat" in log.stderr
     kinds = {name: rule["kind"] for name, rule in read_json("run/table_schema.json")["kinds"].items()}
     assert kinds == {name: KINDS[name] for name in outputs}
 
-    rhea("predict", "run", f"dataset.path={test}", f"predict.max_new_tokens={MAX_NEW_TOKENS}", "--output", "out.csv")
+    rhea("predict", "run", f"dataset.path={test}", "--output", "out.csv")
     expected, right = score(read_rows("out.csv"), outputs, statistics.median(float(row["sum"]) for row in rows))
     results = read_json("run/eval/results.json")
     model = results["models"][-1]

@@ -4,6 +4,7 @@ import contextlib
 import json
 import pathlib
 import shlex
+import tomllib
 
 import pytest
 from grpo_setup import write_records
@@ -138,3 +139,25 @@ def test_numbers_that_are_saved_again_are_the_same_rows(tmp_path):
     assert scored_rows(tmp_path / "b/eval") == scored_rows(tmp_path / "a/eval")
     assert warnings_of(evaluate(tmp_path / "a", "dataset.path=b.csv"), "trained on 90 of these 100")
     assert warnings_of(train(tmp_path / "c", tmp_path / "a", "b.csv", "dataset.inputs=x", "dataset.outputs=team"), "not checked")
+
+
+def test_a_student_is_prompted_as_its_teacher_was(tmp_path):
+    def distill(run, *settings):
+        result = train(tmp_path / run, "base", "batch.csv", "distill.teacher=parent", *settings, recipe="distill")
+        return read_json(tmp_path / run / "adapter/rhea.json")["system_prompt"], bool(warnings_of(result, "teacher is prompted"))
+
+    assert distill("same") == ("Go", False)
+    assert distill("other", "dataset.system_prompt=Stop") == ("Stop", True)
+
+
+def test_only_swapping_that_was_asked_for_is_handed_down():
+    def swapping(run, model, *settings):
+        train(run, model, "batch.csv", "eval.enable=false", *settings)
+        return tomllib.loads(pathlib.Path(run, "config.toml").read_text())["dataset"]["swap_values"]
+
+    assert swapping("asked", "parent", *COLUMNS, "dataset.swap_values=0.8") == 0.8
+    assert swapping("second", "asked") == swapping("second", "asked", "training.steps=3") == swapping("third", "second") == 0.8
+    spec = read_json("asked/run_spec.json")
+    spec["derived"]["dataset.swap_values"] = "0.8"  # as release 51d3e38b saved its default
+    pathlib.Path("asked/run_spec.json").write_text(json.dumps(spec))
+    assert swapping("unasked", "asked") == 0

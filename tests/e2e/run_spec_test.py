@@ -57,10 +57,10 @@ def test_a_wrapped_dpo_config_follows_the_data_and_a_released_recipe_does_not(tm
 
 
 def opened_files(log, *arguments):
-    """Counts the files that the trainer's process opens to read."""
+    """Counts the files that the program behind the launcher opens to read."""
     command = ["strace", "-f", "--seccomp-bpf", "-z", "-e", "trace=openat,execve", "-o", log, BIN / "rhea", *arguments]
     subprocess.run(command, check=True, capture_output=True)
-    return collections.Counter(re.findall(r'"(.*)", O_RDONLY', log.read_text().partition(f'execve("{BIN}/rhea-finetune')[2]))
+    return collections.Counter(re.findall(r'"(.*)", O_RDONLY', log.read_text().partition(f'execve("{BIN}/rhea-')[2]))
 
 
 def test_the_table_and_the_saved_run_are_read_once(tmp_path):
@@ -71,6 +71,29 @@ def test_the_table_and_the_saved_run_are_read_once(tmp_path):
     for name in "config.toml", "run_spec.json":
         assert opened[f"traced/{name}"] == 1
         assert sum(count for path, count in opened.items() if path.endswith(name)) == 3  # the checkpoint's, and its checksum
+
+
+def test_a_command_reads_the_run_of_its_model_once(tmp_path):
+    run = tmp_path / "run"
+    train(run, "base", write_tickets("own.csv", range(40)), *COLUMNS)
+    new = f"dataset.path={write_tickets('new.csv', range(50, 70))}"
+    for command in [
+        ["eval", run, "dataset.cache_folder=cache", f"eval.output={tmp_path}/scores"],
+        ["predict", run, new, "--output", tmp_path / "out.csv"],
+        ["export", run, tmp_path / "out.gguf", "--type", "Q8_0"],
+        [
+            "finetune",
+            f"model.path={run}",
+            new,
+            *QUIET,
+            "training.steps=1",
+            "eval.enable=false",
+            f"job.dump_folder={tmp_path}/child",
+        ],
+    ]:
+        opened = [pathlib.Path(path).resolve() for path in opened_files(tmp_path / "log", *command).elements()]
+        assert opened.count(run.resolve() / "config.toml") == 1, command
+        assert opened.count(pathlib.Path("own.csv").resolve()) <= 2, command  # the rows, and the tokenizer without a cache
 
 
 def test_a_resume_takes_the_saved_format_instead_of_detecting_it(tmp_path):

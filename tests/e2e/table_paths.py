@@ -47,7 +47,8 @@ def check_every_path(model, data, folder, name):
     scored = [example["outputs"][-1] for example in read_lines(folder / name / "examples.jsonl")]
     outputs, answers = ask_server(model, rows, folder)
     for row, output, (direct, parsed) in zip(rows, scored, answers, strict=True):
-        assert direct["cut_off"] == output.get("cut_off", False) == (parsed is None) == ("cut off" in (row["prediction_note"] or ""))
+        assert direct["cut_off"] == (parsed is None) == ("cut off" in (row["prediction_note"] or ""))
+        assert output.get("cut_off", False) == direct["cut_off"]
         if parsed is None:
             continue
         confidences = [direct["confidence"], parsed.pop("confidence"), output["confidence"]]
