@@ -7,10 +7,9 @@
 #include "rhea/core/log_filter.h"
 #include "rhea/data/loader/trained_examples.h"
 #include "rhea/data/resolved_dataset.h"
-#include "rhea/data/table/derive_schema.h"
-#include "rhea/data/table/file_columns.h"
 #include "rhea/data/table/table_dataset.h"
 #include "rhea/eval/common_examples.h"
+#include "rhea/eval/constraints/forbidden_answers.h"
 #include "rhea/eval/matching/json_answer.h"
 #include "rhea/eval/run_data.h"
 #include "rhea/eval/run_settings.h"
@@ -138,7 +137,7 @@ Candidate build_candidate(const std::string& name, const DescribedModel& model, 
     declare_column_kinds(candidate.task, config.eval, config.dataset);
   }
   if (const auto table = trained_table(config.dataset); table && is_table(config.dataset)) {
-    warn_of_values_outside_sets(*table_records(config.dataset), with_file_columns(*table, config.dataset));
+    warn_of_forbidden_rows(config.dataset, *table, *candidate.tokenizer);
   }
   std::shared_ptr<const TaskOrigin>& built = candidate.task.matching.origin;
   TaskOrigin origin = built != nullptr ? *built : TaskOrigin{.dataset = config.dataset};

@@ -1,8 +1,6 @@
 #include "rhea/data/table/derive_schema.h"
 
-#include "rhea/chat/normalize/content_checks.h"
 #include "rhea/core/did_you_mean.h"
-#include "rhea/core/log.h"
 #include "rhea/core/lower_case.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/readers/split_records.h"
@@ -122,23 +120,6 @@ ColumnNames empty_inputs(const TableRecords& rows, const TableSchema& schema) {
     return !empty.empty();
   });
   return empty;
-}
-
-void warn_of_values_outside_sets(const TableRecords& rows, const TableSchema& schema) {
-  std::vector<OutputColumn> closed = schema.outputs;
-  std::erase_if(closed, [](const OutputColumn& column) { return column.type == CellType::kBoolean || column.values.empty(); });
-  rows.visit([&closed](const JsonView& record) {
-    std::erase_if(closed, [&record](const OutputColumn& column) {
-      const std::string cell = table_cell(record, column.name);
-      if (cell.empty() || is_spreadsheet_error(cell) || std::ranges::count(column.values, cell) > 0) {
-        return false;
-      }
-      log_warning("{}: the column {:?} has values that the model cannot write, such as {:?}, because no training row had them",
-                  record.file(), column.name, cell);
-      return true;
-    });
-    return !closed.empty();
-  });
 }
 
 void require_table_columns(const TableRecords& rows, const TableSchema& schema) {

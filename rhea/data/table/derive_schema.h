@@ -27,9 +27,6 @@ void require_table_columns(const TableRecords& rows, const TableSchema& schema);
 // Returns the input columns that have no value in any row.
 std::vector<std::string> empty_inputs(const TableRecords& rows, const TableSchema& schema);
 
-// Warns of the first value in each output that is outside the column's closed set.
-void warn_of_values_outside_sets(const TableRecords& rows, const TableSchema& schema);
-
 // Returns the closed outputs with those of their values that no row has.
 std::vector<OutputColumn> unseen_labels(const TableRecords& rows, const TableSchema& schema);
 
