@@ -84,6 +84,10 @@ void read_shared_keys(const JsonView& json, Description& description) {
       set_from_json(key, *value);
     }
   }
+  if (std::optional<TableSpec> table = trained_table(description.dataset); table && !description.dataset.output_kinds.empty()) {
+    table->mark_declared(description.dataset.output_kinds);
+    description.dataset.table_schema = table_spec_json(*table);
+  }
   description.validation.enable = description.validation.enable || json.has("validation.share");
   if (description.run.empty() && !description.recipe.empty()) {
     set_spec(description.dataset,

@@ -60,6 +60,14 @@ def test_a_finished_table_run_predicts_every_kind_of_column(workspace, model):
     assert predict_table(workspace, model, "again.csv") == near(expected_of(workspace, "parent"))
 
 
+def test_a_child_of_an_export_knows_which_kinds_were_declared(workspace):
+    workspace.rhea("export", "parent", "merged")
+    brief = ["dataset.path=more.csv", "training.steps=1", "validation.enable=false"]
+    workspace.rhea("finetune", *SHARED, *brief, "model.path=merged", "job.dump_folder=next")
+    kinds = read_json(workspace.folder / "next/table_schema.json")["kinds"]
+    assert {name for name, rule in kinds.items() if rule["declared"]} == {"tags", "fee", "code", "reply"}
+
+
 # With 8 bits, another CPU's order of sums can move a value to the next integer.
 @pytest.mark.parametrize(
     ("name", "tolerance"),
