@@ -156,6 +156,15 @@ TEST_F(Replies, ARowIsPromptedAsInTrainingAndComesBackAsCells) {
   }
 }
 
+TEST(ClientClass, ACopiedPriceIsANumberAndAGuessedSetKeepsItsOrder) {
+  TableSpec table{{.outputs = {{.name = "price"}, {.name = "tags"}}}};
+  table.rules["price"] = {.kind = ColumnKind::kCopy, .has_numbers = true};
+  table.rules["tags"] = {.kind = ColumnKind::kSet, .separator = "; "};
+  const auto client =
+      ClientClass::of_schema(body_with(R"("properties": {"price": {"type": "number"}, "tags": {"type": "array"}})").top(), table);
+  EXPECT_EQ(serialize(client.value().fill(table, {"12.50", "y; x; y"}, 1)), R"({"price":12.5,"tags":["y","x","y"]})");
+}
+
 TEST(ClientClass, ArrangesTheCellsIfItAllowsAllOfThem) {
   const TableSpec table{{.outputs = {{.name = "team", .may_be_empty = false, .values = {"law", "post"}},
                                      {.name = "n", .type = CellType::kInteger},
