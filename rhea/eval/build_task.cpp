@@ -3,6 +3,7 @@
 #include "rhea/chat/find_template.h"
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
+#include "rhea/data/loader/leaked_examples.h"
 #include "rhea/data/table/table_dataset.h"
 #include "rhea/eval/answer_lists.h"
 #include "rhea/eval/candidates.h"
@@ -100,6 +101,7 @@ Task build_corpus_task(const EvalConfig& config, const Pretrained& source, const
   if (config.held_out) {
     options = with_split(options, Split::kHeldOut, data, *config.held_out, dataset.corpora, tokenizer);
   }
+  exclude_records(dataset.corpora, spec_of(data).unscored_records, options);
   std::vector<std::int32_t> end_tokens = source.end_tokens;
   TaskConfig matching = config.task;
   if (format == "chat" || format == "prompt") {

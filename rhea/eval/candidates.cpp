@@ -5,6 +5,7 @@
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
 #include "rhea/core/log_filter.h"
+#include "rhea/data/loader/leaked_examples.h"
 #include "rhea/data/loader/trained_examples.h"
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/data/table/table_dataset.h"
@@ -37,15 +38,21 @@ std::optional<std::vector<bool>> trained_examples_of(const Candidate& candidate)
                                *candidate.tokenizer);
 }
 
-// Finds the rows of a table also under other columns, and in the training of the model's ancestors.
+// Finds the rows of a table also under other columns, and in the training of the model's ancestors. Finds the exchanges of
+// chats also in the history of a training record.
 std::int64_t count_trained_rows(const Candidate& candidate) {
   const TaskOrigin& origin = *candidate.task.matching.origin;
   const fs::path checkpoint = checkpoint_behind(candidate.name, *origin.model->runs);
-  if (!is_table(origin.dataset) || checkpoint.empty()) {
+  if (checkpoint.empty() || candidate.task.kind == TaskKind::kText || origin.corpora.empty()) {
     return 0;
   }
-  const HeldOutSet all{.corpora = origin.corpora, .options = {}};
-  const auto trained = trained_documents(all, read_trained_examples(checkpoint).value_or(TrainedExamples()), {});
+  const TrainedExamples record = read_trained_examples(checkpoint).value_or(TrainedExamples());
+  std::set<std::uint64_t> trained;
+  if (is_table(origin.dataset)) {
+    trained = trained_documents({.corpora = origin.corpora, .options = {}}, record, {});
+  } else if (origin.training != nullptr) {
+    trained = leaked_documents(origin.corpora, origin.training->all.matching.origin->corpora, record);
+  }
   std::int64_t count = 0;
   for (std::int64_t i = 0; i < candidate.task.size; ++i) {
     count += trained.contains(candidate.task.example(i, kUnlimitedContext).document_hash) ? 1 : 0;

@@ -50,6 +50,14 @@ EvalConfig on_validation_set(EvalConfig config, const Description& data) {
   return config;
 }
 
+void leave_out_leaked_records(DatasetConfig& dataset, const std::vector<Description>& models) {
+  DatasetSpec spec = spec_of(dataset);
+  for (const Description& model : models) {
+    std::ranges::copy(spec_of(model.dataset).leaked_records, std::back_inserter(spec.unscored_records));
+  }
+  set_spec(dataset, std::move(spec));
+}
+
 // The text of training examples, which recognizes them under other templates too.
 class TrainedTexts {
  public:
@@ -179,6 +187,7 @@ std::vector<EvalConfig> on_validation_sets(const EvalConfig& config, const std::
     if (!is_table(own.dataset) && has_same_files(own.dataset, first.dataset)) {
       own.held_out = first.held_out;  // examples that another run was trained on are left out later
     }
+    leave_out_leaked_records(own.dataset, descriptions);
   }
   return configs;
 }

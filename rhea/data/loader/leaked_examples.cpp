@@ -32,11 +32,15 @@ struct LeakedExamples {
   bool are_duplicates = false;  // of whole training records
 };
 
-LeakedExamples find_leaked_examples(const HeldOutSet& validation, const Corpora& training) {
+LeakedExamples find_leaked_examples(const HeldOutSet& validation, const Corpora& training,
+                                    const TrainedExamples* only = nullptr) {
   DataLoaderOptions options = validation.options;
   options.split = options.split == Split::kHeldOut ? Split::kTraining : Split::kAll;
   std::vector<PromptHashes> records;
   visit_examples_of_split(training, options, [&](const TokenCorpus& corpus, std::int64_t document) {
+    if (only != nullptr && !std::ranges::binary_search(only->hashes, document_hash(corpus, document))) {
+      return;
+    }
     if (PromptHashes record = corpus.prompt_hashes(document); !record.exchanges.empty()) {
       records.push_back(std::move(record));
     }
@@ -89,6 +93,10 @@ HeldOutSet without_leaked_examples(const HeldOutSet& validation, const Corpora& 
   }
   log_warning("{}, so their scores are too optimistic", finding);
   return validation;
+}
+
+std::set<std::uint64_t> leaked_documents(const Corpora& scored, const Corpora& training, const TrainedExamples& record) {
+  return find_leaked_examples({.corpora = scored, .options = {}}, training, &record).documents;
 }
 
 std::vector<std::uint64_t> excluded_records(const HeldOutSet& set) {

@@ -11,6 +11,9 @@ namespace rhea {
 // Throws UsageError if the training data's own split has no others, unless they are plain duplicates.
 HeldOutSet without_leaked_examples(const HeldOutSet& validation, const Corpora& training, bool keeps_all);
 
+// Returns the document_hash() of each such example. Only those documents of `training` count that the record has.
+std::set<std::uint64_t> leaked_documents(const Corpora& scored, const Corpora& training, const TrainedExamples& record);
+
 // Identifies the records that the set excludes, whatever their tokens.
 std::vector<std::uint64_t> excluded_records(const HeldOutSet& set);
 
