@@ -52,7 +52,9 @@ def workspace(tmp_path):
 @pytest.mark.parametrize("by", ["resume", "same_command"])
 def test_an_unfinished_run_ends_as_in_its_release(workspace, name, by):
     command = ["resume", name] if by == "resume" else [*UNFINISHED[name], f"job.dump_folder={name}"]
-    assert finish_run(workspace, name, *command) == near(expected_of(workspace, name))
+    found, expected = finish_run(workspace, name, *command), expected_of(workspace, name)
+    found["scores"] = {metric: found["scores"][metric] for metric in expected["scores"]}  # later releases add scores
+    assert found == near(expected)
 
 
 @pytest.mark.parametrize("model", ["parent", "parent/adapter"])
