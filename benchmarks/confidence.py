@@ -10,7 +10,6 @@ import argparse
 import csv
 import json
 import random
-import shutil
 from pathlib import Path
 
 import numpy as np
@@ -58,27 +57,29 @@ def train(task: Task, held_out: list[Row], epochs: int, folder: Path) -> None:
     print(f"trained in {run.cpu_seconds:.0f} CPU seconds")
 
 
-def without_calibration(adapter: Path, copy: Path) -> Path:
-    shutil.copytree(adapter, copy, dirs_exist_ok=True)
-    provenance = json.loads((copy / "rhea.json").read_text(encoding="utf-8"))
-    del provenance["description"]["result.calibration"]
-    (copy / "rhea.json").write_text(json.dumps(provenance), encoding="utf-8")
-    return copy
+def raw_confidence(calibrated: np.ndarray, run: Path) -> np.ndarray:
+    """Inverts the run's curve, which saves predicting twice."""
+    description = json.loads((run / "adapter/rhea.json").read_text(encoding="utf-8"))["description"]
+    curve = description["result.calibration"]["curves"]["response"]
+    largest_rise = 3
+    logits = -np.log(1 / calibrated.clip(1e-5, 1 - 1e-5) - 1)
+    raw_logits = np.maximum((logits - curve["intercept"]) / curve["slope"], logits - largest_rise)
+    return np.asarray(1 / (1 + np.exp(-raw_logits)))
 
 
-def predict(task: Task, model: Path, folder: Path) -> tuple[np.ndarray, np.ndarray]:
+def predict(task: Task, folder: Path) -> tuple[np.ndarray, np.ndarray]:
     """Returns each test row's confidence, and whether it is right."""
-    output = folder / f"{model.name}.csv"
+    output = folder / "predicted.csv"
     if not output.exists():
-        measure([RHEA, "predict", model, f"dataset.path={folder}/test.csv", "--output", output])
+        measure([RHEA, "predict", folder / "run", f"dataset.path={folder}/test.csv", "--output", output])
     rows, outputs = read_csv(output), task.outputs
     is_right = [all(row[name].strip() == row[f"predicted_{name}"] for name in outputs) for row in rows]
     return np.array([float(row["confidence"]) for row in rows]), np.array(is_right)
 
 
 def score(task: Task, folder: Path) -> None:
-    calibrated, is_right = predict(task, folder / "run", folder)
-    raw, _ = predict(task, without_calibration(folder / "run/adapter", folder / "raw"), folder)
+    calibrated, is_right = predict(task, folder)
+    raw = raw_confidence(calibrated, folder / "run")
     raw_error, error = (raw - is_right) ** 2, (calibrated - is_right) ** 2
     standard_error = (error - raw_error).std() / len(error) ** 0.5
     print(f"{folder.name}: {is_right.mean():.1%} of {len(is_right)} test rows are right")
@@ -86,7 +87,7 @@ def score(task: Task, folder: Path) -> None:
     results = json.loads((folder / "run/eval/results.json").read_text(encoding="utf-8"))
     for row in results["models"][-1]["confidence"]["coverage"]:
         accepted = calibrated >= row["threshold"]
-        print(f"  above {row['threshold']}: {accepted.mean():.1%} of the rows, {accepted[~is_right].mean():.1%} of the wrong ones")
+        print(f"  above {row['threshold']}: {accepted.mean():.1%} of all, {accepted[~is_right].mean():.1%} of the wrong ones")
 
 
 def main() -> None:
