@@ -25,26 +25,32 @@ std::int64_t longest_labels(const TableSpec& table) {
 
 }  // namespace
 
-RowDecoder RowDecoder::of_table(const TableSpec& table, bool constrains_copies, RowLengths longest) {
+RowDecoder RowDecoder::of_table(const TableSpec& table, bool constrains_copies, const DatasetSpec& spec) {
   RowDecoder decoder{.schema = table_spec_response_schema(table),
                      .copied = constrains_copies ? table.copied : std::vector<std::string>(),
-                     .longest = longest,
+                     .greedy = {.columns = table.output_names(), .forgives_repairs = spec.has_robust_confidence},
+                     .longest = spec.longest,
                      .label_tokens = table.rules.empty() ? 0 : longest_labels(table)};
   if (table.outputs.size() > 1) {
-    decoder.prose = table.outputs_of_kind(ColumnKind::kProse);
-    decoder.fields = table.output_names();
-    std::erase_if(decoder.fields, [&table](const std::string& name) { return table.rule(name).kind == ColumnKind::kProse; });
+    for (const std::string& name : table.output_names()) {
+      const ColumnRule& rule = table.rule(name);
+      if (rule.kind == ColumnKind::kProse && (rule.is_declared || !spec.has_robust_confidence)) {
+        decoder.prose.push_back(name);
+      } else {
+        decoder.fields.push_back(name);
+      }
+    }
   }
   return decoder;
 }
 
 RowDecoder RowDecoder::of_model(const DatasetConfig& trained, bool constrains_copies) {
   const std::optional<TableSpec> table = trained_table(trained);
-  return table ? of_table(*table, constrains_copies && trained.constrain_copies, spec_of(trained).longest) : RowDecoder();
+  return table ? of_table(*table, constrains_copies && trained.constrain_copies, spec_of(trained)) : RowDecoder();
 }
 
 RowDecoder RowDecoder::with_schema(const std::string& given) const {
-  return given.empty() ? *this : RowDecoder{.schema = given, .fields = fields, .prose = prose};
+  return given.empty() ? *this : RowDecoder{.schema = given, .fields = fields, .prose = prose, .greedy = greedy};
 }
 
 // A response may grow with its row, as a translation does.
@@ -71,8 +77,8 @@ std::string RowDecoder::response(std::string_view decoded) const {
   return std::string(trimmed(decoded));
 }
 
-Confidence RowDecoder::confidence(const Tokenizer& tokenizer, const Completion& completion) const {
-  return raw_confidence(tokenizer, completion, fields, prose);
+Confidence RowDecoder::confidence(const Tokenizer& tokenizer, const Completion& completion, bool is_greedy) const {
+  return raw_confidence(tokenizer, completion, fields, prose, is_greedy ? greedy : GreedyRow());
 }
 
 bool is_hidden_token(const Tokenizer& tokenizer, std::int32_t id, bool parses_thoughts, bool parses_calls) {

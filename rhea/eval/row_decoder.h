@@ -33,10 +33,11 @@ struct RowDecoder {
   std::vector<std::string> copied = {};  // the outputs that can hold only text of the row
   std::vector<std::string> fields = {};  // of a JSON response, that get a confidence
   std::vector<std::string> prose = {};   // the fields that stay out of the row's confidence
+  GreedyRow greedy = {};
   RowLengths longest = {};
   std::int64_t label_tokens = 0;  // room for combinations of labels that no training row had
 
-  static RowDecoder of_table(const TableSpec& table, bool constrains_copies, RowLengths longest = {});
+  static RowDecoder of_table(const TableSpec& table, bool constrains_copies, const DatasetSpec& spec = {});
   // Takes the dataset of a Description.
   static RowDecoder of_model(const DatasetConfig& trained, bool constrains_copies = true);
   // Replaces the table's constraints and length by a user's schema, if that is not empty.
@@ -50,7 +51,7 @@ struct RowDecoder {
   // Returns the response that is scored and split into cells, from the text that the model has written after its reasoning.
   [[nodiscard]] std::string response(std::string_view decoded) const;
   // Is raw. The request must have had request_confidence() for `fields`.
-  [[nodiscard]] Confidence confidence(const Tokenizer& tokenizer, const Completion& completion) const;
+  [[nodiscard]] Confidence confidence(const Tokenizer& tokenizer, const Completion& completion, bool is_greedy = true) const;
 };
 
 // Tells whether the text of an unconstrained response leaves the token out: it is special, and no mark that is parsed.

@@ -76,10 +76,13 @@ def platt(raw, right):
     """Returns the slope and the intercept, by coordinate descent."""
     targets = np.where(right, (right.sum() + 1) / (right.sum() + 2), 1 / ((~right).sum() + 2))
     x, slope, intercept = logit(raw), 1, 0
-    for _ in range(2000):  # the priors are N(1, 1/4) and N(0, 4), and each step divides by a bound on the curvature
-        slope -= ((sigmoid(slope * x + intercept) - targets) @ x + 4 * (slope - 1)) / (x @ x / 4 + 4)
-        slope = max(slope, 0.05)
-        intercept -= ((sigmoid(slope * x + intercept) - targets).sum() + intercept / 4) / (len(x) / 4 + 1 / 4)
+    weights = 1 / np.maximum(x**2, 16)
+    weights /= weights.mean()
+    for _ in range(2000):  # the priors are N(1, 1/4) and Huber's, and each step divides by a bound on the curvature
+        slope -= ((sigmoid(slope * x + intercept) - targets) @ (weights * x) + 4 * (slope - 1)) / (weights @ x**2 / 4 + 4)
+        slope = max(slope, 0.25)
+        pull = np.clip(10 * intercept, -1.5, 1.5)
+        intercept -= ((sigmoid(slope * x + intercept) - targets) @ weights + pull) / (len(x) / 4 + 10)
     return [slope, intercept]
 
 
@@ -91,13 +94,15 @@ def test_the_stored_curves_are_platts(root):
     assert raw[right] == pytest.approx(np.exp(column(examples, 0, "logprob"))[right], rel=2e-3)
     curves = read_json(root / "run/model/rhea.json")["description"]["result.calibration"]["curves"]
     assert list(curves["response"].values()) == pytest.approx(platt(raw, right), abs=2e-3)  # stored with three decimals
-    fields = {"present_field": [], "absent_field": []}
+    assert "t" in curves["fields"]
+    curves |= curves["fields"]
+    fields = {}
     for example in examples:
         expected, predicted = json.loads(example["reference"]), json.loads(example["outputs"][0]["text"])
         for name, value in example["outputs"][0]["field_confidence"].items():
-            fields["present_field" if name in predicted else "absent_field"] += [
-                (value, expected.get(name) == predicted.get(name))
-            ]
+            present = name if name in curves else "present_field"
+            kind = present if name in predicted else "absent_field"
+            fields.setdefault(kind, []).append((value, expected.get(name) == predicted.get(name)))
     for kind, pairs in fields.items():
         assert list(curves[kind].values()) == pytest.approx(platt(*map(np.array, zip(*pairs, strict=True))), abs=2e-3)
 

@@ -48,7 +48,7 @@ Calibration fit_on_held_out(const Task& task, const ScoredWeights& scores, const
       distinct.push_back(all[i]);
     }
   }
-  return Calibration::fit(distinct, PlattMethod::kPlain);
+  return Calibration::fit(distinct, spec.has_robust_confidence ? PlattMethod::kRobust : PlattMethod::kPlain);
 }
 
 }  // namespace

@@ -19,8 +19,7 @@ TrainedTask::TrainedTask(const PredictConfig& config, DescribedModel model, cons
     table = table_spec_of(dataset);
   }
   if (is_table()) {
-    decoder =
-        RowDecoder::of_table(table, config.constrain_copies && !constrained_copies(dataset).empty(), spec_of(dataset).longest);
+    decoder = RowDecoder::of_table(table, config.constrain_copies && !constrained_copies(dataset).empty(), spec_of(dataset));
   }
   has_confidence = config.confidence == "auto" ? is_table() : config.confidence == "true";
   const ModelUse use{.system_prompt = config.system,

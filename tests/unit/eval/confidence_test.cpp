@@ -1,5 +1,6 @@
 #include "rhea/eval/confidence/calibration.h"
 #include "rhea/eval/confidence/coverage.h"
+#include "rhea/eval/row_decoder.h"
 #include "rhea/eval/scores/exact_answers.h"
 #include "rhea/eval/scores/judge.h"
 #include "rhea/eval/tasks/answers.h"
@@ -94,6 +95,16 @@ TEST(RawConfidence, ForgivesARepairedSpellingButNotAnotherValue) {
     expect_confidences({alone.response, row.response, row.fields.at(0).value, earlier.response},
                        {expected, expected, expected, 1e-4});
   }
+}
+
+TEST(RawConfidence, LeavesOutGuessedProseOnlyInEarlierRuns) {
+  TableSpec table;
+  table.outputs = {{.name = "guessed"}, {.name = "declared"}};
+  table.rules = {{"guessed", {.kind = ColumnKind::kProse}}, {"declared", {.kind = ColumnKind::kProse, .is_declared = true}}};
+  const RowDecoder decoder = RowDecoder::of_table(table, true, {.has_robust_confidence = true});
+  EXPECT_EQ(decoder.fields, std::vector<std::string>{"guessed"});
+  EXPECT_EQ(decoder.prose, std::vector<std::string>{"declared"});
+  EXPECT_EQ(RowDecoder::of_table(table, true, {}).prose, table.output_names());
 }
 
 TEST(RawConfidence, SkipsReasoningAndDistrustsBrokenResponses) {
