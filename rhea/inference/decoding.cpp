@@ -36,9 +36,7 @@ void check_choices(const std::vector<TokenIds>& choices, std::int64_t vocab_size
 }
 
 void check_draft(const Request& request, std::int64_t context, std::int64_t vocab_size) {
-  const bool has_penalty = request.repetition_penalty != 1 || request.presence_penalty != 0 || request.frequency_penalty != 0;
-  const bool is_greedy = request.sampling.temperature == 0 && !has_penalty && request.logit_bias.empty();
-  if (!is_greedy || !request.choices.empty() || request.score_from > 0 || request.max_new_tokens == 0) {
+  if (!decodes_greedily(request) || !request.choices.empty() || request.score_from > 0 || request.max_new_tokens == 0) {
     fail_usage("a draft needs greedy decoding with max_new_tokens, and no penalty, logit_bias, choices or score_from");
   }
   if (const std::int64_t length = std::ssize(request.prompt) + std::ssize(request.draft); length > context + 1) {
@@ -120,6 +118,11 @@ void verify_proposal(Verification& verification, const at::Tensor& logits, std::
 }
 
 }  // namespace
+
+bool decodes_greedily(const Request& request) {
+  const bool has_penalty = request.repetition_penalty != 1 || request.presence_penalty != 0 || request.frequency_penalty != 0;
+  return request.sampling.temperature == 0 && !has_penalty && request.logit_bias.empty();
+}
 
 void check_request(const Request& request, std::int64_t context, std::int64_t vocab_size) {
   if (request.prompt.empty()) {

@@ -15,6 +15,9 @@ namespace rhea {
 // Throws UsageError as Engine::submit() documents.
 void check_request(const Request& request, std::int64_t context, std::int64_t vocab_size);
 
+// Tells whether the request takes the model's likeliest token wherever its constraints allow that.
+bool decodes_greedily(const Request& request);
+
 // The log-softmax of logits [rows, vocab], on the CPU.
 class Logprobs {
  public:

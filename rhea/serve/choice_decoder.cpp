@@ -2,6 +2,7 @@
 
 #include "rhea/core/utf8.h"
 #include "rhea/eval/row_decoder.h"
+#include "rhea/inference/decoding.h"
 #include "rhea/serve/table/row_requests.h"
 
 #include <algorithm>
@@ -27,7 +28,7 @@ ChoiceDecoder::ChoiceDecoder(const ServedModel& model, const OutputOptions& opti
       tokens_(tokenizer_,
               options.endpoint == Endpoint::kText && !options.echo ? std::optional(sequence.prompt.back()) : std::nullopt),
       stops_(options.stop),
-      is_greedy_(sequence.sampling.temperature == 0 && sequence.logit_bias.empty() && options.stop.empty()) {
+      is_greedy_(decodes_greedily(sequence) && options.stop.empty()) {
   if (options.endpoint == Endpoint::kChat && model.chat) {
     answer_.emplace(options.in_reasoning, model.chat->answer_end().text,
                     [this](std::string_view text, bool is_reasoning) { add_answer(text, is_reasoning); });

@@ -136,6 +136,7 @@ def test_no_prediction_passes_for_a_column_of_the_user(tmp_path, server):
         ("predict.system=Hi", {"confidence_kind": "raw"}),
         ('predict.schema={"const": 7}', {"response": "7", "confidence_kind": "raw", "prediction_note": "not a JSON object: 7"}),
         ('predict.schema={"const": {"count": "x"}}', {"prediction_note": "count has a different type from training"}),
+        ('predict.schema={"const": {"team": "law"}}', {"prediction_note": "forced by a constraint: team"}),
         ("predict.max_new_tokens=3", {"team": None, "confidence": 0, "prediction_note": "cut off"}),
         ("predict.confidence=false", {"team": "pay", "confidence": "absent"}),
     ],
@@ -161,7 +162,7 @@ def test_a_chat_is_calibrated_only_if_it_is_decoded_as_in_training(server):
     assert direct["calibrated"] and row()["calibrated"]
     assert row()["cell_confidence"] == pytest.approx(direct["cell_confidence"], abs=1e-5)
     changes = {"temperature": 0.01, "logit_bias": {9: 1}, "stop": "~", "logprobs": True, "reasoning_effort": "none"}
-    for name, value in (changes | {"messages": user(MESSAGE) * 2}).items():
+    for name, value in (changes | {"presence_penalty": 0.1, "messages": user(MESSAGE) * 2}).items():
         assert not row(**{name: value})["calibrated"], name
     for cut in row(stop=":"), row(max_tokens=3):
         assert (cut["cut_off"], cut["confidence"]) == (True, 0)

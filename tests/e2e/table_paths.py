@@ -51,6 +51,8 @@ def check_every_path(model, data, folder, name):
         assert output.get("cut_off", False) == direct["cut_off"]
         if parsed is None:
             continue
+        if (note := row["prediction_note"] or "") == "" or note.startswith("forced"):
+            assert ", ".join(direct["forced"]) == note.removeprefix("forced by a constraint: ")
         confidences = [direct["confidence"], parsed.pop("confidence"), output["confidence"]]
         assert confidences == pytest.approx([row["confidence"]] * 3, abs=TOLERANCE)
         cells = {column: row[f"predicted_{column}"] for column in outputs}

@@ -43,7 +43,9 @@ function cellText(value) {
 
 function summary(row) {
   if (row.cut_off) return "The response was cut off.";
-  return `Confidence in the row: ${percent(row.confidence)} (${row.calibrated ? "calibrated" : "raw, and so usually too high"})`;
+  const kind = row.calibrated ? "calibrated" : "raw, and so usually too high";
+  const forced = row.forced.length > 0 ? `. Forced by a constraint: ${row.forced.join(", ")}` : "";
+  return `Confidence in the row: ${percent(row.confidence)} (${kind})${forced}`;
 }
 
 function showRow(outputs, row) {

@@ -6,6 +6,8 @@
 #include "rhea/eval/confidence/confidence.h"
 #include "rhea/serve/predict/prompt_reader.h"
 
+#include <fmt/ranges.h>
+
 #include <algorithm>
 #include <cmath>
 
@@ -28,12 +30,15 @@ std::string note_on_types(const TableSchema& schema, const std::vector<std::stri
   return {};
 }
 
-std::string prediction_note(const Prediction& prediction, const std::string& about_outputs) {
+std::string prediction_note(const Prediction& prediction, const std::string& about_outputs, const Confidence* confidence) {
   if (!prediction.problem.empty()) {
     return "no response: " + prediction.problem;
   }
   if (prediction.is_cut_off) {
     return "cut off";
+  }
+  if (about_outputs.empty() && confidence != nullptr && !confidence->forced.empty()) {
+    return fmt::format("forced by a constraint: {}", fmt::join(confidence->forced, ", "));
   }
   return about_outputs;
 }
@@ -106,7 +111,8 @@ std::vector<std::optional<std::string>> AddedColumns::cells(const ScoredPredicti
     about_outputs = outputs ? note_on_types(task.table, *outputs) : "not a JSON object: " + prediction.response;
     std::ranges::for_each(outputs.value_or(std::vector<std::string>(task.table.outputs.size())), append);
   }
-  if (const Confidence* confidence = scored.confidence_.get()) {
+  const Confidence* confidence = scored.confidence_.get();
+  if (task.has_confidence && confidence != nullptr) {
     append(probability_cell(confidence->response));
     if (task.calibration.is_raw()) {
       append("raw");
@@ -117,7 +123,7 @@ std::vector<std::optional<std::string>> AddedColumns::cells(const ScoredPredicti
   }
   if (task.has_confidence || task.is_table()) {
     row.resize(names_.size() - 1);
-    append(prediction_note(prediction, about_outputs));
+    append(prediction_note(prediction, about_outputs, confidence));
   }
   return row;
 }

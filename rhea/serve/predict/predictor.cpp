@@ -135,7 +135,7 @@ Request Predictor::request_of(const PromptRow& row, OpenRow& open) const {
     request.repetition_penalty = 1;  // as in rhea eval
   }
   request = task_->decoder.with_schema(json_schema_).request(prompt, *model_.grammars, task_->limit, std::move(request));
-  if (task_->has_confidence) {
+  if (task_->has_confidence || task_->is_table()) {
     request_confidence(request, task_->decoder.fields);
   }
   open.output.in_reasoning = response_begins_in_thought(text);
@@ -154,9 +154,9 @@ ScoredPrediction Predictor::finish_row(OpenRow& open, const Completion& completi
   decoder.finish(completion.reason == FinishReason::kLength);
   const serve::Delta delta = decoder.take();
   std::shared_ptr<const Confidence> confidence;
-  if (task_->has_confidence) {
-    confidence =
-        std::make_shared<const Confidence>(task_->calibration.apply(task_->decoder.confidence(*model_.tokenizer, completion)));
+  if (task_->has_confidence || task_->is_table()) {  // a table's note names the forced values
+    const Confidence raw = task_->decoder.confidence(*model_.tokenizer, completion, /*is_greedy=*/config_.temperature == 0);
+    confidence = std::make_shared<const Confidence>(task_->calibration.apply(raw));
   }
   return ScoredPrediction({.response = response_text(delta, task_->decoder.with_schema(json_schema_)),
                            .problem = "",

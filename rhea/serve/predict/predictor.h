@@ -30,7 +30,7 @@ class ScoredPrediction {
   friend class AddedColumns;
 
   Prediction prediction_;
-  std::shared_ptr<const Confidence> confidence_;  // null without predict.confidence or a response
+  std::shared_ptr<const Confidence> confidence_;  // null without a response, or if no column needs it
 };
 
 class Predictor {

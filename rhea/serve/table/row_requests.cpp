@@ -112,7 +112,7 @@ Json finish_row(const RowOutput& output, const Tokenizer& tokenizer, const Compl
   const TrainedTask& task = *output.task;
   const ModelUse use{.has_other_inputs = !output.is_as_trained, .is_greedy = is_greedy};
   const Calibration calibration = calibration_holds(task.description.dataset, use) ? task.calibration : Calibration();
-  const Confidence confidence = calibration.apply(task.decoder.confidence(tokenizer, completion));
+  const Confidence confidence = calibration.apply(task.decoder.confidence(tokenizer, completion, is_greedy));
   const auto cells = cells_of_response(task.table, task.decoder.response(content));
   if (cells && output.client) {
     content = serialize(output.client->fill(task.table, *cells, confidence.response));
@@ -121,6 +121,7 @@ Json finish_row(const RowOutput& output, const Tokenizer& tokenizer, const Compl
   Json row = {{"cells", ClientClass::of_table(task.table).fill(task.table, cells.value_or(none), 0)},
               {"confidence", confidence.response},
               {"cell_confidence", Json::object()},
+              {"forced", confidence.forced},
               {"calibrated", !calibration.is_raw()},
               {"cut_off", completion.reason == FinishReason::kLength}};
   for (const FieldConfidence& field : confidence.fields) {
