@@ -50,6 +50,7 @@ AddedColumns::AddedColumns(const PredictConfig& config, const PromptRows& rows) 
   const bool may_have_other_fields = !config.schema.empty() && task.table.outputs.size() > 1;
   has_response_ = !rows.reader().fills_table() || may_have_other_fields || config.column != PredictConfig().column;
   has_outputs_ = rows.reader().fills_table() && (!has_response_ || task.table.outputs.size() > 1);
+  names_forced_ = spec_of(task.description.dataset).has_robust_confidence;
   if (has_response_ && is_taken(config.column)) {
     fail_usage("the rows have a column {:?} already. Name another, as in predict.column=prediction", config.column);
   }
@@ -123,7 +124,7 @@ std::vector<std::optional<std::string>> AddedColumns::cells(const ScoredPredicti
   }
   if (task.has_confidence || task.is_table()) {
     row.resize(names_.size() - 1);
-    append(prediction_note(prediction, about_outputs, confidence));
+    append(prediction_note(prediction, about_outputs, names_forced_ ? confidence : nullptr));
   }
   return row;
 }
