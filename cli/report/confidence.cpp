@@ -28,7 +28,7 @@ std::string calibration_sentence(const ModelScores& model) {
   }
   return fmt::format("The confidence of {} is calibrated on {} held-out examples.{}", model.name,
                      with_thousands(confidence.calibration_examples),
-                     confidence.is_cross_fitted ? " Each of them is scored here by a fit that left it out." : "");
+                     confidence.is_cross_fitted ? " Some or all of them are among these rows." : "");
 }
 
 std::string coverage_table(const ModelScores& model, std::int64_t examples) {

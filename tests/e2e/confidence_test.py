@@ -107,6 +107,7 @@ def test_the_stored_curves_are_platts(root):
         assert list(curves[kind].values()) == pytest.approx(platt(*map(np.array, zip(*pairs, strict=True))), abs=2e-3)
 
     assert results["models"][1]["confidence"]["cross_fitted"] == len(raw)
+    assert results["models"][1]["confidence"]["auroc"] == pytest.approx(results["models"][0]["confidence"]["auroc"])
     in_training = column(read_lines(root / "run/eval/examples.jsonl"), 1, "confidence")
     assert column(examples, 1, "confidence") == pytest.approx(in_training, abs=2e-3)
     slope, intercept = curves["response"].values()

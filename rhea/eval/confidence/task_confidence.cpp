@@ -59,11 +59,12 @@ ReportedConfidence report_confidence(const Calibration& calibration, const TaskR
   for (const Confidence& raw : responses.confidences) {
     const Outcome& outcome = responses.outcomes.at(reported.confidences.size());
     const std::uint64_t example = example_hash(outcome.question, outcome.reference);
+    reported.as_predicted.push_back(calibration.apply(raw));
     if (!calibration.is_raw() && may_have_fitted(example)) {
       reported.confidences.push_back(calibration.apply_without(example, raw));
       ++reported.cross_fitted;
     } else {
-      reported.confidences.push_back(calibration.apply(raw));
+      reported.confidences.push_back(reported.as_predicted.back());
     }
   }
   return reported;

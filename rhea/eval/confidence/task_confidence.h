@@ -28,6 +28,9 @@ struct ReportedConfidence {
   std::vector<Confidence> confidences = {};  // for each outcome
   Calibration calibration = {};
   std::int64_t cross_fitted = 0;  // examples
+  // What `rhea predict` would write. Ranks and thresholds come from these: one curve cannot flatter the order of the responses,
+  // but the curves of several folds shuffle it.
+  std::vector<Confidence> as_predicted = {};
 };
 
 // Calibrates the confidences. An example that may have fitted the calibration gets the curves that were fitted without it.

@@ -157,17 +157,17 @@ ResultJson output_json(const Outcome& outcome, TaskKind kind) {
 ResultJson coverage_json(std::span<const Outcome> outcomes, const ReportedConfidence& reported,
                          std::span<const std::int64_t> inputs) {
   ResultJson json = {{"calibration_examples", reported.calibration.examples()}, {"cross_fitted", reported.cross_fitted}};
-  for (const Coverage& row : accuracy_by_coverage(outcomes, reported.confidences, inputs)) {
+  for (const Coverage& row : accuracy_by_coverage(outcomes, reported.as_predicted, inputs)) {
     json["coverage"].push_back({{"threshold", row.threshold},
                                 {"count", row.count},
                                 {"correct", row.correct},
                                 {"interval", interval_json(row.interval)},
                                 {"mean_confidence", row.mean_confidence}});
   }
-  if (const std::optional<Separation> separation = separation_of(outcomes, reported.confidences, inputs)) {
+  if (const std::optional<Separation> separation = separation_of(outcomes, reported.as_predicted, inputs)) {
     json["auroc"] = separation->auroc;
   }
-  if (const std::string warning = separation_warning(outcomes, reported.confidences, inputs); !warning.empty()) {
+  if (const std::string warning = separation_warning(outcomes, reported.as_predicted, inputs); !warning.empty()) {
     json["warning"] = warning;
   }
   return json;

@@ -228,7 +228,7 @@ std::string coverage_lines(const ModelResults& model, const ReportedConfidence& 
   }
   const std::int64_t wrong = std::ranges::count(model.outcomes, false, &Outcome::correct);
   TableRows rows;
-  for (const Coverage& row : accuracy_by_coverage(model.outcomes, reported.confidences, inputs)) {
+  for (const Coverage& row : accuracy_by_coverage(model.outcomes, reported.as_predicted, inputs)) {
     rows.push_back({row.threshold > 0 ? fmt::format("above {}:", row.threshold) : "any:",
                     fmt::format("{:3.0f} % of the rows", percent(row.count, examples)),
                     fmt::format("{:5.1f} % right {}", percent(row.correct, row.count),
@@ -238,9 +238,9 @@ std::string coverage_lines(const ModelResults& model, const ReportedConfidence& 
     }
     rows.back().push_back(fmt::format("{:3.0f} % of the wrong rows pass", percent(row.count - row.correct, wrong)));
   }
-  const std::string warning = separation_warning(model.outcomes, reported.confidences, inputs);
-  return fmt::format("\nconfidence of {} ({}{}):\n{}{}", model.name, reported.calibration.text(),
-                     reported.cross_fitted > 0 ? ", cross-fitted" : "", aligned(rows), warning.empty() ? "" : warning + "\n");
+  const std::string warning = separation_warning(model.outcomes, reported.as_predicted, inputs);
+  return fmt::format("\nconfidence of {} ({}):\n{}{}", model.name, reported.calibration.text(), aligned(rows),
+                     warning.empty() ? "" : warning + "\n");
 }
 
 }  // namespace
