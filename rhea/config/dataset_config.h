@@ -52,6 +52,7 @@ struct DatasetConfig {
   std::vector<std::string> output_kinds = {};
   std::string empty_rows = "auto";
   std::shared_ptr<const DatasetSpec> spec = {};  // has no key, and is internal: what parsing has decided about the data
+  std::string response_form = "json";
   void declare(KeyTable& keys);
 };
 

@@ -32,6 +32,8 @@ struct TableSpec : TableSchema {
   RowKey key = {};
   std::map<std::string, ColumnRule> rules = {};  // by output; none in earlier releases, which score all by equality
 
+  bool writes_lines = false;  // of "name: value", instead of a JSON object; only with several outputs
+
   [[nodiscard]] const TableSchema& schema() const { return *this; }
   // Returns null if there is no such output.
   [[nodiscard]] const OutputColumn* find_output(std::string_view name) const;

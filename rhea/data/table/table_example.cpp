@@ -5,6 +5,7 @@
 #include "rhea/core/text.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/sample_formats/record_fields.h"
+#include "rhea/data/table/response_lines.h"
 #include "rhea/tokenizers/text/pattern.h"
 
 #include <fmt/ranges.h>
@@ -28,6 +29,27 @@ constexpr std::size_t kIsoDateSize = 10;
 bool is_date_at_midnight(std::string_view text) {
   const std::string_view time = text.substr(std::min(text.size(), kIsoDateSize));
   return (time == " 00:00:00" || time == "T00:00:00") && text.find_first_not_of("0123456789-") == kIsoDateSize;
+}
+
+// Returns the outputs that a response names, in its order.
+std::vector<std::size_t> written_outputs(const TableSpec& schema, std::string_view prompt, std::span<const std::string> cells) {
+  std::vector<std::size_t> outputs;
+  std::multimap<std::size_t, std::size_t> slots;
+  for (std::size_t i = 0; i < cells.size(); ++i) {
+    const OutputColumn& column = schema.outputs[i];
+    if (cells[i].empty() && !schema.writes_null(column.name, cells)) {
+      continue;
+    }
+    if (column.is_slot) {
+      slots.emplace(schema.nulls ? i : find_quotation(prompt, cells[i]), i);
+    } else {
+      outputs.push_back(i);
+    }
+  }
+  for (const auto& [position, slot] : slots) {
+    outputs.push_back(slot);
+  }
+  return outputs;
 }
 
 }  // namespace
@@ -71,23 +93,24 @@ std::string table_response(const TableSpec& schema, std::string_view prompt, std
     return schema.outputs.front().type == CellType::kBoolean ? lower_case(cells.front()) : cells.front();
   }
   std::vector<std::string> members;
-  std::multimap<std::size_t, std::string> slots;
-  for (std::size_t i = 0; i < cells.size(); ++i) {
+  for (const std::size_t i : written_outputs(schema, prompt, cells)) {
     const OutputColumn& column = schema.outputs[i];
-    if (cells[i].empty() && !schema.writes_null(column.name, cells)) {
-      continue;
-    }
-    std::string member = json_string(column.name) + ": " + (cells[i].empty() ? "null" : cell_json(column.type, cells[i]));
-    if (column.is_slot) {
-      slots.emplace(schema.nulls ? i : find_quotation(prompt, cells[i]), std::move(member));
-    } else {
-      members.push_back(std::move(member));
-    }
-  }
-  for (const auto& [position, member] : slots) {
-    members.push_back(member);
+    members.push_back(json_string(column.name) + ": " + (cells[i].empty() ? "null" : cell_json(column.type, cells[i])));
   }
   return fmt::format("{{{}}}", fmt::join(members, ", "));
+}
+
+std::string written_response(const TableSpec& schema, std::string_view prompt, std::span<const std::string> cells) {
+  if (!schema.writes_lines) {
+    return table_response(schema, prompt, cells);
+  }
+  std::vector<NamedCell> named;
+  for (const std::size_t i : written_outputs(schema, prompt, cells)) {
+    const OutputColumn& column = schema.outputs[i];
+    const bool is_boolean = column.type == CellType::kBoolean && type_of_text(cells[i]) == CellType::kBoolean;
+    named.push_back({.name = column.name, .text = is_boolean ? lower_case(cells[i]) : cells[i]});
+  }
+  return write_lines(schema, named);
 }
 
 std::optional<std::vector<std::string>> cells_of_response(const TableSchema& schema, std::string response) {

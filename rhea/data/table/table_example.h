@@ -19,6 +19,8 @@ std::string table_prompt(std::span<const std::string> names, std::span<const std
 // Returns the only output as it is, or several as a JSON object. Slots come last, and empty cells are left out, except as
 // TableSpec::nulls says.
 std::string table_response(const TableSpec& schema, std::string_view prompt, std::span<const std::string> cells);
+// Returns the same as the model writes it, which may be as lines (response_lines.h).
+std::string written_response(const TableSpec& schema, std::string_view prompt, std::span<const std::string> cells);
 
 // Returns a cell per output; nothing if the response is not the JSON object that it should be.
 std::optional<std::vector<std::string>> cells_of_response(const TableSchema& schema, std::string response);

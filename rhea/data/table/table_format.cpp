@@ -91,7 +91,7 @@ TableExample TableFormat::read(const JsonView& record) const {
 }
 
 Sample TableFormat::render(const TableExample& row, const std::string& place) const {
-  return render_exchange(row.prompt, table_response(spec_, row.prompt, row.cells), place);
+  return render_exchange(row.prompt, written_response(spec_, row.prompt, row.cells), place);
 }
 
 std::pair<std::string, std::string> TableFormat::text_around_prompt() const {
