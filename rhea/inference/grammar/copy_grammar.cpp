@@ -7,19 +7,22 @@
 namespace rhea {
 namespace {
 
-struct CopyRules {
+template <class Source>
+struct ScanRules {
   std::shared_ptr<const Grammar> grammar;
-  CopySource source;
+  Source source;
   std::shared_ptr<const CopyVocabulary> vocabulary;
+  bool yields = true;  // where it would leave no token
 };
 
-class CopyState : public GrammarState {
+template <class Source, class Scanner>
+class ScanState : public GrammarState {
  public:
-  explicit CopyState(std::shared_ptr<const CopyRules> rules)
+  explicit ScanState(std::shared_ptr<const ScanRules<Source>> rules)
       : rules_(std::move(rules)), inner_(rules_->grammar ? rules_->grammar->start() : nullptr), scanner_(rules_->source) {}
 
   bool accept(std::int32_t token) override {
-    CopyScanner next = scanner_;
+    Scanner next = scanner_;
     if (!advance(next, token) || (inner_ != nullptr && !inner_->accept(token))) {
       return false;
     }
@@ -33,14 +36,17 @@ class CopyState : public GrammarState {
       inner_->mask(logits);
     }
     std::vector<float> narrowed(logits.begin(), logits.end());
-    CopyScanner trial = scanner_;
+    Scanner trial = scanner_;
     for (std::int32_t token = 0; token < std::ssize(logits); ++token) {
+      if (narrowed[token] == kMasked) {
+        continue;
+      }
       trial = scanner_;
-      if (narrowed[token] != kMasked && !advance(trial, token)) {
+      if (!advance(trial, token)) {
         narrowed[token] = kMasked;
       }
     }
-    if (std::ranges::count(narrowed, kMasked) == std::ssize(narrowed)) {
+    if (rules_->yields && std::ranges::count(narrowed, kMasked) == std::ssize(narrowed)) {
       is_released_ = true;
     } else {
       std::ranges::copy(narrowed, logits.begin());
@@ -48,7 +54,7 @@ class CopyState : public GrammarState {
   }
 
  private:
-  bool advance(CopyScanner& scanner, std::int32_t token) const {
+  bool advance(Scanner& scanner, std::int32_t token) const {
     const auto& [texts, end_tokens] = *rules_->vocabulary;
     if (is_released_) {
       return true;
@@ -59,31 +65,45 @@ class CopyState : public GrammarState {
     return token < std::ssize(texts) && !texts[token].empty() && scanner.append(texts[token]);
   }
 
-  std::shared_ptr<const CopyRules> rules_;
+  std::shared_ptr<const ScanRules<Source>> rules_;
   std::unique_ptr<GrammarState> inner_;
-  CopyScanner scanner_;
+  Scanner scanner_;
   bool is_released_ = false;
 };
 
-class CopyGrammar : public Grammar {
+template <class Source, class Scanner>
+class ScanGrammar : public Grammar {
  public:
-  explicit CopyGrammar(CopyRules rules) : rules_(std::make_shared<const CopyRules>(std::move(rules))) {}
+  explicit ScanGrammar(ScanRules<Source> rules) : rules_(std::make_shared<const ScanRules<Source>>(std::move(rules))) {}
 
-  [[nodiscard]] std::unique_ptr<GrammarState> start() const override { return std::make_unique<CopyState>(rules_); }
+  [[nodiscard]] std::unique_ptr<GrammarState> start() const override {
+    return std::make_unique<ScanState<Source, Scanner>>(rules_);
+  }
   [[nodiscard]] const SchemaExamples* examples() const override {
     return rules_->grammar ? rules_->grammar->examples() : nullptr;
   }
 
  private:
-  std::shared_ptr<const CopyRules> rules_;
+  std::shared_ptr<const ScanRules<Source>> rules_;
 };
 
 }  // namespace
 
 std::shared_ptr<const Grammar> with_copies(std::shared_ptr<const Grammar> grammar, CopySource source,
                                            std::shared_ptr<const CopyVocabulary> vocabulary) {
-  return std::make_shared<CopyGrammar>(
-      CopyRules{.grammar = std::move(grammar), .source = std::move(source), .vocabulary = std::move(vocabulary)});
+  return std::make_shared<ScanGrammar<CopySource, CopyScanner>>(
+      ScanRules<CopySource>{.grammar = std::move(grammar), .source = std::move(source), .vocabulary = std::move(vocabulary)});
+}
+
+std::shared_ptr<const Grammar> with_copies(std::shared_ptr<const Grammar> grammar, LinesSource source,
+                                           std::shared_ptr<const CopyVocabulary> vocabulary) {
+  return std::make_shared<ScanGrammar<LinesSource, LinesScanner>>(
+      ScanRules<LinesSource>{.grammar = std::move(grammar), .source = std::move(source), .vocabulary = std::move(vocabulary)});
+}
+
+std::shared_ptr<const Grammar> lines_grammar(LinesSource source, std::shared_ptr<const CopyVocabulary> vocabulary) {
+  return std::make_shared<ScanGrammar<LinesSource, LinesScanner>>(ScanRules<LinesSource>{
+      .grammar = nullptr, .source = std::move(source), .vocabulary = std::move(vocabulary), .yields = false});
 }
 
 }  // namespace rhea

@@ -1,8 +1,9 @@
-// Constrained decoding in which some values can only be text of the input. copy_scanner.h has the rules.
+// Constrained decoding by a scanner: of values that can only be text of the input (copy_scanner.h), and of lines
+// (lines_scanner.h).
 #pragma once
 
-#include "rhea/inference/grammar/copy_scanner.h"
 #include "rhea/inference/grammar/grammar.h"
+#include "rhea/inference/grammar/lines_scanner.h"
 
 namespace rhea {
 
@@ -15,5 +16,9 @@ struct CopyVocabulary {
 // alone.
 std::shared_ptr<const Grammar> with_copies(std::shared_ptr<const Grammar> grammar, CopySource source,
                                            std::shared_ptr<const CopyVocabulary> vocabulary);
+std::shared_ptr<const Grammar> with_copies(std::shared_ptr<const Grammar> grammar, LinesSource source,
+                                           std::shared_ptr<const CopyVocabulary> vocabulary);
+
+std::shared_ptr<const Grammar> lines_grammar(LinesSource source, std::shared_ptr<const CopyVocabulary> vocabulary);
 
 }  // namespace rhea

@@ -74,56 +74,24 @@ bool CopySource::contains(std::string_view copy, bool is_complete) const {
   return false;
 }
 
-CopyScanner::CopyScanner(const CopySource& source) : source_(&source) {
-  if (source.thought_.open.empty()) {
-    place_ = source.thought_.close.empty() ? content_place() : Place::kThought;
-  }
-}
+CopyScanner::CopyScanner(const CopySource& source)
+    : source_(&source), thought_(source.thought_), place_(source.keys_.empty() ? Place::kPlainCopy : Place::kJson) {}
 
 bool CopyScanner::append(std::string_view bytes) {
-  return std::ranges::all_of(bytes, [this](char c) { return c != kBetweenSpellings && append_byte(c); });
+  return std::ranges::all_of(thought_.content_of(bytes),
+                             [this](char c) { return c != kBetweenSpellings && append_to_content(c); });
 }
 
 bool CopyScanner::may_end() const {
+  if (!thought_.is_in_content()) {
+    return false;
+  }
   return place_ == Place::kJson || (place_ == Place::kPlainCopy && source_->contains(trimmed(text_), /*is_complete=*/true));
 }
 
 void CopyScanner::enter(Place place) {
   place_ = place;
   text_.clear();
-}
-
-bool CopyScanner::append_byte(char c) {
-  switch (place_) {
-    case Place::kStart: return begin_response(c);
-    case Place::kThought: return append_to_thought(c);
-    default: return append_to_content(c);
-  }
-}
-
-bool CopyScanner::begin_response(char c) {
-  text_ += c;
-  if (text_ == source_->thought_.open) {
-    enter(Place::kThought);
-    return true;
-  }
-  if (source_->thought_.open.starts_with(text_)) {
-    return true;
-  }
-  const std::string content = text_;
-  enter(content_place());
-  return std::ranges::all_of(content, [this](char each) { return append_to_content(each); });
-}
-
-bool CopyScanner::append_to_thought(char c) {
-  text_ += c;
-  if (text_.size() > source_->thought_.close.size()) {
-    text_.erase(0, 1);
-  }
-  if (text_ == source_->thought_.close) {
-    enter(content_place());
-  }
-  return true;
 }
 
 bool CopyScanner::append_to_content(char c) {

@@ -4,7 +4,7 @@
 // It may have single spaces where the input has line breaks or several.
 #pragma once
 
-#include "rhea/inference/grammar/response_shape.h"
+#include "rhea/inference/grammar/thought_filter.h"
 
 #include <span>
 
@@ -37,22 +37,19 @@ class CopyScanner {
   [[nodiscard]] bool may_end() const;
 
  private:
-  enum class Place : std::uint8_t { kStart, kThought, kPlainCopy, kJson, kString, kStringCopy, kNumberCopy };
+  enum class Place : std::uint8_t { kPlainCopy, kJson, kString, kStringCopy, kNumberCopy };
 
-  bool append_byte(char c);
-  bool begin_response(char c);
-  bool append_to_thought(char c);
   bool append_to_content(char c);
   bool append_to_json(char c);
   bool append_to_string(char c);
   bool append_to_number(char c);
   bool append_to_plain_copy(char c);
   void enter(Place place);
-  [[nodiscard]] Place content_place() const { return source_->keys_.empty() ? Place::kPlainCopy : Place::kJson; }
 
   const CopySource* source_;
-  Place place_ = Place::kStart;
-  std::string text_;  // of the latest string, copy or thought mark
+  ThoughtFilter thought_;
+  Place place_;
+  std::string text_;  // of the latest string or copy
   int depth_ = 0;
   bool is_escaped_ = false;
   bool expects_copy_ = false;

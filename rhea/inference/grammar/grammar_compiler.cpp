@@ -177,4 +177,16 @@ std::shared_ptr<const Grammar> GrammarCompiler::compile_with_copies(const Respon
   return with_copies(std::move(grammar), std::move(source), state_->copy_vocabulary());
 }
 
+std::shared_ptr<const Grammar> GrammarCompiler::compile_lines(const std::shared_ptr<const LinesShape>& shape,
+                                                              const ThoughtShape& thought, std::span<const std::string> copied,
+                                                              std::string_view input) {
+  const Tokenizer& tokenizer = *state_->tokenizer;
+  auto grammar = with_examples(lines_grammar(LinesSource(shape, thought, {}, ""), state_->copy_vocabulary()), *shape, tokenizer);
+  if (copied.empty()) {
+    return grammar;
+  }
+  const std::string normalized = tokenizer.decode(tokenizer.encode(input));
+  return with_copies(std::move(grammar), LinesSource(shape, thought, copied, trimmed(normalized)), state_->copy_vocabulary());
+}
+
 }  // namespace rhea

@@ -13,6 +13,7 @@
 namespace rhea {
 
 class Tokenizer;
+struct LinesShape;
 
 class GrammarCompiler {
  public:
@@ -30,6 +31,10 @@ class GrammarCompiler {
   // whole response. Returns null if there are neither a schema nor keys.
   std::shared_ptr<const Grammar> compile_with_copies(const ResponseShape& shape, std::span<const std::string> copied,
                                                      std::string_view input);
+
+  // Does the same for a table's response in lines, whose shape is internal.
+  std::shared_ptr<const Grammar> compile_lines(const std::shared_ptr<const LinesShape>& shape, const ThoughtShape& thought,
+                                               std::span<const std::string> copied, std::string_view input);
 
  private:
   struct State;

@@ -3,6 +3,7 @@
 #include "rhea/core/hash.h"
 #include "rhea/core/json_string.h"
 #include "rhea/core/json_text.h"
+#include "rhea/inference/grammar/lines_shape.h"
 #include "rhea/tokenizers/tokenizer.h"
 
 #include <fmt/ranges.h>
@@ -53,6 +54,14 @@ std::string example_object(const nlohmann::ordered_json& properties, std::size_t
   return fmt::format("{{{}}}", fmt::join(members, ", "));
 }
 
+void add_key_ends(const std::vector<std::int32_t>& tokens, const Tokenizer& tokenizer, SchemaExamples& examples) {
+  for (const std::int32_t token : tokens) {
+    if (tokenizer.token(token).find(':') != std::string_view::npos) {
+      examples.key_ends.insert(token);
+    }
+  }
+}
+
 class GrammarWithExamples : public Grammar {
  public:
   GrammarWithExamples(std::shared_ptr<const Grammar> grammar, SchemaExamples examples)
@@ -77,12 +86,19 @@ std::shared_ptr<const Grammar> with_examples(std::shared_ptr<const Grammar> gram
   SchemaExamples examples{.id = xxh64(schema)};
   for (std::size_t number = 0; number < kSchemaExamples; ++number) {
     examples.responses.push_back(tokenizer.encode(example_object(parsed["properties"], number)));
-    for (const std::int32_t token : examples.responses.back()) {
-      if (tokenizer.token(token).find(':') != std::string_view::npos) {
-        examples.key_ends.insert(token);
-      }
-    }
+    add_key_ends(examples.responses.back(), tokenizer, examples);
   }
+  return std::make_shared<GrammarWithExamples>(std::move(grammar), std::move(examples));
+}
+
+std::shared_ptr<const Grammar> with_examples(std::shared_ptr<const Grammar> grammar, const LinesShape& lines,
+                                             const Tokenizer& tokenizer) {
+  std::string keys;
+  for (const LineField& field : lines.fields) {
+    keys += field.key;
+  }
+  SchemaExamples examples{.id = xxh64(keys)};
+  add_key_ends(tokenizer.encode("a:\nb: c"), tokenizer, examples);
   return std::make_shared<GrammarWithExamples>(std::move(grammar), std::move(examples));
 }
 

@@ -10,6 +10,7 @@
 namespace rhea {
 
 class Tokenizer;
+struct LinesShape;
 
 struct SchemaExamples {
   std::uint64_t id = 0;
@@ -19,6 +20,9 @@ struct SchemaExamples {
 
 // Returns the same grammar, with the examples() of its schema if that is of an object.
 std::shared_ptr<const Grammar> with_examples(std::shared_ptr<const Grammar> grammar, const std::string& schema,
+                                             const Tokenizer& tokenizer);
+// Lines get no made-up responses, but a Drafter learns their keys from the real ones.
+std::shared_ptr<const Grammar> with_examples(std::shared_ptr<const Grammar> grammar, const LinesShape& lines,
                                              const Tokenizer& tokenizer);
 
 }  // namespace rhea
