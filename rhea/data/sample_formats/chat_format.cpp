@@ -13,12 +13,13 @@ namespace {
 
 class ChatFormat : public SampleFormat {
  public:
-  ChatFormat(const FormatOptions& options, ChatRenderer renderer, ReaderVersion version)
+  ChatFormat(const FormatOptions& options, ChatRenderer renderer, ReaderVersion version, const ChatLines& lines)
       : SampleFormat(fmt::format("{}, columns {}, {}", options.name == "prompt" ? "prompts and references" : "chat",
-                                 fmt::join(options.column_map, " "), renderer.describe())),
+                                 fmt::join(options.column_map, " "), renderer.describe() + lines.describe())),
         columns_(mapped_columns(options.column_map)),
         reader_(options.column_map, /*reads_prompts=*/options.name == "prompt", version),
-        renderer_(std::move(renderer)) {}
+        renderer_(std::move(renderer)),
+        lines_(lines) {}
 
   void add_samples(const JsonView& row, std::vector<Sample>& samples) const override {
     ChatRecord chat = reader_.read(row);
@@ -26,6 +27,7 @@ class ChatFormat : public SampleFormat {
       samples.push_back({.text = "", .warnings = {"skipped, because " + chat.defect}});
       return;
     }
+    lines_.rewrite_reference(chat.messages);
     samples.push_back(renderer_.render(std::move(chat.messages), chat.tools, row.file()));
     if (reader_.reads_prompts()) {  // nothing is trained on a reference answer
       std::erase_if(samples.back().warnings, [](const std::string& warning) {
@@ -54,13 +56,14 @@ class ChatFormat : public SampleFormat {
   std::vector<std::string> columns_;
   ChatRecordReader reader_;
   ChatRenderer renderer_;
+  ChatLines lines_;
 };
 
 }  // namespace
 
-std::shared_ptr<const SampleFormat> build_chat_format(const FormatOptions& options, ChatRenderer renderer,
-                                                      ReaderVersion version) {
-  return std::make_shared<ChatFormat>(options, std::move(renderer), version);
+std::shared_ptr<const SampleFormat> build_chat_format(const FormatOptions& options, ChatRenderer renderer, ReaderVersion version,
+                                                      const ChatLines& lines) {
+  return std::make_shared<ChatFormat>(options, std::move(renderer), version, lines);
 }
 
 }  // namespace rhea

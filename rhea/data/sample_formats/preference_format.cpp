@@ -25,13 +25,14 @@ Sample skipped_pair(const std::string& defect) {
 
 class PreferenceFormat : public SampleFormat {
  public:
-  PreferenceFormat(const FormatOptions& options, ChatRenderer renderer, ReaderVersion version)
-      : SampleFormat(
-            fmt::format("{} pairs, columns {}, {}", options.name, fmt::join(options.column_map, " "), renderer.describe())),
+  PreferenceFormat(const FormatOptions& options, ChatRenderer renderer, ReaderVersion version, const ChatLines& lines)
+      : SampleFormat(fmt::format("{} pairs, columns {}, {}", options.name, fmt::join(options.column_map, " "),
+                                 renderer.describe() + lines.describe())),
         columns_(pair_columns(options.column_map)),
         rules_(pair_rules(options.name)),
         renderer_(std::move(renderer)),
-        version_(version) {}
+        version_(version),
+        lines_(lines) {}
 
   void add_samples(const JsonView& row, std::vector<Sample>& samples) const override {
     PairRecord pair = read_pair(row, columns_, rules_, version_);
@@ -39,6 +40,8 @@ class PreferenceFormat : public SampleFormat {
       samples.push_back(skipped_pair(pair.defect));
       return;
     }
+    lines_.rewrite_response(pair.chats[0]);
+    lines_.rewrite_response(pair.chats[1]);
     Sample chosen = renderer_.render(std::move(pair.chats[0]), pair.tools, row.file());
     Sample rejected = renderer_.render(std::move(pair.chats[1]), pair.tools, row.file());
     if (text_before_targets(chosen) != text_before_targets(rejected)) {
@@ -58,6 +61,7 @@ class PreferenceFormat : public SampleFormat {
   PairRules rules_;
   ChatRenderer renderer_;
   ReaderVersion version_;
+  ChatLines lines_;
 };
 
 // As in TRL, a space at the end of the common prefix belongs to the responses.
@@ -126,8 +130,8 @@ std::shared_ptr<const SampleFormat> build_preference_text_format(const FormatOpt
 }
 
 std::shared_ptr<const SampleFormat> build_preference_format(const FormatOptions& options, ChatRenderer renderer,
-                                                            ReaderVersion version) {
-  return std::make_shared<PreferenceFormat>(options, std::move(renderer), version);
+                                                            ReaderVersion version, const ChatLines& lines) {
+  return std::make_shared<PreferenceFormat>(options, std::move(renderer), version, lines);
 }
 
 }  // namespace rhea

@@ -8,7 +8,8 @@
 namespace rhea {
 
 std::shared_ptr<const SampleFormat> build_sample_format(const FormatOptions& options, const Tokenizer& tokenizer,
-                                                        const std::filesystem::path& tokenizer_path, ReaderVersion version) {
+                                                        const std::filesystem::path& tokenizer_path, ReaderVersion version,
+                                                        const ChatLines& lines) {
   if (options.name == "text") {
     return nullptr;
   }
@@ -24,10 +25,10 @@ std::shared_ptr<const SampleFormat> build_sample_format(const FormatOptions& opt
     return std::make_shared<TableFormat>(table, table, std::move(renderer));
   }
   if (options.name == "chat" || options.name == "prompt") {
-    return build_chat_format(options, std::move(renderer), version);
+    return build_chat_format(options, std::move(renderer), version, lines);
   }
   if (options.name == "preference" || options.name == "preference_v1") {
-    return build_preference_format(options, std::move(renderer), version);
+    return build_preference_format(options, std::move(renderer), version, lines);
   }
   fail_usage("dataset.format = \"{}\": expected text, instruct, chat, prompt or preference", options.name);
 }

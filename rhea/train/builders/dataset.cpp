@@ -14,6 +14,7 @@
 #include "rhea/data/streaming/file_stream.h"
 #include "rhea/data/table/derive_schema.h"
 #include "rhea/data/table/file_columns.h"
+#include "rhea/data/table/response_lines.h"
 #include "rhea/data/table/table_dataset.h"
 #include "rhea/data/table/table_format.h"
 #include "rhea/data/token_files/mixed_corpus.h"
@@ -180,7 +181,7 @@ std::shared_ptr<const SampleFormat> build_format(const DatasetConfig& dataset, c
     return std::make_shared<TableFormat>(table, with_file_columns(table, dataset),
                                          build_chat_renderer(options, tokenizer, tokenizer.file()));
   }
-  return build_sample_format(options, tokenizer, tokenizer.file(), reader_version(dataset));
+  return build_sample_format(options, tokenizer, tokenizer.file(), reader_version(dataset), {.table = table_of_lines(dataset)});
 }
 
 // Whose documents will be framed.

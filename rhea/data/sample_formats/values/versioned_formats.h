@@ -3,14 +3,17 @@
 
 #include "rhea/data/files/reader_version.h"
 #include "rhea/data/sample_formats/sample_format.h"
+#include "rhea/data/table/chat_lines.h"
 
 namespace rhea {
 
 std::shared_ptr<const SampleFormat> build_sample_format(const FormatOptions& options, const Tokenizer& tokenizer,
-                                                        const std::filesystem::path& tokenizer_path, ReaderVersion version);
-std::shared_ptr<const SampleFormat> build_chat_format(const FormatOptions& options, ChatRenderer renderer, ReaderVersion version);
+                                                        const std::filesystem::path& tokenizer_path, ReaderVersion version,
+                                                        const ChatLines& lines = {});
+std::shared_ptr<const SampleFormat> build_chat_format(const FormatOptions& options, ChatRenderer renderer, ReaderVersion version,
+                                                      const ChatLines& lines = {});
 std::shared_ptr<const SampleFormat> build_preference_format(const FormatOptions& options, ChatRenderer renderer,
-                                                            ReaderVersion version);
+                                                            ReaderVersion version, const ChatLines& lines = {});
 
 ChatRenderer build_chat_renderer(const FormatOptions& options, const Tokenizer& tokenizer,
                                  const std::filesystem::path& tokenizer_path);
