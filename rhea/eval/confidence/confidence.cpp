@@ -40,7 +40,15 @@ struct DecodedResponse {
   }
 };
 
-DecodedResponse decode_after_reasoning(const Tokenizer& tokenizer, std::span<const ScoredToken> tokens) {
+// The end token ends a line, as a line break does.
+std::string text_in_form(const Tokenizer& tokenizer, std::int32_t id, std::string decoded, ResponseForm form) {
+  if (form == ResponseForm::kLines && tokenizer.is_special(id) && !is_thought_token(tokenizer.token(id))) {
+    return "\n";
+  }
+  return decoded;
+}
+
+DecodedResponse decode_after_reasoning(const Tokenizer& tokenizer, std::span<const ScoredToken> tokens, ResponseForm form) {
   DecodedResponse response;
   TokenDecoder decoder(tokenizer);
   for (const ScoredToken& token : tokens) {
@@ -48,10 +56,11 @@ DecodedResponse decode_after_reasoning(const Tokenizer& tokenizer, std::span<con
     decoded.is_greedy = token.is_greedy;
     for (const auto& [id, logprob] : token.top) {
       if (id != token.id && id < tokenizer.vocab_size()) {
-        decoded.alternatives.push_back({.bytes = TokenDecoder(decoder).decode(id), .probability = std::exp(double{logprob})});
+        decoded.alternatives.push_back({.bytes = text_in_form(tokenizer, id, TokenDecoder(decoder).decode(id), form),
+                                        .probability = std::exp(double{logprob})});
       }
     }
-    response.text += decoder.decode(token.id);
+    response.text += text_in_form(tokenizer, token.id, decoder.decode(token.id), form);
     decoded.span.end = response.text.size();
     response.tokens.push_back(std::move(decoded));
   }
@@ -144,11 +153,15 @@ void drop_tokens_of(std::span<const std::string> names, const FieldSpans& object
   }
 }
 
-FieldSpans locate_cells(std::string_view text, std::span<const std::string> columns) {
+std::optional<FieldSpans> locate_fields(std::string_view text, ResponseForm form) {
+  return form == ResponseForm::kLines ? locate_line_fields(text) : locate_json_fields(text);
+}
+
+FieldSpans locate_cells(std::string_view text, std::span<const std::string> columns, ResponseForm form) {
   if (columns.empty()) {
     return {};
   }
-  return columns.size() == 1 ? locate_only_field(text, columns.front()) : locate_json_fields(text).value_or(FieldSpans());
+  return columns.size() == 1 ? locate_only_field(text, columns.front()) : locate_fields(text, form).value_or(FieldSpans());
 }
 
 bool forces_value(const DecodedResponse& response, const FieldSpans& cells, const FieldSpan& cell, const DecodedToken& token) {
@@ -181,7 +194,7 @@ void request_confidence(Request& request, std::span<const std::string> fields) {
 }
 
 Confidence raw_confidence(const Tokenizer& tokenizer, const Completion& completion, std::span<const std::string> fields,
-                          std::span<const std::string> ignored, const GreedyRow& row) {
+                          std::span<const std::string> ignored, const GreedyRow& row, ResponseForm form) {
   Confidence confidence;
   for (const std::string& name : fields) {
     confidence.fields.push_back({.name = name});
@@ -189,8 +202,8 @@ Confidence raw_confidence(const Tokenizer& tokenizer, const Completion& completi
   if (completion.reason == FinishReason::kLength) {
     return confidence;
   }
-  DecodedResponse response = decode_after_reasoning(tokenizer, completion.tokens);
-  const FieldSpans cells = locate_cells(response.text, row.columns);
+  DecodedResponse response = decode_after_reasoning(tokenizer, completion.tokens, form);
+  const FieldSpans cells = locate_cells(response.text, row.columns, form);
   for (const FieldSpan& cell : cells.fields) {
     if (std::ranges::any_of(response.tokens,
                             [&](const DecodedToken& token) { return forces_value(response, cells, cell, token); })) {
@@ -200,7 +213,7 @@ Confidence raw_confidence(const Tokenizer& tokenizer, const Completion& completi
       forgive_repairs(cells, cell, response);
     }
   }
-  const std::optional<FieldSpans> object = fields.empty() ? std::nullopt : locate_json_fields(response.text);
+  const std::optional<FieldSpans> object = fields.empty() ? std::nullopt : locate_fields(response.text, form);
   if (object) {
     drop_tokens_of(ignored, *object, response);
   }

@@ -8,6 +8,7 @@
 // in "Jacob|s|burg" for "Jacob|oby". About half of such rows are right, so the token counts half as much as the model's own.
 #pragma once
 
+#include <cstdint>
 #include <span>
 #include <string>
 #include <vector>
@@ -36,6 +37,8 @@ struct GreedyRow {
   bool forgives_repairs = false;
 };
 
+enum class ResponseForm : std::uint8_t { kJson, kLines };
+
 // Makes the engine return the log-probabilities that raw_confidence() needs for these fields.
 void request_confidence(Request& request, std::span<const std::string> fields);
 
@@ -43,6 +46,7 @@ void request_confidence(Request& request, std::span<const std::string> fields);
 // order. All are 0 for a response that was cut off, and those of the fields are 0 for one that is not an object. The
 // `ignored` fields do not count for the response.
 Confidence raw_confidence(const Tokenizer& tokenizer, const Completion& completion, std::span<const std::string> fields,
-                          std::span<const std::string> ignored = {}, const GreedyRow& row = {});
+                          std::span<const std::string> ignored = {}, const GreedyRow& row = {},
+                          ResponseForm form = ResponseForm::kJson);
 
 }  // namespace rhea

@@ -2,6 +2,7 @@
 
 #include "rhea/core/json_string.h"
 #include "rhea/core/json_text.h"
+#include "rhea/data/table/response_lines.h"
 
 #include <nlohmann/json.hpp>
 
@@ -50,6 +51,22 @@ std::optional<FieldSpans> locate_json_fields(std::string_view text) {
     at = member_delimiter(text, field.key.end);
     field.end = text.find_last_not_of(" \t\r\n", at - 1) + 1;
     spans.fields.push_back(std::move(field));
+  }
+  return spans;
+}
+
+std::optional<FieldSpans> locate_line_fields(std::string_view text) {
+  const std::optional<std::vector<ResponseLine>> lines = read_lines(text);
+  if (!lines) {
+    return std::nullopt;
+  }
+  FieldSpans spans{.closing = lines->back().end, .value_ends = "\n", .spell_key = line_key};
+  for (const ResponseLine& line : *lines) {
+    spans.fields.push_back({.name = line.cell.name,
+                            .begin = spans.fields.empty() ? line.key.begin : spans.fields.back().end,
+                            .key = line.key,
+                            .value = std::min(text.find_first_not_of(" \"", line.key.end), line.end),
+                            .end = line.end});
   }
   return spans;
 }

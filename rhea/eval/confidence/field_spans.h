@@ -27,6 +27,9 @@ struct FieldSpans {
 // Returns the members of a JSON object, around which a code fence or an end token may stand; nothing for any other text.
 std::optional<FieldSpans> locate_json_fields(std::string_view text);
 
+// Returns the fields of lines of "name: value", which end with a line break; nothing for any other text.
+std::optional<FieldSpans> locate_line_fields(std::string_view text);
+
 // Returns one field without a key, whose value is the whole text.
 FieldSpans locate_only_field(std::string_view text, const std::string& name);
 
