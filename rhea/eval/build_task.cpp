@@ -10,6 +10,7 @@
 #include "rhea/eval/run_data.h"
 #include "rhea/eval/run_settings.h"
 #include "rhea/eval/table_decoding.h"
+#include "rhea/eval/table_lines.h"
 #include "rhea/eval/tasks/template_task.h"
 #include "rhea/pretrained/inference_defaults.h"
 #include "rhea/pretrained/recorded_prompt.h"
@@ -117,6 +118,7 @@ Task build_corpus_task(const EvalConfig& config, const Pretrained& source, const
                               : corpus_task(dataset.corpora, options, tokenizer, config.eval, end_tokens);
   task.matching = std::move(matching);
   task.matching.origin = std::make_shared<const TaskOrigin>(TaskOrigin{.dataset = data, .corpora = dataset.corpora});
+  score_lines_as_json(task, config.eval, config.dataset, dataset.corpora, tokenizer);
   set_table_decoding(task, config.eval, config.dataset, tokenizer);
   task.keeps_prompts = format == "prompt";  // as in rollouts
   return with_answer_lists(std::move(task), config.dataset);

@@ -3,6 +3,8 @@
 #include "rhea/chat/thought_marks.h"
 #include "rhea/chat/tool_calls.h"
 #include "rhea/core/text.h"
+#include "rhea/data/table/response_lines.h"
+#include "rhea/eval/table_lines.h"
 #include "rhea/tokenizers/tokenizer.h"
 
 #include <algorithm>
@@ -41,6 +43,10 @@ RowDecoder RowDecoder::of_table(const TableSpec& table, bool constrains_copies, 
       }
     }
   }
+  if (table.writes_lines) {
+    decoder.lines = std::make_shared<const TableSpec>(table);
+    decoder.lines_shape = std::make_shared<const LinesShape>(lines_shape_of(table));
+  }
   return decoder;
 }
 
@@ -68,17 +74,21 @@ Request RowDecoder::request(const RowPrompt& prompt, GrammarCompiler& compiler, 
   request.max_new_tokens = max_new_tokens(std::ssize(prompt.tokens), limit);
   if (is_constrained()) {
     const ThoughtShape thought = thought_shape(prompt.text, prompt.template_text);
-    request.grammar = compiler.compile_with_copies({.json_schema = schema, .thought = thought}, copied, prompt.row);
+    request.grammar = lines_shape != nullptr
+                          ? compiler.compile_lines(lines_shape, thought, copied, prompt.row)
+                          : compiler.compile_with_copies({.json_schema = schema, .thought = thought}, copied, prompt.row);
   }
   return request;
 }
 
-std::string RowDecoder::response(std::string_view decoded) const {
-  return std::string(trimmed(decoded));
+std::string RowDecoder::response(std::string_view decoded, bool is_cut_off) const {
+  const std::string text(trimmed(decoded));
+  return lines == nullptr || is_cut_off ? text : json_of_lines(*lines, text);
 }
 
 Confidence RowDecoder::confidence(const Tokenizer& tokenizer, const Completion& completion, bool is_greedy) const {
-  return raw_confidence(tokenizer, completion, fields, prose, is_greedy ? greedy : GreedyRow());
+  return raw_confidence(tokenizer, completion, fields, prose, is_greedy ? greedy : GreedyRow(),
+                        lines != nullptr ? ResponseForm::kLines : ResponseForm::kJson);
 }
 
 bool is_hidden_token(const Tokenizer& tokenizer, std::int32_t id, bool parses_thoughts, bool parses_calls) {

@@ -35,7 +35,9 @@ struct RowDecoder {
   std::vector<std::string> prose = {};   // the fields that stay out of the row's confidence
   GreedyRow greedy = {};
   RowLengths longest = {};
-  std::int64_t label_tokens = 0;  // room for combinations of labels that no training row had
+  std::int64_t label_tokens = 0;                       // room for combinations of labels that no training row had
+  std::shared_ptr<const TableSpec> lines = {};         // the table, if the model writes it as lines
+  std::shared_ptr<const LinesShape> lines_shape = {};  // which then stands for the schema
 
   static RowDecoder of_table(const TableSpec& table, bool constrains_copies, const DatasetSpec& spec = {});
   // Takes the dataset of a Description.
@@ -49,7 +51,8 @@ struct RowDecoder {
   [[nodiscard]] Request request(const RowPrompt& prompt, GrammarCompiler& compiler, TokenLimit limit, Request request) const;
 
   // Returns the response that is scored and split into cells, from the text that the model has written after its reasoning.
-  [[nodiscard]] std::string response(std::string_view decoded) const;
+  // Lines become JSON, unless they are cut off.
+  [[nodiscard]] std::string response(std::string_view decoded, bool is_cut_off) const;
   // Is raw. The request must have had request_confidence() for `fields`.
   [[nodiscard]] Confidence confidence(const Tokenizer& tokenizer, const Completion& completion, bool is_greedy = true) const;
 };

@@ -13,6 +13,8 @@
 
 namespace rhea {
 
+struct TableSpec;
+
 // Returns `config` for each of its models with the validation set of a run in place of a dataset: the model's own, or else that
 // of the first run. Throws UsageError if a run has none, or if their validation files differ.
 std::vector<EvalConfig> on_validation_sets(const EvalConfig& config, const std::vector<Description>& descriptions);
@@ -55,6 +57,7 @@ struct TaskOrigin {
   Corpora corpora = {};                      // none if templates make the examples
   std::optional<DescribedModel> model = {};  // build_candidates() adds these two
   std::shared_ptr<const RunExamples> training = {};
+  std::shared_ptr<const TableSpec> lines = {};  // the table, if the responses are its lines
 };
 
 // As in candidates.h, for eval.models that are open already.

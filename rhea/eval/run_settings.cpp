@@ -140,7 +140,9 @@ std::optional<EvalConfig> config_of_run(const std::string& run, const Descriptio
     return std::nullopt;
   }
   config.dataset.reader_version = std::min(config.dataset.reader_version, trained.dataset.reader_version);
-  config.dataset.spec = trained.dataset.spec;  // which holds if this is its data
+  DatasetSpec spec = spec_of(trained.dataset);  // which holds if this is its data
+  spec.table = trained_table(trained.dataset);  // an export has it only there, and chats are scored in its form
+  set_spec(config.dataset, std::move(spec));
   adopt_run_settings(run, task_of_data(trained.dataset, config.dataset), config);
   if (!has_task_templates(config)) {
     survey_format(config.dataset);

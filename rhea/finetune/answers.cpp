@@ -5,6 +5,7 @@
 #include "rhea/core/log.h"
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/distributed/process_group.h"
+#include "rhea/eval/table_lines.h"
 #include "rhea/eval/tasks/answers.h"
 #include "rhea/finetune/frozen_model.h"
 #include "rhea/inference/cache_size.h"
@@ -66,8 +67,9 @@ std::vector<Tokens> responses_of(EvaluatedModel evaluated, const Task& task, con
   return responses;
 }
 
-std::string one_line(const Tokenizer& tokenizer, const Tokens& response) {
+std::string one_line(const Task& task, const Tokenizer& tokenizer, const Tokens& response, std::int64_t limit) {
   std::string text = to_valid_text(tokenizer.decode(response, /*skip_special_tokens=*/true));
+  text = scored_response(task, text, /*is_cut_off=*/std::ssize(response) >= limit);
   std::ranges::replace(text, '\n', ' ');
   return terminal_text(text);
 }
@@ -117,7 +119,8 @@ void print_answers(const ResultConfig& config, const Task& task, const Tokenizer
   const std::vector<Tokens> new_responses = responses_of(now, task, prompts, tokenizer, config.answer_tokens);
   for (std::size_t i = 0; i < std::min(old_responses.size(), new_responses.size()); ++i) {
     print_wrapped(fmt::format("\n{}\n  before  {}\n  now     {}\n", terminal_text(last_user_message(tokenizer, prompts[i])),
-                              one_line(tokenizer, old_responses[i]), one_line(tokenizer, new_responses[i])));
+                              one_line(task, tokenizer, old_responses[i], config.answer_tokens),
+                              one_line(task, tokenizer, new_responses[i], config.answer_tokens)));
   }
 }
 

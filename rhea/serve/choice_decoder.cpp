@@ -86,7 +86,7 @@ void ChoiceDecoder::finish(bool hit_length_limit) {
   if (options_.row != nullptr) {
     row_tokens_.reason = hit_length_limit || stops_.has_stopped() ? FinishReason::kLength : FinishReason::kEndToken;
     delta_.row = finish_row(*options_.row, tokenizer_, row_tokens_, is_greedy_, row_text_);
-    delta_.content += options_.row->client ? row_text_ : "";
+    delta_.content += options_.row->rewrites_content() ? row_text_ : "";
   }
   if (tools_) {
     ToolCallParser::Rest rest = tools_->finish();
@@ -139,7 +139,7 @@ void ChoiceDecoder::add_answer(std::string_view text, bool is_reasoning) {
     reasoning_tokens_ = generated_tokens_;
   } else if (options_.row != nullptr) {
     row_text_ += text;
-    delta_.content += options_.row->client ? "" : text;
+    delta_.content += options_.row->rewrites_content() ? "" : text;
   } else {
     delta_.content += tools_ ? tools_->push(text) : std::string(text);
   }

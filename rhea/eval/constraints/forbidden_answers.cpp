@@ -6,6 +6,7 @@
 #include "rhea/core/text.h"
 #include "rhea/data/table/table_example.h"
 #include "rhea/data/table/table_records.h"
+#include "rhea/eval/table_lines.h"
 #include "rhea/inference/grammar/copy_scanner.h"
 #include "rhea/train/builders/dataset.h"
 
@@ -14,11 +15,29 @@
 namespace rhea {
 namespace {
 
+constexpr std::size_t kShownAnswerBytes = 80;
+
 TableConstraint constraint_of_schema(const OutputColumn& column, const ColumnRule& rule) {
   if (!rule.labels.empty()) {
     return TableConstraint::kSet;
   }
   return column.values.empty() || column.type == CellType::kBoolean ? TableConstraint::kLayout : TableConstraint::kLabels;
+}
+
+// Returns a table in which a column is tried alone, under a key that no tokenizer changes.
+TableSpec table_of_column(const TableSpec& table, OutputColumn column) {
+  TableSpec alone;
+  alone.writes_lines = table.writes_lines;
+  alone.rules["a"] = table.rule(column.name);
+  if (std::ranges::count(table.copied, column.name) > 0) {
+    alone.copied = {"a"};
+  }
+  column.name = "a";
+  alone.outputs.push_back(std::move(column));
+  if (table.outputs.size() > 1) {
+    alone.outputs.push_back({.name = "b"});  // which keeps the form of the response
+  }
+  return alone;
 }
 
 }  // namespace
@@ -55,23 +74,17 @@ bool AnswerChecker::accepts(const std::string& schema, const std::string& respon
       log_warning("not checked: whether the model can write the table's answers, because {}", error.what());
     }
   }
-  if (entry->second == nullptr) {
-    return true;
-  }
-  const auto state = entry->second->start();
+  return entry->second == nullptr || follows(*entry->second, response);
+}
+
+bool AnswerChecker::follows(const Grammar& grammar, const std::string& response) const {
+  const auto state = grammar.start();
   const auto accept = [&state](std::int32_t token) { return state->accept(token); };
   return std::ranges::all_of(tokenizer_->encode(response), accept) && accept(end_token_);
 }
 
-// Tries the cell in a table of its own, under a key that no tokenizer changes.
 bool AnswerChecker::accepts_cell(const TableSpec& table, OutputColumn column, const std::string& cell) {
-  TableSpec alone;
-  alone.rules["a"] = table.rule(column.name);
-  column.name = "a";
-  alone.outputs.push_back(std::move(column));
-  if (table.outputs.size() > 1) {
-    alone.outputs.push_back({.name = "b"});  // which keeps the response JSON
-  }
+  const TableSpec alone = table_of_column(table, std::move(column));
   return accepts(table_spec_response_schema(alone), table_response(alone, "", std::span(&cell, 1)));
 }
 
@@ -86,7 +99,6 @@ bool AnswerChecker::accepts_copy(const TableSpec& table, const std::string& colu
 
 std::vector<ForbiddenAnswers> AnswerChecker::check_row(const TableSpec& table, const std::string& schema,
                                                        const TableExample& row) {
-  constexpr std::size_t kShownBytes = 80;
   const std::string response = table_response(table, row.prompt, row.cells);
   const bool fits_schema = accepts(schema, response);
   std::vector<ForbiddenAnswers> found;
@@ -94,7 +106,7 @@ std::vector<ForbiddenAnswers> AnswerChecker::check_row(const TableSpec& table, c
     const OutputColumn& column = table.outputs[i];
     const std::string& cell = row.cells[i];
     const auto add = [&](TableConstraint constraint) {
-      found.push_back({.column = column.name, .constraint = constraint, .first_cell = shortened(cell, kShownBytes)});
+      found.push_back({.column = column.name, .constraint = constraint, .first_cell = shortened(cell, kShownAnswerBytes)});
     };
     if (cell.empty()) {
       if (!column.may_be_empty) {
@@ -107,19 +119,48 @@ std::vector<ForbiddenAnswers> AnswerChecker::check_row(const TableSpec& table, c
     }
   }
   if (!fits_schema && found.empty()) {
-    found.push_back({.column = "", .first_cell = shortened(response, kShownBytes)});
+    found.push_back({.column = "", .first_cell = shortened(response, kShownAnswerBytes)});
+  }
+  return found;
+}
+
+std::vector<ForbiddenAnswers> AnswerChecker::check_lines(const TableSpec& table, const std::shared_ptr<const LinesShape>& shape,
+                                                         const TableExample& row) {
+  const std::string response = written_response(table, row.prompt, row.cells);
+  if (follows(*compiler_.compile_lines(shape, {}, table.copied, row.prompt), response)) {
+    return {};
+  }
+  std::vector<ForbiddenAnswers> found;
+  for (std::size_t i = 0; i < table.outputs.size(); ++i) {
+    const OutputColumn& column = table.outputs[i];
+    const std::string& cell = row.cells[i];
+    const TableSpec alone = table_of_column(table, column);
+    const auto grammar =
+        compiler_.compile_lines(std::make_shared<const LinesShape>(lines_shape_of(alone)), {}, alone.copied, row.prompt);
+    if (follows(*grammar, written_response(alone, "", std::span(&cell, 1)))) {
+      continue;
+    }
+    const TableConstraint of_value =
+        alone.copied.empty() ? constraint_of_schema(column, table.rule(column.name)) : TableConstraint::kCopy;
+    found.push_back({.column = column.name,
+                     .constraint = cell.empty() ? TableConstraint::kRequired : of_value,
+                     .first_cell = shortened(cell, kShownAnswerBytes)});
+  }
+  if (found.empty()) {
+    found.push_back({.column = "", .first_cell = shortened(response, kShownAnswerBytes)});
   }
   return found;
 }
 
 std::vector<ForbiddenAnswers> AnswerChecker::find_forbidden(const TableSpec& table, const VisitRows& rows) {
   const std::string schema = table_spec_response_schema(table);
+  const auto shape = std::make_shared<const LinesShape>(lines_shape_of(table));
   std::map<std::pair<std::string, TableConstraint>, ForbiddenAnswers> by_cause;
   std::int64_t all_rows = 0;
   rows([&](const TableExample& row, const std::string& place) {
     throw_if_stop_requested();
     ++all_rows;
-    for (ForbiddenAnswers& own : check_row(table, schema, row)) {
+    for (ForbiddenAnswers& own : table.writes_lines ? check_lines(table, shape, row) : check_row(table, schema, row)) {
       own.first_place = place;
       ++by_cause.try_emplace({own.column, own.constraint}, own).first->second.rows;
     }

@@ -7,7 +7,7 @@
 
 namespace rhea {
 
-// kLayout is the JSON that a response needs in order to be read at all.
+// kLayout is the form that a response needs in order to be read at all.
 enum class TableConstraint : std::uint8_t { kLabels, kSet, kCopy, kRequired, kLayout };
 
 // Returns a clause such as "it is never empty".
@@ -34,6 +34,9 @@ class AnswerChecker {
 
  private:
   std::vector<ForbiddenAnswers> check_row(const TableSpec& table, const std::string& schema, const TableExample& row);
+  std::vector<ForbiddenAnswers> check_lines(const TableSpec& table, const std::shared_ptr<const LinesShape>& shape,
+                                            const TableExample& row);
+  [[nodiscard]] bool follows(const Grammar& grammar, const std::string& response) const;
   bool accepts(const std::string& schema, const std::string& response);
   bool accepts_cell(const TableSpec& table, OutputColumn column, const std::string& cell);
   [[nodiscard]] bool accepts_copy(const TableSpec& table, const std::string& column, const TableExample& row) const;

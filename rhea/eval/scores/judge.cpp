@@ -4,6 +4,7 @@
 #include "rhea/core/printable.h"
 #include "rhea/core/text.h"
 #include "rhea/eval/matching/reference.h"
+#include "rhea/eval/table_lines.h"
 #include "rhea/tokenizers/text/unicode.h"
 #include "rhea/tokenizers/text_stream.h"
 
@@ -49,6 +50,7 @@ void judge_pair(const Example& example, const std::vector<double>& logprobs, Out
 Judge::Judge(const Task& task, const Tokenizer& tokenizer, RowDecoder decoder) : Judge(task) {
   tokenizer_ = &tokenizer;
   decoder_ = std::move(decoder);
+  decoder_.lines = table_of_lines(task);
 }
 
 Judge::Judge(const Task& task) : task_(&task), matcher_(task.matching) {
@@ -84,14 +86,14 @@ void Judge::judge_response(std::string_view opening, const Completion& response,
   std::vector<std::int32_t> ids(response.tokens.size());
   std::ranges::transform(response.tokens, ids.begin(), &ScoredToken::id);
   const std::vector<std::int32_t> visible = visible_tokens(ids, outcome.reference);
+  outcome.is_cut_off = response.reason == FinishReason::kLength;
   if (has_stopped(opening, ids)) {
     const std::string text = to_valid_text(tokenizer_->decode(visible));
     const std::string_view kept = std::string_view(text).substr(0, matcher_.find_stop(text));
-    outcome.text = decoder_.response(kept.substr(reasoning_length(kept)));
+    outcome.text = decoder_.response(kept.substr(reasoning_length(kept)), outcome.is_cut_off);
   } else {
-    outcome.text = decoder_.response(response_text(*tokenizer_, visible, task_->end_tokens, opening));
+    outcome.text = decoder_.response(response_text(*tokenizer_, visible, task_->end_tokens, opening), outcome.is_cut_off);
   }
-  outcome.is_cut_off = response.reason == FinishReason::kLength;
   outcome.generated = std::move(ids);
   judge_text(outcome);
 }

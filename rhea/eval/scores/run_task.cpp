@@ -11,6 +11,7 @@
 #include "rhea/eval/scores/task_progress.h"
 #include "rhea/eval/scores/teacher_kl.h"
 #include "rhea/eval/table_decoding.h"
+#include "rhea/eval/table_lines.h"
 #include "rhea/inference/cache_size.h"
 #include "rhea/inference/grammar/grammar_compiler.h"
 #include "rhea/models/model.h"
@@ -40,6 +41,7 @@ RowDecoder decoder_of(const Task& task, const TaskRunOptions& options) {
   if (options.has_confidence && (task.matching.table == nullptr || task.matching.table->table.outputs.size() == 1)) {
     decoder.fields = confidence_fields(task);
   }
+  decoder.lines = table_of_lines(task);  // also on chats, pairs and prompts
   decoder.schema = task.constrain ? "" : task.matching.response_schema;
   if (task.constrain) {
     decoder.copied.clear();

@@ -8,6 +8,7 @@
 #include "rhea/eval/answer_lists.h"
 #include "rhea/eval/run_data.h"
 #include "rhea/eval/table_decoding.h"
+#include "rhea/eval/table_lines.h"
 #include "rhea/finetune/frozen_model.h"
 #include "rhea/finetune/selection/held_out_scorer.h"
 #include "rhea/parallel/frozen_weights.h"
@@ -77,10 +78,12 @@ EvaluatorSetup evaluator_setup(const FinetuneConfig& config, const Pretrained& b
                                RecipeMetric metric) {
   const bool keeps_prompts = metric.keeps_prompts;
   EvaluatorSetup setup{.config = config.resolved_eval(), .metric = std::move(metric)};
+  const DatasetConfig trained = as_trained(config.dataset, parts.checkpointer.spec().data);
   if (can_evaluate(config, parts)) {
     setup.task = with_answer_lists(held_out_task(setup.config, base, *parts.validation, parts.tokenizer, keeps_prompts),
                                    validation_dataset(config.dataset, config.validation));
-    set_table_decoding(*setup.task, setup.config, as_trained(config.dataset, parts.checkpointer.spec().data), parts.tokenizer);
+    score_lines_as_json(*setup.task, setup.config, trained, parts.validation->corpora(), parts.tokenizer);
+    set_table_decoding(*setup.task, setup.config, trained, parts.tokenizer);
     if (setup.task->constrain) {
       log_warning(
           "eval.constrain limits responses to the answers of the scored data. The model has no such limit in use, so it may "
@@ -89,8 +92,10 @@ EvaluatorSetup evaluator_setup(const FinetuneConfig& config, const Pretrained& b
   }
   setup.load_base = [&base, &model = parts.state.model] { return load_frozen_model(base, model); };
   if (parts.validation != nullptr) {
-    setup.validation_task = [scoring = validation_scoring(config, *parts.validation), &base, parts, keeps_prompts] {
-      return held_out_task(scoring, base, *parts.validation, parts.tokenizer, keeps_prompts);
+    setup.validation_task = [scoring = validation_scoring(config, *parts.validation), &base, parts, keeps_prompts, trained] {
+      Task task = held_out_task(scoring, base, *parts.validation, parts.tokenizer, keeps_prompts);
+      score_lines_as_json(task, scoring, trained, parts.validation->corpora(), parts.tokenizer);
+      return task;
     };
   }
   return setup;

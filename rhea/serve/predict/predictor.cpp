@@ -43,7 +43,7 @@ void set_tool_options(const PromptRow& row, const std::string& default_tools, se
 
 std::string response_text(const serve::Delta& delta, const RowDecoder& decoder) {
   if (delta.tool_calls.empty()) {
-    return decoder.response(delta.content);
+    return decoder.response(delta.content, delta.finish_reason == "length");
   }
   std::string calls;
   for (const ToolCall& call : delta.tool_calls) {
@@ -69,6 +69,9 @@ Predictor::Predictor(const PredictConfig& config, std::string json_schema, c10::
     : config_(config), json_schema_(std::move(json_schema)), task_(std::make_shared<const TrainedTask>(task)) {
   if (task_->has_confidence) {
     log_info("confidence: {}", task_->calibration.text());
+  }
+  if (task_->table.writes_lines && !json_schema_.empty()) {
+    log_warning("predict.schema makes the model write JSON, but it has learned lines, so it may answer much worse");
   }
   ServeConfig served;
   served.dtype = config.dtype;
@@ -155,7 +158,8 @@ ScoredPrediction Predictor::finish_row(OpenRow& open, const Completion& completi
   const serve::Delta delta = decoder.take();
   std::shared_ptr<const Confidence> confidence;
   if (task_->has_confidence || task_->is_table()) {  // a table's note names the forced values
-    const Confidence raw = task_->decoder.confidence(*model_.tokenizer, completion, /*is_greedy=*/config_.temperature == 0);
+    const Confidence raw = task_->decoder.with_schema(json_schema_)
+                               .confidence(*model_.tokenizer, completion, /*is_greedy=*/config_.temperature == 0);
     confidence = std::make_shared<const Confidence>(task_->calibration.apply(raw));
   }
   return ScoredPrediction({.response = response_text(delta, task_->decoder.with_schema(json_schema_)),

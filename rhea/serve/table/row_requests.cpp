@@ -56,6 +56,10 @@ void add_row_sequence(ApiRequest& request, const ChatFormat& chat, const JsonVie
 
 }  // namespace
 
+bool RowOutput::rewrites_content() const {
+  return client || task->table.writes_lines;
+}
+
 std::shared_ptr<const RowOutput> read_row_output(const JsonView& body, const ServedModel& model, const OutputOptions& output) {
   const TrainedTask* task = table_of_model(model);
   if (task == nullptr || !output.tool_names.empty() || body.has("guided_choice") || body.boolean("ignore_eos", false)) {
@@ -113,9 +117,12 @@ Json finish_row(const RowOutput& output, const Tokenizer& tokenizer, const Compl
   const ModelUse use{.has_other_inputs = !output.is_as_trained, .is_greedy = is_greedy};
   const Calibration calibration = calibration_holds(task.description.dataset, use) ? task.calibration : Calibration();
   const Confidence confidence = calibration.apply(task.decoder.confidence(tokenizer, completion, is_greedy));
-  const auto cells = cells_of_response(task.table, task.decoder.response(content));
+  const std::string response = task.decoder.response(content, completion.reason == FinishReason::kLength);
+  const auto cells = cells_of_response(task.table, response);
   if (cells && output.client) {
     content = serialize(output.client->fill(task.table, *cells, confidence.response));
+  } else if (task.table.writes_lines) {
+    content = response;
   }
   const std::vector<std::string> none(task.table.outputs.size());
   Json row = {{"cells", ClientClass::of_table(task.table).fill(task.table, cells.value_or(none), 0)},

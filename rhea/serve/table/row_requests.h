@@ -11,6 +11,9 @@ struct RowOutput {
   std::optional<ClientClass> client = {};  // in whose form the content is sent, once it is complete
   bool is_as_trained = true;               // so that the calibration holds for a greedy response
   enum class Body : std::uint8_t { kCompletion, kRow, kRows } body = Body::kCompletion;
+
+  // Tells whether finish_row() replaces the content, which therefore cannot be streamed.
+  [[nodiscard]] bool rewrites_content() const;
 };
 
 // Returns null if the model fills in no table, or the request asks for something else: tools, choices, or another schema.

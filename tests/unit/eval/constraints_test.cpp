@@ -2,6 +2,7 @@
 #include "rhea/data/table/table_example.h"
 #include "rhea/data/table/table_survey.h"
 #include "rhea/eval/constraints/fit_constraints.h"
+#include "rhea/eval/row_decoder.h"
 #include "rhea/tokenizers/training/train_bpe.h"
 #include "tests/unit/core/messages.h"
 #include "tests/unit/tokenizers/fixtures.h"
@@ -60,6 +61,7 @@ class GuessedConstraints : public ::testing::Test {
     }
     table_ = survey.spec({}, /*writes_nulls=*/true);
     survey.describe_columns(table_, {}, declared);
+    table_.writes_lines = writes_lines_;
     AnswerChecker checker(*tokenizer_);
     return messages_of([&] { fit_constraints(table_, rows(), checker); });
   }
@@ -77,13 +79,13 @@ class GuessedConstraints : public ::testing::Test {
     GrammarCompiler compiler(*tokenizer_, {end});
     for (const TableExample& row : rows_) {
       const auto grammar =
-          compiler.compile_with_copies({.json_schema = table_spec_response_schema(table_)}, table_.copied, row.prompt);
+          RowDecoder::of_table(table_, /*constrains_copies=*/true).request({.row = row.prompt}, compiler, {}, {}).grammar;
       if (grammar == nullptr) {
         return;
       }
       const auto state = grammar->start();
       const auto accept = [&state](std::int32_t token) { return state->accept(token); };
-      const std::string response = table_response(table_, row.prompt, row.cells);
+      const std::string response = written_response(table_, row.prompt, row.cells);
       ASSERT_TRUE(std::ranges::all_of(tokenizer_->encode(response), accept) && accept(end)) << response;
     }
   }
@@ -92,6 +94,7 @@ class GuessedConstraints : public ::testing::Test {
   std::unique_ptr<Tokenizer> tokenizer_;
   std::vector<TableExample> rows_;
   TableSpec table_;
+  bool writes_lines_ = false;
 };
 
 TEST_F(GuessedConstraints, AcceptEveryTrainingAnswer) {
@@ -102,6 +105,15 @@ TEST_F(GuessedConstraints, AcceptEveryTrainingAnswer) {
       expect_lacks(fit(std::span(columns).subspan(first, width)), "cannot write");
       expect_all_writable();
     }
+  }
+}
+
+TEST_F(GuessedConstraints, AcceptEveryTrainingAnswerInLines) {
+  writes_lines_ = true;
+  for (const LookalikeColumn& column : lookalike_columns()) {
+    expect_lacks(fit(std::vector<LookalikeColumn>{column, {{"K#"}, "K#"}}), "cannot write");
+    expect_all_writable();
+    EXPECT_EQ(std::ranges::count(table_.copied, "c1"), 1);
   }
 }
 
