@@ -4,6 +4,7 @@
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/distributed/world.h"
 #include "rhea/eval/scores/run_task.h"
+#include "rhea/eval/table_lines.h"
 #include "rhea/eval/tasks/answers.h"
 #include "rhea/finetune/grpo/rollout_steps.h"
 
@@ -49,6 +50,7 @@ Rollout rollout_of(const Task& task, std::int64_t i, const Outcome& outcome, con
   if (task.constrain) {  // a label, even where the prompt opens a thought
     rollout.response = response_text(tokenizer, rollout.tokens, task.end_tokens);
   }
+  rollout.response = scored_response(task, rollout.response, rollout.is_truncated);
   return rollout;
 }
 

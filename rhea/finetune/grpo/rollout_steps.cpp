@@ -14,7 +14,9 @@
 #include "rhea/core/random.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/data/loader/data_loader.h"
+#include "rhea/data/table/response_lines.h"
 #include "rhea/distributed/world.h"
+#include "rhea/eval/table_lines.h"
 #include "rhea/eval/tasks/task.h"
 #include "rhea/finetune/grpo/reward_program.h"
 #include "rhea/finetune/plan/finetune_plan.h"
@@ -65,6 +67,27 @@ void warn_of_unclosed_thoughts(std::span<const Rollout> rollouts, std::int64_t g
   }
 }
 
+// A reward gets a table's cells alike in both forms.
+void show_lines_as_json(const TableSpec& table, std::span<Rollout> rollouts) {
+  for (Rollout& rollout : rollouts) {
+    rollout.reference = json_of_lines(table, rollout.reference);
+    if (!rollout.is_truncated) {
+      rollout.response = json_of_lines(table, rollout.response);
+    }
+  }
+}
+
+bool check_loaded_references(const DataLoader& loader, const Reward& reward, const Tokenizer& tokenizer, const Pretrained& base,
+                             const DatasetConfig& dataset) {
+  DataLoaderOptions all = loader.options();
+  all.split = Split::kAll;
+  ScoringConfig scoring;
+  scoring.kind = "generation";
+  Task task = corpus_task(loader.corpora(), all, tokenizer, scoring, base.end_tokens);
+  score_lines_as_json(task, scoring, dataset, loader.corpora(), tokenizer);
+  return check_references(task, reward, /*warns=*/loader.options().split != Split::kHeldOut);  // that is of the training file
+}
+
 }  // namespace
 
 bool check_references(const Task& task, const Reward& reward, bool warns) {
@@ -89,12 +112,7 @@ bool check_references(const Task& task, const Reward& reward, bool warns) {
 }
 
 bool check_references(const DataLoader& loader, const Reward& reward, const Tokenizer& tokenizer, const Pretrained& base) {
-  DataLoaderOptions all = loader.options();
-  all.split = Split::kAll;
-  ScoringConfig scoring;
-  scoring.kind = "generation";
-  const Task task = corpus_task(loader.corpora(), all, tokenizer, scoring, base.end_tokens);
-  return check_references(task, reward, /*warns=*/loader.options().split != Split::kHeldOut);  // that is of the training file
+  return check_loaded_references(loader, reward, tokenizer, base, DatasetConfig());
 }
 
 RolloutOptions rollout_options(const GrpoSection& config, const Pretrained& base, const RunContext& run) {
@@ -120,7 +138,11 @@ std::vector<Rollout> sample_rollouts(RunContext& run, std::span<const Batch> pro
       stream_key(static_cast<std::uint64_t>(run.config.debug.seed), fmt::format("rollouts of step {}", run.state.progress.step));
   Model& model = run.state.model;
   const auto int16 = model.compute_dtype() == at::kFloat ? use_scoring_precision(model, run.config.dataset) : nullptr;
-  return complete_prompts(model, run.tokenizer, own, options, seed);
+  std::vector<Rollout> rollouts = complete_prompts(model, run.tokenizer, own, options, seed);
+  if (const auto table = table_of_lines(run.config.dataset)) {
+    show_lines_as_json(*table, rollouts);
+  }
+  return rollouts;
 }
 
 void score_rollouts(RunContext& run, std::span<Rollout> rollouts, const Reward& reward, const DataPosition& position) {
@@ -193,8 +215,10 @@ void RolloutLog::save(std::span<const Rollout> rollouts) const {
 }
 
 bool check_references(const FinetunePlan& plan, const DataLoaders& loaders, const Reward& reward) {
-  check_references(loaders.training(), reward, plan.tokenizer(), plan.base());
-  return loaders.validation() != nullptr && check_references(*loaders.validation(), reward, plan.tokenizer(), plan.base());
+  const DatasetConfig& dataset = plan.config().dataset;
+  check_loaded_references(loaders.training(), reward, plan.tokenizer(), plan.base(), dataset);
+  return loaders.validation() != nullptr &&
+         check_loaded_references(*loaders.validation(), reward, plan.tokenizer(), plan.base(), dataset);
 }
 
 void end_run(RunContext& run, HeldOutEvaluator& evaluator) {
