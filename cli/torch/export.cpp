@@ -6,6 +6,7 @@
 #include <rhea/core/log.h>
 #include <rhea/core/log_filter.h>
 #include <rhea/core/storage.h>
+#include <rhea/data/table/response_lines.h>
 #include <rhea/eval/run_data.h>
 #include <rhea/finetune/export/quantized_export.h>
 #include <rhea/inference/program.h>
@@ -198,6 +199,9 @@ void export_model(const std::string& name, const fs::path& destination, const Ex
     export_gguf(original, destination, options);
   } else {
     export_folder(original, destination, options);
+  }
+  if (table_of_lines(original.description.dataset) != nullptr) {
+    log_info("{}", kHowToReadLines);
   }
 }
 

@@ -114,7 +114,7 @@ void describe_table_export(const DescribedModel& original, const std::filesystem
                   "confidence.\n",
                   layout.empty() ? fmt::format("the text of its column {:?}", table->inputs.front())
                                  : fmt::format("{:?}, without empty cells", layout)));
-  if (table->outputs.size() > 1) {
+  if (table->outputs.size() > 1 && !table->writes_lines) {
     print_unwrapped(
         fmt::format("Give this as Ollama's format or llama.cpp's json_schema:\n{}\n", table_spec_response_schema(*table)));
   }

@@ -12,6 +12,7 @@
 #include "rhea/core/storage.h"
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/data/loader/token_hash.h"
+#include "rhea/data/table/response_lines.h"
 #include "rhea/data/table/table_dataset.h"
 #include "rhea/finetune/finetune_parts.h"
 #include "rhea/finetune/selection/selection_files.h"
@@ -273,6 +274,9 @@ void write_model_cards(const FinetuneConfig& config, const Pretrained& base, con
             .training = scores_section(run, *record) + training_section(config, base, parts.state, *record)};
   if (const std::string layout = table_prompt_layout(config.dataset); !layout.empty()) {
     card.message = layout;
+  }
+  if (table_of_lines(config.dataset) != nullptr) {
+    card.training.insert(0, fmt::format("\n{}\n", kHowToReadLines));
   }
   card.is_greedy = record->settings.contains(kExactAnswersSetting) && record->settings.at(kExactAnswersSetting) == "true";
   if (config.adapter.kind == "none") {
