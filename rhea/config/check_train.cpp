@@ -183,6 +183,11 @@ void check_training(const TrainConfig& config, bool has_tokenizer) {
   check_format(config.dataset, has_tokenizer || !config.tokenizer.path.empty());
   check_rows(config.dataset);
   parse_output_kinds(config.dataset.output_kinds);
+  if (config.dataset.inputs.empty() && config.dataset.response_form != DatasetConfig().response_form) {
+    fail_usage(
+        "dataset.response_form is for tables: it needs dataset.inputs and dataset.outputs. A run on pairs or prompts keeps the "
+        "form of its model");
+  }
   if (config.dataset.inputs.empty() && (config.dataset.swap_values > 0 || !config.dataset.constrain_copies)) {
     fail_usage("dataset.swap_values and dataset.constrain_copies are for tables: they need dataset.inputs and dataset.outputs");
   }

@@ -180,6 +180,9 @@ std::string table_spec_json(const TableSpec& schema) {
                                   json_array_of(column.values)));
   }
   std::string additions;
+  if (schema.writes_lines) {
+    additions += ",\n\"response_form\": \"lines\"";
+  }
   if (schema.nulls) {
     additions += ",\n\"nulls\": " + null_slots_json(*schema.nulls);
   }
@@ -205,6 +208,10 @@ TableSpec parse_table_spec(std::string json) {
   std::ranges::transform(top["outputs"].items(), std::back_inserter(schema.outputs), parse_output_column);
   if (schema.inputs.empty() || schema.outputs.empty()) {
     top.refuse("expected at least one input and one output");
+  }
+  schema.writes_lines = top.has("response_form");
+  if (schema.writes_lines && (top["response_form"].string() != "lines" || schema.outputs.size() == 1)) {
+    top["response_form"].refuse(R"(expected "lines", and several outputs)");
   }
   if (top.has("nulls")) {
     schema.nulls = parse_null_slots(top["nulls"]);

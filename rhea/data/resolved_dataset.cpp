@@ -107,6 +107,7 @@ std::uint64_t stamp_of(const DatasetConfig& dataset) {
                                  dataset.column_map, dataset.inputs, dataset.outputs, dataset.text_key, dataset.document_start,
                                  dataset.weight_column, dataset.reader_version);
   text += dataset.empty_rows;
+  text += dataset.response_form == "json" ? "" : dataset.response_form;
   for (const std::string& path : dataset.path) {
     text += '\n';
     for (const SourceFile& file : dataset_files(dataset, {path})) {

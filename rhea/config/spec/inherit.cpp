@@ -143,6 +143,8 @@ void inherit_table(FinetuneConfig& config, const KeyTable& keys, const ParentMod
   }
   DatasetConfig offered = parent.dataset;
   offered.output_kinds.clear();  // the table hands them on, for the columns that stay
+  const bool has_one_output = config.dataset.outputs.size() == 1 && config.dataset.outputs.front() != "*";
+  offered.response_form = config.dataset.spec->earlier.table.writes_lines && !has_one_output ? "lines" : "json";
   inherit_keys(InChild::kForTables, offered, keys, config.dataset);
   if (config.dataset.outputs == offered.outputs || std::ranges::is_permutation(config.dataset.outputs, table->output_names())) {
     inherit_keys(InChild::kForSameOutputs, offered, keys, config.dataset);

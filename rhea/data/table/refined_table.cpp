@@ -5,6 +5,7 @@
 #include "rhea/core/text.h"
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/data/sample_formats/chat_record.h"
+#include "rhea/data/table/response_lines.h"
 #include "rhea/data/table/table_example.h"
 #include "rhea/data/table/table_survey.h"
 
@@ -36,7 +37,7 @@ ExchangeCounts visit_exchanges(const DatasetConfig& dataset, const TableSpec& ta
     const std::string response(trimmed(content_text(chat.messages.back())));
     ++counts.all;
     counts.other_prompts += is_row_prompt(table, prompt) ? 0 : 1;
-    if (const auto cells = cells_of_response(table, response)) {
+    if (const auto cells = cells_of_response(table, table.writes_lines ? json_of_lines(table, response) : response)) {
       visit({.prompt = prompt, .cells = *cells}, fmt::format("record {}", counts.all));
     } else if (!response.empty()) {
       ++counts.other_responses;
@@ -82,6 +83,7 @@ std::optional<TableSpec> refined_table(const DatasetConfig& dataset, const Table
                 table_prompt(earlier.inputs, std::vector<std::string>(earlier.inputs.size(), "...")));
   }
   log_info("the model keeps its table: {}", task);
+  table->writes_lines = earlier.writes_lines;
   table->key = earlier.key;
   table->key.covers_history = false;  // these examples are known only by their prompts
   return table;

@@ -51,6 +51,15 @@ void inherit_prompts(DatasetConfig& dataset, const KeyTable& keys, const std::op
   }
 }
 
+void require_form_of_teacher(const DatasetConfig& student, const ParentModel& teacher) {
+  const std::optional<TableSpec> taught = trained_table(teacher.dataset);
+  const std::optional<TableSpec> own = spec_of(student).table;
+  if (taught && own && taught->outputs.size() > 1 && own->outputs.size() > 1 && taught->writes_lines != own->writes_lines) {
+    fail_usage("distill.teacher has not learned dataset.response_form={}, so it cannot teach it. Leave out that key",
+               student.response_form);
+  }
+}
+
 void inherit_history(FinetuneConfig& config, const ParentModel& parent) {
   DatasetSpec spec = spec_of(config.dataset);
   if (refines_task(config.dataset) && config.dataset.column_map.empty() && !has_prompt_template(parent.dataset)) {
@@ -81,6 +90,9 @@ void resolve_new_finetune(FinetuneConfig& config, const KeyTable& keys, const Ea
   survey_dataset(config.dataset);
   if (!earlier.position && adopt_own_splits(config, keys)) {
     survey_dataset(config.dataset);
+  }
+  if (teacher) {
+    require_form_of_teacher(config.dataset, *teacher);
   }
   inherit_prompts(config.dataset, keys, teacher, parent);
   if (parent) {

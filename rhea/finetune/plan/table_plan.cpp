@@ -176,6 +176,21 @@ void log_guessed_kinds(const DatasetConfig& dataset, const TableSpec& table) {
   log_info("{}", printable(text));
 }
 
+void advise_on_response_form(const FinetuneConfig& config, const TableSpec& table) {
+  const TableSpec earlier = spec_of(config.dataset).earlier.table;
+  const auto origin = config.job.origins.find("dataset.response_form");
+  const bool is_chosen = origin != config.job.origins.end() && origin->second >= ValueOrigin::kFile;
+  if (table.outputs.size() == 1) {
+    return;
+  }
+  if (earlier.outputs.size() > 1 && earlier.writes_lines != table.writes_lines) {
+    log_warning("the starting model has not learned dataset.response_form={}, so it will score lower here than in its own form",
+                config.dataset.response_form);
+  } else if (earlier.outputs.empty() && !table.writes_lines && !is_chosen) {
+    log_info("a model usually learns several outputs faster with dataset.response_form=lines, and Rhea still returns JSON");
+  }
+}
+
 void check_labels(const DatasetConfig& dataset, const TableSpec& table) {
   const auto rows = table_records(dataset);
   if (!table.skips_empty_rows && dataset.empty_rows == "auto" && !table.rules.empty()) {
@@ -217,6 +232,9 @@ void plan_table(const FinetuneConfig& config, const RunFolder& folder, const Dat
     check_labels(config.dataset, table);
     log_repeated_inputs(dataset.corpora);
     warn_of_unseen_labels(config, folder, table);
+  }
+  if (!folder.start().resumes) {
+    advise_on_response_form(config, table);
   }
   folder.spec().data.table = table;
   const std::filesystem::path file = std::filesystem::path(config.job.dump_folder) / kTableSchemaName;
