@@ -22,6 +22,7 @@ GRPO = ["job.recipe=grpo", "grpo.max_new_tokens=8"]
 # Messages that name a setting without advising it.
 MENTIONS = [
     "dataset.empty_rows=answer needs several outputs",
+    "dataset.response_form=lines needs several outputs",
     " in the same document (model.document_mask=true)",
     "fit training.seq_len={}",
     "it was trained with validation.enable=false",

@@ -132,6 +132,7 @@ def problem_of(names, folder, number):
     program = BIN / "own_key_runner" if recipe == "finetune" and number % 4 < 2 else recipe
     if prefers_table and recipe.startswith(("finetune", "distill")):
         settings = [setting.replace("chats.jsonl", "table.csv") for setting in settings] + TABLE.split()
+        settings += ["dataset.response_form=lines"] * (number % 4 == 1)
     with contextlib.ExitStack() as stack:
         if has_replicas(recipe):
             lighthouse, port = start_lighthouse("lighthouse.log", "--min_replicas=1", "--bind=localhost:0")

@@ -53,7 +53,7 @@ class Project:
         self.settings = COMMON | self.choose_data_settings() | self.choose_training_settings()
         self.is_table = seed % 4 == 3 and self.recipe != "grpo"
         if self.is_table:
-            self.use_table_settings()
+            self.use_table_settings("lines" if seed % 8 == 3 else "json")
         self.repeats_prompts = seed % 5 == 1
         self.program = self.recipe
         if self.recipe == "finetune" and seed % 3 == 1:
@@ -88,9 +88,10 @@ class Project:
             return settings | GRPO | self.random.choice(lengths)
         return settings | self.random.choice([*lengths, {"eval.find_length": "true"}])
 
-    def use_table_settings(self):
+    def use_table_settings(self, response_form):
         self.settings.pop("dataset.column_map", None)
         self.settings |= {"dataset.inputs": "q", "dataset.outputs": "k,n", "training.seq_len": 160}
+        self.settings["dataset.response_form"] = response_form
         if "dataset.epochs" in self.settings:
             self.settings["dataset.epochs"] = 2  # the second swaps values
 

@@ -113,6 +113,7 @@ dataset.outputs=nothing
 dataset.swap_values=0.5
 dataset.output_kinds=a=prose
 dataset.empty_rows=skip
+dataset.response_form=lines
 dataset.constrain_copies=false
 dataset.thinking=true
 dataset.train_on=last
