@@ -4,6 +4,7 @@
 //   gguf_runner save MODEL OUTPUT TYPE         a GGUF file; TYPE is F32, F16, BF16, Q8_0 or Q4_0
 #include "rhea/checkpoint/safetensors.h"
 #include "rhea/core/error.h"
+#include "rhea/pretrained/description.h"
 #include "rhea/pretrained/gguf/gguf_model.h"
 #include "rhea/pretrained/pretrained.h"
 
@@ -30,7 +31,7 @@ void save(const char* name, const char* output, std::string_view type) {
   load_weights(*model, source, at::kCPU);
   for (const GgmlType each : {GgmlType::kF32, GgmlType::kF16, GgmlType::kBF16, GgmlType::kQ8_0, GgmlType::kQ4_0}) {
     if (ggml_block(each).name == type) {
-      save_gguf(output, *model, source, each);
+      save_gguf(output, *model, source, each, describe_model(source));
     }
   }
 }
