@@ -60,11 +60,15 @@ def overlap(expected, predicted):
     return 2 * (right & given).total() / (right + given).total()
 
 
-def score(rows, outputs, median):
+def score(rows, outputs, median, is_declared):
     """Returns the metrics, and whether each row is right."""
     pairs = {name: [(value_of(name, row[name]), value_of(name, row[f"predicted_{name}"])) for row in rows] for name in outputs}
     right = [all(pairs[name][i][0] == pairs[name][i][1] for name in outputs if name != "say") for i in range(len(rows))]
-    scores = {"json_match": statistics.mean(right)}
+    literal = {name: [row[name] == row[f"predicted_{name}"] for row in rows] for name in outputs}
+    if not is_declared:
+        right = [all(cells) for cells in zip(*literal.values(), strict=True)]
+    scores = {f"{name}.exact_match": statistics.mean(cells) for name, cells in literal.items()}
+    scores["json_match"] = statistics.mean(right)
     if "tags" in outputs:
         common = sum(len(expected & given) for expected, given in pairs["tags"])
         scores["tags.precision"] = common / sum(len(given) for _, given in pairs["tags"])
@@ -89,6 +93,9 @@ def test_an_independent_scorer_agrees(seed):
         rows[index]["team"] = "law"
     test = write_rows("test.csv", random_rows(draw, range(300, 340)))
     columns = ["dataset.inputs=text", f"dataset.outputs={','.join(outputs)}", f"validation.path={test}"]
+    is_declared = seed % 2 == 1
+    if is_declared:
+        columns.append("dataset.output_kinds=" + ",".join(f"{name}={KINDS[name]}" for name in outputs))
     log = train("run", "base", write_rows("t.csv", rows), *columns, *LEARN)
     assert warnings_of(log, f't.csv:{dirty + 2}: the column "team"')
     assert f"{len(rows) - 160} of {len(rows)} rows repeat" in log.stderr
@@ -96,7 +103,7 @@ def test_an_independent_scorer_agrees(seed):
     assert kinds == {name: KINDS[name] for name in outputs}
 
     rhea("predict", "run", f"dataset.path={test}", "--output", "out.csv")
-    expected, right = score(read_rows("out.csv"), outputs, statistics.median(float(row["sum"]) for row in rows))
+    expected, right = score(read_rows("out.csv"), outputs, statistics.median(float(row["sum"]) for row in rows), is_declared)
     results = read_json("run/eval/results.json")
     model = results["models"][-1]
     assert {name: model["metrics"][name]["value"] for name in expected} == pytest.approx(expected)
@@ -108,7 +115,9 @@ def test_an_independent_scorer_agrees(seed):
 def test_one_key_corrects_a_kind():
     data = [write_rows("t.csv", random_rows(random.Random(0), range(60))), "dataset.inputs=text", "dataset.outputs=team,sum"]
     assert "team (prose); sum (amount)" in train("run", "base", *data, "dataset.output_kinds=team=prose").stderr
-    assert read_json("run/eval/results.json")["primary"] == "sum.abs_error"
+    assert read_json("run/eval/results.json")["primary"] == "json_match"  # the amount is only a guess
+    rhea("eval", "run", "dataset.output_kinds=team=prose,sum=amount", "eval.output=declared")
+    assert read_json("declared/results.json")["primary"] == "sum.abs_error"
     require_error(train("bad", "base", *data, "dataset.output_kinds=team=amount", check=False), "no numbers")
 
 
