@@ -86,3 +86,10 @@ def test_pairs_end_a_guess_that_forbids_their_answer():
     log = train("next", "run", "pairs.csv", "validation.enable=false", recipe="dpo")
     assert "would forbid 1 of 21 training answers" in log.stderr
     assert "copied" not in read_json("next/run_spec.json")["data"]["table"]
+
+
+def test_a_trained_prompt_is_left_out_whatever_its_answer():
+    pathlib.Path("t.csv").write_text("prompt,response\na,yes\nb,yes\n")
+    pathlib.Path("v.csv").write_text("prompt,response\na,yes\nb,no\nc,new\n")
+    train("run", "base", "t.csv", BRIEF, "validation.path=v.csv")
+    assert scored("run/eval") == ["new"]

@@ -30,7 +30,13 @@ void visit_examples_of_split(const Corpora& corpora, const DataLoaderOptions& op
 struct LeakedExamples {
   std::set<std::uint64_t> documents;
   bool are_duplicates = false;  // of whole training records
+  // Single exchanges that give a trained prompt another response. Scored without the duplicates, they would bias the result.
+  std::set<std::uint64_t> with_other_response;
 };
+
+std::uint64_t hash_of_request(const PromptHashes& record) {
+  return record.turns ^ std::rotl(record.system, 1);
+}
 
 LeakedExamples find_leaked_examples(const HeldOutSet& validation, const Corpora& training,
                                     const TrainedExamples* only = nullptr) {
@@ -60,8 +66,16 @@ LeakedExamples find_leaked_examples(const HeldOutSet& validation, const Corpora&
       without_duplicate.insert(hash_of_record(records[trained + i]));
     }
   }
+  std::set<std::uint64_t> requests;
   for (const PromptHashes& record : std::span(records).first(trained)) {
     without_duplicate.erase(hash_of_record(record));
+    requests.insert(hash_of_request(record));
+  }
+  for (std::size_t i = 0; i < documents.size(); ++i) {
+    const PromptHashes& record = records[trained + i];
+    if (!is_leaked[i] && record.exchanges.size() == 1 && requests.contains(hash_of_request(record))) {
+      leaked.with_other_response.insert(documents[i]);
+    }
   }
   leaked.are_duplicates = without_duplicate.empty();
   return leaked;
@@ -76,10 +90,12 @@ HeldOutSet without_leaked_examples(const HeldOutSet& validation, const Corpora& 
   }
   HeldOutSet rest = validation;
   rest.options.excluded = leaked.documents;
+  rest.options.excluded.insert(leaked.with_other_response.begin(), leaked.with_other_response.end());
   std::erase_if(rest.corpora, [&rest](const auto& corpus) { return CorpusSplit(corpus, rest.options).num_documents() == 0; });
   const std::int64_t all = validation.num_examples();
-  const std::string finding = fmt::format("{} of {} validation examples end in an exchange that a training record holds too",
-                                          all - rest.num_examples(), all);
+  const std::string finding =
+      fmt::format("{} of {} validation examples end in an exchange{} that a training record holds too", all - rest.num_examples(),
+                  all, leaked.with_other_response.empty() ? "" : " or have a prompt");
   if (!keeps_all && !rest.corpora.empty()) {
     log_warning("{}, so they are not scored", finding);
     return rest;
