@@ -93,3 +93,10 @@ def test_a_trained_prompt_is_left_out_whatever_its_answer():
     pathlib.Path("v.csv").write_text("prompt,response\na,yes\nb,no\nc,new\n")
     train("run", "base", "t.csv", BRIEF, "validation.path=v.csv")
     assert scored("run/eval") == ["new"]
+
+
+def test_one_question_about_many_documents_is_no_leak():
+    exchange = [{"role": "user", "content": "Spam?"}, {"role": "assistant", "content": "yes"}]
+    log = write_log("log.jsonl", [[{"role": "user", "content": f"Mail {i}"}, *exchange] for i in range(40)])
+    train("run", "base", log, BRIEF)
+    assert len(scored("run/eval")) == 4

@@ -12,6 +12,7 @@ namespace {
 std::vector<std::uint64_t> hash_each_exchange(std::span<const jinja::Value> messages) {
   std::vector<std::uint64_t> hashes;
   std::optional<std::string> before;
+  bool follows_user = false;
   for (const jinja::Value& message : messages) {
     if (string_field(message, "role") == "system") {
       continue;
@@ -23,7 +24,9 @@ std::vector<std::uint64_t> hash_each_exchange(std::span<const jinja::Value> mess
     if (before && is_assistant(message)) {
       hashes.push_back(xxh64(*before + " " + text));
     }
-    before = std::move(text);
+    const bool is_user = string_field(message, "role") == "user";
+    before = is_user && follows_user ? before.value_or("") + text : text;  // such as a document, and a question about it
+    follows_user = is_user;
   }
   return hashes;
 }
