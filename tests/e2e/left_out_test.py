@@ -100,3 +100,13 @@ def test_one_question_about_many_documents_is_no_leak():
     log = write_log("log.jsonl", [[{"role": "user", "content": f"Mail {i}"}, *exchange] for i in range(40)])
     train("run", "base", log, BRIEF)
     assert len(scored("run/eval")) == 4
+
+
+def test_pairs_with_new_numbers_keep_the_table_and_its_room_for_answers():
+    pathlib.Path("t.csv").write_text("text,count\n" + "".join(f"x{i}y,{10 + i % 30}\n" for i in range(330)))
+    pathlib.Path("pairs.csv").write_text("prompt,chosen,rejected\n" + "".join(f"z{i}y,{25 + i},3\n" for i in range(30)))
+    train("run", "base", "t.csv", "dataset.inputs=text", "dataset.outputs=count", "validation.enable=false")
+    assert "keeps its table" in train("next", "run", "pairs.csv", "validation.enable=false", recipe="dpo").stderr
+    train("last", "next", "t.csv", "validation.enable=false")
+    limits = [read_json(f"{run}/run_spec.json")["data"].get("longest_response", 0) for run in ("run", "last")]
+    assert limits[0] > 0 and limits[1] == 0  # its own rows do not tell how long the pairs' answers were

@@ -59,7 +59,9 @@ std::optional<TableSpec> widened_table(const DatasetConfig& dataset, const Table
   if (!earlier.rules.empty()) {
     survey.describe_columns(table, earlier, {});
   }
-  const auto is_closed = [](const OutputColumn& column) { return !column.values.empty(); };
+  const auto is_closed = [&earlier](const OutputColumn& column) {
+    return !column.values.empty() && earlier.rule(column.name).kind != ColumnKind::kAmount;  // new numbers are no other task
+  };
   const bool fits =
       2 * counts.other_responses <= counts.all && std::ranges::equal(table.outputs, earlier.outputs, {}, is_closed, is_closed);
   return fits ? std::optional(table) : std::nullopt;

@@ -79,11 +79,12 @@ void add_row_lengths(const TokenCorpus& corpus, RowLengths& longest) {
   }
 }
 
-// A run that began without these lengths keeps its decoding.
+// A run that began without these lengths keeps its decoding. So does its child, whose own rows may be few and short.
 void measure_rows(DatasetSpec& data, const TrainConfig& config, const DataLoader& loader, bool resumes) {
+  const bool is_first_round = !resumes && spec_of(config.dataset).earlier.table.outputs.empty();
   if (!is_table(config.dataset)) {
     data.longest = {};
-  } else if (!resumes || data.longest.response > 0) {
+  } else if (is_first_round || data.longest.response > 0) {
     for (const auto& corpus : loader.corpora()) {
       add_row_lengths(*corpus, data.longest);
     }
