@@ -30,7 +30,7 @@ bool has_same_examples(const Evaluation& a, const Evaluation& b) {
   const auto is_same = [](const Example& x, const Example& y) {
     return x.prompt == y.prompt && x.reference == y.reference && x.choices == y.choices;
   };
-  return a.primary == b.primary && std::ranges::equal(a.examples, b.examples, is_same);
+  return a.primary == b.primary && a.declared_kinds == b.declared_kinds && std::ranges::equal(a.examples, b.examples, is_same);
 }
 
 std::vector<double> by_input(std::vector<double> differences, double mean, const Evaluation& evaluation) {

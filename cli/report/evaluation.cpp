@@ -222,6 +222,9 @@ Evaluation read_results(const JsonView& results) {
   if (evaluation.models.empty()) {
     results["models"].refuse("expected at least one model");
   }
+  const auto is_of_column = [](const Score& score) { return score.metric.find('.') != std::string::npos; };
+  const bool forgave_guesses = std::ranges::any_of(evaluation.models.back().scores, is_of_column);  // in an earlier release
+  evaluation.declared_kinds = results.string("declared_kinds", forgave_guesses ? "all" : "");
   for (const JsonView& comparison : optional_items(results, "comparisons")) {
     evaluation.comparisons.push_back(read_comparison(comparison, evaluation.models));
   }

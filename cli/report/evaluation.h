@@ -118,8 +118,9 @@ struct Evaluation {
   std::vector<Score> nearest;  // of copying the nearest training example
   std::string verdict;         // earlier releases stored none
   std::vector<std::string> advice;
-  bool is_prose = false;    // a response that differs from its reference is not wrong
-  bool has_rivals = false;  // the models are alternatives, and not a base with its fine-tune
+  std::string declared_kinds;  // of the columns that need not match literally
+  bool is_prose = false;       // a response that differs from its reference is not wrong
+  bool has_rivals = false;     // the models are alternatives, and not a base with its fine-tune
 
   // Returns the models whose errors matter.
   [[nodiscard]] std::span<const ModelScores> tuned_models() const {

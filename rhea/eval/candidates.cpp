@@ -172,7 +172,21 @@ void limit_rows_as_predict(Candidate& candidate, const EvalSection& eval) {
   }
 }
 
-// Each table model decodes by its own description, but all are scored by the first that has kinds.
+// A declaration of any model replaces a guess.
+std::map<std::string, ColumnRule> with_all_declarations(std::map<std::string, ColumnRule> rules,
+                                                        std::span<const Candidate> candidates) {
+  for (const Candidate& candidate : candidates) {
+    const TableTask* own = candidate.task.matching.table.get();
+    for (auto& [name, rule] : rules) {
+      if (own != nullptr && !rule.is_declared && own->table.rule(name).is_declared) {
+        rule = own->table.rule(name);
+      }
+    }
+  }
+  return rules;
+}
+
+// Each table model decodes by its own description, but all are scored by the same kinds.
 void share_column_kinds(std::vector<Candidate>& candidates) {
   const auto has_kinds = [](const Candidate& each) {
     return each.task.matching.table && !each.task.matching.table->table.rules.empty();
@@ -182,12 +196,13 @@ void share_column_kinds(std::vector<Candidate>& candidates) {
     return;
   }
   const Task scored = first->task;
+  const auto rules = with_all_declarations(scored.matching.table->table.rules, candidates);
   for (Candidate& candidate : candidates) {
     Task& task = candidate.task;
     if (task.matching.table && has_responses(task) &&
         std::ranges::is_permutation(task.matching.table->table.output_names(), scored.matching.table->table.output_names())) {
       TableTask own = *task.matching.table;
-      own.table.rules = scored.matching.table->table.rules;
+      own.table.rules = rules;
       task.matching.table = std::make_shared<const TableTask>(std::move(own));
     }
     if (has_responses(task) && !task.constrain) {

@@ -10,7 +10,9 @@
 #include "rhea/eval/model_use.h"
 #include "rhea/eval/run_data.h"
 #include "rhea/eval/run_settings.h"
+#include "rhea/eval/scores/column_scores.h"
 #include "rhea/eval/scores/result_details.h"
+#include "rhea/eval/table_decoding.h"
 #include "rhea/finetune/grpo/run_reward.h"
 #include "rhea/finetune/selection/selection_files.h"
 #include "rhea/inference/grammar/response_shape.h"
@@ -57,9 +59,16 @@ ModelUse use_in_evaluation(const EvalConfig& config, const DatasetConfig& traine
           .constrains_copies = data.constrain_copies};
 }
 
+// A calibration predicts whether a row is right, and declared kinds change what that means.
+bool is_graded_as_trained(const Task& task, const DatasetConfig& trained) {
+  const std::optional<TableSpec> table = trained_table(trained);
+  return !table || task.matching.table == nullptr || forgiving_kinds(*table) == forgiving_kinds(task.matching.table->table);
+}
+
 ReportedConfidence confidence_of_model(const EvalConfig& config, const std::string& name, const Description& trained,
-                                       const TaskResponses& responses) {
-  const bool holds = calibration_holds(trained.dataset, use_in_evaluation(config, trained.dataset));
+                                       const Task& task, const TaskResponses& responses) {
+  const bool holds = is_graded_as_trained(task, trained.dataset) &&
+                     calibration_holds(trained.dataset, use_in_evaluation(config, trained.dataset));
   const std::set<std::uint64_t> fitted = calibration_examples(trained);
   return report_confidence(holds ? Calibration::from_json(trained.calibration, name) : Calibration(), responses,
                            [&fitted](std::uint64_t example) { return fitted.empty() || fitted.contains(example); });
@@ -133,7 +142,7 @@ Results score_models(const EvalConfig& config, std::span<const Candidate> candid
       add_reward_scores(*reward, task, *tokenizer, responses->outcomes);
     }
     if (trained.has_exact_answers && !is_base && !reward && !responses->confidences.empty()) {
-      details.confidence[results.models().size()] = confidence_of_model(config, name, trained, *responses);
+      details.confidence[results.models().size()] = confidence_of_model(config, name, trained, task, *responses);
     }
     results.add(name, task, std::move(responses->outcomes));
   }

@@ -2,6 +2,7 @@
 
 import collections
 import csv
+import pathlib
 import random
 import re
 import statistics
@@ -136,3 +137,16 @@ def test_a_stray_cell_and_an_unfinished_column_are_named():
     assert warnings_of(log, 't.csv:7: the column "team"') and warnings_of(log, '"late" is empty in its last 59 rows')
     assert "(amount" not in log.stderr
     assert "team (one of ask again | x | z)" in train("next", "run", "t.csv", "dataset.output_kinds=team=label").stderr
+
+
+def test_runs_with_other_declarations_are_scored_alike_or_not_compared():
+    table = write_rows("t.csv", random_rows(random.Random(0), range(80)))
+    data = [table, "dataset.inputs=text", "dataset.outputs=team,sum", "validation.share=0.5", "eval.max_new_tokens=2"]
+    train("guessed", "base", *data)
+    train("declared", "base", *data, "dataset.output_kinds=sum=amount")
+    rhea("eval", "guessed", "declared", "eval.max_new_tokens=2", "eval.output=both")
+    results = read_json("both/results.json")
+    assert results["declared_kinds"] == "sum=amount"
+    assert [model["confidence"]["calibration_examples"] > 0 for model in results["models"]] == [False, True]
+    rhea("report", "guessed", "declared")
+    assert "has the best" not in pathlib.Path("report.html").read_text()

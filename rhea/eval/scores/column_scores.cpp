@@ -104,6 +104,16 @@ bool can_forgive(ColumnKind kind) {
   return kind == ColumnKind::kSet || kind == ColumnKind::kAmount || kind == ColumnKind::kProse;
 }
 
+std::string forgiving_kinds(const TableSpec& table) {
+  std::vector<std::string> kinds;
+  for (const auto& [name, rule] : table.rules) {
+    if (can_forgive(declared_kind(rule))) {
+      kinds.push_back(fmt::format("{}={}", name, name_of(rule.kind)));
+    }
+  }
+  return fmt::to_string(fmt::join(kinds, ","));
+}
+
 bool is_all_declared_prose(const TableSpec& table) {
   return outputs_declared_as(table, ColumnKind::kProse).size() == table.outputs.size();
 }

@@ -19,6 +19,9 @@ inline constexpr const char* kLiteralMatch = ".exact_match";
 // Tells whether a column that is declared to be of this kind accepts cells that differ from the reference.
 bool can_forgive(ColumnKind kind);
 
+// Returns the declarations that forgive, as COLUMN=KIND. Two scores mean the same only if these are equal.
+std::string forgiving_kinds(const TableSpec& table);
+
 bool is_all_declared_prose(const TableSpec& table);
 
 // Returns a response in the form in which equal answers are equal. Of the declared columns, sets are sorted, amounts spelled

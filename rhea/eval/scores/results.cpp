@@ -284,6 +284,9 @@ nlohmann::ordered_json Results::details_json() const {
   if (details().general.were_asked()) {
     json["general_questions"] = general_answers_json(details().general);
   }
+  if (table_ != nullptr) {
+    json["declared_kinds"] = forgiving_kinds(table_->table);
+  }
   json["is_prose"] = is_prose();
   return json;
 }
