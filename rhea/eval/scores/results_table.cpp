@@ -131,6 +131,22 @@ std::string guessed_kinds_line(const TableSpec& table) {
       fmt::join(kinds, ","));
 }
 
+// The guess takes formulaic sentences for exact text.
+std::string unmatched_text_lines(const TableSpec& table, const ModelResults& model) {
+  std::string text;
+  for (const OutputColumn& column : table.outputs) {
+    const ColumnRule& rule = table.rule(column.name);
+    const Metric* match = find_metric(model.metrics, column.name + kLiteralMatch);
+    const bool is_guessed_exact = !rule.is_declared && rule.kind == ColumnKind::kExact && column.type == CellType::kText;
+    if (is_guessed_exact && match != nullptr && match->value < 0.5) {
+      text += fmt::format(
+          "the column {0:?} mostly differs. If other wordings are right too, list {0}=prose in dataset.output_kinds\n",
+          column.name);
+    }
+  }
+  return text;
+}
+
 std::vector<std::string> style_row(const std::string& name, const ResponseStyle& style) {
   return {name, fmt::format("{:.1f}", style.words.value), number_text(style.repetition), number_text(style.cut_off)};
 }
@@ -340,7 +356,7 @@ std::string Results::table_with(const std::string& scores, const std::string& co
                            std::ranges::max(inputs_) + 1);
   }
   if (table_ != nullptr) {
-    caveats += guessed_kinds_line(table_->table);
+    caveats += guessed_kinds_line(table_->table) + unmatched_text_lines(table_->table, models_[judged_model()]);
   }
   std::string best;
   if (details().are_rivals || details().compares_with_base) {

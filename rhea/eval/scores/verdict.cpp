@@ -43,7 +43,7 @@ std::string listed_changes(const MetricChanges& changes) {
     clauses.push_back(change.text());
   }
   if (changes.size() > kMost) {
-    clauses.push_back(fmt::format("so are {} more", changes.size() - kMost));
+    clauses.push_back(fmt::format("likewise for {} more", changes.size() - kMost));
   }
   return fmt::to_string(fmt::join(clauses, ", and "));
 }
@@ -106,25 +106,36 @@ std::string literal_matches_text(const TableSpec& table, const ModelResults& mod
   return parts.empty() ? "" : fmt::format(". Literal match by column: {}", fmt::join(parts, ", "));
 }
 
-// The responses depend on their prompts if any of these metrics beats its control. Two scores of 0 tell nothing.
+// The responses depend on their prompts if any of these metrics beats its control. A score of 0 % has earned nothing.
 std::string control_sentence(const std::vector<std::string>& names, const ModelResults& model, const ResponseChecks& checks) {
   MetricChanges gains;
   for (const std::string& name : names) {
     const Metric* own = find_metric(model.metrics, name);
     const Metric* control = checks.control(name);
-    if (own != nullptr && control != nullptr && (own->value != 0 || control->value != 0)) {
+    if (own != nullptr && control != nullptr && (own->value != 0 || !own->is_fraction)) {
       gains.push_back(MetricChange::between(*control, *own));
     }
   }
   if (gains.empty()) {
     return {};
   }
-  const Metric& control = *gains.front().before;
+  const MetricChange& gain = gains.front();
+  const std::string own = fmt::format("{} ({})", gain.after->name, number_text(*gain.after));
   if (with_trend(gains, Trend::kBetter).empty()) {
-    return fmt::format(". But {} does not clearly beat what form alone earns ({})", control.name, number_text(control));
+    return fmt::format(". But {} does not clearly beat what form alone earns ({})", own, number_text(*gain.before));
   }
-  const bool is_telling = control.name.ends_with("token_f1") || gains.front().trend != Trend::kBetter;
-  return is_telling ? fmt::format(". Form alone earns {} {}", control.name, number_text(control)) : "";
+  const bool is_telling = gain.after->name.ends_with("token_f1") || gain.trend != Trend::kBetter;
+  return is_telling ? fmt::format(". Form alone earns {}, against the model's {}", number_text(*gain.before), own) : "";
+}
+
+// Sentences from a few patterns look exact, though their prompts do not determine the wording.
+bool has_unmatched_sentences(const ModelResults& model) {
+  const auto is_sentence = [](const Outcome& outcome) {
+    const std::string& text = outcome.reference;
+    return text.find(' ') != std::string::npos && text.find_last_of(".!?") == text.size() - 1;
+  };
+  const auto is_other_sentence = [&](const Outcome& outcome) { return !outcome.correct && is_sentence(outcome); };
+  return 2 * std::ranges::count_if(model.outcomes, is_other_sentence) > std::ssize(model.outcomes);
 }
 
 // Lower is better, and what is no number comes last.
@@ -183,11 +194,16 @@ const Metric* response_metric(const ModelResults& model, TaskKind kind) {
 
 bool Results::is_prose() const {
   const Metric* metric = response_metric(models_.at(0), kind_);
-  if (metric == nullptr || has_exact_answers_) {
-    return metric != nullptr && metric->name.ends_with(".token_f1");
+  if (metric == nullptr) {
+    return false;
   }
-  return metric->name.ends_with("token_f1") ||
-         (table_ != nullptr && table_->table.outputs_of_kind(ColumnKind::kProse).size() == table_->table.outputs.size());
+  if (metric->name.ends_with("token_f1")) {
+    return true;
+  }
+  if (table_ != nullptr) {
+    return !has_exact_answers_ && table_->table.outputs_of_kind(ColumnKind::kProse).size() == table_->table.outputs.size();
+  }
+  return has_exact_answers_ && metric->name == "exact_match" && std::ranges::all_of(models_, has_unmatched_sentences);
 }
 
 std::vector<MetricChange> Results::response_changes(std::size_t from, std::size_t to) const {

@@ -39,13 +39,23 @@ TEST(Controls, AreTheMeanOverAllOtherExamples) {
 TEST(Controls, ExposeAPatternAroundThePrompt) {
   expect_has(results_of_responses("no", "w# noun of it").verdict(), "does not clearly beat what form alone earns (50.0 %)");
   EXPECT_EQ(results_of_responses("no", "w# noun x# it").verdict(),
-            "token_f1 is better (75.0 % against 0.0 %). Form alone earns token_f1 50.0 %. Word overlap does not check facts");
+            "token_f1 is better (75.0 % against 0.0 %). Form alone earns 50.0 %, against the model's token_f1 (75.0 %). Word "
+            "overlap does not check facts");
 }
 
 TEST(ResponseStyle, RepetitionContradictsABetterOverlap) {
   const Results results = results_of_responses("no", "x# y# x# y# x# y# x# y#");
   expect_has(results.verdict(), "the measures disagree: token_f1 is better*but repetition is worse (60.0 % against 0.0 %)");
   expect_has(results.table(), "tuned*8.0*60.0 %*0.0 %\n  the data*4.0");
+}
+
+TEST(Verdict, TakesFormulaicSentencesForProseButNotQueries) {
+  for (const auto& [reference, is_prose] : {std::pair("Sure, it is open.", true), std::pair("SELECT a.b FROM a", false)}) {
+    Results results;
+    results.add("tuned", {.kind = TaskKind::kGeneration}, {written("p", reference, "it"), written("q", reference, "FROM")});
+    results.lead_with_exact_match();
+    EXPECT_EQ(has_pattern(results.verdict(), "does not check facts"), is_prose) << reference;
+  }
 }
 
 TEST(Verdict, NeverCallsAnUntestedDifferenceNoise) {
