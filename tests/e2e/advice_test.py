@@ -300,6 +300,22 @@ def test_advice_on_tables(tmp_path):
         assert expected in train(rows, *advice, f"job.dump_folder=second{number}").stderr
 
 
+def test_advice_on_guessed_kinds(tmp_path):
+    table = write(tmp_path, "t.csv", "q,net price\n" + "".join(f"x{i}y,{i}.25\n" for i in range(40)))
+    settings = [table, "dataset.inputs=q", "dataset.outputs=*", "training.steps=1", "job.dump_folder=run"]
+    followed.append(Advice(run(tmp_path, "finetune", *settings).stdout, "by their kinds"))
+    assert "net price.abs_error is" in run(tmp_path, "finetune", *settings, *followed[-1].filled(())).stdout
+
+
+def test_advice_on_a_single_conversation(tmp_path):
+    messages = [message for i in range(6) for message in (user(f"{i}?"), assistant(f"K{i}"))]
+    log = write(tmp_path, "log.jsonl", [{"messages": messages[:end][-6:]} for end in range(4, 13, 2)])
+    settings = [log, "training.steps=1", "job.dump_folder=run"]
+    advice = advised(run(tmp_path, "finetune", *settings, check=False), "Name other conversations")
+    run(tmp_path, "finetune", *settings, *advice)
+    assert logged_step(tmp_path / "run") == 1
+
+
 def test_advice_on_renamed_inputs(tmp_path):
     table = [write(tmp_path, "t.csv", "s,b,k\nHi,Tea?,x\n"), "dataset.inputs=s,b", "dataset.outputs=k"]
     run(tmp_path, "finetune", *table, "training.steps=1", "job.dump_folder=run")
