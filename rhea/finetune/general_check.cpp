@@ -59,7 +59,7 @@ class Examiner {
   // It ends one token after the answer, which shows that the word is complete.
   Request request(const AskedQuestion& asked, std::string& response) const {
     ChatInput input = input_;
-    input.messages = jinja::Value::list({make_message("user", std::string(asked.question.prompt))});
+    input.messages = jinja::Value::list({make_message("user", asked.question.prompt)});
     Request request{.max_new_tokens = asked.max_new_tokens, .end_tokens = end_tokens_};
     std::ranges::transform(tokenizer_->encode_located(build_prompt(chat_, std::move(input))), std::back_inserter(request.prompt),
                            &LocatedToken::id);

@@ -2,6 +2,7 @@
 #include "rhea/chat/terminal_text.h"
 #include "rhea/core/printable.h"
 #include "rhea/core/progress_bar.h"
+#include "rhea/data/sample_formats/column_map.h"
 #include "rhea/eval/confidence/coverage.h"
 #include "rhea/eval/matching/reference.h"
 #include "rhea/eval/scores/column_scores.h"
@@ -125,10 +126,10 @@ std::string guessed_kinds_line(const TableSpec& table) {
   if (!has_guess) {
     return {};
   }
+  const std::string setting = columns_setting("dataset.output_kinds", std::vector<std::string_view>(kinds.begin(), kinds.end()));
   return fmt::format(
-      "a cell counts as right only if it matches literally. To score these columns by their kinds, add "
-      "'dataset.output_kinds={}'\n",
-      fmt::join(kinds, ","));
+      "a cell counts as right only if it matches literally. To score these columns by their kinds, repeat this command with {}\n",
+      setting);
 }
 
 // The guess takes formulaic sentences for exact text.
