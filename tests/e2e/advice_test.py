@@ -9,6 +9,7 @@ import shlex
 
 from advice import Advice, messages_with_settings
 from common import finetune
+from left_out_test import windows
 from program import logged_step, require, rhea, tiny, write_texts
 from record_files import assistant, run, scores, user, write
 from stand_ins import conversation, published, write_stand_in
@@ -302,15 +303,14 @@ def test_advice_on_tables(tmp_path):
 
 def test_advice_on_guessed_kinds(tmp_path):
     table = write(tmp_path, "t.csv", "q,net price\n" + "".join(f"x{i}y,{i}.25\n" for i in range(40)))
-    settings = [table, "dataset.inputs=q", "dataset.outputs=*", "training.steps=1", "job.dump_folder=run"]
+    settings = [table, "dataset.inputs=q", "dataset.outputs=*", "training.steps=1", "job.dump_folder=run", "validation.enable=true"]
     followed.append(Advice(run(tmp_path, "finetune", *settings).stdout, "by their kinds"))
     assert "net price.abs_error is" in run(tmp_path, "finetune", *settings, *followed[-1].filled(())).stdout
 
 
 def test_advice_on_a_single_conversation(tmp_path):
-    messages = [message for i in range(6) for message in (user(f"{i}?"), assistant(f"K{i}"))]
-    log = write(tmp_path, "log.jsonl", [{"messages": messages[:end][-6:]} for end in range(4, 13, 2)])
-    settings = [log, "training.steps=1", "job.dump_folder=run"]
+    log = write(tmp_path, "log.jsonl", [{"messages": window} for window in windows(0)[1:]])
+    settings = [log, "training.steps=1", "job.dump_folder=run", "validation.enable=true"]
     advice = advised(run(tmp_path, "finetune", *settings, check=False), "Name other conversations")
     run(tmp_path, "finetune", *settings, *advice)
     assert logged_step(tmp_path / "run") == 1
