@@ -76,7 +76,7 @@ def white_space_and_masks_do_not_part_a_prompt(folder):
         require(held_out and all(held_out.count(prompt) == 3 for prompt in held_out), f"{run} splits prompts: {held_out}")
         require(f"{len(held_out)} of 45 documents" in result.stderr and not warnings_of(result, "also trained on"), result.stderr)
     result = finetune(root, "validation.share=0.3", "training.steps=1", "validation.split_by=prompt")
-    require(warnings_of(result, "also trained on"), result.stderr)
+    require(warnings_of(result, "have a prompt that a training record holds too"), result.stderr)
     before = prompts_of(root / "run/eval")
     rhea("resume", root / "run", "training.steps=2")
     require(prompts_of(root / "run/eval") == before, "a run that was split by tokens holds out other examples")
