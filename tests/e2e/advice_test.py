@@ -303,7 +303,8 @@ def test_advice_on_tables(tmp_path):
 
 def test_advice_on_guessed_kinds(tmp_path):
     table = write(tmp_path, "t.csv", "q,net price\n" + "".join(f"x{i}y,{i}.25\n" for i in range(40)))
-    settings = [table, "dataset.inputs=q", "dataset.outputs=*", "training.steps=1", "job.dump_folder=run", "validation.enable=true"]
+    settings = [table, "dataset.inputs=q", "dataset.outputs=*", "training.steps=1", "job.dump_folder=run"]
+    settings.append("validation.enable=true")
     followed.append(Advice(run(tmp_path, "finetune", *settings).stdout, "by their kinds"))
     assert "net price.abs_error is" in run(tmp_path, "finetune", *settings, *followed[-1].filled(())).stdout
 

@@ -6,6 +6,8 @@
 #include "rhea/eval/scores/results.h"
 #include "tests/unit/core/messages.h"
 
+#include <algorithm>
+
 namespace rhea::test {
 namespace {
 
