@@ -258,7 +258,7 @@ std::string Results::notes_on(std::size_t model) const {
   if (metric == nullptr) {
     return {};
   }
-  std::vector<std::string> names = {metric->name};
+  std::vector<std::string> names = {metric->name, "right_tool"};
   if (table_ != nullptr) {
     std::ranges::move(judging_column_metrics(table_->table), std::back_inserter(names));
   }
