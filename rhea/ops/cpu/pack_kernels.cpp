@@ -199,6 +199,58 @@ void transpose_columns(const at::BFloat16* from, std::int64_t stride, std::int64
   transpose(line, n / 2, k, reinterpret_cast<std::uint32_t*>(out), out_stride / 2);
 }
 
+void rows_to_floats(const at::BFloat16* from, std::int64_t stride, std::int64_t k, std::int64_t n, float* out,
+                    std::int64_t out_stride) {
+  constexpr std::int64_t kRowsAhead = 8;  // the rows are too short for the hardware prefetcher
+  const hn::ScalableTag<float> d;
+  const auto lanes = static_cast<std::int64_t>(hn::Lanes(d));
+  const std::int64_t vectorized = n - (n % lanes);
+  for (std::int64_t row = 0; row < k; ++row, from += stride, out += out_stride) {
+    for (std::int64_t i = 0; i < vectorized; i += lanes) {
+      __builtin_prefetch(from + (kRowsAhead * stride) + i);
+      hn::StoreU(load_floats(d, from + i), d, out + i);
+    }
+    for (std::int64_t i = vectorized; i < n; ++i) {
+      out[i] = to_float(from[i]);
+    }
+  }
+}
+
+// Writes 2 * kTile rows of kTile columns. Transposing pairs of bf16 takes half the shuffles that floats would.
+HWY_INLINE void tile_to_floats(const at::BFloat16* from, std::int64_t stride, float* out, std::int64_t out_stride) {
+  const hn::CappedTag<std::uint32_t, kTile> d;
+  const hn::RebindToFloat<decltype(d)> d_float;
+  const auto line = [&](std::int64_t column, std::int64_t /*first*/, std::int64_t /*count*/, std::uint32_t* words) HWY_ATTR {
+    pair_up_line(from + (column * stride), words);
+  };
+  alignas(64) std::uint32_t pairs[kTile * kTile];
+  transpose_full_tile(line, 0, 0, pairs, kTile);
+#pragma GCC unroll 16
+  for (std::int64_t pair = 0; pair < kTile; ++pair, out += 2 * out_stride) {
+    for (std::int64_t i = 0; i < kTile; i += static_cast<std::int64_t>(hn::Lanes(d))) {
+      const auto words = hn::Load(d, pairs + (pair * kTile) + i);
+      hn::StoreU(hn::BitCast(d_float, hn::ShiftLeft<16>(words)), d_float, out + i);
+      hn::StoreU(hn::BitCast(d_float, hn::And(words, hn::Set(d, 0xFFFF0000))), d_float, out + out_stride + i);
+    }
+  }
+}
+
+void columns_to_floats(const at::BFloat16* from, std::int64_t stride, std::int64_t k, std::int64_t n, float* out,
+                       std::int64_t out_stride) {
+  const std::int64_t tiled_rows = k - (k % (2 * kTile));
+  const std::int64_t tiled_columns = n - (n % kTile);
+  for (std::int64_t row = 0; row < tiled_rows; row += 2 * kTile) {
+    for (std::int64_t column = 0; column < tiled_columns; column += kTile) {
+      tile_to_floats(from + (column * stride) + row, stride, out + (row * out_stride) + column, out_stride);
+    }
+  }
+  for (std::int64_t column = 0; column < n; ++column) {
+    for (std::int64_t row = column < tiled_columns ? tiled_rows : 0; row < k; ++row) {
+      out[(row * out_stride) + column] = to_float(from[(column * stride) + row]);
+    }
+  }
+}
+
 template <class T>
 constexpr PackKernels<T> kPackKernels = {
     .pairs_of_rows = pairs_of_matrix<T>, .pairs_of_columns = pairs_of_columns<T>, .transpose_columns = transpose_columns};
@@ -219,6 +271,18 @@ namespace rhea::ops::cpu {
 
 HWY_EXPORT(pack_kernels_of_floats);
 HWY_EXPORT(pack_kernels_of_bfloat16s);
+HWY_EXPORT(rows_to_floats);
+HWY_EXPORT(columns_to_floats);
+
+void widen_rows(const at::BFloat16* from, std::int64_t stride, std::int64_t k, std::int64_t n, float* out,
+                std::int64_t out_stride) {
+  HWY_DYNAMIC_DISPATCH(rows_to_floats)(from, stride, k, n, out, out_stride);
+}
+
+void widen_columns(const at::BFloat16* from, std::int64_t stride, std::int64_t k, std::int64_t n, float* out,
+                   std::int64_t out_stride) {
+  HWY_DYNAMIC_DISPATCH(columns_to_floats)(from, stride, k, n, out, out_stride);
+}
 
 template <>
 const PackKernels<float>& pack_kernels() {

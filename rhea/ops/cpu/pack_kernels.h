@@ -25,4 +25,10 @@ struct PackKernels {
 template <class T>
 const PackKernels<T>& pack_kernels();
 
+// These widen a bf16 matrix to fp32 in the same pass: out [k, n], with rows `out_stride` apart, from k rows or from n columns.
+void widen_rows(const at::BFloat16* from, std::int64_t stride, std::int64_t k, std::int64_t n, float* out,
+                std::int64_t out_stride);
+void widen_columns(const at::BFloat16* from, std::int64_t stride, std::int64_t k, std::int64_t n, float* out,
+                   std::int64_t out_stride);
+
 }  // namespace rhea::ops::cpu

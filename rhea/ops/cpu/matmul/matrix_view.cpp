@@ -65,6 +65,11 @@ void convert_and_transpose(const StoredRowReader& reader, const MatrixBlock& blo
 }
 
 void convert_block(const MatrixView& x, const MatrixBlock& block, bool rounds, float* out, std::int64_t out_stride) {
+  if (x.type == GgmlType::kBF16) {
+    const auto widen = x.is_transposed ? widen_columns : widen_rows;
+    widen(x.at<at::BFloat16>(block.row, block.column), x.stride_in<at::BFloat16>(), block.rows, block.columns, out, out_stride);
+    return;
+  }
   const StoredRowReader reader(x, rounds);
   if (x.is_transposed) {
     convert_and_transpose(reader, block, out, out_stride);
