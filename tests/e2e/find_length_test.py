@@ -18,7 +18,7 @@ def prepare_noise(folder, count=200):
     """The answers are random, so the held-out loss stops falling once the model knows their letters."""
     root = prepare(folder)
     rng = random.Random(0)
-    records = [{"prompt": f"Q{i}", "completion": "".join(rng.choices("abcd", k=8))} for i in range(count)]
+    records = [{"prompt": f"Q{i}", "completion": "".join(rng.choices("abcd", k=12))} for i in range(count)]
     (root / "chats.jsonl").write_text("".join(json.dumps(record) + "\n" for record in records))
     return root
 
@@ -127,6 +127,18 @@ def a_resumed_run_ends_with_the_same_bits(folder):
         require(held_out_losses(run) == held_out_losses(root / "whole"), f"{run.name} has other checks: {held_out_losses(run)}")
         require(tensors(run / f"checkpoint/step-{last}") == expected, f"{run.name} ends with other weights")
         require(tensors(run / "adapter") == tensors(root / "whole/adapter"), f"{run.name} has another result")
+
+
+def test_short_answers_keep_their_cap_in_a_resume_with_another_batch(folder):
+    root = prepare(folder)
+    write_chats(root / "chats.jsonl", count=200, question="Q{}", answer="yes")
+
+    def cap_of(*overrides):
+        log = train(root, "run", "eval.find_length=true", "eval.max_new_tokens=1", *overrides).stderr
+        return int(re.search(r"for at most (\d+) epochs", log)[1])
+
+    assert cap_of("training.steps=2") == 5
+    assert cap_of("training.steps=3", "training.global_batch_size=1") == 5
 
 
 def every_layout_finds_the_same_length(folder):

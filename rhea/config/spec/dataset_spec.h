@@ -66,6 +66,7 @@ struct DatasetSpec {
   bool describes_columns = false;                            // by their kinds
   std::vector<std::uint64_t> leaked_records = {};            // of the validation set: data/loader/leaked_examples.h
   EpochChoice epochs = {};
+  bool has_lower_epoch_cap = false;    // than earlier releases: train/builders/epochs.h
   bool knows_trained_examples = true;  // of all runs that the weights have been through
   bool measures_answers = true;        // exact ones then decode greedily, and get a calibrated confidence
   bool has_robust_confidence = false;  // else its raw value and its fit are those of earlier releases

@@ -9,6 +9,7 @@
 #include "rhea/data/token_files/token_cache.h"
 #include "rhea/train/build.h"
 #include "rhea/train/builders/dataset.h"
+#include "rhea/train/builders/epochs.h"
 #include "rhea/train/builders/log_data.h"
 
 #include <algorithm>
@@ -54,41 +55,12 @@ DataLoaderOptions loader_options(const TrainConfig& config, const Dataset& datas
   return options;
 }
 
-// Labels and other short answers gain accuracy in epochs that would overfit free text. benchmarks/README.md has the figures.
-// Runs without a run_spec.json resume by these rules.
-std::int64_t small_dataset_epochs(const DatasetConfig& dataset, const Corpora& corpora) {
-  if (dataset.small_dataset_epochs > 0) {
-    return dataset.small_dataset_epochs;
-  }
-  constexpr std::int64_t kShortAnswerTokens = 12, kShortAnswerEpochs = 6, kFreeTextEpochs = 2;
-  const std::int64_t targets = total_of(corpora, &TokenCorpus::num_targets);
-  const std::int64_t documents = total_of(corpora, &TokenCorpus::num_documents);
-  return targets <= kShortAnswerTokens * documents ? kShortAnswerEpochs : kFreeTextEpochs;
-}
-
 std::int64_t tokens_of(const Corpora& corpora) {
   return std::max<std::int64_t>(total_of(corpora, &TokenCorpus::num_tokens), 1);
 }
 
 std::int64_t step_tokens(const DataLoaderOptions& options) {
   return options.world * options.microbatches * options.local_batch_size * options.seq_len;
-}
-
-// A model that has seen a small data set only a few times has not learned its style yet.
-std::int64_t epochs_by_size(const DatasetConfig& dataset, const Corpora& corpora, const DataLoaderOptions& options) {
-  constexpr std::int64_t kLargeDatasetEpochs = 2, kSmallDatasetSteps = 200, kSteps = 30;
-  const std::int64_t tokens = tokens_of(corpora), step = step_tokens(options);
-  const std::int64_t least = tokens <= kSmallDatasetSteps * step ? small_dataset_epochs(dataset, corpora) : kLargeDatasetEpochs;
-  return std::clamp(kSteps * step / tokens, least, kSteps);
-}
-
-// The cap of eval.find_length: 6 epochs, more where those make fewer than 200 steps, and fewer where they make over 2,000.
-std::int64_t most_epochs(const DatasetConfig& dataset, const Corpora& corpora, const DataLoaderOptions& options) {
-  constexpr std::int64_t kUsualEpochs = 6, kMostEpochs = 20;
-  constexpr std::int64_t kFewSteps = 200, kManySteps = 2000;
-  const auto epochs_in = [&](std::int64_t steps) { return steps * step_tokens(options) / tokens_of(corpora); };
-  const std::int64_t epochs = std::clamp(kUsualEpochs, epochs_in(kFewSteps), epochs_in(kManySteps));
-  return std::max(std::min(epochs, kMostEpochs), epochs_by_size(dataset, corpora, options));
 }
 
 std::int64_t epochs(const TrainConfig& config, const Corpora& corpora, const DataLoaderOptions& options) {
@@ -136,12 +108,18 @@ std::unique_ptr<DataLoader> loader_without_leaks(HeldOutSet set, const DatasetCo
 }  // namespace
 
 EpochChoice choose_epochs(const DatasetConfig& dataset, const Corpora& corpora, const DataLoaderOptions& options) {
-  const std::uint64_t basis = xxh64(fmt::format("{} {} {} {}", tokens_of(corpora), total_of(corpora, &TokenCorpus::num_targets),
-                                                step_tokens(options), dataset.small_dataset_epochs));
-  if (dataset.spec != nullptr && dataset.spec->epochs.basis == basis) {
-    return dataset.spec->epochs;
+  const DatasetSize size{.documents = total_of(corpora, &TokenCorpus::num_documents),
+                         .tokens = tokens_of(corpora),
+                         .targets = total_of(corpora, &TokenCorpus::num_targets),
+                         .step_tokens = step_tokens(options)};
+  const std::int64_t asked = dataset.small_dataset_epochs;
+  const std::uint64_t basis = xxh64(fmt::format("{} {} {} {}", size.tokens, size.targets, size.step_tokens, asked));
+  const DatasetSpec spec = spec_of(dataset);
+  if (spec.epochs.basis == basis) {
+    return spec.epochs;
   }
-  return {.basis = basis, .fixed = epochs_by_size(dataset, corpora, options), .most = most_epochs(dataset, corpora, options)};
+  const std::int64_t most = spec.has_lower_epoch_cap ? most_epochs(size, asked) : most_epochs_of_earlier_runs(size, asked);
+  return {.basis = basis, .fixed = fixed_epochs(size, asked), .most = most};
 }
 
 DataLoaderOptions with_split(DataLoaderOptions options, Split split, const DatasetConfig& dataset,
