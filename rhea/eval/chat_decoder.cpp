@@ -9,7 +9,9 @@ ChatDecoder::ChatDecoder(const ChatConfig& config, const std::string& schema, co
     : config_(&config),
       rows_(std::make_shared<const RowDecoder>(RowDecoder::of_model(trained.dataset).with_schema(schema))),
       grammars_(tokenizer, end_tokens),
-      fills_table_(!trained.dataset.table_schema.empty()) {}
+      fills_table_(!trained.dataset.table_schema.empty()) {
+  warn_if_schema_replaces_lines(trained.dataset, schema, "chat.schema");
+}
 
 void ChatDecoder::prepare(const std::string& message, const Conversation::Prompt& prompt, const ChatTemplate& chat,
                           GenerateOptions& options) {

@@ -2,6 +2,7 @@
 
 #include "rhea/chat/thought_marks.h"
 #include "rhea/chat/tool_calls.h"
+#include "rhea/core/log.h"
 #include "rhea/core/text.h"
 #include "rhea/data/table/response_lines.h"
 #include "rhea/eval/table_lines.h"
@@ -89,6 +90,13 @@ std::string RowDecoder::response(std::string_view decoded, bool is_cut_off) cons
 Confidence RowDecoder::confidence(const Tokenizer& tokenizer, const Completion& completion, bool is_greedy) const {
   return raw_confidence(tokenizer, completion, fields, prose, is_greedy ? greedy : GreedyRow(),
                         lines != nullptr ? ResponseForm::kLines : ResponseForm::kJson);
+}
+
+void warn_if_schema_replaces_lines(const DatasetConfig& trained, const std::string& schema, std::string_view key) {
+  const std::optional<TableSpec> table = trained_table(trained);
+  if (table && table->writes_lines && !schema.empty()) {
+    log_warning("{} makes the model write JSON, but it has learned lines, so it may answer much worse", key);
+  }
 }
 
 bool is_hidden_token(const Tokenizer& tokenizer, std::int32_t id, bool parses_thoughts, bool parses_calls) {

@@ -8,6 +8,7 @@
 #include "rhea/distributed/world.h"
 #include "rhea/eval/example_records.h"
 #include "rhea/eval/model_use.h"
+#include "rhea/eval/row_decoder.h"
 #include "rhea/eval/run_data.h"
 #include "rhea/eval/run_settings.h"
 #include "rhea/eval/scores/column_scores.h"
@@ -132,6 +133,7 @@ Results score_models(const EvalConfig& config, std::span<const Candidate> candid
     }
     const std::string integers = dtype_name == "int8" ? "int8" : "int16";
     log_info("{}: the precision is {}", name, int16 ? integers : precision_name(*model));
+    warn_if_schema_replaces_lines(trained.dataset, schema, "eval.schema");
     auto responses = run_task_with_confidence(
         *model, *tokenizer, task, world.group(),
         {.batch_size = config.eval.batch_size, .title = name, .teacher = teacher.get(), .json_schema = schema});

@@ -77,6 +77,13 @@ def test_a_run_in_json_suggests_lines_and_compares_with_them():
     assert metrics_of("both")["json_match"] == 1
 
 
+def test_every_command_warns_of_a_schema_that_forces_json():
+    pathlib.Path("schema.json").write_text('{"type": "object", "properties": {"n": {"enum": [3]}}, "required": ["n"]}')
+    for command, *files in ["chat"], ["eval", "eval.output=forced"], ["predict", "dataset.path=test.jsonl", "--output", "f.csv"]:
+        log = rhea(command, "run", *files, f"{command}.schema=schema.json", f"{command}.max_new_tokens=20", input="a\n").stderr
+        assert log.count(f"{command}.schema makes the model write JSON") == 1
+
+
 def test_an_export_says_how_to_read_it_and_keeps_its_form():
     assert HOW_TO_READ in pathlib.Path("run/adapter/README.md").read_text()
     for name in "folder", "run.gguf":

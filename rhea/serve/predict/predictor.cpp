@@ -70,9 +70,7 @@ Predictor::Predictor(const PredictConfig& config, std::string json_schema, c10::
   if (task_->has_confidence) {
     log_info("confidence: {}", task_->calibration.text());
   }
-  if (task_->table.writes_lines && !json_schema_.empty()) {
-    log_warning("predict.schema makes the model write JSON, but it has learned lines, so it may answer much worse");
-  }
+  warn_if_schema_replaces_lines(task_->description.dataset, json_schema_, "predict.schema");
   ServeConfig served;
   served.dtype = config.dtype;
   served.max_batch = config.batch_size;
