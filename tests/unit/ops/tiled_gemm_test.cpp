@@ -10,10 +10,15 @@
 #include "simulated_team.h"
 
 #include <ATen/TensorOperators.h>
+#include <ATen/ops/arange.h>
+#include <ATen/ops/cat.h>
 #include <ATen/ops/empty.h>
 #include <ATen/ops/full.h>
 #include <ATen/ops/mm.h>
+#include <ATen/ops/ones.h>
+#include <ATen/ops/tensor.h>
 #include <ATen/ops/zeros.h>
+#include <ATen/ops/zeros_like.h>
 #include <gtest/gtest.h>
 
 #include <array>
@@ -114,6 +119,34 @@ TEST(TiledGemm, MatchesFp64WithALowRankTerm) {
     expect_tiled_fp64_product(tiled, 1, 1, 1, 1);
     expect_tiled_fp64_product(tiled, 20, 4099, 70, 16);  // several parts of k
     expect_tiled_fp64_product(tiled, 2200, 64, 130, 8);  // several passes of rows
+  }
+}
+
+// Every bit pattern occurs, and the blocks have whole tiles and both kinds of edges.
+TEST(TiledGemm, WidensBFloat16WhileItPacks) {
+  const at::Tensor stored = at::arange(-32768, 32768, at::kInt).to(at::kShort).view(at::kBFloat16).view({256, 256});
+  for (const at::Tensor& matrix : {stored, stored.t()}) {
+    for (const MatrixBlock& block : {MatrixBlock{0, 256, 0, 256}, MatrixBlock{3, 77, 5, 39}, MatrixBlock{255, 1, 255, 1}}) {
+      const at::Tensor frame = at::zeros({block.rows + 1, block.columns + 1});
+      copy_block(view_of(matrix), block, frame.mutable_data_ptr<float>(), frame.stride(0));
+      const at::Tensor expected = at::zeros_like(frame);
+      expected.narrow(0, 0, block.rows)
+          .narrow(1, 0, block.columns)
+          .copy_(matrix.narrow(0, block.row, block.rows).narrow(1, block.column, block.columns));
+      EXPECT_TRUE(frame.view(at::kInt).equal(expected.view(at::kInt)));
+    }
+  }
+}
+
+TEST(TiledGemm, RoundsTiesToEvenAndKeepsNans) {
+  const at::Tensor bits = at::tensor({0x3F808000, 0x3F818000, 0x3F808001, 0x7F7FFFFF, 0x7F800000, 0x7FFFFFFF}, at::kInt);
+  const at::Tensor values = at::cat({bits.view(at::kFloat), -bits.view(at::kFloat)}).unsqueeze(0);
+  for (const TiledCase& tiled : tiled_cases()) {
+    if (tiled.dtype == at::kFloat) {
+      const at::Tensor rounded = at::zeros_like(values, at::kBFloat16);
+      run_tiled_gemm(*tiled.kernel, {at::ones({1, 1}), values}, rounded);
+      EXPECT_TRUE(rounded.allclose(values.to(at::kBFloat16), 0, 0, /*equal_nan=*/true)) << tiled.name << rounded;
+    }
   }
 }
 
