@@ -22,6 +22,7 @@ def works_by_name(grpo_model: Path) -> dict[str, Callable[[works.Inputs], Measur
         "predict": works.predict,
         "row": works.served_row,
         "decode": works.long_decoding,
+        "small_steps": works.small_steps,
         "long_step": works.lora_step,
         "large_step": partial(works.lora_step, model=works.LARGE_MODEL, tokens=512),
         "grpo": partial(works.grpo_step, model=grpo_model, checkpointing="none"),

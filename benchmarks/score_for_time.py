@@ -50,18 +50,27 @@ def run_encoder(task: Task, seed: int) -> dict[str, float]:
     return {"rows_right": task.accuracy(predictions), "cpu_seconds": seconds}
 
 
+def settings_for(trainer: str, task: Task, arguments: argparse.Namespace) -> list[str]:
+    if trainer == "encoder":
+        return []
+    has_form = Path(trainer).resolve() == RHEA.resolve() and len(task.outputs) > 1  # releases may lack the key
+    form = [f"dataset.response_form={arguments.form}"] if has_form else []
+    return [*form, *arguments.settings]
+
+
 def compare(name: str, arguments: argparse.Namespace, parent: Path) -> None:
     task = TASKS[name](arguments.data)
     for seed in arguments.seeds:
         for trainer in arguments.trainers:
+            settings = settings_for(trainer, task, arguments)
             if trainer != "encoder":
                 folder = Path(tempfile.mkdtemp(prefix=f"{name}-", dir=parent))
-                scores = run_rhea(trainer, task, folder, [f"debug.seed={seed}", *arguments.settings])
+                scores = run_rhea(trainer, task, folder, [f"debug.seed={seed}", *settings])
             elif task.is_free_text:
                 continue
             else:
                 scores = run_encoder(task, seed)
-            run = {"task": name, "trainer": trainer, "seed": seed, "settings": [] if trainer == "encoder" else arguments.settings}
+            run = {"task": name, "trainer": trainer, "seed": seed, "settings": settings}
             print(json.dumps(run | {key: round(value, 4) for key, value in scores.items()}), flush=True)
 
 
@@ -72,6 +81,7 @@ def main() -> None:
     parser.add_argument("--trainers", nargs="+", default=[str(RHEA), "encoder"], help="paths of rhea, or encoder")
     parser.add_argument("--seeds", nargs="+", type=int, default=[0, 1])
     parser.add_argument("--settings", nargs="+", default=[], help="for rhea finetune, such as dataset.epochs=3")
+    parser.add_argument("--form", choices=["lines", "json"], default="lines", help="of this build's responses")
     parser.add_argument("--keep", type=Path, help="an existing folder in which the runs and their predictions stay")
     arguments = parser.parse_args()
     with tempfile.TemporaryDirectory() as scratch:

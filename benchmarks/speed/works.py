@@ -58,6 +58,13 @@ def lora_step(inputs: Inputs, model: str = MODEL, tokens: int = LONG) -> Measure
     return train(inputs, "finetune", model, records, *settings, f"training.mixed_precision_param={inputs.precision}")
 
 
+def small_steps(inputs: Inputs) -> Measurement:
+    """12 steps of four short chats each, which compute about 200 tokens."""
+    records = [{"prompt": words(20, seed), "completion": words(16, -seed)} for seed in range(1, 49)]
+    settings = ["training.seq_len=288", "training.steps=12", f"training.mixed_precision_param={inputs.precision}"]
+    return train(inputs, "finetune", MODEL, records, *settings)
+
+
 def grpo_step(inputs: Inputs, model: Path, checkpointing: str) -> Measurement:
     """32 completions of 256 tokens. The model must not end them earlier."""
     records = [{"prompt": words(64, seed), "completion": "1"} for seed in range(8)]
