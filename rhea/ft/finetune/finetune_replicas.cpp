@@ -67,6 +67,14 @@ std::string describe_held_out(const DataLoader* validation) {
   return fmt::format("held-out tokens = hash {:016x}\n", hash_of_tokens(validation->corpora()));
 }
 
+// A replica that resumes a run of an earlier release can have another cap than one that starts with an empty folder.
+std::string describe_chosen_epochs(const DatasetConfig& dataset, const DataLoader& loader) {
+  if (dataset.epochs >= 0) {
+    return "";
+  }
+  return fmt::format("the epochs chosen in the run's folder = {}\n", loader.options().epochs);
+}
+
 }  // namespace
 
 ReplicaEvaluator::ReplicaEvaluator(const FinetuneReplicaConfig& config, const Pretrained& base, const FinetuneParts& parts,
@@ -125,6 +133,7 @@ std::unique_ptr<Replicas> build_replicas(const FinetuneReplicaConfig& config, co
                                          std::function<Update(const StepTotals&)> update) {
   ReplicaOptions options = replica_options(config, config.fault_tolerance);
   options.settings = shared_settings(config) + describe_base(plan, run.state.model) + describe_held_out(run.validation);
+  options.settings += describe_chosen_epochs(config.dataset, run.state.loader);
   options.has_own_checkpoints = true;
   StepFunctions functions = step_functions(run, schedule, std::move(compute), std::move(update));
   functions.update = [&evaluator, replay = std::move(functions.update)](const StepTotals& totals) {
