@@ -41,7 +41,12 @@ std::int64_t length_of_new_run(const FinetuneConfig& config, const KeyTable& key
   if (may_grow && lengths.usual_maximum > usual) {
     return std::max(usual, facts.longest_that_fits(lengths.usual_maximum));
   }
-  return may_shrink ? std::min(usual, length_of_small_steps(lengths)) : usual;
+  const std::int64_t small = may_shrink ? length_of_small_steps(lengths) : usual;
+  if (small >= usual) {
+    return usual;
+  }
+  const std::int64_t fitting = facts.longest_that_fits(small);  // 0 if the model cannot be read
+  return fitting > 0 ? std::min(small, fitting) : small;
 }
 
 std::int64_t length_at_position(const FinetuneConfig& config, std::int64_t saved, const LengthFacts& facts) {

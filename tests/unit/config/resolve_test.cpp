@@ -25,13 +25,14 @@ struct Resolving {
   }
 
   std::int64_t length_for(const ExampleLengths& lengths, const EarlierRuns& earlier = {}) {
-    const auto fit = [](std::int64_t wanted) { return std::min<std::int64_t>(wanted, 3000); };
+    const auto fit = [this](std::int64_t wanted) { return std::min(wanted, context); };
     resolve_sequence_length(config, keys, earlier, {.measure = [&lengths] { return lengths; }, .longest_that_fits = fit});
     return config.training.seq_len;
   }
 
   Config config;
   KeyTable keys;
+  std::int64_t context = 3000;
 };
 
 TableSpec ticket_table() {
@@ -63,6 +64,12 @@ TEST(Resolve, SmallStepsLowerTheRate) {
   Resolving table(std::vector<std::string>{"dataset.inputs=a", "dataset.outputs=b"});
   EXPECT_EQ(table.length_for({.usual_maximum = 50, .longest = 50, .examples = 100, .tokens = 4000}), 256);
   EXPECT_DOUBLE_EQ(table.config.optimizer.lr, 1e-3);
+}
+
+TEST(Resolve, SmallStepsFitAShortContext) {
+  Resolving table(std::vector<std::string>{"dataset.inputs=a", "dataset.outputs=b"});
+  table.context = 256;
+  EXPECT_EQ(table.length_for({.usual_maximum = 90, .longest = 90, .examples = 100, .tokens = 9000}), 256);
 }
 
 TEST(Resolve, AResumeKeepsWhatWasDerivedUnlessItIsGiven) {
