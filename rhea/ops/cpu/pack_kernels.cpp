@@ -220,9 +220,8 @@ void rows_to_floats(const at::BFloat16* from, std::int64_t stride, std::int64_t 
 HWY_INLINE void tile_to_floats(const at::BFloat16* from, std::int64_t stride, float* out, std::int64_t out_stride) {
   const hn::CappedTag<std::uint32_t, kTile> d;
   const hn::RebindToFloat<decltype(d)> d_float;
-  const auto line = [&](std::int64_t column, std::int64_t /*first*/, std::int64_t /*count*/, std::uint32_t* words) HWY_ATTR {
-    pair_up_line(from + (column * stride), words);
-  };
+  const auto line = [&](std::int64_t column, std::int64_t /*first*/, std::int64_t /*count*/, std::uint32_t* words)
+                        HWY_ATTR { pair_up_line(from + (column * stride), words); };
   alignas(64) std::uint32_t pairs[kTile * kTile];
   transpose_full_tile(line, 0, 0, pairs, kTile);
 #pragma GCC unroll 16
