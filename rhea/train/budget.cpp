@@ -38,7 +38,7 @@ std::string reason_to_stop(const Progress& progress, const Budget& budget) {
     return fmt::format("training.target_loss = {}", budget.target_loss);
   }
   if (budget.finds_length && progress.found_last_step > 0 && progress.step >= progress.found_last_step) {
-    return "the end of eval.find_length's decay";
+    return "the length that eval.find_length chose";
   }
   return progress.stopped_early ? "eval.patience (the held-out score no longer improves)" : "";
 }

@@ -141,6 +141,15 @@ def test_short_answers_keep_their_cap_in_a_resume_with_another_batch(folder):
     assert cap_of("training.steps=3", "training.global_batch_size=1") == 5
 
 
+def test_a_run_that_cannot_search_names_the_epochs_that_it_trains(folder):
+    root = prepare(folder)
+    write_chats(root / "chats.jsonl", count=200, question="Q{}", answer="yes")
+    log = train(root, "run", "validation.share=0.02", "eval.max_new_tokens=1").stderr
+    epochs = re.search(r"training on the data (\d+) times", log)[1]
+    train(root, "explicit", "validation.share=0.02", "eval.max_new_tokens=1", f"dataset.epochs={epochs}")
+    assert losses(root / "run") == losses(root / "explicit")
+
+
 def every_layout_finds_the_same_length(folder):
     root = prepare_noise(folder)
     train(root, "one")

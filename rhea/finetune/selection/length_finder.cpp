@@ -1,4 +1,4 @@
-// The decay starts in time for the cap on the epochs (train/builders/loaders.cpp) and for training.steps. When a run resumes,
+// The decay starts in time for the cap on the epochs (train/builders/epochs.h) and for training.steps. When a run resumes,
 // dataset.epochs ends the search, while steps and budgets only add limits.
 //
 // If the held-out data has plain text, or chats with several responses, the loss on all of it decides. Without checkpoints, the
@@ -28,7 +28,8 @@ std::int64_t last_step_of_data(const TrainingState& state) {
 
 void LengthFinder::fall_back_on_fixed_length(const std::string& reason) {
   const DataLoader& loader = parts_.state.loader;
-  const std::int64_t epochs = choose_epochs(training_->dataset, loader.corpora(), loader.options()).fixed;
+  const EpochChoice choice = choose_epochs(training_->dataset, loader.corpora(), loader.options());
+  const std::int64_t epochs = std::min(choice.fixed, choice.most);
   log_info("{}, so the run cannot find its length: training on the data {} times (dataset.epochs)", reason, epochs);
   Progress& progress = parts_.state.progress;
   if (progress.found_last_step == 0 && epochs < loader.options().epochs) {
@@ -63,7 +64,7 @@ void LengthFinder::begin_length_search() {
              .warmup_steps = training_->lr_scheduler.warmup_steps,
              .decay_ratio = training_->lr_scheduler.decay_ratio};
   if (examples < scorer_->config().reliable_examples) {
-    log_detail("so few held-out examples cannot end a run with short answers early (eval.reliable_examples)");
+    log_detail("with short answers, {} held-out examples are too few to end the run early (eval.reliable_examples)", examples);
   }
   log_info("training while the {} held-out examples improve, for at most {} epochs (eval.find_length)", examples, epochs);
 }
