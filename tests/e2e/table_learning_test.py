@@ -221,7 +221,7 @@ def test_a_few_held_out_rows_do_not_end_a_run(root, tmp_path):
         rhea("finetune", *settings(root, table, tmp_path / name, *overrides, without=("training.steps", "dataset.epochs")))
         return read_lines(tmp_path / name / "metrics.jsonl")[-1]["step"]
 
-    fast = ["optimizer.lr=0.006", "training.seq_len=512"]
+    fast = ["optimizer.lr=0.006", "training.seq_len=512", "eval.find_length=true", "dataset.small_dataset_epochs=20"]
     assert steps("decided", *fast, "eval.reliable_examples=0") < steps("run", *fast)
     history = read_lines(tmp_path / "run/eval/history.jsonl")[1:]
     best = max(history, key=lambda entry: entry["metrics"]["reference_probability"]["value"])
