@@ -19,6 +19,8 @@ UNFINISHED = {
     "dpo": ["dpo", *SHARED, "model.path=base", "dataset.path=pairs.jsonl", "training.seq_len=128"],
     "grpo": ["grpo", *SHARED, *REWARD, "model.path=base", "dataset.path=prompts.jsonl", "training.seq_len=64"],
 }
+# Another matmul kernel rounds differently. Sooner or later that changes a sampled token, and then only the schedules must agree.
+SAME_SAMPLES = 16
 HAS_INT8 = "avx2" in pathlib.Path("/proc/cpuinfo").read_text()
 
 
@@ -54,6 +56,9 @@ def test_an_unfinished_run_ends_as_in_its_release(workspace, name, by):
     command = ["resume", name] if by == "resume" else [*UNFINISHED[name], f"job.dump_folder={name}"]
     found, expected = finish_run(workspace, name, *command), expected_of(workspace, name)
     found["scores"] = {metric: found["scores"][metric] for metric in expected["scores"]}  # later releases add scores
+    if name == "grpo":
+        for run in found, expected:
+            run["losses"][SAME_SAMPLES:] = [lr for _, _, lr in run["losses"][SAME_SAMPLES:]]
     assert found == near(expected)
 
 
