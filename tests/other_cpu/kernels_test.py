@@ -206,7 +206,7 @@ def test_broken_vnni_costs_only_speed(cpu, precision, method, broken, failed):
     [
         ("zen4", "vdpbf16ps", ["bf16 AVX-512"]),
         ("sapphirerapids", "tdpbf16ps", ["bf16 AMX"]),
-        in_long_suite("zen4", "vcvtneps2bf16", ["bf16 AVX-512"]),
+        in_long_suite("zen4", "vcvtneps2bf16", ["fp32 AVX-512", "bf16 AVX-512"]),
         in_long_suite("sapphirerapids", "vdpbf16ps", ["bf16 AVX-512"]),
     ],
 )

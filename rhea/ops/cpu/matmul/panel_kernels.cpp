@@ -20,21 +20,6 @@ constexpr std::int64_t kStepsPerPrefetch = 32;
 template <class T>
 constexpr std::int64_t kPerStep = sizeof(std::uint32_t) / sizeof(T);
 
-// Rounds to nearest even. The fp32 kernel also runs on CPUs without AVX512-BF16, so it does without that instruction.
-template <class T>
-RHEA_AVX512 [[gnu::always_inline]] inline __m256i to_bfloat16(__m512 x) {
-  if constexpr (kPerStep<T> == 2) {
-    return reinterpret_cast<__m256i>(_mm512_cvtneps_pbh(x));
-  } else {
-    using Bits = std::uint32_t __attribute__((vector_size(64)));
-    constexpr int kQuietNan = 0x7FC0;
-    const auto bits = reinterpret_cast<Bits>(x);
-    const Bits nearest = (bits + 0x7FFF + ((bits >> 16) & 1)) >> 16;
-    const __mmask16 is_number = _mm512_cmp_ps_mask(x, x, _CMP_ORD_Q);
-    return _mm512_mask_cvtepi32_epi16(_mm256_set1_epi16(kQuietNan), is_number, reinterpret_cast<__m512i>(nearest));
-  }
-}
-
 // The sums of kRows rows and kVectors * 16 columns. Rows beyond the last repeat it.
 template <class T, int kVectors>
 class Tile {
@@ -86,7 +71,8 @@ class Tile {
     for (int i = 0; i < kSums; ++i) {
       const std::int64_t at = (row(i / kVectors) * task_.result_stride) + (i % kVectors * kLanes);
       if (task_.rounds_to_bfloat16) {
-        _mm256_mask_storeu_epi16(static_cast<at::BFloat16*>(task_.result) + at, mask(i % kVectors), to_bfloat16<T>(sums_[i]));
+        _mm256_mask_storeu_epi16(static_cast<at::BFloat16*>(task_.result) + at, mask(i % kVectors),
+                                 reinterpret_cast<__m256i>(_mm512_cvtneps_pbh(sums_[i])));
       } else {
         _mm512_mask_storeu_ps(static_cast<float*>(task_.result) + at, mask(i % kVectors), sums_[i]);
       }

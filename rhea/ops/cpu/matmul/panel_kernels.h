@@ -38,7 +38,7 @@ struct PanelTask {
   Lookahead lookahead = {};         // prefetched meanwhile
 };
 
-// Needs AVX-512, and for bf16 also AVX512-BF16.
+// Needs AVX512-BF16, which it also rounds with.
 template <class T>
 void multiply_panel(const PanelTask<T>& task);
 

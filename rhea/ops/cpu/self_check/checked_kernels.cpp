@@ -76,7 +76,7 @@ bool float_tiles_pass(std::string_view name, const TileKernel& kernel, GgmlType 
 
 const TileKernel* choose_float32_tiles() {
 #if defined(__x86_64__)
-  if (has_avx512() && float_tiles_pass("fp32 AVX-512", avx512_tiles(at::kFloat), GgmlType::kF32)) {
+  if (multiplies_bfloat16() && float_tiles_pass("fp32 AVX-512", avx512_tiles(at::kFloat), GgmlType::kF32)) {
     return &avx512_tiles(at::kFloat);
   }
   if (has_avx512() && float_tiles_pass("fp32 oneDNN", onednn_tiles(at::kFloat), GgmlType::kF32)) {
