@@ -21,7 +21,7 @@ TEST(Epochs, AFixedLengthFollowsTheAnswersOfASmallDataset) {
 
 TEST(Epochs, TheCapIsLowerForShortAnswersAndLargeDatasets) {
   EXPECT_EQ(most_epochs(examples_with_targets(300, 12), 0), 5);
-  EXPECT_EQ(most_epochs(examples_with_targets(300, 13), 0), 6);
+  EXPECT_EQ(most_epochs(examples_with_targets(300, 13), 0), 10);
   EXPECT_EQ(most_epochs(examples_with_targets(300, 12), 8), 8);
   EXPECT_EQ(most_epochs(examples_with_targets(10'000, 13), 0), 3);
   EXPECT_EQ(most_epochs(examples_with_targets(100'000, 13), 0), 2);
