@@ -7,9 +7,8 @@ import random
 import sys
 from unittest import mock
 
-import psutil
 import pytest
-from processes import kill_with_descendants
+from processes import killing_new_children
 from program import BIN, LONG, ROOT, scratch, write_texts
 
 pytest_plugins = ["selection", "isolation", "scheduling", "collection"]
@@ -93,16 +92,14 @@ def independent_case():
     random.seed(seed)
     if torch := sys.modules.get("torch"):
         torch.manual_seed(seed)
-    earlier = set(psutil.Process().children())
-    with mock.patch.dict(os.environ):
+    with killing_new_children(), mock.patch.dict(os.environ):
         yield
-    kill_with_descendants(set(psutil.Process().children()) - earlier)
 
 
 @pytest.fixture
 def folder():
     """The name of a temporary folder that holds texts.jsonl."""
-    with scratch() as name:
+    with scratch() as name, killing_new_children():
         write_texts(name)
         yield name
 

@@ -1,6 +1,7 @@
 """What the end-to-end tests share: running the built programs in a scratch folder, and reading what they leave."""
 import atexit
 import contextlib
+import errno
 import functools
 import json
 import os
@@ -23,8 +24,23 @@ LONG = os.environ.get("RHEA_LONG") == "1"
 WORDS = "the quick brown fox jumps over a lazy dog while seven wizards box with daft jokes and quiz big vultures".split()
 
 
+class Scratch(tempfile.TemporaryDirectory):
+    """A process that was killed may still finish a write, so removing the folder is retried."""
+
+    def cleanup(self):
+        deadline = time.monotonic() + 30
+        while time.monotonic() < deadline:
+            try:
+                return super().cleanup()
+            except OSError as error:
+                if error.errno != errno.ENOTEMPTY:
+                    raise
+                time.sleep(0.05)
+        return super().cleanup()
+
+
 def scratch():
-    return tempfile.TemporaryDirectory(prefix="rhea-test-")
+    return Scratch(prefix="rhea-test-")
 
 
 def write_texts(folder, documents=300, seed=1):

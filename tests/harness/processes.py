@@ -21,6 +21,16 @@ def kill_with_descendants(processes):
             kill_with_descendants(children)
 
 
+@contextlib.contextmanager
+def killing_new_children():
+    """At its end, kills the processes that were started meanwhile."""
+    earlier = set(psutil.Process().children())
+    try:
+        yield
+    finally:
+        kill_with_descendants(set(psutil.Process().children()) - earlier)
+
+
 def peak_kib(*command, **options):
     """Runs a command and returns its peak RSS. A child inherits its parent's peak, so a small process starts it."""
     return int(subprocess.check_output([sys.executable, "-S", "-c", MEASURE, *command], **options))
