@@ -145,6 +145,14 @@ void add_head_gradient(const Matmul& product, at::ScalarType dtype, at::Tensor& 
   }
 }
 
+// The CPU's matmul copies a transposed left factor. With a narrow head, copying the logits' gradient takes a tenth of a step, so
+// the head's gradient is computed transposed instead.
+bool sums_head_gradient_transposed(const at::Tensor& hidden, std::int64_t targets, std::optional<at::ScalarType> gradient) {
+  constexpr std::int64_t kWidest = 192;
+  const bool is_float = hidden.scalar_type() == at::kFloat && gradient == at::kFloat;
+  return hidden.is_cpu() && is_float && hidden.size(1) <= kWidest && targets >= 4 * hidden.size(1);
+}
+
 // token_weights [tokens] scale each token's gradient; undefined: 1.
 Sums run(const at::Tensor& hidden, const Weight& head, const at::Tensor& labels, std::int64_t ignore_index, bool wants_hidden,
          std::optional<at::ScalarType> weight_gradient, const VocabularySlice& slice, const at::Tensor& token_weights = {}) {
@@ -177,6 +185,7 @@ Sums run(const at::Tensor& hidden, const Weight& head, const at::Tensor& labels,
   const std::int64_t num_blocks = (count + step - 1) / step;
   // An fp32 head, or its FSDP copy, is rounded once for all blocks. Of a compact one there is no copy.
   const Weight factor = is_compact ? weight : Weight(PreparedFactor(weight.tensor, dtype, num_blocks).tensor());
+  const bool is_transposed = sums_head_gradient_transposed(hidden, count, weight_gradient);
   for (std::int64_t begin = 0; begin < count; begin += step) {
     const at::Tensor index = valid.narrow(0, begin, std::min(step, count - begin));
     const at::Tensor rows = hidden.index_select(0, index);
@@ -204,9 +213,14 @@ Sums run(const at::Tensor& hidden, const Weight& head, const at::Tensor& labels,
     if (wants_hidden) {
       sums.grad_hidden.index_add_(0, index, multiply_by(block.grad_logits, factor, wide));
     }
-    if (wants_weight) {
+    if (is_transposed) {
+      add_head_gradient({rows.t(), block.grad_logits}, at::kFloat, sums.grad_weight);
+    } else if (wants_weight) {
       add_head_gradient({block.grad_logits.t(), rows}, *weight_gradient, sums.grad_weight);
     }
+  }
+  if (is_transposed) {
+    sums.grad_weight = sums.grad_weight.t().contiguous();
   }
   return sums;
 }
