@@ -37,10 +37,11 @@ void TokenizerConfig::declare(KeyTable& keys) {
 void DatasetConfig::declare(KeyTable& keys) {
   using enum InChild;
   keys.section("dataset", "The training data");
-  keys.add(kOwn, "path", &path,
-           "required: files, folders or patterns (*) of text, .jsonl, .json, .csv, .tsv, .xlsx, .parquet, .arrow or .bin; .gz, "
-           ".dz, .zst and .bz2 files are decompressed while reading; hf://datasets/ORG/NAME is a dataset on the Hugging Face hub",
-           {}, Saved::kAbsolutePath);
+  keys.add(
+      kOwn, "path", &path,
+      "required: files, folders or patterns (*, **) of text, .jsonl, .json, .csv, .tsv, .xlsx, .parquet, .arrow or .bin; .gz, "
+      ".dz, .zst and .bz2 files are decompressed while reading; hf://datasets/ORG/NAME is a dataset on the Hugging Face hub",
+      {}, Saved::kAbsolutePath);
   keys.add(kOwn, "weights", &weights,
            "mix several datasets: the fraction of sequences that comes from each path; empty: all paths are one dataset",
            greater_than(0));
@@ -145,12 +146,12 @@ void DatasetConfig::declare(KeyTable& keys) {
            "cache holds the tokens of four",
            between(1, 1 << 20));
   keys.add(kForSameData, "reader_version", &reader_version,
-           "how files and values are read; a run keeps its version. 3: an empty split cell means train, and no held-out exchange "
-           "is trained on; "
+           "how files and values are read; a run keeps its version. 4: ** matches at every depth, and a folder of sources or "
+           "notes is read as text; from 3: an empty split cell means train, and no held-out exchange is trained on; "
            "from 2: class labels as names, lists as responses, merged cells "
            "filled, tool calls converted, stray files skipped; 1: none of these, as in runs of earlier releases. "
            "With dataset.outputs, it is at least 2",
-           between(1, 3));
+           between(1, 4));
   keys.add(kOwn, "prefetch", &prefetch, "steps of data to prepare in advance; a larger number hides a slow disk but takes memory",
            between(1, 1024));
   keys.add(kOwn, "cache_folder", &cache_folder, "folder for trained tokenizers and tokenized data, shared by all runs", {},

@@ -2,6 +2,7 @@
 
 #include "rhea/core/stop_signal.h"
 #include "rhea/core/storage.h"
+#include "rhea/data/readers/passages.h"
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/data/table/derive_schema.h"
 #include "rhea/data/table/earlier_outputs.h"
@@ -87,7 +88,36 @@ void survey_if_readable(DatasetConfig& dataset, bool with_table) {
   }
 }
 
+// Each path of a mixture is divided on its own.
+std::vector<std::vector<std::string>> paths_of_corpora(const DatasetConfig& dataset) {
+  if (dataset.weights.empty()) {
+    return {dataset.path};
+  }
+  std::vector<std::vector<std::string>> corpora;
+  for (const std::string& path : dataset.path) {
+    corpora.push_back({path});
+  }
+  return corpora;
+}
+
 }  // namespace
+
+void plan_passages(DatasetConfig& dataset, std::int64_t seq_len, bool cuts_any_large_file) {
+  DatasetSpec spec = spec_of(dataset);
+  if (spec.is_resumed || spec.format != DataFormat::kText || !dataset.document_start.empty()) {
+    return;
+  }
+  for (const std::vector<std::string>& paths : paths_of_corpora(dataset)) {
+    const std::vector<SourceFile> files = dataset_files(dataset, paths);
+    const std::uint64_t bytes = total_bytes(files);
+    const auto is_large = [bytes](const SourceFile& file) { return needs_passages(file, bytes); };
+    if ((files.size() == 1 || cuts_any_large_file) && std::ranges::any_of(files, is_large)) {
+      const std::int64_t size = choose_passage_bytes(bytes, seq_len);
+      spec.passage_bytes = spec.passage_bytes > 0 ? std::min(spec.passage_bytes, size) : size;
+    }
+  }
+  set_spec(dataset, std::move(spec));
+}
 
 void survey_format(DatasetConfig& dataset) {
   if (dataset.format == "auto" && !is_table(dataset)) {

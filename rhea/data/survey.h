@@ -12,4 +12,8 @@ void survey_format(DatasetConfig& dataset);
 // Also derives the table from all rows. Its closed sets are narrowed to the training rows once the split is known.
 void survey_dataset(DatasetConfig& dataset);
 
+// Decides whether a new run that holds out text cuts its files into passages. It does if a corpus is one text file, which could
+// not be divided otherwise, and with `cuts_any_large_file` if any file would be a large part of either split.
+void plan_passages(DatasetConfig& dataset, std::int64_t seq_len, bool cuts_any_large_file);
+
 }  // namespace rhea

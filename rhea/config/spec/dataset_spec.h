@@ -65,6 +65,8 @@ struct DatasetSpec {
   std::vector<std::vector<std::uint64_t>> rare_labels = {};  // the prompts of each, of which one must be trained on
   bool describes_columns = false;                            // by their kinds
   std::vector<std::uint64_t> leaked_records = {};            // of the validation set: data/loader/leaked_examples.h
+  std::int64_t passage_bytes = 0;                            // data/readers/passages.h; 0: text files are not cut
+  std::int64_t budget_milliseconds = 0;                      // the training.max_seconds that model.flavor=auto has made steps of
   EpochChoice epochs = {};
   bool has_lower_epoch_cap = false;    // than earlier releases: train/builders/epochs.h
   bool knows_trained_examples = true;  // of all runs that the weights have been through

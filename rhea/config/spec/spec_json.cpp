@@ -41,6 +41,8 @@ void visit_members(DatasetSpec& data, const auto& visit) {
   visit("describes_columns", data.describes_columns);
   visit("rare_labels", data.rare_labels);
   visit("leaked_records", data.leaked_records);
+  visit("passage_bytes", data.passage_bytes);
+  visit("budget_milliseconds", data.budget_milliseconds);
   visit("table", data.table);
 }
 

@@ -63,9 +63,8 @@ bool has_numbered_suffix(const fs::path& file) {
 }
 
 void keep_data_formats(std::vector<fs::path>& files) {
-  const auto is_data = [](const fs::path& file) { return data_extension_of(file) != nullptr; };
-  if (std::ranges::any_of(files, is_data)) {
-    std::erase_if(files, std::not_fn(is_data));
+  if (std::ranges::any_of(files, has_data_format)) {
+    std::erase_if(files, std::not_fn(has_data_format));
   }
 }
 
@@ -87,6 +86,10 @@ void keep_main_format(std::vector<fs::path>& files) {
     const std::string_view format = data_extension_of(file)->format;
     return format != main_format && format != "zip";  // an archive may hold more of the same
   });
+}
+
+bool has_data_format(const fs::path& file) {
+  return data_extension_of(file) != nullptr;
 }
 
 bool has_record_format(const fs::path& file) {

@@ -22,4 +22,7 @@ void keep_main_format(std::vector<std::filesystem::path>& files);
 // Tells whether the name is that of a file of records. Unlike kind_of(), it accepts any name.
 bool has_record_format(const std::filesystem::path& file);
 
+// Tells whether datasets are published in this format. Source code is not.
+bool has_data_format(const std::filesystem::path& file);
+
 }  // namespace rhea

@@ -10,12 +10,12 @@
 #include "rhea/data/files/data_formats.h"
 #include "rhea/data/files/dataset_card.h"
 #include "rhea/data/files/dataset_splits.h"
+#include "rhea/data/files/expand_pattern.h"
 #include "rhea/data/files/reader_version.h"
 #include "rhea/data/files/unsupported_files.h"
+#include "rhea/data/files/working_folder.h"
 #include "rhea/data/token_files/shard_record.h"
 #include "rhea/hub/hub.h"
-
-#include <glob.h>
 
 #include <algorithm>
 #include <array>
@@ -69,29 +69,6 @@ bool skips_unfinished(const fs::path& file) {
   return true;
 }
 
-// The paths that match a pattern, in no order.
-std::vector<fs::path> expand_pattern(const std::string& pattern) {
-  glob_t found{};
-  const auto aborts = [](const char* /*folder*/, int code) { return is_storage_fault(code) ? 1 : 0; };
-  const int status = ::glob(pattern.c_str(), GLOB_NOSORT, aborts, &found);
-  std::vector<fs::path> paths;
-  for (std::size_t i = 0; status == 0 && i < found.gl_pathc; ++i) {
-    paths.emplace_back(found.gl_pathv[i]);
-  }
-  ::globfree(&found);
-  if (status == GLOB_ABORTED) {
-    throw StorageError(fmt::format("{}: cannot list a folder of this pattern. Check its disk", pattern), EIO);
-  }
-  std::erase_if(paths, skips_unfinished);
-  return paths;
-}
-
-// Runs may write beside the data that they read: their folders, and caches.
-bool is_written_by_runs(const fs::path& folder) {
-  return fs::exists(folder / "run.lock") || fs::exists(folder / kCacheTag) ||
-         (fs::exists(folder / "config.toml") && fs::exists(folder / "metrics.jsonl"));
-}
-
 [[noreturn]] void refuse_split_of_file(const std::string& path, const std::string& split) {
   fail_usage("{}: this is a file, but only folders have splits. Name the folder, or leave out the split \"{}\"", path, split);
 }
@@ -128,6 +105,7 @@ struct FolderSelection {
   bool found_subsets = false;
   bool splits_files = false;  // into sheets, or by their column "split"
   std::set<fs::path> split_files = {};
+  std::string text_field = {};
 
   std::vector<fs::path> choose(const DatasetRoot& root, const std::vector<fs::path>& files) {
     std::optional<LogFilter> said_when_read;
@@ -136,6 +114,11 @@ struct FolderSelection {
     }
     const auto declared = choose_files_by_card(root, files, subset, split);
     found_subsets = found_subsets || declared;
+    if (!declared && version > ReaderVersion::kVersion3 && split.empty() && !is_hub_dataset(root.name)) {
+      if (auto texts = files_of_working_folder(root, files, text_field, names_stray_files && log_rank() == 0)) {
+        return std::move(*texts);
+      }
+    }
     std::vector<fs::path> chosen = declared ? *declared : choose_data_files(root, files, split);
     if (!declared && version != ReaderVersion::kVersion1) {
       skip_stray_files(root, chosen, names_stray_files && log_rank() == 0);
@@ -191,7 +174,11 @@ std::vector<fs::path> expand(const std::string& path, FolderSelection& selection
     dataset->download(files);
     return files;
   }
-  std::vector<fs::path> found = fs::exists(path) ? std::vector<fs::path>{path} : expand_pattern(path);
+  std::vector<fs::path> found = {path};
+  if (!fs::exists(path)) {
+    found = expand_pattern(path, selection.version);
+    std::erase_if(found, skips_unfinished);
+  }
   sort_files(found);
   if (found.empty()) {
     fail_usage("{}: no such file or folder{}, and no file matches this pattern", path, looked_for(path));
@@ -276,7 +263,8 @@ std::vector<SourceFile> find_sources(const SourceOptions& options, ReaderVersion
                             .split = options.split,
                             .version = version,
                             .names_stray_files = names_stray_files,
-                            .splits_files = true};
+                            .splits_files = true,
+                            .text_field = options.text_field};
   std::set<fs::path> folders_of_shards;
   for (const std::string& path : options.paths) {
     for (const fs::path& file : expand(path, selection)) {
@@ -311,6 +299,9 @@ std::vector<SourceFile> find_sources(const SourceOptions& options, ReaderVersion
         "to be detected",
         other->path.string());
   }
+  if (names_stray_files && log_rank() == 0) {
+    warn_of_dominating_file(files);
+  }
   return files;
 }
 
@@ -321,8 +312,11 @@ std::vector<ListedFile> list_sources(const SourceOptions& options, const Revisio
 std::vector<ListedFile> list_sources(const SourceOptions& options, const Revisions& pinned, ReaderVersion version,
                                      bool names_stray_files) {
   std::vector<ListedFile> files;
-  FolderSelection selection{
-      .subset = options.subset, .split = options.split, .version = version, .names_stray_files = names_stray_files};
+  FolderSelection selection{.subset = options.subset,
+                            .split = options.split,
+                            .version = version,
+                            .names_stray_files = names_stray_files,
+                            .text_field = options.text_field};
   for (const std::string& path : options.paths) {
     if (!is_hub_dataset(path)) {
       for (const fs::path& file : expand(path, selection)) {

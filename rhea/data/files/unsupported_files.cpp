@@ -49,17 +49,6 @@ bool is_stray_file(const fs::path& file, bool is_beside_records) {
          (is_beside_records && contains(kTooling, suffix));
 }
 
-// Returns "a.sh, b.sh, c.sh and 2 more".
-std::string some_file_names(const DatasetRoot& root, const std::vector<fs::path>& files) {
-  constexpr std::size_t kNamed = 3;
-  std::vector<std::string> names;
-  for (const fs::path& file : std::span(files).first(std::min(files.size(), kNamed))) {
-    names.push_back(file.lexically_relative(root.path).string());
-  }
-  const std::string rest = files.size() > kNamed ? fmt::format(" and {} more", files.size() - kNamed) : "";
-  return fmt::format("{}{}", fmt::join(names, ", "), rest);
-}
-
 // ".txt", ".jsonl.gz"
 std::string ending_of(const fs::path& file) {
   const std::string suffix = file.extension().string();
@@ -86,10 +75,28 @@ bool is_unsupported_suffix(const std::string& suffix) {
   return contains(kUnsupported, suffix);
 }
 
+std::string some_file_names(const DatasetRoot& root, const std::vector<fs::path>& files) {
+  constexpr std::size_t kNamed = 3;
+  std::vector<std::string> names;
+  for (const fs::path& file : std::span(files).first(std::min(files.size(), kNamed))) {
+    names.push_back(file.lexically_relative(root.path).string());
+  }
+  const std::string rest = files.size() > kNamed ? fmt::format(" and {} more", files.size() - kNamed) : "";
+  return fmt::format("{}{}", fmt::join(names, ", "), rest);
+}
+
+bool is_media_file(const fs::path& file) {
+  return contains(kMedia, file.extension().string());
+}
+
+bool is_tooling_file(const fs::path& file) {
+  return is_job_marker(file) || is_stray_file(file, /*is_beside_records=*/true);
+}
+
 void skip_media_files(const DatasetRoot& root, std::vector<fs::path>& files) {
   std::set<std::string> media;
   const std::size_t skipped = std::erase_if(files, [&](const fs::path& file) {
-    const bool is_media = contains(kMedia, file.extension().string());
+    const bool is_media = is_media_file(file);
     if (is_media) {
       media.insert(ending_of(file));
     }

@@ -20,6 +20,14 @@ void reject_unsupported_files(const DatasetRoot& root, const std::vector<std::fi
 // Whether files with this ending (".pdf") are documents or archives.
 bool is_unsupported_suffix(const std::string& suffix);
 
+bool is_media_file(const std::filesystem::path& file);
+
+// Tells whether it is a script, a log or settings, which a dataset may have beside its records.
+bool is_tooling_file(const std::filesystem::path& file);
+
+// Returns "a.sh, b.sh, c.sh and 2 more".
+std::string some_file_names(const DatasetRoot& root, const std::vector<std::filesystem::path>& files);
+
 // Removes the markers of Spark and Hadoop, checksums, and beside records also scripts, logs and settings.
 void skip_stray_files(const DatasetRoot& root, std::vector<std::filesystem::path>& files, bool warns);
 

@@ -1,5 +1,7 @@
 #include "rhea/data/readers/document_reader.h"
 
+#include "rhea/data/readers/passages.h"
+
 #include <vector>
 
 namespace rhea {
@@ -7,8 +9,8 @@ namespace {
 
 class FilesReader : public DocumentReader {
  public:
-  FilesReader(std::span<const SourceFile> files, const SourceOptions& options, ReaderVersion version)
-      : files_(files.begin(), files.end()), options_(options), version_(version) {}
+  FilesReader(std::span<const SourceFile> files, const SourceOptions& options, ReaderVersion version, std::int64_t passage_bytes)
+      : files_(files.begin(), files.end()), options_(options), version_(version), passage_bytes_(passage_bytes) {}
 
   bool next(DocumentPart& part) override {
     part.columns = "{}";  // readers of text set neither
@@ -20,6 +22,9 @@ class FilesReader : public DocumentReader {
       }
       const SourceFile& file = files_[opened_++];
       reader_ = is_records(file.kind) ? open_text_field(file, options_, version_) : open_text(file, options_.document_start);
+      if (passage_bytes_ > 0 && options_.document_start.empty() && needs_passages(file, corpus_bytes_)) {
+        reader_ = cut_into_passages(std::move(reader_), passage_bytes_);
+      }
     }
     return true;
   }
@@ -38,6 +43,8 @@ class FilesReader : public DocumentReader {
   std::vector<SourceFile> files_;
   SourceOptions options_;
   ReaderVersion version_;
+  std::int64_t passage_bytes_;
+  std::uint64_t corpus_bytes_ = total_bytes(files_);
   std::size_t opened_ = 0;
   std::unique_ptr<DocumentReader> reader_;
 };
@@ -45,8 +52,8 @@ class FilesReader : public DocumentReader {
 }  // namespace
 
 std::unique_ptr<DocumentReader> open_documents(std::span<const SourceFile> files, const SourceOptions& options,
-                                               ReaderVersion version) {
-  return std::make_unique<FilesReader>(files, options, version);
+                                               ReaderVersion version, std::int64_t passage_bytes) {
+  return std::make_unique<FilesReader>(files, options, version, passage_bytes);
 }
 
 void skip_documents(DocumentReader& reader, std::int64_t count) {

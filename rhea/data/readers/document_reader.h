@@ -34,8 +34,9 @@ class DocumentReader {
   virtual std::vector<std::string> warnings() const { return {}; }
 };
 
+// With `passage_bytes`, it cuts large text files as passages.h says.
 std::unique_ptr<DocumentReader> open_documents(std::span<const SourceFile> files, const SourceOptions& options,
-                                               ReaderVersion version = ReaderVersion::kCurrent);
+                                               ReaderVersion version = ReaderVersion::kCurrent, std::int64_t passage_bytes = 0);
 
 // What that opens for each file: text_reader.cpp and text_field_reader.cpp.
 std::unique_ptr<DocumentReader> open_text(const SourceFile& file, const std::string& document_start);

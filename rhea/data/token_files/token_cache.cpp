@@ -1,5 +1,6 @@
 #include "rhea/data/token_files/token_cache.h"
 
+#include "rhea/chat/known_templates.h"
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
 #include "rhea/core/process/cpus.h"
@@ -153,8 +154,12 @@ struct CorpusFile {
 };
 
 CorpusFile open_or_make(std::span<const SourceFile> files, const SourceOptions& options, const Tokenizer& tokenizer,
-                        const fs::path& folder, int threads, ReaderVersion version, bool stores_framing = false) {
-  const std::uint64_t key = tokens_key(files, options, tokenizer, version, stores_framing);
+                        const fs::path& folder, int threads, ReaderVersion version, bool stores_framing,
+                        std::int64_t passage_bytes = 0) {
+  std::uint64_t key = tokens_key(files, options, tokenizer, version, stores_framing);
+  if (passage_bytes > 0) {
+    key = hash_name(fmt::format("{} passages={}", key, passage_bytes));
+  }
   const fs::path path = folder / fmt::format("{:016x}.tokens", key);
   const IndexCache cache(folder);
   FoundTokens found;
@@ -171,8 +176,8 @@ CorpusFile open_or_make(std::span<const SourceFile> files, const SourceOptions& 
   fs::remove(columns_of(path));
   const auto start = std::chrono::steady_clock::now();
   log_info("tokenizing {} ({} file{}) into {}", name_of(options), files.size(), files.size() == 1 ? "" : "s", path.string());
-  const TokenCounts counts =
-      write_cache(path, key, *open_documents(files, options, version), options, tokenizer, threads, stores_framing);
+  const TokenCounts counts = write_cache(path, key, *open_documents(files, options, version, passage_bytes), options, tokenizer,
+                                         threads, stores_framing);
   const std::chrono::duration<double> seconds = std::chrono::steady_clock::now() - start;
   log_info("{} documents, {} tokens in {:.1f} s", counts.documents, counts.tokens, seconds.count());
   return {open_cached(path, key, options, cache), cache.with_file(path)};
@@ -225,6 +230,26 @@ std::shared_ptr<const TokenCorpus> corpus_of(std::string name, const Tokenizer& 
   return std::make_shared<TokenCorpus>(std::move(name), tokenizer.vocab_size(), std::move(tokens), cache);
 }
 
+fs::path find_or_train_tokenizer(const BpeTrainOptions& train, const SourceOptions& sources, const fs::path& cache_folder,
+                                 ReaderVersion version) {
+  const std::vector<SourceFile> files = find_sources(sources, version, /*names_stray_files=*/false);
+  if (files.front().kind == SourceKind::kTokenShard) {
+    const std::string path = read_shard_record(files.front().folder()).value_or(ShardRecord()).tokenizer.path;
+    fail_usage(
+        "{}: cannot train a tokenizer, because this data is already tokens. Name the tokenizer that made them with "
+        "tokenizer.path{}{}",
+        name_of(sources), path.empty() ? "" : "=", path);
+  }
+  const std::uint64_t key = hash_name(fmt::format("{}{} {} {}", describe(files, sources, version), train.vocab_size,
+                                                  train.pattern, fmt::join(train.special_tokens, " ")));
+  const fs::path path = cache_folder / fmt::format("tokenizer-{:016x}.json", key);
+  if (const auto lock = lock_unless_found_or_stopped(path, [&] { return path_exists(path); })) {
+    log_info("training a tokenizer with vocabulary size {} on {} into {}", train.vocab_size, name_of(sources), path.string());
+    write_file_atomically(path, train_tokenizer(*open_documents(files, sources, version), train));
+  }
+  return path;
+}
+
 }  // namespace
 
 std::uint64_t tokens_key(std::span<const SourceFile> files, const SourceOptions& options, const Tokenizer& tokenizer,
@@ -246,13 +271,15 @@ std::unique_ptr<const TokenFile> write_tokens(const fs::path& path, std::uint64_
 }
 
 std::shared_ptr<const TokenCorpus> open_corpus(const SourceOptions& options, const Tokenizer& tokenizer,
-                                               const fs::path& cache_folder, int threads, ReaderVersion version) {
+                                               const fs::path& cache_folder, int threads, ReaderVersion version,
+                                               std::int64_t passage_bytes) {
   const std::vector<SourceFile> sources = find_sources(options, version);
   std::vector<CorpusFile> files;
   if (sources.front().kind == SourceKind::kTokenShard) {
     files = open_shards(sources, tokenizer, IndexCache(cache_folder));
   } else {
-    files.push_back(open_or_make(sources, options, tokenizer, cache_folder, threads, version));
+    files.push_back(
+        open_or_make(sources, options, tokenizer, cache_folder, threads, version, /*stores_framing=*/false, passage_bytes));
   }
   return corpus_of(name_of(options), tokenizer, std::move(files));
 }
@@ -286,23 +313,23 @@ std::string train_tokenizer(DocumentReader& documents, const BpeTrainOptions& op
 
 fs::path find_or_train_tokenizer(std::int64_t vocab_size, const SourceOptions& sources, const fs::path& cache_folder, int threads,
                                  ReaderVersion version) {
-  const std::vector<SourceFile> files = find_sources(sources, version, /*names_stray_files=*/false);
-  if (files.front().kind == SourceKind::kTokenShard) {
-    const std::string path = read_shard_record(files.front().folder()).value_or(ShardRecord()).tokenizer.path;
-    fail_usage(
-        "{}: cannot train a tokenizer, because this data is already tokens. Name the tokenizer that made them with "
-        "tokenizer.path{}{}",
-        name_of(sources), path.empty() ? "" : "=", path);
+  return find_or_train_tokenizer({.vocab_size = vocab_size, .threads = threads}, sources, cache_folder, version);
+}
+
+// Documents end with the token that ends a response, so pre-training already teaches it.
+fs::path find_or_train_chat_tokenizer(std::int64_t vocab_size, const SourceOptions& sources, const fs::path& cache_folder,
+                                      ReaderVersion version) {
+  const BpeTrainOptions train{.vocab_size = vocab_size, .special_tokens = {"<|begin_of_text|>", "<|im_end|>", "<|im_start|>"}};
+  const fs::path trained = find_or_train_tokenizer(train, sources, cache_folder, version);
+  fs::path folder = fs::path(trained).replace_extension();
+  const fs::path file = folder / "tokenizer.json";
+  if (const auto lock = lock_unless_found_or_stopped(file, [&file] { return path_exists(file); })) {
+    const std::string chat_template = fmt::format("{{{{ bos_token }}}}{}", find_known_template("chatml")->source);
+    write_file_atomically(folder / "tokenizer_config.json", R"({"bos_token": "<|begin_of_text|>", "eos_token": "<|im_end|>"})");
+    write_file_atomically(folder / "chat_template.jinja", chat_template);
+    write_file_atomically(file, read_file(trained));
   }
-  const BpeTrainOptions train{.vocab_size = vocab_size, .threads = threads};
-  const std::uint64_t key = hash_name(fmt::format("{}{} {} {}", describe(files, sources, version), train.vocab_size,
-                                                  train.pattern, fmt::join(train.special_tokens, " ")));
-  const fs::path path = cache_folder / fmt::format("tokenizer-{:016x}.json", key);
-  if (const auto lock = lock_unless_found_or_stopped(path, [&] { return path_exists(path); })) {
-    log_info("training a tokenizer with vocabulary size {} on {} into {}", train.vocab_size, name_of(sources), path.string());
-    write_file_atomically(path, train_tokenizer(*open_documents(files, sources, version), train));
-  }
-  return path;
+  return folder;
 }
 
 }  // namespace rhea

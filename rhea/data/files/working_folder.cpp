@@ -1,0 +1,225 @@
+#include "rhea/data/files/working_folder.h"
+
+#include "rhea/core/error.h"
+#include "rhea/core/log.h"
+#include "rhea/core/stop_signal.h"
+#include "rhea/core/storage.h"
+#include "rhea/data/files/byte_stream.h"
+#include "rhea/data/files/data_formats.h"
+#include "rhea/data/files/text_encoding.h"
+#include "rhea/data/files/unsupported_files.h"
+#include "rhea/data/readers/passages.h"
+#include "rhea/data/sample_formats/detect_format.h"
+#include "rhea/data/sample_formats/mixed_layouts.h"
+
+#include <algorithm>
+#include <array>
+#include <set>
+
+namespace rhea {
+namespace {
+
+namespace fs = std::filesystem;
+using FolderFiles = std::vector<fs::path>;
+
+// What cannot be read is not what `test` looks for.
+bool passes_if_readable(const std::function<bool()>& test) {
+  try {
+    return test();
+  } catch (const Stopped&) {
+    throw;
+  } catch (const StorageError&) {
+    throw;
+  } catch (const Error&) {
+    return false;
+  }
+}
+
+std::string first_bytes_as_utf8(const fs::path& file) {
+  constexpr std::size_t kLooked = 8000;  // as by the reader of text
+  std::string bytes(kLooked, '\0');
+  bytes.resize(open_utf8_stream(file)->read(bytes));
+  return bytes;
+}
+
+bool is_binary_file(const fs::path& file) {
+  return passes_if_readable([&file] { return first_bytes_as_utf8(file).find('\0') != std::string::npos; });
+}
+
+bool is_generated_file(const fs::path& file) {
+  const std::string name = file.filename().string();
+  constexpr auto kEndings = std::to_array<std::string_view>({".lock", "-lock.json", "-lock.yaml", ".min.js", ".min.css", ".pyc"});
+  return name == "go.sum" || std::ranges::any_of(kEndings, [&name](std::string_view ending) { return name.ends_with(ending); });
+}
+
+bool is_below(const DatasetRoot& root, const fs::path& file, const std::function<bool(const fs::path&)>& is_wanted) {
+  fs::path folder = root.path;
+  for (const fs::path& name : file.lexically_relative(root.path).parent_path()) {
+    if (is_wanted(folder /= name)) {
+      return true;
+    }
+  }
+  return false;
+}
+
+bool holds_fixtures(const fs::path& folder) {
+  constexpr auto kNames = std::to_array<std::string_view>({"tests", "test", "testdata", "fixtures", "examples", "docs"});
+  return std::ranges::count(kNames, folder.filename().string()) > 0;
+}
+
+std::vector<SourceFile> as_sources(const fs::path& file) {
+  return {{.path = file, .kind = kind_of(file), .size = fs::file_size(file)}};
+}
+
+bool has_text_field(const fs::path& file, const std::string& text_field) {
+  return passes_if_readable([&] { return holds_text(as_sources(file), {}, text_field, /*prefers_text=*/true); });
+}
+
+bool has_chats_or_pairs(const fs::path& file) {
+  const auto has_chats = [&file] { return begins_with_chat(as_sources(file), {}); };
+  return passes_if_readable(has_chats) || passes_if_readable([&file] { return has_preference_fields(as_sources(file), {}); });
+}
+
+// A .json file of records has several.
+bool is_json_settings(const fs::path& file) {
+  if (file.extension() != ".json") {
+    return false;
+  }
+  return !passes_if_readable([&file] {
+    int records = 0;
+    visit_records(as_sources(file), [&records](const JsonView& /*record*/) { return ++records < 2; });
+    return records > 1;
+  });
+}
+
+// Reading it will say what is wrong. Settings often have comments, and fixtures may be broken on purpose.
+bool is_broken_data(const DatasetRoot& root, const fs::path& file) {
+  return file.extension() != ".json" && !is_below(root, file, holds_fixtures) && !passes_if_readable([&file] {
+           visit_records(as_sources(file), [](const JsonView& /*record*/) { return false; });
+           return true;
+         });
+}
+
+// Goes by names alone, since a dataset may have very many files.
+struct FolderContents {
+  FolderFiles texts;
+  FolderFiles records;
+  FolderFiles unsupported;  // they may hold the very text that is meant
+  FolderFiles generated;
+  FolderFiles without_text;
+
+  FolderFiles& list_for(const DatasetRoot& root, const fs::path& file) {
+    const std::string suffix = format_suffix(is_compressed_suffix(file.extension().string()) ? file.stem() : file);
+    if (is_generated_file(file) || is_below(root, file, is_written_by_tools)) {
+      return generated;
+    }
+    if (is_media_file(file)) {
+      return without_text;
+    }
+    if (is_unsupported_suffix(suffix) || suffix == ".bin" || suffix == ".idx") {
+      return unsupported;
+    }
+    return has_record_format(file) ? records : texts;
+  }
+};
+
+bool has_splits_of_texts(const DatasetRoot& root, const FolderFiles& texts) {
+  const auto is_of_split = [&root](const fs::path& file) {
+    return has_data_format(file) && !split_of(file.lexically_relative(root.path)).empty();
+  };
+  return 2 * std::ranges::count_if(texts, is_of_split) > std::ssize(texts);
+}
+
+bool is_dataset_tooling(const fs::path& file) {
+  const std::string name = file.filename().string();
+  return is_tooling_file(file) || name.starts_with("README") || name.starts_with("LICENSE");
+}
+
+bool has_records_to_train_on(const DatasetRoot& root, const FolderContents& contents, const std::string& text_field) {
+  const bool has_only_tooling = std::ranges::all_of(contents.texts, is_dataset_tooling);
+  std::size_t datasets = 0;
+  for (const fs::path& file : contents.records) {
+    const bool has_chats = has_chats_or_pairs(file);
+    if (!has_chats && is_json_settings(file) && !has_text_field(file, text_field)) {
+      continue;
+    }
+    const bool is_meant = (has_chats || has_only_tooling) && !is_below(root, file, holds_fixtures);
+    if (is_meant || ++datasets >= contents.texts.size()) {
+      return true;
+    }
+  }
+  return false;
+}
+
+bool may_be_dataset(const DatasetRoot& root, const FolderContents& contents, const std::string& text_field) {
+  const bool is_saved_dataset = fs::exists(root.path / "dataset_dict.json") || fs::exists(root.path / "dataset_info.json");
+  return is_saved_dataset || 3 * contents.unsupported.size() >= contents.texts.size() ||
+         has_splits_of_texts(root, contents.texts) || has_records_to_train_on(root, contents, text_field);
+}
+
+void move_files_if(FolderFiles& from, FolderFiles& to, const std::function<bool(const fs::path&)>& is_moved) {
+  for (fs::path& file : std::exchange(from, {})) {
+    FolderFiles& list = is_moved(file) ? to : from;
+    list.push_back(std::move(file));
+  }
+}
+
+void warn_of_skipped(const DatasetRoot& root, const FolderFiles& files, std::string_view what) {
+  if (!files.empty()) {
+    log_warning("{}: skipping {}: {}", root.name, what, some_file_names(root, files));
+  }
+}
+
+}  // namespace
+
+bool is_written_by_tools(const fs::path& folder) {
+  const fs::path name = folder.filename();
+  return name == "__pycache__" || name == "node_modules" || name.extension() == ".egg-info" ||
+         fs::exists(folder / "pyvenv.cfg") || fs::exists(folder / "CMakeCache.txt");
+}
+
+std::optional<FolderFiles> files_of_working_folder(const DatasetRoot& root, const FolderFiles& files,
+                                                   const std::string& text_field, bool warns) {
+  FolderContents contents;
+  for (const fs::path& file : files) {
+    contents.list_for(root, file).push_back(file);
+  }
+  const bool has_only_documents = contents.records.empty() && contents.generated.empty() && contents.unsupported.empty() &&
+                                  std::ranges::all_of(contents.texts, has_data_format);
+  if (has_only_documents || may_be_dataset(root, contents, text_field)) {
+    return std::nullopt;
+  }
+  const auto is_binary = [](const fs::path& file) { return !has_data_format(file) && is_binary_file(file); };
+  move_files_if(contents.texts, contents.without_text, is_binary);
+  skip_stray_files(root, contents.texts, warns);
+  if (contents.texts.empty()) {
+    return std::nullopt;
+  }
+  const auto is_read = [&](const fs::path& file) { return has_text_field(file, text_field) || is_broken_data(root, file); };
+  move_files_if(contents.records, contents.texts, is_read);
+  if (warns) {
+    warn_of_skipped(root, contents.generated, "generated files");
+    warn_of_skipped(root, contents.without_text, "files without text");
+    warn_of_skipped(root, contents.unsupported, "files in formats that are not supported");
+    warn_of_skipped(root, contents.records, fmt::format("settings, and records without the field {:?}", text_field));
+  }
+  std::ranges::sort(contents.texts);
+  return contents.texts;
+}
+
+void warn_of_dominating_file(std::span<const SourceFile> files) {
+  constexpr std::size_t kManyFiles = 6;
+  constexpr double kLargePart = 0.4;
+  if (files.size() < kManyFiles) {
+    return;
+  }
+  const SourceFile& largest = *std::ranges::max_element(files, {}, &SourceFile::size);
+  const double part = static_cast<double>(largest.size) / static_cast<double>(total_bytes(files));
+  if (largest.kind == SourceKind::kText && part > kLargePart) {
+    log_warning(
+        "{} has {:.0f} % of the bytes of all {} files. To leave it out, name the others with patterns such as 'src/**/*.py'",
+        largest.path.string(), 100 * part, files.size());
+  }
+}
+
+}  // namespace rhea
