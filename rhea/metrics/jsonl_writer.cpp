@@ -55,10 +55,11 @@ std::string json_line(const StepMetrics& m) {
                      number(m.data_wait_seconds), m.skipped_steps, named_fields(m.named, "train_"));
 }
 
-std::string json_line(const ValidationMetrics& m) {
+std::string json_line(const ValidationMetrics& m, std::optional<double> bits_per_byte) {
+  const std::string of_text = bits_per_byte ? R"(,"validation_bits_per_byte":)" + number(*bits_per_byte) : "";
   return fmt::format(R"({{"step":{},"validation_loss":{},"validation_tokens":{},"tps":{},"memory_gib":{},"time":{}{}}})", m.step,
                      number(m.loss), m.tokens, number(m.tokens_per_second), number(m.memory_gib), number(m.seconds),
-                     named_fields(m.named, "validation_mean_"));
+                     of_text + named_fields(m.named, "validation_mean_"));
 }
 
 JsonlWriter::JsonlWriter(std::filesystem::path path, std::optional<std::int64_t> resume_step)

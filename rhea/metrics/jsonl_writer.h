@@ -1,7 +1,7 @@
 // metrics.jsonl: one JSON object a line, for scripts and for `rhea plot`.
 //
 // A logged step:  step, loss, max_loss, grad_norm, lr, tokens, tps, mfu, memory_gib, time, data_wait, skipped
-// A validation:   step, validation_loss, validation_tokens, tps, memory_gib, time
+// A validation:   step, validation_loss, validation_tokens, tps, memory_gib, time, and in pre-training validation_bits_per_byte
 // Numbers are written in the shortest form that reads back to the same double; what is not finite or not known is null.
 // Units: nats a token, tokens a second and device, GiB, seconds since the start of the run (data_wait: seconds a step).
 #pragma once
@@ -18,7 +18,7 @@ namespace rhea {
 
 // Without an end of line.
 std::string json_line(const StepMetrics& metrics);
-std::string json_line(const ValidationMetrics& metrics);
+std::string json_line(const ValidationMetrics& metrics, std::optional<double> bits_per_byte = {});
 
 class JsonlWriter {
  public:
@@ -30,7 +30,9 @@ class JsonlWriter {
 
   // Handed to the system before it returns: a killed program loses no line. Throws Error (full disk).
   void write(const StepMetrics& metrics) { file_.append(json_line(metrics) + "\n"); }
-  void write(const ValidationMetrics& metrics) { file_.append(json_line(metrics) + "\n"); }
+  void write(const ValidationMetrics& metrics, std::optional<double> bits_per_byte = {}) {
+    file_.append(json_line(metrics, bits_per_byte) + "\n");
+  }
 
  private:
   AppendFile file_;

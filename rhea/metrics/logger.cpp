@@ -45,15 +45,15 @@ struct Logger::Writers {
   double share = 0;
   TimeRange time_left;
 
-  template <class Metrics>
-  void write(const Metrics& metrics) {
+  template <class... Metrics>
+  void write(const Metrics&... metrics) {
     // A full disk must not end the training that the lines are about.
     try {
       if (jsonl) {
-        jsonl->write(metrics);
+        jsonl->write(metrics...);
       }
       if (tensorboard) {
-        tensorboard->write(metrics);
+        tensorboard->write(metrics...);
       }
     } catch (const Error& error) {
       if (!std::exchange(has_failed, true)) {
@@ -105,14 +105,19 @@ void Logger::record(const StepMetrics& metrics) {
 }
 
 void Logger::log(const ValidationMetrics& metrics) {
+  log(metrics, std::nullopt);
+}
+
+void Logger::log(const ValidationMetrics& metrics, std::optional<double> bits_per_byte) {
   if (writers_ && writers_->console) {
-    log_info("{}", console_line(metrics, writers_->colour));
+    const std::string of_text = bits_per_byte ? fmt::format("  bits_per_byte: {:.4f}", *bits_per_byte) : "";
+    log_info("{}{}", console_line(metrics, writers_->colour), of_text);
   }
   if (writers_ && metrics.named.empty()) {
     writers_->bar_metric = fmt::format("  val {:.4f}", metrics.loss);
   }
   if (writers_) {
-    writers_->write(metrics);
+    writers_->write(metrics, bits_per_byte);
   }
 }
 

@@ -40,6 +40,7 @@ class Logger {
   // From one thread. A file that cannot be written (a full disk) is a warning, so that training continues.
   void log(const StepMetrics& metrics);
   void log(const ValidationMetrics& metrics);
+  void log(const ValidationMetrics& metrics, std::optional<double> bits_per_byte);
   // Does the same without a line on the console.
   void record(const StepMetrics& metrics);
 

@@ -3,11 +3,13 @@
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
 #include "rhea/metrics/run_files.h"
+#include "rhea/metrics/validation_history.h"
 
 #include <algorithm>
 #include <array>
 #include <cmath>
 #include <map>
+#include <set>
 #include <string_view>
 #include <utility>
 
@@ -55,6 +57,31 @@ std::string name_of(const std::filesystem::path& file) {
   return name.empty() ? file.string() : name.string();
 }
 
+// `losses` has a line for each run.
+Chart bits_per_byte_chart(std::span<const std::filesystem::path> runs, const Chart& losses) {
+  constexpr double kSameRatio = 1.001;
+  Chart chart{.title = "validation bits per byte", .lines = {}};
+  std::set<double> nats_per_bit;  // follows the bytes of a token
+  for (std::size_t i = 0; i < runs.size(); ++i) {
+    Line& line = chart.lines.emplace_back(Line{.label = losses.lines[i].label, .points = {}});
+    for (const ValidationPoint& point : read_validations(runs[i])) {
+      if (point.bits_per_byte) {
+        line.points.push_back({.x = static_cast<double>(point.step), .y = *point.bits_per_byte});
+        nats_per_bit.insert(point.loss / *point.bits_per_byte);
+      }
+    }
+    line.joined = line.points.size() > 1;
+  }
+  if (runs.size() > 1 && !nats_per_bit.empty() && *nats_per_bit.rbegin() > kSameRatio * *nats_per_bit.begin()) {
+    log_warning("the runs differ in their tokenizer or their validation text, so their losses per token are not comparable");
+  }
+  return chart;
+}
+
+bool has_points(const Chart& chart) {
+  return std::ranges::any_of(chart.lines, [](const Line& line) { return !line.points.empty(); });
+}
+
 std::vector<Chart> charts_of(std::span<const std::filesystem::path> runs) {
   if (runs.empty()) {
     fail_usage("plot: expected at least one run's folder or metrics.jsonl");
@@ -63,7 +90,11 @@ std::vector<Chart> charts_of(std::span<const std::filesystem::path> runs) {
   for (const std::filesystem::path& run : runs) {
     histories.push_back(read_run_history(run));
   }
-  return run_charts(histories);
+  std::vector<Chart> charts = run_charts(histories);
+  if (Chart bits = bits_per_byte_chart(runs, charts.front()); has_points(bits)) {
+    charts.insert(charts.begin() + 2, std::move(bits));  // after the two losses
+  }
+  return charts;
 }
 
 }  // namespace
@@ -119,7 +150,7 @@ std::vector<Chart> run_charts(std::span<const RunHistory> runs) {
 std::string plot_runs(std::span<const std::filesystem::path> runs, const TerminalPlotOptions& options) {
   std::string text;
   for (const Chart& chart : charts_of(runs)) {
-    if (std::ranges::any_of(chart.lines, [](const Line& line) { return !line.points.empty(); })) {
+    if (has_points(chart)) {
       text += terminal_plot(chart, options);
     }
   }

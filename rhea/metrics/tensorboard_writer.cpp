@@ -146,13 +146,16 @@ void TensorboardWriter::write(const StepMetrics& m) {
   file_.append(tfrecord(event_with_named(m.step, scalars, "train_metrics/", m.named)));
 }
 
-void TensorboardWriter::write(const ValidationMetrics& m) {
-  const std::vector<Scalar> scalars = {
+void TensorboardWriter::write(const ValidationMetrics& m, std::optional<double> bits_per_byte) {
+  std::vector<Scalar> scalars = {
       {"validation_metrics/loss", m.loss},
       {"validation_metrics/throughput(tps)", m.tokens_per_second},
       {"validation_metrics/memory/max_active(GiB)", m.memory_gib},
       {"validation_metrics/memory/max_active(%)", 100.0 * m.memory_share},
   };
+  if (bits_per_byte) {
+    scalars.push_back({.tag = "validation_metrics/bits_per_byte", .value = *bits_per_byte});
+  }
   file_.append(tfrecord(event_with_named(m.step, scalars, "validation_metrics/mean_", m.named)));
 }
 

@@ -10,6 +10,7 @@
 
 #include <cstdint>
 #include <filesystem>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -29,7 +30,7 @@ class TensorboardWriter {
 
   // Handed to the system before they return.
   void write(const StepMetrics& metrics);
-  void write(const ValidationMetrics& metrics);
+  void write(const ValidationMetrics& metrics, std::optional<double> bits_per_byte = {});
 
   const std::filesystem::path& path() const { return path_; }
 

@@ -1,0 +1,26 @@
+// The validations in a run's metrics.jsonl.
+#pragma once
+
+#include <cstdint>
+#include <filesystem>
+#include <optional>
+#include <span>
+#include <vector>
+
+namespace rhea {
+
+struct ValidationPoint {
+  std::int64_t step = 0;
+  double loss = 0;
+  std::int64_t tokens = 0;
+  std::optional<double> bits_per_byte = {};  // only pre-training has it
+};
+
+// `run` is a run's folder or its metrics.jsonl. Skips broken lines and losses that are not finite; a missing file has none.
+std::vector<ValidationPoint> read_validations(const std::filesystem::path& run);
+
+// Returns the validation with the lowest loss among those on as many tokens as the last: a resume may have changed the set. Of
+// equals, the latest wins. There must be one.
+ValidationPoint best_validation(std::span<const ValidationPoint> history);
+
+}  // namespace rhea
