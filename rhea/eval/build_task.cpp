@@ -11,6 +11,7 @@
 #include "rhea/eval/run_settings.h"
 #include "rhea/eval/table_decoding.h"
 #include "rhea/eval/table_lines.h"
+#include "rhea/eval/tasks/response_end.h"
 #include "rhea/eval/tasks/template_task.h"
 #include "rhea/pretrained/inference_defaults.h"
 #include "rhea/pretrained/recorded_prompt.h"
@@ -105,9 +106,11 @@ Task build_corpus_task(const EvalConfig& config, const Pretrained& source, const
   exclude_records(dataset.corpora, spec_of(data).unscored_records, options);
   std::vector<std::int32_t> end_tokens = source.end_tokens;
   TaskConfig matching = config.task;
+  AnswerEnd end;
   if (format == "chat" || format == "prompt") {
     const ChatTemplate chat = find_chat_template(config.dataset.chat_template, tokenizer.file(), "dataset.chat_template");
-    add_answer_end(find_answer_end(chat, tokenizer, special_token_variables(tokenizer, tokenizer.file())), end_tokens, matching);
+    end = find_answer_end(chat, tokenizer, special_token_variables(tokenizer, tokenizer.file()));
+    add_answer_end(end, end_tokens, matching);
     warn_of_other_prompts(config.dataset, source);
   } else if (format == "instruct" || format.starts_with("preference_text")) {
     options.bos_id = dataset.framing.add_bos ? tokenizer.bos_id() : std::nullopt;
@@ -117,6 +120,7 @@ Task build_corpus_task(const EvalConfig& config, const Pretrained& source, const
   Task task = config.held_out ? held_out_task(dataset, options, tokenizer, config.eval, end_tokens)
                               : corpus_task(dataset.corpora, options, tokenizer, config.eval, end_tokens);
   task.matching = std::move(matching);
+  end_responses_with_text(task, end.text);
   task.matching.origin = std::make_shared<const TaskOrigin>(TaskOrigin{.dataset = data, .corpora = dataset.corpora});
   score_lines_as_json(task, config.eval, config.dataset, dataset.corpora, tokenizer);
   set_table_decoding(task, config.eval, config.dataset, tokenizer);

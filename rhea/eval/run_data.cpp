@@ -138,6 +138,16 @@ std::set<std::uint64_t> with_trained_prompts(const RunExamples& data, const Trai
   return without_trained({corpora, options_of_split(data, Split::kHeldOut, tokenizer)}, record, now).options.excluded;
 }
 
+// The record has the passages of such files, which are no examples of the task.
+bool is_cut_in_training_only(const Task& task, const Task& trained) {
+  if (task.matching.origin == nullptr) {
+    return false;
+  }
+  const DatasetConfig& scored = task.matching.origin->dataset;
+  const DatasetConfig& of_run = trained.matching.origin->dataset;
+  return spec_of(of_run).passage_bytes > 0 && spec_of(scored).passage_bytes == 0 && has_same_files(scored, of_run);
+}
+
 // The texts of a mixture are stored, and so recorded, with the BOS and EOS that the run chose.
 bool has_framed_text(const TrainedExamples& record, const Example& text, const Tokenizer& tokenizer) {
   if (text.scored.size() != 1) {
@@ -286,6 +296,9 @@ std::optional<std::vector<bool>> find_trained_examples(const DescribedModel& mod
   const fs::path checkpoint = checkpoint_behind(model.source.name, *model.runs);
   if (checkpoint.empty()) {
     return std::nullopt;
+  }
+  if (data != nullptr && is_cut_in_training_only(task, data->all)) {
+    return std::vector<bool>(task.size, true);
   }
   std::optional<TrainedExamples> record = read_trained_examples(checkpoint);
   if (record && record->hashes.empty()) {

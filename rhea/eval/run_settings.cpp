@@ -142,6 +142,7 @@ std::optional<EvalConfig> config_of_run(const std::string& run, const Descriptio
   config.dataset.reader_version = std::min(config.dataset.reader_version, trained.dataset.reader_version);
   DatasetSpec spec = spec_of(trained.dataset);  // which holds if this is its data
   spec.table = trained_table(trained.dataset);  // an export has it only there, and chats are scored in its form
+  spec.passage_bytes = 0;                       // all models are scored on the same documents
   set_spec(config.dataset, std::move(spec));
   adopt_run_settings(run, task_of_data(trained.dataset, config.dataset), config);
   if (!has_task_templates(config)) {

@@ -5,6 +5,7 @@
 #include "rhea/eval/scores/structured_scores.h"
 #include "rhea/eval/tasks/answers.h"
 #include "rhea/eval/tasks/task.h"
+#include "rhea/eval/tasks/text_parts.h"
 
 #include <algorithm>
 #include <memory>
@@ -236,13 +237,14 @@ Task task_of_documents(const Corpora& corpora, const DataLoaderOptions& options,
             .constrain = config.constrain,
             .end_tokens = std::move(end_tokens)};
   if (std::ranges::all_of(split, &CorpusDocument::is_text)) {
-    task.example = [documents = std::move(documents), &tokenizer, options, framing](std::int64_t i, std::int64_t context) {
+    task.example = [documents, &tokenizer, options, framing](std::int64_t i, std::int64_t context) {
       Example example = document_text_example(documents[i], tokenizer, options, framing, context);
       example.index = documents[i].number;
       example.document_hash = document_hash(*documents[i].corpus, documents[i].number);
       return example;
     };
-    return task;
+    const auto tokens_of = [&documents](std::int64_t i) { return documents[i].tokens(); };
+    return framing == TextFraming::kLmEval ? divide_few_texts(std::move(task), tokens_of, tokenizer) : task;
   }
   const ChatDocuments chats(options, tokenizer);
   add_labels(task, corpora, chats, tokenizer, config);
