@@ -1,5 +1,6 @@
 #include "rhea/config/rules/rules.h"
 #include "rhea/config/run_config.h"
+#include "rhea/config/scaling/auto_settings.h"
 #include "rhea/config/spec/column_kind.h"
 #include "rhea/config/train_config.h"
 #include "rhea/core/error.h"
@@ -28,12 +29,14 @@ void check_folders(const TrainConfig& config) {
   }
 }
 
-void check_batch(const TrainingConfig& training, const ParallelismConfig& parallelism) {
+void check_batch(const TrainConfig& config) {
+  const TrainingConfig& training = config.training;
+  const ParallelismConfig& parallelism = config.parallelism;
   const std::int64_t global = training.global_batch_size, local = training.local_batch_size;
   if (global == 0) {
     fail_usage("training.global_batch_size = 0: expected at least 1, or -1 for local_batch_size times the number of ranks");
   }
-  if (global > 0 && global % local != 0) {
+  if (global > 0 && global % local != 0 && !has_auto_flavor(config)) {  // which may still choose the local one
     fail_usage("training.global_batch_size = {} is not a multiple of training.local_batch_size = {}", global, local);
   }
   if (parallelism.data_parallel_replicate_degree == 0) {
@@ -178,7 +181,7 @@ void check_dataset(const DatasetConfig& config) {
 
 void check_training(const TrainConfig& config, bool has_tokenizer) {
   check_folders(config);
-  check_batch(config.training, config.parallelism);
+  check_batch(config);
   check_choices(config);
   check_format(config.dataset, has_tokenizer || !config.tokenizer.path.empty());
   check_rows(config.dataset);

@@ -63,6 +63,7 @@ struct FinetuneDefaults {
   // Tells whether the base model has an adapter already. Empty: it has none.
   std::function<bool()> has_adapter = {};
   bool fits_sequence_length = false;  // the default training.seq_len follows the data
+  bool tunes_full = false;            // full_lr suits the base model, so a full fine-tune takes eval.find_length too
 };
 
 struct FinetuneConfig : TrainConfig {

@@ -185,7 +185,9 @@ void log_learning_rate(const FinetuneConfig& config, const Pretrained& base) {
   const bool is_full = config.adapter.is_none();
   const char* adapter = !base.adapter.empty() ? "adapter" : config.adapter.is_dora() ? "DoRA" : "LoRA";
   log_detail("{} fine-tuning with optimizer.lr = {}", is_full ? "full" : adapter, config.optimizer.lr);
-  if (is_full && config.optimizer.name != "SGD" && config.optimizer.lr >= kHighForAllWeights) {
+  const auto origin = config.job.origins.find("optimizer.lr");
+  const bool is_default = origin != config.job.origins.end() && origin->second == ValueOrigin::kDerived;
+  if (is_full && !is_default && config.optimizer.name != "SGD" && config.optimizer.lr >= kHighForAllWeights) {
     log_warning("this learning rate suits LoRA, but full fine-tuning may forget what the model knew: 5e-6 to 5e-5 is usual");
   }
 }

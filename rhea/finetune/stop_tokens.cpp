@@ -39,6 +39,14 @@ bool any_answer_ends(const TokenCorpus& corpus, const Tokens& end_tokens) {
 
 }  // namespace
 
+AnswerEnd template_answer_end(const DatasetConfig& config, const Tokenizer& tokenizer) {
+  if (!uses_chat_template(resolve_format(config))) {
+    return {};
+  }
+  const ChatTemplate chat = find_chat_template(config.chat_template, tokenizer.file(), "dataset.chat_template");
+  return find_answer_end(chat, tokenizer, special_token_variables(tokenizer, tokenizer.file()));
+}
+
 void learn_answer_end(Pretrained& base, const DatasetConfig& config, const Dataset& dataset, const Tokenizer& tokenizer) {
   const auto learn = [&base](std::optional<std::int32_t> token) {
     if (token && std::ranges::find(base.end_tokens, *token) == base.end_tokens.end()) {
@@ -48,10 +56,7 @@ void learn_answer_end(Pretrained& base, const DatasetConfig& config, const Datas
   if (dataset.framing.add_eos) {
     return learn(tokenizer.eos_id());
   }
-  if (uses_chat_template(resolve_format(config))) {
-    const ChatTemplate chat = find_chat_template(config.chat_template, tokenizer.file(), "dataset.chat_template");
-    learn(find_answer_end(chat, tokenizer, special_token_variables(tokenizer, tokenizer.file())).token);
-  }
+  learn(template_answer_end(config, tokenizer).token);
   if (dataset.format != nullptr && !any_answer_ends(*dataset.corpora.front(), base.end_tokens)) {
     log_warning(
         "no answer in the data ends with a token that ends the model's answers. After training, the model may not know when to "

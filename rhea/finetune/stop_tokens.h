@@ -12,4 +12,9 @@ struct Pretrained;
 // ends an answer in the data, because the model would never stop.
 void learn_answer_end(Pretrained& base, const DatasetConfig& config, const Dataset& dataset, const Tokenizer& tokenizer);
 
+struct AnswerEnd;
+
+// Returns how the dataset's chat template ends a response; nothing if it uses none.
+AnswerEnd template_answer_end(const DatasetConfig& config, const Tokenizer& tokenizer);
+
 }  // namespace rhea

@@ -58,6 +58,11 @@ DecoderArgs tied(DecoderArgs args) {
   return args;
 }
 
+DecoderArgs without_rope_scaling(DecoderArgs args) {
+  args.kinds[0].rope = ops::RopeOptions{.theta = 10000.0};
+  return args;
+}
+
 DecoderArgs base_134m() {
   DecoderArgs args = llama3(768, 12, 12, 12, 1.0, 256);
   args.vocab_size = 32000;
@@ -70,8 +75,9 @@ const Sizes<DecoderArgs>& llama_sizes() {
       {"debugmodel", debug(6)},  // 6,163,712 parameters
       {"debugmodel_2l", debug(2)},
       {"debugmodel_tiny", debug_tiny()},
-      {"debugmodel_gqa", debug(2, 4)},  // four queries a key-value head
-      {"134M", base_134m()},            // the benchmarks' middle size
+      {"debugmodel_gqa", debug(2, 4)},           // four queries a key-value head
+      {"auto", without_rope_scaling(debug(2))},  // the run chooses its sizes
+      {"134M", base_134m()},                     // the benchmarks' middle size
       {"1B", tied(llama3(2048, 16, 32, 8, 1.5, 1024))},
       {"3B", tied(llama3(3072, 28, 24, 8, 1.0, 1024))},
       {"7B", llama2(4096, 32, 32)},

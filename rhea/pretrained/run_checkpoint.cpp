@@ -6,6 +6,8 @@
 #include "rhea/config/run_config.h"
 #include "rhea/config/spec/run_spec.h"
 #include "rhea/core/error.h"
+#include "rhea/core/log.h"
+#include "rhea/metrics/validation_history.h"
 #include "rhea/pretrained/configured_model.h"
 #include "rhea/pretrained/custom_model.h"
 #include "rhea/pretrained/recorded_prompt.h"
@@ -47,6 +49,26 @@ class CheckpointWeights : public WeightSource {
 std::string checkpoint_folder_name(const fs::path& run) {
   const fs::path config = run / kConfigName;
   return fs::exists(config) ? read_run_config(config).checkpoint.folder : CheckpointConfig().folder;
+}
+
+// A run that was killed may have validated beyond its newest checkpoint.
+fs::path best_or_newest(const fs::path& run, const fs::path& newest) {
+  if (list_steps(run / kBestFolderName).empty()) {
+    return newest;
+  }
+  const std::int64_t newest_step = step_of(newest.filename().string()).value_or(0);
+  std::vector<ValidationPoint> history = read_validations(run);
+  std::erase_if(history, [newest_step](const ValidationPoint& point) { return point.step > newest_step; });
+  if (history.empty() || best_validation(history).step == history.back().step) {
+    return newest;
+  }
+  const std::int64_t step = best_validation(history).step;
+  const fs::path best = run / kBestFolderName / step_folder_name(step);
+  if (!why_incomplete(best).empty()) {
+    log_warning("the best weights of {}, of step {}, are missing: using its last ones", run.string(), step);
+    return newest;
+  }
+  return best;
 }
 
 }  // namespace
@@ -93,7 +115,7 @@ bool is_run(const fs::path& path) {
 }
 
 Pretrained open_run(const fs::path& path) {
-  const fs::path checkpoint = resolve_checkpoint(path, checkpoint_folder_name(path));
+  const fs::path checkpoint = best_or_newest(path, resolve_checkpoint(path, checkpoint_folder_name(path)));
   const PretrainConfig config = read_run_config(checkpoint / kConfigName);
   Pretrained source{
       .name = path.string(), .args = configured_model_args(config), .tokenizer = tokenizer_of_checkpoint(checkpoint)};

@@ -9,6 +9,8 @@ namespace rhea {
 
 struct PretrainConfig;
 
+inline constexpr const char* kBestFolderName = "best";
+
 // The configuration that a run left behind, in its folder or in a checkpoint.
 PretrainConfig read_run_config(const std::filesystem::path& config_toml);
 
@@ -23,7 +25,8 @@ std::filesystem::path tokenizer_of_checkpoint(const std::filesystem::path& check
 std::shared_ptr<const WeightSource> checkpoint_weights(const std::filesystem::path& checkpoint);
 
 bool is_run(const std::filesystem::path& path);
-// The newest complete checkpoint. Throws UsageError if there is none.
+// The newest complete checkpoint, or the weights in a run's best/ if its later validations were worse. Throws UsageError if there
+// is none.
 Pretrained open_run(const std::filesystem::path& path);
 
 }  // namespace rhea

@@ -17,7 +17,6 @@
 #include "rhea/models/blocks/int8_layer.h"
 #include "rhea/models/gpu_dtype.h"
 #include "rhea/models/model.h"
-#include "rhea/ops/peak_speed.h"
 #include "rhea/parallel/frozen_weights.h"
 #include "rhea/pretrained/tokenizer_files.h"
 #include "rhea/tokenizers/tokenizer.h"
@@ -25,6 +24,8 @@
 #include "rhea/train/memory/device_memory.h"
 #include "rhea/train/memory/finetune_plan.h"
 #include "rhea/train/mixed_precision.h"
+#include "rhea/train/plan/step_time.h"
+#include "rhea/train/pretraining/held_out_text.h"
 #include "rhea/train/step.h"
 #include "rhea/train/validate.h"
 
@@ -44,10 +45,7 @@ double peak_of(const World& world, at::ScalarType dtype, bool int16, bool int8) 
   if (!world.device().is_cpu()) {
     return peak_flops(world.device_name()).value_or(-1.0);
   }
-  if (int8) {
-    return ops::measure_int8_gemm_peak();
-  }
-  return int16 ? ops::measure_int16_gemm_peak() : ops::measure_gemm_peak(world.device(), dtype);
+  return measure_cpu_peak(dtype, int16, int8);
 }
 
 std::string describe_flops_per_second(double rate) {
@@ -228,6 +226,10 @@ void RunLog::log_head(const Model& model) const {
   }
 }
 
+void RunLog::set_held_out_text(const HeldOutText& text) {
+  held_out_text_ = std::make_shared<const HeldOutText>(text);
+}
+
 void RunLog::replace_plan(const MemoryPlan& plan) {
   plan_ = plan;
   log_detail("planned memory per rank: {}", to_line(plan_));
@@ -340,7 +342,8 @@ void RunLog::log(const Progress& progress, const ValidationResult& validation) {
   metrics.memory_share = memory.share;
   metrics.seconds = progress.seconds;
   const DetailScope details(is_step_line_detail(config_, !metrics.named.empty()));
-  logger_->log(metrics);
+  const bool has_bytes = held_out_text_ != nullptr && held_out_text_->bytes > 0 && validation.metrics.empty();
+  logger_->log(metrics, has_bytes ? std::optional(held_out_text_->bits_per_byte(validation.loss)) : std::nullopt);
   meter_.exclude(validation.seconds);
   if (validation.metrics.empty()) {  // else it is another objective, without a perplexity
     validation_loss_ = validation.loss;

@@ -20,6 +20,7 @@ class Model;
 class Tokenizer;
 class World;
 struct GlobalLosses;
+struct HeldOutText;
 struct RunSpec;
 struct TrainConfig;
 struct StepTotals;
@@ -42,6 +43,10 @@ class RunLog {
   bool is_due(const Progress& progress, const Budget& budget) const;
   void log(const Progress& progress, const StepTotals& totals, double lr);
   void log(const Progress& progress, const ValidationResult& validation);
+
+  // Internal: with it, validations are also logged in bits per byte. Null before it is set.
+  [[nodiscard]] const HeldOutText* held_out_text() const { return held_out_text_.get(); }
+  void set_held_out_text(const HeldOutText& text);
 
   // Logs a memory plan that replaces the first.
   void replace_plan(const MemoryPlan& plan);
@@ -94,6 +99,7 @@ class RunLog {
   std::shared_ptr<class TrackerProcess> trackers_;  // null: none
   std::int64_t counted_steps_ = 0;                  // by this process
   std::string stop_cause_ = "a signal";
+  std::shared_ptr<const HeldOutText> held_out_text_;
 };
 
 }  // namespace rhea

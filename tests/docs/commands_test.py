@@ -88,7 +88,11 @@ if recipe "$@" && [[ " $* " != *" --help "* ]]; then
   steps=3
   [ -n "${{RANK:-}}" ] || steps=$(($(cat "{scratch}/steps" 2>/dev/null || echo 0) + 3))
   [ -n "${{RANK:-}}" ] || echo $steps >"{scratch}/steps"
-  set -- "$@" model.flavor=debugmodel_tiny training.steps=$steps training.seq_len=64 validation.steps=1 metrics.final_sample_tokens=4
+  size="model.flavor=debugmodel_tiny training.seq_len=64"
+  if [[ " $* " = *" llama3/auto "* ]] || grep -qs 'flavor = "auto"' "$2/config.toml"; then
+    size="training.seq_len=256"
+  fi
+  set -- "$@" $size training.steps=$steps validation.steps=1 metrics.final_sample_tokens=4
   set -- "$@" dataset.cache_folder="{cache}"
 elif [ "$1 $2" = "run --nproc" ]; then # from run_train.sh, with the config's own recipe and model
   [ "${{RHEA_LONG:-}}" = 1 ] || set -- "$@" training.steps=3 validation.steps=1 dataset.cache_folder="{cache}"

@@ -9,16 +9,20 @@
 #include <map>
 
 #include "rhea/config/child_keys.h"
+#include "rhea/config/pretrain_config.h"
 #include "rhea/config/rules/rules.h"
 #include "rhea/config/run_config.h"
+#include "rhea/config/scaling/auto_settings.h"
 #include "rhea/config/spec/resolve.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
+#include "rhea/core/log.h"
 
 namespace rhea {
 namespace {
 
 constexpr double kTunedDecayRatio = 0.5;
+constexpr double kTunedBeta2 = 0.95;
 constexpr std::int64_t kReliableExamples = 100;  // at which the noise of a check is about the gain that the search looks for
 
 // Such a run only has to adapt to the rounding. The full rate would undo what the decay of the first run has gained.
@@ -39,7 +43,7 @@ double tuned_learning_rate(const FinetuneConfig& config) {
 }
 
 FinetuneConfig with_tuned_defaults(FinetuneConfig config, const KeyTable& keys) {
-  config.optimizer.beta2 = 0.95;
+  config.optimizer.beta2 = kTunedBeta2;
   config.lr_scheduler.decay_ratio = kTunedDecayRatio;
   config.dataset.small_dataset_epochs = 0;
   if (!keys.is_given("optimizer.lr") && config.dependent_defaults.hidden_size) {
@@ -100,7 +104,7 @@ bool finds_length_by_default(const FinetuneConfig& config, const KeyTable& keys)
   const RunFeatures features(config);
   const bool has_budget = features.has(RunFeature::kBudget) || features.has(RunFeature::kTargetLoss);
   const bool has_length = std::ranges::any_of(kLengthKeys, [&keys](const char* name) { return keys.is_given(name); });
-  const bool is_tuned = !config.adapter.is_none() && config.optimizer.is_adamw();
+  const bool is_tuned = (!config.adapter.is_none() || config.dependent_defaults.tunes_full) && config.optimizer.is_adamw();
   return config.dependent_defaults.finds_length && is_tuned && !has_budget && !has_length &&
          obstacle_to(RunFeature::kFindLength, features).empty();
 }
@@ -270,6 +274,38 @@ void resolve_settings(FinetuneConfig& config, const KeyTable& keys, const Earlie
     config.eval.metric = EvaluatorConfig().metric;  // selection is turned off, and its saved metric with it
   }
   resolve_optimizer(config, keys, earlier);
+}
+
+void resolve_narrow_base(FinetuneConfig& config, const KeyTable& keys, const EarlierRuns& earlier, const RunSpec* base) {
+  constexpr std::int64_t kWidest = 256;
+  constexpr double kRateFraction = 0.2;
+  if (earlier.saved) {
+    if (earlier.saved->adapter.is_none()) {
+      keep_derived(keys, earlier, {"adapter.kind", "optimizer.beta2", "dataset.small_dataset_epochs"});
+    }
+    return;
+  }
+  if (base == nullptr || !has_auto_flavor(*base) || !config.dependent_defaults.finds_length) {
+    return;
+  }
+  PretrainConfig pretraining;
+  read_saved_config(pretraining, *base);
+  const auto is_about_adapter = [](const Key& key) { return key.is_given && key.section == "adapter" && key.name != "kind"; };
+  const bool needs_adapter = std::ranges::any_of(keys.keys(), is_about_adapter) || config.model.quantize != "none" ||
+                             !config.checkpoint.initial_load_path.empty() || config.optimizer.loraplus_lr_ratio != 1;
+  if (pretraining.model.dim > kWidest || needs_adapter) {
+    return;
+  }
+  if (!keys.is_given("adapter.kind")) {
+    config.adapter.kind = "none";
+    log_info("adapter.kind = none, because so narrow a model learns little with an adapter");
+  }
+  if (config.adapter.is_none() && config.optimizer.is_adamw()) {
+    set_default(keys, "optimizer.beta2", config.optimizer.beta2, kTunedBeta2);
+    set_default<std::int64_t>(keys, "dataset.small_dataset_epochs", config.dataset.small_dataset_epochs, 0);
+  }
+  config.dependent_defaults.full_lr = std::stod(fmt::format("{:.1e}", kRateFraction * pretraining.optimizer.lr));
+  config.dependent_defaults.tunes_full = true;
 }
 
 void check_find_length(const FinetuneConfig& config) {

@@ -50,6 +50,10 @@ void adopt_loaded_run(TrainConfig& config, KeyTable& keys, const LoadedRun& load
 // Sets the defaults that depend on other settings, on the model's size and on earlier runs. Calling it again is harmless.
 void resolve_settings(FinetuneConfig& config, const KeyTable& keys, const EarlierRuns& earlier);
 
+// Call it before resolve_settings(). A narrow model from model.flavor=auto is fine-tuned in full by default, at a fraction of its
+// pre-training rate: its frozen head would limit what an adapter can learn. `base` is the run of model.path, or null.
+void resolve_narrow_base(FinetuneConfig& config, const KeyTable& keys, const EarlierRuns& earlier, const RunSpec* base);
+
 // Returns [dataset] with the columns or the template of the parent; nothing if it has none, or the user has chosen others.
 std::optional<DatasetConfig> with_parent_columns(DatasetConfig dataset, const KeyTable& keys, const ParentModel& parent);
 // Takes the parent's table, which can then only widen, and its way to split it.
@@ -62,10 +66,12 @@ bool recognizes_examples(const DatasetConfig& dataset, const ParentModel& parent
 struct LengthFacts {
   std::function<ExampleLengths()> measure;                      // is called only if it is needed
   std::function<std::int64_t(std::int64_t)> longest_that_fits;  // the model's context and the memory, for examples of a length
+  std::function<std::int64_t()> context = [] { return std::int64_t{0}; };  // of the model; 0: not known
 };
 
 // Raises a default training.seq_len until the examples fit. For a small table, lowers it to about five rows, and a default
-// learning rate by the square root of that factor. A run that loads a data position keeps its length.
+// learning rate by the square root of that factor. It never exceeds the model's context. A run that loads a data position
+// keeps its length.
 void resolve_sequence_length(FinetuneConfig& config, const KeyTable& keys, const EarlierRuns& earlier, const LengthFacts& facts);
 
 template <class T>

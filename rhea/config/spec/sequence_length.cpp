@@ -61,7 +61,14 @@ std::int64_t length_at_position(const FinetuneConfig& config, std::int64_t saved
 }  // namespace
 
 void resolve_sequence_length(FinetuneConfig& config, const KeyTable& keys, const EarlierRuns& earlier, const LengthFacts& facts) {
-  if (!config.dependent_defaults.fits_sequence_length || keys.is_given("training.seq_len")) {
+  if (keys.is_given("training.seq_len")) {
+    return;
+  }
+  if (const std::int64_t context = facts.context(); context > 0 && context < config.training.seq_len) {
+    config.training.seq_len = context;
+    log_info("training.seq_len = {}, which is the model's context", context);
+  }
+  if (!config.dependent_defaults.fits_sequence_length) {
     return;
   }
   const std::int64_t usual = config.training.seq_len;

@@ -92,11 +92,14 @@ ExampleLengths measure_examples(const FinetuneConfig& config) {
   return lengths;
 }
 
-RunPlace place_of_this_process(const FinetuneConfig& config) {
-  const DeviceCandidate candidate = try_device(config.job.device, launched_local_rank());
-  const int ranks = launched_ranks();
-  return place_for_length(ranks, ranks > 1 ? ranks_on_this_machine(ranks) : 1,
-                          candidate.problem.empty() ? candidate.device : at::Device(at::kCPU));
+// Published models have longer contexts than any default, so the hub is not asked.
+std::int64_t context_of_model(const FinetuneConfig& config) {
+  const LogFilter said_by_the_plan(LogFilter::Drops::kAll);
+  if (!std::filesystem::is_directory(config.model.path)) {
+    return 0;
+  }
+  const Pretrained header = open_model_header(config.model.path, /*needs_tokenizer=*/false, *saved_runs_of(config.job));
+  return std::visit([](const auto& args) { return args.max_seq_len; }, header.args);
 }
 
 // Tries the lengths in `config` itself, since a copy would lack what a recipe's own type says about its memory.
@@ -141,13 +144,22 @@ RunPlace place_for_length(int ranks, int ranks_here, at::Device device) {
       .ranks = ranks, .device = device, .free = {.bytes = kUsuallyFree * total_device_bytes(device, ranks_here), .limit = ""}};
 }
 
+RunPlace place_of_this_process(const TrainConfig& config) {
+  const DeviceCandidate candidate = try_device(config.job.device, launched_local_rank());
+  const int ranks = launched_ranks();
+  return place_for_length(ranks, ranks > 1 ? ranks_on_this_machine(ranks) : 1,
+                          candidate.problem.empty() ? candidate.device : at::Device(at::kCPU));
+}
+
 LengthFacts length_facts(FinetuneConfig& config, const RunPlace* place) {
   const auto measure = [&config] { return measure_examples(config); };
   const auto fit = [&config, place](std::int64_t wanted) {
     return longest_that_fits(config, wanted, place != nullptr ? *place : place_of_this_process(config));
   };
+  const auto context = [&config] { return context_of_model(config); };
   return {.measure = [measure] { return nothing_on_error(measure); },
-          .longest_that_fits = [fit](std::int64_t wanted) { return nothing_on_error([&] { return fit(wanted); }); }};
+          .longest_that_fits = [fit](std::int64_t wanted) { return nothing_on_error([&] { return fit(wanted); }); },
+          .context = [context] { return nothing_on_error(context); }};
 }
 
 }  // namespace rhea

@@ -2,6 +2,7 @@
 
 #include "rhea/config/child_keys.h"
 #include "rhea/config/pretrain_config.h"
+#include "rhea/config/run_config.h"
 #include "rhea/config/spec/earlier_runs.h"
 #include "rhea/core/log.h"
 #include "rhea/data/survey.h"
@@ -13,6 +14,7 @@
 #include "rhea/pretrained/configured_model.h"
 #include "rhea/pretrained/described_model.h"
 #include "rhea/train/build_dataset.h"
+#include "rhea/train/pretraining/auto_facts.h"
 
 namespace rhea {
 namespace {
@@ -105,6 +107,8 @@ void resolve_finetune(FinetuneConfig& config, const KeyTable& keys, const RunPla
     provide_model_facts(config);
   }
   const EarlierRuns earlier = read_earlier_runs(config);
+  const bool has_local_base = !earlier.saved && std::filesystem::is_directory(config.model.path);
+  resolve_narrow_base(config, keys, earlier, has_local_base ? find_saved_run(config.job, config.model.path).get() : nullptr);
   if (earlier.saved || config.dataset.path.empty()) {
     resolve_settings(config, keys, earlier);
     survey_dataset(config.dataset);
@@ -112,6 +116,14 @@ void resolve_finetune(FinetuneConfig& config, const KeyTable& keys, const RunPla
     resolve_new_finetune(config, keys, earlier);
   }
   resolve_sequence_length(config, keys, earlier, length_facts(config, place));
+}
+
+void resolve_pretraining(PretrainConfig& config, const KeyTable& keys, const RunPlace* place) {
+  if (has_auto_flavor(config)) {
+    const RunPlace own = place != nullptr ? *place : place_of_this_process(config);
+    choose_auto_settings(config, keys, find_loaded_run(config), auto_facts(config, own));
+  }
+  config.model.config = configured_json(config.model);
 }
 
 }  // namespace
@@ -134,7 +146,10 @@ void resolve_run(KeyTable& keys, const RunPlace* place) {
     survey_dataset(config->dataset);
   }
   if (auto* pretrain = dynamic_cast<PretrainConfig*>(config)) {
-    pretrain->model.config = configured_json(pretrain->model);
+    resolve_pretraining(*pretrain, keys, place);
+  }
+  if (config != nullptr && holds_out_examples(config->validation)) {
+    plan_passages(config->dataset, config->training.seq_len, /*cuts_any_large_file=*/has_auto_flavor(*config));
   }
 }
 

@@ -1,4 +1,5 @@
 // Builds the evaluator of a fine-tune from its config.
+#include "rhea/chat/answer_end.h"
 #include "rhea/config/finetune_config.h"
 #include "rhea/config/spec/run_spec.h"
 #include "rhea/core/error.h"
@@ -9,8 +10,10 @@
 #include "rhea/eval/run_data.h"
 #include "rhea/eval/table_decoding.h"
 #include "rhea/eval/table_lines.h"
+#include "rhea/eval/tasks/response_end.h"
 #include "rhea/finetune/frozen_model.h"
 #include "rhea/finetune/selection/held_out_scorer.h"
+#include "rhea/finetune/stop_tokens.h"
 #include "rhea/parallel/frozen_weights.h"
 #include "rhea/parallel/layout.h"
 #include "rhea/pretrained/pretrained.h"
@@ -79,9 +82,11 @@ EvaluatorSetup evaluator_setup(const FinetuneConfig& config, const Pretrained& b
   const bool keeps_prompts = metric.keeps_prompts;
   EvaluatorSetup setup{.config = config.resolved_eval(), .metric = std::move(metric)};
   const DatasetConfig trained = as_trained(config.dataset, parts.checkpointer.spec().data);
+  const std::string end_text = template_answer_end(config.dataset, parts.tokenizer).text;
   if (can_evaluate(config, parts)) {
-    setup.task = with_answer_lists(held_out_task(setup.config, base, *parts.validation, parts.tokenizer, keeps_prompts),
-                                   validation_dataset(config.dataset, config.validation));
+    Task task = held_out_task(setup.config, base, *parts.validation, parts.tokenizer, keeps_prompts);
+    end_responses_with_text(task, end_text);
+    setup.task = with_answer_lists(std::move(task), validation_dataset(config.dataset, config.validation));
     score_lines_as_json(*setup.task, setup.config, trained, parts.validation->corpora(), parts.tokenizer);
     set_table_decoding(*setup.task, setup.config, trained, parts.tokenizer);
     if (setup.task->constrain) {
@@ -92,8 +97,10 @@ EvaluatorSetup evaluator_setup(const FinetuneConfig& config, const Pretrained& b
   }
   setup.load_base = [&base, &model = parts.state.model] { return load_frozen_model(base, model); };
   if (parts.validation != nullptr) {
-    setup.validation_task = [scoring = validation_scoring(config, *parts.validation), &base, parts, keeps_prompts, trained] {
+    setup.validation_task = [scoring = validation_scoring(config, *parts.validation), &base, parts, keeps_prompts, trained,
+                             end_text] {
       Task task = held_out_task(scoring, base, *parts.validation, parts.tokenizer, keeps_prompts);
+      end_responses_with_text(task, end_text);
       score_lines_as_json(task, scoring, trained, parts.validation->corpora(), parts.tokenizer);
       return task;
     };

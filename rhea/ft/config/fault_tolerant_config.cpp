@@ -2,6 +2,7 @@
 
 #include "rhea/config/key_table.h"
 #include "rhea/config/run_config.h"
+#include "rhea/config/scaling/auto_settings.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
@@ -171,6 +172,11 @@ void check_plan(const FaultTolerantConfig& config) {
   if (is_diloco && diloco->fragment_sync_delay >= config.fault_tolerance.sync_steps) {
     fail_usage("fault_tolerance.fragment_sync_delay = {} must be less than fault_tolerance.sync_steps = {}",
                diloco->fragment_sync_delay, config.fault_tolerance.sync_steps);
+  }
+  if (has_auto_flavor(config)) {
+    fail_usage(
+        "model.flavor=auto does not choose for replica groups. `rhea validate llama3/auto` prints its choices: give them with "
+        "another model.flavor");
   }
   // DiLoCo's replicas share only the outer update, which is elementwise.
   check_replica(config.fault_tolerance, is_diloco ? OptimizerConfig() : config.optimizer, "pretrain");

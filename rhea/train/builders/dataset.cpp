@@ -219,7 +219,7 @@ Dataset build_dataset(const DatasetConfig& config, const Tokenizer& tokenizer) {
   }
   const auto open = [&](const std::vector<std::string>& paths) {
     return open_corpus(framed_sources(config, paths, tokenizer, format), tokenizer, config.cache_folder, /*threads=*/0,
-                       reader_version(config));
+                       reader_version(config), format == nullptr ? spec_of(config).passage_bytes : 0);
   };
   return {.corpora = open_or_explain(config, open), .framing = framing(config, tokenizer), .format = format};
 }

@@ -184,6 +184,9 @@ std::unique_ptr<DataLoader> build_validation_loader(const TrainConfig& config, c
   options.local_batch_size = section.local_batch_size;
   if (holds_out_examples(section)) {
     options = with_split(options, Split::kHeldOut, config.dataset, section, dataset.corpora, tokenizer);
+    if (const std::int64_t bytes = spec_of(config.dataset).passage_bytes; bytes > 0) {
+      log_info("to hold out text, large files are cut into documents of about {} bytes. validation.path avoids that", bytes);
+    }
     log_held_out(dataset.corpora, options);
     return loader_without_leaks({dataset.corpora, options}, config.dataset, dataset, tokenizer);
   }

@@ -1,4 +1,5 @@
 // Opens or trains the tokenizer of a run.
+#include "rhea/config/scaling/auto_settings.h"
 #include "rhea/core/error.h"
 #include "rhea/data/token_files/token_cache.h"
 #include "rhea/train/build.h"
@@ -40,6 +41,10 @@ std::unique_ptr<Tokenizer> build_tokenizer(const PretrainConfig& config, const s
   const std::int64_t entries =
       config.tokenizer.vocab_size > 0 ? config.tokenizer.vocab_size : build_model(config, 0)->shape().vocab_size;
   const SourceOptions sources = source_options(config.dataset, config.dataset.path);
+  if (has_auto_flavor(config)) {
+    return load_tokenizer(
+        find_or_train_chat_tokenizer(entries, sources, config.dataset.cache_folder, reader_version(config.dataset)));
+  }
   return load_tokenizer(
       find_or_train_tokenizer(entries, sources, config.dataset.cache_folder, /*threads=*/0, reader_version(config.dataset)));
 }

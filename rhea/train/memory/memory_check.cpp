@@ -170,6 +170,9 @@ Found<PretrainConfig> with_smaller_model(const PretrainConfig& config, const Run
   const auto wanted = build_shapes(config);
   std::vector<std::pair<std::int64_t, PretrainConfig>> sizes;
   for (const std::string& size : model_sizes(config.model.name)) {
+    if (size == "auto") {
+      continue;
+    }
     PretrainConfig candidate = config;
     candidate.model.flavor = size;
     // A tokenizer that exists keeps its entries; one that the run trains gets as many as the model has.

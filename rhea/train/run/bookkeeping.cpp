@@ -11,6 +11,7 @@
 #include "rhea/ops/random/generator.h"
 #include "rhea/train/build.h"
 #include "rhea/train/checks/same_job.h"
+#include "rhea/train/pretraining/pretraining_report.h"
 #include "rhea/train/run/held_out.h"
 #include "rhea/train/run/released_evaluator.h"
 #include "rhea/train/run_folder.h"
@@ -71,6 +72,10 @@ void plan_validations(RunContext& run) {
   }});
 }
 
+bool is_pretraining(const RunContext& run) {
+  return run.config.base_model().empty();
+}
+
 void run_validation(RunContext& run) {
   Progress& progress = run.state.progress;
   if (run.validation == nullptr || progress.stopped) {
@@ -79,6 +84,9 @@ void run_validation(RunContext& run) {
   const auto result = validate(run.state.model, *run.validation, run.config.validation.steps, run.layout, run.world.device(),
                                run.objective, run.log.show_activity("validating"));
   progress.stopped = !result;
+  if (result && is_pretraining(run)) {
+    note_pretraining_validation(run, *result);
+  }
   if (result) {
     run.log.log(progress, *result);
   }
@@ -172,6 +180,9 @@ void end_run(RunContext& run, bool saves) {
   run.profiler.finish(run.state.model.compute_dtype());
   if (const std::int64_t tokens = run.config.metrics.final_sample_tokens; tokens > 0 && !progress.stopped) {
     print_sample(run.state.model, run.layout, run.tokenizer, tokens, static_cast<std::uint64_t>(run.config.debug.seed));
+  }
+  if (is_pretraining(run)) {
+    report_pretraining(run);
   }
   if (!run.data_failure.empty()) {
     fail("the data for step {} could not be read: {}", progress.step + 1, run.data_failure);

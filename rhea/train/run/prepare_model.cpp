@@ -32,8 +32,12 @@ PreparedModel prepare_model(Model& model, const TrainConfig& config, const World
 }
 
 PreparedModel prepare_model(Model& model, const TrainConfig& config, const World& world, const ParallelGroups& groups) {
-  PreparedModel prepared = configure_over(model, config, world.device(), groups);
-  model.materialize(world.device(), static_cast<std::uint64_t>(config.debug.seed));
+  return prepare_model(model, config, world.device(), groups);
+}
+
+PreparedModel prepare_model(Model& model, const TrainConfig& config, at::Device device, const ParallelGroups& groups) {
+  PreparedModel prepared = configure_over(model, config, device, groups);
+  model.materialize(device, static_cast<std::uint64_t>(config.debug.seed));
   return prepared;
 }
 

@@ -91,6 +91,10 @@ bool has_only_weights(const CompactIndex& index) {
   return index.optimizer.empty();
 }
 
+bool is_published_model(const fs::path& path) {
+  return path.extension() == ".gguf" || (fs::exists(path / "config.json") && !fs::exists(path / "config.toml"));
+}
+
 // Resolves checkpoint.initial_load_path on rank 0, because the search looks at every file of a checkpoint.
 fs::path resolve_initial_checkpoint(const CheckpointConfig& config, const World& world) {
   const std::string& path = config.initial_load_path;
@@ -219,6 +223,12 @@ StartingPoint RunFolder::find_initial_start() const {
   const std::string& path = config_.checkpoint.initial_load_path;
   if (path.empty()) {
     return start;
+  }
+  if (is_published_model(path)) {
+    fail_usage(
+        "checkpoint.initial_load_path takes a run of Rhea, but {0} is a published model. To train it further on your documents: "
+        "rhea finetune model.path={0} dataset.path=TEXT adapter.kind=none",
+        path);
   }
   const fs::path checkpoint = resolve_initial_checkpoint(config_.checkpoint, world_);
   require_same_model_(*read_initial_config(checkpoint), path, "choose that model, or leave out checkpoint.initial_load_path");

@@ -1,0 +1,132 @@
+#include "rhea/train/pretraining/pretraining_report.h"
+
+#include "rhea/config/pretrain_config.h"
+#include "rhea/config/scaling/auto_settings.h"
+#include "rhea/core/log.h"
+#include "rhea/core/printable.h"
+#include "rhea/core/storage.h"
+#include "rhea/data/loader/data_loader.h"
+#include "rhea/data/loader/split.h"
+#include "rhea/distributed/world.h"
+#include "rhea/metrics/validation_history.h"
+#include "rhea/pretrained/run_checkpoint.h"
+#include "rhea/train/pretraining/held_out_text.h"
+#include "rhea/train/run/bookkeeping.h"
+#include "rhea/train/run/first_rank.h"
+#include "rhea/train/validate.h"
+
+#include <algorithm>
+#include <numeric>
+
+namespace rhea {
+namespace {
+
+constexpr double kHarmlessPasses = 4;  // Muennighoff et al., "Scaling Data-Constrained Language Models", 2023
+
+bool keeps_best_weights(const TrainConfig& config) {
+  return has_auto_flavor(config) && config.checkpoint.enable;
+}
+
+bool is_lowest_loss(const RunContext& run, const ValidationResult& result) {
+  std::vector<ValidationPoint> history = read_validations(run.config.job.dump_folder);
+  history.push_back({.step = run.state.progress.step, .loss = result.loss, .tokens = result.targets});
+  return best_validation(history).step == run.state.progress.step;
+}
+
+// The run's checkpoints do not depend on it.
+void save_best_weights(RunContext& run) {
+  try {
+    run.checkpointer.save_weights(run.state, std::filesystem::path(run.config.job.dump_folder) / kBestFolderName, {});
+  } catch (const StorageError& error) {
+    if (run.world.size() > 1) {
+      throw;  // the other ranks wait in the save
+    }
+    log_warning("the best weights so far were not saved: {}", error.what());
+  }
+}
+
+// Of a mixture, over the corpus that is repeated most; 0 for a stream.
+double count_passes(const DataLoader& loader, std::int64_t tokens) {
+  const DataLoaderOptions& options = loader.options();
+  const std::int64_t framing = (options.bos_id ? 1 : 0) + (options.eos_id ? 1 : 0);
+  const double all_weights = std::reduce(options.weights.begin(), options.weights.end());
+  double most = 0;
+  for (std::size_t i = 0; i < loader.corpora().size(); ++i) {
+    const CorpusSplit split(loader.corpora()[i], options);
+    const double part = options.weights.empty() ? 1 : options.weights[i] / all_weights;
+    const auto size = static_cast<double>(split.num_tokens() + (framing * split.num_documents()));
+    most = std::max(most, part * static_cast<double>(tokens) / size);
+  }
+  return most;
+}
+
+std::string score_text(const ValidationPoint& point) {
+  return point.bits_per_byte ? fmt::format("{:.3f} bits per byte", *point.bits_per_byte) : fmt::format("{:.3f}", point.loss);
+}
+
+void warn_of_rising_loss(const RunContext& run, const ValidationPoint& best, const ValidationPoint& last, double passes) {
+  const char* advice = passes > 1 ? "The model is overfitting: add text, or train for fewer steps" : "Try a lower optimizer.lr";
+  log_warning("the validation loss rose from {} at step {} to {} at step {}. {}", score_text(best), with_thousands(best.step),
+              score_text(last), with_thousands(last.step), advice);
+  if (!keeps_best_weights(run.config)) {
+    log_info("the run has kept its last weights, not its best. The config llama3/auto keeps those too");
+  }
+}
+
+void warn_of_overfitting(const RunContext& run, std::span<const ValidationPoint> history, double passes) {
+  constexpr double kNoise = 1.01;
+  constexpr double kMemorized = 0.5;  // the training loss, as a fraction of the validation loss
+  if (history.empty()) {
+    if (passes > kHarmlessPasses) {
+      log_warning("after {:.3g} passes the model may be overfitting, and nothing has measured that. Add validation.enable=true",
+                  passes);
+    }
+    return;
+  }
+  const ValidationPoint& last = history.back();
+  const double training_loss = run.state.progress.loss;
+  if (const ValidationPoint best = best_validation(history); last.loss > kNoise * best.loss) {
+    warn_of_rising_loss(run, best, last, passes);
+  } else if (passes > kHarmlessPasses && training_loss < kMemorized * last.loss) {
+    log_warning("the training loss is {:.3f}, but the validation loss {:.3f}. The model is overfitting: add text", training_loss,
+                last.loss);
+  }
+}
+
+void log_bits_per_byte(const RunContext& run, std::span<const ValidationPoint> history) {
+  const HeldOutText* text = run.log.held_out_text();
+  if (history.empty() || text == nullptr || !history.back().bits_per_byte) {
+    return;
+  }
+  const ValidationPoint kept = keeps_best_weights(run.config) ? best_validation(history) : history.back();
+  const std::string when = kept.step == history.back().step ? "" : fmt::format(" with the best weights, of step {}", kept.step);
+  log_info("held-out text: {}{}; zstd -19 reaches {:.3f} on those {} bytes", score_text(kept), when, text->zstd_bits_per_byte,
+           with_thousands(text->bytes));
+}
+
+}  // namespace
+
+void note_pretraining_validation(RunContext& run, const ValidationResult& result) {
+  if (run.world.rank() == 0 && run.log.held_out_text() == nullptr && result.metrics.empty()) {
+    run.log.set_held_out_text(measure_held_out_text(*run.validation, run.config.validation.steps, run.tokenizer));
+  }
+  if (keeps_best_weights(run.config) && is_true_on_first_rank(run.world, [&] { return is_lowest_loss(run, result); })) {
+    save_best_weights(run);
+  }
+}
+
+void report_pretraining(const RunContext& run) {
+  const Progress& progress = run.state.progress;
+  if (run.world.rank() != 0 || progress.stopped || progress.step == 0) {
+    return;
+  }
+  const std::vector<ValidationPoint> history = read_validations(run.config.job.dump_folder);
+  const double passes = count_passes(run.state.loader, progress.tokens);
+  log_bits_per_byte(run, history);
+  if (passes > 0) {
+    log_info("passes over the corpus: {:.3g}", passes);
+  }
+  warn_of_overfitting(run, history, passes);
+}
+
+}  // namespace rhea
