@@ -20,7 +20,7 @@ endif()
 foreach(name validate doctor inspect export)
   rhea_program(${name} torch/${name}.cpp)
 endforeach()
-rhea_unit(gpu_report torch/gpu_report.cpp)
+rhea_unit(command_parts torch/gpu_report.cpp torch/duration.cpp)
 target_sources(rhea_programs PRIVATE ${unit})
 
 # The only program with gRPC in it.

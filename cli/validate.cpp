@@ -14,7 +14,7 @@ namespace {
 constexpr std::string_view kValidateUsage =
     "usage: rhea validate [CONFIG] [--world N] [--nproc M] [--memory GIB] [section.key=value ...]\n\n"
     "Checks a configuration without training: the settings, the data files, whether the tokenizer fits the model, and whether\n"
-    "the run fits in free memory. Prints the number of parameters, and the memory and compute that training needs.\n"
+    "the run fits in free memory. Prints the number of parameters, and the memory, compute and time that training needs.\n"
     "Fine-tuning data is tokenized and checked in full. Takes the arguments of any training recipe.\n\n"
     "  rhea validate model.path=HuggingFaceTB/SmolLM2-135M-Instruct dataset.path=chats.jsonl\n"
     "  rhea validate llama3/8B --world 8 --memory 80\n\n"

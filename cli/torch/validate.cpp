@@ -1,6 +1,7 @@
 // rhea-validate RANKS RANKS_HERE GIB --config FILE ..., started by `rhea validate`: the size and cost of a configuration,
 // computed from shapes alone.
 #include "cli/torch/dry_run.h"
+#include "cli/torch/duration.h"
 #include "cli/training_config.h"
 
 #include <rhea/core/error.h>
@@ -11,14 +12,17 @@
 #include <rhea/finetune/distill/teacher.h>
 #include <rhea/finetune/finetuned_model.h>
 #include <rhea/finetune/plan/resolve_run.h>
+#include <rhea/ops/cpu/prepare_cpu.h>
 #include <rhea/pretrained/adapter.h>
 #include <rhea/train/builders/dataset.h>
 #include <rhea/train/memory/layout_plans.h>
 #include <rhea/train/memory/memory_check.h>
 #include <rhea/train/memory/memory_plan.h>
+#include <rhea/train/plan/step_time.h>
 #include <rhea/train/program.h>
 
 #include <ATen/Context.h>
+#include <ATen/Parallel.h>
 
 #include <rhea/data/loader/split.h>
 #include <rhea/finetune/plan/length_facts.h>
@@ -82,7 +86,26 @@ void print_data(const TrainConfig& config, const DataPlan& data) {
                  : "the run trains a tokenizer");
 }
 
-void print_steps(const TrainingPlan& plan, const Model& model, std::optional<std::int64_t> of_epochs) {
+struct PlannedSteps {
+  std::int64_t count = 0;
+  bool may_end_sooner = false;
+};
+
+// `seconds` is called only if the run's device is here.
+void print_duration(const TrainConfig& config, const RunPlace& place, const PlannedSteps& steps,
+                    const std::function<double()>& seconds) {
+  if (place.free.limit == "--memory") {
+    fmt::print("duration    not estimated, because --memory plans for another machine\n");
+    return;
+  }
+  const double limit = config.training.max_seconds > 0 ? config.training.max_seconds : HUGE_VAL;
+  const double duration = std::min(seconds(), limit);
+  const bool is_bound = steps.may_end_sooner || config.dataset.format == "prompt";
+  fmt::print("duration    {} {} on this machine{}\n", is_bound ? "up to about" : "about", duration_text({duration, duration}),
+             place.ranks > 1 ? ", without communication" : "");
+}
+
+PlannedSteps print_steps(const TrainingPlan& plan, const Model& model, std::optional<std::int64_t> of_epochs) {
   const TrainingConfig& training = plan.config().training;
   Budget budget = build_budget(training, model, plan.batch_dim().size);
   const bool may_end_sooner =
@@ -92,6 +115,7 @@ void print_steps(const TrainingPlan& plan, const Model& model, std::optional<std
   LrSchedule schedule = build_lr_schedule(plan.config().lr_scheduler, training.steps);
   plan_run_length(progress, budget, of_epochs, schedule);
   fmt::print("steps       {}{}\n", may_end_sooner ? "at most " : "", with_thousands(progress.planned_steps));
+  return {.count = progress.planned_steps, .may_end_sooner = may_end_sooner};
 }
 
 void print_examples(const DataLoader& training) {
@@ -109,14 +133,15 @@ void print_examples(const DataLoader& training) {
   fmt::print("examples    {} per step, of {} for training\n", each, with_thousands(examples));
 }
 
-void check_loaders(const TrainingPlan& plan, const Model& model, const DataLoaders& loaders) {
-  print_steps(plan, model, loaders.training().steps_left());
+PlannedSteps check_loaders(const TrainingPlan& plan, const Model& model, const DataLoaders& loaders) {
+  const PlannedSteps steps = print_steps(plan, model, loaders.training().steps_left());
   print_examples(loaders.training());
   try {
     check_resume(plan, loaders);
   } catch (const Stopped& finished) {
     log_info("{}", finished.what());
   }
+  return steps;
 }
 
 // A corpus for pre-training may take hours to read.
@@ -166,11 +191,13 @@ void validate(PretrainConfig& config, const World& world, const RunPlace& place,
   if (is_corpus) {
     check_first_documents(config.dataset);
   }
-  if (dry_run.reads_data && !config.dataset.streaming) {
-    check_loaders(plan, *model, cli::checked_loaders(plan));
-  } else {
-    print_steps(plan, *model, std::nullopt);
-  }
+  const PlannedSteps steps = dry_run.reads_data && !config.dataset.streaming
+                                 ? check_loaders(plan, *model, cli::checked_loaders(plan))
+                                 : print_steps(plan, *model, std::nullopt);
+  print_duration(config, place, steps, [&] {
+    constexpr double kProbeSeconds = 0.3;
+    return static_cast<double>(steps.count) * pretraining_step_seconds(config, place, kProbeSeconds);
+  });
   if (plan.folder().start().resumes && (is_corpus || config.dataset.streaming)) {
     fmt::print("not checked whether the data is that of the saved run, which takes tokenizing it\n");
   }
@@ -190,8 +217,9 @@ std::unique_ptr<Model> build_shapes(const Pretrained& source, const TrainConfig&
 
 void validate(FinetuneConfig& config, const World& world, const RunPlace& place, const DryRun& dry_run) {
   const FinetunePlan plan(config, world, &dry_run);
+  std::unique_ptr<Model> teacher;
   if (!config.teacher().empty()) {
-    const auto teacher = build_shapes(plan.teacher(), config, place.device);
+    teacher = build_shapes(plan.teacher(), config, place.device);
     config.extra_weight_bytes = teacher_bytes(*teacher);
     fmt::print("teacher     {}: {} parameters\n", config.teacher(), with_thousands(teacher->num_parameters()));
   }
@@ -204,9 +232,8 @@ void validate(FinetuneConfig& config, const World& world, const RunPlace& place,
   DataPlan data = dry_run.reads_data ? plan_data(config) : DataPlan();
   data.tokenizer_entries = model->shape().vocab_size;
   print_data(config, data);
-  if (dry_run.reads_data) {
-    check_loaders(plan, *model, cli::checked_loaders(plan));
-  }
+  const auto loaders = dry_run.reads_data ? std::optional(cli::checked_loaders(plan)) : std::nullopt;
+  const PlannedSteps steps = loaders ? check_loaders(plan, *model, *loaders) : PlannedSteps();
   if (plan.base().weights == nullptr) {
     fmt::print("not checked the model's weights, which only a run downloads\n");
   }
@@ -218,6 +245,12 @@ void validate(FinetuneConfig& config, const World& world, const RunPlace& place,
     make_trainable(*trainable, config.adapter, /*seed=*/0);  // rejects targets that the model does not have
   }
   check_adapter_layout(*trainable, config);
+  if (loaders) {
+    print_duration(config, place, steps, [&] {
+      return cli::estimate_finetune_seconds(config, {.trained = trainable.get(), .teacher = teacher.get()}, *loaders, place,
+                                            steps.count);
+    });
+  }
   print_ranks(config, *trainable, place, [&](const TrainConfig& candidate) {
     const auto& finetune = dynamic_cast<const FinetuneConfig&>(candidate);
     finetune.check_recipe();
@@ -257,7 +290,9 @@ void require_creatable_folder(const std::string& folder) {
 // Settings that name no folder are valid whatever run the default one holds.
 template <class Config>
 void validate_in_folder(Config& config, const RunPlace& place, DryRun dry_run, bool names_folder) {
+  const int threads = at::get_num_threads();
   const World world = cli::world_of_one();
+  at::set_num_threads(threads);  // those of one rank, for the duration
   const bool reads_run = dry_run.access == RunFolder::Access::kRead;
   if (reads_run) {
     require_creatable_folder(config.job.dump_folder);
@@ -284,6 +319,8 @@ int main(int argc, char** argv) {
     cli::with_training_config({"validate", "check a configuration"}, {argv + 4, argv + argc}, [&](auto& config, KeyTable& keys) {
       const RunPlace place = planned_place(config, std::stoi(argv[1]), std::stoi(argv[2]), std::stod(argv[3]));
       const bool is_here = std::stod(argv[3]) == 0;
+      setenv("WORLD_SIZE", "1", /*replace=*/1);  // no other rank waits for a measurement
+      ops::cpu::prepare_cpu(std::stoi(argv[2]));
       resolve_for_ranks(config, keys, is_here ? place_for_length(place.ranks, std::stoi(argv[2]), place.device) : place);
       // The keys that a user's recipe has added are unknown here, so its run cannot be compared.
       const bool reads_run = !config.dataset.path.empty() && !keys.ignores("unknown");
