@@ -94,12 +94,23 @@ double scoring_flops(const FinetuneConfig& config, const Model& model, DataLoade
   return passes * steps * forward_flops(model, mean_of_first_steps(*validation));
 }
 
+// The model and its base both answer the general questions and a few prompts of the data.
+double answering_flops(const FinetuneConfig& config, const Model& model) {
+  constexpr StepSize kGeneralQuestions = {.microbatches = 16, .rows = 40, .tokens = 1200, .targets = 300};
+  const double questions = config.eval.enable && config.eval.general_questions ? forward_flops(model, kGeneralQuestions) : 0;
+  const auto rows = static_cast<double>(config.result.answers);
+  const double length = rows > 0 ? static_cast<double>(config.result.answer_tokens) / 2 : 0;
+  const StepSize answers{.microbatches = length, .rows = rows, .tokens = rows * length, .targets = rows * length};
+  return 2 * (questions + forward_flops(model, answers));
+}
+
 }  // namespace
 
 double estimate_finetune_seconds(const FinetuneConfig& config, const FinetuneModels& models, const DataLoaders& loaders,
                                  const RunPlace& place, std::int64_t steps) {
   const double training = static_cast<double>(steps) * step_flops(config, models, mean_of_first_steps(loaders.training()));
-  const double flops = training + scoring_flops(config, *models.trained, loaders.validation());
+  const double flops =
+      training + scoring_flops(config, *models.trained, loaders.validation()) + answering_flops(config, *models.trained);
   const auto sharing_ranks = static_cast<double>(config.parallelism.model_parallel_size());
   return flops / sharing_ranks / estimate_training_flops(*models.trained, place.device);
 }

@@ -75,7 +75,7 @@ StepParts time_steps(Model& model, const PretrainConfig& config, at::Device devi
   time_one();
   std::vector<StepParts> steps;
   const double end = monotonic_seconds() + seconds;
-  while (steps.empty() || monotonic_seconds() < end) {
+  while (steps.size() < 3 || monotonic_seconds() < end) {
     steps.push_back(time_one());
   }
   std::ranges::sort(steps, {}, [](const StepParts& step) { return step.microbatch + step.update; });
