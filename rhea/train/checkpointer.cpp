@@ -172,6 +172,17 @@ void Checkpointer::add_file(const std::string& name, std::string contents) {
   text_.files[name] = std::move(contents);
 }
 
+void Checkpointer::correct_setting(const std::string& name, const std::string& value, const std::string& config_toml) {
+  folder_.spec().derived[name] = value;
+  text_.config_toml = config_toml;
+  add_file(kRunSpecName, run_spec_json(spec()));
+  if (folder_.is_writer()) {
+    const fs::path folder = config_.job.dump_folder;
+    retry_storage([&] { write_file_atomically(folder / "config.toml", config_toml); });
+    retry_storage([&] { write_file_atomically(folder / kRunSpecName, run_spec_json(spec())); });
+  }
+}
+
 std::shared_ptr<ProcessGroup> Checkpointer::writers(const std::string& name) const {
   if (layout_.is_sharded()) {
     return world_.ranks().background_group(name);

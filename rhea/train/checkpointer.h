@@ -57,6 +57,9 @@ class Checkpointer {
   // Adds a file to every checkpoint from now on.
   void add_file(const std::string& name, std::string contents);
 
+  // Internal: replaces a derived setting in the run's folder, and in every checkpoint from now on.
+  void correct_setting(const std::string& name, const std::string& value, const std::string& config_toml);
+
   // Sets how long save_if_due() waits before it retries a failed save.
   void set_retry_pause(std::chrono::milliseconds pause) { retry_pause_ = pause; }
 

@@ -7,10 +7,12 @@ import pathlib
 import random
 import re
 import signal
+import subprocess
+import time
 import tomllib
 
 import pytest
-from program import BIN, WORDS, metrics, rhea, signal_after_step, tensors
+from program import BIN, WORDS, metrics, rhea, signal_after_step, tensors, wait_until_step
 from tiny_base import exported, make_base, require_error, same_weights, warnings_of
 
 AUTO = ["pretrain", "--config", "llama3/auto", "dataset.path=book.txt", "metrics.final_sample_tokens=0"]
@@ -73,6 +75,23 @@ def test_a_budget_of_seconds_resumes_bitwise_and_its_config_repeats_the_run():
     assert last_weights("run")
     assert last_weights("run") == last_weights("again")
     assert "nothing to do" in rhea(*command).stderr
+
+
+@pytest.mark.timing
+def test_a_run_that_is_slower_than_it_measured_corrects_its_steps_and_still_repeats():
+    write_text("book.txt", 100000)
+    command = [BIN / "rhea", *AUTO, "training.max_seconds=20", "job.dump_folder=run", "metrics.log_freq=1"]
+    with subprocess.Popen(command, stderr=subprocess.DEVNULL) as process:
+        wait_until_step(process, "run", 12)
+        planned = saved("run")["training"]["steps"]
+        process.send_signal(signal.SIGSTOP)
+        time.sleep(4)
+        process.send_signal(signal.SIGCONT)
+    assert process.returncode == 0
+    assert saved("run")["training"]["steps"] < planned
+    rhea("pretrain", "--config", "run/config.toml", "job.dump_folder=again")
+    assert last_weights("run")
+    assert last_weights("run") == last_weights("again")
 
 
 def test_ranks_choose_alike_and_measure_what_one_does():

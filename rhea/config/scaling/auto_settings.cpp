@@ -173,7 +173,7 @@ class RunChooser {
         break;
       }
       const double duration = seconds * std::min(1.0, limits_.lowest() * step_work / work);  // another limit may come first
-      steps = kTrainingFraction * seconds / facts_->measure_step_seconds(std::clamp(duration / 30, 0.1, 10.0));
+      steps = kTrainingFraction * seconds / facts_->measure_step_seconds(std::clamp(duration / 60, 0.1, 10.0));
       timed_step_work = step_work;
       work = steps * step_work;
     }

@@ -121,7 +121,11 @@ void resolve_finetune(FinetuneConfig& config, const KeyTable& keys, const RunPla
 void resolve_pretraining(PretrainConfig& config, const KeyTable& keys, const RunPlace* place) {
   if (has_auto_flavor(config)) {
     const RunPlace own = place != nullptr ? *place : place_of_this_process(config);
-    choose_auto_settings(config, keys, find_loaded_run(config), auto_facts(config, own));
+    LoadedRun loaded = find_loaded_run(config);
+    if (auto latest = loaded.resumes ? find_saved_run(config.job, config.job.dump_folder) : nullptr) {
+      loaded.spec = std::move(latest);  // the run may have corrected its steps since its last checkpoint
+    }
+    choose_auto_settings(config, keys, loaded, auto_facts(config, own));
   }
   config.model.config = configured_json(config.model);
 }

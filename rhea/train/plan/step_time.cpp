@@ -103,10 +103,15 @@ double measure_cpu_peak(at::ScalarType dtype, bool is_int16, bool is_int8) {
 double estimate_training_flops(const Model& shapes, at::Device device) {
   constexpr double kCpuUtilization = 0.6;
   constexpr double kGpuUtilization = 0.5;
+  constexpr int kMeasurements = 4;
   if (!device.is_cpu()) {
     return kGpuUtilization * ops::measure_gemm_peak(device, shapes.compute_dtype());
   }
-  return kCpuUtilization * measure_cpu_peak(shapes.compute_dtype(), uses_int16_matmuls(shapes), trains_in_int8(shapes));
+  double peak = 0;
+  for (int i = 0; i < kMeasurements; ++i) {  // other processes can only lower it
+    peak = std::max(peak, measure_cpu_peak(shapes.compute_dtype(), uses_int16_matmuls(shapes), trains_in_int8(shapes)));
+  }
+  return kCpuUtilization * peak;
 }
 
 double pretraining_step_seconds(const PretrainConfig& config, const RunPlace& place, double seconds) {

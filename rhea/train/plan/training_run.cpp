@@ -8,6 +8,7 @@
 #include "rhea/core/stop_signal.h"
 #include "rhea/pretrained/result_step.h"
 #include "rhea/train/losses.h"
+#include "rhea/train/pretraining/timed_steps.h"
 #include "rhea/train/run_length.h"
 
 #include <ATen/ops/from_blob.h>
@@ -193,6 +194,7 @@ std::optional<std::vector<Batch>> begin_step(TrainingRun& run, LrSchedule& sched
     fail("the recipe has not called end_step() after run_optimizer_step(), so no step would be counted or saved");
   }
   if (++run.batches_of_step_ == 1) {
+    correct_timed_steps(run.context_, run.budget_, schedule);
     return begin_step(run.context_, schedule);
   }
   LrSchedule unplanned({.warmup_steps = 0, .follows_run = false}, /*total_steps=*/1);  // the first call has timed this step

@@ -45,21 +45,6 @@ void save_best_weights(RunContext& run) {
   }
 }
 
-// Of a mixture, over the corpus that is repeated most; 0 for a stream.
-double count_passes(const DataLoader& loader, std::int64_t tokens) {
-  const DataLoaderOptions& options = loader.options();
-  const std::int64_t framing = (options.bos_id ? 1 : 0) + (options.eos_id ? 1 : 0);
-  const double all_weights = std::reduce(options.weights.begin(), options.weights.end());
-  double most = 0;
-  for (std::size_t i = 0; i < loader.corpora().size(); ++i) {
-    const CorpusSplit split(loader.corpora()[i], options);
-    const double part = options.weights.empty() ? 1 : options.weights[i] / all_weights;
-    const auto size = static_cast<double>(split.num_tokens() + (framing * split.num_documents()));
-    most = std::max(most, part * static_cast<double>(tokens) / size);
-  }
-  return most;
-}
-
 std::string score_text(const ValidationPoint& point) {
   return point.bits_per_byte ? fmt::format("{:.3f} bits per byte", *point.bits_per_byte) : fmt::format("{:.3f}", point.loss);
 }
@@ -105,6 +90,20 @@ void log_bits_per_byte(const RunContext& run, std::span<const ValidationPoint> h
 }
 
 }  // namespace
+
+double count_passes(const DataLoader& loader, std::int64_t tokens) {
+  const DataLoaderOptions& options = loader.options();
+  const std::int64_t framing = (options.bos_id ? 1 : 0) + (options.eos_id ? 1 : 0);
+  const double all_weights = std::reduce(options.weights.begin(), options.weights.end());
+  double most = 0;
+  for (std::size_t i = 0; i < loader.corpora().size(); ++i) {
+    const CorpusSplit split(loader.corpora()[i], options);
+    const double part = options.weights.empty() ? 1 : options.weights[i] / all_weights;
+    const auto size = static_cast<double>(split.num_tokens() + (framing * split.num_documents()));
+    most = std::max(most, part * static_cast<double>(tokens) / size);
+  }
+  return most;
+}
 
 void note_pretraining_validation(RunContext& run, const ValidationResult& result) {
   if (run.world.rank() == 0 && run.log.held_out_text() == nullptr && result.metrics.empty()) {
