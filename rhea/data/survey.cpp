@@ -102,7 +102,7 @@ std::vector<std::vector<std::string>> paths_of_corpora(const DatasetConfig& data
 
 }  // namespace
 
-void plan_passages(DatasetConfig& dataset, std::int64_t seq_len, bool cuts_any_large_file) {
+void plan_passages(DatasetConfig& dataset, bool cuts_any_large_file) {
   DatasetSpec spec = spec_of(dataset);
   if (spec.is_resumed || spec.format != DataFormat::kText || !dataset.document_start.empty()) {
     return;
@@ -112,8 +112,7 @@ void plan_passages(DatasetConfig& dataset, std::int64_t seq_len, bool cuts_any_l
     const std::uint64_t bytes = total_bytes(files);
     const auto is_large = [bytes](const SourceFile& file) { return needs_passages(file, bytes); };
     if ((files.size() == 1 || cuts_any_large_file) && std::ranges::any_of(files, is_large)) {
-      const std::int64_t size = choose_passage_bytes(bytes, seq_len);
-      spec.passage_bytes = spec.passage_bytes > 0 ? std::min(spec.passage_bytes, size) : size;
+      spec.passage_bytes = std::max(spec.passage_bytes, choose_passage_bytes(bytes));  // smaller corpora get smaller ones
     }
   }
   set_spec(dataset, std::move(spec));

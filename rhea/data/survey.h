@@ -14,6 +14,6 @@ void survey_dataset(DatasetConfig& dataset);
 
 // Decides whether a new run that holds out text cuts its files into passages. It does if a corpus is one text file, which could
 // not be divided otherwise, and with `cuts_any_large_file` if any file would be a large part of either split.
-void plan_passages(DatasetConfig& dataset, std::int64_t seq_len, bool cuts_any_large_file);
+void plan_passages(DatasetConfig& dataset, bool cuts_any_large_file);
 
 }  // namespace rhea

@@ -3,6 +3,8 @@
 #include "rhea/core/storage.h"
 #include "rhea/metrics/run_files.h"
 
+#include <cmath>
+
 namespace rhea {
 
 std::vector<ValidationPoint> read_validations(const std::filesystem::path& run) {
@@ -25,10 +27,16 @@ std::vector<ValidationPoint> read_validations(const std::filesystem::path& run) 
   return history;
 }
 
+bool has_same_set(const ValidationPoint& a, const ValidationPoint& b) {
+  const double one = a.bits_per_byte.value_or(a.loss) * b.loss;
+  const double other = b.bits_per_byte.value_or(b.loss) * a.loss;
+  return a.tokens == b.tokens && std::abs(one - other) <= 1e-9 * one;
+}
+
 ValidationPoint best_validation(std::span<const ValidationPoint> history) {
   ValidationPoint best = history.back();
   for (auto point = history.rbegin(); point != history.rend(); ++point) {
-    if (point->tokens == best.tokens && point->loss < best.loss) {
+    if (has_same_set(*point, best) && point->loss < best.loss) {
       best = *point;
     }
   }

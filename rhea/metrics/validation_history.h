@@ -19,8 +19,10 @@ struct ValidationPoint {
 // `run` is a run's folder or its metrics.jsonl. Skips broken lines and losses that are not finite; a missing file has none.
 std::vector<ValidationPoint> read_validations(const std::filesystem::path& run);
 
-// Returns the validation with the lowest loss among those on as many tokens as the last: a resume may have changed the set. Of
-// equals, the latest wins. There must be one.
+// A resume may change the validation set. It is known by the numbers of its tokens and its bytes.
+bool has_same_set(const ValidationPoint& a, const ValidationPoint& b);
+
+// Returns the validation with the lowest loss among those on the set of the last. Of equals, the latest wins. There must be one.
 ValidationPoint best_validation(std::span<const ValidationPoint> history);
 
 }  // namespace rhea

@@ -51,26 +51,6 @@ std::string checkpoint_folder_name(const fs::path& run) {
   return fs::exists(config) ? read_run_config(config).checkpoint.folder : CheckpointConfig().folder;
 }
 
-// A run that was killed may have validated beyond its newest checkpoint.
-fs::path best_or_newest(const fs::path& run, const fs::path& newest) {
-  if (list_steps(run / kBestFolderName).empty()) {
-    return newest;
-  }
-  const std::int64_t newest_step = step_of(newest.filename().string()).value_or(0);
-  std::vector<ValidationPoint> history = read_validations(run);
-  std::erase_if(history, [newest_step](const ValidationPoint& point) { return point.step > newest_step; });
-  if (history.empty() || best_validation(history).step == history.back().step) {
-    return newest;
-  }
-  const std::int64_t step = best_validation(history).step;
-  const fs::path best = run / kBestFolderName / step_folder_name(step);
-  if (!why_incomplete(best).empty()) {
-    log_warning("the best weights of {}, of step {}, are missing: using its last ones", run.string(), step);
-    return newest;
-  }
-  return best;
-}
-
 }  // namespace
 
 PretrainConfig read_run_config(const fs::path& config_toml) {
@@ -106,6 +86,26 @@ fs::path tokenizer_of_checkpoint(const fs::path& checkpoint) {
 
 std::shared_ptr<const WeightSource> checkpoint_weights(const fs::path& checkpoint) {
   return std::make_shared<CheckpointWeights>(checkpoint);
+}
+
+// A run that was killed may have validated beyond its newest checkpoint.
+fs::path best_or_newest(const fs::path& run, const fs::path& newest) {
+  if (list_steps(run / kBestFolderName).empty()) {
+    return newest;
+  }
+  const std::int64_t newest_step = step_of(newest.filename().string()).value_or(0);
+  std::vector<ValidationPoint> history = read_validations(run);
+  std::erase_if(history, [newest_step](const ValidationPoint& point) { return point.step > newest_step; });
+  if (history.empty() || best_validation(history).step == history.back().step) {
+    return newest;
+  }
+  const std::int64_t step = best_validation(history).step;
+  const fs::path best = run / kBestFolderName / step_folder_name(step);
+  if (!why_incomplete(best).empty()) {
+    log_warning("the best weights of {}, of step {}, are missing: using its last ones", run.string(), step);
+    return newest;
+  }
+  return best;
 }
 
 bool is_run(const fs::path& path) {

@@ -24,9 +24,11 @@ std::filesystem::path tokenizer_of_checkpoint(const std::filesystem::path& check
 // Returns the model tensors of a checkpoint, which are read on first use.
 std::shared_ptr<const WeightSource> checkpoint_weights(const std::filesystem::path& checkpoint);
 
+// Returns the weights in a pre-training run's best/ if its later validations were worse, and else `newest`, its last checkpoint.
+std::filesystem::path best_or_newest(const std::filesystem::path& run, const std::filesystem::path& newest);
+
 bool is_run(const std::filesystem::path& path);
-// The newest complete checkpoint, or the weights in a run's best/ if its later validations were worse. Throws UsageError if there
-// is none.
+// Takes best_or_newest(). Throws UsageError if there is no complete checkpoint.
 Pretrained open_run(const std::filesystem::path& path);
 
 }  // namespace rhea

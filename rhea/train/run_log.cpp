@@ -342,8 +342,7 @@ void RunLog::log(const Progress& progress, const ValidationResult& validation) {
   metrics.memory_share = memory.share;
   metrics.seconds = progress.seconds;
   const DetailScope details(is_step_line_detail(config_, !metrics.named.empty()));
-  const bool has_bytes = held_out_text_ != nullptr && held_out_text_->bytes > 0 && validation.metrics.empty();
-  logger_->log(metrics, has_bytes ? std::optional(held_out_text_->bits_per_byte(validation.loss)) : std::nullopt);
+  logger_->log(metrics, bits_per_byte_of(validation, held_out_text()));
   meter_.exclude(validation.seconds);
   if (validation.metrics.empty()) {  // else it is another objective, without a perplexity
     validation_loss_ = validation.loss;

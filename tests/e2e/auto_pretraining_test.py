@@ -135,6 +135,20 @@ def test_a_run_that_overfits_warns_and_is_used_with_its_best_weights():
     assert best < 150
     assert same_weights(exported(".", "run"), exported(".", f"run/best/step-{best}"))
     assert not same_weights(exported(".", "run"), exported(".", "run/checkpoint/step-150"))
+    child = rhea(*AUTO, "training.steps=1", "checkpoint.initial_load_path=run", "job.dump_folder=child")
+    assert f"started from run/best/step-{best}" in child.stderr
+    assert warnings_of(child, "in other passages")
+    write_text("third.txt", 60, seed=2)
+    assert warnings_of(rhea("resume", "run", "training.steps=160", "validation.path=third.txt"), "chosen anew")
+    assert tensors(f"run/best/step-{best}")
+
+
+def test_a_resume_takes_a_budget_in_another_unit():
+    rhea(*AUTO, "training.max_tokens=2000", "job.dump_folder=run")
+    rhea("resume", "run", "training.steps=9")
+    assert validations("run")[-1]["step"] == 9
+    rhea("resume", "run", "training.max_seconds=3600")
+    assert validations("run")[-1]["step"] > 50
 
 
 def test_many_passes_without_validation_warn():

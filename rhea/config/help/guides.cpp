@@ -55,7 +55,7 @@ void reject_pairs_and_prompts(RecipeGuide& guide) {
 
 RecipeGuide pretrain_guide() {
   RecipeGuide guide = guide_of<PretrainConfig>("pretrain");
-  guide.examples = {"--config llama3/small dataset.path=my_texts/ job.dump_folder=outputs/mine",
+  guide.examples = {"--config llama3/auto dataset.path=my_texts/ training.max_seconds=300",
                     "--config llama3/134M dataset.path=my_texts/ training.steps=5000"};
   guide.main_settings = {{"dataset.path", "required: files or folders of text, .jsonl or .parquet"},
                          kFolderNote,

@@ -7,7 +7,6 @@
 #include "rhea/config/spec/resolve.h"
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
-#include "rhea/core/printable.h"
 
 #include <fmt/ranges.h>
 
@@ -104,25 +103,16 @@ class RunChooser {
     }
   }
 
-  void follow_changed_budget(const RunSpec& saved) {
-    TrainingConfig before;
-    read_saved_config(before, saved);
-    TrainingConfig& training = config_->training;
-    const double seconds = static_cast<double>(saved.data.budget_milliseconds) / 1000;
-    double factor = 1;
-    if (seconds > 0 && training.max_seconds > 0) {
-      consume_seconds(*config_);
-      factor = static_cast<double>(spec_of(config_->dataset).budget_milliseconds) / 1000 / seconds;
-    } else if (before.max_tokens > 0 && training.max_tokens > 0) {
-      factor = static_cast<double>(training.max_tokens) / static_cast<double>(before.max_tokens);
+  // `saved_seconds` is the budget that the saved steps stand for, or 0.
+  void follow_changed_budget(double saved_steps, double saved_seconds) {
+    double steps = limits_.of_tokens();
+    if (const double seconds = config_->training.max_seconds; seconds > 0) {
+      steps = std::min(steps, saved_seconds > 0 ? std::ceil(saved_steps * seconds / saved_seconds) : steps_in(seconds, seconds));
     }
-    if (factor == 1) {
-      return;
-    }
-    const auto steps = static_cast<double>(before.steps);
-    const double useful = std::max(steps, std::floor(scaling::kMostPasses * steps_of_pass(*config_, shape_)));
-    training.steps = std::llround(std::min({std::ceil(factor * steps), useful, kMostSteps}));
-    if (factor * steps > useful) {
+    consume_seconds(*config_);
+    const double useful = std::max(saved_steps, std::floor(scaling::kMostPasses * steps_of_pass(*config_, shape_)));
+    config_->training.steps = std::llround(std::clamp(std::min(steps, useful), 1.0, kMostSteps));
+    if (steps > useful) {
       warn_of_small_corpus();
     }
   }
@@ -159,10 +149,15 @@ class RunChooser {
     return fit_shape_to_seconds(seconds);
   }
 
+  // Times the present shape, for a small part of the run's expected `duration`.
+  [[nodiscard]] double steps_in(double seconds, double duration) const {
+    constexpr double kTrainingFraction = 0.96;  // the rest goes to validation and checkpoints
+    return kTrainingFraction * seconds / facts_->measure_step_seconds(std::clamp(duration / 60, 0.1, 10.0));
+  }
+
   // The device's peak says little about a small model. So the shape is timed, and chosen again for that speed.
   double fit_shape_to_seconds(double seconds) {
     constexpr int kMostProbes = 3;
-    constexpr double kTrainingFraction = 0.96;  // the rest goes to validation and checkpoints
     double work = seconds * facts_->flops_per_second();
     double timed_step_work = 0;
     double steps = 0;
@@ -173,7 +168,7 @@ class RunChooser {
         break;
       }
       const double duration = seconds * std::min(1.0, limits_.lowest() * step_work / work);  // another limit may come first
-      steps = kTrainingFraction * seconds / facts_->measure_step_seconds(std::clamp(duration / 60, 0.1, 10.0));
+      steps = steps_in(seconds, duration);
       timed_step_work = step_work;
       work = steps * step_work;
     }
@@ -216,8 +211,8 @@ class RunChooser {
   }
 
   void warn_of_small_corpus() const {
-    log_warning("the run ends early, after about {} passes over {} bytes of text. A better model needs more text, not more time",
-                scaling::kMostPasses, with_thousands(std::llround(shape_.corpus_bytes)));
+    log_warning("the run ends early, because it would only memorize {}. A better model needs more text, not more time",
+                config_->dataset.weights.empty() ? "its text" : "the dataset that it repeats most (dataset.weights)");
   }
 
   PretrainConfig* config_;
@@ -227,18 +222,32 @@ class RunChooser {
   StepLimits limits_;
 };
 
+bool is_given_anew(const KeyTable& keys, std::string_view name) {
+  const Key& key = key_named(keys, name);
+  return key.is_given && origin_of(key) != ValueOrigin::kSavedRun;
+}
+
+// A new budget replaces the saved one, whatever their units.
 void resume_auto_run(PretrainConfig& config, const KeyTable& keys, const RunSpec& saved, const AutoFacts& facts) {
   keep_saved_values(keys, saved, kModelKeys);
   keep_saved_values(keys, saved, kTrainingKeys);
+  TrainingConfig before;
+  read_saved_config(before, saved);
   TrainingConfig& training = config.training;
-  if (training.max_seconds > 0 && std::llround(1000 * training.max_seconds) == saved.data.budget_milliseconds) {
+  const std::int64_t saved_milliseconds = saved.data.budget_milliseconds;
+  const bool has_new_seconds = training.max_seconds > 0 && training.max_seconds != before.max_seconds &&
+                               std::llround(1000 * training.max_seconds) != saved_milliseconds;
+  const bool has_new_tokens = training.max_tokens > 0 && training.max_tokens != before.max_tokens;
+  const bool has_steps = is_given_anew(keys, "training.steps");
+  if (!has_new_seconds && saved_milliseconds > 0) {
     training.max_seconds = 0;
   }
-  const Key& steps = key_named(keys, "training.steps");
-  const bool asks_for_steps = steps.is_given && origin_of(steps) != ValueOrigin::kSavedRun;
-  const bool has_other_tokens = std::to_string(training.max_tokens) != saved.setting("training.max_tokens");
-  if (!asks_for_steps && (training.max_seconds > 0 || has_other_tokens)) {
-    RunChooser(config, keys, facts).follow_changed_budget(saved);
+  if ((has_new_seconds || has_steps) && !is_given_anew(keys, "training.max_tokens")) {
+    training.max_tokens = 0;
+  }
+  if (!has_steps && (has_new_seconds || has_new_tokens)) {
+    const double seconds = static_cast<double>(saved_milliseconds) / 1000;
+    RunChooser(config, keys, facts).follow_changed_budget(static_cast<double>(before.steps), seconds);
   }
 }
 

@@ -1,6 +1,7 @@
 #include "rhea/data/files/expand_pattern.h"
 
 #include "rhea/core/error.h"
+#include "rhea/core/log.h"
 #include "rhea/core/storage.h"
 #include "rhea/data/files/working_folder.h"
 
@@ -38,32 +39,62 @@ std::string glob_escaped(const fs::path& folder) {
   return text;
 }
 
-bool is_left_out_by_double_star(const fs::path& folder) {
-  return is_written_by_runs(folder) || is_written_by_tools(folder);
-}
+// Lists each folder once, also if links lead to it. Those that are no links come first, so that they keep their own names.
+class FolderWalk {
+ public:
+  explicit FolderWalk(bool warns) : warns_(warns) {}
 
-// An empty path is the working directory.
-void add_with_subfolders(const fs::path& folder, std::vector<fs::path>& folders) {
-  folders.push_back(folder);
-  for (const fs::path& entry : glob_paths(fs::path(glob_escaped(folder)) / "*")) {
-    if (fs::is_directory(fs::symlink_status(entry)) && !is_left_out_by_double_star(entry)) {
-      add_with_subfolders(entry, folders);
+  // `head` has no **. An empty one is the working directory.
+  std::vector<fs::path> folders_at_and_below(const fs::path& head) {
+    for (const fs::path& top : head.empty() ? std::vector{head} : sorted_folders(head)) {
+      add(top);
+    }
+    while (!links_.empty()) {
+      add(links_.extract(links_.begin()).value());
+    }
+    return std::move(folders_);
+  }
+
+ private:
+  static std::vector<fs::path> sorted_folders(const fs::path& pattern) {
+    std::vector<fs::path> folders = glob_paths(pattern);
+    std::erase_if(folders, [](const fs::path& path) { return !fs::is_directory(path); });
+    std::ranges::sort(folders);
+    return folders;
+  }
+
+  void add(const fs::path& folder) {
+    if (!seen_.insert(fs::canonical(folder / ".")).second) {
+      return;
+    }
+    folders_.push_back(folder);
+    for (const fs::path& entry : sorted_folders(fs::path(glob_escaped(folder)) / "*")) {
+      if (is_left_out(entry)) {
+        continue;
+      }
+      if (fs::is_symlink(entry)) {
+        links_.insert(entry);
+      } else {
+        add(entry);
+      }
     }
   }
-}
 
-// `head` has no **.
-std::vector<fs::path> folders_at_and_below(const fs::path& head) {
-  std::vector<fs::path> folders;
-  for (const fs::path& top : head.empty() ? std::vector{head} : glob_paths(head)) {
-    if (top.empty() || fs::is_directory(top)) {
-      add_with_subfolders(top, folders);
+  [[nodiscard]] bool is_left_out(const fs::path& folder) const {
+    const bool is_generated = is_written_by_tools(folder);
+    if (is_generated && warns_ && folder.filename() != "__pycache__") {
+      log_warning("** does not enter {}, which has generated files", folder.string());
     }
+    return is_generated || is_written_by_runs(folder);
   }
-  return folders;
-}
 
-std::vector<fs::path> expand_double_stars(const fs::path& pattern) {
+  bool warns_;
+  std::vector<fs::path> folders_;
+  std::set<fs::path> seen_;
+  std::set<fs::path> links_;  // still to be entered
+};
+
+std::vector<fs::path> expand_double_stars(const fs::path& pattern, bool warns) {
   const auto stars = std::ranges::find(pattern, "**");
   if (stars == pattern.end()) {
     return glob_paths(pattern);
@@ -76,8 +107,8 @@ std::vector<fs::path> expand_double_stars(const fs::path& pattern) {
     return glob_paths(head.empty() ? "." : head);  // a folder stands for all that is below it
   }
   std::vector<fs::path> paths;
-  for (const fs::path& folder : folders_at_and_below(head)) {
-    std::ranges::move(expand_double_stars(glob_escaped(folder) / tail), std::back_inserter(paths));
+  for (const fs::path& folder : FolderWalk(warns).folders_at_and_below(head)) {
+    std::ranges::move(expand_double_stars(glob_escaped(folder) / tail, warns), std::back_inserter(paths));
   }
   return paths;
 }
@@ -103,11 +134,11 @@ bool is_written_by_runs(const fs::path& folder) {
          (fs::exists(folder / "config.toml") && fs::exists(folder / "metrics.jsonl"));
 }
 
-std::vector<fs::path> expand_pattern(const std::string& pattern, ReaderVersion version) {
+std::vector<fs::path> expand_pattern(const std::string& pattern, ReaderVersion version, bool warns) {
   if (version <= ReaderVersion::kVersion3) {
     return glob_paths(pattern);
   }
-  std::vector<fs::path> paths = expand_double_stars(pattern);
+  std::vector<fs::path> paths = expand_double_stars(pattern, warns);
   remove_nested_matches(paths);
   return paths;
 }

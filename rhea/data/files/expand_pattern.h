@@ -6,8 +6,8 @@
 namespace rhea {
 
 // Returns them in no order. A part of the path that is ** stands for any number of folders, also none. It does not enter hidden
-// folders, links, or what runs and tools have written.
-std::vector<std::filesystem::path> expand_pattern(const std::string& pattern, ReaderVersion version);
+// folders, or what runs and tools have written. With `warns`, it names those of tools.
+std::vector<std::filesystem::path> expand_pattern(const std::string& pattern, ReaderVersion version, bool warns);
 
 // Runs may write beside the data that they read: their folders, and caches.
 bool is_written_by_runs(const std::filesystem::path& folder);

@@ -176,7 +176,7 @@ std::vector<fs::path> expand(const std::string& path, FolderSelection& selection
   }
   std::vector<fs::path> found = {path};
   if (!fs::exists(path)) {
-    found = expand_pattern(path, selection.version);
+    found = expand_pattern(path, selection.version, selection.names_stray_files && log_rank() == 0);
     std::erase_if(found, skips_unfinished);
   }
   sort_files(found);

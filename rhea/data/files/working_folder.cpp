@@ -48,7 +48,8 @@ bool is_binary_file(const fs::path& file) {
 
 bool is_generated_file(const fs::path& file) {
   const std::string name = file.filename().string();
-  constexpr auto kEndings = std::to_array<std::string_view>({".lock", "-lock.json", "-lock.yaml", ".min.js", ".min.css", ".pyc"});
+  constexpr auto kEndings = std::to_array<std::string_view>(
+      {".lock", "-lock.json", "-lock.yaml", ".min.js", ".min.css", ".pyc", ".gguf", ".Modelfile", "~"});
   return name == "go.sum" || std::ranges::any_of(kEndings, [&name](std::string_view ending) { return name.ends_with(ending); });
 }
 
@@ -123,11 +124,19 @@ struct FolderContents {
   }
 };
 
-bool has_splits_of_texts(const DatasetRoot& root, const FolderFiles& texts) {
-  const auto is_of_split = [&root](const fs::path& file) {
-    return has_data_format(file) && !split_of(file.lexically_relative(root.path)).empty();
-  };
-  return 2 * std::ranges::count_if(texts, is_of_split) > std::ssize(texts);
+// Source files and settings are called "train" or "test" too, and are no splits.
+bool has_split_files(const DatasetRoot& root, const FolderContents& contents) {
+  std::multiset<std::string> splits;
+  for (const FolderFiles* files : {&contents.texts, &contents.records}) {
+    for (const fs::path& file : *files) {
+      const std::string split = has_data_format(file) ? split_of(file.lexically_relative(root.path)) : "";
+      if (!split.empty() && !is_json_settings(file)) {
+        splits.insert(split);
+      }
+    }
+  }
+  const std::size_t training = splits.count("train");
+  return (training > 0 && training < splits.size()) || 2 * splits.size() > contents.texts.size();
 }
 
 bool is_dataset_tooling(const fs::path& file) {
@@ -153,8 +162,8 @@ bool has_records_to_train_on(const DatasetRoot& root, const FolderContents& cont
 
 bool may_be_dataset(const DatasetRoot& root, const FolderContents& contents, const std::string& text_field) {
   const bool is_saved_dataset = fs::exists(root.path / "dataset_dict.json") || fs::exists(root.path / "dataset_info.json");
-  return is_saved_dataset || 3 * contents.unsupported.size() >= contents.texts.size() ||
-         has_splits_of_texts(root, contents.texts) || has_records_to_train_on(root, contents, text_field);
+  return is_saved_dataset || 3 * contents.unsupported.size() >= contents.texts.size() || has_split_files(root, contents) ||
+         has_records_to_train_on(root, contents, text_field);
 }
 
 void move_files_if(FolderFiles& from, FolderFiles& to, const std::function<bool(const fs::path&)>& is_moved) {
@@ -217,7 +226,7 @@ void warn_of_dominating_file(std::span<const SourceFile> files) {
   const double part = static_cast<double>(largest.size) / static_cast<double>(total_bytes(files));
   if (largest.kind == SourceKind::kText && part > kLargePart) {
     log_warning(
-        "{} has {:.0f} % of the bytes of all {} files. To leave it out, name the others with patterns such as 'src/**/*.py'",
+        "{} has {:.0f} % of the bytes of all {} files. If it is no text to learn, move it away or name the others with patterns",
         largest.path.string(), 100 * part, files.size());
   }
 }

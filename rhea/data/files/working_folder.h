@@ -14,7 +14,7 @@ namespace rhea {
 //   - its files of records, not counting settings, are at least as many as its texts;
 //   - it has chats, or records with only scripts beside them, outside folders such as tests/;
 //   - documents, archives or shards of tokens make up a quarter of it;
-//   - most of its texts are not source code, and have the name of a split.
+//   - its texts or records, not counting source code, form a train split and another, or mostly belong to splits.
 std::optional<std::vector<std::filesystem::path>> files_of_working_folder(const DatasetRoot& root,
                                                                           const std::vector<std::filesystem::path>& files,
                                                                           const std::string& text_field, bool warns);

@@ -102,7 +102,7 @@ void CorpusSplit::divide() {
   count_documents();
   if (split_ != Split::kAll && (num_documents_ == 0 || num_documents_ == corpus_->num_documents())) {
     fail_usage(
-        "{}: cannot divide {} documents into a part for training and a part for validation (validation.share = {}). Use more "
+        "{}: cannot divide {} documents into a part for training and a part for validation (validation.share = {:.3g}). Use more "
         "documents, set validation.path, or train without validation: validation.enable=false",
         corpus_->name(), corpus_->num_documents(), share_);
   }

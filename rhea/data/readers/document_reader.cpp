@@ -2,6 +2,7 @@
 
 #include "rhea/data/readers/passages.h"
 
+#include <algorithm>
 #include <vector>
 
 namespace rhea {
@@ -23,7 +24,7 @@ class FilesReader : public DocumentReader {
       const SourceFile& file = files_[opened_++];
       reader_ = is_records(file.kind) ? open_text_field(file, options_, version_) : open_text(file, options_.document_start);
       if (passage_bytes_ > 0 && options_.document_start.empty() && needs_passages(file, corpus_bytes_)) {
-        reader_ = cut_into_passages(std::move(reader_), passage_bytes_);
+        reader_ = cut_into_passages(std::move(reader_), std::min(passage_bytes_, choose_passage_bytes(corpus_bytes_)));
       }
     }
     return true;

@@ -64,13 +64,13 @@ bool needs_passages(const SourceFile& file, std::uint64_t corpus_bytes) {
   return file.kind == SourceKind::kText && 100 * file.size > corpus_bytes;
 }
 
-std::int64_t choose_passage_bytes(std::uint64_t corpus_bytes, std::int64_t seq_len) {
+std::int64_t choose_passage_bytes(std::uint64_t corpus_bytes) {
   constexpr std::int64_t kFewestPassages = 20;
+  constexpr std::int64_t kMostPassages = 2000;
   constexpr std::int64_t kShortest = 64;
   constexpr std::int64_t kUsual = 4096;
-  constexpr std::int64_t kBytesOfFourTokens = 16;
-  const std::int64_t wanted = std::max(kUsual, kBytesOfFourTokens * seq_len);
-  return std::clamp(static_cast<std::int64_t>(corpus_bytes) / kFewestPassages, kShortest, wanted);
+  const auto bytes = static_cast<std::int64_t>(corpus_bytes);
+  return std::clamp(bytes / kFewestPassages, kShortest, std::max(kUsual, bytes / kMostPassages));
 }
 
 std::uint64_t total_bytes(std::span<const SourceFile> files) {

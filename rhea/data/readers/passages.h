@@ -16,8 +16,8 @@ std::unique_ptr<DocumentReader> cut_into_passages(std::unique_ptr<DocumentReader
 // Tells whether this file of a corpus of `corpus_bytes` is cut.
 bool needs_passages(const SourceFile& file, std::uint64_t corpus_bytes);
 
-// Returns the size of passages that give enough documents, and that fill several sequences if the corpus allows.
-std::int64_t choose_passage_bytes(std::uint64_t corpus_bytes, std::int64_t seq_len);
+// Returns a size that gives enough documents. It depends on nothing else, so that all runs on a corpus hold out the same text.
+std::int64_t choose_passage_bytes(std::uint64_t corpus_bytes);
 
 std::uint64_t total_bytes(std::span<const SourceFile> files);
 

@@ -153,7 +153,7 @@ void resolve_run(KeyTable& keys, const RunPlace* place) {
     resolve_pretraining(*pretrain, keys, place);
   }
   if (config != nullptr && holds_out_examples(config->validation)) {
-    plan_passages(config->dataset, config->training.seq_len, /*cuts_any_large_file=*/has_auto_flavor(*config));
+    plan_passages(config->dataset, /*cuts_any_large_file=*/has_auto_flavor(*config));
   }
 }
 

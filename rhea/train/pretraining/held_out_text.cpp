@@ -3,6 +3,7 @@
 #include "rhea/core/error.h"
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/tokenizers/tokenizer.h"
+#include "rhea/train/validate.h"
 
 #include <zstd.h>
 
@@ -44,8 +45,11 @@ std::vector<std::int32_t> targets_of_all_ranks(const DataLoader& validation, std
 
 }  // namespace
 
-double HeldOutText::bits_per_byte(double loss) const {
-  return loss * static_cast<double>(targets) / std::numbers::ln2 / static_cast<double>(bytes);
+std::optional<double> bits_per_byte_of(const ValidationResult& result, const HeldOutText* text) {
+  if (text == nullptr || text->bytes == 0 || !result.metrics.empty()) {
+    return std::nullopt;
+  }
+  return result.loss * static_cast<double>(text->targets) / std::numbers::ln2 / static_cast<double>(text->bytes);
 }
 
 HeldOutText measure_held_out_text(const DataLoader& validation, std::int64_t max_steps, const Tokenizer& tokenizer) {

@@ -1,7 +1,9 @@
 #include "rhea/train/pretraining/pretraining_report.h"
 
+#include "rhea/checkpoint/step_folders.h"
 #include "rhea/config/pretrain_config.h"
 #include "rhea/config/scaling/auto_settings.h"
+#include "rhea/core/files.h"
 #include "rhea/core/log.h"
 #include "rhea/core/printable.h"
 #include "rhea/core/storage.h"
@@ -27,10 +29,27 @@ bool keeps_best_weights(const TrainConfig& config) {
   return has_auto_flavor(config) && config.checkpoint.enable;
 }
 
+// They have no score on the new set, and may well be better on it.
+void keep_best_of_earlier_set(const std::filesystem::path& run, std::span<const ValidationPoint> history) {
+  const std::filesystem::path weights = run / kBestFolderName / step_folder_name(best_validation(history).step);
+  if (path_exists(weights)) {
+    write_file_atomically(keep_marker(weights), "");
+    log_warning("the validation text has changed, so the best weights are chosen anew. The earlier ones stay in {}",
+                weights.string());
+  }
+}
+
 bool is_lowest_loss(const RunContext& run, const ValidationResult& result) {
   std::vector<ValidationPoint> history = read_validations(run.config.job.dump_folder);
-  history.push_back({.step = run.state.progress.step, .loss = result.loss, .tokens = result.targets});
-  return best_validation(history).step == run.state.progress.step;
+  const ValidationPoint now{.step = run.state.progress.step,
+                            .loss = result.loss,
+                            .tokens = result.targets,
+                            .bits_per_byte = bits_per_byte_of(result, run.log.held_out_text())};
+  if (!history.empty() && !has_same_set(history.back(), now)) {
+    keep_best_of_earlier_set(run.config.job.dump_folder, history);
+  }
+  history.push_back(now);
+  return best_validation(history).step == now.step;
 }
 
 // The run's checkpoints do not depend on it.

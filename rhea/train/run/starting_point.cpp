@@ -4,6 +4,7 @@
 #include "rhea/config/finetune_recipes.h"
 #include "rhea/config/recipe_name.h"
 #include "rhea/config/run_config.h"
+#include "rhea/config/scaling/auto_settings.h"
 #include "rhea/config/spec/run_spec.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
@@ -15,6 +16,7 @@
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/pretrained/provenance.h"
 #include "rhea/pretrained/result_step.h"
+#include "rhea/pretrained/run_checkpoint.h"
 #include "rhea/train/build.h"
 #include "rhea/train/run/first_rank.h"
 #include "rhea/train/run/verify_checkpoints.h"
@@ -96,11 +98,12 @@ bool is_published_model(const fs::path& path) {
 }
 
 // Resolves checkpoint.initial_load_path on rank 0, because the search looks at every file of a checkpoint.
-fs::path resolve_initial_checkpoint(const CheckpointConfig& config, const World& world) {
+fs::path resolve_initial_checkpoint(const CheckpointConfig& config, const World& world, bool takes_best) {
   const std::string& path = config.initial_load_path;
   const std::string suffix = on_first_rank(world, [&] {
     try {
-      return resolve_checkpoint(path, config.folder).string().substr(path.size());
+      const fs::path newest = resolve_checkpoint(path, config.folder);
+      return (takes_best ? best_or_newest(path, newest) : newest).string().substr(path.size());
     } catch (const UsageError&) {
       return std::string();  // every rank throws it below
     }
@@ -230,7 +233,8 @@ StartingPoint RunFolder::find_initial_start() const {
         "rhea finetune model.path={0} dataset.path=TEXT adapter.kind=none",
         path);
   }
-  const fs::path checkpoint = resolve_initial_checkpoint(config_.checkpoint, world_);
+  const bool takes_best = has_auto_flavor(config_) && config_.checkpoint.initial_load_model_only;
+  const fs::path checkpoint = resolve_initial_checkpoint(config_.checkpoint, world_, takes_best);
   require_same_model_(*read_initial_config(checkpoint), path, "choose that model, or leave out checkpoint.initial_load_path");
   start.checkpoints = {checkpoint};
   start.model_only = config_.checkpoint.initial_load_model_only;

@@ -107,6 +107,9 @@ TEST(AutoSettings, AResumeKeepsTheChoicesAndFollowsTheBudget) {
 
   const AutoRun by_tokens({"training.max_tokens=200000"});
   EXPECT_GE(AutoRun({"training.max_tokens=500000"}, 8e6, by_tokens.saved()).tokens(), 500000);
+  EXPECT_GE(AutoRun({"training.max_tokens=900000"}, 8e6, first.saved()).tokens(), 900000);
+  const AutoRun then_timed({"training.max_seconds=60"}, 8e6, by_tokens.saved());
+  EXPECT_NEAR(static_cast<double>(then_timed.config.training.steps) * then_timed.step_seconds(), 60, 3);
 }
 
 TEST(AutoSettings, AChildHasTheShapeOfItsParent) {

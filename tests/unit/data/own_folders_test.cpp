@@ -36,6 +36,11 @@ TEST_F(OwnFolder, DoubleStarMatchesAtEveryDepthOnce) {
   write_files({"n/1.md", "n/a/2.md", "n/a/b[1]/3.md", "n/a/4.txt", "n/.git/5.md", "n/node_modules/x/6.md", "n/d.md/7.md"});
   std::filesystem::create_directory_symlink(folder_ / "n/a", folder_ / "n/link");
   EXPECT_EQ(found("n/**/*.md"), (Names{"n/1.md", "n/a/2.md", "n/a/b[1]/3.md", "n/d.md/7.md"}));
+  test::expect_has(log_, "does not enter*node_modules");
+  write_files({"m/1.md", "outside/2.md"});
+  std::filesystem::create_directory_symlink(folder_ / "outside", folder_ / "m/link");
+  std::filesystem::create_directory_symlink(folder_ / "m", folder_ / "outside/back");
+  EXPECT_EQ(found("m/**/*.md"), (Names{"m/1.md", "m/link/2.md"}));
   EXPECT_EQ(found("**/a/**/*.md"), (Names{"n/a/2.md", "n/a/b[1]/3.md"}));
   EXPECT_EQ(found("n/a/**"), (Names{"n/a/2.md", "n/a/4.txt", "n/a/b[1]/3.md"}));
   EXPECT_EQ(found("n/a/**/*.md", ReaderVersion::kVersion3), Names{"n/a/b[1]/3.md"});
@@ -57,7 +62,9 @@ TEST_F(OwnFolder, ADatasetBesideScriptsStaysADataset) {
   write_files({"d/a.py", "d/b.py", "d/run.sh", "c/1.md", "c/2.md", "c/3.md", "s/train/1.txt", "s/test/2.txt", "s/get.py"});
   write_files({"d/data/rows.csv"}, "subject,team\na,b\n");
   write_files({"c/chats.jsonl"}, "{\"prompt\": \"a\", \"completion\": \"b\"}\n");
-  for (const char* folder : {"d", "c", "s"}) {
+  write_files({"t/train.txt", "t/test.txt", "t/prepare.py", "t/README.md", "j/a.R", "j/b.R", "j/c.R", "j/d.R"});
+  write_files({"j/train.jsonl", "j/test.jsonl"}, "{\"text\": \"a\"}\n");
+  for (const char* folder : {"d", "c", "s", "t", "j"}) {
     EXPECT_EQ(found(folder), found(folder, ReaderVersion::kVersion3)) << folder;
   }
   EXPECT_EQ(found("d"), Names{"d/data/rows.csv"});
