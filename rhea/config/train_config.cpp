@@ -146,7 +146,8 @@ void DatasetConfig::declare(KeyTable& keys) {
            "cache holds the tokens of four",
            between(1, 1 << 20));
   keys.add(kForSameData, "reader_version", &reader_version,
-           "how files and values are read; a run keeps its version. 4: ** matches at every depth, and a folder of sources or "
+           "how files and values are read; a run keeps its version. 4: logged API calls are read as messages, ** matches at "
+           "every depth, and a folder of sources or "
            "notes is read as text; from 3: an empty split cell means train, and no held-out exchange is trained on; "
            "from 2: class labels as names, lists as responses, merged cells "
            "filled, tool calls converted, stray files skipped; 1: none of these, as in runs of earlier releases. "

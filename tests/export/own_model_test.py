@@ -1,4 +1,4 @@
-"""A model that was pre-trained and fine-tuned with the defaults gives the same greedy responses in llama.cpp as in `rhea chat`."""
+"""A model that was pre-trained and fine-tuned with the defaults responds in llama.cpp as in `rhea chat`."""
 
 import json
 import pathlib

@@ -11,7 +11,8 @@ class RecordReader;
 // kVersion1 reads class labels as numbers, JSON cells as text and stray files as documents. It leaves merged cells empty, takes
 // no list for a response, and converts no function-calling dataset.
 // kVersion2 leaves out a row whose split cell is empty, and knows a conversation only by its first prompt.
-// kVersion3 reads ** as *, and takes any folder for a published dataset (working_folder.h).
+// kVersion3 reads ** as *, takes any folder for a published dataset (working_folder.h), and reads no logs
+// (sample_formats/logs/).
 enum class ReaderVersion : std::uint8_t { kVersion1 = 1, kVersion2 = 2, kVersion3 = 3, kCurrent = 4 };
 
 // The public functions of these names use the current version.

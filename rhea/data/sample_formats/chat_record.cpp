@@ -8,6 +8,8 @@
 #include "rhea/data/sample_formats/blank_record.h"
 #include "rhea/data/sample_formats/column_advice.h"
 #include "rhea/data/sample_formats/gemini_record.h"
+#include "rhea/data/sample_formats/logs/api_bodies.h"
+#include "rhea/data/sample_formats/logs/logged_messages.h"
 #include "rhea/data/sample_formats/record_fields.h"
 #include "rhea/data/sample_formats/values/list_values.h"
 #include "rhea/data/sample_formats/values/tool_datasets.h"
@@ -85,10 +87,19 @@ std::string response_cell(const JsonView& record, const ChatSchema& schema, cons
   return value->items().empty() ? "" : field_text(record, field);
 }
 
+bool reads_logs(const ChatSchema& schema) {
+  return schema.version > ReaderVersion::kVersion3;
+}
+
 void append_prompt(const JsonView& record, const ChatSchema& schema, const ColumnMap& columns, const std::string& text,
-                   std::vector<jinja::Value>& messages) {
+                   ChatRecord& chat) {
   const JsonView field = field_at(record, schema.prompt);
-  if (is_list_prompt(record, schema.prompt)) {
+  std::vector<jinja::Value>& messages = chat.messages;
+  const bool may_be_request = reads_logs(schema) && field_text(record, schema.input).empty();
+  if (const std::optional<ChatRecord> request = may_be_request ? read_logged_request(field) : std::nullopt) {
+    messages.insert(messages.end(), request->messages.begin(), request->messages.end());
+    chat.tools = request->tools;
+  } else if (is_list_prompt(record, schema.prompt)) {
     messages.push_back(make_message("user", text));
   } else if (text_list(field).empty()) {
     append_turn(field, "user", text, messages, schema.version);
@@ -96,6 +107,44 @@ void append_prompt(const JsonView& record, const ChatSchema& schema, const Colum
     field.refuse("expected a text or messages, not a list of texts. If the whole list is the prompt, add {}",
                  whole_list_setting(columns, kMappedPromptNames, "prompt", schema.prompt));
   }
+}
+
+// Sets the chat's defect if the response is not to be trained on.
+void append_response(const JsonView& record, const ChatSchema& schema, const std::string& text, ChatRecord& chat) {
+  const JsonView field = field_at(record, schema.response);
+  const ChatRecord logged = reads_logs(schema) ? read_logged_response(field) : ChatRecord();
+  if (!logged.defect.empty()) {
+    chat = logged;
+  } else if (!logged.messages.empty()) {
+    chat.messages.insert(chat.messages.end(), logged.messages.begin(), logged.messages.end());
+  } else if (text_list(field).empty() && !is_list_response(record, schema.response, schema.version)) {
+    append_turn(field, "assistant", text, chat.messages, schema.version);
+  } else {
+    chat.messages.push_back(make_message("assistant", text));
+  }
+}
+
+// Responses inside a prompt are context.
+void mask_prompt(std::span<jinja::Value> messages) {
+  for (jinja::Value& message : messages) {
+    message = with_field(message, "weight", 0);
+  }
+}
+
+// Messages that end without a response may have it in a field of its own. Then sets that field of the schema.
+void append_separate_response(const JsonView& record, const ColumnMap& columns, ChatSchema& schema, ChatRecord& chat) {
+  claim_field(record, schema, schema.response, std::array{columns.column_of("response")});
+  claim_field(record, schema, schema.response, kResponseNames);
+  if (schema.response.empty()) {
+    return;
+  }
+  const std::string response = response_cell(record, schema, columns, chat.warnings);
+  if (std::string defect = cell_defect("response", response); !defect.empty()) {
+    chat = {.defect = std::move(defect)};
+    return;
+  }
+  mask_prompt(chat.messages);
+  append_response(record, schema, response, chat);
 }
 
 ChatRecord read_exchange(const JsonView& record, const ChatSchema& schema, const ColumnMap& columns, bool reads_prompts) {
@@ -124,19 +173,14 @@ ChatRecord read_exchange(const JsonView& record, const ChatSchema& schema, const
     append_history(field_at(record, schema.history), chat.messages);
   }
   const std::size_t history = chat.messages.size();
-  append_prompt(record, schema, columns, prompt, chat.messages);
-  for (jinja::Value& message : std::span(chat.messages).subspan(history)) {
-    message = with_field(message, "weight", 0);  // responses inside a prompt are context
-  }
+  append_prompt(record, schema, columns, prompt, chat);
+  mask_prompt(std::span(chat.messages).subspan(history));
   if (reads_prompts) {
     if (is_assistant(chat.messages.back())) {
       return {.defect = "the prompt ends with an assistant message, and prefilled responses are not supported"};
     }
-  } else if (const JsonView field = field_at(record, schema.response);
-             text_list(field).empty() && !is_list_response(record, schema.response, schema.version)) {
-    append_turn(field, "assistant", response, chat.messages, schema.version);
   } else {
-    chat.messages.push_back(make_message("assistant", response));
+    append_response(record, schema, response, chat);
   }
   return chat;
 }
@@ -299,6 +343,9 @@ std::optional<ChatSchema> ChatRecordReader::find_schema(const JsonView& record) 
   }
   claim_field(record, schema, schema.prompt, kPromptNames);
   claim_field(record, schema, schema.response, kResponseNames);
+  if (reads_logs(schema) && record.has("request") && read_logged_request(record["request"])) {
+    claim(schema.prompt, {"request"});
+  }
   if (!schema.tools.empty() && !reads_prompts_) {
     claim(schema.response, {"answers"});  // xLAM
   }
@@ -315,6 +362,9 @@ std::optional<ChatSchema> ChatRecordReader::find_schema(const JsonView& record) 
     claim(schema.history, {columns_.column_of("history")});
   }
   claim_field(record, schema, schema.system, std::span(kSystemNames).subspan(1));
+  if (reads_logs(schema) && schema.prompt == "input") {
+    claim(schema.system, {"instructions"});  // OpenAI's Responses API
+  }
   if (field_at(record, schema.prompt).is_array() && !is_list_prompt(record, schema.prompt)) {
     schema.input = {};
   }
@@ -337,9 +387,13 @@ ChatRecord ChatRecordReader::read(const JsonView& record) const {
   if (is_blank_record(record)) {
     return {.defect = "the row is empty"};
   }
-  const ChatSchema schema = require_schema(record);
+  ChatSchema schema = require_schema(record);
   ChatRecord chat =
       schema.messages.empty() ? read_exchange(record, schema, columns_, reads_prompts_) : read_whole_chat(record, schema);
+  const bool lacks_response = !schema.messages.empty() && !chat.messages.empty() && !is_assistant(chat.messages.back());
+  if (reads_logs(schema) && lacks_response && !reads_prompts_) {
+    append_separate_response(record, columns_, schema, chat);
+  }
   if (!chat.defect.empty()) {
     return chat;
   }
@@ -352,6 +406,10 @@ ChatRecord ChatRecordReader::read(const JsonView& record) const {
   if (const auto tools = find_field(record, schema.tools); tools && !tools->is_null()) {
     const bool is_gemini = !schema.messages.empty() && is_gemini_chat(field_at(record, schema.messages));
     chat.tools = is_gemini ? with_gemini_functions(read_tools(*tools)) : read_tools(*tools);
+  }
+  if (version_ > ReaderVersion::kVersion3) {
+    chat.tools = with_nested_functions(chat.tools);
+    interpret_messages(chat.messages, chat.warnings);
   }
   if (version_ != ReaderVersion::kVersion1) {
     convert_tool_conventions(

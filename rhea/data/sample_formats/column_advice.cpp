@@ -242,6 +242,9 @@ std::string column_map_advice(const JsonView& record, const ColumnMap& columns, 
     return ". The file seems to have one message per record, but a record must be a full conversation. Group the messages by "
            "conversation into JSONL lines of the form {\"messages\": [{\"role\": \"user\", \"content\": \"...\"}, ...]}";
   }
+  if (record.has("mapping") && record.has("title")) {
+    return ". This looks like an export of ChatGPT, which Rhea does not read. Convert each conversation to {\"messages\": [...]}";
+  }
   if (record.has("chosen") && record.has("rejected") && record.has("prompt") && record["chosen"].is_string()) {
     return fmt::format(
         ". These are preference pairs. To train on the chosen responses, add {}; to train on the pairs, use rhea dpo",

@@ -55,6 +55,18 @@ void reject_records_named_as_text(const SourceFile& file) {
   }
 }
 
+// Agents save their trajectories under endings of their own.
+void reject_indented_chat(const SourceFile& file) {
+  InputBuffer input(open_utf8_stream(file.path));
+  input.skip_byte_order_mark();
+  const std::string beginning(input.skip_space() ? input.rest() : "");
+  const bool is_json = beginning.starts_with('{') || beginning.starts_with('[');
+  if (is_json && has_key_text(beginning, "role") && has_key_text(beginning, "content")) {
+    fail_usage("{}: this file seems to hold messages. Rename it to .json, or add dataset.format=text to train on it verbatim",
+               file.path.string());
+  }
+}
+
 bool renders_reasoning(const SampleFormat& format, const JsonView& record) {
   std::vector<Sample> samples;
   try {
@@ -127,6 +139,9 @@ DetectedFormat detect_format(std::span<const SourceFile> files, const std::vecto
                              ReaderVersion version) {
   if (!files.empty() && files.front().kind == SourceKind::kText) {
     reject_records_named_as_text(files.front());
+    if (version > ReaderVersion::kVersion3) {
+      reject_indented_chat(files.front());
+    }
   }
   const ChatRecordReader reader(column_map, /*reads_prompts=*/false, version);
   DetectedFormat detected{"text", "plain text"};

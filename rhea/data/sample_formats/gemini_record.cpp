@@ -8,7 +8,7 @@ namespace rhea {
 namespace {
 
 // Returns the part as normalize_message() knows it. The REST API writes names in camel case, and the Python SDK in snake case.
-jinja::Value gemini_content_part(const JsonView& written) {
+jinja::Value gemini_content_part(const JsonView& written, bool reads_part_types) {
   jinja::Value part = to_jinja(written);
   if (part.is_string()) {
     return part;
@@ -19,7 +19,8 @@ jinja::Value gemini_content_part(const JsonView& written) {
   if (!get_field(part, "text").is_string()) {
     written.refuse("this part has no text; only text can be trained on");
   }
-  return with_field(part, "type", get_field(part, "thought").truth() ? "thinking" : "text");
+  const bool is_thought = get_field(part, "thought").truth() || (reads_part_types && string_field(part, "type") == "reasoning");
+  return with_field(part, "type", is_thought ? "thinking" : "text");
 }
 
 }  // namespace
@@ -33,14 +34,14 @@ bool is_gemini_chat(const JsonView& list) {
   return !items.empty() && is_gemini_message(items.front());
 }
 
-std::vector<jinja::Value> read_gemini_message(const JsonView& message) {
+std::vector<jinja::Value> read_gemini_message(const JsonView& message, bool reads_part_types) {
   const JsonView written = message["parts"];
   std::vector<jinja::Value> messages;
   std::vector<jinja::Value> parts;
   for (const JsonView& part : written.is_array() ? written.items() : std::vector{written}) {
     const jinja::Value result = first_field(to_jinja(part), {"functionResponse", "function_response"});
     if (result.is_none()) {
-      parts.push_back(gemini_content_part(part));
+      parts.push_back(gemini_content_part(part, reads_part_types));
       continue;
     }
     const std::string content = jinja::to_json(get_field(result, "response"), {});

@@ -15,6 +15,8 @@
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/sample_formats/column_advice.h"
 #include "rhea/data/sample_formats/gemini_record.h"
+#include "rhea/data/sample_formats/logs/api_bodies.h"
+#include "rhea/data/sample_formats/logs/logged_messages.h"
 #include "rhea/data/sample_formats/record_fields.h"
 
 #include <algorithm>
@@ -177,6 +179,12 @@ class PairReader {
     constexpr auto kToolsNames = std::to_array<std::string_view>({"tools", "input.tools"});
     if (const std::string_view tools = fields_.take(kToolsNames); !tools.empty()) {
       pair_.tools = read_tools(field_at(*record_, tools));
+    }
+    if (version_ > ReaderVersion::kVersion3) {
+      pair_.tools = with_nested_functions(pair_.tools);
+      for (PairChat& chat : pair_.chats) {
+        interpret_messages(chat, pair_.warnings);
+      }
     }
     pair_.unused_fields = fields_.unused();
     return std::move(pair_);

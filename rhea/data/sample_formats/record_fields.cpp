@@ -3,14 +3,36 @@
 #include "rhea/chat/messages.h"
 #include "rhea/chat/normalize/content_checks.h"
 #include "rhea/chat/normalize/message_fields.h"
+#include "rhea/chat/normalize/normalize_message.h"
+#include "rhea/chat/normalize/response_items.h"
 #include "rhea/core/text.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/sample_formats/gemini_record.h"
+#include "rhea/data/sample_formats/logs/logged_messages.h"
 #include "rhea/data/sample_formats/values/list_values.h"
+
+#include <fmt/ranges.h>
 
 #include <algorithm>
 
 namespace rhea {
+namespace {
+
+std::vector<jinja::Value> read_response_items(const JsonView& list) {
+  std::vector<jinja::Value> messages;
+  for (const JsonView& item : list.items()) {
+    append_response_item(item, messages);
+  }
+  if (messages.empty()) {
+    list.refuse("the list has no messages");
+  }
+  for (jinja::Value& message : messages) {
+    message = normalize_message(message).front();
+  }
+  return messages;
+}
+
+}  // namespace
 
 JsonView parsed_cell(const JsonView& cell, JsonParser& parser) {
   return cell.is_string() && trimmed(cell.string()).starts_with('[') ? parser.parse(cell) : cell;
@@ -72,6 +94,12 @@ std::string system_text(const JsonView& record, std::string_view path) {
   if (!value || value->is_null()) {
     return {};
   }
+  if (value->is_array()) {
+    std::vector<std::string_view> blocks;
+    std::ranges::transform(value->items(), std::back_inserter(blocks),
+                           [](const JsonView& block) { return block["text"].string(); });
+    return fmt::to_string(fmt::join(blocks, "\n"));
+  }
   return is_gemini_message(*value) ? content_text(read_gemini_message(*value).back()) : std::string(value->string());
 }
 
@@ -81,12 +109,16 @@ std::vector<jinja::Value> read_conversation(const JsonView& field, ReaderVersion
   if (const std::vector<JsonView> items = list.items(); items.size() == 1 && items.front().is_array()) {
     return read_conversation(items.front(), version);  // BFCL has a list of messages per turn
   }
+  const bool reads_logs = version > ReaderVersion::kVersion3;
+  if (reads_logs && !is_gemini_chat(list)) {
+    return has_response_items(list) ? read_response_items(list) : join_split_turns(read_messages_with_lists(list));
+  }
   if (!is_gemini_chat(list)) {
     return version == ReaderVersion::kVersion1 ? read_messages(list) : read_messages_with_lists(list);
   }
   std::vector<jinja::Value> messages;
   for (const JsonView& message : list.items()) {
-    std::ranges::move(read_gemini_message(message), std::back_inserter(messages));
+    std::ranges::move(read_gemini_message(message, /*reads_part_types=*/reads_logs), std::back_inserter(messages));
   }
   return messages;
 }
@@ -134,8 +166,9 @@ bool has_key_text(const std::string& text, std::string_view key) {
 
 void append_turn(const JsonView& field, std::string_view role, const std::string& text, std::vector<jinja::Value>& messages,
                  ReaderVersion version) {
-  const bool is_list =
-      field.is_array() || (trimmed(text).starts_with("[{") && has_key_text(text, "role") && has_key_text(text, "content"));
+  const bool has_messages = has_key_text(text, "role") && has_key_text(text, "content");
+  const bool has_calls = version > ReaderVersion::kVersion3 && has_key_text(text, "call_id") && has_key_text(text, "type");
+  const bool is_list = field.is_array() || (trimmed(text).starts_with("[{") && (has_messages || has_calls));
   const auto added = is_list ? read_conversation(field, version) : std::vector{make_message(role, text)};
   messages.insert(messages.end(), added.begin(), added.end());
 }

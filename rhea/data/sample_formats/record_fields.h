@@ -37,10 +37,10 @@ inline constexpr std::string_view kLiteralListWarning =
     "of "
     "only strings in a JSONL file";
 
-// Returns a system prompt, which is a text or Gemini's parts. Empty if the field is missing or null.
+// Returns a system prompt, which is a text, Anthropic's blocks or Gemini's parts. Empty if the field is missing or null.
 std::string system_text(const JsonView& record, std::string_view path);
 
-// Reads a list of messages in the form of OpenAI, ShareGPT or Gemini, or the JSON text of one.
+// Reads a list of messages in the form of OpenAI's APIs, ShareGPT or Gemini, or the JSON text of one.
 std::vector<jinja::Value> read_conversation(const JsonView& field, ReaderVersion version);
 
 // Returns the turns of "Human: ... Assistant: ... Human: ... Assistant:", a prompt of Anthropic's HH-RLHF. Empty for other text.

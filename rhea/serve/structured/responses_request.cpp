@@ -1,5 +1,7 @@
 #include "rhea/serve/structured/responses_request.h"
 
+#include "rhea/chat/messages.h"
+#include "rhea/chat/normalize/response_items.h"
 #include "rhea/core/json_text.h"
 #include "rhea/serve/json.h"
 #include "rhea/serve/parameters.h"
@@ -26,62 +28,13 @@ Json copy_of(const JsonView& value) {
   });
 }
 
-std::string text_of_parts(const JsonView& content) {
-  if (content.is_string()) {
-    return std::string(content.string());
-  }
-  std::string text;
-  for (const JsonView& part : content.items()) {
-    if (!part.has("text")) {
-      part.refuse("only text is supported, not {:?}", part.string("type", ""));
-    }
-    text += part["text"].string();
-  }
-  return text;
-}
-
-// Reasoning, text and calls are separate items here, and one assistant message in a chat.
-Json& assistant_message(Json& messages) {
-  if (messages.empty() || messages.back()["role"] != "assistant") {
-    messages.push_back({{"role", "assistant"}, {"content", ""}});
-  }
-  return messages.back();
-}
-
-void add_message_item(const JsonView& item, Json& messages) {
-  const std::string text = text_of_parts(item["content"]);
-  if (item["role"].string() == "assistant") {
-    assistant_message(messages)["content"].get_ref<std::string&>() += text;
-  } else {
-    messages.push_back({{"role", item["role"].string()}, {"content", text}});
-  }
-}
-
-void add_input_item(const JsonView& item, Json& messages) {
-  const std::string_view type = item.string("type", "message");
-  if (type == "message") {
-    add_message_item(item, messages);
-  } else if (type == "function_call") {
-    const Json function = {{"name", item["name"].string()}, {"arguments", item["arguments"].string()}};
-    assistant_message(messages)["tool_calls"].push_back(
-        {{"id", item["call_id"].string()}, {"type", "function"}, {"function", function}});
-  } else if (type == "function_call_output") {
-    messages.push_back(
-        {{"role", "tool"}, {"tool_call_id", item["call_id"].string()}, {"content", text_of_parts(item["output"])}});
-  } else if (type != "reasoning") {
-    item.refuse("items of the type {:?} are not supported", type);
-  } else if (item.has("content")) {
-    assistant_message(messages)["reasoning_content"] = text_of_parts(item["content"]);
-  }
-}
-
 // A reference may leave out its type, as a message may.
 bool is_item_reference(const JsonView& item) {
   return item.has("type") ? item["type"].string() == "item_reference" : item.has("id") && !item.has("role");
 }
 
 // Returns the size of the item.
-std::size_t add_referenced_item(const JsonView& reference, RecentItems& recent, Json& messages) {
+std::size_t add_referenced_item(const JsonView& reference, RecentItems& recent, std::vector<jinja::Value>& messages) {
   static const std::string source_name = "a stored item";
   std::optional<std::string> item = recent.find(reference["id"].string());
   if (!item) {
@@ -90,17 +43,17 @@ std::size_t add_referenced_item(const JsonView& reference, RecentItems& recent, 
         "store=false");
   }
   JsonParser parser;
-  add_input_item(parser.parse(source_name, *item), messages);
+  append_response_item(parser.parse(source_name, *item), messages);
   return item->size();
 }
 
-Json chat_messages(const JsonView& body, RecentItems& recent, std::size_t max_referenced_bytes) {
-  Json messages = Json::array();
+std::vector<jinja::Value> chat_messages(const JsonView& body, RecentItems& recent, std::size_t max_referenced_bytes) {
+  std::vector<jinja::Value> messages;
   if (!body.string("instructions", "").empty()) {
-    messages.push_back({{"role", "system"}, {"content", body["instructions"].string()}});
+    messages.push_back(make_message("system", body["instructions"].string()));
   }
   if (body["input"].is_string()) {
-    messages.push_back({{"role", "user"}, {"content", body["input"].string()}});
+    messages.push_back(make_message("user", body["input"].string()));
     return messages;
   }
   std::size_t referenced_bytes = 0;
@@ -108,7 +61,7 @@ Json chat_messages(const JsonView& body, RecentItems& recent, std::size_t max_re
     if (is_item_reference(item)) {
       referenced_bytes += add_referenced_item(item, recent, messages);
     } else {
-      add_input_item(item, messages);
+      append_response_item(item, messages);
     }
     if (referenced_bytes > max_referenced_bytes) {
       reject_parameter("input", "the referenced items are larger than serve.max_body_mib");
@@ -203,7 +156,8 @@ TranslatedRequest translate_responses_request(const JsonView& body, RecentItems&
       chat[name] = copy_of(value);
     }
   }
-  chat["messages"] = chat_messages(body, recent, max_referenced_bytes);
+  chat["messages"] =
+      parse_ordered_json(jinja::to_json(jinja::Value::list(chat_messages(body, recent, max_referenced_bytes)), {}));
   add_tool_parameters(body, chat);
   add_output_parameters(body, chat);
   return {.chat = serialize(chat), .echo = serialize(repeated_parameters(body))};

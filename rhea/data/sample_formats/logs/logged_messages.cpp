@@ -1,0 +1,136 @@
+#include "rhea/data/sample_formats/logs/logged_messages.h"
+
+#include "rhea/chat/messages.h"
+#include "rhea/chat/normalize/message_fields.h"
+#include "rhea/chat/normalize/normalize_message.h"
+#include "rhea/core/text.h"
+
+#include <algorithm>
+#include <array>
+
+namespace rhea {
+namespace {
+
+constexpr auto kKnownKeys = std::to_array<std::string_view>(
+    {"role", "content", "from", "value", "name", "tool_calls", "function_call", "tool_call_id", "weight", "train", "training",
+     "loss_mask", "loss", "loss_weight", "masked", "train_detail", "reasoning_content", "thinking", "reasoning",
+     // of the APIs, and without meaning for training
+     "id", "type", "status", "model", "usage", "stop_reason", "annotations"});
+
+// Returns nothing for a value that is neither 0 nor 1.
+std::optional<bool> as_flag(const jinja::Value& value) {
+  const auto number = value.is_string() ? parse_number<double>(*value.string()) : jinja::to_number(value);
+  return number == 0.0 || number == 1.0 ? std::optional(number == 1.0) : std::nullopt;
+}
+
+// Axolotl's train_detail excludes parts of a message. Rhea can only exclude all of it.
+bool excludes_a_part(const jinja::Value& message, std::set<std::string>& warnings) {
+  const std::vector<jinja::Value> parts = list_field(message, "train_detail");
+  const auto excluded = std::ranges::count_if(parts, [](const jinja::Value& part) { return !get_field(part, "train").truth(); });
+  if (excluded > 0 && excluded < std::ssize(parts)) {
+    warnings.emplace("\"train_detail\" excludes a part of a response, so none of that response is trained on");
+  }
+  return excluded > 0;
+}
+
+bool is_excluded_by_flags(const jinja::Value& message, std::set<std::string>& warnings) {
+  bool is_excluded = excludes_a_part(message, warnings);
+  for (const auto& [key, excluding] : {std::pair("loss", false), std::pair("loss_weight", false), std::pair("masked", true)}) {
+    const jinja::Value value = get_field(message, key);
+    if (!value.is_none() && !as_flag(value)) {
+      warnings.insert(fmt::format("a response's {:?} is neither true nor false, so it is ignored", key));
+    }
+    is_excluded = is_excluded || as_flag(value) == excluding;
+  }
+  return is_excluded;
+}
+
+bool continues_turn(const jinja::Value& before, const jinja::Value& message) {
+  std::set<std::string> said_later;
+  const auto is_trained = [&](const jinja::Value& own) { return !is_masked(own) && !is_excluded_by_flags(own, said_later); };
+  if (!is_assistant(before) || !is_assistant(message) || is_trained(before) != is_trained(message) || has_reasoning(message)) {
+    return false;
+  }
+  const bool only_thinks = has_reasoning(before) && content_text(before).empty() && !get_field(before, "tool_calls").truth();
+  return only_thinks || (get_field(message, "tool_calls").truth() && content_text(message).empty());
+}
+
+jinja::Value joined_turn(jinja::Value before, const jinja::Value& message) {
+  if (!content_text(message).empty()) {
+    before = with_field(before, "content", get_field(message, "content"));
+  }
+  std::vector<jinja::Value> calls = list_field(before, "tool_calls");
+  std::ranges::move(list_field(message, "tool_calls"), std::back_inserter(calls));
+  return calls.empty() ? before : with_field(before, "tool_calls", jinja::Value::list(std::move(calls)));
+}
+
+// Returns the length of the \u escapes for characters beyond ASCII that the text begins with.
+std::size_t leading_escapes(std::string_view json) {
+  constexpr std::size_t kEscape = 6;
+  std::size_t size = 0;
+  for (; json.size() >= kEscape && json.starts_with("\\u"); json.remove_prefix(kEscape)) {
+    if (json.substr(2, 2) == "00" && json[4] < '8') {
+      break;
+    }
+    size += kEscape;
+  }
+  return size;
+}
+
+// Keeps the spacing, and escapes that stand for no character.
+std::string without_unicode_escapes(std::string_view json) {
+  std::string text;
+  while (!json.empty()) {
+    const std::size_t escapes = leading_escapes(json);
+    const std::size_t other = json.front() == '\\' ? 2 : 1;
+    const std::string_view piece = json.substr(0, escapes > 0 ? escapes : other);
+    try {
+      text += escapes > 0 ? jinja::to_text(parse_if_string(fmt::format("\"{}\"", piece), "escapes")) : std::string(piece);
+    } catch (const jinja::Problem&) {
+      text += piece;
+    }
+    json.remove_prefix(piece.size());
+  }
+  return text;
+}
+
+jinja::Value with_unescaped_calls(const jinja::Value& message) {
+  std::vector<jinja::Value> calls = list_field(message, "tool_calls");
+  for (jinja::Value& call : calls) {
+    const jinja::Value function = get_field(call, "function");
+    if (const std::string_view arguments = string_field(function, "arguments"); arguments.find("\\u") != std::string_view::npos) {
+      call = with_field(call, "function", with_field(function, "arguments", without_unicode_escapes(arguments)));
+    }
+  }
+  return calls.empty() ? message : with_field(message, "tool_calls", jinja::Value::list(std::move(calls)));
+}
+
+}  // namespace
+
+std::vector<jinja::Value> join_split_turns(const std::vector<jinja::Value>& messages) {
+  std::vector<jinja::Value> turns;
+  for (const jinja::Value& message : messages) {
+    if (!turns.empty() && continues_turn(turns.back(), message)) {
+      turns.back() = joined_turn(turns.back(), message);
+    } else {
+      turns.push_back(message);
+    }
+  }
+  return turns;
+}
+
+void interpret_messages(std::vector<jinja::Value>& messages, std::set<std::string>& warnings) {
+  for (jinja::Value& message : messages) {
+    for (const auto& [key, value] : message.dictionary()->items) {
+      if (!value.is_none() && std::ranges::count(kKnownKeys, key) == 0) {
+        warnings.insert(fmt::format("a message has the unknown key {:?}, which counts only if the chat template reads it", key));
+      }
+    }
+    if (is_assistant(message) && is_excluded_by_flags(message, warnings)) {
+      message = with_field(message, "weight", 0);
+    }
+    message = with_unescaped_calls(message);
+  }
+}
+
+}  // namespace rhea
