@@ -92,14 +92,9 @@ bool reads_logs(const ChatSchema& schema) {
 }
 
 void append_prompt(const JsonView& record, const ChatSchema& schema, const ColumnMap& columns, const std::string& text,
-                   ChatRecord& chat) {
+                   std::vector<jinja::Value>& messages) {
   const JsonView field = field_at(record, schema.prompt);
-  std::vector<jinja::Value>& messages = chat.messages;
-  const bool may_be_request = reads_logs(schema) && field_text(record, schema.input).empty();
-  if (const std::optional<ChatRecord> request = may_be_request ? read_logged_request(field) : std::nullopt) {
-    messages.insert(messages.end(), request->messages.begin(), request->messages.end());
-    chat.tools = request->tools;
-  } else if (is_list_prompt(record, schema.prompt)) {
+  if (is_list_prompt(record, schema.prompt)) {
     messages.push_back(make_message("user", text));
   } else if (text_list(field).empty()) {
     append_turn(field, "user", text, messages, schema.version);
@@ -131,11 +126,12 @@ void mask_prompt(std::span<jinja::Value> messages) {
   }
 }
 
-// Messages that end without a response may have it in a field of its own. Then sets that field of the schema.
+// Messages that end without a response may have it in a field of its own, which the schema then names. A field such as "answer"
+// is more often a reference for the whole trace.
 void append_separate_response(const JsonView& record, const ColumnMap& columns, ChatSchema& schema, ChatRecord& chat) {
-  claim_field(record, schema, schema.response, std::array{columns.column_of("response")});
-  claim_field(record, schema, schema.response, kResponseNames);
-  if (schema.response.empty()) {
+  claim_field(record, schema, schema.response, std::to_array<std::string_view>({columns.column_of("response"), "completion"}));
+  if (field_text(record, schema.response).empty()) {
+    schema.response = {};
     return;
   }
   const std::string response = response_cell(record, schema, columns, chat.warnings);
@@ -173,7 +169,16 @@ ChatRecord read_exchange(const JsonView& record, const ChatSchema& schema, const
     append_history(field_at(record, schema.history), chat.messages);
   }
   const std::size_t history = chat.messages.size();
-  append_prompt(record, schema, columns, prompt, chat);
+  const auto request = reads_logs(schema) ? read_logged_request(field_at(record, schema.prompt)) : std::nullopt;
+  if (request && !request->defect.empty()) {
+    return *request;
+  }
+  if (request) {
+    chat.messages.insert(chat.messages.end(), request->messages.begin(), request->messages.end());
+    chat.tools = request->tools;
+  } else {
+    append_prompt(record, schema, columns, prompt, chat.messages);
+  }
   mask_prompt(std::span(chat.messages).subspan(history));
   if (reads_prompts) {
     if (is_assistant(chat.messages.back())) {
@@ -181,6 +186,10 @@ ChatRecord read_exchange(const JsonView& record, const ChatSchema& schema, const
     }
   } else {
     append_response(record, schema, response, chat);
+  }
+  const bool is_raw = !reads_prompts && !chat.messages.empty() && content_text(chat.messages.back()) == response;
+  if (request && is_raw && resembles_api_output(response)) {
+    return {.defect = "the logged response is an error, a stream, or has a layout that Rhea does not read"};
   }
   return chat;
 }
@@ -195,7 +204,13 @@ std::size_t append_reference(const JsonView& record, const ChatSchema& schema, s
     messages.pop_back();
   }
   const std::size_t prompt_messages = messages.size();
-  if (has_key_text(reference, "role") && !is_list_response(record, schema.response, schema.version)) {
+  const ChatRecord logged =
+      reads_logs(schema) && !reference.empty() ? read_logged_response(field_at(record, schema.response)) : ChatRecord();
+  if (!logged.messages.empty()) {
+    messages.insert(messages.end(), logged.messages.begin(), logged.messages.end());
+  } else if (!logged.defect.empty()) {
+    messages.push_back(make_message("assistant", ""));  // it is no reference
+  } else if (has_key_text(reference, "role") && !is_list_response(record, schema.response, schema.version)) {
     append_turn(field_at(record, schema.response), "assistant", reference, messages, schema.version);
   } else {
     messages.push_back(make_message("assistant", reference));
@@ -341,11 +356,11 @@ std::optional<ChatSchema> ChatRecordReader::find_schema(const JsonView& record) 
   if (columns_.column_of("input") != "input") {
     claim(schema.input, {columns_.column_of("input")});
   }
-  claim_field(record, schema, schema.prompt, kPromptNames);
-  claim_field(record, schema, schema.response, kResponseNames);
   if (reads_logs(schema) && record.has("request") && read_logged_request(record["request"])) {
     claim(schema.prompt, {"request"});
   }
+  claim_field(record, schema, schema.prompt, kPromptNames);
+  claim_field(record, schema, schema.response, kResponseNames);
   if (!schema.tools.empty() && !reads_prompts_) {
     claim(schema.response, {"answers"});  // xLAM
   }
@@ -356,6 +371,12 @@ std::optional<ChatSchema> ChatRecordReader::find_schema(const JsonView& record) 
     claim(schema.messages, {"contents"});
     const bool is_gemini = !schema.messages.empty() && is_gemini_chat(record[schema.messages]);
     return is_gemini ? std::optional(messages_schema(record, schema)) : std::nullopt;
+  }
+  if (const auto request = reads_logs(schema) ? read_logged_request(field_at(record, schema.prompt)) : std::nullopt) {
+    const bool has_system = !request->messages.empty() && string_field(request->messages.front(), "role") == "system";
+    schema.system = has_system ? "" : schema.system;
+    schema.input = {};
+    return schema;  // the request is the whole prompt
   }
   claim_field(record, schema, schema.input, kInputNames);
   if (columns_.column_of("history") != "history" || !has_prose_history(record)) {

@@ -60,7 +60,8 @@ void reject_indented_chat(const SourceFile& file) {
   InputBuffer input(open_utf8_stream(file.path));
   input.skip_byte_order_mark();
   const std::string beginning(input.skip_space() ? input.rest() : "");
-  const bool is_json = beginning.starts_with('{') || beginning.starts_with('[');
+  const std::size_t key = beginning.find_first_not_of("[{ \t\r\n");
+  const bool is_json = key != std::string::npos && beginning[key] == '"' && beginning.find('{') < key;
   if (is_json && has_key_text(beginning, "role") && has_key_text(beginning, "content")) {
     fail_usage("{}: this file seems to hold messages. Rename it to .json, or add dataset.format=text to train on it verbatim",
                file.path.string());

@@ -180,7 +180,7 @@ class PairReader {
     if (const std::string_view tools = fields_.take(kToolsNames); !tools.empty()) {
       pair_.tools = read_tools(field_at(*record_, tools));
     }
-    if (version_ > ReaderVersion::kVersion3) {
+    if (reads_logs()) {
       pair_.tools = with_nested_functions(pair_.tools);
       for (PairChat& chat : pair_.chats) {
         interpret_messages(chat, pair_.warnings);
@@ -191,10 +191,20 @@ class PairReader {
   }
 
  private:
+  [[nodiscard]] bool reads_logs() const { return version_ > ReaderVersion::kVersion3; }
+
   void read_chats(const PairPaths& paths) {
     for (std::size_t side = 0; side < paths.size(); ++side) {
       const std::string_view path = paths.at(side);
-      append_pair_field(field_at(*record_, path), "assistant", field_text(*record_, path), pair_.chats.at(side), version_);
+      const ChatRecord logged = reads_logs() ? read_logged_response(field_at(*record_, path)) : ChatRecord();
+      if (!logged.defect.empty()) {
+        pair_.defect = logged.defect;
+        return;
+      }
+      pair_.chats.at(side) = logged.messages;
+      if (logged.messages.empty()) {
+        append_pair_field(field_at(*record_, path), "assistant", field_text(*record_, path), pair_.chats.at(side), version_);
+      }
     }
     const auto is_response = [](const PairChat& chat) { return is_assistant(chat.front()); };
     if (std::ranges::none_of(pair_.chats, is_response)) {
@@ -224,6 +234,11 @@ class PairReader {
       append_history(field_at(*record_, history), messages);
     }
     const JsonView field = field_at(*record_, path);
+    if (const auto request = reads_logs() ? read_logged_request(field) : std::nullopt; request && request->defect.empty()) {
+      messages.insert(messages.end(), request->messages.begin(), request->messages.end());
+      pair_.tools = request->tools;
+      return messages;
+    }
     const std::string input = field.is_array() || field.is_object() ? "" : fields_.take_input();
     const std::string text = with_input(field_text(*record_, path), input);
     if (!is_current_) {

@@ -3,7 +3,6 @@
 #include "rhea/chat/messages.h"
 #include "rhea/chat/normalize/content_checks.h"
 #include "rhea/chat/normalize/message_fields.h"
-#include "rhea/chat/normalize/normalize_message.h"
 #include "rhea/chat/normalize/response_items.h"
 #include "rhea/core/text.h"
 #include "rhea/data/readers/field_names.h"
@@ -21,13 +20,16 @@ namespace {
 std::vector<jinja::Value> read_response_items(const JsonView& list) {
   std::vector<jinja::Value> messages;
   for (const JsonView& item : list.items()) {
-    append_response_item(item, messages);
+    std::vector<jinja::Value> own;
+    if (item.has("role")) {
+      own.push_back(read_message(item));  // with its flags and calls
+    } else {
+      append_response_item(item, own);
+    }
+    messages.insert(messages.end(), own.begin(), own.end());
   }
   if (messages.empty()) {
     list.refuse("the list has no messages");
-  }
-  for (jinja::Value& message : messages) {
-    message = normalize_message(message).front();
   }
   return messages;
 }
@@ -111,7 +113,7 @@ std::vector<jinja::Value> read_conversation(const JsonView& field, ReaderVersion
   }
   const bool reads_logs = version > ReaderVersion::kVersion3;
   if (reads_logs && !is_gemini_chat(list)) {
-    return has_response_items(list) ? read_response_items(list) : join_split_turns(read_messages_with_lists(list));
+    return join_split_turns(has_response_items(list) ? read_response_items(list) : read_messages_with_lists(list));
   }
   if (!is_gemini_chat(list)) {
     return version == ReaderVersion::kVersion1 ? read_messages(list) : read_messages_with_lists(list);
@@ -167,7 +169,8 @@ bool has_key_text(const std::string& text, std::string_view key) {
 void append_turn(const JsonView& field, std::string_view role, const std::string& text, std::vector<jinja::Value>& messages,
                  ReaderVersion version) {
   const bool has_messages = has_key_text(text, "role") && has_key_text(text, "content");
-  const bool has_calls = version > ReaderVersion::kVersion3 && has_key_text(text, "call_id") && has_key_text(text, "type");
+  const bool has_calls =
+      version > ReaderVersion::kVersion3 && has_key_text(text, "call_id") && text.find("\"function_call") != std::string::npos;
   const bool is_list = field.is_array() || (trimmed(text).starts_with("[{") && (has_messages || has_calls));
   const auto added = is_list ? read_conversation(field, version) : std::vector{make_message(role, text)};
   messages.insert(messages.end(), added.begin(), added.end());

@@ -80,7 +80,36 @@ TEST_F(ApiLogs, ACutOffResponseIsNotTrainedOn) {
   EXPECT_THAT_SAYS(log_, "cut off");
 }
 
+TEST_F(ApiLogs, WhatIsNoAnswerIsSkipped) {
+  const std::string request = R"({"model":"m","messages":[{"role":"user","content":"Hi"}]})";
+  const std::string good = exchange(request, R"("{\"team\": 1}")");
+  const std::string targets = read(good);
+  for (const std::string& record :
+       {exchange(request, R"({"error":{"message":"Rate limit"}})"), exchange(request, R"({"status_code":200,"body":{}})"),
+        exchange(request, R"({"object":"response","status":"failed","output":[]})"),
+        exchange(request, R"({"choices":[{"message":{"role":"assistant","content":null,"refusal":"No."}}]})"),
+        exchange(R"({"model":"m","previous_response_id":"r","input":"And then?"})", R"("Rope.")")}) {
+    EXPECT_EQ(read(good + "\n" + record), targets) << record;
+    EXPECT_THAT_SAYS(log_, "skipped, because the logged");
+  }
+}
+
+TEST_F(ApiLogs, OrdinaryDataKeepsItsMeaning) {
+  for (const std::string prompt : {R"({"model": "Civic", "year": 2019, "input": "brakes"})",
+                                   R"({"rubric": "Kind?", "messages": [{"role": "user", "content": "Hi"}]})"}) {
+    read(fmt::format(R"({{"prompt":{},"response":"Yes."}})", prompt));
+    EXPECT_THAT_SAYS(text_, prompt);
+  }
+  const std::string chat =
+      R"({"messages":[{"role":"user","content":"Hi"},{"role":"assistant","content":"Yes."},{"role":"user","content":"Bye"}])";
+  expect_same(chat + "}", {chat + R"(,"answer":"7"})", chat + R"(,"response":null})"});
+}
+
 TEST_F(ApiLogs, FlagsOfOtherTrainersMaskAResponse) {
+  const std::string among_items =
+      R"({"messages":[{"role":"user","content":"Hi"},{"role":"assistant","content":"Go away.","loss":false},)"
+      R"({"role":"user","content":"Pardon?"},{"type":"reasoning"},{"role":"assistant","content":"Yes."}]})";
+  expect_same(with_reply(R"("weight":0)"), {among_items});
   expect_same(with_reply(R"("weight":0)"), {with_reply(R"("loss":false)"), with_reply(R"("loss_weight":0.0)"),
                                             with_reply(R"("masked":true)"), with_reply(R"("train_detail":[{"train":false}])")});
   expect_same(with_reply(R"("weight":1)"),

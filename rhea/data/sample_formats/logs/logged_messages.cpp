@@ -48,16 +48,23 @@ bool is_excluded_by_flags(const jinja::Value& message, std::set<std::string>& wa
 bool continues_turn(const jinja::Value& before, const jinja::Value& message) {
   std::set<std::string> said_later;
   const auto is_trained = [&](const jinja::Value& own) { return !is_masked(own) && !is_excluded_by_flags(own, said_later); };
-  if (!is_assistant(before) || !is_assistant(message) || is_trained(before) != is_trained(message) || has_reasoning(message)) {
+  if (!is_assistant(before) || !is_assistant(message) || is_trained(before) != is_trained(message)) {
     return false;
   }
   const bool only_thinks = has_reasoning(before) && content_text(before).empty() && !get_field(before, "tool_calls").truth();
-  return only_thinks || (get_field(message, "tool_calls").truth() && content_text(message).empty());
+  const bool has_text = !trimmed(content_text(message)).empty();
+  return only_thinks || (!has_text && (get_field(message, "tool_calls").truth() || has_reasoning(message)));
 }
 
 jinja::Value joined_turn(jinja::Value before, const jinja::Value& message) {
-  if (!content_text(message).empty()) {
+  if (!trimmed(content_text(message)).empty()) {
     before = with_field(before, "content", get_field(message, "content"));
+  }
+  for (const std::string_view key : kReasoningKeys) {
+    const std::string earlier(string_field(before, key));
+    if (const std::string_view later = string_field(message, key); !later.empty()) {
+      before = with_field(before, key, fmt::format("{}{}{}", earlier, earlier.empty() ? "" : "\n\n", later));
+    }
   }
   std::vector<jinja::Value> calls = list_field(before, "tool_calls");
   std::ranges::move(list_field(message, "tool_calls"), std::back_inserter(calls));
