@@ -63,6 +63,8 @@ def advice_on_chats(folder):
     for name, record in ("d.jsonl", pair), ("e.jsonl", {"chosen": CHAT, "rejected": CHAT}):
         follow(folder, [write(folder, name, [record]), "dataset.format=preference"], {"chosen answers only": "valid"}, "validate")
     follow(folder, [write(folder, "f.txt", [{"messages": CHAT}])], {"seems to hold records": '"messages"'})
+    indented = write(folder, "agent.traj", json.dumps({"messages": CHAT}, indent=2))
+    follow(folder, [indented], {"seems to hold messages": '"role"'})
     follow(folder, [write(folder, "g.txt", "Notes."), "dataset.format=chat"], {".arrow files, or": "Notes."})
     exchange = write(folder, "h.jsonl", [EXCHANGE])
     follow(folder, [exchange, "dataset.format=text"], {"look like prompts and answers": TRAINED})
@@ -314,6 +316,14 @@ def test_advice_on_a_single_conversation(tmp_path):
     settings = [log, "training.steps=1", "job.dump_folder=run", "validation.enable=true"]
     advice = advised(run(tmp_path, "finetune", *settings, check=False), "Name other conversations")
     run(tmp_path, "finetune", *settings, *advice)
+    assert logged_step(tmp_path / "run") == 1
+
+
+def test_advice_on_too_little_text(tmp_path):
+    write(tmp_path, "note.txt", "One short note. " * 9)
+    command = ["pretrain", "--config", "llama3/debugmodel", "dataset.path=note.txt", "training.seq_len=8", "training.steps=1"]
+    command += ["job.dump_folder=run", "validation.enable=true", "dataset.document_start=^One"]
+    rhea(*command, *advised(rhea(*command, cwd=tmp_path, check=False), "train without validation"), cwd=tmp_path)
     assert logged_step(tmp_path / "run") == 1
 
 

@@ -105,6 +105,17 @@ std::string typed_command(const Program& program, bool is_rhea_command) {
   return (is_rhea_command ? "rhea " : "rhea run ") + program.name;
 }
 
+bool sets_only_keys_of(const KeyTable& keys, std::string_view example) {
+  std::istringstream words{std::string(example)};
+  for (std::string word; words >> word;) {
+    const std::size_t end = word.find('=');
+    if (end != std::string::npos && word.find('.') < end && !keys.has_key(word.substr(0, end))) {
+      return false;
+    }
+  }
+  return true;
+}
+
 std::string usage_and_examples(const Program& program, const std::string& command, const RecipeGuide& guide) {
   std::string text =
       fmt::format("{}: {}\n\nusage: {} [OPTIONS] [section.key=value ...]\n", program.name, program.summary, command);
@@ -184,7 +195,8 @@ std::string requested_help(KeyTable& keys, const Program& program, std::span<con
   if (const std::string topic = help_topic(arguments); !topic.empty()) {
     return help_of_topic(applicable, topic);
   }
-  const RecipeGuide guide = guide_for(keys);
+  RecipeGuide guide = guide_for(keys);
+  std::erase_if(guide.examples, [&applicable](std::string_view example) { return !sets_only_keys_of(applicable, example); });
   std::string text(options.usage);
   if (text.empty()) {
     text = usage_and_examples(program, typed_command(program, guide.name == program.name), guide);
