@@ -56,7 +56,8 @@ bool is_generated_file(const fs::path& file) {
 bool is_below(const DatasetRoot& root, const fs::path& file, const std::function<bool(const fs::path&)>& is_wanted) {
   fs::path folder = root.path;
   for (const fs::path& name : file.lexically_relative(root.path).parent_path()) {
-    if (is_wanted(folder /= name)) {
+    folder /= name;
+    if (is_wanted(folder)) {
       return true;
     }
   }

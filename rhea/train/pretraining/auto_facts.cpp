@@ -1,5 +1,6 @@
 #include "rhea/train/pretraining/auto_facts.h"
 
+#include "rhea/config/parse.h"
 #include "rhea/config/run_config.h"
 #include "rhea/core/files.h"
 #include "rhea/core/hash.h"

@@ -4,6 +4,8 @@
 #include "rhea/core/json_string.h"
 #include "rhea/data/sample_formats/chat_record.h"
 
+#include <fmt/format.h>
+
 namespace rhea {
 namespace {
 
@@ -89,7 +91,7 @@ TEST_F(ApiLogs, WhatIsNoAnswerIsSkipped) {
         exchange(request, R"({"object":"response","status":"failed","output":[]})"),
         exchange(request, R"({"choices":[{"message":{"role":"assistant","content":null,"refusal":"No."}}]})"),
         exchange(R"({"model":"m","previous_response_id":"r","input":"And then?"})", R"("Rope.")")}) {
-    EXPECT_EQ(read(good + "\n" + record), targets) << record;
+    EXPECT_EQ(read(fmt::format("{}\n{}", good, record)), targets) << record;
     EXPECT_THAT_SAYS(log_, "skipped, because the logged");
   }
 }
