@@ -50,7 +50,8 @@ std::string help() {
          "    job.dump_folder=outputs/finetuned\n"
          "  rhea chat outputs/finetuned\n\n"
          "Pre-train a small model on a folder of text files, and generate text with it:\n"
-         "  rhea pretrain --config llama3/auto dataset.path=my_texts/ training.max_seconds=300\n"
+         "  rhea pretrain --config llama3/auto dataset.path=my_texts/ training.max_seconds=300 \\\n"
+         "    job.dump_folder=outputs/mine\n"
          "  rhea generate outputs/mine \"Once upon a time\"\n";
 }
 
