@@ -16,12 +16,15 @@ constexpr std::string_view kHermesOpen = "<tool_call>", kHermesClose = "</tool_c
                            kMistralOpen = "[TOOL_CALLS]", kMistralId = "[CALL_ID]", kMistralArguments = "[ARGS]";
 constexpr std::string_view kGemmaOpen = "<|tool_call>";
 constexpr std::string_view kGemmaClose = "<tool_call|>";
+constexpr std::string_view kFunctionGemmaOpen = "<start_function_call>";
+constexpr std::string_view kFunctionGemmaClose = "<end_function_call>";
 constexpr std::string_view kPythonicOpen = "<|tool_call_start|>";
 constexpr std::string_view kPythonicClose = "<|tool_call_end|>";
 constexpr std::string_view kOlmoOpen = "<function_calls>";
 constexpr std::string_view kOlmoClose = "</function_calls>";
 constexpr std::string_view kXmlFunction = "<function=";
-constexpr std::array kCallOpenings = {kHermesOpen, kLlamaOpen, kMistralOpen, kGemmaOpen, kPythonicOpen, kOlmoOpen};
+constexpr std::array kCallOpenings = {kHermesOpen,   kLlamaOpen, kMistralOpen,      kGemmaOpen,
+                                      kPythonicOpen, kOlmoOpen,  kFunctionGemmaOpen};
 
 // A value stands on lines of its own. It is a string unless it reads as something else, and its schema does not ask for one.
 std::string xml_value(std::string_view text, const TextParameters& text_parameters, const TextParameters::key_type& parameter) {
@@ -47,7 +50,9 @@ class CallReader : TextCursor {
       if (consume(kHermesOpen)) {
         read_hermes();
       } else if (consume(kGemmaOpen)) {
-        read_gemma();
+        read_gemma(kGemmaClose);
+      } else if (consume(kFunctionGemmaOpen)) {
+        read_gemma(kFunctionGemmaClose);
       } else if (consume(kPythonicOpen)) {
         expect("[");
         read_pythonic("]");
@@ -157,11 +162,11 @@ class CallReader : TextCursor {
     add_written_call(name, "{" + members + "}");
   }
 
-  void read_gemma() {
+  void read_gemma(std::string_view close) {
     expect("call:");
     const std::string_view name = trimmed(take_until("{"));
     add_written_call(name, take_literal(rest()));
-    consume(kGemmaClose);
+    consume(close);
   }
 
   void read_pythonic(std::string_view end) {
@@ -203,8 +208,8 @@ std::optional<ToolCallFormat> tool_call_format(std::string_view template_source)
 }
 
 bool is_tool_call_token(std::string_view token) {
-  constexpr std::array kInner = {kHermesClose, kMistralId,     kMistralArguments, kGemmaClose,
-                                 kGemmaQuote,  kPythonicClose, kOlmoClose};
+  constexpr std::array kInner = {kHermesClose,   kMistralId, kMistralArguments,   kGemmaClose,        kGemmaQuote,
+                                 kPythonicClose, kOlmoClose, kFunctionGemmaQuote, kFunctionGemmaClose};
   return std::ranges::count(kCallOpenings, token) + std::ranges::count(kInner, token) > 0;
 }
 

@@ -5,6 +5,7 @@
 //   Mistral        [TOOL_CALLS][{"name": ..., "arguments": {...}}, ...] or [TOOL_CALLS]name[ARGS]{...}, repeated
 //   Qwen3.5        <tool_call><function=name><parameter=key>value</parameter></function></tool_call>, repeated
 //   Gemma 4        <|tool_call>call:name{key:<|"|>text<|"|>}<tool_call|>, repeated
+//   FunctionGemma  <start_function_call>call:name{key:<escape>text<escape>}<end_function_call>, repeated
 //   LFM2           <|tool_call_start|>[name(key="text"), ...]<|tool_call_end|>
 //   OLMo 3         <function_calls>name(key="text"), one on each line</function_calls>
 #pragma once

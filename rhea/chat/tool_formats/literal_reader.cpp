@@ -68,10 +68,12 @@ class LiteralReader : public TextCursor {
   }
 
   std::optional<std::string> quoted() {
-    if (consume(kGemmaQuote)) {
-      const std::string_view text = take_until(kGemmaQuote);
-      expect(kGemmaQuote);
-      return json_string(text);
+    for (const std::string_view quote : {kGemmaQuote, kFunctionGemmaQuote}) {
+      if (consume(quote)) {
+        const std::string_view text = take_until(quote);
+        expect(quote);
+        return json_string(text);
+      }
     }
     if (consume("\"")) {
       return escaped_string('"');

@@ -13,6 +13,7 @@
 namespace rhea {
 
 inline constexpr std::string_view kGemmaQuote = R"(<|"|>)";
+inline constexpr std::string_view kFunctionGemmaQuote = "<escape>";
 
 // Reads from the front of a text.
 class TextCursor {

@@ -1,6 +1,7 @@
 // Whole chats: the messages of a row, rendered by the tokenizer's chat template.
 #include "rhea/chat/chat_renderer.h"
 #include "rhea/chat/messages.h"
+#include "rhea/data/readers/field_names.h"
 #include "rhea/data/sample_formats/chat_record.h"
 #include "rhea/data/sample_formats/prompt_hashes.h"
 #include "rhea/data/sample_formats/sample_format.h"
@@ -19,13 +20,17 @@ class ChatFormat : public SampleFormat {
         columns_(mapped_columns(options.column_map)),
         reader_(options.column_map, /*reads_prompts=*/options.name == "prompt", version),
         renderer_(std::move(renderer)),
-        lines_(lines) {}
+        lines_(lines),
+        checks_prompts_(reader_.reads_prompts() && version > ReaderVersion::kVersion3) {}
 
   void add_samples(const JsonView& row, std::vector<Sample>& samples) const override {
     ChatRecord chat = reader_.read(row);
     if (!chat.defect.empty()) {
       samples.push_back({.text = "", .warnings = {"skipped, because " + chat.defect}});
       return;
+    }
+    if (checks_prompts_) {
+      reject_rendered_prompt(row);
     }
     lines_.rewrite_reference(chat.messages);
     samples.push_back(renderer_.render(std::move(chat.messages), chat.tools, row.file()));
@@ -53,10 +58,21 @@ class ChatFormat : public SampleFormat {
   [[nodiscard]] std::vector<std::string> named_columns() const override { return columns_; }
 
  private:
+  void reject_rendered_prompt(const JsonView& row) const {
+    const ChatSchema schema = reader_.require_schema(row);
+    const auto prompt = schema.prompt.empty() ? std::nullopt : find_field(row, schema.prompt);
+    if (prompt && prompt->is_string() && renderer_.is_rendered_prompt(prompt->string())) {
+      fail_usage(
+          "{}: the prompt has the chat template already, and would get it a second time. Write it as plain text or as messages",
+          row.file());
+    }
+  }
+
   std::vector<std::string> columns_;
   ChatRecordReader reader_;
   ChatRenderer renderer_;
   ChatLines lines_;
+  bool checks_prompts_;
 };
 
 }  // namespace

@@ -12,6 +12,8 @@ TEST(ToolCallFormats, AllSpellTheSameCalls) {
            R"(<|python_tag|>{"name":"f","parameters":{"a":"x\"}","b":[-1.5,true,null]}}; {"name":"g","arguments":"{}"})",
            R"([TOOL_CALLS]f[CALL_ID]7[ARGS]{"a":"x\"}","b":[-1.5,true,null]}[TOOL_CALLS]g[ARGS]{})",
            R"(<|tool_call>call:f{a:<|"|>x"}<|"|>,b:[-1.5,true,null]}<tool_call|><|tool_call>call:g{}<tool_call|>)",
+           (R"(<start_function_call>call:f{a:<escape>x"}<escape>,b:[-1.5,true,null]}<end_function_call>)"
+            "<start_function_call>call:g{}<end_function_call>"),
            R"(<|tool_call_start|>[f(a='x"}', b=[-1.5, True, None]), g()]<|tool_call_end|>)",
            "<function_calls>f(a=\"x\\\"}\", b=[-1.5, true, null])\ng()</function_calls>",
            ("<tool_call><function=f><parameter=a>\nx\"}\n</parameter><parameter=b>\n[-1.5, true, null]\n</parameter>"
