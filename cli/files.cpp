@@ -50,13 +50,18 @@ constexpr std::string_view kCopyUsage =
     "  rhea cp llama my_llama.cpp\n"
     "  rhea cp llama3/small mine.toml\n";
 
+bool is_yaml(const fs::path& path) {
+  const std::string extension = lower_case(path.extension().string());
+  return extension == ".yaml" || extension == ".yml";
+}
+
 std::optional<TranslatedConfig> translate_if_foreign(const fs::path& source) {
   const std::string extension = lower_case(source.extension().string());
   if (extension == ".py" && read_file(source).find("torchtitan") != std::string::npos) {
     fail_usage("{}: only torchtitan's TOML configs are translated. docs/migration.md has the keys of its Python configs",
                source.string());
   }
-  const bool is_config = extension == ".toml" || extension == ".yaml" || extension == ".yml";
+  const bool is_config = extension == ".toml" || is_yaml(source);
   return is_config ? translate_config(load_config_file(source)) : std::nullopt;
 }
 
@@ -96,6 +101,10 @@ int copy(Arguments& arguments) {
   }
   if (translated) {
     return write_translation(*translated, source, destination);
+  }
+  if (is_yaml(source) != is_yaml(destination) && (source.extension() == ".toml" || destination.extension() == ".toml")) {
+    fail_usage("{} is no config that Rhea translates, so its copy needs the extension {}", source.string(),
+               source.extension().string());
   }
   write_file_atomically(destination, read_file(source));
   if (source.extension() == ".cpp") {

@@ -93,6 +93,8 @@ def test_a_full_finetune_follows_torchtune():
     }
     tokenizer |= {"special_tokens": special, "max_seq_len": 256}
     translate(model=model, tokenizer=tokenizer, dataset=dataset("text_completion", column="q"))
+    mine = pathlib.Path("mine.toml")  # the shape and the tokenizer above are those of the model's folder
+    mine.write_text(mine.read_text().partition("[untranslated]")[0])
     program.rhea("finetune", "--config", "mine.toml")
 
     command = [
@@ -113,8 +115,8 @@ def test_a_full_finetune_follows_torchtune():
 def test_lora_keeps_its_targets_and_steps():
     model = {"_component_": "torchtune.models.llama3_2.lora_llama3_2_1b", "lora_attn_modules": ["q_proj", "output_proj"]}
     model |= {"apply_lora_to_mlp": True, "lora_rank": "${batch_size}"}
-    result, _ = translate("# tune run --nproc_per_node 2 lora\n", model=model, compile=True, my_knob=3)
-    assert result.returncode == 0 and "compile = true" in result.stdout and "my_knob = 3" in result.stdout
+    result, _ = translate("# tune run --nproc_per_node 2 lora\n", model=model, compile=True)
+    assert result.returncode == 0 and "compile = true" in result.stdout
     assert "steps       10\nexamples    12 per step" in program.rhea("validate", "mine.toml").stdout
     program.rhea("finetune", "--config", "mine.toml")
     adapter = json.loads(pathlib.Path("run/adapter/adapter_config.json").read_text())
@@ -142,6 +144,47 @@ def test_a_run_that_would_differ_does_not_start():
     require_error(program.rhea("finetune", "--config", "mine.toml", check=False), "untranslated")
     for command in ["finetune", "--config"], ["validate"]:
         require_error(program.rhea(*command, "theirs.yaml", check=False), "rhea cp theirs.yaml mine.toml")
+
+
+@pytest.mark.parametrize(
+    ("changes", "words"),
+    [
+        ({"my_knob": 3}, "my_knob = 3"),
+        ({"drop_last": False}, "drop_last = false"),
+        ({"tokenizer": {"_component_": "mine.Mine"}}, "mine.Mine"),
+        ({"tokenizer": {"path": "base2/vocab.json"}}, "outside the model's folder"),
+        ({"metric_logger": {"_component_": "torchtune.training.WandBLogger", "mode": "offline"}}, "WANDB_MODE=offline"),
+    ],
+)
+def test_only_harmless_keys_are_dropped(changes, words):
+    result, config = translate(**changes)
+    assert result.returncode == 2 and words in config["untranslated"]["1"]
+
+
+def test_no_length_limit_truncates_nothing():
+    _, config = translate(tokenizer={"max_seq_len": None})
+    assert "overlong" not in config["dataset"] and "seq_len" not in config["training"]
+
+
+def test_earlier_keys_of_torchtitan():
+    earlier = TITAN.replace("steps = 2 }\noptimizer", "steps = 2, tensor_parallel_degree = 8 }\noptimizer")
+    pathlib.Path("theirs.toml").write_text(earlier.replace("converters", 'norm_type = "layernorm", converters'))
+    require_error(program.rhea("cp", "theirs.toml", "mine.toml", check=False), "layernorm")
+    assert tomllib.loads(pathlib.Path("mine.toml").read_text())["parallelism"]["tensor_parallel_degree"] == 8
+
+
+@pytest.mark.parametrize(
+    ("text", "words"),
+    [
+        ("base_model: m\nsequence_len: 8\nlora_r: 4", ["axolotl", "base_model: model.path", "lora_r: adapter.rank"]),
+        ("model_name_or_path: m\nstage: sft\ncutoff_len: 8", ["LLaMA-Factory", "cutoff_len: training.seq_len"]),
+        ("stage: sft", ["needs the extension .yaml"]),
+    ],
+)
+def test_other_trainers_are_named(text, words):
+    pathlib.Path("theirs.yaml").write_text(text)
+    result = program.rhea("cp", "theirs.yaml", "mine.toml", check=False)
+    assert result.returncode == 2 and all(each in result.stderr for each in words) and not pathlib.Path("mine.toml").exists()
 
 
 def test_torchtitan():

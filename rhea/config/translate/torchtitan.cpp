@@ -6,7 +6,23 @@
 namespace rhea {
 namespace {
 
+void rename_earlier_titan_keys(Translation& t) {
+  for (const std::string name : {"data_parallel_replicate_degree", "data_parallel_shard_degree", "tensor_parallel_degree"}) {
+    t.rename("training." + name, "parallelism." + name);
+  }
+  for (const std::string name : {"context_parallel_degree", "pipeline_parallel_degree", "pipeline_parallel_schedule"}) {
+    t.rename("experimental." + name, "parallelism." + name);
+  }
+  t.rename("training.seed", "debug.seed");
+  t.rename("training.batch_size", "training.local_batch_size");
+  t.rename("training.warmup_steps", "lr_scheduler.warmup_steps");
+  t.rename("lr_scheduler.lr_min", "lr_scheduler.min_lr_factor");
+}
+
 void translate_titan_model(Translation& t) {
+  if (const std::string norm = t.take("model.norm_type", "rmsnorm"); !norm.ends_with("rmsnorm")) {
+    t.needs_edit(fmt::format("model.norm_type = {}: these models have RMSNorm. For another norm, edit rhea cp llama", norm));
+  }
   const std::string name = t.take("model.name", "llama3");
   if (name != "llama3" && name != "qwen3") {
     t.needs_edit(fmt::format(
@@ -82,6 +98,9 @@ void translate_titan_checkpoint(Translation& t) {
     t.skip("checkpoint");
     return;
   }
+  if (t.take("checkpoint.interval_type", "steps") != "steps") {
+    t.needs_edit("checkpoint.interval_type: checkpoint.interval counts steps");
+  }
   t.set("checkpoint.async_mode", t.take("checkpoint.async_mode", "disabled") == "disabled" ? "disabled" : "async");
   if (const std::string start = t.take("checkpoint.initial_load_path");
       !start.empty() || t.take_flag("checkpoint.initial_load_in_hf")) {
@@ -93,6 +112,7 @@ void translate_titan_checkpoint(Translation& t) {
 
 TranslatedConfig translate_torchtitan(const ConfigFile& file) {
   Translation t("torchtitan", "pretrain", flatten_toml(file.path.string(), file.text));
+  rename_earlier_titan_keys(t);
   translate_titan_model(t);
   translate_titan_data(t);
   translate_titan_memory(t);
@@ -101,12 +121,18 @@ TranslatedConfig translate_torchtitan(const ConfigFile& file) {
   if (t.take_flag("fault_tolerance.enable")) {
     t.needs_edit("[fault_tolerance]: choose a recipe and its keys from docs/fault_tolerance.md");
   }
-  t.carry("training.seed", "debug.seed");  // earlier names
-  t.carry("training.batch_size", "training.local_batch_size");
-  t.carry("training.warmup_steps", "lr_scheduler.warmup_steps");
-  t.carry("lr_scheduler.lr_min", "lr_scheduler.min_lr_factor");
   t.skip("fault_tolerance quantize float8 compile.components optimizer.implementation profiling.save_memory_snapshot_folder");
   t.carry_equal_names();
+  t.leave_out(
+      "activation_checkpoint comm compile memory_estimation metrics profiling job.description job.print_args job.print_config "
+      "job.save_config_file job.use_for_integration_test model.converters model.print_after_conversion optimizer.fused "
+      "training.compile training.deterministic debug.deterministic debug.deterministic_warn_only training.enable_cpu_offload "
+      "training.gc_debug training.gc_freq training.disable_loss_parallel training.enable_loss_parallel "
+      "training.fsdp_reshard_after_forward parallelism.disable_loss_parallel parallelism.fsdp_reshard_after_forward "
+      "parallelism.enable_async_tensor_parallel parallelism.enable_compiled_autograd experimental.enable_async_tensor_parallel "
+      "experimental.enable_compiled_autograd parallelism.context_parallel_rotate_method parallelism.expert_parallel_comm_backend "
+      "parallelism.pipeline_parallel_microbatch_size checkpoint.export_dtype checkpoint.model_weights_only "
+      "checkpoint.last_save_model_only checkpoint.last_save_model_weights_only checkpoint.last_save_in_hf");
   return t.finish();
 }
 

@@ -145,6 +145,7 @@ void translate_tune_model(Translation& t, const std::string& text) {
 void translate_tune_loss(Translation& t, const std::string& text) {
   const std::string loss = take_component(t, "loss");
   if (loss == "DPOLoss") {
+    t.set("dpo.loss", "sigmoid");
     t.carry("loss.beta", "dpo.beta", "0.1");
   } else if (loss != "LinearCrossEntropyLoss" && loss != "CEWithChunkedOutputLoss" && loss != "CrossEntropyLoss" &&
              !loss.empty()) {
@@ -202,6 +203,9 @@ void translate_tune_schedule(Translation& t) {
   const std::int64_t epochs = t.take_count("epochs", 1);
   const std::int64_t steps = t.take_count("max_steps_per_epoch", 0);
   t.set_value("dataset.epochs", epochs);
+  if (epochs > 1) {
+    t.differs("only the last model is written, not one per epoch: see checkpoint.interval and checkpoint.keep_latest_k");
+  }
   t.set_value("training.steps", steps > 0 ? steps * epochs : kNoLimit);
   if (steps > 0 && epochs > 1) {
     t.differs("max_steps_per_epoch limits the whole run: the data goes on where torchtune would start it again");
@@ -239,6 +243,38 @@ void translate_tune_batch(Translation& t, const std::string& text, bool has_qat)
   }
 }
 
+// Rhea takes the tokenizer of the model's folder.
+void translate_tune_tokenizer(Translation& t, const ForeignValues& values) {
+  const auto text_of = [&values](const char* name) { return values.contains(name) ? values.at(name).front() : std::string(); };
+  if (const std::string builder = text_of("tokenizer._component_"); !builder.empty() && !builder.starts_with("torchtune.")) {
+    t.needs_edit(fmt::format("tokenizer ({}) is defined in Python: save it into the model's folder", builder));
+  }
+  const std::string path = text_of("tokenizer.path");
+  const auto holds_it = [&](const char* folder) {
+    const std::filesystem::path inside = std::filesystem::path(path).lexically_normal().lexically_relative(
+        (std::filesystem::path(text_of(folder)) / ".").lexically_normal().parent_path());
+    return !text_of(folder).empty() && !inside.empty() && *inside.begin() != "..";
+  };
+  if (!path.empty() && !holds_it("checkpointer.checkpoint_dir") && !holds_it("teacher_checkpointer.checkpoint_dir")) {
+    t.needs_edit(fmt::format(
+        "tokenizer.path = {} is outside the model's folder. If it differs from the model's, set tokenizer.path", path));
+  }
+}
+
+// W&B reads these settings from the environment.
+void translate_tune_wandb(Translation& t) {
+  if (const std::string mode = t.take("metric_logger.mode", "online"); mode != "online") {
+    t.needs_edit(fmt::format("metric_logger.mode = {0}: export WANDB_MODE={0} before you train, or the run is uploaded", mode));
+  }
+  constexpr auto kVariables = std::to_array<std::pair<const char*, const char*>>(
+      {{"project", "WANDB_PROJECT"}, {"entity", "WANDB_ENTITY"}, {"group", "WANDB_RUN_GROUP"}, {"name", "WANDB_NAME"}});
+  for (const auto& [name, variable] : kVariables) {
+    if (const std::string value = t.take(fmt::format("metric_logger.{}", name)); !value.empty()) {
+      t.differs(fmt::format("metric_logger.{} = {} belongs in the environment, as {}", name, value, variable));
+    }
+  }
+}
+
 void translate_tune_job(Translation& t) {
   t.carry("output_dir", "job.dump_folder");
   t.carry("seed", "debug.seed");
@@ -259,12 +295,23 @@ void translate_tune_job(Translation& t) {
       {"WandBLogger", "wandb"}, {"TensorBoardLogger", "tensorboard"}, {"MLFlowLogger", "mlflow"}};
   if (const std::string logger = take_component(t, "metric_logger"); loggers.contains(logger)) {
     t.set("metrics.enable_" + loggers.at(logger), "true");
+    if (logger == "WandBLogger") {
+      translate_tune_wandb(t);
+    }
+    if (const std::string address = t.take("metric_logger.tracking_uri"); !address.empty()) {
+      t.needs_edit(fmt::format("metric_logger.tracking_uri = {}: export it as MLFLOW_TRACKING_URI before you train", address));
+    }
   } else if (logger != "DiskLogger" && logger != "StdoutLogger" && !logger.empty()) {
     t.differs(fmt::format("metric_logger ({}) has no counterpart: the metrics are in metrics.jsonl", logger));
   }
   t.skip(
       "profiler metric_logger.log_dir log_level log_peak_memory_stats optimizer.fused optimizer.foreach loss.num_output_chunks "
       "save_adapter_weights_only custom_sharded_layers tensor_parallel_plan");
+  t.leave_out(
+      "compile metric_logger optimizer_in_bwd enable_activation_offloading activation_offloading_use_streams fsdp_cpu_offload "
+      "fsdp.cpu_offload fsdp_reshard_after_forward memory_efficient_fsdp_wrap low_cpu_ram ac_mode ac_option "
+      "cudnn_deterministic_mode "
+      "enable_async_checkpointing save_last_epoch_only epochs_to_save checkpointer.recipe_checkpoint");
 }
 
 std::string recipe_of_torchtune(const ForeignValues& values) {
@@ -290,6 +337,7 @@ TranslatedConfig translate_torchtune(const ConfigFile& file) {
   }
   Translation t("torchtune", recipe_of_torchtune(values), values);
   translate_tune_model(t, file.text);
+  translate_tune_tokenizer(t, values);
   translate_tune_loss(t, file.text);
   translate_torchtune_data(t);
   translate_tune_batch(t, file.text, /*has_qat=*/values.contains("quantizer._component_"));

@@ -205,13 +205,15 @@ void translate_torchtune_data(Translation& t) {
   for (const auto& [key, value] : dataset.settings) {
     t.set_value(key, value);
   }
-  t.set("dataset.overlong", dataset.settings.at("dataset.packing") == Value(std::string("concat")) ? "" : "truncate");
   t.set_value("dataset.shuffle", t.take_flag("shuffle", true));
   if (const std::int64_t length = t.take_count("tokenizer.max_seq_len", t.take_count("dataset.max_seq_len", 0)); length > 0) {
+    t.set("dataset.overlong", dataset.settings.at("dataset.packing") == Value(std::string("concat")) ? "" : "truncate");
     t.set_value("training.seq_len", t.recipe() == "dpo" ? 2 * length : length);
     if (t.recipe() == "dpo") {
       t.differs("training.seq_len is twice max_seq_len, since it holds both sides of a pair");
     }
+  } else {
+    t.differs("there is no max_seq_len: training.seq_len grows with the examples, and the run warns if it still truncates some");
   }
   translate_tune_validation(t, dataset, has_chat_template);
 }

@@ -1,5 +1,6 @@
 #include "rhea/config/translate/translate.h"
 
+#include "rhea/config/other_trainers.h"
 #include "rhea/config/translate/translation.h"
 #include "rhea/core/error.h"
 #include "rhea/core/lower_case.h"
@@ -9,6 +10,24 @@
 
 namespace rhea {
 namespace {
+
+// These trainers have too many keys to translate, so the error names the counterparts of those in the file.
+void reject_untranslated_trainer(const ConfigFile& file, const std::set<std::string>& names) {
+  const bool is_axolotl = names.contains("base_model") && (names.contains("datasets") || names.contains("sequence_len"));
+  const bool is_factory = names.contains("model_name_or_path") && (names.contains("stage") || names.contains("finetuning_type"));
+  if (!is_axolotl && !is_factory) {
+    return;
+  }
+  std::string counterparts;
+  for (const std::string& name : names) {
+    if (const ForeignNames* own = find_foreign_name(name)) {
+      counterparts +=
+          fmt::format("\n  {}: {}{}", name, own->key(), own->setting == own->key() ? ", with another kind of value" : "");
+    }
+  }
+  fail_usage("{} is a config of {}, which Rhea does not translate (docs/migration.md). These of its keys have counterparts:{}",
+             file.path.string(), is_axolotl ? "axolotl" : "LLaMA-Factory", counterparts);
+}
 
 // Returns "" for a config of Rhea's, or for none.
 std::string trainer_of(const ConfigFile& file) {
@@ -24,6 +43,7 @@ std::string trainer_of(const ConfigFile& file) {
     }
   }
   if (lower_case(file.path.extension().string()) != ".toml") {
+    reject_untranslated_trainer(file, names);
     return std::ranges::any_of(names, [](const std::string& name) { return name.ends_with("._component_"); }) ? "torchtune" : "";
   }
   constexpr std::array kOfTitan = {"training.dataset", "training.dataset_path", "model.hf_assets_path", "model.tokenizer_path"};

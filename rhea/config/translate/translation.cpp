@@ -28,6 +28,16 @@ bool is_switched_off(const std::string& text) {
   return foreign_flag(text) == false || text.empty() || text == "[]" || parse_number<double>(text) == 0.0;
 }
 
+bool is_among(const std::string& key, const std::string& keys_and_sections) {
+  std::istringstream words(keys_and_sections);
+  for (std::string name; words >> name;) {
+    if (key == name || key.starts_with(name + ".")) {
+      return true;
+    }
+  }
+  return false;
+}
+
 }  // namespace
 
 Translation::Translation(std::string trainer, const std::string& recipe, ForeignValues values) : values_(std::move(values)) {
@@ -91,9 +101,21 @@ std::map<std::string, std::string> Translation::take_section(const std::string& 
 }
 
 void Translation::skip(const std::string& names) {
-  std::istringstream words(names);
-  for (std::string name; words >> name;) {
-    std::erase_if(values_, [&name](const auto& entry) { return entry.first == name || entry.first.starts_with(name + "."); });
+  std::erase_if(values_, [&names](const auto& entry) { return is_among(entry.first, names); });
+}
+
+void Translation::leave_out(const std::string& names) {
+  for (const auto& [name, texts] : values_) {
+    if (is_among(name, names) && !std::ranges::all_of(texts, is_switched_off)) {
+      differs(fmt::format("{} = {} has no counterpart and was left out", name, fmt::join(texts, ", ")));
+    }
+  }
+  skip(names);
+}
+
+void Translation::rename(const std::string& earlier, const std::string& later) {
+  if (has(earlier) && !has(later)) {
+    values_[later] = std::move(values_.extract(earlier).mapped());
   }
 }
 
@@ -145,9 +167,7 @@ std::string Translation::given_keys_toml() const {
 
 TranslatedConfig Translation::finish() {
   for (const auto& [name, texts] : values_) {
-    if (!std::ranges::all_of(texts, is_switched_off)) {
-      differs(fmt::format("{} = {} has no counterpart and was left out", name, fmt::join(texts, ", ")));
-    }
+    needs_edit(fmt::format("{} = {} is not known to Rhea, and may change the run", name, fmt::join(texts, ", ")));
   }
   std::string& toml = result_.toml;
   toml = fmt::format("# Translated from {}.\n", result_.trainer);

@@ -1,4 +1,4 @@
-// The state of one translation. Each of the other trainer's keys is taken once, and those that remain are reported.
+// The state of one translation. Each of the other trainer's keys is taken once, and those that remain need an edit.
 #pragma once
 
 #include "rhea/config/key_table.h"
@@ -29,6 +29,10 @@ class Translation {
   std::map<std::string, std::string> take_section(const std::string& name);
   // Takes keys and sections, separated by spaces, that have no effect on the result.
   void skip(const std::string& names);
+  // Does the same for those that change only speed, memory or logs, and reports the ones that are switched on.
+  void leave_out(const std::string& names);
+  // Takes a key of an earlier release as the later one.
+  void rename(const std::string& earlier, const std::string& later);
 
   // Rhea's keys. A value that the key rejects asks for an edit, and an empty text sets nothing.
   void set(const std::string& key, const std::string& text);
