@@ -63,6 +63,18 @@ time_t Connection::duration() const {
   return std::chrono::duration_cast<std::chrono::milliseconds>(Clock::now() - accepted_).count();
 }
 
+// cpp-httplib calls a request with a longer header malformed. It has a status of its own for a long first line.
+void Connection::count_header_byte(char byte) {
+  constexpr std::size_t kMaxBytesOfOneHeader = 8 << 10;
+  if (has_first_line_ && ++header_bytes_ > kMaxBytesOfOneHeader) {
+    failure_.emplace(431, fmt::format("a header is larger than {} KiB", kMaxBytesOfOneHeader >> 10U));
+  }
+  if (byte == '\n') {
+    has_first_line_ = true;
+    header_bytes_ = 0;
+  }
+}
+
 ssize_t Connection::read(char* data, std::size_t size) {
   // cpp-httplib reads headers, chunk sizes and trailers byte by byte, and keeps them whatever their size.
   line_bytes_ = size == 1 ? line_bytes_ + 1 : 0;
@@ -81,6 +93,9 @@ ssize_t Connection::read(char* data, std::size_t size) {
   }
   const std::size_t count = unread_.copy(data, size);
   unread_.remove_prefix(count);
+  if (size == 1) {
+    count_header_byte(*data);
+  }
   return static_cast<ssize_t>(count);
 }
 

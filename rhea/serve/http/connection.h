@@ -43,6 +43,7 @@ class Connection final : public httplib::Stream {
   [[nodiscard]] int socket() const override { return socket_.get(); }
 
  private:
+  void count_header_byte(char byte);
   static constexpr std::size_t kBufferBytes = 16 << 10;
 
   [[nodiscard]] bool wait_for(short event, Clock::duration timeout) const;
@@ -56,6 +57,8 @@ class Connection final : public httplib::Stream {
   std::array<char, kBufferBytes> buffer_{};
   std::string_view unread_;  // in buffer_
   std::size_t line_bytes_ = 0;
+  std::size_t header_bytes_ = 0;  // of the one that is being read
+  bool has_first_line_ = false;
   bool has_received_ = false;
   bool has_ended_ = false;  // the client has closed its side
   std::optional<ApiError> failure_;
