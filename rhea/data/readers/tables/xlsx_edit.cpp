@@ -3,6 +3,7 @@
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
 #include "rhea/core/text.h"
+#include "rhea/tokenizers/text/pattern.h"
 
 #include <zip.h>
 #include <algorithm>
@@ -43,12 +44,30 @@ std::string cell_text_xml(const std::string& text) {
   return xml;
 }
 
+// pugixml writes every attribute in double quotes, also one that stood in single quotes and holds a double one.
+struct QuoteEscaper : pugi::xml_tree_walker {
+  bool for_each(pugi::xml_node& node) override {
+    for (pugi::xml_attribute attribute : node.attributes()) {
+      std::string escaped;
+      for (const char c : std::string_view(attribute.value())) {
+        escaped += c == '"' ? std::string_view("&quot;") : std::string_view(&c, 1);
+      }
+      if (escaped != attribute.value()) {
+        attribute.set_value(escaped.c_str());
+      }
+    }
+    return true;
+  }
+};
+
 // Entities are neither decoded nor encoded, so the text of the other cells stays byte for byte.
 class SheetEditor {
  public:
   explicit SheetEditor(const std::string& xml) {
     constexpr unsigned kVerbatim = pugi::parse_ws_pcdata | pugi::parse_cdata | pugi::parse_comments | pugi::parse_pi;
     document_.load_buffer(xml.data(), xml.size(), kVerbatim);  // the reader has accepted it
+    QuoteEscaper escaper;
+    document_.traverse(escaper);
     const std::string root = document_.document_element().name();
     prefix_ = root.substr(0, root.find(':') + 1);
   }
