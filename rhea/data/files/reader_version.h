@@ -12,7 +12,7 @@ class RecordReader;
 // no list for a response, and converts no function-calling dataset.
 // kVersion2 leaves out a row whose split cell is empty, and knows a conversation only by its first prompt.
 // kVersion3 reads ** as *, takes any folder for a published dataset (working_folder.h), and reads no logs
-// (sample_formats/logs/).
+// (sample_formats/logs/). It scores only the last response of a pair, and templates a prompt that has the template already.
 enum class ReaderVersion : std::uint8_t { kVersion1 = 1, kVersion2 = 2, kVersion3 = 3, kCurrent = 4 };
 
 // The public functions of these names use the current version.

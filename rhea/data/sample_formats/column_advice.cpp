@@ -217,14 +217,19 @@ std::string reference_advice(const JsonView& record, const ColumnMap& columns, s
   return {};
 }
 
-std::optional<bool> preference_label(const JsonView& record) {
+std::string_view preference_label_field(const JsonView& record) {
   for (const std::string_view name : kPreferenceLabelNames) {
     const std::string text = lower_case(field_text(record, name));
     if (text == "true" || text == "false") {
-      return text == "true";
+      return name;
     }
   }
-  return std::nullopt;
+  return {};
+}
+
+std::optional<bool> preference_label(const JsonView& record) {
+  const std::string_view field = preference_label_field(record);
+  return field.empty() ? std::nullopt : std::optional(lower_case(field_text(record, field)) == "true");
 }
 
 bool is_metadata_field(std::string_view name) {

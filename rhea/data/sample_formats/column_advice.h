@@ -22,6 +22,8 @@ std::string reference_advice(const JsonView& record, const ColumnMap& columns, s
 inline constexpr auto kPreferenceLabelNames = std::to_array<std::string_view>({"label", "kto_tag"});
 // Returns that mark, if the record has one that is true or false.
 std::optional<bool> preference_label(const JsonView& record);
+// Returns the field that it is read from; empty if there is none.
+std::string_view preference_label_field(const JsonView& record);
 
 // Tells whether the name is that of an id, a date, a URL or the like.
 bool is_metadata_field(std::string_view name);

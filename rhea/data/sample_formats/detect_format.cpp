@@ -214,17 +214,21 @@ void reject_unpaired_preferences(std::span<const SourceFile> files, const std::v
   const ColumnMap columns(column_map);
   std::int64_t marked = 0;
   std::int64_t bad = 0;
+  std::string label_field;
   visit_stored_records(files, [&](const JsonView& record) {
     const auto label = find_pair_fields(record, columns) ? std::nullopt : preference_label(record);
     marked += label ? 1 : 0;
     bad += label == false ? 1 : 0;
+    if (label && label_field.empty()) {
+      label_field = preference_label_field(record);
+    }
     return label.has_value();
   });
   if (marked > 0 && column_map.empty()) {
     fail_usage(
         "{}: these are unpaired preferences (KTO): single responses, {} of {} marked as bad. DPO needs a chosen and a rejected "
-        "response in each record. Pair those that share a prompt, or use rhea finetune on the good ones alone",
-        files.front().path.string(), bad, marked);
+        "response in each record. To train on the good responses alone, run rhea finetune with dataset.weight_column={}",
+        files.front().path.string(), bad, marked, label_field);
   }
 }
 

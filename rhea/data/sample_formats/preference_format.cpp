@@ -2,6 +2,8 @@
 //
 // As plain text, the fields are concatenated as they are. Without a prompt, it is what the two texts begin with.
 #include "rhea/chat/chat_renderer.h"
+#include "rhea/chat/messages.h"
+#include "rhea/chat/normalize/message_fields.h"
 #include "rhea/data/sample_formats/pair_record.h"
 #include "rhea/data/sample_formats/prompt_hashes.h"
 #include "rhea/data/sample_formats/sample_format.h"
@@ -23,6 +25,22 @@ Sample skipped_pair(const std::string& defect) {
   return {.text = "", .warnings = {"skipped, because " + defect}};
 }
 
+// Masks the messages that both chats begin with, if they part at a response that is not the last message of both.
+bool mask_shared_messages(PairRecord& pair) {
+  auto& [chosen, rejected] = pair.chats;
+  const auto [in_chosen, in_rejected] = std::ranges::mismatch(chosen, rejected, jinja::equal);
+  if (in_chosen == chosen.end() || in_rejected == rejected.end() || !is_assistant(*in_chosen) || !is_assistant(*in_rejected)) {
+    return false;
+  }
+  if (in_chosen + 1 == chosen.end() && in_rejected + 1 == rejected.end()) {
+    return false;
+  }
+  const auto mask = [](jinja::Value& message) { message = with_field(message, "weight", 0); };
+  std::for_each(chosen.begin(), in_chosen, mask);
+  std::for_each(rejected.begin(), in_rejected, mask);
+  return true;
+}
+
 class PreferenceFormat : public SampleFormat {
  public:
   PreferenceFormat(const FormatOptions& options, ChatRenderer renderer, ReaderVersion version, const ChatLines& lines)
@@ -31,6 +49,7 @@ class PreferenceFormat : public SampleFormat {
         columns_(pair_columns(options.column_map)),
         rules_(pair_rules(options.name)),
         renderer_(std::move(renderer)),
+        scores_from_parting_(options.train_on == TrainOn::kLast && version > ReaderVersion::kVersion3),
         version_(version),
         lines_(lines) {}
 
@@ -42,8 +61,13 @@ class PreferenceFormat : public SampleFormat {
     }
     lines_.rewrite_response(pair.chats[0]);
     lines_.rewrite_response(pair.chats[1]);
-    Sample chosen = renderer_.render(std::move(pair.chats[0]), pair.tools, row.file());
-    Sample rejected = renderer_.render(std::move(pair.chats[1]), pair.tools, row.file());
+    const bool has_rounds = scores_from_parting_ && mask_shared_messages(pair);
+    const auto render = [&](std::vector<jinja::Value>& chat) {
+      return has_rounds ? renderer_.render_all_responses(std::move(chat), pair.tools, row.file())
+                        : renderer_.render(std::move(chat), pair.tools, row.file());
+    };
+    Sample chosen = render(pair.chats[0]);
+    Sample rejected = render(pair.chats[1]);
     if (text_before_targets(chosen) != text_before_targets(rejected)) {
       chosen.warnings.emplace("the chosen and the rejected chat already differ before the response that is scored");
     }
@@ -60,6 +84,7 @@ class PreferenceFormat : public SampleFormat {
   ColumnMap columns_;
   PairRules rules_;
   ChatRenderer renderer_;
+  bool scores_from_parting_;
   ReaderVersion version_;
   ChatLines lines_;
 };

@@ -188,6 +188,11 @@ class Encoding {
       example.warnings.insert(sample.warnings.begin(), sample.warnings.end());
       example.unused_fields.insert(example.unused_fields.end(), sample.unused_fields.begin(), sample.unused_fields.end());
     }
+    for (const std::string& field : example.unused_fields) {
+      if (is_kept(field)) {  // so it is in use, as a label is that weights its example
+        std::erase_if(example.warnings, [&field](const std::string& text) { return text.starts_with('"' + field + "\" is "); });
+      }
+    }
     constexpr std::size_t kMostFields = 32, kLongestName = 80;
     const std::lock_guard lock(write_mutex_);
     ++examples_;
