@@ -1,4 +1,5 @@
-// Preference tuning of a pretrained model on pairs of a chosen and a rejected response: DPO, IPO, SimPO or ORPO (dpo.loss).
+// Preference tuning of a pretrained model on pairs of a chosen and a rejected response. By default, the loss is DPO's plus the
+// cross entropy of the chosen response; dpo.loss selects plain DPO, IPO, SimPO or ORPO.
 //
 //   rhea dpo model.path=HuggingFaceTB/SmolLM2-135M-Instruct dataset.path=pairs.jsonl
 //
@@ -48,7 +49,7 @@ void dpo(const DpoConfig& config) {
 
 int main(int argc, char** argv) {
   run_program([&] {
-    DpoConfig config;
+    TunedDpoConfig config;
     if (parse_config_for_data(config, {"dpo", "train a model on preference pairs (DPO, IPO, SimPO or ORPO)"}, argc, argv)) {
       check(config);
       dpo(config);

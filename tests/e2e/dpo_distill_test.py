@@ -98,7 +98,7 @@ def the_reference_is_the_starting_model(folder):
     set_up(folder)
 
     def computes_reference(run, *overrides):
-        log = train("dpo", folder, run, "eval.enable=false", *overrides).stderr
+        log = train("dpo", folder, run, "dpo.loss=sigmoid", "eval.enable=false", *overrides).stderr
         first = losses(f"{folder}/{run}")[1][0]
         require(abs(first - math.log(2)) < 1e-5, f"{run}: the first loss is {first}, so the reference is another model")
         return ": 0 computed" not in log

@@ -187,7 +187,8 @@ def a_qat_reference_is_the_policy(folder):
     """Both must be quantized from the stored fp32 weights. DPO's first loss is then ln 2."""
     dpo_distill_test.set_up(folder)
     own = ["adapter.kind=none", "model.qat=q4_0", "training.mixed_precision_param=bfloat16", "validation.enable=false"]
-    (gpu,) = launch(folder, *dpo_distill_test.arguments("dpo", folder, "unused", "checkpoint.interval=100", *own))
+    own += ["checkpoint.interval=100", "dpo.loss=sigmoid"]
+    (gpu,) = launch(folder, *dpo_distill_test.arguments("dpo", folder, "unused", *own))
     require("computing on cuda:0 in bfloat16" in gpu.output, gpu.output)
     require(abs(losses(gpu.run)[1][0] - math.log(2)) < 1e-4, losses(gpu.run))
 

@@ -166,7 +166,8 @@ def with_other_features(folder):
     pairs = [{"prompt": f"Is {i} fine?", "chosen": "Yes.", "rejected": "No way."} for i in range(8)]
     (folder / "pairs.jsonl").write_text("".join(json.dumps(pair) + "\n" for pair in pairs))
     for name, start in {"dpo": ["model.qat=q4_0"], "again": [f"model.path={folder}/dpo"]}.items():
-        rhea("dpo", *tiny_base.settings(folder, f"dataset.path={folder}/pairs.jsonl", f"job.dump_folder={folder / name}", *start))
+        keys = [f"dataset.path={folder}/pairs.jsonl", "dpo.loss=sigmoid", f"job.dump_folder={folder / name}", *start]
+        rhea("dpo", *tiny_base.settings(folder, *keys))
         first = losses(folder / name)[1][0]
         require(abs(first - np.log(2)) < 1e-4, f"{name}: the reference is not the model that training starts from: {first}")
     told = export(folder / "again", folder / "dpo.gguf", "Q4_0")

@@ -81,6 +81,7 @@ def train_rhea(recipe, folder, start, lr, *settings):
         f"job.dump_folder={run}",
         f"training.steps={STEPS}",
         f"training.seq_len={SEQ_LEN}",
+        "training.global_batch_size=1",
         "dataset.shuffle=false",
         "dataset.packing=first_fit",
         "training.mixed_precision_param=float32",
@@ -121,7 +122,7 @@ def trl_trainer(loss, model, base, records, folder):
         return CPOTrainer(model, args=CPOConfig(loss_type=loss, beta=2.0, cpo_alpha=0, max_length=SEQ_LEN, **common), **parts)
     if loss == "orpo":
         return ORPOTrainer(model, args=ORPOConfig(max_length=SEQ_LEN, **common), **parts)
-    return DPOTrainer(model, args=DPOConfig(loss_type=loss, **common), **parts)
+    return DPOTrainer(model, args=DPOConfig(loss_type=loss.split("_"), **common), **parts)
 
 
 def trl_losses(trainer):
@@ -139,7 +140,7 @@ def preference_losses_match(folder):
     base = make_model(f"{folder}/base")
     adapter = make_adapter(base, f"{folder}/adapter")
     records = write_records(f"{folder}/data.jsonl", [pair for pair in random_pairs(50) if pair["chosen"] != pair["rejected"]])
-    for loss, lr in ("sigmoid", 0.1), ("ipo", 0.01), ("simpo", 0.1), ("orpo", 0.1):
+    for loss, lr in ("sigmoid", 0.1), ("sigmoid_sft", 0.02), ("ipo", 0.01), ("simpo", 0.1), ("orpo", 0.1):
         run = train_rhea("dpo", folder, adapter, lr, f"dpo.loss={loss}")
         trainer = trl_trainer(loss, load(base, adapter), base, records, folder)
         compare(loss, run, base, trainer.model, trl_losses(trainer), lr)

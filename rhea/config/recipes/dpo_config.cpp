@@ -8,9 +8,10 @@ namespace rhea {
 void PreferenceLossConfig::declare(KeyTable& keys) {
   keys.section("dpo", "The preference loss");
   keys.add("loss", &loss,
-           "sigmoid: DPO; ipo: IPO, which overfits less; simpo: SimPO, without a reference model; orpo: ORPO, without a "
-           "reference model and with the cross entropy of the chosen sequence",
-           one_of({"sigmoid", "ipo", "simpo", "orpo"}));
+           "sigmoid_sft: DPO plus the cross entropy of the chosen responses; sigmoid: plain DPO; ipo: IPO, which overfits less; "
+           "simpo: SimPO, without a reference model; orpo: ORPO, without a reference model and with the cross entropy of the "
+           "chosen sequence",
+           one_of({"sigmoid", "ipo", "simpo", "orpo", "sigmoid_sft"}));
   keys.add("beta", &beta,
            "scales the rewards; with sigmoid and ipo, a larger beta keeps the model closer to the reference. 0: 0.1, or 2 for "
            "simpo",

@@ -15,7 +15,8 @@ struct PreferenceLossConfig {
   void declare(KeyTable& keys);
 
   [[nodiscard]] double resolved_beta() const;
-  [[nodiscard]] bool needs_reference() const { return loss == "sigmoid" || loss == "ipo"; }
+  [[nodiscard]] bool needs_reference() const { return loss == "sigmoid" || loss == "ipo" || is_supervised(); }
+  [[nodiscard]] bool is_supervised() const { return loss == "sigmoid_sft"; }
 };
 
 struct DpoConfig : FinetuneConfig {
@@ -26,6 +27,11 @@ struct DpoConfig : FinetuneConfig {
   [[nodiscard]] std::unique_ptr<TrainConfig> with_defaults() const override { return std::make_unique<DpoConfig>(); }
   void check_recipe() const override;
   [[nodiscard]] UnshardedModels unsharded_models() const override;
+};
+
+// The config of `rhea dpo`: a new run takes dpo.loss=sigmoid_sft, with the defaults of post_training_defaults.cpp.
+struct TunedDpoConfig : DpoConfig {
+  [[nodiscard]] std::unique_ptr<TrainConfig> with_defaults() const override { return std::make_unique<TunedDpoConfig>(); }
 };
 
 struct Program;

@@ -2,6 +2,7 @@
 // are their means per token. A response includes its end-of-turn token and a newline after it. The loss of a pair is:
 //
 //   sigmoid   -log sigmoid(beta (c - r))                 TRL's DPOTrainer
+//   sigmoid_sft   the same, plus the cross entropy of the chosen response: loss_type=["sigmoid", "sft"]
 //   ipo       (c' - r' - 1 / (2 beta))^2                 the same with loss_type="ipo"
 //   simpo     -log sigmoid(beta (c' - r') - gamma)       CPOTrainer with loss_type="simpo" and cpo_alpha=0
 //   orpo      NLL - beta log sigmoid(o(c') - o(r'))      ORPOTrainer; o(x) = x - log(1 - exp(x))
@@ -46,7 +47,7 @@ at::Tensor margin_of(const at::Tensor& pairs) {
 PairLosses pair_losses(const PreferenceLossConfig& config, const PairScores& scores) {
   const double beta = config.resolved_beta();
   const at::Tensor means = scores.logprobs / scores.lengths;
-  if (config.loss == "sigmoid") {  // Rafailov et al. 2023
+  if (config.loss == "sigmoid" || config.is_supervised()) {  // Rafailov et al. 2023
     return {.losses = -at::log_sigmoid(beta * margin_of(scores.logprobs)), .rewards = beta * scores.logprobs};
   }
   if (config.loss == "ipo") {  // Azar et al. 2023
@@ -87,7 +88,9 @@ at::Tensor with_chosen_prompts(const Microbatch& batch, Sequences sequences) {
   return ops::to_device(labels.view(batch.labels.sizes()), batch.labels.device());
 }
 
+// Counts the tokens of the cross entropy: ORPO's has the prompts too.
 struct ChosenTokens {
+  bool has_prompts = true;
   std::int64_t pairs = 0, tokens = 0;
 
   void add(std::span<const Microbatch> microbatches) {
@@ -95,7 +98,7 @@ struct ChosenTokens {
       const std::vector<PackedSequence> sequences = find_sequences(batch);
       for (std::size_t i = 0; i < sequences.size(); i += 2) {
         ++pairs;
-        tokens += sequences[i].length;
+        tokens += has_prompts ? sequences[i].length : sequences[i].targets;
       }
     }
   }
@@ -110,7 +113,7 @@ struct ChosenTokens {
 struct PreferenceLoss {
   PreferenceLossConfig config;
   const LogprobTable* reference;  // null: the loss has none
-  double cross_entropy_weight;    // ORPO's
+  double cross_entropy_weight;    // of orpo and sigmoid_sft
 
   ObjectiveSums operator()(Model& model, const Microbatch& batch) const {
     model.skip_auxiliary_loss();
@@ -125,7 +128,7 @@ struct PreferenceLoss {
     const at::Tensor responses = logprobs.masked_fill(batch.labels.eq(kIgnoredLabel), 0);
     const PairLosses pairs = pair_losses(config, pair_scores(responses, sequences, reference));
     at::Tensor loss = pairs.losses.sum();
-    if (is_orpo) {
+    if (is_orpo || config.is_supervised()) {
       loss = loss - cross_entropy_weight * sum_by_sequence(logprobs, sequences).view({-1, 2}).select(1, 0).sum();
     }
     const at::Tensor rewards = pairs.rewards.detach(), margins = margin_of(rewards);
@@ -146,14 +149,14 @@ Objective make_preference_objective(const PreferenceLossConfig& config, const Lo
 
 Objective preference_objective(const PreferenceLossConfig& config, const LogprobTable& reference,
                                std::span<const Microbatch> microbatches, ProcessGroup& ranks) {
-  ChosenTokens chosen;
+  ChosenTokens chosen{.has_prompts = !config.is_supervised()};
   chosen.add(microbatches);
   return make_preference_objective(config, reference, chosen.pairs_per_token(ranks));
 }
 
 Objective preference_objective(const PreferenceLossConfig& config, const LogprobTable& reference, DataLoader* validation,
                                ProcessGroup& ranks) {
-  ChosenTokens chosen;
+  ChosenTokens chosen{.has_prompts = !config.is_supervised()};
   if (validation != nullptr) {
     validation->rewind();
     while (const auto step = validation->next_step()) {

@@ -222,6 +222,11 @@ LogprobTable compute_reference_logprobs(const DpoConfig& config, const Pretraine
   if (!config.dpo.needs_reference() || run.state.progress.stopped) {
     return {};
   }
+  if (config.dpo.is_supervised()) {
+    log_info("the loss is DPO plus the cross entropy of the chosen responses. For plain DPO, set dpo.loss=sigmoid in a new run");
+  } else if (config.dpo.loss == "sigmoid") {
+    log_info("the loss is plain DPO, without the cross entropy of the chosen responses (dpo.loss)");
+  }
   const double start = monotonic_seconds();
   const auto model = load_frozen_model(base, run.state.model, plan.trained_tokens);
   const c10::NoGradGuard no_grad;

@@ -52,6 +52,8 @@ def notebook():
 def other_recipes(tuned):
     pairs = [{"prompt": f"Is {i} fine?", "chosen": "Yes.", "rejected": "No."} for i in range(24)]
     run = rhea_llm.dpo(model=tuned, data=pairs, output="outputs/dpo", **SHORT)
+    assert run.metrics[0]["loss"] > math.log(2)  # by the supervised term
+    run = rhea_llm.dpo(model=tuned, data=pairs, output="outputs/plain", dpo={"loss": "sigmoid"}, **SHORT)
     assert math.isclose(run.metrics[0]["loss"], math.log(2), rel_tol=1e-3)
     run = rhea_llm.distill({"path": "base", "quantize": "q4_0"}, "chats.jsonl", "outputs/distill", teacher="teacher", **SHORT)
     assert last_step(run) == 2 and run.config["model"]["quantize"] == "q4_0"
