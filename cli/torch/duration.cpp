@@ -65,8 +65,9 @@ double forward_flops(const Model& model, const StepSize& step) {
 }
 
 // Every completion counts with its longest length. A group shares its prompt.
-double grpo_flops(const GrpoSection& grpo, const Model& model, const StepSize& prompts) {
-  const auto length = static_cast<double>(grpo.max_new_tokens);
+double grpo_flops(const GrpoConfig& config, const Model& model, const StepSize& prompts) {
+  const GrpoSection& grpo = config.grpo;
+  const auto length = static_cast<double>(config.longest_completion());
   const double completions = prompts.rows * static_cast<double>(grpo.group_size);
   const double sampled = completions * length;
   StepSize step{.microbatches = prompts.rows, .rows = completions, .tokens = prompts.tokens + sampled, .targets = sampled};
@@ -77,7 +78,7 @@ double grpo_flops(const GrpoSection& grpo, const Model& model, const StepSize& p
 
 double step_flops(const FinetuneConfig& config, const FinetuneModels& models, const StepSize& step) {
   if (const auto* grpo = dynamic_cast<const GrpoConfig*>(&config)) {
-    return grpo_flops(grpo->grpo, *models.trained, step);
+    return grpo_flops(*grpo, *models.trained, step);
   }
   const auto* dpo = dynamic_cast<const DpoConfig*>(&config);
   const Model* frozen = dpo != nullptr && dpo->dpo.needs_reference() ? models.trained : models.teacher;

@@ -274,6 +274,8 @@ void resolve_settings(FinetuneConfig& config, const KeyTable& keys, const Earlie
     config.eval.metric = EvaluatorConfig().metric;  // selection is turned off, and its saved metric with it
   }
   resolve_optimizer(config, keys, earlier);
+  const auto finetuning_rate = [&config] { return config.dependent_defaults.hidden_size ? tuned_learning_rate(config) : 0; };
+  resolve_post_training(config, keys, earlier, finetuning_rate);
 }
 
 void resolve_narrow_base(FinetuneConfig& config, const KeyTable& keys, const EarlierRuns& earlier, const RunSpec* base) {

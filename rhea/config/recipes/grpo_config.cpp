@@ -25,6 +25,33 @@ void check_rewards(const GrpoSection& grpo) {
   require_both("program", "reward_command", grpo.reward_command);
 }
 
+void check_episodes(const GrpoConfig& config) {
+  const GrpoSection& grpo = config.grpo;
+  const bool needs_sampler = grpo.max_turns > 1 || grpo.probe_size > 0 || grpo.max_new_tokens == 0;
+  if (needs_sampler && dynamic_cast<const TunedGrpoConfig*>(&config) == nullptr) {
+    fail_usage(
+        "this recipe has no EpisodeSampler, so it cannot probe prompts, play turns or measure the length of completions. "
+        "Copy the recipe again with rhea cp");
+  }
+  if (grpo.probe_size == 1 || grpo.probe_size >= grpo.group_size) {
+    fail_usage("grpo.probe_size = {} must be 0, or at least 2 and less than grpo.group_size = {}", grpo.probe_size,
+               grpo.group_size);
+  }
+  if (grpo.max_turns == 1) {
+    if (grpo.turn_timeout_seconds != GrpoSection().turn_timeout_seconds) {
+      fail_usage("grpo.turn_timeout_seconds has no effect unless grpo.max_turns is above 1: leave it out");
+    }
+    return;
+  }
+  if (grpo.reward_command.empty()) {
+    fail_usage("grpo.max_turns = {} needs a program that replies to the model, in grpo.reward_command", grpo.max_turns);
+  }
+  if (std::ranges::count(config.dataset.columns, "*") == 0) {
+    fail_usage("grpo.max_turns = {} reads each prompt's messages from its whole record: leave out dataset.columns",
+               grpo.max_turns);
+  }
+}
+
 }  // namespace
 
 void GrpoSection::declare(KeyTable& keys) {
@@ -37,14 +64,29 @@ void GrpoSection::declare(KeyTable& keys) {
   keys.add("reward_weights", &reward_weights, "one weight per reward; empty: all are 1", between(-1e9, 1e9));
   keys.add("regex", &regex, "the pattern of the regex reward, in PCRE2's syntax");
   keys.add("reward_command", &reward_command,
-           "shell command of the program reward: reads one JSON object per completion, and prints one number for each");
+           "shell command of the program reward: reads one JSON object per completion, and prints its reward, or with max_turns "
+           "the next messages");
   keys.add("reward_directory", &reward_directory, "working directory of reward_command; a resumed run keeps it, if it exists", {},
            Saved::kAbsolutePath);
   keys.add("reward_timeout_seconds", &reward_timeout_seconds,
            "longest wait for the next line of reward_command, after which the run saves and stops", between(0.001, 1e6));
   keys.add("group_size", &group_size, "completions per prompt; larger groups find rare successes, and take longer",
            between(2, 65536));
-  keys.add("max_new_tokens", &max_new_tokens, "longest completion; a truncated one is scored as it is", at_least(1));
+  keys.add("probe_size", &probe_size,
+           "completions that each prompt gets first; only a prompt whose rewards then differ gets the rest of group_size. 0: "
+           "all at once, which is faster for small groups",
+           between(0, 65536));
+  keys.add(
+      "max_new_tokens", &max_new_tokens,
+      "longest completion, with all turns of an episode; a truncated one is scored as it is. 0: half of training.seq_len, or for "
+      "single turns twice the length of the starting model's usual responses if that is less. A completion that this measured "
+      "limit "
+      "truncates gets the lowest reward of its group",
+      at_least(0));
+  keys.add("max_turns", &max_turns, "most responses in an episode; above 1, reward_command replies to the model between them",
+           between(1, 65536));
+  keys.add("turn_timeout_seconds", &turn_timeout_seconds,
+           "longest wait for the reply to one turn, after which that episode ends and is scored as it is", between(0.001, 1e6));
   keys.add("temperature", &temperature, "sampling temperature; higher explores more", greater_than(0));
   keys.add("beta", &beta, "weight of the KL penalty; higher stays closer to the starting model; 0: no reference model",
            at_least(0));
@@ -79,6 +121,14 @@ GrpoConfig::GrpoConfig() {
   metrics.final_plot = false;  // the loss shows no progress
 }
 
+TunedGrpoConfig::TunedGrpoConfig() {
+  dependent_defaults.fits_sequence_length = true;
+}
+
+std::int64_t GrpoConfig::longest_completion() const {
+  return grpo.max_new_tokens > 0 ? grpo.max_new_tokens : training.seq_len / 2;
+}
+
 void GrpoConfig::declare(KeyTable& keys) {
   FinetuneConfig::declare(keys);
   grpo.declare(keys);
@@ -96,7 +146,7 @@ EvaluatorConfig GrpoConfig::resolved_eval() const {
     resolved.kind = "generation";
   }
   if (resolved.max_new_tokens == 0) {
-    resolved.max_new_tokens = grpo.max_new_tokens;
+    resolved.max_new_tokens = longest_completion();
   }
   return resolved;
 }
@@ -112,7 +162,8 @@ void GrpoConfig::check_recipe() const {
   };
   reject(dataset.format != "prompt", "dataset.format=" + dataset.format, "reads prompts with optional reference answers");
   reject(dataset.packing != "none", "dataset.packing=" + dataset.packing, "takes one prompt per sequence");
-  reject(dataset.overlong != "drop", "dataset.overlong=" + dataset.overlong, "needs whole prompts");
+  const bool keeps_long_references = dataset.overlong == "auto" && !dataset.streaming;
+  reject(dataset.overlong != "drop" && !keeps_long_references, "dataset.overlong=" + dataset.overlong, "needs whole prompts");
   reject(dataset.train_on == "all", "dataset.train_on=all", "trains on its own completions");
   check_rules(RunFeatures(*this), "rhea grpo");
   if (grpo.beta > 0 && !checkpoint.initial_load_path.empty() && checkpoint.initial_load_model_only) {
@@ -124,6 +175,7 @@ void GrpoConfig::check_recipe() const {
                training.seq_len);
   }
   check_rewards(grpo);
+  check_episodes(*this);
 }
 
 }  // namespace rhea

@@ -25,6 +25,9 @@ struct GrpoSection {
   std::int64_t rollout_batch_size = 64;
   std::int64_t save_completions_freq = 0;
   std::string reward_directory = ".";
+  std::int64_t probe_size = 0;
+  std::int64_t max_turns = 1;
+  double turn_timeout_seconds = 60;
   void declare(KeyTable& keys);
 };
 
@@ -37,6 +40,14 @@ struct GrpoConfig : FinetuneConfig {
   void check_recipe() const override;
   [[nodiscard]] UnshardedModels unsharded_models() const override;
   [[nodiscard]] EvaluatorConfig resolved_eval() const override;
+  // Returns grpo.max_new_tokens, or the bound of the limit that the run measures.
+  [[nodiscard]] std::int64_t longest_completion() const;
+};
+
+// The config of `rhea grpo`, for recipes with an EpisodeSampler. A new run takes the defaults of post_training_defaults.cpp.
+struct TunedGrpoConfig : GrpoConfig {
+  TunedGrpoConfig();
+  [[nodiscard]] std::unique_ptr<TrainConfig> with_defaults() const override { return std::make_unique<TunedGrpoConfig>(); }
 };
 
 }  // namespace rhea

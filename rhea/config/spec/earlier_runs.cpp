@@ -89,6 +89,7 @@ EarlierRuns earlier_runs_with(const FinetuneConfig& config, const std::optional<
   const auto spec = find_saved_run(config.job, config.job.dump_folder);
   return {.saved = saved,
           .derived = spec != nullptr ? spec->derived : SavedSettings(),
+          .settings = spec != nullptr ? spec->settings : SavedSettings(),
           .position = PositionSettings{.dataset = saved->dataset, .seq_len = saved->training.seq_len}};
 }
 

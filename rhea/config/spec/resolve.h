@@ -22,6 +22,7 @@ struct PositionSettings {
 struct EarlierRuns {
   std::optional<FinetuneConfig> saved = {};  // of the fine-tune that resumes
   SavedSettings derived = {};                // its RunSpec::derived
+  SavedSettings settings = {};               // and its RunSpec::settings
   std::optional<PositionSettings> position = {};
   std::optional<FinetuneConfig> parent = {};  // of the run that a new one starts from, if it has the same data
 };
@@ -50,6 +51,14 @@ void adopt_loaded_run(TrainConfig& config, KeyTable& keys, const LoadedRun& load
 // Sets the defaults that depend on other settings, on the model's size and on earlier runs. Calling it again is harmless.
 void resolve_settings(FinetuneConfig& config, const KeyTable& keys, const EarlierRuns& earlier);
 
+// The last part of resolve_settings(), for TunedDpoConfig and TunedGrpoConfig. `finetuning_rate` returns the tuned learning rate
+// of a supervised LoRA run on this model, or 0 while that is not known.
+void resolve_post_training(FinetuneConfig& config, const KeyTable& keys, const EarlierRuns& earlier,
+                           const std::function<double()>& finetuning_rate);
+
+// Tells whether the default step of this run holds a number of pairs, instead of one sequence.
+bool counts_pairs(const FinetuneConfig& config);
+
 // Call it before resolve_settings(). A narrow model from model.flavor=auto is fine-tuned in full by default, at a fraction of its
 // pre-training rate: its frozen head would limit what an adapter can learn. `base` is the run of model.path, or null.
 void resolve_narrow_base(FinetuneConfig& config, const KeyTable& keys, const EarlierRuns& earlier, const RunSpec* base);
@@ -67,11 +76,12 @@ struct LengthFacts {
   std::function<ExampleLengths()> measure;                      // is called only if it is needed
   std::function<std::int64_t(std::int64_t)> longest_that_fits;  // the model's context and the memory, for examples of a length
   std::function<std::int64_t()> context = [] { return std::int64_t{0}; };  // of the model; 0: not known
+  std::int64_t ranks = 1;
 };
 
 // Raises a default training.seq_len until the examples fit. For a small table, lowers it to about five rows, and a default
-// learning rate by the square root of that factor. It never exceeds the model's context. A run that loads a data position
-// keeps its length.
+// learning rate by the square root of that factor. It never exceeds the model's context. With counts_pairs(), it makes a step of
+// about eight pairs. A run that loads a data position keeps its length.
 void resolve_sequence_length(FinetuneConfig& config, const KeyTable& keys, const EarlierRuns& earlier, const LengthFacts& facts);
 
 template <class T>

@@ -107,6 +107,18 @@ bool FramedDocuments::has_target(std::int64_t number, std::int64_t first, std::i
   return false;
 }
 
+std::int64_t FramedDocuments::last_targets_begin(std::int64_t number) const {
+  const TargetSpan targets = split_.corpus().targets(number);
+  std::int64_t position = length(number);
+  while (position > 1 && !is_target(targets, number, position - 1)) {
+    --position;
+  }
+  while (position > 1 && is_target(targets, number, position - 1)) {
+    --position;
+  }
+  return position;
+}
+
 void FramedDocuments::add_example(std::int64_t number, Batch& batch, std::int64_t first, std::int64_t count) const {
   if (batch.example_of.empty() || count == 0) {
     return;

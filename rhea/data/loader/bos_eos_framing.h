@@ -32,6 +32,8 @@ class FramedDocuments {
   std::int64_t ignore_non_targets(std::int64_t number, std::int64_t first, std::span<std::int64_t> labels) const;
   // Whether any of the framed tokens [first, first + count) is a target.
   bool has_target(std::int64_t number, std::int64_t first, std::int64_t count) const;
+  // Returns the framed position at which the last run of targets begins.
+  std::int64_t last_targets_begin(std::int64_t number) const;
   // Adds the document to the batch's examples, as the source of the labels [first, first + count).
   void add_example(std::int64_t number, Batch& batch, std::int64_t first, std::int64_t count) const;
 

@@ -1,5 +1,6 @@
 #include "rhea/finetune/plan/length_facts.h"
 
+#include "rhea/config/recipes/grpo_config.h"
 #include "rhea/config/run_config.h"
 #include "rhea/core/log_filter.h"
 #include "rhea/core/stop_signal.h"
@@ -65,10 +66,26 @@ bool may_exceed(const DatasetConfig& dataset, std::int64_t seq_len) {
   return copies * (bytes + std::ssize(dataset.system_prompt) + std::ssize(dataset.tools)) >= seq_len;
 }
 
+// In GRPO, a sequence holds a completion in place of the reference.
+std::int64_t completion_room(const FinetuneConfig& config) {
+  const auto* grpo = dynamic_cast<const GrpoConfig*>(&config);
+  if (grpo == nullptr) {
+    return 0;
+  }
+  return grpo->grpo.max_new_tokens > 0 ? grpo->grpo.max_new_tokens : GrpoSection().max_new_tokens;
+}
+
+std::string_view text_before_reference(const Sample& sample) {
+  const bool has_reference = sample.targets && !sample.targets->empty();
+  return std::string_view(sample.text).substr(0, has_reference ? sample.targets->back().begin : 0);
+}
+
 ExampleLengths measure_examples(const FinetuneConfig& config) {
   const LogFilter said_by_the_plan(LogFilter::Drops::kAll);
   const DatasetConfig dataset = resolve_format(config.dataset);
-  if (!is_table(dataset) && !may_exceed(dataset, config.training.seq_len)) {
+  const bool has_small_steps = is_table(dataset) || counts_pairs(config);
+  const std::int64_t room = completion_room(config);
+  if (!has_small_steps && !may_exceed(dataset, config.training.seq_len - room)) {
     return {};
   }
   const auto tokenizer = build_tokenizer(
@@ -79,11 +96,11 @@ ExampleLengths measure_examples(const FinetuneConfig& config) {
     format->add_samples(record, samples);
     std::int64_t tokens = 0;
     for (const Sample& sample : samples) {  // a pair shares one sequence
-      tokens += std::ssize(tokenizer->encode_with_special_tokens(sample.text));
+      tokens += room + std::ssize(tokenizer->encode_with_special_tokens(room > 0 ? text_before_reference(sample) : sample.text));
     }
     return std::pair(tokens, std::ssize(samples));
   };
-  const std::int64_t small_table = is_table(dataset) ? kEnoughStepsPerEpoch * config.training.seq_len : 0;
+  const std::int64_t small_table = has_small_steps ? kEnoughStepsPerEpoch * config.training.seq_len : 0;
   ExampleLengths lengths = measure_records(dataset, small_table, tokens_of);
   if (lengths.tokens < small_table && config.validation.enable && !holds_out_examples(config.validation)) {
     const DatasetConfig validation = validation_dataset(dataset, config.validation);
@@ -159,7 +176,8 @@ LengthFacts length_facts(FinetuneConfig& config, const RunPlace* place) {
   const auto context = [&config] { return context_of_model(config); };
   return {.measure = [measure] { return nothing_on_error(measure); },
           .longest_that_fits = [fit](std::int64_t wanted) { return nothing_on_error([&] { return fit(wanted); }); },
-          .context = [context] { return nothing_on_error(context); }};
+          .context = [context] { return nothing_on_error(context); },
+          .ranks = place != nullptr ? place->ranks : launched_ranks()};
 }
 
 }  // namespace rhea

@@ -36,21 +36,6 @@ TrainOn train_on(const DatasetConfig& dataset) {
   return dataset.train_on == "last" ? TrainOn::kLast : dataset.train_on == "all" ? TrainOn::kAll : TrainOn::kAssistant;
 }
 
-FormatOptions format_options(const DatasetConfig& dataset, const Tokenizer& tokenizer) {
-  FormatOptions options;
-  options.name = dataset.format;
-  options.train_on = train_on(dataset);
-  options.prompt_template = dataset.prompt_template;
-  options.column_map = dataset.column_map;
-  options.chat_template = dataset.chat_template;
-  options.chat_date = dataset.chat_date;
-  options.thinking = uses_chat_template(dataset) ? choose_thinking(dataset, tokenizer) : options.thinking;
-  options.system_prompt = dataset.system_prompt;
-  options.chat_template_kwargs = dataset.chat_template_kwargs;
-  options.tools = dataset.tools;
-  return options;
-}
-
 // A chat template puts BOS and EOS where they belong.
 FramingOptions framing(const DatasetConfig& dataset, const Tokenizer& tokenizer) {
   if (uses_chat_template(dataset)) {
@@ -173,6 +158,21 @@ std::optional<std::string> common_to_chats(const DatasetConfig& config, const Te
 }
 
 }  // namespace
+
+FormatOptions format_options(const DatasetConfig& dataset, const Tokenizer& tokenizer) {
+  FormatOptions options;
+  options.name = dataset.format;
+  options.train_on = train_on(dataset);
+  options.prompt_template = dataset.prompt_template;
+  options.column_map = dataset.column_map;
+  options.chat_template = dataset.chat_template;
+  options.chat_date = dataset.chat_date;
+  options.thinking = uses_chat_template(dataset) ? choose_thinking(dataset, tokenizer) : options.thinking;
+  options.system_prompt = dataset.system_prompt;
+  options.chat_template_kwargs = dataset.chat_template_kwargs;
+  options.tools = dataset.tools;
+  return options;
+}
 
 std::shared_ptr<const SampleFormat> build_format(const DatasetConfig& dataset, const Tokenizer& tokenizer) {
   const FormatOptions options = format_options(dataset, tokenizer);

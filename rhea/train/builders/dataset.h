@@ -2,6 +2,7 @@
 #pragma once
 
 #include "rhea/data/resolved_dataset.h"
+#include "rhea/data/sample_formats/sample_format.h"
 #include "rhea/train/build_dataset.h"
 
 namespace rhea {
@@ -16,7 +17,8 @@ EpochChoice choose_epochs(const DatasetConfig& dataset, const Corpora& corpora, 
 DataLoaderOptions with_split(DataLoaderOptions options, Split split, const DatasetConfig& dataset,
                              const ValidationConfig& validation, const Corpora& corpora, const Tokenizer& tokenizer);
 
-// dataset.format must be resolved. Returns null for plain text.
+// dataset.format must be resolved for both. The second returns null for plain text.
+FormatOptions format_options(const DatasetConfig& dataset, const Tokenizer& tokenizer);
 std::shared_ptr<const SampleFormat> build_format(const DatasetConfig& dataset, const Tokenizer& tokenizer);
 
 SourceOptions framed_sources(const DatasetConfig& dataset, const std::vector<std::string>& paths, const Tokenizer& tokenizer,

@@ -24,6 +24,21 @@ void log_truncation(const FramedDocuments& documents, const DataLoaderOptions& o
               counts.seq_len_needed);
 }
 
+// A reference is never truncated: finetune/grpo/episodes/sampling_steps.cpp reads it from the corpus.
+void warn_of_long_prompts(const FramedDocuments& documents, const DataLoaderOptions& options) {
+  std::int64_t too_long = 0;
+  for (std::int64_t number = 0; number < documents.num_places(); ++number) {
+    if (documents.split().contains(number) && documents.last_targets_begin(number) > options.seq_len) {
+      ++too_long;
+    }
+  }
+  if (too_long > 0) {
+    log_warning("{}: {} of {} prompts are left out, because they are longer than training.seq_len = {}",
+                documents.split().corpus().name(), with_thousands(too_long), with_thousands(documents.split().num_documents()),
+                options.seq_len);
+  }
+}
+
 }  // namespace
 
 // Of a small data set, where each document counts.
@@ -49,7 +64,11 @@ void log_training_data(const DatasetConfig& config, const Dataset& dataset, cons
     return;
   }
   for (const auto& corpus : dataset.corpora) {
-    log_truncation({corpus, options}, options);
+    if (config.format == "prompt" && options.overlong == Overlong::kTruncate) {
+      warn_of_long_prompts({corpus, options}, options);
+    } else {
+      log_truncation({corpus, options}, options);
+    }
   }
 }
 
