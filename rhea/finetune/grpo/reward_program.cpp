@@ -2,29 +2,30 @@
 
 #include "rhea/core/clock.h"
 #include "rhea/core/error.h"
-#include "rhea/core/json_string.h"
-#include "rhea/core/json_view.h"
 #include "rhea/core/log.h"
 #include "rhea/core/printable.h"
 #include "rhea/core/process/spawn.h"
 #include "rhea/core/stop_signal.h"
 
 #include <fcntl.h>
-#include <fmt/ranges.h>
 #include <poll.h>
 #include <sys/wait.h>
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <chrono>
 #include <csignal>
 #include <filesystem>
+#include <map>
 #include <system_error>
 #include <thread>
 #include <utility>
 
 namespace rhea {
 namespace {
+
+constexpr const char* kTooManyLines = "printed more than one short line per completion. Print other output to stderr";
 
 struct Pipe {
   Descriptor reader, writer;
@@ -51,15 +52,15 @@ std::string in_directory(const std::string& directory, const std::string& comman
   return fmt::format("CDPATH= cd -- '{}' || exit\n{}", quoted, command);
 }
 
-}  // namespace
-
-std::string rollout_json_members(const Rollout& rollout) {
-  return fmt::format(R"("prompt": {}, "completion": {}, "response": {}, "reference": {}, "truncated": {}, "tokens": [{}], )"
-                     R"("columns": {})",
-                     json_string(rollout.prompt), json_string(rollout.completion), json_string(rollout.response),
-                     json_string(rollout.reference), rollout.is_truncated, fmt::join(rollout.tokens, ", "),
-                     rollout.record.columns);
+std::string request_members(const Rollout& rollout, const EpisodeDetails& details, bool is_final) {
+  std::string members = rollout_json_members(rollout, details);
+  if (details.episode > 0) {
+    members += fmt::format(R"(, "episode": {}, "final": {})", details.episode, is_final);
+  }
+  return members;
 }
+
+}  // namespace
 
 RewardProgram::RewardProgram(std::string command, double timeout_seconds, const std::string& directory)
     : command_(std::move(command)), timeout_seconds_(timeout_seconds) {
@@ -85,73 +86,122 @@ RewardProgram::~RewardProgram() {
   waitpid(watchdog_, nullptr, 0);
 }
 
-std::vector<double> RewardProgram::score(std::span<const Rollout> rollouts) {
-  constexpr std::size_t kLongestLine = 1 << 20;
-  constexpr const char* kTooManyLines = "printed more than one short line per completion. Print other output to stderr";
-  // A line that is left from the last call would give every completion its neighbor's reward.
-  if (pollfd left{.fd = output_.get(), .events = POLLIN, .revents = 0}; poll(&left, 1, 0) > 0 && (left.revents & POLLIN) != 0) {
-    report(kTooManyLines);
+std::vector<EpisodeScore> RewardProgram::score(const EpisodeBatch& batch) {
+  constexpr double kPollSeconds = 0.02;
+  std::ignore = receive(0);  // a line that is left from the last call would give every completion its neighbor's reward
+  const auto unscored = std::ranges::count_if(batch.details, [](const EpisodeDetails& each) { return !each.score_of_program; });
+  std::vector<EpisodeScore> scores(batch.size());
+  std::map<std::int64_t, std::size_t> asked;
+  for (std::size_t i = 0; i < batch.size(); ++i) {
+    const EpisodeDetails& details = batch.details[i];
+    if (details.score_of_program) {
+      scores[i] = *details.score_of_program;
+      continue;
+    }
+    const std::string members = request_members(batch.rollouts[i], details, /*is_final=*/true);
+    asked[send(fmt::format(R"({}, "batch_size": {})", members, unscored), /*is_turn=*/false)] = i;
   }
-  std::string requests, received;
-  for (const Rollout& rollout : rollouts) {
-    requests += fmt::format(R"({{{}, "batch_size": {}}})", rollout_json_members(rollout), rollouts.size());
-    requests += '\n';
-  }
-  std::string_view unsent = requests;
-  std::vector<double> rewards;
-  double deadline = monotonic_seconds() + timeout_seconds_;
-  while (rewards.size() < rollouts.size() && received.size() < kLongestLine) {
-    exchange(unsent, received, deadline);
-    for (std::size_t end = received.find('\n'); end != std::string::npos; end = received.find('\n')) {
-      rewards.push_back(parse_reward(received.substr(0, end)));
-      received.erase(0, end + 1);
-      deadline = monotonic_seconds() + timeout_seconds_;
+  for (double last_line = monotonic_seconds(); !asked.empty(); require_reply_since(last_line)) {
+    for (const ProgramReply& reply : receive(kPollSeconds)) {
+      last_line = monotonic_seconds();
+      if (const auto place = asked.extract(reply.request)) {
+        scores[place.mapped()] = reply.score.value_or(EpisodeScore());
+      }
     }
   }
-  if (rewards.size() > rollouts.size() || !received.empty() || !unsent.empty()) {
+  if (!unsent_.empty() || (open_.empty() && !received_.empty())) {
     report(kTooManyLines);
   }
-  return rewards;
+  return scores;
 }
 
-// Writes and reads as far as the pipes allow. Doing one after the other would block both sides once a pipe is full.
-void RewardProgram::exchange(std::string_view& unsent, std::string& received, double deadline) {
-  constexpr int kPollMilliseconds = 20;
+std::int64_t RewardProgram::ask_for_turn(const Rollout& rollout, const EpisodeDetails& details) {
+  if (open_.empty()) {
+    std::ignore = receive(0);
+  }
+  return send(request_members(rollout, details, /*is_final=*/false), /*is_turn=*/true);
+}
+
+std::int64_t RewardProgram::send(const std::string& members, bool is_turn) {
+  open_.push_back({.number = ++last_request_, .is_turn = is_turn});
+  unsent_ += fmt::format("{{{}, \"request\": {}}}\n", members, last_request_);
+  return last_request_;
+}
+
+std::vector<ProgramReply> RewardProgram::receive(double seconds) {
+  constexpr std::size_t kLongestLine = 1 << 24;
+  std::vector<ProgramReply> replies;
+  for (bool has_moved = exchange(seconds); has_moved; has_moved = (replies.empty() || !open_.empty()) && exchange(0)) {
+    for (std::size_t end = received_.find('\n'); end != std::string::npos; end = received_.find('\n')) {
+      replies.push_back(take_reply(received_.substr(0, end)));
+      received_.erase(0, end + 1);
+    }
+    if (received_.size() > kLongestLine) {
+      report(kTooManyLines);
+    }
+  }
+  return replies;
+}
+
+// Reads or writes once, and tells whether it has. Doing one after the other would block both sides once a pipe is full.
+bool RewardProgram::exchange(double seconds) {
   std::array<pollfd, 2> ends = {pollfd{.fd = output_.get(), .events = POLLIN, .revents = 0},
-                                pollfd{.fd = unsent.empty() ? -1 : input_.get(), .events = POLLOUT, .revents = 0}};
-  poll(ends.data(), ends.size(), kPollMilliseconds);
+                                pollfd{.fd = unsent_.empty() ? -1 : input_.get(), .events = POLLOUT, .revents = 0}};
+  poll(ends.data(), ends.size(), static_cast<int>(1000 * seconds));
   if (ends[0].revents != 0) {
-    std::array<char, 4096> buffer = {};
+    std::array<char, 1 << 16> buffer = {};
     const ssize_t count = read(output_.get(), buffer.data(), buffer.size());
     if (count == 0) {
       report(wait_for_exit());
     }
-    received.append(buffer.data(), std::max<ssize_t>(count, 0));
-    return;
+    received_.append(buffer.data(), std::max<ssize_t>(count, 0));
+    return count > 0;
   }
-  if (monotonic_seconds() > deadline) {
-    report(fmt::format("printed no line for {} s (grpo.reward_timeout_seconds). It must flush its output after each line",
-                       timeout_seconds_));
+  if (ends[1].revents == 0) {
+    return false;
   }
-  if (ends[1].revents != 0) {
-    const ssize_t count = write(input_.get(), unsent.data(), unsent.size());
-    if (count < 0 && errno == EPIPE) {
-      report(wait_for_exit());
-    }
-    unsent.remove_prefix(std::max<ssize_t>(count, 0));
+  const ssize_t count = write(input_.get(), unsent_.data(), unsent_.size());
+  if (count < 0 && errno == EPIPE) {
+    report(wait_for_exit());
   }
+  unsent_.erase(0, std::max<ssize_t>(count, 0));
+  return count > 0;
 }
 
-double RewardProgram::parse_reward(std::string line) const {
+ProgramReply RewardProgram::take_reply(const std::string& line) {
   constexpr std::size_t kShown = 200;
-  const std::string shown = shortened(line, kShown);
+  if (open_.empty()) {
+    report(kTooManyLines);
+  }
+  const auto answered = [this](std::int64_t request) {
+    return request == 0 ? open_.begin() : std::ranges::find(open_, request, &OpenRequest::number);
+  };
+  ProgramReply reply;
   try {
-    JsonParser parser;
-    const JsonView answer = parser.parse(command_, line);
-    return answer.is_object() ? answer["reward"].number() : answer.number();
-  } catch (const Error&) {
-    report(
-        fmt::format(R"(printed {:?} instead of a finite number or {{"reward": NUMBER}}. Print other output to stderr)", shown));
+    reply = parse_program_reply(
+        line, [&](std::int64_t request) { return answered(request) == open_.end() || answered(request)->is_turn; });
+  } catch (const Error& error) {
+    if (last_episode_ > 0) {
+      report(fmt::format("printed {:?}, which is no answer ({}). Print other output to stderr", shortened(line, kShown),
+                         error.what()));
+    }
+    report(fmt::format(R"(printed {:?} instead of a finite number, null or {{"rewards": {{NAME: NUMBER}}}}. )"
+                       "Print other output to stderr",
+                       shortened(line, kShown)));
+  }
+  const auto request = answered(reply.request);
+  if (request == open_.end()) {
+    report(fmt::format("answered request {}, which it has answered before or never got", reply.request));
+  }
+  reply.request = request->number;
+  open_.erase(request);
+  return reply;
+}
+
+void RewardProgram::require_reply_since(double time) const {
+  if (monotonic_seconds() > time + timeout_seconds_) {
+    report(fmt::format("printed no line for {} s (grpo.reward_timeout_seconds). It must flush its output after each line",
+                       timeout_seconds_));
   }
 }
 

@@ -5,6 +5,7 @@
 #include "rhea/data/sample_formats/record_fields.h"
 #include "rhea/eval/tasks/answers.h"
 #include "rhea/finetune/grpo/reward_program.h"
+#include "rhea/finetune/grpo/reward_sum.h"
 #include "rhea/tokenizers/text/regex.h"
 
 #include <algorithm>
@@ -98,9 +99,7 @@ Reward named_reward(const std::string& name, const GrpoSection& config) {
         [pattern = Regex(config.regex)](const Rollout& rollout) { return pattern.find(rollout.completion, 0) ? 1.0 : 0.0; });
   }
   if (name == "program") {
-    const auto program =
-        std::make_shared<RewardProgram>(config.reward_command, config.reward_timeout_seconds, config.reward_directory);
-    return {.score = [program](std::span<const Rollout> rollouts) { return program->score(rollouts); }};
+    return {.score = nullptr};
   }
   if (name == "json") {
     return reward_from(score_json);
@@ -120,6 +119,24 @@ std::optional<ReferenceProblem> worst_problem(const std::vector<Reward>& parts, 
   return worst;
 }
 
+void set_advantages(std::span<Rollout* const> group, bool scales) {
+  constexpr double kEpsilon = 1e-4;  // TRL's
+  const auto size = static_cast<double>(group.size());
+  const double offset = group.front()->reward;  // makes the mean of equal rewards exact
+  double mean = 0;
+  double squares = 0;
+  for (const Rollout* rollout : group) {
+    mean += (rollout->reward - offset) / size;
+  }
+  for (Rollout* rollout : group) {
+    rollout->advantage = rollout->reward - offset - mean;
+    squares += rollout->advantage * rollout->advantage;
+  }
+  for (Rollout* rollout : group) {
+    rollout->advantage /= scales && squares > 0 ? std::sqrt(squares / (size - 1)) + kEpsilon : 1;
+  }
+}
+
 }  // namespace
 
 Reward reward_from(std::function<double(const Rollout&)> score) {
@@ -132,19 +149,14 @@ Reward reward_from(std::function<double(const Rollout&)> score) {
 
 Reward build_reward(const GrpoSection& config) {
   std::vector<Reward> parts;
-  parts.reserve(config.rewards.size());
+  RewardSum sum{.max_turns = config.max_turns, .turn_timeout_seconds = config.turn_timeout_seconds};
   for (const std::string& name : config.rewards) {
-    parts.push_back(named_reward(name, config));
+    const double weight = config.reward_weights.empty() ? 1 : config.reward_weights[parts.size()];
+    sum.parts.push_back({.name = name, .weight = weight, .reward = parts.emplace_back(named_reward(name, config))});
   }
-  const auto score = [parts, weights = config.reward_weights](std::span<const Rollout> rollouts) {
-    std::vector<double> sums(rollouts.size());
-    for (std::size_t i = 0; i < parts.size(); ++i) {
-      const double weight = weights.empty() ? 1 : weights[i];
-      std::ranges::transform(sums, parts[i].score(rollouts), sums.begin(),
-                             [=](double sum, double x) { return sum + (weight * x); });
-    }
-    return sums;
-  };
+  if (std::ranges::count(config.rewards, "program") > 0) {
+    sum.program = std::make_shared<RewardProgram>(config.reward_command, config.reward_timeout_seconds, config.reward_directory);
+  }
   const auto check_reference = [parts](const std::string& reference) {
     for (const Reward& part : parts) {
       if (std::string problem = part.check_reference(reference); !problem.empty()) {
@@ -154,24 +166,20 @@ Reward build_reward(const GrpoSection& config) {
     return std::string();
   };
   const auto check_dataset = [parts](std::span<const std::string> references) { return worst_problem(parts, references); };
-  return {.score = score, .check_reference = check_reference, .check_dataset = check_dataset};
+  return {.score = std::move(sum), .check_reference = check_reference, .check_dataset = check_dataset};
 }
 
 void compute_advantages(std::span<Rollout> rollouts, bool scales) {
-  constexpr double kEpsilon = 1e-4;  // TRL's
   for (const std::span<Rollout> group : groups_of(rollouts)) {
-    const auto size = static_cast<double>(group.size());
-    const double offset = group.front().reward;  // makes the mean of equal rewards exact
-    double mean = 0, squares = 0;
-    for (const Rollout& rollout : group) {
-      mean += (rollout.reward - offset) / size;
-    }
+    std::vector<Rollout*> scored;
     for (Rollout& rollout : group) {
-      rollout.advantage = rollout.reward - offset - mean;
-      squares += rollout.advantage * rollout.advantage;
+      rollout.advantage = 0;
+      if (!std::isnan(rollout.reward)) {
+        scored.push_back(&rollout);
+      }
     }
-    for (Rollout& rollout : group) {
-      rollout.advantage /= scales && squares > 0 ? std::sqrt(squares / (size - 1)) + kEpsilon : 1;
+    if (!scored.empty()) {
+      set_advantages(scored, scales);
     }
   }
 }

@@ -27,9 +27,11 @@ struct Reward {
 Reward reward_from(std::function<double(const Rollout&)> score);
 
 // Returns the weighted sum of grpo.rewards, and starts grpo.reward_command. Throws UsageError for a bad regular expression.
+// The sum leaves out the program's nulls, and is NaN if nothing else is left.
 Reward build_reward(const GrpoSection& config);
 
 // Sets each advantage to the reward minus its group's mean. With `scales`, divides it by the group's standard deviation + 1e-4.
+// A reward of NaN is left out of both, and its advantage is 0.
 void compute_advantages(std::span<Rollout> rollouts, bool scales);
 
 }  // namespace rhea

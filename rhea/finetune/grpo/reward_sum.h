@@ -1,0 +1,36 @@
+// The function behind the Reward of build_reward(). It knows its parts, so that each is logged by name, and the program that
+// plays episodes. A recipe's own Reward has neither.
+#pragma once
+
+#include "rhea/finetune/grpo/episodes/episode_batch.h"
+#include "rhea/finetune/grpo/rewards.h"
+
+#include <memory>
+
+namespace rhea {
+
+class RewardProgram;
+
+struct RewardSum {
+  struct Part {
+    std::string name;
+    double weight = 1;
+    Reward reward = {};  // has no function if it is the program
+  };
+
+  std::vector<Part> parts = {};
+  std::shared_ptr<RewardProgram> program = nullptr;
+  std::int64_t max_turns = 1;
+  double turn_timeout_seconds = 0;
+  std::int64_t context = 0;  // of an episode, where that is less than the model's; 0: it is not
+
+  [[nodiscard]] std::vector<EpisodeScore> scores(const EpisodeBatch& batch) const;
+  std::vector<double> operator()(std::span<const Rollout> rollouts) const;
+};
+
+bool plays_episodes(const Reward& reward);
+
+// Sets the batch's rewards, and their parts. Throws Error if the reward function fails.
+void score_batch(const Reward& reward, EpisodeBatch& batch);
+
+}  // namespace rhea

@@ -1,0 +1,218 @@
+// Rewards are means over the prompts, so that those with more completions do not count more. They leave out nulls, whose fraction
+// is logged as unscored. The entropy is estimated by the mean negative log-probability of the sampled tokens.
+#include "rhea/chat/thought_marks.h"
+#include "rhea/core/files.h"
+#include "rhea/core/json_string.h"
+#include "rhea/core/json_text.h"
+#include "rhea/core/log.h"
+#include "rhea/distributed/world.h"
+#include "rhea/finetune/grpo/episodes.h"
+#include "rhea/finetune/grpo/reward_program.h"
+#include "rhea/finetune/grpo/rollout_steps.h"
+#include "rhea/metrics/run_estimate.h"
+
+#include <fmt/ranges.h>
+#include <nlohmann/json.hpp>
+
+#include <algorithm>
+#include <cctype>
+#include <cmath>
+#include <map>
+#include <numeric>
+
+namespace rhea {
+namespace {
+
+// Weighted means by name, of which each rank may have others.
+class RolloutMeans {
+ public:
+  void add(const std::string& name, double sum, double weight = 1) {
+    sums_[name][0] += sum;
+    sums_[name][1] += weight;
+  }
+
+  void add_all_ranks(ProcessGroup& ranks) {
+    const std::string own = dump_json(nlohmann::json(std::exchange(sums_, {})), kNoIndent, InvalidUtf8::kReplace);
+    for (const std::string& text : all_gather(ranks, own)) {
+      for (const auto& [name, sums] : parse_json(text).get<Sums>()) {
+        add(name, sums[0], sums[1]);
+      }
+    }
+  }
+
+  // Returns NaN for a name without values.
+  [[nodiscard]] double of(const std::string& name) const {
+    return sums_.contains(name) ? sums_.at(name)[0] / sums_.at(name)[1] : NAN;
+  }
+
+  [[nodiscard]] NamedMetrics in_order() const {
+    std::vector<std::string> names = {"reward", "no_signal", "length", "truncated"};
+    for (const auto& [name, sums] : sums_) {
+      if (std::ranges::count(names, name) == 0) {
+        names.push_back(name);
+      }
+    }
+    NamedMetrics metrics;
+    for (const std::string& name : names) {
+      if (sums_.contains(name)) {
+        metrics.emplace_back(name, of(name));
+      }
+    }
+    return metrics;
+  }
+
+ private:
+  using Sums = std::map<std::string, std::array<double, 2>>;
+  Sums sums_;
+};
+
+std::string metric_of_reward(std::string name) {
+  std::ranges::replace_if(name, [](unsigned char c) { return c < 0x80 && std::isalnum(c) == 0; }, '_');
+  return "reward_" + name;
+}
+
+void add_episode(const Rollout& rollout, const EpisodeDetails& details, double weight, RolloutMeans& means) {
+  if (!std::isnan(rollout.reward)) {
+    means.add("reward", weight * rollout.reward, weight);
+  }
+  for (const auto& [name, reward] : details.rewards) {
+    if (!std::isnan(reward)) {
+      means.add(metric_of_reward(name), weight * reward, weight);
+    }
+  }
+  const auto tokens = static_cast<double>(sampled_tokens(details));
+  means.add("length", tokens);
+  means.add("truncated", rollout.is_truncated ? 1 : 0);
+  means.add("unscored", std::isnan(rollout.reward) ? 1 : 0);
+  means.add("timed_out", details.has_timed_out ? 1 : 0);
+  if (!details.logprobs.empty()) {
+    means.add("entropy", -std::accumulate(details.logprobs.begin(), details.logprobs.end(), 0.0), tokens);
+  }
+  if (details.episode > 0) {
+    means.add("turns", static_cast<double>(details.turns));
+  }
+}
+
+RolloutMeans means_of(const EpisodeBatch& batch, ProcessGroup& ranks) {
+  RolloutMeans means;
+  std::size_t index = 0;
+  std::int64_t tokens = 0;
+  for (const std::span<const Rollout> group : groups_of(std::span(batch.rollouts))) {
+    const bool has_gradient = std::ranges::any_of(group, [](const Rollout& rollout) { return rollout.advantage != 0; });
+    means.add("no_signal", has_gradient ? 0 : 1);
+    for (const Rollout& rollout : group) {
+      tokens += sampled_tokens(batch.details[index]);
+      add_episode(rollout, batch.details[index++], 1 / static_cast<double>(group.size()), means);
+    }
+  }
+  if (batch.kl_sum && tokens > 0) {
+    means.add("kl", *batch.kl_sum, static_cast<double>(tokens));
+  }
+  means.add_all_ranks(ranks);
+  return means;
+}
+
+void warn_of_unclosed_thoughts(std::span<const Rollout> rollouts, ProcessGroup& ranks) {
+  const auto is_unclosed = [](const Rollout& rollout) {
+    return !rollout.is_truncated && has_unfinished_reasoning(rollout.response);
+  };
+  const std::int64_t all = all_reduce(ranks, std::int64_t{std::ssize(rollouts)}, ReduceOp::kSum);
+  const std::int64_t unclosed = all_reduce(ranks, std::int64_t{std::ranges::count_if(rollouts, is_unclosed)}, ReduceOp::kSum);
+  if (ranks.rank() == 0 && 2 * unclosed > all) {
+    log_warning(
+        "most completions end without closing their thought, so they have no answer. If the model was fine-tuned without "
+        "reasoning, start a new run with dataset.thinking=false");
+  }
+}
+
+void report_first_step(const RolloutMeans& means, const RunContext& run) {
+  const std::int64_t planned = run.state.progress.planned_steps;
+  const std::int64_t steps = planned > 0 ? planned : run.budget.steps;
+  const double seconds = run.clock.seconds() * static_cast<double>(steps);
+  log_info(
+      "in the first step, {:.0f} % of the prompts gave a signal, and {:.0f} % of the completions were cut off. At its speed, "
+      "{} steps take {}",
+      100 * (1 - means.of("no_signal")), 100 * means.of("truncated"), steps, duration_text({seconds, seconds}));
+}
+
+std::string reward_json(double reward) {
+  return std::isnan(reward) ? "null" : fmt::to_string(reward);
+}
+
+std::string saved_line(const Rollout& rollout, const EpisodeDetails& details) {
+  std::string members = fmt::format(R"("group": {}, "reward": {}, "advantage": {}, {})", rollout.group,
+                                    reward_json(rollout.reward), rollout.advantage, rollout_json_members(rollout, details));
+  std::vector<std::string> rewards;
+  for (const auto& [name, reward] : details.rewards) {
+    rewards.push_back(json_string(name) + ": " + reward_json(reward));
+  }
+  if (!rewards.empty()) {
+    members += fmt::format(R"(, "rewards": {{{}}})", fmt::join(rewards, ", "));
+  }
+  if (details.episode > 0) {
+    const std::vector<int> mask(details.is_sampled.begin(), details.is_sampled.end());
+    members += fmt::format(R"(, "sampled": [{}])", fmt::join(mask, ", "));
+  }
+  return "{" + members + "}\n";
+}
+
+}  // namespace
+
+void RolloutLog::add(std::span<const Rollout> rollouts, StepTotals& totals) {
+  add(batch_of(rollouts), totals);
+}
+
+void RolloutLog::add(const Episodes& episodes, StepTotals& totals) {
+  add(episodes.batch(), totals);
+}
+
+void RolloutLog::add(const EpisodeBatch& batch, StepTotals& totals) {
+  constexpr std::int64_t kFirstWarning = 3;
+  constexpr std::int64_t kWarningInterval = 50;
+  save(batch);
+  ProcessGroup& ranks = *run_->layout.ranks;
+  const RolloutMeans means = means_of(batch, ranks);
+  NamedMetrics metrics = means.in_order();
+  std::erase_if(metrics, [](const auto& metric) {
+    return metric.second == 0 && (metric.first == "unscored" || metric.first == "timed_out");
+  });
+  totals.metrics.insert(totals.metrics.begin(), metrics.begin(), metrics.end());
+  const bool is_first = run_->state.progress.step == 0;
+  if (is_first) {
+    report_first_step(means, *run_);
+  }
+  if (means.of("timed_out") > 0 && ranks.rank() == 0) {
+    log_warning("{:.0f} % of this step's episodes ended because a reply was overdue (grpo.turn_timeout_seconds)",
+                100 * means.of("timed_out"));
+  }
+  steps_without_signal_ = means.of("no_signal") == 1 ? steps_without_signal_ + 1 : 0;
+  const bool is_stuck = steps_without_signal_ % kWarningInterval == kFirstWarning;
+  if (is_stuck || is_first) {
+    warn_of_unclosed_thoughts(batch.rollouts, ranks);
+  }
+  if (is_stuck && means.of("unscored") == 1) {
+    log_warning("every reward of this step is null, and for {} steps there was nothing to learn from", steps_without_signal_);
+  } else if (is_stuck) {
+    log_warning(
+        "for {} steps, all completions of each prompt got the same reward (mean {:.3g}), so there is nothing to learn from. If "
+        "the task is not solved yet, check that grpo.rewards fits the answers; then use easier prompts or a partial reward, or "
+        "raise grpo.group_size or grpo.temperature{}",
+        steps_without_signal_, means.of("reward"),
+        means.of("truncated") > 0.5 ? ". Most completions reach grpo.max_new_tokens" : "");
+  }
+}
+
+void RolloutLog::save(const EpisodeBatch& batch) const {
+  const std::int64_t step = run_->state.progress.step + 1;
+  if (save_freq_ == 0 || step % save_freq_ != 0) {
+    return;
+  }
+  std::string lines;
+  for (std::size_t i = 0; i < batch.size(); ++i) {
+    lines += saved_line(batch.rollouts[i], batch.details[i]);
+  }
+  const std::filesystem::path folder = std::filesystem::path(run_->config.job.dump_folder) / "completions";
+  write_file_atomically(folder / fmt::format("step-{}-rank-{}.jsonl", step, run_->world.rank()), lines);
+}
+
+}  // namespace rhea
