@@ -5,6 +5,7 @@
 //
 // Setup, checkpoints and results are those of finetune.cpp.
 
+#include <rhea/finetune/grpo/episodes.h>
 #include <rhea/finetune/grpo/policy_gradients.h>
 #include <rhea/finetune/grpo/reward_metric.h>
 #include <rhea/finetune/grpo/rollout_steps.h>
@@ -27,7 +28,7 @@ void grpo(const GrpoConfig& config) {
   const auto optimizer = build_optimizer(config.optimizer, trained_parameters(*model));
   TrainingRun run(plan, loaders, model, *optimizer);  // restores them when the run resumes
 
-  const RolloutOptions sampling = rollout_options(config.grpo, plan.base(), run);
+  EpisodeSampler sampler(plan, run, reward);  // an episode is one completion, or a chat with grpo.reward_command
   RolloutLog rollout_log(config.grpo, run);
   HeldOutEvaluator evaluator = build_evaluator(plan, run, reward_metric(config.eval, reward, has_references, run));
 
@@ -37,14 +38,13 @@ void grpo(const GrpoConfig& config) {
     if (!prompts) {
       break;  // the epochs are over
     }
-    std::vector<Rollout> rollouts = sample_rollouts(run, *prompts, sampling);
-    score_rollouts(run, rollouts, reward, position);  // saves and throws if the reward function fails
-    compute_advantages(rollouts, config.grpo.scale_rewards);
+    const Episodes episodes = sampler.sample(*prompts, position);  // with rewards; saves and throws if the reward function fails
+    compute_advantages(episodes.rollouts(), config.grpo.scale_rewards);
 
     const StepLosses losses =
-        compute_policy_gradients(*model, reference.get(), rollouts, config, model.layout(), model.precision());
+        compute_policy_gradients(*model, reference.get(), episodes, config, model.layout(), model.precision());
     StepTotals totals = compute_global_losses(run, losses);
-    rollout_log.add(rollouts, totals);
+    rollout_log.add(episodes, totals);
     clip_gradients(*model, config.training.max_norm, totals.gradient_norm);
     const double lr = run.learning_rate();
     const Update update = run_optimizer_step(run, lr, totals);
@@ -61,8 +61,8 @@ void grpo(const GrpoConfig& config) {
 
 int main(int argc, char** argv) {
   run_program([&] {
-    GrpoConfig config;
-    if (parse_config(config, {"grpo", "train a model on rewards for its own completions (GRPO)"}, argc, argv)) {
+    TunedGrpoConfig config;
+    if (parse_config_for_data(config, {"grpo", "train a model on rewards for its own completions (GRPO)"}, argc, argv)) {
       check(config);
       grpo(config);
     }

@@ -8,6 +8,8 @@
 #include "rhea/chat/prompt.h"
 #include "rhea/chat/prompt_settings.h"
 #include "rhea/chat/thinking.h"
+#include "rhea/chat/thought_marks.h"
+#include "rhea/chat/tool_calls.h"
 #include "rhea/core/error.h"
 #include "rhea/core/text.h"
 
@@ -85,6 +87,29 @@ bool finds_last_response(const ChatTemplate& chat, const ChatInput& input, const
   return true;
 }
 
+// Renders a call, and reads it as the server would.
+bool writes_unreadable_calls(const ChatTemplate& chat, ChatInput input, const TemplateDialect& dialect) {
+  const jinja::Value function =
+      jinja::Value::dictionary({{"name", "probe"}, {"arguments", jinja::Value::dictionary({{"key", "text"}})}});
+  const jinja::Value call = jinja::Value::dictionary({{"id", "call00001"}, {"type", "function"}, {"function", function}});
+  input.tools = probe_tools();
+  try {
+    const jinja::Value response = with_field(make_message("assistant", ""), "tool_calls", jinja::Value::list({call}));
+    input.messages = jinja::Value::list({make_message("user", "?"), dialect.adapt(response)});
+    const RenderedChat rendered = chat.render(input);
+    const std::vector<TextSpan> spans = assistant_spans(chat, input, rendered, TrainOn::kLast);
+    const std::string text = rendered.text.substr(spans.empty() ? rendered.text.size() : spans.front().begin);
+    const std::optional<ToolCallResponse> read = read_tool_calls(text.substr(reasoning_length(text)));
+    return text.find("probe") != std::string::npos && (!read || read->calls.empty());
+  } catch (const std::runtime_error&) {
+    return false;  // such a template fails on the chat itself
+  }
+}
+
+bool has_trained_calls(const jinja::Value& message) {
+  return is_trained_response(message) && get_field(message, "tool_calls").truth();
+}
+
 }  // namespace
 
 ChatRenderer::ChatRenderer(const ChatOptions& options, const Tokenizer& tokenizer, const fs::path& tokenizer_path)
@@ -103,6 +128,7 @@ ChatRenderer::ChatRenderer(const ChatOptions& options, ChatTemplate chat, const 
     fixed_.variables.push_back(std::move(variable));
   }
   dialect_ = TemplateDialect(template_, fixed_);
+  writes_unreadable_calls_ = dialect_.renders_tool_calls() && writes_unreadable_calls(template_, fixed_, dialect_);
   if (options.thinking == kThinkingVerbatim) {
     return;
   }
@@ -138,24 +164,64 @@ void ChatRenderer::check_template(const Tokenizer& tokenizer) {
 }
 
 Sample ChatRenderer::render(std::vector<jinja::Value> messages, const jinja::Value& own_tools, const std::string& place) const {
-  const jinja::Value& tools = own_tools.is_none() ? default_tools_ : own_tools;
-  const ChatRenderer& renderer = tool_renderer_ && !tools.is_none() ? *tool_renderer_ : *this;
+  return render_at(std::move(messages), own_tools, place, options_.train_on);
+}
+
+Sample ChatRenderer::render_all_responses(std::vector<jinja::Value> messages, const jinja::Value& own_tools,
+                                          const std::string& place) const {
+  return render_at(std::move(messages), own_tools, place, TrainOn::kAssistant);
+}
+
+std::string ChatRenderer::render_prompt(std::vector<jinja::Value> messages, const jinja::Value& own_tools) const {
+  const jinja::Value tools = tools_of(own_tools);
+  const ChatRenderer& renderer = renderer_for(tools);
+  std::set<std::string> warnings;
+  ChatInput input = renderer.fixed_;
+  input.tools = tools;
   try {
-    return renderer.render_chat(std::move(messages), tools);
+    input.messages = jinja::Value::list(renderer.prepare(std::move(messages), warnings));
+  } catch (const jinja::Problem& problem) {
+    fail("{}", problem.what());
+  }
+  return build_prompt(renderer.prompt_template_, std::move(input));
+}
+
+bool ChatRenderer::is_rendered_prompt(std::string_view text) const {
+  if (!text.starts_with('<') && !text.starts_with('[')) {
+    return false;
+  }
+  const std::optional<ProbeTurn> turn = probe_turn(template_, fixed_);
+  if (!turn) {
+    return false;
+  }
+  const std::string_view tail = std::string_view(turn->prompt).substr(turn->prompt_tail);
+  const std::string_view request = trimmed(tail.substr(0, tail.find(kThinkOpen)));
+  return request.find_first_of("<[") != std::string_view::npos && text.find(request) != std::string_view::npos;
+}
+
+const ChatRenderer& ChatRenderer::renderer_for(const jinja::Value& tools) const {
+  return tool_renderer_ && !tools.is_none() ? *tool_renderer_ : *this;
+}
+
+Sample ChatRenderer::render_at(std::vector<jinja::Value> messages, const jinja::Value& own_tools, const std::string& place,
+                               TrainOn train_on) const {
+  const jinja::Value tools = tools_of(own_tools);
+  try {
+    return renderer_for(tools).render_chat(std::move(messages), tools, train_on);
   } catch (const std::runtime_error& error) {  // an Error of the template, or a jinja::Problem of the values
     fail("{}: {}", place, error.what());
   }
 }
 
-Sample ChatRenderer::render_chat(std::vector<jinja::Value> messages, const jinja::Value& tools) const {
+Sample ChatRenderer::render_chat(std::vector<jinja::Value> messages, const jinja::Value& tools, TrainOn train_on) const {
   Sample sample{.text = "", .warnings = template_warnings_};
   ChatInput input = fixed_;
   input.messages = jinja::Value::list(prepare(std::move(messages), sample.warnings));
   input.tools = tools;
   RenderedChat rendered = render_or_repair(input, sample.warnings);
   check_coverage(template_, input, sample.warnings);
-  if (options_.train_on != TrainOn::kAll) {
-    sample.targets = find_targets(input, rendered);
+  if (train_on != TrainOn::kAll) {
+    sample.targets = find_targets(input, rendered, train_on);
   }
   sample.text = std::move(rendered.text);
   sample.has_reasoning = renders_reasoning(input, sample.text);
@@ -179,6 +245,11 @@ std::vector<jinja::Value> ChatRenderer::prepare(std::vector<jinja::Value> messag
       message = without_reasoning(message);
     }
     checker_.check(message, warnings);
+    if (writes_unreadable_calls_ && has_trained_calls(message)) {
+      warnings.emplace(
+          "the chat template writes tool calls in a format that Rhea cannot parse, so rhea serve and rhea eval will take them "
+          "for text");
+    }
     message = dialect_.adapt(message);
     if (options_.train_on == TrainOn::kAll && is_assistant(message) && is_masked(message)) {
       warnings.emplace("a response has weight 0, but dataset.train_on=all trains on it");
@@ -207,9 +278,9 @@ RenderedChat ChatRenderer::render_or_repair(ChatInput& input, std::set<std::stri
   return template_.render(input);
 }
 
-std::vector<TextSpan> ChatRenderer::find_targets(const ChatInput& input, const RenderedChat& rendered) const {
+std::vector<TextSpan> ChatRenderer::find_targets(const ChatInput& input, const RenderedChat& rendered, TrainOn train_on) const {
   try {
-    return assistant_spans(template_, input, rendered, options_.train_on);
+    return assistant_spans(template_, input, rendered, train_on);
   } catch (const Error& error) {
     fail("{}. Use {}dataset.train_on=all, or a template with {{% generation %}} marks (dataset.chat_template)", error.what(),
          finds_last_response(template_, input, rendered) ? "dataset.train_on=last, " : "");

@@ -35,15 +35,28 @@ class ChatRenderer {
   // Throws Error beginning with `place`, also if the template drops a message.
   Sample render(std::vector<jinja::Value> messages, const jinja::Value& own_tools, const std::string& place) const;
 
+  // Does the same, but trains on every response that is not masked, whatever ChatOptions::train_on.
+  Sample render_all_responses(std::vector<jinja::Value> messages, const jinja::Value& own_tools, const std::string& place) const;
+
+  // Returns the prompt that asks for the next response. Throws Error if the template rejects the messages.
+  std::string render_prompt(std::vector<jinja::Value> messages, const jinja::Value& own_tools) const;
+
+  // Tells whether a text has been through the template already: it begins with markup, and asks for a response as a prompt does.
+  bool is_rendered_prompt(std::string_view text) const;
+
   std::string describe() const;
 
  private:
   ChatRenderer(const ChatOptions& options, ChatTemplate chat, const ChatInput& fixed, const Tokenizer& tokenizer);
 
-  Sample render_chat(std::vector<jinja::Value> messages, const jinja::Value& tools) const;
+  jinja::Value tools_of(const jinja::Value& own_tools) const { return own_tools.is_none() ? default_tools_ : own_tools; }
+  const ChatRenderer& renderer_for(const jinja::Value& tools) const;
+  Sample render_at(std::vector<jinja::Value> messages, const jinja::Value& own_tools, const std::string& place,
+                   TrainOn train_on) const;
+  Sample render_chat(std::vector<jinja::Value> messages, const jinja::Value& tools, TrainOn train_on) const;
   std::vector<jinja::Value> prepare(std::vector<jinja::Value> messages, std::set<std::string>& warnings) const;
   RenderedChat render_or_repair(ChatInput& input, std::set<std::string>& warnings) const;
-  std::vector<TextSpan> find_targets(const ChatInput& input, const RenderedChat& rendered) const;
+  std::vector<TextSpan> find_targets(const ChatInput& input, const RenderedChat& rendered, TrainOn train_on) const;
   bool renders_reasoning(ChatInput input, const std::string& text) const;
   std::string prompt_of(ChatInput input, std::size_t response) const;
   void complete_generation_prompt(const ChatInput& input, Sample& sample) const;
@@ -58,6 +71,7 @@ class ChatRenderer {
   MessageChecker checker_;
   std::string opening_;  // generation_opening()
   bool drops_reasoning_;
+  bool writes_unreadable_calls_ = false;
   std::set<std::string> template_warnings_;
   jinja::Value default_tools_;
   std::shared_ptr<const ChatRenderer> tool_renderer_;  // for chats with tools; null: this one

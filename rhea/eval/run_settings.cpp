@@ -104,6 +104,9 @@ void adopt_run_settings(const std::string& run, const DatasetConfig& trained, Ev
       return;
     }
     if (trained.format == "prompt") {
+      if (adopted.columns.empty() && std::ranges::count(trained.columns, "*") > 0) {
+        adopted.columns = trained.columns;  // for its reward, and for the messages of its episodes
+      }
       adopt_prompt_format(run, adopted, config);
       return;
     }

@@ -14,6 +14,7 @@
 #include "rhea/eval/scores/column_scores.h"
 #include "rhea/eval/scores/result_details.h"
 #include "rhea/eval/table_decoding.h"
+#include "rhea/finetune/grpo/reward_sum.h"
 #include "rhea/finetune/grpo/run_reward.h"
 #include "rhea/finetune/selection/selection_files.h"
 #include "rhea/inference/grammar/response_shape.h"
@@ -118,8 +119,13 @@ Results score_models(const EvalConfig& config, std::span<const Candidate> candid
   std::ranges::transform(candidates, std::back_inserter(described), described_candidate);
   const auto reward =
       world.rank() == 0 ? build_run_reward(config, candidates.front().task, *described.front().runs) : std::nullopt;
+  const bool has_episodes =
+      all_reduce(world.group(), std::int64_t{reward && plays_episodes(*reward) ? 1 : 0}, ReduceOp::kMax) > 0;
 
   Results results;
+  if (has_episodes && world.rank() != 0) {
+    return results;  // only rank 0 has the program
+  }
   ResultDetails details{.are_rivals = config.eval.models.size() > 1,
                         .compares_with_base = candidates.size() > config.eval.models.size()};
   for (const auto& [name, source, tokenizer, task] : candidates) {
@@ -134,9 +140,13 @@ Results score_models(const EvalConfig& config, std::span<const Candidate> candid
     const std::string integers = dtype_name == "int8" ? "int8" : "int16";
     log_info("{}: the precision is {}", name, int16 ? integers : precision_name(*model));
     warn_if_schema_replaces_lines(trained.dataset, schema, "eval.schema");
-    auto responses = run_task_with_confidence(
-        *model, *tokenizer, task, world.group(),
-        {.batch_size = config.eval.batch_size, .title = name, .teacher = teacher.get(), .json_schema = schema});
+    const RunTaskOptions options{
+        .batch_size = config.eval.batch_size, .title = name, .teacher = teacher.get(), .json_schema = schema};
+    if (has_episodes && reward) {
+      results.add(name, task, play_run_episodes(*reward, task, *tokenizer, *model, options));
+      continue;
+    }
+    auto responses = run_task_with_confidence(*model, *tokenizer, task, world.group(), options);
     if (!responses) {
       fail("the evaluation of {} was interrupted", name);
     }

@@ -2,6 +2,8 @@
 
 #include "rhea/data/loader/batch.h"
 #include "rhea/finetune/frozen_model.h"
+#include "rhea/finetune/grpo/episodes.h"
+#include "rhea/finetune/grpo/episodes/episode_batch.h"
 #include "rhea/ops/cross_entropy.h"
 #include "rhea/ops/device/host_copy.h"
 #include "rhea/pretrained/provenance.h"
@@ -17,7 +19,12 @@
 namespace rhea {
 namespace {
 
-using RolloutPart = std::vector<const Rollout*>;
+struct MaskedRollout {
+  const Rollout* rollout;
+  const EpisodeDetails* details;
+};
+
+using RolloutPart = std::vector<MaskedRollout>;
 
 // The last token of a completion is only a label.
 std::int64_t positions_of(const Rollout& rollout) {
@@ -25,11 +32,16 @@ std::int64_t positions_of(const Rollout& rollout) {
 }
 
 // Returns what the rollout adds to the divisor of the step's loss.
-std::int64_t items_of(const Rollout& rollout, const GrpoSection& config) {
-  if (config.loss == "dapo") {
-    return std::ssize(rollout.tokens);
+std::int64_t items_of(const EpisodeDetails& details, const GrpoConfig& config) {
+  if (config.grpo.loss == "dapo") {
+    return sampled_tokens(details);
   }
-  return config.loss == "grpo" ? 1 : config.max_new_tokens;
+  return config.grpo.loss == "grpo" ? 1 : config.longest_completion();
+}
+
+// An environment may begin the episodes of one group differently.
+bool has_same_prompt(const Rollout& a, const Rollout& b) {
+  return a.group == b.group && a.prompt_tokens == b.prompt_tokens;
 }
 
 // Returns whether the layers compute the part within `budget` tokens.
@@ -37,31 +49,35 @@ bool fits_budget(const RolloutPart& part, std::int64_t budget, bool shares_promp
   constexpr std::int64_t kMostSharing = 8;  // the final hidden states exist for each row, shared or not
   std::int64_t width = 0, shared = 0;
   for (std::size_t i = 0; i < part.size(); ++i) {
-    width = std::max(width, positions_of(*part[i]));
-    shared += i > 0 && part[i]->group == part[i - 1]->group ? std::ssize(part[i]->tokens) - 1 : positions_of(*part[i]);
+    const Rollout& rollout = *part[i].rollout;
+    width = std::max(width, positions_of(rollout));
+    const bool follows_same_prompt = i > 0 && has_same_prompt(rollout, *part[i - 1].rollout);
+    shared += follows_same_prompt ? std::ssize(rollout.tokens) - 1 : positions_of(rollout);
   }
   if (computes_padding) {  // the longest padding, of which all others are prefixes
-    shared += width - positions_of(*std::ranges::min(part, {}, [](const Rollout* rollout) { return positions_of(*rollout); }));
+    const auto positions = [](const MaskedRollout& each) { return positions_of(*each.rollout); };
+    shared += width - positions(std::ranges::min(part, {}, positions));
   }
   const std::int64_t padded = width * std::ssize(part);
   return shares_prompts ? shared <= budget && padded <= kMostSharing * budget : padded <= budget;
 }
 
 // Returns at least one part, which may be empty.
-std::vector<RolloutPart> split_rollouts(std::span<const Rollout> rollouts, const GrpoConfig& config, const Model& model) {
+std::vector<RolloutPart> split_rollouts(const EpisodeBatch& batch, const GrpoConfig& config, const Model& model) {
   const bool shares_prompts = config.training.share_prefixes && model.supports_positions() && !model.shape().is_recurrent &&
                               (model.device().is_cuda() || model.compute_dtype() != at::kHalf);
   const bool computes_padding = model.device().is_cuda() && config.grpo.temperature != 1;  // see logprobs_at()
   std::vector<RolloutPart> parts(1);
-  for (const Rollout& rollout : rollouts) {
-    if (rollout.advantage == 0 && config.grpo.beta == 0) {
+  for (std::size_t i = 0; i < batch.size(); ++i) {
+    if (batch.rollouts[i].advantage == 0 && config.grpo.beta == 0) {
       continue;
     }
-    parts.back().push_back(&rollout);
+    const MaskedRollout rollout{.rollout = &batch.rollouts[i], .details = &batch.details[i]};
+    parts.back().push_back(rollout);
     if (parts.back().size() > 1 && !fits_budget(parts.back(), config.training.local_batch_size * config.training.seq_len,
                                                 shares_prompts, computes_padding)) {
       parts.back().pop_back();
-      parts.push_back({&rollout});
+      parts.push_back({rollout});
     }
   }
   return parts;
@@ -71,23 +87,27 @@ std::vector<RolloutPart> split_rollouts(std::span<const Rollout> rollouts, const
 // memory for each document, so there the padding of a sequence is one.
 Microbatch pack_rollouts(const RolloutPart& part, const GrpoConfig& config, at::Device device) {
   std::int64_t width = 1;
-  for (const Rollout* rollout : part) {
-    width = std::max(width, positions_of(*rollout));
+  for (const MaskedRollout& each : part) {
+    width = std::max(width, positions_of(*each.rollout));
   }
   const std::int64_t rows = std::max<std::int64_t>(1, std::ssize(part));  // FSDP runs the model on all ranks
   const at::Tensor tokens = at::zeros({rows, width}, at::kLong), labels = at::full({rows, width}, kIgnoredLabel, at::kLong);
   const at::Tensor starts = at::arange(width, at::kInt).repeat({rows, 1});
   Microbatch microbatch;
   for (std::int64_t row = 0; row < std::ssize(part); ++row) {
-    const auto &prompt = part[row]->prompt_tokens, &completion = part[row]->tokens;
+    const auto [rollout, details] = part[row];
+    const auto &prompt = rollout->prompt_tokens, &completion = rollout->tokens;
     std::int64_t* after_prompt = std::ranges::copy(prompt, tokens[row].mutable_data_ptr<std::int64_t>()).out;
     std::copy(completion.begin(), completion.end() - 1, after_prompt);
-    std::ranges::copy(completion, labels[row].mutable_data_ptr<std::int64_t>() + prompt.size() - 1);
-    if (device.is_cuda()) {
-      starts[row].fill_(positions_of(*part[row]));
+    std::int64_t* targets = labels[row].mutable_data_ptr<std::int64_t>() + prompt.size() - 1;
+    for (std::size_t i = 0; i < completion.size(); ++i) {
+      targets[i] = details->is_sampled.at(i) ? completion[i] : kIgnoredLabel;
     }
-    std::fill_n(starts[row].mutable_data_ptr<std::int32_t>(), positions_of(*part[row]), 0);
-    microbatch.valid_labels += items_of(*part[row], config.grpo);
+    if (device.is_cuda()) {
+      starts[row].fill_(positions_of(*rollout));
+    }
+    std::fill_n(starts[row].mutable_data_ptr<std::int32_t>(), positions_of(*rollout), 0);
+    microbatch.valid_labels += items_of(*details, config);
   }
   microbatch.inputs = {.tokens = ops::to_device(tokens, device),
                        .document_starts = ops::to_device(starts, device),
@@ -109,7 +129,7 @@ ObjectiveSums policy_loss(Model& model, Model* reference, const Microbatch& batc
                           const GrpoSection& config) {
   at::Tensor advantages = at::zeros({batch.labels.size(0), 1});
   std::ranges::transform(part, advantages.mutable_data_ptr<float>(),
-                         [](const Rollout* rollout) { return static_cast<float>(rollout->advantage); });
+                         [](const MaskedRollout& each) { return static_cast<float>(each.rollout->advantage); });
   advantages = ops::to_device(advantages, model.device());
   const at::Tensor is_completion = batch.labels.ne(kIgnoredLabel).to(at::kFloat);
   at::Tensor weights = is_completion;
@@ -134,10 +154,10 @@ ObjectiveSums policy_loss(Model& model, Model* reference, const Microbatch& batc
 }
 
 // Metrics are divided by the loss's items, which only dapo counts in completion tokens.
-void rescale_metrics_per_token(StepLosses& losses, std::span<const Rollout> rollouts, ProcessGroup& ranks) {
+void rescale_metrics_per_token(StepLosses& losses, const EpisodeBatch& batch, ProcessGroup& ranks) {
   std::int64_t tokens = 0;
-  for (const Rollout& rollout : rollouts) {
-    tokens += std::ssize(rollout.tokens);
+  for (const EpisodeDetails& details : batch.details) {
+    tokens += sampled_tokens(details);
   }
   tokens = all_reduce(ranks, tokens, ReduceOp::kSum);
   for (auto& [name, sum] : losses.metrics) {
@@ -145,24 +165,14 @@ void rescale_metrics_per_token(StepLosses& losses, std::span<const Rollout> roll
   }
 }
 
-}  // namespace
-
-std::unique_ptr<Model> load_reference_model(const GrpoSection& config, const Pretrained& base, const Provenance& plan,
-                                            const Model& policy) {
-  if (config.beta == 0) {
-    return nullptr;
-  }
-  return load_frozen_model(base, policy, plan.trained_tokens);
-}
-
-StepLosses compute_policy_gradients(Model& model, Model* reference, std::span<const Rollout> rollouts, const GrpoConfig& config,
-                                    const Layout& layout, MixedPrecision& precision) {
-  std::vector<RolloutPart> parts = split_rollouts(rollouts, config, model);
+StepLosses gradients_of_episodes(Model& model, Model* reference, const EpisodeBatch& episodes, const GrpoConfig& config,
+                                 const Layout& layout, MixedPrecision& precision) {
+  std::vector<RolloutPart> parts = split_rollouts(episodes, config, model);
   parts.resize(all_reduce(*layout.ranks, static_cast<std::int64_t>(parts.size()), ReduceOp::kMax));
   std::int64_t skipped_items = 0, tokens = 0;
-  for (const Rollout& rollout : rollouts) {
-    skipped_items += items_of(rollout, config.grpo);
-    tokens += positions_of(rollout) + 1;
+  for (std::size_t i = 0; i < episodes.size(); ++i) {
+    skipped_items += items_of(episodes.details[i], config);
+    tokens += positions_of(episodes.rollouts[i]) + 1;
   }
   std::vector<Microbatch> microbatches;
   for (const RolloutPart& part : parts) {
@@ -178,11 +188,31 @@ StepLosses compute_policy_gradients(Model& model, Model* reference, std::span<co
   };
   StepLosses losses = compute_gradients(model, microbatches, layout, precision, objective);
   if (reference != nullptr) {
-    rescale_metrics_per_token(losses, rollouts, *layout.ranks);
+    rescale_metrics_per_token(losses, episodes, *layout.ranks);
   }
   losses.tokens = losses.computed_tokens = tokens;
   losses.activation_bytes = 0;  // of a microbatch that may be far from full
   return losses;
+}
+
+}  // namespace
+
+std::unique_ptr<Model> load_reference_model(const GrpoSection& config, const Pretrained& base, const Provenance& plan,
+                                            const Model& policy) {
+  if (config.beta == 0) {
+    return nullptr;
+  }
+  return load_frozen_model(base, policy, plan.trained_tokens);
+}
+
+StepLosses compute_policy_gradients(Model& model, Model* reference, std::span<const Rollout> rollouts, const GrpoConfig& config,
+                                    const Layout& layout, MixedPrecision& precision) {
+  return gradients_of_episodes(model, reference, batch_of(rollouts), config, layout, precision);
+}
+
+StepLosses compute_policy_gradients(Model& model, Model* reference, const Episodes& episodes, const GrpoConfig& config,
+                                    const Layout& layout, MixedPrecision& precision) {
+  return gradients_of_episodes(model, reference, episodes.batch(), config, layout, precision);
 }
 
 }  // namespace rhea

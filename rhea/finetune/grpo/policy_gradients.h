@@ -14,6 +14,7 @@
 
 namespace rhea {
 
+class Episodes;
 struct Provenance;
 struct Pretrained;
 
@@ -27,6 +28,9 @@ std::unique_ptr<Model> load_reference_model(const GrpoSection& config, const Pre
 // Completions without a gradient are counted, but not computed. With a reference, the metric "kl" is its term's mean per
 // completion token, whatever the loss.
 StepLosses compute_policy_gradients(Model& model, Model* reference, std::span<const Rollout> rollouts, const GrpoConfig& config,
+                                    const Layout& layout, MixedPrecision& precision);
+// Does the same for the sampled tokens of episodes.
+StepLosses compute_policy_gradients(Model& model, Model* reference, const Episodes& episodes, const GrpoConfig& config,
                                     const Layout& layout, MixedPrecision& precision);
 
 }  // namespace rhea

@@ -6,6 +6,9 @@
 #include "rhea/eval/scores/run_task.h"
 #include "rhea/eval/table_lines.h"
 #include "rhea/eval/tasks/answers.h"
+#include "rhea/finetune/grpo/episodes/episode_outcomes.h"
+#include "rhea/finetune/grpo/episodes/sampling_steps.h"
+#include "rhea/finetune/grpo/reward_sum.h"
 #include "rhea/finetune/grpo/rollout_steps.h"
 
 #include <ATen/ops/zeros.h>
@@ -33,6 +36,30 @@ void add_rewards(std::span<Outcome> outcomes, const at::Tensor& rewards, bool ha
   for (std::int64_t i = 0; i < std::ssize(outcomes); ++i) {
     set_reward(outcomes[i], rewards[i].item<double>(), has_references);
   }
+}
+
+std::vector<Outcome> play_held_out(Model& model, const Scoring& scoring, RunContext& run, const Reward& reward) {
+  const Task& task = scoring.task;
+  const auto environment = find_environment(reward, run.config.dataset, scoring.tokenizer, task.end_tokens);
+  ProcessGroup& ranks = scoring.ranks;
+  std::vector<Outcome> own;
+  const auto play = [&] {
+    own = play_task(model, scoring.tokenizer, task, reward, *environment, scoring.options, ranks.rank(), ranks.size());
+  };
+  stop_on_problem(run, problem_of(play), run.state.loader.position());
+  return gather_played(own, task, ranks);
+}
+
+std::optional<std::vector<Outcome>> score_held_out(Model& model, const Scoring& scoring, RunContext& run, const Reward& reward,
+                                                   bool has_references) {
+  if (plays_episodes(reward)) {
+    return play_held_out(model, scoring, run, reward);
+  }
+  auto outcomes = scoring.run(model);
+  if (outcomes) {
+    add_rewards(*outcomes, rewards_of(scoring.task, *outcomes, run, reward), has_references);
+  }
+  return outcomes;
 }
 
 }  // namespace
@@ -70,15 +97,18 @@ void check_reward_evaluation(const EvaluatorConfig& config, bool has_references)
 }
 
 RecipeMetric reward_metric(const EvaluatorConfig& config, const Reward& reward, bool has_references, RunContext& run) {
-  check_reward_evaluation(config, has_references);
+  check_reward_evaluation(config, has_references && !plays_episodes(reward));
   RecipeMetric metric{.name = "reward",
                       .higher_is_better = true,
                       .keys = {"grpo.rewards", "grpo.reward_weights", "grpo.regex", "grpo.reward_command", "grpo.max_new_tokens"},
                       .keeps_prompts = true};
+  if (plays_episodes(reward)) {
+    metric.keys.emplace_back("grpo.max_turns");
+  }
   metric.score = [&run, &reward, has_references](Model& model, const Scoring& scoring) {
-    auto outcomes = scoring.run(model);
+    auto outcomes = score_held_out(model, scoring, run, reward, has_references);
     if (outcomes) {
-      add_rewards(*outcomes, rewards_of(scoring.task, *outcomes, run, reward), has_references);
+      stop_on_problem(run, problem_of([&] { fill_null_rewards(*outcomes); }), run.state.loader.position());
     }
     return outcomes;
   };

@@ -12,8 +12,10 @@
 namespace rhea {
 
 class DataLoaders;
+class Episodes;
 class FinetunePlan;
 class HeldOutEvaluator;
+struct EpisodeBatch;
 struct Pretrained;
 struct Task;
 
@@ -46,9 +48,12 @@ class RolloutLog {
   // Puts the step's mean reward, fraction of groups without a signal, completion length and truncated fraction before its
   // metrics.
   void add(std::span<const Rollout> rollouts, StepTotals& totals);
+  // Also adds each reward by its name, the entropy, and what else the episodes have measured.
+  void add(const Episodes& episodes, StepTotals& totals);
 
  private:
-  void save(std::span<const Rollout> rollouts) const;
+  void add(const EpisodeBatch& batch, StepTotals& totals);
+  void save(const EpisodeBatch& batch) const;
 
   std::int64_t save_freq_;
   RunContext* run_;

@@ -1,30 +1,15 @@
 #include "rhea/finetune/grpo/rollouts.h"
 
 #include "rhea/chat/thought_marks.h"
-#include "rhea/core/error.h"
-#include "rhea/core/log.h"
-#include "rhea/core/random.h"
 #include "rhea/data/loader/batch.h"
 #include "rhea/eval/tasks/answers.h"
-#include "rhea/inference/cache_size.h"
+#include "rhea/finetune/grpo/episodes/episode_player.h"
 #include "rhea/ops/device/host_copy.h"
 #include "rhea/tokenizers/text_stream.h"
 
 #include <algorithm>
 
 namespace rhea {
-namespace {
-
-void finish_rollout(Rollout& rollout, const Completion& completion, const Tokenizer& tokenizer,
-                    std::span<const std::int32_t> end_tokens) {
-  for (const ScoredToken& token : completion.tokens) {
-    rollout.tokens.push_back(token.id);
-  }
-  rollout.is_truncated = completion.reason != FinishReason::kEndToken;
-  decode_completion(rollout, tokenizer, end_tokens);
-}
-
-}  // namespace
 
 void decode_completion(Rollout& rollout, const Tokenizer& tokenizer, std::span<const std::int32_t> end_tokens) {
   const std::span<const std::int32_t> tokens = rollout.tokens;
@@ -61,31 +46,8 @@ std::vector<Rollout> read_prompts(const Microbatch& sequences, std::int64_t firs
 
 std::vector<Rollout> complete_prompts(Model& model, const Tokenizer& tokenizer, std::span<const Rollout> prompts,
                                       const RolloutOptions& options, std::uint64_t seed) {
-  EngineOptions sized = options.engine;
-  if (sized.cache_tokens == 0) {
-    sized.cache_tokens = training_cache_tokens(model, sized);
-  }
-  Engine engine(model, sized);  // its cache must not outlive these weights
-  std::vector<Rollout> rollouts;
-  for (const Rollout& prompt : prompts) {
-    for (std::int64_t member = 0; member < options.group_size; ++member) {
-      const PhiloxBlock bits = philox(seed, prompt.group, member);
-      engine.submit({.prompt = prompt.prompt_tokens,
-                     .max_new_tokens = options.max_new_tokens,
-                     .sampling = {.temperature = options.temperature, .seed = (std::uint64_t{bits[0]} << 32U) | bits[1]},
-                     .end_tokens = options.end_tokens,
-                     .on_finish = [&, index = rollouts.size()](const Completion& completion) {
-                       finish_rollout(rollouts[index], completion, tokenizer, options.end_tokens);
-                     }});
-      rollouts.push_back(prompt);
-    }
-  }
-  while (engine.step()) {
-  }
-  if (options.engine.cache_tokens == 0 && engine.stats().preemptions > 0) {
-    log_warning("the KV cache ran out of memory, so completions were computed twice. Lower grpo.rollout_batch_size");
-  }
-  return rollouts;
+  EpisodePlayer player(model, tokenizer, options, /*environment=*/nullptr);
+  return player.play(prompts, {.end = options.group_size}, seed).rollouts;
 }
 
 }  // namespace rhea

@@ -22,7 +22,7 @@ struct Rollout {
   std::string completion = {};            // their text, without the EOS
   std::string response = {};              // the same without reasoning and surrounding white space
   bool is_truncated = false;
-  double reward = 0;
+  double reward = 0;  // NaN: every reward was null
   double advantage = 0;
   ExampleRecord record = {};  // of the prompt, with the columns that dataset.columns keeps
 };

@@ -6,7 +6,10 @@
 #include "rhea/config/run_config.h"
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
+#include "rhea/eval/run_data.h"
+#include "rhea/finetune/grpo/episodes/episode_outcomes.h"
 #include "rhea/finetune/grpo/reward_metric.h"
+#include "rhea/finetune/grpo/reward_sum.h"
 #include "rhea/finetune/grpo/rollout_steps.h"
 #include "rhea/pretrained/described_model.h"
 
@@ -57,10 +60,19 @@ std::optional<Reward> find_run_reward(const EvalConfig& config, const Task& task
   GrpoSection grpo;
   read_saved_config(grpo, *runs.read(folder / kConfigName));
   if (const std::string reason = reason_to_ask(folder, grpo); config.eval.reward == "auto" && !reason.empty()) {
+    if (grpo.max_turns > 1) {
+      fail_usage(
+          "{} plays episodes with the command {:?}. To run it, add eval.reward=true; to score first responses alone, add "
+          "eval.reward=false",
+          *run, grpo.reward_command);
+    }
     log_info("{} is not scored by its reward, because {}. To apply it, add eval.reward=true", *run, reason);
     return std::nullopt;
   }
   Reward reward = build_reward(grpo);
+  TrainingConfig training;
+  read_saved_config(training, *runs.read(folder / kConfigName));
+  reward.score.target<RewardSum>()->context = training.seq_len;
   try {
     check_references(task, reward, /*warns=*/true);
   } catch (const UsageError& error) {
@@ -101,6 +113,18 @@ void add_reward_scores(const Reward& reward, const Task& task, const Tokenizer& 
   for (std::size_t i = 0; i < outcomes.size(); ++i) {
     set_reward(outcomes[i], rewards.at(i), has_references);
   }
+  fill_null_rewards(outcomes);
+}
+
+std::vector<Outcome> play_run_episodes(const Reward& reward, const Task& task, const Tokenizer& tokenizer, Model& model,
+                                       const RunTaskOptions& options) {
+  if (task.matching.origin == nullptr || !options.json_schema.empty() || options.teacher != nullptr || task.constrain) {
+    fail_usage("episodes are played on a dataset's own prompts, without templates, a schema, a constraint or a teacher");
+  }
+  const auto environment = find_environment(reward, task.matching.origin->dataset, tokenizer, task.end_tokens);
+  std::vector<Outcome> outcomes = play_task(model, tokenizer, task, reward, *environment, options);
+  fill_null_rewards(outcomes);
+  return outcomes;
 }
 
 }  // namespace rhea

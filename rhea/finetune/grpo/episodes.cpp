@@ -1,0 +1,142 @@
+#include "rhea/finetune/grpo/episodes.h"
+
+#include "rhea/core/error.h"
+#include "rhea/core/log.h"
+#include "rhea/distributed/world.h"
+#include "rhea/finetune/grpo/episodes/episode_player.h"
+#include "rhea/finetune/grpo/episodes/measure_policy.h"
+#include "rhea/finetune/grpo/episodes/sampling_steps.h"
+#include "rhea/finetune/grpo/reward_sum.h"
+#include "rhea/finetune/grpo/rollout_steps.h"
+#include "rhea/finetune/plan/finetune_plan.h"
+#include "rhea/pretrained/pretrained.h"
+
+#include <algorithm>
+#include <cmath>
+
+namespace rhea {
+namespace {
+
+std::vector<Rollout> prompts_with_signal(std::span<const Rollout> prompts, std::span<const Rollout> probes) {
+  std::vector<Rollout> kept;
+  const auto groups = groups_of(probes);
+  for (std::size_t i = 0; i < prompts.size(); ++i) {
+    if (has_signal(groups[i])) {
+      kept.push_back(prompts[i]);
+    }
+  }
+  return kept;
+}
+
+// Under a limit that only training has, a completion that was cut off may earn a reward for what it would go on to contradict,
+// and the model then learns never to stop.
+void lower_rewards_of_cut_offs(std::span<Rollout> rollouts) {
+  for (const std::span<Rollout> group : groups_of(rollouts)) {
+    double lowest = kNoReward;
+    for (const Rollout& rollout : group) {
+      lowest = std::fmin(lowest, rollout.reward);
+    }
+    for (Rollout& rollout : group) {
+      if (rollout.is_truncated && !std::isnan(rollout.reward)) {
+        rollout.reward = lowest;
+      }
+    }
+  }
+}
+
+EpisodeBatch merge_groups(EpisodeBatch first, EpisodeBatch rest) {
+  EpisodeBatch merged;
+  std::size_t next = 0;
+  for (std::size_t i = 0; i < first.size(); ++i) {
+    const std::int64_t group = first.rollouts[i].group;
+    const bool ends_group = i + 1 == first.size() || first.rollouts[i + 1].group != group;
+    merged.add(std::move(first.rollouts[i]), std::move(first.details[i]));
+    for (; ends_group && next < rest.size() && rest.rollouts[next].group == group; ++next) {
+      merged.add(std::move(rest.rollouts[next]), std::move(rest.details[next]));
+    }
+  }
+  return merged;
+}
+
+}  // namespace
+
+std::span<Rollout> Episodes::rollouts() const {
+  return batch_->rollouts;
+}
+
+EpisodeSampler::EpisodeSampler(const FinetunePlan& plan, TrainingRun& run, const Reward& reward)
+    : plan_(&plan),
+      config_(&dynamic_cast<const GrpoConfig&>(plan.config())),
+      run_(&run),
+      reward_(&reward),
+      options_(rollout_options(config_->grpo, plan.base(), run)),
+      environment_(find_environment(reward, config_->dataset, plan.tokenizer(), options_.end_tokens)) {
+  const GrpoSection& grpo = config_->grpo;
+  if (grpo.max_turns > 1 && environment_ == nullptr) {
+    fail_usage("grpo.max_turns = {} needs the Reward of build_reward(), whose program replies to the model", grpo.max_turns);
+  }
+  if (grpo.max_new_tokens > 0) {
+    return;
+  }
+  if (environment_ != nullptr) {
+    options_.max_new_tokens = config_->longest_completion();
+    return;
+  }
+  run.register_state("max_new_tokens", options_.max_new_tokens);
+  if (options_.max_new_tokens == 0) {
+    options_.max_new_tokens = measure_completion_limit(run, options_, config_->longest_completion());
+  }
+  log_info("completions are cut off after {} tokens, going by the starting model's responses (grpo.max_new_tokens)",
+           options_.max_new_tokens);
+}
+
+EpisodeSampler::~EpisodeSampler() = default;
+
+EpisodeBatch EpisodeSampler::play_and_score(Model& model, std::span<const Rollout> prompts, std::uint64_t seed) const {
+  const GrpoSection& grpo = config_->grpo;
+  EpisodePlayer player(model, plan_->tokenizer(), options_, environment_.get());
+  const auto play = [&](std::span<const Rollout> chosen, GroupMembers members) {
+    EpisodeBatch batch = player.play(chosen, members, seed);
+    show_lines_as_json(*run_, batch.rollouts);
+    score_batch(*reward_, batch);
+    return batch;
+  };
+  const auto penalize_cut_offs = [this](EpisodeBatch& batch) {
+    if (options_.max_new_tokens < config_->longest_completion()) {
+      lower_rewards_of_cut_offs(batch.rollouts);
+    }
+  };
+  EpisodeBatch batch = play(prompts, {.end = grpo.probe_size > 0 ? grpo.probe_size : grpo.group_size});
+  penalize_cut_offs(batch);
+  const std::vector<Rollout> promising = prompts_with_signal(prompts, batch.rollouts);
+  if (grpo.probe_size > 0 && !promising.empty()) {
+    batch = merge_groups(std::move(batch), play(promising, {.first = grpo.probe_size, .end = grpo.group_size}));
+    penalize_cut_offs(batch);
+  }
+  return batch;
+}
+
+// With a penalty, the loss measures it in every step. A full fine-tune and QAT have no memory planned for a second model.
+bool EpisodeSampler::is_kl_due() const {
+  constexpr std::int64_t kInterval = 10;
+  if (config_->grpo.beta > 0 || config_->adapter.is_none() || config_->model.qat != "none") {
+    return false;
+  }
+  const Progress& progress = run_->progress();
+  return (progress.step + 1) % kInterval == 0 || progress.step + 1 == progress.planned_steps;
+}
+
+Episodes EpisodeSampler::sample(std::span<const Batch> prompts, const DataPosition& position) {
+  const std::vector<Rollout> own = prompts_of_step(*run_, prompts, options_.end_tokens);
+  const auto batch = std::make_shared<EpisodeBatch>();
+  std::string problem;
+  with_sampling_model(
+      *run_, [&](Model& model, std::uint64_t seed) { problem = problem_of([&] { *batch = play_and_score(model, own, seed); }); });
+  stop_on_problem(*run_, problem, position);
+  if (is_kl_due()) {
+    batch->kl_sum = measure_kl_sum(*plan_, run_->context().state.model, *batch, options_.engine);
+  }
+  return Episodes(batch);
+}
+
+}  // namespace rhea

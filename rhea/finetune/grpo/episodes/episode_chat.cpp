@@ -1,0 +1,203 @@
+#include "rhea/finetune/grpo/episodes/episode_chat.h"
+
+#include "rhea/chat/messages.h"
+#include "rhea/chat/normalize/message_fields.h"
+#include "rhea/chat/normalize/normalize_message.h"
+#include "rhea/chat/prompt_settings.h"
+#include "rhea/chat/thought_marks.h"
+#include "rhea/chat/tool_formats/text_parameters.h"
+#include "rhea/config/spec/dataset_spec.h"
+#include "rhea/core/error.h"
+#include "rhea/data/sample_formats/values/versioned_formats.h"
+#include "rhea/eval/tasks/answers.h"
+#include "rhea/train/builders/dataset.h"
+
+#include <algorithm>
+
+namespace rhea {
+namespace {
+
+constexpr std::string_view kResponseMark = "RheaResponse7c1f";
+constexpr std::string_view kReplyMark = "RheaReply7c1f";
+
+jinja::Value function_of(const jinja::Value& tool) {
+  const jinja::Value function = get_field(tool, "function");
+  return function.is_none() ? tool : function;
+}
+
+TextParameters text_parameters_of(const jinja::Value& tools) {
+  TextParameters parameters;
+  const std::string name = "tools";
+  JsonParser parser;
+  for (const jinja::Value& tool : tools.is_none() ? std::vector<jinja::Value>() : jinja::iterate(tools)) {
+    std::string text = jinja::to_json(function_of(tool), {});
+    add_text_parameters(parser.parse(name, text), parameters);
+  }
+  return parameters;
+}
+
+jinja::Value make_tool_call(const jinja::Value& name, const jinja::Value& arguments) {
+  return jinja::Value::dictionary(
+      {{"type", "function"}, {"function", jinja::Value::dictionary({{"name", name}, {"arguments", arguments}})}});
+}
+
+// Returns no calls if the arguments of one are more than a template can hold, such as an integer beyond 64 bits.
+std::vector<jinja::Value> calls_as_values(const ToolCallResponse& response) {
+  std::vector<jinja::Value> calls;
+  try {
+    for (const ToolCall& call : response.calls) {
+      calls.push_back(make_tool_call(call.name, parse_if_string(call.arguments, "arguments")));
+    }
+  } catch (const std::runtime_error&) {
+    calls.clear();
+  }
+  return calls;
+}
+
+std::string_view without_thought_marks(std::string_view reasoning) {
+  reasoning = trimmed(reasoning);
+  for (const ThoughtMarks& marks : kThoughtMarks) {
+    reasoning.remove_prefix(reasoning.starts_with(marks.open) ? marks.open.size() : 0);
+    reasoning.remove_suffix(reasoning.ends_with(marks.close) ? marks.close.size() : 0);
+  }
+  return trimmed(reasoning);
+}
+
+// The reader marks a prompt as not to be trained on, which is no part of the user's messages.
+jinja::Value without_weight(const jinja::Value& message) {
+  auto fields = message.dictionary()->items;
+  std::erase_if(fields, [](const auto& field) { return field.first == "weight"; });
+  return jinja::Value::dictionary(std::move(fields));
+}
+
+// Mistral's templates demand nine characters.
+std::string stand_in_call_id(std::size_t index) {
+  return fmt::format("call{:05}", index);
+}
+
+// Returns marked responses to try in turn: with all calls, with one for a template that allows no more, and with only text. They
+// keep the names of the calls, from which some templates take the header of a result.
+std::vector<jinja::Value> stand_ins_for(const jinja::Value& response) {
+  std::vector<jinja::Value> calls;
+  for (const jinja::Value& call : list_field(response, "tool_calls")) {
+    const jinja::Value marked =
+        make_tool_call(get_field(function_of(call), "name"), jinja::Value::dictionary({{"mark", kResponseMark}}));
+    calls.push_back(with_field(marked, "id", stand_in_call_id(calls.size())));
+  }
+  const jinja::Value text = make_message("assistant", kResponseMark);
+  if (calls.empty()) {
+    return {text};
+  }
+  const jinja::Value silent = make_message("assistant", "");
+  return {with_field(silent, "tool_calls", jinja::Value::list(calls)),
+          with_field(silent, "tool_calls", jinja::Value::list({calls.front()})), text};
+}
+
+}  // namespace
+
+jinja::Value parse_response(std::string_view text, const jinja::Value& tools) {
+  const std::size_t reasoning = reasoning_length(text);
+  const std::string_view said = trimmed(text.substr(reasoning));
+  const ToolCallResponse read = read_tool_calls(said, text_parameters_of(tools)).value_or(ToolCallResponse());
+  std::vector<jinja::Value> calls = calls_as_values(read);
+  jinja::Value message = make_message("assistant", calls.empty() ? said : trimmed(read.content));
+  if (reasoning > 0) {
+    message = with_field(message, "reasoning_content", without_thought_marks(text.substr(0, reasoning)));
+  }
+  return calls.empty() ? message : with_field(message, "tool_calls", jinja::Value::list(std::move(calls)));
+}
+
+std::string messages_json(std::span<const jinja::Value> messages) {
+  return jinja::to_json(jinja::Value::list({messages.begin(), messages.end()}), {});
+}
+
+EpisodeChat::EpisodeChat(const DatasetConfig& dataset, const Tokenizer& tokenizer, std::vector<std::int32_t> end_tokens)
+    : tokenizer_(&tokenizer),
+      end_tokens_(std::move(end_tokens)),
+      reader_(dataset.column_map, /*reads_prompts=*/true, reader_version(dataset)),
+      renderer_(build_chat_renderer(format_options(dataset, tokenizer), tokenizer, tokenizer.file())),
+      default_tools_(read_default_tools(dataset.tools, "dataset.tools")) {
+  if (!dataset.outputs.empty()) {
+    fail_usage("an episode begins with a prompt or with messages, not with the columns of a table");
+  }
+}
+
+void EpisodeChat::read_prompt(const Rollout& rollout, EpisodeDetails& details) const {
+  if (rollout.record.columns == "{}") {
+    fail_usage("an episode reads its first messages from the whole record: add dataset.columns='*'");
+  }
+  const std::string place = fmt::format("example {}", rollout.record.document + 1);
+  std::string text = rollout.record.columns;
+  JsonParser parser;
+  ChatRecord chat = reader_.read(parser.parse(place, text, /*has_long_integers=*/true));
+  chat.messages.resize(chat.messages.size() - chat.reference_messages);
+  details.prompt_messages.clear();
+  std::ranges::transform(chat.messages, std::back_inserter(details.prompt_messages), without_weight);
+  details.tools = chat.tools.is_none() ? default_tools_ : chat.tools;
+}
+
+void EpisodeChat::render_prompt(const EpisodeDetails& details, Rollout& rollout) const {
+  rollout.prompt_tokens = tokenizer_->encode_with_special_tokens(renderer_.render_prompt(details.prompt_messages, details.tools));
+  rollout.prompt = last_user_message(*tokenizer_, rollout.prompt_tokens);
+}
+
+void EpisodeChat::require_tools_in_prompt(const EpisodeDetails& details, const Rollout& rollout) const {
+  if (!details.tools.truth()) {
+    return;
+  }
+  const std::string prompt = tokenizer_->decode(rollout.prompt_tokens);
+  for (const jinja::Value& tool : jinja::iterate(details.tools)) {
+    const jinja::Value function = function_of(tool);
+    if (prompt.find(string_field(function, "name")) == std::string::npos) {
+      fail("the chat template does not show the tool {:?} to the model. Use a model or a dataset.chat_template that has tools",
+           string_field(function, "name"));
+    }
+  }
+}
+
+std::string EpisodeChat::text_after_response(const EpisodeDetails& details, std::span<const jinja::Value> replies) const {
+  std::vector<jinja::Value> chat = {make_message("user", "?"), jinja::Value()};
+  for (std::size_t i = 0; i < replies.size(); ++i) {
+    const bool lacks_id = string_field(replies[i], "role") == "tool" && get_field(replies[i], "tool_call_id").is_none();
+    chat.push_back(lacks_id ? with_field(replies[i], "tool_call_id", stand_in_call_id(i)) : replies[i]);
+  }
+  std::string problem = "it drops earlier responses";
+  for (const jinja::Value& stand_in : stand_ins_for(details.messages.back())) {
+    chat[1] = stand_in;
+    try {
+      const std::string text = renderer_.render_prompt(chat, details.tools);
+      if (const std::size_t mark = text.rfind(kResponseMark); mark != std::string::npos) {
+        return text.substr(mark + kResponseMark.size());
+      }
+    } catch (const Error& error) {
+      problem = error.what();
+    }
+  }
+  fail("the chat template cannot continue an episode: {}", problem);
+}
+
+std::vector<std::int32_t> EpisodeChat::reply_tokens(const EpisodeDetails& details, std::span<const jinja::Value> replies) const {
+  std::vector<jinja::Value> marked;
+  for (const jinja::Value& reply : replies) {
+    marked.push_back(with_field(reply, "content", fmt::format("{}{}.", kReplyMark, marked.size())));
+  }
+  const std::string probe = text_after_response(details, marked);
+  for (const jinja::Value& reply : marked) {
+    if (probe.find(string_field(reply, "content")) == std::string::npos) {
+      fail("the chat template drops a reply with the role {:?}, so the model would not see it", string_field(reply, "role"));
+    }
+  }
+  std::vector<std::int32_t> tokens = tokenizer_->encode_with_special_tokens(text_after_response(details, replies));
+  const auto ends_turn = [this](std::int32_t id) {
+    return tokenizer_->is_special(id) && std::ranges::count(end_tokens_, id) > 0;
+  };
+  const std::vector<std::int32_t> before_replies =
+      tokenizer_->encode_with_special_tokens(probe.substr(0, probe.find(kReplyMark)));
+  if (std::ranges::none_of(before_replies, ends_turn)) {
+    fail("the chat template does not end a response with one of the model's stop tokens, so it cannot continue an episode");
+  }
+  tokens.erase(tokens.begin(), std::next(std::ranges::find_if(tokens, ends_turn)));
+  return tokens;
+}
+
+}  // namespace rhea

@@ -1,0 +1,254 @@
+#include "rhea/finetune/grpo/episodes/episode_player.h"
+
+#include "rhea/chat/thought_marks.h"
+#include "rhea/core/clock.h"
+#include "rhea/core/error.h"
+#include "rhea/core/log.h"
+#include "rhea/core/random.h"
+#include "rhea/eval/tasks/answers.h"
+#include "rhea/finetune/grpo/reward_sum.h"
+#include "rhea/inference/cache_size.h"
+#include "rhea/tokenizers/text_stream.h"
+
+#include <algorithm>
+
+namespace rhea {
+namespace {
+
+constexpr double kReplyPollSeconds = 0.02;
+
+EngineOptions engine_options_for(const Model& model, EngineOptions options, bool keeps_finished) {
+  if (options.cache_tokens == 0) {
+    options.cache_tokens = training_cache_tokens(model, options);
+  }
+  if (keeps_finished) {
+    options.idle_tokens = options.cache_tokens;
+  }
+  return options;
+}
+
+std::vector<std::int32_t> tokens_so_far(const Rollout& rollout) {
+  std::vector<std::int32_t> tokens = rollout.prompt_tokens;
+  tokens.insert(tokens.end(), rollout.tokens.begin(), rollout.tokens.end());
+  return tokens;
+}
+
+}  // namespace
+
+std::unique_ptr<Environment> find_environment(const Reward& reward, const DatasetConfig& dataset, const Tokenizer& tokenizer,
+                                              std::span<const std::int32_t> end_tokens) {
+  if (!plays_episodes(reward)) {
+    return nullptr;
+  }
+  const RewardSum& sum = *reward.score.target<RewardSum>();
+  return std::make_unique<Environment>(
+      Environment{.program = sum.program,
+                  .chat = EpisodeChat(dataset, tokenizer, {end_tokens.begin(), end_tokens.end()}),
+                  .max_turns = sum.max_turns,
+                  .turn_timeout_seconds = sum.turn_timeout_seconds,
+                  .context = sum.context});
+}
+
+EpisodePlayer::EpisodePlayer(Model& model, const Tokenizer& tokenizer, const RolloutOptions& options,
+                             const Environment* environment)
+    : tokenizer_(&tokenizer),
+      options_(options),
+      environment_(environment),
+      engine_(model, engine_options_for(model, options.engine, /*keeps_finished=*/environment != nullptr)) {}
+
+EpisodeBatch EpisodePlayer::play(std::span<const Rollout> prompts, GroupMembers members, std::uint64_t seed) {
+  batch_ = {};
+  members_ = members;
+  seed_ = seed;
+  waits_for_replies_ = true;
+  stalled_since_.reset();
+  for (const Rollout& prompt : prompts) {
+    EpisodeDetails details;
+    if (environment_ != nullptr) {
+      environment_->chat.read_prompt(prompt, details);
+    }
+    for (std::int64_t member = members.first; member < members.end; ++member) {
+      batch_.add(prompt, details);
+    }
+  }
+  for (std::size_t index = 0; index < batch_.size(); ++index) {
+    if (environment_ == nullptr) {
+      generate(index);
+    } else {
+      batch_.details[index].episode = environment_->program->next_episode();
+      ask(index);
+    }
+  }
+  do {
+    for (const std::size_t index : std::exchange(ended_turns_, {})) {
+      ask(index);
+    }
+    take_replies();
+  } while (engine_.step() || !waiting_.empty());
+  if (options_.engine.cache_tokens == 0 && engine_.stats().preemptions > 0 && !std::exchange(has_warned_of_cache_, true)) {
+    log_warning("the KV cache ran out of memory, so completions were computed twice. Lower grpo.rollout_batch_size");
+  }
+  return std::move(batch_);
+}
+
+std::int64_t EpisodePlayer::context() const {
+  const bool has_own = environment_ != nullptr && environment_->context > 0;
+  return has_own ? std::min(environment_->context, engine_.context()) : engine_.context();
+}
+
+void EpisodePlayer::generate(std::size_t index) {
+  const Rollout& rollout = batch_.rollouts[index];
+  const std::uint64_t member = members_.first + (index % (members_.end - members_.first));
+  const auto turn = static_cast<std::uint64_t>(batch_.details[index].turns);
+  const PhiloxBlock bits = philox(seed_, rollout.group, (turn << 32U) | member);
+  const std::int64_t most = std::min(options_.max_new_tokens, context() + 1 - std::ssize(rollout.prompt_tokens));
+  engine_.submit({.prompt = tokens_so_far(rollout),
+                  .max_new_tokens = std::max<std::int64_t>(1, most - std::ssize(rollout.tokens)),
+                  .sampling = {.temperature = options_.temperature, .seed = (std::uint64_t{bits[0]} << 32U) | bits[1]},
+                  .end_tokens = options_.end_tokens,
+                  .logprobs = true,
+                  .on_finish = [this, index](const Completion& completion) { end_turn(index, completion); }});
+}
+
+void EpisodePlayer::end_turn(std::size_t index, const Completion& completion) {
+  Rollout& rollout = batch_.rollouts[index];
+  EpisodeDetails& details = batch_.details[index];
+  const std::string_view opening = thought_opened_by(tokenizer_->decode(tokens_so_far(rollout)));
+  for (const ScoredToken& token : completion.tokens) {
+    rollout.tokens.push_back(token.id);
+    details.is_sampled.push_back(true);
+    details.logprobs.push_back(token.logprob);
+  }
+  rollout.is_truncated = completion.reason != FinishReason::kEndToken;
+  decode_completion(rollout, *tokenizer_, options_.end_tokens);
+  if (environment_ == nullptr) {
+    return;
+  }
+  const auto turn = std::span(rollout.tokens).last(completion.tokens.size());
+  rollout.response = response_text(*tokenizer_, turn, options_.end_tokens, opening);
+  const std::string text = to_valid_text(tokenizer_->decode(turn.first(turn.size() - (rollout.is_truncated ? 0 : 1))));
+  details.messages.push_back(parse_response(std::string(opening) + text, details.tools));
+  if (++details.turns < environment_->max_turns && !rollout.is_truncated) {
+    ended_turns_.push_back(index);
+  }
+}
+
+void EpisodePlayer::ask(std::size_t index) {
+  const std::int64_t request = environment_->program->ask_for_turn(batch_.rollouts[index], batch_.details[index]);
+  waiting_[request] = {.index = index, .since = monotonic_seconds()};
+}
+
+// After one late reply, the batches depend on the timing anyway.
+bool EpisodePlayer::should_wait_for(std::size_t replies) {
+  constexpr double kPromptReplySeconds = 0.25;
+  if (replies >= waiting_.size()) {
+    return false;
+  }
+  waits_for_replies_ = waits_for_replies_ && monotonic_seconds() < waiting_.rbegin()->second.since + kPromptReplySeconds;
+  return waits_for_replies_;
+}
+
+void EpisodePlayer::take_replies() {
+  if (waiting_.empty()) {
+    return;
+  }
+  const EngineStats engine = engine_.stats();
+  double seconds = engine.running + engine.waiting == 0 ? kReplyPollSeconds : 0;
+  std::map<std::int64_t, ProgramReply> replies;
+  do {
+    for (ProgramReply& reply : environment_->program->receive(std::exchange(seconds, kReplyPollSeconds))) {
+      stalled_since_.reset();
+      for (auto earlier = waiting_.begin(); earlier != waiting_.lower_bound(reply.request); ++earlier) {
+        earlier->second.is_overtaken = true;
+      }
+      if (waiting_.contains(reply.request)) {  // else it has timed out
+        replies[reply.request] = std::move(reply);
+      }
+    }
+  } while (should_wait_for(replies.size()));
+  for (const auto& [request, reply] : replies) {
+    const std::size_t index = waiting_.at(request).index;
+    for (auto later = waiting_.erase(waiting_.find(request)); later != waiting_.end(); ++later) {
+      later->second.since = monotonic_seconds();  // the program may answer one request after the other
+    }
+    if (batch_.details[index].turns == 0) {
+      begin_episode(index, reply);
+    } else {
+      continue_episode(index, reply);
+    }
+  }
+  end_overdue_episodes();
+}
+
+// Requests that may be queued behind an overdue one get a new start, so that one slow tool costs one episode.
+void EpisodePlayer::end_overdue_episodes() {
+  const double now = monotonic_seconds();
+  bool is_behind_overdue = false;
+  for (auto& [request, waiting] : waiting_) {
+    EpisodeDetails& details = batch_.details[waiting.index];
+    if (details.turns == 0) {
+      environment_->program->require_reply_since(waiting.since);
+    } else if (is_behind_overdue) {
+      waiting.since = now;
+    } else if (now > waiting.since + environment_->turn_timeout_seconds) {
+      details.has_timed_out = true;
+      is_behind_overdue = !waiting.is_overtaken;
+      if (is_behind_overdue && stalled_since_) {
+        environment_->program->require_reply_since(*stalled_since_);
+      } else if (is_behind_overdue) {
+        stalled_since_ = waiting.since;
+      }
+    }
+  }
+  std::erase_if(waiting_, [this](const auto& entry) { return batch_.details[entry.second.index].has_timed_out; });
+}
+
+void EpisodePlayer::begin_episode(std::size_t index, const ProgramReply& reply) {
+  Rollout& rollout = batch_.rollouts[index];
+  EpisodeDetails& details = batch_.details[index];
+  if (reply.score) {
+    environment_->program->report(R"(gave a reward before the first response. Answer a request whose "turn" is 0 with {})");
+  }
+  if (!reply.prompt.empty()) {
+    details.prompt_messages = reply.prompt;
+  }
+  details.prompt_messages.insert(details.prompt_messages.end(), reply.messages.begin(), reply.messages.end());
+  if (!reply.tools.is_none()) {
+    details.tools = reply.tools;
+  }
+  if (!reply.prompt.empty() || !reply.messages.empty() || !reply.tools.is_none()) {
+    environment_->chat.render_prompt(details, rollout);
+  }
+  environment_->chat.require_tools_in_prompt(details, rollout);
+  if (std::ssize(rollout.prompt_tokens) > context()) {
+    fail("an episode begins with {} tokens, but the context has {}. Raise training.seq_len", rollout.prompt_tokens.size(),
+         context());
+  }
+  generate(index);
+}
+
+// As in TRL, replies that leave no room for a response are dropped, and the episode ends before them.
+void EpisodePlayer::continue_episode(std::size_t index, const ProgramReply& reply) {
+  Rollout& rollout = batch_.rollouts[index];
+  EpisodeDetails& details = batch_.details[index];
+  if (!reply.prompt.empty() || !reply.tools.is_none() || (reply.score && !reply.messages.empty())) {
+    environment_->program->report(R"(must answer a response with either "messages" or rewards)");
+  }
+  details.score_of_program = reply.score;
+  if (reply.messages.empty()) {
+    return;
+  }
+  const std::vector<std::int32_t> tokens = environment_->chat.reply_tokens(details, reply.messages);
+  const std::int64_t length = std::ssize(rollout.tokens) + std::ssize(tokens);
+  if (length >= options_.max_new_tokens || std::ssize(rollout.prompt_tokens) + length >= context()) {
+    rollout.is_truncated = true;
+    return;
+  }
+  rollout.tokens.insert(rollout.tokens.end(), tokens.begin(), tokens.end());
+  details.is_sampled.resize(rollout.tokens.size(), false);
+  details.logprobs.resize(rollout.tokens.size(), 0);
+  details.messages.insert(details.messages.end(), reply.messages.begin(), reply.messages.end());
+  generate(index);
+}
+
+}  // namespace rhea

@@ -1,0 +1,133 @@
+#include "rhea/finetune/grpo/episodes/sampling_steps.h"
+
+#include "rhea/core/error.h"
+#include "rhea/core/random.h"
+#include "rhea/core/stop_signal.h"
+#include "rhea/data/loader/bos_eos_framing.h"
+#include "rhea/data/loader/data_loader.h"
+#include "rhea/data/table/response_lines.h"
+#include "rhea/distributed/world.h"
+#include "rhea/eval/table_lines.h"
+#include "rhea/pretrained/integer_inference.h"
+#include "rhea/train/run/bookkeeping.h"
+
+#include <algorithm>
+
+namespace rhea {
+namespace {
+
+Batch whole_document(const FramedDocuments& documents, std::int64_t number) {
+  const std::int64_t length = documents.length(number) - 1;
+  Batch batch{.rows = 1,
+              .seq_len = length,
+              .tokens = std::vector<std::int64_t>(length),
+              .labels = std::vector<std::int64_t>(length),
+              .document_starts = {},
+              .example_of = std::vector<std::int32_t>(length)};
+  documents.copy(number, 0, batch.tokens);
+  documents.copy(number, 1, batch.labels);
+  batch.valid_labels = length - documents.ignore_non_targets(number, 1, batch.labels);
+  documents.add_example(number, batch, 0, length);
+  return batch;
+}
+
+// Returns the document that a sequence has the beginning of; nothing if it has all of it. A sequence does not name its corpus.
+std::optional<Batch> truncated_document(const DataLoader& loader, const Batch& batch, std::int64_t row) {
+  const std::int32_t example = batch.example_of[((row + 1) * batch.seq_len) - 1];
+  if (example < 0 || loader.options().overlong != Overlong::kTruncate) {
+    return std::nullopt;
+  }
+  const std::int64_t number = batch.examples[example].document;
+  const auto tokens = std::span(batch.tokens).subspan(row * batch.seq_len, batch.seq_len);
+  DataLoaderOptions all = loader.options();
+  all.split = Split::kAll;
+  for (const auto& corpus : loader.corpora()) {
+    if (number >= corpus->num_documents()) {
+      continue;
+    }
+    Batch whole = whole_document(FramedDocuments(corpus, all), number);
+    if (whole.seq_len > batch.seq_len && std::ranges::equal(tokens, std::span(whole.tokens).first(batch.seq_len))) {
+      return whole;
+    }
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+std::vector<Rollout> prompts_of_step(const RunContext& run, std::span<const Batch> batches,
+                                     std::span<const std::int32_t> end_tokens) {
+  const DataLoader& loader = run.state.loader;
+  const DataLoaderOptions& split = loader.options();
+  const auto read = [&](const Batch& batch, std::int64_t first_group) {
+    return read_prompts(to_microbatch(batch, at::kCPU), first_group, run.tokenizer, end_tokens);
+  };
+  std::vector<Rollout> prompts;
+  for (std::int64_t i = 0; i < std::ssize(batches); ++i) {
+    const std::int64_t first_group = ((i * split.world) + split.rank) * split.local_batch_size;
+    std::ranges::move(read(batches[i], first_group), std::back_inserter(prompts));
+    for (std::int64_t row = 0; row < batches[i].rows; ++row) {
+      if (const std::optional<Batch> whole = truncated_document(loader, batches[i], row)) {
+        std::erase_if(prompts, [group = first_group + row](const Rollout& prompt) { return prompt.group == group; });
+        std::ranges::move(read(*whole, first_group + row), std::back_inserter(prompts));
+      }
+    }
+  }
+  std::erase_if(prompts, [&split](const Rollout& prompt) { return std::ssize(prompt.prompt_tokens) > split.seq_len; });
+  std::ranges::sort(prompts, {}, &Rollout::group);
+  return prompts;
+}
+
+void with_sampling_model(RunContext& run, const std::function<void(Model&, std::uint64_t seed)>& sample) {
+  gather_weights(run.layout);  // completions of unequal length cannot meet in collectives
+  const std::uint64_t seed =
+      stream_key(static_cast<std::uint64_t>(run.config.debug.seed), fmt::format("rollouts of step {}", run.state.progress.step));
+  Model& model = run.state.model;
+  const auto int16 = model.compute_dtype() == at::kFloat ? use_scoring_precision(model, run.config.dataset) : nullptr;
+  sample(model, seed);
+}
+
+void show_lines_as_json(const RunContext& run, std::span<Rollout> rollouts) {
+  const auto table = table_of_lines(run.config.dataset);
+  if (!table) {
+    return;
+  }
+  for (Rollout& rollout : rollouts) {
+    rollout.reference = json_of_lines(*table, rollout.reference);
+    if (!rollout.is_truncated) {
+      rollout.response = json_of_lines(*table, rollout.response);
+    }
+  }
+}
+
+std::string problem_of(const std::function<void()>& work) {
+  try {
+    work();
+  } catch (const Error& error) {
+    return error.what();
+  }
+  return {};
+}
+
+void stop_on_problem(RunContext& run, const std::string& problem, const DataPosition& position) {
+  const std::int64_t failed =
+      all_reduce(*run.layout.ranks, std::int64_t{problem.empty() ? -1 : run.world.rank()}, ReduceOp::kMax);
+  if (failed < 0) {
+    return;
+  }
+  run.state.loader.seek(position);
+  const std::string checkpoint = run.checkpointer.finish(run.state, /*run_is_complete=*/false);
+  // Also a barrier: a launcher ends all ranks when the first fails.
+  if (all_reduce(run.world.group(), std::int64_t{stop_requested() ? 1 : 0}, ReduceOp::kMax) > 0) {
+    throw Stopped(fmt::format("stopped after step {}: the signal has ended the reward function too", run.state.progress.step));
+  }
+  if (problem.empty()) {
+    throw Error(fmt::format("the reward function failed on rank {}", failed), kExitPeerLost);
+  }
+  fail("{}. {}", problem,
+       checkpoint.empty()
+           ? "No checkpoint was written"
+           : fmt::format("Step {} is saved; to continue: rhea resume {}", run.state.progress.step, run.config.job.dump_folder));
+}
+
+}  // namespace rhea

@@ -1,0 +1,31 @@
+// The parts of a GRPO step that sample_rollouts() and the EpisodeSampler share.
+#pragma once
+
+#include "rhea/data/loader/data_position.h"
+#include "rhea/finetune/grpo/episodes/episode_batch.h"
+
+#include <functional>
+
+namespace rhea {
+
+struct Batch;
+struct RunContext;
+
+// Returns this rank's prompts. One whose reference does not fit into its sequence is read again from its corpus, and one that
+// does not fit itself is left out.
+std::vector<Rollout> prompts_of_step(const RunContext& run, std::span<const Batch> batches,
+                                     std::span<const std::int32_t> end_tokens);
+
+// Calls `sample` with the unsharded model in its precision for decoding, and the step's seed. A collective.
+void with_sampling_model(RunContext& run, const std::function<void(Model&, std::uint64_t seed)>& sample);
+
+// Gives a reward a table's cells as JSON, also where the model writes lines.
+void show_lines_as_json(const RunContext& run, std::span<Rollout> rollouts);
+
+// Returns the message of what `work` throws, or an empty string.
+std::string problem_of(const std::function<void()>& work);
+
+// If any rank has a problem, saves a checkpoint that resumes at `position`, and throws Error. A collective.
+void stop_on_problem(RunContext& run, const std::string& problem, const DataPosition& position);
+
+}  // namespace rhea
