@@ -153,6 +153,32 @@ def advice_on_rewards(folder):
     follow(folder, [*GRPO, write(folder, "e.csv", "prompt,answer\n9+9?,Add. #### 18\n")], {"final numbers": "#### 18<"})
 
 
+def test_advice_on_thumbs(tmp_path):
+    thumbs = write(tmp_path, "a.jsonl", [{"prompt": f"Tea {i}?", "completion": "Yes.", "label": i > 0} for i in range(3)])
+    advice = advised(run(tmp_path, "dpo", thumbs, check=False), "good responses alone")
+    require("KTO" not in run(tmp_path, "finetune", thumbs, *advice, "training.steps=1", "job.dump_folder=run").stderr, advice)
+    follow(tmp_path, [thumbs], {"leave out such records": TRAINED})
+
+
+def test_advice_on_the_loss_of_dpo(tmp_path):
+    settings = [write(tmp_path, "a.jsonl", [{"prompt": "Tea?", "chosen": "Yes.", "rejected": "No."}]), "training.steps=1"]
+    advice = advised(run(tmp_path, "dpo", *settings, "job.dump_folder=first"), "For plain DPO")
+    assert "is plain DPO" in run(tmp_path, "dpo", *settings, "job.dump_folder=plain", *advice).stderr
+
+
+def test_advice_on_episodes(tmp_path):
+    data = write(tmp_path, "a.jsonl", [EXCHANGE])
+    write(tmp_path, "reward.sh", """sed -u 's/.*"final": true.*/0.25/; s/^{.*/{}/'\n""")
+    reward = ["grpo.rewards=program", "grpo.reward_command=sh reward.sh", "grpo.max_new_tokens=2", "grpo.max_turns=2"]
+    run(tmp_path, "grpo", data, *reward, "training.steps=1", "job.dump_folder=run", "result.answers=0")
+    command = ["eval", "run", data, "dataset.format=prompt"]
+    refused = rhea(*command, cwd=tmp_path, check=False)
+    rhea(*command, *advised(refused, "first responses alone"), cwd=tmp_path)
+    command += advised(refused, "To run it")
+    rhea(*command, *advised(rhea(*command, cwd=tmp_path, check=False), "whole record"), "eval.output=scores", cwd=tmp_path)
+    assert json.loads((tmp_path / "scores/results.json").read_text())["models"][-1]["metrics"]["reward"]["value"] == 0.25
+
+
 def advice_on_a_reward_program(folder):
     data = write(folder, "a.jsonl", [EXCHANGE])
     write(folder, "reward.sh", "while read -r line; do echo 0.25; done\n")

@@ -21,6 +21,13 @@ OF_RECIPE = {
     "grpo": "grpo.rewards=regex grpo.regex=^[a-z0-9A-Z] grpo.max_new_tokens=2 grpo.temperature=9",
     "pretrain_diloco": "fault_tolerance.sync_steps=1",
 }
+# Half of the GRPO runs play episodes.
+EPISODES = [
+    "grpo.rewards=regex,program",
+    "grpo.max_turns=2",
+    "grpo.probe_size=2",
+    """grpo.reward_command=sed -u 's/.*"final": true.*/0/; s/^{.*/{}/'""",
+]
 PARTS = 8
 # Unless dataset.epochs ends them, the steps reach the second epoch, which swaps values.
 TABLE = "dataset.inputs=q dataset.outputs=a,b dataset.swap_values=0.8 training.steps=5"
@@ -65,6 +72,8 @@ def command_of(names, folder):
     (recipe,) = names & table.RECIPES.keys()
     words = f"--nproc={table.ranks_of(names)} {COMMON} {model_settings(names)} {OF_RECIPE.get(recipe, '')}".split()
     words += [f"{key}={value}" for name in sorted(names - {recipe}) for key, value in table.settings_of(name).items()]
+    if recipe == "grpo" and len(names) % 2 and names.isdisjoint({"dataset.columns", "dataset.streaming"}):
+        words += EPISODES
     words += ["fault_tolerance.group_size=1"] * has_replicas(recipe)
     data = {"dpo": "pairs", "pretrain": "texts"}.get(recipe.partition("_")[0], "chats")
     return recipe, [word.replace("DATA", f"{data}.jsonl") for word in words] + [f"job.dump_folder={folder}"]

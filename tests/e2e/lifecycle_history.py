@@ -9,7 +9,7 @@ import time
 
 import lifecycle_checks as checks
 import pytest
-from lifecycle_project import COMMON, FAULT_TOLERANT, STEP_LINE, read_until
+from lifecycle_project import COMMON, FAULT_TOLERANT, OUTSIDE_SPECIAL_TOKENS, STEP_LINE, read_until
 from rhea_llm.run_files import checkpoints
 from tiny_base import contents
 
@@ -167,7 +167,8 @@ class History:
         self.project.settings["optimizer.lr"] /= 2
 
     def change_reward(self):
-        self.project.settings["grpo.regex"] = f"[{''.join(self.random.sample('abcdefghijklmnopqrstuvwxyz0123456789', 18))}]"
+        letters = "".join(self.random.sample("abcdefghijklmnopqrstuvwxyz0123456789", 18))
+        self.project.settings["grpo.regex"] = f"[{letters}]{OUTSIDE_SPECIAL_TOKENS}"
 
     def extend(self):
         self.project.settings.pop("eval.find_length", None)

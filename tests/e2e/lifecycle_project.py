@@ -39,7 +39,14 @@ COMMON = {
     "metrics.log_freq": 1,
     "metrics.final_plot": "false",
 }
-GRPO = {"grpo.rewards": "regex", "grpo.regex": "[a-m]", "grpo.group_size": 2, "grpo.max_new_tokens": NEW_TOKENS}
+# A reward sees special tokens, which a scored response leaves out.
+OUTSIDE_SPECIAL_TOKENS = r"(?![^<]*\|>)"
+GRPO = {
+    "grpo.rewards": "regex",
+    "grpo.regex": "[a-m]" + OUTSIDE_SPECIAL_TOKENS,
+    "grpo.group_size": 2,
+    "grpo.max_new_tokens": NEW_TOKENS,
+}
 
 
 class Project:
@@ -54,6 +61,8 @@ class Project:
         self.is_table = seed % 4 == 3 and self.recipe != "grpo"
         if self.is_table:
             self.use_table_settings("lines" if seed % 8 == 3 else "json")
+        if self.recipe == "grpo" and seed % 2:
+            self.settings |= {"grpo.group_size": 3, "grpo.probe_size": 2}
         self.repeats_prompts = seed % 5 == 1
         self.program = self.recipe
         if self.recipe == "finetune" and seed % 3 == 1:
