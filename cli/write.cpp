@@ -5,6 +5,7 @@
 #include "rhea/config/recipes/predict_config.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
+#include "rhea/hub/hosted_model.h"
 #include "rhea/hub/hub.h"
 
 #include <algorithm>
@@ -73,8 +74,8 @@ int chat(Arguments& arguments) {
 constexpr std::string_view kPredictUsage =
     "usage: rhea predict MODEL dataset.path=FILE --output FILE [section.key=value ...]\n\n"
     "Writes the rows of a file again, with the model's predictions in new columns. MODEL is anything that\n"
-    "rhea chat takes. The input is anything that rhea finetune reads, and the output is .xlsx, .csv, .tsv\n"
-    "or .jsonl. The same command resumes after a kill.\n\n"
+    "rhea chat takes, or an OpenAI-compatible ADDRESS#NAME. The input is anything that rhea finetune reads,\n"
+    "and the output is .xlsx, .csv, .tsv or .jsonl. The same command resumes after a kill.\n\n"
     "  rhea predict outputs/tickets dataset.path=new.xlsx --output filled.xlsx\n"
     "  rhea predict outputs/mine dataset.path=lines.txt --output parsed.jsonl predict.schema=schema.json\n";
 
@@ -83,7 +84,9 @@ int predict(Arguments& arguments) {
     arguments.push_back("predict.output=" + output);
   }
   if (!arguments.empty() && !is_setting<PredictConfig>(arguments[0])) {
-    require_model(arguments[0], kPredictUsage);
+    if (!is_model_address(arguments[0])) {
+      require_model(arguments[0], kPredictUsage);
+    }
     arguments[0].insert(0, "predict.model=");
   }
   arguments.insert(arguments.begin(), "predict");

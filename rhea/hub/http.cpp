@@ -120,7 +120,7 @@ std::size_t on_header(const char* data, std::size_t /*one*/, std::size_t size, T
 }
 
 std::size_t on_body(const char* data, std::size_t /*one*/, std::size_t size, Transfer* transfer) {
-  if (transfer->reply.status / 100 != 2) {
+  if (transfer->reply.status / 100 != 2 && transfer->request.json_body.empty()) {
     return size;  // a page for people
   }
   try {
@@ -162,14 +162,14 @@ HttpReply HttpClient::get(const HttpRequest& request) {
   curl().reset(handle_);
   set(CURLOPT_URL, request.url.c_str());
   set(CURLOPT_PROTOCOLS_STR, "http,https");
-  set(CURLOPT_FOLLOWLOCATION, 1L);
+  set(CURLOPT_FOLLOWLOCATION, request.json_body.empty() ? 1L : 0L);
   set(CURLOPT_MAXREDIRS, 10L);
   set(CURLOPT_USERAGENT, "rhea");
   set(CURLOPT_NOSIGNAL, 1L);
   set(CURLOPT_ERRORBUFFER, problem.data());
   set(CURLOPT_CONNECTTIMEOUT, 10L);
   set(CURLOPT_LOW_SPEED_LIMIT, 1L);  // bytes a second, for so many seconds: the connection is dead
-  set(CURLOPT_LOW_SPEED_TIME, 30L);
+  set(CURLOPT_LOW_SPEED_TIME, request.silence_seconds);
   set(CURLOPT_HEADERFUNCTION, on_header);
   set(CURLOPT_HEADERDATA, &transfer);
   set(CURLOPT_WRITEFUNCTION, on_body);
@@ -189,6 +189,14 @@ HttpReply HttpClient::get(const HttpRequest& request) {
   if (!request.token.empty()) {
     set(CURLOPT_HTTPAUTH, static_cast<long>(CURLAUTH_BEARER));
     set(CURLOPT_XOAUTH2_BEARER, request.token.c_str());
+  }
+  std::string no_handshake = "Expect:";
+  std::string content_type = "Content-Type: application/json";
+  curl_slist last_header{.data = no_handshake.data(), .next = nullptr};
+  curl_slist headers{.data = content_type.data(), .next = &last_header};
+  if (!request.json_body.empty()) {
+    set(CURLOPT_HTTPHEADER, &headers);
+    set(CURLOPT_POSTFIELDS, request.json_body.c_str());
   }
   const CURLcode code = curl().perform(handle_);
   if (transfer.error != nullptr) {
@@ -216,8 +224,7 @@ bool Retries::wait(const HttpReply& reply, const std::stop_token& stop) {
   const int wish = std::clamp(requested_pause_seconds(reply), 0, kLongestWish);
   const std::chrono::milliseconds pause(std::max(wish * 1000, 100 << (2 * tried_++)));
   if (pause > std::chrono::seconds(5)) {
-    log_info("{}: trying again in {} s{}", reply.failure(), pause.count() / 1000,
-             reply.status == 429 ? " (rate limit; it is higher with HF_TOKEN than without)" : "");
+    log_info("{}: trying again in {} s{}", reply.failure(), pause.count() / 1000, reply.status == 429 ? about_rate_limit_ : "");
   }
   for (const auto end = Clock::now() + pause; Clock::now() < end;) {
     if (stop_requested() || stop.stop_requested()) {

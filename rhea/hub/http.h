@@ -1,4 +1,4 @@
-// Downloads over HTTP, with libcurl. The library is loaded by the first request, because it and what it needs would make the
+// Requests over HTTP, with libcurl. The library is loaded by the first request, because it and what it needs would make the
 // start of each program 20 ms longer.
 #pragma once
 
@@ -23,6 +23,9 @@ struct HttpRequest {
   // Asked about once a second, or more often: true ends the request, whose reply then has a problem.
   std::function<bool()> gives_up = {};
   bool is_internal = false;  // another process of the job: no proxy leads there, whatever the environment says
+  // Is sent by POST, and then no redirect is followed, and `receive` gets the body of an error too. Empty: the method is GET.
+  std::string json_body = {};
+  long silence_seconds = 30;  // after which the connection counts as dead
 };
 
 struct HttpReply {
@@ -43,7 +46,7 @@ class HttpClient {
  public:
   HttpClient();
   ~HttpClient();
-  // Follows redirects. Throws Stopped, within a second, when the program is asked to stop.
+  // A GET follows redirects. Throws Stopped, within a second, when the program is asked to stop.
   HttpReply get(const HttpRequest& request);
 
  private:
@@ -53,13 +56,15 @@ class HttpClient {
 // Growing pauses between tries: 0.1, 0.4, 1.6, ... seconds, or as long as the server asks for.
 class Retries {
  public:
-  explicit Retries(int most) : most_(most) {}
+  explicit Retries(int most, std::string_view about_rate_limit = " (rate limit; it is higher with HF_TOKEN than without)")
+      : most_(most), about_rate_limit_(about_rate_limit) {}
   // Waits, and returns whether to try again. Throws Stopped when the program is asked to stop.
   bool wait(const HttpReply& reply, const std::stop_token& stop = {});
   void start_over() { tried_ = 0; }
 
  private:
   int most_, tried_ = 0;
+  std::string_view about_rate_limit_;
 };
 
 }  // namespace rhea

@@ -10,7 +10,8 @@ namespace rhea {
 
 void PredictConfig::declare(KeyTable& keys) {
   keys.section("predict", "Applying a model to a file");
-  keys.add("model", &model, "required: a run, an adapter, a Hugging Face folder, a GGUF file or a hub name");
+  keys.add("model", &model,
+           "required: a run, an adapter, a Hugging Face folder, a GGUF file, a hub name, or an OpenAI-compatible ADDRESS#NAME");
   keys.add("output", &output, "required: a new .xlsx, .tsv, .jsonl or .csv file, which gets the rows with their responses");
   keys.add("column", &column, "the name of the response column; by default, a table run has its output columns instead");
   keys.add("confidence", &confidence,
@@ -27,8 +28,11 @@ void PredictConfig::declare(KeyTable& keys) {
   keys.add("temperature", &temperature, "0: greedy decoding; above 0: sample, with the model's recommended top_k and top_p",
            between(0, 100));
   keys.add("seed", &seed, "row i samples with this seed + i", at_least(0));
-  keys.add("batch_size", &batch_size, "sequences that run at once; a larger batch is faster and takes more memory",
+  keys.add("batch_size", &batch_size,
+           "sequences that run at once, or requests to a hosted model; a larger batch is faster and takes more memory",
            between(1, 4096));
+  keys.add("timeout_seconds", &timeout_seconds, "longest wait for a hosted model, after which a request is repeated once",
+           between(1, 86400));
   keys.add("dtype", &dtype,
            "precision of activations and matmuls; auto: on a CPU int16 if the run was scored in it, else float32; the fastest on "
            "a GPU",
@@ -48,6 +52,9 @@ void PredictConfig::declare(KeyTable& keys) {
 void check(const PredictConfig& config) {
   if (config.model.empty()) {
     fail_usage("predict.model is not set: name a run's folder (predict.model=outputs/mine) or another model");
+  }
+  if (config.timeout_seconds != PredictConfig().timeout_seconds && config.model.find("://") == std::string::npos) {
+    fail_usage("predict.timeout_seconds is for a hosted model: leave it out");
   }
   if (config.paths.empty()) {
     fail_usage("dataset.path is not set: name the rows to answer (dataset.path=questions.csv)");

@@ -253,10 +253,11 @@ void check_meaning(const JsonView& record, const ChatSchema& schema, const Colum
   }
   for (const std::string& name : chat.unused_fields) {
     if (is_one_of_fields(name, kPreferenceLabelNames) && preference_label(record) == false) {
-      chat.warnings.insert(fmt::format(
-          "{:?} is false, so these look like unpaired preferences (KTO) and the response is marked as bad, but it is trained on. "
-          "Remove such records",
-          name));
+      chat.warnings.insert(
+          fmt::format("{0:?} is false, so these look like unpaired preferences (KTO) and the response is marked as bad, but it "
+                      "is trained on. "
+                      "To leave out such records, add dataset.weight_column={0}",
+                      name));
     }
   }
 }
@@ -279,6 +280,28 @@ bool has_prose_history(const JsonView& record) {
   const auto history = find_field(record, "history");
   const std::string_view text = history && history->is_string() ? trimmed(history->string()) : "";
   return !text.empty() && !text.starts_with('[');
+}
+
+bool has_prompt_field(const JsonView& record) {
+  return std::ranges::any_of(kPromptNames, [&record](std::string_view name) { return match_field(record, name).has_value(); });
+}
+
+bool is_cut_off_prediction(const JsonView& record) {
+  return record.has("prediction_note") && field_text(record, "prediction_note") == "cut off";
+}
+
+// `rhea predict` leaves a chat's earlier answer in its messages, beside the new one.
+void replace_response(const JsonView& record, const ColumnMap& columns, std::string_view field, ChatSchema& schema,
+                      ChatRecord& chat) {
+  if (field_text(record, field).empty()) {
+    chat = {.defect = "the response is empty"};
+    return;
+  }
+  if (is_assistant(chat.messages.back())) {
+    chat.messages.pop_back();
+  }
+  schema.response = field;
+  append_separate_response(record, columns, schema, chat);
 }
 
 bool is_glaive_schema(const JsonView& record, const ChatSchema& schema) {
@@ -341,8 +364,8 @@ std::optional<ChatSchema> ChatRecordReader::find_schema(const JsonView& record) 
   claim(schema.system, {columns_.column_of("system")});
   claim_tools(record, columns_, schema);
   for (const std::string_view name : kMessagesNames) {
-    if (schema.messages.empty() && schema.prompt.empty() && (schema.response.empty() || reads_prompts_) &&
-        columns_.find(record, name)) {
+    const bool may_have_response = schema.response.empty() || reads_prompts_ || (reads_logs(schema) && !has_prompt_field(record));
+    if (schema.messages.empty() && schema.prompt.empty() && may_have_response && columns_.find(record, name)) {
       claim(schema.messages, {name});
     }
   }
@@ -412,7 +435,14 @@ ChatRecord ChatRecordReader::read(const JsonView& record) const {
   ChatRecord chat =
       schema.messages.empty() ? read_exchange(record, schema, columns_, reads_prompts_) : read_whole_chat(record, schema);
   const bool lacks_response = !schema.messages.empty() && !chat.messages.empty() && !is_assistant(chat.messages.back());
-  if (reads_logs(schema) && lacks_response && !reads_prompts_) {
+  const bool reads_answers = reads_logs(schema) && !reads_prompts_;
+  if (reads_answers && is_cut_off_prediction(record)) {
+    return {.defect = "its prediction_note says that the response was cut off"};
+  }
+  const std::string_view mapped = reads_answers && !schema.messages.empty() ? mapped_field(record, kResponseNames) : "";
+  if (!mapped.empty() && !chat.messages.empty()) {
+    replace_response(record, columns_, mapped, schema, chat);
+  } else if (reads_answers && lacks_response) {
     append_separate_response(record, columns_, schema, chat);
   }
   if (!chat.defect.empty()) {

@@ -4,6 +4,7 @@
 #include "rhea/data/table/predicted_sheet.h"
 #include "rhea/data/table/table_example.h"
 #include "rhea/eval/confidence/confidence.h"
+#include "rhea/hub/hosted_model.h"
 #include "rhea/serve/predict/prompt_reader.h"
 
 #include <fmt/ranges.h>
@@ -69,7 +70,8 @@ AddedColumns::AddedColumns(const PredictConfig& config, const PromptRows& rows) 
       add(field + "_confidence", CellType::kNumber);
     }
   }
-  if (task.has_confidence || task.is_table()) {
+  has_note_ = task.has_confidence || task.is_table() || is_model_address(config.model);
+  if (has_note_) {
     add("prediction_note", CellType::kText);
   }
 }
@@ -122,7 +124,7 @@ std::vector<std::optional<std::string>> AddedColumns::cells(const ScoredPredicti
       append(probability_cell(field.value));
     }
   }
-  if (task.has_confidence || task.is_table()) {
+  if (has_note_) {
     row.resize(names_.size() - 1);
     append(prediction_note(prediction, about_outputs, names_forced_ ? confidence : nullptr));
   }

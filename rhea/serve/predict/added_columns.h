@@ -26,6 +26,7 @@ class AddedColumns {
   const PromptRows* rows_;
   bool has_outputs_ = false;
   bool has_response_ = false;
+  bool has_note_ = false;
   bool names_forced_ = false;  // a run of an earlier release keeps predicting the same file
   std::vector<std::string> names_;
   std::vector<CellType> types_;

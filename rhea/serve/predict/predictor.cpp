@@ -10,6 +10,7 @@
 #include "rhea/inference/cache_size.h"
 #include "rhea/serve/choice_decoder.h"
 #include "rhea/serve/model_resources.h"
+#include "rhea/serve/predict/hosted_predictor.h"
 #include "rhea/serve/predict/prompt_reader.h"
 
 #include <algorithm>
@@ -60,13 +61,17 @@ struct Predictor::OpenRow {
 };
 
 Predictor::Predictor(const PredictConfig& config, std::string json_schema, c10::Device device)
-    : Predictor(config, std::move(json_schema), device, TrainedTask(config, open_described_model(config.model))) {}
+    : Predictor(config, std::move(json_schema), device, open_trained_task(config)) {}
 
 Predictor::Predictor(const PredictConfig& config, std::string json_schema, c10::Device device, const PromptRows& rows)
     : Predictor(config, std::move(json_schema), device, rows.reader().task()) {}
 
 Predictor::Predictor(const PredictConfig& config, std::string json_schema, c10::Device device, const TrainedTask& task)
     : config_(config), json_schema_(std::move(json_schema)), task_(std::make_shared<const TrainedTask>(task)) {
+  if (is_model_address(config.model)) {
+    hosted_ = std::make_shared<HostedPredictor>(config, json_schema_);
+    return;
+  }
   if (task_->has_confidence) {
     log_info("confidence: {}", task_->calibration.text());
   }
@@ -81,7 +86,9 @@ Predictor::Predictor(const PredictConfig& config, std::string json_schema, c10::
     model_.adds_bos = trained.dataset.add_bos == "auto" ? model_.tokenizer->adds_bos() : trained.dataset.add_bos == "true";
     model_.grammars = std::make_shared<GrammarCompiler>(*model_.tokenizer, model_.defaults.end_tokens);
   } else if (!model_.chat) {
-    fail_usage("rhea predict needs a chat template: {}", model_.no_chat_reason);
+    const std::string& reason = model_.no_chat_reason;  // its advice is for the server
+    fail_usage("rhea predict needs a chat template: {}. Fine-tune the model first, or put a chat_template.jinja into its folder",
+               reason.substr(0, reason.find(". Name a template")));
   }
   if (const std::string schema = task_->decoder.with_schema(json_schema_).schema; !schema.empty()) {
     model_.grammars->compile({.json_schema = schema});  // its errors are not those of a row
@@ -92,6 +99,9 @@ Predictor::Predictor(const PredictConfig& config, std::string json_schema, c10::
 std::string Predictor::prompt_text(const PromptRow& row) const {
   if (!row.defect.empty()) {
     fail("{}", row.defect);
+  }
+  if (hosted_) {
+    return hosted_->request_of(row);
   }
   return model_.chat ? model_.chat->render(row.messages, row.tools, {}) : content_text(row.messages.back());
 }
@@ -179,6 +189,10 @@ std::optional<std::vector<Prediction>> Predictor::predict(const std::vector<Prom
 
 std::optional<std::vector<ScoredPrediction>> Predictor::predict_scored(const std::vector<PromptRow>& rows,
                                                                        const std::function<void()>& on_row) const {
+  if (hosted_) {
+    const auto answered = hosted_->predict(rows, on_row);
+    return answered ? std::optional(std::vector<ScoredPrediction>(answered->begin(), answered->end())) : std::nullopt;
+  }
   std::vector<ScoredPrediction> predictions(rows.size());
   std::deque<OpenRow> open_rows(rows.size());
   EngineOptions options{.max_requests = config_.batch_size, .vocab_size = model_.vocab_size};

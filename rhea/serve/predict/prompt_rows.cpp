@@ -129,7 +129,7 @@ ReaderVersion version_of_rows(bool keeps_earlier_output) {
 }  // namespace
 
 PromptRows::PromptRows(const PredictConfig& config) : per_file_(config.per_file) {
-  TrainedTask task(config, open_described_model(config.model));
+  TrainedTask task = open_trained_task(config);
   const bool has_first_reader =
       task.description.is_finetune() && reader_version(task.description.dataset) == ReaderVersion::kVersion1;
   keeps_earlier_output_ = has_first_reader || was_begun_by_earlier_release(config.output);

@@ -4,6 +4,7 @@
 #include "rhea/data/table/derive_schema.h"
 #include "rhea/data/table/table_dataset.h"
 #include "rhea/eval/model_use.h"
+#include "rhea/hub/hosted_model.h"
 
 namespace rhea {
 
@@ -35,6 +36,10 @@ TrainedTask::TrainedTask(const PredictConfig& config, DescribedModel model, cons
 
 bool TrainedTask::checks_columns() const {
   return !description.is_finetune() || spec_of(description.dataset).checks_prompt_columns;
+}
+
+TrainedTask open_trained_task(const PredictConfig& config) {
+  return {config, is_model_address(config.model) ? DescribedModel() : open_described_model(config.model)};
 }
 
 }  // namespace rhea

@@ -22,4 +22,7 @@ struct TrainedTask : DescribedModel {
   Calibration calibration;  // raw if the settings change what the run's own responses were
 };
 
+// A hosted model has an empty description.
+TrainedTask open_trained_task(const PredictConfig& config);
+
 }  // namespace rhea

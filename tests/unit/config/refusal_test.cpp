@@ -2,6 +2,8 @@
 #include "rhea/config/finetune_config.h"
 #include "rhea/config/generate_config.h"
 #include "rhea/config/other_trainers.h"
+#include "rhea/config/recipes/dpo_config.h"
+#include "rhea/config/recipes/grpo_config.h"
 #include "tests/unit/config/parse_helpers.h"
 
 #include <gtest/gtest.h>
@@ -238,6 +240,8 @@ TEST(Refusal, KnowsTheNamesOfOtherTrainers) {
   PretrainConfig pretrain;
   FinetuneConfig finetune;
   GenerateConfig generate;
+  DpoConfig dpo;
+  GrpoConfig grpo;
   for (const ForeignNames& foreign : foreign_names()) {
     KeyTable table = key_table_of(pretrain);
     if (!table.has_key(foreign.key())) {
@@ -245,6 +249,9 @@ TEST(Refusal, KnowsTheNamesOfOtherTrainers) {
     }
     if (!table.has_key(foreign.key())) {
       table = key_table_of(finetune);
+    }
+    if (!table.has_key(foreign.key())) {
+      table = foreign.key().starts_with("dpo.") ? key_table_of(dpo) : key_table_of(grpo);
     }
     ASSERT_TRUE(table.has_key(foreign.key())) << foreign.names << " lead to " << foreign.setting;
     if (foreign.setting.find('=') < foreign.setting.size() - 1) {

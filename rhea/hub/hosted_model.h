@@ -1,0 +1,47 @@
+// A model behind an OpenAI-compatible address, which is written ADDRESS#NAME, as in https://api.openai.com/v1#gpt-4.1.
+//
+// The key is RHEA_API_KEY, or for OpenAI's own host OPENAI_API_KEY. It goes only to that address, since no redirect is followed,
+// and is removed from every message. A rate limit, a server error and a stall are tried again after growing pauses.
+#pragma once
+
+#include <cstdint>
+#include <stop_token>
+#include <string>
+#include <string_view>
+
+namespace rhea {
+
+class HttpClient;
+
+inline bool is_model_address(std::string_view model) {
+  return model.starts_with("http://") || model.starts_with("https://");
+}
+
+struct HostedAnswer {
+  std::string body;     // of a chat completion
+  std::string problem;  // why this request has none
+};
+
+class HostedModel {
+ public:
+  // Throws UsageError for an address with a user name or a query, which may hold a key.
+  HostedModel(const std::string& address, std::int64_t timeout_seconds);
+
+  [[nodiscard]] const std::string& name() const { return name_; }  // empty: the server's only model
+  [[nodiscard]] const std::string& url() const { return url_; }
+  [[nodiscard]] bool is_of_openai() const { return url_.starts_with("https://api.openai.com/"); }
+
+  // Any thread may call it with a client of its own. Throws Error if other requests would fail too, as without a connection, a
+  // valid key or a quota. Throws Stopped after a signal, and when `stop` ends a pause.
+  [[nodiscard]] HostedAnswer complete(HttpClient& client, const std::string& request, const std::stop_token& stop) const;
+
+ private:
+  [[nodiscard]] std::string without_key(std::string text) const;
+
+  std::string url_;
+  std::string name_;
+  std::string key_;
+  std::int64_t timeout_seconds_;
+};
+
+}  // namespace rhea
