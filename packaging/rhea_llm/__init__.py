@@ -5,7 +5,7 @@ import os
 # The installation prefix. Pass it as CMAKE_PREFIX_PATH for find_package(Rhea).
 PREFIX: str = os.path.join(os.path.dirname(os.path.abspath(__file__)), "native")
 
-__all__ = ["PREFIX", "ConfigError", "RheaError", "Run", "distill", "dpo", "evaluate", "finetune", "grpo", "pretrain"]
+__all__ = ["PREFIX", "ConfigError", "RheaError", "Run", "distill", "dpo", "evaluate", "finetune", "grpo", "predict", "pretrain"]
 
 
 class RheaError(RuntimeError):
@@ -20,7 +20,7 @@ class ConfigError(RheaError, ValueError):
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
-    from rhea_llm.api import distill, dpo, evaluate, finetune, grpo, pretrain
+    from rhea_llm.api import distill, dpo, evaluate, finetune, grpo, predict, pretrain
     from rhea_llm.run import Run
 else:
 

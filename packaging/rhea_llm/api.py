@@ -11,10 +11,12 @@ from pathlib import Path
 from typing import Any, TypeAlias
 
 from rhea_llm import changes
+from rhea_llm.callbacks import collect_callbacks
 from rhea_llm.data import Data, StrPath, paths_of
+from rhea_llm.episodes import placeholder_records
 from rhea_llm.process import rhea
-from rhea_llm.reward import Rewards
-from rhea_llm.run import Run
+from rhea_llm.reward import EnvironmentFactory, Rewards, Tools
+from rhea_llm.run import Run, predict_with
 from rhea_llm.settings import flatten, overrides
 
 Model: TypeAlias = StrPath | Mapping[str, Any]  # a name on the hub, a path or a Run; or the [model] section
@@ -29,7 +31,9 @@ def with_table(keys: dict[str, Any]) -> dict[str, object]:
     return flatten(keys, dataset__inputs=keys.pop("inputs", None), dataset__outputs=keys.pop("outputs", None))
 
 
-def train(recipe: str, data: Data | None, output: StrPath, sections: dict[str, Any], reward: Rewards | None = None) -> Run:
+def train(
+    recipe: str, data: Data | None, output: StrPath, sections: dict[str, Any], reward: Rewards | None = None, **called: Any
+) -> Run:
     folder = Path(output).expanduser().absolute()
     if isinstance(sections.get("model"), str | os.PathLike):
         sections["model"] = {"path": os.path.expanduser(sections["model"])}
@@ -41,13 +45,14 @@ def train(recipe: str, data: Data | None, output: StrPath, sections: dict[str, A
         if others:
             raise ValueError("validation_data takes one path, which may be a folder or a pattern")
         keys = {"validation.enable": True} | flatten(keys, validation__path=path)
-    if reward is not None:
-        keys = {"grpo.rewards": "program", "grpo.reward_timeout_seconds": 3600, "dataset.columns": "*"} | keys
-    with changes.reward_command(folder, reward) as command:
+    callbacks = collect_callbacks(keys, reward, **called)
+    if callbacks is not None:
+        keys = callbacks.with_defaults(keys)
+    with changes.reward_command(folder, callbacks) as command:
         keys = flatten(with_table(keys), grpo__reward_command=command)
         restored = changes.defaults_of_removed_keys(recipe, folder, keys)
         changes.record_given_keys(folder, [*keys, *restored])
-        rhea("run", recipe, *overrides(restored | keys), run=folder, reward=reward)
+        rhea("run", recipe, *overrides(restored | keys), run=folder, callbacks=callbacks)
     return Run(folder)
 
 
@@ -66,9 +71,25 @@ def distill(model: Model, data: Data, output: StrPath, *, teacher: StrPath | Non
     return train("distill", data, output, sections | {"model": model, "distill.teacher": teacher})
 
 
-def grpo(model: Model, data: Data, output: StrPath, *, reward: Rewards | None = None, **sections: Any) -> Run:
-    """Trains on rewards. `reward` is a function as in TRL, f(prompts, completions, **columns), or a list of them to add up."""
-    return train("grpo", data, output, sections | {"model": model}, reward)
+def grpo(
+    model: Model,
+    data: Data | None,
+    output: StrPath,
+    *,
+    reward: Rewards | None = None,
+    reward_weights: list[float] | None = None,
+    tools: Tools | None = None,
+    environment_factory: EnvironmentFactory | None = None,
+    **sections: Any,
+) -> Run:
+    """Trains on rewards. `reward` is a function as in TRL, f(prompts, completions, **columns), or a list of them to add up.
+
+    `reward_weights`, `tools` and `environment_factory` are as in TRL too. If reset() returns the prompts, `data` may be None.
+    """
+    if data is None and callable(environment_factory):
+        data = placeholder_records()
+    called = {"reward_weights": reward_weights, "tools": tools, "environment_factory": environment_factory}
+    return train("grpo", data, output, sections | {"model": model}, reward, **called)
 
 
 def pretrain(data: Data | None, output: StrPath, **sections: Any) -> Run:
@@ -76,13 +97,28 @@ def pretrain(data: Data | None, output: StrPath, **sections: Any) -> Run:
     return train("pretrain", data, output, sections)
 
 
+def predict(model: StrPath, data: Data, *, dataset: Mapping[str, Any] | None = None, **keys: Any) -> Any:
+    """Does what Run.predict() does, with any model: also a name on the hub, or an OpenAI-compatible "ADDRESS#NAME"."""
+    if Path(model, "config.toml").exists():
+        return Run(model).predict(data, dataset=dataset, **keys)
+    return predict_with(model, data, "column" not in keys and keys.get("confidence") is True, dataset, keys)
+
+
 def evaluate(
-    models: Models, data: Data | None = None, output: StrPath | None = None, *, reward: Rewards | None = None, **sections: Any
+    models: Models,
+    data: Data | None = None,
+    output: StrPath | None = None,
+    *,
+    reward: Rewards | None = None,
+    reward_weights: list[float] | None = None,
+    tools: Tools | None = None,
+    environment_factory: EnvironmentFactory | None = None,
+    **sections: Any,
 ) -> Run:
     """Scores models and compares them with the first; a single fine-tune, with its base.
 
     Without `data`, runs are scored on their held-out examples. Without `output`, the results go into a new folder in outputs/.
-    `reward` is the Python function that a GRPO run among the models was trained with.
+    `reward` and the arguments after it are those that a GRPO run among the models was trained with.
     """
     if output is None:
         os.makedirs("outputs", exist_ok=True)
@@ -90,14 +126,21 @@ def evaluate(
     output = Path(output).expanduser()
     if (output / "config.toml").exists():
         raise ValueError(f"{output} is a training run; the results of an evaluation need a folder of their own")
+    callbacks = collect_callbacks({}, reward, reward_weights, tools, environment_factory)
     with tempfile.TemporaryDirectory(prefix="rhea-") as scratch:
+        paths = paths_of(models if isinstance(models, str | os.PathLike) else list(models), Path(scratch))
         keys = flatten(
             sections,
-            eval__models=paths_of(models if isinstance(models, str | os.PathLike) else list(models), Path(scratch)),
+            eval__models=paths,
             eval__output=output,
-            eval__reward=None if reward is None else True,
+            eval__reward=None if callbacks is None else True,
             dataset__path=None if data is None else paths_of(data, Path(scratch)),
-            dataset__columns=None if reward is None or data is None else "*",
+            dataset__columns=None if callbacks is None or data is None else "*",
         )
-        rhea("run", "eval", *overrides(with_table(keys)), reward=reward)
+        for run in map(Path, paths):
+            if (run / "config.toml").exists() and keys.get("eval.reward") is not False:
+                changes.require_episode_callbacks(run, callbacks)
+                if callbacks is not None:
+                    changes.warn_of_other_reward(run, callbacks)
+        rhea("run", "eval", *overrides(with_table(keys)), callbacks=callbacks)
     return Run(output)

@@ -5,10 +5,11 @@ import warnings
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 
-from rhea_llm import run_files
+from rhea_llm import ConfigError, run_files
+from rhea_llm.callbacks import Callbacks
 from rhea_llm.fingerprint import fingerprint
 from rhea_llm.process import run_until_written
-from rhea_llm.reward import COMMAND, Rewards
+from rhea_llm.reward import COMMAND
 from rhea_llm.settings import flatten, overrides
 
 GIVEN_KEYS = ".given_keys"
@@ -20,16 +21,31 @@ def saved_reward_command(run: Path) -> str:
     return str(run_files.read_config(run).get("grpo", {}).get("reward_command", ""))
 
 
+def require_episode_callbacks(run: Path, callbacks: Callbacks | None) -> None:
+    """Without them, every call of the model would fail, since the run has saved the schemas of its tools."""
+    has_episodes = run_files.read_config(run).get("grpo", {}).get("max_turns", 1) > 1
+    if has_episodes and saved_reward_command(run).startswith(COMMAND) and not (callbacks and callbacks.plays_episodes):
+        raise ConfigError(f"{run} plays episodes in Python: pass its reward=, tools= and environment_factory= again")
+
+
+def warn_of_other_reward(run: Path, callbacks: Callbacks) -> None:
+    if not saved_reward_command(run).startswith(f"{COMMAND} #"):
+        return
+    with reward_command(run, callbacks) as command:
+        if command != saved_reward_command(run):
+            warnings.warn(f"{run} was trained with other reward functions, weights or tools than it is scored with", stacklevel=1)
+
+
 @contextlib.contextmanager
-def reward_command(run: Path, reward: Rewards | None) -> Iterator[str | None]:
+def reward_command(run: Path, callbacks: Callbacks | None) -> Iterator[str | None]:
     """Yields grpo.reward_command, which ends with the fingerprint of the functions. Train inside the context."""
-    if reward is None:
+    if callbacks is None:
         yield None
     elif saved_reward_command(run) == COMMAND and run_files.checkpoints(run):
         warnings.warn(f"an earlier release began {run}, so Rhea cannot check that the reward is the same", stacklevel=1)
         yield COMMAND
     else:
-        functions = [reward] if callable(reward) else list(reward)
+        functions = callbacks.identity()
         current = fingerprint(functions)
         original = FINGERPRINT_BEFORE_CALLS.get(current, current)
         try:

@@ -14,8 +14,10 @@ from pathlib import Path
 from typing import Any
 
 from rhea_llm import ConfigError, RheaError, launcher
+from rhea_llm.callbacks import Callbacks
 from rhea_llm.display import View, choose_view
-from rhea_llm.reward import COMMAND, Rewards, RewardServer
+from rhea_llm.reward import COMMAND
+from rhea_llm.reward_server import RewardServer
 from rhea_llm.settings import in_python_terms
 
 EXIT_USAGE = 2
@@ -110,12 +112,12 @@ def stop(process: subprocess.Popen[bytes]) -> None:
         process.wait()
 
 
-def rhea(*arguments: str, run: Path | None = None, quiet: bool = False, reward: Rewards | None = None) -> None:
+def rhea(*arguments: str, run: Path | None = None, quiet: bool = False, callbacks: Callbacks | None = None) -> None:
     """Runs a command to its end. `run`: the folder that it trains in. `quiet`: shows only warnings."""
     view = choose_view(run, quiet)
     with contextlib.ExitStack() as stack:
         selector = stack.enter_context(selectors.DefaultSelector())
-        server = stack.enter_context(RewardServer(reward, selector))
+        server = stack.enter_context(RewardServer(callbacks, selector))
         process = start(arguments, server.variables | view.variables)
         stack.callback(view.refresh, is_running=False)
         stack.callback(stop, process)

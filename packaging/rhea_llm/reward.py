@@ -1,106 +1,87 @@
-"""Python functions as GRPO's reward program. That program (main() below) only hands its pipes to the calling interpreter."""
-import contextlib
+"""Calls reward functions as TRL's GRPOTrainer does."""
+
+import dataclasses
 import functools
 import inspect
-import json
 import math
-import os
-import selectors
-import socket
-import sys
-import tempfile
-from collections.abc import Callable, Iterable, Sequence
-from typing import IO, Any, TypeAlias
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from typing import Any, TypeAlias
 
-# As in TRL: f(prompts, completions, completion_ids, **columns) returns a number or None per completion.
-Reward: TypeAlias = Callable[..., Iterable[Any]]
+from rhea_llm.event_loop import LOOP
+
+# As in TRL: f(prompts, completions, completion_ids, **columns) returns a number or None per completion. It may be async.
+Reward: TypeAlias = Callable[..., Any]
 Rewards: TypeAlias = Reward | Sequence[Reward]
+Tools: TypeAlias = Sequence[Callable[..., Any]]
+EnvironmentFactory: TypeAlias = Callable[[], Any] | Mapping[str, Callable[[], Any]]
+Request: TypeAlias = dict[str, Any]  # a line of rhea/finetune/grpo/reward_program.h
 
 # A run saves this command, so it names no path. Without the variables, the shell prints the advice.
 COMMAND = 'exec "${RHEA_REWARD_PYTHON:?the reward is a function that only Python can pass}" -I "$RHEA_REWARD_SCRIPT"'
 
 
-def trl_arguments(rollouts: list[dict[str, Any]]) -> dict[str, list[Any]]:
-    records = [rollout["columns"] for rollout in rollouts]
+def name_of(function: Callable[..., Any]) -> str:
+    while isinstance(function, functools.partial):
+        function = function.func
+    return str(getattr(function, "__name__", type(function).__name__)).strip("<>")
+
+
+def accepted_arguments(function: Callable[..., Any], arguments: dict[str, Any]) -> dict[str, Any]:
+    parameters = inspect.signature(function).parameters
+    if any(parameter.kind == parameter.VAR_KEYWORD for parameter in parameters.values()):
+        return arguments
+    return {name: value for name, value in arguments.items() if name in parameters}
+
+
+def single_completion(request: Request, prompt: object) -> object:
+    """The content keeps the text of its tool calls, in which the functions of earlier releases look for them."""
+    if not isinstance(prompt, list):
+        return request["completion"]
+    calls = request["messages"][0].get("tool_calls")
+    return [{"role": "assistant", "content": request["completion"]} | ({"tool_calls": calls} if calls else {})]
+
+
+def trl_arguments(requests: list[Request]) -> dict[str, list[Any]]:
+    records = [request["columns"] for request in requests]
     arguments = {name: [record.get(name) for record in records] for name in dict.fromkeys(key for r in records for key in r)}
-    arguments["prompts"] = [rollout["columns"].get("prompt") or rollout["prompt"] for rollout in rollouts]
     arguments.pop("prompt", None)
-    arguments["completions"] = [
-        [{"role": "assistant", "content": rollout["completion"]}] if isinstance(prompt, list) else rollout["completion"]
-        for rollout, prompt in zip(rollouts, arguments["prompts"], strict=True)
-    ]
-    arguments["completion_ids"] = [rollout["tokens"] for rollout in rollouts]
+    if "episode" in requests[0]:
+        arguments["prompts"] = [request["prompt_messages"] for request in requests]
+        arguments["completions"] = [request["messages"] for request in requests]
+    else:
+        arguments["prompts"] = [request["columns"].get("prompt") or request["prompt"] for request in requests]
+        arguments["completions"] = list(map(single_completion, requests, arguments["prompts"]))
+    arguments["completion_ids"] = [request["tokens"] for request in requests]
     return arguments
 
 
-def call(function: Reward, rollouts: list[dict[str, Any]]) -> list[float]:
-    arguments = trl_arguments(rollouts)
-    parameters = inspect.signature(function).parameters
-    if all(parameter.kind != parameter.VAR_KEYWORD for parameter in parameters.values()):
-        arguments = {name: values for name, values in arguments.items() if name in parameters}
-    result = function(**arguments)
-    rewards = [0.0 if reward is None else float(reward) for reward in result] if isinstance(result, Iterable) else []
-    if len(rewards) != len(rollouts) or not all(map(math.isfinite, rewards)):
-        raise ValueError(f"a reward function must return {len(rollouts)} finite numbers, one per completion, not {result!r:.200}")
+def checked_rewards(result: object, count: int) -> list[float | None]:
+    rewards = [None if reward is None else float(reward) for reward in result] if isinstance(result, Iterable) else []
+    if len(rewards) != count or not all(reward is None or math.isfinite(reward) for reward in rewards):
+        raise ValueError(f"a reward function must return {count} finite numbers, one per completion, not {result!r:.200}")
     return rewards
 
 
-class RewardServer(contextlib.ExitStack):
-    """Calls the functions in the thread that watches the selector. `error` is what one of them has raised."""
-
-    def __init__(self, reward: Rewards | None, selector: selectors.BaseSelector) -> None:
-        super().__init__()
-        self.functions = [reward] if callable(reward) else list(reward or [])
-        if not all(map(callable, self.functions)):
-            raise TypeError('reward takes functions. For built-in rewards, pass grpo={"rewards": [...]}')
-        self.selector = selector
-        self.error: Exception | None = None
-        self.variables: dict[str, str] = {}
-        self.ranks = contextlib.ExitStack()
-        if self.functions:
-            address = os.path.join(self.enter_context(tempfile.TemporaryDirectory(prefix="rhea-")), "reward")
-            listener = self.enter_context(socket.create_server(address, family=socket.AF_UNIX))
-            selector.register(listener, selectors.EVENT_READ, functools.partial(self.accept, listener))
-            self.variables = {"RHEA_REWARD_PYTHON": sys.executable, "RHEA_REWARD_SCRIPT": __file__, "RHEA_REWARD_SOCKET": address}
-
-    def hang_up(self) -> None:
-        """Ends the reward programs, at which Rhea saves its last complete step."""
-        with contextlib.suppress(BrokenPipeError):
-            self.ranks.close()
-
-    def accept(self, listener: socket.socket) -> None:
-        rank = self.ranks.enter_context(contextlib.ExitStack())
-        connection = rank.enter_context(listener.accept()[0])
-        reader, writer = socket.recv_fds(connection, 1, 2)[1]
-        requests = rank.enter_context(open(reader, encoding="utf-8", errors="replace"))
-        answers = rank.enter_context(open(writer, "w", encoding="utf-8"))
-        self.selector.register(requests, selectors.EVENT_READ, functools.partial(self.answer, rank, requests, answers))
-        rank.callback(self.selector.unregister, requests)
-
-    def answer(self, rank: contextlib.ExitStack, requests: IO[str], answers: IO[str]) -> None:
-        if requests.closed:
-            return
-        try:
-            rollouts = [json.loads(requests.readline())]
-            rollouts += [json.loads(requests.readline()) for _ in range(rollouts[0]["batch_size"] - 1)]
-        except json.JSONDecodeError:  # the rank has ended
-            rank.close()
-            return
-        try:
-            rewards = zip(*(call(function, rollouts) for function in self.functions), strict=True)
-            answers.writelines(f"{sum(parts)!r}\n" for parts in rewards)
-            answers.flush()
-        except Exception as error:
-            self.error = error
-            self.hang_up()
+@dataclasses.dataclass
+class NamedRewards:
+    name: str
+    weight: float
+    values: list[float | None]
 
 
-def main() -> None:
-    with socket.socket(socket.AF_UNIX) as connection:
-        connection.connect(os.environ["RHEA_REWARD_SOCKET"])
-        socket.send_fds(connection, [b"."], [sys.stdin.fileno(), sys.stdout.fileno()])
-        connection.recv(1)
+def call_rewards(
+    functions: list[Reward], weights: list[float], requests: list[Request], extra: dict[str, Any]
+) -> list[NamedRewards]:
+    """Async functions run concurrently, after the others."""
+    results = [function(**accepted_arguments(function, trl_arguments(requests) | extra)) for function in functions]
+    named = zip(functions, weights, LOOP.wait_for_all(results), strict=True)
+    return [NamedRewards(name_of(function), weight, checked_rewards(result, len(requests))) for function, weight, result in named]
 
 
-if __name__ == "__main__":
-    main()
+def answer_of(index: int, rewards: list[NamedRewards]) -> dict[str, Any]:
+    weighted = [each.weight * value for each in rewards if (value := each.values[index]) is not None]
+    named: dict[str, float | None] = {}
+    for each in rewards:
+        name = each.name if each.name not in named else f"{each.name}_{len(named) + 1}"
+        named[name] = each.values[index]
+    return {"reward": sum(weighted) if weighted else None} | ({"rewards": named} if len(named) > 1 else {})

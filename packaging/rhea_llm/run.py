@@ -9,13 +9,37 @@ from pathlib import Path
 from typing import Any, Self
 
 from rhea_llm import ConfigError, changes, run_files
+from rhea_llm.callbacks import collect_callbacks
 from rhea_llm.data import Data, StrPath, paths_of
 from rhea_llm.display import report_frame
 from rhea_llm.process import rhea
-from rhea_llm.reward import COMMAND, Rewards
+from rhea_llm.reward import COMMAND, EnvironmentFactory, Rewards, Tools
 from rhea_llm.settings import flatten, overrides
 
 RESPONSE_COLUMN = "rhea_response"
+
+
+def predict_with(model: StrPath, data: Data, is_table: bool, dataset: Mapping[str, Any] | None, keys: dict[str, Any]) -> Any:
+    pandas = importlib.import_module("pandas") if is_table else None
+    column = None if is_table else keys.setdefault("column", RESPONSE_COLUMN)
+    index = data.index if pandas and isinstance(data, pandas.Series) else None
+    if (isinstance(data, Sequence) and not isinstance(data, str)) or getattr(data, "ndim", 0) == 1:
+        data = [entry if isinstance(entry, Mapping) else {"prompt": entry} for entry in data]  # type: ignore[union-attr]
+        if not data:
+            return pandas.DataFrame() if pandas else []
+    with tempfile.TemporaryDirectory(prefix="rhea-") as scratch:
+        output = Path(scratch, "responses.jsonl")
+        own = {"predict__model": model, "predict__output": output, "dataset__inputs": keys.pop("inputs", None)}
+        given = flatten({"predict": keys, "dataset": dataset}, dataset__path=paths_of(data, Path(scratch)), **own)
+        rhea("run", "predict", *overrides(given), quiet=True)
+        records = run_files.read_lines(output)
+    if pandas is None:
+        return [record[str(column)] for record in records]
+    table = pandas.DataFrame(records, index=index, dtype=object).convert_dtypes()  # integers stay so beside a None
+    if isinstance(data, pandas.DataFrame):  # which keeps its index and dtypes
+        added = table.drop(columns=[*map(str, data.columns), *data.index.names], errors="ignore")
+        return pandas.concat([data, added.set_axis(data.index)], axis=1)
+    return table
 
 
 class Run(os.PathLike[str]):
@@ -69,26 +93,7 @@ class Run(os.PathLike[str]):
     def predict(self, data: Data, *, dataset: Mapping[str, Any] | None = None, **keys: Any) -> Any:
         """Returns a response or None per record or prompt; from a table run, a DataFrame. `keys` are those of [predict]."""
         is_table = "column" not in keys and (self.config["dataset"].get("outputs") or keys.get("confidence") is True)
-        pandas = importlib.import_module("pandas") if is_table else None
-        column = None if is_table else keys.setdefault("column", RESPONSE_COLUMN)
-        index = data.index if pandas and isinstance(data, pandas.Series) else None
-        if (isinstance(data, Sequence) and not isinstance(data, str)) or getattr(data, "ndim", 0) == 1:
-            data = [entry if isinstance(entry, Mapping) else {"prompt": entry} for entry in data]  # type: ignore[union-attr]
-            if not data:
-                return pandas.DataFrame() if pandas else []
-        with tempfile.TemporaryDirectory(prefix="rhea-") as scratch:
-            output = Path(scratch, "responses.jsonl")
-            own = {"predict__model": self, "predict__output": output, "dataset__inputs": keys.pop("inputs", None)}
-            given = flatten({"predict": keys, "dataset": dataset}, dataset__path=paths_of(data, Path(scratch)), **own)
-            rhea("run", "predict", *overrides(given), quiet=True)
-            records = run_files.read_lines(output)
-        if pandas is None:
-            return [record[str(column)] for record in records]
-        table = pandas.DataFrame(records, index=index, dtype=object).convert_dtypes()  # integers stay so beside a None
-        if isinstance(data, pandas.DataFrame):  # which keeps its index and dtypes
-            added = table.drop(columns=[*map(str, data.columns), *data.index.names], errors="ignore")
-            return pandas.concat([data, added.set_axis(data.index)], axis=1)
-        return table
+        return predict_with(self, data, bool(is_table), dataset, keys)
 
     def chat(self, messages: str | Sequence[Mapping[str, Any]], **keys: Any) -> str:
         """Returns the response to a user message or a conversation. Each call loads the model; predict() batches."""
@@ -107,12 +112,23 @@ class Run(os.PathLike[str]):
         rhea("export", str(self.folder), os.path.expanduser(destination), *options, *([] if eval else ["--no-eval"]))
         return Path(destination).expanduser()
 
-    def resume(self, *, reward: Rewards | None = None, **sections: Any) -> Self:
-        """Continues from the last checkpoint, with other settings if given. A Python reward must be passed again."""
-        if changes.saved_reward_command(self.folder).startswith(COMMAND) != (reward is not None):
+    def resume(
+        self,
+        *,
+        reward: Rewards | None = None,
+        reward_weights: list[float] | None = None,
+        tools: Tools | None = None,
+        environment_factory: EnvironmentFactory | None = None,
+        **sections: Any,
+    ) -> Self:
+        """Continues from the last checkpoint, with other settings if given. Python rewards and tools must be passed again."""
+        given = flatten(sections)
+        callbacks = collect_callbacks(given, reward, reward_weights, tools, environment_factory)
+        if changes.saved_reward_command(self.folder).startswith(COMMAND) != (callbacks is not None):
             raise ConfigError("resume() takes reward=f if and only if the run was trained with a Python function")
-        with changes.reward_command(self.folder, reward) as command:
-            keys = flatten(sections, grpo__reward_command=command)
+        changes.require_episode_callbacks(self.folder, callbacks)
+        with changes.reward_command(self.folder, callbacks) as command:
+            keys = flatten(given, grpo__reward_command=command)
             changes.record_given_keys(self.folder, changes.given_keys(self.folder) | keys.keys())
-            rhea("resume", str(self.folder), *overrides(keys), run=self.folder, reward=reward)
+            rhea("resume", str(self.folder), *overrides(keys), run=self.folder, callbacks=callbacks)
         return self
