@@ -118,10 +118,11 @@ RecipeGuide sft_guide() {
 }
 
 RecipeGuide dpo_guide() {
-  RecipeGuide guide = finetuning_guide<DpoConfig>("dpo", {{"dataset.path", "required: records with prompt, chosen and rejected"},
-                                                          {"dpo.loss", "sigmoid (DPO), ipo, simpo or orpo"},
-                                                          {"dpo.beta", "scales the rewards; 0: 0.1, or 2 for simpo"},
-                                                          kEpochsNote});
+  RecipeGuide guide =
+      finetuning_guide<TunedDpoConfig>("dpo", {{"dataset.path", "required: records with prompt, chosen and rejected"},
+                                               {"dpo.loss", "sigmoid_sft, sigmoid (plain DPO), ipo, simpo or orpo"},
+                                               {"dpo.beta", "scales the rewards; 0: 0.1, or 2 for simpo"},
+                                               kEpochsNote});
   guide.examples = {"model.path=outputs/mine dataset.path=pairs.jsonl job.dump_folder=outputs/dpo"};
   guide.rule_subjects.emplace_back("rhea dpo");
   guide.meanings.push_back(kFittedLengthMeaning);
@@ -154,12 +155,12 @@ RecipeGuide distill_guide() {
 
 RecipeGuide grpo_guide() {
   RecipeGuide guide =
-      finetuning_guide<GrpoConfig>("grpo", {{"dataset.path", "required: prompts, with optional reference answers"},
-                                            {"grpo.rewards", "exact_match, number, regex, json or program"},
-                                            {"grpo.reward_command", "the shell command of the program reward"},
-                                            {"grpo.group_size", "completions per prompt"},
-                                            {"grpo.max_new_tokens", "longest completion"},
-                                            kStepsNote});
+      finetuning_guide<TunedGrpoConfig>("grpo", {{"dataset.path", "required: prompts, with optional reference answers"},
+                                                 {"grpo.rewards", "exact_match, number, regex, json or program"},
+                                                 {"grpo.reward_command", "the shell command of the program reward"},
+                                                 {"grpo.group_size", "completions per prompt"},
+                                                 {"grpo.max_new_tokens", "longest completion; 0: measured"},
+                                                 kStepsNote});
   guide.examples = {"model.path=outputs/mine dataset.path=sums.jsonl grpo.rewards=number job.dump_folder=outputs/grpo"};
   guide.rule_subjects.emplace_back("rhea grpo");
   guide.meanings.insert(
