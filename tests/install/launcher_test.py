@@ -1,5 +1,6 @@
 """The wheel's `rhea` command, with a script in place of the native program, and the versions in pyproject.toml."""
 import pathlib
+import re
 import shutil
 import signal
 import subprocess
@@ -9,6 +10,7 @@ import tomllib
 import unittest
 
 import pytest
+from program import rhea
 
 pytestmark = pytest.mark.named("build.launcher")
 
@@ -71,4 +73,6 @@ class Metadata(unittest.TestCase):
         pins = [(ROOT / "tools" / name).read_text().strip() for name in ("requirements.txt", "requirements-arrow.txt")]
         self.assertEqual(settings["project"]["dependencies"], pins)
         self.assertLess(set(pins), set(settings["build-system"]["requires"]))
-        self.assertIn(f"project(rhea VERSION {settings['project']['version']} ", (ROOT / "CMakeLists.txt").read_text())
+        source = settings["tool"]["scikit-build"]["metadata"]["version"]
+        version = re.search(source["regex"], (ROOT / source["input"]).read_text())["value"]
+        self.assertIn(f"rhea {version} ", rhea("--version").stdout)
