@@ -12,6 +12,7 @@
 #include <memory>
 #include <utility>
 #include "rhea/ops/dora/magnitude.h"
+#include "rhea/ops/dora/weight_merger.h"
 #include "rhea/peft/trainable_tokens.h"
 
 namespace rhea {
@@ -135,20 +136,7 @@ void add_lora(Model& model, const LoraOptions& options, std::uint64_t seed) {
 
 at::Tensor merged_weight(const Linear& linear) {
   const c10::NoGradGuard no_grad;
-  const ops::Weight stored = linear.weight->stored_weight().detached();
-  at::Tensor weight = stored.unpacked(at::kFloat).to(at::kFloat);
-  if (linear.addition == nullptr) {
-    return weight;
-  }
-  const auto& [down, up, scale, dropout, magnitude] = *linear.addition;
-  if (weight.is_alias_of(stored.tensor)) {
-    weight = weight.clone();
-  }
-  weight.addmm_(up, down, /*beta=*/1, scale);
-  if (magnitude != nullptr) {
-    weight.mul_((magnitude->values() / magnitude->row_norms(stored, *linear.addition)).unsqueeze(1));
-  }
-  return weight;
+  return ops::WeightMerger(linear.weight->stored_weight(), linear.addition.get()).whole();
 }
 
 void merge_lora(Model& model, at::ScalarType dtype) {

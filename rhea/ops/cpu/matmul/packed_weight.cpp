@@ -1,7 +1,7 @@
 #include "rhea/ops/cpu/matmul/packed_weight.h"
 
 #include "rhea/ops/cpu/elements.h"
-#include "rhea/ops/dora/magnitude.h"
+#include "rhea/ops/dora/weight_merger.h"
 #include "rhea/ops/gemm.h"
 
 #include <ATen/EmptyTensor.h>
@@ -17,39 +17,6 @@ namespace {
 std::byte* first_byte(const at::Tensor& x) {
   return static_cast<std::byte*>(x.mutable_data_ptr());
 }
-
-// Unlike merged_weight(), it merges a few rows at a time, and its result does not depend on the number of threads.
-class RowMerger {
- public:
-  RowMerger(const Weight& weight, const LowRank* adapter) : weight_(weight.detached()) {
-    if (adapter == nullptr) {
-      return;
-    }
-    down_ = adapter->down.detach().to(at::kFloat);
-    up_ = adapter->up.detach().to(at::kFloat) * adapter->scale;
-    if (const auto& magnitude = adapter->magnitude) {
-      row_scales_ = (magnitude->values() / magnitude->row_norms(weight_, *adapter)).unsqueeze(1);
-    }
-  }
-
-  [[nodiscard]] at::Tensor rows(std::int64_t first, std::int64_t count) const {
-    at::Tensor rows = at::detail::empty_cpu({count, weight_.columns()}, at::kFloat);
-    weight_.unpack(first, 0, rows);
-    if (up_.defined()) {
-      multiply_add(rows, up_.narrow(0, first, count), down_);
-    }
-    if (row_scales_.defined()) {
-      rows.mul_(row_scales_.narrow(0, first, count));
-    }
-    return rows;
-  }
-
- private:
-  Weight weight_;
-  at::Tensor down_;
-  at::Tensor up_;
-  at::Tensor row_scales_;
-};
 
 }  // namespace
 
@@ -83,7 +50,7 @@ PackedWeight::PackedWeight(const TileKernel& kernel, const Weight& weight, const
   }
   const std::int64_t panels = at::divup(outputs_, shape_.columns);
   panels_ = at::detail::empty_cpu({panels * panel_bytes_}, at::kByte);
-  const RowMerger merger(weight, adapter);
+  const WeightMerger merger(weight, adapter);
   run_tasks(panels, [&](std::int64_t panel, int /*worker*/) {
     const std::int64_t first = panel * shape_.columns;
     const at::Tensor rows = merger.rows(first, std::min(shape_.columns, outputs_ - first));
