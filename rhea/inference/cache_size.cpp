@@ -17,9 +17,8 @@ namespace {
 
 std::int64_t free_host_bytes() {
   constexpr double kUnlimited = 0x1p60;
-  const FreeMemory free = free_memory(ranks_on_this_machine(1));
-  const bool counts_unfilled = free.limit.starts_with("ulimit");  // a cache reserves up to twice what it fills
-  return static_cast<std::int64_t>(std::min(free.bytes, kUnlimited)) / (counts_unfilled ? 2 : 1);
+  const double reservable = free_address_space().bytes / 2;  // a cache reserves up to twice what it fills
+  return static_cast<std::int64_t>(std::min({free_memory(ranks_on_this_machine(1)).bytes, reservable, kUnlimited}));
 }
 
 // The system counts mapped weights as free memory, but would read them from the disk again for each token.

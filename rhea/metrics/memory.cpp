@@ -97,14 +97,21 @@ int ranks_on_this_machine(int otherwise) {
   return otherwise;
 }
 
-FreeMemory free_memory(int processes, int threads) {
+FreeMemory free_address_space(int threads) {
   const double reserved = threads * (72.0 * 1024 * 1024);  // a stack and a heap of its own, with glibc's defaults
+  const std::array candidates = {
+      FreeMemory{.bytes = free_of_resource(RLIMIT_AS, status_bytes("VmSize:") + reserved), .limit = "ulimit -v"},
+      FreeMemory{.bytes = free_of_resource(RLIMIT_DATA, status_bytes("VmData:") + reserved), .limit = "ulimit -d"},
+  };
+  return std::ranges::min(candidates, {}, &FreeMemory::bytes);
+}
+
+FreeMemory free_memory(int processes, int threads) {
   const double shares = std::max(1, processes), available = bytes_in("/proc/meminfo", "MemAvailable:");
   const std::array candidates = {
       FreeMemory{available > 0.0 ? available / shares : kNoLimit, ""},
       FreeMemory{own_group_memory().free / shares, "the control group's limit"},
-      FreeMemory{free_of_resource(RLIMIT_AS, status_bytes("VmSize:") + reserved), "ulimit -v"},
-      FreeMemory{free_of_resource(RLIMIT_DATA, status_bytes("VmData:") + reserved), "ulimit -d"},
+      free_address_space(threads),
   };
   return std::ranges::min(candidates, {}, &FreeMemory::bytes);
 }

@@ -25,6 +25,9 @@ int ranks_on_this_machine(int otherwise);
 // `ulimit -v` and `-d` hold for each alone, and count what `threads` threads still to be started reserve.
 FreeMemory free_memory(int processes, int threads = 0);
 
+// The part of that which `ulimit` allows. Unlike the other limits, it also counts memory that is reserved but not yet filled.
+FreeMemory free_address_space(int threads = 0);
+
 // What control groups allow, in bytes; infinity: they set no limit.
 struct GroupMemory {
   double limit = 0.0;
