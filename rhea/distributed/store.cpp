@@ -28,6 +28,18 @@ std::optional<std::string> find_value(c10d::Store& store, const std::string& key
   return store.get_to_str(key);
 }
 
+std::vector<std::optional<std::string>> find_values(c10d::Store& store, const std::vector<std::string>& keys) {
+  std::vector<std::optional<std::string>> values;
+  if (store.check(keys)) {
+    for (const std::vector<std::uint8_t>& bytes : store.multiGet(keys)) {
+      values.emplace_back(std::string(bytes.begin(), bytes.end()));
+    }
+    return values;
+  }
+  std::ranges::transform(keys, std::back_inserter(values), [&store](const std::string& key) { return find_value(store, key); });
+  return values;
+}
+
 StoreServer serve_store(const std::string& host) {
   c10d::TCPStoreOptions options;
   Socket listener = listen_at(host);  // c10d itself would listen on all interfaces

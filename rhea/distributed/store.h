@@ -4,6 +4,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 namespace c10d {
 class Store;
@@ -17,6 +18,8 @@ std::shared_ptr<c10d::Store> with_prefix(const std::string& prefix, c10d::Store&
 // These throw c10d's errors. find_value() does not wait for a key that nobody has set.
 void set_value(c10d::Store& store, const std::string& key, const std::string& value);
 std::optional<std::string> find_value(c10d::Store& store, const std::string& key);
+// Takes two round trips if all keys are set.
+std::vector<std::optional<std::string>> find_values(c10d::Store& store, const std::vector<std::string>& keys);
 
 struct StoreServer {
   std::shared_ptr<c10d::Store> store;

@@ -111,16 +111,31 @@ std::string shared_settings(const FaultTolerantConfig& config) {
   return learning_settings(config);
 }
 
-std::string learning_settings(const TrainConfig& config) {
+namespace {
+
+std::string learning_settings_among(const TrainConfig& config, const std::function<bool(const Key&)>& is_wanted) {
   std::string text;
   const KeyTable keys = keys_of(config);
   for (const Key& key : keys.keys()) {
     const bool is_own = key.section == "checkpoint" || key.section == "validation";  // each group loads and validates alone
-    if (changes_learning(key) && !is_own && key.saved == Saved::kAsIs) {
+    if (changes_learning(key) && !is_own && key.saved == Saved::kAsIs && is_wanted(key)) {
       text += fmt::format("{} = {}\n", key.full_name(), to_toml(key.field));
     }
   }
   return text;
+}
+
+}  // namespace
+
+std::string learning_settings(const TrainConfig& config) {
+  return learning_settings_among(config, [](const Key& /*key*/) { return true; });
+}
+
+std::string update_settings(const TrainConfig& config) {
+  return learning_settings_among(config, [](const Key& key) {
+    return key.section == "optimizer" || key.section == "lr_scheduler" || key.full_name() == "training.max_norm" ||
+           key.full_name() == "training.steps";
+  });
 }
 
 void check_replica(const FaultToleranceConfig& config, const OptimizerConfig& optimizer, const char* plain_recipe) {

@@ -53,6 +53,8 @@ bool configures_diloco(const std::filesystem::path& config);
 // paths.
 std::string shared_settings(const FaultTolerantConfig& config);
 std::string learning_settings(const TrainConfig& config);  // the same of any recipe
+// Only those of the optimizer's updates: replicas of torchft may differ in their data, batches and seeds.
+std::string update_settings(const TrainConfig& config);
 
 // Throws UsageError naming the keys and numbers.
 void check(const FaultTolerantConfig& config);

@@ -22,11 +22,11 @@ bool accepts_connections(const std::string& address) {
   }
 }
 
-std::vector<bool> connect_to_stores(const std::vector<ft::Member>& members) {
+std::vector<bool> connect_to_each(const std::vector<ft::Member>& members, std::string ft::Member::* address) {
   std::vector<std::future<bool>> attempts;
   attempts.reserve(members.size());
   for (const ft::Member& member : members) {
-    attempts.push_back(std::async(std::launch::async, accepts_connections, member.store_address));
+    attempts.push_back(std::async(std::launch::async, accepts_connections, member.*address));
   }
   std::vector<bool> reached;
   std::ranges::transform(attempts, std::back_inserter(reached), &std::future<bool>::get);
@@ -55,7 +55,7 @@ std::unique_ptr<Pulse> LinkWatch::watch_for_stalls(const std::vector<ft::Member>
 }
 
 bool LinkWatch::update_links(const std::vector<ft::Member>& members, bool adds_failures) {
-  const std::vector<bool> reached = connect_to_stores(members);
+  const std::vector<bool> reached = connect_to_each(members, probed_address_);
   const std::scoped_lock lock(mutex_);
   for (std::size_t i = 0; i < members.size(); ++i) {
     const std::string name = ft::name_of(members[i].replica_id);
@@ -63,7 +63,7 @@ bool LinkWatch::update_links(const std::vector<ft::Member>& members, bool adds_f
       unreachable_.erase(members[i].replica_id);
     } else if (adds_failures && unreachable_.try_emplace(members[i].replica_id, members[i]).second) {
       log_warning("cannot connect to {} at {}. If it is running, check the network: replicas need all TCP ports of each other",
-                  name, members[i].store_address);
+                  name, members[i].*probed_address_.load());
     }
   }
   std::vector<std::string> ids;

@@ -17,7 +17,10 @@ class LinkWatch {
  public:
   explicit LinkWatch(ft::LighthouseClient& lighthouse);
 
-  // Connects to the store of each, for a few seconds at most. Returns false if one does not accept.
+  // Makes the probes go to the members' managers instead of their stores. Call it before the first.
+  void probe_managers() { probed_address_ = &ft::Member::address; }
+
+  // Connects to each, for a few seconds at most. Returns false if one does not accept.
   bool probe(const std::vector<ft::Member>& members);
 
   // While the result lives, probes the members whenever `attempts` has not changed for a quarter of `timeout`, and breaks off
@@ -34,6 +37,7 @@ class LinkWatch {
   void probe_again();
 
   ft::LighthouseClient* lighthouse_;
+  std::atomic<std::string ft::Member::*> probed_address_ = &ft::Member::store_address;
   std::mutex mutex_;
   std::map<std::string, ft::Member> unreachable_;  // by replica_id
   Pulse pulse_;

@@ -24,9 +24,7 @@
 #include <ATen/ops/zeros_like.h>
 
 #include <algorithm>
-#include <array>
 #include <cmath>
-#include <sstream>
 #include <utility>
 
 namespace rhea {
@@ -35,26 +33,8 @@ using ft::Assignment, ft::Member, ft::Quorum;
 
 namespace {
 
-// A Python replica may name a store on its loopback, which works while another one hosts the rendezvous. So probe the managers.
-std::vector<Member> probe_targets(const Quorum& quorum) {
-  std::vector<Member> members = quorum.members;
-  for (Member& member : members) {
-    member.store_address = member.address;
-  }
-  return members;
-}
-
-// Replicas may differ in their data, batches and seeds, but not in these.
 std::string describe_updates(const RunContext& run) {
-  constexpr std::array kShared = {"optimizer.", "lr_scheduler.", "training.max_norm ", "training.steps "};
-  std::string text = fmt::format("tokenizer = hash {:016x}\n", run.tokenizer.hash());
-  std::istringstream lines(learning_settings(run.config));
-  for (std::string line; std::getline(lines, line);) {
-    if (std::ranges::any_of(kShared, [&line](const char* prefix) { return line.starts_with(prefix); })) {
-      text += line + "\n";
-    }
-  }
-  return text;
+  return fmt::format("tokenizer = hash {:016x}\n{}", run.tokenizer.hash(), update_settings(run.config));
 }
 
 }  // namespace
@@ -75,6 +55,8 @@ TorchftManager::TorchftManager(TorchftOptions options, StateFunctions functions,
       network_(options_.lighthouse, options_.folder, /*speaks=*/true, options_.timeout),
       server_(ft::serve_manager(network_.host(), network_.address() + "/torchft/")) {
   std::filesystem::remove_all(options_.folder);  // of an earlier process
+  // A Python replica may name a store on its loopback, which works while another one hosts the rendezvous.
+  network_.links().probe_managers();
 }
 
 TorchftManager::~TorchftManager() {
@@ -123,7 +105,7 @@ bool TorchftManager::begin_step() {
     } catch (const std::exception& error) {
       leave(error);
       if (!stop_requested()) {
-        network_.links().probe(probe_targets(*quorum));
+        network_.links().probe(quorum->members);
       }
       return true;
     }
@@ -163,7 +145,7 @@ void TorchftManager::meet(const Quorum& quorum, const Assignment& own) {
       others.back().host = find_route(others.back().host).to;
     }
   }
-  stall_watch_ = network_.links().watch_for_stalls(probe_targets(quorum), attempts_, *losses_, options_.timeout);
+  stall_watch_ = network_.links().watch_for_stalls(quorum.members, attempts_, *losses_, options_.timeout);
   connect(quorum, own, others);
   network_.links().forget_replaced(quorum.members);
 }

@@ -19,9 +19,20 @@ std::string settings_key(std::size_t rank) {
   return fmt::format("rhea/settings/{}", rank);
 }
 
+std::vector<std::optional<std::string>> values_of_members(c10d::Store& store, std::size_t replicas,
+                                                          std::string (*key_of)(std::size_t)) {
+  std::vector<std::string> keys;
+  keys.reserve(replicas);
+  for (std::size_t rank = 0; rank < replicas; ++rank) {
+    keys.push_back(key_of(rank));
+  }
+  return find_values(store, keys);
+}
+
 void warn_of_other_settings(c10d::Store& store, const ft::Quorum& quorum, const std::string& own) {
+  const auto settings = values_of_members(store, quorum.members.size(), settings_key);
   for (std::size_t rank = 0; rank < quorum.members.size(); ++rank) {
-    const std::string other = find_value(store, settings_key(rank)).value_or("");
+    const std::string other = settings[rank].value_or("");
     if (!own.empty() && !other.empty() && other != own) {
       log_warning("{} has {}. The replicas will train different models unless they get the same settings",
                   ft::name_of(quorum.members[rank].replica_id), settings_conflicts(own, other));
@@ -37,8 +48,7 @@ struct Ballots {
 // Each replica sets its key before it connects, so all read the same. Python replicas set none.
 Ballots read_ballots(c10d::Store& store, std::size_t replicas) {
   Ballots ballots;
-  for (std::size_t rank = 0; rank < replicas; ++rank) {
-    const auto value = find_value(store, checksum_key(rank));
+  for (const std::optional<std::string>& value : values_of_members(store, replicas, checksum_key)) {
     ballots.checksums.push_back(value ? std::stoll(*value) : kNoChecksum);
     ballots.is_complete = ballots.is_complete && value.has_value();
   }
