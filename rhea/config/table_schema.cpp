@@ -1,6 +1,7 @@
 #include "rhea/config/table_schema.h"
 
 #include "rhea/config/spec/table_spec.h"
+#include "rhea/core/files.h"
 #include "rhea/core/json_string.h"
 #include "rhea/core/json_view.h"
 #include "rhea/core/lower_case.h"
@@ -169,6 +170,11 @@ void TableSpec::mark_declared(const std::vector<std::string>& output_kinds) {
       own.is_declared = own.is_declared || (own.kind == kind && letters(name) == letters(given));
     }
   }
+}
+
+void write_table_schema(const std::filesystem::path& run, const TableSpec& schema) {
+  std::filesystem::create_directories(run);
+  write_file_atomically(run / kTableSchemaName, table_spec_json(schema));
 }
 
 std::string table_spec_json(const TableSpec& schema) {

@@ -142,7 +142,7 @@ std::optional<std::int64_t> Checkpointer::load(const TrainingState& state) {
   }
   const fs::path schema = fs::path(config_.job.dump_folder) / kTableSchemaName;
   if (folder_.is_writer() && spec().data.table && fs::exists(schema)) {
-    write_file_atomically(schema, table_spec_json(*spec().data.table));
+    write_table_schema(config_.job.dump_folder, *spec().data.table);
   }
   saved_step_ = state.progress.step;
   saved_weights_ = weight_checksum(state.model);

@@ -4,6 +4,7 @@
 #include "rhea/config/spec/column_kind.h"
 #include "rhea/config/table_schema.h"
 
+#include <filesystem>
 #include <map>
 #include <optional>
 #include <set>
@@ -48,6 +49,8 @@ struct TableSpec : TableSchema {
 
 // These do what their namesakes in table_schema.h do, for the same file.
 std::string table_spec_json(const TableSpec& schema);
+// Writes that as the table_schema.json of a run's folder, which may not exist yet.
+void write_table_schema(const std::filesystem::path& run, const TableSpec& schema);
 TableSpec parse_table_spec(std::string json);
 std::string describe_table_spec(const TableSpec& schema);
 std::string table_spec_response_schema(const TableSpec& schema);

@@ -240,8 +240,7 @@ void plan_table(const FinetuneConfig& config, const RunFolder& folder, const Dat
   const std::filesystem::path file = std::filesystem::path(config.job.dump_folder) / kTableSchemaName;
   const bool may_be_rejected = folder.start().resumes && std::filesystem::exists(file);  // Checkpointer::load() then replaces it
   if (folder.is_writer() && !may_be_rejected) {
-    std::filesystem::create_directories(config.job.dump_folder);
-    write_file_atomically(file, table_spec_json(table));
+    write_table_schema(config.job.dump_folder, table);
   }
 }
 
