@@ -113,14 +113,18 @@ std::string recipes_having(const DocumentedKeys& keys) {
   return fmt::format("{}", fmt::join(names, ", "));
 }
 
-// Returns the first recipe's value, then each different value with its recipes.
+// Returns the first recipe's value, then each different value with its recipes. Of one that only adds sentences, it has those.
 std::string column_variants(const DocumentedKeys& keys, KeyColumn column) {
   std::string text;
   for (const DocumentedKeys& group : group_keys(keys, column)) {
-    if (!text.empty()) {
-      text += "<br>" + recipes_having(group) + ": ";
+    const std::string& value = group.front().*column;
+    if (text.empty()) {
+      text = value;
+    } else if (const std::string first = keys.front().*column + ". "; value.starts_with(first)) {
+      text += "<br>" + value.substr(first.size());
+    } else {
+      text += "<br>" + recipes_having(group) + ": " + value;
     }
-    text += group.front().*column;
   }
   return text;
 }

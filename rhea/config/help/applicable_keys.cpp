@@ -14,7 +14,7 @@ bool covers_key(std::string_view setting, const std::string& key) {
   return list.find(" " + key + ",") != std::string::npos || list.find(" " + key + " or ") != std::string::npos;
 }
 
-void exclude_value(Key& key, std::string_view setting) {
+void exclude_value(Key& key, std::string_view setting, std::string_view recipe) {
   const std::string name = key.full_name();
   if (!setting.starts_with(name + "=") && !setting.starts_with(name + " ")) {
     return;
@@ -23,11 +23,12 @@ void exclude_value(Key& key, std::string_view setting) {
   const bool was_choice = std::erase(key.limits.choices, value) > 0;
   const bool is_explained = (" " + key.help).find(" " + value + ":") != std::string::npos;
   if (!was_choice || is_explained) {
-    key.help += fmt::format(". This recipe rejects {}", setting);
+    key.help += fmt::format(". {} rejects {}", recipe, setting);
   }
 }
 
-KeyTable without_settings(const KeyTable& keys, std::span<const std::string_view> settings) {
+KeyTable without_settings(const KeyTable& keys, const RecipeGuide& guide) {
+  const std::vector<std::string_view>& settings = guide.rejected;
   KeyTable kept;
   for (const Key& key : keys.keys()) {
     if (std::ranges::any_of(settings, [&key](std::string_view setting) { return covers_key(setting, key.full_name()); })) {
@@ -40,7 +41,7 @@ KeyTable without_settings(const KeyTable& keys, std::span<const std::string_view
     Key& copy = kept.require_key(key.section, key.name, "");
     copy = key;
     for (const std::string_view setting : settings) {
-      exclude_value(copy, setting);
+      exclude_value(copy, setting, guide.name);
     }
   }
   return kept;
@@ -63,7 +64,7 @@ KeyTable applicable_keys(KeyTable& keys, std::span<const FeatureRule> own_rules)
       guide.rejected.push_back(features.name(feature));
     }
   }
-  return without_settings(keys, guide.rejected);
+  return without_settings(keys, guide);
 }
 
 FeatureRules rules_of_recipes(std::span<const std::string_view> names, FeatureRules rules) {
