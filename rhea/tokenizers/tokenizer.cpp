@@ -160,6 +160,9 @@ bool Tokenizer::is_special(std::int32_t id) const {
   const AddedToken* added = pipeline_->added_token(id);
   return added != nullptr && added->special;
 }
+bool Tokenizer::is_added(std::int32_t id) const {
+  return pipeline_->added_token(id) != nullptr;
+}
 std::optional<std::int32_t> Tokenizer::unknown_id() const {
   const std::int32_t id = pipeline_->model->unknown_id();
   return id >= 0 ? std::optional(id) : std::nullopt;

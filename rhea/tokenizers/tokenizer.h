@@ -63,7 +63,8 @@ class Tokenizer {
   bool adds_bos() const;                   // whether texts begin with BOS: if there is one, unless add_bos_token says otherwise
   bool published_adds_bos() const;         // whether they do in transformers: by add_bos_token, else by the post_processor
   bool is_special(std::int32_t id) const;  // decode() can leave it out
-  std::optional<std::int32_t> unknown_id() const;                   // for text that no other token stands for
+  [[nodiscard]] bool is_added(std::int32_t id) const;  // it is matched before the text is split, as all special tokens are
+  std::optional<std::int32_t> unknown_id() const;      // for text that no other token stands for
   std::optional<std::int32_t> id_of(std::string_view token) const;  // the token as the file spells it: "Ġthe"
   std::string_view token(std::int32_t id) const;                    // empty for an id that no token has
   const std::string& file() const;                                  // that it was loaded from

@@ -83,12 +83,32 @@ void add_regexes(const JsonView& stage, std::vector<std::string_view>& regexes) 
   }
 }
 
-std::string_view splitter_name(const JsonView& top) {
+// Tells whether the merges make each token out of its own text. Looking a word up first then gives the same ids.
+bool merges_reach_all_tokens(const JsonView& top, const Tokenizer& tokenizer) {
+  const auto model = read_bpe(top["model"], /*takes_bytes=*/false);
+  WordCache cache;
+  std::vector<std::int32_t> ids;
+  for (std::int32_t id = 0; id < tokenizer.vocab_size(); ++id) {
+    if (!tokenizer.is_added(id) && !tokenizer.token(id).empty()) {
+      ids.clear();
+      model->encode(tokenizer.token(id), ids, cache);
+      if (ids != std::vector{id}) {
+        return false;
+      }
+    }
+  }
+  return true;
+}
+
+std::string_view splitter_name(const JsonView& top, const Tokenizer& tokenizer) {
   std::vector<std::string_view> regexes;
   add_regexes(top["pre_tokenizer"], regexes);
   const bool ignores_merges = top["model"].boolean("ignore_merges", false);
-  const auto found = std::ranges::find_if(
+  auto found = std::ranges::find_if(
       splitters(), [&](const Splitter& each) { return each.regexes == regexes && each.ignores_merges == ignores_merges; });
+  if (found == splitters().end() && !ignores_merges && merges_reach_all_tokens(top, tokenizer)) {
+    found = std::ranges::find(splitters(), regexes, &Splitter::regexes);
+  }
   if (found == splitters().end()) {
     top["pre_tokenizer"].refuse("llama.cpp does not know this way of splitting text, so the tokenizer cannot be written as GGUF");
   }
@@ -203,9 +223,9 @@ void add_merges(const JsonView& top, GgufWriter& writer) {
   writer.add("tokenizer.ggml.merges", std::vector<std::string_view>(merges.begin(), merges.end()));
 }
 
-void add_byte_level(const JsonView& top, GgufWriter& writer) {
+void add_byte_level(const JsonView& top, const Tokenizer& tokenizer, GgufWriter& writer) {
   writer.add("tokenizer.ggml.model", "gpt2");
-  writer.add("tokenizer.ggml.pre", splitter_name(top));
+  writer.add("tokenizer.ggml.pre", splitter_name(top, tokenizer));
   add_merges(top, writer);
   if (top.has("normalizer")) {
     const bool composes = top["normalizer"]["type"].string() == "NFC";
@@ -290,7 +310,7 @@ void add_tokenizer(GgufWriter& writer, const fs::path& path, std::int64_t vocab_
   const bool is_sentencepiece = top["model"].boolean("byte_fallback", false);
   const WrittenVocabulary vocabulary = read_vocabulary(top, *tokenizer, vocab_size, is_sentencepiece);
   is_sentencepiece ? add_sentencepiece(top, vocabulary, adds_space_prefix(top, starts_with_special_token), is_gemma4, writer)
-                   : add_byte_level(top, writer);
+                   : add_byte_level(top, *tokenizer, writer);
   writer.add("tokenizer.ggml.tokens", std::vector<std::string_view>(vocabulary.tokens.begin(), vocabulary.tokens.end()));
   writer.add("tokenizer.ggml.token_type", vocabulary.types);
   // For Gemma 4, llama.cpp adds BOS whatever the file says, and Ollama's built-in prompt has one already.

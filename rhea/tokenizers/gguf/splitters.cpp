@@ -15,6 +15,9 @@ constexpr std::string_view kTekkenPattern = R"([^\r\n\p{L}\p{N}]?[\p{Lu}\p{Lt}\p
 constexpr std::string_view kQwen35Pattern = R"((?i:'s|'t|'re|'ve|'m|'ll|'d)|[^\r\n\p{L}\p{N}]?[\p{L}\p{M}]+|\p{N}|)"
                                             R"( ?[^\s\p{L}\p{M}\p{N}]+[\r\n]*|\s*[\r\n]+|\s+(?!\S)|\s+)";
 
+constexpr std::string_view kMiniCpm5Pattern = R"((?i:'s|'t|'re|'ve|'m|'ll|'d)|[^\r\n\p{L}\p{N}]?\p{L}+|\p{N}+|)"
+                                              R"( ?[^\s\p{L}\p{N}]+[\r\n]*|\s*[\r\n]+|\s+(?!\S)|\s+)";
+
 }  // namespace
 
 const std::vector<Splitter>& splitters() {
@@ -32,6 +35,7 @@ const std::vector<Splitter>& splitters() {
       {.names = {"deepseek-r1-qwen", "stablelm2", "megrez"}, .regexes = {kQwenPattern}},
       {.names = {"tekken", "pixtral"}, .regexes = {kTekkenPattern}, .ignores_merges = true, .adds_bos = true},
       {.names = {"gpt-4o", "kanana2"}, .regexes = {kO200kPattern}},
+      {.names = {"minicpm5"}, .regexes = {R"(\p{N}{1,3})", kMiniCpm5Pattern}, .ignores_merges = true},
       // What llama.cpp does with files that were made before they named their splitter.
       {.names = {"default", ""}, .regexes = {R"([\p{P}\$\+<=>\^~\|]+)", kGpt2Pattern, R"(\p{N}+)", "[0-9][0-9][0-9]"}},
   };
