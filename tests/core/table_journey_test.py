@@ -193,6 +193,9 @@ def test_the_surest_mistakes_come_first_and_notes_on_them_are_kept(tmp_path):
     order = sorted([2, 4, 5], key=lambda number: -outputs[number]["confidence"])
     found = [(int(row["rhea_row"]), row["row"], row["team"], row["predicted_team"]) for row in read_csv(sheet)]
     assert found == [(number, "'=1", "pay", "post") for number in order]
+    columns = ["dataset.inputs=subject,rhea_row", "dataset.outputs=row", "validation.enable=false"]
+    shown = rhea("data", "inspect", "model.path=base", f"dataset.path={sheet}", *columns).stdout
+    assert "=1" in shown and "'=1" not in shown
     sheet.write_text("my notes")
     os.utime(tmp_path / "out/results.json", (0, 0))  # file times are coarse
     rhea(*command)

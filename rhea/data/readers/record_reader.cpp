@@ -17,7 +17,9 @@ std::unique_ptr<RecordReader> open_sheet(const SourceFile& file, const std::stri
   if (file.kind == SourceKind::kXlsx) {
     return open_xlsx(file.path.string(), file.sheet, version, options);
   }
-  return open_stored_records(file, open_plain_stream(file.path), options);
+  TableOptions of_version = options;
+  of_version.unguards_mistakes = version > ReaderVersion::kVersion3;
+  return open_stored_records(file, open_plain_stream(file.path), of_version);
 }
 
 bool has_split_column(const SourceFile& file, ReaderVersion version, const TableOptions& options) {

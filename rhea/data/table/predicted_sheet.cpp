@@ -48,8 +48,8 @@ std::vector<std::string> labelled_columns(const JsonView& record, const std::vec
 std::vector<std::string> labelled_cells(const JsonView& record, std::span<const std::string> columns) {
   std::vector<std::string> cells = table_cells(record, columns);
   for (std::string& cell : cells) {
-    if (cell.starts_with('\'') && is_predicted_row(record) && without_formula(cell.substr(1)) == cell) {
-      cell.erase(0, 1);
+    if (cell.starts_with('\'') && is_predicted_row(record)) {
+      cell = with_formula(cell);
     }
   }
   return cells;

@@ -22,4 +22,8 @@ std::string without_formula(const std::string& text) {
   return is_formula && !is_number ? "'" + text : text;
 }
 
+std::string with_formula(const std::string& cell) {
+  return cell.starts_with('\'') && without_formula(cell.substr(1)) == cell ? cell.substr(1) : cell;
+}
+
 }  // namespace rhea

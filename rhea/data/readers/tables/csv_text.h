@@ -10,5 +10,7 @@ std::string csv_cell(std::string_view text, char separator = ',');
 
 // Puts an apostrophe before a response that a spreadsheet would run as a formula.
 std::string without_formula(const std::string& text);
+// Takes such an apostrophe away again.
+std::string with_formula(const std::string& cell);
 
 }  // namespace rhea

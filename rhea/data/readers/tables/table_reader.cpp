@@ -4,6 +4,7 @@
 #include "rhea/core/text.h"
 #include "rhea/data/readers/field_advice.h"
 #include "rhea/data/readers/field_names.h"
+#include "rhea/data/readers/tables/csv_text.h"
 
 #include <algorithm>
 #include <deque>
@@ -80,6 +81,15 @@ bool resembles_sentence(std::string_view cell) {
   return std::ranges::count(cell, ' ') > 1 || cell.ends_with('?') || cell.ends_with('.') || cell.ends_with('!');
 }
 
+// The file's own columns get the prefix rhea_ where the table has such names too.
+bool is_header_of_mistakes(const std::vector<std::string>& names) {
+  const auto has = [&names](const std::string& own) {
+    return std::ranges::count(names, own) + std::ranges::count(names, "rhea_" + own) > 0;
+  };
+  const auto is_prediction = [](const std::string& name) { return name.starts_with("predicted_"); };
+  return has("file") && has("row") && has("confidence") && std::ranges::any_of(names, is_prediction) && !has("prediction_note");
+}
+
 class TableReader : public RecordReader {
  public:
   TableReader(const std::string& path, std::unique_ptr<TableRows> rows, const TableOptions& options)
@@ -104,6 +114,7 @@ class TableReader : public RecordReader {
       report(i < above ? RowRole::kTitle : RowRole::kHeader);
     }
     adopt_header(options.names);
+    unguards_cells_ = options.unguards_mistakes && is_header_of_mistakes(header_);
     if (names_.size() == 1 && resembles_sentence(names_.front())) {
       warnings_.push_back(fmt::format(
           "{}: this row is read as the column's name. If it is data, add a header row above it, such as prompt or text",
@@ -208,7 +219,7 @@ class TableReader : public RecordReader {
         json += json.empty() ? '{' : ',';
         append_json_string(is_named ? names_[i] : fmt::format("column {}", i + 1), json);
         json += ':';
-        append_json_string(row_.cells[i], json);
+        append_json_string(unguards_cells_ ? with_formula(row_.cells[i]) : row_.cells[i], json);
       }
     }
     json += '}';
@@ -220,6 +231,7 @@ class TableReader : public RecordReader {
   TableRow row_;
   std::vector<std::string> header_, names_, warnings_;
   bool has_repeated_header_ = false;
+  bool unguards_cells_ = false;
 };
 
 }  // namespace

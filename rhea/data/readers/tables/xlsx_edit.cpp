@@ -48,10 +48,8 @@ std::string cell_text_xml(const std::string& text) {
 struct QuoteEscaper : pugi::xml_tree_walker {
   bool for_each(pugi::xml_node& node) override {
     for (pugi::xml_attribute attribute : node.attributes()) {
-      std::string escaped;
-      for (const char c : std::string_view(attribute.value())) {
-        escaped += c == '"' ? std::string_view("&quot;") : std::string_view(&c, 1);
-      }
+      std::string escaped = attribute.value();
+      replace_all(escaped, "\"", "&quot;");
       if (escaped != attribute.value()) {
         attribute.set_value(escaped.c_str());
       }
