@@ -166,6 +166,15 @@ def test_no_length_limit_truncates_nothing():
     assert "overlong" not in config["dataset"] and "seq_len" not in config["training"]
 
 
+def test_only_the_mapped_columns_and_all_rows_are_read():
+    others = dict.fromkeys(["context", "input", "system", "system_prompt", "history"], "UNMAPPED")
+    rows = [{"q": f"Say {i}.", "a": str(i), "split": ["train", "test"][i % 2]} | others for i in range(40)]
+    pathlib.Path("rows.jsonl").write_text("".join(json.dumps(row) + "\n" for row in rows))
+    translate(dataset=dataset("instruct", column_map={"input": "q", "output": "a"}))
+    shown = program.rhea("data", "inspect", "mine.toml", "--rows", "99").stdout
+    assert "UNMAPPED" not in shown and all(f"Say {i}." in shown for i in range(40))
+
+
 def test_earlier_keys_of_torchtitan():
     earlier = TITAN.replace("steps = 2 }\noptimizer", "steps = 2, tensor_parallel_degree = 8 }\noptimizer")
     pathlib.Path("theirs.toml").write_text(earlier.replace("converters", 'norm_type = "layernorm", converters'))

@@ -88,6 +88,14 @@ std::vector<std::string> take_tune_columns(Translation& t, const std::string& se
     columns["messages"] = t.take(section + ".conversation_column");
   }
   t.skip(section + ".conversation_style");  // detected
+  if (builder.format == "chat") {           // torchtune reads no other column
+    for (const char* field : {"system", "history", "tools"}) {
+      columns.try_emplace(field, "");
+    }
+    if (!builder.is_alpaca) {
+      columns.try_emplace("input", "");
+    }
+  }
   std::vector<std::string> pairs;
   for (const auto& [field, column] : columns) {
     pairs.push_back(fmt::format("{}={}", field, column));
@@ -201,7 +209,7 @@ void translate_torchtune_data(Translation& t) {
   t.skip("tokenizer.path tokenizer.merges_file tokenizer.merges_path tokenizer.vocab_path");  // the model has its own
   const TuneDataset dataset = take_tune_datasets(t, "dataset", has_chat_template);
   t.set_value("dataset.path", dataset.paths);
-  t.set("dataset.split", dataset.split);
+  t.set_value("dataset.split", dataset.split);  // given as empty, it keeps a column "split" from choosing rows
   for (const auto& [key, value] : dataset.settings) {
     t.set_value(key, value);
   }

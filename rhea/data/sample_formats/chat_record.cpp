@@ -27,7 +27,7 @@ constexpr auto kTotalRowNames = std::to_array<std::string_view>({"total", "total
 
 // Returns the record's spelling of a field, or a path into it as it is; empty if it has neither.
 std::string_view own_path(const JsonView& record, std::string_view path) {
-  if (const auto field = match_field(record, path)) {
+  if (const auto field = path.empty() ? std::nullopt : match_field(record, path)) {
     return *field;
   }
   return path.find_first_of(".[") != std::string_view::npos && find_field(record, path) ? path : "";
@@ -255,8 +255,7 @@ void check_meaning(const JsonView& record, const ChatSchema& schema, const Colum
     if (is_one_of_fields(name, kPreferenceLabelNames) && preference_label(record) == false) {
       chat.warnings.insert(
           fmt::format("{0:?} is false, so these look like unpaired preferences (KTO) and the response is marked as bad, but it "
-                      "is trained on. "
-                      "To leave out such records, add dataset.weight_column={0}",
+                      "is trained on. To leave out such records, add dataset.weight_column={0}",
                       name));
     }
   }
@@ -401,12 +400,17 @@ std::optional<ChatSchema> ChatRecordReader::find_schema(const JsonView& record) 
     schema.input = {};
     return schema;  // the request is the whole prompt
   }
-  claim_field(record, schema, schema.input, kInputNames);
+  if (!columns_.column_of("input").empty()) {
+    claim_field(record, schema, schema.input, kInputNames);
+  }
   if (columns_.column_of("history") != "history" || !has_prose_history(record)) {
     claim(schema.history, {columns_.column_of("history")});
   }
-  claim_field(record, schema, schema.system, std::span(kSystemNames).subspan(1));
-  if (reads_logs(schema) && schema.prompt == "input") {
+  const bool seeks_system = !columns_.column_of("system").empty();
+  if (seeks_system) {
+    claim_field(record, schema, schema.system, std::span(kSystemNames).subspan(1));
+  }
+  if (seeks_system && reads_logs(schema) && schema.prompt == "input") {
     claim(schema.system, {"instructions"});  // OpenAI's Responses API
   }
   if (field_at(record, schema.prompt).is_array() && !is_list_prompt(record, schema.prompt)) {

@@ -25,6 +25,11 @@ std::string map_entry(std::string_view name, std::string_view column) {
   return quoted_list_entry(fmt::format("{}={}", name, column));
 }
 
+// The entry "NAME=" keeps Rhea from looking for such a field.
+bool is_optional_field(std::string_view name) {
+  return name == "input" || name == "system" || name == "history" || name == "tools";
+}
+
 }  // namespace
 
 std::string shell_setting(std::string_view key, std::string_view value) {
@@ -41,6 +46,7 @@ std::vector<std::string> mapped_columns(const std::vector<std::string>& column_m
   for (std::string& entry : columns) {
     entry.erase(0, entry.find('=') + 1);
   }
+  std::erase(columns, "");
   return columns;
 }
 
@@ -54,7 +60,8 @@ ColumnMap::ColumnMap(const std::vector<std::string>& entries, std::span<const st
     : known_(known.begin(), known.end()) {
   for (const std::string& entry : entries) {
     const std::size_t equals = entry.find('=');
-    if (equals == std::string::npos || equals == 0 || equals + 1 == entry.size()) {
+    if (equals == std::string::npos || equals == 0 ||
+        (equals + 1 == entry.size() && !is_optional_field(entry.substr(0, equals)))) {
       fail_usage("dataset.column_map: \"{}\": expected name=column, as in output=answer", entry);
     }
     const std::string name = entry.substr(0, equals);

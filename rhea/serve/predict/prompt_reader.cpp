@@ -134,7 +134,7 @@ bool holds_chats_instead(const PredictConfig& config, const std::vector<std::str
 // The input is a part of the user message, which the model has never seen without it.
 void check_trained_input(const TrainedTask& task, const MapEntries& map, const ChatSchema& schema, const JsonView& header) {
   const auto input = std::ranges::find(map, "input", mapped_name);
-  if (input == map.end() || schema.prompt.empty() || find_field(header, mapped_column(*input))) {
+  if (input == map.end() || mapped_column(*input).empty() || schema.prompt.empty() || find_field(header, mapped_column(*input))) {
     return;
   }
   if (!task.checks_columns() || header.names() == std::vector<std::string_view>{"prompt"}) {
