@@ -107,7 +107,7 @@ Value split_parts(Value message, std::vector<Value>& results) {
       reasoning += *text.string();
     } else if (text.is_string() && (type.empty() || type.ends_with("text") || type == "refusal")) {
       texts.push_back(make_text_part(*text.string()));
-    } else {
+    } else if (type != "redacted_thinking") {  // Anthropic's encrypted reasoning
       jinja::refuse("a content part of type {:?} has no text; only text is supported", type);
     }
   }

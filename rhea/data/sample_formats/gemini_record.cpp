@@ -23,6 +23,17 @@ jinja::Value gemini_content_part(const JsonView& written, bool reads_part_types)
   return with_field(part, "type", is_thought ? "thinking" : "text");
 }
 
+// Returns the message without its parts. Its other keys may keep it out of the loss, or are named as unknown.
+jinja::Value with_other_keys(const JsonView& message) {
+  jinja::Value own = make_message(message.string("role", "user"), "");
+  for (const auto& [name, value] : message.fields()) {
+    if (name != "role" && name != "parts") {
+      own = with_field(own, name, to_jinja(value));
+    }
+  }
+  return own;
+}
+
 }  // namespace
 
 bool is_gemini_message(const JsonView& message) {
@@ -51,7 +62,7 @@ std::vector<jinja::Value> read_gemini_message(const JsonView& message, bool read
     return messages;
   }
   try {
-    const jinja::Value own = make_message(message.string("role", "user"), "");
+    const jinja::Value own = reads_part_types ? with_other_keys(message) : make_message(message.string("role", "user"), "");
     const auto normalized = normalize_message(with_field(own, "content", jinja::Value::list(std::move(parts))));
     messages.push_back(with_field(normalized.back(), "content", content_text(normalized.back())));
   } catch (const jinja::Problem& problem) {

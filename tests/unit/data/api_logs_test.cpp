@@ -66,6 +66,13 @@ TEST_F(ApiLogs, EveryApiGivesTheSameTokensAndMask) {
   EXPECT_THAT_SAYS(text_, "Count.\n</think>\n\nWait.\n<tool_call>\n{\"name\": \"stock\", \"arguments\": {\"item\": \"绳\"}}");
 }
 
+TEST_F(ApiLogs, AFlagKeepsAMessageOfGeminiOutOfTheLoss) {
+  use_template("qwen3");
+  expect_same(with_reply(R"("weight":0)"),
+              {R"({"contents":[{"role":"user","parts":["Hi"]},{"role":"model","parts":["Go away."],"loss":false},)"
+               R"({"role":"user","parts":["Pardon?"]},{"role":"model","parts":["Yes."]}]})"});
+}
+
 TEST_F(ApiLogs, JsonThatOnlyResemblesALogStaysText) {
   for (const std::string json :
        {R"({"role": "admin", "content": "x"})", R"({"choices": ["a", "b"]})", R"({"status": "incomplete"})"}) {
