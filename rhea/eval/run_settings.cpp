@@ -146,6 +146,7 @@ std::optional<EvalConfig> config_of_run(const std::string& run, const Descriptio
   DatasetSpec spec = spec_of(trained.dataset);  // which holds if this is its data
   spec.table = trained_table(trained.dataset);  // an export has it only there, and chats are scored in its form
   spec.passage_bytes = 0;                       // all models are scored on the same documents
+  spec.chat_tokens = 0;
   set_spec(config.dataset, std::move(spec));
   adopt_run_settings(run, task_of_data(trained.dataset, config.dataset), config);
   if (!has_task_templates(config)) {

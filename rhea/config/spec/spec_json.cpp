@@ -42,6 +42,7 @@ void visit_members(DatasetSpec& data, const auto& visit) {
   visit("rare_labels", data.rare_labels);
   visit("leaked_records", data.leaked_records);
   visit("passage_bytes", data.passage_bytes);
+  visit("chat_tokens", data.chat_tokens);
   visit("budget_milliseconds", data.budget_milliseconds);
   visit("table", data.table);
 }

@@ -14,13 +14,15 @@ namespace {
 
 class ChatFormat : public SampleFormat {
  public:
-  ChatFormat(const FormatOptions& options, ChatRenderer renderer, ReaderVersion version, const ChatLines& lines)
+  ChatFormat(const FormatOptions& options, ChatRenderer renderer, ReaderVersion version, const ChatLines& lines,
+             const ChatLimit& limit)
       : SampleFormat(fmt::format("{}, columns {}, {}", options.name == "prompt" ? "prompts and references" : "chat",
-                                 fmt::join(options.column_map, " "), renderer.describe() + lines.describe())),
+                                 fmt::join(options.column_map, " "), renderer.describe() + lines.describe() + limit.describe())),
         columns_(mapped_columns(options.column_map)),
         reader_(options.column_map, /*reads_prompts=*/options.name == "prompt", version),
         renderer_(std::move(renderer)),
         lines_(lines),
+        limit_(limit),
         checks_prompts_(reader_.reads_prompts() && version > ReaderVersion::kVersion3) {}
 
   void add_samples(const JsonView& row, std::vector<Sample>& samples) const override {
@@ -33,7 +35,10 @@ class ChatFormat : public SampleFormat {
       reject_rendered_prompt(row);
     }
     lines_.rewrite_reference(chat.messages);
-    samples.push_back(renderer_.render(std::move(chat.messages), chat.tools, row.file()));
+    const auto render = [&](std::vector<jinja::Value> messages) {
+      return renderer_.render(std::move(messages), chat.tools, row.file());
+    };
+    samples.push_back(render_within(limit_, chat.messages, render));
     if (reader_.reads_prompts()) {  // nothing is trained on a reference answer
       std::erase_if(samples.back().warnings, [](const std::string& warning) {
         return warning.starts_with("a response is empty") || warning.starts_with("the response ");
@@ -72,14 +77,15 @@ class ChatFormat : public SampleFormat {
   ChatRecordReader reader_;
   ChatRenderer renderer_;
   ChatLines lines_;
+  ChatLimit limit_;
   bool checks_prompts_;
 };
 
 }  // namespace
 
 std::shared_ptr<const SampleFormat> build_chat_format(const FormatOptions& options, ChatRenderer renderer, ReaderVersion version,
-                                                      const ChatLines& lines) {
-  return std::make_shared<ChatFormat>(options, std::move(renderer), version, lines);
+                                                      const ChatLines& lines, const ChatLimit& limit) {
+  return std::make_shared<ChatFormat>(options, std::move(renderer), version, lines, limit);
 }
 
 }  // namespace rhea

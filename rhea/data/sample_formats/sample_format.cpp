@@ -9,7 +9,7 @@ namespace rhea {
 
 std::shared_ptr<const SampleFormat> build_sample_format(const FormatOptions& options, const Tokenizer& tokenizer,
                                                         const std::filesystem::path& tokenizer_path, ReaderVersion version,
-                                                        const ChatLines& lines) {
+                                                        const ChatLines& lines, const ChatLimit& limit) {
   if (options.name == "text") {
     return nullptr;
   }
@@ -25,7 +25,7 @@ std::shared_ptr<const SampleFormat> build_sample_format(const FormatOptions& opt
     return std::make_shared<TableFormat>(table, table, std::move(renderer));
   }
   if (options.name == "chat" || options.name == "prompt") {
-    return build_chat_format(options, std::move(renderer), version, lines);
+    return build_chat_format(options, std::move(renderer), version, lines, options.name == "chat" ? limit : ChatLimit());
   }
   if (options.name == "preference" || options.name == "preference_v1") {
     return build_preference_format(options, std::move(renderer), version, lines);

@@ -5,6 +5,7 @@
 #include "rhea/config/run_config.h"
 #include "rhea/config/spec/earlier_runs.h"
 #include "rhea/core/log.h"
+#include "rhea/data/resolved_dataset.h"
 #include "rhea/data/survey.h"
 #include "rhea/distributed/launched_ranks.h"
 #include "rhea/finetune/plan/length_facts.h"
@@ -102,6 +103,16 @@ void resolve_new_finetune(FinetuneConfig& config, const KeyTable& keys, const Ea
   }
 }
 
+bool shortens_chats(const DatasetConfig& dataset) {
+  return dataset.overlong == "auto" && dataset.packing != "concat" && reader_version(dataset) > ReaderVersion::kVersion3;
+}
+
+void limit_chats(DatasetConfig& dataset, std::int64_t tokens) {
+  DatasetSpec spec = spec_of(dataset);
+  spec.chat_tokens = tokens;
+  set_spec(dataset, std::move(spec));
+}
+
 void resolve_finetune(FinetuneConfig& config, const KeyTable& keys, const RunPlace* place) {
   if (takes_rate_from_model(config)) {
     provide_model_facts(config);
@@ -115,7 +126,14 @@ void resolve_finetune(FinetuneConfig& config, const KeyTable& keys, const RunPla
   } else {
     resolve_new_finetune(config, keys, earlier);
   }
+  const bool keeps_tokens = earlier.position && std::ranges::count(config.checkpoint.exclude_from_loading, "data") == 0;
+  if (!keeps_tokens) {
+    limit_chats(config.dataset, 0);  // their whole lengths choose training.seq_len
+  }
   resolve_sequence_length(config, keys, earlier, length_facts(config, place));
+  if (!keeps_tokens && shortens_chats(config.dataset)) {
+    limit_chats(config.dataset, config.training.seq_len + 1);  // the last token is only a label
+  }
 }
 
 void resolve_pretraining(PretrainConfig& config, const KeyTable& keys, const RunPlace* place) {

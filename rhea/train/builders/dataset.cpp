@@ -44,6 +44,10 @@ FramingOptions framing(const DatasetConfig& dataset, const Tokenizer& tokenizer)
   return {.add_bos = dataset.add_bos == "auto" ? tokenizer.adds_bos() : dataset.add_bos == "true", .add_eos = dataset.add_eos};
 }
 
+ChatLimit chat_limit(const DatasetConfig& dataset, const Tokenizer& tokenizer) {
+  return {.tokenizer = &tokenizer, .tokens = spec_of(dataset).chat_tokens};
+}
+
 // All paths together, or each on its own where they have weights.
 Corpora open_corpora(const DatasetConfig& dataset,
                      const std::function<Corpora::value_type(const std::vector<std::string>&)>& open) {
@@ -96,10 +100,12 @@ Dataset build_mixed_dataset(const DatasetConfig& config, const DatasetConfig& ch
   DatasetConfig texts = config;
   texts.format = "text";
   FormatOptions options = format_options(chats, tokenizer);
-  const auto format = build_sample_format(options, tokenizer, tokenizer.file(), reader_version(config));
+  const auto build = [&] {
+    return build_sample_format(options, tokenizer, tokenizer.file(), reader_version(config), {}, chat_limit(config, tokenizer));
+  };
+  const auto format = build();
   options.column_map.clear();
-  const auto unmapped =
-      mixed.unmapped.empty() ? nullptr : build_sample_format(options, tokenizer, tokenizer.file(), reader_version(config));
+  const auto unmapped = mixed.unmapped.empty() ? nullptr : build();
   const auto open = [&](const std::vector<std::string>& paths) {
     std::vector<SourceOptions> parts;
     for (const std::string& path : paths) {
@@ -181,7 +187,8 @@ std::shared_ptr<const SampleFormat> build_format(const DatasetConfig& dataset, c
     return std::make_shared<TableFormat>(table, with_file_columns(table, dataset),
                                          build_chat_renderer(options, tokenizer, tokenizer.file()));
   }
-  return build_sample_format(options, tokenizer, tokenizer.file(), reader_version(dataset), {.table = table_of_lines(dataset)});
+  return build_sample_format(options, tokenizer, tokenizer.file(), reader_version(dataset), {.table = table_of_lines(dataset)},
+                             chat_limit(dataset, tokenizer));
 }
 
 // Whose documents will be framed.

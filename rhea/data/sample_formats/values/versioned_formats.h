@@ -3,15 +3,16 @@
 
 #include "rhea/data/files/reader_version.h"
 #include "rhea/data/sample_formats/sample_format.h"
+#include "rhea/data/sample_formats/values/long_chats.h"
 #include "rhea/data/table/chat_lines.h"
 
 namespace rhea {
 
 std::shared_ptr<const SampleFormat> build_sample_format(const FormatOptions& options, const Tokenizer& tokenizer,
                                                         const std::filesystem::path& tokenizer_path, ReaderVersion version,
-                                                        const ChatLines& lines = {});
+                                                        const ChatLines& lines = {}, const ChatLimit& limit = {});
 std::shared_ptr<const SampleFormat> build_chat_format(const FormatOptions& options, ChatRenderer renderer, ReaderVersion version,
-                                                      const ChatLines& lines = {});
+                                                      const ChatLines& lines = {}, const ChatLimit& limit = {});
 std::shared_ptr<const SampleFormat> build_preference_format(const FormatOptions& options, ChatRenderer renderer,
                                                             ReaderVersion version, const ChatLines& lines = {});
 
