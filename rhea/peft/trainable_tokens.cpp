@@ -17,6 +17,12 @@ at::Tensor id_tensor(std::span<const std::int32_t> ids) {
   return at::tensor(std::vector<std::int64_t>(ids.begin(), ids.end()), at::kLong);
 }
 
+constexpr std::int64_t kRowsPerChunk = 4096;
+
+at::Tensor chunk_of_rows(const ops::Weight& matrix, std::int64_t first) {
+  return matrix.unpacked_rows(at::arange(first, std::min(first + kRowsPerChunk, matrix.rows()), at::kLong), at::kFloat);
+}
+
 at::Tensor unit_rows(const at::Tensor& rows) {
   return rows / rows.norm(2, 1, /*keepdim=*/true).clamp_min(1e-30);
 }
@@ -33,20 +39,29 @@ std::vector<Parameter*> token_matrices(Model& model) {
   return matrices;
 }
 
+at::Tensor mean_row(const ops::Weight& matrix) {
+  at::Tensor sum = at::zeros({1, matrix.columns()}, at::kDouble);
+  for (std::int64_t first = 0; first < matrix.rows(); first += kRowsPerChunk) {
+    sum += chunk_of_rows(matrix, first).sum(0, /*keepdim=*/true, at::kDouble);
+  }
+  return (sum / static_cast<double>(matrix.rows())).to(at::kFloat);
+}
+
 std::vector<std::int32_t> untrained_tokens(const ops::Weight& matrix, std::span<const std::int32_t> candidates) {
   // The chat tokens of SmolLM2-135M have a cosine of 0.9998 with their nearest row; those of its instruct model have 0.993.
   constexpr double kParallelCosine = 0.999, kZeroFraction = 0.01;
-  constexpr std::int64_t kChunk = 4096;
   if (candidates.empty()) {
     return {};
   }
   const at::Tensor directions = unit_rows(matrix.unpacked_rows(id_tensor(candidates), at::kFloat));
-  at::Tensor parallel = at::zeros({directions.size(0)}, at::kLong);  // counts the row itself too
+  const auto count_parallel = [&](const at::Tensor& rows) {
+    return unit_rows(rows).mm(directions.t()).gt(kParallelCosine).sum(0);
+  };
+  at::Tensor parallel = count_parallel(mean_row(matrix));  // the loop counts the row itself too
   std::vector<at::Tensor> chunk_norms;
-  for (std::int64_t first = 0; first < matrix.rows(); first += kChunk) {
-    const at::Tensor rows =
-        matrix.unpacked_rows(at::arange(first, std::min(first + kChunk, matrix.rows()), at::kLong), at::kFloat);
-    parallel += unit_rows(rows).mm(directions.t()).gt(kParallelCosine).sum(0);
+  for (std::int64_t first = 0; first < matrix.rows(); first += kRowsPerChunk) {
+    const at::Tensor rows = chunk_of_rows(matrix, first);
+    parallel += count_parallel(rows);
     chunk_norms.push_back(rows.norm(2, 1));
   }
   const at::Tensor norms = at::cat(chunk_norms);

@@ -13,8 +13,11 @@ namespace rhea {
 // Returns the embedding matrix and, unless the two are tied, the head.
 std::vector<Parameter*> token_matrices(Model& model);
 
-// Returns the candidates whose row in `matrix` looks untrained: nearly zero, or nearly parallel to another row. Tokens that never
-// occur all receive the same gradient, so their rows end up alike.
+// Returns [1, columns] in fp32. It is summed in fp64, so that every machine gets the same bits.
+at::Tensor mean_row(const ops::Weight& matrix);
+
+// Returns the candidates whose row in `matrix` looks untrained: nearly zero, or nearly parallel to another row or to the mean.
+// Tokens that never occur all receive the same gradient, so their rows end up alike, and added ones begin as the mean.
 std::vector<std::int32_t> untrained_tokens(const ops::Weight& matrix, std::span<const std::int32_t> candidates);
 
 // Adds the parameter "<matrix>.token_rows", initialized with the frozen rows. `ids` must be distinct and within the matrix.

@@ -19,6 +19,7 @@
 #include "rhea/pretrained/recorded_prompt.h"
 #include "rhea/pretrained/result_step.h"
 #include "rhea/pretrained/run_checkpoint.h"
+#include "rhea/pretrained/vocabulary/grow_vocabulary.h"
 
 namespace rhea {
 namespace {
@@ -90,6 +91,29 @@ Pretrained open_unfinished_run(const fs::path& run, const fs::path& newest, Save
   return open_finetune_checkpoint(weights, runs);
 }
 
+Pretrained open_stored_base(const fs::path& checkpoint, const std::optional<Provenance>& provenance, const std::string& name) {
+  const fs::path path = name;
+  // The copy of a starting adapter moves with the run.
+  const fs::path copy = fs::weakly_canonical(checkpoint / ".." / ".." / kBaseAdapterName);
+  if (provenance && fs::path(provenance->pinned_base).filename() == kBaseAdapterName && fs::exists(copy) &&
+      fs::weakly_canonical(path) == provenance->base) {
+    return open_pretrained(copy.string());
+  }
+  if (path.is_absolute() && !fs::exists(path)) {
+    fail_usage("{} needs its base model {}, which is not there. If it has moved: rhea resume RUN model.path=NEW_PATH",
+               checkpoint.string(), name);
+  }
+  if (std::error_code ignored; fs::equivalent(path, checkpoint / ".." / "..", ignored)) {
+    fail_usage("{}: its base model {} has been replaced by this run itself", checkpoint.string(), name);
+  }
+  if (provenance) {
+    return open_pretrained(base_to_open(*provenance, fs::exists(path) ? fs::canonical(path).string() : name));
+  }
+  // Releases without rhea.json took a full fine-tune's model/, not its master weights.
+  const bool is_full_run = fs::exists(path / kResultName) && !fs::exists(path / kAdapterName);
+  return open_pretrained(is_full_run ? (path / kModelName).string() : name);
+}
+
 }  // namespace
 
 void warn_of_prompt_template(const DatasetConfig& config) {
@@ -119,27 +143,10 @@ bool holds_finetune(const fs::path& folder, SavedRuns& runs) {
 }
 
 Pretrained open_starting_model(const fs::path& checkpoint, const std::string& name) {
-  const fs::path path = name;
-  // The copy of a starting adapter moves with the run.
   const auto provenance = read_provenance(checkpoint);
-  const fs::path copy = fs::weakly_canonical(checkpoint / ".." / ".." / kBaseAdapterName);
-  if (provenance && fs::path(provenance->pinned_base).filename() == kBaseAdapterName && fs::exists(copy) &&
-      fs::weakly_canonical(path) == provenance->base) {
-    return open_pretrained(copy.string());
-  }
-  if (path.is_absolute() && !fs::exists(path)) {
-    fail_usage("{} needs its base model {}, which is not there. If it has moved: rhea resume RUN model.path=NEW_PATH",
-               checkpoint.string(), name);
-  }
-  if (std::error_code ignored; fs::equivalent(path, checkpoint / ".." / "..", ignored)) {
-    fail_usage("{}: its base model {} has been replaced by this run itself", checkpoint.string(), name);
-  }
-  if (provenance) {
-    return open_pretrained(base_to_open(*provenance, fs::exists(path) ? fs::canonical(path).string() : name));
-  }
-  // Releases without rhea.json took a full fine-tune's model/, not its master weights.
-  const bool is_full_run = fs::exists(path / kResultName) && !fs::exists(path / kAdapterName);
-  return open_pretrained(is_full_run ? (path / kModelName).string() : name);
+  Pretrained start = open_stored_base(checkpoint, provenance, name);
+  grow_for_tokens(start, provenance.value_or(Provenance()).trained_tokens);
+  return start;
 }
 
 void require_starting_model(const fs::path& checkpoint, const Pretrained& start) {

@@ -17,6 +17,7 @@
 #include "rhea/pretrained/hf/hf_folder.h"
 #include "rhea/pretrained/long_rope.h"
 #include "rhea/pretrained/run_checkpoint.h"
+#include "rhea/pretrained/vocabulary/grow_vocabulary.h"
 #include "rhea/tokenizers/tokenizer.h"
 
 #include <fmt/ranges.h>
@@ -52,6 +53,22 @@ Pretrained open_adapter_base(const fs::path& folder, const std::string& base) {
   }
 }
 
+// trainable_token_indices is one list, or a list per module. Loading the adapter rejects an id that its tokenizer lacks.
+void grow_for_adapter(const JsonView& config, Pretrained& source) {
+  if (!config.has("trainable_token_indices")) {
+    return;
+  }
+  const JsonView indices = config["trainable_token_indices"];
+  const bool is_by_module = indices.is_object() && !indices.fields().empty();
+  std::int64_t needed = 0;
+  for (const JsonView& id : (is_by_module ? indices.fields().front().second : indices).items()) {
+    needed = std::max(needed, id.integer(0, INT32_MAX) + 1);
+  }
+  if (needed > vocab_size_of(source) && needed <= load_tokenizer(source.tokenizer)->vocab_size()) {
+    grow_vocabulary(source, needed);
+  }
+}
+
 // An adapter names its base as it was given: a name on the hub, a path, or a path from its own folder.
 Pretrained open_adapter(const fs::path& folder) {
   const JsonFile config(folder / kAdapterConfig);
@@ -76,6 +93,7 @@ Pretrained open_adapter(const fs::path& folder) {
     source.tokenizer = folder;
     read_end_tokens(folder, source);
   }
+  grow_for_adapter(config.top(), source);
   return source;
 }
 

@@ -7,6 +7,7 @@
 #include "rhea/pretrained/described_model.h"
 #include "rhea/pretrained/finetune_run.h"
 #include "rhea/pretrained/quantization/quantize_model.h"
+#include "rhea/pretrained/vocabulary/grow_vocabulary.h"
 
 #include <algorithm>
 #include <filesystem>
@@ -43,6 +44,7 @@ std::optional<Pretrained> open_base_model(const Pretrained& source, SavedRuns& r
   if (!source.adapter.empty()) {
     Pretrained base = renamed(open_pretrained(source.pinned_base, runs), source.base);
     base.quantization = source.quantization;
+    grow_vocabulary(base, vocab_size_of(source));
     return base;
   }
   const fs::path run = source.name;
@@ -52,14 +54,15 @@ std::optional<Pretrained> open_base_model(const Pretrained& source, SavedRuns& r
   const FinetuneConfig config = read_finetune_config(run, runs);
   const std::vector<std::int64_t> steps = list_complete_steps(run / config.checkpoint.folder);
   const fs::path checkpoint = steps.empty() ? run : run / config.checkpoint.folder / step_folder_name(steps.back());
-  const Pretrained start = open_starting_model(checkpoint, config.model.path);
+  Pretrained start = open_starting_model(checkpoint, config.model.path);
   require_starting_model(checkpoint, start);
+  grow_vocabulary(start, vocab_size_of(source));
   return renamed(start, config.model.path);
 }
 
 bool has_same_base_weights(const Pretrained& a, const Pretrained& b) {
   std::error_code not_paths;
-  return a.quantization == b.quantization &&
+  return a.quantization == b.quantization && vocab_size_of(a) == vocab_size_of(b) &&
          (a.pinned_base == b.pinned_base || fs::equivalent(a.pinned_base, b.pinned_base, not_paths));
 }
 

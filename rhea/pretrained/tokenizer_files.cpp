@@ -1,13 +1,20 @@
 #include "rhea/pretrained/tokenizer_files.h"
 
 #include "rhea/chat/find_template.h"
+#include "rhea/checkpoint/write_folder.h"
 #include "rhea/core/files.h"
 #include "rhea/core/gguf.h"
+#include "rhea/core/hash.h"
 #include "rhea/core/json_text.h"
+#include "rhea/core/stop_signal.h"
+#include "rhea/core/storage.h"
+#include "rhea/data/cache/cache_folder.h"
 #include "rhea/tokenizers/gguf/gguf_tokenizer.h"
 #include "rhea/tokenizers/tokenizer.h"
 
 #include <nlohmann/json.hpp>
+
+#include <algorithm>
 
 namespace rhea {
 namespace {
@@ -62,6 +69,29 @@ std::map<std::string, std::string> tokenizer_files(const fs::path& tokenizer, co
     files["chat_template.jinja"] = find_chat_template(chat_template, tokenizer, "dataset.chat_template").source();
   }
   return files;
+}
+
+fs::path store_tokenizer_files(const std::map<std::string, std::string>& files, const fs::path& cache_folder) {
+  Xxh64 hash;
+  for (const auto& [name, text] : files) {
+    hash.update(name.data(), name.size());
+    hash.update(text.data(), text.size());
+  }
+  const fs::path path = fs::absolute(cache_folder) / fmt::format("tokenizer-{:016x}", hash.digest());
+  const auto has_files = [&] {
+    throw_if_stop_requested();
+    return std::ranges::all_of(files, [&path](const auto& file) {
+      return path_exists(path / file.first) && read_file(path / file.first) == file.second;
+    });
+  };
+  if (const auto lock = lock_unless_found(path, has_files)) {
+    write_folder(path, [&files](const fs::path& folder) {
+      for (const auto& [name, text] : files) {
+        write_file(folder / name, text);
+      }
+    });
+  }
+  return path;
 }
 
 }  // namespace rhea

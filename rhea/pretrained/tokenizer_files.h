@@ -11,4 +11,8 @@ namespace rhea {
 // with, where a loader looks for it: the file `chat_template` if it is one, else the tokenizer's own.
 std::map<std::string, std::string> tokenizer_files(const std::filesystem::path& tokenizer, const std::string& chat_template);
 
+// Returns a folder in the cache that holds these files, and is named after their hash. Any number of processes may call it.
+std::filesystem::path store_tokenizer_files(const std::map<std::string, std::string>& files,
+                                            const std::filesystem::path& cache_folder);
+
 }  // namespace rhea

@@ -10,6 +10,7 @@
 #include "rhea/pretrained/hf/hf_folder.h"
 #include "rhea/pretrained/hf/tensor_names.h"
 #include "rhea/pretrained/long_rope.h"
+#include "rhea/pretrained/vocabulary/grow_vocabulary.h"
 #include "rhea/tokenizers/gguf/gguf_tokenizer.h"
 #include "rhea/tokenizers/tokenizer.h"
 
@@ -76,6 +77,10 @@ std::string config_text(const Pretrained& source, std::string_view dtype) {
   config[config.contains("dtype") ? "dtype" : "torch_dtype"] = dtype;
   if (source.rope_factors == RopeFactors::kLong) {
     replace_short_factors(config);
+  }
+  config["vocab_size"] = vocab_size_of(source);  // it may have grown
+  if (config.contains("vocab_size_per_layer_input")) {
+    config["vocab_size_per_layer_input"] = vocab_size_of(source);
   }
   config.erase("_name_or_path");  // may be a local path
   config.erase("auto_map");       // names Python files, which are not written
