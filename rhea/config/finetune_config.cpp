@@ -26,6 +26,9 @@ void BaseModelConfig::declare(KeyTable& keys) {
            "quantization-aware training: compute with the merged weights in the blocks that an export of this type writes, so "
            "that the export equals the evaluated model",
            one_of({"none", "q4_0", "q4_k_m", "q5_k_m", "q6_k", "q8_0"}));
+  keys.add(
+      kMustMatch, "add_tokens", &add_tokens,
+      "texts that become tokens of their own, as in '<item>,</item>'; the model gets embeddings for them, which are trained");
 }
 
 void LoraConfig::declare(KeyTable& keys) {
@@ -44,7 +47,8 @@ void LoraConfig::declare(KeyTable& keys) {
            "layers that get an adapter, such as q_proj,v_proj or wq,wv; empty: all linear layers");
   keys.add(kMustMatch, "rank_stabilized", &rank_stabilized, "rsLoRA: scale by alpha / sqrt(rank) instead, for ranks above 64");
   keys.add(kMustMatch, "train_tokens", &train_tokens,
-           "tokens whose embedding and head rows are trained too; auto: special tokens of the data that are untrained in the "
+           "tokens whose embedding and head rows are trained too; auto: added and special tokens of the data that are untrained "
+           "in the "
            "base model; none: no token");
 }
 

@@ -18,6 +18,7 @@ struct BaseModelConfig {
   std::string path;
   std::string quantize = "none";
   std::string qat = "none";
+  std::vector<std::string> add_tokens = {};
   void declare(KeyTable& keys);
 };
 

@@ -17,6 +17,7 @@
 #include "rhea/finetune/plan/parent_model.h"
 #include "rhea/finetune/plan/table_plan.h"
 #include "rhea/finetune/stop_tokens.h"
+#include "rhea/finetune/tokens/added_tokens.h"
 #include "rhea/hub/hub.h"
 #include "rhea/hub/model_files.h"
 #include "rhea/hub/ollama_store.h"
@@ -236,6 +237,7 @@ Pretrained open_base_model(const FinetuneConfig& config, const RunFolder& folder
   }
   restore_portable_name(base, config.model.path, *runs);
   require_input_survives(config, "the base of model.path", base.pinned_base);
+  add_configured_tokens(config, base);
   if (config.model.quantize != "none" && base.weights != nullptr) {
     request_quantization(base, config.model.quantize);
   }
@@ -245,6 +247,8 @@ Pretrained open_base_model(const FinetuneConfig& config, const RunFolder& folder
 Provenance plan_finetune(const FinetuneConfig& config, const RunFolder& folder, Pretrained& base, const Dataset& dataset,
                          const Tokenizer& tokenizer, const std::string& fingerprint) {
   learn_answer_end(base, config.dataset, dataset, tokenizer);
+  const UsedTokens used = find_added_tokens(dataset, tokenizer);
+  keep_response_tokens(config, used, tokenizer, base);
   record_prompt_settings(config.dataset, dataset, tokenizer, base);
   if (config.dataset.thinking == "auto" && (base.thinking == kThinkingOn || base.thinking == kThinkingOff)) {
     folder.spec().data.thinking = base.thinking == kThinkingOn ? ThinkingChoice::kOn : ThinkingChoice::kOff;
@@ -263,7 +267,7 @@ Provenance plan_finetune(const FinetuneConfig& config, const RunFolder& folder, 
   choose_qat_type(config, base);
   provenance.qat_type = base.qat_type;
   if (folder.start().checkpoints.empty()) {
-    provenance.trained_tokens = choose_trained_tokens(config.adapter, base, dataset, tokenizer);
+    provenance.trained_tokens = choose_trained_tokens(config, base, dataset, used, tokenizer);
     if (!base.adapter.empty()) {
       provenance.pinned_base = keep_base_adapter(provenance.pinned_base, config.job.dump_folder, folder.is_writer());
     }

@@ -5,6 +5,7 @@
 #include "rhea/core/log.h"
 #include "rhea/core/printable.h"
 #include "rhea/data/token_files/token_corpus.h"
+#include "rhea/finetune/tokens/added_tokens.h"
 #include "rhea/peft/trainable_tokens.h"
 #include "rhea/train/build.h"
 
@@ -18,29 +19,19 @@
 namespace rhea {
 namespace {
 
-// Looks at an evenly spaced sample of the examples.
-std::vector<std::int32_t> special_tokens_in(const Dataset& dataset, const Tokenizer& tokenizer, std::int64_t vocab_size) {
-  constexpr std::int64_t kExamples = 2000;
-  std::set<std::int32_t> found;
-  const auto collect = [&](const auto& ids) {
-    for (const std::int64_t id : ids) {
-      if (id < vocab_size && tokenizer.is_special(static_cast<std::int32_t>(id))) {
-        found.insert(static_cast<std::int32_t>(id));
-      }
-    }
-  };
-  for (const auto& corpus : dataset.corpora) {
-    for (std::int64_t i = 0; i < corpus->num_documents(); i += 1 + corpus->num_documents() / kExamples) {
-      std::visit(collect, corpus->tokens(i).ids());
-    }
-  }
-  return {found.begin(), found.end()};
+// Plain text spells a special token only by accident.
+std::vector<std::int32_t> candidate_tokens(const Dataset& dataset, const UsedTokens& used, const Tokenizer& tokenizer,
+                                           std::int64_t vocab_size) {
+  std::vector<std::int32_t> ids(used.all.begin(), used.all.end());
+  std::erase_if(ids,
+                [&](std::int32_t id) { return id >= vocab_size || (dataset.format == nullptr && tokenizer.is_special(id)); });
+  return ids;
 }
 
 std::set<std::int32_t> find_untrained(const Pretrained& base, Model& shapes, const std::vector<std::int32_t>& candidates) {
   std::set<std::int32_t> untrained;
   for (const Parameter* matrix : token_matrices(shapes)) {
-    if (std::ranges::count(base.weights->names(), matrix->name) == 0) {
+    if (candidates.empty() || std::ranges::count(base.weights->names(), matrix->name) == 0) {
       continue;  // load_weights() reports missing and misshapen tensors
     }
     if (const ops::Weight weight = base.weights->load(matrix->name); weight.rows() == shapes.shape().vocab_size) {
@@ -55,11 +46,20 @@ std::set<std::int32_t> named_tokens(const std::vector<std::string>& names, const
   for (const std::string& name : names) {
     const auto id = tokenizer.id_of(name);
     if (!id || *id >= vocab_size) {
-      fail_usage("adapter.train_tokens: the model has no token {:?}", name);
+      fail_usage("adapter.train_tokens: the model has no token {:?}. To add it, list it in model.add_tokens", name);
     }
     ids.insert(*id);
   }
   return ids;
+}
+
+void log_trained_tokens(const std::set<std::int32_t>& ids, const Tokenizer& tokenizer, bool are_untrained) {
+  std::vector<std::string> shown;
+  std::ranges::transform(ids, std::back_inserter(shown),
+                         [&tokenizer](std::int32_t id) { return printable(tokenizer.token(id)); });
+  if (!ids.empty()) {
+    log_info("training the {}embeddings of {} (adapter.train_tokens)", are_untrained ? "untrained " : "", fmt::join(shown, ", "));
+  }
 }
 
 void initialize_stop_tokens(const Parameter& head, const Pretrained& base, std::span<const std::int32_t> tokens) {
@@ -81,28 +81,32 @@ void initialize_stop_tokens(const Parameter& head, const Pretrained& base, std::
 
 }  // namespace
 
-std::vector<std::int32_t> choose_trained_tokens(const LoraConfig& config, const Pretrained& base, const Dataset& dataset,
-                                                const Tokenizer& tokenizer) {
-  const std::vector<std::string>& names = config.train_tokens;
+std::vector<std::int32_t> choose_trained_tokens(const FinetuneConfig& config, const Pretrained& base, const Dataset& dataset,
+                                                const UsedTokens& used, const Tokenizer& tokenizer) {
+  const std::vector<std::string>& names = config.adapter.train_tokens;
   const auto is = [&names](std::string_view word) { return names.size() == 1 && names.front() == word; };
-  if (names.empty() || is("none") || (is("auto") && (dataset.format == nullptr || !base.adapter.empty() || !base.weights))) {
-    return {};
-  }
+  const bool has_names = !names.empty() && !is("none") && !is("auto");
   if (!base.adapter.empty()) {
-    fail_usage(
-        "adapter.train_tokens: model.path already has an adapter, which keeps its own tokens. Merge it first with rhea export");
+    if (has_names) {
+      fail_usage(
+          "adapter.train_tokens: model.path already has an adapter, which keeps its own tokens. Merge it first with rhea export");
+    }
+    return {};
   }
   const auto shapes = build_model(base);
   const std::int64_t vocab_size = shapes->shape().vocab_size;
-  const auto ids = is("auto") ? find_untrained(base, *shapes, special_tokens_in(dataset, tokenizer, vocab_size))
-                              : named_tokens(names, tokenizer, vocab_size);
-  std::vector<std::string> shown;
+  std::set<std::int32_t> ids = named_tokens(config.model.add_tokens, tokenizer, vocab_size);
   for (const std::int32_t id : ids) {
-    shown.push_back(printable(tokenizer.token(id)));
+    if (!used.all.contains(id) && !dataset.corpora.empty()) {
+      log_warning("model.add_tokens: the data does not have {:?}, so the model will not learn it", tokenizer.token(id));
+    }
   }
-  if (!ids.empty()) {
-    log_info("training the {}embeddings of {} (adapter.train_tokens)", is("auto") ? "untrained " : "", fmt::join(shown, ", "));
+  if (has_names) {
+    ids.merge(named_tokens(names, tokenizer, vocab_size));
+  } else if (is("auto") && base.weights) {
+    ids.merge(find_untrained(base, *shapes, candidate_tokens(dataset, used, tokenizer, vocab_size)));
   }
+  log_trained_tokens(ids, tokenizer, /*are_untrained=*/!has_names);
   return {ids.begin(), ids.end()};
 }
 

@@ -10,12 +10,13 @@ namespace rhea {
 class Model;
 class Tokenizer;
 struct Dataset;
-struct LoraConfig;
+struct FinetuneConfig;
 struct Pretrained;
+struct UsedTokens;
 
-// Returns the tokens that the config names or, for "auto", the special tokens of the data whose embeddings are untrained.
-std::vector<std::int32_t> choose_trained_tokens(const LoraConfig& config, const Pretrained& base, const Dataset& dataset,
-                                                const Tokenizer& tokenizer);
+// Returns model.add_tokens, and those of adapter.train_tokens or, for "auto", the added tokens of the data that are untrained.
+std::vector<std::int32_t> choose_trained_tokens(const FinetuneConfig& config, const Pretrained& base, const Dataset& dataset,
+                                                const UsedTokens& used, const Tokenizer& tokenizer);
 
 // Makes the rows of `tokens` trainable. An untrained stop token starts from the row of a trained one: its own row is nearly equal
 // to those of all other unused tokens, which would be sampled in its place.

@@ -77,9 +77,13 @@ void FinetunePlan::plan_teacher(bool needs_weights) {
 
 void FinetunePlan::plan_examples(const Model& shapes) {
   dataset_ = build_dataset(config().dataset, *tokenizer_);
+  const std::filesystem::path tokenizer_of_data = base_.tokenizer;
   const bool needs_hash = folder_->access() == RunFolder::Access::kWrite || !folder_->start().checkpoints.empty();
   provenance_ = plan_finetune(config(), *folder_, base_, dataset_, *tokenizer_,
                               needs_hash ? agreed_hash("base model", base_, world()) : "");
+  if (base_.tokenizer != tokenizer_of_data) {  // keep_response_tokens() has edited it
+    data_tokenizer_ = std::exchange(tokenizer_, load_tokenizer(base_.tokenizer));
+  }
   checkpoint_files_[kProvenanceName] = provenance_json(provenance_);
   if (const std::optional<TableSpec>& table = folder_->spec().data.table) {
     checkpoint_files_[kTableSchemaName] = table_spec_json(*table);

@@ -27,6 +27,7 @@ class FinetunePlan : public TrainingPlan {
   Pretrained base_;
   Pretrained teacher_;
   Provenance provenance_;
+  std::unique_ptr<Tokenizer> data_tokenizer_;  // that the dataset refers to, if the run has another with the same ids
 };
 
 // Loads the base, whose frozen weights stay memory-mapped, and adds an adapter or unfreezes all weights.
