@@ -33,13 +33,9 @@ std::string message_of_error(std::string body) {
   }
 }
 
-bool has_stalled(const HttpReply& reply) {
-  return reply.problem.find("too slow") != std::string::npos;  // libcurl's words
-}
-
 // Tells whether the failure is the server's or the account's, whatever the request.
 bool fails_all_requests(const HttpReply& reply) {
-  const bool has_no_connection = reply.status == 0 && !has_stalled(reply);
+  const bool has_no_connection = reply.status == 0 && !reply.has_stalled;
   return has_no_connection || (reply.status >= 401 && reply.status <= 405) || reply.status == 429;
 }
 
@@ -97,13 +93,13 @@ HostedAnswer HostedModel::complete(HttpClient& client, const std::string& reques
   do {
     body.clear();
     reply = client.get(post);
-    stalls += has_stalled(reply) ? 1 : 0;
+    stalls += reply.has_stalled ? 1 : 0;
   } while (!reply.is_complete() && stalls <= kRetriesOfStall && retries.wait(reply, stop));
   body = without_key(std::move(body));
   if (reply.is_complete()) {
     return {.body = std::move(body), .problem = ""};
   }
-  std::string problem = has_stalled(reply) ? fmt::format("the server was silent for {} s", timeout_seconds_) : reply.failure();
+  std::string problem = reply.has_stalled ? fmt::format("the server was silent for {} s", timeout_seconds_) : reply.failure();
   if (reply.status / 100 == 3) {
     problem += ", a redirect, which is not followed";
   } else if (const std::string message = message_of_error(body); !message.empty()) {
@@ -112,7 +108,7 @@ HostedAnswer HostedModel::complete(HttpClient& client, const std::string& reques
   if (fails_all_requests(reply)) {
     fail("{}: {}{}", url_, problem, reply.status == 401 && key_.empty() ? ". Put its key into RHEA_API_KEY" : "");
   }
-  return {.body = "", .problem = std::move(problem)};
+  return {.body = "", .problem = std::move(problem), .is_invalid = reply.status == 400 || reply.status == 422};
 }
 
 }  // namespace rhea

@@ -4,6 +4,8 @@
 // and is removed from every message. A rate limit, a server error and a stall are tried again after growing pauses.
 #pragma once
 
+#include "rhea/core/model_address.h"
+
 #include <cstdint>
 #include <stop_token>
 #include <string>
@@ -13,13 +15,10 @@ namespace rhea {
 
 class HttpClient;
 
-inline bool is_model_address(std::string_view model) {
-  return model.starts_with("http://") || model.starts_with("https://");
-}
-
 struct HostedAnswer {
-  std::string body;     // of a chat completion
-  std::string problem;  // why this request has none
+  std::string body;         // of a chat completion
+  std::string problem;      // why this request has none
+  bool is_invalid = false;  // the server does not accept one of its parameters
 };
 
 class HostedModel {

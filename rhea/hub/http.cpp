@@ -207,6 +207,7 @@ HttpReply HttpClient::get(const HttpRequest& request) {
   }
   if (code != CURLE_OK) {
     reply.problem = problem[0] != '\0' ? problem.data() : curl().explain(code);
+    reply.has_stalled = code == CURLE_OPERATION_TIMEDOUT && reply.problem.find("too slow") != std::string::npos;
   }
   return reply;
 }

@@ -32,6 +32,7 @@ struct HttpReply {
   int status = 0;                                // 0: there was no answer
   std::string problem = {};                      // why there was none, or why it broke off; empty: it is complete
   std::map<std::string, std::string> headers{};  // names in lower case
+  bool has_stalled = false;                      // the server was reached, and was then silent for silence_seconds
 
   bool is_complete() const { return problem.empty() && status / 100 == 2; }
   // The network or the server may do better next time.

@@ -2,6 +2,7 @@
 
 #include "rhea/config/schema_help.h"
 #include "rhea/core/error.h"
+#include "rhea/core/model_address.h"
 
 #include <algorithm>
 #include <array>
@@ -53,7 +54,7 @@ void check(const PredictConfig& config) {
   if (config.model.empty()) {
     fail_usage("predict.model is not set: name a run's folder (predict.model=outputs/mine) or another model");
   }
-  if (config.timeout_seconds != PredictConfig().timeout_seconds && config.model.find("://") == std::string::npos) {
+  if (config.timeout_seconds != PredictConfig().timeout_seconds && !is_model_address(config.model)) {
     fail_usage("predict.timeout_seconds is for a hosted model: leave it out");
   }
   if (config.paths.empty()) {

@@ -7,11 +7,12 @@
 #include "rhea/core/log.h"
 #include "rhea/core/printable.h"
 #include "rhea/core/stop_signal.h"
+#include "rhea/eval/hosted/hosted_client.h"
 #include "rhea/inference/cache_size.h"
 #include "rhea/serve/choice_decoder.h"
 #include "rhea/serve/model_resources.h"
-#include "rhea/serve/predict/hosted_predictor.h"
 #include "rhea/serve/predict/prompt_reader.h"
+#include "rhea/serve/predict/unfinished_output.h"
 
 #include <algorithm>
 #include <deque>
@@ -53,6 +54,41 @@ std::string response_text(const serve::Delta& delta, const RowDecoder& decoder) 
   return "[" + calls + "]";
 }
 
+HostedOptions hosted_options(const PredictConfig& config, const std::string& json_schema) {
+  if (config.confidence == "true" || config.dtype != "auto" || config.device != "auto") {
+    fail_usage("predict.confidence, predict.dtype and predict.device are for local models: leave them out");
+  }
+  return {.address = config.model,
+          .saved_replies = unfinished_folder_of(config.output) / ".replies",
+          .timeout_seconds = config.timeout_seconds,
+          .concurrency = config.batch_size,
+          .max_new_tokens = config.max_new_tokens,
+          .temperature = config.temperature,
+          .seed = config.seed,
+          .json_schema = json_schema};
+}
+
+AskedChat asked_chat(const PromptRow& row) {
+  return row.defect.empty() ? AskedChat{.index = row.index, .messages = row.messages, .tools = row.tools} : AskedChat();
+}
+
+std::optional<std::vector<ScoredPrediction>> predict_hosted(HostedClient& client, const std::vector<PromptRow>& rows,
+                                                            const std::function<void()>& on_row) {
+  std::vector<AskedChat> chats;
+  std::ranges::transform(rows, std::back_inserter(chats), asked_chat);
+  const auto replies = client.ask(chats, on_row);
+  if (!replies) {
+    return std::nullopt;
+  }
+  std::vector<ScoredPrediction> predictions;
+  for (const auto& [response, problem, is_cut_off, calls_tools] : *replies) {
+    const std::string& defect = rows[predictions.size()].defect;
+    predictions.emplace_back(
+        Prediction{.response = response, .problem = defect.empty() ? problem : defect, .is_cut_off = is_cut_off});
+  }
+  return predictions;
+}
+
 }  // namespace
 
 struct Predictor::OpenRow {
@@ -69,7 +105,7 @@ Predictor::Predictor(const PredictConfig& config, std::string json_schema, c10::
 Predictor::Predictor(const PredictConfig& config, std::string json_schema, c10::Device device, const TrainedTask& task)
     : config_(config), json_schema_(std::move(json_schema)), task_(std::make_shared<const TrainedTask>(task)) {
   if (is_model_address(config.model)) {
-    hosted_ = std::make_shared<HostedPredictor>(config, json_schema_);
+    hosted_ = std::make_shared<HostedClient>(hosted_options(config, json_schema_));
     return;
   }
   if (task_->has_confidence) {
@@ -101,7 +137,7 @@ std::string Predictor::prompt_text(const PromptRow& row) const {
     fail("{}", row.defect);
   }
   if (hosted_) {
-    return hosted_->request_of(row);
+    return hosted_->request_of(asked_chat(row));
   }
   return model_.chat ? model_.chat->render(row.messages, row.tools, {}) : content_text(row.messages.back());
 }
@@ -190,8 +226,7 @@ std::optional<std::vector<Prediction>> Predictor::predict(const std::vector<Prom
 std::optional<std::vector<ScoredPrediction>> Predictor::predict_scored(const std::vector<PromptRow>& rows,
                                                                        const std::function<void()>& on_row) const {
   if (hosted_) {
-    const auto answered = hosted_->predict(rows, on_row);
-    return answered ? std::optional(std::vector<ScoredPrediction>(answered->begin(), answered->end())) : std::nullopt;
+    return predict_hosted(*hosted_, rows, on_row);
   }
   std::vector<ScoredPrediction> predictions(rows.size());
   std::deque<OpenRow> open_rows(rows.size());

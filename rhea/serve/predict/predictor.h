@@ -10,7 +10,7 @@
 
 namespace rhea {
 
-class HostedPredictor;
+class HostedClient;
 struct Confidence;
 struct TrainedTask;
 
@@ -61,8 +61,8 @@ class Predictor {
   PredictConfig config_;
   std::string json_schema_;
   std::shared_ptr<const TrainedTask> task_;
-  std::shared_ptr<HostedPredictor> hosted_;  // in place of model_, if predict.model is an address
-  serve::ServedModel model_;                 // without `chat` if it was trained on text prompts
+  std::shared_ptr<HostedClient> hosted_;  // in place of model_, if predict.model is an address
+  serve::ServedModel model_;              // without `chat` if it was trained on text prompts
 };
 
 }  // namespace rhea

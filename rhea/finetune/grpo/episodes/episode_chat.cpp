@@ -1,6 +1,7 @@
 #include "rhea/finetune/grpo/episodes/episode_chat.h"
 
 #include "rhea/chat/messages.h"
+#include "rhea/chat/normalize/call_ids.h"
 #include "rhea/chat/normalize/message_fields.h"
 #include "rhea/chat/normalize/normalize_message.h"
 #include "rhea/chat/prompt_settings.h"
@@ -70,11 +71,6 @@ jinja::Value without_weight(const jinja::Value& message) {
   return jinja::Value::dictionary(std::move(fields));
 }
 
-// Mistral's templates demand nine characters.
-std::string stand_in_call_id(std::size_t index) {
-  return fmt::format("call{:05}", index);
-}
-
 // Returns marked responses to try in turn: with all calls, with one for a template that allows no more, and with only text. They
 // keep the names of the calls, from which some templates take the header of a result.
 std::vector<jinja::Value> stand_ins_for(const jinja::Value& response) {
@@ -82,7 +78,7 @@ std::vector<jinja::Value> stand_ins_for(const jinja::Value& response) {
   for (const jinja::Value& call : list_field(response, "tool_calls")) {
     const jinja::Value marked =
         make_tool_call(get_field(function_of(call), "name"), jinja::Value::dictionary({{"mark", kResponseMark}}));
-    calls.push_back(with_field(marked, "id", stand_in_call_id(calls.size())));
+    calls.push_back(with_field(marked, "id", tool_call_id(calls.size())));
   }
   const jinja::Value text = make_message("assistant", kResponseMark);
   if (calls.empty()) {
@@ -159,7 +155,7 @@ std::string EpisodeChat::text_after_response(const EpisodeDetails& details, std:
   std::vector<jinja::Value> chat = {make_message("user", "?"), jinja::Value()};
   for (std::size_t i = 0; i < replies.size(); ++i) {
     const bool lacks_id = string_field(replies[i], "role") == "tool" && get_field(replies[i], "tool_call_id").is_none();
-    chat.push_back(lacks_id ? with_field(replies[i], "tool_call_id", stand_in_call_id(i)) : replies[i]);
+    chat.push_back(lacks_id ? with_field(replies[i], "tool_call_id", tool_call_id(i)) : replies[i]);
   }
   std::string problem = "it drops earlier responses";
   for (const jinja::Value& stand_in : stand_ins_for(details.messages.back())) {

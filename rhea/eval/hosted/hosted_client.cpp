@@ -1,5 +1,6 @@
-#include "rhea/serve/predict/hosted_predictor.h"
+#include "rhea/eval/hosted/hosted_client.h"
 
+#include "rhea/chat/normalize/call_ids.h"
 #include "rhea/chat/normalize/message_fields.h"
 #include "rhea/chat/thought_marks.h"
 #include "rhea/core/descriptor.h"
@@ -12,7 +13,6 @@
 #include "rhea/core/stop_signal.h"
 #include "rhea/core/storage.h"
 #include "rhea/hub/http.h"
-#include "rhea/serve/predict/unfinished_output.h"
 
 #include <fcntl.h>
 #include <fmt/ranges.h>
@@ -26,15 +26,13 @@
 namespace rhea {
 namespace {
 
-constexpr const char* kSavedRepliesName = ".replies";
-
 // The API wants arguments as JSON text, and an id for each call.
 jinja::Value call_for_api(const jinja::Value& call, std::size_t number) {
   const jinja::Value function = get_field(call, "function");
   const jinja::Value arguments = get_field(function, "arguments");
   const jinja::Value id = get_field(call, "id");
   return jinja::Value::dictionary(
-      {{"id", id.is_none() ? jinja::Value(fmt::format("call{:05}", number)) : id},
+      {{"id", id.is_none() ? jinja::Value(tool_call_id(number)) : id},
        {"type", "function"},
        {"function", with_field(function, "arguments", arguments.is_string() ? arguments : jinja::to_json(arguments, {}))}});
 }
@@ -76,7 +74,7 @@ std::string text_of_calls(const JsonView& calls) {
   return fmt::format("[{}]", fmt::join(written, ","));
 }
 
-Prediction prediction_of_choice(const JsonView& choice) {
+ChatReply read_choice(const JsonView& choice) {
   constexpr std::size_t kShown = 200;
   const JsonView message = choice["message"];
   const std::string_view reason = choice.string("finish_reason", "");
@@ -85,19 +83,19 @@ Prediction prediction_of_choice(const JsonView& choice) {
   }
   const bool is_cut_off = reason == "length";
   if (!is_cut_off && message.has("tool_calls") && !message["tool_calls"].items().empty()) {
-    return {.response = text_of_calls(message["tool_calls"]), .problem = ""};
+    return {.response = text_of_calls(message["tool_calls"]), .calls_tools = true};
   }
   const std::string_view content = message.string("content", "");
   const std::string response(trimmed(content.substr(reasoning_length(content))));
   return {.response = response, .problem = response.empty() && !is_cut_off ? "the reply is empty" : "", .is_cut_off = is_cut_off};
 }
 
-Prediction prediction_of_reply(std::string body) {
+ChatReply read_reply(std::string body) {
   try {
     const std::string name = "the reply";
     JsonParser parser;
     const std::vector<JsonView> choices = parser.parse(name, body)["choices"].items();
-    return choices.empty() ? Prediction{.response = "", .problem = "the reply is empty"} : prediction_of_choice(choices.front());
+    return choices.empty() ? ChatReply{.response = "", .problem = "the reply is empty"} : read_choice(choices.front());
   } catch (const Error& error) {
     return {.response = "", .problem = fmt::format("no chat completion ({})", error.what())};
   }
@@ -117,49 +115,47 @@ std::pair<std::int64_t, std::int64_t> usage_of_reply(std::string body) {
 
 }  // namespace
 
-HostedPredictor::HostedPredictor(const PredictConfig& config, std::string json_schema)
-    : config_(config),
-      json_schema_(std::move(json_schema)),
-      model_(config.model, config.timeout_seconds),
-      saved_path_(unfinished_folder_of(config.output) / kSavedRepliesName) {
-  if (config.confidence == "true" || config.dtype != "auto" || config.device != "auto") {
-    fail_usage("predict.confidence, predict.dtype and predict.device are for local models: leave them out");
-  }
+HostedClient::HostedClient(HostedOptions options)
+    : options_(std::move(options)), model_(options_.address, options_.timeout_seconds) {
   log_info("the prompts are sent to {}", model_.url());
 }
 
-HostedPredictor::~HostedPredictor() {
+HostedClient::~HostedClient() {
+  if (reused_replies_ > 0) {
+    log_info("{} replies are those that an interrupted command has saved in {}", with_thousands(reused_replies_),
+             options_.saved_replies.string());
+  }
   if (replies_ > 0) {
     log_info("this command got {} replies, for which the server counted {} prompt tokens and {} completion tokens",
              with_thousands(replies_), with_thousands(prompt_tokens_), with_thousands(completion_tokens_));
   }
 }
 
-std::string HostedPredictor::request_of(const PromptRow& row) const {
+std::string HostedClient::request_of(const AskedChat& chat, bool with_schema) const {
   std::string members =
-      fmt::format(R"("messages": {}, "{}": {}, "temperature": {})", jinja::to_json(messages_for_api(row.messages), {}),
-                  model_.is_of_openai() ? "max_completion_tokens" : "max_tokens", config_.max_new_tokens, config_.temperature);
+      fmt::format(R"("messages": {}, "{}": {}, "temperature": {})", jinja::to_json(messages_for_api(chat.messages), {}),
+                  model_.is_of_openai() ? "max_completion_tokens" : "max_tokens", options_.max_new_tokens, options_.temperature);
   if (!model_.name().empty()) {
     members += R"(, "model": )" + json_string(model_.name());
   }
-  if (config_.temperature > 0) {
-    members += fmt::format(R"(, "seed": {})", static_cast<std::uint64_t>(config_.seed) + static_cast<std::uint64_t>(row.index));
+  if (options_.temperature > 0) {
+    members += fmt::format(R"(, "seed": {})", static_cast<std::uint64_t>(options_.seed) + static_cast<std::uint64_t>(chat.index));
   }
-  if (row.tools.truth()) {
-    members += R"(, "tools": )" + jinja::to_json(row.tools, {});
+  if (chat.tools.truth()) {
+    members += R"(, "tools": )" + jinja::to_json(chat.tools, {});
   }
-  if (!json_schema_.empty()) {
+  if (with_schema && !options_.json_schema.empty()) {
     members += fmt::format(
-        R"(, "response_format": {{"type": "json_schema", "json_schema": {{"name": "response", "schema": {}}}}})", json_schema_);
+        R"(, "response_format": {{"type": "json_schema", "json_schema": {{"name": "response", "schema": {}}}}})", options_.json_schema);
   }
   return "{" + members + "}";
 }
 
 // A line that a kill has cut short is no JSON.
-void HostedPredictor::read_saved_replies() {
+void HostedClient::read_saved_replies() {
   std::map<std::string, std::string> replies;
-  std::istringstream lines(file_type_of(saved_path_) == std::filesystem::file_type::regular ? read_file(saved_path_) : "");
-  const std::string name = saved_path_.string();
+  std::istringstream lines(file_type_of(options_.saved_replies) == std::filesystem::file_type::regular ? read_file(options_.saved_replies) : "");
+  const std::string name = options_.saved_replies.string();
   JsonParser parser;
   for (std::string line; std::getline(lines, line);) {
     try {
@@ -172,7 +168,7 @@ void HostedPredictor::read_saved_replies() {
   saved_ = std::move(replies);
 }
 
-void HostedPredictor::save_reply(const std::string& key, const std::string& body) {
+void HostedClient::save_reply(const std::string& key, const std::string& body) {
   const auto [prompt_tokens, completion_tokens] = usage_of_reply(body);
   const std::string line = fmt::format("\n{{\"key\": \"{}\", \"body\": {}}}", key, json_string(body));
   const std::scoped_lock lock(mutex_);
@@ -180,49 +176,53 @@ void HostedPredictor::save_reply(const std::string& key, const std::string& body
   prompt_tokens_ += prompt_tokens;
   completion_tokens_ += completion_tokens;
   retry_storage([&] {
-    const Descriptor file(::open(saved_path_.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0666));  // NOLINT(*-vararg)
+    const Descriptor file(::open(options_.saved_replies.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0666));  // NOLINT(*-vararg)
     errno = ENOSPC;  // the reason for a short write
     if (!file || ::write(file.get(), line.data(), line.size()) != std::ssize(line) || ::fsync(file.get()) != 0) {
       const int code = errno;
-      fail_io(code, fmt::format("cannot write {}: {}", saved_path_.string(), std::generic_category().message(code)));
+      fail_io(code, fmt::format("cannot write {}: {}", options_.saved_replies.string(), std::generic_category().message(code)));
     }
   });
 }
 
-Prediction HostedPredictor::predict_row(const PromptRow& row, HttpClient& client, const std::stop_token& stop) {
-  if (!row.defect.empty()) {
-    return {.response = "", .problem = row.defect};
+ChatReply HostedClient::ask_one(const AskedChat& chat, HttpClient& client, const std::stop_token& stop) {
+  if (chat.messages.empty()) {
+    return {.problem = "it has no prompt"};
   }
-  const std::string request = request_of(row);
-  const std::string key = fmt::format("{}-{:016x}", row.index, xxh64(model_.url() + request));
+  const std::string request = request_of(chat);
+  const std::string key = fmt::format("{}-{:016x}", chat.index, xxh64(model_.url() + request));
   if (saved_ && saved_->contains(key)) {
-    return prediction_of_reply(saved_->at(key));
+    const std::scoped_lock lock(mutex_);
+    ++reused_replies_;
+    return read_reply(saved_->at(key));
   }
-  const HostedAnswer answer = model_.complete(client, request, stop);
+  HostedAnswer answer = model_.complete(client, request, stop);
+  if (answer.is_invalid && options_.may_drop_schema && !options_.json_schema.empty()) {
+    answer = model_.complete(client, request_of(chat, /*with_schema=*/false), stop);
+  }
   if (!answer.problem.empty()) {
-    return {.response = "", .problem = answer.problem};
+    return {.problem = answer.problem};
   }
   save_reply(key, answer.body);
-  return prediction_of_reply(answer.body);
+  return read_reply(answer.body);
 }
 
 // After a failure, the requests on their way still end, so that their replies are saved.
-std::optional<std::vector<Prediction>> HostedPredictor::predict(const std::vector<PromptRow>& rows,
-                                                                const std::function<void()>& on_row) {
+std::optional<std::vector<ChatReply>> HostedClient::ask(std::span<const AskedChat> chats, const std::function<void()>& on_reply) {
   if (!saved_) {
     read_saved_replies();
   }
-  std::vector<Prediction> predictions(rows.size());
+  std::vector<ChatReply> replies(chats.size());
   std::atomic<std::size_t> next = 0;
   std::stop_source failed;
   std::exception_ptr error;
   const auto work = [&] {
     try {
       HttpClient client;
-      for (std::size_t i = next++; i < rows.size() && !failed.stop_requested() && !stop_requested(); i = next++) {
-        predictions[i] = predict_row(rows[i], client, failed.get_token());
+      for (std::size_t i = next++; i < chats.size() && !failed.stop_requested() && !stop_requested(); i = next++) {
+        replies[i] = ask_one(chats[i], client, failed.get_token());
         const std::scoped_lock lock(mutex_);
-        on_row();
+        on_reply();
       }
     } catch (...) {
       if (failed.request_stop()) {
@@ -230,7 +230,7 @@ std::optional<std::vector<Prediction>> HostedPredictor::predict(const std::vecto
       }
     }
   };
-  std::vector<std::jthread> workers(std::min<std::size_t>(config_.batch_size, rows.size()));
+  std::vector<std::jthread> workers(std::min<std::size_t>(options_.concurrency, chats.size()));
   std::ranges::generate(workers, [&work] { return std::jthread(work); });
   workers.clear();
   if (stop_requested()) {
@@ -239,7 +239,7 @@ std::optional<std::vector<Prediction>> HostedPredictor::predict(const std::vecto
   if (error) {
     std::rethrow_exception(error);
   }
-  return predictions;
+  return replies;
 }
 
 }  // namespace rhea
