@@ -102,11 +102,13 @@ void name_models(Arguments& arguments, std::string_view key, std::string_view us
     const std::string& argument = arguments[i];
     const bool is_value = i > 0 && arguments[i - 1].starts_with("--") && arguments[i - 1].find('=') == std::string::npos;
     if (is_value || argument.starts_with("--") ||
-        (argument.find('=') != std::string::npos && !std::filesystem::exists(argument))) {
+        (argument.find('=') != std::string::npos && !std::filesystem::exists(argument) && !is_model_address(argument))) {
       settings.push_back(argument);
       continue;
     }
-    require_model(argument, usage);
+    if (key != "eval.models" || !is_model_address(argument)) {
+      require_model(argument, usage);
+    }
     list += fmt::format("{0}{1}{2}{1}", list.empty() ? "" : ",", argument.find('"') == std::string::npos ? '"' : '\'', argument);
   }
   if (!list.empty()) {
@@ -117,9 +119,9 @@ void name_models(Arguments& arguments, std::string_view key, std::string_view us
 
 constexpr std::string_view kEvalUsage =
     "usage: rhea eval MODEL [MODEL ...] [--config TASK] [--nproc N] [dataset.path=FILE] [section.key=value ...]\n\n"
-    "Scores models on a dataset, with their uncertainty, and compares them with the first. A single fine-tuned model is "
-    "compared\n"
-    "with its base. MODEL is the folder of a run or an adapter, a GGUF file, a Hugging Face folder, or a name on the hub.\n"
+    "Scores models on a dataset, with their uncertainty, and compares them with the first. A single fine-tuned model is\n"
+    "compared with its base. MODEL is the folder of a run or an adapter, a GGUF file, a Hugging Face folder, a name on the hub,\n"
+    "or an OpenAI-compatible ADDRESS#NAME. With eval.judge=MODEL, that model compares free-text responses.\n"
     "FILE is anything that finetune reads, or multiple-choice questions. rhea ls lists the standard tasks.\n"
     "Without FILE, runs are scored on the examples that they held out.\n\n"
     "  rhea eval outputs/mine dataset.path=test.jsonl\n"

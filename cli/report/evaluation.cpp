@@ -152,6 +152,14 @@ std::vector<WrongField> read_wrong_fields(const JsonView& output) {
   return fields;
 }
 
+std::vector<std::string> optional_texts(const JsonView& object, std::string_view name) {
+  std::vector<std::string> texts;
+  for (const JsonView& item : optional_items(object, name)) {
+    texts.emplace_back(item.string());
+  }
+  return texts;
+}
+
 // Of a preference pair, the page shows the generated response, whereas "correct" is about the two given ones.
 Output read_output(const JsonView& entry, const Evaluation& evaluation) {
   const bool is_graded = entry.has("correct") && !evaluation.is_prose && !entry.has("response");
@@ -164,7 +172,8 @@ Output read_output(const JsonView& entry, const Evaluation& evaluation) {
           .is_cut_off = entry.boolean("cut_off", false),
           .wrong_fields = read_wrong_fields(entry),
           .is_invalid_json = entry.has("scores") && optional_number(entry["scores"], "valid_json") == 0.0,
-          .confidence = optional_number(entry, "confidence")};
+          .confidence = optional_number(entry, "confidence"),
+          .judge_reasons = optional_texts(entry, "judge_reasons")};
 }
 
 Example read_example(const JsonView& line, const Evaluation& evaluation) {
@@ -211,8 +220,9 @@ Evaluation read_results(const JsonView& results) {
     evaluation.nearest = read_scores(results["nearest_baseline"]["metrics"], evaluation.num_examples);
   }
   evaluation.verdict = results.string("verdict", "");
-  for (const JsonView& advice : optional_items(results, "advice")) {
-    evaluation.advice.emplace_back(advice.string());
+  evaluation.advice = optional_texts(results, "advice");
+  for (const std::string& caveat : optional_texts(results, "caveats")) {
+    evaluation.advice.push_back(caveat + ".");
   }
   if (results.has("general_questions")) {
     evaluation.advice.emplace_back(results["general_questions"]["summary"].string());

@@ -87,6 +87,7 @@ struct Output {
   std::vector<WrongField> wrong_fields = {};
   bool is_invalid_json = false;
   std::optional<double> confidence = {};
+  std::vector<std::string> judge_reasons = {};  // with this response as A, and as B
 };
 
 struct Example {

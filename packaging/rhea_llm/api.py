@@ -118,7 +118,7 @@ def evaluate(
     """Scores models and compares them with the first; a single fine-tune, with its base.
 
     Without `data`, runs are scored on their held-out examples. Without `output`, the results go into a new folder in outputs/.
-    `reward` and the arguments after it are those that a GRPO run among the models was trained with.
+    `reward` scores each response, as in grpo(). Tools and environments are those of a GRPO run among the models.
     """
     if output is None:
         os.makedirs("outputs", exist_ok=True)
@@ -133,7 +133,7 @@ def evaluate(
             sections,
             eval__models=paths,
             eval__output=output,
-            eval__reward=None if callbacks is None else True,
+            **changes.reward_settings(paths, callbacks),
             dataset__path=None if data is None else paths_of(data, Path(scratch)),
             dataset__columns=None if callbacks is None or data is None else "*",
         )

@@ -4,6 +4,7 @@ import tempfile
 import warnings
 from collections.abc import Iterable, Iterator
 from pathlib import Path
+from typing import Any
 
 from rhea_llm import ConfigError, run_files
 from rhea_llm.callbacks import Callbacks
@@ -26,6 +27,17 @@ def require_episode_callbacks(run: Path, callbacks: Callbacks | None) -> None:
     has_episodes = run_files.read_config(run).get("grpo", {}).get("max_turns", 1) > 1
     if has_episodes and saved_reward_command(run).startswith(COMMAND) and not (callbacks and callbacks.plays_episodes):
         raise ConfigError(f"{run} plays episodes in Python: pass its reward=, tools= and environment_factory= again")
+
+
+def reward_settings(models: list[str], callbacks: Callbacks | None) -> dict[str, Any]:
+    """Returns the keys of an evaluation. A run that was trained with functions also knows its other rewards and its turns."""
+    if callbacks is None:
+        return {}
+    runs = [Path(model) for model in models if Path(model, "config.toml").exists() or Path(model, "..", "config.toml").exists()]
+    commands = [saved_reward_command(run if (run / "config.toml").exists() else run / "..") for run in runs]
+    if callbacks.plays_episodes or any(command.startswith(COMMAND) for command in commands):
+        return {"eval__reward": True}
+    return {"eval__reward_command": COMMAND}
 
 
 def warn_of_other_reward(run: Path, callbacks: Callbacks) -> None:

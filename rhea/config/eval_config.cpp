@@ -6,6 +6,7 @@
 #include "rhea/config/spec/column_kind.h"
 #include "rhea/config/train_config.h"
 #include "rhea/core/error.h"
+#include "rhea/core/model_address.h"
 
 #include <algorithm>
 #include <array>
@@ -61,6 +62,16 @@ void check_task(const EvalConfig& config) {
                           dataset.prompt_template != defaults.prompt_template || dataset.text_key != defaults.text_key;
   require_no_effect_lost(has_format && !(task.prompt + task.text).empty(),
                          "dataset.format, prompt_template, text_key or document_start", "a run without [task] templates");
+}
+
+void check_hosted_models(const EvalConfig& config) {
+  const EvalSection& eval = config.eval;
+  const bool has_hosted = std::ranges::any_of(eval.models, is_model_address);
+  require_no_effect_lost(!eval.system.empty() && !has_hosted, "eval.system",
+                         "a hosted model. Local models take dataset.system_prompt");
+  if (has_hosted && (eval.constrain || config.task.chat || !eval.teacher.empty())) {
+    fail_usage("eval.constrain, eval.teacher and task.chat are for local models: leave them out, or the hosted model");
+  }
 }
 
 // Without dataset.path, runs are scored on the examples that they held out, read as they read them.
@@ -125,14 +136,22 @@ void EvaluatorConfig::declare(KeyTable& keys) {
 
 void EvalSection::declare(KeyTable& keys) {
   keys.section("eval", "Scoring and comparing models");
-  keys.add("models", &models,
-           "required: runs, adapters, Hugging Face folders, GGUF files or hub names; the first is the baseline");
+  keys.add(
+      "models", &models,
+      "required: runs, adapters, Hugging Face folders, GGUF files, hub names or an OpenAI-compatible ADDRESS#NAME; the first is "
+      "the baseline");
+  keys.add("system", &system, "the system prompt of the hosted models, in place of the one that the examples have");
+  keys.add("judge", &judge,
+           "a local or hosted model that compares each response with the baseline's, or for a single model with the reference");
+  keys.add("criterion", &criterion,
+           "what the judge looks for, as in \"polite, and states our policy\"; empty: correct and helpful");
   keys.add("with_base", &with_base, "compare a single fine-tuned model with its base model");
   keys.add("teacher", &teacher, "also measure each model's KL divergence from this one, which needs the same tokenizer");
   keys.add("reward", &reward,
            "also score all models by the rewards of the first GRPO run among them; auto: unless that would start its "
            "grpo.reward_command",
            one_of({"auto", "true", "false"}));
+  keys.add("reward_command", &reward_command, "score all models by this shell command, which works as grpo.reward_command does");
   declare_keys(keys);
   keys.add("schema", &schema, std::string(kSchemaHelp));
   keys.add("output", &output, "folder for results.json and examples.jsonl; empty: a new folder outputs/eval-N");
@@ -180,6 +199,10 @@ void check(const EvalConfig& config) {
   if (config.eval.models.empty()) {
     fail_usage("eval.models is not set: name a model, as in rhea eval outputs/mine dataset.path=test.jsonl");
   }
+  check_hosted_models(config);
+  require_no_effect_lost(!config.eval.criterion.empty() && config.eval.judge.empty(), "eval.criterion", "eval.judge");
+  require_no_effect_lost(!config.eval.reward_command.empty() && config.eval.reward != "auto", "eval.reward",
+                         "an empty eval.reward_command");
   parse_output_kinds(config.dataset.output_kinds);
   if (config.dataset.path.empty()) {
     check_held_out_evaluation(config);

@@ -35,6 +35,10 @@ struct EvalSection : ScoringConfig {
   std::string teacher = {};
   std::string reward = "auto";
   std::string schema = {};
+  std::string system = {};
+  std::string judge = {};
+  std::string criterion = {};
+  std::string reward_command = {};
   void declare(KeyTable& keys);
 };
 

@@ -11,12 +11,14 @@
 #include "rhea/data/table/table_dataset.h"
 #include "rhea/eval/common_examples.h"
 #include "rhea/eval/constraints/forbidden_answers.h"
+#include "rhea/eval/hosted/hosted_candidate.h"
 #include "rhea/eval/matching/json_answer.h"
 #include "rhea/eval/run_data.h"
 #include "rhea/eval/run_settings.h"
 #include "rhea/eval/scores/teacher_kl.h"
 #include "rhea/eval/table_decoding.h"
 #include "rhea/pretrained/adapter.h"
+#include "rhea/pretrained/vocabulary/grow_vocabulary.h"
 #include "rhea/train/build_dataset.h"
 #include "rhea/train/builders/dataset.h"
 #include "rhea/train/run/held_out.h"
@@ -121,11 +123,6 @@ void require_same_split(const Candidate& a, const Candidate& b) {
       fail_usage("{} and {} hold out different examples. Name some for both with dataset.path", a.name, b.name);
     }
   }
-}
-
-// A tokenizer may list more tokens, as Gemma's does, which a GGUF file leaves out.
-std::int64_t embedded_tokens(const Pretrained& source) {
-  return std::visit([](const auto& args) { return args.vocab_size; }, source.args);
 }
 
 void warn_of_unscored_texts(const EvalConfig& config, const Task& task) {
@@ -233,6 +230,9 @@ void require_same_answers(const Candidate& a, const Candidate& b, const DatasetC
 }  // namespace
 
 std::vector<Candidate> build_candidates(const EvalConfig& config) {
+  if (std::ranges::any_of(config.eval.models, is_model_address)) {
+    return build_candidates_with_hosted(config);
+  }
   const LogFilter once_for_all_models(LogFilter::Drops::kRepeatedWarnings);
   const auto runs = std::make_shared<SavedRuns>();
   std::vector<DescribedModel> models;
@@ -310,9 +310,9 @@ std::unique_ptr<Model> load_eval_teacher(const EvalConfig& config, std::span<con
   }
   const Pretrained source = open_pretrained(config.eval.teacher);
   const auto tokenizer = load_tokenizer(source.tokenizer);
-  for (const Candidate& candidate : candidates) {
+  for (const Candidate& candidate : candidates) {  // a tokenizer may list more tokens than its model has, as Gemma's does
     require_same_vocabulary(config.eval.teacher, *tokenizer, candidate.name, *candidate.tokenizer,
-                            std::max(embedded_tokens(source), embedded_tokens(candidate.source)));
+                            std::max(vocab_size_of(source), vocab_size_of(candidate.source)));
   }
   return load_model(source, dtype, device, config.eval.context);
 }

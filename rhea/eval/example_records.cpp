@@ -139,14 +139,19 @@ std::vector<SourceRecord> records_of_chats(const Task& task, DatasetConfig datas
 
 }  // namespace
 
+std::vector<SourceRecord> require_records(const Task& task, const DatasetConfig& dataset, const Tokenizer& tokenizer,
+                                          const Corpora& open) {
+  const LogFilter said_before(LogFilter::Drops::kAll);
+  return is_table(dataset) ? records_of_table(task, dataset, tokenizer, open) : records_of_chats(task, dataset, tokenizer);
+}
+
 std::vector<SourceRecord> records_of_examples(const Task& task, const DatasetConfig& dataset, const Tokenizer& tokenizer,
                                               const Corpora& open) {
   if (!has_responses(task) || !(is_table(dataset) || is_small_and_local(dataset))) {
     return {};
   }
   try {
-    const LogFilter said_before(LogFilter::Drops::kAll);
-    return is_table(dataset) ? records_of_table(task, dataset, tokenizer, open) : records_of_chats(task, dataset, tokenizer);
+    return require_records(task, dataset, tokenizer, open);
   } catch (const StorageError&) {
     throw;
   } catch (const Error& error) {

@@ -14,4 +14,8 @@ namespace rhea {
 std::vector<SourceRecord> records_of_examples(const Task& task, const DatasetConfig& dataset, const Tokenizer& tokenizer,
                                               const Corpora& open = {});
 
+// Does so for any size of dataset, and throws Error where it cannot be read.
+std::vector<SourceRecord> require_records(const Task& task, const DatasetConfig& dataset, const Tokenizer& tokenizer,
+                                          const Corpora& open);
+
 }  // namespace rhea

@@ -7,6 +7,8 @@
 #include "rhea/data/table/table_dataset.h"
 #include "rhea/distributed/world.h"
 #include "rhea/eval/example_records.h"
+#include "rhea/eval/hosted/hosted_candidate.h"
+#include "rhea/eval/judging/win_rates.h"
 #include "rhea/eval/model_use.h"
 #include "rhea/eval/row_decoder.h"
 #include "rhea/eval/run_data.h"
@@ -107,61 +109,122 @@ bool evaluates_in_integers(const std::string& dtype, const Model& model, const D
   return infers_in_integers(dtype, model, trained.dataset);
 }
 
-}  // namespace
-
-Results score_models(const EvalConfig& config, std::span<const Candidate> candidates, const World& world) {
-  const std::string schema = read_schema_setting(config.eval.schema, "eval.schema");
-  const std::string_view dtype_name =
-      world.device().is_cuda() ? config.eval.dtype : resolve_precision(config.eval.dtype, at::kCPU);
-  const at::ScalarType dtype = inference_dtype(dtype_name, candidates.front().source, world.device());
-  const auto teacher = load_eval_teacher(config, candidates, dtype, world.device());
-  std::vector<DescribedModel> described;
-  std::ranges::transform(candidates, std::back_inserter(described), described_candidate);
-  const auto reward =
-      world.rank() == 0 ? build_run_reward(config, candidates.front().task, *described.front().runs) : std::nullopt;
-  const bool has_episodes =
-      all_reduce(world.group(), std::int64_t{reward && plays_episodes(*reward) ? 1 : 0}, ReduceOp::kMax) > 0;
-
-  Results results;
-  if (has_episodes && world.rank() != 0) {
-    return results;  // only rank 0 has the program
+class ModelScorer {
+ public:
+  ModelScorer(const EvalConfig& config, std::span<const Candidate> candidates, const World& world)
+      : config_(&config),
+        candidates_(candidates),
+        world_(&world),
+        schema_(read_schema_setting(config.eval.schema, "eval.schema")),
+        dtype_name_(world.device().is_cuda() ? config.eval.dtype : resolve_precision(config.eval.dtype, at::kCPU)),
+        teacher_(load_eval_teacher(config, candidates, inference_dtype(dtype_name_, candidates.front().source, world.device()),
+                                   world.device())) {
+    std::ranges::transform(candidates, std::back_inserter(described_), described_candidate);
+    if (world.rank() == 0) {
+      reward_ = build_run_reward(config, candidates.front().task, *described_.front().runs);
+    }
+    has_episodes_ = all_reduce(world.group(), std::int64_t{reward_ && plays_episodes(*reward_) ? 1 : 0}, ReduceOp::kMax) > 0;
+    if (has_episodes_ && std::ranges::any_of(candidates, is_hosted)) {
+      fail_usage("a hosted model cannot play episodes. To score first responses alone, add eval.reward=false");
+    }
   }
-  ResultDetails details{.are_rivals = config.eval.models.size() > 1,
-                        .compares_with_base = candidates.size() > config.eval.models.size()};
-  for (const auto& [name, source, tokenizer, task] : candidates) {
-    const auto model = load_for_inference(source, dtype_name, world.device(), config.eval.context);
-    const MixedPrecision precision(config.eval.dtype, *model, world.device());
-    const Description& trained = described[results.models().size()].description;
-    const bool is_base = results.models().size() + config.eval.models.size() < candidates.size();
-    std::optional<IntegerInference> int16;
-    if (evaluates_in_integers(config.eval.dtype, *model, is_base ? described.back().description : trained)) {
-      int16.emplace(*model, config.eval.dtype);
+
+  // Only rank 0 has the reward's program, and only it asks a hosted model. The other ranks get no outcomes there.
+  std::vector<Outcome> score(std::size_t index, ResultDetails& details) const {
+    const Candidate& candidate = candidates_[index];
+    if (world_->rank() != 0 && (has_episodes_ || is_hosted(candidate))) {
+      return {};
     }
-    const std::string integers = dtype_name == "int8" ? "int8" : "int16";
-    log_info("{}: the precision is {}", name, int16 ? integers : precision_name(*model));
-    warn_if_schema_replaces_lines(trained.dataset, schema, "eval.schema");
-    const RunTaskOptions options{
-        .batch_size = config.eval.batch_size, .title = name, .teacher = teacher.get(), .json_schema = schema};
-    if (has_episodes && reward) {
-      results.add(name, task, play_run_episodes(*reward, task, *tokenizer, *model, options));
-      continue;
+    std::vector<Outcome> outcomes = is_hosted(candidate) ? score_hosted(candidate, details) : score_local(index, details);
+    if (reward_ && !has_episodes_) {
+      add_reward_scores(*reward_, candidate.task, *candidate.tokenizer, outcomes);
     }
-    auto responses = run_task_with_confidence(*model, *tokenizer, task, world.group(), options);
+    return outcomes;
+  }
+
+ private:
+  std::vector<Outcome> score_hosted(const Candidate& candidate, ResultDetails& details) const {
+    HostedOutcomes hosted = run_hosted_task(*config_, candidate, schema_);
+    if (!hosted.caveat.empty()) {
+      details.caveats.push_back(hosted.caveat);
+    }
+    return std::move(hosted.outcomes);
+  }
+
+  std::vector<Outcome> score_local(std::size_t index, ResultDetails& details) const {
+    const auto& [name, source, tokenizer, task] = candidates_[index];
+    const EvalSection& eval = config_->eval;
+    const auto model = load_for_inference(source, dtype_name_, world_->device(), eval.context);
+    const MixedPrecision precision(eval.dtype, *model, world_->device());
+    const Description& trained = described_[index].description;
+    const bool is_base = index + eval.models.size() < candidates_.size();
+    std::optional<IntegerInference> integers;
+    if (evaluates_in_integers(eval.dtype, *model, is_base ? described_.back().description : trained)) {
+      integers.emplace(*model, eval.dtype);
+    }
+    details.precisions[index] = integers ? integer_precision_name(eval.dtype) : precision_name(*model);
+    log_info("{}: the precision is {}", name, details.precisions[index]);
+    warn_if_schema_replaces_lines(trained.dataset, schema_, "eval.schema");
+    const RunTaskOptions options{.batch_size = eval.batch_size, .title = name, .teacher = teacher_.get(), .json_schema = schema_};
+    if (has_episodes_ && reward_) {
+      return play_run_episodes(*reward_, task, *tokenizer, *model, options);
+    }
+    auto responses = run_task_with_confidence(*model, *tokenizer, task, world_->group(), options);
     if (!responses) {
       fail("the evaluation of {} was interrupted", name);
     }
-    if (reward) {
-      add_reward_scores(*reward, task, *tokenizer, responses->outcomes);
+    if (trained.has_exact_answers && !is_base && !reward_ && !responses->confidences.empty()) {
+      details.confidence[index] = confidence_of_model(*config_, name, trained, task, *responses);
     }
-    if (trained.has_exact_answers && !is_base && !reward && !responses->confidences.empty()) {
-      details.confidence[results.models().size()] = confidence_of_model(config, name, trained, task, *responses);
+    return std::move(responses->outcomes);
+  }
+
+  const EvalConfig* config_;
+  std::span<const Candidate> candidates_;
+  const World* world_;
+  std::string schema_;
+  std::string dtype_name_;
+  std::unique_ptr<Model> teacher_;
+  std::vector<DescribedModel> described_;
+  std::optional<Reward> reward_;
+  bool has_episodes_ = false;
+};
+
+}  // namespace
+
+Results score_models(const EvalConfig& config, std::span<const Candidate> candidates, const World& world) {
+  const ModelScorer scorer(config, candidates, world);
+  std::optional<WinRates> win_rates;
+  if (!config.eval.judge.empty() && world.rank() == 0) {
+    win_rates.emplace(config, candidates.front(), world.device());
+  }
+  ResultDetails details{.are_rivals = config.eval.models.size() > 1,
+                        .compares_with_base = candidates.size() > config.eval.models.size()};
+  std::vector<ModelResults> models;
+  for (const Candidate& candidate : candidates) {
+    models.push_back({.name = candidate.name, .outcomes = scorer.score(models.size(), details)});
+  }
+  if (std::ranges::any_of(models, [](const ModelResults& model) { return model.outcomes.empty(); })) {
+    return {};  // this is not rank 0
+  }
+  if (win_rates) {
+    win_rates->add_scores(models, details);
+  }
+  Results results;
+  for (std::size_t i = 0; i < models.size(); ++i) {
+    Task task = candidates[i].task;
+    if (models[i].outcomes.front().scores.contains(kWinRate)) {
+      task.own_scores[kWinRate] = true;
     }
-    results.add(name, task, std::move(responses->outcomes));
+    results.add(models[i].name, task, std::move(models[i].outcomes));
   }
   if (!details.confidence.empty()) {
     results.lead_with_exact_match();
   }
   results.set_details(std::move(details));
+  if (world.rank() == 0) {
+    forget_replies(config);  // the server may have another model the next time
+  }
   return results;
 }
 

@@ -8,8 +8,8 @@ namespace rhea {
 
 class World;
 
-// Loads one candidate at a time and runs its task. Adds the KL divergence from eval.teacher and, on rank 0, the reward of a GRPO
-// run. A collective. Throws Error if nothing can score the responses, or if a signal came.
+// Loads one candidate at a time and runs its task. Adds the KL divergence from eval.teacher and, on rank 0, the reward and the
+// win rate. A collective. Throws Error if nothing can score the responses, or if a signal came.
 Results score_models(const EvalConfig& config, std::span<const Candidate> candidates, const World& world);
 
 // Adds the columns of each example, and the baseline that copies the first run's nearest training example.

@@ -129,6 +129,10 @@ std::unique_ptr<IntegerInference> use_scoring_precision(Model& model, const Data
   return infers_in_integers("auto", model, run) ? std::make_unique<IntegerInference>(model) : nullptr;
 }
 
+std::string integer_precision_name(std::string_view dtype) {
+  return dtype == "int8" ? "int8" : "int16";
+}
+
 IntegerInference::IntegerInference(Model& model, std::string_view dtype)
     : model_(&model), dtype_(model.compute_dtype()), trained_in_int8_(trains_in_int8(model)) {
   if (dtype == "int8") {

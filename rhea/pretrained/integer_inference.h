@@ -7,6 +7,7 @@
 #include <c10/core/ScalarType.h>
 
 #include <memory>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -23,6 +24,9 @@ bool gains_from_int16(const Model& model);
 // Tells whether a dtype setting means int16 or int8. "auto" and "default" mean int16 if that gains, and the run of `trained` was
 // scored in it.
 bool infers_in_integers(std::string_view dtype, const Model& model, const DatasetConfig& trained);
+
+// Returns "int8" or "int16", for a dtype setting that means one of them.
+std::string integer_precision_name(std::string_view dtype);
 
 bool has_memory_to_pack(const Model& model, bool layers_in_int8);
 

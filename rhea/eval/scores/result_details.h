@@ -8,6 +8,8 @@
 
 namespace rhea {
 
+class Judgement;
+
 struct ResultDetails {
   bool are_rivals = false;                                    // the models are alternatives, and not a base with its fine-tune
   std::map<std::size_t, ReportedConfidence> confidence = {};  // by model
@@ -17,6 +19,9 @@ struct ResultDetails {
   std::vector<std::string> advice = {};
   bool compares_with_base = false;  // the table then ends with the verdict
   GeneralAnswers general = {};
+  std::map<std::size_t, std::string> precisions = {};  // by model
+  std::vector<std::string> caveats = {};
+  std::shared_ptr<const Judgement> judgement = {};
 };
 
 }  // namespace rhea

@@ -6,6 +6,7 @@
 #include "rhea/core/json_text.h"
 #include "rhea/core/storage.h"
 #include "rhea/eval/confidence/coverage.h"
+#include "rhea/eval/judging/judgement.h"
 #include "rhea/eval/scores/column_scores.h"
 #include "rhea/eval/scores/distinct_inputs.h"
 #include "rhea/eval/scores/exact_answers.h"
@@ -287,6 +288,12 @@ nlohmann::ordered_json Results::details_json() const {
   if (table_ != nullptr) {
     json["declared_kinds"] = forgiving_kinds(table_->table);
   }
+  if (details().judgement != nullptr) {
+    json["judge"] = details().judgement->json();
+  }
+  if (!details().caveats.empty()) {
+    json["caveats"] = details().caveats;
+  }
   json["is_prose"] = is_prose();
   return json;
 }
@@ -305,6 +312,11 @@ std::string Results::example_line(std::size_t example) const {
   }
   for (const auto& [model, reported] : details().confidence) {
     add_confidence_json(reported.confidences.at(example), json["outputs"][model]);
+  }
+  for (std::size_t model = 0; details().judgement != nullptr && model < models_.size(); ++model) {
+    if (const std::vector<std::string> reasons = details().judgement->reasons(model, example); !reasons.empty()) {
+      json["outputs"][model]["judge_reasons"] = reasons;
+    }
   }
   if (!inputs_.empty()) {
     json["input"] = inputs_[example];
@@ -354,6 +366,9 @@ void Results::write(const std::filesystem::path& folder, std::optional<std::int6
   }
   for (const auto& [model, reported] : details().confidence) {
     json["models"][model]["confidence"] = coverage_json(models_.at(model).outcomes, reported, inputs_);
+  }
+  for (const auto& [model, precision] : details().precisions) {
+    json["models"][model]["dtype"] = precision;
   }
   json.update(details_json());
   const auto write_examples = [&](FileWriter& file) {

@@ -359,6 +359,9 @@ std::string Results::table_with(const std::string& scores, const std::string& co
   if (table_ != nullptr) {
     caveats += guessed_kinds_line(table_->table) + unmatched_text_lines(table_->table, models_[judged_model()]);
   }
+  for (const std::string& caveat : details().caveats) {
+    caveats += caveat + "\n";
+  }
   std::string best;
   if (details().are_rivals || details().compares_with_base) {
     best = fmt::format("\nVerdict: {}.\n", details().are_rivals ? ranking_verdict() : verdict());

@@ -1,5 +1,6 @@
 #include "rhea/eval/scores/statistics.h"
 
+#include "rhea/eval/judging/judgement.h"
 #include "rhea/eval/scores/column_scores.h"
 #include "rhea/eval/scores/label_metrics.h"
 #include "rhea/eval/scores/ratio_metric.h"
@@ -132,6 +133,7 @@ std::vector<Metric> compute_metrics(TaskKind kind, std::span<const Outcome> outc
   } else if (kind != TaskKind::kMultipleChoice && std::ranges::any_of(outcomes, &Outcome::tokens)) {
     metrics.push_back(nats_per(kind == TaskKind::kPreference ? "chosen_loss" : "loss", &Outcome::tokens));
   }
+  add_fractions({kWinRate}, outcomes, metrics);
   if (outcomes.front().scores.contains("reward_margin")) {
     metrics.insert(metrics.begin() + 1, example_mean("reward_margin", outcomes));
   }

@@ -39,7 +39,7 @@ void require_references(const Task& task) {
     }
   }
   fail_usage(
-      "these prompts have no reference answers, so only the reward of a GRPO run can score them. Name the run in rhea eval and "
+      "these prompts have no reference answers, so only a reward can score them. Set eval.reward_command, or name a GRPO run and "
       "add eval.reward=true (in Python, pass the function as `reward`)");
 }
 
@@ -88,6 +88,18 @@ std::optional<Reward> find_run_reward(const EvalConfig& config, const Task& task
   return reward;
 }
 
+Reward reward_of_command(const std::string& command, const Task& task) {
+  constexpr double kTimeoutSeconds = 3600;
+  if (!has_responses(task)) {
+    fail_usage("eval.reward_command scores generated responses, but this task is of kind {}", name_of(task.kind));
+  }
+  GrpoSection grpo;
+  grpo.rewards = {"program"};
+  grpo.reward_command = command;
+  grpo.reward_timeout_seconds = kTimeoutSeconds;
+  return build_reward(grpo);
+}
+
 }  // namespace
 
 std::optional<Reward> build_run_reward(const EvalConfig& config, const Task& task) {
@@ -96,6 +108,9 @@ std::optional<Reward> build_run_reward(const EvalConfig& config, const Task& tas
 }
 
 std::optional<Reward> build_run_reward(const EvalConfig& config, const Task& task, SavedRuns& runs) {
+  if (!config.eval.reward_command.empty()) {
+    return reward_of_command(config.eval.reward_command, task);
+  }
   std::optional<Reward> reward = find_run_reward(config, task, runs);
   if (!reward && task.keeps_prompts) {
     require_references(task);

@@ -12,7 +12,7 @@ namespace rhea {
 
 class SavedRuns;
 
-// Returns the reward of the first GRPO run among eval.models, as eval.reward asks, if the task generates responses. Throws
+// Returns eval.reward_command, or else the reward of the first GRPO run among eval.models, as eval.reward asks. Throws
 // UsageError for a reference that the reward cannot use, or if eval.reward=true finds none.
 std::optional<Reward> build_run_reward(const EvalConfig& config, const Task& task);
 // Internal: does the same with the runs that the command has read.

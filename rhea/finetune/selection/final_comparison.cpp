@@ -182,6 +182,9 @@ std::string final_comparison(const HeldOutScorer& scorer, BestWeights& best, con
   }
   ResultDetails details = details_of_run(scorer, answers);
   details.general = general;
+  if (!scorer.precision().empty()) {
+    details.precisions = {{0, scorer.precision()}, {1, scorer.precision()}};
+  }
   results.set_details(details);
   details.verdict = overall_verdict(scorer, results);                         // which weighs the baselines
   details.advice = final_advice(scorer, results, best, has_searched, "RUN");  // the folder may move

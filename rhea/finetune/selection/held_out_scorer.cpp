@@ -16,6 +16,7 @@
 #include "rhea/pretrained/integer_inference.h"
 #include "rhea/pretrained/pretrained.h"
 #include "rhea/train/checkpointer.h"
+#include "rhea/train/mixed_precision.h"
 #include "rhea/train/run_folder.h"
 #include "rhea/train/run_log.h"
 #include "rhea/train/validate.h"
@@ -155,7 +156,9 @@ std::unique_ptr<IntegerInference> HeldOutScorer::prepare_weights(Model& model) {
   if (&model == &parts_.state.model) {
     gather_weights(parts_.layout);
   }
-  return use_scoring_precision(model, training_->dataset);
+  auto integers = use_scoring_precision(model, training_->dataset);
+  precision_ = integers ? integer_precision_name("auto") : precision_name(model);
+  return integers;
 }
 
 Scoring HeldOutScorer::prepare_scoring(Model& model, const Task& task, const std::string& title, bool generates) {

@@ -61,6 +61,7 @@ class HeldOutScorer {
   [[nodiscard]] const OmittedTargets& omitted() const { return omitted_; }
   [[nodiscard]] const ScoredWeights& latest() const { return latest_; }
   [[nodiscard]] const ScoredWeights& base() const { return base_; }
+  [[nodiscard]] const std::string& precision() const { return precision_; }  // of the last scoring
   [[nodiscard]] bool trains_on_loss() const { return metric().name.empty() && task()->kind != TaskKind::kPreference; }
   // Returns the tokens of one pass without generation.
   [[nodiscard]] std::int64_t tokens() const;
@@ -80,6 +81,7 @@ class HeldOutScorer {
   std::optional<Task> validation_task_;
   ScoredWeights latest_;
   ScoredWeights base_;
+  std::string precision_;
 };
 
 }  // namespace rhea

@@ -1,0 +1,105 @@
+#include "rhea/eval/hosted/example_chats.h"
+
+#include "rhea/chat/messages.h"
+#include "rhea/chat/normalize/message_fields.h"
+#include "rhea/chat/prompt_settings.h"
+#include "rhea/core/error.h"
+#include "rhea/data/sample_formats/chat_record.h"
+#include "rhea/data/table/derive_schema.h"
+#include "rhea/data/table/file_columns.h"
+#include "rhea/data/table/table_dataset.h"
+#include "rhea/data/table/table_example.h"
+#include "rhea/eval/example_records.h"
+#include "rhea/eval/run_data.h"
+#include "rhea/tokenizers/text_stream.h"
+#include "rhea/train/build_dataset.h"
+#include "rhea/train/builders/dataset.h"
+
+#include <algorithm>
+
+namespace rhea {
+namespace {
+
+using ChatOfRecord = std::function<AskedChat(const JsonView& record)>;
+
+ChatOfRecord table_reader(const DatasetConfig& dataset) {
+  const TableSpec table = table_spec_of(dataset);
+  return [names = table.inputs, columns = with_file_columns(table, dataset).inputs](const JsonView& record) {
+    return AskedChat{.messages = {make_message("user", table_prompt(names, table_cells(record, columns)))}};
+  };
+}
+
+// In a mixture, dataset.column_map applies only to the paths that have its columns.
+ChatRecord read_chat_record(const JsonView& record, const DatasetConfig& dataset) {
+  const auto read = [&](const std::vector<std::string>& column_map) {
+    return ChatRecordReader(column_map, /*reads_prompts=*/dataset.format == "prompt", reader_version(dataset)).read(record);
+  };
+  try {
+    return read(dataset.column_map);
+  } catch (const Error&) {
+    return read({});
+  }
+}
+
+AskedChat chat_before_response(const JsonView& record, const DatasetConfig& dataset) {
+  ChatRecord chat = read_chat_record(record, dataset);
+  const auto is_scored = [](const jinja::Value& message) { return is_assistant(message) && !is_masked(message); };
+  const auto last = std::find_if(chat.messages.rbegin(), chat.messages.rend(), is_scored);
+  if (last != chat.messages.rend()) {
+    chat.messages.erase(std::prev(last.base()), chat.messages.end());
+  }
+  return {.messages = std::move(chat.messages), .tools = chat.tools};
+}
+
+void add_prompt_settings(const DatasetConfig& dataset, AskedChat& chat) {
+  if (!dataset.system_prompt.empty() && !chat.messages.empty() && string_field(chat.messages.front(), "role") != "system") {
+    chat.messages.insert(chat.messages.begin(), make_message("system", dataset.system_prompt));
+  }
+  if (chat.tools.is_none()) {
+    chat.tools = read_default_tools(dataset.tools, "dataset.tools");
+  }
+}
+
+std::vector<AskedChat> chats_of_records(const Task& task, const TaskOrigin& origin, const Tokenizer& tokenizer) {
+  const DatasetConfig dataset = resolve_format(origin.dataset);
+  ChatOfRecord read = [&dataset](const JsonView& record) { return chat_before_response(record, dataset); };
+  if (is_table(origin.dataset)) {
+    read = table_reader(origin.dataset);
+  }
+  std::vector<AskedChat> chats;
+  JsonParser parser;
+  for (SourceRecord& record : require_records(task, origin.dataset, tokenizer, origin.corpora)) {
+    if (record.json.empty()) {
+      fail("{}: cannot find the record of example {}. Has the file changed?", task.dataset, chats.size() + 1);
+    }
+    chats.push_back(read(parser.parse(task.dataset, record.json)));
+    add_prompt_settings(dataset, chats.back());
+  }
+  return chats;
+}
+
+std::vector<AskedChat> chats_of_texts(const Task& task, const Tokenizer& tokenizer) {
+  const bool has_markup = task.matching.chat || task.kind == TaskKind::kPreference;
+  std::vector<AskedChat> chats;
+  for (std::int64_t i = 0; i < task.size; ++i) {
+    const Example example = task.example(i, kUnlimitedContext);
+    const std::string text = has_markup ? example.question : tokenizer.decode(example.prompt, /*skip_special_tokens=*/true);
+    chats.push_back({.messages = {make_message("user", to_valid_text(text))}});
+  }
+  return chats;
+}
+
+}  // namespace
+
+std::vector<AskedChat> chats_of_examples(const Task& task, const Tokenizer& tokenizer) {
+  const TaskOrigin* origin = task.matching.origin.get();
+  const bool has_chats =
+      has_responses(task) && origin != nullptr && !origin->corpora.empty() && uses_chat_template(resolve_format(origin->dataset));
+  std::vector<AskedChat> chats = has_chats ? chats_of_records(task, *origin, tokenizer) : chats_of_texts(task, tokenizer);
+  for (std::int64_t i = 0; i < std::ssize(chats); ++i) {
+    chats[i].index = i;
+  }
+  return chats;
+}
+
+}  // namespace rhea

@@ -1,0 +1,133 @@
+"""rhea eval with a hosted model, a judge and the user's reward."""
+
+import contextlib
+import json
+import os
+import pathlib
+import re
+import subprocess
+
+import pytest
+import rhea_llm
+from grpo_setup import write_records
+from hosted_mock import KEY, hosted_mock
+from program import BIN, rhea, wait_until
+from tiny_base import finetune, make_base, prepare, read_lines, require_error
+
+ITEMS = ["rope", "tent", "boot", "lamp", "map", "stove", "cup", "net"]
+
+
+@pytest.fixture
+def mock(tmp_path):
+    with hosted_mock() as server, contextlib.chdir(tmp_path):
+        write_records("test.jsonl", [{"prompt": f"Any {item}?", "response": f"We stock {item} in aisle 4."} for item in ITEMS])
+        yield server
+
+
+def evaluate(*arguments, **options):
+    result = rhea("eval", *arguments, "eval.output=scores", **options)
+    return result, json.loads(pathlib.Path("scores/results.json").read_text())
+
+
+def part(question, name):
+    return re.search(f"<{name}>\n(.*?)</{name}>", question, re.DOTALL)[1]
+
+
+def fair_judge(request):
+    """Prefers the response that names the item. As a model, it is right in other words than the reference."""
+    question = request["messages"][-1]["content"]
+    item = re.search(r"Any (\w+)\?", question)[1]
+    if "<response_a>" not in question:
+        return f"Yes: {item}!"
+    lead = (item in part(question, "response_a")) - (item in part(question, "response_b"))
+    return "```json\n" + json.dumps({"reason": f"<b>names {item}", "winner": {1: "A", -1: "B", 0: "tie"}[lead]}) + "\n```"
+
+
+def test_a_hosted_model_gets_the_messages_and_stands_beside_a_run(mock):
+    root = prepare(".")
+    finetune(root, "validation.share=0.3")
+    mock.answer = lambda _: "Yes."
+    result, scores = evaluate("run", mock.address, "eval.system=Be brief.", "dataset.cache_folder=cache", env={"RHEA_API_KEY": KEY})
+    assert [model["name"] for model in scores["models"]] == ["run", mock.address]
+    assert scores["models"][1]["metrics"][scores["primary"]]["value"] == 1 and scores["models"][0]["dtype"] == "float32"
+    asked = sorted([message["content"] for message in body["messages"]] for _, _, body in mock.requests)
+    assert asked == sorted(["Be brief.", line["prompt"]] for line in read_lines("scores/examples.jsonl"))
+    assert KEY not in result.stderr and not any(KEY.encode() in path.read_bytes() for path in root.rglob("*") if path.is_file())
+    assert not list(root.glob("cache/replies-*"))
+
+
+def test_a_hosted_model_alone_is_scored_on_tool_calls(mock):
+    tools = [{"type": "function", "function": {"name": "stock", "parameters": {"type": "object"}}}]
+    call = {"type": "function", "function": {"name": "stock", "arguments": {"item": "rope"}}}
+    history = [{"role": "user", "content": "Hi"}, {"role": "assistant", "content": "Hello"}, {"role": "user", "content": "Rope?"}]
+    write_records("calls.jsonl", [{"messages": [*history, {"role": "assistant", "tool_calls": [call]}], "tools": tools}])
+    mock.answer = lambda _: [{"id": "c", "type": "function", "function": {"name": "stock", "arguments": '{"item":"rope"}'}}]
+    _, scores = evaluate(mock.address, "dataset.path=calls.jsonl")
+    assert scores["models"][0]["metrics"]["tool_call_match"]["value"] == 1
+    assert [(body["messages"], body["tools"]) for _, _, body in mock.requests] == [(history, tools)]
+
+
+def test_a_hosted_model_writes_the_json_of_a_table_in_lines(mock):
+    rows = [{"text": f"{item} {i}", "item": item, "size": "SL"[i % 2]} for item in ITEMS for i in range(4)]
+    write_records("table.jsonl", rows)
+    table = ["dataset.path=table.jsonl", "dataset.inputs=text", "dataset.outputs=item,size", "dataset.response_form=lines"]
+    finetune(prepare("."), *table, "validation.share=0.3")
+    cells = {row["text"]: json.dumps({"item": row["item"], "size": row["size"]}) for row in rows}
+    mock.answer, mock.rejects_schemas = lambda request: cells[request["messages"][-1]["content"]], True
+    _, scores = evaluate(mock.address, "run", "dataset.cache_folder=cache")
+    assert scores["models"][0]["metrics"]["json_match"]["value"] == 1
+    assert sum("response_format" in body for _, _, body in mock.requests) == scores["examples"]
+
+
+def test_failed_requests_are_counted_and_a_kill_loses_no_reply(mock):
+    prompts = ["fine", "refuse", "400", "429", "late", "last"]
+    write_records("test.jsonl", [{"prompt": prompt, "response": f"Re: {prompt}"} for prompt in prompts])
+    arguments = [mock.address, "dataset.path=test.jsonl", "eval.batch_size=1"]
+    with subprocess.Popen([BIN / "rhea", "eval", *arguments], stderr=subprocess.DEVNULL, env=os.environ) as process:
+        wait_until(lambda: mock.asked["late"])
+        process.kill()
+    mock.released.set()
+    result, scores = evaluate(*arguments)
+    assert mock.asked == {"fine": 1, "refuse": 1, "400": 2, "429": 3, "late": 2, "last": 1}
+    assert scores["models"][0]["metrics"]["exact_match"]["count"] == 4 and "2 of 6 requests got no response" in result.stdout
+
+
+def test_a_judge_prefers_the_right_answer_in_other_words(mock):
+    mock.answer = fair_judge
+    judge = [f"eval.judge={mock.address}", "eval.criterion=names the item"]
+    result, scores = evaluate(make_base("base"), mock.address, "dataset.path=test.jsonl", *judge)
+    rate = scores["models"][1]["metrics"]["win_rate"]
+    assert scores["primary"] == "win_rate" and rate["value"] == 1 and 0.5 < rate["interval"][0] < 1
+    assert "wins 8, ties 0 and loses 0" in " ".join(result.stdout.split()) and scores["best"]["model"] == 1
+    assert sum("names the item" in prompt for prompt in mock.asked) == 2 * 8 + 2 * 8
+    rhea("report", "scores", "--output", "report.html")
+    page = pathlib.Path("report.html").read_text()
+    assert "opinion, with this response as B" in page and "&lt;b&gt;names rope" in page
+
+
+def test_a_local_judge_that_guesses_gives_no_verdict(mock):
+    base = make_base("base")
+    config = json.loads((base / "config.json").read_text())
+    (base / "config.json").write_text(json.dumps(config | {"max_position_embeddings": 2048}))
+    result, scores = evaluate(base, "dataset.path=test.jsonl", f"eval.judge={base}")
+    assert "win_rate" not in scores["models"][0]["metrics"] and not scores["judge"]["has_verdict"]
+    assert "gives no verdict" in result.stderr and not mock.requests
+
+
+def test_a_reward_function_scores_any_model(mock):
+    mock.answer = fair_judge
+
+    def names_item(completions, response, **_):
+        return [float(right.split()[2] in text) for text, right in zip(completions, response, strict=True)]
+
+    rhea_llm.evaluate([make_base("base"), mock.address], "test.jsonl", "scores", reward=names_item)
+    scores = json.loads(pathlib.Path("scores/results.json").read_text())
+    assert [model["metrics"]["reward"]["value"] for model in scores["models"]] == [0, 1]
+
+
+def test_what_a_hosted_model_cannot_do_is_rejected(mock):
+    pathlib.Path("notes.txt").write_text("Plain text.")
+    require_error(rhea("eval", mock.address, "dataset.path=notes.txt", check=False), "needs probabilities")
+    result = rhea("eval", mock.address.replace("#", f"?key={KEY}#"), "dataset.path=test.jsonl", check=False)
+    require_error(result, "RHEA_API_KEY")
+    assert KEY not in result.stderr and not mock.requests
