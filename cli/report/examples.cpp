@@ -95,10 +95,10 @@ std::string output_html(const std::string& model, const Output& output) {
   return field(text(model), classes, output.text ? loss + content(*output.text) + cut_off + wrong_fields_html(output) : loss);
 }
 
-std::string judge_html(const Output& output) {
+std::string judge_html(const std::string& model, const Output& output) {
   std::string html;
   for (std::size_t order = 0; order < output.judge_reasons.size(); ++order) {
-    const std::string label = fmt::format("A model's opinion, with this response as {}: ", order == 0 ? "A" : "B");
+    const std::string label = fmt::format("A model's opinion, with {} as {}: ", text(model), order == 0 ? "A" : "B");
     html += element("div", "", element("span", "muted", label) + content(output.judge_reasons[order]));
   }
   return html.empty() ? "" : field("judge", "", html);
@@ -118,7 +118,7 @@ std::string example_html(const Example& example, const std::vector<ModelScores>&
     fields += field("reference", "", content(*example.reference));
   }
   for (std::size_t i = 0; i < models.size(); ++i) {
-    fields += output_html(models[i].name, example.outputs[i]) + judge_html(example.outputs[i]);
+    fields += output_html(models[i].name, example.outputs[i]) + judge_html(models[i].name, example.outputs[i]);
   }
   const std::string head =
       element("span", "muted", example.row > 0 ? fmt::format("row {}", example.row) : fmt::format("#{}", example.index)) +

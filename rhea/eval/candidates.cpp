@@ -230,6 +230,7 @@ void require_same_answers(const Candidate& a, const Candidate& b, const DatasetC
 }  // namespace
 
 std::vector<Candidate> build_candidates(const EvalConfig& config) {
+  check_addresses(config);
   if (std::ranges::any_of(config.eval.models, is_model_address)) {
     return build_candidates_with_hosted(config);
   }

@@ -137,7 +137,7 @@ class ModelScorer {
     }
     std::vector<Outcome> outcomes = is_hosted(candidate) ? score_hosted(candidate, details) : score_local(index, details);
     if (reward_ && !has_episodes_) {
-      add_reward_scores(*reward_, candidate.task, *candidate.tokenizer, outcomes);
+      add_reward_scores(*reward_, candidate.task, *candidate.tokenizer, outcomes, is_hosted(candidate));
     }
     return outcomes;
   }

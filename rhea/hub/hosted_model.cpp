@@ -7,6 +7,7 @@
 #include "rhea/hub/http.h"
 
 #include <cstdlib>
+#include <set>
 
 namespace rhea {
 namespace {
@@ -16,10 +17,14 @@ std::string key_from(const char* variable) {
   return std::string(trimmed(value != nullptr ? value : ""));
 }
 
-bool is_loopback_url(std::string_view url) {
+std::string_view host_of_url(std::string_view url) {
   const std::string_view rest = url.substr(url.find("//") + 2);
-  const std::string_view host = rest.substr(0, rest.find_first_of(":/"));
-  return host == "localhost" || host == "127.0.0.1" || rest.starts_with("[::1]");
+  return rest.substr(0, rest.starts_with('[') ? rest.find(']') + 1 : rest.find_first_of(":/"));
+}
+
+bool is_loopback_url(std::string_view url) {
+  const std::string_view host = host_of_url(url);
+  return host == "localhost" || host == "127.0.0.1" || host == "[::1]";
 }
 
 std::string message_of_error(std::string body) {
@@ -52,9 +57,25 @@ HostedModel::HostedModel(const std::string& address, std::int64_t timeout_second
     url_ += "/chat/completions";
   }
   name_ = mark == std::string::npos ? "" : address.substr(mark + 1);
-  key_ = key_from("RHEA_API_KEY");
-  if (key_.empty() && is_of_openai()) {
-    key_ = key_from("OPENAI_API_KEY");
+  key_ = is_of_openai() ? key_from("OPENAI_API_KEY") : "";
+  has_general_key_ = key_.empty();
+  if (has_general_key_) {
+    key_ = key_from("RHEA_API_KEY");
+  }
+}
+
+void require_one_host_per_key(std::span<const std::string> addresses) {
+  std::set<std::string> hosts;
+  for (const std::string& address : addresses) {
+    const HostedModel model(address, /*timeout_seconds=*/1);
+    if (model.has_general_key_ && !model.key_.empty() && !is_loopback_url(model.url())) {
+      hosts.emplace(host_of_url(model.url()));
+    }
+  }
+  if (hosts.size() > 1) {
+    fail_usage(
+        "RHEA_API_KEY would go to both {} and {}. Name one service in each command, or put OpenAI's key into OPENAI_API_KEY",
+        *hosts.begin(), *hosts.rbegin());
   }
 }
 
@@ -101,7 +122,8 @@ HostedAnswer HostedModel::complete(HttpClient& client, const std::string& reques
   }
   std::string problem = reply.has_stalled ? fmt::format("the server was silent for {} s", timeout_seconds_) : reply.failure();
   if (reply.status / 100 == 3) {
-    problem += ", a redirect, which is not followed";
+    problem +=
+        fmt::format(", a redirect to {:?}, which is not followed", without_key(shortened(reply.header("location"), kShown)));
   } else if (const std::string message = message_of_error(body); !message.empty()) {
     problem += ": " + shortened(printable(message), kShown);
   }

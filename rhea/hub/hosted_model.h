@@ -1,12 +1,13 @@
 // A model behind an OpenAI-compatible address, which is written ADDRESS#NAME, as in https://api.openai.com/v1#gpt-4.1.
 //
-// The key is RHEA_API_KEY, or for OpenAI's own host OPENAI_API_KEY. It goes only to that address, since no redirect is followed,
-// and is removed from every message. A rate limit, a server error and a stall are tried again after growing pauses.
+// The key is RHEA_API_KEY, but OpenAI's own host prefers OPENAI_API_KEY. It goes only to that address, since no redirect is
+// followed, and is removed from every message. A rate limit, a server error and a stall are tried again after growing pauses.
 #pragma once
 
 #include "rhea/core/model_address.h"
 
 #include <cstdint>
+#include <span>
 #include <stop_token>
 #include <string>
 #include <string_view>
@@ -35,12 +36,18 @@ class HostedModel {
   [[nodiscard]] HostedAnswer complete(HttpClient& client, const std::string& request, const std::stop_token& stop) const;
 
  private:
+  friend void require_one_host_per_key(std::span<const std::string> addresses);
+
   [[nodiscard]] std::string without_key(std::string text) const;
 
   std::string url_;
   std::string name_;
   std::string key_;
+  bool has_general_key_ = true;  // RHEA_API_KEY
   std::int64_t timeout_seconds_;
 };
+
+// Throws UsageError if RHEA_API_KEY would go to two hosts other than this machine. It contacts none.
+void require_one_host_per_key(std::span<const std::string> addresses);
 
 }  // namespace rhea

@@ -12,7 +12,7 @@ import rhea_llm
 from grpo_setup import write_records
 from hosted_mock import KEY, hosted_mock
 from program import BIN, rhea, wait_until
-from tiny_base import finetune, make_base, prepare, read_lines, require_error
+from tiny_base import CHATML, finetune, make_base, prepare, read_lines, require_error
 
 ITEMS = ["rope", "tent", "boot", "lamp", "map", "stove", "cup", "net"]
 
@@ -47,7 +47,9 @@ def test_a_hosted_model_gets_the_messages_and_stands_beside_a_run(mock):
     root = prepare(".")
     finetune(root, "validation.share=0.3")
     mock.answer = lambda _: "Yes."
-    result, scores = evaluate("run", mock.address, "eval.system=Be brief.", "dataset.cache_folder=cache", env={"RHEA_API_KEY": KEY})
+    result, scores = evaluate(
+        "run", mock.address, "eval.system=Be brief.", "dataset.cache_folder=cache", env={"RHEA_API_KEY": KEY}
+    )
     assert [model["name"] for model in scores["models"]] == ["run", mock.address]
     assert scores["models"][1]["metrics"][scores["primary"]]["value"] == 1 and scores["models"][0]["dtype"] == "float32"
     asked = sorted([message["content"] for message in body["messages"]] for _, _, body in mock.requests)
@@ -99,10 +101,11 @@ def test_a_judge_prefers_the_right_answer_in_other_words(mock):
     rate = scores["models"][1]["metrics"]["win_rate"]
     assert scores["primary"] == "win_rate" and rate["value"] == 1 and 0.5 < rate["interval"][0] < 1
     assert "wins 8, ties 0 and loses 0" in " ".join(result.stdout.split()) and scores["best"]["model"] == 1
+    assert scores["comparisons"][0]["interval"] == pytest.approx([bound - 0.5 for bound in rate["interval"]])
     assert sum("names the item" in prompt for prompt in mock.asked) == 2 * 8 + 2 * 8
     rhea("report", "scores", "--output", "report.html")
     page = pathlib.Path("report.html").read_text()
-    assert "opinion, with this response as B" in page and "&lt;b&gt;names rope" in page
+    assert "opinion, with http" in page and "&lt;b&gt;names rope" in page
 
 
 def test_a_local_judge_that_guesses_gives_no_verdict(mock):
@@ -123,6 +126,25 @@ def test_a_reward_function_scores_any_model(mock):
     rhea_llm.evaluate([make_base("base"), mock.address], "test.jsonl", "scores", reward=names_item)
     scores = json.loads(pathlib.Path("scores/results.json").read_text())
     assert [model["metrics"]["reward"]["value"] for model in scores["models"]] == [0, 1]
+
+
+def test_a_reward_gets_whole_and_empty_hosted_responses(mock):
+    write_records("test.jsonl", [{"prompt": prompt, "response": f"Re: {prompt}"} for prompt in ("42", "refuse")])
+    base = make_base("base")
+    (base / "chat_template.jinja").write_text(CHATML.replace("assistant\n{% endif", "assistant\n<think>{% endif"))
+    command = "eval.reward_command=while read -r line; do printf '%s\\n' \"$line\" >> seen.jsonl; echo 1; done"
+    evaluate(mock.address, base, "dataset.path=test.jsonl", command)
+    seen = [(line["completion"], line["response"], line["messages"][0]["content"]) for line in read_lines("seen.jsonl")]
+    assert seen[:2] == [("Re: 42",) * 3, ("",) * 3]
+
+
+def test_a_label_is_not_asked_for_as_json(mock):
+    write_records("table.jsonl", [{"text": f"{item} {i}", "item": item} for item in ITEMS for i in range(4)])
+    finetune(prepare("."), "dataset.path=table.jsonl", "dataset.inputs=text", "dataset.outputs=item", "validation.share=0.3")
+    mock.answer = lambda request: request["messages"][-1]["content"].split()[0]
+    _, scores = evaluate(mock.address, "run", "dataset.cache_folder=cache")
+    assert scores["models"][0]["metrics"]["accuracy"]["value"] == 1
+    assert not any("response_format" in body for _, _, body in mock.requests)
 
 
 def test_what_a_hosted_model_cannot_do_is_rejected(mock):

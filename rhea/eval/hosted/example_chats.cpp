@@ -79,11 +79,10 @@ std::vector<AskedChat> chats_of_records(const Task& task, const TaskOrigin& orig
 }
 
 std::vector<AskedChat> chats_of_texts(const Task& task, const Tokenizer& tokenizer) {
-  const bool has_markup = task.matching.chat || task.kind == TaskKind::kPreference;
   std::vector<AskedChat> chats;
   for (std::int64_t i = 0; i < task.size; ++i) {
     const Example example = task.example(i, kUnlimitedContext);
-    const std::string text = has_markup ? example.question : tokenizer.decode(example.prompt, /*skip_special_tokens=*/true);
+    const std::string text = tokenizer.decode(example.prompt, /*skip_special_tokens=*/true);
     chats.push_back({.messages = {make_message("user", to_valid_text(text))}});
   }
   return chats;

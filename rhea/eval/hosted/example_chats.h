@@ -6,8 +6,8 @@
 
 namespace rhea {
 
-// Returns each example's chat up to the response that is scored. A prompt without a chat template is one user message, and of a
-// preference pair only the last user message is known. Throws Error if a record is no longer there.
+// Returns each example's chat up to the response that is scored. The prompt of a template or of a preference pair is one user
+// message, which holds its whole text. Throws Error if a record is no longer there.
 std::vector<AskedChat> chats_of_examples(const Task& task, const Tokenizer& tokenizer);
 
 }  // namespace rhea

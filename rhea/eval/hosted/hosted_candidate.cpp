@@ -12,6 +12,7 @@
 #include "rhea/eval/scores/judge.h"
 #include "rhea/eval/scores/structured_scores.h"
 #include "rhea/eval/scores/task_progress.h"
+#include "rhea/eval/table_decoding.h"
 #include "rhea/pretrained/tokenizer_files.h"
 #include "rhea/tokenizers/training/train_bpe.h"
 
@@ -83,6 +84,12 @@ void replace_system_prompt(const std::string& system, AskedChat& chat) {
   chat.messages.insert(chat.messages.begin(), make_message("system", system));
 }
 
+// The schema of a single output describes bare text, which only Rhea can enforce.
+std::string schema_of_table(const Task& task) {
+  const bool has_object = task.matching.table != nullptr && task.matching.table->table.outputs.size() > 1;
+  return has_object ? task.matching.response_schema : "";
+}
+
 // The task's own limit counts another model's tokens, and leaves no room for reasoning.
 std::vector<ChatReply> ask_for_responses(const EvalConfig& config, const Candidate& candidate, const std::string& json_schema) {
   const Task& task = candidate.task;
@@ -96,7 +103,7 @@ std::vector<ChatReply> ask_for_responses(const EvalConfig& config, const Candida
     options.max_new_tokens = std::max(PredictConfig().max_new_tokens, task.example(0, kUnlimitedContext).max_new_tokens);
   }
   options.may_drop_schema = json_schema.empty();
-  options.json_schema = json_schema.empty() ? task.matching.response_schema : json_schema;
+  options.json_schema = json_schema.empty() ? schema_of_table(task) : json_schema;
   HostedClient client(std::move(options));
   TaskProgress progress(candidate.name);
   double done = 0;
@@ -116,18 +123,23 @@ Outcome outcome_of_reply(const Candidate& candidate, const Judge& judge, std::in
   }
   outcome.is_cut_off = reply.is_cut_off;
   outcome.generated = candidate.tokenizer->encode(outcome.text);
+  if (!reply.is_cut_off) {
+    outcome.generated.push_back(task.end_tokens.empty() ? 0 : task.end_tokens.back());
+  }
   judge.judge_text(outcome);
   return outcome;
 }
 
 }  // namespace
 
+void check_addresses(const EvalConfig& config) {
+  std::vector<std::string> addresses = config.eval.models;
+  addresses.push_back(config.eval.judge);
+  std::erase_if(addresses, [](const std::string& name) { return !is_model_address(name); });
+  require_one_host_per_key(addresses);
+}
+
 std::vector<Candidate> build_candidates_with_hosted(const EvalConfig& config) {
-  for (const std::string& name : config.eval.models) {
-    if (is_model_address(name)) {
-      const HostedModel checked(name, PredictConfig().timeout_seconds);  // before a message can quote a key in it
-    }
-  }
   std::vector<Candidate> local = local_candidates(config);
   std::vector<Candidate> candidates;
   for (const std::string& name : config.eval.models) {

@@ -12,6 +12,9 @@ inline bool is_hosted(const Candidate& candidate) {
   return is_model_address(candidate.name);
 }
 
+// Throws UsageError for an address that may hold a key, and if one key would go to two services.
+void check_addresses(const EvalConfig& config);
+
 // Does what build_candidates() does, if eval.models has an address.
 std::vector<Candidate> build_candidates_with_hosted(const EvalConfig& config);
 

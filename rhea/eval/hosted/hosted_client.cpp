@@ -1,5 +1,6 @@
 #include "rhea/eval/hosted/hosted_client.h"
 
+#include "rhea/chat/messages.h"
 #include "rhea/chat/normalize/call_ids.h"
 #include "rhea/chat/normalize/message_fields.h"
 #include "rhea/chat/thought_marks.h"
@@ -12,6 +13,7 @@
 #include "rhea/core/printable.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/core/storage.h"
+#include "rhea/core/text.h"
 #include "rhea/hub/http.h"
 
 #include <fcntl.h>
@@ -68,10 +70,24 @@ std::string text_of_calls(const JsonView& calls) {
   JsonParser parser;
   for (const JsonView& call : calls.items()) {
     const JsonView arguments = call["function"]["arguments"];
-    written.push_back(fmt::format(R"({{"name":{},"arguments":{}}})", json_string(call["function"]["name"].string()),
-                                  (arguments.is_string() ? parser.parse(arguments) : arguments).to_json()));
+    std::string json = "{}";
+    if (!arguments.is_string() || !trimmed(arguments.string()).empty()) {
+      json = (arguments.is_string() ? parser.parse(arguments) : arguments).to_json();
+    }
+    written.push_back(fmt::format(R"({{"name":{},"arguments":{}}})", json_string(call["function"]["name"].string()), json));
   }
   return fmt::format("[{}]", fmt::join(written, ","));
+}
+
+// The first of several lines keeps its indent.
+std::string text_of_message(const JsonView& message) {
+  const std::string content = content_text(to_jinja(message));
+  const std::string_view answer = std::string_view(content).substr(reasoning_length(content));
+  const std::string_view text = trimmed(answer);
+  if (text.find('\n') == std::string_view::npos) {
+    return std::string(text);
+  }
+  return std::string(trimmed(answer.substr(0, answer.find_last_not_of(kSpaces) + 1), "\r\n"));
 }
 
 ChatReply read_choice(const JsonView& choice) {
@@ -81,12 +97,14 @@ ChatReply read_choice(const JsonView& choice) {
   if (const std::string_view refusal = message.string("refusal", ""); !refusal.empty() || reason == "content_filter") {
     return {.response = "", .problem = "refused: " + shortened(printable(refusal.empty() ? reason : refusal), kShown)};
   }
-  const bool is_cut_off = reason == "length";
+  if (reason == "error" || reason == "abort") {
+    return {.problem = fmt::format("the server broke the response off ({})", reason)};
+  }
+  const bool is_cut_off = reason == "length" || reason == "max_tokens" || reason == "model_length";
   if (!is_cut_off && message.has("tool_calls") && !message["tool_calls"].items().empty()) {
     return {.response = text_of_calls(message["tool_calls"]), .calls_tools = true};
   }
-  const std::string_view content = message.string("content", "");
-  const std::string response(trimmed(content.substr(reasoning_length(content))));
+  const std::string response = text_of_message(message);
   return {.response = response, .problem = response.empty() && !is_cut_off ? "the reply is empty" : "", .is_cut_off = is_cut_off};
 }
 
@@ -126,15 +144,16 @@ HostedClient::~HostedClient() {
              options_.saved_replies.string());
   }
   if (replies_ > 0) {
-    log_info("this command got {} replies, for which the server counted {} prompt tokens and {} completion tokens",
+    log_info("{} gave {} replies, for which it counted {} prompt tokens and {} completion tokens", options_.address,
              with_thousands(replies_), with_thousands(prompt_tokens_), with_thousands(completion_tokens_));
   }
 }
 
-std::string HostedClient::request_of(const AskedChat& chat, bool with_schema) const {
+std::string HostedClient::request_of(const AskedChat& chat, RequestForm form) const {
   std::string members =
       fmt::format(R"("messages": {}, "{}": {}, "temperature": {})", jinja::to_json(messages_for_api(chat.messages), {}),
-                  model_.is_of_openai() ? "max_completion_tokens" : "max_tokens", options_.max_new_tokens, options_.temperature);
+                  form.has_new_limit_name || model_.is_of_openai() ? "max_completion_tokens" : "max_tokens",
+                  options_.max_new_tokens, options_.temperature);
   if (!model_.name().empty()) {
     members += R"(, "model": )" + json_string(model_.name());
   }
@@ -144,9 +163,10 @@ std::string HostedClient::request_of(const AskedChat& chat, bool with_schema) co
   if (chat.tools.truth()) {
     members += R"(, "tools": )" + jinja::to_json(chat.tools, {});
   }
-  if (with_schema && !options_.json_schema.empty()) {
-    members += fmt::format(
-        R"(, "response_format": {{"type": "json_schema", "json_schema": {{"name": "response", "schema": {}}}}})", options_.json_schema);
+  if (!form.drops_schema && !options_.json_schema.empty()) {
+    members +=
+        fmt::format(R"(, "response_format": {{"type": "json_schema", "json_schema": {{"name": "response", "schema": {}}}}})",
+                    options_.json_schema);
   }
   return "{" + members + "}";
 }
@@ -154,7 +174,8 @@ std::string HostedClient::request_of(const AskedChat& chat, bool with_schema) co
 // A line that a kill has cut short is no JSON.
 void HostedClient::read_saved_replies() {
   std::map<std::string, std::string> replies;
-  std::istringstream lines(file_type_of(options_.saved_replies) == std::filesystem::file_type::regular ? read_file(options_.saved_replies) : "");
+  std::istringstream lines(
+      file_type_of(options_.saved_replies) == std::filesystem::file_type::regular ? read_file(options_.saved_replies) : "");
   const std::string name = options_.saved_replies.string();
   JsonParser parser;
   for (std::string line; std::getline(lines, line);) {
@@ -176,8 +197,9 @@ void HostedClient::save_reply(const std::string& key, const std::string& body) {
   prompt_tokens_ += prompt_tokens;
   completion_tokens_ += completion_tokens;
   retry_storage([&] {
-    const Descriptor file(::open(options_.saved_replies.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0666));  // NOLINT(*-vararg)
-    errno = ENOSPC;  // the reason for a short write
+    const Descriptor file(
+        ::open(options_.saved_replies.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0666));  // NOLINT(*-vararg)
+    errno = ENOSPC;                                                                                // the reason for a short write
     if (!file || ::write(file.get(), line.data(), line.size()) != std::ssize(line) || ::fsync(file.get()) != 0) {
       const int code = errno;
       fail_io(code, fmt::format("cannot write {}: {}", options_.saved_replies.string(), std::generic_category().message(code)));
@@ -197,8 +219,12 @@ ChatReply HostedClient::ask_one(const AskedChat& chat, HttpClient& client, const
     return read_reply(saved_->at(key));
   }
   HostedAnswer answer = model_.complete(client, request, stop);
+  const bool renames_limit = answer.is_invalid && answer.problem.find("max_completion_tokens") != std::string::npos;
+  if (renames_limit) {  // as OpenAI's newer models ask, also at other hosts
+    answer = model_.complete(client, request_of(chat, {.has_new_limit_name = true}), stop);
+  }
   if (answer.is_invalid && options_.may_drop_schema && !options_.json_schema.empty()) {
-    answer = model_.complete(client, request_of(chat, /*with_schema=*/false), stop);
+    answer = model_.complete(client, request_of(chat, {.drops_schema = true, .has_new_limit_name = renames_limit}), stop);
   }
   if (!answer.problem.empty()) {
     return {.problem = answer.problem};

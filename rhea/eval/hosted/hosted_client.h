@@ -28,6 +28,12 @@ struct HostedOptions {
   bool may_drop_schema = false;  // if the server rejects a request with it
 };
 
+// How a request is changed after the server has rejected it.
+struct RequestForm {
+  bool drops_schema = false;
+  bool has_new_limit_name = false;
+};
+
 class HostedClient {
  public:
   explicit HostedClient(HostedOptions options);
@@ -39,7 +45,7 @@ class HostedClient {
   // Returns nothing if the program was asked to stop. Throws Error if all requests would fail, as without a valid key.
   std::optional<std::vector<ChatReply>> ask(std::span<const AskedChat> chats, const std::function<void()>& on_reply);
 
-  [[nodiscard]] std::string request_of(const AskedChat& chat, bool with_schema = true) const;
+  [[nodiscard]] std::string request_of(const AskedChat& chat, RequestForm form = {}) const;
 
  private:
   ChatReply ask_one(const AskedChat& chat, HttpClient& client, const std::stop_token& stop);

@@ -137,6 +137,10 @@ std::vector<std::string> Judgement::summary() const {
       fmt::format("win_rate is the opinion of the model {}, by the criterion {:?}. A tie counts half. In its trial, this judge "
                   "preferred the reference to the answer of another example in {} of {} pairs",
                   judge_, criterion_, count_score(trial_, 1), trial_.size())};
+  if (!contests_.contains(0)) {
+    sentences.push_back(
+        fmt::format("The win rate of {} is 50 % by definition, since the others are compared with it", opponent_));
+  }
   for (const auto& [model, contest] : contests_) {
     sentences.push_back(contest_sentence(contest.name, opponent_, contest.verdicts));
   }

@@ -52,8 +52,7 @@ JudgeReply read_judge_reply(const ChatReply& reply) {
   const std::string& text = reply.response;
   const std::size_t begin = text.find('{');
   const std::size_t end = text.rfind('}');
-  const JudgeReply unreadable{.reason =
-                                  "no verdict: " + (reply.problem.empty() ? shortened(text, kLongestReason) : reply.problem)};
+  JudgeReply unreadable{.reason = "no verdict: " + (reply.problem.empty() ? shortened(text, kLongestReason) : reply.problem)};
   if (begin == std::string::npos || end == std::string::npos || end < begin) {
     return unreadable;
   }

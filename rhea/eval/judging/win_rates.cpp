@@ -1,13 +1,31 @@
 #include "rhea/eval/judging/win_rates.h"
 
+#include "rhea/chat/tool_calls.h"
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
+#include "rhea/core/text.h"
 #include "rhea/eval/hosted/example_chats.h"
 #include "rhea/eval/judging/judge_model.h"
+#include "rhea/eval/matching/json_answer.h"
 #include "rhea/eval/scores/response_checks.h"
+#include "rhea/eval/scores/structured_scores.h"
 
 namespace rhea {
 namespace {
+
+// Models spell equal calls differently.
+std::string judged_text(const std::string& response) {
+  const std::optional<ToolCallResponse> read = calls_a_tool(response) ? read_tool_calls(response) : std::nullopt;
+  if (!read) {
+    return response;
+  }
+  std::string text = read->content;
+  for (const ToolCall& call : read->calls) {
+    const std::optional<JsonAnswer> arguments = read_json_answer(call.arguments);
+    text += fmt::format("\ncalls {} with {}", call.name, arguments ? arguments->canonical : call.arguments);
+  }
+  return std::string(trimmed(text));
+}
 
 std::vector<JudgedExample> judged_examples(const Candidate& candidate) {
   const Task& task = candidate.task;
@@ -16,8 +34,8 @@ std::vector<JudgedExample> judged_examples(const Candidate& candidate) {
   }
   std::vector<JudgedExample> examples;
   for (const AskedChat& chat : chats_of_examples(task, *candidate.tokenizer)) {
-    examples.push_back(
-        {.conversation = conversation_text(chat), .reference = task.example(chat.index, kUnlimitedContext).reference});
+    examples.push_back({.conversation = conversation_text(chat),
+                        .reference = judged_text(task.example(chat.index, kUnlimitedContext).reference)});
   }
   return examples;
 }
@@ -38,7 +56,7 @@ void WinRates::add_scores(std::span<ModelResults> models, ResultDetails& details
   for (const ModelResults& model : models) {
     JudgedModel& own = judged.emplace_back(JudgedModel{.name = model.name, .responses = {}});
     for (const Outcome& outcome : model.outcomes) {
-      own.responses.push_back(response_of(outcome, kind_));
+      own.responses.push_back(judged_text(response_of(outcome, kind_)));
     }
   }
   judgement_->compare(judged, ask_);

@@ -72,7 +72,7 @@ ResultJson model_json(const ModelResults& model, TaskKind kind) {
                      {"cut_off_responses", std::ranges::count_if(model.outcomes, &Outcome::is_cut_off)},
                      {"confusions", ResultJson::array()}};
   for (const Metric& metric : model.metrics) {
-    if (metric.is_binary && metric.own_interval) {  // its deviations are by input
+    if (metric.is_binary && metric.own_interval && metric.name != kWinRate) {  // its deviations are by input
       json["metrics"][metric.name]["count"] = std::llround(metric.value * static_cast<double>(model.outcomes.size()));
     }
   }
@@ -243,6 +243,11 @@ void Results::set_details(ResultDetails details) {
   const auto is_exact = [](const ModelResults& model) { return reproduces_references(model.outcomes); };
   if (details.are_rivals && std::ranges::any_of(models_, is_exact)) {
     lead_with_exact_match();
+  }
+  for (Metric& metric : models_.empty() ? std::span<Metric>() : std::span(models_.front().metrics)) {
+    if (metric.name == kWinRate && models_.size() > 1) {  // it ties with itself
+      metric.own_interval = Interval{.low = metric.value, .high = metric.value};
+    }
   }
   details_ = std::make_shared<const ResultDetails>(std::move(details));
 }

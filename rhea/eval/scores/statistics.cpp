@@ -81,6 +81,21 @@ std::vector<Metric> structure_metrics(std::span<const Outcome> outcomes) {
   return metrics;
 }
 
+bool is_constant(const Metric& metric) {
+  return metric.own_interval && metric.own_interval->low == metric.own_interval->high;
+}
+
+// All uncertainty of the difference is then that of the other metric.
+std::optional<Interval> interval_beside_constant(const Metric& baseline, const Metric& model, bool is_within_noise) {
+  const std::optional<Interval> before = baseline.interval();
+  const std::optional<Interval> after = model.interval();
+  if (!before || !after) {
+    return std::nullopt;
+  }
+  const Interval interval{.low = after->low - before->high, .high = after->high - before->low};
+  return is_within_noise ? Interval{.low = std::min(interval.low, 0.0), .high = std::max(interval.high, 0.0)} : interval;
+}
+
 }  // namespace
 
 double Metric::standard_error() const {
@@ -210,7 +225,9 @@ Difference paired_difference(const Metric& baseline, const Metric& model) {
       (baseline.is_binary && model.is_binary) || (model.own_interval && difference.standard_error < kNoSpread);
   difference.is_within_noise =
       counts_clusters ? are_clusters_within_noise(deviations) : is_within_noise(deviations, counts_signs, baseline.value);
-  if (baseline.interval() && model.interval()) {
+  if (is_constant(baseline) || is_constant(model)) {
+    difference.interval = interval_beside_constant(baseline, model, difference.is_within_noise);
+  } else if (baseline.interval() && model.interval()) {
     const SampleMean mean{
         .value = difference.value, .standard_error = difference.standard_error, .examples = std::ssize(deviations)};
     difference.interval =

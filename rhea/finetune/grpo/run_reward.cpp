@@ -119,9 +119,19 @@ std::optional<Reward> build_run_reward(const EvalConfig& config, const Task& tas
 }
 
 void add_reward_scores(const Reward& reward, const Task& task, const Tokenizer& tokenizer, std::span<Outcome> outcomes) {
+  add_reward_scores(reward, task, tokenizer, outcomes, /*is_hosted=*/false);
+}
+
+void add_reward_scores(const Reward& reward, const Task& task, const Tokenizer& tokenizer, std::span<Outcome> outcomes,
+                       bool is_hosted) {
   std::vector<Rollout> rollouts;
   for (std::int64_t i = 0; i < std::ssize(outcomes); ++i) {
     rollouts.push_back(rollout_of(task, i, outcomes[i], tokenizer, kWholePrompt));
+    if (is_hosted) {
+      rollouts.back().completion = outcomes[i].text;
+      rollouts.back().response = outcomes[i].text;
+      rollouts.back().prompt_tokens.clear();  // those of the local model, which may open a thought
+    }
   }
   const std::vector<double> rewards = reward.score(rollouts);
   const bool has_references = std::ranges::any_of(outcomes, [](const Outcome& outcome) { return !outcome.reference.empty(); });

@@ -20,6 +20,9 @@ std::optional<Reward> build_run_reward(const EvalConfig& config, const Task& tas
 
 // Adds the score "reward" to each outcome of the task.
 void add_reward_scores(const Reward& reward, const Task& task, const Tokenizer& tokenizer, std::span<Outcome> outcomes);
+// Internal: a hosted model's response is its text, which continues no prompt of this tokenizer.
+void add_reward_scores(const Reward& reward, const Task& task, const Tokenizer& tokenizer, std::span<Outcome> outcomes,
+                       bool is_hosted);
 
 // Internal: returns the outcomes of a task whose reward plays episodes.
 std::vector<Outcome> play_run_episodes(const Reward& reward, const Task& task, const Tokenizer& tokenizer, Model& model,
