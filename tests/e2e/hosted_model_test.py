@@ -2,6 +2,7 @@
 
 import contextlib
 import os
+import pathlib
 import subprocess
 
 import pytest
@@ -10,7 +11,7 @@ from grpo_setup import write_records
 from hosted_mock import KEY, hosted_mock
 from program import BIN, rhea, wait_until
 from server import serve
-from tiny_base import make_base, read_lines, require_error
+from tiny_base import CHATML, make_base, read_lines, require_error
 
 
 @pytest.fixture
@@ -23,6 +24,12 @@ def command(mock, prompts, *settings):
     if not os.path.exists("in.jsonl"):
         write_records("in.jsonl", [{"prompt": prompt} for prompt in prompts])
     return ["predict", mock.address, "dataset.path=in.jsonl", "--output", "out.jsonl", *settings]
+
+
+def inspect(path, *settings):
+    return rhea(
+        "data", "inspect", f"model.path={make_base('base')}", f"dataset.path={path}", "validation.enable=false", *settings
+    )
 
 
 def test_every_row_is_answered_once_or_marked(mock, tmp_path):
@@ -66,9 +73,27 @@ def test_a_wrong_key_stops_the_command_and_only_its_own_key_is_sent(mock):
 def test_a_new_answer_replaces_that_of_a_chat(mock):
     write_records("in.jsonl", [{"messages": [{"role": "user", "content": "Hi"}, {"role": "assistant", "content": "Old"}]}])
     rhea(*command(mock, []))
-    data = ["dataset.path=out.jsonl", "dataset.column_map=response=response", "validation.enable=false"]
-    shown = rhea("data", "inspect", f"model.path={make_base('base')}", *data).stdout
-    assert "Re: Hi" in shown and "Old" not in shown
+    result = inspect("out.jsonl")
+    assert "Re: Hi" in result.stdout and "Old" not in result.stdout and "earlier answer" in result.stderr
+
+
+def test_predicted_calls_train_as_calls(mock):
+    tools = [{"type": "function", "function": {"name": "stock", "parameters": {"type": "object", "properties": {}}}}]
+    write_records("in.jsonl", [{"messages": [{"role": "user", "content": "Hi"}], "tools": tools}])
+    mock.answer = lambda _: [{"id": "c", "type": "function", "function": {"name": "stock", "arguments": ""}}]
+    rhea(*command(mock, []))
+    calls = "{% for call in m.tool_calls or [] %}<tool_call>{{ call.function | tojson }}</tool_call>{% endfor %}<|im_end|>"
+    pathlib.Path("calls.jinja").write_text("{{ tools[0].function.name if tools }}" + CHATML.replace("<|im_end|>", calls))
+    assert '<tool_call>{"name": "stock", "arguments": {}}' in inspect("out.jsonl", "dataset.chat_template=calls.jinja").stdout
+
+
+@pytest.mark.parametrize("columns", [[], ["dataset.inputs=ticket", "dataset.outputs=response"]])
+def test_a_predicted_sheet_trains_without_its_guards_and_cut_off_rows(mock, columns):
+    pathlib.Path("in.csv").write_text("ticket\nfirst\nlong\n")
+    mock.answer = lambda _: "- one\n- two"
+    rhea("predict", mock.address, "dataset.path=in.csv", "--output", "out.csv")
+    shown = inspect("out.csv", *columns).stdout
+    assert "- one" in shown and "'- one" not in shown and "So<" not in shown
 
 
 def test_a_served_model_answers_as_the_local_one(tmp_path):

@@ -5,6 +5,7 @@
 #include "rhea/chat/normalize/message_fields.h"
 #include "rhea/core/text.h"
 #include "rhea/data/readers/field_names.h"
+#include "rhea/data/readers/tables/csv_text.h"
 #include "rhea/data/sample_formats/blank_record.h"
 #include "rhea/data/sample_formats/column_advice.h"
 #include "rhea/data/sample_formats/gemini_record.h"
@@ -13,6 +14,7 @@
 #include "rhea/data/sample_formats/record_fields.h"
 #include "rhea/data/sample_formats/values/list_values.h"
 #include "rhea/data/sample_formats/values/tool_datasets.h"
+#include "rhea/data/table/predicted_sheet.h"
 
 #include <algorithm>
 
@@ -64,11 +66,18 @@ std::string whole_list_setting(const ColumnMap& columns, std::span<const std::st
   return columns.setting_with({{name, fmt::format("{}{}", field, kWholeList)}});
 }
 
+bool has_predicted_response(const JsonView& record) {
+  return record.find("prediction_note").has_value() && record.find("response").has_value();
+}
+
 // Of several right answers, the first is trained on.
 std::string response_cell(const JsonView& record, const ChatSchema& schema, const ColumnMap& columns,
                           std::set<std::string>& warnings) {
   const std::string_view field = schema.response;
   const auto value = find_field(record, field);
+  if (schema.version > ReaderVersion::kVersion3 && field == "response" && has_predicted_response(record)) {
+    return with_formula(field_text(record, field));
+  }
   if (!value || !value->is_array() || is_list_response(record, field, schema.version)) {
     return field_text(record, field);
   }
@@ -143,6 +152,13 @@ void append_separate_response(const JsonView& record, const ColumnMap& columns, 
   append_response(record, schema, response, chat);
 }
 
+bool has_error_status(const JsonView& record) {
+  return std::ranges::any_of(std::array{"status", "status_code", "http_status"}, [&record](const char* name) {
+    const int status = parse_number<int>(field_text(record, name)).value_or(0);
+    return status >= 400 && status < 600;
+  });
+}
+
 ChatRecord read_exchange(const JsonView& record, const ChatSchema& schema, const ColumnMap& columns, bool reads_prompts) {
   ChatRecord chat;
   const std::string input = field_text(record, schema.input);
@@ -188,7 +204,7 @@ ChatRecord read_exchange(const JsonView& record, const ChatSchema& schema, const
     append_response(record, schema, response, chat);
   }
   const bool is_raw = !reads_prompts && !chat.messages.empty() && content_text(chat.messages.back()) == response;
-  if (request && is_raw && resembles_api_output(response)) {
+  if (request && is_raw && (resembles_api_output(response) || has_error_status(record))) {
     return {.defect = "the logged response is an error, a stream, or has a layout that Rhea does not read"};
   }
   return chat;
@@ -285,10 +301,6 @@ bool has_prompt_field(const JsonView& record) {
   return std::ranges::any_of(kPromptNames, [&record](std::string_view name) { return match_field(record, name).has_value(); });
 }
 
-bool is_cut_off_prediction(const JsonView& record) {
-  return record.has("prediction_note") && field_text(record, "prediction_note") == "cut off";
-}
-
 // `rhea predict` leaves a chat's earlier answer in its messages, beside the new one.
 void replace_response(const JsonView& record, const ColumnMap& columns, std::string_view field, ChatSchema& schema,
                       ChatRecord& chat) {
@@ -301,6 +313,19 @@ void replace_response(const JsonView& record, const ColumnMap& columns, std::str
   }
   schema.response = field;
   append_separate_response(record, columns, schema, chat);
+}
+
+void warn_of_replaced_answer(const JsonView& record, const ChatSchema& schema, ChatRecord& chat) {
+  const auto is_other_answer = [&](std::string_view name) {
+    return name != "response" && !schema.uses(name) && !field_text(record, name).empty();
+  };
+  const bool ends_with_answer = !schema.messages.empty() && !chat.messages.empty() && is_assistant(chat.messages.back());
+  if (ends_with_answer || std::ranges::any_of(kResponseNames, is_other_answer)) {
+    chat.warnings.emplace(
+        "the column \"response\", which rhea predict has added, replaces the record's earlier answer. To use that answer, name "
+        "the "
+        "file that was predicted");
+  }
 }
 
 bool is_glaive_schema(const JsonView& record, const ChatSchema& schema) {
@@ -368,6 +393,9 @@ std::optional<ChatSchema> ChatRecordReader::find_schema(const JsonView& record) 
       claim(schema.messages, {name});
     }
   }
+  if (reads_logs(schema) && !reads_prompts_ && has_predicted_response(record)) {
+    claim(schema.response, {"response"});
+  }
   if (reads_prompts_) {
     claim(schema.response, {"answer"});  // before "solution", which holds the reasoning too
     claim_field(record, schema, schema.response, kResponseNames);
@@ -382,6 +410,9 @@ std::optional<ChatSchema> ChatRecordReader::find_schema(const JsonView& record) 
     claim(schema.prompt, {"request"});
   }
   claim_field(record, schema, schema.prompt, kPromptNames);
+  if (reads_logs(schema) && has_predicted_response(record) && record.names().size() == 3) {
+    claim_field(record, schema, schema.prompt, std::span<const std::string_view>(record.names()).first(1));  // the only input
+  }
   claim_field(record, schema, schema.response, kResponseNames);
   if (!schema.tools.empty() && !reads_prompts_) {
     claim(schema.response, {"answers"});  // xLAM
@@ -443,7 +474,11 @@ ChatRecord ChatRecordReader::read(const JsonView& record) const {
   if (reads_answers && is_cut_off_prediction(record)) {
     return {.defect = "its prediction_note says that the response was cut off"};
   }
-  const std::string_view mapped = reads_answers && !schema.messages.empty() ? mapped_field(record, kResponseNames) : "";
+  std::string_view mapped = reads_answers && !schema.messages.empty() ? mapped_field(record, kResponseNames) : "";
+  if (reads_answers && mapped.empty() && has_predicted_response(record)) {
+    mapped = schema.messages.empty() ? "" : "response";
+    warn_of_replaced_answer(record, schema, chat);
+  }
   if (!mapped.empty() && !chat.messages.empty()) {
     replace_response(record, columns_, mapped, schema, chat);
   } else if (reads_answers && lacks_response) {
@@ -467,8 +502,8 @@ ChatRecord ChatRecordReader::read(const JsonView& record) const {
     interpret_messages(chat.messages, chat.warnings);
   }
   if (version_ != ReaderVersion::kVersion1) {
-    convert_tool_conventions(
-        chat, /*may_list_calls=*/schema.messages.empty() && !reads_prompts_ && !schema.response.ends_with(kWholeList));
+    convert_tool_conventions(chat, /*may_list_calls=*/(schema.messages.empty() || (reads_answers && !schema.response.empty())) &&
+                                       !reads_prompts_ && !schema.response.ends_with(kWholeList));
   }
   chat.unused_fields = fields_outside(record, schema);
   check_meaning(record, schema, columns_, reads_prompts_, chat);

@@ -6,6 +6,7 @@
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/sample_formats/record_fields.h"
 #include "rhea/data/sample_formats/values/list_values.h"
+#include "rhea/data/table/predicted_sheet.h"
 
 #include <fmt/ranges.h>
 
@@ -272,7 +273,8 @@ std::string column_map_advice(const JsonView& record, const ColumnMap& columns, 
     }
     const bool is_target_list = is_list_response(record, name) && response_score(name) > 0;
     const bool is_cell = (!field.is_array() && !field.is_object()) || is_target_list || is_list_prompt(record, name);
-    if (is_cell && !is_metadata_field(name) && name != "system" && name != "rejected") {
+    const bool describes_prediction = std::ranges::count(prediction_columns(record), name) > 0;
+    if (is_cell && !describes_prediction && !is_metadata_field(name) && name != "system" && name != "rejected") {
       cells.push_back(name);
     }
   }

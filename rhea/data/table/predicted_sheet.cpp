@@ -26,6 +26,10 @@ std::vector<std::string> prediction_columns(const JsonView& record) {
   return columns;
 }
 
+bool is_cut_off_prediction(const JsonView& record) {
+  return is_predicted_row(record) && table_cell(record, "prediction_note") == "cut off";
+}
+
 bool has_predicted_column(const JsonView& record, const std::string& output) {
   return is_predicted_row(record) && find_field(record, kPredictedPrefix + output).has_value();
 }
@@ -47,6 +51,9 @@ std::vector<std::string> labelled_columns(const JsonView& record, const std::vec
 
 std::vector<std::string> labelled_cells(const JsonView& record, std::span<const std::string> columns) {
   std::vector<std::string> cells = table_cells(record, columns);
+  if (columns.size() == 1 && columns.front() == "response" && is_cut_off_prediction(record)) {
+    return {""};
+  }
   for (std::string& cell : cells) {
     if (cell.starts_with('\'') && is_predicted_row(record)) {
       cell = with_formula(cell);

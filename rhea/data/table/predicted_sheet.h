@@ -16,9 +16,12 @@ std::vector<std::string> prediction_columns(const JsonView& record);
 std::vector<std::string> labelled_columns(const JsonView& record, const std::vector<std::string>& outputs,
                                           bool fills_empty_rows = true);
 
+bool is_cut_off_prediction(const JsonView& record);
+
 bool has_predicted_column(const JsonView& record, const std::string& output);
 
-// Returns the cells, without the apostrophe that has kept a predicted one from being a formula.
+// Returns the cells, without the apostrophe that has kept a predicted one from being a formula. A `response` that
+// was cut off is empty.
 std::vector<std::string> labelled_cells(const JsonView& record, std::span<const std::string> columns);
 
 // Tells whether one of the columns differs from a value that is predicted beside it.

@@ -158,7 +158,7 @@ ChatRecord read_logged_response(const JsonView& field) {
     return {};
   }
   if (const std::string reason = unfinished_reason(*body); !reason.empty()) {
-    return {.defect = fmt::format("the logged response was cut off ({})", reason)};
+    return {.defect = fmt::format("the logged response was cut off or refused ({})", reason)};
   }
   return {.messages =
               output->is_object() ? std::vector{read_message(*output)} : read_conversation(*output, ReaderVersion::kCurrent)};
@@ -169,7 +169,8 @@ bool resembles_api_output(const std::string& text) {
       std::to_array<std::string_view>({"error", "choices", "status_code", "finish_reason", "delta", "role", "call_id"});
   const bool has_blocks = trimmed(text).starts_with('[') && has_key_text(text, "type") && has_key_text(text, "text");
   const bool has_key = std::ranges::any_of(kKeys, [&text](std::string_view key) { return has_key_text(text, key); });
-  return has_blocks || (has_key && (trimmed(text).starts_with('{') || trimmed(text).starts_with('[')));
+  const bool is_stream = trimmed(text).starts_with("data: {") || trimmed(text).starts_with("event: ");
+  return has_blocks || (has_key && (is_stream || trimmed(text).starts_with('{') || trimmed(text).starts_with('[')));
 }
 
 jinja::Value with_nested_functions(const jinja::Value& tools) {
