@@ -37,10 +37,10 @@ at::Tensor WeightMerger::rows(std::int64_t first, std::int64_t count) const {
   if (up_.defined()) {
     multiply_add(rows, up_.narrow(0, first, count) * scale_, down_);
   }
-  return with_magnitude(std::move(rows), first);
+  return with_magnitude(rows, first);
 }
 
-at::Tensor WeightMerger::with_magnitude(at::Tensor rows, std::int64_t first) const {
+at::Tensor WeightMerger::with_magnitude(const at::Tensor& rows, std::int64_t first) const {
   return row_scales_.defined() ? rows.mul_(row_scales_.narrow(0, first, rows.size(0))) : rows;
 }
 

@@ -18,7 +18,7 @@ class WeightMerger {
   [[nodiscard]] at::Tensor rows(std::int64_t first, std::int64_t count) const;
 
  private:
-  [[nodiscard]] at::Tensor with_magnitude(at::Tensor rows, std::int64_t first) const;
+  [[nodiscard]] at::Tensor with_magnitude(const at::Tensor& rows, std::int64_t first) const;
 
   Weight weight_;
   at::Tensor down_;
