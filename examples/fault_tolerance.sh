@@ -1,15 +1,16 @@
 #!/usr/bin/env bash
-# Trains a small Llama on Rhea's manual twice: in one undisturbed process, and in two replicas on loopback, of which one is killed
-# and started again. Prints the losses of both runs side by side, and leaves the logs in a new folder in outputs/.
+# Trains a small Llama on the dictionary WordNet twice: in one undisturbed process, and in two replicas on loopback, of which one
+# is killed and started again. Prints the losses of both runs side by side, and leaves the logs in a new folder in outputs/.
 set -euo pipefail
 tree=$(cd "$(dirname "$0")/.." && pwd)
 PATH=$PATH:$tree/build/bin
+text=$("$tree/tools/wordnet_path.sh")
 mkdir -p outputs
 folder=$(mktemp -d outputs/fault-tolerance-XXXX)
 export OMP_NUM_THREADS=1
 trap 'kill $(jobs -p) 2>/dev/null || true' EXIT
 
-settings=(--config llama3/small "dataset.path=$tree/docs/*.md" model.vocab_size=512 training.steps=160 training.seq_len=64
+settings=(--config llama3/small "dataset.path=$text" model.vocab_size=512 training.steps=160 training.seq_len=64
   training.local_batch_size=2 training.global_batch_size=4 metrics.log_freq=1 metrics.final_sample_tokens=0)
 
 # Waits until a file has a text, unless the process that writes it ends first.
@@ -52,7 +53,8 @@ wait $!
 wait $survivor
 
 echo "Replica 0 has logged:"
-grep -oE 'step [0-9]+: replica-1 was lost.*|[0-9] replica groups? from step.*' "$folder/replica-0.log" | uniq -w 16 | sed 's/^/  /'
+grep -oE 'step [0-9]+: replica-1 was lost.*|[0-9] replica groups? from step.*' "$folder/replica-0.log" |
+  uniq -w 16 | sed 's/^/  /'
 printf '%5s %12s %12s\n' step undisturbed "with a kill"
 for step in 20 50 100 160; do
   LC_ALL=C printf '%5d %12.6f %12.6f\n' $step "$(loss_at_step "$folder/undisturbed" $step)" \

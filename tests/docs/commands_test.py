@@ -121,6 +121,8 @@ STAND_INS = {
     "tools/check_sanitized.sh": 'bash -n "{root}/tools/check_sanitized.sh"',
     "tools/lint.sh": 'bash -n "{root}/tools/lint.sh"',
     "tools/build.sh": 'bash -n "{root}/tools/build.sh" && grep -q "\\"name\\": \\"$1\\"" "{root}/CMakePresets.json"',
+    "examples/fault_tolerance.sh": 'bash -n "{root}/examples/fault_tolerance.sh"',  # e2e/examples_test.py runs both
+    "examples/same_loss.sh": 'bash -n "{root}/examples/same_loss.sh"',
     "bin/cmake": '[ "$1" = --preset ] && grep -q "\\"name\\": \\"$2\\"" "{root}/CMakePresets.json"',
     "bin/ninja": '[ "$1" = -C ]',
     "bin/git": '[ "$1" = clone ]',

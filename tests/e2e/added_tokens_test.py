@@ -85,4 +85,6 @@ def test_a_single_token_that_was_added_elsewhere_is_trained(tmp_path):
     (root / "base/tokenizer.json").write_text(json.dumps(tokenizer))
     write_chats(root / "chats.jsonl", answer="<new>")
     finetune(root)
-    assert json.loads((root / "run/adapter/adapter_config.json").read_text())["trainable_token_indices"] == {"embed_tokens": [VOCAB]}
+    assert json.loads((root / "run/adapter/adapter_config.json").read_text())["trainable_token_indices"] == {
+        "embed_tokens": [VOCAB]
+    }

@@ -45,7 +45,9 @@ def checked(param_type, items):
 def chat_message(turn, **more):
     function = chat.chat_completion_message_function_tool_call.Function
     calls = [
-        chat.ChatCompletionMessageFunctionToolCall(id=id, type="function", function=function(name="stock", arguments=json.dumps(item)))
+        chat.ChatCompletionMessageFunctionToolCall(
+            id=id, type="function", function=function(name="stock", arguments=json.dumps(item))
+        )
         for id, item, _ in turn["calls"]
     ]
     return chat.ChatCompletionMessage(role="assistant", content=turn["text"] or None, tool_calls=calls or None, **more)
@@ -88,7 +90,9 @@ def as_response(system, history, last):
     output = [responses.ResponseReasoningItem(id="r", type="reasoning", summary=[], content=[thought]), *output_items(last)]
     fixed = {"id": "r", "created_at": 0, "model": "m", "object": "response", "parallel_tool_calls": True, "tool_choice": "auto"}
     request = {"model": "m", "instructions": system, "input": checked(responses.ResponseInputItemParam, items)}
-    return request | {"tools": [tools[0].model_dump()]}, responses.Response(output=output, tools=tools, status="completed", **fixed)
+    return request | {"tools": [tools[0].model_dump()]}, responses.Response(
+        output=output, tools=tools, status="completed", **fixed
+    )
 
 
 def blocks(turn):
@@ -113,7 +117,9 @@ def as_anthropic_message(system, history, last):
     usage = claude.Usage(input_tokens=1, output_tokens=1)
     reason = "tool_use" if last["calls"] else "end_turn"
     content = thoughts + blocks(last)
-    response = claude.Message(id="m", type="message", role="assistant", model="m", content=content, stop_reason=reason, usage=usage)
+    response = claude.Message(
+        id="m", type="message", role="assistant", model="m", content=content, stop_reason=reason, usage=usage
+    )
     tools = checked(claude.ToolParam, [{"name": "stock", "input_schema": SCHEMA}])
     request = {"model": "m", "max_tokens": 99, "system": [{"type": "text", "text": system}], "tools": tools}
     return request | {"messages": checked(claude.MessageParam, messages)}, response
@@ -143,6 +149,7 @@ def test_every_form_gives_the_same_tokens_and_mask(tmp_path):
     assert expected.count("<think>") >= len(chats) and "绳子" in expected and "\\u" not in expected
     for form in as_chat_completion, as_response, as_anthropic_message:
         logged = [form(*each) for each in chats]
-        assert shown("objects.jsonl", [{"request": ask, "response": reply.model_dump()} for ask, reply in logged]) == expected, form
+        objects = [{"request": ask, "response": reply.model_dump()} for ask, reply in logged]
+        assert shown("objects.jsonl", objects) == expected, form
         cells = [{"input": json.dumps(ask), "output": reply.model_dump_json(exclude_none=True)} for ask, reply in logged]
         assert shown("cells.jsonl", cells) == expected, form

@@ -1,0 +1,24 @@
+#!/usr/bin/env bash
+# Trains a small Llama on the dictionary WordNet in four layouts of the same batch, and prints the loss of each after 20 steps.
+set -euo pipefail
+tree=$(cd "$(dirname "$0")/.." && pwd)
+PATH=$PATH:$tree/build/bin
+text=$("$tree/tools/wordnet_path.sh")
+mkdir -p outputs
+folder=$(mktemp -d outputs/same-loss-XXXX)
+
+train() {
+  local name=$1 run
+  shift
+  run=$(mktemp -d "$folder/run-XXXX")
+  rhea pretrain --config llama3/small "dataset.path=$text" model.vocab_size=512 training.steps=20 training.seq_len=64 \
+    training.global_batch_size=8 metrics.final_sample_tokens=0 "job.dump_folder=$run" "$@" >"$run.log" 2>&1 ||
+    { cat "$run.log" >&2 && exit 1; }
+  LC_ALL=C printf '%-50s %.5f\n' "$name" "$(tail -1 "$run/metrics.jsonl" | sed -E 's/.*"loss":([^,]*).*/\1/')"
+}
+
+train "one microbatch of 8 sequences" training.local_batch_size=8
+train "8 accumulated microbatches" training.local_batch_size=1
+train "2 FSDP ranks, 2 microbatches each" --nproc 2 training.local_batch_size=2 parallelism.data_parallel_shard_degree=2
+train "2 tensor- and loss-parallel ranks, 4 microbatches" --nproc 2 training.local_batch_size=2 \
+  parallelism.tensor_parallel_degree=2
