@@ -1,5 +1,5 @@
 // What a trained model says about itself: how a record becomes its prompt, what was held out, how it is scored, and which
-// weights it has. A run, its adapter/, model/ and exports give the same description; docs/checkpoint_format.md has the format.
+// weights it has. A run, its adapter/, model/ and exports give the same description; README.md has the format.
 //
 // Chat settings and decoding defaults are members of Pretrained, and are stored where other programs read them too.
 #pragma once

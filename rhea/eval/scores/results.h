@@ -1,4 +1,4 @@
-// The results of several models on one task, as a table and as files. docs/checkpoint_format.md describes those.
+// The results of several models on one task, as a table and as files. rhea/eval/README.md describes those.
 #pragma once
 
 #include "rhea/eval/scores/statistics.h"
