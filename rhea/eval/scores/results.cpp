@@ -4,6 +4,7 @@
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/json_text.h"
+#include "rhea/core/model_address.h"
 #include "rhea/core/storage.h"
 #include "rhea/eval/confidence/coverage.h"
 #include "rhea/eval/judging/judgement.h"
@@ -239,8 +240,11 @@ const ResultDetails& Results::details() const {
 }
 
 void Results::set_details(ResultDetails details) {
-  // Where one rival shows that the prompts determine the answers, nearly the same words are no longer nearly as good.
-  const auto is_exact = [](const ModelResults& model) { return reproduces_references(model.outcomes); };
+  // Where one rival shows that the prompts determine the answers, nearly the same words are no longer nearly as good. A hosted
+  // model shows nothing, since it may have written the references.
+  const auto is_exact = [](const ModelResults& model) {
+    return !is_model_address(model.name) && reproduces_references(model.outcomes);
+  };
   if (details.are_rivals && std::ranges::any_of(models_, is_exact)) {
     lead_with_exact_match();
   }
