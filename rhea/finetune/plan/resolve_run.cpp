@@ -126,12 +126,9 @@ void resolve_finetune(FinetuneConfig& config, const KeyTable& keys, const RunPla
   } else {
     resolve_new_finetune(config, keys, earlier);
   }
-  const bool keeps_tokens = earlier.position && std::ranges::count(config.checkpoint.exclude_from_loading, "data") == 0;
-  if (!keeps_tokens) {
-    limit_chats(config.dataset, 0);  // their whole lengths choose training.seq_len
-  }
+  limit_chats(config.dataset, 0);  // their whole lengths choose training.seq_len
   resolve_sequence_length(config, keys, earlier, length_facts(config, place));
-  if (!keeps_tokens && shortens_chats(config.dataset)) {
+  if (shortens_chats(config.dataset)) {
     limit_chats(config.dataset, config.training.seq_len + 1);  // the last token is only a label
   }
 }
