@@ -63,6 +63,8 @@ class Project:
             self.use_table_settings("lines" if seed % 8 == 3 else "json")
         if self.recipe == "grpo" and seed % 2:
             self.settings |= {"grpo.group_size": 3, "grpo.probe_size": 2}
+        if seed % 3 == 2:
+            self.settings["model.add_tokens"] = "fine"
         self.repeats_prompts = seed % 5 == 1
         self.program = self.recipe
         if self.recipe == "finetune" and seed % 3 == 1:

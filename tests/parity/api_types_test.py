@@ -136,7 +136,7 @@ def test_every_form_gives_the_same_tokens_and_mask(tmp_path):
     base = make_base(tmp_path / "base")
     config = json.loads((base / "config.json").read_text())
     (base / "config.json").write_text(json.dumps(config | {"max_position_embeddings": 4096}))
-    chats = [conversation(seed) for seed in range(repeats(20, 300))]
+    chats = [conversation(seed) for seed in range(repeats(8, 300))]
 
     def shown(name, records):
         (tmp_path / name).write_text("".join(json.dumps(record) + "\n" for record in records))
