@@ -322,9 +322,8 @@ void warn_of_replaced_answer(const JsonView& record, const ChatSchema& schema, C
   const bool ends_with_answer = !schema.messages.empty() && !chat.messages.empty() && is_assistant(chat.messages.back());
   if (ends_with_answer || std::ranges::any_of(kResponseNames, is_other_answer)) {
     chat.warnings.emplace(
-        "the column \"response\", which rhea predict has added, replaces the record's earlier answer. To use that answer, name "
-        "the "
-        "file that was predicted");
+        "the column \"response\", which rhea predict has added, replaces the record's earlier answer. "
+        "To use that answer, name the file that was predicted");
   }
 }
 
