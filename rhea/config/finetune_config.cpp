@@ -48,8 +48,7 @@ void LoraConfig::declare(KeyTable& keys) {
   keys.add(kMustMatch, "rank_stabilized", &rank_stabilized, "rsLoRA: scale by alpha / sqrt(rank) instead, for ranks above 64");
   keys.add(kMustMatch, "train_tokens", &train_tokens,
            "tokens whose embedding and head rows are trained too; auto: added and special tokens of the data that are untrained "
-           "in the "
-           "base model; none: no token");
+           "in the base model; none: no token");
 }
 
 void ResultConfig::declare(KeyTable& keys) {
