@@ -11,14 +11,10 @@ import itertools
 import json
 import tempfile
 from pathlib import Path
-from typing import Any
 
 from banking_task import MODEL, make_chat, read_chats, read_intents, write_data
 from measure import RHEA, measure
-
-
-def write_records(path: Path, records: list[Any]) -> None:
-    path.write_text("".join(json.dumps(record) + "\n" for record in records))
+from responses import write_records
 
 
 def write_task(task: str, data: Path, folder: Path) -> None:

@@ -17,6 +17,7 @@ from pathlib import Path
 from typing import Any
 
 from banking_task import read_intents
+from responses import read_records
 
 Row = dict[str, str]
 TUTORIAL = Path(__file__).resolve().parents[2] / "examples/requests/train.csv"
@@ -56,17 +57,13 @@ def read_csv(path: Path) -> list[Row]:
         return list(csv.DictReader(file))
 
 
-def read_jsonl(path: Path) -> list[Row]:
-    return [json.loads(line) for line in path.read_text(encoding="utf-8").splitlines()]
-
-
 def requests(data: Path) -> Task:
     return Task(["request"], read_csv(TUTORIAL), read_csv(data / "requests/test.csv"))
 
 
 def snips(data: Path) -> Task:
     def rows(split: str) -> list[Row]:
-        records = read_jsonl(data / f"snips/{split}.jsonl")
+        records = read_records(data / f"snips/{split}.jsonl")
         return [{"text": record["prompt"]} | json.loads(record["completion"]) for record in records]
 
     return Task(["text"], rows("train"), rows("test"))
@@ -116,7 +113,7 @@ def receipts(data: Path) -> Task:
 
 def politeness(data: Path) -> Task:
     def rows(split: str) -> list[Row]:
-        records = read_jsonl(data / f"politeness/{split}.jsonl")
+        records = read_records(data / f"politeness/{split}.jsonl")
         return [{"prompt": record["prompt"], "response": record["chosen"]} for record in records]
 
     return Task(["prompt"], rows("train")[:300], rows("test"), is_free_text=True)
