@@ -3,6 +3,7 @@
 #include "rhea/chat/assistant_spans.h"
 #include "rhea/chat/find_template.h"
 #include "rhea/chat/messages.h"
+#include "rhea/chat/normalize/call_ids.h"
 #include "rhea/chat/normalize/coverage.h"
 #include "rhea/chat/normalize/message_fields.h"
 #include "rhea/chat/prompt.h"
@@ -91,7 +92,7 @@ bool finds_last_response(const ChatTemplate& chat, const ChatInput& input, const
 bool writes_unreadable_calls(const ChatTemplate& chat, ChatInput input, const TemplateDialect& dialect) {
   const jinja::Value function =
       jinja::Value::dictionary({{"name", "probe"}, {"arguments", jinja::Value::dictionary({{"key", "text"}})}});
-  const jinja::Value call = jinja::Value::dictionary({{"id", "call00001"}, {"type", "function"}, {"function", function}});
+  const jinja::Value call = jinja::Value::dictionary({{"id", tool_call_id(1)}, {"type", "function"}, {"function", function}});
   input.tools = probe_tools();
   try {
     const jinja::Value response = with_field(make_message("assistant", ""), "tool_calls", jinja::Value::list({call}));
