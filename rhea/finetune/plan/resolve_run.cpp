@@ -57,6 +57,11 @@ void inherit_prompts(DatasetConfig& dataset, const KeyTable& keys, const std::op
 void require_form_of_teacher(const DatasetConfig& student, const ParentModel& teacher) {
   const std::optional<TableSpec> taught = trained_table(teacher.dataset);
   const std::optional<TableSpec> own = spec_of(student).table;
+  if (taught && taught->writes_lines && !own) {
+    fail_usage(
+        "distill.teacher responds in lines (dataset.response_form), so it cannot teach these responses. Use a table with "
+        "its columns, or fine-tune on this data without a teacher");
+  }
   if (taught && own && taught->outputs.size() > 1 && own->outputs.size() > 1 && taught->writes_lines != own->writes_lines) {
     fail_usage("distill.teacher has not learned dataset.response_form={}, so it cannot teach it. Leave out that key",
                student.response_form);
