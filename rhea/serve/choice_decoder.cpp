@@ -3,6 +3,7 @@
 #include "rhea/core/utf8.h"
 #include "rhea/eval/row_decoder.h"
 #include "rhea/inference/decoding.h"
+#include "rhea/serve/predict/trained_task.h"
 #include "rhea/serve/table/row_requests.h"
 
 #include <algorithm>
@@ -19,6 +20,12 @@ std::string token_bytes(const Tokenizer& tokenizer, TokenDecoder& decoder, std::
   return bytes.empty() && tokenizer.is_special(id) ? std::string(tokenizer.token(id)) : bytes;
 }
 
+// With tools, a response is not constrained to be a row, but a client still expects a row as JSON.
+const RowDecoder* lines_beside_tools(const ServedModel& model, const OutputOptions& options) {
+  const TrainedTask* task = model.chat && !options.tool_names.empty() ? model.chat->table() : nullptr;
+  return task != nullptr && task->table.writes_lines ? &task->decoder : nullptr;
+}
+
 }  // namespace
 
 ChoiceDecoder::ChoiceDecoder(const ServedModel& model, const OutputOptions& options, const Request& sequence)
@@ -28,6 +35,7 @@ ChoiceDecoder::ChoiceDecoder(const ServedModel& model, const OutputOptions& opti
       tokens_(tokenizer_,
               options.endpoint == Endpoint::kText && !options.echo ? std::optional(sequence.prompt.back()) : std::nullopt),
       stops_(options.stop),
+      lines_(lines_beside_tools(model, options)),
       is_greedy_(decodes_greedily(sequence) && options.stop.empty()) {
   if (options.endpoint == Endpoint::kChat && model.chat) {
     answer_.emplace(options.in_reasoning, model.chat->answer_end().text,
@@ -83,15 +91,19 @@ void ChoiceDecoder::finish(bool hit_length_limit) {
   if (answer_) {
     answer_->finish();
   }
+  const bool is_cut_off = hit_length_limit || stops_.has_stopped();
   if (options_.row != nullptr) {
-    row_tokens_.reason = hit_length_limit || stops_.has_stopped() ? FinishReason::kLength : FinishReason::kEndToken;
+    row_tokens_.reason = is_cut_off ? FinishReason::kLength : FinishReason::kEndToken;
     delta_.row = finish_row(*options_.row, tokenizer_, row_tokens_, is_greedy_, row_text_);
     delta_.content += options_.row->rewrites_content() ? row_text_ : "";
   }
   if (tools_) {
     ToolCallParser::Rest rest = tools_->finish();
-    delta_.content += rest.content;
+    add_content(rest.content);
     delta_.tool_calls = std::move(rest.calls);
+  }
+  if (lines_ != nullptr) {
+    delta_.content += lines_->response(row_text_, is_cut_off);
   }
   if (!options_.parallel_tool_calls && delta_.tool_calls.size() > 1) {
     delta_.tool_calls.resize(1);
@@ -141,8 +153,14 @@ void ChoiceDecoder::add_answer(std::string_view text, bool is_reasoning) {
     row_text_ += text;
     delta_.content += options_.row->rewrites_content() ? "" : text;
   } else {
-    delta_.content += tools_ ? tools_->push(text) : std::string(text);
+    add_content(tools_ ? tools_->push(text) : std::string(text));
   }
+}
+
+// Lines become JSON only once they are complete.
+void ChoiceDecoder::add_content(std::string_view text) {
+  std::string& content = lines_ != nullptr ? row_text_ : delta_.content;
+  content += text;
 }
 
 }  // namespace rhea::serve

@@ -15,6 +15,10 @@
 #include <utility>
 #include <vector>
 
+namespace rhea {
+struct RowDecoder;
+}  // namespace rhea
+
 namespace rhea::serve {
 
 struct TokenLogprob {
@@ -58,6 +62,7 @@ class ChoiceDecoder {
   [[nodiscard]] bool is_hidden(std::int32_t id) const;
   void add_text(const std::string& text);
   void add_answer(std::string_view text, bool is_reasoning);
+  void add_content(std::string_view text);
 
   const Tokenizer& tokenizer_;
   const OutputOptions& options_;
@@ -67,6 +72,7 @@ class ChoiceDecoder {
   StopFilter stops_;
   std::optional<AnswerStream> answer_;  // chats only
   std::optional<ToolCallParser> tools_;
+  const RowDecoder* lines_;  // if a model that writes lines may also call tools; else null
   Delta delta_;
   Completion row_tokens_;  // these two are kept only for a table's row
   std::string row_text_;
