@@ -133,6 +133,9 @@ Task build_corpus_task(const EvalConfig& config, const Pretrained& source, const
 Task build_task(const EvalConfig& config, const Pretrained& source, const Tokenizer& tokenizer) {
   Task task =
       has_task_templates(config) ? build_template_task(config, source, tokenizer) : build_corpus_task(config, source, tokenizer);
+  if (has_task_templates(config) && has_responses(task)) {
+    score_lines_as_json(task, config.eval, config.dataset, /*corpora=*/{}, tokenizer);
+  }
   check_generation_settings(task, config.eval);
   return task;
 }

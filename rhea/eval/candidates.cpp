@@ -17,6 +17,7 @@
 #include "rhea/eval/run_settings.h"
 #include "rhea/eval/scores/teacher_kl.h"
 #include "rhea/eval/table_decoding.h"
+#include "rhea/eval/table_lines.h"
 #include "rhea/pretrained/adapter.h"
 #include "rhea/pretrained/vocabulary/grow_vocabulary.h"
 #include "rhea/train/build_dataset.h"
@@ -217,6 +218,22 @@ void require_same_kind(const Candidate& a, const Candidate& b) {
   }
 }
 
+// All models read pairs alike, but a fine-tune knows only one form of a response.
+void require_own_form_of_pairs(const Candidate& candidate) {
+  const Description& trained = model_of(candidate).description;
+  if (candidate.task.kind != TaskKind::kPreference || !trained.is_finetune()) {
+    return;
+  }
+  const std::optional<TableSpec> table = trained_table(trained.dataset);
+  const bool writes_lines = table && table->writes_lines;
+  if (writes_lines != (table_of_lines(candidate.task) != nullptr)) {
+    fail_usage(
+        "{} has another dataset.response_form than the other models, so they cannot read the same pairs. Evaluate them "
+        "separately",
+        candidate.name);
+  }
+}
+
 void require_same_answers(const Candidate& a, const Candidate& b, const DatasetConfig& of_a, const DatasetConfig& of_b) {
   if (of_a.outputs != of_b.outputs) {
     require_same_references(a, b, "on different columns of this data, so");
@@ -264,6 +281,7 @@ std::vector<Candidate> build_candidates(const EvalConfig& config, std::vector<De
       detected.eval.max_examples = 0;
     }
     candidates.push_back(build_candidate(config.eval.models[i], models[i], detected));
+    require_own_form_of_pairs(candidates.back());
     datasets.push_back(detected.dataset);
   }
   share_column_kinds(candidates);

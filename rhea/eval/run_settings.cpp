@@ -83,7 +83,9 @@ void adopt_table(const std::string& run, const DatasetConfig& trained, DatasetCo
 void adopt_run_settings(const std::string& run, const DatasetConfig& trained, EvalConfig& config) {
   const DatasetConfig defaults = EvalConfig().dataset;
   DatasetConfig adopted = config.dataset;
-  if (adopted.format != defaults.format || !adopted.column_map.empty() || adopted.prompt_template != defaults.prompt_template ||
+  const bool is_table_as_chats = is_table(adopted) && adopted.format == "chat";  // as every table is read
+  const bool has_own_format = adopted.format != defaults.format && !is_table_as_chats;
+  if (has_own_format || !adopted.column_map.empty() || adopted.prompt_template != defaults.prompt_template ||
       adopted.text_key != defaults.text_key || !adopted.document_start.empty() || has_task_templates(config)) {
     return;
   }

@@ -89,7 +89,7 @@ void score_lines_as_json(Task& task, const ScoringConfig& scoring, const Dataset
   for (const auto& [label, tokens] : std::exchange(task.labels, {})) {
     task.labels.emplace(json_of_lines(*table, label), tokens);
   }
-  if (has_responses(task) && scoring.kind == "auto" && !scoring.constrain) {
+  if (has_responses(task) && scoring.kind == "auto" && !scoring.constrain && !corpora.empty()) {
     guess_labels_from_json(task, *table, corpora, tokenizer);
   }
 }

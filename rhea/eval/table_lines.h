@@ -11,6 +11,7 @@ namespace rhea {
 LinesShape lines_shape_of(const TableSpec& table);
 
 // If the dataset's model writes lines, gives the task the references and labels that it would have in JSON. Its tokens stay.
+// A task that templates have made has no corpora.
 void score_lines_as_json(Task& task, const ScoringConfig& scoring, const DatasetConfig& dataset, const Corpora& corpora,
                          const Tokenizer& tokenizer);
 

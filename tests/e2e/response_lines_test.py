@@ -31,6 +31,10 @@ def write_rows(name, numbers):
     return write_records(name, [{"q": prompt(number)} | CELLS[number % 2] for number in numbers])
 
 
+def write_chats(name):
+    return write_records(name, [{"prompt": prompt(number), "response": json.dumps(CELLS[number % 2])} for number in range(90, 96)])
+
+
 def metrics_of(folder):
     return {name: metric["value"] for name, metric in read_json(f"{folder}/results.json")["models"][-1]["metrics"].items()}
 
@@ -66,6 +70,37 @@ def test_the_server_sends_json_unless_the_response_is_cut_off():
         assert json.loads("".join(delta.get("content") or "" for delta in deltas)) == CELLS[0]
         (cut,) = server.call(CHAT, request | {"stop": "\n"})["choices"]
         assert (cut["message"]["content"], cut["row"]["cut_off"], cut["row"]["cells"]["team"]) == ("team: pay", True, None)
+
+
+def test_the_server_sends_json_to_a_client_with_tools():
+    request = {"messages": user(prompt(90)), "tools": [{"type": "function", "function": {"name": "f", "parameters": {}}}]}
+    with serve("run") as server:
+        assert json.loads(server.call(CHAT, request)["choices"][0]["message"]["content"]) == CELLS[0]
+        assert server.call(CHAT, request | {"stop": "\n"})["choices"][0]["message"]["content"] == "team: pay"
+
+
+def test_eval_scores_lines_as_json_however_the_data_is_read():
+    templates = [f"dataset.path={write_chats('chats.jsonl')}", "task.prompt={{prompt}}", "task.answer={{response}}", "task.chat=true"]
+    with_format = ["dataset.path=test.jsonl", "dataset.inputs=q", "dataset.outputs=team,n", "dataset.format=chat"]
+    for name, settings in ("templates", templates), ("with_format", with_format):
+        rhea("eval", "run", *settings, "eval.with_base=false", f"eval.output={name}")
+        assert metrics_of(name)["json_match"] == 1
+
+
+def test_models_of_both_forms_cannot_share_pairs():
+    train("in_json", "base", "t.jsonl", *TABLE, "eval.enable=false")
+    pairs = [{"prompt": prompt(2 * i), "chosen": json.dumps(CELLS[0]), "rejected": json.dumps(CELLS[1])} for i in range(50, 54)]
+    data = f"dataset.path={write_records('scored_pairs.jsonl', pairs)}"
+    for models in ["run", "in_json"], ["in_json", "run"]:
+        done = rhea("eval", *models, data, "eval.output=pairs", check=False)
+        assert done.returncode == 2 and "dataset.response_form" in done.stderr
+    rhea("eval", "base", "run", data, "eval.output=pairs")
+    assert metrics_of("pairs")["accuracy"] == 1
+
+
+def test_a_teacher_that_writes_lines_rejects_chats():
+    done = train("on_chats", "base", write_chats("taught.jsonl"), "distill.teacher=run", recipe="distill", check=False)
+    assert done.returncode == 2 and "responds in lines" in done.stderr
 
 
 def test_a_run_in_json_suggests_lines_and_compares_with_them():
