@@ -100,6 +100,13 @@ TEST(PairedDifference, OfOtherScoresIsATTest) {
   EXPECT_TRUE(paired_difference(base, mean_score("token_f1", {0.24, 0.64, 0.54})).is_within_noise);
 }
 
+TEST(PairedDifference, WithoutASpreadNeedsSixExamples) {
+  const Metric five = mean_score("token_f1", {0.2, 0.2, 0.2, 0.2, 0.2});
+  EXPECT_TRUE(paired_difference(five, mean_score("token_f1", {0.3, 0.3, 0.3, 0.3, 0.3})).is_within_noise);
+  const Metric six = mean_score("token_f1", {0.2, 0.2, 0.2, 0.2, 0.2, 0.2});
+  EXPECT_FALSE(paired_difference(six, mean_score("token_f1", {0.3, 0.3, 0.3, 0.3, 0.3, 0.3})).is_within_noise);
+}
+
 TEST(Metrics, OfTextsAreRatiosOfSums) {
   const std::vector<Outcome> texts = {{.bytes = 10, .words = 1, .logprob = -2, .tokens = 2},
                                       {.bytes = 14, .words = 2, .logprob = -10, .tokens = 4}};
