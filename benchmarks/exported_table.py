@@ -28,7 +28,7 @@ SLOTS = 8
 def cells_of(response: str, outputs: list[str]) -> Row:
     """Reads lines as a client would, by the export's instructions. A malformed line adds nothing."""
     cells = dict.fromkeys(outputs, "")
-    for line in response.splitlines():
+    for line in response.split("\n"):
         name, _, value = line.partition(":")
         cells[name] = value.strip()
         if len(cells[name]) > 1 and cells[name][0] == cells[name][-1] == '"':

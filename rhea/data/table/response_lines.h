@@ -14,9 +14,9 @@ namespace rhea {
 struct DatasetConfig;
 
 inline constexpr std::string_view kHowToReadLines =
-    "The model answers with a line of `name: value` for each cell. Split its response at the line breaks, and each line at the "
+    "The model answers with a line of `name: value` for each cell. Split its response at each `\\n`, and each line at the "
     "colon after the name. Decode a name or a value that is a JSON string, in double quotes. A cell without a value or without a "
-    "line is empty. Discard a response that was cut off.";
+    "line is empty. Of several lines with one name, keep the first. Discard a response that was cut off.";
 
 struct NamedCell {
   std::string name;
