@@ -32,7 +32,8 @@ def write_rows(name, numbers):
 
 
 def write_chats(name):
-    return write_records(name, [{"prompt": prompt(number), "response": json.dumps(CELLS[number % 2])} for number in range(90, 96)])
+    chats = [{"prompt": prompt(number), "response": json.dumps(CELLS[number % 2])} for number in range(90, 96)]
+    return write_records(name, chats)
 
 
 def metrics_of(folder):
@@ -80,7 +81,8 @@ def test_the_server_sends_json_to_a_client_with_tools():
 
 
 def test_eval_scores_lines_as_json_however_the_data_is_read():
-    templates = [f"dataset.path={write_chats('chats.jsonl')}", "task.prompt={{prompt}}", "task.answer={{response}}", "task.chat=true"]
+    chats = write_chats("chats.jsonl")
+    templates = [f"dataset.path={chats}", "task.prompt={{prompt}}", "task.answer={{response}}", "task.chat=true"]
     with_format = ["dataset.path=test.jsonl", "dataset.inputs=q", "dataset.outputs=team,n", "dataset.format=chat"]
     for name, settings in ("templates", templates), ("with_format", with_format):
         rhea("eval", "run", *settings, "eval.with_base=false", f"eval.output={name}")
