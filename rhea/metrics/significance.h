@@ -59,9 +59,13 @@ inline bool is_within_noise(std::span<const double> differences, bool is_binary,
   if (differences.size() < 2) {
     return true;
   }
+  const double standard_error = standard_error_of_mean(differences);
+  if (standard_error < kNoSpread && sign_test(std::ssize(differences), 0) >= 0.05) {
+    return true;  // the t-test would take equal differences for certain, however few
+  }
   const double mean = std::reduce(differences.begin(), differences.end()) / static_cast<double>(differences.size());
   const double rounding = 1e-5 * std::abs(baseline);  // equal models may differ by their summation order
-  return !(std::abs(mean) > rounding + (t_quantile(differences.size() - 1) * standard_error_of_mean(differences)));
+  return !(std::abs(mean) > rounding + (t_quantile(differences.size() - 1) * standard_error));
 }
 
 }  // namespace rhea

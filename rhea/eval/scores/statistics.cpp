@@ -221,13 +221,10 @@ Difference paired_difference(const Metric& baseline, const Metric& model) {
   }
   const bool counts_clusters = baseline.is_binary && model.is_binary && model.own_interval;
   // The t-test would take any difference without a spread for certain, even one of two examples.
-  const bool has_no_spread = difference.standard_error < kNoSpread;
-  const bool counts_signs = (baseline.is_binary && model.is_binary) || (model.own_interval && has_no_spread);
+  const bool counts_signs =
+      (baseline.is_binary && model.is_binary) || (model.own_interval && difference.standard_error < kNoSpread);
   difference.is_within_noise =
       counts_clusters ? are_clusters_within_noise(deviations) : is_within_noise(deviations, counts_signs, baseline.value);
-  if (has_no_spread && sign_test(std::ssize(deviations), 0) >= 0.05) {
-    difference.is_within_noise = true;
-  }
   if (is_constant(baseline) || is_constant(model)) {
     difference.interval = interval_beside_constant(baseline, model, difference.is_within_noise);
   } else if (baseline.interval() && model.interval()) {
