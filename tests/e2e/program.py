@@ -3,6 +3,7 @@ import atexit
 import contextlib
 import errno
 import functools
+import glob
 import json
 import os
 import pathlib
@@ -156,6 +157,11 @@ def rhea(*arguments, check=True, timeout=300, env=None, cwd=None, input=None):
     if check and result.returncode != 0:
         sys.exit(f"rhea {' '.join(map(str, arguments))}\nended with {result.returncode}:\n{result.stdout}{result.stderr}")
     return result
+
+
+def find_below(folder, pattern):
+    """As Path.rglob(), but for the folder of a running job: rglob() fails on a temporary folder that is removed during its search."""
+    return [pathlib.Path(folder, name) for name in glob.glob(f"**/{pattern}", root_dir=folder, recursive=True)]
 
 
 def metrics(run):

@@ -12,7 +12,7 @@ import time
 import tomllib
 
 import pytest
-from program import BIN, metrics, require, reserve_port, rhea, scratch, tensors, write_texts
+from program import BIN, find_below, metrics, require, reserve_port, rhea, scratch, tensors, write_texts
 from replica_job import start_lighthouse
 from tiny_base import CHATML, make_base
 
@@ -306,7 +306,7 @@ def happens(condition, seconds=60):
 
 def logged(folder):
     """The complete lines of metrics.jsonl, which a job may be appending to."""
-    return [json.loads(line) for path in folder.rglob("metrics.jsonl") for line in path.read_text().split("\n")[:-1]]
+    return [line for path in find_below(folder, "metrics.jsonl") for line in metrics(path.parent)]
 
 
 def check_colors(recipe):

@@ -6,7 +6,7 @@ import time
 
 import pytest
 from finetune_replicas_test import FinetuneJob, prepare
-from program import LONG, rhea, tensors, tiny
+from program import LONG, find_below, rhea, tensors, tiny
 from replica_job import LIMIT, Job
 
 pytestmark = [pytest.mark.scalable, pytest.mark.timing]
@@ -28,7 +28,7 @@ def start_pair(folder, recipe, **options):
 
 
 def saved_step(job):
-    names = [index.parent.name for index in job.folder.glob("**/checkpoint/step-*/index.json")]
+    names = [index.parent.name for index in find_below(job.folder, "checkpoint/step-*/index.json")]
     return max((int(name[5:]) for name in names if name[5:].isdigit()), default=0)
 
 
