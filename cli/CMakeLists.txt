@@ -20,8 +20,7 @@ endif()
 foreach(name validate doctor inspect export)
   rhea_program(${name} torch/${name}.cpp)
 endforeach()
-rhea_unit(command_parts torch/gpu_report.cpp torch/duration.cpp)
-target_sources(rhea_programs PRIVATE ${unit})
+rhea_group_sources(rhea_programs torch/gpu_report.cpp torch/duration.cpp)
 
 # The only program with gRPC in it.
 add_executable(rhea-lighthouse lighthouse/main.cpp)

@@ -41,6 +41,18 @@ function(rhea_add_to_group group id source)
 extern \"C\" int ${id}_main(int argc, char** argv) { return ${id}::main(argc, argv); }\n")
 endfunction()
 
+# rhea_group_sources(GROUP sources...): adds sources without a main(), whose functions the group's programs call.
+function(rhea_group_sources group)
+  if(NOT RHEA_UNITY)
+    target_sources(${group} PRIVATE ${ARGN})
+    return()
+  endif()
+  foreach(source ${ARGN})
+    rhea_include_line(${source})
+    set_property(TARGET ${group} APPEND_STRING PROPERTY RHEA_INCLUDES "${line}")
+  endforeach()
+endfunction()
+
 # rhea_grouped_program(GROUP NAME SOURCE [ALONE]): the executable NAME. A source that cannot stand in a namespace is always compiled
 # alone: one with macros, conditions, named namespaces, specializations, includes from its own folder or a main() without arguments.
 function(rhea_grouped_program group name source)

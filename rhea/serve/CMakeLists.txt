@@ -1,4 +1,4 @@
-rhea_module(serve TORCH LINK rhea_eval rhea_inference rhea_pretrained nlohmann_json::nlohmann_json)
+rhea_module(serve TORCH COLD LINK rhea_eval rhea_inference rhea_pretrained nlohmann_json::nlohmann_json)
 target_link_libraries(rhea_serve PRIVATE PkgConfig::httplib xlsxwriter::xlsxwriter)
 
 # Each file of the chat page becomes a string literal: page/chat.js is included as "page/chat.js.inc".
