@@ -14,7 +14,7 @@ jobs:
       - uses: actions/checkout@v4
       - name: Check that the tag matches the version
         if: github.ref_type == 'tag'
-        run: grep -Fx "version = \"${GITHUB_REF_NAME#v}\"" pyproject.toml
+        run: grep -F "project(rhea VERSION ${GITHUB_REF_NAME#v} " CMakeLists.txt
       - run: packaging/build_wheel.sh dist
       - uses: actions/upload-artifact@v4
         with:
