@@ -1,6 +1,7 @@
 """Random conversations with tools and reasoning, written through the types of the openai and anthropic packages, give the same
 tokens and mask in every form."""
 
+import functools
 import json
 import random
 
@@ -16,6 +17,8 @@ pytestmark = pytest.mark.scalable
 TEMPLATE = next(ROOT.glob(".venv/lib/*/site-packages/trl/chat_templates/qwen3.jinja"))
 SCHEMA = {"type": "object", "properties": {"item": {"type": "string"}}}
 WORDS = ["rope", "绳子", "café", 'a "b"', "x\\y", "{z}", "1\n2", "🙂"]
+
+adapter_of = functools.cache(TypeAdapter)  # building one for a union of an API's types takes up to a second
 
 
 def conversation(seed):
@@ -38,7 +41,7 @@ def conversation(seed):
 def checked(param_type, items):
     """The types of requests are TypedDicts, which check nothing by themselves."""
     for item in items:
-        TypeAdapter(param_type).validate_python(item)
+        adapter_of(param_type).validate_python(item)
     return items
 
 
