@@ -1,5 +1,6 @@
 #include "rhea/data/table/label_checks.h"
 
+#include "rhea/chat/thought_marks.h"
 #include "rhea/core/log.h"
 #include "rhea/core/text.h"
 #include "rhea/data/sample_formats/prompt_hashes.h"
@@ -25,6 +26,7 @@ struct SeenLabels {
   std::int64_t numbers = 0;
   std::pair<std::string, std::string> first_text;     // its place and the cell
   std::pair<std::string, std::string> first_missing;  // likewise
+  std::string first_end_of_reasoning;                 // the place of a cell with such a mark
 
   [[nodiscard]] bool is_full() const { return counts.size() >= 2000; }
   [[nodiscard]] bool are_labels() const { return !is_full() && cells >= 5 * std::ssize(counts); }
@@ -36,6 +38,9 @@ struct SeenLabels {
     has_decimal_points = has_decimal_points || mark == '.';
     if (mark == ',' && first_decimal_comma.first.empty()) {
       first_decimal_comma = {place, label};
+    }
+    if (first_end_of_reasoning.empty() && reasoning_length(label) > 0) {
+      first_end_of_reasoning = place;
     }
     ++cells;
     last_empty_cells = 0;
@@ -119,6 +124,16 @@ void warn_of_decimal_marks(const std::string& column, const SeenLabels& seen) {
   }
 }
 
+// The cell of a single output is the whole response, which may begin with reasoning.
+void warn_of_reasoning_marks(const TableSpec& table, const std::string& column, const SeenLabels& seen) {
+  if (table.outputs.size() > 1 && !seen.first_end_of_reasoning.empty()) {
+    log_warning(
+        "{}: the column {:?} has a mark that ends reasoning, such as </think>. All of the row before it counts as reasoning, "
+        "and is neither scored nor predicted, so remove the mark",
+        seen.first_end_of_reasoning, column);
+  }
+}
+
 void warn_of_unfinished_column(const std::string& column, const SeenLabels& seen) {
   constexpr std::int64_t kFewestRows = 20;
   if (seen.last_empty_cells >= kFewestRows && seen.last_empty_cells == seen.empty_cells && seen.cells > 0) {
@@ -150,6 +165,7 @@ void warn_of_dirty_cells(const TableRecords& rows, const TableSpec& table) {
     if (table.rule(name).kind != ColumnKind::kCopy) {
       warn_of_decimal_marks(name, seen);
     }
+    warn_of_reasoning_marks(table, name, seen);
     warn_of_unfinished_column(name, seen);
   }
 }

@@ -6,7 +6,7 @@
 
 namespace rhea {
 
-// Names the first row of each likely typo, second spelling, missing value such as NaN, and text among numbers.
+// Names the first row of each likely typo, second spelling, missing value such as NaN, text among numbers and </think>.
 void warn_of_dirty_cells(const TableRecords& rows, const TableSpec& table);
 
 // For a table whose empty rows are answers. Throws UsageError if they are nearly all rows, or a block that chance cannot explain.

@@ -146,6 +146,12 @@ TEST_F(DerivedTable, DirtyCellsAreNamedWithTheirRow) {
   expect_has(checked(warn_of_dirty_cells, "q,a,b\nc,x,y\n" + numbered("d#,x,\n", 40)), R"("b" is empty in its last 40 rows)");
 }
 
+TEST_F(DerivedTable, TheEndOfReasoningIsNamedOnlyAmongSeveralOutputs) {
+  expect_has(checked(warn_of_dirty_cells, "q,a,b\nc,x,y\nd,x,y</think>z\n"), R"(t.csv:3*"b" has a mark that ends reasoning)");
+  EXPECT_EQ(checked(warn_of_dirty_cells, "q,a,b\nc,x,y\nd,x,y</thing>z\n"), "");
+  EXPECT_EQ(checked(warn_of_dirty_cells, "q,a\nc,x\nd,<think>y</think>z\n"), "");
+}
+
 TEST_F(DerivedTable, TheKeyIsTheColumnThatTellsRowsApart) {
   dataset_.outputs = {"team"};
   const std::string mails = "id,q,body,team\n" + numbered("#,Help,where is parcel #,post\n", 20);
