@@ -218,15 +218,19 @@ void require_same_kind(const Candidate& a, const Candidate& b) {
   }
 }
 
-// All models read pairs alike, but a fine-tune knows only one form of a response.
-void require_own_form_of_pairs(const Candidate& candidate) {
-  const Description& trained = model_of(candidate).description;
-  if (candidate.task.kind != TaskKind::kPreference || !trained.is_finetune()) {
-    return;
+// A fine-tune knows only one form of a response.
+bool has_learned_other_form(const Description& trained, const Task& task) {
+  if (!trained.is_finetune()) {
+    return false;
   }
   const std::optional<TableSpec> table = trained_table(trained.dataset);
   const bool writes_lines = table && table->writes_lines;
-  if (writes_lines != (table_of_lines(candidate.task) != nullptr)) {
+  return writes_lines != (table_of_lines(task) != nullptr);
+}
+
+// All models read pairs alike.
+void require_own_form_of_pairs(const Candidate& candidate) {
+  if (candidate.task.kind == TaskKind::kPreference && has_learned_other_form(model_of(candidate).description, candidate.task)) {
     fail_usage(
         "{} has another dataset.response_form than the other models, so they cannot read the same pairs. Evaluate them "
         "separately",
@@ -327,11 +331,16 @@ std::unique_ptr<Model> load_eval_teacher(const EvalConfig& config, std::span<con
       task.kind != TaskKind::kText && task.example(0, /*context=*/1024).scored.empty()) {
     fail_usage("eval.teacher needs texts or responses, but this task only generates. Evaluate on chats or on task.text");
   }
-  const Pretrained source = open_pretrained(config.eval.teacher);
+  const DescribedModel teacher = open_described_model(config.eval.teacher, std::make_shared<SavedRuns>());
+  const Pretrained& source = teacher.source;
   const auto tokenizer = load_tokenizer(source.tokenizer);
   for (const Candidate& candidate : candidates) {  // a tokenizer may list more tokens than its model has, as Gemma's does
     require_same_vocabulary(config.eval.teacher, *tokenizer, candidate.name, *candidate.tokenizer,
                             std::max(vocab_size_of(source), vocab_size_of(candidate.source)));
+    if (has_responses(candidate.task) && has_learned_other_form(teacher.description, candidate.task)) {
+      log_warning("eval.teacher has learned another dataset.response_form than {} is scored in, which raises their KL divergence",
+                  candidate.name);
+    }
   }
   return load_model(source, dtype, device, config.eval.context);
 }

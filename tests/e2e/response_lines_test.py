@@ -100,6 +100,13 @@ def test_models_of_both_forms_cannot_share_pairs():
     assert metrics_of("pairs")["accuracy"] == 1
 
 
+def test_eval_warns_of_a_teacher_in_another_form():
+    train("json_teacher", "base", "t.jsonl", *TABLE, "eval.enable=false")
+    words = "eval.teacher has learned another dataset.response_form"
+    assert words in rhea("eval", "run", "eval.teacher=json_teacher", "eval.output=taught").stderr
+    assert words not in rhea("eval", "run", "eval.teacher=run", "eval.output=taught").stderr
+
+
 def test_a_teacher_that_writes_lines_rejects_chats():
     done = train("on_chats", "base", write_chats("taught.jsonl"), "distill.teacher=run", recipe="distill", check=False)
     assert done.returncode == 2 and "responds in lines" in done.stderr
