@@ -101,7 +101,11 @@ def test_an_independent_scorer_agrees(seed):
     assert warnings_of(log, f't.csv:{dirty + 2}: the column "team"')
     assert f"{len(rows) - 160} of {len(rows)} rows repeat" in log.stderr
     kinds = {name: rule["kind"] for name, rule in read_json("run/table_schema.json")["kinds"].items()}
-    assert kinds == {name: KINDS[name] for name in outputs}
+    # A row that repeats an earlier one but for its case adds no label. The guess would then forbid its answer, so it is dropped.
+    is_respelled_repeat = rows[dirty]["team"] == "Post" and rows[dirty] | {"team": "post"} in rows[:dirty]
+    is_dropped = is_respelled_repeat and not is_declared
+    assert ('column "team": dropped the guess' in log.stderr) == is_dropped
+    assert kinds == {name: KINDS[name] for name in outputs} | ({"team": "exact"} if is_dropped else {})
 
     rhea("predict", "run", f"dataset.path={test}", "--output", "out.csv")
     expected, right = score(read_rows("out.csv"), outputs, statistics.median(float(row["sum"]) for row in rows), is_declared)
