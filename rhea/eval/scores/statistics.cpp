@@ -5,6 +5,7 @@
 #include "rhea/eval/scores/label_metrics.h"
 #include "rhea/eval/scores/ratio_metric.h"
 #include "rhea/eval/scores/structured_scores.h"
+#include "rhea/eval/scores/unscored.h"
 #include "rhea/eval/table_decoding.h"
 #include "rhea/metrics/clusters.h"
 #include "rhea/metrics/significance.h"
@@ -157,7 +158,7 @@ std::vector<Metric> compute_metrics(TaskKind kind, std::span<const Outcome> outc
   }
   for (const auto& [name, score] : outcomes.front().scores) {
     const bool is_partial = name == "number_match" || is_column_score(name);  // only some references may be numbers
-    if (std::ranges::count(metrics, name, &Metric::name) == 0 && !is_partial) {
+    if (std::ranges::count(metrics, name, &Metric::name) == 0 && !is_partial && name != kUnscored) {
       metrics.insert(metrics.begin(), example_mean(name, outcomes));
     }
   }
