@@ -5,6 +5,7 @@
 #include "rhea/core/log_filter.h"
 #include "rhea/core/log_interruptions.h"
 #include "rhea/core/printable.h"
+#include "rhea/core/process/outcome.h"
 #include "rhea/core/progress_bar.h"
 
 #include <fcntl.h>
@@ -129,6 +130,32 @@ void show_unless_detail(LogState& log, std::FILE* stream, std::string_view text)
   }
 }
 
+// Takes the lock itself.
+void log_message(LogLevel level, std::string_view kind, std::string_view message, bool may_be_detail) {
+  if (!LogFilter::passes(level, message)) {
+    return;
+  }
+  if (level != LogLevel::kInfo) {
+    record_message(level, kind, message);
+  }
+  LogState& s = state();
+  const std::lock_guard lock(s.mutex);
+  if (s.rank != 0 && level == LogLevel::kInfo) {
+    return;
+  }
+  const std::string rank = s.rank == 0 ? "" : fmt::format("rank {}: ", s.rank);
+  const LevelStyle& style = kStyles[static_cast<std::size_t>(level)];
+  const std::string_view colour = s.colour ? style.colour : "";
+  const std::string text = wrapped_for(STDERR_FILENO, fmt::format("{} {}{}", line_head(level, s.is_terminal), rank, message));
+  const std::string line = fmt::format("{}{}{}\n", colour, text, colour.empty() ? "" : "\033[0m");
+  if (may_be_detail) {
+    show_unless_detail(s, stderr, line);
+  } else {
+    write_past_bars(stderr, line);
+  }
+  save_to_log(s, fmt::format("{} {}{}\n", line_head(level, /*is_terminal=*/false), rank, message));
+}
+
 }  // namespace
 
 DetailScope::DetailScope(bool is_detail) : was_detail_(std::exchange(is_in_detail_scope(), is_detail)) {}
@@ -212,25 +239,12 @@ void remove_log_interruption(const void* context) {
 }
 
 void log_line(LogLevel level, std::string_view message) {
-  if (!LogFilter::passes(level, message)) {
-    return;
-  }
-  LogState& s = state();
-  const std::lock_guard lock(s.mutex);
-  if (s.rank != 0 && level == LogLevel::kInfo) {
-    return;
-  }
-  const std::string rank = s.rank == 0 ? "" : fmt::format("rank {}: ", s.rank);
-  const LevelStyle& style = kStyles[static_cast<std::size_t>(level)];
-  const std::string_view colour = s.colour ? style.colour : "";
-  const std::string text = wrapped_for(STDERR_FILENO, fmt::format("{} {}{}", line_head(level, s.is_terminal), rank, message));
-  const std::string line = fmt::format("{}{}{}\n", colour, text, colour.empty() ? "" : "\033[0m");
-  if (level == LogLevel::kInfo) {
-    show_unless_detail(s, stderr, line);
-  } else {
-    write_past_bars(stderr, line);
-  }
-  save_to_log(s, fmt::format("{} {}{}\n", line_head(level, /*is_terminal=*/false), rank, message));
+  log_message(level, "other", message, /*may_be_detail=*/level == LogLevel::kInfo);
+}
+
+void log_warning_of(std::string_view kind, std::string_view message, bool is_detail) {
+  const DetailScope details(is_detail);
+  log_message(LogLevel::kWarning, kind, message, /*may_be_detail=*/true);
 }
 
 }  // namespace rhea
