@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import shlex
 import signal
 import subprocess
@@ -83,7 +84,8 @@ def test_eval_plays_the_episodes_of_the_run(root):
     in_run, again = (json.loads((root / name / "results.json").read_text())["models"] for name in ("run/eval", "scores"))
     assert [model["metrics"]["reward"]["value"] for model in again] == [model["metrics"]["reward"]["value"] for model in in_run]
     assert "user: ok 1" in (root / "scores/examples.jsonl").read_text()
-    rhea("eval", root / "run", "eval.reward=true", f"dataset.path={root}/prompts.jsonl", f"eval.output={root}/file")
+    command = with_environment(root)[1].replace("grpo.", "eval.", 1)
+    rhea("eval", root / "run", command, f"dataset.path={root}/prompts.jsonl", f"eval.output={root}/file")
     assert "user: ok 1" in (root / "file/examples.jsonl").read_text()
 
 
@@ -135,7 +137,26 @@ def test_a_null_reward_is_left_out_of_its_group(root):
     )
     assert [x["advantage"] for x in completions(root / "run", 1)[:4]] == pytest.approx([0, 1, 0, -1])
     assert curve(root / "run", "train_reward")[0] == -2 and curve(root / "run", "train_unscored")[0] == 0.25
-    assert "its mean is that of the others" in said.stderr
+    assert "count as failures" in said.stderr
+
+
+def test_a_resume_scores_again_where_an_earlier_release_took_the_mean_for_nulls(root):
+    """That mean is within the tolerance of a resume."""
+    program = "i=0; while read -r _; do i=$((i + 1)); case $((i % 4)) in 0) echo null;; 1) echo -101;; *) echo -100;; esac; done"
+    selection = ["validation.enable=true", "validation.share=0.2", "eval.freq=1", "eval.keep_best=true"]
+    grpo(root, "grpo.rewards=program", f"grpo.reward_command={program}", *selection, "training.steps=2")
+    assert "scored differently" not in rhea("resume", root / "run", "training.steps=3").stderr
+    for path in [root / "run/eval/history.jsonl", *root.glob("run/best/*/scores.json")]:
+        path.write_text(re.sub(r',"unscored_share":[^}]*', "", path.read_text()))
+    assert "scored differently" in rhea("resume", root / "run", "training.steps=4").stderr
+
+
+def test_an_evaluated_episode_that_times_out_earns_nothing(root):
+    (root / "fault").write_text("if turn == 1 and not request['final']: answer = None")
+    held_out = ["validation.enable=true", "validation.share=0.1"]
+    play(root, *held_out, "training.steps=1", "grpo.turn_timeout_seconds=0.02", "--nproc=2")
+    models = json.loads((root / "run/eval/results.json").read_text())["models"]
+    assert [model["metrics"]["reward"]["value"] for model in models] == [0, 0]
 
 
 def test_only_a_prompt_with_a_signal_gets_its_whole_group(root):

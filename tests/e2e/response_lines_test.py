@@ -164,6 +164,18 @@ def test_a_reward_reads_json():
     assert form_of("grpo") == "lines"
 
 
+@pytest.mark.parametrize("turns", [1, 2])
+def test_a_reward_program_reads_json_in_every_text(turns):
+    prompts = write_records("p.jsonl", [{"prompt": prompt(2 * i), "answer": json.dumps(CELLS[0])} for i in range(100, 120)])
+    program = f"""tee seen{turns} | while read -r line; do case $line in *'"turn": 0'*) echo {{}};; *) echo 1;; esac; done"""
+    reward = ["grpo.rewards=program", f"grpo.reward_command={program}", f"grpo.max_turns={turns}"]
+    sampling = ["grpo.max_new_tokens=24", "grpo.group_size=2", "grpo.temperature=0.01", "training.steps=1"]
+    train(f"program{turns}", "run", prompts, *reward, *sampling, recipe="grpo")
+    requests = [request for request in read_lines(f"seen{turns}") if request["messages"]]
+    texts = {text for x in requests for text in (x["completion"], x["response"], x["reference"], x["messages"][0]["content"])}
+    assert texts == {json.dumps(CELLS[0])}
+
+
 def test_a_resume_cannot_change_the_form():
     shutil.copytree("run", "resumed")
     done = rhea("resume", "resumed", "dataset.response_form=json", "training.steps=121", check=False)

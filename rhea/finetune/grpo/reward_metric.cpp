@@ -4,12 +4,16 @@
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/distributed/world.h"
 #include "rhea/eval/scores/run_task.h"
+#include "rhea/eval/scores/unscored.h"
 #include "rhea/eval/table_lines.h"
 #include "rhea/eval/tasks/answers.h"
 #include "rhea/finetune/grpo/episodes/episode_outcomes.h"
 #include "rhea/finetune/grpo/episodes/sampling_steps.h"
+#include "rhea/finetune/grpo/reward_control.h"
+#include "rhea/finetune/grpo/reward_inputs.h"
 #include "rhea/finetune/grpo/reward_sum.h"
 #include "rhea/finetune/grpo/rollout_steps.h"
+#include "rhea/finetune/selection/reward_floor.h"
 
 #include <ATen/ops/zeros.h>
 
@@ -42,9 +46,10 @@ std::vector<Outcome> play_held_out(Model& model, const Scoring& scoring, RunCont
   const Task& task = scoring.task;
   const auto environment = find_environment(reward, run.config.dataset, scoring.tokenizer, task.end_tokens);
   ProcessGroup& ranks = scoring.ranks;
+  const PlayOptions share{.first = ranks.rank(), .stride = ranks.size()};
   std::vector<Outcome> own;
   const auto play = [&] {
-    own = play_task(model, scoring.tokenizer, task, reward, *environment, scoring.options, ranks.rank(), ranks.size());
+    own = play_task(model, scoring.tokenizer, task, reward, *environment, scoring.options, share).outcomes;
   };
   stop_on_problem(run, problem_of(play), run.state.loader.position());
   return gather_played(own, task, ranks);
@@ -62,6 +67,21 @@ std::optional<std::vector<Outcome>> score_held_out(Model& model, const Scoring& 
   return outcomes;
 }
 
+// A named type, by which reward_of() recognizes the metric.
+struct HeldOutReward {
+  RunContext* run;
+  const Reward* reward;
+  bool has_references;
+
+  std::optional<std::vector<Outcome>> operator()(Model& model, const Scoring& scoring) const {
+    auto outcomes = score_held_out(model, scoring, *run, *reward, has_references);
+    if (outcomes) {
+      stop_on_problem(*run, problem_of([&] { fill_null_rewards(*outcomes); }), run->state.loader.position());
+    }
+    return outcomes;
+  }
+};
+
 }  // namespace
 
 Rollout rollout_of(const Task& task, std::int64_t i, const Outcome& outcome, const Tokenizer& tokenizer, std::int64_t context) {
@@ -77,13 +97,13 @@ Rollout rollout_of(const Task& task, std::int64_t i, const Outcome& outcome, con
   if (task.constrain) {  // a label, even where the prompt opens a thought
     rollout.response = response_text(tokenizer, rollout.tokens, task.end_tokens);
   }
-  rollout.response = scored_response(task, rollout.response, rollout.is_truncated);
+  show_lines_as_json(table_of_lines(task).get(), rollout);
   return rollout;
 }
 
 void set_reward(Outcome& outcome, double reward, bool has_references) {
   if (!has_references) {
-    outcome.scores.clear();
+    std::erase_if(outcome.scores, [](const auto& score) { return score.first != kUnscored; });
     outcome.tokens = 0;
   }
   outcome.scores["reward"] = reward;
@@ -105,14 +125,13 @@ RecipeMetric reward_metric(const EvaluatorConfig& config, const Reward& reward, 
   if (plays_episodes(reward)) {
     metric.keys.emplace_back("grpo.max_turns");
   }
-  metric.score = [&run, &reward, has_references](Model& model, const Scoring& scoring) {
-    auto outcomes = score_held_out(model, scoring, run, reward, has_references);
-    if (outcomes) {
-      stop_on_problem(run, problem_of([&] { fill_null_rewards(*outcomes); }), run.state.loader.position());
-    }
-    return outcomes;
-  };
+  metric.score = HeldOutReward{.run = &run, .reward = &reward, .has_references = has_references};
   return metric;
+}
+
+const Reward* reward_of(const RecipeMetric& metric) {
+  const auto* held_out = metric.score.target<HeldOutReward>();
+  return held_out != nullptr ? held_out->reward : nullptr;
 }
 
 }  // namespace rhea

@@ -7,7 +7,7 @@
 // "prompt" is the last user message, or the whole prompt if the template's turn markers are not special tokens. "response" is the
 // completion without reasoning and surrounding white space. A reference that is not a string comes as JSON text. "columns" has
 // those of dataset.columns. "messages" are those after the prompt, with their tool_calls and reasoning_content parsed.
-// "batch_size" counts the lines that come together to be scored.
+// "batch_size" counts the lines that come together to be scored. Where a table model writes lines, the texts have their JSON.
 //
 // The answer is a number, null, or an object with "reward", "rewards" or both. "rewards" maps names to numbers or null, and each
 // is logged. Their sum is the reward, unless "reward" gives it. A completion whose rewards are all null is not trained on.

@@ -8,9 +8,11 @@
 #include "rhea/core/log.h"
 #include "rhea/eval/run_data.h"
 #include "rhea/finetune/grpo/episodes/episode_outcomes.h"
+#include "rhea/finetune/grpo/reward_inputs.h"
 #include "rhea/finetune/grpo/reward_metric.h"
 #include "rhea/finetune/grpo/reward_sum.h"
 #include "rhea/finetune/grpo/rollout_steps.h"
+#include "rhea/finetune/selection/reward_floor.h"
 #include "rhea/pretrained/described_model.h"
 
 #include <algorithm>
@@ -18,7 +20,34 @@
 namespace rhea {
 namespace {
 
-constexpr std::int64_t kWholePrompt = 1 << 20;
+struct GrpoRun {
+  std::string model;
+  std::filesystem::path folder;
+  GrpoSection grpo = {};
+  TrainingConfig training = {};
+};
+
+std::vector<GrpoRun> find_grpo_runs(const EvalConfig& config, SavedRuns& runs) {
+  std::vector<GrpoRun> found;
+  for (const std::string& model : config.eval.models) {
+    GrpoRun run{.model = model, .folder = run_of_model(model)};
+    const auto spec = run.folder.empty() ? nullptr : runs.read(run.folder / kConfigName);
+    if (spec != nullptr && finetune_recipe_of(spec->config) == find_finetune_recipe("grpo")) {
+      read_saved_config(run.grpo, *spec);
+      read_saved_config(run.training, *spec);
+      found.push_back(std::move(run));
+    }
+  }
+  return found;
+}
+
+Reward with_episodes_of(const GrpoRun& run, Reward reward) {
+  RewardSum& sum = *reward.score.target<RewardSum>();
+  sum.max_turns = run.grpo.max_turns;
+  sum.turn_timeout_seconds = run.grpo.turn_timeout_seconds;
+  sum.context = run.training.seq_len;
+  return reward;
+}
 
 // Returns why the run's reward is not applied unless it is asked for, if there is a reason.
 std::string reason_to_ask(const std::filesystem::path& run, const GrpoSection& grpo) {
@@ -34,7 +63,7 @@ std::string reason_to_ask(const std::filesystem::path& run, const GrpoSection& g
 // A response would be compared with an empty text.
 void require_references(const Task& task) {
   for (std::int64_t i = 0; i < task.size; ++i) {
-    if (!task.example(i, kWholePrompt).reference.empty()) {
+    if (!task.example(i, kUnlimitedContext).reference.empty()) {
       return;
     }
   }
@@ -43,52 +72,43 @@ void require_references(const Task& task) {
       "add eval.reward=true (in Python, pass the function as `reward`)");
 }
 
-std::optional<Reward> find_run_reward(const EvalConfig& config, const Task& task, SavedRuns& runs) {
-  const auto is_grpo_run = [&runs](const std::string& model) {
-    const std::filesystem::path run = run_of_model(model);
-    return !run.empty() && finetune_recipe_of(runs.read(run / kConfigName)->config) == find_finetune_recipe("grpo");
-  };
-  const auto run = std::ranges::find_if(config.eval.models, is_grpo_run);
-  const bool applies = run != config.eval.models.end() && (task.kind == TaskKind::kGeneration || task.kind == TaskKind::kLabels);
+std::optional<Reward> find_run_reward(const EvalConfig& config, const Task& task, std::span<const GrpoRun> runs) {
+  const bool applies = !runs.empty() && has_responses(task);
   if (!applies && config.eval.reward == "true") {
     fail_usage("eval.reward=true needs a GRPO run among the models, and a task that generates responses");
   }
   if (!applies || config.eval.reward == "false") {
     return std::nullopt;
   }
-  const std::filesystem::path folder = run_of_model(*run);
-  GrpoSection grpo;
-  read_saved_config(grpo, *runs.read(folder / kConfigName));
-  if (const std::string reason = reason_to_ask(folder, grpo); config.eval.reward == "auto" && !reason.empty()) {
+  const GrpoRun& run = runs.front();
+  const GrpoSection& grpo = run.grpo;
+  if (const std::string reason = reason_to_ask(run.folder, grpo); config.eval.reward == "auto" && !reason.empty()) {
     if (grpo.max_turns > 1) {
       fail_usage(
           "{} plays episodes with the command {:?}. To run it, add eval.reward=true; to score first responses alone, add "
           "eval.reward=false",
-          *run, grpo.reward_command);
+          run.model, grpo.reward_command);
     }
-    log_info("{} is not scored by its reward, because {}. To apply it, add eval.reward=true", *run, reason);
+    log_info("{} is not scored by its reward, because {}. To apply it, add eval.reward=true", run.model, reason);
     return std::nullopt;
   }
-  Reward reward = build_reward(grpo);
-  TrainingConfig training;
-  read_saved_config(training, *runs.read(folder / kConfigName));
-  reward.score.target<RewardSum>()->context = training.seq_len;
+  Reward reward = with_episodes_of(run, build_reward(grpo));
   try {
     check_references(task, reward, /*warns=*/true);
   } catch (const UsageError& error) {
     if (config.eval.reward == "true") {
       throw;
     }
-    log_warning("{} is not scored by its reward: {}", *run, error.what());
+    log_warning("{} is not scored by its reward: {}", run.model, error.what());
     return std::nullopt;
   }
-  if (std::ranges::count_if(config.eval.models, is_grpo_run) > 1) {
-    log_warning("all models are scored by the reward of {}, the first GRPO run", *run);
+  if (runs.size() > 1) {
+    log_warning("all models are scored by the reward of {}, the first GRPO run", run.model);
   }
   return reward;
 }
 
-Reward reward_of_command(const std::string& command, const Task& task) {
+Reward reward_of_command(const std::string& command, const Task& task, std::span<const GrpoRun> runs) {
   constexpr double kTimeoutSeconds = 3600;
   if (!has_responses(task)) {
     fail_usage("eval.reward_command scores generated responses, but this task is of kind {}", name_of(task.kind));
@@ -97,7 +117,12 @@ Reward reward_of_command(const std::string& command, const Task& task) {
   grpo.rewards = {"program"};
   grpo.reward_command = command;
   grpo.reward_timeout_seconds = kTimeoutSeconds;
-  return build_reward(grpo);
+  const auto run = std::ranges::find_if(runs, [](const GrpoRun& each) { return each.grpo.max_turns > 1; });
+  if (run == runs.end()) {
+    return build_reward(grpo);
+  }
+  log_info("eval.reward_command plays episodes of up to {} turns, as {} did", run->grpo.max_turns, run->model);
+  return with_episodes_of(*run, build_reward(grpo));
 }
 
 }  // namespace
@@ -108,10 +133,11 @@ std::optional<Reward> build_run_reward(const EvalConfig& config, const Task& tas
 }
 
 std::optional<Reward> build_run_reward(const EvalConfig& config, const Task& task, SavedRuns& runs) {
+  const std::vector<GrpoRun> grpo_runs = find_grpo_runs(config, runs);
   if (!config.eval.reward_command.empty()) {
-    return reward_of_command(config.eval.reward_command, task);
+    return reward_of_command(config.eval.reward_command, task, grpo_runs);
   }
-  std::optional<Reward> reward = find_run_reward(config, task, runs);
+  std::optional<Reward> reward = find_run_reward(config, task, grpo_runs);
   if (!reward && task.keeps_prompts) {
     require_references(task);
   }
@@ -124,16 +150,7 @@ void add_reward_scores(const Reward& reward, const Task& task, const Tokenizer& 
 
 void add_reward_scores(const Reward& reward, const Task& task, const Tokenizer& tokenizer, std::span<Outcome> outcomes,
                        bool is_hosted) {
-  std::vector<Rollout> rollouts;
-  for (std::int64_t i = 0; i < std::ssize(outcomes); ++i) {
-    rollouts.push_back(rollout_of(task, i, outcomes[i], tokenizer, kWholePrompt));
-    if (is_hosted) {
-      rollouts.back().completion = outcomes[i].text;
-      rollouts.back().response = outcomes[i].text;
-      rollouts.back().prompt_tokens.clear();  // those of the local model, which may open a thought
-    }
-  }
-  const std::vector<double> rewards = reward.score(rollouts);
+  const std::vector<double> rewards = reward.score(rollouts_of_outcomes(task, outcomes, tokenizer, is_hosted));
   const bool has_references = std::ranges::any_of(outcomes, [](const Outcome& outcome) { return !outcome.reference.empty(); });
   for (std::size_t i = 0; i < outcomes.size(); ++i) {
     set_reward(outcomes[i], rewards.at(i), has_references);
@@ -147,7 +164,7 @@ std::vector<Outcome> play_run_episodes(const Reward& reward, const Task& task, c
     fail_usage("episodes are played on a dataset's own prompts, without templates, a schema, a constraint or a teacher");
   }
   const auto environment = find_environment(reward, task.matching.origin->dataset, tokenizer, task.end_tokens);
-  std::vector<Outcome> outcomes = play_task(model, tokenizer, task, reward, *environment, options);
+  std::vector<Outcome> outcomes = play_task(model, tokenizer, task, reward, *environment, options).outcomes;
   fill_null_rewards(outcomes);
   return outcomes;
 }

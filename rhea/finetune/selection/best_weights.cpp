@@ -6,6 +6,7 @@
 #include "rhea/distributed/world.h"
 #include "rhea/eval/scores/results.h"
 #include "rhea/finetune/selection/few_examples.h"
+#include "rhea/finetune/selection/reward_floor.h"
 #include "rhea/finetune/selection/selection_files.h"
 #include "rhea/train/checkpointer.h"
 #include "rhea/train/progress.h"
@@ -64,7 +65,7 @@ EvalEntry BestWeights::entry_of(const ScoredWeights& evaluation) const {
     line += fmt::format("  {}: {}", metric.name, metric_text(metric));
   }
   log_detail("{}", line);
-  return make_eval_entry(evaluation.step, scorer_->id(), metrics);
+  return with_reward_floor(make_eval_entry(evaluation.step, scorer_->id(), metrics), evaluation.outcomes);
 }
 
 void BestWeights::record(const ScoredWeights& evaluation) {

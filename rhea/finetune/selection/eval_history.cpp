@@ -3,6 +3,7 @@
 #include "rhea/core/files.h"
 #include "rhea/core/json_text.h"
 #include "rhea/eval/scores/results.h"
+#include "rhea/finetune/selection/reward_floor.h"
 
 #include <nlohmann/json.hpp>
 
@@ -30,6 +31,11 @@ std::optional<EvalEntry> parse_eval_entry(const std::string& line) {
     for (const auto& [name, metric] : json.at("metrics").items()) {
       if (metric.at("value").is_number()) {
         entry.values[name] = metric.at("value");
+      }
+    }
+    for (const char* name : {kUnscoredShare, kRewardFloor}) {
+      if (json.contains(name)) {
+        entry.values[name] = json.at(name);
       }
     }
     return entry;

@@ -1,5 +1,7 @@
 #include "rhea/finetune/selection/model_selection.h"
 
+#include "rhea/finetune/selection/reward_floor.h"
+
 #include <algorithm>
 
 namespace rhea {
@@ -11,6 +13,9 @@ std::optional<bool> wins_by(const Criterion& criterion, const EvalEntry& a, cons
   const auto second = b.values.find(criterion.name);
   if (first == a.values.end() || second == b.values.end()) {
     return first != a.values.end();
+  }
+  if (criterion.name == "reward" && criterion.higher_is_better) {
+    return wins_by_reward(a, b);
   }
   if (first->second == second->second) {
     return std::nullopt;

@@ -14,6 +14,7 @@
 #include "rhea/core/storage.h"
 #include "rhea/distributed/world.h"
 #include "rhea/finetune/selection/best_weights.h"
+#include "rhea/finetune/selection/reward_floor.h"
 #include "rhea/finetune/selection/selection_files.h"
 #include "rhea/models/model.h"
 #include "rhea/pretrained/result_step.h"
@@ -42,6 +43,9 @@ bool changes_scoring(const ChangedSetting& change, const RecipeMetric& metric) {
 // Another number of ranks changes the last digits.
 bool is_same_score(const EvalEntry& a, const EvalEntry& b, const std::string& name) {
   constexpr double kTolerance = 1e-2;
+  if (a.values.contains(kUnscoredShare) != b.values.contains(kUnscoredShare)) {
+    return false;  // an earlier release gave a null reward the mean of the others
+  }
   if (!a.values.contains(name) || !b.values.contains(name)) {
     return true;
   }

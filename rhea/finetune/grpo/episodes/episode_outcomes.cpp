@@ -5,13 +5,13 @@
 #include "rhea/core/json_text.h"
 #include "rhea/core/log.h"
 #include "rhea/distributed/process_group.h"
+#include "rhea/eval/scores/unscored.h"
 #include "rhea/finetune/grpo/reward_sum.h"
 
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
-#include <cmath>
 
 namespace rhea {
 namespace {
@@ -46,22 +46,50 @@ void set_played(Outcome& outcome, const Rollout& rollout, const EpisodeDetails& 
   outcome.generated = rollout.tokens;
   outcome.is_cut_off = rollout.is_truncated;
   outcome.scores["reward"] = rollout.reward;
+  if (details.has_timed_out) {
+    outcome.scores[kUnscored] = 1;
+  }
+}
+
+std::vector<ResponseTokens> responses_of_episode(const Rollout& rollout, const EpisodeDetails& details) {
+  std::vector<ResponseTokens> responses;
+  for (std::size_t i = 0; i < rollout.tokens.size(); ++i) {
+    if (!details.is_sampled[i]) {
+      continue;
+    }
+    if (i == 0 || !details.is_sampled[i - 1]) {
+      responses.emplace_back();
+    }
+    responses.back().push_back(rollout.tokens[i]);
+  }
+  return responses;
+}
+
+void warn_of_overdue_replies(std::span<const Outcome> outcomes) {
+  const auto timeouts =
+      std::ranges::count_if(outcomes, [](const Outcome& outcome) { return outcome.scores.contains(kUnscored); });
+  if (timeouts > 0) {
+    log_warning(
+        "{} of {} evaluated episodes ended because a reply was overdue (grpo.turn_timeout_seconds), so their reward is null",
+        timeouts, outcomes.size());
+  }
 }
 
 }  // namespace
 
-std::vector<Outcome> play_task(Model& model, const Tokenizer& tokenizer, const Task& task, const Reward& reward,
-                               const Environment& environment, const RunTaskOptions& options, std::int64_t first,
-                               std::int64_t stride) {
-  RolloutOptions greedy{
+PlayedTask play_task(Model& model, const Tokenizer& tokenizer, const Task& task, const Reward& reward,
+                     const Environment& environment, const RunTaskOptions& options, const PlayOptions& play) {
+  const RolloutOptions greedy{
       .temperature = 0,
       .end_tokens = task.end_tokens,
       .engine = {.max_requests = options.batch_size, .cache_tokens = options.cache_tokens, .vocab_size = tokenizer.vocab_size()}};
   std::vector<Example> examples;
-  for (std::int64_t i = first; i < task.size; i += stride) {
-    greedy.max_new_tokens = examples.emplace_back(task.example(i, kUnlimitedContext)).max_new_tokens;
+  EpisodeOverrides overrides{.script = play.script};
+  for (std::int64_t i = play.first; i < task.size; i += play.stride) {
+    examples.push_back(task.example(i, kUnlimitedContext));
+    overrides.max_new_tokens.push_back(examples.back().max_new_tokens);
   }
-  EpisodePlayer player(model, tokenizer, greedy, &environment);
+  EpisodePlayer player(model, tokenizer, greedy, &environment, std::move(overrides));
   std::vector<Rollout> prompts;
   std::vector<Outcome> outcomes;
   for (const Example& example : examples) {
@@ -71,28 +99,25 @@ std::vector<Outcome> play_task(Model& model, const Tokenizer& tokenizer, const T
     outcomes.push_back(unplayed_outcome(example));
   }
   const auto at_once = static_cast<std::size_t>(options.batch_size);  // each may hold an environment of the program
-  std::int64_t timeouts = 0;
+  std::vector<std::vector<ResponseTokens>> responses(outcomes.size());
   for (std::size_t begin = 0; begin < prompts.size(); begin += at_once) {
     EpisodeBatch batch =
         player.play(std::span(prompts).subspan(begin, std::min(at_once, prompts.size() - begin)), {}, /*seed=*/0);
     score_batch(reward, batch);
     for (std::size_t i = 0; i < batch.size(); ++i) {
-      set_played(outcomes[batch.rollouts[i].group], batch.rollouts[i], batch.details[i]);
+      const Rollout& rollout = batch.rollouts[i];
+      set_played(outcomes[rollout.group], rollout, batch.details[i]);
+      responses[rollout.group] = responses_of_episode(rollout, batch.details[i]);
     }
-    timeouts += std::ranges::count_if(batch.details, &EpisodeDetails::has_timed_out);
   }
-  if (timeouts > 0) {
-    log_warning(
-        "{} of {} evaluated episodes ended because a reply was overdue (grpo.turn_timeout_seconds), which distorts the score",
-        timeouts, outcomes.size());
-  }
-  return outcomes;
+  warn_of_overdue_replies(outcomes);
+  return {.outcomes = std::move(outcomes), .responses = std::move(responses)};
 }
 
 std::vector<Outcome> gather_played(std::span<const Outcome> own, const Task& task, ProcessGroup& ranks) {
   nlohmann::json share = nlohmann::json::array();
   for (const Outcome& outcome : own) {
-    share.push_back(nlohmann::json::array({outcome.text, outcome.generated, outcome.is_cut_off, outcome.scores.at("reward")}));
+    share.push_back(nlohmann::json::array({outcome.text, outcome.generated, outcome.is_cut_off, outcome.scores}));
   }
   std::vector<Outcome> outcomes(task.size);
   std::int64_t rank = 0;
@@ -104,33 +129,13 @@ std::vector<Outcome> gather_played(std::span<const Outcome> own, const Task& tas
       played[0].get_to(outcome.text);
       played[1].get_to(outcome.generated);
       played[2].get_to(outcome.is_cut_off);
-      outcome.scores["reward"] = played[3].is_null() ? kNoReward : played[3].get<double>();
+      for (const auto& [name, score] : played[3].items()) {
+        outcome.scores[name] = score.is_null() ? kNoReward : score.get<double>();
+      }
       i += ranks.size();
     }
   }
   return outcomes;
-}
-
-void fill_null_rewards(std::span<Outcome> outcomes) {
-  double sum = kNoReward;
-  std::size_t nulls = 0;
-  for (const Outcome& outcome : outcomes) {
-    sum = add_reward(sum, outcome.scores.at("reward"));
-    nulls += std::isnan(outcome.scores.at("reward")) ? 1 : 0;
-  }
-  if (nulls == 0) {
-    return;
-  }
-  if (nulls == outcomes.size()) {
-    fail("the reward is null for all {} evaluated prompts, so the model has no score", nulls);
-  }
-  if (log_rank() == 0) {
-    log_warning("the reward is null for {} of {} evaluated prompts, so its mean is that of the others", nulls, outcomes.size());
-  }
-  for (Outcome& outcome : outcomes) {
-    double& reward = outcome.scores.at("reward");
-    reward = std::isnan(reward) ? sum / static_cast<double>(outcomes.size() - nulls) : reward;
-  }
 }
 
 }  // namespace rhea

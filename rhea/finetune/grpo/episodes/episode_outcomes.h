@@ -6,17 +6,23 @@
 
 namespace rhea {
 
-// Plays every `stride`-th example of the task from `first` on, greedily. Each outcome has only the score "reward", which may be
-// NaN, and its text is the transcript. A prompt that exceeds the context has no reward. Throws Error if the program fails.
-std::vector<Outcome> play_task(Model& model, const Tokenizer& tokenizer, const Task& task, const Reward& reward,
-                               const Environment& environment, const RunTaskOptions& options, std::int64_t first = 0,
-                               std::int64_t stride = 1);
+struct PlayOptions {
+  std::int64_t first = 0;  // every `stride`-th example is played from this one on
+  std::int64_t stride = 1;
+  EpisodeScript script = {};  // its groups count those examples
+};
+
+struct PlayedTask {
+  std::vector<Outcome> outcomes = {};
+  std::vector<std::vector<ResponseTokens>> responses = {};  // of each outcome, by turn
+};
+
+// Plays the task greedily. An outcome's text is the transcript, and its score "reward" may be NaN, as for a prompt that exceeds
+// the context. An episode that has timed out is marked with kUnscored. Throws Error if the program fails.
+PlayedTask play_task(Model& model, const Tokenizer& tokenizer, const Task& task, const Reward& reward,
+                     const Environment& environment, const RunTaskOptions& options, const PlayOptions& play = {});
 
 // Returns the outcomes of all ranks in the task's order, where each rank has played from its own number on. A collective.
 std::vector<Outcome> gather_played(std::span<const Outcome> own, const Task& task, ProcessGroup& ranks);
-
-// Models are compared on the same examples, so a null reward takes the mean of the others, with a warning. The mean is then that
-// of the scored examples. Throws Error if all are null.
-void fill_null_rewards(std::span<Outcome> outcomes);
 
 }  // namespace rhea

@@ -5,7 +5,9 @@
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
 #include "rhea/core/random.h"
+#include "rhea/data/table/response_lines.h"
 #include "rhea/eval/tasks/answers.h"
+#include "rhea/finetune/grpo/reward_inputs.h"
 #include "rhea/finetune/grpo/reward_sum.h"
 #include "rhea/inference/cache_size.h"
 #include "rhea/tokenizers/text_stream.h"
@@ -33,6 +35,17 @@ std::vector<std::int32_t> tokens_so_far(const Rollout& rollout) {
   return tokens;
 }
 
+Completion scripted_completion(const ResponseTokens& response, std::int64_t limit, std::span<const std::int32_t> end_tokens) {
+  Completion completion;
+  for (const std::int32_t id : std::span(response).first(std::min<std::size_t>(limit, response.size()))) {
+    completion.tokens.push_back({.id = id});
+  }
+  if (std::ranges::count(end_tokens, completion.tokens.back().id) > 0) {
+    completion.reason = FinishReason::kEndToken;
+  }
+  return completion;
+}
+
 }  // namespace
 
 std::unique_ptr<Environment> find_environment(const Reward& reward, const DatasetConfig& dataset, const Tokenizer& tokenizer,
@@ -46,14 +59,16 @@ std::unique_ptr<Environment> find_environment(const Reward& reward, const Datase
                   .chat = EpisodeChat(dataset, tokenizer, {end_tokens.begin(), end_tokens.end()}),
                   .max_turns = sum.max_turns,
                   .turn_timeout_seconds = sum.turn_timeout_seconds,
-                  .context = sum.context});
+                  .context = sum.context,
+                  .lines = table_of_lines(dataset)});
 }
 
 EpisodePlayer::EpisodePlayer(Model& model, const Tokenizer& tokenizer, const RolloutOptions& options,
-                             const Environment* environment)
+                             const Environment* environment, EpisodeOverrides overrides)
     : tokenizer_(&tokenizer),
       options_(options),
       environment_(environment),
+      overrides_(std::move(overrides)),
       engine_(model, engine_options_for(model, options.engine, /*keeps_finished=*/environment != nullptr)) {}
 
 EpisodeBatch EpisodePlayer::play(std::span<const Rollout> prompts, GroupMembers members, std::uint64_t seed) {
@@ -76,6 +91,7 @@ EpisodeBatch EpisodePlayer::play(std::span<const Rollout> prompts, GroupMembers 
       generate(index);
     } else {
       batch_.details[index].episode = environment_->program->next_episode();
+      show_lines_as_json(environment_->lines.get(), batch_.rollouts[index]);
       ask(index);
     }
   }
@@ -84,7 +100,7 @@ EpisodeBatch EpisodePlayer::play(std::span<const Rollout> prompts, GroupMembers 
       ask(index);
     }
     take_replies();
-  } while (engine_.step() || !waiting_.empty());
+  } while (engine_.step() || !waiting_.empty() || !ended_turns_.empty());
   if (options_.engine.cache_tokens == 0 && engine_.stats().preemptions > 0 && !std::exchange(has_warned_of_cache_, true)) {
     log_warning("the KV cache ran out of memory, so completions were computed twice. Lower grpo.rollout_batch_size");
   }
@@ -96,14 +112,24 @@ std::int64_t EpisodePlayer::context() const {
   return has_own ? std::min(environment_->context, engine_.context()) : engine_.context();
 }
 
+std::int64_t EpisodePlayer::max_new_tokens(const Rollout& rollout) const {
+  return overrides_.max_new_tokens.empty() ? options_.max_new_tokens : overrides_.max_new_tokens.at(rollout.group);
+}
+
 void EpisodePlayer::generate(std::size_t index) {
   const Rollout& rollout = batch_.rollouts[index];
+  const std::int64_t most = std::min(max_new_tokens(rollout), context() + 1 - std::ssize(rollout.prompt_tokens));
+  const std::int64_t limit = std::max<std::int64_t>(1, most - std::ssize(rollout.tokens));
+  if (overrides_.script) {
+    const ResponseTokens response = overrides_.script(rollout.group, batch_.details[index].turns);
+    end_turn(index, scripted_completion(response, limit, options_.end_tokens));
+    return;
+  }
   const std::uint64_t member = members_.first + (index % (members_.end - members_.first));
   const auto turn = static_cast<std::uint64_t>(batch_.details[index].turns);
   const PhiloxBlock bits = philox(seed_, rollout.group, (turn << 32U) | member);
-  const std::int64_t most = std::min(options_.max_new_tokens, context() + 1 - std::ssize(rollout.prompt_tokens));
   engine_.submit({.prompt = tokens_so_far(rollout),
-                  .max_new_tokens = std::max<std::int64_t>(1, most - std::ssize(rollout.tokens)),
+                  .max_new_tokens = limit,
                   .sampling = {.temperature = options_.temperature, .seed = (std::uint64_t{bits[0]} << 32U) | bits[1]},
                   .end_tokens = options_.end_tokens,
                   .logprobs = true,
@@ -127,7 +153,9 @@ void EpisodePlayer::end_turn(std::size_t index, const Completion& completion) {
   const auto turn = std::span(rollout.tokens).last(completion.tokens.size());
   rollout.response = response_text(*tokenizer_, turn, options_.end_tokens, opening);
   const std::string text = to_valid_text(tokenizer_->decode(turn.first(turn.size() - (rollout.is_truncated ? 0 : 1))));
-  details.messages.push_back(parse_response(std::string(opening) + text, details.tools));
+  const TableSpec* lines = environment_->lines.get();
+  details.messages.push_back(parse_response(with_response_as_json(lines, rollout, std::string(opening) + text), details.tools));
+  show_lines_as_json(lines, rollout);
   if (++details.turns < environment_->max_turns && !rollout.is_truncated) {
     ended_turns_.push_back(index);
   }
@@ -240,7 +268,7 @@ void EpisodePlayer::continue_episode(std::size_t index, const ProgramReply& repl
   }
   const std::vector<std::int32_t> tokens = environment_->chat.reply_tokens(details, reply.messages);
   const std::int64_t length = std::ssize(rollout.tokens) + std::ssize(tokens);
-  if (length >= options_.max_new_tokens || std::ssize(rollout.prompt_tokens) + length >= context()) {
+  if (length >= max_new_tokens(rollout) || std::ssize(rollout.prompt_tokens) + length >= context()) {
     rollout.is_truncated = true;
     return;
   }

@@ -8,19 +8,22 @@
 #include "rhea/finetune/grpo/episodes/episode_chat.h"
 #include "rhea/finetune/grpo/reward_program.h"
 
+#include <functional>
 #include <map>
 #include <memory>
 
 namespace rhea {
 
 struct Reward;
+struct TableSpec;
 
 struct Environment {
   std::shared_ptr<RewardProgram> program;
   EpisodeChat chat;
   std::int64_t max_turns = 1;
   double turn_timeout_seconds = 0;
-  std::int64_t context = 0;  // as in RewardSum
+  std::int64_t context = 0;                          // as in RewardSum
+  std::shared_ptr<const TableSpec> lines = nullptr;  // the table, if the responses are its lines
 };
 
 // Returns null unless the reward is that of build_reward(), with grpo.max_turns above 1.
@@ -33,10 +36,20 @@ struct GroupMembers {
   std::int64_t end = 1;
 };
 
+using ResponseTokens = std::vector<std::int32_t>;  // with the end token, unless the response was cut off
+// Returns the response that takes the place of the model's. Turns count from 0.
+using EpisodeScript = std::function<ResponseTokens(std::int64_t group, std::int64_t turn)>;
+
+struct EpisodeOverrides {
+  std::vector<std::int64_t> max_new_tokens = {};  // by group; empty: that of the options
+  EpisodeScript script = {};                      // empty: the model responds
+};
+
 class EpisodePlayer {
  public:
   // All must outlive the player, and the weights must not change meanwhile. `environment` may be null.
-  EpisodePlayer(Model& model, const Tokenizer& tokenizer, const RolloutOptions& options, const Environment* environment);
+  EpisodePlayer(Model& model, const Tokenizer& tokenizer, const RolloutOptions& options, const Environment* environment,
+                EpisodeOverrides overrides = {});
 
   // Returns consecutive episodes of each prompt, without rewards. Their random numbers depend only on `seed`, the group, the
   // place in it and the turn. Throws Error if the program fails.
@@ -52,6 +65,7 @@ class EpisodePlayer {
     bool is_overtaken = false;  // by the answer to a later one, so it is not merely in a queue
   };
 
+  [[nodiscard]] std::int64_t max_new_tokens(const Rollout& rollout) const;
   void generate(std::size_t index);
   void end_turn(std::size_t index, const Completion& completion);
   void ask(std::size_t index);
@@ -64,6 +78,7 @@ class EpisodePlayer {
   const Tokenizer* tokenizer_;
   RolloutOptions options_;
   const Environment* environment_;
+  EpisodeOverrides overrides_;
   Engine engine_;
   bool has_warned_of_cache_ = false;
 

@@ -8,6 +8,7 @@
 #include "rhea/data/table/response_lines.h"
 #include "rhea/distributed/world.h"
 #include "rhea/eval/table_lines.h"
+#include "rhea/finetune/grpo/reward_inputs.h"
 #include "rhea/pretrained/integer_inference.h"
 #include "rhea/train/run/bookkeeping.h"
 
@@ -89,14 +90,8 @@ void with_sampling_model(RunContext& run, const std::function<void(Model&, std::
 
 void show_lines_as_json(const RunContext& run, std::span<Rollout> rollouts) {
   const auto table = table_of_lines(run.config.dataset);
-  if (!table) {
-    return;
-  }
   for (Rollout& rollout : rollouts) {
-    rollout.reference = json_of_lines(*table, rollout.reference);
-    if (!rollout.is_truncated) {
-      rollout.response = json_of_lines(*table, rollout.response);
-    }
+    show_lines_as_json(table.get(), rollout);
   }
 }
 
