@@ -6,6 +6,7 @@
 #include "rhea/data/loader/prompts.h"
 #include "rhea/data/loader/split.h"
 #include "rhea/data/streaming/file_stream.h"
+#include "rhea/train/builders/copied_texts.h"
 
 #include <algorithm>
 
@@ -95,6 +96,10 @@ void warn_of_leakage(const DatasetConfig& config, const Dataset& dataset, const 
   for (const auto& corpus : validation) {
     examples += validated.emplace_back(corpus, options).num_documents();
   }
+  if (dataset.format == nullptr) {
+    warn_of_copied_texts(trained, validated, tokenizer);
+    return;
+  }
   const std::int64_t size = options.pairs ? 2 : 1;
   const std::string of_all =
       fmt::format("of {} validation {}", with_thousands(examples / size), options.pairs ? "pairs" : "examples");
@@ -102,9 +107,6 @@ void warn_of_leakage(const DatasetConfig& config, const Dataset& dataset, const 
   if (duplicates > 0) {
     log_warning("{} {} are exact duplicates of training examples, so the validation loss is too optimistic",
                 with_thousands(duplicates), of_all);
-  }
-  if (dataset.format == nullptr) {
-    return;
   }
   const auto texts =
       options.prompt_texts ? options.prompt_texts : std::make_shared<const PromptTexts>(tokenizer, config.train_on == "all");

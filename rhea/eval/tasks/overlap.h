@@ -1,0 +1,12 @@
+// The overlap of a task with the training data, by the rules of tokenizers/overlap/near_copies.h.
+#pragma once
+
+#include "rhea/eval/tasks/task.h"
+
+namespace rhea {
+
+// Tells for each scored example whether `training` has a copy or a near copy of it. The tasks may differ in kind, but both must
+// have this tokenizer's tokens. A pair counts by its chosen response.
+std::vector<bool> find_near_copies(const Task& training, const Task& scored, const Tokenizer& tokenizer);
+
+}  // namespace rhea
