@@ -9,8 +9,9 @@ std::string with_response_as_json(const TableSpec* lines, const Rollout& rollout
   if (lines == nullptr || rollout.is_truncated) {
     return text;
   }
-  if (const std::size_t begin = text.rfind(rollout.response); begin != std::string::npos) {
-    text.replace(begin, rollout.response.size(), json_of_lines(*lines, rollout.response));
+  const std::string json = json_of_lines(*lines, rollout.response);
+  if (const std::size_t begin = text.rfind(rollout.response); begin != std::string::npos && json != rollout.response) {
+    text.replace(begin, std::string::npos, json);  // also the line break that may end the last line
   }
   return text;
 }
