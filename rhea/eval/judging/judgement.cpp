@@ -47,6 +47,15 @@ std::vector<ResponsePair> trial_pairs(std::span<const JudgedExample> examples) {
   return pairs;
 }
 
+ResponsePair pair_against_baseline(const JudgedExample& example, const std::string& own, const std::string& baseline) {
+  return {.conversation = example.conversation, .own = own, .other = baseline, .reference = example.reference};
+}
+
+// A reference that competes is not also shown as the right answer. Without one there is nothing to beat, so the pair is a tie.
+ResponsePair pair_against_reference(const JudgedExample& example, const std::string& own) {
+  return {.conversation = example.conversation, .own = own, .other = example.reference.empty() ? own : example.reference};
+}
+
 // Returns an empty string if the judge has named enough winners.
 std::string unreadable_replies(std::span<const PairVerdict> verdicts) {
   constexpr std::size_t kShown = 200;
@@ -107,11 +116,9 @@ void Judgement::compare(std::span<const JudgedModel> models, const AskJudge& ask
   for (std::size_t model = has_baseline ? 1 : 0; model < models.size() && has_verdict(); ++model) {
     std::vector<ResponsePair> pairs;
     for (std::size_t i = 0; i < examples_.size(); ++i) {
-      const auto& [conversation, reference] = examples_[i];
-      pairs.push_back({.conversation = conversation,
-                       .own = models[model].responses.at(i),
-                       .other = has_baseline ? models.front().responses.at(i) : reference,
-                       .reference = reference});
+      const std::string& own = models[model].responses.at(i);
+      pairs.push_back(has_baseline ? pair_against_baseline(examples_[i], own, models.front().responses.at(i))
+                                   : pair_against_reference(examples_[i], own));
     }
     contests_[model] = {.name = models[model].name, .verdicts = judge_pairs(ask, criterion_, pairs)};
     failure_ = unreadable_replies(contests_[model].verdicts);

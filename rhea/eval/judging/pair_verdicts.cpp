@@ -17,7 +17,7 @@ namespace {
 AskedChat question_about(const ResponsePair& pair, bool is_own_first, const std::string& criterion, std::int64_t index) {
   std::string text =
       fmt::format("Compare two responses to a conversation.\n\n<conversation>\n{}</conversation>\n\n", pair.conversation);
-  if (!pair.reference.empty() && pair.reference != pair.own && pair.reference != pair.other) {
+  if (!pair.reference.empty()) {
     text += fmt::format("This answer is known to be good. Other words can be as good.\n<reference>\n{}\n</reference>\n\n",
                         pair.reference);
   }

@@ -19,7 +19,7 @@ struct ResponsePair {
   std::string conversation;
   std::string own;
   std::string other;
-  std::string reference = {};  // is shown as a correct answer, unless it is one of the two
+  std::string reference = {};  // is shown as a correct answer, unless it is empty
 };
 
 struct PairVerdict {

@@ -82,6 +82,29 @@ TEST(Judgement, APreferenceForOnePositionIsATie) {
             "Against base, tuned wins 1, ties 3 and loses 1. In 2 of the ties, the judge's choice changed with the order");
 }
 
+TEST(Judgement, TheJudgeSeesAReferenceThatEitherModelHasMatched) {
+  const std::vector<JudgedExample> examples = numbered_examples(5);
+  Judgement judgement("j", "", examples, scripted_judge(winner_by_truth));
+  const std::vector<JudgedModel> models = {{.name = "base", .responses = {"no", examples[1].reference, "", "", ""}},
+                                           {.name = "tuned", .responses = {examples[0].reference, "no", "", "", ""}}};
+  judgement.compare(models,
+                    scripted_judge([](const ShownPair& pair) { return pair.has_reference ? winner_by_truth(pair) : "tie"; }));
+  EXPECT_EQ(judgement.score(1, 0), 1);
+  EXPECT_EQ(judgement.score(1, 1), 0);
+}
+
+TEST(Judgement, ASingleModelCompetesWithUnmarkedReferences) {
+  std::vector<JudgedExample> examples = numbered_examples(6);
+  examples[2].reference.clear();
+  Judgement judgement("j", "", examples, scripted_judge(winner_by_truth));
+  const std::vector<JudgedModel> alone = {{.name = "tuned", .responses = {"no", examples[1].reference, "q2? yes", "", "", ""}}};
+  judgement.compare(alone,
+                    scripted_judge([](const ShownPair& pair) { return pair.has_reference ? "tie" : winner_by_truth(pair); }));
+  EXPECT_EQ(judgement.score(0, 0), 0);
+  EXPECT_EQ(judgement.score(0, 1), 0.5);
+  EXPECT_EQ(judgement.score(0, 2), 0.5);
+}
+
 TEST(Judgement, AJudgeThatStopsAnsweringLosesItsVerdict) {
   Judgement judgement("j", "", numbered_examples(5), scripted_judge(winner_by_truth));
   const std::vector<JudgedModel> alone = {{.name = "tuned", .responses = std::vector<std::string>(5, "no")}};
