@@ -45,10 +45,12 @@ def test_one_key_gives_plain_dpo_and_its_run_keeps_it(root):
     assert (saved(root)["dpo"]["loss"], saved(root)["optimizer"]["lr"]) == ("sigmoid", 1e-4)
 
 
-def test_an_earlier_translation_means_plain_dpo(root):
-    (root / "translated.toml").write_text("[dpo]\nbeta = 0.1\n")
-    rhea("dpo", "--config", root / "translated.toml", *settings(root, "training.steps=1"))
-    assert saved(root)["dpo"]["loss"] == "sigmoid"
+@pytest.mark.parametrize("overrides", [[], ["dpo.beta=0.2"]])
+@pytest.mark.parametrize(("first_line", "loss"), [("", "sigmoid_sft"), ("# Translated from torchtune.", "sigmoid")])
+def test_only_an_earlier_translation_means_plain_dpo_wherever_beta_is_set(root, first_line, loss, overrides):
+    (root / "mine.toml").write_text(f"{first_line}\n[dpo]\nbeta = 0.1\n[adapter]\nrank = 4\n")
+    rhea("dpo", "--config", root / "mine.toml", *settings(root, "training.steps=1", "eval.enable=false", *overrides))
+    assert saved(root)["dpo"]["loss"] == loss
 
 
 def test_a_copied_recipe_keeps_its_loss(root):

@@ -5,8 +5,10 @@
 #include "rhea/config/rules/rules.h"
 #include "rhea/config/run_config.h"
 #include "rhea/config/spec/resolve.h"
+#include "rhea/core/files.h"
 
 #include <algorithm>
+#include <filesystem>
 
 namespace rhea {
 namespace {
@@ -40,11 +42,16 @@ void hold_out(ValidationConfig& validation, const KeyTable& keys, double share, 
   }
 }
 
-// The configs that earlier releases translated from torchtune have a beta, and mean plain DPO.
-bool has_beta_from_file(const KeyTable& keys) {
-  return std::ranges::any_of(keys.keys(), [](const Key& key) {
-    return key.is_given && key.full_name() == "dpo.beta" && origin_of(key) != ValueOrigin::kCommandLine;
-  });
+// Earlier releases translated torchtune's configs without a dpo.loss, and meant plain DPO. Their first line marks these files.
+bool is_from_torchtune(const Key& key) {
+  if (origin_of(key) != ValueOrigin::kFile) {
+    return false;
+  }
+  const std::filesystem::path path = key.origin.substr(0, key.origin.rfind(':'));
+  if (!std::filesystem::is_regular_file(path)) {  // a pipe cannot be read again
+    return false;
+  }
+  return read_file(path).starts_with("# Translated from torchtune.");
 }
 
 void resolve_dpo(DpoConfig& config, const KeyTable& keys, const EarlierRuns& earlier, const std::function<double()>& rate) {
@@ -59,7 +66,7 @@ void resolve_dpo(DpoConfig& config, const KeyTable& keys, const EarlierRuns& ear
     return;
   }
   hold_out(config.validation, keys, kHeldOutShare, EvaluatorConfig().max_examples);
-  if (!keys.is_given("dpo.loss") && !has_beta_from_file(keys)) {
+  if (!keys.is_given("dpo.loss") && std::ranges::none_of(keys.keys(), is_from_torchtune)) {
     config.dpo.loss = "sigmoid_sft";
   }
   if (config.dpo.is_supervised()) {
