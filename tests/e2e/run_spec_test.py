@@ -47,6 +47,7 @@ def test_ranks_and_replicas_choose_the_same_length(tmp_path):
     assert length_of(tmp_path) == 1280
     for layout in "--nproc=2", "fault_tolerance.group_size=2":
         assert "training.seq_len = 1280" in rhea("validate", *LONG_CHATS, layout).stdout
+    assert "on one rank, the default" not in " ".join(rhea("finetune", "--help-all").stdout.split())
 
 
 def test_a_wrapped_dpo_config_follows_the_data_and_a_released_recipe_does_not(tmp_path):

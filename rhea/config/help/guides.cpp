@@ -18,7 +18,7 @@ constexpr KeyNote kRateNote = {"optimizer.lr", "peak learning rate"};
 constexpr KeyNote kSeqLenNote = {"training.seq_len", "sequence length in tokens"};
 constexpr KeyNote kFittedLengthMeaning = {
     "training.seq_len",
-    "sequence length in tokens; longer sequences take more memory and time. In rhea finetune and rhea dpo on one rank, the "
+    "sequence length in tokens; longer sequences take more memory and time. In rhea finetune and rhea dpo, the "
     "default grows until the examples fit, within the model's context and the free memory. For LoRA on a small table, rhea "
     "finetune lowers it to about five rows, and the learning rate with it"};
 constexpr KeyNote kStepsNote = {"training.steps", "steps to train for"};
