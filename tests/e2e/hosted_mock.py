@@ -56,8 +56,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
 
 @contextlib.contextmanager
-def hosted_mock():
-    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
+def hosted_mock(port=0):
+    with http.server.ThreadingHTTPServer(("127.0.0.1", port), Handler) as server:
         server.requests, server.asked, server.released = [], collections.Counter(), threading.Event()
         server.address = f"http://127.0.0.1:{server.server_port}/v1#teacher"
         server.answer = lambda request: f"<think>Hm.</think> Re: {request['messages'][-1]['content']}"
