@@ -26,8 +26,9 @@ def first_error(command, text):
 
 
 def in_its_suite(recipe):
-    """The recipes of 3d9d9048 and 51d3e38b include the same headers as today's, which the short suite compiles."""
-    return pytest.param(recipe, marks=[pytest.mark.long] if "/3d9d9048/" in recipe or "/51d3e38b/" in recipe else [])
+    """The recipes since 3d9d9048 include the same headers as today's, which the short suite compiles."""
+    is_recent = any(f"/{release}/" in recipe for release in ("3d9d9048", "51d3e38b", "dbd1301c"))
+    return pytest.param(recipe, marks=[pytest.mark.long] if is_recent else [])
 
 
 @pytest.mark.parametrize("recipe", [in_its_suite(recipe) for recipe in DISTINCT_RECIPES])

@@ -16,7 +16,7 @@ import tiny_base
 from program import BIN, ROOT, losses, require, rhea, tensors
 from server import CHAT, Server, user
 
-LATER_RELEASES = ["ead3562", "3d9d9048", "51d3e38b"]
+LATER_RELEASES = ["ead3562", "3d9d9048", "51d3e38b", "dbd1301c"]
 SELECTION = ["validation.enable=true", "eval.freq=2", "eval.keep_best=true", "eval.patience=2", "training.steps=12"]
 
 
