@@ -3,6 +3,7 @@
 #include "rhea/core/did_you_mean.h"
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
+#include "rhea/core/process/outcome.h"
 #include "rhea/core/text.h"
 
 #include <algorithm>
@@ -12,15 +13,17 @@
 namespace rhea::cli {
 
 int report_errors(const std::function<int()>& body) {
+  int status = kExitFailed;
   try {
-    return body();
+    status = body();
   } catch (const Error& error) {
     log_error("{}", error.what());
-    return error.status();
+    status = error.status();
   } catch (const std::exception& error) {
     log_error("{}", error.what());
-    return kExitFailed;
   }
+  record_exit(status);
+  return status;
 }
 
 int print(std::string_view text) {

@@ -6,6 +6,7 @@
 #include "rhea/core/log.h"
 #include "rhea/core/process/cpus.h"
 #include "rhea/core/process/descriptor_limit.h"
+#include "rhea/core/process/outcome.h"
 #include "rhea/core/socket.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/core/unfinished_status.h"
@@ -243,6 +244,7 @@ int wait_for_all(std::vector<Rank>& ranks) {
 
 int launch(const LaunchOptions& options) {
   reserve_descriptors(options.ranks, /*per_rank=*/1);
+  record_launch();
   count_stop_requests();
   hold_stop_signals();  // the ranks inherit this
   const Socket reservation = reserve_port();

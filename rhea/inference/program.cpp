@@ -2,6 +2,8 @@
 
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
+#include "rhea/core/process/nothing_to_do.h"
+#include "rhea/core/process/outcome.h"
 #include "rhea/core/process/recipe_lines.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/core/unfinished_status.h"
@@ -19,8 +21,13 @@ int exit_status_of(const std::function<void()>& body, std::string_view on_cpu, s
   try {
     body();
     return status_without_error();
+  } catch (const NothingToDo& done) {
+    log_info("{}", done.what());
+    record_ending(Ending::kFinished, done.what());
+    return kExitDone;
   } catch (const Stopped& stopped) {
     log_info("{}", stopped.what());
+    record_ending(Ending::kStopped, stopped.what());
     return status_without_error();
   } catch (const Error& error) {
     log_error("{}{}", error.what(), recipe_lines(error.stack()));
@@ -42,7 +49,9 @@ int exit_status_of(const std::function<void()>& body, std::string_view on_cpu, s
 }  // namespace
 
 void run_and_exit(std::string_view on_cpu, std::string_view on_gpu, const std::function<void()>& body) {
+  begin_program();
   const int status = exit_status_of(body, on_cpu, on_gpu);
+  record_exit(status);
   std::fflush(stdout);
   std::fflush(stderr);
   std::_Exit(status);

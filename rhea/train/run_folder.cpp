@@ -10,6 +10,7 @@
 #include "rhea/core/files.h"
 #include "rhea/core/host_name.h"
 #include "rhea/core/log_details.h"
+#include "rhea/core/process/outcome.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/core/unfinished_status.h"
 #include "rhea/distributed/world.h"
@@ -102,6 +103,7 @@ RunFolder::RunFolder(const TrainConfig& config, const World& world, RequireSameM
   if (access == Access::kWrite) {
     set_exits_as_unfinished(config.job.fail_if_unfinished);  // for recipes that do not call build_world()
     set_log_file({});                                        // an earlier run of this process may have set one
+    begin_next_run();
   }
   try {
     open();

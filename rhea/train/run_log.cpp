@@ -10,6 +10,7 @@
 #include "rhea/core/files.h"
 #include "rhea/core/log_details.h"
 #include "rhea/core/printable.h"
+#include "rhea/core/process/outcome.h"
 #include "rhea/core/unfinished_status.h"
 #include "rhea/distributed/world.h"
 #include "rhea/metrics/plot.h"
@@ -104,6 +105,11 @@ fs::path log_file_of(const TrainConfig& config) {
   return fs::path(config.job.dump_folder) / "rhea.log";
 }
 
+void log_into_folder(const TrainConfig& config) {
+  set_log_file(log_file_of(config));
+  save_outcome_in(config.job.dump_folder);
+}
+
 ValueOrigin origin_in(const TrainConfig& config, const std::string& key) {
   return config.job.origins.contains(key) ? config.job.origins.at(key) : ValueOrigin::kDefault;
 }
@@ -118,6 +124,11 @@ bool is_step_line_detail(const TrainConfig& config, bool has_named_metrics) {
 bool ends_with_scores(const TrainConfig& config) {
   const auto* finetune = dynamic_cast<const FinetuneConfig*>(&config);
   return finetune != nullptr && finetune->eval.enable;
+}
+
+std::string describe_limit(const Progress& progress, const Budget& budget) {
+  const std::string reason = reason_to_stop(progress, budget);
+  return reason.empty() ? "the dataset's epochs are over" : "reached " + reason;
 }
 
 void print_final_plot(const TrainConfig& config) {
@@ -185,7 +196,7 @@ RunLog::RunLog(const TrainConfig& config, const World& world, const Model& model
     }
   }
   if (!resumed_step) {  // a resumed run may still be rejected, which must leave its folder as it was
-    set_log_file(log_file_of(config));
+    log_into_folder(config);
   }
   logger_ = std::make_unique<Logger>(logger_options(config, world, resumed_step));
   if (world.rank() == 0) {
@@ -249,7 +260,7 @@ void RunLog::count_step(const Progress& progress, const Budget& budget, const St
   world_.set_starting(false);
   config_rollback_.reset();
   if (counted_steps_ == 0) {
-    set_log_file(log_file_of(config_));
+    log_into_folder(config_);
   }
   log_activations(losses.activation_bytes);
   meter_.add_step(losses.computed_tokens, data_wait_seconds);
@@ -352,18 +363,20 @@ void RunLog::log(const Progress& progress, const ValidationResult& validation) {
 void RunLog::finish(const Progress& progress, const Budget& budget, const std::string& last_checkpoint) {
   set_exits_as_unfinished(config_.job.fail_if_unfinished && progress.stopped);
   config_rollback_.reset();
-  set_log_file(log_file_of(config_));
+  log_into_folder(config_);
   logger_.reset();
+  const std::string why = progress.stopped ? "stopped by " + stop_cause_ : describe_limit(progress, budget);
+  if (progress.stopped) {
+    record_ending(Ending::kStopped, fmt::format("{} after step {}", why, progress.step));
+  } else if (config_.result_name().empty()) {  // a signal can still keep a fine-tune from its results
+    record_ending(Ending::kFinished, why);
+  }
   if (world_.rank() != 0) {
     return;
   }
   if (trackers_ && progress.stopped) {
     trackers_->mark_as_stopped();
   }
-  const std::string reason = reason_to_stop(progress, budget);
-  const std::string why = progress.stopped ? "stopped by " + stop_cause_
-                          : reason.empty() ? "the dataset's epochs are over"
-                                           : "reached " + reason;
   log_info("training ended after step {}: {}, {} tokens in {:.1f} s", progress.step, why, with_thousands(progress.tokens),
            progress.seconds);
   if (resumed_step_ == progress.step && !progress.stopped && !config_.result_name().empty()) {

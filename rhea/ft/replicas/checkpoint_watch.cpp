@@ -3,8 +3,8 @@
 #include "rhea/checkpoint/step_folders.h"
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
+#include "rhea/core/process/nothing_to_do.h"
 #include "rhea/core/stop_signal.h"
-#include "rhea/core/unfinished_status.h"
 #include "rhea/distributed/world.h"
 #include "rhea/train/run/first_rank.h"
 #include "rhea/train/run/verify_checkpoints.h"
@@ -71,9 +71,8 @@ void CheckpointWatch::stop_once_saved(std::int64_t last_step, std::chrono::secon
   const auto deadline = std::chrono::steady_clock::now() + timeout;
   while (!on_any_rank(stop_requested() || std::chrono::steady_clock::now() > deadline)) {
     if (on_any_rank(world_->rank() == 0 && has_checkpoint_since(folder_, last_step))) {
-      set_exits_as_unfinished(false);
-      throw Stopped(fmt::format("the job has finished at step {} without this replica. Its result is in {}", last_step,
-                                folder_.lexically_normal().string()));
+      throw NothingToDo(fmt::format("the job has finished at step {} without this replica. Its result is in {}", last_step,
+                                    folder_.lexically_normal().string()));
     }
     std::this_thread::sleep_for(std::chrono::milliseconds(250));
   }

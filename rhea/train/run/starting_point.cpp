@@ -10,9 +10,9 @@
 #include "rhea/core/files.h"
 #include "rhea/core/json_text.h"
 #include "rhea/core/log.h"
+#include "rhea/core/process/nothing_to_do.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/core/storage.h"
-#include "rhea/core/unfinished_status.h"
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/pretrained/provenance.h"
 #include "rhea/pretrained/result_step.h"
@@ -330,8 +330,7 @@ void RunFolder::stop_if_complete(const fs::path& checkpoint, bool epochs_are_ove
     log_info("not checked: whether validation.path has changed since this run was scored. To score it again: rhea eval {}",
              folder_.string());
   }
-  set_exits_as_unfinished(false);
-  throw Stopped(fmt::format(
+  throw NothingToDo(fmt::format(
       "nothing to do: {} holds this run, which has reached {}. Change {} to train further, or choose "
       "another job.dump_folder for a new run",
       folder_.string(), reason, reason.find(limit_of(reason)) == std::string::npos ? limit_of(reason) : "that setting"));
