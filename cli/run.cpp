@@ -3,6 +3,7 @@
 #include "cli/launcher.h"
 #include "cli/own_recipe/own_recipe.h"
 #include "cli/recipes.h"
+#include "rhea/config/file_readers.h"
 #include "rhea/config/parse.h"
 #include "rhea/core/did_you_mean.h"
 #include "rhea/core/error.h"
@@ -169,11 +170,30 @@ void infer_recipe(Arguments& arguments) {
   arguments.insert(arguments.begin(), recipe);
 }
 
+bool accepts_fault_tolerance(const Recipe& recipe) {
+  bool accepts = false;
+  recipe.with_keys([&accepts](KeyTable& keys) {
+    accepts = keys.has_section("fault_tolerance") || keys.ignores("fault_tolerance");
+    return false;
+  });
+  return accepts;
+}
+
+bool asks_for_fault_tolerance(Arguments arguments) {
+  const auto has_section = [](const std::string& config) { return read_config_names(config).contains("fault_tolerance"); };
+  try {
+    return std::ranges::any_of(arguments, configures_fault_tolerance) ||
+           std::ranges::any_of(take_values(arguments, "--config"), has_section);
+  } catch (const UsageError&) {
+    return false;  // the recipe's own check has said what is wrong with the file
+  }
+}
+
 void check_settings(const Recipe& recipe, const Arguments& arguments) {
   try {
     recipe.check(arguments);
   } catch (const UsageError& error) {
-    if (std::string_view(error.what()).find("no section \"fault_tolerance\"") == std::string_view::npos) {
+    if (accepts_fault_tolerance(recipe) || !asks_for_fault_tolerance(arguments)) {
       throw;
     }
     fail_usage(

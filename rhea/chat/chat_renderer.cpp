@@ -245,7 +245,8 @@ std::vector<jinja::Value> ChatRenderer::prepare(std::vector<jinja::Value> messag
       }
       message = without_reasoning(message);
     }
-    checker_.check(message, warnings);
+    const bool is_reference = options_.keeps_generation_prompt && is_assistant(message);  // which is not trained on
+    checker_.check(is_reference ? with_field(message, "weight", 0) : message, warnings);
     if (writes_unreadable_calls_ && has_trained_calls(message)) {
       warnings.emplace(
           "the chat template writes tool calls in a format that Rhea cannot parse, so rhea serve and rhea eval will take them "

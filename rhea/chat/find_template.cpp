@@ -47,6 +47,9 @@ ChatTemplate find_chat_template(const std::string& asked, const fs::path& tokeni
     if (const KnownTemplate* known = find_known_template(asked)) {
       return {asked, known->source};
     }
+    if (key.empty()) {
+      throw;  // the command has no setting to advise
+    }
     if (asked.empty()) {
       fail_usage("{}. Name a template with {}=FILE.jinja, or one of {}{}", error.what(), key, known_names(),
                  advise_template(*load_tokenizer(tokenizer_path), tokenizer_path, key));

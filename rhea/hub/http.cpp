@@ -26,6 +26,7 @@ struct Curl {
   decltype(&curl_easy_reset) reset;
   decltype(&curl_easy_setopt) set;
   decltype(&curl_easy_perform) perform;
+  decltype(&curl_easy_getinfo) get_info;
   decltype(&curl_easy_cleanup) clean_up;
   decltype(&curl_easy_strerror) explain;
 };
@@ -57,6 +58,7 @@ Curl load_curl() {
   find(library, "curl_easy_reset", curl.reset);
   find(library, "curl_easy_setopt", curl.set);
   find(library, "curl_easy_perform", curl.perform);
+  find(library, "curl_easy_getinfo", curl.get_info);
   find(library, "curl_easy_cleanup", curl.clean_up);
   find(library, "curl_easy_strerror", curl.explain);
   return curl;
@@ -65,6 +67,11 @@ Curl load_curl() {
 const Curl& curl() {
   static const Curl library = load_curl();  // stays loaded
   return library;
+}
+
+bool has_sent_request(CURL* handle) {
+  long bytes = 0;
+  return curl().get_info(handle, CURLINFO_REQUEST_SIZE, &bytes) == CURLE_OK && bytes > 0;
 }
 
 [[noreturn]] void throw_stopped() {
@@ -207,7 +214,7 @@ HttpReply HttpClient::get(const HttpRequest& request) {
   }
   if (code != CURLE_OK) {
     reply.problem = problem[0] != '\0' ? problem.data() : curl().explain(code);
-    reply.has_stalled = code == CURLE_OPERATION_TIMEDOUT && reply.problem.find("too slow") != std::string::npos;
+    reply.has_stalled = code == CURLE_OPERATION_TIMEDOUT && has_sent_request(handle_);
   }
   return reply;
 }

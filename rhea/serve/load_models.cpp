@@ -71,11 +71,10 @@ std::vector<NamedSource> open_sources(const ServeConfig& config) {
 }
 
 // A model whose own template is missing or broken still serves /v1/completions.
-void load_chat_format(const ServeConfig& config, const Pretrained& source, ServedModel& served) {
+void load_chat_format(const ServeConfig& config, const Pretrained& source, std::string_view template_key, ServedModel& served) {
   try {
-    served.chat.emplace(
-        with_training_defaults(find_chat_template(config.chat_template, source.tokenizer, "serve.template"), source),
-        *served.tokenizer, special_token_variables(*served.tokenizer, source.tokenizer));
+    served.chat.emplace(with_training_defaults(find_chat_template(config.chat_template, source.tokenizer, template_key), source),
+                        *served.tokenizer, special_token_variables(*served.tokenizer, source.tokenizer));
   } catch (const StorageError&) {
     throw;
   } catch (const Error& error) {
@@ -147,7 +146,9 @@ bool has_sibling_adapter(const NamedSource& named, const std::vector<NamedSource
   });
 }
 
-std::vector<ServedModel> load_sources(const ServeConfig& config, const std::vector<NamedSource>& sources, at::Device device) {
+// template_key: the setting that names a chat template; empty if the command has none.
+std::vector<ServedModel> load_sources(const ServeConfig& config, const std::vector<NamedSource>& sources, at::Device device,
+                                      std::string_view template_key) {
   std::vector<ServedModel> models;
   std::vector<std::string> owners;
   for (const NamedSource& named : sources) {
@@ -160,7 +161,7 @@ std::vector<ServedModel> load_sources(const ServeConfig& config, const std::vect
     served.defaults = default_request(source);
     served.system_prompt = source.system_prompt;
     served.tools = in_openai_form(source.tools);
-    load_chat_format(config, source, served);
+    load_chat_format(config, source, template_key, served);
     served.grammars = std::make_shared<GrammarCompiler>(*served.tokenizer, chat_end_tokens(served));
 
     const auto first = std::ranges::find_if(sources, [&](const NamedSource& other) {
@@ -189,7 +190,7 @@ std::vector<ServedModel> load_sources(const ServeConfig& config, const std::vect
 
 std::vector<ServedModel> load_models(const ServeConfig& config, at::Device device) {
   const std::vector<NamedSource> sources = open_sources(config);
-  std::vector<ServedModel> models = load_sources(config, sources, device);
+  std::vector<ServedModel> models = load_sources(config, sources, device, "serve.template");
   for (std::size_t i = 0; i < models.size(); ++i) {
     const DatasetConfig& trained = sources[i].model.description.dataset;
     warn_of_prompt_template(trained);
@@ -213,7 +214,7 @@ ServedModel load_one_model(const ServeConfig& config, const Pretrained& source, 
 }
 
 ServedModel load_described_model(const ServeConfig& config, const DescribedModel& model, at::Device device) {
-  return std::move(load_sources(config, {{.name = model.source.name, .model = model}}, device).front());
+  return std::move(load_sources(config, {{.name = model.source.name, .model = model}}, device, /*template_key=*/"").front());
 }
 
 }  // namespace rhea::serve

@@ -39,11 +39,6 @@ class ChatFormat : public SampleFormat {
       return renderer_.render(std::move(messages), chat.tools, row.file());
     };
     samples.push_back(render_within(limit_, chat.messages, render));
-    if (reader_.reads_prompts()) {  // nothing is trained on a reference answer
-      std::erase_if(samples.back().warnings, [](const std::string& warning) {
-        return warning.starts_with("a response is empty") || warning.starts_with("the response ");
-      });
-    }
     samples.back().unused_fields = std::move(chat.unused_fields);
     samples.back().warnings.merge(chat.warnings);
   }

@@ -269,10 +269,7 @@ void check_meaning(const JsonView& record, const ChatSchema& schema, const Colum
   }
   for (const std::string& name : chat.unused_fields) {
     if (is_one_of_fields(name, kPreferenceLabelNames) && preference_label(record) == false) {
-      chat.warnings.insert(
-          fmt::format("{0:?} is false, so these look like unpaired preferences (KTO) and the response is marked as bad, but it "
-                      "is trained on. To leave out such records, add dataset.weight_column={0}",
-                      name));
+      chat.warnings.insert(unused_label_warning(name));
     }
   }
 }

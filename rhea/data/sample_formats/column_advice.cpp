@@ -233,6 +233,13 @@ std::optional<bool> preference_label(const JsonView& record) {
   return field.empty() ? std::nullopt : std::optional(lower_case(field_text(record, field)) == "true");
 }
 
+std::string unused_label_warning(std::string_view field) {
+  return fmt::format(
+      "{0:?} is false, so these look like unpaired preferences (KTO) and the response is marked as bad, but it "
+      "is trained on. To leave out such records, add dataset.weight_column={0}",
+      field);
+}
+
 bool is_metadata_field(std::string_view name) {
   constexpr std::string_view kMetadata[] = {"id",       "uuid", "idx",       "index",   "no",    "nr",     "unnamed",  "url",
                                             "date",     "time", "timestamp", "created", "at",    "meta",   "metadata", "file",

@@ -6,6 +6,7 @@
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/sample_formats/column_map.h"
 #include "rhea/data/sample_formats/prompt_hashes.h"
+#include "rhea/data/sample_formats/prompt_template_error.h"
 #include "rhea/data/sample_formats/sample_format.h"
 #include "rhea/data/sample_formats/template_variables.h"
 
@@ -61,7 +62,7 @@ class InstructFormat : public SampleFormat {
     try {
       sample.text = render_prompt(row, sample.warnings);
     } catch (const Error& error) {
-      fail("{}: {}; the record has {}", row.file(), error.what(), list_fields(row));
+      throw PromptTemplateError(row, error);
     }
     if (train_on_ != TrainOn::kAll) {
       sample.targets = {{sample.text.size(), sample.text.size() + output.size()}};

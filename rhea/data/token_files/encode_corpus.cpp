@@ -6,6 +6,7 @@
 #include "rhea/core/stop_signal.h"
 #include "rhea/core/utf8.h"
 #include "rhea/data/readers/field_names.h"
+#include "rhea/data/sample_formats/column_advice.h"
 #include "rhea/data/token_files/document_columns.h"
 
 #include <fmt/ranges.h>
@@ -189,8 +190,8 @@ class Encoding {
       example.unused_fields.insert(example.unused_fields.end(), sample.unused_fields.begin(), sample.unused_fields.end());
     }
     for (const std::string& field : example.unused_fields) {
-      if (is_kept(field)) {  // so it is in use, as a label is that weights its example
-        std::erase_if(example.warnings, [&field](const std::string& text) { return text.starts_with('"' + field + "\" is "); });
+      if (!example.warnings.empty() && is_kept(field)) {  // so it is in use, as a label is that weights its example
+        example.warnings.erase(unused_label_warning(field));
       }
     }
     constexpr std::size_t kMostFields = 32, kLongestName = 80;

@@ -122,9 +122,8 @@ Predictor::Predictor(const PredictConfig& config, std::string json_schema, c10::
     model_.adds_bos = trained.dataset.add_bos == "auto" ? model_.tokenizer->adds_bos() : trained.dataset.add_bos == "true";
     model_.grammars = std::make_shared<GrammarCompiler>(*model_.tokenizer, model_.defaults.end_tokens);
   } else if (!model_.chat) {
-    const std::string& reason = model_.no_chat_reason;  // its advice is for the server
     fail_usage("rhea predict needs a chat template: {}. Fine-tune the model first, or put a chat_template.jinja into its folder",
-               reason.substr(0, reason.find(". Name a template")));
+               model_.no_chat_reason);
   }
   if (const std::string schema = task_->decoder.with_schema(json_schema_).schema; !schema.empty()) {
     model_.grammars->compile({.json_schema = schema});  // its errors are not those of a row

@@ -7,6 +7,7 @@
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/data/sample_formats/chat_record.h"
+#include "rhea/data/sample_formats/prompt_template_error.h"
 #include "rhea/data/sample_formats/record_fields.h"
 #include "rhea/data/table/file_columns.h"
 #include "rhea/data/table/table_example.h"
@@ -97,9 +98,10 @@ ChatRecord apply_prompt_template(const SampleFormat& format, const JsonView& rec
   std::vector<Sample> samples;
   try {
     format.add_samples(JsonParser().parse(record.file(), json), samples);
+  } catch (const PromptTemplateError& error) {
+    return {.defect = error.problem()};
   } catch (const Error& error) {
-    const std::string_view message = error.what();
-    return {.defect = std::string(message.substr(0, message.rfind("; the record has")))};
+    return {.defect = error.what()};
   }
   return {.messages = {make_message("user", samples.front().text)}, .unused_fields = samples.front().unused_fields};
 }

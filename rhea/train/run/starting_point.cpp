@@ -19,6 +19,7 @@
 #include "rhea/pretrained/run_checkpoint.h"
 #include "rhea/train/build.h"
 #include "rhea/train/run/first_rank.h"
+#include "rhea/train/run/reached_limit.h"
 #include "rhea/train/run/verify_checkpoints.h"
 #include "rhea/train/run_folder.h"
 #include "rhea/train/training_state.h"
@@ -83,9 +84,11 @@ bool may_train_again(const fs::path& checkpoint, const TrainConfig& config) {
   });
 }
 
-// Returns the key that would let a run continue beyond this reason to stop.
-std::string limit_of(const std::string& reason) {
-  return reason.starts_with("the end of") ? "dataset.epochs" : reason.substr(0, reason.find(' '));
+// Returns the key that would let a finished run continue.
+std::string limiting_key(const CompactIndex& last, const TrainConfig& config) {
+  Progress progress = progress_of(last.values_json);
+  progress.stopped_early = true;  // which counts only if no other limit is reached
+  return reached_limit(progress, build_budget(config.training)).key;
 }
 
 // Only the last checkpoint of a complete run can lack the optimizer.
@@ -318,7 +321,8 @@ void RunFolder::stop_if_complete(const fs::path& checkpoint, bool epochs_are_ove
         "{} holds a finished run of {} steps with other settings ({}). For a new run, choose another folder "
         "(job.dump_folder={}). To train the finished model further, raise {}",
         folder_.string(), index_of(checkpoint)->step, different,
-        unused_name(folder_.parent_path(), folder_.filename().string()).string(), limit_of(reason));
+        unused_name(folder_.parent_path(), folder_.filename().string()).string(),
+        epochs_are_over ? "dataset.epochs" : limiting_key(*index_of(checkpoint), config_));
   }
   const bool has_moved_inputs = !training_changes(checkpoint, config_, /*inputs_may_move=*/false).empty();
   if (is_true_on_first_rank(world_, [&] { return lacks_results || has_moved_inputs; })) {  // other machines may have other paths
@@ -330,10 +334,10 @@ void RunFolder::stop_if_complete(const fs::path& checkpoint, bool epochs_are_ove
     log_info("not checked: whether validation.path has changed since this run was scored. To score it again: rhea eval {}",
              folder_.string());
   }
-  throw NothingToDo(fmt::format(
-      "nothing to do: {} holds this run, which has reached {}. Change {} to train further, or choose "
-      "another job.dump_folder for a new run",
-      folder_.string(), reason, reason.find(limit_of(reason)) == std::string::npos ? limit_of(reason) : "that setting"));
+  throw NothingToDo(
+      fmt::format("nothing to do: {} holds this run, which has reached {}. Change that setting to train further, or choose "
+                  "another job.dump_folder for a new run",
+                  folder_.string(), reason));
 }
 
 std::vector<std::string> RunFolder::seek(DataLoader& loader) const {
