@@ -6,6 +6,7 @@
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
+#include "rhea/core/process/outcome.h"
 #include "rhea/core/storage.h"
 #include "rhea/distributed/torch_error.h"
 
@@ -57,8 +58,8 @@ void make_room(const CheckpointOptions& options, std::int64_t step, std::uint64_
   }
   if (free > needed) {
     remove_old_checkpoints(options.folder, step, static_cast<std::int64_t>(steps.size() - oldest));
-    log_warning("{}: the disk is full, so {} old checkpoint{} removed to free space for step-{}", options.folder.string(), oldest,
-                oldest == 1 ? " was" : "s were", step);
+    warn_about("storage", "{}: the disk is full, so {} old checkpoint{} removed to free space for step-{}",
+               options.folder.string(), oldest, oldest == 1 ? " was" : "s were", step);
   }
 }
 
@@ -68,7 +69,7 @@ void try_to_make_room(const CheckpointOptions& options, std::int64_t step, std::
     remove_older_unrenamed_checkpoints(options.folder);
     make_room(options, step, needed);
   } catch (const std::exception& error) {
-    log_warning("cannot remove old checkpoints: {}", error.what());
+    warn_about("storage", "cannot remove old checkpoints: {}", error.what());
   }
 }
 

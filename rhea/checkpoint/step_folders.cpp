@@ -4,7 +4,7 @@
 #include "rhea/checkpoint/write_folder.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
-#include "rhea/core/log.h"
+#include "rhea/core/process/outcome.h"
 #include "rhea/core/storage.h"
 #include "rhea/core/text.h"
 
@@ -72,7 +72,7 @@ void remove_old_checkpoints(const fs::path& folder, std::int64_t step, std::int6
       }
     }
   } catch (const Error& error) {
-    log_warning("cannot remove old checkpoints: {}", error.what());
+    warn_about("storage", "cannot remove old checkpoints: {}", error.what());
   }
 }
 

@@ -4,7 +4,7 @@
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/host_name.h"
-#include "rhea/core/log.h"
+#include "rhea/core/process/outcome.h"
 #include "rhea/core/storage.h"
 #include "rhea/core/text.h"
 
@@ -73,7 +73,7 @@ void remove_folder(const fs::path& folder) {
   std::error_code error;
   fs::remove_all(folder, error);
   if (error) {
-    log_warning("cannot remove {}: {}", folder.string(), error.message());
+    warn_about("storage", "cannot remove {}: {}", folder.string(), error.message());
   }
 }
 
@@ -97,7 +97,7 @@ void remove_leftovers_if(const fs::path& folder, const std::function<bool(const 
       }
     }
   } catch (const Error& error) {
-    log_warning("cannot remove unfinished files: {}", error.what());
+    warn_about("storage", "cannot remove unfinished files: {}", error.what());
   }
 }
 
@@ -214,7 +214,7 @@ void remove_whole_folder(const fs::path& folder) {
   try {
     rename_path(folder, doomed);
   } catch (const Error& error) {
-    log_warning("cannot remove {}: {}", folder.string(), error.what());
+    warn_about("storage", "cannot remove {}: {}", folder.string(), error.what());
     return;
   }
   remove_folder(doomed);

@@ -1,7 +1,7 @@
 #include "rhea/core/storage.h"
 
 #include "rhea/core/files.h"
-#include "rhea/core/log.h"
+#include "rhea/core/process/outcome.h"
 
 #include <unistd.h>
 
@@ -94,7 +94,7 @@ void retry_storage(const std::function<void()>& work) {
         throw PersistentStorageError(error.what(), code);
       }
       if (attempt == 0) {
-        log_warning("{}. Trying again", error.what());
+        warn_about("storage", "{}. Trying again", error.what());
       }
     }
     std::this_thread::sleep_for(std::chrono::milliseconds(kPauseMilliseconds[attempt]));

@@ -1,8 +1,8 @@
 #include "rhea/train/build.h"
 
 #include "rhea/core/error.h"
-#include "rhea/core/log.h"
 #include "rhea/core/printable.h"
+#include "rhea/core/process/outcome.h"
 #include "rhea/models/build_model.h"
 #include "rhea/pretrained/configured_model.h"
 
@@ -18,7 +18,7 @@ void warn_of_unused_muon_keys(const OptimizerConfig& config) {
                              config.muon_ns_steps != defaults.muon_ns_steps || config.muon_adjust_lr != defaults.muon_adjust_lr ||
                              config.muon_dtype != defaults.muon_dtype;
   if (has_muon_keys && config.name != "Muon") {
-    log_warning("the optimizer.muon_* settings have no effect with optimizer.name={}", config.name);
+    warn_about("settings", "the optimizer.muon_* settings have no effect with optimizer.name={}", config.name);
   }
 }
 

@@ -7,6 +7,7 @@
 #include "rhea/config/train_config.h"
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
+#include "rhea/core/process/outcome.h"
 #include "rhea/core/storage.h"
 #include "rhea/distributed/pulse.h"
 #include "rhea/distributed/world.h"
@@ -224,7 +225,8 @@ void Checkpointer::check_model(const TrainingState& state) {
   }
   add_file(kCustomModelName, difference + "\n");
   if (!was_custom && world_.rank() == 0) {
-    log_warning("this is a custom model, so eval, export and the other commands will reject its checkpoints: {}", difference);
+    warn_about("recipe", "this is a custom model, so eval, export and the other commands will reject its checkpoints: {}",
+               difference);
   }
 }
 
@@ -262,8 +264,8 @@ void Checkpointer::attempt(const std::function<void()>& saving) {
     if (layout_.is_sharded()) {
       world_.group().require_all();  // without one of the writers, training cannot continue
     }
-    log_warning("{} Training continues; Rhea will try to save again {}.", error.what(),
-                !layout_.is_sharded() ? "in a minute" : "at the next checkpoint");
+    warn_about("storage", "{} Training continues; Rhea will try to save again {}.", error.what(),
+               !layout_.is_sharded() ? "in a minute" : "at the next checkpoint");
     failed_at_ = Clock::now();
     saved_step_ = -1;
   }
@@ -318,7 +320,7 @@ std::string Checkpointer::finish(const TrainingState& state, bool run_is_complet
       if (!error.is_disk_full() || model_only || !run_is_complete || config_.result_name().empty()) {
         throw;
       }
-      log_warning("{} Saving only the weights, without the optimizer state.", error.what());
+      warn_about("storage", "{} Saving only the weights, without the optimizer state.", error.what());
       save(state, /*model_only=*/true);
       wait_for_save(*manager_, world_, config_);
     }

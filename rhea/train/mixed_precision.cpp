@@ -1,7 +1,7 @@
 #include "rhea/train/mixed_precision.h"
 
 #include "rhea/core/error.h"
-#include "rhea/core/log.h"
+#include "rhea/core/process/outcome.h"
 #include "rhea/distributed/process_group.h"
 #include "rhea/models/blocks/int8_layer.h"
 #include "rhea/models/gpu_dtype.h"
@@ -41,7 +41,7 @@ at::ScalarType choose_dtype(std::string_view name, const Model& model, at::Devic
     return fastest == at::kHalf && trains_bfloat16 ? at::kFloat : fastest;
   }
   if (name == "bfloat16" && fastest != at::kBFloat16) {
-    log_warning("this GPU has no bfloat16 tensor cores: the precision \"auto\" avoids their slow emulation");
+    warn_about("settings", "this GPU has no bfloat16 tensor cores: the precision \"auto\" avoids their slow emulation");
   }
   return dtype_of(name);
 }

@@ -1,7 +1,7 @@
 #include "rhea/train/step.h"
 
 #include "rhea/core/error.h"
-#include "rhea/core/log.h"
+#include "rhea/core/process/outcome.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/distributed/process_group.h"
 #include "rhea/models/model.h"
@@ -132,7 +132,7 @@ Update run_optimizer_step(Optimizer& optimizer, double lr, MixedPrecision& preci
 void count_skipped(Progress& progress, Update update) {
   if (update != Update::kMade) {
     progress.skipped_steps += 1;
-    log_warning("step {}: update {} ({} skipped so far)", progress.step, name_of(update), progress.skipped_steps);
+    warn_about("training", "step {}: update {} ({} skipped so far)", progress.step, name_of(update), progress.skipped_steps);
   }
 }
 

@@ -2,7 +2,7 @@
 
 #include "rhea/core/error.h"
 #include "rhea/core/hash.h"
-#include "rhea/core/log.h"
+#include "rhea/core/process/outcome.h"
 #include "rhea/data/cache/cache_folder.h"
 
 #include <sys/stat.h>
@@ -75,7 +75,7 @@ std::filesystem::path IndexCache::path_of(std::string_view name) const {
 
 void IndexCache::warn_of_unwritable(std::string_view reason) const {
   if (!folder_->has_warned.exchange(true)) {
-    log_warning("{}. Without a writable dataset.cache_folder, every rank indexes the data at every start", reason);
+    warn_about("storage", "{}. Without a writable dataset.cache_folder, every rank indexes the data at every start", reason);
   }
 }
 

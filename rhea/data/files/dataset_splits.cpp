@@ -8,6 +8,7 @@
 #include "rhea/core/json_view.h"
 #include "rhea/core/log.h"
 #include "rhea/core/lower_case.h"
+#include "rhea/core/process/outcome.h"
 #include "rhea/data/files/data_formats.h"
 #include "rhea/data/files/unsupported_files.h"
 #include "rhea/hub/hub.h"
@@ -124,8 +125,9 @@ Paths take_split(const DatasetRoot& root, const SplitFiles& groups, const std::s
   }
   log_info("{}: split {} of {}", root.name, found->first, fmt::join(groups.names(), ", "));
   if (split.empty() && !groups.others.empty() && log_rank() == 0) {
-    log_warning("{}: leaving out the files that belong to no split ({}, such as {}). To read them, add them to dataset.path",
-                root.name, groups.others.size(), groups.others.front().lexically_relative(root.path).string());
+    warn_about("data",
+               "{}: leaving out the files that belong to no split ({}, such as {}). To read them, add them to dataset.path",
+               root.name, groups.others.size(), groups.others.front().lexically_relative(root.path).string());
   }
   return found->second;
 }
@@ -181,7 +183,8 @@ Paths local_split(const DatasetRoot& root, Paths files, const std::string& split
     std::erase_if(files, is_not_data);
   }
   if (groups.by_split.size() > 1 || (has_records && !groups.by_split.empty() && !groups.others.empty())) {
-    log_warning(
+    warn_about(
+        "data",
         "{}: some files belong to no split, so all files are read, not only those of {}. To read one split, set dataset.split",
         root.name, fmt::join(groups.names(), ", "));
   }
@@ -196,7 +199,8 @@ void warn_of_surprises(const DatasetRoot& root, const Paths& all, const Paths& c
     return has_record_format(file) && !split.empty() && split != "train" && split_of(name_of_file(file)).empty();
   };
   if (const auto file = std::ranges::find_if(chosen, is_held_out_by_name); chosen.size() > 1 && file != chosen.end()) {
-    log_warning(
+    warn_about(
+        "data",
         "{}: {} is read too, because only names in lower case are splits. To leave it out, rename it or name the other files",
         root.name, name_of_file(*file));
   }
@@ -205,8 +209,8 @@ void warn_of_surprises(const DatasetRoot& root, const Paths& all, const Paths& c
     return has_record_format(file) && !is_shard(file) && split_of(name_of_file(file)) == "train";
   };
   if (const auto file = std::ranges::find_if(all, is_loose); file != all.end() && std::ranges::any_of(chosen, is_shard)) {
-    log_warning("{}: leaving out {}, which is not one of the shards in data/. To read it, add it to dataset.path", root.name,
-                name_of_file(*file));
+    warn_about("data", "{}: leaving out {}, which is not one of the shards in data/. To read it, add it to dataset.path",
+               root.name, name_of_file(*file));
   }
 }
 

@@ -1,7 +1,7 @@
 #include "rhea/data/files/expand_pattern.h"
 
 #include "rhea/core/error.h"
-#include "rhea/core/log.h"
+#include "rhea/core/process/outcome.h"
 #include "rhea/core/storage.h"
 #include "rhea/data/files/working_folder.h"
 
@@ -83,7 +83,7 @@ class FolderWalk {
   [[nodiscard]] bool is_left_out(const fs::path& folder) const {
     const bool is_generated = is_written_by_tools(folder);
     if (is_generated && warns_ && folder.filename() != "__pycache__") {
-      log_warning("** does not enter {}, which has generated files", folder.string());
+      warn_about("data", "** does not enter {}, which has generated files", folder.string());
     }
     return is_generated || is_written_by_runs(folder);
   }

@@ -4,6 +4,7 @@
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
 #include "rhea/core/log_filter.h"
+#include "rhea/core/process/outcome.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/core/storage.h"
 #include "rhea/data/files/byte_stream.h"
@@ -64,8 +65,8 @@ bool skips_unfinished(const fs::path& file) {
     return false;
   }
   require_complete_shards(SourceFile{file}.folder());
-  log_warning("skipping {}: the file is incomplete, because the program that writes it was stopped or is still running",
-              file.string());
+  warn_about("data", "skipping {}: the file is incomplete, because the program that writes it was stopped or is still running",
+             file.string());
   return true;
 }
 
@@ -145,7 +146,7 @@ void download_card(const HubDataset& dataset) {
     if (std::ranges::none_of(dataset.files(), [](const fs::path& file) { return fs::exists(file); })) {
       throw;
     }
-    log_warning("the dataset's subsets are unknown, so its files are chosen by name: {}", error.what());
+    warn_about("data", "the dataset's subsets are unknown, so its files are chosen by name: {}", error.what());
   }
 }
 

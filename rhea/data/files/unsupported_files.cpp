@@ -1,8 +1,8 @@
 #include "rhea/data/files/unsupported_files.h"
 
 #include "rhea/core/error.h"
-#include "rhea/core/log.h"
 #include "rhea/core/lower_case.h"
+#include "rhea/core/process/outcome.h"
 #include "rhea/data/files/byte_stream.h"
 #include "rhea/data/files/data_formats.h"
 
@@ -103,7 +103,8 @@ void skip_media_files(const DatasetRoot& root, std::vector<fs::path>& files) {
     return is_media;
   });
   if (skipped > 0) {
-    log_warning("{}: skipping {} file{} without text ({})", root.name, skipped, skipped == 1 ? "" : "s", fmt::join(media, ", "));
+    warn_about("data", "{}: skipping {} file{} without text ({})", root.name, skipped, skipped == 1 ? "" : "s",
+               fmt::join(media, ", "));
   }
 }
 
@@ -124,11 +125,11 @@ void skip_stray_files(const DatasetRoot& root, std::vector<fs::path>& files, boo
     }
   }
   if (warns && !skipped.empty()) {
-    log_warning("{0}: skipping what does not look like data: {1}. To read every file, name '{0}/*'", root.name,
-                some_file_names(root, skipped));
+    warn_about("data", "{0}: skipping what does not look like data: {1}. To read every file, name '{0}/*'", root.name,
+               some_file_names(root, skipped));
   }
   if (warns && !texts.empty()) {
-    log_warning("{}: beside the records, these files count as plain text: {}", root.name, some_file_names(root, texts));
+    warn_about("data", "{}: beside the records, these files count as plain text: {}", root.name, some_file_names(root, texts));
   }
 }
 

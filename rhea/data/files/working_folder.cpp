@@ -1,7 +1,7 @@
 #include "rhea/data/files/working_folder.h"
 
 #include "rhea/core/error.h"
-#include "rhea/core/log.h"
+#include "rhea/core/process/outcome.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/core/storage.h"
 #include "rhea/data/files/byte_stream.h"
@@ -176,7 +176,7 @@ void move_files_if(FolderFiles& from, FolderFiles& to, const std::function<bool(
 
 void warn_of_skipped(const DatasetRoot& root, const FolderFiles& files, std::string_view what) {
   if (!files.empty()) {
-    log_warning("{}: skipping {}: {}", root.name, what, some_file_names(root, files));
+    warn_about("data", "{}: skipping {}: {}", root.name, what, some_file_names(root, files));
   }
 }
 
@@ -226,7 +226,8 @@ void warn_of_dominating_file(std::span<const SourceFile> files) {
   const SourceFile& largest = *std::ranges::max_element(files, {}, &SourceFile::size);
   const double part = static_cast<double>(largest.size) / static_cast<double>(total_bytes(files));
   if (largest.kind == SourceKind::kText && part > kLargePart) {
-    log_warning(
+    warn_about(
+        "data",
         "{} has {:.0f} % of the bytes of all {} files. If it is no text to learn, move it away or name the others with patterns",
         largest.path.string(), 100 * part, files.size());
   }

@@ -2,7 +2,7 @@
 
 #include "rhea/core/error.h"
 #include "rhea/core/hash.h"
-#include "rhea/core/log.h"
+#include "rhea/core/process/outcome.h"
 #include "rhea/core/random.h"
 #include "rhea/core/work_meter.h"
 #include "rhea/data/loader/augmentation.h"
@@ -339,8 +339,8 @@ void DataLoader::seek(DataPosition position) {
     position.revisions = position_.revisions;
   }
   if (position.stream != position_.stream && differs_only_in_unread_files(position)) {
-    log_warning(
-        "files that training has not reached have changed since this run was saved; it continues with their new contents");
+    warn_about("data",
+               "files that training has not reached have changed since this run was saved; it continues with their new contents");
     position.stream = position_.stream;
   }
   if (position.stream != position_.stream) {

@@ -1,7 +1,7 @@
 #include "rhea/data/loader/leaked_examples.h"
 
 #include "rhea/core/error.h"
-#include "rhea/core/log.h"
+#include "rhea/core/process/outcome.h"
 #include "rhea/data/loader/shared_exchanges.h"
 #include "rhea/data/loader/split.h"
 
@@ -97,7 +97,7 @@ HeldOutSet without_leaked_examples(const HeldOutSet& validation, const Corpora& 
       fmt::format("{} of {} validation examples end in an exchange{} that a training record holds too", all - rest.num_examples(),
                   all, leaked.with_other_response.empty() ? "" : " or have a prompt");
   if (!keeps_all && !rest.corpora.empty()) {
-    log_warning("{}, so they are not scored", finding);
+    warn_about("overlap", "{}, so they are not scored", finding);
     return rest;
   }
   if (leaked.are_duplicates) {
@@ -107,7 +107,7 @@ HeldOutSet without_leaked_examples(const HeldOutSet& validation, const Corpora& 
     fail_usage("{}, so none can be scored. Name other conversations with validation.path, or set validation.enable=false",
                finding);
   }
-  log_warning("{}, so their scores are too optimistic", finding);
+  warn_about("overlap", "{}, so their scores are too optimistic", finding);
   return validation;
 }
 
@@ -147,7 +147,8 @@ void exclude_records(const Corpora& corpora, std::span<const std::uint64_t> reco
     fail_usage("each validation example was trained on by one of these runs. Name others with dataset.path");
   }
   if (left < all) {
-    log_warning("{} of {} validation examples are not scored, because their last exchange was trained on", all - left, all);
+    warn_about("overlap", "{} of {} validation examples are not scored, because their last exchange was trained on", all - left,
+               all);
   }
 }
 

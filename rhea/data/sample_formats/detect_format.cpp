@@ -1,8 +1,8 @@
 #include "rhea/data/sample_formats/detect_format.h"
 
 #include "rhea/chat/normalize/message_fields.h"
-#include "rhea/core/log.h"
 #include "rhea/core/printable.h"
+#include "rhea/core/process/outcome.h"
 #include "rhea/data/files/input_buffer.h"
 #include "rhea/data/files/text_encoding.h"
 #include "rhea/data/readers/field_names.h"
@@ -94,10 +94,10 @@ void warn_of_transcript(const JsonView& record) {
   const auto text = find_field(record, "text");
   for (const char* mark : {"### Assistant:", "### Response:", "<|im_start|>assistant", "[/INST]", "<|assistant|>"}) {
     if (text && text->is_string() && text->string().find(mark) != std::string_view::npos) {
-      log_warning(
-          "{}: this text is a chat written out ({:?}), but is trained on as plain text, prompts included and without the "
-          "model's chat template. To train a chat model, give the columns prompt and response, or messages",
-          record.file(), mark);
+      warn_about("data",
+                 "{}: this text is a chat written out ({:?}), but is trained on as plain text, prompts included and without the "
+                 "model's chat template. To train a chat model, give the columns prompt and response, or messages",
+                 record.file(), mark);
       return;
     }
   }

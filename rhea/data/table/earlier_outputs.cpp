@@ -1,6 +1,7 @@
 #include "rhea/data/table/earlier_outputs.h"
 
 #include "rhea/core/log.h"
+#include "rhea/core/process/outcome.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/table/derive_schema.h"
 
@@ -54,8 +55,8 @@ TableSpec match_earlier_outputs(const DatasetConfig& dataset, TableSpec earlier)
       });
     }
     if (name == names.end()) {
-      log_warning("the starting model writes the column {:?}, but the new one will not: it is not in dataset.outputs",
-                  column.name);
+      warn_about("data", "the starting model writes the column {:?}, but the new one will not: it is not in dataset.outputs",
+                 column.name);
     } else if (*name != column.name) {
       log_info("the column {:?} continues the model's {:?}", *name, column.name);
       rename_output(earlier, column, *name);

@@ -1,7 +1,7 @@
 #include "rhea/data/table/label_checks.h"
 
 #include "rhea/chat/thought_marks.h"
-#include "rhea/core/log.h"
+#include "rhea/core/process/outcome.h"
 #include "rhea/core/text.h"
 #include "rhea/data/sample_formats/prompt_hashes.h"
 #include "rhea/data/table/kind_survey.h"
@@ -100,8 +100,8 @@ void warn_of_spellings(const std::string& column, const SeenLabels& seen) {
   int warnings = 0;
   for (const auto& [label, count] : seen.counts) {
     if (const auto intended = intended_label(label, seen.counts); intended && ++warnings <= kMostWarnings) {
-      log_warning("{}: the column {:?} has {:?} in {} of its rows and {:?} in {}. If they are one label, correct the data",
-                  seen.first_places.at(label), column, label, count, *intended, seen.counts.at(*intended));
+      warn_about("data", "{}: the column {:?} has {:?} in {} of its rows and {:?} in {}. If they are one label, correct the data",
+                 seen.first_places.at(label), column, label, count, *intended, seen.counts.at(*intended));
     }
   }
 }
@@ -109,25 +109,27 @@ void warn_of_spellings(const std::string& column, const SeenLabels& seen) {
 void warn_of_opened_set(const std::string& column, const SeenLabels& seen) {
   const auto lone = std::ranges::find(seen.counts, 1, &ValueCounts::value_type::second);
   if (lone != seen.counts.end()) {
-    log_warning(
-        "{0}: the column {1:?} has {2:?} only here, so the model may write new values too. To limit it to the labels, "
-        "correct the cell or add dataset.output_kinds={1}=label",
-        seen.first_places.at(lone->first), column, lone->first);
+    warn_about("data",
+               "{0}: the column {1:?} has {2:?} only here, so the model may write new values too. To limit it to the labels, "
+               "correct the cell or add dataset.output_kinds={1}=label",
+               seen.first_places.at(lone->first), column, lone->first);
   }
 }
 
 // A predicted CSV file with semicolons has commas, whatever the earlier data has.
 void warn_of_decimal_marks(const std::string& column, const SeenLabels& seen) {
   if (const auto& [place, cell] = seen.first_decimal_comma; !place.empty() && seen.has_decimal_points) {
-    log_warning("{}: the column {:?} has {:?} beside numbers with a decimal point. The model learns both spellings, so use one",
-                place, column, cell);
+    warn_about("data",
+               "{}: the column {:?} has {:?} beside numbers with a decimal point. The model learns both spellings, so use one",
+               place, column, cell);
   }
 }
 
 // The cell of a single output is the whole response, which may begin with reasoning.
 void warn_of_reasoning_marks(const TableSpec& table, const std::string& column, const SeenLabels& seen) {
   if (table.outputs.size() > 1 && !seen.first_end_of_reasoning.empty()) {
-    log_warning(
+    warn_about(
+        "data",
         "{}: the column {:?} has a mark that ends reasoning, such as </think>. All of the row before it counts as reasoning, "
         "and is neither scored nor predicted, so remove the mark",
         seen.first_end_of_reasoning, column);
@@ -137,10 +139,10 @@ void warn_of_reasoning_marks(const TableSpec& table, const std::string& column, 
 void warn_of_unfinished_column(const std::string& column, const SeenLabels& seen) {
   constexpr std::int64_t kFewestRows = 20;
   if (seen.last_empty_cells >= kFewestRows && seen.last_empty_cells == seen.empty_cells && seen.cells > 0) {
-    log_warning(
-        "the column {:?} is empty in its last {} rows and no others. The model learns that as their answer, so remove "
-        "them if they are not labelled yet",
-        column, seen.empty_cells);
+    warn_about("data",
+               "the column {:?} is empty in its last {} rows and no others. The model learns that as their answer, so remove "
+               "them if they are not labelled yet",
+               column, seen.empty_cells);
   }
 }
 
@@ -149,12 +151,12 @@ void warn_of_unfinished_column(const std::string& column, const SeenLabels& seen
 void warn_of_dirty_cells(const TableRecords& rows, const TableSpec& table) {
   for (const auto& [name, seen] : see_labels(rows, table)) {
     if (const auto& [place, cell] = seen.first_missing; !place.empty()) {
-      log_warning("{}: the column {:?} has {:?}, which the model learns as text. If the value is missing, empty the cell", place,
-                  name, cell);
+      warn_about("data", "{}: the column {:?} has {:?}, which the model learns as text. If the value is missing, empty the cell",
+                 place, name, cell);
     }
     if (const auto& [place, cell] = seen.first_text;
         !place.empty() && 10 * seen.numbers >= 8 * seen.cells && table.rule(name).kind != ColumnKind::kCopy) {
-      log_warning("{}: the column {:?} has {:?} among numbers, which makes them all text", place, name, cell);
+      warn_about("data", "{}: the column {:?} has {:?} among numbers, which makes them all text", place, name, cell);
     }
     if (holds_labels(table, name, seen) && table.find_output(name)->type != CellType::kBoolean) {
       warn_of_spellings(name, seen);

@@ -2,6 +2,7 @@
 
 #include "rhea/chat/normalize/message_fields.h"
 #include "rhea/core/log.h"
+#include "rhea/core/process/outcome.h"
 #include "rhea/core/text.h"
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/data/sample_formats/chat_record.h"
@@ -77,12 +78,13 @@ std::optional<TableSpec> refined_table(const DatasetConfig& dataset, const Table
   if (!table && dataset.format == "prompt") {
     table = earlier;  // a reward may read any kind of reference
   } else if (!table) {
-    log_warning("the starting model fills in a table ({}), but this data is another task, so the new model will not", task);
+    warn_about("data", "the starting model fills in a table ({}), but this data is another task, so the new model will not",
+               task);
     return std::nullopt;
   }
   if (2 * counts.other_prompts > counts.all) {
-    log_warning("the model fills in a table ({}), but these prompts are not laid out like its rows: {:?}", task,
-                table_prompt(earlier.inputs, std::vector<std::string>(earlier.inputs.size(), "...")));
+    warn_about("data", "the model fills in a table ({}), but these prompts are not laid out like its rows: {:?}", task,
+               table_prompt(earlier.inputs, std::vector<std::string>(earlier.inputs.size(), "...")));
   }
   log_info("the model keeps its table: {}", task);
   table->writes_lines = earlier.writes_lines;

@@ -1,7 +1,7 @@
 #include "rhea/data/table/swap_values.h"
 
-#include "rhea/core/log.h"
 #include "rhea/core/printable.h"
+#include "rhea/core/process/outcome.h"
 #include "rhea/core/random.h"
 #include "rhea/data/loader/split.h"
 #include "rhea/data/sample_formats/prompt_hashes.h"
@@ -117,16 +117,17 @@ std::shared_ptr<const Augmentation> build_value_swaps(const DatasetConfig& datas
     return nullptr;
   }
   if (total_of(corpora, &TokenCorpus::num_tokens) > kMostSwappedTokens) {
-    log_warning("no values are swapped, because the table has over {} tokens", with_thousands(kMostSwappedTokens));
+    warn_about("data", "no values are swapped, because the table has over {} tokens", with_thousands(kMostSwappedTokens));
     return nullptr;
   }
   auto swaps = std::make_shared<const ValueSwaps>(read_swappable_rows(dataset, *format, corpora, training), format, tokenizer,
                                                   dataset.swap_values, training.seed);
   if (swaps->columns().empty()) {
-    log_warning("no values are swapped, because other cells or text may depend on them (dataset.swap_values)");
+    warn_about("data", "no values are swapped, because other cells or text may depend on them (dataset.swap_values)");
     return nullptr;
   }
-  log_warning(
+  warn_about(
+      "data",
       "after the first epoch, training rows swap their values of {} (dataset.swap_values). Where another cell depends on such a "
       "value, the model learns a false row, and its scores may not show that",
       printable(fmt::to_string(fmt::join(swaps->columns(), ", "))));

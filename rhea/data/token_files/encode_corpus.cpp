@@ -1,8 +1,8 @@
 #include "rhea/data/token_files/encode_corpus.h"
 
 #include "rhea/core/error.h"
-#include "rhea/core/log.h"
 #include "rhea/core/printable.h"
+#include "rhea/core/process/outcome.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/core/utf8.h"
 #include "rhea/data/readers/field_names.h"
@@ -99,7 +99,7 @@ class Encoding {
       report.warnings.insert(report.warnings.end(), more.begin(), more.end());
     }
     for (const std::string& warning : report.warnings) {
-      log_warning("{}", warning);
+      warn_about("data", "{}", warning);
     }
     return report;
   }

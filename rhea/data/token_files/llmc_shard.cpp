@@ -1,7 +1,7 @@
 #include "rhea/data/token_files/llmc_shard.h"
 
 #include "rhea/core/error.h"
-#include "rhea/core/log.h"
+#include "rhea/core/process/outcome.h"
 
 #include <algorithm>
 #include <cstring>
@@ -72,7 +72,8 @@ std::unique_ptr<const TokenFile> open_llmc_shard(const std::filesystem::path& pa
   const auto bytes = file->bytes();
   const bool is_bare = has_bare_tokens(bytes);
   if (is_bare) {
-    log_warning("{} has no header, so it is read as nanoGPT's 16-bit ids. tokenizer.path must be what made them", path.string());
+    warn_about("data", "{} has no header, so it is read as nanoGPT's 16-bit ids. tokenizer.path must be what made them",
+               path.string());
   }
   const std::size_t header = is_bare ? 0 : sizeof(ShardHeader);
   const auto bytes_per_token = static_cast<std::size_t>(is_bare ? 2 : read_header(bytes, path.string()).bytes_per_token);

@@ -4,6 +4,7 @@
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
 #include "rhea/core/process/cpus.h"
+#include "rhea/core/process/outcome.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/core/storage.h"
 #include "rhea/data/readers/kept_columns.h"
@@ -82,7 +83,7 @@ struct FoundTokens {
 
   void warn_if_corrupt() const {
     if (!corruption.empty()) {
-      log_warning("{}. Rhea tokenizes the data again", corruption);
+      warn_about("data", "{}. Rhea tokenizes the data again", corruption);
     }
   }
 };
@@ -95,7 +96,7 @@ FoundTokens look_for_tokens(const fs::path& path, std::uint64_t key, const Sourc
     auto file = open_cached(path, key, options, cache);
     std::istringstream warnings(log_rank() == 0 && path_exists(warnings_of(path)) ? read_file(warnings_of(path)) : "");
     for (std::string line; std::getline(warnings, line);) {
-      log_warning("{}", line);
+      warn_about("data", "{}", line);
     }
     return {.file = std::move(file)};
   } catch (const StorageError&) {

@@ -5,6 +5,7 @@
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
 #include "rhea/core/printable.h"
+#include "rhea/core/process/outcome.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/core/storage.h"
 #include "rhea/data/sample_formats/chat_record.h"
@@ -218,7 +219,8 @@ Dataset build_dataset(const DatasetConfig& config, const Tokenizer& tokenizer) {
     return build_dataset(resolved, tokenizer);
   }
   if (uses_chat_template(config) && (config.add_bos != DatasetConfig().add_bos || !config.add_eos)) {
-    log_warning("dataset.add_bos and dataset.add_eos have no effect with chats: the chat template places these tokens");
+    warn_about("settings",
+               "dataset.add_bos and dataset.add_eos have no effect with chats: the chat template places these tokens");
   }
   const auto format = build_format(config, tokenizer);
   if (config.format.starts_with("preference")) {

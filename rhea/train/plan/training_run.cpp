@@ -4,7 +4,7 @@
 #include "rhea/config/finetune_config.h"
 #include "rhea/core/error.h"
 #include "rhea/core/hash.h"
-#include "rhea/core/log.h"
+#include "rhea/core/process/outcome.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/pretrained/result_step.h"
 #include "rhea/train/losses.h"
@@ -63,7 +63,7 @@ void warn_of_dropped_state(const Optimizer& optimizer, const RunFolder& folder) 
   const auto index = folder.index_of(folder.start().checkpoints.front());
   for (const auto& [name, record] : index->optimizer) {
     if (name.find(kRecipeStateMark) != std::string::npos && !registered.contains(name)) {
-      log_warning("this recipe does not register the saved state {}, which later checkpoints will lack", name);
+      warn_about("recipe", "this recipe does not register the saved state {}, which later checkpoints will lack", name);
       return;
     }
   }
@@ -103,7 +103,7 @@ TrainingRun::~TrainingRun() noexcept(false) {
   const TrainConfig& config = context_.config;
   const bool owes_results = !config.result_name().empty() && !progress_.stopped && !stop_requested();
   if (owes_results && context_.world.rank() == 0 && read_result_step(config.job.dump_folder) != progress_.step) {
-    log_warning("{}/ was not written: a recipe does that with write_results() after end_run()", config.result_name());
+    warn_about("recipe", "{}/ was not written: a recipe does that with write_results() after end_run()", config.result_name());
   }
 }
 
@@ -157,7 +157,7 @@ void TrainingRun::add_state(const std::string& name, const std::function<TensorM
   require_replicated_state();
   const StartingPoint& start = context_.checkpointer.start();
   if (!start.checkpoints.empty() && !start.model_only && !restore_recipe_state(state_, *folder_, suffix)) {
-    log_warning("{} has no state {:?}, which starts from its initial values", start.checkpoints.front().string(), name);
+    warn_about("recipe", "{} has no state {:?}, which starts from its initial values", start.checkpoints.front().string(), name);
   }
 }
 

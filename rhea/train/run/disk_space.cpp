@@ -3,7 +3,7 @@
 #include "rhea/checkpoint/step_folders.h"
 #include "rhea/config/train_config.h"
 #include "rhea/core/error.h"
-#include "rhea/core/log.h"
+#include "rhea/core/process/outcome.h"
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/distributed/world.h"
 #include "rhea/models/model.h"
@@ -85,7 +85,8 @@ void check_disk_space(const TrainConfig& config, const TrainingState& state, con
   const double needed =
       static_cast<double>(checkpoints) * (tensors + text_bytes(text)) + bytes_of_results(config, state.model, text_bytes(text));
   if (free < needed) {
-    log_warning(
+    warn_about(
+        "storage",
         "the run may not fit on the disk: its checkpoints and results take about {:.1f} MiB more, and {} has {:.1f} MiB free. "
         "Free some space, lower checkpoint.keep_latest_k, or choose another job.dump_folder",
         needed / kBytesPerMib, config.job.dump_folder, free / kBytesPerMib);

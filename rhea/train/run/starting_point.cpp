@@ -11,6 +11,7 @@
 #include "rhea/core/json_text.h"
 #include "rhea/core/log.h"
 #include "rhea/core/process/nothing_to_do.h"
+#include "rhea/core/process/outcome.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/core/storage.h"
 #include "rhea/data/loader/data_loader.h"
@@ -57,7 +58,7 @@ bool compares_inputs(const fs::path& checkpoint) {
 void warn_of_changed_source(const fs::path& checkpoint, const TrainConfig& config) {
   const fs::path saved = checkpoint / kRecipeSourceName;
   if (fs::exists(saved) && read_file(saved) != config.job.invocation.source) {
-    log_warning("the recipe's source has changed since this run was last trained, with {}", saved.string());
+    warn_about("recipe", "the recipe's source has changed since this run was last trained, with {}", saved.string());
   }
 }
 

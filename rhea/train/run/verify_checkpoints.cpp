@@ -4,7 +4,7 @@
 #include "rhea/checkpoint/step_folders.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
-#include "rhea/core/log.h"
+#include "rhea/core/process/outcome.h"
 #include "rhea/core/storage.h"
 #include "rhea/distributed/world.h"
 #include "rhea/train/run/first_rank.h"
@@ -76,7 +76,7 @@ VerifiedSteps verify_checkpoints(const fs::path& folder, std::int64_t load_step,
     const fs::path checkpoint = folder / step_folder_name(step);
     const auto [problem, index] = verify_checkpoint(checkpoint, world, /*model_only=*/false);
     if (!problem.empty()) {
-      log_warning("skipping the corrupt checkpoint {}: {}", checkpoint.string(), problem);
+      warn_about("storage", "skipping the corrupt checkpoint {}: {}", checkpoint.string(), problem);
       verified.problems.push_back(fmt::format("{} is broken ({})", step_folder_name(step), problem));
       continue;
     }

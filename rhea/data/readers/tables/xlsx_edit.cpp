@@ -1,7 +1,7 @@
 #include "rhea/data/readers/tables/xlsx_edit.h"
 
 #include "rhea/core/files.h"
-#include "rhea/core/log.h"
+#include "rhea/core/process/outcome.h"
 #include "rhea/core/text.h"
 #include "rhea/tokenizers/text/pattern.h"
 
@@ -248,7 +248,8 @@ void copy_xlsx_with_columns(const std::filesystem::path& source, const std::stri
   SheetEditor editor(part->xml);
   editor.add(rows);
   if (editor.has_filter()) {
-    log_warning("the sheet's filter or table does not cover the added columns: extend it before you sort, or they stay behind");
+    warn_about("data",
+               "the sheet's filter or table does not cover the added columns: extend it before you sort, or they stay behind");
   }
   write_file(copy, read_file(source, std::filesystem::file_size(source)));
   replace_archive_part(copy, part->name, editor.xml());
