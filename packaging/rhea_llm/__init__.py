@@ -9,13 +9,16 @@ __all__ = ["PREFIX", "ConfigError", "RheaError", "Run", "distill", "dpo", "evalu
 
 
 class RheaError(RuntimeError):
-    """Rhea has failed. The message is Rhea's, and `output` is the end of its log."""
+    """Rhea has failed. The message is Rhea's, `output` is the end of its log, and `ending` is as in Run."""
 
     output = ""
+    ending = "failed"
 
 
 class ConfigError(RheaError, ValueError):
     """Rhea has rejected a setting or an input."""
+
+    ending = "usage_error"
 
 
 TYPE_CHECKING = False

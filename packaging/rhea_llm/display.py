@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from rhea_llm import launcher
+from rhea_llm.outcome import Outcome
 
 # The progress bar is a line between these two, and an empty one takes it away.
 PIECE = re.compile(r"\r([^\r\n]*)\x1b\[K|(.*)\n")
@@ -25,6 +26,7 @@ class View:
         self.variables = {"RHEA_PROGRESS_BAR": "1"} if has_bar else {}
         self.lines: collections.deque[str] = collections.deque(maxlen=2000)
         self.unfinished = ""
+        self.shown_warnings: set[str] = set()
 
     def feed(self, text: str) -> None:
         self.unfinished += text
@@ -45,8 +47,15 @@ class View:
         print(f"\r{bar}\x1b[K", end="", file=sys.stderr, flush=True)
 
     def show_line(self, line: str) -> None:
-        if not self.quiet or " WARN " in line:
+        if not self.quiet:
             print(line, file=sys.stderr, flush=True)
+
+    def show_warnings(self, outcome: Outcome) -> None:
+        """Shows the new ones, unless the output that has them is shown."""
+        for warning in outcome.warnings:
+            if self.quiet and warning["text"] not in self.shown_warnings:
+                self.shown_warnings.add(warning["text"])
+                print(f"[rhea] WARN  {warning['text']}", file=sys.stderr, flush=True)
 
     def refresh(self, is_running: bool) -> None:
         """Is called several times a second, and at the end."""

@@ -4,37 +4,57 @@ import contextlib
 import ctypes
 import functools
 import os
-import re
 import selectors
 import signal
 import subprocess
+import tempfile
 import threading
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
-from rhea_llm import ConfigError, RheaError, launcher
+from rhea_llm import ConfigError, RheaError, launcher, run_files
 from rhea_llm.callbacks import Callbacks
 from rhea_llm.display import View, choose_view
+from rhea_llm.outcome import Outcome, OutcomeFile
 from rhea_llm.reward import COMMAND
 from rhea_llm.reward_server import RewardServer
 from rhea_llm.settings import in_python_terms
 
-EXIT_USAGE = 2
 EXIT_UNFINISHED = 75
 PR_SET_PDEATHSIG = 1
-LOG_HEAD = r"\[rhea\] \S+ \S+"
 
 
-def error_of(status: int, output: str, cause: Exception | None) -> RheaError:
-    messages = re.findall(rf"^{LOG_HEAD} ERROR (.*?)(?=\n{LOG_HEAD} |\Z)", output, re.MULTILINE | re.DOTALL)
-    ending = f"was killed by {signal.Signals(-status).name}" if status < 0 else f"stopped early, with status {status}"
-    message = "\n".join(in_python_terms(message.strip()) for message in messages) or f"rhea {ending}:\n{output[-2000:]}"
-    message = re.sub(r"grpo.reward_command `.*` [^.]*", lambda _: repr(cause), message) if cause else message
-    message = message.replace(COMMAND.replace('"', r'\"') + " # ", "")
-    error = ConfigError(message) if status == EXIT_USAGE else RheaError(message)
+def describe_ending(outcome: Outcome, status: int, output: str) -> str:
+    if outcome.errors:
+        message = "\n".join(in_python_terms(error.strip()) for error in outcome.errors)
+        return message.replace(COMMAND.replace('"', r'\"') + " # ", "")
+    if outcome.ending == "stopped":
+        return f"rhea stopped early ({outcome.reason or 'a signal asked it to'})"
+    if status < 0:
+        return f"rhea was killed by {signal.Signals(-status).name}:\n{output[-2000:]}"
+    return f"rhea ended with status {status}, and did not say that it had finished:\n{output[-2000:]}"
+
+
+def describe_exception(cause: Exception, run: Path | None) -> str:
+    saved = run_files.checkpoints(run) if run else {}
+    advice = f". Step {max(saved)} is saved; the same call resumes from there" if saved else ""
+    return f"computing the reward raised {cause!r}{advice}"
+
+
+def error_of(outcome: Outcome, status: int, output: str, cause: Exception | None = None, run: Path | None = None) -> RheaError:
+    """`cause`: what a function of the caller's has raised."""
+    message = describe_exception(cause, run) if cause else describe_ending(outcome, status, output)
+    error = ConfigError(message) if outcome.ending == "usage_error" else RheaError(message)
     error.output = output
+    error.ending = "failed" if outcome.ending == "finished" else outcome.ending
     return error
+
+
+@contextlib.contextmanager
+def temporary_outcome_file() -> Iterator[OutcomeFile]:
+    with tempfile.TemporaryDirectory(prefix="rhea-") as folder:
+        yield OutcomeFile(Path(folder, "outcome.jsonl"))
 
 
 @contextlib.contextmanager
@@ -78,7 +98,7 @@ def start(arguments: Sequence[str], variables: dict[str, str]) -> subprocess.Pop
     return subprocess.Popen(command, env=environment | variables, start_new_session=True, preexec_fn=end_with_parent, **files)
 
 
-def watch(process: subprocess.Popen[bytes], selector: selectors.BaseSelector, view: View) -> None:
+def watch(process: subprocess.Popen[bytes], selector: selectors.BaseSelector, view: View, outcome_file: OutcomeFile) -> None:
     """Calls the handlers of the selector's files until the process has exited and its output is read."""
     assert process.stdout
     output = process.stdout.fileno()
@@ -96,6 +116,7 @@ def watch(process: subprocess.Popen[bytes], selector: selectors.BaseSelector, vi
         events = selector.select(0 if has_exited else 0.2)
         for key, _ in events:
             key.data()
+        view.show_warnings(outcome_file.read())
         view.refresh(is_running=True)
         if output not in selector.get_map() or (has_exited and not events):
             process.wait()
@@ -116,32 +137,33 @@ def rhea(*arguments: str, run: Path | None = None, quiet: bool = False, callback
     """Runs a command to its end. `run`: the folder that it trains in. `quiet`: shows only warnings."""
     view = choose_view(run, quiet)
     with contextlib.ExitStack() as stack:
+        outcome_file = stack.enter_context(temporary_outcome_file())
         selector = stack.enter_context(selectors.DefaultSelector())
         server = stack.enter_context(RewardServer(callbacks, selector))
-        process = start(arguments, server.variables | view.variables)
+        process = start(arguments, server.variables | view.variables | outcome_file.variables)
         stack.callback(view.refresh, is_running=False)
         stack.callback(stop, process)
         stack.callback(server.hang_up)
         interrupts = stack.enter_context(interrupts_passed_to(process))
         stack.enter_context(sigusr1_passed_to(process))
-        watch(process, selector, view)
+        watch(process, selector, view, outcome_file)
+        outcome = outcome_file.read()
     if interrupts:
         raise KeyboardInterrupt
     if process.returncode == EXIT_UNFINISHED:
         raise SystemExit(EXIT_UNFINISHED)
-    was_stopped = re.search(r" INFO .*stopped (by a signal|before the (results|first step)|while downloading)", view.text())
-    if process.returncode != 0 or was_stopped:
-        raise error_of(process.returncode, view.text(), server.error) from server.error
+    if process.returncode != 0 or outcome.ending != "finished":
+        raise error_of(outcome, process.returncode, view.text(), server.error, run) from server.error
 
 
 def run_until_written(arguments: Sequence[str], path: Path) -> None:
     """Runs a command silently, and kills it once the file exists."""
-    with start(arguments, {}) as process:
+    with temporary_outcome_file() as outcome_file, start(arguments, outcome_file.variables) as process:
         try:
             while not path.exists():
                 with contextlib.suppress(subprocess.TimeoutExpired):
                     output = process.communicate(timeout=0.05)[0].decode(errors="replace")
                     if not path.exists():
-                        raise error_of(process.returncode, output, None)
+                        raise error_of(outcome_file.read(), process.returncode, output)
         finally:
             process.kill()

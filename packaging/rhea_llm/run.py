@@ -1,6 +1,5 @@
 """The folder of a run or an evaluation."""
 import importlib
-import json
 import os
 import tempfile
 import tomllib
@@ -12,6 +11,7 @@ from rhea_llm import ConfigError, changes, run_files
 from rhea_llm.callbacks import collect_callbacks
 from rhea_llm.data import Data, StrPath, paths_of
 from rhea_llm.display import report_frame
+from rhea_llm.outcome import OutcomeFile
 from rhea_llm.process import rhea
 from rhea_llm.reward import COMMAND, EnvironmentFactory, Rewards, Tools
 from rhea_llm.settings import flatten, overrides
@@ -42,6 +42,15 @@ def predict_with(model: StrPath, data: Data, is_table: bool, dataset: Mapping[st
     return table
 
 
+def describe_summary(summary: Mapping[str, Any]) -> list[str]:
+    scores = []
+    for score in summary["scores"]:
+        interval = f" ({score['interval_text']})" if score["interval_text"] else ""
+        scores.append(f"{score['name']} {score['text']}{interval}")
+    findings = [f"{finding['level']}: {finding['text']}" for finding in summary["findings"]]
+    return [summary["headline"], *findings, f"{summary['label']}: {', '.join(scores)}"]
+
+
 class Run(os.PathLike[str]):
     """Opens a folder that Rhea has written. A Run is accepted wherever a model's path is, and a notebook shows its report."""
 
@@ -54,7 +63,12 @@ class Run(os.PathLike[str]):
         return str(self.folder)
 
     def __repr__(self) -> str:
-        return f"Run({str(self.folder)!r})"
+        lines = [f"Run({str(self.folder)!r})"]
+        if self.ending not in (None, "finished"):
+            lines.append(f"Its last command has not finished ({self.ending})")
+        if summary := self.summary:
+            lines += describe_summary(summary)
+        return "\n  ".join(lines)
 
     def _repr_html_(self) -> str | None:
         return report_frame(self.folder)
@@ -75,7 +89,8 @@ class Run(os.PathLike[str]):
         folder = self.folder if (self.folder / "results.json").exists() else self.folder / "eval"
         if not self.scores:
             raise FileNotFoundError(f"{self.folder} has no scores of its last weights: resume() or evaluate() it")
-        best = json.loads((folder / "results.json").read_bytes()).get("best", {"model": -1})["model"]
+        results = run_files.read_results(self.folder)
+        best = (results.get("summary") or results.get("best", {"model": -1}))["model"]
         rows = []
         for example in run_files.read_lines(folder / "examples.jsonl"):
             if (output := example["outputs"][best]).get("correct") is False:
@@ -89,6 +104,27 @@ class Run(os.PathLike[str]):
     def scores(self) -> dict[str, dict[str, float]]:
         """{model: {metric: value}}, where a fine-tune's models are "base" and "tuned". Empty if nothing was evaluated."""
         return run_files.read_scores(self.folder)
+
+    @property
+    def verdict(self) -> str | None:
+        """The comparison of the models, in a sentence. None if nothing was compared."""
+        return run_files.read_results(self.folder).get("verdict")
+
+    @property
+    def summary(self) -> dict[str, Any] | None:
+        """The verdict's standing, headline, scores and findings. None without scores, or if an earlier release wrote them."""
+        return run_files.read_results(self.folder).get("summary")
+
+    @property
+    def warnings(self) -> list[dict[str, str]]:
+        """The kind and text of each warning of the last command that worked in this folder."""
+        return OutcomeFile(self.folder / "outcome.jsonl").read().warnings
+
+    @property
+    def ending(self) -> str | None:
+        """How that command ended, such as "finished", "stopped" or "failed". None if the folder does not say."""
+        path = self.folder / "outcome.jsonl"
+        return OutcomeFile(path).read().ending if path.exists() else None
 
     def predict(self, data: Data, *, dataset: Mapping[str, Any] | None = None, **keys: Any) -> Any:
         """Returns a response or None per record or prompt; from a table run, a DataFrame. `keys` are those of [predict]."""

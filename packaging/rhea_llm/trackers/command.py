@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import Any
 
 from rhea_llm import run_files
+from rhea_llm.outcome import TRACKER_VARIABLE, append_warning
 from rhea_llm.trackers import Source
 from rhea_llm.trackers.lineage import Lineage
 
@@ -21,6 +22,8 @@ CLIENT_DEFAULTS = {"MLFLOW_HTTP_REQUEST_MAX_RETRIES": "0", "MLFLOW_HTTP_REQUEST_
 
 def log(level: str, message: str) -> None:
     print(f"[rhea] {time.strftime('%Y-%m-%d %H:%M:%S')} {level:5} {message}", file=sys.stderr, flush=True)
+    if level == "WARN" and TRACKER_VARIABLE in os.environ:
+        append_warning(Path(os.environ[TRACKER_VARIABLE]), "tracker", message)
 
 
 def find_problem(names: list[str]) -> str:
