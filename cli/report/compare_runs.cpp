@@ -10,7 +10,7 @@ namespace rhea::cli::report {
 namespace {
 
 const Score* primary_score(const Evaluation& evaluation) {
-  return find_score(evaluation.models.back().scores, evaluation.primary);
+  return find_score(evaluation.judged_model().scores, evaluation.primary);
 }
 
 bool is_mean_of_examples(const Run& run) {
@@ -19,7 +19,7 @@ bool is_mean_of_examples(const Run& run) {
   }
   double sum = 0;
   for (const Example& example : run.evaluation->examples) {
-    sum += example.outputs.back().score.value_or(NAN);
+    sum += example.outputs[run.evaluation->judged].score.value_or(NAN);
   }
   const Score* score = primary_score(*run.evaluation);
   return score != nullptr && score->value && run.evaluation->num_examples > 1 &&
@@ -50,7 +50,8 @@ Comparison compare_pair(std::span<const Run> runs, std::size_t first, std::size_
   std::vector<double> differences;
   bool is_binary = true;
   for (std::size_t i = 0; i < model.examples.size(); ++i) {
-    const double before = *baseline.examples[i].outputs.back().score, after = *model.examples[i].outputs.back().score;
+    const double before = *baseline.examples[i].outputs[baseline.judged].score;
+    const double after = *model.examples[i].outputs[model.judged].score;
     differences.push_back(after - before);
     is_binary = is_binary && is_binary_score(before) && is_binary_score(after);
   }

@@ -196,6 +196,33 @@ Example read_example(const JsonView& line, const Evaluation& evaluation) {
   return example;
 }
 
+GeneralQuestions read_general_questions(const JsonView& entry) {
+  GeneralQuestions general{.sentence = std::string(entry["summary"].string())};
+  for (const JsonView& lost : optional_items(entry, "lost")) {
+    general.lost.push_back({.prompt = std::string(lost["prompt"].string()),
+                            .before = std::string(lost["base"].string()),
+                            .now = std::string(lost["tuned"].string())});
+  }
+  return general;
+}
+
+void read_verdict(const JsonView& results, Evaluation& evaluation) {
+  const auto model_at = [last = std::ssize(evaluation.models) - 1](const JsonView& index) {
+    return static_cast<std::size_t>(index.integer(0, last));
+  };
+  evaluation.verdict = results.string("verdict", "");
+  evaluation.judged = evaluation.models.size() - 1;
+  if (results.has("summary")) {
+    const JsonView summary = results["summary"];
+    evaluation.summary = read_summary(summary);
+    evaluation.judged = model_at(summary["model"]);
+    evaluation.baseline = summary.has("baseline") ? model_at(summary["baseline"]) : evaluation.judged;
+  } else if (results.has("best")) {
+    evaluation.judged = model_at(results["best"]["model"]);
+    evaluation.baseline = model_at(results["best"]["second"]);
+  }
+}
+
 Evaluation read_results(const JsonView& results) {
   if (const std::int64_t version = count_of(results["version"]); version > kResultsVersion) {
     results["version"].refuse("{} is newer than this Rhea, which reads version {}", version, kResultsVersion);
@@ -219,21 +246,22 @@ Evaluation read_results(const JsonView& results) {
   if (results.has("nearest_baseline")) {
     evaluation.nearest = read_scores(results["nearest_baseline"]["metrics"], evaluation.num_examples);
   }
-  evaluation.verdict = results.string("verdict", "");
   evaluation.advice = optional_texts(results, "advice");
   for (const std::string& caveat : optional_texts(results, "caveats")) {
     evaluation.advice.push_back(caveat + ".");
   }
   if (results.has("general_questions")) {
-    evaluation.advice.emplace_back(results["general_questions"]["summary"].string());
+    evaluation.general = read_general_questions(results["general_questions"]);
   }
   evaluation.is_prose = results.boolean("is_prose", evaluation.primary == "token_f1");
   evaluation.has_rivals = results.has("best");
   if (evaluation.models.empty()) {
     results["models"].refuse("expected at least one model");
   }
+  read_verdict(results, evaluation);
   const auto is_of_column = [](const Score& score) { return score.metric.find('.') != std::string::npos; };
   const bool forgave_guesses = std::ranges::any_of(evaluation.models.back().scores, is_of_column);  // in an earlier release
+  evaluation.is_table = results.has("declared_kinds") || forgave_guesses;
   evaluation.declared_kinds = results.string("declared_kinds", forgave_guesses ? "all" : "");
   for (const JsonView& comparison : optional_items(results, "comparisons")) {
     evaluation.comparisons.push_back(read_comparison(comparison, evaluation.models));

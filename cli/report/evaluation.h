@@ -1,6 +1,7 @@
 // Reads the files of an evaluation: results.json, examples.jsonl and history.jsonl.
 #pragma once
 
+#include "cli/report/summary.h"
 #include "rhea/metrics/intervals.h"
 
 #include <cstdint>
@@ -108,20 +109,36 @@ struct Majority {
   double macro_f1 = 0;
 };
 
+struct LostAnswer {
+  std::string prompt, before, now;
+};
+
+struct GeneralQuestions {
+  std::string sentence;
+  std::vector<LostAnswer> lost = {};
+};
+
 struct Evaluation {
   std::string task, dataset, primary;
   std::int64_t num_examples = 0;
   std::optional<std::int64_t> step;
-  std::vector<ModelScores> models;  // at least one; the tuned model is last
+  std::vector<ModelScores> models;  // at least one
+  std::size_t judged = 0;           // the model that the verdict is about
+  std::size_t baseline = 0;         // what it is compared with; itself, if it is alone
   std::vector<Comparison> comparisons;
   std::vector<Example> examples;  // fewer than num_examples if examples.jsonl is missing or cut short
   std::optional<Majority> majority;
-  std::vector<Score> nearest;  // of copying the nearest training example
-  std::string verdict;         // earlier releases stored none
+  std::vector<Score> nearest;      // of copying the nearest training example
+  std::string verdict;             // earlier releases stored none
+  std::optional<Summary> summary;  // likewise
+  std::optional<GeneralQuestions> general;
   std::vector<std::string> advice;
+  bool is_table = false;
   std::string declared_kinds;  // of the columns that need not match literally
   bool is_prose = false;       // a response that differs from its reference is not wrong
   bool has_rivals = false;     // the models are alternatives, and not a base with its fine-tune
+
+  [[nodiscard]] const ModelScores& judged_model() const { return models[judged]; }
 
   // Returns the models whose errors matter.
   [[nodiscard]] std::span<const ModelScores> tuned_models() const {

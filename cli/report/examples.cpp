@@ -14,11 +14,12 @@ namespace {
 
 constexpr std::size_t kLongestText = 4000, kVisiblePrompt = 400;  // bytes
 
-// How the last model did compared with the first, in the order shown.
+// How the judged model did compared with its baseline, in the order shown.
 enum class Outcome { kRegressed, kWrong, kFixed, kCorrect, kUngraded };
 
-Outcome outcome_of(const Example& example) {
-  const std::optional<bool> before = example.outputs.front().correct, after = example.outputs.back().correct;
+Outcome outcome_of(const Example& example, const Evaluation& evaluation) {
+  const std::optional<bool> before = example.outputs[evaluation.baseline].correct;
+  const std::optional<bool> after = example.outputs[evaluation.judged].correct;
   if (!after) {
     return Outcome::kUngraded;
   }
@@ -41,8 +42,8 @@ std::string badge(Outcome outcome, std::size_t num_models, std::string_view pref
 
 // Tells whether ungraded responses are ordered by the primary metric, and not by their loss.
 bool ranks_by_score(const Evaluation& evaluation) {
-  const Score* primary = find_score(evaluation.models.back().scores, evaluation.primary);
-  const Output& output = evaluation.examples.front().outputs.back();
+  const Score* primary = find_score(evaluation.judged_model().scores, evaluation.primary);
+  const Output& output = evaluation.examples.front().outputs[evaluation.judged];
   return output.text && output.score && !output.correct && primary != nullptr && primary->higher_is_better;
 }
 
@@ -51,15 +52,15 @@ std::vector<const Example*> worst_first(const Evaluation& evaluation) {
   for (const Example& example : evaluation.examples) {
     sorted.push_back(&example);
   }
-  std::ranges::stable_sort(sorted, {}, [by_score = ranks_by_score(evaluation)](const Example* example) {
-    const auto& last = example->outputs.back();
-    return std::tuple(outcome_of(*example), by_score ? last.score.value_or(0) : 0, -last.loss.value_or(0));
+  std::ranges::stable_sort(sorted, {}, [&evaluation, by_score = ranks_by_score(evaluation)](const Example* example) {
+    const Output& judged = example->outputs[evaluation.judged];
+    return std::tuple(outcome_of(*example, evaluation), by_score ? judged.score.value_or(0) : 0, -judged.loss.value_or(0));
   });
   return sorted;
 }
 
 std::string describe_order(const Evaluation& evaluation) {
-  if (outcome_of(evaluation.examples.front()) != Outcome::kUngraded) {
+  if (outcome_of(evaluation.examples.front(), evaluation) != Outcome::kUngraded) {
     return "wrong ones";
   }
   return ranks_by_score(evaluation) ? "lowest " + text(evaluation.primary) : "highest loss";
@@ -86,12 +87,15 @@ std::string field(std::string_view label, std::string_view classes, std::string_
 }
 
 std::string output_html(const std::string& model, const Output& output) {
-  std::string loss = output.loss ? element("span", "muted loss", fmt::format("loss {:.3f}", *output.loss)) : "";
+  std::string loss = output.loss ? element("span", "muted loss", fmt::format("loss {:.3f} ", *output.loss)) : "";
   if (output.confidence) {
-    loss += element("span", "muted loss", fmt::format("confidence {:.2f}", *output.confidence));
+    loss += element("span", "muted loss", fmt::format("confidence {:.2f} ", *output.confidence));
   }
   const std::string cut_off = output.is_cut_off ? " " + element("span", "badge caution", "cut off") : "";
-  const std::string_view classes = !output.correct ? "" : *output.correct ? "correct" : "wrong";
+  std::string classes = output.text ? "" : "only-loss ";
+  if (output.correct) {
+    classes += *output.correct ? "correct" : "wrong";
+  }
   return field(text(model), classes, output.text ? loss + content(*output.text) + cut_off + wrong_fields_html(output) : loss);
 }
 
@@ -104,7 +108,9 @@ std::string judge_html(const std::string& model, const Output& output) {
   return html.empty() ? "" : field("judge", "", html);
 }
 
-std::string example_html(const Example& example, const std::vector<ModelScores>& models) {
+std::string example_html(const Example& example, const Evaluation& evaluation) {
+  const std::vector<ModelScores>& models = evaluation.models;
+  const std::string cells = cells_html(example, evaluation);
   std::string fields =
       example.reference ? field("prompt", "", prompt_html(example.prompt)) : field("text", "", content(example.prompt));
   if (!example.choices.empty()) {
@@ -114,23 +120,25 @@ std::string example_html(const Example& example, const std::vector<ModelScores>&
     }
     fields += field("choices", "", element("ol", "", choices));
   }
-  if (example.reference) {
+  if (example.reference && cells.empty()) {
     fields += field("reference", "", content(*example.reference));
   }
   for (std::size_t i = 0; i < models.size(); ++i) {
-    fields += output_html(models[i].name, example.outputs[i]) + judge_html(models[i].name, example.outputs[i]);
+    fields += cells.empty() ? output_html(models[i].name, example.outputs[i]) : "";
+    fields += judge_html(models[i].name, example.outputs[i]);
   }
   const std::string head =
       element("span", "muted", example.row > 0 ? fmt::format("row {}", example.row) : fmt::format("#{}", example.index)) +
-      badge(outcome_of(example), models.size());
-  return element("article", "card", element("header", "", head) + element("dl", "", fields)) + "\n";
+      badge(outcome_of(example, evaluation), models.size());
+  return element("article", "card", element("header", "", head) + element("dl", "", fields) + cells) + "\n";
 }
 
-std::string outcome_counts(const std::vector<Example>& examples) {
+std::string outcome_counts(const Evaluation& evaluation) {
+  const auto outcome_here = [&evaluation](const Example& example) { return outcome_of(example, evaluation); };
   std::string badges;
   for (const Outcome outcome : {Outcome::kRegressed, Outcome::kWrong, Outcome::kFixed, Outcome::kCorrect}) {
-    const auto count = std::ranges::count(examples, outcome, outcome_of);
-    badges += count > 0 ? badge(outcome, examples.front().outputs.size(), with_thousands(count) + " ") + " " : "";
+    const auto count = std::ranges::count(evaluation.examples, outcome, outcome_here);
+    badges += count > 0 ? badge(outcome, evaluation.models.size(), with_thousands(count) + " ") + " " : "";
   }
   return badges.empty() ? "" : element("p", "outcomes", badges);
 }
@@ -152,12 +160,12 @@ std::string describe_selection(const Evaluation& evaluation, std::size_t shown) 
 std::string examples_html(const Evaluation& evaluation, std::size_t max_examples) {
   std::vector<const Example*> shown = worst_first(evaluation);
   shown.resize(std::min(shown.size(), max_examples));
-  std::string html = outcome_counts(evaluation.examples) + describe_selection(evaluation, shown.size());
+  std::string html = outcome_counts(evaluation) + describe_selection(evaluation, shown.size());
   constexpr std::size_t kVisibleExamples = 10;
   std::string more;
   for (std::size_t i = 0; i < shown.size(); ++i) {
     std::string& part = i < kVisibleExamples ? html : more;
-    part += example_html(*shown[i], evaluation.models);
+    part += example_html(*shown[i], evaluation);
   }
   return more.empty() ? html : html + collapsed(fmt::format("{} more", shown.size() - kVisibleExamples), more);
 }

@@ -32,14 +32,7 @@ std::string field_table(const ModelScores& model) {
   }
   const std::string caption = fmt::format("{} of the {} fields of {}, those with the most errors first.", rows.size(),
                                           model.fields.size(), text(model.name));
-  constexpr std::ptrdiff_t kVisibleFields = 10;
-  const Row header = {"field", "precision", "recall"};
-  const auto hidden = rows.begin() + std::min(std::ssize(rows), kVisibleFields);
-  std::string html = element("p", "muted", caption) + table("numbers fields", header, std::vector(rows.begin(), hidden));
-  if (hidden != rows.end()) {
-    html += collapsed("More fields", table("numbers fields", header, std::vector(hidden, rows.end())));
-  }
-  return html;
+  return element("p", "muted", caption) + long_table("numbers fields", {"field", "precision", "recall"}, rows, /*visible=*/10);
 }
 
 std::string wrong_field_html(const WrongField& field) {

@@ -5,6 +5,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 namespace rhea::cli::report {
 namespace {
 
@@ -45,6 +47,15 @@ std::string table(std::string_view classes, const Row& header, const std::vector
   }
   const std::string content = element("thead", "", table_row("th", header)) + element("tbody", "", body);
   return element("div", "card table", element("table", classes, content)) + "\n";
+}
+
+std::string long_table(std::string_view classes, const Row& header, const std::vector<Row>& rows, std::ptrdiff_t visible) {
+  const auto hidden = rows.begin() + std::min(std::ssize(rows), visible);
+  std::string html = rows.empty() ? "" : table(classes, header, std::vector(rows.begin(), hidden));
+  if (hidden != rows.end()) {
+    html += collapsed(fmt::format("{} more", rows.end() - hidden), table(classes, header, std::vector(hidden, rows.end())));
+  }
+  return html;
 }
 
 }  // namespace rhea::cli::report

@@ -20,6 +20,8 @@ std::string collapsed(std::string_view summary, std::string_view content);
 
 using Row = std::vector<std::string>;
 std::string table(std::string_view classes, const Row& header, const std::vector<Row>& rows);
+// Collapses the rows after the first `visible`. Returns nothing if there are no rows.
+std::string long_table(std::string_view classes, const Row& header, const std::vector<Row>& rows, std::ptrdiff_t visible);
 
 inline constexpr const char* kMissing = "–";
 

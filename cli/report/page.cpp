@@ -31,9 +31,23 @@ summary { margin: 8px 0; color: #0b5fa5; cursor: pointer; }
 .card { background: #fff; border: 1px solid var(--line); border-radius: 8px; }
 .columns, .headline { display: grid; gap: 12px; }
 .columns { grid-template-columns: repeat(auto-fill, minmax(min(420px, 100%), 1fr)); align-items: start; }
-.headline { grid-template-columns: repeat(auto-fit, minmax(min(320px, 100%), 1fr)); margin-bottom: 12px; }
+.headline { grid-template-columns: repeat(auto-fit, minmax(min(260px, 100%), 1fr)); margin-bottom: 12px; }
 .headline .card { padding: 14px 18px; }
-.verdict { margin-bottom: 12px; padding: 6px 18px; border-left: 4px solid #0b5fa5; }
+.card.verdict { margin-bottom: 12px; padding: 6px 18px; border-left: 5px solid; background: #fff; }
+.verdict.neutral { border-left-color: #9aa4b1; }
+.verdict details { color: var(--ink); }
+.standing { font-size: 20px; font-weight: 600; }
+.findings { margin: 8px 0; padding: 0; list-style: none; }
+.findings li { display: flex; gap: 10px; align-items: baseline; margin: 6px 0; background: none; overflow-wrap: anywhere; }
+.findings li:not(.bad) { color: var(--ink); }
+.findings .badge { flex: 0 0 60px; text-align: center; }
+.ending { margin-bottom: 12px; padding: 4px 18px; border-radius: 8px; }
+nav { display: flex; flex-wrap: wrap; gap: 2px 18px; margin: -8px 0 8px; padding: 8px 0; background: #f5f6f8; }
+nav a { color: #0b5fa5; text-decoration: none; }
+@media (min-width: 900px) {
+  nav { position: sticky; top: 0; }
+  section { scroll-margin-top: 44px; }
+}
 .figure { font-size: 30px; font-weight: 600; }
 .badge { padding: 2px 9px; border-radius: 12px; background: #e9ecf0; font-size: 12px; font-weight: 600; white-space: nowrap; }
 .good { background: #dff3e8; color: var(--good); }
@@ -81,9 +95,38 @@ dd.wrong { background: #fdf1f0; }
 dd.correct::before, dd.wrong::before { float: left; margin-left: -17px; }
 dd.correct::before { content: "✓"; color: var(--good); }
 dd.wrong::before { content: "✗"; color: var(--bad); }
-dd.correct .loss, dd.wrong .loss { float: right; margin-left: 12px; }
+.loss { float: right; margin-left: 12px; }
+dd.only-loss .loss { float: none; margin: 0; }
+.cells th, .cells td { padding: 4px 10px; font-size: 13px; }
+.cells td { white-space: pre-wrap; }
+.cells tbody th { width: 90px; padding-left: 0; border-top: 1px solid var(--line); font-weight: normal; }
+.cells td:last-child { width: 130px; text-align: right; }
+.cells .wrong, .lost td:last-child { background: #fdf1f0; color: var(--bad); }
+.cells .wrong::before { content: "✗ "; }
+.lost { table-layout: fixed; }
+.lost td, .warnings td + td { overflow-wrap: anywhere; }
+.warnings td:first-child { width: 1%; }
 </style>
 )";
+
+struct LinkedSection {
+  std::string_view id, label;
+  std::string html;
+};
+
+std::vector<LinkedSection> filled_sections(std::span<const Run> runs, std::size_t max_examples) {
+  std::vector<LinkedSection> sections = {{"forgetting", "Forgetting", forgetting_section(runs)},
+                                         {"warnings", "Warnings", warnings_section(runs)},
+                                         {"fields", "Fields", fields_section(runs)},
+                                         {"confusions", "Confusions", confusions_section(runs)},
+                                         {"confidence", "Confidence", confidence_section(runs)},
+                                         {"examples", "Examples", examples_section(runs, max_examples)},
+                                         {"scores", "Scores", scores_section(runs)},
+                                         {"curves", "Curves", curves_section(runs)},
+                                         {"settings", "Settings", settings_section(runs)}};
+  std::erase_if(sections, [](const LinkedSection& each) { return each.html.empty(); });
+  return sections;
+}
 
 }  // namespace
 
@@ -97,10 +140,14 @@ bool is_report(std::string_view content) {
 
 std::string render_page(std::span<const Run> runs, std::size_t max_examples) {
   const std::string title = runs.size() == 1 ? text(runs[0].name) : fmt::format("{} runs", runs.size());
-  const std::string body = element("div", "muted", "Rhea report") + element("h1", "", title) + "\n" + verdicts(runs) +
-                           headline(runs) + runs_section(runs) + fields_section(runs) + confusions_section(runs) +
-                           confidence_section(runs) + examples_section(runs, max_examples) + scores_section(runs) +
-                           curves_section(runs) + settings_section(runs);
+  std::string links = R"(<a href="#top">Summary</a>)";
+  std::string sections;
+  for (const LinkedSection& each : filled_sections(runs, max_examples)) {
+    links += fmt::format(R"( <a href="#{}">{}</a>)", each.id, each.label);
+    sections += each.html;
+  }
+  const std::string body = element("div", "muted", "Rhea report") + element("h1", "", title) + element("nav", "", links) + "\n" +
+                           summaries(runs) + runs_section(runs) + best_score(runs) + sections;
   return fmt::format("{}{}<title>{} · Rhea report</title>\n</head>\n<body>\n<main>\n{}</main>\n</body>\n</html>\n", kSignature,
                      kHead, title, body);
 }

@@ -73,7 +73,9 @@ Run read_run(const fs::path& folder, std::string name) {
           .settings = {},
           .curves = read_curves(folder),
           .score_history = read_score_history(evaluation),
-          .evaluation = read_evaluation(evaluation)};
+          .evaluation = read_evaluation(evaluation),
+          .parent_task = read_evaluation(evaluation / "parent"),
+          .outcome = read_outcome(folder / kOutcomeName)};
   if (fs::exists(folder / "config.toml")) {
     run.settings = read_toml_values(folder / "config.toml");
   }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "cli/report/evaluation.h"
+#include "rhea/core/process/outcome.h"
 #include "rhea/metrics/plot.h"
 
 #include <map>
@@ -15,6 +16,8 @@ struct Run {
   RunHistory curves;
   std::vector<ScoresAtStep> score_history;
   std::optional<Evaluation> evaluation;
+  std::optional<Evaluation> parent_task;  // on the examples of the run that it started from
+  std::optional<CommandOutcome> outcome;  // earlier releases stored none
 };
 
 // A fault-tolerant job's folder yields one run per replica group. Throws UsageError for a folder that holds no run.

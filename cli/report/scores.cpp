@@ -42,19 +42,34 @@ std::string error_html(const Score& score) {
   return html.empty() ? "" : " " + element("span", "muted", html);
 }
 
-std::string difference_html(const Comparison& comparison) {
+bool is_judged_better(const Comparison& comparison, const Evaluation& evaluation) {
+  return evaluation.summary && evaluation.summary->standing == "better" && comparison.model == evaluation.judged;
+}
+
+// A gain is called "better" only if the saved verdict confirms it.
+std::string trend_badge(const Comparison& comparison, bool is_confirmed) {
+  const Score& difference = comparison.difference;
+  if (comparison.within_noise) {
+    return element("span", "badge", difference.standard_error ? "within noise" : "no test");
+  }
+  if ((*difference.value > 0) != difference.higher_is_better) {
+    return element("span", "badge bad", "worse");
+  }
+  if (is_confirmed) {
+    return element("span", "badge good", "better");
+  }
+  return element("span", "badge", difference.higher_is_better ? "higher" : "lower");
+}
+
+std::string difference_html(const Comparison& comparison, bool is_confirmed = false) {
   const Score& difference = comparison.difference;
   if (!difference.value) {
     return kMissing;
   }
-  const bool is_better = (*difference.value > 0) == difference.higher_is_better;
-  const std::string verdict = comparison.within_noise
-                                  ? element("span", "badge", difference.standard_error ? "within noise" : "no test")
-                              : is_better ? element("span", "badge good", "better")
-                                          : element("span", "badge bad", "worse");
   return fmt::format("{}{}{}{} {}", *difference.value < 0 ? "−" : "+",
                      number(std::abs(*difference.value), difference.is_fraction),
-                     difference.is_fraction ? element("span", "muted", " points") : "", error_html(difference), verdict);
+                     difference.is_fraction ? element("span", "muted", " points") : "", error_html(difference),
+                     trend_badge(comparison, is_confirmed));
 }
 
 // Returns the metrics of all models, the primary one first.
@@ -70,12 +85,64 @@ std::vector<std::string> metric_names(const Evaluation& evaluation) {
   return names;
 }
 
-// A row per metric; a column per model, then one per compared pair.
+std::string describe(const Evaluation& evaluation) {
+  return text(fmt::format("{} example{}{}{} · task: {}{}", with_thousands(evaluation.num_examples),
+                          evaluation.num_examples == 1 ? "" : "s", evaluation.dataset.empty() ? "" : " of ", evaluation.dataset,
+                          evaluation.task, evaluation.step ? " · step " + with_thousands(*evaluation.step) : ""));
+}
+
+std::string between_runs(std::span<const Run> runs) {
+  std::vector<Row> rows;
+  for (const Comparison& comparison : compare_runs(runs)) {
+    rows.push_back({text(runs[comparison.model].name + " − " + runs[comparison.baseline].name),
+                    text(comparison.difference.metric), difference_html(comparison)});
+  }
+  return rows.empty() ? "" : element("h3", "", "Between runs") + table("numbers between", {"runs", "metric", "difference"}, rows);
+}
+
+std::string majority_html(const Evaluation& evaluation) {
+  constexpr std::size_t kLongestLabel = 120;
+  if (!evaluation.majority) {
+    return "";
+  }
+  const Majority& majority = *evaluation.majority;
+  return element("p", "majority",
+                 text(fmt::format("Majority baseline: always “{}” has accuracy {:.1f}% ({}/{}) and macro_f1 {:.1f}%.",
+                                  shortened(majority.label, kLongestLabel), 100 * majority.accuracy, majority.count,
+                                  evaluation.num_examples, 100 * majority.macro_f1)));
+}
+
+std::string nearest_html(const Evaluation& evaluation) {
+  const Score* nearest = find_score(evaluation.nearest, evaluation.primary);
+  if (nearest == nullptr) {
+    return "";
+  }
+  return element("p", "nearest",
+                 fmt::format("Copying the nearest training example has {} {}.", text(evaluation.primary), score_html(nearest)));
+}
+
+std::string confusion_table(const ModelScores& model) {
+  constexpr std::size_t kMostConfusions = 10, kLongestLabel = 120;
+  std::vector<Row> rows;
+  for (const Confusion& confusion : std::span(model.confusions).first(std::min(model.confusions.size(), kMostConfusions))) {
+    rows.push_back({text(shortened(confusion.expected, kLongestLabel)), text(shortened(confusion.predicted, kLongestLabel)),
+                    with_thousands(confusion.count)});
+  }
+  return rows.empty() ? "" : table("confusions", {"expected", "predicted by " + text(model.name), "count"}, rows);
+}
+
+}  // namespace
+
+std::string score_html(const Score* score) {
+  return value_html(score) + (score != nullptr && score->value ? error_html(*score) : "");
+}
+
 std::string score_table(const Evaluation& evaluation) {
   using Pair = std::pair<std::size_t, std::size_t>;
   std::map<Pair, std::map<std::string, std::string>> differences;
   for (const Comparison& comparison : evaluation.comparisons) {
-    differences[{comparison.baseline, comparison.model}][comparison.difference.metric] = difference_html(comparison);
+    differences[{comparison.baseline, comparison.model}][comparison.difference.metric] =
+        difference_html(comparison, is_judged_better(comparison, evaluation));
   }
   Row header = {"metric"};
   for (const ModelScores& model : evaluation.models) {
@@ -103,54 +170,13 @@ std::string score_table(const Evaluation& evaluation) {
   return table("numbers", header, rows) + (equalities.empty() ? "" : element("p", "muted", text(note)));
 }
 
-std::string describe(const Evaluation& evaluation) {
-  return text(fmt::format("{} example{}{}{} · task: {}{}", with_thousands(evaluation.num_examples),
-                          evaluation.num_examples == 1 ? "" : "s", evaluation.dataset.empty() ? "" : " of ", evaluation.dataset,
-                          evaluation.task, evaluation.step ? " · step " + with_thousands(*evaluation.step) : ""));
-}
-
-std::string between_runs(std::span<const Run> runs) {
-  std::vector<Row> rows;
-  for (const Comparison& comparison : compare_runs(runs)) {
-    rows.push_back({text(runs[comparison.model].name + " − " + runs[comparison.baseline].name),
-                    text(comparison.difference.metric), difference_html(comparison)});
-  }
-  return rows.empty() ? "" : element("h3", "", "Between runs") + table("numbers between", {"runs", "metric", "difference"}, rows);
-}
-
-std::string headline_card(std::string_view label, std::string_view figure, std::string_view remark) {
-  return element("div", "card",
-                 element("div", "muted", text(label)) + element("div", "figure", figure) + element("div", "", remark));
-}
-
-// Returns the counts and intervals behind a headline's two figures.
-std::string intervals_html(const Score* baseline, const Score* model) {
-  if (baseline == nullptr || model == nullptr || !baseline->interval || !model->interval) {
-    return "";
-  }
-  return element("div", "muted intervals", uncertainty(*baseline) + " → " + uncertainty(*model) + ", with 95% intervals");
-}
-
-std::string majority_html(const Evaluation& evaluation) {
-  constexpr std::size_t kLongestLabel = 120;
-  if (!evaluation.majority) {
-    return "";
-  }
-  const Majority& majority = *evaluation.majority;
-  return element("p", "majority",
-                 text(fmt::format("Majority baseline: always “{}” has accuracy {:.1f}% ({}/{}) and macro_f1 {:.1f}%.",
-                                  shortened(majority.label, kLongestLabel), 100 * majority.accuracy, majority.count,
-                                  evaluation.num_examples, 100 * majority.macro_f1)));
-}
-
-// Returns what may distort the scores.
-std::string caveats_html(const Evaluation& evaluation, const std::string& prefix) {
+std::string caveats_html(const Evaluation& evaluation) {
   std::string html;
   const auto add = [&](const ModelScores& model, std::int64_t count, std::string_view what) {
     if (count > 0) {
-      html += element("p", "caveat caution",
-                      text(fmt::format("{}{}: {} of {} {}", prefix, model.name, with_thousands(count),
-                                       with_thousands(evaluation.num_examples), what)));
+      html += element(
+          "p", "caveat caution",
+          text(fmt::format("{}: {} of {} {}", model.name, with_thousands(count), with_thousands(evaluation.num_examples), what)));
     }
   };
   for (const ModelScores& model : evaluation.models) {
@@ -160,77 +186,16 @@ std::string caveats_html(const Evaluation& evaluation, const std::string& prefix
   return html;
 }
 
-std::string headline_cards(const Evaluation& evaluation, const std::string& prefix) {
-  const auto primary = [&](std::size_t model) { return find_score(evaluation.models[model].scores, evaluation.primary); };
-  std::string cards;
-  for (const Comparison& comparison : evaluation.comparisons) {
-    if (comparison.difference.metric == evaluation.primary) {
-      cards +=
-          headline_card(fmt::format("{}{}: {} → {}", prefix, evaluation.primary, evaluation.models[comparison.baseline].name,
-                                    evaluation.models[comparison.model].name),
-                        value_html(primary(comparison.baseline)) + " → " + value_html(primary(comparison.model)),
-                        intervals_html(primary(comparison.baseline), primary(comparison.model)) + difference_html(comparison));
-    }
+std::string best_score(std::span<const Run> runs) {
+  constexpr std::string_view kOneScore =
+      "That compares one score. For a verdict between runs, name them to <code>rhea eval</code>.";
+  const std::optional<Comparison> lead = compare_best_runs(runs);
+  if (!lead) {
+    return "";
   }
-  return cards.empty() ? headline_card(fmt::format("{}{}: {}", prefix, evaluation.primary, evaluation.models.back().name),
-                                       score_html(primary(evaluation.models.size() - 1)), "")
-                       : cards;
-}
-
-std::string confusion_table(const ModelScores& model) {
-  constexpr std::size_t kMostConfusions = 10, kLongestLabel = 120;
-  std::vector<Row> rows;
-  for (const Confusion& confusion : std::span(model.confusions).first(std::min(model.confusions.size(), kMostConfusions))) {
-    rows.push_back({text(shortened(confusion.expected, kLongestLabel)), text(shortened(confusion.predicted, kLongestLabel)),
-                    with_thousands(confusion.count)});
-  }
-  return rows.empty() ? "" : table("confusions", {"expected", "predicted by " + text(model.name), "count"}, rows);
-}
-
-}  // namespace
-
-std::string score_html(const Score* score) {
-  return value_html(score) + (score != nullptr && score->value ? error_html(*score) : "");
-}
-
-std::string verdicts(std::span<const Run> runs) {
-  std::string html;
-  if (const std::optional<Comparison> lead = compare_best_runs(runs)) {
-    const std::string sentence = fmt::format("{} has the best {}. Against the second, {}: ", runs[lead->model].name,
-                                             lead->difference.metric, runs[lead->baseline].name);
-    html = element("p", "best", element("b", "", "Verdict: ") + text(sentence) + difference_html(*lead));
-  }
-  for (const Run& run : runs) {
-    if (!run.evaluation || run.evaluation->verdict.empty()) {
-      continue;
-    }
-    html += element(
-        "p", "", element("b", "", runs.size() > 1 ? text(run.name) + ": " : "Verdict: ") + text(run.evaluation->verdict) + ".");
-    for (const std::string& advice : run.evaluation->advice) {
-      const std::string paragraph = element("p", "advice", text(advice));
-      html += html.find(paragraph) == std::string::npos ? paragraph : "";
-    }
-  }
-  return html.empty() ? "" : element("div", "card verdict", html);
-}
-
-std::string headline(std::span<const Run> runs) {
-  std::string cards;
-  std::string caveats;
-  for (const Run& run : runs) {
-    if (run.evaluation) {
-      const std::string prefix = runs.size() > 1 ? run.name + " · " : "";
-      cards += headline_cards(*run.evaluation, prefix);
-      if (const Score* nearest = find_score(run.evaluation->nearest, run.evaluation->primary);
-          nearest != nullptr && runs.size() == 1) {
-        cards += element(
-            "div", "card nearest",
-            element("div", "muted", "copying the nearest training example") + element("div", "figure", score_html(nearest)));
-      }
-      caveats += caveats_html(*run.evaluation, prefix);
-    }
-  }
-  return cards.empty() ? "" : element("div", "headline", cards) + caveats;
+  const std::string sentence = fmt::format("{} has the best {}. Against the second, {}: ", runs[lead->model].name,
+                                           lead->difference.metric, runs[lead->baseline].name);
+  return element("p", "best", text(sentence) + difference_html(*lead)) + element("p", "muted", kOneScore);
 }
 
 std::string scores_section(std::span<const Run> runs) {
@@ -238,7 +203,8 @@ std::string scores_section(std::span<const Run> runs) {
   for (const Run& run : runs) {
     if (run.evaluation) {
       html += run_heading(run, runs) + element("p", "muted", describe(*run.evaluation)) + score_table(*run.evaluation) +
-              majority_html(*run.evaluation);
+              majority_html(*run.evaluation) + nearest_html(*run.evaluation);
+      html += run.evaluation->summary ? caveats_html(*run.evaluation) : "";  // otherwise the page leads with them
     }
   }
   constexpr std::string_view kLegend =

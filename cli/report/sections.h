@@ -10,8 +10,10 @@ std::string render_page(std::span<const Run> runs, std::size_t max_examples);
 // Tells whether a file with this content was written by render_page().
 bool is_report(std::string_view content);
 
-std::string verdicts(std::span<const Run> runs);  // with the advice
-std::string headline(std::span<const Run> runs);  // a card per comparison of the primary metric
+std::string summaries(std::span<const Run> runs);   // each run's ending, saved verdict and main scores
+std::string best_score(std::span<const Run> runs);  // of several runs
+std::string warnings_section(std::span<const Run> runs);
+std::string forgetting_section(std::span<const Run> runs);
 std::string runs_section(std::span<const Run> runs);
 std::string scores_section(std::span<const Run> runs);
 std::string curves_section(std::span<const Run> runs);
@@ -25,6 +27,14 @@ std::string examples_section(std::span<const Run> runs, std::size_t max_examples
 std::string run_heading(const Run& run, std::span<const Run> runs);
 // Returns a list of the fields in which a structured answer differs from its reference.
 std::string wrong_fields_html(const Output& output);
+// Returns the expected and the predicted cells of a table's row; nothing for another example.
+std::string cells_html(const Example& example, const Evaluation& evaluation);
+// Returns a notice if the run's last command has not finished.
+std::string ending_html(const Run& run);
+// Returns what may distort the scores.
+std::string caveats_html(const Evaluation& evaluation);
+// Returns a row per metric, with a column per model, and then one per compared pair.
+std::string score_table(const Evaluation& evaluation);
 // Returns "42.0% (21/50) [29.4, 55.8]" or "1.235 ± 0.012".
 std::string score_html(const Score* score);
 

@@ -44,7 +44,7 @@ std::string score_cell(const Run& run) {
   const std::string& primary = run.evaluation->primary;
   const auto step = run.evaluation->step;
   const std::string label = step && *step < last_step(run.curves) ? fmt::format("{} at step {}", primary, *step) : primary;
-  return element("span", "muted", text(label)) + " " + score_html(find_score(run.evaluation->models.back().scores, primary));
+  return element("span", "muted", text(label)) + " " + score_html(find_score(run.evaluation->judged_model().scores, primary));
 }
 
 Row overview_row(const Run& run) {

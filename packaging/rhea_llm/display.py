@@ -72,6 +72,7 @@ def output_file(suffix: str, *arguments: str) -> str:
 
 def report_frame(run: Path) -> str | None:
     page = output_file(".html", "report", str(run), "--output")
+    page = page.replace("<head>", '<head><base href="about:srcdoc">', 1)  # or its links would lead to the notebook's address
     return f'<iframe srcdoc="{html.escape(page)}" style="width:100%;height:720px;border:0"></iframe>' if page else None
 
 

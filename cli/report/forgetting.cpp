@@ -1,0 +1,38 @@
+// What the model could do before this training: general questions, and the task of the run that it started from.
+#include "cli/report/html.h"
+#include "cli/report/sections.h"
+#include "rhea/core/printable.h"
+
+#include <fmt/format.h>
+
+namespace rhea::cli::report {
+namespace {
+
+std::string general_answers_html(const GeneralQuestions& general) {
+  constexpr std::size_t kLongestAnswer = 300;
+  std::vector<Row> rows;
+  for (const LostAnswer& lost : general.lost) {
+    rows.push_back({text(lost.prompt), text(shortened(lost.before, kLongestAnswer)), text(shortened(lost.now, kLongestAnswer))});
+  }
+  return element("p", "", text(general.sentence)) + long_table("lost", {"question", "before", "now"}, rows, /*visible=*/5);
+}
+
+std::string parent_task_html(const Evaluation& parent) {
+  const std::string caption =
+      fmt::format("On {} held-out examples of the run that it started from:", with_thousands(parent.num_examples));
+  return element("div", "parent", element("p", "", caption) + score_table(parent));
+}
+
+}  // namespace
+
+std::string forgetting_section(std::span<const Run> runs) {
+  std::string html;
+  for (const Run& run : runs) {
+    std::string own = run.evaluation && run.evaluation->general ? general_answers_html(*run.evaluation->general) : "";
+    own += run.parent_task ? parent_task_html(*run.parent_task) : "";
+    html += own.empty() ? "" : run_heading(run, runs) + own;
+  }
+  return section("forgetting", "What it could do before", html);
+}
+
+}  // namespace rhea::cli::report

@@ -1,0 +1,52 @@
+// How a run's last command ended, and its warnings.
+#include "cli/report/html.h"
+#include "cli/report/sections.h"
+
+#include <fmt/format.h>
+
+namespace rhea::cli::report {
+namespace {
+
+std::string describe_ending(const CommandOutcome& outcome) {
+  switch (outcome.ending) {
+    case Ending::kUnfinished: return "Not finished: it is still running, or was killed.";
+    case Ending::kStopped:
+      return fmt::format("Not finished: {}.", outcome.reason.empty() ? "stopped by a signal" : outcome.reason);
+    default: return "Not finished: it failed.";
+  }
+}
+
+std::string warnings_html(const Run& run) {
+  std::vector<Row> rows;
+  for (const CommandWarning& warning : run.outcome->warnings) {
+    rows.push_back({element("span", "badge caution", text(warning.kind)), text(warning.text)});
+  }
+  return long_table("warnings", {"kind", "warning"}, rows, /*visible=*/5);
+}
+
+}  // namespace
+
+std::string ending_html(const Run& run) {
+  if (!run.outcome || run.outcome->ending == Ending::kFinished) {
+    return "";
+  }
+  std::string html = element("p", "", element("b", "", text(describe_ending(*run.outcome))));
+  for (const std::string& error : run.outcome->errors) {
+    html += element("p", "", text(error));
+  }
+  if (run.evaluation) {
+    html += element("p", "", "The scores below may be those of earlier weights.");
+  }
+  return element("div", run.outcome->ending > Ending::kStopped ? "ending bad" : "ending caution", html);
+}
+
+std::string warnings_section(std::span<const Run> runs) {
+  std::string html;
+  for (const Run& run : runs) {
+    const std::string warnings = run.outcome ? warnings_html(run) : "";
+    html += warnings.empty() ? "" : run_heading(run, runs) + warnings;
+  }
+  return section("warnings", "Warnings", html);
+}
+
+}  // namespace rhea::cli::report
