@@ -402,8 +402,6 @@ void RunLog::finish(const Progress& progress, const Budget& budget, const std::s
     log_warning("nothing was saved, because checkpoint.enable=false");
   } else if (progress.stopped) {
     log_info("to continue: run the same command again, or rhea resume {}", folder.string());
-  } else if (hides_details() && config_.result_name().empty() && !last_checkpoint.empty()) {
-    log_info("to try it: rhea generate {} \"Once upon a time\"", folder.string());
   }
   if (config_.metrics.final_plot && progress.step > 1 && trained) {
     print_final_plot(config_);

@@ -85,7 +85,7 @@ def test_pretraining_ends_with_its_curve_and_the_next_command(tmp_path):
     write_texts(tmp_path)
     settings = [setting for setting in tiny(".") if not setting.startswith("metrics.")]
     screen = shown(tmp_path, "pretrain", *settings)
-    assert found(DETAILS, screen) == ["┤"] and "rhea generate ./run" in screen
+    assert found(DETAILS, screen) == ["┤"] and "rhea generate ./run" in screen.strip().splitlines()[-1]
 
 
 @pytest.mark.long

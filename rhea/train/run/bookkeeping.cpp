@@ -184,6 +184,9 @@ void end_run(RunContext& run, bool saves) {
   if (is_pretraining(run)) {
     report_pretraining(run);
   }
+  if (hides_details() && !progress.stopped && run.config.result_name().empty() && !last_checkpoint.empty()) {
+    log_info("to try it: rhea generate {} \"Once upon a time\"", run.config.job.dump_folder);
+  }
   if (!run.data_failure.empty()) {
     fail("the data for step {} could not be read: {}", progress.step + 1, run.data_failure);
   }
