@@ -262,8 +262,8 @@ def test_the_report_leads_with_the_verdict(root, page):
     rhea("report", "run", cwd=root)
     page.goto((root / "report.html").as_uri())
     screenshot(page, "exact_answers")
-    assert page.locator("h1 + .verdict").text_content().startswith("Verdict: json_match is better")
-    sections = [section.get_attribute("id") for section in page.locator("section").all()]
+    assert json.loads((root / "run/eval/results.json").read_text())["verdict"] in page.locator("nav + .verdict").text_content()
+    sections = [section.get_attribute("id") for section in page.locator("section:not(#warnings, #forgetting)").all()]
     assert sections == ["fields", "confusions", "confidence", "examples", "scores", "curves", "settings"]
     assert page.locator(".nearest").count() == 1 and page.locator("article:visible").count() == 10
     assert "accuracy" not in page.locator("#scores td:first-child").all_text_contents()  # it equals json_match

@@ -103,11 +103,11 @@ def the_report_shows_what_the_terminal_does(folder, page):
     page.goto(pathlib.Path(folder, "report.html").as_uri())
     screenshot(page, "honest_numbers")
     low = 100 * stats.binomtest(6, 6).proportion_ci(method="wilson").low  # of the distinct inputs
-    headline = page.locator(".headline").text_content()
-    require(f"(24/24) [{low:.1f}, 100.0]" in headline and "± 0.0" not in headline, headline)
+    main = page.locator("#scores tbody tr").first.text_content()
+    require(f"(24/24) [{low:.1f}, 100.0]" in main and "± 0.0" not in main, main)
     # Bonett and Price: 7 wins and one loss in 8 pairs.
     lowest = 6 / 8 - 1.959964 * ((1 - (6 / 8) ** 2) / 8) ** 0.5
-    require(f"+100.0 points [{100 * lowest:.1f}, 100.0]" in headline, headline)
+    require(f"+100.0 points [{100 * lowest:.1f}, 100.0]" in main, main)
     cut_off = json.loads((parrot() / "eval/results.json").read_text())["models"][0]["cut_off_responses"]
     require(f"base: {cut_off} of 24 responses were cut off" in page.locator(".caveat").text_content(), "no caveat")
     require(page.locator("article .badge", has_text="cut off").count() == cut_off, "the examples are not marked")

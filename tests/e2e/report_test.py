@@ -82,15 +82,16 @@ def fine_tune(folder, page):
     write_run(pathlib.Path(folder, "run"), {"base": "1000000010", "tuned": "1110111101"})
     page.goto(report(folder, "run", "--examples", "4")[0])
     screenshot(page, "fine_tune")
-    equal(texts(page, ".figure"), ["20.0% → 80.0%"])
+    equal(texts(page, ".figure"), ["80.0% (8/10) [49.0, 94.3]", "20.0% (2/10) [5.7, 51.0]"])
+    equal(page.locator(".verdict.good, .headline .good, #scores .good").count(), 0)  # these results have no summary
     tuned = "80.0% (8/10) [49.0, 94.3]"  # Wilson's interval, for results that store none
-    equal(rows(page, "#scores"), [["accuracy", "20.0% (2/10) [5.7, 51.0]", tuned, "+60.0 points [6.8, 93.2] better"]])
+    equal(rows(page, "#scores"), [["accuracy", "20.0% (2/10) [5.7, 51.0]", tuned, "+60.0 points [6.8, 93.2] higher"]])
     equal(rows(page, ".runs"), [["run", "–", "20", "0.2500", "0.3000", f"accuracy {tuned}"]])
     equal(texts(page, ".chart .title"), ["loss (nats per token)", "evaluation: accuracy (%)"])
     equal(page.locator(".chart").last.locator("circle").count(), 3)
     equal([row[2] for row in rows(page, ".confusions")][:11], [*map(str, range(12, 2, -1)), "12"])
     equal(texts(page, "article header"), ["#8regressed", "#3still wrong", "#1fixed", "#2fixed"])
-    equal(texts(page, "article dd")[:4], ["Question 8", "yes", "loss 0.500yes", "loss 0.500no"])
+    equal(texts(page, "article dd")[:4], ["Question 8", "yes", "loss 0.500 yes", "loss 0.500 no"])
     equal(texts(page, ".outcomes .badge"), ["1 regressed", "1 still wrong", "7 fixed", "1 still correct"])
     require("Showing 4 of 10 examples, wrong ones first" in texts(page, ".selection")[0], "the selection is not explained")
     page.goto(report(folder, "run", "--examples=0")[0])
@@ -102,6 +103,58 @@ def fine_tune(folder, page):
         equal(rows(page, ".runs")[0][-1], f"{label} {tuned}")
 
 
+def add_results(folder, **fields):
+    path = folder / "results.json"
+    path.write_text(json.dumps(json.loads(path.read_text()) | fields))
+
+
+def write_judged_run(folder, standing, findings):
+    write_run(folder, {"base": "1000000010", "tuned": "1110111101"})
+    scores = [("model", "tuned", "80.0 %", "49.0 to 94.3"), ("start", "base", "20.0 %", ""), ("trivial", "yes", "50.0 %", "")]
+    summary = {"standing": standing, "headline": f"It is {standing}", "model": 1, "baseline": 0, "label": "right"}
+    summary["scores"] = [dict(zip(("role", "name", "text", "interval_text"), each, strict=True)) for each in scores]
+    summary["findings"] = [{"kind": "forgetting", "level": level, "text": text} for level, text in findings.items()]
+    add_results(folder / "eval", summary=summary, verdict="the sentence")
+    return folder
+
+
+def test_the_saved_verdict_leads(tmp_path, page):
+    write_judged_run(tmp_path / "good", "better", {})
+    run = write_judged_run(tmp_path / "harmed", "mixed", {"harm": "It forgot.", "doubt": MARKUP})
+    lost = [{"prompt": "Capital?", "base": "Paris", "tuned": MARKUP}]
+    add_results(run / "eval", general_questions={"summary": "It lost 1.", "lost": lost})
+    write_evaluation(run / "eval/parent", {"base": "1111111111", "tuned": "0000000001"})
+    warnings = [{"event": "warning", "kind": "data", "text": MARKUP}] * 2  # of two ranks
+    events = [*warnings, {"event": "error", "text": "The disk is full"}, {"event": "end", "ending": "failed", "reason": ""}]
+    (run / "outcome.jsonl").write_text("\n".join(['{"event":"start"}', *map(json.dumps, events), '{"eve']))
+    page.goto(report(tmp_path, "harmed")[0])
+    screenshot(page, "harm")
+    assert texts(page, ".verdict.bad .standing, .findings li") == ["It is mixed", "harm It forgot.", f"doubt {MARKUP}"]
+    assert page.locator(".findings li").first.evaluate("item => getComputedStyle(item).color") == "rgb(179, 38, 30)"
+    assert texts(page, ".figure") == ["80.0 % right", "20.0 % right", "50.0 % right"] and not texts(page, "#scores .good")
+    assert rows(page, ".lost") == [["Capital?", "Paris", MARKUP]] and texts(page, ".parent .bad") == ["worse"]
+    assert rows(page, ".warnings") == [["data", MARKUP]] and "The disk is full" in texts(page, ".ending.bad p")
+    links = [link.get_attribute("href") for link in page.locator("nav a").all()]
+    assert links[1:] == ["#" + section.get_attribute("id") for section in page.locator("section").all()]
+    page.goto(report(tmp_path, "good", "harmed")[0])
+    screenshot(page, "standings")
+    assert texts(page, ".good .standing, .bad .standing, li.bad") == ["It is better", "It is mixed", "harm It forgot."]
+
+
+def test_the_mistakes_of_a_table_are_cells(tmp_path, page):
+    write_evaluation(tmp_path / "scores", {"base": "01", "tuned": "01"})
+    add_results(tmp_path / "scores", declared_kinds="")
+    wrong = [{"name": "place", "expected": '"Rome"', "predicted": ""}, {"name": "time", "expected": "", "predicted": "x"}]
+    tuned = {"text": json.dumps({"people": 2, "time": MARKUP}), "correct": False, "wrong_fields": wrong}
+    outputs = [{"text": "No idea", "correct": False}, tuned]
+    example = {"index": 0, "prompt": "Two in Rome", "reference": '{"people": 2, "place": "Rome"}', "outputs": outputs}
+    write_lines(tmp_path / "scores/examples.jsonl", [example])
+    page.goto(report(tmp_path, "scores")[0])
+    assert texts(page, ".cells thead th") == ["", "people", "place", "time", ""]
+    assert rows(page, ".cells") == [["2", "Rome", "–", ""], ["No idea", ""], ["2", "–", MARKUP, ""]]
+    assert texts(page, ".cells .wrong") == ["No idea", "–", MARKUP]
+
+
 def several_runs(folder, page):
     first, second = "1110111101", "0100100100"
     write_run(pathlib.Path(folder, "a/run"), {"base": second, "tuned": first})
@@ -110,7 +163,7 @@ def several_runs(folder, page):
     page.goto(report(folder, "a/run", "b/run/", "other_data", "./a/run")[0])
     screenshot(page, "several_runs")
     equal(texts(page, ".legend span"), ["a/run", "b/run", "other_data"])
-    equal(texts(page, ".headline .badge"), ["better", "within noise", "worse"])
+    equal(texts(page, "#scores table:not(.between) .badge"), ["higher", "within noise", "worse"])
     noise = "within noise"  # five losses and no win: the sign test gives p = 2 / 32
     equal(rows(page, ".between"), [["b/run − a/run", "accuracy", f"−50.0 points [−77.9, 0.0] {noise}"]])
     equal(rows(page, "#settings > .table"), [["optimizer.lr", "0.001", "0.01", "0.001"], ["optimizer.momentum", "–", "0.9", "–"]])
@@ -136,9 +189,9 @@ def markup_is_text(folder, page):
         page.goto(report(folder, *runs)[0])
         equal(page.locator("script, img").count(), 0)
         for part in ".headline", ".runs", "#scores", "#curves", "#confusions", "#settings", "#examples":
-            require(MARKUP in page.locator(part).text_content(), f"{part} does not show the markup as text")
+            require(MARKUP in page.locator(part).first.text_content(), f"{part} does not show the markup as text")
         equal(texts(page, ".runs td")[0], name)
-        equal(texts(page, "dd.wrong")[0], f"loss 0.500{MARKUP}\n\t\\x1b")
+        equal(texts(page, "dd.wrong")[0], f"loss 0.500 {MARKUP}\n\t\\x1b")
     page.set_viewport_size({"width": 400, "height": 800})
     page.click("#examples summary >> nth=0")
     equal(page.evaluate("document.documentElement.scrollWidth"), 400)
@@ -161,7 +214,7 @@ def evaluation_folders(folder, page):
                                             for i, tokens in enumerate([4, 2, 8])])
     page.goto(report(folder, scores)[0])
     screenshot(page, "text")
-    equal(rows(page, "#scores"), [["perplexity", "20.000", "12.500", "−7.500 ± 1.000 better"], ["bits_per_byte", "–", "–", "–"]])
+    equal(rows(page, "#scores"), [["perplexity", "20.000", "12.500", "−7.500 ± 1.000 lower"], ["bits_per_byte", "–", "–", "–"]])
     equal(texts(page, "article header"), ["#1", "#0", "#2"])
 
 
