@@ -52,11 +52,14 @@ def test_a_silent_program_has_not_finished(base, nproc):
 
 def test_a_finished_run_keeps_its_warnings(base):
     records = [record | {"response": "NaN"} for record in PROMPTS]
+    keys = BRIEF | {"nproc": 2, "validation.enable": False, "result.answers": 0}
     for _ in range(2):  # the second call has nothing to do
-        run = rhea_llm.finetune(base, records, "run", nproc=2, validation={"enable": False}, result={"answers": 0}, **BRIEF)
+        run = rhea_llm.finetune(base, records, "run", **keys)
         assert run.ending == "finished"
         assert [warning["kind"] for warning in run.warnings if "missing value" in warning["text"]] == ["data"]
     assert "missing value" in run._repr_html_()
+    (run.folder / "outcome.jsonl").write_text('{"event":"start"}\n')  # as after a kill at the last moment
+    assert run.ending == "unfinished" and rhea_llm.finetune(base, records, "run", **keys).ending == "finished"
 
 
 def test_a_run_shows_its_verdict(tmp_path):

@@ -6,6 +6,7 @@
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
 #include "rhea/core/printable.h"
+#include "rhea/core/process/outcome.h"
 #include "rhea/core/storage.h"
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/data/loader/split.h"
@@ -34,8 +35,8 @@ void keep_best_of_earlier_set(const std::filesystem::path& run, std::span<const 
   const std::filesystem::path weights = run / kBestFolderName / step_folder_name(best_validation(history).step);
   if (path_exists(weights)) {
     write_file_atomically(keep_marker(weights), "");
-    log_warning("the validation text has changed, so the best weights are chosen anew. The earlier ones stay in {}",
-                weights.string());
+    warn_about("data", "the validation text has changed, so the best weights are chosen anew. The earlier ones stay in {}",
+               weights.string());
   }
 }
 
@@ -60,7 +61,7 @@ void save_best_weights(RunContext& run) {
     if (run.world.size() > 1) {
       throw;  // the other ranks wait in the save
     }
-    log_warning("the best weights so far were not saved: {}", error.what());
+    warn_about("storage", "the best weights so far were not saved: {}", error.what());
   }
 }
 
@@ -70,8 +71,8 @@ std::string score_text(const ValidationPoint& point) {
 
 void warn_of_rising_loss(const RunContext& run, const ValidationPoint& best, const ValidationPoint& last, double passes) {
   const char* advice = passes > 1 ? "The model is overfitting: add text, or train for fewer steps" : "Try a lower optimizer.lr";
-  log_warning("the validation loss rose from {} at step {} to {} at step {}. {}", score_text(best), with_thousands(best.step),
-              score_text(last), with_thousands(last.step), advice);
+  warn_about("training", "the validation loss rose from {} at step {} to {} at step {}. {}", score_text(best),
+             with_thousands(best.step), score_text(last), with_thousands(last.step), advice);
   if (!keeps_best_weights(run.config)) {
     log_info("the run has kept its last weights, not its best. The config llama3/auto keeps those too");
   }
@@ -82,8 +83,9 @@ void warn_of_overfitting(const RunContext& run, std::span<const ValidationPoint>
   constexpr double kMemorized = 0.5;  // the training loss, as a fraction of the validation loss
   if (history.empty()) {
     if (passes > kHarmlessPasses) {
-      log_warning("after {:.3g} passes the model may be overfitting, and nothing has measured that. Add validation.enable=true",
-                  passes);
+      warn_about("training",
+                 "after {:.3g} passes the model may be overfitting, and nothing has measured that. Add validation.enable=true",
+                 passes);
     }
     return;
   }
@@ -92,8 +94,8 @@ void warn_of_overfitting(const RunContext& run, std::span<const ValidationPoint>
   if (const ValidationPoint best = best_validation(history); last.loss > kNoise * best.loss) {
     warn_of_rising_loss(run, best, last, passes);
   } else if (passes > kHarmlessPasses && training_loss < kMemorized * last.loss) {
-    log_warning("the training loss is {:.3f}, but the validation loss {:.3f}. The model is overfitting: add text", training_loss,
-                last.loss);
+    warn_about("training", "the training loss is {:.3f}, but the validation loss {:.3f}. The model is overfitting: add text",
+               training_loss, last.loss);
   }
 }
 

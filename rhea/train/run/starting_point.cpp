@@ -92,6 +92,13 @@ std::string limiting_key(const CompactIndex& last, const TrainConfig& config) {
   return reached_limit(progress, build_budget(config.training)).key;
 }
 
+// The command that completed the run may have been stopped or killed after its last save.
+void replace_unfinished_outcome(const fs::path& run) {
+  if (const auto outcome = read_outcome(run / kOutcomeName); outcome && outcome->ending != Ending::kFinished) {
+    save_outcome_in(run);
+  }
+}
+
 // Only the last checkpoint of a complete run can lack the optimizer.
 bool has_only_weights(const CompactIndex& index) {
   return index.optimizer.empty();
@@ -334,6 +341,9 @@ void RunFolder::stop_if_complete(const fs::path& checkpoint, bool epochs_are_ove
   if (is_scored_on_file && held_out == RunIdentity::Check::kNotChecked) {
     log_info("not checked: whether validation.path has changed since this run was scored. To score it again: rhea eval {}",
              folder_.string());
+  }
+  if (is_writer()) {
+    replace_unfinished_outcome(folder_);
   }
   throw NothingToDo(
       fmt::format("nothing to do: {} holds this run, which has reached {}. Change that setting to train further, or choose "
