@@ -92,7 +92,7 @@ def without_times(path):
 
 def result_files(root):
     """Returns name -> contents of all files except logs, locks, the cache and what was set aside or left unfinished."""
-    ignored = re.compile(r"^cache/|\.lock$|rhea\.log|metrics\.jsonl|\.tmp-|\.probe|\.unfinished|earlier|\.abandoned")
+    ignored = re.compile(r"^cache/|\.lock$|rhea\.log|(metrics|outcome)\.jsonl|\.tmp-|\.probe|\.unfinished|earlier|\.abandoned")
     names = [str(path.relative_to(root)) for path in root.rglob("*") if path.is_file()]
     return {name: without_times(root / name) for name in names if not ignored.search(name)}
 
