@@ -2,10 +2,12 @@
 
 #include "rhea/chat/thought_marks.h"
 #include "rhea/chat/tool_calls.h"
+#include "rhea/core/json_string.h"
 #include "rhea/core/log.h"
 #include "rhea/core/text.h"
 #include "rhea/data/table/response_lines.h"
 #include "rhea/eval/table_lines.h"
+#include "rhea/inference/grammar/closing_grammar.h"
 #include "rhea/tokenizers/tokenizer.h"
 
 #include <algorithm>
@@ -26,6 +28,23 @@ std::int64_t longest_labels(const TableSpec& table) {
   return std::min(bytes, kMost);
 }
 
+// Has room for each key and two of its labels, byte by byte. Returns 0 if a column allows more than labels.
+std::int64_t tokens_to_close(const TableSpec& table) {
+  constexpr std::int64_t kSyntaxBytes = 64;  // of a column, with the white space that the grammar of JSON allows
+  std::int64_t bytes = 0;
+  for (const LineField& field : lines_shape_of(table).fields) {
+    if (field.choices.empty()) {
+      return 0;
+    }
+    std::int64_t longest = 0;
+    for (const std::string& label : field.choices.front().labels) {
+      longest = std::max<std::int64_t>(longest, std::ssize(json_string(label)));
+    }
+    bytes += std::ssize(json_string(field.name)) + (2 * longest) + kSyntaxBytes;
+  }
+  return bytes;
+}
+
 }  // namespace
 
 RowDecoder RowDecoder::of_table(const TableSpec& table, bool constrains_copies, const DatasetSpec& spec) {
@@ -33,7 +52,8 @@ RowDecoder RowDecoder::of_table(const TableSpec& table, bool constrains_copies, 
                      .copied = constrains_copies ? table.copied : std::vector<std::string>(),
                      .greedy = {.columns = table.output_names(), .forgives_repairs = spec.has_robust_confidence},
                      .longest = spec.longest,
-                     .label_tokens = table.rules.empty() ? 0 : longest_labels(table)};
+                     .label_tokens = table.rules.empty() ? 0 : longest_labels(table),
+                     .closing_tokens = tokens_to_close(table)};
   if (table.outputs.size() > 1) {
     for (const std::string& name : table.output_names()) {
       const ColumnRule& rule = table.rule(name);
@@ -73,11 +93,19 @@ std::int64_t RowDecoder::max_new_tokens(std::int64_t prompt_tokens, TokenLimit l
 Request RowDecoder::request(const RowPrompt& prompt, GrammarCompiler& compiler, TokenLimit limit, Request request) const {
   request.prompt = prompt.tokens;
   request.max_new_tokens = max_new_tokens(std::ssize(prompt.tokens), limit);
-  if (is_constrained()) {
-    const ThoughtShape thought = thought_shape(prompt.text, prompt.template_text);
-    request.grammar = lines_shape != nullptr
-                          ? compiler.compile_lines(lines_shape, thought, copied, prompt.row)
-                          : compiler.compile_with_copies({.json_schema = schema, .thought = thought}, copied, prompt.row);
+  if (!is_constrained()) {
+    return request;
+  }
+  const ThoughtShape thought = thought_shape(prompt.text, prompt.template_text);
+  request.grammar = lines_shape != nullptr
+                        ? compiler.compile_lines(lines_shape, thought, copied, prompt.row)
+                        : compiler.compile_with_copies({.json_schema = schema, .thought = thought}, copied, prompt.row);
+  // No limit would do: a weak model spells labels byte by byte, pads JSON with white space, and repeats the labels of a set.
+  if (closing_tokens > 0 && (!limit.is_given || limit.is_of_task)) {
+    const ClosingRule rule{
+        .free_tokens = request.max_new_tokens, .closers = lines_shape != nullptr ? "\n]\"" : "}]\":,", .thought = thought};
+    request.grammar = compiler.with_closing(std::move(request.grammar), rule);
+    request.max_new_tokens += closing_tokens;
   }
   return request;
 }

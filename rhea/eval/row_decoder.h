@@ -13,6 +13,7 @@ namespace rhea {
 struct TokenLimit {
   std::int64_t tokens = 0;
   bool is_given = false;
+  bool is_of_task = false;  // it is given by an example, not by the user
 
   template <class Config>
   static TokenLimit of(const Config& config) {
@@ -36,6 +37,7 @@ struct RowDecoder {
   GreedyRow greedy = {};
   RowLengths longest = {};
   std::int64_t label_tokens = 0;                       // room for combinations of labels that no training row had
+  std::int64_t closing_tokens = 0;                     // that complete any response of labels; 0: it may hold other text
   std::shared_ptr<const TableSpec> lines = {};         // the table, if the model writes it as lines
   std::shared_ptr<const LinesShape> lines_shape = {};  // which then stands for the schema
 
@@ -48,6 +50,7 @@ struct RowDecoder {
   [[nodiscard]] bool is_constrained() const { return !schema.empty() || !copied.empty(); }
   [[nodiscard]] std::int64_t max_new_tokens(std::int64_t prompt_tokens, TokenLimit limit) const;
   // Returns `request`, which has the sampling options and the compiler's end tokens, with the row's prompt, grammar and limit.
+  // A response of labels alone is closed at that limit instead of being cut off, unless the limit is the user's.
   [[nodiscard]] Request request(const RowPrompt& prompt, GrammarCompiler& compiler, TokenLimit limit, Request request) const;
 
   // Returns the response that is scored and split into cells, from the text that the model has written after its reasoning.

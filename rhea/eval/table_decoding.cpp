@@ -72,6 +72,9 @@ void set_table_decoding(Task& task, const ScoringConfig& scoring, const DatasetC
     return;
   }
   TableTask own{.table = *table, .decoder = RowDecoder::of_model(dataset)};
+  if (scoring.max_new_tokens > 0) {
+    own.decoder.closing_tokens = 0;
+  }
   if (!own.decoder.copied.empty()) {
     const auto format = build_format(resolve_format(dataset), tokenizer);
     std::tie(own.text_before_row, own.text_after_row) = dynamic_cast<const TableFormat&>(*format).text_around_prompt();

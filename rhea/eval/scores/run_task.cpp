@@ -177,13 +177,13 @@ class TaskRun {
 
   Request generation_request(const std::shared_ptr<OpenExample>& open) {
     Request request = decoder_.request(row_prompt(*task_, open->example, *tokenizer_), grammars_,
-                                       {.tokens = open->example.max_new_tokens, .is_given = true},
+                                       {.tokens = open->example.max_new_tokens, .is_given = true, .is_of_task = true},
                                        {.end_tokens = task_->end_tokens, .choices = label_tokens_});
     // A task's limit is that of its longest reference, which must not cost a shorter example its prompt.
     const std::vector<Continuation>& references = open->example.scored;
     const bool reference_fits = !references.empty() && std::ssize(references.front().tokens) <= engine_.context();
     const std::int64_t reserved =
-        task_->keeps_prompts || reference_fits ? 1 : std::min(request.max_new_tokens, engine_.context() / 2);
+        task_->keeps_prompts || reference_fits ? 1 : std::min(open->example.max_new_tokens, engine_.context() / 2);
     keep_last(request.prompt, engine_.context() - reserved, open->results);
     const std::string_view opening = judge_.thought_opening(open->example);
     request.on_token = [this, opening, response = std::vector<std::int32_t>()](const ScoredToken& token) mutable {

@@ -6,6 +6,7 @@
 #include "rhea/core/printable.h"
 #include "rhea/core/process/spawn.h"
 #include "rhea/core/text.h"
+#include "rhea/inference/grammar/closing_grammar.h"
 #include "rhea/inference/grammar/copy_grammar.h"
 #include "rhea/inference/grammar/grammar_backend.h"
 #include "rhea/inference/grammar/json_schema.h"
@@ -187,6 +188,10 @@ std::shared_ptr<const Grammar> GrammarCompiler::compile_lines(const std::shared_
   }
   const std::string normalized = tokenizer.decode(tokenizer.encode(input));
   return with_copies(std::move(grammar), LinesSource(shape, thought, copied, trimmed(normalized)), state_->copy_vocabulary());
+}
+
+std::shared_ptr<const Grammar> GrammarCompiler::with_closing(std::shared_ptr<const Grammar> grammar, const ClosingRule& rule) {
+  return closing_grammar(std::move(grammar), rule, state_->copy_vocabulary());
 }
 
 }  // namespace rhea

@@ -13,6 +13,7 @@
 namespace rhea {
 
 class Tokenizer;
+struct ClosingRule;
 struct LinesShape;
 
 class GrammarCompiler {
@@ -35,6 +36,9 @@ class GrammarCompiler {
   // Does the same for a table's response in lines, whose shape is internal.
   std::shared_ptr<const Grammar> compile_lines(const std::shared_ptr<const LinesShape>& shape, const ThoughtShape& thought,
                                                std::span<const std::string> copied, std::string_view input);
+
+  // Makes a response end soon after the rule's length. The rule is internal.
+  std::shared_ptr<const Grammar> with_closing(std::shared_ptr<const Grammar> grammar, const ClosingRule& rule);
 
  private:
   struct State;

@@ -159,6 +159,58 @@ TEST_F(LinesInBytes, WhateverTheGrammarAllowsIsARow) {
   }
 }
 
+std::vector<TableSpec> tables_of_labels() {
+  TableSpec lines = trips_table();
+  std::erase_if(lines.outputs, [](const OutputColumn& column) { return column.is_slot; });
+  lines.copied.clear();
+  for (OutputColumn& column : lines.outputs) {
+    column.may_be_empty = false;
+  }
+  for (char letter = 'a'; letter < 'u'; ++letter) {  // so many that the schema does not count them
+    lines.rules["tags"].labels.emplace_back(8, letter);
+    lines.rules["list"].labels.emplace_back(8, letter);
+  }
+  std::vector<TableSpec> tables = {lines};
+  lines.writes_lines = false;
+  tables.push_back(lines);
+  for (const OutputColumn& column : lines.outputs) {
+    tables.emplace_back(lines).outputs = {column};
+  }
+  return tables;
+}
+
+// Writes as a model that loves white space and separators, and never ends of its own accord.
+std::vector<std::int32_t> dawdle(const Request& request, const Tokenizer& tokenizer, std::int32_t end) {
+  const auto state = request.grammar->start();
+  std::vector<std::int32_t> tokens;
+  while (std::ssize(tokens) < request.max_new_tokens && (tokens.empty() || tokens.back() != end)) {
+    std::vector<float> logits(tokenizer.vocab_size());
+    logits[end] = -1;
+    for (const std::int32_t id : tokenizer.encode(";,")) {
+      logits[id] = 1;
+    }
+    logits[tokenizer.encode(" ").front()] = 2;
+    state->mask(logits);
+    tokens.push_back(static_cast<std::int32_t>(std::ranges::max_element(logits) - logits.begin()));
+    EXPECT_TRUE(state->accept(tokens.back()));
+  }
+  return tokens;
+}
+
+TEST_F(LinesInBytes, AResponseOfLabelsIsCutOffOnlyByTheUsersLimit) {
+  GrammarCompiler compiler(*tokenizer_, {end_});
+  for (const TableSpec& table : tables_of_labels()) {
+    for (const std::int64_t longest : {1, 20, 60}) {
+      const RowDecoder decoder = RowDecoder::of_table(table, /*constrains_copies=*/true, {.longest = {.response = longest}});
+      const auto tokens = dawdle(decoder.request({}, compiler, {}, {}), *tokenizer_, end_);
+      const std::string text = tokenizer_->decode(tokens, /*skip_special_tokens=*/true);
+      EXPECT_EQ(tokens.back(), end_) << text;
+      EXPECT_TRUE(cells_of_response(table, decoder.response(text, /*is_cut_off=*/false))) << text;
+      EXPECT_EQ(decoder.request({}, compiler, {.tokens = 2, .is_given = true}, {}).max_new_tokens, 2);
+    }
+  }
+}
+
 TEST_F(LinesInBytes, DoubtAboutAFurtherLineIsNoDoubtAboutTheLastValue) {
   Completion completion;
   completion.reason = FinishReason::kEndToken;
