@@ -72,9 +72,6 @@ void set_table_decoding(Task& task, const ScoringConfig& scoring, const DatasetC
     return;
   }
   TableTask own{.table = *table, .decoder = RowDecoder::of_model(dataset)};
-  if (scoring.max_new_tokens > 0) {
-    own.decoder.closing_tokens = 0;
-  }
   if (!own.decoder.copied.empty()) {
     const auto format = build_format(resolve_format(dataset), tokenizer);
     std::tie(own.text_before_row, own.text_after_row) = dynamic_cast<const TableFormat&>(*format).text_around_prompt();
@@ -86,6 +83,16 @@ void set_table_decoding(Task& task, const ScoringConfig& scoring, const DatasetC
   }
   if (scoring.max_new_tokens == 0 && has_responses(task)) {
     set_row_limits(task, task.matching.table->decoder);
+  } else {
+    cut_off_labels(task);
+  }
+}
+
+void cut_off_labels(Task& task) {
+  if (task.matching.table != nullptr) {
+    TableTask own = *task.matching.table;
+    own.decoder.closing_tokens = 0;
+    task.matching.table = std::make_shared<const TableTask>(std::move(own));
   }
 }
 

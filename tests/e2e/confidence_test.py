@@ -303,12 +303,3 @@ def test_an_earlier_run_keeps_headline_and_decoding(tmp_path):
     finetune(tmp_path, "training.steps=6")
     assert read_json(tmp_path / "run/eval/results.json")["primary"] == "token_f1"
     assert "do_sample" not in read_json(tmp_path / "run/adapter/generation_config.json")
-
-
-@pytest.mark.core
-def test_unscored_tool_calls_are_named(tmp_path):
-    call = '<tool_call>{"name": "tide", "arguments": {}}</tool_call>'
-    turns = [("user", "When?"), ("assistant", call), ("tool", "noon"), ("assistant", "At noon.")]
-    messages = [{"role": role, "content": content} for role, content in turns]
-    write_lines(prepare(tmp_path) / "chats.jsonl", [{"messages": messages}, {"messages": messages[:2]}])
-    assert warnings_of(evaluate(tmp_path, "base", "dataset.path=chats.jsonl")[2], "the tool calls of 1 of 2 evaluated chats")

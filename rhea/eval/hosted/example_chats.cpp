@@ -4,6 +4,7 @@
 #include "rhea/chat/normalize/message_fields.h"
 #include "rhea/chat/prompt_settings.h"
 #include "rhea/core/error.h"
+#include "rhea/data/loader/split.h"
 #include "rhea/data/sample_formats/chat_record.h"
 #include "rhea/data/table/derive_schema.h"
 #include "rhea/data/table/file_columns.h"
@@ -11,6 +12,7 @@
 #include "rhea/data/table/table_example.h"
 #include "rhea/eval/example_records.h"
 #include "rhea/eval/run_data.h"
+#include "rhea/eval/tasks/chat_documents.h"
 #include "rhea/tokenizers/text_stream.h"
 #include "rhea/train/build_dataset.h"
 #include "rhea/train/builders/dataset.h"
@@ -41,14 +43,29 @@ ChatRecord read_chat_record(const JsonView& record, const DatasetConfig& dataset
   }
 }
 
-AskedChat chat_before_response(const JsonView& record, const DatasetConfig& dataset) {
+AskedChat whole_chat(const JsonView& record, const DatasetConfig& dataset) {
   ChatRecord chat = read_chat_record(record, dataset);
-  const auto is_scored = [](const jinja::Value& message) { return is_assistant(message) && !is_masked(message); };
-  const auto last = std::find_if(chat.messages.rbegin(), chat.messages.rend(), is_scored);
-  if (last != chat.messages.rend()) {
-    chat.messages.erase(std::prev(last.base()), chat.messages.end());
-  }
   return {.messages = std::move(chat.messages), .tools = chat.tools};
+}
+
+// Counts from the end, because a long chat may have lost its first exchanges.
+std::int64_t count_later_responses(const Example& example, const Corpora& corpora) {
+  const auto is_later = [&](const ChatResponse& response) { return response.begin > example.scored.at(0).score_from; };
+  for (const auto& corpus : corpora) {
+    if (example.index < corpus->num_documents() && document_hash(*corpus, example.index) == example.document_hash) {
+      return std::ranges::count_if(responses_of_chat({.corpus = corpus, .number = example.index}), is_later);
+    }
+  }
+  return 0;
+}
+
+void drop_last_responses(std::vector<jinja::Value>& messages, std::int64_t count) {
+  for (std::int64_t i = std::ssize(messages) - 1; i >= 0 && count > 0; --i) {
+    if (is_assistant(messages[i]) && !is_masked(messages[i])) {
+      messages.resize(i);
+      --count;
+    }
+  }
 }
 
 void add_prompt_settings(const DatasetConfig& dataset, AskedChat& chat) {
@@ -62,7 +79,7 @@ void add_prompt_settings(const DatasetConfig& dataset, AskedChat& chat) {
 
 std::vector<AskedChat> chats_of_records(const Task& task, const TaskOrigin& origin, const Tokenizer& tokenizer) {
   const DatasetConfig dataset = resolve_format(origin.dataset);
-  ChatOfRecord read = [&dataset](const JsonView& record) { return chat_before_response(record, dataset); };
+  ChatOfRecord read = [&dataset](const JsonView& record) { return whole_chat(record, dataset); };
   if (is_table(origin.dataset)) {
     read = table_reader(origin.dataset);
   }
@@ -72,7 +89,9 @@ std::vector<AskedChat> chats_of_records(const Task& task, const TaskOrigin& orig
     if (record.json.empty()) {
       fail("{}: cannot find the record of example {}. Has the file changed?", task.dataset, chats.size() + 1);
     }
+    const Example example = task.example(std::ssize(chats), kUnlimitedContext);
     chats.push_back(read(parser.parse(task.dataset, record.json)));
+    drop_last_responses(chats.back().messages, 1 + count_later_responses(example, origin.corpora));
     add_prompt_settings(dataset, chats.back());
   }
   return chats;

@@ -1,11 +1,29 @@
 #include "rhea/eval/scores/distinct_inputs.h"
 
 #include "rhea/core/hash.h"
+#include "rhea/eval/tasks/document_task.h"
 #include "rhea/metrics/clusters.h"
 
 #include <fmt/ranges.h>
 
 namespace rhea {
+namespace {
+
+// Gives all responses of a chat the cluster of its last one, and numbers the clusters anew.
+std::vector<std::int64_t> cluster_by_chat(std::vector<std::int64_t> inputs, const std::vector<bool>& is_continued) {
+  for (std::int64_t i = std::ssize(inputs) - 2; i >= 0; --i) {
+    if (is_continued[i]) {
+      inputs[i] = inputs[i + 1];
+    }
+  }
+  std::map<std::int64_t, std::int64_t> numbers;
+  for (std::int64_t& input : inputs) {
+    input = numbers.try_emplace(input, std::ssize(numbers)).first->second;
+  }
+  return inputs;
+}
+
+}  // namespace
 
 std::vector<std::int64_t> number_inputs(const Task& task) {
   std::map<std::uint64_t, std::int64_t> numbers;
@@ -22,7 +40,7 @@ std::vector<std::int64_t> repeated_inputs(const Task& task) {
   if (!has_responses(task) || !task.example || task.size == 0) {
     return {};
   }
-  const std::vector<std::int64_t> inputs = number_inputs(task);
+  const std::vector<std::int64_t> inputs = cluster_by_chat(number_inputs(task), find_continued_examples(task));
   return effective_examples(inputs) < 0.9 * static_cast<double>(task.size) ? inputs : std::vector<std::int64_t>();
 }
 

@@ -8,7 +8,7 @@ namespace rhea {
 // Numbers the distinct inputs in their order. Chats must also have the same reference, since one prompt may ask for many poems.
 std::vector<std::int64_t> number_inputs(const Task& task);
 
-// Does the same, but returns none unless repeats cost a tenth of the evidence.
+// Does the same with one number for all responses of a chat, but returns none unless repeats cost a tenth of the evidence.
 std::vector<std::int64_t> repeated_inputs(const Task& task);
 
 // Gives the metrics a deviation per input, and fractions their interval. Does nothing without `inputs`.

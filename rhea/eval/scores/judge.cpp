@@ -33,16 +33,21 @@ void judge_choices(const Example& example, const std::vector<double>& logprobs, 
 }
 
 // accuracy compares the log-probs of the responses, accuracy_norm their means per token.
-void judge_pair(const Example& example, const std::vector<double>& logprobs, Outcome& outcome) {
-  const auto tokens = [&](std::size_t i) { return std::ssize(example.scored[i].tokens) - example.scored[i].score_from; };
-  const auto mean = [&](std::size_t i) { return logprobs[i] / static_cast<double>(tokens(i)); };
+void judge_pair(const Example& example, const std::vector<double>& of_responses, Outcome& outcome) {
+  std::vector<double> logprobs(2);
+  std::vector<std::int64_t> tokens(2);
+  for (std::size_t i = 0; i < of_responses.size(); ++i) {  // chosen and rejected ones alternate
+    logprobs[i % 2] += of_responses[i];
+    tokens[i % 2] += std::ssize(example.scored[i].tokens) - example.scored[i].score_from;
+  }
+  const auto mean = [&](std::size_t i) { return logprobs[i] / static_cast<double>(tokens[i]); };
   outcome.correct = logprobs[0] > logprobs[1];
   outcome.text = example.choices[outcome.correct ? 0 : 1];
   outcome.scores["accuracy"] = outcome.correct ? 1 : 0;
   outcome.scores["accuracy_norm"] = mean(0) > mean(1) ? 1 : 0;
   outcome.choice_logprobs = logprobs;
   outcome.logprob = logprobs[0];
-  outcome.tokens = tokens(0);
+  outcome.tokens = tokens[0];
 }
 
 }  // namespace

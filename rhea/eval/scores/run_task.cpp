@@ -127,9 +127,12 @@ class TaskRun {
       engine_.submit(verifying_request(open));
       return;
     }
-    open->requests = std::ssize(open->example.scored) + (generates ? 1 : 0);
+    open->requests = generates ? 1 : 0;
     for (std::size_t i = 0; i < open->example.scored.size(); ++i) {
-      engine_.submit(scoring_request(open, i));
+      if (!open->example.scored[i].tokens.empty()) {  // else it pads a pair
+        ++open->requests;
+        engine_.submit(scoring_request(open, i));
+      }
     }
     if (generates) {
       engine_.submit(generation_request(open));

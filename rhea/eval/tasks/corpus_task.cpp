@@ -2,9 +2,8 @@
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
 #include "rhea/data/loader/split.h"
-#include "rhea/eval/scores/structured_scores.h"
-#include "rhea/eval/tasks/answers.h"
-#include "rhea/eval/tasks/task.h"
+#include "rhea/eval/tasks/chat_documents.h"
+#include "rhea/eval/tasks/document_task.h"
 #include "rhea/eval/tasks/text_parts.h"
 
 #include <algorithm>
@@ -14,89 +13,6 @@ namespace rhea {
 namespace {
 
 using Ids = std::vector<std::int32_t>;
-
-struct CorpusDocument {
-  std::shared_ptr<const TokenCorpus> corpus;
-  std::int64_t number = 0;
-
-  [[nodiscard]] bool is_text() const { return corpus->targets(number)[0]; }
-  [[nodiscard]] Ids tokens() const {
-    return std::visit([](const auto& ids) { return Ids(ids.begin(), ids.end()); }, corpus->tokens(number).ids());
-  }
-};
-
-class ChatDocuments {
- public:
-  ChatDocuments(const DataLoaderOptions& options, const Tokenizer& tokenizer)
-      : bos_(options.bos_id), eos_(options.eos_id), tokenizer_(&tokenizer) {}
-
-  // Returns the document up to the end of its last response, which begins at score_from. It is empty if it has none.
-  [[nodiscard]] Continuation last_response(const CorpusDocument& document) const {
-    Ids tokens = document.tokens();
-    const TargetSpan targets = document.corpus->targets(document.number);
-    std::int64_t end = std::ssize(tokens);
-    while (end > 0 && !targets[end - 1]) {
-      --end;
-    }
-    std::int64_t begin = end;
-    while (begin > 0 && targets[begin - 1]) {
-      --begin;
-    }
-    const bool adds_eos = eos_ && end == std::ssize(tokens);
-    tokens.resize(end);
-    if (adds_eos) {
-      tokens.push_back(eos_.value_or(0));
-    }
-    if (bos_) {
-      tokens.insert(tokens.begin(), *bos_);
-    }
-    return {.tokens = std::move(tokens), .score_from = std::max<std::int64_t>(1, begin + (bos_ ? 1 : 0))};
-  }
-
-  // Returns the response's tokens up to and including the first end token.
-  [[nodiscard]] Ids response(const CorpusDocument& document, const Ids& end_tokens) const {
-    const Continuation chat = last_response(document);
-    const auto begin = chat.tokens.begin() + std::min<std::int64_t>(chat.score_from, std::ssize(chat.tokens));
-    const auto end = std::find_first_of(begin, chat.tokens.end(), end_tokens.begin(), end_tokens.end());
-    return {begin, end == chat.tokens.end() ? end : end + 1};
-  }
-
-  [[nodiscard]] Example example(const CorpusDocument& document, const Ids& end_tokens) const {
-    Continuation chat = last_response(document);
-    if (chat.score_from >= std::ssize(chat.tokens)) {
-      fail("{}: example {} has no response to evaluate", document.corpus->name(), document.number + 1);
-    }
-    Example example{.index = document.number,
-                    .reference = response_text(*tokenizer_, response(document, end_tokens), end_tokens),
-                    .prompt = {chat.tokens.begin(), chat.tokens.begin() + chat.score_from}};
-    example.document_hash = document_hash(*document.corpus, document.number);
-    example.columns = document.corpus->columns(document.number);
-    example.question = last_user_message(*tokenizer_, example.prompt);
-    example.scored.push_back(std::move(chat));
-    return example;
-  }
-
-  // Tells whether an earlier response calls a tool, while the last one does not.
-  [[nodiscard]] bool has_only_earlier_calls(const CorpusDocument& document, const Ids& end_tokens) const {
-    const Ids tokens = document.tokens();
-    const TargetSpan targets = document.corpus->targets(document.number);
-    std::vector<Ids> responses;
-    for (std::int64_t i = 1; i < std::ssize(tokens); ++i) {
-      if (targets[i] && (!targets[i - 1] || responses.empty())) {
-        responses.emplace_back();
-      }
-      if (targets[i] && std::ranges::count(end_tokens, tokens[i]) == 0) {
-        responses.back().push_back(tokens[i]);
-      }
-    }
-    const auto calls = [this](const Ids& ids) { return calls_a_tool(response_text(*tokenizer_, ids, {})); };
-    return responses.size() > 1 && !calls(responses.back()) && std::ranges::any_of(responses, calls);
-  }
-
- private:
-  std::optional<std::int32_t> bos_, eos_;
-  const Tokenizer* tokenizer_;
-};
 
 std::vector<CorpusDocument> documents_of(const Corpora& corpora, const DataLoaderOptions& options) {
   std::vector<CorpusDocument> documents;
@@ -114,22 +30,51 @@ std::vector<CorpusDocument> documents_of(const Corpora& corpora, const DataLoade
   return documents;
 }
 
-// Labels come from all documents, so that a small held-out split still has the full set.
-void add_labels(Task& task, const Corpora& corpora, const ChatDocuments& chats, const Tokenizer& tokenizer,
-                const ScoringConfig& config) {
-  const std::vector<CorpusDocument> all = documents_of(corpora, DataLoaderOptions());
-  const auto reference = [&](std::int64_t i) {
-    return response_text(tokenizer, chats.response(all[i], task.end_tokens), task.end_tokens);
-  };
-  for (const auto& [label, i] : find_labels(config, std::ssize(all), reference)) {
-    task.labels[label] = chats.response(all[i], task.end_tokens);
+template <class Item>
+std::vector<Item> sample_of_items(const std::vector<Item>& all, std::int64_t most) {
+  std::vector<Item> sample;
+  for (const std::int64_t i : sample_indices(std::ssize(all), most)) {
+    sample.push_back(all[i]);
   }
-  task.kind = task.labels.empty() ? TaskKind::kGeneration : TaskKind::kLabels;
+  return sample;
+}
+
+std::vector<ChatResponse> last_responses_of(std::span<const CorpusDocument> documents) {
+  std::vector<ChatResponse> responses;
+  std::ranges::transform(documents, std::back_inserter(responses), last_response_of);
+  return responses;
+}
+
+std::map<std::string, Ids> labels_of_responses(std::span<const ChatResponse> responses, const ChatDocuments& chats,
+                                               const ScoringConfig& config) {
+  std::map<std::string, Ids> labels;
+  const auto reference = [&](std::int64_t i) { return chats.text(responses[i]); };
+  for (const auto& [label, i] : find_labels(config, std::ssize(responses), reference)) {
+    labels[label] = chats.tokens(responses[i]);
+  }
+  return labels;
+}
+
+// If many earlier responses are something else, the last ones were no labels but closing lines.
+void add_earlier_labels(std::map<std::string, Ids>& labels, std::span<const ChatResponse> responses, const ChatDocuments& chats,
+                        const ScoringConfig& config) {
+  std::map<std::string, Ids> further;
+  std::int64_t others = 0;
+  for (const ChatResponse& response : responses) {
+    if (!response.is_last && !labels.contains(chats.text(response))) {
+      further.try_emplace(chats.text(response), chats.tokens(response));
+      ++others;
+    }
+  }
+  labels.merge(further);
+  if (config.kind == "auto" && !config.constrain && 10 * others > std::ssize(responses)) {
+    labels.clear();
+  }
 }
 
 // Returns one limit for all examples: a reference's own length would tell the model when to stop.
 std::int64_t response_limit(const Task& task, const ScoringConfig& config, const ChatDocuments& chats,
-                            const std::vector<CorpusDocument>& documents) {
+                            std::span<const ChatResponse> responses) {
   if (config.max_new_tokens > 0) {
     return config.max_new_tokens;
   }
@@ -140,26 +85,12 @@ std::int64_t response_limit(const Task& task, const ScoringConfig& config, const
     }
     return longest + 2;
   }
-  for (const CorpusDocument& document : documents) {
-    const Continuation chat = chats.last_response(document);
+  for (const ChatResponse& response : responses) {
+    const Continuation chat = chats.continuation(response);
     longest = std::max<std::int64_t>(longest, std::ssize(chat.tokens) - chat.score_from);
   }
   return longest * 3 / 2 + 8;
 }
-
-void warn_of_unscored_calls(const Task& task, const ChatDocuments& chats, const std::vector<CorpusDocument>& documents) {
-  const auto has_unscored = [&](const CorpusDocument& document) {
-    return chats.has_only_earlier_calls(document, task.end_tokens);
-  };
-  if (const auto count = std::ranges::count_if(documents, has_unscored); count > 0) {
-    log_warning(
-        "{}: the tool calls of {} of {} evaluated chats are not scored, because only a chat's last response is. To score a "
-        "call, add a copy of its chat that ends with it",
-        task.dataset, count, documents.size());
-  }
-}
-
-enum class TextFraming { kLmEval, kLoader };
 
 Example document_text_example(const CorpusDocument& document, const Tokenizer& tokenizer, const DataLoaderOptions& options,
                               TextFraming framing, std::int64_t context) {
@@ -196,79 +127,134 @@ std::vector<CorpusDocument> distinct_pairs(const Corpora& corpora, const DataLoa
   return chosen;
 }
 
-Task preference_task(const Corpora& corpora, const DataLoaderOptions& options, const Tokenizer& tokenizer,
-                     const ScoringConfig& config, std::vector<std::int32_t> end_tokens) {
-  const std::vector<CorpusDocument> all = distinct_pairs(corpora, options);
-  std::vector<CorpusDocument> pairs;
-  for (const std::int64_t i : sample_indices(std::ssize(all), config.max_examples)) {
-    pairs.push_back(all[i]);
+struct PairResponses {
+  std::vector<ChatResponse> chosen, rejected;
+};
+
+// Puts the first responses that differ in front.
+PairResponses responses_of_pair(const CorpusDocument& chosen, const ChatDocuments& chats, ScoredResponses scored) {
+  const CorpusDocument rejected{.corpus = chosen.corpus, .number = chosen.number + 1};
+  if (scored == ScoredResponses::kLast) {
+    return {.chosen = {last_response_of(chosen)}, .rejected = {last_response_of(rejected)}};
   }
-  Task task{.kind = TaskKind::kPreference,
-            .dataset = corpora.front()->name(),
-            .size = std::ssize(pairs),
-            .end_tokens = std::move(end_tokens)};
-  const ChatDocuments chats(options, tokenizer);
-  const std::int64_t limit = response_limit(task, config, chats, pairs);
-  task.example = [pairs = std::move(pairs), chats, ends = task.end_tokens, limit](std::int64_t i, std::int64_t /*context*/) {
-    Example example = chats.example(pairs[i], ends);
-    Example rejected = chats.example({.corpus = pairs[i].corpus, .number = pairs[i].number + 1}, ends);
-    example.index /= 2;
-    example.choices = {example.reference, rejected.reference};
-    example.gold = 0;
-    example.max_new_tokens = limit;
-    example.scored.push_back(std::move(rejected.scored.front()));
-    return example;
-  };
-  return task;
+  PairResponses pair{.chosen = responses_of_chat(chosen), .rejected = responses_of_chat(rejected)};
+  const std::size_t last = std::min(pair.chosen.size(), pair.rejected.size()) - 1;
+  std::size_t parting = 0;
+  while (parting < last && chats.tokens(pair.chosen[parting]) == chats.tokens(pair.rejected[parting])) {
+    ++parting;
+  }
+  std::swap(pair.chosen.front(), pair.chosen[parting]);
+  std::swap(pair.rejected.front(), pair.rejected[parting]);
+  return pair;
 }
 
-Task task_of_documents(const Corpora& corpora, const DataLoaderOptions& options, const Tokenizer& tokenizer,
-                       const ScoringConfig& config, std::vector<std::int32_t> end_tokens, TextFraming framing) {
-  if (options.pairs) {
-    return preference_task(corpora, options, tokenizer, config, std::move(end_tokens));
+Example example_of_pair(const PairResponses& pair, const ChatDocuments& chats) {
+  Example example = chats.example(pair.chosen.front());
+  example.index /= 2;
+  example.choices = {example.reference, chats.example(pair.rejected.front()).reference};
+  example.gold = 0;
+  example.scored.resize(2 * std::max(pair.chosen.size(), pair.rejected.size()), {.tokens = {}, .score_from = 0});
+  for (std::size_t i = 0; i < pair.chosen.size(); ++i) {
+    example.scored[2 * i] = chats.continuation(pair.chosen[i]);
   }
-  const std::vector<CorpusDocument> split = documents_of(corpora, options);
-  std::vector<CorpusDocument> documents;
-  for (const std::int64_t i : sample_indices(std::ssize(split), config.max_examples)) {
-    documents.push_back(split[i]);
+  for (std::size_t i = 0; i < pair.rejected.size(); ++i) {
+    example.scored[(2 * i) + 1] = chats.continuation(pair.rejected[i]);
   }
-  Task task{.dataset = corpora.front()->name(),
-            .size = std::ssize(documents),
-            .constrain = config.constrain,
-            .end_tokens = std::move(end_tokens)};
-  if (std::ranges::all_of(split, &CorpusDocument::is_text)) {
-    task.example = [documents, &tokenizer, options, framing](std::int64_t i, std::int64_t context) {
-      Example example = document_text_example(documents[i], tokenizer, options, framing, context);
-      example.index = documents[i].number;
-      example.document_hash = document_hash(*documents[i].corpus, documents[i].number);
-      return example;
-    };
-    const auto tokens_of = [&documents](std::int64_t i) { return documents[i].tokens(); };
-    return framing == TextFraming::kLmEval ? divide_few_texts(std::move(task), tokens_of, tokenizer) : task;
+  return example;
+}
+
+void set_pair_examples(Task& task, const std::vector<CorpusDocument>& chosen, const ChatDocuments& chats,
+                       const ScoringConfig& config, ScoredResponses scored) {
+  std::vector<PairResponses> pairs;
+  std::vector<ChatResponse> generated;
+  for (const CorpusDocument& document : sample_of_items(chosen, config.max_examples)) {
+    pairs.push_back(responses_of_pair(document, chats, scored));
+    generated.push_back(pairs.back().chosen.front());
   }
-  const ChatDocuments chats(options, tokenizer);
-  add_labels(task, corpora, chats, tokenizer, config);
-  warn_of_unscored_calls(task, chats, documents);
-  const std::int64_t limit = response_limit(task, config, chats, documents);
-  task.example = [documents = std::move(documents), chats, ends = task.end_tokens, limit](std::int64_t i,
-                                                                                          std::int64_t /*context*/) {
-    Example example = chats.example(documents[i], ends);
+  task.kind = TaskKind::kPreference;
+  task.size = std::ssize(pairs);
+  const std::int64_t limit = response_limit(task, config, chats, generated);
+  task.example = [pairs = std::move(pairs), chats, limit](std::int64_t i, std::int64_t /*context*/) {
+    Example example = example_of_pair(pairs[i], chats);
     example.max_new_tokens = limit;
     return example;
   };
-  return task;
+}
+
+// Labels come from all documents, so that a small held-out split still has the full set.
+void set_chat_examples(Task& task, std::span<const CorpusDocument> split, std::span<const CorpusDocument> all,
+                       const ChatDocuments& chats, const ScoringConfig& config, ScoredResponses scored) {
+  const bool scores_all = scored == ScoredResponses::kTrained;
+  task.labels = labels_of_responses(last_responses_of(all), chats, config);
+  if (scores_all && !task.labels.empty()) {
+    add_earlier_labels(task.labels, chats.distinct_responses(all, all), chats, config);
+  }
+  task.kind = task.labels.empty() ? TaskKind::kGeneration : TaskKind::kLabels;
+  auto responses =
+      sample_of_items(scores_all ? chats.distinct_responses(split, all) : last_responses_of(split), config.max_examples);
+  task.size = std::ssize(responses);
+  const std::int64_t limit = response_limit(task, config, chats, responses);
+  task.example = [responses = std::move(responses), chats, limit](std::int64_t i, std::int64_t /*context*/) {
+    Example example = chats.example(responses[i]);
+    example.max_new_tokens = limit;
+    return example;
+  };
+}
+
+Task with_text_examples(Task task, const std::vector<CorpusDocument>& documents, const DataLoaderOptions& options,
+                        const Tokenizer& tokenizer, TextFraming framing) {
+  task.size = std::ssize(documents);
+  task.example = [documents, &tokenizer, options, framing](std::int64_t i, std::int64_t context) {
+    Example example = document_text_example(documents[i], tokenizer, options, framing, context);
+    example.index = documents[i].number;
+    example.document_hash = document_hash(*documents[i].corpus, documents[i].number);
+    return example;
+  };
+  const auto tokens_of = [&documents](std::int64_t i) { return documents[i].tokens(); };
+  return framing == TextFraming::kLmEval ? divide_few_texts(std::move(task), tokens_of, tokenizer) : task;
 }
 
 }  // namespace
 
+Task document_task(const Corpora& corpora, const DataLoaderOptions& options, const Tokenizer& tokenizer,
+                   const ScoringConfig& config, std::vector<std::int32_t> end_tokens, DocumentScoring scoring) {
+  Task task{.dataset = corpora.front()->name(), .end_tokens = std::move(end_tokens)};
+  const ChatDocuments chats(options, tokenizer, task.end_tokens);
+  if (options.pairs) {
+    set_pair_examples(task, distinct_pairs(corpora, options), chats, config, scoring.responses);
+    return task;
+  }
+  task.constrain = config.constrain;
+  const std::vector<CorpusDocument> split = documents_of(corpora, options);
+  if (std::ranges::all_of(split, &CorpusDocument::is_text)) {
+    return with_text_examples(std::move(task), sample_of_items(split, config.max_examples), options, tokenizer, scoring.framing);
+  }
+  set_chat_examples(task, split, documents_of(corpora, DataLoaderOptions()), chats, config, scoring.responses);
+  return task;
+}
+
+std::vector<bool> find_continued_examples(const Task& task) {
+  std::vector<bool> is_continued(task.size);
+  Example previous;
+  for (std::int64_t i = 0; has_responses(task) && i < task.size; ++i) {
+    Example example = task.example(i, kUnlimitedContext);
+    if (previous.document_hash != 0 && example.document_hash == previous.document_hash && example.index == previous.index) {
+      is_continued[i - 1] = example.prompt.size() > previous.prompt.size();
+    }
+    previous = std::move(example);
+  }
+  return is_continued;
+}
+
 Task corpus_task(const Corpora& corpora, const DataLoaderOptions& options, const Tokenizer& tokenizer,
                  const ScoringConfig& config, std::vector<std::int32_t> end_tokens) {
-  return task_of_documents(corpora, options, tokenizer, config, std::move(end_tokens), TextFraming::kLmEval);
+  return document_task(corpora, options, tokenizer, config, std::move(end_tokens),
+                       {.framing = TextFraming::kLmEval, .responses = ScoredResponses::kLast});
 }
 
 Task validation_task(const Corpora& corpora, const DataLoaderOptions& options, const Tokenizer& tokenizer,
                      const ScoringConfig& config, std::vector<std::int32_t> end_tokens) {
-  return task_of_documents(corpora, options, tokenizer, config, std::move(end_tokens), TextFraming::kLoader);
+  return document_task(corpora, options, tokenizer, config, std::move(end_tokens), {.responses = ScoredResponses::kLast});
 }
 
 }  // namespace rhea

@@ -12,6 +12,7 @@
 #include "rhea/eval/table_lines.h"
 #include "rhea/eval/tasks/response_end.h"
 #include "rhea/finetune/frozen_model.h"
+#include "rhea/finetune/selection/earlier_scoring.h"
 #include "rhea/finetune/selection/held_out_scorer.h"
 #include "rhea/finetune/stop_tokens.h"
 #include "rhea/parallel/frozen_weights.h"
@@ -85,12 +86,17 @@ EvaluatorSetup evaluator_setup(const FinetuneConfig& config, const Pretrained& b
   EvaluatorSetup setup{.config = config.resolved_eval(), .metric = std::move(metric)};
   const DatasetConfig trained = as_trained(config.dataset, parts.checkpointer.spec().data);
   const std::string end_text = template_answer_end(config.dataset, parts.tokenizer).text;
+  mark_scoring_of_new_run(config, parts);
+  const ScoredResponses responses = scored_responses_of_run(config, parts);
   if (can_evaluate(config, parts)) {
-    Task task = held_out_task(setup.config, base, *parts.validation, parts.tokenizer, keeps_prompts);
+    Task task = held_out_task(setup.config, base, *parts.validation, parts.tokenizer, keeps_prompts, responses);
     end_responses_with_text(task, end_text);
     setup.task = with_answer_lists(std::move(task), validation_dataset(config.dataset, config.validation));
     score_lines_as_json(*setup.task, setup.config, trained, parts.validation->corpora(), parts.tokenizer);
     set_table_decoding(*setup.task, setup.config, trained, parts.tokenizer);
+    if (keeps_earlier_scoring(config, parts)) {
+      cut_off_labels(*setup.task);
+    }
     if (setup.task->constrain) {
       log_warning(
           "eval.constrain limits responses to the answers of the scored data. The model has no such limit in use, so it may "
@@ -100,8 +106,8 @@ EvaluatorSetup evaluator_setup(const FinetuneConfig& config, const Pretrained& b
   setup.load_base = [&base, &model = parts.state.model] { return load_frozen_model(base, model); };
   if (parts.validation != nullptr) {
     setup.validation_task = [scoring = validation_scoring(config, *parts.validation), &base, parts, keeps_prompts, trained,
-                             end_text] {
-      Task task = held_out_task(scoring, base, *parts.validation, parts.tokenizer, keeps_prompts);
+                             end_text, responses] {
+      Task task = held_out_task(scoring, base, *parts.validation, parts.tokenizer, keeps_prompts, responses);
       end_responses_with_text(task, end_text);
       score_lines_as_json(task, scoring, trained, parts.validation->corpora(), parts.tokenizer);
       return task;

@@ -98,9 +98,9 @@ TaskResponses responses_with_confidence(Model& model, const Scoring& scoring) {
 }  // namespace
 
 Task held_out_task(const EvaluatorConfig& config, const Pretrained& base, const DataLoader& validation,
-                   const Tokenizer& tokenizer, bool keeps_prompts) {
+                   const Tokenizer& tokenizer, bool keeps_prompts, ScoredResponses responses) {
   const DataLoaderOptions& options = validation.options();
-  Task task = validation_task(validation.corpora(), options, tokenizer, config, base.end_tokens);
+  Task task = document_task(validation.corpora(), options, tokenizer, config, base.end_tokens, {.responses = responses});
   task.keeps_prompts = keeps_prompts;
   check_generation_settings(task, config);
   if (options.effective_split() == Split::kHeldOut) {
@@ -135,6 +135,7 @@ HeldOutScorer::HeldOutScorer(const TrainConfig& training, EvaluatorSetup setup, 
   if (!metric().name.empty()) {
     setup_.task->own_scores[metric().name] = metric().higher_is_better;
   }
+  is_continued_ = find_continued_examples(*task());
   id_ = identify_scorer(*task(), metric(), training);
   if (trains_on_loss() && task()->kind != TaskKind::kText && parts.validation != nullptr && !resumes_on_task_loss()) {
     omitted_ = find_omitted_targets(*parts.validation);
@@ -247,9 +248,16 @@ bool HeldOutScorer::score_base_if_needed() {
   return !base_.outcomes.empty();
 }
 
+std::int64_t HeldOutScorer::num_documents() const {
+  return std::ranges::count(is_continued_, false) + omitted_.texts;
+}
+
 std::int64_t HeldOutScorer::tokens() const {
   std::int64_t tokens = 0;
   for (std::int64_t i = 0; i < setup_.task->size; ++i) {
+    if (is_continued_[i]) {
+      continue;  // the engine shares its tokens with the next example
+    }
     for (const Continuation& scored : setup_.task->example(i, training_->training.seq_len).scored) {
       tokens += std::ssize(scored.tokens);
     }

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "rhea/eval/confidence/task_confidence.h"
+#include "rhea/eval/tasks/document_task.h"
 #include "rhea/finetune/selection/held_out_evaluator.h"
 
 namespace rhea {
@@ -11,7 +12,7 @@ class IntegerInference;
 
 // Returns the task of a validation set. Throws UsageError for settings that do not fit it.
 Task held_out_task(const EvaluatorConfig& config, const Pretrained& base, const DataLoader& validation,
-                   const Tokenizer& tokenizer, bool keeps_prompts = false);
+                   const Tokenizer& tokenizer, bool keeps_prompts = false, ScoredResponses responses = ScoredResponses::kTrained);
 
 // Returns the rule for eval.metric. Throws UsageError if neither the task nor the recipe has that metric.
 SelectionRule selection_rule(const std::string& asked, const Task& task, const RecipeMetric& own, std::int64_t context);
@@ -24,7 +25,7 @@ struct ScoredWeights {
   std::vector<Confidence> confidences = {};  // raw, for each outcome; none without responses, or from a recipe's own scoring
 };
 
-// The targets of a validation set that its task, which has the last response of each chat, does not score.
+// The targets of a validation set that its task does not score, or not all of them.
 struct OmittedTargets {
   std::int64_t texts = 0;
   bool has_earlier_responses = false;
@@ -63,6 +64,8 @@ class HeldOutScorer {
   [[nodiscard]] const ScoredWeights& base() const { return base_; }
   [[nodiscard]] const std::string& precision() const { return precision_; }  // of the last scoring
   [[nodiscard]] bool trains_on_loss() const { return metric().name.empty() && task()->kind != TaskKind::kPreference; }
+  // Counts the held-out texts and chats, whose responses are not independent evidence.
+  [[nodiscard]] std::int64_t num_documents() const;
   // Returns the tokens of one pass without generation.
   [[nodiscard]] std::int64_t tokens() const;
 
@@ -78,6 +81,7 @@ class HeldOutScorer {
   FinetuneParts parts_;
   ScorerId id_;
   OmittedTargets omitted_;
+  std::vector<bool> is_continued_;  // of each example
   std::optional<Task> validation_task_;
   ScoredWeights latest_;
   ScoredWeights base_;

@@ -52,7 +52,7 @@ void LengthFinder::begin_length_search() {
   if (!scorer_->task()) {
     return fall_back_on_fixed_length("no examples are evaluated");
   }
-  const std::int64_t examples = scorer_->task()->size + scorer_->omitted().texts;
+  const std::int64_t examples = scorer_->num_documents();
   if (examples < kFewestDecidingExamples) {
     return fall_back_on_fixed_length(fmt::format("fewer than {} examples are held out", kFewestDecidingExamples));
   }
@@ -79,7 +79,7 @@ bool LengthFinder::is_check_due() const {
 }
 
 bool LengthFinder::can_end_run(const EvalEntry& check) const {
-  return scorer_->task()->size + scorer_->omitted().texts >= scorer_->config().reliable_examples || !has_noisy_scores(check);
+  return scorer_->num_documents() >= scorer_->config().reliable_examples || !has_noisy_scores(check);
 }
 
 void LengthFinder::update_length(std::span<const EvalEntry> history) {

@@ -11,6 +11,7 @@
 #include "rhea/eval/scores/exact_answers.h"
 #include "rhea/eval/scores/nearest_example.h"
 #include "rhea/eval/scores/results.h"
+#include "rhea/finetune/selection/earlier_scoring.h"
 #include "rhea/finetune/selection/held_out_scorer.h"
 #include "rhea/pretrained/result_step.h"
 #include "rhea/train/checkpointer.h"
@@ -62,7 +63,8 @@ Task sample_of_training(const HeldOutScorer& scorer, const std::vector<std::int3
   ScoringConfig config;
   config.kind = "generation";
   config.max_examples = kMostNearestExamples;
-  Task task = validation_task(loader.corpora(), loader.options(), scorer.parts().tokenizer, config, end_tokens);
+  Task task = document_task(loader.corpora(), loader.options(), scorer.parts().tokenizer, config, end_tokens,
+                            {.responses = scored_responses_of_run(scorer.training(), scorer.parts())});
   task.has_literal_references = true;
   std::vector<bool> lacks_response(task.size);
   for (std::int64_t i = 0; has_responses(task) && i < task.size; ++i) {

@@ -1,0 +1,178 @@
+#include "rhea/eval/tasks/chat_documents.h"
+
+#include "rhea/core/error.h"
+#include "rhea/core/hash.h"
+#include "rhea/data/loader/split.h"
+#include "rhea/data/sample_formats/prompt_hashes.h"
+#include "rhea/eval/tasks/answers.h"
+#include "rhea/eval/tasks/rendered_prompt.h"
+#include "rhea/tokenizers/text_stream.h"
+
+#include <algorithm>
+#include <unordered_map>
+#include <unordered_set>
+
+namespace rhea {
+namespace {
+
+ChatResponse response_before(const CorpusDocument& document, std::int64_t end) {
+  const TargetSpan targets = document.corpus->targets(document.number);
+  while (end > 0 && !targets[end - 1]) {
+    --end;
+  }
+  std::int64_t begin = end;
+  while (begin > 0 && targets[begin - 1]) {
+    --begin;
+  }
+  return {.document = document, .begin = begin, .end = end};
+}
+
+// Calls visit(response, hash), with a hash of the chat up to the end of the response.
+void visit_hashed_responses(std::span<const CorpusDocument> documents, const auto& visit) {
+  for (const CorpusDocument& document : documents) {
+    Xxh64 hash;
+    std::int64_t hashed = 0;
+    for (const ChatResponse& response : responses_of_chat(document)) {
+      const std::vector<std::int32_t> tokens = document.tokens(hashed, response.end);
+      hash.update(tokens.data(), std::span(tokens).size_bytes());
+      hashed = response.end;
+      visit(response, hash.digest());
+    }
+  }
+}
+
+// An application that sends only its latest exchanges begins a request with those that ended an earlier one.
+class ChatEndings {
+ public:
+  explicit ChatEndings(std::span<const CorpusDocument> chats) {
+    for (const auto& [corpus, number] : chats) {
+      const std::vector<std::uint64_t> exchanges = corpus->prompt_hashes(number).exchanges;
+      for (std::size_t count = 1; count <= exchanges.size(); ++count) {
+        endings_.insert(hash_of(std::span(exchanges).last(count)));
+      }
+    }
+  }
+
+  [[nodiscard]] bool has_beginning_of(const CorpusDocument& chat, std::size_t responses) const {
+    const std::vector<std::uint64_t> exchanges = chat.corpus->prompt_hashes(chat.number).exchanges;
+    return responses < exchanges.size() && endings_.contains(hash_of(std::span(exchanges).first(responses))) &&
+           responses_of_chat(chat).size() == exchanges.size();  // else some are masked or left out
+  }
+
+ private:
+  static std::uint64_t hash_of(std::span<const std::uint64_t> exchanges) {
+    Xxh64 hash;
+    hash.update(exchanges.data(), exchanges.size_bytes());
+    return hash.digest();
+  }
+
+  std::unordered_set<std::uint64_t> endings_;
+};
+
+}  // namespace
+
+std::vector<std::int32_t> CorpusDocument::tokens(std::int64_t begin, std::int64_t end) const {
+  return std::visit([&](const auto& ids) { return std::vector<std::int32_t>(ids.data() + begin, ids.data() + end); },
+                    corpus->tokens(number).ids());
+}
+
+ChatResponse last_response_of(const CorpusDocument& document) {
+  return response_before(document, document.corpus->length(document.number));
+}
+
+std::vector<ChatResponse> responses_of_chat(const CorpusDocument& document) {
+  std::vector<ChatResponse> responses = {last_response_of(document)};
+  ChatResponse earlier = response_before(document, responses.back().begin);
+  while (earlier.end > 1) {  // the first token is never predicted
+    responses.emplace_back(earlier).is_last = false;
+    earlier = response_before(document, earlier.begin);
+  }
+  std::ranges::reverse(responses);
+  return responses;
+}
+
+ChatDocuments::ChatDocuments(const DataLoaderOptions& options, const Tokenizer& tokenizer, std::vector<std::int32_t> end_tokens)
+    : bos_(options.bos_id), eos_(options.eos_id), tokenizer_(&tokenizer), end_tokens_(std::move(end_tokens)) {}
+
+Continuation ChatDocuments::continuation(const ChatResponse& response) const {
+  const CorpusDocument& document = response.document;
+  std::vector<std::int32_t> ids = document.tokens(0, response.end);
+  if (eos_ && response.end == document.corpus->length(document.number)) {
+    ids.push_back(*eos_);
+  }
+  if (bos_) {
+    ids.insert(ids.begin(), *bos_);
+  }
+  return {.tokens = std::move(ids), .score_from = std::max<std::int64_t>(1, response.begin + (bos_ ? 1 : 0))};
+}
+
+std::vector<std::int32_t> ChatDocuments::tokens(const ChatResponse& response) const {
+  const Continuation chat = continuation(response);
+  const auto begin = chat.tokens.begin() + std::min<std::int64_t>(chat.score_from, std::ssize(chat.tokens));
+  const auto end = std::find_first_of(begin, chat.tokens.end(), end_tokens_.begin(), end_tokens_.end());
+  return {begin, end == chat.tokens.end() ? end : end + 1};
+}
+
+std::string ChatDocuments::text(const ChatResponse& response) const {
+  return response_text(*tokenizer_, tokens(response), end_tokens_);
+}
+
+Example ChatDocuments::example(const ChatResponse& response) const {
+  const auto& [corpus, number] = response.document;
+  Continuation chat = continuation(response);
+  if (chat.score_from >= std::ssize(chat.tokens)) {
+    fail("{}: example {} has no response to evaluate", corpus->name(), number + 1);
+  }
+  Example made{
+      .index = number, .reference = text(response), .prompt = {chat.tokens.begin(), chat.tokens.begin() + chat.score_from}};
+  made.document_hash = document_hash(*corpus, number);
+  made.columns = corpus->columns(number);
+  made.question = last_user_message(*tokenizer_, made.prompt);
+  made.scored.push_back(std::move(chat));
+  if (!response.is_last) {
+    add_empty_thought(response, made.prompt);
+  }
+  return made;
+}
+
+// Templates render earlier turns without the empty thought that their prompts had. A model would then begin to reason.
+void ChatDocuments::add_empty_thought(const ChatResponse& response, std::vector<std::int32_t>& prompt) const {
+  const std::vector<std::int32_t> last_prompt = response.document.tokens(0, last_response_of(response.document).begin);
+  const auto thought = closing_empty_thought(*tokenizer_, last_prompt);
+  if (!thought.empty() && closing_empty_thought(*tokenizer_, prompt).empty()) {
+    prompt.insert(prompt.end(), thought.begin(), thought.end());
+  }
+}
+
+bool ChatDocuments::precedes_any_request(const ChatResponse& response) const {
+  const auto has_request = [this](const std::vector<std::int32_t>& ids) {
+    return find_first_user_message(to_valid_text(tokenizer_->decode(ids))).has_value();
+  };
+  return !has_request(response.document.tokens(0, response.begin)) && has_request(response.document.tokens());
+}
+
+std::vector<ChatResponse> ChatDocuments::distinct_responses(std::span<const CorpusDocument> scored,
+                                                            std::span<const CorpusDocument> all) const {
+  std::unordered_map<std::uint64_t, std::int64_t> elsewhere;  // in other chats, or as the last response of a scored one
+  visit_hashed_responses(scored, [&](const ChatResponse& response, std::uint64_t hash) {
+    if (!response.is_last) {
+      --elsewhere[hash];
+    }
+  });
+  if (!elsewhere.empty()) {
+    visit_hashed_responses(all, [&](const ChatResponse& /*response*/, std::uint64_t hash) { ++elsewhere[hash]; });
+  }
+  std::vector<ChatResponse> responses;
+  const ChatEndings endings(elsewhere.empty() ? scored.first(0) : scored);
+  std::size_t place = 0;  // in its chat
+  visit_hashed_responses(scored, [&](const ChatResponse& response, std::uint64_t hash) {
+    const bool is_new = !response.is_last && elsewhere[hash]++ == 0 && !endings.has_beginning_of(response.document, place + 1);
+    if (response.is_last || (is_new && !text(response).empty() && !(place == 0 && precedes_any_request(response)))) {
+      responses.push_back(response);
+    }
+    place = response.is_last ? 0 : place + 1;
+  });
+  return responses;
+}
+
+}  // namespace rhea

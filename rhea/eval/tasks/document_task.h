@@ -1,0 +1,28 @@
+// Builds the tasks of runs and of `rhea eval` from tokenized documents. The public corpus_task() and validation_task() keep one
+// example per document, which their callers rely on.
+#pragma once
+
+#include "rhea/eval/tasks/task.h"
+
+namespace rhea {
+
+enum class TextFraming : std::uint8_t { kLmEval, kLoader };
+
+// kLast is for prompts, whose earlier responses are only context. With kTrained:
+//   - Each response of a chat is an example, with the chat's index and document_hash. max_examples counts these.
+//   - A pair's Example::scored has its chosen and rejected responses in turn, beginning with the first that differ. Empty ones
+//     pad the shorter chat.
+enum class ScoredResponses : std::uint8_t { kLast, kTrained };
+
+struct DocumentScoring {
+  TextFraming framing = TextFraming::kLoader;
+  ScoredResponses responses = ScoredResponses::kTrained;
+};
+
+Task document_task(const Corpora& corpora, const DataLoaderOptions& options, const Tokenizer& tokenizer,
+                   const ScoringConfig& config, std::vector<std::int32_t> end_tokens, DocumentScoring scoring);
+
+// Tells for each example whether the next one is a later response of the same chat.
+std::vector<bool> find_continued_examples(const Task& task);
+
+}  // namespace rhea
