@@ -44,7 +44,7 @@ rhea_precompiled_set(torch LEVEL ${RHEA_COLD_LEVEL} LINK torch::torch nlohmann_j
 function(rhea_set_cold_sources target is_cold)
   get_target_property(sources ${target} SOURCES)
   foreach(source ${sources})
-    rhea_find_includes(${source})
+    rhea_find_unit_includes(${source})
     if(is_cold OR unit_header_config IN_LIST includes)
       set_property(SOURCE ${source} APPEND PROPERTY COMPILE_OPTIONS $<$<CONFIG:Release>:-O${RHEA_COLD_LEVEL}>)
       if(ATen/core/Tensor.h IN_LIST includes)

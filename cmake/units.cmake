@@ -2,16 +2,17 @@
 # CMake's own unity files hold absolute paths, which would keep clones from sharing the compiler cache.
 set(RHEA_UNITY ${CMAKE_UNITY_BUILD})
 set(CMAKE_UNITY_BUILD OFF)
-set(RHEA_SPLIT "" CACHE STRING "Modules to compile file by file, for quicker edits: data;ops")
+set(RHEA_SPLIT "" CACHE STRING "Modules to compile file by file, for edits all over them: data;ops")
+include(${CMAKE_CURRENT_LIST_DIR}/edited_sources.cmake)
 
-# Each unit costs about six seconds for its headers and their templates, so a module is one unit as long as that compiles in about
-# half a minute. In a larger module, the sources that include the config get their own, so that a new key spares the others.
+# Each unit costs about six seconds for its headers and their templates, so a module is one unit up to the size below.
+# In a larger module, the sources that include the config get their own, so that a new key spares the others.
 set(unit_header_config rhea/config/dataset_config.h) # train_config.h includes it
 set(largest_unit_bytes 350000)
 set(smallest_unit_bytes 40000) # fewer bytes of source compile faster than the headers of another unit
 
-# Sets `includes` to all that FILE includes, directly or through our headers. The answer may go stale between two runs of CMake,
-# so nothing but the speed of the build may depend on it.
+# Sets `includes` to all that FILE includes, directly or through our headers. The answer chooses a source's unit, optimization
+# level and precompiled headers (module.cmake). It may go stale between two runs of CMake, so no dependency may rest on it.
 function(rhea_find_includes file)
   get_property(is_known GLOBAL PROPERTY includes_of_${file} SET)
   if(NOT is_known AND EXISTS ${file})
@@ -29,6 +30,20 @@ function(rhea_find_includes file)
   set(includes "${found}" PARENT_SCOPE)
 endfunction()
 
+# Sets `includes` to those of FILE's whole unit, so that no flags change when a source leaves it.
+function(rhea_find_unit_includes file)
+  get_property(sources GLOBAL PROPERTY whole_unit_of_${file})
+  if(NOT sources)
+    set(sources ${file})
+  endif()
+  set(found "")
+  foreach(source ${sources})
+    rhea_find_includes(${source})
+    list(APPEND found ${includes})
+  endforeach()
+  set(includes "${found}" PARENT_SCOPE)
+endfunction()
+
 # Sets `line` to the #include of SOURCE in a unit.
 function(rhea_include_line source)
   get_filename_component(source ${source} ABSOLUTE)
@@ -42,18 +57,34 @@ function(rhea_write_unit name text)
   set(unit ${CMAKE_BINARY_DIR}/units/${name}.cpp PARENT_SCOPE)
 endfunction()
 
-# rhea_unit(NAME sources...): sets `unit` to one file that includes the sources, or without a unity build to the sources.
+# rhea_unit(NAME sources...): sets `unit` to the files to compile: one that includes the sources, and the edited sources that it
+# leaves out. Without a unity build, these are the sources.
 function(rhea_unit name)
-  set(unit ${ARGN})
-  if(RHEA_UNITY)
-    set(text "")
-    foreach(source ${ARGN})
+  set(sources ${ARGN})
+  if(NOT RHEA_UNITY)
+    set(unit ${sources} PARENT_SCOPE)
+    return()
+  endif()
+  list(TRANSFORM sources PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/ REGEX "^[^/]")
+  cmake_path(GET name STEM module)
+  if(module IN_LIST RHEA_SPLIT)
+    set(outside ${sources})
+  else()
+    rhea_edited_sources(${name} ${sources})
+  endif()
+
+  set(text "")
+  foreach(source ${sources})
+    if(NOT source IN_LIST outside)
       rhea_include_line(${source})
       string(APPEND text "${line}")
-    endforeach()
-    rhea_write_unit(${name} "${text}")
-  endif()
-  set(unit ${unit} PARENT_SCOPE)
+    endif()
+  endforeach()
+  rhea_write_unit(${name} "${text}")
+  foreach(file ${unit} ${outside})
+    set_property(GLOBAL PROPERTY whole_unit_of_${file} ${sources})
+  endforeach()
+  set(unit ${unit} ${outside} PARENT_SCOPE)
 endfunction()
 
 # Sets `bytes` to the total size of the files.
@@ -66,12 +97,8 @@ function(rhea_total_size)
   set(bytes ${total} PARENT_SCOPE)
 endfunction()
 
-# rhea_module_units(NAME sources...): sets `units` to the module's one or two units.
+# rhea_module_units(NAME sources...): sets `units` to the files of the module's one or two units.
 function(rhea_module_units name)
-  if(name IN_LIST RHEA_SPLIT)
-    set(units ${ARGN} PARENT_SCOPE)
-    return()
-  endif()
   set(with_config "")
   set(rest "")
   foreach(source ${ARGN})

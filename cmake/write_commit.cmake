@@ -5,16 +5,7 @@
 #   1a2b3c4-dirty    a checkout in which a tracked file differs from the commit
 #   unknown commit   a copy without .git, or one that git cannot read
 cmake_policy(VERSION 3.25)
-
-# Sets `result` to git's output, or to "" if git fails or is not installed.
-function(git result)
-  execute_process(COMMAND git --no-optional-locks -c core.quotePath=false ${ARGN} WORKING_DIRECTORY ${tree}
-                  OUTPUT_VARIABLE text RESULT_VARIABLE status OUTPUT_STRIP_TRAILING_WHITESPACE ERROR_QUIET)
-  if(NOT status EQUAL 0)
-    set(text "")
-  endif()
-  set(${result} "${text}" PARENT_SCOPE)
-endfunction()
+include(${CMAKE_CURRENT_LIST_DIR}/git.cmake)
 
 # Sets `result` to the tracked files and git's records of HEAD, as absolute paths. A missing one would rerun this in every build.
 function(files_of_checkout result)
