@@ -1,6 +1,7 @@
 #include "rhea/finetune/tokens/added_tokens.h"
 
 #include "rhea/chat/find_template.h"
+#include "rhea/chat/prompt_settings.h"
 #include "rhea/chat/thinking.h"
 #include "rhea/config/finetune_config.h"
 #include "rhea/core/error.h"

@@ -11,6 +11,7 @@
 #include "rhea/train/gradients.h"
 #include "rhea/train/memory/device_memory.h"
 #include "rhea/train/memory/memory_check.h"
+#include "rhea/train/progress.h"
 
 #include <fmt/ranges.h>
 

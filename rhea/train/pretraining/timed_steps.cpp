@@ -8,6 +8,7 @@
 #include "rhea/optim/lr_schedule.h"
 #include "rhea/train/pretraining/pretraining_report.h"
 #include "rhea/train/run/bookkeeping.h"
+#include "rhea/train/run_folder.h"
 
 #include <algorithm>
 #include <cmath>
