@@ -11,6 +11,7 @@
 #include "rhea/eval/run_settings.h"
 #include "rhea/eval/table_decoding.h"
 #include "rhea/eval/table_lines.h"
+#include "rhea/eval/tasks/document_task.h"
 #include "rhea/eval/tasks/response_end.h"
 #include "rhea/eval/tasks/template_task.h"
 #include "rhea/pretrained/inference_defaults.h"
@@ -81,10 +82,10 @@ void warn_of_other_prompts(const DatasetConfig& dataset, const Pretrained& sourc
 
 // Frames the examples as the run did, so that the scores are those of its own evaluation.
 Task held_out_task(const Dataset& dataset, DataLoaderOptions options, const Tokenizer& tokenizer, const ScoringConfig& config,
-                   const std::vector<std::int32_t>& end_tokens) {
+                   const std::vector<std::int32_t>& end_tokens, ScoredResponses responses) {
   options.bos_id = dataset.framing.add_bos ? tokenizer.bos_id() : std::nullopt;
   options.eos_id = dataset.framing.add_eos ? tokenizer.eos_id() : std::nullopt;
-  Task task = validation_task(dataset.corpora, options, tokenizer, config, end_tokens);
+  Task task = document_task(dataset.corpora, options, tokenizer, config, end_tokens, {.responses = responses});
   task.dataset += " (held out)";
   return task;
 }
@@ -98,7 +99,6 @@ Task build_corpus_task(const EvalConfig& config, const Pretrained& source, const
   options.pairs = format.starts_with("preference");
   DatasetConfig data = config.dataset;
   data.streaming = false;
-  data.train_on = options.pairs ? "last" : data.train_on;
   const Dataset dataset = build_dataset(data, tokenizer);
   if (config.held_out) {
     options = with_split(options, Split::kHeldOut, data, *config.held_out, dataset.corpora, tokenizer);
@@ -117,8 +117,10 @@ Task build_corpus_task(const EvalConfig& config, const Pretrained& source, const
     options.eos_id = tokenizer.eos_id();
     add_answer_end({.token = options.eos_id, .text = {}}, end_tokens, matching);
   }
-  Task task = config.held_out ? held_out_task(dataset, options, tokenizer, config.eval, end_tokens)
-                              : corpus_task(dataset.corpora, options, tokenizer, config.eval, end_tokens);
+  const ScoredResponses responses = format == "prompt" ? ScoredResponses::kLast : ScoredResponses::kTrained;
+  Task task = config.held_out ? held_out_task(dataset, options, tokenizer, config.eval, end_tokens, responses)
+                              : document_task(dataset.corpora, options, tokenizer, config.eval, end_tokens,
+                                              {.framing = TextFraming::kLmEval, .responses = responses});
   task.matching = std::move(matching);
   end_responses_with_text(task, end.text);
   task.matching.origin = std::make_shared<const TaskOrigin>(TaskOrigin{.dataset = data, .corpora = dataset.corpora});

@@ -171,6 +171,21 @@ std::optional<EvalConfig> config_of_run(const std::string& run, const Descriptio
   return config;
 }
 
+// All models are scored on the responses that the first run on such data has trained on. Other pairs are read as DPO's default
+// does.
+void adopt_trained_responses(DatasetConfig& dataset, const std::vector<Description>& descriptions) {
+  const bool has_pairs = dataset.format.starts_with("preference");
+  const auto run = std::ranges::find_if(descriptions, [has_pairs](const Description& trained) {
+    return trained.is_finetune() && trained.dataset.format.starts_with("preference") == has_pairs;
+  });
+  const std::string trained_on = run == descriptions.end() ? "" : run->dataset.train_on;
+  if (has_pairs) {
+    dataset.train_on = trained_on == "assistant" ? "assistant" : "last";
+  } else if (trained_on == "last" && !holds_plain_text(dataset)) {
+    dataset.train_on = trained_on;
+  }
+}
+
 }  // namespace
 
 bool has_task_templates(const EvalConfig& config) {
@@ -201,6 +216,11 @@ std::vector<EvalConfig> config_of_each_model(EvalConfig config, const std::vecto
   std::vector<EvalConfig> configs;
   std::ranges::transform(own, std::back_inserter(configs),
                          [&](const auto& each) { return of_pairs ? config : each.value_or(config); });
+  for (EvalConfig& each : configs) {
+    if (!has_task_templates(each)) {
+      adopt_trained_responses(each.dataset, descriptions);
+    }
+  }
   return configs;
 }
 

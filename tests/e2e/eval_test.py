@@ -117,7 +117,8 @@ def every_format_gets_its_metrics(folder):
         ("assistant", "Second."),
     ]
     pathlib.Path(folder, "long.jsonl").write_text(json.dumps({"messages": [{"role": r, "content": c} for r, c in turns]}))
-    results, (example,), output = evaluate(folder, f"{folder}/base", f"dataset.path={folder}/long.jsonl")
+    results, (first, example), output = evaluate(folder, f"{folder}/base", f"dataset.path={folder}/long.jsonl")
+    require((first["prompt"], first["reference"]) == ("One?", "First."), first)
     require(example["reference"] == "Second." and example["prompt"].endswith("Two?") and "lost their beginning" in output, output)
     require(results["models"][0]["metrics"]["token_f1"]["stderr"] is None, results)
 

@@ -65,8 +65,9 @@ def test_a_hosted_model_alone_is_scored_on_tool_calls(mock):
     write_records("calls.jsonl", [{"messages": [*history, {"role": "assistant", "tool_calls": [call]}], "tools": tools}])
     mock.answer = lambda _: [{"id": "c", "type": "function", "function": {"name": "stock", "arguments": '{"item":"rope"}'}}]
     _, scores = evaluate(mock.address, "dataset.path=calls.jsonl")
-    assert scores["models"][0]["metrics"]["tool_call_match"]["value"] == 1
-    assert [(body["messages"], body["tools"]) for _, _, body in mock.requests] == [(history, tools)]
+    assert scores["models"][0]["metrics"]["tool_call_match"]["value"] == 0.5  # it also calls the tool instead of greeting
+    asked = [(body["messages"], body["tools"]) for _, _, body in mock.requests]
+    assert len(asked) == 2 and (history[:1], tools) in asked and (history, tools) in asked
 
 
 def test_a_hosted_model_writes_the_json_of_a_table_in_lines(mock):
