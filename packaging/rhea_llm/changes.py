@@ -22,10 +22,13 @@ def saved_reward_command(run: Path) -> str:
     return str(run_files.read_config(run).get("grpo", {}).get("reward_command", ""))
 
 
+def has_episodes(run: Path) -> bool:
+    return int(run_files.read_config(run).get("grpo", {}).get("max_turns", 1)) > 1
+
+
 def require_episode_callbacks(run: Path, callbacks: Callbacks | None) -> None:
     """Without them, every call of the model would fail, since the run has saved the schemas of its tools."""
-    has_episodes = run_files.read_config(run).get("grpo", {}).get("max_turns", 1) > 1
-    if has_episodes and saved_reward_command(run).startswith(COMMAND) and not (callbacks and callbacks.plays_episodes):
+    if has_episodes(run) and saved_reward_command(run).startswith(COMMAND) and not (callbacks and callbacks.plays_episodes):
         raise ConfigError(f"{run} plays episodes in Python: pass its reward=, tools= and environment_factory= again")
 
 
@@ -33,9 +36,13 @@ def reward_settings(models: list[str], callbacks: Callbacks | None) -> dict[str,
     """Returns the keys of an evaluation. A run that was trained with functions also knows its other rewards and its turns."""
     if callbacks is None:
         return {}
-    runs = [Path(model) for model in models if Path(model, "config.toml").exists() or Path(model, "..", "config.toml").exists()]
-    commands = [saved_reward_command(run if (run / "config.toml").exists() else run / "..") for run in runs]
-    if callbacks.plays_episodes or any(command.startswith(COMMAND) for command in commands):
+    runs = [run for model in models for run in (Path(model), Path(model, "..")) if (run / "config.toml").exists()]
+    playing = list(filter(has_episodes, runs))
+    if playing and not callbacks.plays_episodes:
+        raise ConfigError(f"{playing[0]} plays episodes, which a reward cannot answer: also pass tools= or environment_factory=")
+    if callbacks.plays_episodes and not playing:
+        raise ConfigError("tools= and environment_factory= need a GRPO run with episodes among the models")
+    if any(saved_reward_command(run).startswith(COMMAND) for run in runs):
         return {"eval__reward": True}
     return {"eval__reward_command": COMMAND}
 

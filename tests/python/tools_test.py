@@ -12,7 +12,7 @@ import pytest
 import rhea_llm
 import transformers
 from datasets import Dataset
-from episode_setup import PROMPTS, make_caller, triple
+from episode_setup import PROMPTS, make_caller, triple, with_environment
 from grpo_setup import completions, curve
 from rhea_llm.tool_schema import tool_schema
 from tiny_base import exported
@@ -164,6 +164,19 @@ def test_a_plain_tool_may_use_signals(caller, tmp_path):
             without_tools(reward=length)
     with pytest.warns(UserWarning, match="other reward"):
         rhea_llm.evaluate(run, output=tmp_path / "weighted", reward=length, reward_weights=[2], tools=[triple])
+
+
+def test_evaluate_plays_the_episodes_of_a_program_with_its_own_functions(caller, tmp_path):
+    def seven(completions):
+        return [7] * len(completions)
+
+    program = dict(setting.removeprefix("grpo.").split("=", 1) for setting in with_environment(tmp_path))
+    run = train(caller, tmp_path, grpo=program | {"max_turns": 2, "max_new_tokens": 4}, validation={"share": 0.3})
+    scores = rhea_llm.evaluate(run, output=tmp_path / "scores", reward=seven, tools=[triple]).scores
+    assert [each["reward"] for each in scores.values()] == [7, 7]
+    for model, tools in (run, None), (caller, [triple]):
+        with pytest.raises(rhea_llm.ConfigError, match="tools="):
+            rhea_llm.evaluate(model, output=tmp_path / "none", reward=seven, tools=tools)
 
 
 def test_async_tools_run_together(caller, tmp_path):
