@@ -57,7 +57,9 @@ def test_a_run_resumes_on_the_responses_that_it_began_with(root):
     for steps in (2, 4):
         finetune(root, "validation.share=0.3", BRIEF, f"training.steps={steps}")
     assert len({entry["examples"] for entry in read_lines("run/eval/history.jsonl")}) == 1
-    (root / "run/.scores_every_response").unlink()
+    spec = json.loads((root / "run/run_spec.json").read_text())
+    del spec["data"]["scores_every_response"]  # as earlier releases wrote it
+    (root / "run/run_spec.json").write_text(json.dumps(spec))
     finetune(root, "validation.share=0.3", BRIEF, "training.steps=6")
     assert "valid_label" in json.dumps(read_lines("run/eval/history.jsonl")[-1])
 

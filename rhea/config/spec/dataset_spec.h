@@ -73,6 +73,7 @@ struct DatasetSpec {
   bool knows_trained_examples = true;  // of all runs that the weights have been through
   bool measures_answers = true;        // exact ones then decode greedily, and get a calibrated confidence
   bool has_robust_confidence = false;  // else its raw value and its fit are those of earlier releases
+  bool scores_every_response = false;  // finetune/selection/earlier_scoring.h
   bool checks_prompt_columns = true;   // in the files that the model predicts
   bool scores_in_int16 = false;        // where that gains: see pretrained/integer_inference.h
   RowLengths longest = {};

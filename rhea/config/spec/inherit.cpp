@@ -108,6 +108,7 @@ void adopt_loaded_run(TrainConfig& config, KeyTable& keys, const LoadedRun& load
   if (!spec.is_resumed) {
     spec.has_robust_confidence = true;
     spec.has_lower_epoch_cap = true;
+    spec.scores_every_response = true;
     spec.scores_in_int16 = !config.result_name().empty() && config.training.mixed_precision_param != "float32";
   }
   spec.writes_nulls = !config.result_name().empty();

@@ -37,6 +37,7 @@ void visit_members(DatasetSpec& data, const auto& visit) {
   visit("fixed_epochs", data.epochs.fixed);
   visit("most_epochs", data.epochs.most);
   visit("has_lower_epoch_cap", data.has_lower_epoch_cap);
+  visit("scores_every_response", data.scores_every_response);
   visit("earlier_paths", data.earlier.paths);
   visit("describes_columns", data.describes_columns);
   visit("rare_labels", data.rare_labels);

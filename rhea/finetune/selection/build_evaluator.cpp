@@ -86,7 +86,6 @@ EvaluatorSetup evaluator_setup(const FinetuneConfig& config, const Pretrained& b
   EvaluatorSetup setup{.config = config.resolved_eval(), .metric = std::move(metric)};
   const DatasetConfig trained = as_trained(config.dataset, parts.checkpointer.spec().data);
   const std::string end_text = template_answer_end(config.dataset, parts.tokenizer).text;
-  mark_scoring_of_new_run(config, parts);
   const ScoredResponses responses = scored_responses_of_run(config, parts);
   if (can_evaluate(config, parts)) {
     Task task = held_out_task(setup.config, base, *parts.validation, parts.tokenizer, keeps_prompts, responses);
