@@ -102,6 +102,7 @@ Request RowDecoder::request(const RowPrompt& prompt, GrammarCompiler& compiler, 
                         : compiler.compile_with_copies({.json_schema = schema, .thought = thought}, copied, prompt.row);
   // No limit would do: a weak model spells labels byte by byte, pads JSON with white space, and repeats the labels of a set.
   if (closing_tokens > 0 && (!limit.is_given || limit.is_of_task)) {
+    request.max_new_tokens = std::min(request.max_new_tokens, max_new_tokens(0, {.tokens = limit.tokens}));  // labels do not grow
     const ClosingRule rule{
         .free_tokens = request.max_new_tokens, .closers = lines_shape != nullptr ? "\n]\"" : "}]\":,", .thought = thought};
     request.grammar = compiler.with_closing(std::move(request.grammar), rule);
