@@ -1,5 +1,6 @@
 #include "rhea/finetune/grpo/episodes/sampling_steps.h"
 
+#include "rhea/config/train_config.h"
 #include "rhea/core/error.h"
 #include "rhea/core/random.h"
 #include "rhea/core/stop_signal.h"
