@@ -3,6 +3,7 @@
 #include "rhea/core/random.h"
 #include "rhea/data/loader/shuffle.h"
 #include "rhea/eval/scores/distinct_inputs.h"
+#include "rhea/eval/scores/echo.h"
 #include "rhea/eval/scores/judge.h"
 #include "rhea/eval/scores/ratio_metric.h"
 #include "rhea/eval/scores/structured_scores.h"
@@ -61,17 +62,38 @@ std::string with_other_prompt(std::string_view response, std::string_view old_pr
   return fmt::format("{} {}", fmt::join(form, " "), fmt::join(without_words(after, before), " "));
 }
 
-// Each example borrows from the one that stands `shift` places further in a fixed random order.
-std::vector<Metric> shifted_metrics(const Task& task, std::span<const Outcome> outcomes, std::int64_t shift,
-                                    const BorrowResponse& borrow) {
-  const std::int64_t size = std::ssize(outcomes);
-  const Permutation order(stream_key(0, "control"), size);
+// Returns the examples that exchange their responses, in a fixed random order. In chats of several turns, a stock exchange such
+// as a farewell keeps its own: it is part of the form.
+std::vector<std::int64_t> borrowing_examples(std::span<const Outcome> outcomes) {
+  std::map<std::string_view, std::multiset<std::string_view>> references;
+  for (const Outcome& outcome : outcomes) {
+    references[outcome.question].insert(outcome.reference);
+  }
+  const Permutation order(stream_key(0, "control"), std::ssize(outcomes));
+  std::vector<std::int64_t> all;
+  std::vector<std::int64_t> without_stock;
+  for (std::int64_t i = 0; i < std::ssize(outcomes); ++i) {
+    const auto& of_question = references.at(outcomes[all.emplace_back(order(i))].question);
+    if (of_question.size() == 1 || *of_question.begin() != *of_question.rbegin()) {
+      without_stock.push_back(all.back());
+    }
+  }
+  const bool has_turns = std::ranges::adjacent_find(outcomes, {}, &Outcome::index) != outcomes.end();
+  return has_turns && without_stock.size() > 1 ? without_stock : all;
+}
+
+// Each example in `order` borrows from the one that stands `shift` places further.
+std::vector<Metric> shifted_metrics(const Task& task, std::span<const Outcome> outcomes, std::span<const std::int64_t> order,
+                                    std::int64_t shift, const BorrowResponse& borrow) {
+  std::vector<std::int64_t> lenders = sample_indices(std::ssize(outcomes), /*most=*/0);
+  for (std::size_t i = 0; i < order.size(); ++i) {
+    lenders[order[i]] = order[(i + shift) % order.size()];
+  }
   const Judge judge(task);
-  std::vector<Outcome> shifted(size);
-  for (std::int64_t i = 0; i < size; ++i) {
-    const Outcome& own = outcomes[order(i)];
-    shifted[order(i)] = {.reference = own.reference, .text = borrow(own, outcomes[order((i + shift) % size)])};
-    judge.judge_text(shifted[order(i)]);
+  std::vector<Outcome> shifted;
+  for (std::size_t i = 0; i < outcomes.size(); ++i) {
+    shifted.push_back({.reference = outcomes[i].reference, .text = borrow(outcomes[i], outcomes[lenders[i]])});
+    judge.judge_text(shifted.back());
   }
   add_structured_scores(task, shifted);
   return compute_metrics(task.kind, shifted);
@@ -91,10 +113,11 @@ void add_to_mean(Metric& mean, const Metric& part, double weight) {
 std::vector<Metric> control_metrics(const Task& task, std::span<const Outcome> outcomes, std::span<const std::int64_t> inputs,
                                     const BorrowResponse& borrow) {
   constexpr std::int64_t kPairs = 100;
-  const std::int64_t shifts = std::min(1 + (kPairs / std::ssize(outcomes)), std::ssize(outcomes) - 1);
+  const std::vector<std::int64_t> order = borrowing_examples(outcomes);
+  const std::int64_t shifts = std::min(1 + (kPairs / std::ssize(order)), std::ssize(order) - 1);
   std::vector<Metric> means;
   for (std::int64_t shift = 1; shift <= shifts; ++shift) {
-    const std::vector<Metric> metrics = shifted_metrics(task, outcomes, shift, borrow);
+    const std::vector<Metric> metrics = shifted_metrics(task, outcomes, order, shift, borrow);
     means.resize(metrics.size());
     for (std::size_t i = 0; i < metrics.size(); ++i) {
       add_to_mean(means[i], metrics[i], 1 / static_cast<double>(shifts));
@@ -135,6 +158,10 @@ std::optional<ResponseChecks> check_responses(const Task& task, std::span<const 
     const BorrowResponse adapt = [&](const Outcome& own, const Outcome& other) {
       return with_other_prompt(response(other), other.question, own.question);
     };
+    const std::vector<std::string> echoed = echoed_inputs(outcomes);
+    checks.echo = shifted_metrics(task, outcomes, /*order=*/{}, /*shift=*/0,
+                                  [&](const Outcome& own, const Outcome& /*other*/) { return echoed[&own - outcomes.data()]; });
+    count_by_input(checks.echo, inputs);
     checks.shuffled_with_prompt = *find_metric(control_metrics(task, outcomes, inputs, adapt), "token_f1");
   }
   return checks;
