@@ -8,7 +8,6 @@
 // preference pairs. With --nproc N, each rank runs a share of the examples.
 
 #include <rhea/config/parse.h>
-#include <rhea/core/log.h>
 #include <rhea/distributed/world.h>
 #include <rhea/finetune/score_models.h>
 #include <rhea/inference/program.h>
@@ -24,9 +23,7 @@ void evaluate(const EvalConfig& config) {
   Results results = score_models(config, candidates, world);
   if (world.rank() == 0) {
     add_details_of_data(config, candidates, results);
-    print_wrapped(results.table() + "\n");
-    results.write(folder);
-    log_info("wrote results.json and examples.jsonl to {0}. For an HTML page: rhea report {0}", folder.string());
+    report_results(results, folder);
   }
 }
 

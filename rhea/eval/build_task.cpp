@@ -90,7 +90,7 @@ Task held_out_task(const Dataset& dataset, DataLoaderOptions options, const Toke
   return task;
 }
 
-Task build_corpus_task(const EvalConfig& config, const Pretrained& source, const Tokenizer& tokenizer) {
+Task build_corpus_task(const EvalConfig& config, const Pretrained& source, const Tokenizer& tokenizer, bool splits = true) {
   if (config.task.few_shot > 0 || config.task.chat || !config.task.description.empty()) {
     fail_usage("task.few_shot, task.chat and task.description need task.prompt and task.answer");
   }
@@ -100,7 +100,7 @@ Task build_corpus_task(const EvalConfig& config, const Pretrained& source, const
   DatasetConfig data = config.dataset;
   data.streaming = false;
   const Dataset dataset = build_dataset(data, tokenizer);
-  if (config.held_out) {
+  if (config.held_out && splits) {
     options = with_split(options, Split::kHeldOut, data, *config.held_out, dataset.corpora, tokenizer);
   }
   exclude_records(dataset.corpora, spec_of(data).unscored_records, options);
@@ -140,6 +140,14 @@ Task build_task(const EvalConfig& config, const Pretrained& source, const Tokeni
   }
   check_generation_settings(task, config.eval);
   return task;
+}
+
+Task build_unsplit_task(EvalConfig config, const Pretrained& source, const Tokenizer& tokenizer) {
+  if (has_task_templates(config)) {
+    return build_task(config, source, tokenizer);
+  }
+  config.eval.max_examples = 0;
+  return build_corpus_task(config, source, tokenizer, /*splits=*/false);
 }
 
 }  // namespace rhea

@@ -10,9 +10,9 @@
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/data/table/table_dataset.h"
 #include "rhea/eval/common_examples.h"
+#include "rhea/eval/comparison/start_model.h"
 #include "rhea/eval/constraints/forbidden_answers.h"
 #include "rhea/eval/hosted/hosted_candidate.h"
-#include "rhea/eval/matching/json_answer.h"
 #include "rhea/eval/run_data.h"
 #include "rhea/eval/run_settings.h"
 #include "rhea/eval/scores/teacher_kl.h"
@@ -43,11 +43,11 @@ std::optional<std::vector<bool>> trained_examples_of(const Candidate& candidate)
 
 // Finds the rows of a table also under other columns, and in the training of the model's ancestors. Finds the exchanges of
 // chats also in the history of a training record.
-std::int64_t count_trained_rows(const Candidate& candidate) {
+std::vector<bool> find_trained_rows(const Candidate& candidate) {
   const TaskOrigin& origin = *candidate.task.matching.origin;
   const fs::path checkpoint = checkpoint_behind(candidate.name, *origin.model->runs);
   if (checkpoint.empty() || candidate.task.kind == TaskKind::kText || origin.corpora.empty()) {
-    return 0;
+    return std::vector<bool>(candidate.task.size);
   }
   const TrainedExamples record = read_trained_examples(checkpoint).value_or(TrainedExamples());
   std::set<std::uint64_t> trained;
@@ -56,26 +56,25 @@ std::int64_t count_trained_rows(const Candidate& candidate) {
   } else if (origin.training != nullptr) {
     trained = leaked_documents(origin.corpora, origin.training->all.matching.origin->corpora, record);
   }
-  std::int64_t count = 0;
-  for (std::int64_t i = 0; i < candidate.task.size; ++i) {
-    count += trained.contains(candidate.task.example(i, kUnlimitedContext).document_hash) ? 1 : 0;
-  }
-  return count;
+  return find_documents(candidate.task, trained);
 }
 
-void warn_of_trained_examples(const Candidate& candidate, const EvalConfig& config) {
-  const auto is_trained = trained_examples_of(candidate);
-  const std::int64_t same_examples = is_trained ? std::ranges::count(*is_trained, true) : 0;
-  if (const std::int64_t count = std::max(same_examples, count_trained_rows(candidate)); count > 0) {
-    log_warning("{} was trained on {} of these {} examples, so its scores are too optimistic", candidate.name, count,
-                candidate.task.size);
-    return;
+void mark_trained_examples(Candidate& candidate, const EvalConfig& config) {
+  TaskOrigin origin = *candidate.task.matching.origin;
+  std::vector<bool>& marks = origin.is_trained = find_trained_rows(candidate);
+  if (const auto same = trained_examples_of(candidate)) {
+    std::transform(marks.begin(), marks.end(), same->begin(), marks.begin(), std::logical_or<>());
   }
-  const DatasetConfig& trained = model_of(candidate).description.dataset;
+  const DatasetConfig& trained = origin.model->description.dataset;
   const auto is_evaluated = [&config](const std::string& path) { return lies_within(config.dataset.path.front(), path); };
-  if (std::ranges::any_of(trained.path, is_evaluated) && config.dataset.split == trained.split) {
+  if (const auto count = std::ranges::count(marks, true); count > 0) {
+    log_warning("{} was trained on {} of these {} examples, so its scores are too optimistic", candidate.name, count,
+                marks.size());
+  } else if (std::ranges::any_of(trained.path, is_evaluated) && config.dataset.split == trained.split) {
     log_warning("{} was trained on {}, so its scores there are too optimistic", candidate.name, config.dataset.path.front());
+    marks.flip();
   }
+  candidate.task.matching.origin = std::make_shared<const TaskOrigin>(std::move(origin));
 }
 
 // Keeps the examples that all runs have held out.
@@ -100,17 +99,10 @@ void drop_trained_examples(std::vector<Candidate>& candidates) {
   }
 }
 
-// Table models may lay out the same cells differently.
-std::string comparable_reference(const Task& task, std::int64_t i) {
-  constexpr std::int64_t kContext = 1024;
-  const std::string reference = task.example(i, kContext).reference;
-  const std::optional<JsonAnswer> cells = read_json_cells(reference);
-  return cells ? cells->canonical : reference;
-}
-
 void require_same_references(const Candidate& a, const Candidate& b, std::string_view difference) {
   for (std::int64_t i = 0; i < a.task.size; ++i) {
-    if (comparable_reference(a.task, i) != comparable_reference(b.task, i)) {
+    if (comparable_reference(a.task.example(i, kUnlimitedContext).reference) !=
+        comparable_reference(b.task.example(i, kUnlimitedContext).reference)) {
       fail_usage("{} and {} were trained {} evaluate them separately", a.name, b.name, difference);
     }
   }
@@ -152,13 +144,13 @@ Candidate build_candidate(const std::string& name, const DescribedModel& model, 
   return candidate;
 }
 
-// Both get the prompts of the fine-tune, whose chat template the base may lack.
-void add_baseline(std::vector<Candidate>& candidates) {
+void add_start(std::vector<Candidate>& candidates, const EvalConfig& config) {
   const Candidate& tuned = candidates.front();
-  if (const auto base = open_base_model(tuned.source, *model_of(tuned).runs)) {
-    const std::string name = base->quantization.empty() ? base->name : fmt::format("{} ({})", base->name, base->quantization);
-    Candidate baseline{.name = name, .source = *base, .tokenizer = load_tokenizer(tuned.source.tokenizer), .task = tuned.task};
-    candidates.insert(candidates.begin(), std::move(baseline));
+  const Comparison comparison = load_comparison(model_of(tuned));
+  if (const std::optional<DescribedModel> start = open_start(model_of(tuned), comparison)) {
+    const bool has_teacher = !config.eval.teacher.empty() || !comparison.teacher.empty();
+    candidates.insert(candidates.begin(),
+                      start_candidate(*start, {tuned.source, *tuned.tokenizer, tuned.task, config, has_teacher}));
   }
 }
 
@@ -193,20 +185,12 @@ void share_column_kinds(std::vector<Candidate>& candidates) {
   if (first == candidates.end()) {
     return;
   }
-  const Task scored = first->task;
-  const auto rules = with_all_declarations(scored.matching.table->table.rules, candidates);
+  Task scored = first->task;
+  TableTask shared = *scored.matching.table;
+  shared.table.rules = with_all_declarations(shared.table.rules, candidates);
+  scored.matching.table = std::make_shared<const TableTask>(std::move(shared));
   for (Candidate& candidate : candidates) {
-    Task& task = candidate.task;
-    if (task.matching.table && has_responses(task) &&
-        std::ranges::is_permutation(task.matching.table->table.output_names(), scored.matching.table->table.output_names())) {
-      TableTask own = *task.matching.table;
-      own.table.rules = rules;
-      task.matching.table = std::make_shared<const TableTask>(std::move(own));
-    }
-    if (has_responses(task) && !task.constrain) {
-      task.kind = scored.kind;
-      task.labels.insert(scored.labels.begin(), scored.labels.end());
-    }
+    grade_like(candidate.task, scored);
   }
 }
 
@@ -248,6 +232,18 @@ void require_same_answers(const Candidate& a, const Candidate& b, const DatasetC
   }
 }
 
+// Creating a folder is atomic, so two evaluations never get the same one. The caller reports why one cannot be created.
+fs::path claim_numbered_folder() {
+  std::error_code error;
+  fs::create_directory("outputs", error);
+  for (int number = 1;; ++number) {
+    fs::path folder = fmt::format("outputs/eval-{}", number);
+    if (fs::create_directory(folder, error) || (error && error != std::errc::file_exists)) {
+      return folder;
+    }
+  }
+}
+
 }  // namespace
 
 std::vector<Candidate> build_candidates(const EvalConfig& config) {
@@ -274,7 +270,7 @@ std::vector<Candidate> build_candidates(const EvalConfig& config, std::vector<De
   }
   std::vector<EvalConfig> configs =
       config.dataset.path.empty() ? on_validation_sets(config, descriptions) : config_of_each_model(config, descriptions);
-  adopt_scoring_of_prompts(configs, descriptions);
+  adopt_scoring(configs, models);
   const bool matches_examples = have_own_splits(configs);
   std::vector<Candidate> candidates;
   std::vector<DatasetConfig> datasets;
@@ -305,16 +301,16 @@ std::vector<Candidate> build_candidates(const EvalConfig& config, std::vector<De
   }
   for (std::size_t i = 0; i < candidates.size(); ++i) {
     if (!configs.front().held_out) {
-      warn_of_trained_examples(candidates[i], configs.front());
+      mark_trained_examples(candidates[i], configs.front());
     } else if (!spec_of(descriptions[i].dataset).knows_trained_examples) {
       log_warning("{}: {}", candidates[i].name, kUncheckedHeldOut);
     }
   }
   if (config.eval.with_base && candidates.size() == 1) {
-    add_baseline(candidates);
+    add_start(candidates, configs.front());
   }
   for (Candidate& candidate : std::span(candidates).last(models.size())) {
-    limit_rows_as_predict(candidate, config.eval);
+    limit_rows_as_predict(candidate, configs.front().eval);
   }
   return candidates;
 }
@@ -346,10 +342,7 @@ std::unique_ptr<Model> load_eval_teacher(const EvalConfig& config, std::span<con
 }
 
 fs::path make_results_folder(const EvalConfig& config) {
-  fs::path folder = config.eval.output;
-  for (int number = 1; config.eval.output.empty() && (folder.empty() || !names_in(folder).empty()); ++number) {
-    folder = fmt::format("outputs/eval-{}", number);
-  }
+  const fs::path folder = config.eval.output.empty() ? claim_numbered_folder() : fs::path(config.eval.output);
   const bool has_results = fs::exists(folder / "results.json") && fs::exists(folder / "examples.jsonl");
   const auto is_input = [&](const std::string& path) { return lies_within(path, folder / "examples.jsonl"); };
   if (std::ranges::any_of(config.dataset.path, is_input) ||

@@ -21,8 +21,8 @@ struct Candidate {
   Task task = {};
 };
 
-// Opens eval.models and builds their tasks, so that bad input fails before any model runs. A single fine-tuned model gets its
-// base model as the baseline, with the same prompts.
+// Opens eval.models and builds their tasks, so that bad input fails before any model runs. A single fine-tuned model gets the
+// model that it started from as the baseline.
 std::vector<Candidate> build_candidates(const EvalConfig& config);
 
 // Loads eval.teacher; null without one. Throws UsageError if it does not suit the candidates or their task.

@@ -12,7 +12,10 @@
 #include "rhea/data/loader/token_hash.h"
 #include "rhea/data/loader/trained_examples.h"
 #include "rhea/data/survey.h"
+#include "rhea/data/table/table_dataset.h"
+#include "rhea/eval/matching/json_answer.h"
 #include "rhea/eval/matching/reference.h"
+#include "rhea/eval/table_decoding.h"
 #include "rhea/train/build_dataset.h"
 #include "rhea/train/builders/dataset.h"
 #include "rhea/train/run/held_out.h"
@@ -318,6 +321,36 @@ std::optional<std::vector<bool>> find_trained_examples(const DescribedModel& mod
                          (texts && texts->contains(example)));
   }
   return is_trained;
+}
+
+std::string comparable_reference(const std::string& reference) {
+  const std::optional<JsonAnswer> cells = read_json_cells(reference);
+  return cells ? cells->canonical : reference;
+}
+
+void grade_like(Task& task, const Task& scored) {
+  if (!has_responses(task)) {
+    return;
+  }
+  const TableTask* table = scored.matching.table.get();
+  if (table != nullptr && task.matching.table != nullptr &&
+      std::ranges::is_permutation(task.matching.table->table.output_names(), table->table.output_names())) {
+    TableTask own = *task.matching.table;
+    own.table.rules = table->table.rules;
+    task.matching.table = std::make_shared<const TableTask>(std::move(own));
+  }
+  if (!task.constrain) {
+    task.kind = scored.kind;
+    task.labels.insert(scored.labels.begin(), scored.labels.end());
+  }
+}
+
+std::vector<bool> find_documents(const Task& task, const std::set<std::uint64_t>& documents) {
+  std::vector<bool> found(task.size);
+  for (std::int64_t i = 0; i < task.size && !documents.empty(); ++i) {
+    found[i] = documents.contains(task.example(i, kUnlimitedContext).document_hash);
+  }
+  return found;
 }
 
 Task without_examples(Task task, const std::vector<bool>& is_left_out) {

@@ -3,6 +3,7 @@
 
 #include "rhea/config/eval_config.h"
 #include "rhea/eval/candidates.h"
+#include "rhea/eval/verdict/finding.h"
 #include "rhea/pretrained/described_model.h"
 
 #include <filesystem>
@@ -58,6 +59,9 @@ struct TaskOrigin {
   std::optional<DescribedModel> model = {};  // build_candidates() adds these two
   std::shared_ptr<const RunExamples> training = {};
   std::shared_ptr<const TableSpec> lines = {};  // the table, if the responses are its lines
+  std::vector<bool> is_trained = {};            // whether the model was trained on each example; empty: on none
+  bool has_own_tokens = false;                  // of a start whose task is not that of its fine-tune
+  std::vector<Finding> findings = {};           // about how the model gets its examples
 };
 
 // As in candidates.h, for eval.models that are open already.
@@ -67,6 +71,18 @@ std::vector<Candidate> build_candidates(const EvalConfig& config, std::vector<De
 // text of its data, which may be null. Returns nothing if the model has no run that could tell.
 std::optional<std::vector<bool>> find_trained_examples(const DescribedModel& model, const RunExamples* data, const Task& task,
                                                        const Tokenizer& tokenizer);
+
+// As build_task(), but with all examples. `held_out` only makes it frame texts as a run does.
+Task build_unsplit_task(EvalConfig config, const Pretrained& source, const Tokenizer& tokenizer);
+
+// Table models may lay out the same cells differently.
+std::string comparable_reference(const std::string& reference);
+
+// Gives the task the kind, labels and column rules of another model's. Its decoding stays.
+void grade_like(Task& task, const Task& scored);
+
+// Tells for each example whether its document_hash is one of these.
+std::vector<bool> find_documents(const Task& task, const std::set<std::uint64_t>& documents);
 
 // Returns the task without the examples that are marked.
 Task without_examples(Task task, const std::vector<bool>& is_left_out);

@@ -224,25 +224,6 @@ std::vector<EvalConfig> config_of_each_model(EvalConfig config, const std::vecto
   return configs;
 }
 
-// Responses to a run's prompts may be much longer than their references. All models get that run's limit, to be comparable.
-void adopt_scoring_of_prompts(std::vector<EvalConfig>& configs, const std::vector<Description>& descriptions) {
-  for (std::size_t i = 0; i < configs.size(); ++i) {
-    if (configs[i].dataset.format != "prompt" || !descriptions[i].is_finetune()) {
-      continue;
-    }
-    const EvaluatorConfig& scoring = descriptions[i].eval;
-    for (EvalConfig& config : configs) {
-      if (config.eval.kind == "auto" && !config.eval.constrain) {
-        config.eval.kind = scoring.kind;
-      }
-      if (config.eval.max_new_tokens == 0) {
-        config.eval.max_new_tokens = scoring.max_new_tokens;
-      }
-    }
-    return;
-  }
-}
-
 // A fine-tune gets its own prompt settings, and any other model those of the first fine-tune, as do all models on pairs.
 EvalConfig with_prompt_of_finetune(EvalConfig config, const Pretrained& own, const std::vector<Pretrained>& all) {
   if (has_task_templates(config) ? !config.task.chat : !uses_chat_template(resolve_format(config.dataset))) {

@@ -14,9 +14,6 @@ bool has_task_templates(const EvalConfig& config);
 // Returns the config for each of eval.models.
 std::vector<EvalConfig> config_of_each_model(EvalConfig config, const std::vector<Description>& descriptions);
 
-// Gives all models the generation settings of the first run on prompts, if there is one.
-void adopt_scoring_of_prompts(std::vector<EvalConfig>& configs, const std::vector<Description>& descriptions);
-
 // Returns `config` with the prompt settings for the model `own`, which is one of `all`.
 EvalConfig with_prompt_of_finetune(EvalConfig config, const Pretrained& own, const std::vector<Pretrained>& all);
 

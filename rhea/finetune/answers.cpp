@@ -100,9 +100,13 @@ void print_answers(const ResultConfig& config, Model& model, const Pretrained& b
   if (validation == nullptr || config.answers == 0) {
     return;
   }
-  const Task task = prompts_task(held_out_prompts(*validation, config.answers), base.end_tokens, config.answer_tokens);
-  const auto untrained = load_frozen_model(base, model);
-  print_answers(config, task, tokenizer, {.model = *untrained, .outcomes = {}}, {.model = model, .outcomes = {}});
+  print_answers(config, *load_frozen_model(base, model), model, base, tokenizer, *validation);
+}
+
+void print_answers(const ResultConfig& config, Model& before, Model& now, const Pretrained& base, const Tokenizer& tokenizer,
+                   DataLoader& validation) {
+  const Task task = prompts_task(held_out_prompts(validation, config.answers), base.end_tokens, config.answer_tokens);
+  print_answers(config, task, tokenizer, {.model = before, .outcomes = {}}, {.model = now, .outcomes = {}});
 }
 
 void print_answers(const ResultConfig& config, const Task& task, const Tokenizer& tokenizer, EvaluatedModel before,

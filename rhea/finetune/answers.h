@@ -20,6 +20,10 @@ std::vector<std::vector<std::int32_t>> held_out_prompts(DataLoader& validation, 
 void print_answers(const ResultConfig& config, Model& model, const Pretrained& base, const Tokenizer& tokenizer,
                    DataLoader* validation);
 
+// Does the same with a base that is loaded.
+void print_answers(const ResultConfig& config, Model& before, Model& now, const Pretrained& base, const Tokenizer& tokenizer,
+                   DataLoader& validation);
+
 // A model, and what it did with the examples of a task.
 struct EvaluatedModel {
   Model& model;

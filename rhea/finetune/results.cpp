@@ -7,12 +7,11 @@
 #include "rhea/core/unfinished_status.h"
 #include "rhea/distributed/world.h"
 #include "rhea/finetune/answers.h"
+#include "rhea/finetune/comparison/run_host.h"
 #include "rhea/finetune/export/model_card.h"
 #include "rhea/finetune/export/result_check.h"
 #include "rhea/finetune/finetuned_model.h"
 #include "rhea/finetune/frozen_model.h"
-#include "rhea/finetune/general_check.h"
-#include "rhea/finetune/selection/forgetting.h"
 #include "rhea/finetune/selection/selection_files.h"
 #include "rhea/finetune/selection/shipped_answers.h"
 #include "rhea/ops/cpu/prepare_cpu.h"
@@ -74,49 +73,11 @@ std::unique_ptr<Model> gather_for_saving(const FinetuneConfig& config, const Pre
   return nullptr;
 }
 
-bool asks_for_answers(const FinetuneConfig& config) {
-  const auto origin = config.job.origins.find("result.answers");
-  const bool is_given = origin != config.job.origins.end() && origin->second >= ValueOrigin::kFile;
-  return is_given || config.result.answers != ResultConfig().answers;
-}
-
-// Only rank 0 runs `tuned`. Returns false if a signal came.
-bool compare_with_base(const FinetuneConfig& config, const Pretrained& base, const FinetuneParts& parts,
-                       HeldOutEvaluator& evaluator, Model& tuned) {
-  auto untuned = load_frozen_model(base, parts.state.model);
-  evaluator.score_base(*untuned);
-  GeneralAnswers general;
-  if (parts.world.rank() == 0) {
-    general = ask_general_questions(config, base, parts.tokenizer, *untuned, tuned);
-    general.is_chat_model = evaluator.task()->kind != TaskKind::kLabels;
-  }
-  parts.world.group().barrier();
-  general.was_interrupted = all_reduce(parts.world.group(), std::int64_t{general.was_interrupted ? 1 : 0}, ReduceOp::kMax) > 0;
-  const std::string scores = evaluator.compare_with_base(general);
-  const bool is_complete = !evaluator.base_outcomes().empty() && !general.was_interrupted;
-  if (parts.world.rank() != 0) {
-    return is_complete;
-  }
-  write_model_cards(config, base, parts);  // now with scores
-  const std::string forgetting = score_parent_examples(config, base, parts, *untuned, tuned);
-  if (const DetailScope details(!asks_for_answers(config));
-      has_responses(*evaluator.task()) || evaluator.task()->kind == TaskKind::kPreference) {
-    print_answers(config.result, *evaluator.task(), parts.tokenizer, {*untuned, evaluator.base_outcomes()},
-                  {tuned, evaluator.outcomes()});
-  } else {
-    untuned.reset();
-    print_answers(config.result, tuned, base, parts.tokenizer, parts.validation);
-  }
-  report_general_answers(general);
-  print_wrapped(scores + forgetting);
-  return is_complete;
-}
-
 // A sharded run has not planned for the memory of its base.
 void show_without_scores(const FinetuneConfig& config, const Pretrained& base, const FinetuneParts& parts, Model& tuned) {
   print_answers(config.result, tuned, base, parts.tokenizer, parts.validation);
-  if (asks_general_questions(config) && !parts.layout.is_sharded()) {
-    report_general_answers(ask_general_questions(config, base, parts.tokenizer, *load_frozen_model(base, tuned), tuned));
+  if (config.eval.enable && plan_comparison(config).asks_general_questions && !parts.layout.is_sharded()) {
+    report_general_questions({config, base, *load_frozen_model(base, tuned), tuned}, parts);
   }
 }
 
@@ -157,7 +118,7 @@ void write_results(const FinetuneConfig& config, const Pretrained& base, const F
   bool lacks_scores = false;
   if (evaluates) {
     parts.world.group().barrier();  // saving takes rank 0 long
-    lacks_scores = !compare_with_base(config, base, parts, evaluator, model);
+    lacks_scores = !evaluator.compare_and_print({config, base, *load_frozen_model(base, parts.state.model), model});
   } else if (parts.world.rank() == 0) {
     show_without_scores(config, base, parts, model);
   }

@@ -2,6 +2,8 @@
 
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
+#include "rhea/core/log_details.h"
+#include "rhea/core/process/outcome.h"
 #include "rhea/core/storage.h"
 #include "rhea/data/table/file_columns.h"
 #include "rhea/data/table/table_dataset.h"
@@ -16,6 +18,8 @@
 #include "rhea/eval/scores/column_scores.h"
 #include "rhea/eval/scores/result_details.h"
 #include "rhea/eval/table_decoding.h"
+#include "rhea/eval/verdict/summary.h"
+#include "rhea/finetune/comparison/executor.h"
 #include "rhea/finetune/grpo/reward_sum.h"
 #include "rhea/finetune/grpo/run_reward.h"
 #include "rhea/finetune/selection/selection_files.h"
@@ -24,6 +28,7 @@
 #include "rhea/pretrained/inference_defaults.h"
 #include "rhea/pretrained/integer_inference.h"
 #include "rhea/train/mixed_precision.h"
+#include "rhea/train/run/held_out.h"
 
 namespace rhea {
 namespace {
@@ -78,7 +83,7 @@ ReportedConfidence confidence_of_model(const EvalConfig& config, const std::stri
                            [&fitted](std::uint64_t example) { return fitted.empty() || fitted.contains(example); });
 }
 
-// A candidate may have the task of another, as a base and an export do. It is then described here, for the first time.
+// A candidate may have the task of another, as an export does. It is then described here, for the first time.
 DescribedModel described_candidate(const Candidate& candidate) {
   const TaskOrigin* origin = candidate.task.matching.origin.get();
   if (origin == nullptr || !origin->model) {
@@ -88,18 +93,27 @@ DescribedModel described_candidate(const Candidate& candidate) {
   return owner.source.name == candidate.source.name ? owner : with_description(candidate.source, owner.runs);
 }
 
-NearestExamples nearest_examples_of_run(const Candidate& candidate) {
-  const TaskOrigin* origin = candidate.task.matching.origin.get();
-  if (origin == nullptr || origin->training == nullptr || !origin->model->description.is_finetune()) {
-    return {};
+ComparedModel compared_model(const EvalConfig& config, const Candidate& candidate) {
+  ComparedModel compared{.name = candidate.name,
+                         .model = described_candidate(candidate),
+                         .tokenizer = candidate.tokenizer.get(),
+                         .task = candidate.task};
+  if (is_hosted(candidate)) {
+    compared.model.description = {};  // it has borrowed a local model's
   }
-  try {
-    return copy_nearest_examples(origin->training->trained(kMostNearestExamples), candidate.task, *candidate.tokenizer);
-  } catch (const StorageError&) {
-    throw;
-  } catch (const Error&) {
-    return {};  // an example has no response
+  compared.comparison = load_comparison(compared.model);
+  if (compared.task.matching.origin == nullptr) {
+    compared.task.matching.origin = std::make_shared<const TaskOrigin>(TaskOrigin{.dataset = config.dataset});
   }
+  return compared;
+}
+
+// Tells whether a run stands beside its start, on the kind of data that its recipe's metric is for.
+bool repeats_run(const EvalConfig& config, std::span<const ComparedModel> models) {
+  const ComparedModel& tuned = models.back();
+  return config.eval.with_base && models.size() > config.eval.models.size() && !has_task_templates(config) &&
+         tuned.task.kind != TaskKind::kMultipleChoice &&
+         refines_task(tuned.task.matching.origin->dataset) == refines_task(tuned.model.description.dataset);
 }
 
 bool evaluates_in_integers(const std::string& dtype, const Model& model, const Description& trained) {
@@ -109,40 +123,160 @@ bool evaluates_in_integers(const std::string& dtype, const Model& model, const D
   return infers_in_integers(dtype, model, trained.dataset);
 }
 
-class ModelScorer {
+// A file may have been edited since the training, but not replaced. The record of a large corpus has no hashes.
+Task sample_as_trained(const RunExamples& training, const TrainedExamples& record) {
+  Task sample = training.trained(kMostNearestExamples);
+  const std::vector<bool> is_trained = find_documents(sample, {record.hashes.begin(), record.hashes.end()});
+  if (!record.hashes.empty() && std::ranges::count(is_trained, true) == 0) {
+    fail("{} no longer holds it", sample.dataset);
+  }
+  return sample;
+}
+
+// For training data that was not read again. Only its size excuses that, and only if the run itself found few copies.
+void require_no_known_overlap(const Description& trained) {
+  if (trained.run.empty()) {
+    fail("only its run knows that data, so name the run instead");
+  }
+  const auto is_gone = [](const std::string& path) {
+    return path.starts_with('/') && path.find_first_of("*?[{#") == std::string::npos && !path_exists(path);
+  };
+  if (is_small_and_local(trained.dataset) || std::ranges::any_of(trained.dataset.path, is_gone)) {
+    fail("its files are gone or have changed");
+  }
+  if (const auto found = finding_of_run(trained, FindingKind::kOverlap); found && found->level != FindingLevel::kNote) {
+    fail("it is too large to read again, and the run found copies of it among its held-out examples");
+  }
+}
+
+class LoadingHost : public ModelHost {
  public:
-  ModelScorer(const EvalConfig& config, std::span<const Candidate> candidates, const World& world)
+  LoadingHost(const EvalConfig& config, std::span<const Candidate> candidates, std::span<const ComparedModel> models,
+              const World& world)
       : config_(&config),
         candidates_(candidates),
+        models_(models),
         world_(&world),
         schema_(read_schema_setting(config.eval.schema, "eval.schema")),
-        dtype_name_(world.device().is_cuda() ? config.eval.dtype : resolve_precision(config.eval.dtype, at::kCPU)),
-        teacher_(load_eval_teacher(config, candidates, inference_dtype(dtype_name_, candidates.front().source, world.device()),
-                                   world.device())) {
-    std::ranges::transform(candidates, std::back_inserter(described_), described_candidate);
+        dtype_name_(world.device().is_cuda() ? config.eval.dtype : resolve_precision(config.eval.dtype, at::kCPU)) {
+    load_teacher();
     if (world.rank() == 0) {
-      reward_ = build_run_reward(config, candidates.front().task, *described_.front().runs);
+      reward_ = build_run_reward(config, candidates.front().task, *models.front().model.runs);
     }
     has_episodes_ = all_reduce(world.group(), std::int64_t{reward_ && plays_episodes(*reward_) ? 1 : 0}, ReduceOp::kMax) > 0;
     if (has_episodes_ && std::ranges::any_of(candidates, is_hosted)) {
-      fail_usage("a hosted model cannot play episodes. To score first responses alone, add eval.reward=false");
+      fail_usage(
+          "a hosted model cannot play episodes. To score first responses alone, set eval.reward=false and no "
+          "eval.reward_command");
+    }
+  }
+
+  std::vector<ModelResults> score(std::span<const ComparedModel> models, ResultDetails& details) override {
+    std::optional<WinRates> win_rates;
+    if (!config_->eval.judge.empty() && world_->rank() == 0) {
+      win_rates.emplace(*config_, candidates_.front(), world_->device());
+    }
+    std::vector<ModelResults> scored;
+    for (const ComparedModel& model : models) {
+      scored.push_back({.name = model.name, .outcomes = score_one(scored.size(), details)});
+    }
+    teacher_.reset();
+    if (std::ranges::any_of(scored, [](const ModelResults& model) { return model.outcomes.empty(); })) {
+      return {};
+    }
+    if (win_rates) {
+      win_rates->add_scores(scored, details);
+    }
+    add_missing_measures(scored.back().outcomes.front(), details);
+    return scored;
+  }
+
+  void use_weights(const ComparedModel& compared, const Work& work) override {
+    const EvalSection& eval = config_->eval;
+    const auto model = load_for_inference(compared.model.source, dtype_name_, world_->device(), eval.context);
+    const MixedPrecision precision(eval.dtype, *model, world_->device());
+    const ComparedModel& trained = models_.size() > eval.models.size() ? models_.back() : compared;
+    std::optional<IntegerInference> integers;
+    if (evaluates_in_integers(eval.dtype, *model, trained.model.description)) {
+      integers.emplace(*model, eval.dtype);
+    }
+    precision_ = integers ? integer_precision_name(eval.dtype) : precision_name(*model);
+    work(*model, {.batch_size = eval.batch_size, .title = compared.name});
+  }
+
+  std::optional<Task> training_sample(const ComparedModel& model) override {
+    const RunExamples* training = model.task.matching.origin->training.get();
+    const Description& trained = model.model.description;
+    if (training != nullptr) {
+      return sample_as_trained(*training, trained_record(model));
+    }
+    if (trained.is_finetune()) {
+      require_no_known_overlap(trained);
+    }
+    return std::nullopt;
+  }
+
+  TrainedExamples trained_record(const ComparedModel& model) override {
+    const std::filesystem::path checkpoint = checkpoint_behind(model.name, *model.model.runs);
+    if (const auto record = checkpoint.empty() ? std::nullopt : read_trained_examples(checkpoint)) {
+      return *record;
+    }
+    const RunExamples* training = model.task.matching.origin->training.get();
+    if (training == nullptr) {
+      fail("{} has no record of what it was trained on", model.name);
+    }
+    return trained_examples("", training->all.matching.origin->corpora, {});
+  }
+
+  [[nodiscard]] const Reward* reward() const override { return reward_ ? &*reward_ : nullptr; }
+
+ private:
+  void load_teacher() {
+    EvalConfig config = *config_;
+    const at::ScalarType dtype = inference_dtype(dtype_name_, candidates_.front().source, world_->device());
+    const auto load = [&] { teacher_ = load_eval_teacher(config, candidates_, dtype, world_->device()); };
+    if (!config.eval.teacher.empty()) {
+      load();
+    } else if (repeats_run(config, models_)) {
+      config.eval.teacher = models_.back().comparison.teacher;
+      teacher_failure_ = failure_of(load);
+    }
+  }
+
+  void add_missing_measures(const Outcome& outcome, ResultDetails& details) const {
+    if (details.judgement != nullptr && !details.judgement->has_verdict()) {
+      details.findings.push_back({.text = "The judge gave no verdict"});
+    }
+    const std::string& metric = models_.back().comparison.metric;
+    const bool is_declined = metric == "reward" && config_->eval.reward == "false";
+    const bool is_added_later = metric == "reward_accuracy";
+    if (repeats_run(*config_, models_) && !metric.empty() && !outcome.scores.contains(metric) && !is_declined &&
+        !is_added_later) {
+      const char* otherwise = metric == "reward" ? "it needs eval.reward=true or eval.reward_command" : "only its recipe has it";
+      details.findings.push_back(
+          {.text = fmt::format("The run's own metric, {}, was not measured: {}", metric, teacher_failure_.value_or(otherwise))});
     }
   }
 
   // Only rank 0 has the reward's program, and only it asks a hosted model. The other ranks get no outcomes there.
-  std::vector<Outcome> score(std::size_t index, ResultDetails& details) const {
+  std::vector<Outcome> score_one(std::size_t index, ResultDetails& details) {
     const Candidate& candidate = candidates_[index];
     if (world_->rank() != 0 && (has_episodes_ || is_hosted(candidate))) {
       return {};
     }
-    std::vector<Outcome> outcomes = is_hosted(candidate) ? score_hosted(candidate, details) : score_local(index, details);
+    std::vector<Outcome> outcomes;
+    if (is_hosted(candidate)) {
+      outcomes = score_hosted(candidate, details);
+    } else {
+      use_weights(models_[index],
+                  [&](Model& model, const RunTaskOptions& options) { outcomes = score_local(index, model, options, details); });
+    }
     if (reward_ && !has_episodes_) {
       add_reward_scores(*reward_, candidate.task, *candidate.tokenizer, outcomes, is_hosted(candidate));
     }
     return outcomes;
   }
 
- private:
   std::vector<Outcome> score_hosted(const Candidate& candidate, ResultDetails& details) const {
     HostedOutcomes hosted = run_hosted_task(*config_, candidate, schema_);
     if (!hosted.caveat.empty()) {
@@ -151,25 +285,19 @@ class ModelScorer {
     return std::move(hosted.outcomes);
   }
 
-  std::vector<Outcome> score_local(std::size_t index, ResultDetails& details) const {
+  std::vector<Outcome> score_local(std::size_t index, Model& model, RunTaskOptions options, ResultDetails& details) const {
     const auto& [name, source, tokenizer, task] = candidates_[index];
-    const EvalSection& eval = config_->eval;
-    const auto model = load_for_inference(source, dtype_name_, world_->device(), eval.context);
-    const MixedPrecision precision(eval.dtype, *model, world_->device());
-    const Description& trained = described_[index].description;
-    const bool is_base = index + eval.models.size() < candidates_.size();
-    std::optional<IntegerInference> integers;
-    if (evaluates_in_integers(eval.dtype, *model, is_base ? described_.back().description : trained)) {
-      integers.emplace(*model, eval.dtype);
-    }
-    details.precisions[index] = integers ? integer_precision_name(eval.dtype) : precision_name(*model);
+    const Description& trained = models_[index].model.description;
+    const bool is_base = index + config_->eval.models.size() < candidates_.size();
+    details.precisions[index] = precision_;
     log_info("{}: the precision is {}", name, details.precisions[index]);
     warn_if_schema_replaces_lines(trained.dataset, schema_, "eval.schema");
-    const RunTaskOptions options{.batch_size = eval.batch_size, .title = name, .teacher = teacher_.get(), .json_schema = schema_};
+    options.teacher = teacher_.get();
+    options.json_schema = schema_;
     if (has_episodes_ && reward_) {
-      return play_run_episodes(*reward_, task, *tokenizer, *model, options);
+      return play_run_episodes(*reward_, task, *tokenizer, model, options);
     }
-    auto responses = run_task_with_confidence(*model, *tokenizer, task, world_->group(), options);
+    auto responses = run_task_with_confidence(model, *tokenizer, task, world_->group(), options);
     if (!responses) {
       fail("the evaluation of {} was interrupted", name);
     }
@@ -181,11 +309,13 @@ class ModelScorer {
 
   const EvalConfig* config_;
   std::span<const Candidate> candidates_;
+  std::span<const ComparedModel> models_;
   const World* world_;
   std::string schema_;
   std::string dtype_name_;
   std::unique_ptr<Model> teacher_;
-  std::vector<DescribedModel> described_;
+  std::optional<std::string> teacher_failure_;
+  std::string precision_;  // of the model that was loaded last
   std::optional<Reward> reward_;
   bool has_episodes_ = false;
 };
@@ -193,35 +323,16 @@ class ModelScorer {
 }  // namespace
 
 Results score_models(const EvalConfig& config, std::span<const Candidate> candidates, const World& world) {
-  const ModelScorer scorer(config, candidates, world);
-  std::optional<WinRates> win_rates;
-  if (!config.eval.judge.empty() && world.rank() == 0) {
-    win_rates.emplace(config, candidates.front(), world.device());
+  std::vector<ComparedModel> models;
+  std::ranges::transform(candidates, std::back_inserter(models), std::bind_front(compared_model, std::cref(config)));
+  LoadingHost host(config, candidates, models, world);
+  const ResultDetails details{.are_rivals = config.eval.models.size() > 1,
+                              .compares_with_base = candidates.size() > config.eval.models.size()};
+  Results results =
+      execute_comparison(models, host, details, {.runs_checks = world.rank() == 0, .checks_start = config.eval.with_base});
+  if (results.models().empty() && world.rank() == 0) {
+    fail("the evaluation was interrupted");
   }
-  ResultDetails details{.are_rivals = config.eval.models.size() > 1,
-                        .compares_with_base = candidates.size() > config.eval.models.size()};
-  std::vector<ModelResults> models;
-  for (const Candidate& candidate : candidates) {
-    models.push_back({.name = candidate.name, .outcomes = scorer.score(models.size(), details)});
-  }
-  if (std::ranges::any_of(models, [](const ModelResults& model) { return model.outcomes.empty(); })) {
-    return {};  // this is not rank 0
-  }
-  if (win_rates) {
-    win_rates->add_scores(models, details);
-  }
-  Results results;
-  for (std::size_t i = 0; i < models.size(); ++i) {
-    Task task = candidates[i].task;
-    if (models[i].outcomes.front().scores.contains(kWinRate)) {
-      task.own_scores[kWinRate] = true;
-    }
-    results.add(models[i].name, task, std::move(models[i].outcomes));
-  }
-  if (!details.confidence.empty()) {
-    results.lead_with_exact_match();
-  }
-  results.set_details(std::move(details));
   if (world.rank() == 0) {
     forget_replies(config);  // the server may have another model the next time
   }
@@ -235,13 +346,24 @@ void add_details_of_data(const EvalConfig& config, std::span<const Candidate> ca
     return;
   }
   ResultDetails details = results.details();
-  for (const Candidate& candidate : named) {
-    if (details.nearest.outcomes.empty()) {
-      details.nearest = nearest_examples_of_run(candidate);
-    }
-  }
   details.records = records_of_examples(named.front().task, origin->dataset, *named.front().tokenizer, origin->corpora);
   results.set_details(std::move(details));
+}
+
+void report_results(const Results& results, const std::filesystem::path& folder) {
+  hide_details();
+  announce_verdict(results.scoreboard());
+  if (shows_one_screen()) {
+    const std::string command =
+        fmt::format("For all scores, add --verbose, or see them with the responses: rhea report {}\n", folder.string());
+    print_unwrapped(verdict_screen(results.scoreboard(), {}, command));
+  } else {
+    print_wrapped(results.table() + "\n");
+  }
+  results.write(folder);
+  save_outcome_in(folder);
+  const DetailScope details(shows_one_screen());
+  log_info("wrote results.json and examples.jsonl to {0}. For an HTML page: rhea report {0}", folder.string());
 }
 
 }  // namespace rhea

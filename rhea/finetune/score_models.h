@@ -8,11 +8,15 @@ namespace rhea {
 
 class World;
 
-// Loads one candidate at a time and runs its task. Adds the KL divergence from eval.teacher and, on rank 0, the reward and the
-// win rate. A collective. Throws Error if nothing can score the responses, or if a signal came.
+// Loads one candidate at a time and runs its task. Adds the KL divergence from eval.teacher and, on rank 0, the reward, the win
+// rate and the checks that the verdict weighs. A collective. Throws Error if nothing can score the responses, or if a signal
+// came.
 Results score_models(const EvalConfig& config, std::span<const Candidate> candidates, const World& world);
 
-// Adds the columns of each example, and the baseline that copies the first run's nearest training example.
+// Adds the columns of each example.
 void add_details_of_data(const EvalConfig& config, std::span<const Candidate> candidates, Results& results);
+
+// Writes the results to the folder, and prints them: one screen on a terminal, and the whole table elsewhere or with --verbose.
+void report_results(const Results& results, const std::filesystem::path& folder);
 
 }  // namespace rhea

@@ -32,7 +32,7 @@ def found(words, text):
 def test_details_go_to_the_log(root, ranks):
     screen = shown(root, "finetune", "--nproc", ranks, *SETTINGS, "checkpoint.enable=false")
     log = (root / "run/rhea.log").read_text()
-    essentials = ["model base", "60 documents", "a training example", "WARN", "run/rhea.log", "Verdict", "rhea export run"]
+    essentials = ["model base", "60 documents", "a training example", "WARN", "run/rhea.log", "Verdict", "rhea report run"]
     assert found(essentials + DETAILS, screen) == essentials
     assert len(screen.splitlines()) <= 50, screen
     assert found(essentials + DETAILS, log) == essentials + DETAILS
@@ -53,11 +53,6 @@ def test_a_pipe_keeps_its_lines_and_a_resumed_run_appends(root):
 def test_what_is_asked_for_is_shown(root):
     screen = shown(root, "finetune", *SETTINGS, "metrics.log_freq=2", "metrics.final_plot=true", "result.answers=2")
     assert found(DETAILS, screen) == ["grad_norm", "  before  ", "┤"] and screen.count("\n  before") == 2
-
-
-def test_the_metric_that_selects_is_shown(root):
-    screen = shown(root, "finetune", *SETTINGS, "eval.freq=2", "eval.keep_best=true", "eval.metric=token_f1")
-    assert re.search(r"model +exact_match +token_f1 +loss", screen), screen
 
 
 def test_a_caveat_about_the_result_is_shown(root):

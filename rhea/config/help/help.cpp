@@ -172,6 +172,8 @@ std::string options_help(const KeyTable& keys, const HelpOptions& options) {
   }
   if (trains) {
     text += "  --verbose        show every line of the run's log on the terminal\n";
+  } else if (keys.has_section("task")) {
+    text += "  --verbose        show all scores on the terminal\n";
   }
   std::string sections = "the settings of one section:";
   for (const SectionHelp& section : keys.sections()) {

@@ -1,8 +1,9 @@
 #include "rhea/eval/general/general_answers.h"
 
+#include "rhea/core/log_details.h"
 #include "rhea/core/printable.h"
-#include "rhea/eval/scores/ratio_metric.h"
-#include "rhea/eval/scores/verdict.h"
+#include "rhea/core/process/outcome.h"
+#include "rhea/eval/verdict/metric_change.h"
 
 #include <fmt/format.h>
 
@@ -11,6 +12,7 @@
 namespace rhea {
 namespace {
 
+constexpr std::int64_t kTellingLosses = 6;
 constexpr std::int64_t kAnswerTokens = 24;
 constexpr std::int64_t kPatientTokens = 72;  // a model that has only become wordier has not forgotten
 constexpr std::size_t kFirstQuestions = 6;   // a base that fails all of these is not asked the others
@@ -23,21 +25,13 @@ void ask_and_grade(const AskModel& ask, std::span<const AskedQuestion> questions
 }
 
 Metric share_answered(std::span<const Outcome> outcomes) {
-  Metric metric = ratio_metric("general_questions", outcomes, &Outcome::correct, [](const Outcome& /*outcome*/) { return 1.0; });
-  metric.is_fraction = true;
-  metric.is_binary = true;
-  return metric;
-}
-
-bool can_show_loss(std::span<const Outcome> outcomes) {
-  const std::vector<Outcome> all_wrong(outcomes.size());
-  return !paired_difference(share_answered(outcomes), share_answered(all_wrong)).is_within_noise;
+  return share_metric("general_questions", outcomes, &Outcome::correct);
 }
 
 }  // namespace
 
 bool GeneralAnswers::is_warning() const {
-  return were_asked() && is_chat_model && MetricChange::between(before, after).trend == Trend::kWorse;
+  return is_chat_model && std::ssize(lost) >= kTellingLosses;
 }
 
 std::string GeneralAnswers::text() const {
@@ -51,6 +45,28 @@ std::string GeneralAnswers::text() const {
                      elide_middle(lost.front().now, kShownCharacters));
 }
 
+Finding GeneralAnswers::finding() const {
+  constexpr int kShownCharacters = 50;
+  const std::int64_t known = before.count().value_or(0);
+  if (!is_warning()) {
+    return {FindingKind::kForgetting, FindingLevel::kNote,
+            fmt::format("It kept {} of its base's {} answers to general questions", known - std::ssize(lost), known)};
+  }
+  return {FindingKind::kForgetting, FindingLevel::kHarm,
+          fmt::format("It forgot {} of its base's {} answers to general questions. To {:?} it now says {:?}", lost.size(), known,
+                      lost.front().prompt, elide_middle(lost.front().now, kShownCharacters))};
+}
+
+void report_general_answers(const GeneralAnswers& answers, bool is_detail) {
+  if (answers.is_warning()) {
+    const std::string advice = ". To forget less, train less, or add general chats to the data (eval.general_questions)";
+    log_warning_of(name_of(FindingKind::kForgetting), answers.text() + advice, is_detail);
+  } else if (answers.were_asked()) {
+    const DetailScope details(is_detail);
+    print_wrapped("\n" + answers.text() + "\n");
+  }
+}
+
 GeneralAnswers compare_general_answers(const AskModel& base, const AskModel& tuned) {
   std::vector<AskedQuestion> questions;
   for (const GeneralQuestion& question : general_questions()) {
@@ -61,7 +77,7 @@ GeneralAnswers compare_general_answers(const AskModel& base, const AskModel& tun
   if (std::ranges::any_of(before, &Outcome::correct)) {
     ask_and_grade(base, std::span(questions).subspan(kFirstQuestions), before);
   }
-  if (before.size() < questions.size() || !can_show_loss(before)) {
+  if (std::ranges::count_if(before, &Outcome::correct) < kTellingLosses) {
     return {};
   }
   for (std::size_t i = 0; i < questions.size(); ++i) {
@@ -69,9 +85,6 @@ GeneralAnswers compare_general_answers(const AskModel& base, const AskModel& tun
   }
   std::vector<Outcome> after;
   ask_and_grade(tuned, questions, after);
-  if (after.empty()) {
-    return {};
-  }
   GeneralAnswers answers{.before = share_answered(before), .after = share_answered(after)};
   for (std::size_t i = 0; i < questions.size(); ++i) {
     if (before[i].correct && !after[i].correct) {

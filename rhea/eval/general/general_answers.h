@@ -3,6 +3,7 @@
 
 #include "rhea/eval/general/questions.h"
 #include "rhea/eval/scores/statistics.h"
+#include "rhea/eval/verdict/finding.h"
 
 namespace rhea {
 
@@ -16,14 +17,14 @@ struct GeneralAnswers {
   Metric before = {};  // has no name if the questions were skipped
   Metric after = {};
   std::vector<LostAnswer> lost = {};
-  bool is_chat_model = true;  // else it has a single task, and losses are only mentioned
-  bool was_interrupted = false;
+  bool is_chat_model = true;  // else the user has declared a single task, and losses are only mentioned
 
   [[nodiscard]] bool were_asked() const { return !before.name.empty(); }
-  // Tells whether a chat model has lost significantly more answers than it has gained.
+  // Tells whether a chat model has lost six answers, which a sign test would call significant. Gained ones make up for none.
   [[nodiscard]] bool is_warning() const;
   // Returns one line that says what was lost.
   [[nodiscard]] std::string text() const;
+  [[nodiscard]] Finding finding() const;
 };
 
 struct AskedQuestion {
@@ -31,10 +32,13 @@ struct AskedQuestion {
   std::int64_t max_new_tokens = 0;
 };
 
-// Returns a model's responses, which may end once they hold the answer; none if a signal came.
+// Returns a model's responses, which may end once they hold the answer.
 using AskModel = std::function<std::vector<std::string>(std::span<const AskedQuestion>)>;
 
 // Skips the questions if the base answers so few that losing all of them would be within noise.
 GeneralAnswers compare_general_answers(const AskModel& base, const AskModel& tuned);
+
+// Prints their line, or warns with it.
+void report_general_answers(const GeneralAnswers& answers, bool is_detail);
 
 }  // namespace rhea

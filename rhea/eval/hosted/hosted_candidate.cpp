@@ -12,6 +12,7 @@
 #include "rhea/eval/scores/judge.h"
 #include "rhea/eval/scores/structured_scores.h"
 #include "rhea/eval/scores/task_progress.h"
+#include "rhea/eval/scores/unscored.h"
 #include "rhea/eval/table_decoding.h"
 #include "rhea/pretrained/tokenizer_files.h"
 #include "rhea/tokenizers/training/train_bpe.h"
@@ -68,6 +69,8 @@ Candidate hosted_candidate(const std::string& address, const Candidate& local) {
       .name = address, .source = local.source, .tokenizer = load_tokenizer(local.source.tokenizer), .task = local.task};
   TaskOrigin origin = *local.task.matching.origin;
   origin.lines = nullptr;
+  origin.training = nullptr;
+  origin.is_trained.clear();
   candidate.task.matching.origin = std::make_shared<const TaskOrigin>(std::move(origin));
   return candidate;
 }
@@ -176,6 +179,7 @@ HostedOutcomes run_hosted_task(const EvalConfig& config, const Candidate& candid
     result.outcomes.push_back(outcome_of_reply(candidate, judge, std::ssize(result.outcomes), reply));
     if (!reply.problem.empty()) {
       problems.push_back(reply.problem);
+      result.outcomes.back().scores[kUnscored] = 1;
     }
   }
   if (problems.size() == replies.size()) {

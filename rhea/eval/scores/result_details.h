@@ -9,19 +9,25 @@
 namespace rhea {
 
 class Judgement;
+class Results;
 
 struct ResultDetails {
   bool are_rivals = false;                                    // the models are alternatives, and not a base with its fine-tune
   std::map<std::size_t, ReportedConfidence> confidence = {};  // by model
   NearestExamples nearest = {};
   std::vector<SourceRecord> records = {};  // as records_of_examples() returns them
-  std::string verdict = {};                // for results.json, like the advice
+  std::string preface = {};                // of the verdict
   std::vector<std::string> advice = {};
-  bool compares_with_base = false;  // the table then ends with the verdict
+  bool compares_with_base = false;  // which is then the first model
   GeneralAnswers general = {};
   std::map<std::size_t, std::string> precisions = {};  // by model
   std::vector<std::string> caveats = {};
   std::shared_ptr<const Judgement> judgement = {};
+  // These are about the judged model.
+  std::vector<Finding> findings = {};          // of the checks that need more than the scores
+  std::vector<bool> overlap = {};              // whether each example repeats its training data
+  std::vector<Outcome> borrowed = {};          // the rewards of its responses to other examples
+  std::shared_ptr<const Results> parent = {};  // on the held-out examples of the run that it started from
 };
 
 }  // namespace rhea

@@ -16,8 +16,8 @@
 #include "rhea/eval/scores/response_checks.h"
 #include "rhea/eval/scores/result_details.h"
 #include "rhea/eval/scores/structured_scores.h"
-#include "rhea/eval/scores/verdict.h"
 #include "rhea/eval/table_decoding.h"
+#include "rhea/eval/verdict/summary.h"
 
 #include <nlohmann/json.hpp>
 
@@ -253,27 +253,38 @@ void Results::set_details(ResultDetails details) {
       metric.own_interval = Interval{.low = metric.value, .high = metric.value};
     }
   }
+  // reward_accuracy compares a model with the first, and so cannot rank two others. Their margins differ by the same from any.
+  for (ModelResults& model : models_) {
+    if (models_.size() > 2 && model.metrics.front().name == "reward_accuracy") {
+      std::ranges::stable_partition(model.metrics, [](const Metric& metric) { return metric.name == "reward_margin"; });
+    }
+  }
   details_ = std::make_shared<const ResultDetails>(std::move(details));
 }
 
-std::size_t Results::judged_model() const {
-  return details().are_rivals ? ranking().front() : models_.size() - 1;
+Scoreboard Results::scoreboard() const {
+  return {.kind = kind_,
+          .models = models_,
+          .checks = checks_,
+          .inputs = inputs_,
+          .table = table_.get(),
+          .has_exact_answers = has_exact_answers_,
+          .details = details()};
+}
+
+std::string Results::verdict() const {
+  return verdict_sentence(scoreboard());
 }
 
 std::optional<Metric> Results::nearest_metric() const {
-  if (details().nearest.outcomes.empty()) {
-    return std::nullopt;
-  }
-  std::vector<Metric> metrics = compute_metrics(kind_, details().nearest.outcomes);
-  count_by_input(metrics, inputs_);
-  const auto primary = std::ranges::find(metrics, models_.at(0).metrics.at(0).name, &Metric::name);
-  return primary == metrics.end() ? std::nullopt : std::optional(*primary);
+  return scoreboard().metric_of(details().nearest.outcomes, models_.at(0).metrics.at(0).name);
 }
 
 nlohmann::ordered_json Results::details_json() const {
-  ResultJson json = ResultJson::object();
-  if (!details().verdict.empty()) {
-    json["verdict"] = details().verdict;
+  const Scoreboard board = scoreboard();
+  ResultJson json = {{"summary", summary_json(board)}};
+  if (details().compares_with_base || details().are_rivals) {
+    json["verdict"] = verdict();
     json["advice"] = details().advice;
   }
   if (const std::optional<Metric> nearest = nearest_metric()) {
@@ -283,13 +294,9 @@ nlohmann::ordered_json Results::details_json() const {
   if (!inputs_.empty()) {
     json["distinct_inputs"] = std::ranges::max(inputs_) + 1;
   }
-  if (details().compares_with_base) {
-    json["verdict"] = verdict();
-  }
   if (details().are_rivals) {
-    const std::vector<std::size_t> order = ranking();
-    json["verdict"] = ranking_verdict();
-    json["best"] = change_json({{"model", order.at(0)}, {"second", order.at(1)}}, deciding_change(order[1], order[0]));
+    const std::vector<std::size_t> order = board.ranking();
+    json["best"] = change_json({{"model", order.at(0)}, {"second", order.at(1)}}, board.deciding_change(order[1], order[0]));
   }
   if (details().general.were_asked()) {
     json["general_questions"] = general_answers_json(details().general);
@@ -303,7 +310,7 @@ nlohmann::ordered_json Results::details_json() const {
   if (!details().caveats.empty()) {
     json["caveats"] = details().caveats;
   }
-  json["is_prose"] = is_prose();
+  json["is_prose"] = board.is_prose();
   return json;
 }
 
@@ -343,7 +350,7 @@ std::string Results::example_line(std::size_t example) const {
 void Results::write(const std::filesystem::path& folder, std::optional<std::int64_t> step) const {
   const ModelResults& baseline = models_.at(0);
   if (table_ != nullptr && details().records.size() == baseline.outcomes.size()) {
-    const std::size_t model = judged_model();
+    const std::size_t model = scoreboard().judged_model();
     const auto confidences =
         details().confidence.contains(model) ? details().confidence.at(model).confidences : std::vector<Confidence>();
     write_mistakes(folder, table_->table, models_[model].outcomes, confidences, details().records);

@@ -13,9 +13,9 @@
 
 namespace rhea {
 
-struct MetricChange;
 struct ResponseChecks;
 struct ResultDetails;
+struct Scoreboard;
 
 struct ModelResults {
   std::string name;
@@ -33,6 +33,7 @@ class Results {
 
   [[nodiscard]] const ResultDetails& details() const;
   void set_details(ResultDetails details);
+  [[nodiscard]] Scoreboard scoreboard() const;  // internal
 
   [[nodiscard]] const std::vector<ModelResults>& models() const { return models_; }
 
@@ -42,31 +43,18 @@ class Results {
   // Returns the same without the differences, and with only a recipe's metrics, the task's first, `wanted` and the loss.
   [[nodiscard]] std::string brief_table(std::string_view wanted) const;
 
-  // Compares the last model with the first: "accuracy is better (71.0 % against 2.0 %)". It goes on with the measures that
-  // disagree, and the baselines that the model does not beat.
+  // Compares the last model with the first: "accuracy is better (71.0 % against 2.0 %)". It goes on with all that speaks
+  // against that. Of rivals, it compares the best with the second.
   [[nodiscard]] std::string verdict() const;
 
   // Writes results.json and examples.jsonl, each atomically. step: of the training run.
   void write(const std::filesystem::path& folder, std::optional<std::int64_t> step = {}) const;
 
  private:
-  // Tells whether the responses are free text, which is not wrong for differing from its reference.
-  [[nodiscard]] bool is_prose() const;
-  // Returns the model that the verdict is about: the best of rivals, or else the last.
-  [[nodiscard]] std::size_t judged_model() const;
-  // These compare two models in the measures beside the primary metric: in the scores of their responses, and in all.
-  [[nodiscard]] std::vector<MetricChange> response_changes(std::size_t from, std::size_t to) const;
-  [[nodiscard]] std::vector<MetricChange> other_changes(std::size_t from, std::size_t to) const;
-  [[nodiscard]] MetricChange deciding_change(std::size_t from, std::size_t to) const;
-  [[nodiscard]] std::string baseline_clause(std::size_t model) const;
-  [[nodiscard]] std::string notes_on(std::size_t model) const;
   [[nodiscard]] std::string style_lines() const;
   [[nodiscard]] std::string comparison_lines(std::size_t model) const;
   [[nodiscard]] std::string example_line(std::size_t example) const;
   [[nodiscard]] nlohmann::ordered_json details_json() const;
-  // Returns the indices of the models, from the best on.
-  [[nodiscard]] std::vector<std::size_t> ranking() const;
-  [[nodiscard]] std::string ranking_verdict() const;
   // Returns the primary metric of copying the nearest training example, if that has one.
   [[nodiscard]] std::optional<Metric> nearest_metric() const;
   [[nodiscard]] std::string baseline_lines() const;

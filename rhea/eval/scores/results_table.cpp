@@ -12,8 +12,8 @@
 #include "rhea/eval/scores/result_details.h"
 #include "rhea/eval/scores/results.h"
 #include "rhea/eval/scores/structured_scores.h"
-#include "rhea/eval/scores/verdict.h"
 #include "rhea/eval/table_decoding.h"
+#include "rhea/eval/verdict/scoreboard.h"
 #include "rhea/tokenizers/text/unicode.h"
 
 #include <fmt/ranges.h>
@@ -286,7 +286,7 @@ std::string Results::baseline_lines() const {
     text += fmt::format("copying the nearest of {} training examples has {} {}\n",
                         with_thousands(details().nearest.training_examples), nearest->name, metric_text(*nearest));
   }
-  if (const std::size_t model = judged_model(); checks_[model] != nullptr) {
+  if (const std::size_t model = scoreboard().judged_model(); checks_[model] != nullptr) {
     text += control_line(models_[model], *checks_[model], kind_);
   }
   return text;
@@ -295,7 +295,7 @@ std::string Results::baseline_lines() const {
 // The style tells nothing about exact answers, unless the run had another objective than them.
 std::string Results::style_lines() const {
   const bool has_other_objective = response_metric(models_.front(), kind_) != &models_.front().metrics.front();
-  if (!(is_prose() || has_other_objective) || std::ranges::count(checks_, nullptr) > 0) {
+  if (!(scoreboard().is_prose() || has_other_objective) || std::ranges::count(checks_, nullptr) > 0) {
     return {};
   }
   TableRows rows = {{"responses of", "words", "repetition", "cut off"}};
@@ -315,7 +315,7 @@ std::string Results::error_lines() const {
     const std::string fields = field_lines(model);
     text += has_labels && fields.empty() ? confusion_lines(model) : fields;
   }
-  const std::size_t chosen = judged_model();
+  const std::size_t chosen = scoreboard().judged_model();
   if (details().confidence.contains(chosen)) {
     text += coverage_lines(models_[chosen], details().confidence.at(chosen), inputs_);
   }
@@ -353,18 +353,23 @@ std::string Results::table_with(const std::string& scores, const std::string& co
     caveats += reference_lines(models_.front(), has_literal_references_);
   }
   if (!inputs_.empty()) {
-    caveats += fmt::format("the examples have only {} distinct inputs, which the intervals and tests count\n",
+    caveats += fmt::format("the examples have only {} distinct inputs or chats, which the intervals and tests count\n",
                            std::ranges::max(inputs_) + 1);
   }
   if (table_ != nullptr) {
-    caveats += guessed_kinds_line(table_->table) + unmatched_text_lines(table_->table, models_[judged_model()]);
+    caveats += guessed_kinds_line(table_->table) + unmatched_text_lines(table_->table, models_[scoreboard().judged_model()]);
   }
   for (const std::string& caveat : details().caveats) {
     caveats += caveat + "\n";
   }
+  for (const Finding& finding : details().findings) {
+    if (finding.level == FindingLevel::kNote || models_.size() == 1) {  // the verdict has the others
+      caveats += finding.text + "\n";
+    }
+  }
   std::string best;
   if (details().are_rivals || details().compares_with_base) {
-    best = fmt::format("\nVerdict: {}.\n", details().are_rivals ? ranking_verdict() : verdict());
+    best = fmt::format("\nVerdict: {}.\n", verdict());
   }
   const std::int64_t examples = std::ssize(models_.front().outcomes);
   return terminal_text(fmt::format("\n{}: {} example{}, scored as {} ([95 % interval], ± one standard error)\n{}{}{}{}{}",

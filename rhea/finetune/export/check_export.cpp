@@ -8,8 +8,10 @@
 //   passed        otherwise
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
+#include "rhea/core/log_details.h"
 #include "rhea/data/table/table_dataset.h"
 #include "rhea/distributed/world.h"
+#include "rhea/eval/comparison/comparison.h"
 #include "rhea/eval/run_data.h"
 #include "rhea/eval/table_decoding.h"
 #include "rhea/finetune/export/calibration_data.h"
@@ -26,7 +28,7 @@ namespace {
 Results score_export(const DescribedModel& original, const std::filesystem::path& gguf, bool constrains_export = true) {
   const Description& trained = original.description;
   EvalConfig config;
-  static_cast<ScoringConfig&>(config.eval) = static_cast<const ScoringConfig&>(trained.eval);
+  static_cast<ScoringConfig&>(config.eval) = load_comparison(original).scoring;
   config.eval.models = {trained.run.string()};
   config.eval.with_base = false;
   config.dataset.cache_folder = cache_folder_of(trained);

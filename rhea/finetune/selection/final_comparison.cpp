@@ -1,17 +1,17 @@
 #include "rhea/finetune/selection/final_comparison.h"
 
+#include "rhea/config/finetune_config.h"
 #include "rhea/config/run_config.h"
 #include "rhea/config/spec/dataset_spec.h"
-#include "rhea/config/spec/run_spec.h"
 #include "rhea/core/log_details.h"
+#include "rhea/core/storage.h"
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/data/table/table_dataset.h"
 #include "rhea/distributed/world.h"
-#include "rhea/eval/example_records.h"
-#include "rhea/eval/run_data.h"
 #include "rhea/eval/scores/result_details.h"
 #include "rhea/eval/scores/results.h"
-#include "rhea/train/checkpointer.h"
+#include "rhea/eval/verdict/summary.h"
+#include "rhea/finetune/answers.h"
 #include "rhea/train/progress.h"
 #include "rhea/train/run/held_out.h"
 #include "rhea/train/training_state.h"
@@ -20,8 +20,6 @@
 
 #include <algorithm>
 #include <cmath>
-
-#include <unistd.h>
 
 namespace rhea {
 namespace {
@@ -40,14 +38,27 @@ std::string how_to_train_further(const TrainingState& state, const TrainConfig& 
   return ", raise the limit that ended the run.";
 }
 
+std::string command_to_try(const std::string& folder, const DatasetConfig& dataset) {
+  if (has_prompt_template(dataset) || is_table(dataset) || spec_of(dataset).table) {
+    return fmt::format("To apply it to a file:   rhea predict {} dataset.path=FILE --output NEW.csv\n", folder);
+  }
+  return fmt::format("To try it:               rhea chat {}\n", folder);
+}
+
+std::string screen_commands(const std::string& folder, const DatasetConfig& dataset, Standing standing) {
+  std::string text = fmt::format("For all scores:          rhea report {}\n{}", folder, command_to_try(folder, dataset));
+  if (standing == Standing::kUnproven || standing == Standing::kUnclear) {
+    text += fmt::format("To score a test file:    rhea eval {} dataset.path=FILE\n", folder);
+  } else if (standing == Standing::kBetter) {
+    text += fmt::format("To export it:            rhea export {} NAME.gguf\n", folder);
+  }
+  return text;
+}
+
 std::string next_commands(const std::string& folder, const DatasetConfig& dataset) {
-  const bool needs_columns = has_prompt_template(dataset) || is_table(dataset) || spec_of(dataset).table;
-  const std::string first =
-      needs_columns ? fmt::format("To apply it to a file:   rhea predict {} dataset.path=FILE --output NEW.csv\n", folder)
-                    : fmt::format("To try it:               rhea chat {}\n", folder);
   const std::string mistakes =
       is_table(dataset) ? fmt::format("To review its mistakes:  {}/eval/{}\n", folder, kMistakesName) : "";
-  return first + mistakes +
+  return command_to_try(folder, dataset) + mistakes +
          fmt::format(
              "For curves and examples: rhea report {0}\n"
              "To score a test file:    rhea eval {0} dataset.path=FILE\n"
@@ -101,13 +112,21 @@ std::string length_advice(const HeldOutScorer& scorer, const Results& results, c
 }
 
 // The scores of a mixture's chats alone would misjudge a run that was mostly about its texts.
-std::string overall_verdict(const HeldOutScorer& scorer, const Results& results) {
+std::string preface_of_mixture(const HeldOutScorer& scorer) {
   if (scorer.omitted().texts == 0) {
-    return results.verdict();
+    return {};
   }
-  return fmt::format("on all held-out data, with its {} texts, the loss went from {:.3f} to {:.3f}. On its {} chats alone, {}",
-                     scorer.omitted().texts, scorer.base().validation_loss, scorer.latest().validation_loss, scorer.task()->size,
-                     results.verdict());
+  return fmt::format("on all held-out data, with its {} texts, the loss went from {:.3f} to {:.3f}. On its {} chats alone, ",
+                     scorer.omitted().texts, scorer.base().validation_loss, scorer.latest().validation_loss, scorer.task()->size);
+}
+
+// Validation gives only the mean, so there is no test, and any rise is harm.
+Finding finding_of_mixture(const HeldOutScorer& scorer) {
+  const double before = scorer.base().validation_loss;
+  const double after = scorer.latest().validation_loss;
+  return {
+      FindingKind::kMixedInTexts, after <= before ? FindingLevel::kNote : FindingLevel::kHarm,
+      fmt::format("On all held-out data of the run, with its plain texts, the loss went from {:.3f} to {:.3f}", before, after)};
 }
 
 std::vector<std::string> final_advice(const HeldOutScorer& scorer, const Results& results, const BestWeights& best,
@@ -130,73 +149,70 @@ std::vector<std::string> final_advice(const HeldOutScorer& scorer, const Results
   return advice;
 }
 
-ResultDetails details_of_run(const HeldOutScorer& scorer, const ShippedAnswers& answers) {
-  const Task& task = *scorer.task();
-  if (!has_responses(task) || scorer.parts().world.rank() != 0) {
-    return {};
+void write_parent_scores(const Results& results, const std::filesystem::path& folder) {
+  if (results.details().parent != nullptr) {
+    results.details().parent->write(folder);
+  } else if (path_exists(folder)) {  // of an earlier end of this run
+    retry_storage([&folder] { std::filesystem::remove_all(folder); });
   }
-  const Tokenizer& tokenizer = scorer.parts().tokenizer;
-  const TrainConfig& config = scorer.training();
-  const DatasetConfig trained = as_trained(config.dataset, scorer.parts().checkpointer.spec().data);
-  const DataLoader* validation = scorer.parts().validation;
-  const Corpora corpora = validation != nullptr ? validation->corpora() : Corpora();
-  ResultDetails details{.nearest = copy_nearest_examples(sample_of_training(scorer, task.end_tokens), task, tokenizer),
-                        .records = records_of_examples(task, validation_dataset(trained, config.validation), tokenizer, corpora)};
-  if (const ScoredWeights& tuned = scorer.latest(); answers.are_exact && !tuned.confidences.empty()) {
-    details.confidence[1] = report_confidence(answers.calibration, {.outcomes = tuned.outcomes, .confidences = tuned.confidences},
-                                              [](std::uint64_t /*example*/) { return true; });
-  }
-  return details;
 }
 
-// A quiet terminal gets the brief table, and the log file the whole one.
-std::string table_to_show(const Results& results, std::string_view selection_metric) {
-  if (!hides_details() || !is_watched(STDOUT_FILENO)) {
-    return results.table();
-  }
-  log_detail("all scores:{}", results.table());
-  return results.brief_table(selection_metric);
+bool asks_for_answers(const FinetuneConfig& config) {
+  const auto origin = config.job.origins.find("result.answers");
+  const bool is_given = origin != config.job.origins.end() && origin->second >= ValueOrigin::kFile;
+  return is_given || config.result.answers != ResultConfig().answers;
 }
 
 }  // namespace
 
-std::string final_comparison(const HeldOutScorer& scorer, BestWeights& best, const ShippedAnswers& answers,
-                             const GeneralAnswers& general, bool has_searched) {
+void print_held_out_answers(const Results& results, const RunModels& models, const HeldOutScorer& scorer) {
+  if (results.models().empty()) {
+    return;
+  }
+  const DetailScope details(!asks_for_answers(models.config));
+  const FinetuneParts& parts = scorer.parts();
+  if (const Task& task = *scorer.task(); has_responses(task) || task.kind == TaskKind::kPreference) {
+    print_answers(models.config.result, task, parts.tokenizer, {models.untuned, results.models().front().outcomes},
+                  {models.tuned, results.models().back().outcomes});
+  } else if (parts.validation != nullptr) {
+    print_answers(models.config.result, models.untuned, models.tuned, models.base, parts.tokenizer, *parts.validation);
+  }
+}
+
+std::string conclude_run(Results& results, const HeldOutScorer& scorer, BestWeights& best, bool has_searched) {
   const std::filesystem::path folder = scorer.training().job.dump_folder;
-  if (scorer.latest().outcomes.empty() || scorer.base().outcomes.empty() || general.was_interrupted) {
+  if (results.models().empty()) {
     const std::string command = scorer.training().checkpoint.enable
                                     ? fmt::format("To finish: rhea resume {}", folder.string())
                                     : fmt::format("To score it: rhea eval {} dataset.path=FILE", folder.string());
     return fmt::format("\nThe model is saved, but its evaluation was interrupted. {}\n", command);
   }
-  std::vector<Outcome> before = scorer.base().outcomes;
-  if (scorer.metric().compare) {
-    scorer.metric().compare(before, scorer.base().outcomes);
-  }
-  Results results;
-  results.add("base", *scorer.task(), std::move(before));
-  results.add("tuned", *scorer.task(), scorer.latest().outcomes);
   best.add_to_history(make_eval_entry(0, scorer.id(), results.models().front().metrics));
-  if (answers.are_exact) {
-    results.lead_with_exact_match();
+  ResultDetails details = results.details();
+  details.preface = preface_of_mixture(scorer);
+  std::erase_if(details.findings, [](const Finding& earlier) { return earlier.kind == FindingKind::kMixedInTexts; });
+  if (scorer.omitted().texts > 0) {
+    details.findings.push_back(finding_of_mixture(scorer));
   }
-  ResultDetails details = details_of_run(scorer, answers);
-  details.general = general;
-  if (!scorer.precision().empty()) {
-    details.precisions = {{0, scorer.precision()}, {1, scorer.precision()}};
-  }
-  results.set_details(details);
-  details.verdict = overall_verdict(scorer, results);                         // which weighs the baselines
   details.advice = final_advice(scorer, results, best, has_searched, "RUN");  // the folder may move
-  results.set_details(details);
+  results.set_details(std::move(details));
+  const Scoreboard board = results.scoreboard();
   if (scorer.parts().world.rank() == 0) {
+    write_parent_scores(results, folder / "eval" / "parent");
     results.write(folder / "eval", scorer.latest().step);
+    announce_verdict(board);
   }
-  std::string text = table_to_show(results, scorer.config().metric) + "\n";
-  for (const std::string& advice : final_advice(scorer, results, best, has_searched, folder)) {
-    text += advice + "\n";
+  const std::vector<std::string> advice = final_advice(scorer, results, best, has_searched, folder);
+  std::string text = results.table();
+  for (const std::string& sentence : advice) {
+    text += sentence + "\n";
   }
-  return text + fmt::format("Verdict: {}.\n", details.verdict) + next_commands(folder, scorer.training().dataset);
+  text += next_commands(folder, scorer.training().dataset);
+  if (!shows_one_screen()) {
+    return text;
+  }
+  log_detail("all scores:{}", text);
+  return verdict_screen(board, advice, screen_commands(folder, scorer.training().dataset, verdict_of(board).standing));
 }
 
 }  // namespace rhea

@@ -1,14 +1,15 @@
-// What a run reports at its end: base against tuned, and whether to train further.
+// What a run makes of its comparison: eval/, whether to train further, and the last screen.
 #pragma once
 
-#include "rhea/eval/general/general_answers.h"
+#include "rhea/finetune/comparison/run_host.h"
 #include "rhea/finetune/selection/best_weights.h"
-#include "rhea/finetune/selection/shipped_answers.h"
 
 namespace rhea {
 
-// Writes eval/ from the latest scores and those of the base, and returns the text to print.
-std::string final_comparison(const HeldOutScorer& scorer, BestWeights& best, const ShippedAnswers& answers,
-                             const GeneralAnswers& general, bool has_searched);
+// Prints result.answers responses of both models.
+void print_held_out_answers(const Results& results, const RunModels& models, const HeldOutScorer& scorer);
+
+// Adds the advice to the results of compare_run(), writes them, and returns the text to print.
+std::string conclude_run(Results& results, const HeldOutScorer& scorer, BestWeights& best, bool has_searched);
 
 }  // namespace rhea

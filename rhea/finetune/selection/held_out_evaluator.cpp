@@ -1,7 +1,9 @@
 #include "rhea/finetune/selection/held_out_evaluator.h"
 
 #include "rhea/core/clock.h"
+#include "rhea/core/log.h"
 #include "rhea/distributed/world.h"
+#include "rhea/finetune/export/model_card.h"
 #include "rhea/finetune/selection/final_comparison.h"
 #include "rhea/finetune/selection/length_finder.h"
 #include "rhea/finetune/selection/selection_files.h"
@@ -120,11 +122,25 @@ void HeldOutEvaluator::score_base(Model& base) {
 }
 
 std::string HeldOutEvaluator::compare_with_base() {
-  return compare_with_base({});
+  return compare_with_base(GeneralAnswers());
 }
 
 std::string HeldOutEvaluator::compare_with_base(const GeneralAnswers& general) {
-  return final_comparison(*scorer_, *best_, *answers_, general, length_->searches());
+  Results results = compare_run(*scorer_, *answers_, nullptr, {.general = general});
+  return conclude_run(results, *scorer_, *best_, length_->searches());
+}
+
+bool HeldOutEvaluator::compare_and_print(const RunModels& models) {
+  Results results = compare_run(*scorer_, *answers_, &models, {});
+  if (parts_.world.rank() == 0) {
+    print_held_out_answers(results, models, *scorer_);
+  }
+  const std::string text = conclude_run(results, *scorer_, *best_, length_->searches());
+  if (parts_.world.rank() == 0) {
+    write_model_cards(models.config, models.base, parts_);  // now with scores
+    print_wrapped(text);
+  }
+  return !results.models().empty();
 }
 
 const std::optional<Task>& HeldOutEvaluator::task() const {

@@ -29,6 +29,7 @@ class LengthFinder;
 struct FinetuneConfig;
 struct GeneralAnswers;
 struct Pretrained;
+struct RunModels;
 struct ScoringCost;
 struct ShippedAnswers;
 
@@ -83,6 +84,8 @@ class HeldOutEvaluator {
   // Writes eval/, which compares the selected weights with the base, and returns the text to print.
   std::string compare_with_base();
   std::string compare_with_base(const GeneralAnswers& general);
+  // Internal: does so with all checks, and prints it. Returns false if a signal came. write_results() calls it.
+  bool compare_and_print(const RunModels& models);
 
   [[nodiscard]] const FinetuneParts& parts() const { return parts_; }
   [[nodiscard]] const std::optional<Task>& task() const;

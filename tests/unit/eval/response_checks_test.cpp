@@ -93,11 +93,11 @@ TEST(GeneralQuestions, WarnOnlyOfALossBeyondNoise) {
   expect_has(forgetful.text(), "answers 14 of 36 general questions, and its base 20. It lost 6*France");
   Results results = results_of_responses("no", "w# noun x# it");
   results.set_details({.general = forgetful});
-  expect_has(results.verdict(), "the measures disagree*general_questions is worse");
+  expect_has(results.verdict(), "the measures disagree*it forgot 6 of its base's 20");
   forgetful.is_chat_model = false;
   EXPECT_FALSE(forgetful.is_warning());
   EXPECT_FALSE(compare_general_answers(knowing(0, 20), knowing(5, 20)).is_warning());
-  EXPECT_FALSE(compare_general_answers(knowing(0, 20), knowing(6, 24)).is_warning());
+  EXPECT_TRUE(compare_general_answers(knowing(0, 20), knowing(6, 30)).is_warning());
   expect_has(compare_general_answers(knowing(0, 20), knowing(0, 20, /*tokens=*/50)).text(), "lost none");
 }
 

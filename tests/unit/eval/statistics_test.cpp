@@ -7,6 +7,7 @@
 #include "rhea/eval/scores/results.h"
 #include "rhea/eval/scores/structured_scores.h"
 #include "rhea/eval/table_decoding.h"
+#include "rhea/eval/verdict/verdict.h"
 #include "rhea/metrics/significance.h"
 #include "tests/unit/core/messages.h"
 
@@ -243,19 +244,20 @@ Results label_results(std::string_view base, std::string_view tuned, double tune
 }
 
 TEST(Verdict, ComparesWithTheBaseAndTheMajority) {
-  EXPECT_EQ(label_results("bbbbbaaaaa", "aaaaabaaaa").verdict(), "accuracy is better (60.0 % against 0.0 %)");
+  EXPECT_EQ(label_results("bbbbbaaaaa", "aaaaabaaaa").verdict(),
+            "accuracy is better (60.0 % against 0.0 %), but not clearly above the majority baseline");
   EXPECT_EQ(label_results("aaaaabbbbb", "abbbbaaaaa").verdict(),
             "accuracy is worse (10.0 % against 100.0 %), but not above the majority baseline");
   expect_has(label_results("bbbbbaaaaa", "aaaaaaaaaa", 2).verdict(),
              "within noise*not above the majority baseline*but loss is worse");
   expect_has(label_results("aaaaabbbba", "aaaaabbbbb", 0.5).verdict(),
-             "within noise (100.0 % against 90.0 %), and loss is better");
+             "within noise (100.0 % against 90.0 %)*and loss is better");
 }
 
 TEST(Verdict, NamesABetterBaselineAndTheBestRival) {
   Results results = label_results("bbbbbaaaaa", "aaaaabbaaa");
   results.set_details({.nearest = {.training_examples = 5, .outcomes = label_outcomes(kVerdictLabels, "aaaaabbbaa")}});
-  expect_has(results.verdict(), "not above copying the nearest training example (80.0 %)");
+  EXPECT_EQ(verdict_of(results.scoreboard()).best_trivial()->metric.value, 0.8);
   results.set_details({.are_rivals = true});
   expect_has(results.table(), "tuned has the best accuracy (70.0 %), and beats*+70.0 points");
 }

@@ -1,0 +1,68 @@
+#include "rhea/eval/verdict/invalid_examples.h"
+
+#include "rhea/chat/thought_marks.h"
+#include "rhea/eval/scores/unscored.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace rhea {
+namespace {
+
+using ExampleMarks = std::vector<bool>;
+
+bool are_many(const ExampleMarks& marks) {
+  return 5 * std::ranges::count(marks, true) > std::ssize(marks);
+}
+
+// Counts the marked examples as ties, which keeps the clusters of repeated inputs.
+bool gain_holds_without(const Scoreboard& board, const Verdict& verdict, const ExampleMarks& marks) {
+  std::vector<Outcome> before = board.models[verdict.baseline].outcomes;
+  for (std::size_t i = 0; i < marks.size(); ++i) {
+    if (marks[i]) {
+      before[i] = board.models[verdict.model].outcomes[i];
+    }
+  }
+  const std::optional<Metric> metric = board.metric_of(before, verdict.main.after->name);
+  return metric && MetricChange::between(*metric, *verdict.main.after).trend == Trend::kBetter;
+}
+
+void add_group(const Scoreboard& board, FindingKind kind, const ExampleMarks& marks, std::string_view what, Verdict& verdict) {
+  const auto count = std::ranges::count(marks, true);
+  if (count == 0) {
+    return;
+  }
+  Finding finding{kind, FindingLevel::kNote, fmt::format("{} of the {} examples {}", count, marks.size(), what)};
+  const bool has_gain = verdict.main.trend == Trend::kBetter;
+  if (has_gain && !gain_holds_without(board, verdict, marks)) {
+    finding.level = FindingLevel::kDoubt;
+    finding.text += ". The others show no clear gain";
+  } else if (are_many(marks) && (kind == FindingKind::kOverlap || !has_gain)) {
+    finding.level = FindingLevel::kDoubt;
+  }
+  verdict.findings.push_back(std::move(finding));
+}
+
+}  // namespace
+
+void add_invalid_examples(const Scoreboard& board, Verdict& verdict) {
+  add_group(board, FindingKind::kOverlap, board.details.overlap,
+            "repeat or nearly repeat training data, which inflates the score", verdict);
+  const std::vector<Outcome>& before = board.models[verdict.baseline].outcomes;
+  const std::vector<Outcome>& after = board.models[verdict.model].outcomes;
+  ExampleMarks unscored;
+  ExampleMarks unfinished;
+  ExampleMarks truncated;
+  for (std::size_t i = 0; i < after.size(); ++i) {
+    unscored.push_back(before[i].scores.contains(kUnscored) || after[i].scores.contains(kUnscored));
+    unfinished.push_back(before[i].is_cut_off && has_unfinished_reasoning(before[i].text));
+    truncated.push_back(before[i].is_truncated || after[i].is_truncated);
+  }
+  constexpr FindingKind kKind = FindingKind::kUnanswered;
+  add_group(board, kKind, unscored, "lack a score, because a request failed or a reward was null", verdict);
+  add_group(board, kKind, unfinished, "have a response that was cut off while reasoning (eval.max_new_tokens)", verdict);
+  add_group(board, kKind, truncated, "lost their beginning to fit the context", verdict);
+}
+
+}  // namespace rhea

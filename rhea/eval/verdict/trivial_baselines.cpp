@@ -1,0 +1,121 @@
+#include "rhea/eval/verdict/trivial_baselines.h"
+
+#include "rhea/eval/scores/distinct_inputs.h"
+#include "rhea/eval/scores/label_metrics.h"
+#include "rhea/eval/scores/ratio_metric.h"
+#include "rhea/eval/scores/response_checks.h"
+#include "rhea/metrics/significance.h"
+
+#include <algorithm>
+#include <array>
+
+namespace rhea {
+namespace {
+
+TrivialBaseline tested_baseline(TrivialKind kind, const Metric& metric, const Metric& own) {
+  const Trend trend = MetricChange::between(metric, own).trend;
+  const bool is_passed = kind == TrivialKind::kNearest ? trend != Trend::kWorse : trend == Trend::kBetter;
+  return {.kind = kind, .metric = metric, .own = &own, .trend = trend, .is_passed = is_passed};
+}
+
+Metric majority_metric(const Scoreboard& board, std::span<const Outcome> outcomes, const Metric& own) {
+  const std::string label = majority_baseline(outcomes).label;
+  Metric metric = share_metric(own.name, outcomes, [&label](const Outcome& outcome) { return outcome.reference == label; });
+  count_by_input({&metric, 1}, board.inputs);
+  return metric;
+}
+
+Metric chance_metric(std::span<const Outcome> outcomes, const Metric& own) {
+  const PerOutcome chance = [](const Outcome& outcome) { return 1 / static_cast<double>(outcome.choices.size()); };
+  Metric metric = ratio_metric(own.name, outcomes, chance, [](const Outcome& /*outcome*/) { return 1.0; });
+  metric.is_fraction = true;
+  return metric;
+}
+
+bool responses_depend_on_prompts(const Scoreboard& board, std::size_t model) {
+  return board.checks[model] != nullptr && std::ranges::any_of(board.models[model].metrics, [&](const Metric& own) {
+           const Metric* control = board.checks[model]->control(own.name);
+           return control != nullptr && board.judges_responses(own) &&
+                  MetricChange::between(*control, own).trend == Trend::kBetter;
+         });
+}
+
+// A score that claims a gain must beat its own control. Otherwise any score of the responses can show that they are not blind.
+std::vector<TrivialBaseline> baselines_of_responses(const Scoreboard& board, std::size_t model, const Metric& own,
+                                                    bool claims_gain) {
+  const auto& [name, outcomes, metrics] = board.models[model];
+  std::vector<TrivialBaseline> baselines;
+  if (board.kind == TaskKind::kLabels || (claims_gain && own.is_binary && majority_baseline(outcomes).count > 1)) {
+    baselines.push_back(tested_baseline(TrivialKind::kMajority, majority_metric(board, outcomes, own), own));
+  }
+  const Metric* constant = find_metric(metrics, own.name.substr(0, own.name.rfind('.')) + ".constant_error");
+  if (constant != nullptr && !own.is_fraction) {
+    baselines.push_back(tested_baseline(TrivialKind::kConstant, *constant, own));
+  }
+  if (const std::optional<Metric> nearest = board.metric_of(board.details.nearest.outcomes, own.name)) {
+    baselines.push_back(tested_baseline(TrivialKind::kNearest, *nearest, own));
+  }
+  const ResponseChecks* checks = board.checks[model].get();
+  if (checks == nullptr) {
+    return baselines;
+  }
+  if (const Metric* echo = find_metric(checks->echo, own.name); echo != nullptr && echo->value > 0) {
+    TrivialBaseline& repeated = baselines.emplace_back(tested_baseline(TrivialKind::kEcho, *echo, own));
+    const auto is_echo = [&board](const Outcome& outcome) { return response_of(outcome, board.kind) == outcome.question; };
+    repeated.is_passed =
+        repeated.is_passed || (!claims_gain && 2 * std::ranges::count_if(outcomes, is_echo) < std::ssize(outcomes));
+  }
+  if (const Metric* control = checks->control(own.name)) {
+    TrivialBaseline& form = baselines.emplace_back(tested_baseline(TrivialKind::kForm, *control, own));
+    form.is_passed = form.is_passed || (!claims_gain && responses_depend_on_prompts(board, model));
+  }
+  return baselines;
+}
+
+// A reward of 0 or 1 is taken to pay for the reference, so that the commonest one earns its share.
+std::vector<TrivialBaseline> baselines_of_reward(const Scoreboard& board, std::size_t model, const Metric& borrowed) {
+  const auto& [name, outcomes, metrics] = board.models[model];
+  const Metric& own = metrics.front();
+  std::vector<TrivialBaseline> baselines;
+  const MajorityBaseline majority = majority_baseline(outcomes);
+  if (own.is_binary && !majority.label.empty() && majority.count < std::ssize(outcomes)) {
+    Metric metric = majority_metric(board, outcomes, own);
+    metric.is_fraction = own.is_fraction;
+    baselines.push_back(tested_baseline(TrivialKind::kMajority, metric, own));
+  }
+  TrivialBaseline& form = baselines.emplace_back(tested_baseline(TrivialKind::kForm, borrowed, own));
+  const bool pays_for_form = std::abs(form.margin()) < kNoSpread;
+  form.is_passed = form.is_passed || (pays_for_form && responses_depend_on_prompts(board, model));
+  return baselines;
+}
+
+}  // namespace
+
+std::string_view TrivialBaseline::name() const {
+  constexpr std::array kNames = {"always the commonest answer", "always the median",    "guessing",
+                                 "copying the nearest example", "repeating the prompt", "its answers to other prompts"};
+  return kNames.at(static_cast<std::size_t>(kind));
+}
+
+double TrivialBaseline::margin() const {
+  return own->higher_is_better() ? own->value - metric.value : metric.value - own->value;
+}
+
+std::vector<TrivialBaseline> trivial_baselines(const Scoreboard& board, std::size_t model, bool has_gain) {
+  const ModelResults& results = board.models[model];
+  const Metric& main = results.metrics.front();
+  if (const std::optional<Metric> borrowed = board.metric_of(board.details.borrowed, main.name)) {
+    return baselines_of_reward(board, model, *borrowed);
+  }
+  if (board.kind == TaskKind::kMultipleChoice) {
+    return {tested_baseline(TrivialKind::kMajority, majority_metric(board, results.outcomes, main), main),
+            tested_baseline(TrivialKind::kChance, chance_metric(results.outcomes, main), main)};
+  }
+  const Metric* written = response_metric(results, board.kind);
+  if (written == nullptr) {
+    return {};
+  }
+  return baselines_of_responses(board, model, *written, has_gain && written == &main);
+}
+
+}  // namespace rhea

@@ -1,0 +1,125 @@
+#include "rhea/eval/verdict/verdict.h"
+
+#include "rhea/eval/scores/metric_text.h"
+#include "rhea/eval/verdict/invalid_examples.h"
+#include "rhea/eval/verdict/metric_traits.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+
+namespace rhea {
+namespace {
+
+std::string change_in_words(const MetricChange& change, TaskKind kind) {
+  return fmt::format("Its {} is {}: {} instead of {}", traits_of(change.after->name, kind).label, name_of(change.trend),
+                     number_text(*change.after), number_text(*change.before));
+}
+
+// What merely follows the main score is no news.
+void add_changes(const Scoreboard& board, Verdict& verdict) {
+  MetricChanges worse = {verdict.main};
+  if (verdict.main.trend != Trend::kWorse) {
+    worse = with_trend(verdict.others, Trend::kWorse);
+  }
+  for (const MetricChange& change : worse) {
+    verdict.findings.push_back({FindingKind::kWorseMeasure, FindingLevel::kHarm, change_in_words(change, board.kind)});
+  }
+  const MetricChanges better = with_trend(verdict.others, Trend::kBetter);
+  if (verdict.main.trend != Trend::kBetter && !better.empty()) {
+    verdict.findings.push_back({FindingKind::kBetterMeasure, FindingLevel::kNote, change_in_words(better.front(), board.kind)});
+  }
+}
+
+Finding unbeaten_finding(const TrivialBaseline& baseline, TaskKind kind) {
+  const std::string label = traits_of(baseline.own->name, kind).label;
+  std::string text = fmt::format("Its {} ({}) does not clearly beat a trivial baseline: {} ({})", label,
+                                 number_text(*baseline.own), baseline.name(), number_text(baseline.metric));
+  if (baseline.own->is_fraction && baseline.own->value == 0) {
+    text = fmt::format("Its {} is 0 %", label);
+  }
+  return {FindingKind::kTrivialBaseline, FindingLevel::kDoubt, text};
+}
+
+// No constant answer earns a low loss, so a likelihood of texts needs no such baseline.
+void add_trivial_finding(const Scoreboard& board, Verdict& verdict) {
+  std::vector<TrivialBaseline> unbeaten = verdict.trivial;
+  std::erase_if(unbeaten, std::mem_fn(&TrivialBaseline::is_passed));
+  if (!unbeaten.empty()) {
+    verdict.findings.push_back(unbeaten_finding(*std::ranges::min_element(unbeaten, {}, &TrivialBaseline::margin), board.kind));
+  }
+  const bool needs_one = board.kind != TaskKind::kText && board.kind != TaskKind::kCompletion;
+  if (needs_one && verdict.trivial.empty() && verdict.main.trend == Trend::kBetter) {
+    verdict.findings.push_back({.text = "No trivial baseline was measured, so a constant answer may score as much"});
+  }
+}
+
+Standing standing_of(const Scoreboard& board, const Verdict& verdict) {
+  if (board.models.size() == 1) {
+    return Standing::kScored;
+  }
+  const bool has_gain = verdict.main.trend == Trend::kBetter;
+  if (verdict.has(FindingLevel::kHarm)) {
+    const auto writes_better = [&board](const MetricChange& change) {
+      return change.trend == Trend::kBetter && board.judges_responses(*change.after);
+    };
+    const bool has_lost = verdict.main.trend == Trend::kWorse;
+    const bool has_any_gain = has_gain || std::ranges::any_of(verdict.others, writes_better);
+    return board.details.are_rivals || (has_any_gain && !has_lost) ? Standing::kMixed : Standing::kWorse;
+  }
+  if (!has_gain) {
+    return Standing::kUnclear;
+  }
+  return verdict.has(FindingLevel::kDoubt) ? Standing::kUnproven : Standing::kBetter;
+}
+
+}  // namespace
+
+std::string_view name_of(FindingLevel level) {
+  constexpr std::array kNames = {"harm", "doubt", "note"};
+  return kNames.at(static_cast<std::size_t>(level));
+}
+
+std::string_view name_of(FindingKind kind) {
+  constexpr std::array kNames = {"forgetting",       "parent_task", "mixed_in_texts", "worse_measure",  "overlap",
+                                 "trivial_baseline", "unanswered",  "wording",        "better_measure", "not_measured"};
+  return kNames.at(static_cast<std::size_t>(kind));
+}
+
+std::string_view name_of(Standing standing) {
+  constexpr std::array kNames = {"better", "unproven", "unclear", "mixed", "worse", "scored"};
+  return kNames.at(static_cast<std::size_t>(standing));
+}
+
+bool Verdict::has(FindingLevel level) const {
+  return std::ranges::count(findings, level, &Finding::level) > 0;
+}
+
+const TrivialBaseline* Verdict::best_trivial() const {
+  if (trivial.empty() || trivial.front().own != main.after) {
+    return nullptr;
+  }
+  return &*std::ranges::min_element(trivial, {}, &TrivialBaseline::margin);
+}
+
+Verdict verdict_of(const Scoreboard& board) {
+  Verdict verdict{.model = board.judged_model(), .baseline = board.baseline_model(), .findings = board.details.findings};
+  verdict.main = board.main_change(verdict.baseline, verdict.model);
+  verdict.others = board.other_changes(verdict.baseline, verdict.model);
+  verdict.trivial = trivial_baselines(board, verdict.model, verdict.main.trend == Trend::kBetter);
+  add_changes(board, verdict);
+  add_trivial_finding(board, verdict);
+  add_invalid_examples(board, verdict);
+  if (const GeneralAnswers& general = board.details.general; general.were_asked()) {
+    verdict.findings.push_back(general.finding());
+  }
+  if (board.is_prose()) {
+    verdict.findings.push_back({FindingKind::kWording, FindingLevel::kNote, "Word overlap does not check facts"});
+  }
+  std::ranges::stable_sort(verdict.findings, {}, [](const Finding& finding) { return std::pair(finding.level, finding.kind); });
+  verdict.standing = standing_of(board, verdict);
+  return verdict;
+}
+
+}  // namespace rhea

@@ -1,0 +1,40 @@
+// The one verdict of a comparison, which the terminal, results.json, the report and Python all show.
+#pragma once
+
+#include "rhea/eval/verdict/finding.h"
+#include "rhea/eval/verdict/trivial_baselines.h"
+
+namespace rhea {
+
+enum class Standing : std::uint8_t {
+  kBetter,    // the main score is better, and there is neither harm nor doubt
+  kUnproven,  // it is better, with a doubt
+  kUnclear,   // it is within noise, and there is no harm
+  kMixed,     // there are a gain and harm
+  kWorse,
+  kScored  // there is only one model
+};
+
+std::string_view name_of(Standing standing);
+
+// Refers to its scoreboard's metrics.
+struct Verdict {
+  std::size_t model = 0;
+  std::size_t baseline = 0;
+  MetricChange main = {};
+  MetricChanges others = {};
+  std::vector<TrivialBaseline> trivial = {};
+  std::vector<Finding> findings = {};  // the worst first
+  Standing standing = Standing::kScored;
+
+  [[nodiscard]] bool has(FindingLevel level) const;
+  // Returns the strongest trivial baseline of the main score; null if it has none.
+  [[nodiscard]] const TrivialBaseline* best_trivial() const;
+};
+
+Verdict verdict_of(const Scoreboard& board);
+
+// Returns the verdict in terms of the metrics, as it ends the table.
+std::string verdict_sentence(const Scoreboard& board);
+
+}  // namespace rhea

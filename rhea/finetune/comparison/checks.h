@@ -1,0 +1,22 @@
+// The checks of a comparison that run models. Each runs on one rank, and throws Stopped if a signal comes.
+#pragma once
+
+#include "rhea/eval/verdict/scoreboard.h"
+#include "rhea/finetune/comparison/executor.h"
+
+namespace rhea {
+
+std::vector<Outcome> run_on_this_rank(Model& model, const Tokenizer& tokenizer, const Task& task, const RunTaskOptions& options);
+
+// Asks both the general questions, each with the prompt settings that it ships with, but without thinking. A start that is no
+// fine-tune gets those of `tuned`.
+void check_general_questions(const ComparedModel& start, const ComparedModel& tuned, ModelHost& host, ResultDetails& details);
+
+// If the start is a run, scores both on those of its held-out examples that neither was trained on.
+void check_parent_task(const ComparedModel& start, const ComparedModel& tuned, ModelHost& host, ResultDetails& details);
+
+// A baseline may lose only because it answers in a sentence, which the length limit cuts off. This lets it finish, and looks for
+// the reference in both models' responses. That is a guess, so it changes no score.
+void check_wordy_baseline(const ComparedModel& baseline, const Scoreboard& board, ModelHost& host, ResultDetails& details);
+
+}  // namespace rhea

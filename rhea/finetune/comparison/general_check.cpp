@@ -1,0 +1,116 @@
+#include "rhea/chat/answer_end.h"
+#include "rhea/chat/find_template.h"
+#include "rhea/chat/messages.h"
+#include "rhea/chat/prompt.h"
+#include "rhea/chat/prompt_settings.h"
+#include "rhea/core/error.h"
+#include "rhea/core/stop_signal.h"
+#include "rhea/eval/tasks/answers.h"
+#include "rhea/finetune/comparison/checks.h"
+#include "rhea/inference/engine.h"
+#include "rhea/pretrained/inference_defaults.h"
+
+#include <algorithm>
+
+namespace rhea {
+namespace {
+
+ChatTemplate template_for_questions(const Pretrained& source) {
+  PromptSettings settings = prompt_settings_of(source);
+  settings.thinking = kThinkingOff;
+  return with_prompt_settings(find_chat_template("", source.tokenizer, "dataset.chat_template"), settings, source.tokenizer);
+}
+
+bool can_chat(const Pretrained& source) {
+  return !failure_of([&source] { find_chat_template("", source.tokenizer, "dataset.chat_template"); });
+}
+
+Pretrained start_as_asked(const DescribedModel& start, const Pretrained& tuned) {
+  Pretrained source = can_chat(start.source) ? start.source : tuned;
+  if (!start.description.is_finetune()) {
+    source.system_prompt = tuned.system_prompt;
+    source.chat_date = tuned.chat_date;
+    source.tools = tuned.tools;
+  }
+  return source;
+}
+
+class Examiner {
+ public:
+  explicit Examiner(const Pretrained& source)
+      : tokenizer_(load_tokenizer(source.tokenizer)),
+        chat_(template_for_questions(source)),
+        input_{.messages = {}, .variables = special_token_variables(*tokenizer_, source.tokenizer), .now = prompt_date(source)},
+        end_tokens_(source.end_tokens) {
+    if (const auto end = find_answer_end(chat_, *tokenizer_, input_.variables).token) {
+      end_tokens_.push_back(*end);
+    }
+  }
+
+  std::vector<std::string> ask(Model& model, const RunTaskOptions& options, std::span<const AskedQuestion> questions) const {
+    Engine engine(
+        model,
+        {.max_requests = options.batch_size, .cache_tokens = options.cache_tokens, .vocab_size = tokenizer_->vocab_size()});
+    std::vector<std::string> responses(questions.size());
+    for (std::size_t i = 0; i < questions.size(); ++i) {
+      engine.submit(request(questions[i], responses[i]));
+    }
+    while (engine.step()) {
+      throw_if_stop_requested();
+    }
+    return responses;
+  }
+
+ private:
+  // It ends one token after the answer, which shows that the word is complete.
+  Request request(const AskedQuestion& asked, std::string& response) const {
+    ChatInput input = input_;
+    input.messages = jinja::Value::list({make_message("user", asked.question.prompt)});
+    Request request{.max_new_tokens = asked.max_new_tokens, .end_tokens = end_tokens_};
+    std::ranges::transform(tokenizer_->encode_located(build_prompt(chat_, std::move(input))), std::back_inserter(request.prompt),
+                           &LocatedToken::id);
+    request.on_token = [this, &asked, &response, ids = std::vector<std::int32_t>()](const ScoredToken& token) mutable {
+      const bool was_answered = asked.question.is_answered_by(response);
+      ids.push_back(token.id);
+      response = response_text(*tokenizer_, ids, end_tokens_);
+      return !(was_answered && asked.question.is_answered_by(response));
+    };
+    return request;
+  }
+
+  std::unique_ptr<Tokenizer> tokenizer_;
+  ChatTemplate chat_;
+  ChatInput input_;
+  std::vector<std::int32_t> end_tokens_;
+};
+
+AskModel asker_of(const ComparedModel& compared, const Pretrained& prompted, ModelHost& host) {
+  return [&compared, &host, prompted, examiner = std::shared_ptr<Examiner>()](std::span<const AskedQuestion> questions) mutable {
+    if (examiner == nullptr) {
+      examiner = std::make_shared<Examiner>(prompted);
+    }
+    std::vector<std::string> responses;
+    host.use_weights(compared,
+                     [&](Model& model, const RunTaskOptions& options) { responses = examiner->ask(model, options, questions); });
+    return responses;
+  };
+}
+
+}  // namespace
+
+// Without a template or answers of the base, there is nothing to lose.
+void check_general_questions(const ComparedModel& start, const ComparedModel& tuned, ModelHost& host, ResultDetails& details) {
+  const Pretrained& shipped = tuned.model.source;
+  std::string reason = "the model has no chat template";
+  if (can_chat(shipped)) {
+    reason = "the base model answers too few of them";
+    details.general =
+        compare_general_answers(asker_of(start, start_as_asked(start.model, shipped), host), asker_of(tuned, shipped, host));
+    details.general.is_chat_model = tuned.comparison.scoring.kind != "labels";
+  }
+  if (!details.general.were_asked()) {
+    details.findings.push_back({.level = FindingLevel::kNote, .text = "The general questions are skipped, because " + reason});
+  }
+}
+
+}  // namespace rhea

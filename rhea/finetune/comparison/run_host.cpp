@@ -1,0 +1,250 @@
+#include "rhea/finetune/comparison/run_host.h"
+
+#include "rhea/checkpoint/step_folders.h"
+#include "rhea/config/finetune_config.h"
+#include "rhea/config/run_config.h"
+#include "rhea/core/log_details.h"
+#include "rhea/core/log_filter.h"
+#include "rhea/core/stop_signal.h"
+#include "rhea/data/loader/data_loader.h"
+#include "rhea/distributed/world.h"
+#include "rhea/eval/comparison/start_model.h"
+#include "rhea/eval/example_records.h"
+#include "rhea/eval/run_data.h"
+#include "rhea/eval/table_lines.h"
+#include "rhea/finetune/comparison/checks.h"
+#include "rhea/finetune/grpo/reward_control.h"
+#include "rhea/finetune/selection/earlier_scoring.h"
+#include "rhea/finetune/selection/held_out_scorer.h"
+#include "rhea/inference/cache_size.h"
+#include "rhea/parallel/layout.h"
+#include "rhea/pretrained/finetune_run.h"
+#include "rhea/pretrained/integer_inference.h"
+#include "rhea/train/checkpointer.h"
+#include "rhea/train/run_log.h"
+#include "rhea/train/training_state.h"
+
+namespace rhea {
+namespace {
+
+constexpr const char* kStartName = "base";
+constexpr const char* kTunedName = "tuned";
+
+// Returns the run's folder if it has none.
+std::filesystem::path newest_checkpoint(const TrainConfig& config) {
+  const std::filesystem::path run = config.job.dump_folder;
+  const std::vector<std::int64_t> steps = list_complete_steps(run / config.checkpoint.folder);
+  return steps.empty() ? run : run / config.checkpoint.folder / step_folder_name(steps.back());
+}
+
+class RunHost : public ModelHost {
+ public:
+  RunHost(const TrainConfig& config, const FinetuneParts& parts, const RunModels* models, HeldOutScorer* scorer)
+      : config_(&config), parts_(&parts), models_(models), scorer_(scorer) {}
+
+  std::vector<ModelResults> score(std::span<const ComparedModel> models, ResultDetails& details) override {
+    std::vector<Outcome> before = score_start(models.front());
+    if (before.empty() || scorer_->latest().outcomes.empty()) {
+      return {};
+    }
+    if (scorer_->metric().compare) {
+      scorer_->metric().compare(before, scorer_->base().outcomes);
+    }
+    if (!scorer_->precision().empty()) {
+      details.precisions = {{0, scorer_->precision()}, {1, scorer_->precision()}};
+    }
+    return {{.name = kStartName, .outcomes = std::move(before)}, {.name = kTunedName, .outcomes = scorer_->latest().outcomes}};
+  }
+
+  void use_weights(const ComparedModel& compared, const Work& work) override {
+    if (models_ == nullptr) {
+      fail("this recipe does not call write_results()");
+    }
+    Model& model = compared.name == kTunedName ? models_->tuned : models_->untuned;
+    const auto integers = use_scoring_precision(model, config_->dataset);
+    const std::int64_t batch_size = models_->config.eval.batch_size;
+    work(model, {.batch_size = batch_size,
+                 .cache_tokens = training_cache_tokens(model, {.max_requests = batch_size}),
+                 .title = "evaluating " + compared.name,
+                 .on_progress = parts_->log.show_activity("evaluating")});
+  }
+
+  std::optional<Task> training_sample(const ComparedModel& tuned) override {
+    const DataLoader& loader = parts_->state.loader;
+    if (loader.is_streaming()) {
+      return std::nullopt;
+    }
+    const LogFilter not_evaluated(LogFilter::Drops::kAll);
+    ScoringConfig sample;
+    sample.kind = "generation";
+    sample.max_examples = kMostNearestExamples;
+    const DatasetConfig& trained = tuned.model.description.dataset;
+    Task task = refines_task(trained)
+                    ? document_task(loader.corpora(), loader.options(), parts_->tokenizer, sample, tuned.task.end_tokens,
+                                    {.responses = scored_responses_of_run(*config_, *parts_)})
+                    : sample_of_training(*scorer_, tuned.task.end_tokens);
+    score_lines_as_json(task, sample, trained, loader.corpora(), parts_->tokenizer);
+    return task;
+  }
+
+  TrainedExamples trained_record(const ComparedModel& /*tuned*/) override {
+    TrainedExamples record = trained_examples("", parts_->state.loader.corpora(), parts_->state.loader.options());
+    record.add(read_trained_examples(newest_checkpoint(*config_)).value_or(TrainedExamples()));
+    return record;
+  }
+
+  [[nodiscard]] const Reward* reward() const override { return reward_of(scorer_->metric()); }
+
+ private:
+  std::vector<Outcome> score_start(const ComparedModel& start) {
+    const bool has_own_tokens = start.task.matching.origin->has_own_tokens;
+    if (models_ != nullptr && (!has_own_tokens || scorer_->omitted().texts > 0)) {
+      scorer_->score_base(models_->untuned);
+    }
+    if (!has_own_tokens) {
+      return scorer_->base().outcomes;
+    }
+    std::optional<std::vector<Outcome>> outcomes;
+    use_weights(start, [&](Model& model, const RunTaskOptions& options) {
+      const Scoring scoring{*start.tokenizer, start.task, *parts_->layout.ranks, options};
+      outcomes = scorer_->metric().score ? scorer_->metric().score(model, scoring) : scoring.run(model);
+    });
+    return outcomes.value_or(std::vector<Outcome>());
+  }
+
+  const TrainConfig* config_;
+  const FinetuneParts* parts_;
+  const RunModels* models_;
+  HeldOutScorer* scorer_;
+};
+
+// Describes the model as its folder does, without reading that again.
+ComparedModel tuned_of_run(const TrainConfig& config, const FinetuneParts& parts, const RunModels* models) {
+  const Description trained{.recipe = "finetune",
+                            .dataset = as_trained(config.dataset, parts.checkpointer.spec().data),
+                            .validation = config.validation,
+                            .eval = {},
+                            .run = config.job.dump_folder};
+  ComparedModel tuned{.name = kTunedName, .model = {{}, trained, saved_runs_of(config.job)}, .tokenizer = &parts.tokenizer};
+  if (models != nullptr) {
+    tuned.model.source = models->base;
+    tuned.model.source.tokenizer = trained.run / "tokenizer";
+    tuned.comparison = plan_comparison(models->config);
+  }
+  return tuned;
+}
+
+// Planning has given `base` the run's tokens and prompt settings. It stands in if the start's files have gone since.
+DescribedModel start_of_run(const RunModels& models) {
+  const LogFilter said_at_the_start(LogFilter::Drops::kAll);
+  DescribedModel start{.source = models.base};
+  failure_of([&] {
+    Pretrained source = open_starting_model(newest_checkpoint(models.config), models.config.model.path);
+    source.name = models.config.model.path;
+    start = with_description(source, saved_runs_of(models.config.job));
+  });
+  return start;
+}
+
+Task task_with_origin(const HeldOutScorer& scorer, const ComparedModel& tuned, ModelHost& host) {
+  const Description& trained = tuned.model.description;
+  const DataLoader* validation = scorer.parts().validation;
+  Task task = *scorer.task();
+  TaskOrigin origin{.dataset = validation_dataset(trained.dataset, trained.validation),
+                    .corpora = validation != nullptr ? validation->corpora() : Corpora(),
+                    .lines = table_of_lines(task)};
+  if (!holds_out_examples(trained.validation) && scorer.parts().world.rank() == 0 &&
+      !scorer.parts().state.loader.is_streaming()) {
+    const std::vector<std::uint64_t> hashes = host.trained_record(tuned).hashes;
+    origin.is_trained = find_documents(task, {hashes.begin(), hashes.end()});
+  }
+  task.matching.origin = std::make_shared<const TaskOrigin>(std::move(origin));
+  return task;
+}
+
+Candidate start_beside(const ComparedModel& tuned, const RecipeMetric& metric, const RunModels& models) {
+  EvalConfig config;
+  static_cast<ScoringConfig&>(config.eval) = tuned.comparison.scoring;
+  config.held_out = models.config.validation;
+  const bool needs_same_tokens = metric.compare || !tuned.comparison.teacher.empty();
+  return start_candidate(start_of_run(models), {models.base, *tuned.tokenizer, tuned.task, config, needs_same_tokens});
+}
+
+void add_details_of_run(const ComparedModel& tuned, const ScoredWeights& scores, const ShippedAnswers& answers,
+                        ResultDetails& details) {
+  const TaskOrigin& origin = *tuned.task.matching.origin;
+  details.records = records_of_examples(tuned.task, origin.dataset, *tuned.tokenizer, origin.corpora);
+  if (answers.are_exact && !scores.confidences.empty()) {
+    details.confidence[1] =
+        report_confidence(answers.calibration, {.outcomes = scores.outcomes, .confidences = scores.confidences},
+                          [](std::uint64_t /*example*/) { return true; });
+  }
+}
+
+// Tells whether a signal has cut the work short on any rank.
+bool is_stopped_during(ProcessGroup& ranks, const std::function<bool()>& work) {
+  std::int64_t is_stopped = 0;
+  try {
+    is_stopped = work() ? 0 : 1;
+  } catch (const Stopped&) {
+    is_stopped = 1;
+  }
+  ranks.barrier();  // has no timeout
+  return all_reduce(ranks, is_stopped, ReduceOp::kMax) > 0;
+}
+
+}  // namespace
+
+Results compare_run(HeldOutScorer& scorer, const ShippedAnswers& answers, const RunModels* models, ResultDetails details) {
+  const World& world = scorer.parts().world;
+  RunHost host(scorer.training(), scorer.parts(), models, &scorer);
+  ComparedModel tuned = tuned_of_run(scorer.training(), scorer.parts(), models);
+  tuned.model.description.has_exact_answers = answers.are_exact;
+  tuned.comparison.metric = scorer.metric().name;
+  tuned.comparison.higher_is_better = scorer.metric().higher_is_better;
+  tuned.task = task_with_origin(scorer, tuned, host);
+  ComparedModel start{.name = kStartName, .model = {}, .tokenizer = tuned.tokenizer, .task = tuned.task};
+  Candidate own;
+  const auto prepare = [&] {
+    if (models != nullptr) {
+      own = start_beside(tuned, scorer.metric(), *models);
+      start = {.name = kStartName, .model = *own.task.matching.origin->model, .tokenizer = own.tokenizer.get(), .task = own.task};
+    }
+    if (world.rank() == 0) {
+      add_details_of_run(tuned, scorer.latest(), answers, details);
+    }
+    if (world.rank() == 0 && models != nullptr) {
+      save_comparison(scorer.training().job.dump_folder, tuned.comparison);
+    }
+    return true;
+  };
+  Results results;
+  const auto execute = [&] {
+    details.compares_with_base = true;
+    results = execute_comparison(std::array{start, tuned}, host, details, {.runs_checks = world.rank() == 0});
+    return !results.models().empty();
+  };
+  return is_stopped_during(world.group(), prepare) || is_stopped_during(world.group(), execute) ? Results() : results;
+}
+
+void report_general_questions(const RunModels& models, const FinetuneParts& parts) {
+  RunHost host(models.config, parts, &models, nullptr);
+  ResultDetails details;
+  const auto ask = [&] {
+    const ComparedModel start{.name = kStartName, .model = start_of_run(models)};
+    check_general_questions(start, tuned_of_run(models.config, parts, &models), host, details);
+  };
+  try {
+    if (const std::optional<std::string> failure = failure_of(ask)) {
+      log_warning("the general questions could not be asked: {}", *failure);
+    }
+  } catch (const Stopped&) {
+    return;  // the model is saved
+  }
+  for (const Finding& finding : details.findings) {
+    log_detail("{}", finding.text);
+  }
+  report_general_answers(details.general, /*is_detail=*/false);
+}
+
+}  // namespace rhea

@@ -1,0 +1,124 @@
+#include "rhea/chat/thought_marks.h"
+#include "rhea/core/model_address.h"
+#include "rhea/core/random.h"
+#include "rhea/data/loader/shuffle.h"
+#include "rhea/eval/run_data.h"
+#include "rhea/eval/tasks/answers.h"
+#include "rhea/finetune/comparison/checks.h"
+
+#include <algorithm>
+
+namespace rhea {
+namespace {
+
+constexpr std::int64_t kFurtherTokens = 256;
+constexpr std::int64_t kFirstSample = 12;  // which is doubled until it decides
+constexpr std::int64_t kLargestSample = 192;
+
+bool has_phrase(const std::vector<std::string>& words, const std::string& phrase) {
+  return !std::ranges::search(words, words_of(phrase)).empty();
+}
+
+// A list of all labels states none, and neither does an echo of the prompt.
+bool states_answer(const Task& task, const Outcome& outcome) {
+  if (const auto number = outcome.scores.find("number_match"); number != outcome.scores.end()) {
+    return outcome.correct || number->second > 0;
+  }
+  const std::vector<std::string> words = words_of(outcome.text);
+  const std::vector<std::string> expected = words_of(outcome.reference);
+  if (outcome.correct || has_unfinished_reasoning(outcome.text) || !has_phrase(words, outcome.reference)) {
+    return outcome.correct;
+  }
+  const auto is_other_label = [&](const auto& label) {
+    return has_phrase(words, label.first) && !has_phrase(expected, label.first);
+  };
+  return !has_phrase(words_of(outcome.question), outcome.reference) && std::ranges::none_of(task.labels, is_other_label);
+}
+
+Task with_further_tokens(Task task) {
+  task.keeps_prompts = true;
+  task.example = [limited = std::move(task.example)](std::int64_t i, std::int64_t context) {
+    Example example = limited(i, context);
+    example.max_new_tokens += kFurtherTokens;
+    return example;
+  };
+  return task;
+}
+
+void finish_responses(const ComparedModel& baseline, ModelHost& host, std::vector<std::int64_t> places,
+                      std::span<Outcome> outcomes) {
+  std::erase_if(places, [outcomes](std::int64_t i) { return !outcomes[i].is_cut_off; });
+  if (places.empty() || is_model_address(baseline.name)) {
+    return;
+  }
+  const Task task = with_further_tokens(with_examples(baseline.task, places));
+  host.use_weights(baseline, [&](Model& model, const RunTaskOptions& options) {
+    std::vector<Outcome> finished = run_on_this_rank(model, *baseline.tokenizer, task, options);
+    for (std::size_t i = 0; i < places.size(); ++i) {
+      outcomes[places[i]] = std::move(finished[i]);
+    }
+  });
+}
+
+// The same examples, as both models have answered them.
+struct WordySample {
+  std::vector<Outcome> before = {};
+  std::vector<Outcome> after = {};
+  std::int64_t found = 0;     // answers of the baseline that were scored as wrong
+  std::int64_t regraded = 0;  // those of them that the main metric accepts once they are finished
+};
+
+// Learning the form alone is a real gain, unless the main metric does not ask for the form.
+Finding wordy_finding(const WordySample& sample, const MetricChange& stated) {
+  const bool is_doubt = stated.trend == Trend::kWorse || 2 * sample.regraded > sample.found;
+  return {
+      FindingKind::kWording, is_doubt ? FindingLevel::kDoubt : FindingLevel::kNote,
+      fmt::format("The gain may be in form only. When it is not cut off and may use more words, the other model has the right "
+                  "answer in {} of {} examples, and this one in {}",
+                  stated.before->count().value_or(0), sample.before.size(), stated.after->count().value_or(0))};
+}
+
+}  // namespace
+
+void check_wordy_baseline(const ComparedModel& baseline, const Scoreboard& board, ModelHost& host, ResultDetails& details) {
+  const Task& task = baseline.task;
+  const ModelResults& judged = board.models[board.judged_model()];
+  const Metric& main = judged.metrics.front();
+  const bool is_constrained = task.constrain || !task.matching.response_schema.empty();
+  if (!has_responses(task) || board.is_prose() || response_metric(judged, board.kind) != &main ||
+      (is_constrained && !is_model_address(baseline.name))) {
+    return;
+  }
+  const std::vector<Outcome>& scored = board.models[board.baseline_model()].outcomes;
+  std::vector<Outcome> finished = scored;
+  const Permutation order(stream_key(0, "wordy baseline"), task.size);
+  const auto states = std::bind_front(states_answer, std::cref(task));
+  WordySample sample;
+  for (std::int64_t size = kFirstSample;; size *= 2) {
+    std::vector<std::int64_t> places;
+    for (std::int64_t i = std::ssize(sample.before); i < std::min(size, task.size); ++i) {
+      places.push_back(order(i));
+    }
+    finish_responses(baseline, host, places, finished);
+    for (const std::int64_t i : places) {
+      sample.before.push_back(finished[i]);
+      sample.after.push_back(judged.outcomes[i]);
+      if (!scored[i].correct && states(finished[i])) {
+        ++sample.found;
+        sample.regraded += finished[i].scores[main.name] > 0 ? 1 : 0;
+      }
+    }
+    const Metric before = share_metric("stated", sample.before, states);
+    const Metric after = share_metric("stated", sample.after, states);
+    const MetricChange stated = MetricChange::between(before, after);
+    if (sample.found == 0 || stated.trend == Trend::kBetter) {
+      return;
+    }
+    if (stated.trend == Trend::kWorse || size >= std::min(task.size, kLargestSample)) {
+      details.findings.push_back(wordy_finding(sample, stated));
+      return;
+    }
+  }
+}
+
+}  // namespace rhea
