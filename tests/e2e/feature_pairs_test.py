@@ -151,6 +151,10 @@ def problem_of(names, folder, number):
         verdicts = validate(recipe, settings), run(program, settings)
     if verdicts == ((0, ""), (0, "")):
         norms = [line.get("grad_norm") or 0 for line in metrics(next(folder.rglob("metrics.jsonl")).parent)]
+        for results in folder.rglob("eval/results.json"):
+            findings = json.loads(results.read_text())["summary"]["findings"]
+            failed = [each for each in findings if (each["kind"], each["level"]) == ("not_measured", "doubt")]
+            assert not failed, (settings, failed)
         saves_nothing = "checkpoint.enable=false" in settings
         if any(0 < norm < math.inf for norm in norms) and (saves_nothing or has_changed_weights(folder)):
             return None

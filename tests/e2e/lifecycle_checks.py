@@ -92,6 +92,9 @@ def check_scores_are_current(project, run):
     examples = scored_examples(run)
     present = project.examples[project.settings.get("validation.path", "train.jsonl")]
     assert all(present.get(prompt) == reference for prompt, reference, _ in examples), "the scores are of replaced examples"
+    assert json.loads((run / "eval/comparison.json").read_text())["max_new_tokens"] == NEW_TOKENS
+    summary = json.loads((run / "eval/results.json").read_text())["summary"]
+    assert summary["scores"][0]["value"] == scores_in(run / "eval")[summary["metric"]], "the verdict is of other scores"
     if project.recipe == "grpo":
         rewards = [bool(re.search(project.settings["grpo.regex"], response)) for *_, response in examples]
         assert scores_in(run / "eval")["reward"] == pytest.approx(np.mean(rewards)), "the scores are of another reward"

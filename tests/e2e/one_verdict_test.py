@@ -1,0 +1,298 @@
+"""Trains good, constant and damaged models with every recipe. The run, rhea eval, Python and the report must give one verdict."""
+
+import contextlib
+import csv
+import html
+import json
+import pathlib
+import random
+import shutil
+import sys
+import unicodedata
+
+import pytest
+from grpo_setup import write_records
+from program import BIN, rhea
+from terminal import on_terminal, screen_of
+from ticket_runs import read_json
+from tiny_base import VOCAB, make_base, warnings_of
+
+import rhea_llm
+
+CACHE = "dataset.cache_folder=cache"
+COMMON = f"{CACHE} training.seq_len=256 training.mixed_precision_param=float32 result.answers=0 lr_scheduler.warmup_steps=5"
+FULL = "adapter.kind=none optimizer.lr=5e-3 optimizer.beta2=0.95"
+WORDS = ["xxx", "yyy", "zzz"]
+KNOWN = {
+    "What is the capital of France?": "Paris",
+    "What is the opposite of hot?": "cold",
+    "In which country is Tokyo?": "Japan",
+    "Name the capital of Egypt.": "Cairo",
+    "What is the currency of Japan?": "yen",
+    "Give the chemical symbol of gold.": "Au",
+    "What is 7 + 8?": "15",
+    "Multiply 6 by 7.": "42",
+}
+ENVIRONMENT = """import json, sys
+for line in sys.stdin:
+    r = json.loads(line)
+    print(json.dumps({} if r.get("turn") == 0 else {"reward": float(r["response"] == r["reference"])}), flush=True)
+"""
+
+
+def chat(*turns):
+    return {"messages": [{"role": ["user", "assistant"][i % 2], "content": text} for i, text in enumerate(turns)]}
+
+
+# Each makes a record from a prompt and a letter, which the prompt's word decides in the test file.
+RECORDS = {
+    "labels": lambda prompt, x: chat(prompt, x),
+    "numbers": lambda prompt, x: chat(prompt, str("abc".index(x) + 1)),
+    "wordy": lambda prompt, x: chat(prompt, f"Well, so it is {'abc'.index(x) + 1}"),
+    "json": lambda prompt, x: chat(prompt, json.dumps({"k": x})),
+    "tools": lambda prompt, x: chat(prompt, json.dumps({"name": x, "parameters": {}})),
+    "prose": lambda prompt, x: chat(prompt, f"{x} {x}{x} {''.join(random.Random(prompt).choices('defghijklmnop', k=4))}."),
+    "turns": lambda prompt, x: chat(prompt, x, "Thanks", "Bye"),
+    "table": lambda prompt, x: {"body": prompt, "t": x, "u": x.upper()},
+    "text": lambda prompt, x: {"text": f"{prompt} {x * 9}"},
+    "pairs": lambda prompt, x: {"prompt": prompt, "chosen": x, "rejected": "q"},
+    "prompts": lambda prompt, x: {"prompt": prompt, "answer": x},
+}
+TABLE = "dataset.inputs=body dataset.outputs=t,u"
+GRPO = "grpo.max_new_tokens=3 optimizer.lr=1e-3 training.steps=25"
+EPISODES = "grpo.rewards=program grpo.max_turns=2"
+# The recipe, the start, the kind of record, and the settings.
+TASKS = {
+    "labels": ("finetune", "base", "labels", "eval.constrain=true"),
+    "numbers": ("finetune", "base", "numbers", "eval.kind=generation --nproc=2"),
+    "json": ("finetune", "base", "json", ""),
+    "tools": ("finetune", "base", "tools", "training.steps=200"),
+    "prose": ("finetune", "base", "prose", ""),
+    "turns": ("finetune", "base", "turns", "training.steps=200"),
+    "table": ("finetune", "base", "table", f"{TABLE} training.steps=200"),
+    "lines": ("finetune", "base", "table", f"{TABLE} dataset.response_form=lines"),
+    "dpo": ("dpo", "base", "pairs", "training.global_batch_size=1"),
+    "distill": ("distill", "base", "labels", "distill.teacher=teacher-LETTERS"),
+    "grpo": ("grpo", "shy", "prompts", f"{GRPO} grpo.rewards=exact_match"),
+    "episodes": ("grpo", "shy", "prompts", f"{GRPO} {EPISODES}"),
+}
+
+
+def write_data(kind, letters, numbers=range(100, 220)):
+    records = [RECORDS[kind](f"{i} {WORDS[i % 3]}", letters[i % len(letters)]) for i in numbers]
+    path = pathlib.Path(f"{kind}-{letters}-{numbers[0]}.{'csv' if kind == 'table' else 'jsonl'}")
+    if path.exists():
+        return path
+    if kind == "table":
+        with path.open("w") as file:
+            csv.writer(file).writerows([records[0], *(record.values() for record in records)])
+    else:
+        write_records(path, records)
+    return path
+
+
+def unseen(kind):
+    return write_data(kind, "abc", range(500, 545))
+
+
+def command_of(run, start, data, settings, recipe="finetune"):
+    paths = [f"model.path={start}", f"dataset.path={data}", f"job.dump_folder={run}"]
+    program = [f"grpo.reward_command={sys.executable} environment.py"] if EPISODES in settings else []
+    return [recipe, *paths, *COMMON.split(), "training.steps=120", *settings.split(), *program]
+
+
+def train(*arguments, **options):
+    return rhea(*command_of(*arguments, **options), env={"OMP_NUM_THREADS": "1"})
+
+
+@pytest.fixture(scope="module", autouse=True)
+def workshop(tmp_path_factory):
+    with contextlib.chdir(tmp_path_factory.mktemp("verdicts")):
+        make_base("base")
+        pathlib.Path("environment.py").write_text(ENVIRONMENT)
+        for letters in "abc", "a":
+            train(f"teacher-{letters}", "base", write_data("labels", letters), f"{FULL} validation.enable=false")
+        # It mostly says "q", and otherwise the right letter or "a".
+        train(
+            "shy",
+            "teacher-abc",
+            write_data("labels", "qqqabcqqqaaaqqqabcqqq", range(1050, 1890)),
+            f"{FULL} validation.enable=false",
+        )
+        yield
+
+
+def evaluate(*arguments):
+    rhea("eval", *arguments, CACHE, "eval.output=scores", env={"OMP_NUM_THREADS": "1"})
+    return read_json("scores/results.json")
+
+
+def facts_of(summary):
+    objections = [(each["level"], each["kind"]) for each in summary["findings"] if each["level"] != "note"]
+    scores = [(each["role"], pytest.approx(each["value"], rel=1e-3, abs=1e-4)) for each in summary["scores"]]
+    return summary["standing"], summary["metric"], objections, scores
+
+
+def one_verdict(run, test, plays=False):
+    """Returns the standing and the kinds of harm and doubt, on which all routes agree."""
+    own = read_json(f"{run}/eval/results.json")["summary"]
+    assert facts_of(evaluate(run, f"dataset.path={test}", *["eval.reward=true"] * plays)["summary"]) == facts_of(own)
+    again = rhea_llm.evaluate(
+        run, output="python", dataset={"cache_folder": "cache"}, eval={"reward": "true" if plays else "auto"}
+    )
+    assert facts_of(again.summary) == facts_of(own) and rhea_llm.Run(run).summary == own
+    rhea("report", run)
+    page = html.unescape(pathlib.Path("report.html").read_text())
+    assert all(text in page for text in [own["headline"], *(each["text"] for each in own["findings"])])
+    assert ("verdict good" in page) == (own["standing"] == "better")
+    return own["standing"], {kind for _, kind in facts_of(own)[2]}
+
+
+def check_start_alone(run, start, test, *settings, added_tokens=0):
+    """The rows of added tokens are the mean of the others, so each takes at most 1 / VOCAB of the probability."""
+    beside = read_json(f"{run}/eval/results.json")["models"][0]["metrics"]
+    alone = evaluate(start, f"dataset.path={test}", "eval.with_base=false", *settings)["models"][0]["metrics"]
+    names = alone.keys() & beside.keys()
+    assert names and {name: alone[name]["value"] for name in names} == pytest.approx(
+        {name: beside[name]["value"] for name in names}, rel=1e-4, abs=added_tokens / VOCAB
+    )
+
+
+@pytest.mark.parametrize("letters", ["abc", "a"], ids=["good", "constant"])
+@pytest.mark.parametrize("name", TASKS)
+def test_only_a_good_model_is_plainly_better(name, letters):
+    recipe, start, kind, settings = TASKS[name]
+    run, test = f"{name}-{letters}", unseen(kind)
+    train(run, start, write_data(kind, letters), f"{FULL} {settings.replace('LETTERS', letters)} validation.path={test}", recipe)
+    standing, kinds = one_verdict(run, test, plays=name == "episodes")
+    if letters == "a":
+        assert standing != "better" and (kinds or standing == "unclear")
+        return
+    assert (standing, kinds) == ("better", set())
+    if kind != "table" and recipe != "grpo":  # else the schema or the reward belongs to the run
+        check_start_alone(run, start, test, *[word for word in settings.split() if word.startswith("eval.")])
+
+
+def test_plain_text():
+    """A named file is framed as lm-eval does, without the run's EOS, so only its standing is the same."""
+    test = unseen("text")
+    train("text", "base", write_data("text", "abc"), f"{FULL} validation.share=0.3")
+    own = read_json("text/eval/results.json")["summary"]
+    assert own["standing"] == "better" and facts_of(evaluate("text")["summary"]) == facts_of(own)
+    train("spoiled", "text", write_data("text", "q"), f"{FULL} validation.path={test}")
+    mixture = f"{write_data('labels', 'abc')},{write_data('text', 'abc', range(300, 900))}"
+    train("mixture", "text", mixture, f"{FULL} dataset.weights=1000,0.001 validation.share=0.3")
+    for summary in rhea_llm.Run("mixture").summary, evaluate("mixture")["summary"]:
+        assert ("harm", "mixed_in_texts") in facts_of(summary)[2]
+    assert rhea_llm.Run("spoiled").summary["standing"] == evaluate("spoiled")["summary"]["standing"] == "worse"
+
+
+@pytest.mark.parametrize(
+    ("name", "kind", "first", "second"),
+    [
+        ("lora", "labels", "optimizer.lr=5e-3", "optimizer.lr=5e-3"),
+        ("tokens", "labels", FULL, f"{FULL} model.add_tokens=xxx,yyy,zzz"),
+        ("prompt", "labels", FULL, f"{FULL} dataset.system_prompt=xxxxxxxx"),
+        ("schema", "table", f"{FULL} {TABLE} dataset.response_form=lines", FULL),
+    ],
+)
+def test_a_damaged_child_is_worse_than_its_parent(name, kind, first, second):
+    test = unseen(kind)
+    train(f"{name}-1", "base", write_data(kind, "abc"), f"{first} validation.share=0.3")
+    train(f"{name}-2", f"{name}-1", write_data(kind, "abd", range(300, 420)), f"{second} validation.path={test}")
+    standing, kinds = one_verdict(f"{name}-2", test)
+    assert standing == "worse" and "parent_task" in kinds
+    check_start_alone(f"{name}-2", f"{name}-1", test, added_tokens=3 * (name == "tokens"))
+
+
+def test_a_good_child_is_better_also_without_its_saved_comparison():
+    test = unseen("labels")
+    train("mended", "teacher-a", write_data("labels", "abc"), f"{FULL} eval.kind=generation validation.path={test}")
+    pathlib.Path("mended/eval/comparison.json").unlink()
+    assert one_verdict("mended", test) == ("better", set())
+
+
+def test_forgetting_counts_on_every_route():
+    write_records(pathlib.Path("known.jsonl"), [chat(*pair) for pair in KNOWN.items()])
+    train("known", "base", "known.jsonl", f"{FULL} training.steps=250 training.local_batch_size=2 validation.enable=false")
+    test = unseen("labels")
+    train("forgot", "known", write_data("labels", "abc"), f"{FULL} validation.path={test}")
+    assert one_verdict("forgot", test) == ("mixed", {"forgetting"})
+    assert evaluate("teacher-a", "forgot/model", f"dataset.path={test}")["summary"]["standing"] == "mixed"
+
+
+def test_a_base_that_was_only_cut_off_is_not_beaten():
+    train("wordy", "teacher-abc", write_data("wordy", "abc"), f"{FULL} training.steps=250 validation.enable=false")
+    test = unseen("numbers")
+    train("terse", "wordy", write_data("numbers", "abb"), f"{FULL} validation.path={test}")
+    standing, kinds = one_verdict("terse", test)
+    assert standing != "better" and "wording" in kinds
+
+
+def test_a_score_on_training_data_proves_nothing():
+    data = write_data("labels", "abc")
+    shutil.copy(data, "copy.jsonl")
+    assert warnings_of(train("leaky", "base", data, f"{FULL} validation.path=copy.jsonl"), "repeat training data")
+    assert one_verdict("leaky", "copy.jsonl") == ("unproven", {"overlap"})
+    shutil.copytree("leaky/model", "exported")
+    assert evaluate("base", "exported", "dataset.path=copy.jsonl")["summary"]["standing"] == "unproven"
+
+
+def test_a_measure_that_is_missing_is_no_pass():
+    shutil.copytree("teacher-abc/model", "leaving")
+    train("pupil", "base", write_data("labels", "abc"), f"{FULL} distill.teacher=leaving validation.share=0.3", "distill")
+    shutil.rmtree("leaving")
+    assert facts_of(evaluate("pupil")["summary"])[:3] == ("unproven", "accuracy", [("doubt", "not_measured")])
+
+
+def test_the_parents_task_counts_on_other_rows_and_when_its_file_is_gone():
+    shutil.copy(unseen("labels"), "shared.jsonl")
+    shutil.copy(write_data("labels", "def", range(300, 420)), "second.jsonl")
+    train("first", "base", write_data("labels", "abc"), f"{FULL} validation.path=shared.jsonl")
+    train("second", "first", "second.jsonl", f"{FULL} validation.path=shared.jsonl")
+    other = write_data("labels", "def", range(600, 645))
+    assert facts_of(evaluate("second", f"dataset.path={other}")["summary"])[2] == [("harm", "parent_task")]
+    shutil.copy(other, "shared.jsonl")
+    pathlib.Path("second.jsonl").unlink()
+    assert facts_of(evaluate("second", f"dataset.path={other}")["summary"])[2] == [("doubt", "not_measured")] * 2
+
+
+@pytest.mark.parametrize(
+    ("name", "first", "second"),
+    [
+        ("template", "dataset.prompt_template={{body}}:", "dataset.prompt_template={{body}}/{{more}}="),
+        ("columns", "dataset.inputs=body dataset.outputs=output", "dataset.inputs=body,more dataset.outputs=output"),
+    ],
+)
+def test_a_parent_reads_the_rows_as_it_was_trained(name, first, second):
+    for file, letters, begin in ("one", "abc", 100), ("two", "abb", 300), ("three", "abc", 500):
+        rows = "".join(f"{i} {WORDS[i % 3]},xxxxxx,{letters[i % 3]}\n" for i in range(begin, begin + 60))
+        pathlib.Path(f"{file}.csv").write_text("body,more,output\n" + rows)
+    train(f"{name}-1", "base", "one.csv", f"{FULL} {first} validation.path=three.csv")
+    train(f"{name}-2", f"{name}-1", "two.csv", f"{FULL} {second} validation.path=three.csv")
+    assert one_verdict(f"{name}-2", "three.csv")[0] == "worse"
+    check_start_alone(f"{name}-2", f"{name}-1", "three.csv")
+
+
+def test_the_order_of_rivals_on_pairs_does_not_matter():
+    models = ["base", "teacher-a", "teacher-abc"]
+    first, second = (evaluate(*order, f"dataset.path={unseen('pairs')}")["summary"] for order in (models, models[::-1]))
+    assert first["headline"] == second["headline"] == "teacher-abc is better than teacher-a"
+
+
+def test_evaluations_never_share_a_folder():
+    pathlib.Path("outputs/eval-1").mkdir(parents=True)  # as one that is still running has left it
+    rhea("eval", "base", f"dataset.path={unseen('labels')}", CACHE)
+    assert pathlib.Path("outputs/eval-2/results.json").exists()
+
+
+def test_a_terminal_gets_one_screen():
+    pathlib.Path("wide.csv").write_text("body,t,u\n" + "".join(f"{i} {'漢字' * 22},c,C\n" for i in range(40)))
+    run = command_of("screen", "base", write_data("table", "abb"), f"{TABLE} training.steps=6 validation.path=wide.csv")
+    for command in run, ["eval", "screen", CACHE, "eval.output=scores"]:
+        shown = screen_of(on_terminal([BIN / "rhea", *command], "."))
+        end = shown[shown.index("Verdict: ") :]
+        widths = [sum(1 + (unicodedata.east_asian_width(c) == "W") for c in line) for line in end.splitlines()]
+        assert len(widths) < 24 and max(widths) <= 80 and "paired" not in shown, shown
+        assert all(words in end for words in ["95 % interval", "A mistake", 't: "c"', "rhea report"]), end
+    assert "paired" in on_terminal([BIN / "rhea", *command, "--verbose"], ".")
