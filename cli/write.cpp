@@ -95,7 +95,7 @@ int predict(Arguments& arguments) {
 
 // Replaces the arguments that are not settings by KEY=LIST of them. Throws UsageError for one that is not a model.
 void name_models(Arguments& arguments, std::string_view key, std::string_view usage) {
-  take_flag(arguments, "--verbose");  // these commands hide nothing
+  const bool is_verbose = take_flag(arguments, "--verbose");  // a model after it is not its value
   Arguments settings;
   std::string list;
   for (std::size_t i = 0; i < arguments.size(); ++i) {
@@ -113,6 +113,9 @@ void name_models(Arguments& arguments, std::string_view key, std::string_view us
   }
   if (!list.empty()) {
     settings.insert(settings.begin(), fmt::format("{}={}", key, list));
+  }
+  if (is_verbose) {
+    settings.emplace_back("--verbose");
   }
   arguments = std::move(settings);
 }

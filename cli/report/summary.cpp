@@ -44,7 +44,7 @@ std::string name_with_role(const SummaryScore& score) {
 std::string summary_cards(const Summary& summary) {
   std::string cards;
   for (const SummaryScore& score : summary.scores) {
-    cards += figure_card(name_with_role(score), text(score.text) + " " + element("span", "muted", text(summary.label)),
+    cards += figure_card(name_with_role(score), text(score.text) + " " + element("div", "muted", text(summary.label)),
                          score.interval_text.empty() ? "" : "95% interval: " + score.interval_text);
   }
   return element("div", "headline", cards);
