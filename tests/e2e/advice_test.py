@@ -6,6 +6,7 @@ A whole run also fails for any message in the sources that has a setting and tha
 import json
 import pathlib
 import shlex
+import shutil
 
 from advice import Advice, messages_with_settings
 from common import finetune
@@ -13,7 +14,8 @@ from left_out_test import windows
 from program import logged_step, require, rhea, tiny, write_texts
 from record_files import assistant, run, scores, user, write
 from stand_ins import conversation, published, write_stand_in
-from tiny_base import CHATML, make_base, read_lines, require_error
+from ticket_runs import train
+from tiny_base import CHATML, make_base, prepare, read_lines, require_error
 from user_data_test import write_workbook
 
 CHAT = [user("Tea?"), assistant("Yes.")]
@@ -377,6 +379,16 @@ def test_advice_on_unclosed_thoughts(tmp_path):
     assert "closing their thought" not in truncated.stderr
     run(tmp_path, "grpo", *settings, "job.dump_folder=ranks", "--nproc=2", "training.steps=3")
     assert (tmp_path / "ranks/rhea.log").read_text().count("closing their thought") == 2  # at the start, and once it is stuck
+
+
+def test_advice_on_a_lost_starting_adapter(tmp_path):
+    root = prepare(tmp_path)
+    train("first", "base", "chats.jsonl", cwd=root)
+    shutil.copytree(root / "first/adapter", root / "borrowed")
+    train("second", "borrowed", "chats.jsonl", cwd=root)
+    shutil.rmtree(root / "borrowed")
+    advice = advised(rhea("eval", "second", cwd=root, check=False), "To score it alone")
+    assert "exact_match" in rhea("eval", "second", *advice, cwd=root).stdout
 
 
 def test_all_advice_is_followed(whole_file):

@@ -52,7 +52,7 @@ RECORDS = {
     "json": lambda prompt, x: chat(prompt, json.dumps({"k": x})),
     "tools": lambda prompt, x: chat(prompt, json.dumps({"name": x, "parameters": {}})),
     "prose": lambda prompt, x: chat(prompt, f"{x} {x}{x} {''.join(random.Random(prompt).choices('defghijklmnop', k=4))}."),
-    "turns": lambda prompt, x: chat(prompt, x, "Thanks", "Bye"),
+    "turns": lambda prompt, x: chat(prompt, x, f"Thanks {prompt[:3]}", "Bye"),
     "table": lambda prompt, x: {"body": prompt, "t": x, "u": x.upper()},
     "text": lambda prompt, x: {"text": f"{prompt} {x * 9}"},
     "pairs": lambda prompt, x: {"prompt": prompt, "chosen": x, "rejected": "q"},
@@ -219,6 +219,8 @@ def test_forgetting_counts_on_every_route():
     train("forgot", "known", write_data("labels", "abc"), f"{FULL} validation.path={test}")
     assert one_verdict("forgot", test) == ("mixed", {"forgetting"})
     assert evaluate("teacher-a", "forgot/model", f"dataset.path={test}")["summary"]["standing"] == "mixed"
+    train("again", "forgot", write_data("labels", "abc"), "training.steps=1 validation.enable=false")
+    assert ("harm", "forgetting") in facts_of(evaluate("known", "again", f"dataset.path={test}")["summary"])[2]
 
 
 def test_a_base_that_was_only_cut_off_is_not_beaten():
@@ -272,6 +274,11 @@ def test_a_parent_reads_the_rows_as_it_was_trained(name, first, second):
     train(f"{name}-2", f"{name}-1", "two.csv", f"{FULL} {second} validation.path=three.csv")
     assert one_verdict(f"{name}-2", "three.csv")[0] == "worse"
     check_start_alone(f"{name}-2", f"{name}-1", "three.csv")
+
+
+def test_the_first_rival_does_not_limit_the_second():
+    train("brief", "base", write_data("labels", "abc"), "training.steps=1 eval.max_new_tokens=1")
+    assert evaluate("brief", "teacher-abc", f"dataset.path={unseen('labels')}")["models"][1]["cut_off_responses"] == 0
 
 
 def test_the_order_of_rivals_on_pairs_does_not_matter():

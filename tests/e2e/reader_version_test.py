@@ -29,8 +29,9 @@ def test_a_run_and_its_export_are_scored_on_what_was_trained(earlier):
     expected = expected_of(earlier, "references")
     assert references(earlier, "chats") == expected["held_out"]
     earlier.rhea("export", "chats", "exported")
+    call = '<tool_call>\n{"name": "tide", "arguments": {"port": "Brest"}}\n</tool_call>'  # in mid-chat, so unscored then
     for model in "chats", "exported":
-        assert references(earlier, model, TEST_FILES) == expected["files"]
+        assert references(earlier, model, TEST_FILES) == [*expected["files"][:5], call, *expected["files"][5:]]
     assert "good" in set(references(earlier, "base", TEST_FILES)) - set(expected["files"])  # with the same token cache
 
 

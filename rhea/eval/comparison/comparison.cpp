@@ -64,6 +64,18 @@ bool is_data_of_run(const EvalConfig& config, const Description& trained) {
   return format == "prompt" || (format != "text" && !refines_task(trained.dataset));
 }
 
+// What the runs differ in is left to the data. Responses to prompts may be much longer than their references, so there a run's
+// limit is needed.
+ScoringConfig common_scoring(ScoringConfig a, const ScoringConfig& b, bool has_prompts) {
+  const bool has_limit = has_prompts || std::min(a.max_new_tokens, b.max_new_tokens) > 0;
+  a.max_new_tokens = has_limit ? std::max(a.max_new_tokens, b.max_new_tokens) : 0;
+  a.constrain = a.constrain && b.constrain;
+  if (a.kind != b.kind) {
+    a.kind = has_prompts ? "generation" : "auto";
+  }
+  return a;
+}
+
 }  // namespace
 
 Comparison plan_comparison(const FinetuneConfig& config) {
@@ -133,22 +145,25 @@ std::optional<Finding> finding_of_run(const Description& trained, FindingKind ki
 }
 
 void adopt_scoring(std::vector<EvalConfig>& configs, std::span<const DescribedModel> models) {
+  std::optional<ScoringConfig> common;
+  bool has_prompts = false;
   for (std::size_t i = 0; i < configs.size(); ++i) {
-    if (!is_data_of_run(configs[i], models[i].description)) {
-      continue;
+    if (is_data_of_run(configs[i], models[i].description)) {
+      const ScoringConfig own = load_comparison(models[i]).scoring;
+      has_prompts = has_prompts || configs[i].dataset.format == "prompt";
+      common = common_scoring(common.value_or(own), own, has_prompts);
     }
-    const ScoringConfig saved = load_comparison(models[i]).scoring;
-    for (EvalConfig& config : configs) {
-      const bool suits_schema = config.eval.schema.empty() || saved.kind == "generation";
-      if (config.eval.kind == "auto" && !config.eval.constrain && suits_schema) {
-        config.eval.kind = saved.kind;
-        config.eval.constrain = saved.constrain;
-      }
-      if (config.eval.max_new_tokens == 0) {
-        config.eval.max_new_tokens = saved.max_new_tokens;
-      }
+  }
+  const ScoringConfig saved = common.value_or(ScoringConfig());
+  for (EvalConfig& config : configs) {
+    const bool suits_schema = config.eval.schema.empty() || saved.kind == "generation";
+    if (config.eval.kind == "auto" && !config.eval.constrain && suits_schema) {
+      config.eval.kind = saved.kind;
+      config.eval.constrain = saved.constrain;
     }
-    return;
+    if (config.eval.max_new_tokens == 0) {
+      config.eval.max_new_tokens = saved.max_new_tokens;
+    }
   }
 }
 

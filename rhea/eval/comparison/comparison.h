@@ -29,7 +29,7 @@ Comparison load_comparison(const DescribedModel& model);
 // Returns the finding of this kind with which the model's run ended, for what only a run can measure.
 std::optional<Finding> finding_of_run(const Description& trained, FindingKind kind);
 
-// Gives all models the scoring of the first fine-tune whose kind of data this is, wherever the user has set none.
+// Gives all models the scoring of the fine-tunes whose kind of data this is, wherever the user has set none.
 void adopt_scoring(std::vector<EvalConfig>& configs, std::span<const DescribedModel> models);
 
 // Runs `work`, and returns why it could not be done. A storage fault and a stop are thrown on.

@@ -7,6 +7,7 @@
 #include "rhea/eval/scores/judge.h"
 #include "rhea/eval/scores/ratio_metric.h"
 #include "rhea/eval/scores/structured_scores.h"
+#include "rhea/eval/tasks/document_task.h"
 
 #include <fmt/ranges.h>
 
@@ -62,32 +63,52 @@ std::string with_other_prompt(std::string_view response, std::string_view old_pr
   return fmt::format("{} {}", fmt::join(form, " "), fmt::join(without_words(after, before), " "));
 }
 
-// Returns the examples that exchange their responses, in a fixed random order. In chats of several turns, a stock exchange such
-// as a farewell keeps its own: it is part of the form.
-std::vector<std::int64_t> borrowing_examples(std::span<const Outcome> outcomes) {
+using BorrowingGroups = std::map<std::string, std::vector<std::int64_t>>;
+
+// Tells for each example whether its last message recurs, always with the same reference.
+std::vector<bool> find_stock_exchanges(std::span<const Outcome> outcomes) {
   std::map<std::string_view, std::multiset<std::string_view>> references;
   for (const Outcome& outcome : outcomes) {
     references[outcome.question].insert(outcome.reference);
   }
-  const Permutation order(stream_key(0, "control"), std::ssize(outcomes));
-  std::vector<std::int64_t> all;
-  std::vector<std::int64_t> without_stock;
-  for (std::int64_t i = 0; i < std::ssize(outcomes); ++i) {
-    const auto& of_question = references.at(outcomes[all.emplace_back(order(i))].question);
-    if (of_question.size() == 1 || *of_question.begin() != *of_question.rbegin()) {
-      without_stock.push_back(all.back());
-    }
+  std::vector<bool> is_stock;
+  for (const Outcome& outcome : outcomes) {
+    const auto& of_question = references.at(outcome.question);
+    is_stock.push_back(of_question.size() > 1 && *of_question.begin() == *of_question.rbegin());
   }
-  const bool has_turns = std::ranges::adjacent_find(outcomes, {}, &Outcome::index) != outcomes.end();
-  return has_turns && without_stock.size() > 1 ? without_stock : all;
+  return is_stock;
 }
 
-// Each example in `order` borrows from the one that stands `shift` places further.
-std::vector<Metric> shifted_metrics(const Task& task, std::span<const Outcome> outcomes, std::span<const std::int64_t> order,
+// Returns the groups whose examples exchange their responses, each in a fixed random order. In chats of several turns, the place
+// of a response and stock exchanges such as farewells are part of the form.
+BorrowingGroups borrowing_groups(const Task& task, std::span<const Outcome> outcomes) {
+  const std::int64_t size = std::ssize(outcomes);
+  const bool has_examples = task.example && task.size == size;
+  const std::vector<bool> is_continued = has_examples ? find_continued_examples(task) : std::vector<bool>(size);
+  const std::vector<bool> is_stock = find_stock_exchanges(outcomes);
+  const bool keeps_stock = std::ranges::count(is_continued, true) > 0 && std::ranges::count(is_stock, false) > 1;
+  const Permutation order(stream_key(0, "control"), size);
+  BorrowingGroups groups;
+  for (std::int64_t place = 0; place < size; ++place) {
+    const std::int64_t i = order(place);
+    if (keeps_stock && is_stock[i]) {
+      continue;
+    }
+    const char* later = is_continued[i] ? "middle" : "last";
+    groups[i > 0 && is_continued[i - 1] ? later : "first"].push_back(i);
+  }
+  return groups;
+}
+
+// Each example of a group borrows from the one that stands `shift` places further.
+std::vector<Metric> shifted_metrics(const Task& task, std::span<const Outcome> outcomes, const BorrowingGroups& groups,
                                     std::int64_t shift, const BorrowResponse& borrow) {
   std::vector<std::int64_t> lenders = sample_indices(std::ssize(outcomes), /*most=*/0);
-  for (std::size_t i = 0; i < order.size(); ++i) {
-    lenders[order[i]] = order[(i + shift) % order.size()];
+  for (const auto& [name, order] : groups) {
+    for (std::size_t i = 0; order.size() > 1 && i < order.size(); ++i) {
+      const std::size_t distance = 1 + ((shift - 1) % (order.size() - 1));
+      lenders[order[i]] = order[(i + distance) % order.size()];
+    }
   }
   const Judge judge(task);
   std::vector<Outcome> shifted;
@@ -113,11 +134,11 @@ void add_to_mean(Metric& mean, const Metric& part, double weight) {
 std::vector<Metric> control_metrics(const Task& task, std::span<const Outcome> outcomes, std::span<const std::int64_t> inputs,
                                     const BorrowResponse& borrow) {
   constexpr std::int64_t kPairs = 100;
-  const std::vector<std::int64_t> order = borrowing_examples(outcomes);
-  const std::int64_t shifts = std::min(1 + (kPairs / std::ssize(order)), std::ssize(order) - 1);
+  const BorrowingGroups groups = borrowing_groups(task, outcomes);
+  const std::int64_t shifts = std::min(1 + (kPairs / std::ssize(outcomes)), std::ssize(outcomes) - 1);
   std::vector<Metric> means;
   for (std::int64_t shift = 1; shift <= shifts; ++shift) {
-    const std::vector<Metric> metrics = shifted_metrics(task, outcomes, order, shift, borrow);
+    const std::vector<Metric> metrics = shifted_metrics(task, outcomes, groups, shift, borrow);
     means.resize(metrics.size());
     for (std::size_t i = 0; i < metrics.size(); ++i) {
       add_to_mean(means[i], metrics[i], 1 / static_cast<double>(shifts));
@@ -159,7 +180,7 @@ std::optional<ResponseChecks> check_responses(const Task& task, std::span<const 
       return with_other_prompt(response(other), other.question, own.question);
     };
     const std::vector<std::string> echoed = echoed_inputs(outcomes);
-    checks.echo = shifted_metrics(task, outcomes, /*order=*/{}, /*shift=*/0,
+    checks.echo = shifted_metrics(task, outcomes, /*groups=*/{}, /*shift=*/0,
                                   [&](const Outcome& own, const Outcome& /*other*/) { return echoed[&own - outcomes.data()]; });
     count_by_input(checks.echo, inputs);
     checks.shuffled_with_prompt = *find_metric(control_metrics(task, outcomes, inputs, adapt), "token_f1");

@@ -100,7 +100,7 @@ std::string score_block(const Scoreboard& board, const Verdict& verdict) {
     if (const std::string interval = interval_in_words(main); metric == &main && !interval.empty()) {
       text += clipped_line("  95 % interval: " + interval, kScreenColumns - kNameColumns - 12);
     }
-    text += "\n";
+    text += '\n';
   }
   return text;
 }

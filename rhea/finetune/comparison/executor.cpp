@@ -1,5 +1,6 @@
 #include "rhea/finetune/comparison/executor.h"
 
+#include "rhea/core/log_filter.h"
 #include "rhea/core/model_address.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/distributed/process_group.h"
@@ -65,6 +66,9 @@ class ComparisonChecks {
     } else if (has_start) {
       details_.findings.push_back({.level = FindingLevel::kNote, .text = "What it forgot is not measured (eval.with_base)"});
     }
+    if (has_start && options.checks_start && details_.are_rivals) {
+      attempt("What its earlier rounds learned and forgot", [this] { check_ancestors(); });
+    }
     return std::move(details_);
   }
 
@@ -83,13 +87,17 @@ class ComparisonChecks {
     }
   }
 
+  void add_near_copies(const Task& training) {
+    const std::vector<bool> copies = find_near_copies(training, judged_->task, *judged_->tokenizer);
+    std::transform(copies.begin(), copies.end(), details_.overlap.begin(), details_.overlap.begin(), std::logical_or<>());
+  }
+
   // The record of a run also knows the examples of its earlier files and of its ancestors.
   void check_training_data() {
     details_.overlap = judged_->task.matching.origin->is_trained;
     details_.overlap.resize(judged_->task.size);
     if (const std::optional<Task> training = host_->training_sample(*judged_)) {
-      const std::vector<bool> copies = find_near_copies(*training, judged_->task, *judged_->tokenizer);
-      std::transform(copies.begin(), copies.end(), details_.overlap.begin(), details_.overlap.begin(), std::logical_or<>());
+      add_near_copies(*training);
       add_nearest(*judged_, *training);
     } else if (judged_->model.description.is_finetune()) {
       details_.findings.push_back(
@@ -146,6 +154,50 @@ class ComparisonChecks {
     check_parent_task(start, *judged_, *host_, details_);
     if (const auto texts = finding_of_run(judged_->model.description, FindingKind::kMixedInTexts)) {
       details_.findings.push_back(*texts);
+    }
+  }
+
+  // A start shares what the earlier rounds have seen and lost, but a rival does not.
+  void check_ancestors() {
+    constexpr int kMostRounds = 20;  // folders that were reused can form a circle
+    const LogFilter said_by_their_runs(LogFilter::Drops::kAll);
+    const std::string& cache = judged_->task.matching.origin->dataset.cache_folder;
+    std::string name = judged_->comparison.start;
+    for (int round = 0; round < kMostRounds && !name.empty(); ++round) {
+      std::error_code not_paths;
+      if (name == baseline_->name || std::filesystem::equivalent(name, baseline_->name, not_paths)) {
+        if (round > 0) {
+          check_against_ancestor(*baseline_);
+        }
+        return;
+      }
+      if (run_of_model(name).empty()) {
+        return;
+      }
+      const DescribedModel ancestor = open_described_model(name, judged_->model.runs);
+      if (const auto data = find_training_data(ancestor, *judged_->tokenizer, cache)) {
+        add_near_copies(data->trained(kMostNearestExamples));
+      } else if (ancestor.description.is_finetune()) {
+        details_.findings.push_back(
+            {.text =
+                 fmt::format("The training data of {} is too large or gone, so near copies of it were not looked for", name)});
+      }
+      name = load_comparison(ancestor).start;
+    }
+  }
+
+  void check_against_ancestor(const ComparedModel& ancestor) {
+    if (judged_->comparison.asks_general_questions && !details_.general.is_warning()) {
+      ResultDetails own;
+      check_general_questions(ancestor, *judged_, *host_, own);
+      if (own.general.is_warning()) {
+        details_.general = own.general;
+      }
+    }
+    if (ancestor.model.description.is_finetune()) {
+      ComparedModel descendant = *judged_;
+      descendant.comparison.start = ancestor.name;
+      check_parent_task(ancestor, descendant, *host_, details_);
     }
   }
 

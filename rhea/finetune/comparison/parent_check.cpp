@@ -33,6 +33,7 @@ EvalConfig parent_examples(const Description& parent, const ComparedModel& tuned
   EvalConfig examples;
   examples.eval.models = {tuned.comparison.start};
   examples.eval.kind = parent.eval.kind;
+  examples.eval.constrain = parent.eval.constrain;
   examples.eval.max_new_tokens = parent.eval.max_new_tokens;
   examples.dataset.cache_folder = tuned.task.matching.origin->dataset.cache_folder;
   examples = with_prompt_of_finetune(on_validation_sets(examples, {parent}).front(), tuned.model.source, {tuned.model.source});
