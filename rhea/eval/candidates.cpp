@@ -140,6 +140,9 @@ Candidate build_candidate(const std::string& name, const DescribedModel& model, 
   TaskOrigin origin = built != nullptr ? *built : TaskOrigin{.dataset = config.dataset};
   origin.model = model;
   origin.training = find_training_data(model, *candidate.tokenizer, config.dataset.cache_folder);
+  if (origin.training != nullptr) {
+    allow_trained_labels(candidate.task, origin.training->all);
+  }
   built = std::make_shared<const TaskOrigin>(std::move(origin));
   return candidate;
 }

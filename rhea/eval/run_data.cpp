@@ -13,6 +13,7 @@
 #include "rhea/data/loader/trained_examples.h"
 #include "rhea/data/survey.h"
 #include "rhea/data/table/table_dataset.h"
+#include "rhea/eval/comparison/comparison.h"
 #include "rhea/eval/matching/json_answer.h"
 #include "rhea/eval/matching/reference.h"
 #include "rhea/eval/table_decoding.h"
@@ -35,6 +36,21 @@ bool has_same_columns(const DatasetConfig& a, const DatasetConfig& b) {
   const auto outputs = [](const DatasetConfig& dataset) { return parse_table_schema(dataset.table_schema).output_names(); };
   return !a.table_schema.empty() && !b.table_schema.empty() && a.inputs == b.inputs &&
          std::ranges::is_permutation(outputs(a), outputs(b));
+}
+
+// Returns the size of the local files behind a pattern or a sheet. Any other name may be on the hub, which is not asked.
+std::optional<std::uintmax_t> bytes_of_pattern(const DatasetConfig& dataset, const std::string& path) {
+  const std::size_t special = path.find_first_of("*?[{#");
+  if (special == std::string::npos || !fs::is_directory((fs::current_path() / path.substr(0, special)).parent_path())) {
+    return std::nullopt;
+  }
+  std::uintmax_t bytes = 0;
+  const auto add_sizes = [&] {
+    for (const SourceFile& file : dataset_files(dataset, {path})) {
+      bytes += file.size;
+    }
+  };
+  return failure_of(add_sizes) ? std::nullopt : std::optional(bytes);
 }
 
 EvalConfig on_validation_set(EvalConfig config, const Description& data) {
@@ -231,6 +247,8 @@ bool is_small_and_local(const DatasetConfig& dataset) {
       for (const fs::directory_entry& entry : fs::recursive_directory_iterator(path)) {
         bytes += entry.is_regular_file() ? entry.file_size() : 0;
       }
+    } else if (const std::optional<std::uintmax_t> matched = bytes_of_pattern(dataset, path)) {
+      bytes += *matched;
     } else {
       return false;
     }
@@ -342,6 +360,14 @@ void grade_like(Task& task, const Task& scored) {
   if (!task.constrain) {
     task.kind = scored.kind;
     task.labels.insert(scored.labels.begin(), scored.labels.end());
+  }
+}
+
+void allow_trained_labels(Task& task, const Task& training) {
+  for (const auto& [label, tokens] : training.labels) {
+    if (task.constrain && !tokens.empty()) {
+      task.labels.try_emplace(label, tokens);
+    }
   }
 }
 

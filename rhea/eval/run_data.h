@@ -81,6 +81,9 @@ std::string comparable_reference(const std::string& reference);
 // Gives the task the kind, labels and column rules of another model's. Its decoding stays.
 void grade_like(Task& task, const Task& scored);
 
+// Adds them to the choices of eval.constrain. A file that lacks a label must not keep the model from choosing it.
+void allow_trained_labels(Task& task, const Task& training);
+
 // Tells for each example whether its document_hash is one of these.
 std::vector<bool> find_documents(const Task& task, const std::set<std::uint64_t>& documents);
 

@@ -15,7 +15,7 @@ from grpo_setup import write_records
 from program import BIN, rhea
 from terminal import on_terminal, screen_of
 from ticket_runs import read_json
-from tiny_base import VOCAB, make_base, warnings_of
+from tiny_base import CHATML, VOCAB, make_base, warnings_of
 
 import rhea_llm
 
@@ -110,6 +110,7 @@ def workshop(tmp_path_factory):
     with contextlib.chdir(tmp_path_factory.mktemp("verdicts")):
         make_base("base")
         pathlib.Path("environment.py").write_text(ENVIRONMENT)
+        pathlib.Path("other.jinja").write_text("xxxxxxxx" + CHATML)
         for letters in "abc", "a":
             train(f"teacher-{letters}", "base", write_data("labels", letters), f"{FULL} validation.enable=false")
         # It mostly says "q", and otherwise the right letter or "a".
@@ -193,6 +194,7 @@ def test_plain_text():
         ("lora", "labels", "optimizer.lr=5e-3", "optimizer.lr=5e-3"),
         ("tokens", "labels", FULL, f"{FULL} model.add_tokens=xxx,yyy,zzz"),
         ("prompt", "labels", FULL, f"{FULL} dataset.system_prompt=xxxxxxxx"),
+        ("jinja", "labels", FULL, f"{FULL} dataset.chat_template=other.jinja"),
         ("schema", "table", f"{FULL} {TABLE} dataset.response_form=lines", FULL),
     ],
 )
@@ -279,6 +281,17 @@ def test_a_parent_reads_the_rows_as_it_was_trained(name, first, second):
 def test_the_first_rival_does_not_limit_the_second():
     train("brief", "base", write_data("labels", "abc"), "training.steps=1 eval.max_new_tokens=1")
     assert evaluate("brief", "teacher-abc", f"dataset.path={unseen('labels')}")["models"][1]["cut_off_responses"] == 0
+
+
+def test_a_constraint_allows_the_trained_labels_that_a_file_lacks():
+    shutil.copy(write_data("labels", "abq"), "part-1.jsonl")
+    test = unseen("labels")
+    train("limited", "base", "part-*.jsonl", f"{FULL} eval.constrain=true validation.path={test}")
+    one_verdict("limited", test)
+    for folder in "limited/eval", "scores":
+        assert read_json(f"{folder}/results.json")["models"][1]["confusions"] == [
+            {"expected": "c", "predicted": "q", "count": 15}
+        ]
 
 
 def test_the_order_of_rivals_on_pairs_does_not_matter():

@@ -155,6 +155,7 @@ void adopt_scoring(std::vector<EvalConfig>& configs, std::span<const DescribedMo
     }
   }
   const ScoringConfig saved = common.value_or(ScoringConfig());
+  const bool was_constrained = configs.front().eval.constrain;
   for (EvalConfig& config : configs) {
     const bool suits_schema = config.eval.schema.empty() || saved.kind == "generation";
     if (config.eval.kind == "auto" && !config.eval.constrain && suits_schema) {
@@ -164,6 +165,9 @@ void adopt_scoring(std::vector<EvalConfig>& configs, std::span<const DescribedMo
     if (config.eval.max_new_tokens == 0) {
       config.eval.max_new_tokens = saved.max_new_tokens;
     }
+  }
+  if (configs.front().eval.constrain && !was_constrained) {
+    log_warning("responses are limited to the labels, as in the run (eval.constrain). To leave them free, set eval.kind");
   }
 }
 

@@ -1,5 +1,7 @@
 #include "rhea/eval/comparison/start_model.h"
 
+#include "rhea/chat/find_template.h"
+#include "rhea/chat/prompt_settings.h"
 #include "rhea/core/log_filter.h"
 #include "rhea/core/storage.h"
 #include "rhea/data/table/file_columns.h"
@@ -82,6 +84,23 @@ bool adopt_prompts_of(const DatasetConfig& start, DatasetConfig& dataset) {
   return true;
 }
 
+// Returns nothing if there is none.
+std::string bare_template(const std::string& asked, const fs::path& tokenizer) {
+  std::string text;
+  failure_of([&] { text = without_prompt_settings(find_chat_template(asked, tokenizer, "dataset.chat_template").source()); });
+  return text;
+}
+
+// The start's tokenizer then brings its template.
+bool adopt_chat_template_of(const DescribedModel& start, const Tokenizer& tuned, DatasetConfig& dataset) {
+  const std::string own = start.description.is_finetune() ? bare_template("", start.source.tokenizer) : "";
+  if (own.empty() || own == bare_template(dataset.chat_template, tuned.file())) {
+    return false;
+  }
+  dataset.chat_template.clear();
+  return true;
+}
+
 // Returns whether the start reads the data differently.
 bool adopt_reading_of(const DescribedModel& start, const Pretrained& tuned, DatasetConfig& dataset) {
   if (!start.description.is_finetune()) {
@@ -90,8 +109,12 @@ bool adopt_reading_of(const DescribedModel& start, const Pretrained& tuned, Data
   const bool has_own_prompt = adopt_setting(dataset.system_prompt, tuned.system_prompt, start.source.system_prompt);
   const bool has_own_variables =
       adopt_setting(dataset.chat_template_kwargs, tuned.chat_template_kwargs, start.source.chat_template_kwargs);
+  const bool has_own_tools = tuned.tools != start.source.tools;
+  if (has_own_tools) {
+    dataset.tools = start.source.tools;
+  }
   const auto adopt_layout = is_table(dataset) ? adopt_table_of : adopt_prompts_of;
-  return adopt_layout(start.description.dataset, dataset) || has_own_prompt || has_own_variables;
+  return adopt_layout(start.description.dataset, dataset) || has_own_prompt || has_own_variables || has_own_tools;
 }
 
 // Both are in the order of their files. Only the question tells the records of several files apart.
@@ -151,12 +174,13 @@ Candidate start_candidate(const DescribedModel& start, const TunedTask& tuned) {
   EvalConfig config = tuned.config;
   config.dataset = tuned.task.matching.origin->dataset;
   const bool needs_same_tokens = tuned.needs_same_tokens || refines_task(config.dataset);
-  const bool reads_differently =
-      !needs_same_tokens && tuned.task.kind != TaskKind::kText && adopt_reading_of(start, tuned.source, config.dataset);
+  const bool has_own_prompts = !needs_same_tokens && tuned.task.kind != TaskKind::kText;
+  const bool has_own_template = has_own_prompts && adopt_chat_template_of(start, tuned.tokenizer, config.dataset);
+  const bool reads_differently = (has_own_prompts && adopt_reading_of(start, tuned.source, config.dataset)) || has_own_template;
   std::unique_ptr<Tokenizer> tokenizer;
   failure_of([&] { tokenizer = load_tokenizer(source.tokenizer); });  // the run may have brought the only one
   const bool lacks_tokens = tokenizer != nullptr && tokenizer->vocab_size() != tuned.tokenizer.vocab_size();
-  if (!lacks_tokens || needs_same_tokens) {
+  if (tokenizer == nullptr || needs_same_tokens || !(lacks_tokens || has_own_template)) {
     tokenizer = load_tokenizer(tuned.tokenizer.file());
   }
   std::optional<std::string> failure;

@@ -121,7 +121,7 @@ Finding score_parent_task(const Description& parent, const ComparedModel& start,
   }
   task = untrained_sample(task, tuned, host);
   if (task.size == 0) {
-    return unscored_parent(FindingLevel::kNote, "this run has trained on them");
+    return unscored_parent(FindingLevel::kNote, "it was trained on them");
   }
   if (task.keeps_prompts && task.example(0, kUnlimitedContext).reference.empty()) {
     fail("only its reward can score them");

@@ -89,6 +89,11 @@ EvaluatorSetup evaluator_setup(const FinetuneConfig& config, const Pretrained& b
   const ScoredResponses responses = scored_responses_of_run(config, parts);
   if (can_evaluate(config, parts)) {
     Task task = held_out_task(setup.config, base, *parts.validation, parts.tokenizer, keeps_prompts, responses);
+    if (const DataLoader& loader = parts.state.loader;
+        task.constrain && !loader.is_streaming() && !keeps_earlier_scoring(config, parts)) {
+      allow_trained_labels(task, document_task(loader.corpora(), loader.options(), parts.tokenizer, ScoringConfig(),
+                                               base.end_tokens, {.responses = responses}));
+    }
     end_responses_with_text(task, end_text);
     setup.task = with_answer_lists(std::move(task), validation_dataset(config.dataset, config.validation));
     score_lines_as_json(*setup.task, setup.config, trained, parts.validation->corpora(), parts.tokenizer);
