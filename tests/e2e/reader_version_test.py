@@ -12,6 +12,13 @@ def references(workspace, model, *settings):
     return [example["reference"] for example in read_lines(workspace.folder / "scores/examples.jsonl")]
 
 
+def without_the_call(texts):
+    """That release scored only the last response of a chat, and so not the tool call before it."""
+    call = '<tool_call>\n{"name": "tide", "arguments": {"port": "Brest"}}\n</tool_call>'
+    assert texts.count(call) == texts.count("Soon.")
+    return [text for text in texts if text != call]
+
+
 @pytest.fixture
 def earlier(tmp_path):
     workspace = Workspace(tmp_path)
@@ -27,11 +34,10 @@ def test_a_run_resumes_on_its_tokens(earlier, run):
 
 def test_a_run_and_its_export_are_scored_on_what_was_trained(earlier):
     expected = expected_of(earlier, "references")
-    assert references(earlier, "chats") == expected["held_out"]
+    assert without_the_call(references(earlier, "chats")) == expected["held_out"]
     earlier.rhea("export", "chats", "exported")
-    call = '<tool_call>\n{"name": "tide", "arguments": {"port": "Brest"}}\n</tool_call>'  # in mid-chat, so unscored then
     for model in "chats", "exported":
-        assert references(earlier, model, TEST_FILES) == [*expected["files"][:5], call, *expected["files"][5:]]
+        assert without_the_call(references(earlier, model, TEST_FILES)) == expected["files"]
     assert "good" in set(references(earlier, "base", TEST_FILES)) - set(expected["files"])  # with the same token cache
 
 

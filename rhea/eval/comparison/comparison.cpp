@@ -1,7 +1,6 @@
 #include "rhea/eval/comparison/comparison.h"
 
 #include "rhea/checkpoint/index.h"
-#include "rhea/config/finetune_recipes.h"
 #include "rhea/config/run_config.h"
 #include "rhea/core/files.h"
 #include "rhea/core/json_text.h"
@@ -22,6 +21,19 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr const char* kComparisonName = "eval/comparison.json";
+
+// Declares only these two keys, so that this module does not depend on the training config.
+struct ModelsOfRun {
+  std::string start;
+  std::string teacher;
+
+  void declare(KeyTable& keys) {
+    keys.section("model", "");
+    keys.add("path", &start, "");
+    keys.section("distill", "");
+    keys.add("teacher", &teacher, "");
+  }
+};
 
 // A table model is not meant to chat.
 Comparison comparison_on(const DatasetConfig& dataset, const EvaluatorConfig& eval) {
@@ -78,14 +90,15 @@ ScoringConfig common_scoring(ScoringConfig a, const ScoringConfig& b, bool has_p
 
 }  // namespace
 
-Comparison plan_comparison(const FinetuneConfig& config) {
-  Comparison comparison = comparison_on(config.dataset, config.resolved_eval());
-  comparison.start = config.model.path;
-  comparison.teacher = config.teacher();
+Comparison plan_comparison(const DatasetConfig& dataset, const EvaluatorConfig& eval, const std::string& start,
+                           const std::string& teacher) {
+  Comparison comparison = comparison_on(dataset, eval);
+  comparison.start = start;
+  comparison.teacher = teacher;
   if (!comparison.teacher.empty()) {
     comparison.metric = "kl";
     comparison.higher_is_better = false;
-  } else if (config.dataset.format == "prompt") {
+  } else if (dataset.format == "prompt") {
     comparison.metric = "reward";
   }
   return comparison;
@@ -112,10 +125,9 @@ Comparison load_comparison(const DescribedModel& model) {
   if (trained.run.empty()) {
     return comparison_on(trained.dataset, trained.eval);
   }
-  const auto config = find_finetune_recipe(trained.recipe)->make_config();
-  read_saved_config(*config, *model.runs->read(trained.run / kConfigName));
-  config->dataset = trained.dataset;
-  Comparison comparison = plan_comparison(*config);
+  ModelsOfRun names;
+  read_saved_config(names, *model.runs->read(trained.run / kConfigName));
+  Comparison comparison = plan_comparison(trained.dataset, trained.eval, names.start, names.teacher);
   if (const fs::path path = trained.run / kComparisonName; path_exists(path)) {
     if (const auto failure = failure_of([&] { comparison = with_saved_members(comparison, JsonFile(path).top()); })) {
       log_warning("the run's config replaces its saved comparison: {}", *failure);

@@ -8,8 +8,6 @@
 
 namespace rhea {
 
-struct FinetuneConfig;
-
 struct Comparison {
   std::string start = {};  // the model that the run started from; empty: not known
   std::string teacher = {};
@@ -19,7 +17,8 @@ struct Comparison {
   bool asks_general_questions = false;
 };
 
-Comparison plan_comparison(const FinetuneConfig& config);
+Comparison plan_comparison(const DatasetConfig& dataset, const EvaluatorConfig& eval, const std::string& start,
+                           const std::string& teacher);
 
 void save_comparison(const std::filesystem::path& run, const Comparison& comparison);
 

@@ -195,6 +195,10 @@ bool is_stopped_during(ProcessGroup& ranks, const std::function<bool()>& work) {
 
 }  // namespace
 
+Comparison plan_comparison(const FinetuneConfig& config) {
+  return plan_comparison(config.dataset, config.resolved_eval(), config.model.path, config.teacher());
+}
+
 Results compare_run(HeldOutScorer& scorer, const ShippedAnswers& answers, const RunModels* models, ResultDetails details) {
   const World& world = scorer.parts().world;
   RunHost host(scorer.training(), scorer.parts(), models, &scorer);

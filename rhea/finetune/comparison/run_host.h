@@ -15,6 +15,8 @@ struct RunModels {
   Model& tuned;  // only rank 0 runs it
 };
 
+Comparison plan_comparison(const FinetuneConfig& config);
+
 // Saves the run's comparison and executes it. Without `models`, the base must have been scored, and no check runs a model. A
 // collective. Returns no models if a signal came.
 Results compare_run(HeldOutScorer& scorer, const ShippedAnswers& answers, const RunModels* models, ResultDetails details);
