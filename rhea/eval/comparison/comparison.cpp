@@ -160,7 +160,8 @@ void adopt_scoring(std::vector<EvalConfig>& configs, std::span<const DescribedMo
   std::optional<ScoringConfig> common;
   bool has_prompts = false;
   for (std::size_t i = 0; i < configs.size(); ++i) {
-    if (is_data_of_run(configs[i], models[i].description)) {
+    const bool repeats_comparison = configs[i].eval.with_base || configs[i].dataset.format == "prompt";  // else as predict
+    if (repeats_comparison && is_data_of_run(configs[i], models[i].description)) {
       const ScoringConfig own = load_comparison(models[i]).scoring;
       has_prompts = has_prompts || configs[i].dataset.format == "prompt";
       common = common_scoring(common.value_or(own), own, has_prompts);
