@@ -222,7 +222,7 @@ def test_forgetting_counts_on_every_route():
     assert one_verdict("forgot", test) == ("mixed", {"forgetting"})
     assert evaluate("teacher-a", "forgot/model", f"dataset.path={test}")["summary"]["standing"] == "mixed"
     train("again", "forgot", write_data("labels", "abc"), "training.steps=1 validation.enable=false")
-    assert ("harm", "forgetting") in facts_of(evaluate("known", "again", f"dataset.path={test}")["summary"])[2]
+    assert ("harm", "forgetting") in facts_of(evaluate("known/model", "teacher-a", "again", f"dataset.path={test}")["summary"])[2]
 
 
 def test_a_base_that_was_only_cut_off_is_not_beaten():
@@ -276,6 +276,8 @@ def test_a_parent_reads_the_rows_as_it_was_trained(name, first, second):
     train(f"{name}-2", f"{name}-1", "two.csv", f"{FULL} {second} validation.path=three.csv")
     assert one_verdict(f"{name}-2", "three.csv")[0] == "worse"
     check_start_alone(f"{name}-2", f"{name}-1", "three.csv")
+    if name == "columns":
+        assert ("harm", "parent_task") in facts_of(evaluate("base", "columns-2", "dataset.path=three.csv")["summary"])[2]
 
 
 def test_the_first_rival_does_not_limit_the_second():

@@ -43,6 +43,13 @@ Results results_of(std::span<const ComparedModel> models, std::vector<ModelResul
   return results;
 }
 
+// A run and its model/ count as one.
+bool is_same_model(const std::string& a, const std::string& b) {
+  std::error_code not_paths;
+  return a == b || std::filesystem::equivalent(a, b, not_paths) ||
+         std::filesystem::equivalent(run_of_model(a), run_of_model(b), not_paths);
+}
+
 class ComparisonChecks {
  public:
   ComparisonChecks(std::span<const ComparedModel> models, ModelHost& host, const Scoreboard& board)
@@ -164,11 +171,12 @@ class ComparisonChecks {
     const std::string& cache = judged_->task.matching.origin->dataset.cache_folder;
     std::string name = judged_->comparison.start;
     for (int round = 0; round < kMostRounds && !name.empty(); ++round) {
-      std::error_code not_paths;
-      if (name == baseline_->name || std::filesystem::equivalent(name, baseline_->name, not_paths)) {
-        if (round > 0) {
-          check_against_ancestor(*baseline_);
-        }
+      const auto named =
+          std::ranges::find_if(models_, [&name](const ComparedModel& each) { return is_same_model(name, each.name); });
+      if (named != models_.end() && round > 0) {
+        check_against_ancestor(*named);
+      }
+      if (is_same_model(name, baseline_->name)) {
         return;
       }
       if (run_of_model(name).empty()) {

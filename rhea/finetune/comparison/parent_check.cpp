@@ -22,10 +22,10 @@ bool is_same_output(const OutputColumn& before, const OutputColumn& now) {
   return before.name == now.name || (!before.values.empty() && std::ranges::all_of(before.values, is_kept));
 }
 
-bool has_other_columns(const DatasetConfig& parent, const DatasetConfig& tuned) {
+bool has_other_outputs(const DatasetConfig& parent, const DatasetConfig& tuned) {
   const std::optional<TableSpec> before = trained_table(parent);
   const std::optional<TableSpec> now = trained_table(tuned);
-  return before && now && (before->inputs != now->inputs || !std::ranges::equal(before->outputs, now->outputs, is_same_output));
+  return before && now && (!std::ranges::equal(before->outputs, now->outputs, is_same_output));
 }
 
 // The fine-tune reads and writes the parent's table as it does its own.
@@ -40,6 +40,9 @@ EvalConfig parent_examples(const Description& parent, const ComparedModel& tuned
   const std::optional<TableSpec> before = trained_table(examples.dataset);
   std::optional<TableSpec> now = trained_table(tuned.model.description.dataset);
   if (before && now && is_table(examples.dataset)) {
+    if (before->inputs != now->inputs) {
+      examples.dataset.inputs = now->inputs;
+    }
     examples.dataset.outputs = before->output_names();
     now->key = before->key;  // which decides the split
     examples.dataset.table_schema = table_spec_json(*now);
@@ -105,8 +108,8 @@ Finding score_parent_task(const Description& parent, const ComparedModel& start,
   if (!parent.validation.enable) {
     return unscored_parent(FindingLevel::kNote, "it has none");
   }
-  if (has_other_columns(parent.dataset, tuned.model.description.dataset)) {
-    return unscored_parent(FindingLevel::kNote, "this run has other columns");
+  if (has_other_outputs(parent.dataset, tuned.model.description.dataset)) {
+    return unscored_parent(FindingLevel::kNote, "this run has other outputs");
   }
   const DatasetConfig held_out = validation_dataset(parent.dataset, parent.validation);
   if (!is_small_and_local(held_out)) {
@@ -115,8 +118,10 @@ Finding score_parent_task(const Description& parent, const ComparedModel& start,
   const LogFilter said_by_the_parent(LogFilter::Drops::kAll);
   const EvalConfig examples = parent_examples(parent, tuned);
   Task task = build_task(examples, tuned.model.source, *tuned.tokenizer);
-  require_scored_prompts(parent, task);
-  if (is_scored_already(held_out, tuned.task.matching.origin->dataset)) {
+  if (examples.dataset.inputs == parent.dataset.inputs) {
+    require_scored_prompts(parent, task);
+  }
+  if (!details.are_rivals && is_scored_already(held_out, tuned.task.matching.origin->dataset)) {
     return {FindingKind::kParentTask, FindingLevel::kNote, "The run that it started from was scored on this file too"};
   }
   task = untrained_sample(task, tuned, host);
