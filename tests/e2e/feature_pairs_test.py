@@ -80,7 +80,7 @@ def command_of(names, folder):
 
 
 def verdict(result):
-    error = re.search("ERROR (.*)", result.stderr)
+    error = re.search(r"ERROR (?:rank \d+: )?(.*)", result.stderr)  # any rank may be the first to reject
     return result.returncode, error[1] if error else ""
 
 
