@@ -11,6 +11,7 @@ import sys
 
 import numpy as np
 import pytest
+import xxhash
 from program import ROOT, rhea
 from tiny_base import finetune, make_base, prepare, read_lines, warnings_of
 
@@ -115,8 +116,6 @@ def test_the_stored_curves_are_platts(root):
 
 
 def test_calibration_is_platt_scaling_and_never_scored_on_its_examples(root):
-    import xxhash  # the core tier lacks it
-
     results, examples, _ = evaluate(root, "raw", "copy", "run", "dataset.path=held_out.jsonl")
     raw, right = column(examples, 0, "confidence"), column(examples, 0, "correct")
     folds = np.array([xxhash.xxh64_intdigest(f"{each['prompt']}\n{each['reference']}".encode()) % 5 for each in examples])
