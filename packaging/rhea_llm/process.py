@@ -152,7 +152,9 @@ def rhea(*arguments: str, run: Path | None = None, quiet: bool = False, callback
         raise KeyboardInterrupt
     if process.returncode == EXIT_UNFINISHED:
         raise SystemExit(EXIT_UNFINISHED)
-    if process.returncode != 0 or outcome.ending != "finished":
+    # A user's program that does not end through run_program() has only its status.
+    has_finished = outcome.ending == "finished" or (arguments[0] == "run" and outcome.ending == "unfinished")
+    if process.returncode != 0 or not has_finished:
         raise error_of(outcome, process.returncode, view.text(), server.error, run) from server.error
 
 

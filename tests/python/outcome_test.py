@@ -44,10 +44,12 @@ def test_a_stop_raises_and_reaches_the_report(base, tmp_path):
 
 
 @pytest.mark.parametrize("nproc", [1, 2])
-def test_a_silent_program_has_not_finished(base, nproc):
-    with pytest.raises(rhea_llm.RheaError) as raised:
-        rhea_llm.finetune(base, PROMPTS, "run", recipe="/bin/true", nproc=nproc)
-    assert raised.value.ending == "unfinished"
+def test_a_silent_program_is_judged_by_its_status(base, nproc):
+    records = [record | {"response": "a"} for record in PROMPTS]
+    rhea_llm.finetune(base, records, "run", **BRIEF)
+    rhea_llm.finetune(base, records, "run", **BRIEF, recipe="/bin/true", nproc=nproc)
+    with pytest.raises(rhea_llm.RheaError):
+        rhea_llm.finetune(base, records, "run", **BRIEF, recipe="/bin/false", nproc=nproc)
 
 
 def test_a_finished_run_keeps_its_warnings(base):
