@@ -5,6 +5,7 @@
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
 #include "rhea/core/log_filter.h"
+#include "rhea/core/process/outcome.h"
 #include "rhea/data/loader/leaked_examples.h"
 #include "rhea/data/loader/trained_examples.h"
 #include "rhea/data/resolved_dataset.h"
@@ -68,10 +69,11 @@ void mark_trained_examples(Candidate& candidate, const EvalConfig& config) {
   const DatasetConfig& trained = origin.model->description.dataset;
   const auto is_evaluated = [&config](const std::string& path) { return lies_within(config.dataset.path.front(), path); };
   if (const auto count = std::ranges::count(marks, true); count > 0) {
-    log_warning("{} was trained on {} of these {} examples, so its scores are too optimistic", candidate.name, count,
-                marks.size());
+    warn_about("overlap", "{} was trained on {} of these {} examples, so its scores are too optimistic", candidate.name, count,
+               marks.size());
   } else if (std::ranges::any_of(trained.path, is_evaluated) && config.dataset.split == trained.split) {
-    log_warning("{} was trained on {}, so its scores there are too optimistic", candidate.name, config.dataset.path.front());
+    warn_about("overlap", "{} was trained on {}, so its scores there are too optimistic", candidate.name,
+               config.dataset.path.front());
     marks.flip();
   }
   candidate.task.matching.origin = std::make_shared<const TaskOrigin>(std::move(origin));
@@ -147,13 +149,14 @@ Candidate build_candidate(const std::string& name, const DescribedModel& model, 
   return candidate;
 }
 
-void add_start(std::vector<Candidate>& candidates, const EvalConfig& config) {
+void add_start(std::vector<Candidate>& candidates, EvalConfig config, const DatasetConfig& given) {
+  config.dataset = given;
   const Candidate& tuned = candidates.front();
   const Comparison comparison = load_comparison(model_of(tuned));
   if (const std::optional<DescribedModel> start = open_start(model_of(tuned), comparison)) {
     const bool has_teacher = !config.eval.teacher.empty() || !comparison.teacher.empty();
     candidates.insert(candidates.begin(),
-                      start_candidate(*start, {tuned.source, *tuned.tokenizer, tuned.task, config, has_teacher}));
+                      start_candidate(*start, {model_of(tuned), *tuned.tokenizer, tuned.task, config, has_teacher}));
   }
 }
 
@@ -310,7 +313,7 @@ std::vector<Candidate> build_candidates(const EvalConfig& config, std::vector<De
     }
   }
   if (config.eval.with_base && candidates.size() == 1) {
-    add_start(candidates, configs.front());
+    add_start(candidates, configs.front(), config.dataset);
   }
   for (Candidate& candidate : std::span(candidates).last(models.size())) {
     limit_rows_as_predict(candidate, configs.front().eval);

@@ -139,7 +139,27 @@ DatasetConfig task_of_data(DatasetConfig trained, DatasetConfig given) {
   return trained;
 }
 
-// Returns how a run would read the data; nothing for another model, or if it cannot.
+// All models are scored on the responses that the first run on such data has trained on. Other pairs are read as DPO's default
+// does.
+void adopt_trained_responses(DatasetConfig& dataset, const std::vector<Description>& descriptions) {
+  const bool has_pairs = dataset.format.starts_with("preference");
+  const auto run = std::ranges::find_if(descriptions, [has_pairs](const Description& trained) {
+    return trained.is_finetune() && trained.dataset.format.starts_with("preference") == has_pairs;
+  });
+  const std::string trained_on = run == descriptions.end() ? "" : run->dataset.train_on;
+  if (has_pairs) {
+    dataset.train_on = trained_on == "assistant" ? "assistant" : "last";
+  } else if (trained_on == "last" && !holds_plain_text(dataset)) {
+    dataset.train_on = trained_on;
+  }
+}
+
+}  // namespace
+
+bool has_task_templates(const EvalConfig& config) {
+  return !config.task.prompt.empty() || !config.task.text.empty();
+}
+
 std::optional<EvalConfig> config_of_run(const std::string& run, const Description& trained, EvalConfig config) {
   if (!trained.is_finetune()) {
     return std::nullopt;
@@ -169,27 +189,6 @@ std::optional<EvalConfig> config_of_run(const std::string& run, const Descriptio
     config.dataset.chat_date = trained.dataset.chat_date;
   }
   return config;
-}
-
-// All models are scored on the responses that the first run on such data has trained on. Other pairs are read as DPO's default
-// does.
-void adopt_trained_responses(DatasetConfig& dataset, const std::vector<Description>& descriptions) {
-  const bool has_pairs = dataset.format.starts_with("preference");
-  const auto run = std::ranges::find_if(descriptions, [has_pairs](const Description& trained) {
-    return trained.is_finetune() && trained.dataset.format.starts_with("preference") == has_pairs;
-  });
-  const std::string trained_on = run == descriptions.end() ? "" : run->dataset.train_on;
-  if (has_pairs) {
-    dataset.train_on = trained_on == "assistant" ? "assistant" : "last";
-  } else if (trained_on == "last" && !holds_plain_text(dataset)) {
-    dataset.train_on = trained_on;
-  }
-}
-
-}  // namespace
-
-bool has_task_templates(const EvalConfig& config) {
-  return !config.task.prompt.empty() || !config.task.text.empty();
 }
 
 // Each run gets the prompts of its own training, and other models those of the first run. Rewards subtract two models'

@@ -4,12 +4,16 @@
 #include "rhea/config/eval_config.h"
 #include "rhea/pretrained/description.h"
 
+#include <optional>
 #include <vector>
 
 namespace rhea {
 
 // Tells whether [task] makes the examples, instead of dataset.format.
 bool has_task_templates(const EvalConfig& config);
+
+// Returns how a run would read the data; nothing for another model, or if it cannot.
+std::optional<EvalConfig> config_of_run(const std::string& run, const Description& trained, EvalConfig config);
 
 // Returns the config for each of eval.models.
 std::vector<EvalConfig> config_of_each_model(EvalConfig config, const std::vector<Description>& descriptions);

@@ -5,6 +5,7 @@
 #include "rhea/core/log_details.h"
 #include "rhea/core/process/outcome.h"
 #include "rhea/core/storage.h"
+#include "rhea/data/resolved_dataset.h"
 #include "rhea/data/table/file_columns.h"
 #include "rhea/data/table/table_dataset.h"
 #include "rhea/distributed/world.h"
@@ -138,8 +139,8 @@ void require_no_known_overlap(const Description& trained) {
   if (trained.run.empty()) {
     fail("only its run knows that data, so name the run instead");
   }
-  const auto is_gone = [](const std::string& path) {
-    return path.starts_with('/') && path.find_first_of("*?[{#") == std::string::npos && !path_exists(path);
+  const auto is_gone = [&trained](const std::string& path) {
+    return path.starts_with('/') && failure_of([&] { dataset_files(trained.dataset, {path}); });
   };
   if (is_small_and_local(trained.dataset) || std::ranges::any_of(trained.dataset.path, is_gone)) {
     fail("its files are gone or have changed");

@@ -4,8 +4,7 @@
 #include "rhea/chat/prompt_settings.h"
 #include "rhea/core/log_filter.h"
 #include "rhea/core/storage.h"
-#include "rhea/data/table/file_columns.h"
-#include "rhea/data/table/table_dataset.h"
+#include "rhea/eval/comparison/rival_reading.h"
 #include "rhea/eval/run_data.h"
 #include "rhea/eval/table_decoding.h"
 #include "rhea/pretrained/finetune_run.h"
@@ -38,52 +37,6 @@ Pretrained start_of_adapter(const DescribedModel& tuned, const std::string& name
   return start;
 }
 
-// Replaces what the fine-tune has brought, but not what the user has given.
-bool adopt_setting(std::string& setting, const std::string& of_tuned, const std::string& of_start) {
-  if (of_tuned == of_start || setting != of_tuned) {
-    return false;
-  }
-  setting = of_start;
-  return true;
-}
-
-// Another set of outputs is another task, which the start is given as an untuned model would be.
-bool adopt_table_of(const DatasetConfig& start, DatasetConfig& dataset) {
-  const std::optional<TableSpec> own = trained_table(start);
-  const std::optional<TableSpec> given = trained_table(dataset);
-  if (!own || !given || start.table_schema == dataset.table_schema ||
-      !std::ranges::is_permutation(own->output_names(), given->output_names())) {
-    return false;
-  }
-  if (own->inputs != given->inputs) {
-    dataset.inputs = own->inputs;
-  }
-  DatasetSpec spec = spec_of(dataset);
-  spec.table = own;
-  spec.longest = spec_of(start).longest;
-  dataset = as_trained(dataset, spec);
-  dataset.constrain_copies = dataset.constrain_copies && start.constrain_copies;
-  return true;
-}
-
-// Has a record become a prompt as in the start's training. Its column_map applies if the file has those columns.
-bool adopt_prompts_of(const DatasetConfig& start, DatasetConfig& dataset) {
-  if (is_table(start) || refines_task(start) || spec_of(start).format == DataFormat::kText) {
-    return false;
-  }
-  DatasetConfig own = dataset;
-  own.column_map = start.column_map;
-  if (start.prompt_template != dataset.prompt_template || has_prompt_template(start) != has_prompt_template(dataset)) {
-    own.format = has_prompt_template(start) ? "instruct" : "chat";
-    own.prompt_template = start.prompt_template;
-    own.add_bos = start.add_bos;
-  } else if (own.column_map.empty() || own.column_map == dataset.column_map || !has_mapped_columns(own)) {
-    return false;
-  }
-  dataset = std::move(own);
-  return true;
-}
-
 // Returns nothing if there is none.
 std::string bare_template(const std::string& asked, const fs::path& tokenizer) {
   std::string text;
@@ -93,7 +46,7 @@ std::string bare_template(const std::string& asked, const fs::path& tokenizer) {
 
 // The start's tokenizer then brings its template.
 bool adopt_chat_template_of(const DescribedModel& start, const Tokenizer& tuned, DatasetConfig& dataset) {
-  const std::string own = start.description.is_finetune() ? bare_template("", start.source.tokenizer) : "";
+  const std::string own = bare_template("", start.source.tokenizer);
   if (own.empty() || own == bare_template(dataset.chat_template, tuned.file())) {
     return false;
   }
@@ -101,54 +54,87 @@ bool adopt_chat_template_of(const DescribedModel& start, const Tokenizer& tuned,
   return true;
 }
 
-// Returns whether the start reads the data differently.
-bool adopt_reading_of(const DescribedModel& start, const Pretrained& tuned, DatasetConfig& dataset) {
-  if (!start.description.is_finetune()) {
-    return false;
-  }
-  const bool has_own_prompt = adopt_setting(dataset.system_prompt, tuned.system_prompt, start.source.system_prompt);
-  const bool has_own_variables =
-      adopt_setting(dataset.chat_template_kwargs, tuned.chat_template_kwargs, start.source.chat_template_kwargs);
-  const bool has_own_tools = tuned.tools != start.source.tools;
-  if (has_own_tools) {
-    dataset.tools = start.source.tools;
-  }
-  const auto adopt_layout = is_table(dataset) ? adopt_table_of : adopt_prompts_of;
-  return adopt_layout(start.description.dataset, dataset) || has_own_prompt || has_own_variables || has_own_tools;
-}
-
-// Both are in the order of their files. Only the question tells the records of several files apart.
-Task with_examples_of(Task all, const Task& wanted) {
-  if (all.size == wanted.size && !has_responses(all)) {
-    return all;
-  }
+// Returns the places in `all` of those wanted examples that it has, with the same references. The question tells the responses of
+// a chat apart, and the records of several files.
+std::vector<std::int64_t> places_of_examples(const Task& all, const Task& wanted) {
   const bool has_one_file = all.matching.origin == nullptr || all.matching.origin->corpora.size() == 1;
-  std::vector<std::int64_t> kept;
-  Example next = wanted.example(0, kUnlimitedContext);
+  const auto key_of = [](const Example& example) { return std::pair(example.index, comparable_reference(example.reference)); };
+  std::map<std::pair<std::int64_t, std::string>, std::vector<std::int64_t>> alike;
   for (std::int64_t i = 0; i < all.size; ++i) {
-    const Example own = all.example(i, kUnlimitedContext);
-    if (own.index != next.index || !(has_one_file || own.question == next.question) ||
-        comparable_reference(own.reference) != comparable_reference(next.reference)) {
-      continue;
-    }
-    kept.push_back(i);
-    if (std::ssize(kept) == wanted.size) {
-      return with_examples(std::move(all), std::move(kept));
-    }
-    next = wanted.example(std::ssize(kept), kUnlimitedContext);
+    alike[key_of(all.example(i, kUnlimitedContext))].push_back(i);
   }
-  fail("it reads example {} differently", next.index + 1);
+  std::vector<std::int64_t> places;
+  for (std::int64_t i = 0; i < wanted.size; ++i) {
+    const Example example = wanted.example(i, kUnlimitedContext);
+    std::vector<std::int64_t>& unused = alike[key_of(example)];
+    auto place = std::ranges::find(unused, example.question,
+                                   [&all](std::int64_t j) { return all.example(j, kUnlimitedContext).question; });
+    if (place == unused.end() && has_one_file) {
+      place = unused.begin();
+    }
+    if (place != unused.end()) {
+      places.push_back(*place);
+      unused.erase(place);
+    }
+  }
+  return places;
 }
 
-Task own_task_of(const Pretrained& start, const Tokenizer& tokenizer, const EvalConfig& config, const Task& tuned) {
-  const LogFilter said_before(LogFilter::Drops::kAll);
-  Task task = with_examples_of(build_unsplit_task(config, start, tokenizer), tuned);
-  task.dataset = tuned.dataset;
-  grade_like(task, tuned);
-  if (task.kind != tuned.kind) {
+// Returns nothing if most references are others, so that it is another task.
+std::optional<Task> task_as_read(const Candidate& start, const DatasetConfig& dataset, const TunedTask& tuned) {
+  EvalConfig config = tuned.config;
+  config.dataset = dataset;
+  Task task = build_unsplit_task(config, start.source, *start.tokenizer);
+  if (task.size != tuned.task.size || has_responses(tuned.task)) {
+    std::vector<std::int64_t> places = places_of_examples(task, tuned.task);
+    task = with_examples(std::move(task), std::move(places));
+  }
+  if (2 * task.size < tuned.task.size) {
+    return std::nullopt;
+  }
+  if (task.size < tuned.task.size) {
+    fail("it reads {} of the examples differently", tuned.task.size - task.size);
+  }
+  task.dataset = tuned.task.dataset;
+  grade_like(task, tuned.task);
+  if (task.kind != tuned.task.kind) {
     fail("its task would be of kind {}", name_of(task.kind));
   }
   return task;
+}
+
+// Gives the candidate its own tokenizer and task, if either differs, and tells whether one does. Pairs and rewards compare two
+// models on the very same prompts.
+bool give_own_task(Candidate& candidate, const DescribedModel& start, const TunedTask& tuned) {
+  const LogFilter said_before(LogFilter::Drops::kAll);
+  DatasetConfig scored = tuned.task.matching.origin->dataset;
+  std::unique_ptr<Tokenizer> tokenizer;
+  failure_of([&] { tokenizer = load_tokenizer(start.source.tokenizer); });  // the run may have brought the only one
+  const bool lacks_tokens = tokenizer != nullptr && tokenizer->vocab_size() != tuned.tokenizer.vocab_size();
+  if (tuned.needs_same_tokens || refines_task(scored)) {
+    if (lacks_tokens) {
+      fail("this measure needs the same tokens for both");
+    }
+    return false;
+  }
+  const bool has_own_prompts = start.description.is_finetune() && tuned.task.kind != TaskKind::kText;
+  const bool has_own_template = has_own_prompts && tokenizer != nullptr && adopt_chat_template_of(start, tuned.tokenizer, scored);
+  const bool has_own_tokenizer = lacks_tokens || has_own_template;
+  if (has_own_tokenizer) {
+    candidate.tokenizer = std::move(tokenizer);
+  }
+  const RivalReading reading =
+      has_own_prompts ? read_as_rival(start, tuned.model, tuned.config, scored) : RivalReading{scored, scored};
+  for (const DatasetConfig& dataset : {reading.own, reading.on_childs_columns}) {
+    if (!has_own_tokenizer && is_same_reading(dataset, scored)) {
+      return false;
+    }
+    if (std::optional<Task> task = task_as_read(candidate, dataset, tuned)) {
+      candidate.task = std::move(*task);
+      return true;
+    }
+  }
+  fail("it reads the examples differently");
 }
 
 }  // namespace
@@ -165,39 +151,23 @@ std::optional<DescribedModel> open_start(const DescribedModel& tuned, const Comp
   return with_description(*start, tuned.runs);
 }
 
-// Pairs and rewards compare two models on the very same prompts.
 Candidate start_candidate(const DescribedModel& start, const TunedTask& tuned) {
   const Pretrained& source = start.source;
   const std::string& type = source.qat_type.empty() ? source.quantization : source.qat_type;
   Candidate candidate{
       .name = type.empty() ? source.name : fmt::format("{} ({})", source.name, type), .source = source, .task = tuned.task};
-  EvalConfig config = tuned.config;
-  config.dataset = tuned.task.matching.origin->dataset;
-  const bool needs_same_tokens = tuned.needs_same_tokens || refines_task(config.dataset);
-  const bool has_own_prompts = !needs_same_tokens && tuned.task.kind != TaskKind::kText;
-  const bool has_own_template = has_own_prompts && adopt_chat_template_of(start, tuned.tokenizer, config.dataset);
-  const bool reads_differently = (has_own_prompts && adopt_reading_of(start, tuned.source, config.dataset)) || has_own_template;
-  std::unique_ptr<Tokenizer> tokenizer;
-  failure_of([&] { tokenizer = load_tokenizer(source.tokenizer); });  // the run may have brought the only one
-  const bool lacks_tokens = tokenizer != nullptr && tokenizer->vocab_size() != tuned.tokenizer.vocab_size();
-  if (tokenizer == nullptr || needs_same_tokens || !(lacks_tokens || has_own_template)) {
-    tokenizer = load_tokenizer(tuned.tokenizer.file());
-  }
-  std::optional<std::string> failure;
-  if (lacks_tokens && needs_same_tokens) {
-    failure = "this measure needs the same tokens for both";
-  } else if (lacks_tokens || reads_differently) {
-    failure = failure_of([&] { candidate.task = own_task_of(source, *tokenizer, config, tuned.task); });
-  }
-  candidate.tokenizer = failure ? load_tokenizer(tuned.tokenizer.file()) : std::move(tokenizer);
+  candidate.tokenizer = load_tokenizer(tuned.tokenizer.file());
+  bool has_own_task = false;
+  const std::optional<std::string> failure = failure_of([&] { has_own_task = give_own_task(candidate, start, tuned); });
 
   const std::shared_ptr<const TaskOrigin>& built = candidate.task.matching.origin;
-  TaskOrigin origin = built != nullptr ? *built : TaskOrigin{.dataset = config.dataset};
+  TaskOrigin origin = built != nullptr ? *built : TaskOrigin{.dataset = tuned.task.matching.origin->dataset};
   origin.model = start;
   origin.training = nullptr;
   origin.is_trained.clear();
-  origin.has_own_tokens = !failure && (lacks_tokens || reads_differently);
+  origin.has_own_tokens = has_own_task;
   if (failure) {
+    candidate.tokenizer = load_tokenizer(tuned.tokenizer.file());
     origin.findings.push_back({.text = "The base got the fine-tune's tokens and prompts instead of its own: " + *failure});
   }
   candidate.task.matching.origin = std::make_shared<const TaskOrigin>(std::move(origin));

@@ -12,15 +12,15 @@ std::optional<DescribedModel> open_start(const DescribedModel& tuned, const Comp
 
 // How a fine-tune gets its examples. The task must have its origin.
 struct TunedTask {
-  const Pretrained& source;
+  const DescribedModel& model;
   const Tokenizer& tokenizer;
   const Task& task;
-  EvalConfig config;               // its dataset is ignored
+  EvalConfig config;               // its dataset has only the user's settings
   bool needs_same_tokens = false;  // as a teacher does
 };
 
-// Gives the start the same examples, with its own tokenizer. If it is a fine-tune too, it keeps its prompt settings and its
-// table. Where that cannot be done, it gets the task as it is, and its origin has a finding.
+// Gives the start the same examples, with its own tokenizer. If it is a fine-tune too, it reads them as a named rival
+// would. Where that cannot be done, it gets the task as it is, and its origin has a finding.
 Candidate start_candidate(const DescribedModel& start, const TunedTask& tuned);
 
 }  // namespace rhea

@@ -8,12 +8,24 @@ namespace rhea {
 
 std::vector<Outcome> run_on_this_rank(Model& model, const Tokenizer& tokenizer, const Task& task, const RunTaskOptions& options);
 
+// A check that fails leaves a doubt, which says that `what` was not measured.
+void attempt_check(ResultDetails& details, std::string_view what, const std::function<void()>& check);
+
+// Marks the examples of `tuned` that are near copies of these.
+void add_near_copies(const Task& training, const ComparedModel& tuned, ResultDetails& details);
+
+// Walks from the start of `tuned` through its earlier rounds, up to the baseline or the original model. Checks what `tuned` has
+// lost of each, and what each has seen of the examples. Throws Error if the walk ends anywhere else.
+void check_lineage(const ComparedModel& tuned, const ComparedModel& baseline, ModelHost& host, ResultDetails& details);
+
 // Asks both the general questions, each with the prompt settings that it ships with, but without thinking. A start that is no
 // fine-tune gets those of `tuned`.
 void check_general_questions(const ComparedModel& start, const ComparedModel& tuned, ModelHost& host, ResultDetails& details);
 
-// If the start is a run, scores both on those of its held-out examples that neither was trained on.
-void check_parent_task(const ComparedModel& start, const ComparedModel& tuned, ModelHost& host, ResultDetails& details);
+// If `start` is a run, scores it and `tuned` on those of its held-out examples that neither was trained on. `child` started from
+// it, and is `tuned` or an earlier round.
+void check_parent_task(const ComparedModel& start, const ComparedModel& child, const ComparedModel& tuned, ModelHost& host,
+                       ResultDetails& details);
 
 // A baseline may lose only because it answers in a sentence, which the length limit cuts off. This lets it finish, and looks for
 // the reference in both models' responses. That is a guess, so it changes no score.

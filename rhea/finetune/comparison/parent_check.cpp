@@ -31,7 +31,7 @@ bool has_other_outputs(const DatasetConfig& parent, const DatasetConfig& tuned) 
 // The fine-tune reads and writes the parent's table as it does its own.
 EvalConfig parent_examples(const Description& parent, const ComparedModel& tuned) {
   EvalConfig examples;
-  examples.eval.models = {tuned.comparison.start};
+  examples.eval.models = {parent.run};
   examples.eval.kind = parent.eval.kind;
   examples.eval.constrain = parent.eval.constrain;
   examples.eval.max_new_tokens = parent.eval.max_new_tokens;
@@ -66,10 +66,9 @@ void require_scored_prompts(const Description& parent, const Task& task) {
   fail("its file no longer holds them");
 }
 
-Task untrained_sample(Task task, const ComparedModel& tuned, ModelHost& host) {
+Task untrained_sample(Task task, const Description& parent, const ComparedModel& tuned, ModelHost& host) {
   TrainedExamples record = host.trained_record(tuned);
-  if (const std::filesystem::path checkpoint = checkpoint_behind(tuned.comparison.start, *tuned.model.runs);
-      !checkpoint.empty()) {
+  if (const std::filesystem::path checkpoint = checkpoint_behind(parent.run, *tuned.model.runs); !checkpoint.empty()) {
     record.add(read_trained_examples(checkpoint).value_or(TrainedExamples()));
   }
   task = without_examples(task, find_documents(task, trained_documents({task.matching.origin->corpora, {}}, record, {})));
@@ -116,7 +115,7 @@ Finding score_parent_task(const Description& parent, const ComparedModel& start,
     fail("they are too many or not at hand");
   }
   const LogFilter said_by_the_parent(LogFilter::Drops::kAll);
-  const EvalConfig examples = parent_examples(parent, tuned);
+  EvalConfig examples = parent_examples(parent, tuned);
   Task task = build_task(examples, tuned.model.source, *tuned.tokenizer);
   if (examples.dataset.inputs == parent.dataset.inputs) {
     require_scored_prompts(parent, task);
@@ -124,14 +123,15 @@ Finding score_parent_task(const Description& parent, const ComparedModel& start,
   if (!details.are_rivals && is_scored_already(held_out, tuned.task.matching.origin->dataset)) {
     return {FindingKind::kParentTask, FindingLevel::kNote, "The run that it started from was scored on this file too"};
   }
-  task = untrained_sample(task, tuned, host);
+  task = untrained_sample(task, parent, tuned, host);
   if (task.size == 0) {
     return unscored_parent(FindingLevel::kNote, "it was trained on them");
   }
   if (task.keeps_prompts && task.example(0, kUnlimitedContext).reference.empty()) {
     fail("only its reward can score them");
   }
-  const Candidate before = start_candidate(start.model, {tuned.model.source, *tuned.tokenizer, task, examples});
+  examples.dataset = EvalConfig().dataset;
+  const Candidate before = start_candidate(start.model, {tuned.model, *tuned.tokenizer, task, examples});
   const auto results = std::make_shared<Results>();
   host.use_weights(start, [&](Model& model, const RunTaskOptions& options) {
     results->add("base", before.task, run_on_this_rank(model, *before.tokenizer, before.task, options));
@@ -145,14 +145,15 @@ Finding score_parent_task(const Description& parent, const ComparedModel& start,
 
 }  // namespace
 
-void check_parent_task(const ComparedModel& start, const ComparedModel& tuned, ModelHost& host, ResultDetails& details) {
-  const std::filesystem::path& run = tuned.model.description.run;
+void check_parent_task(const ComparedModel& start, const ComparedModel& child, const ComparedModel& tuned, ModelHost& host,
+                       ResultDetails& details) {
+  const std::filesystem::path& run = child.model.description.run;
   const std::optional<std::string> failure = failure_of([&] {
-    const Description parent = describe_run(tuned.comparison.start, *tuned.model.runs);
+    const Description parent = describe_run(child.comparison.start, *tuned.model.runs);
     if (parent.is_finetune()) {
       details.findings.push_back(score_parent_task(parent, start, tuned, host, details));
     } else if (!run.empty() && path_exists(run / "eval" / "parent")) {
-      fail("{} is not at hand", tuned.comparison.start);
+      fail("{} is not at hand", child.comparison.start);
     } else if (start.model.description.is_finetune() && !run.empty()) {
       details.findings.push_back(unscored_parent(FindingLevel::kNote, "an export does not name them"));
     }

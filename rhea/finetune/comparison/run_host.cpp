@@ -135,14 +135,17 @@ ComparedModel tuned_of_run(const TrainConfig& config, const FinetuneParts& parts
 }
 
 // Planning has given `base` the run's tokens and prompt settings. It stands in if the start's files have gone since.
-DescribedModel start_of_run(const RunModels& models) {
+DescribedModel start_of_run(const RunModels& models, ResultDetails& details) {
   const LogFilter said_at_the_start(LogFilter::Drops::kAll);
   DescribedModel start{.source = models.base};
-  failure_of([&] {
+  const std::optional<std::string> failure = failure_of([&] {
     Pretrained source = open_starting_model(newest_checkpoint(models.config), models.config.model.path);
     source.name = models.config.model.path;
     start = with_description(source, saved_runs_of(models.config.job));
   });
+  if (failure) {
+    details.findings.push_back({.text = "The base no longer opens, so it got the fine-tune's tokens and prompts: " + *failure});
+  }
   return start;
 }
 
@@ -162,12 +165,12 @@ Task task_with_origin(const HeldOutScorer& scorer, const ComparedModel& tuned, M
   return task;
 }
 
-Candidate start_beside(const ComparedModel& tuned, const RecipeMetric& metric, const RunModels& models) {
+Candidate start_beside(const ComparedModel& tuned, const RecipeMetric& metric, const RunModels& models, ResultDetails& details) {
   EvalConfig config;
   static_cast<ScoringConfig&>(config.eval) = tuned.comparison.scoring;
   config.held_out = models.config.validation;
   const bool needs_same_tokens = metric.compare || !tuned.comparison.teacher.empty();
-  return start_candidate(start_of_run(models), {models.base, *tuned.tokenizer, tuned.task, config, needs_same_tokens});
+  return start_candidate(start_of_run(models, details), {tuned.model, *tuned.tokenizer, tuned.task, config, needs_same_tokens});
 }
 
 void add_details_of_run(const ComparedModel& tuned, const ScoredWeights& scores, const ShippedAnswers& answers,
@@ -211,7 +214,7 @@ Results compare_run(HeldOutScorer& scorer, const ShippedAnswers& answers, const 
   Candidate own;
   const auto prepare = [&] {
     if (models != nullptr) {
-      own = start_beside(tuned, scorer.metric(), *models);
+      own = start_beside(tuned, scorer.metric(), *models, details);
       start = {.name = kStartName, .model = *own.task.matching.origin->model, .tokenizer = own.tokenizer.get(), .task = own.task};
     }
     if (world.rank() == 0) {
@@ -235,7 +238,7 @@ void report_general_questions(const RunModels& models, const FinetuneParts& part
   RunHost host(models.config, parts, &models, nullptr);
   ResultDetails details;
   const auto ask = [&] {
-    const ComparedModel start{.name = kStartName, .model = start_of_run(models)};
+    const ComparedModel start{.name = kStartName, .model = start_of_run(models, details)};
     check_general_questions(start, tuned_of_run(models.config, parts, &models), host, details);
   };
   try {

@@ -1,0 +1,96 @@
+#include "rhea/core/log_filter.h"
+#include "rhea/core/model_address.h"
+#include "rhea/eval/comparison/start_model.h"
+#include "rhea/eval/run_data.h"
+#include "rhea/finetune/comparison/checks.h"
+
+#include <algorithm>
+
+namespace rhea {
+namespace {
+
+// A run and its model/ count as one.
+bool is_same_model(const std::string& a, const std::string& b) {
+  std::error_code not_paths;
+  return a == b || std::filesystem::equivalent(a, b, not_paths) ||
+         std::filesystem::equivalent(run_of_model(a), run_of_model(b), not_paths);
+}
+
+// Returns nothing for an export of a whole model, which names no start.
+std::optional<ComparedModel> open_earlier_round(const ComparedModel& round) {
+  const LogFilter said_by_their_runs(LogFilter::Drops::kAll);
+  DescribedModel tuned = round.model;
+  if (!tuned.description.run.empty()) {
+    tuned.source.name = tuned.description.run;  // also for its model/
+  }
+  const std::optional<DescribedModel> start = open_start(tuned, round.comparison);
+  if (!start) {
+    return std::nullopt;
+  }
+  return ComparedModel{.name = start->source.name, .model = *start, .comparison = load_comparison(*start)};
+}
+
+// Keeps the first answers that show harm, or else those of the start.
+void check_answers_of(const ComparedModel& ancestor, const ComparedModel& tuned, ModelHost& host, ResultDetails& details) {
+  if (!tuned.comparison.asks_general_questions || details.general.is_warning()) {
+    return;
+  }
+  attempt_check(details, "What it forgot of general answers", [&] {
+    ResultDetails own;
+    check_general_questions(ancestor, tuned, host, own);
+    if (!details.general.were_asked() || own.general.is_warning()) {
+      details.general = own.general;
+    }
+    if (!details.are_rivals || is_same_model(ancestor.name, tuned.comparison.start)) {
+      std::ranges::copy(own.findings, std::back_inserter(details.findings));
+    }
+  });
+}
+
+void check_data_of(const ComparedModel& ancestor, const ComparedModel& tuned, ResultDetails& details) {
+  const LogFilter said_by_its_run(LogFilter::Drops::kAll);
+  attempt_check(details, "The overlap with the training data of " + ancestor.name, [&] {
+    const auto data = find_training_data(ancestor.model, *tuned.tokenizer, tuned.task.matching.origin->dataset.cache_folder);
+    if (data == nullptr) {
+      fail("it is too large or not at hand");
+    }
+    add_near_copies(data->trained(kMostNearestExamples), tuned, details);
+  });
+}
+
+// An untuned rival stands in for the start of an export.
+void check_unknown_start(const ComparedModel& round, const ComparedModel& tuned, const ComparedModel& baseline, ModelHost& host,
+                         ResultDetails& details) {
+  const bool is_untuned = !is_model_address(baseline.name) && !baseline.model.description.is_finetune();
+  if (!is_untuned && tuned.comparison.asks_general_questions) {
+    fail("{} does not name the model that it started from, as its run does", round.name);
+  }
+  check_answers_of(baseline, tuned, host, details);
+}
+
+}  // namespace
+
+void check_lineage(const ComparedModel& tuned, const ComparedModel& baseline, ModelHost& host, ResultDetails& details) {
+  constexpr int kMostRounds = 100;  // folders that were reused can form a circle
+  if (const auto texts = finding_of_run(tuned.model.description, FindingKind::kMixedInTexts)) {
+    details.findings.push_back(*texts);
+  }
+  ComparedModel round = tuned;
+  for (int count = 0; count < kMostRounds; ++count) {
+    std::optional<ComparedModel> ancestor = details.are_rivals ? open_earlier_round(round) : baseline;
+    if (!ancestor) {
+      check_unknown_start(round, tuned, baseline, host, details);
+      return;
+    }
+    check_answers_of(*ancestor, tuned, host, details);
+    check_parent_task(*ancestor, round, tuned, host, details);
+    if (is_same_model(ancestor->name, baseline.name) || !ancestor->model.description.is_finetune()) {
+      return;
+    }
+    check_data_of(*ancestor, tuned, details);
+    round = std::move(*ancestor);
+  }
+  fail("its earlier rounds name each other as their start");
+}
+
+}  // namespace rhea
