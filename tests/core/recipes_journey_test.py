@@ -1,6 +1,5 @@
 """A tiny run of each recipe and command that the other core tests leave out."""
 
-import concurrent.futures
 import contextlib
 import itertools
 import pathlib
@@ -12,8 +11,8 @@ import grpo_setup
 import pytest
 import tiny_base
 from program import ROOT, losses, rhea, tiny, write_texts
-from replica_job import start_lighthouse
 from tokenizers import Tokenizer
+from two_replicas import train_two_replicas
 
 pytestmark = pytest.mark.core
 
@@ -29,19 +28,6 @@ def inputs(tmp_path):
     with contextlib.chdir(tiny_base.prepare(tmp_path)):
         write_texts(".")
         yield
-
-
-def train_two_replicas(recipe, *settings):
-    """The timeouts are so long that a busy machine cannot look like a failure."""
-    _, port = start_lighthouse("lighthouse.log", "--min_replicas=2", "--bind=127.0.0.1:0", "--heartbeat_timeout_ms=120000")
-    job = [f"fault_tolerance.lighthouse=http://127.0.0.1:{port}", "fault_tolerance.group_size=2"]
-
-    def train(number):
-        rhea("run", recipe, *settings, *job, f"fault_tolerance.replica_id={number}", f"job.dump_folder=job-{number}")
-        return losses(next(pathlib.Path(f"job-{number}").rglob("metrics.jsonl")).parent)
-
-    with concurrent.futures.ThreadPoolExecutor(2) as pool:
-        return list(pool.map(train, range(2)))
 
 
 @pytest.mark.parametrize("recipe", ["pretrain_fault_tolerant", "pretrain_diloco", "finetune_fault_tolerant"])

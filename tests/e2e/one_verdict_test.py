@@ -16,6 +16,7 @@ from program import BIN, rhea
 from terminal import on_terminal, screen_of
 from ticket_runs import read_json
 from tiny_base import CHATML, VOCAB, make_base, warnings_of
+from two_replicas import train_two_replicas
 
 import rhea_llm
 
@@ -174,6 +175,40 @@ def test_only_a_good_model_is_plainly_better(name, letters):
         check_start_alone(run, start, test, *[word for word in settings.split() if word.startswith("eval.")])
 
 
+def test_replicas():
+    test = unseen("labels")
+    settings = f"{FULL} training.global_batch_size=2 training.steps=60 validation.path={test}"
+    train_two_replicas(*command_of("job", "base", write_data("labels", "abc"), settings, "finetune_fault_tolerant"))
+    for run in (next(pathlib.Path(job).rglob("comparison.json")).parents[1] for job in ("job-0", "job-1")):
+        assert one_verdict(str(run), test) == ("better", set())
+
+
+@pytest.mark.parametrize(("run", "is_good"), [("teacher-abc", True), ("teacher-a", False)])
+def test_multiple_choice(run, is_good):
+    rows = [{"question": f"{i} {WORDS[i % 3]}", "choices": list("abc"), "answer": i % 3} for i in range(500, 545)]
+    write_records(pathlib.Path("choices.jsonl"), rows)
+    results = evaluate(run, "dataset.path=choices.jsonl", "task.chat=true", "task.prompt={{question}}")
+    assert results["task"] == "multiple_choice" and (results["summary"]["standing"] == "better") == is_good
+
+
+@pytest.mark.parametrize(
+    ("name", "first", "second"),
+    [
+        ("to-table", "", "dataset.inputs=prompt,more dataset.outputs=response"),
+        ("to-map", "", "dataset.column_map=prompt=longer,response=response"),
+        ("from-table", "dataset.inputs=prompt,more dataset.outputs=response", "dataset.column_map=prompt=longer,response=response"),
+    ],
+)
+def test_a_start_scores_as_it_does_as_a_rival(name, first, second):
+    for file, letters, begin in ("four", "abc", 100), ("five", "abb", 300), ("six", "abc", 500):
+        rows = [f"{i} {WORDS[i % 3]},xxxxxx,{i} {WORDS[i % 3]} xxxxxx,{letters[i % 3]}\n" for i in range(begin, begin + 60)]
+        pathlib.Path(f"{file}.csv").write_text("prompt,more,longer,response\n" + "".join(rows))
+    train(f"{name}-1", "base", "four.csv", f"{FULL} {first} training.steps=40 validation.path=six.csv")
+    train(f"{name}-2", f"{name}-1", "five.csv", f"{FULL} {second} training.steps=4 validation.path=six.csv")
+    assert "not_measured" not in one_verdict(f"{name}-2", "six.csv")[1]
+    check_start_alone(f"{name}-2", f"{name}-1", "six.csv")
+
+
 def test_plain_text():
     """A named file is framed as lm-eval does, without the run's EOS, so only its standing is the same."""
     test = unseen("text")
@@ -223,6 +258,9 @@ def test_forgetting_counts_on_every_route():
     assert evaluate("teacher-a", "forgot/model", f"dataset.path={test}")["summary"]["standing"] == "mixed"
     train("again", "forgot", write_data("labels", "abc"), "training.steps=1 validation.enable=false")
     assert ("harm", "forgetting") in facts_of(evaluate("known/model", "teacher-a", "again", f"dataset.path={test}")["summary"])[2]
+    assert facts_of(evaluate("teacher-a", "again", f"dataset.path={test}")["summary"])[2] == [("harm", "forgetting")]
+    pathlib.Path("known.jsonl").unlink()
+    assert facts_of(evaluate("teacher-a", "again", f"dataset.path={test}")["summary"])[2][1:] == [("doubt", "not_measured")]
 
 
 def test_a_base_that_was_only_cut_off_is_not_beaten():
@@ -294,6 +332,8 @@ def test_a_constraint_allows_the_trained_labels_that_a_file_lacks():
         assert read_json(f"{folder}/results.json")["models"][1]["confusions"] == [
             {"expected": "c", "predicted": "q", "count": 15}
         ]
+    pathlib.Path("part-1.jsonl").unlink()
+    assert ("doubt", "not_measured") in facts_of(evaluate("limited", f"dataset.path={test}")["summary"])[2]
 
 
 def test_the_order_of_rivals_on_pairs_does_not_matter():
