@@ -1,5 +1,6 @@
 #include "rhea/checkpoint/step_folders.h"
 
+#include "rhea/checkpoint/foreign/distributed_checkpoint.h"
 #include "rhea/checkpoint/reader.h"
 #include "rhea/checkpoint/write_folder.h"
 #include "rhea/core/error.h"
@@ -90,6 +91,7 @@ fs::path resolve_checkpoint(const fs::path& path, std::string_view folder_name) 
   if (path_exists(path / kIndexName)) {
     return path;
   }
+  reject_distributed_checkpoint(path);
   std::string broken;
   for (const fs::path& folder : {path, path / folder_name}) {
     const std::vector<std::int64_t> steps = list_steps(folder);
@@ -99,6 +101,7 @@ fs::path resolve_checkpoint(const fs::path& path, std::string_view folder_name) 
       if (reason.empty()) {
         return candidate;
       }
+      reject_distributed_checkpoint(candidate);
       broken += fmt::format("; {} is broken ({})", candidate.filename().string(), reason);
     }
   }

@@ -1,5 +1,6 @@
 #include "rhea/pretrained/hf/hf_folder.h"
 
+#include "rhea/checkpoint/foreign/distributed_checkpoint.h"
 #include "rhea/checkpoint/mapped_stack.h"
 #include "rhea/checkpoint/safetensors.h"
 #include "rhea/core/descriptor.h"
@@ -32,6 +33,7 @@ std::set<std::string> file_names(const fs::path& folder) {
     return {"model.safetensors"};
   }
   if (!fs::exists(index)) {
+    reject_distributed_checkpoint(folder);
     fail("{}: there is a config.json, but no model.safetensors: weights in other formats (.bin, .pt) are not supported",
          folder.string());
   }
