@@ -221,3 +221,13 @@ def test_all_errors_come_in_one_message(name, text):
     result = program.rhea("finetune", "--config", name, "--lora_rank", "4", "optimizer.lr=x", check=False)
     for words in ["local_batch_size", '"step"', "training.seq_len", "adapter.rank=4", "optimizer.lr"]:
         require_error(result, words)
+
+
+@pytest.mark.parametrize("order", [1, -1])
+def test_chats_and_a_table_share_one_column_map(order: int) -> None:
+    tiny_base.write_chats("chats.jsonl")
+    chats = dataset("chat", data_files="chats.jsonl", conversation_column="messages", conversation_style="openai")
+    result, _ = translate(dataset=[chats, dataset("instruct", column_map={"input": "q", "output": "a"})][::order])
+    assert result.returncode == 0, result.stderr
+    said = program.rhea("finetune", "--config", "mine.toml", "training.steps=1").stderr
+    assert "dataset.column_map does not apply to chats.jsonl" in said

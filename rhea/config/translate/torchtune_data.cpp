@@ -41,6 +41,7 @@ struct TuneDataset {
   std::string split;  // "train" of "train[:95%]"
   std::string slice;
   std::map<std::string, Value> settings;  // which all datasets of a run must share
+  bool has_unmapped_paths = false;
 };
 
 std::vector<std::string> take_tune_paths(Translation& t, const std::string& section, const TuneBuilder& builder,
@@ -151,10 +152,35 @@ TuneDataset take_tune_dataset(Translation& t, const std::string& section, bool h
   return dataset;
 }
 
+// Tells whether a dataset holds chats in a column that Rhea finds without a column map.
+bool has_usual_chats(const TuneDataset& dataset) {
+  if (dataset.settings.at("dataset.format") != Value(std::string("chat"))) {
+    return false;
+  }
+  auto columns = std::get<std::vector<std::string>>(dataset.settings.at("dataset.column_map"));
+  std::erase_if(columns, [](const std::string& entry) { return entry.ends_with('='); });
+  return columns.size() == 1 && (columns.front() == "messages=messages" || columns.front() == "messages=conversations");
+}
+
+// With a detected format, the column map applies only to the paths that have its columns. So usual chats can take another's.
+void share_column_map(TuneDataset& a, TuneDataset& b) {
+  constexpr const char* kMap = "dataset.column_map";
+  if (a.settings.at("dataset.format") != b.settings.at("dataset.format") || !(has_usual_chats(a) || has_usual_chats(b))) {
+    return;
+  }
+  a.has_unmapped_paths = a.has_unmapped_paths || a.settings.at(kMap) != b.settings.at(kMap);
+  if (has_usual_chats(b)) {
+    b.settings[kMap] = a.settings.at(kMap);
+  } else {
+    a.settings[kMap] = b.settings.at(kMap);
+  }
+}
+
 TuneDataset take_tune_datasets(Translation& t, const std::string& section, bool has_chat_template) {
   TuneDataset all = take_tune_dataset(t, t.has(section + ".0._component_") ? section + ".0" : section, has_chat_template);
   for (int i = 1; t.has(fmt::format("{}.{}._component_", section, i)); ++i) {
-    const TuneDataset next = take_tune_dataset(t, fmt::format("{}.{}", section, i), has_chat_template);
+    TuneDataset next = take_tune_dataset(t, fmt::format("{}.{}", section, i), has_chat_template);
+    share_column_map(all, next);
     all.paths.insert(all.paths.end(), next.paths.begin(), next.paths.end());
     if (next.settings != all.settings || next.split != all.split || next.slice != all.slice) {
       t.needs_edit(fmt::format("{}.{} has other settings than the first dataset, but [dataset] holds for all paths", section, i));
@@ -208,9 +234,14 @@ void translate_torchtune_data(Translation& t) {
   }
   t.skip("tokenizer.path tokenizer.merges_file tokenizer.merges_path tokenizer.vocab_path");  // the model has its own
   const TuneDataset dataset = take_tune_datasets(t, "dataset", has_chat_template);
+  std::map<std::string, Value> settings = dataset.settings;
+  if (dataset.has_unmapped_paths) {
+    settings["dataset.format"] = std::string("auto");
+    t.differs("files without the columns of dataset.column_map are read by the usual names, including system and tools");
+  }
   t.set_value("dataset.path", dataset.paths);
   t.set_value("dataset.split", dataset.split);  // given as empty, it keeps a column "split" from choosing rows
-  for (const auto& [key, value] : dataset.settings) {
+  for (const auto& [key, value] : settings) {
     t.set_value(key, value);
   }
   t.set_value("dataset.shuffle", t.take_flag("shuffle", true));
