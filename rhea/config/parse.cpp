@@ -5,6 +5,7 @@
 #include "rhea/config/other_trainers.h"
 #include "rhea/config/run_config.h"
 #include "rhea/config/shipped_files.h"
+#include "rhea/config/spec/bundled_configs.h"
 #include "rhea/config/text_value.h"
 #include "rhea/core/did_you_mean.h"
 #include "rhea/core/error.h"
@@ -205,6 +206,7 @@ bool parse_arguments(KeyTable& keys, const Program& program, std::span<const std
     training->job.saved_runs = std::make_shared<SavedRuns>();
   }
   UsageErrors errors;
+  std::vector<ConfigFile> files;
   for (const std::string& path : take_values(rest, "--config")) {
     const std::string file = std::filesystem::exists(path) ? path : find_config(path).string();
     const bool is_saved = training != nullptr && run_folder_of(file);
@@ -213,11 +215,13 @@ bool parse_arguments(KeyTable& keys, const Program& program, std::span<const std
       reject_foreign_config(config);
     }
     adopt_run_folder(keys, file);
+    files.push_back(config);
   }
   errors.attempt([&] { apply_overrides(keys, rest); });
   errors.throw_if_any();
   settle_recipe(keys, program.name);
   if (training != nullptr) {
+    training->job.saved_runs->bundled_configs() = reconcile_bundled_configs(*training, keys, files);
     adopt_loaded_run(*training, keys, find_loaded_run(*training));
   }
   keys.resolve_defaults();

@@ -101,6 +101,7 @@ std::shared_ptr<const RunSpec> find_saved_run(const JobConfig& job, const std::f
 
 RunSpec starting_spec(const TrainConfig& config) {
   RunSpec spec{.derived = derived_settings(config.job), .data = spec_of(config.dataset)};
+  spec.bundled_configs = saved_runs_of(config.job)->bundled_configs().hashes;
   for (const std::string& own : config.dataset.path) {
     std::erase(spec.data.earlier.paths, std::filesystem::absolute(own).lexically_normal().string());
   }

@@ -14,6 +14,14 @@ struct JobConfig;
 inline constexpr const char* kRunSpecName = "run_spec.json";
 inline constexpr std::int64_t kRunSpecVersion = 1;
 
+using ConfigHashes = std::map<std::string, std::uint64_t>;  // by short name
+
+// See bundled_configs.h.
+struct BundledConfigs {
+  std::optional<ConfigHashes> hashes = {};  // for the run to save
+  SavedSettings kept = {};                  // the run's values that the command would have changed
+};
+
 struct RunSpec {
   std::int64_t version = kRunSpecVersion;  // as stored; 0: the folder has no run_spec.json
   ConfigFile config = {};
@@ -22,6 +30,7 @@ struct RunSpec {
   SavedSettings derived = {};   // the defaults that were resolved for it
   DatasetSpec data = {};
   std::map<std::string, std::int64_t> architecture = {};  // the sizes that the model's tensors do not show
+  std::optional<ConfigHashes> bundled_configs = {};       // that it began with; earlier releases do not say
 
   // Returns a value as TOML; empty if the run has no such key.
   [[nodiscard]] std::string setting(const std::string& name) const;
@@ -36,7 +45,11 @@ class SavedRuns {
  public:
   std::shared_ptr<const RunSpec> read(const std::filesystem::path& config_toml);
 
+  // What parsing has found by comparing the job's configs with its saved run.
+  BundledConfigs& bundled_configs() { return bundled_configs_; }
+
  private:
+  BundledConfigs bundled_configs_;
   std::map<std::string, std::shared_ptr<const RunSpec>> specs_;  // by the identity of the file, which a rewrite changes
 };
 

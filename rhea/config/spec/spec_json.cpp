@@ -145,8 +145,10 @@ std::string run_spec_json(const RunSpec& spec) {
   DatasetSpec members = spec.data;
   SpecObject data;
   visit_members(members, [&data](std::string_view name, const auto& value) { data.add(name, value); });
-  return fmt::format("{{\"version\": {},\n\"derived\": {},\n\"architecture\": {},\n\"data\": {}}}\n", kRunSpecVersion,
-                     map_json(spec.derived), map_json(spec.architecture), data.text());
+  const std::string bundled =
+      spec.bundled_configs ? fmt::format("\"bundled_configs\": {},\n", map_json(*spec.bundled_configs)) : "";
+  return fmt::format("{{\"version\": {},\n\"derived\": {},\n\"architecture\": {},\n{}\"data\": {}}}\n", kRunSpecVersion,
+                     map_json(spec.derived), map_json(spec.architecture), bundled, data.text());
 }
 
 void parse_run_spec(const JsonView& json, RunSpec& spec) {
@@ -154,6 +156,9 @@ void parse_run_spec(const JsonView& json, RunSpec& spec) {
   if (spec.version <= kRunSpecVersion) {
     read_member(json["derived"], spec.derived);
     read_member(json["architecture"], spec.architecture);
+    if (json.has("bundled_configs")) {
+      read_member(json["bundled_configs"], spec.bundled_configs.emplace());
+    }
     spec.data = parse_dataset_spec(json["data"]);
     upgrade_declared_kinds(spec);
   }

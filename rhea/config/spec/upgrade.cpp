@@ -61,6 +61,7 @@ void upgrade_run(RunSpec& spec) {
   spec.settings.insert(spec.implied.begin(), spec.implied.end());
   spec.derived = released_defaults(spec);
   spec.architecture.clear();
+  spec.bundled_configs.reset();
 
   DatasetConfig dataset;
   KeyTable keys;
@@ -98,6 +99,15 @@ void keep_earlier_arithmetic(KeyTable& keys, const RunSpec& saved) {
   if (saved.settings.contains(kFragmentBy) && keys.has_key(kFragmentBy) && !keys.is_given(kFragmentBy)) {
     apply_settings(keys, {{kFragmentBy, saved.settings.at(kFragmentBy)}});
   }
+}
+
+// Replicas differ in their own section, and those of DiLoCo save the batch size of a whole round.
+bool can_restore_after_upgrade(const Key& key, const RunSpec& saved) {
+  if (key.full_name() == "training.global_batch_size") {
+    const std::string sync_steps = saved.setting("fault_tolerance.sync_steps");
+    return sync_steps.empty() || sync_steps == "1";
+  }
+  return key.saved != Saved::kNever && key.section != "fault_tolerance";
 }
 
 }  // namespace rhea

@@ -19,4 +19,7 @@ DatasetSpec upgrade_description(const DatasetConfig& described);
 // Gives a resumed run the saved value of a setting whose default has changed, unless the user has set it.
 void keep_earlier_arithmetic(KeyTable& keys, const RunSpec& saved);
 
+// Tells whether a repeated command can take the run's saved value for this key.
+bool can_restore_after_upgrade(const Key& key, const RunSpec& saved);
+
 }  // namespace rhea

@@ -1,4 +1,5 @@
 // Finds the checkpoint that a run starts from, and tells whether anything is left to do.
+#include "rhea/checkpoint/foreign/distributed_checkpoint.h"
 #include "rhea/checkpoint/reader.h"
 #include "rhea/checkpoint/step_folders.h"
 #include "rhea/config/finetune_recipes.h"
@@ -59,6 +60,20 @@ void warn_of_changed_source(const fs::path& checkpoint, const TrainConfig& confi
   const fs::path saved = checkpoint / kRecipeSourceName;
   if (fs::exists(saved) && read_file(saved) != config.job.invocation.source) {
     warn_about("recipe", "the recipe's source has changed since this run was last trained, with {}", saved.string());
+  }
+}
+
+void warn_of_kept_settings(const JobConfig& job) {
+  const auto runs = saved_runs_of(job);
+  std::vector<std::string> kept;
+  for (const auto& [name, value] : runs->bundled_configs().kept) {
+    kept.push_back(fmt::format("{} = {}", name, value));
+  }
+  if (!kept.empty() && log_rank() == 0) {
+    warn_about("settings",
+               "this run began with other values than the bundled config has now, and keeps them: {}. To change one, give it on "
+               "the command line. For a new run, choose another job.dump_folder",
+               fmt::join(kept, ", "));
   }
 }
 
@@ -164,6 +179,9 @@ StartingPoint RunFolder::find_start(const VerifiedSteps& verified) const {
         folder_.string());
   }
   if (verified.intact.empty()) {
+    for (const std::int64_t step : list_steps(checkpoints_)) {
+      reject_distributed_checkpoint(checkpoints_ / step_folder_name(step));
+    }
     fail_usage("{}: no complete checkpoint found: {}", checkpoints_.string(), fmt::join(verified.problems, "; "));
   }
   return find_own_start(verified.intact);
@@ -192,6 +210,7 @@ StartingPoint RunFolder::find_own_start(const std::vector<std::int64_t>& steps) 
   require_same_model_(*read_config(newest / "config.toml"), folder_.string(), "choose another job.dump_folder");
   require_same_recipe(newest, config_);
   warn_of_changed_source(newest, config_);
+  warn_of_kept_settings(config_.job);
   const bool is_done = !request_.empty() && request_of(index_of(newest)->values_json) == request_;
   const bool goes_back = config_.checkpoint.load_step >= 0 && !is_done;
 
