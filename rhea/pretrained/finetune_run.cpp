@@ -14,6 +14,7 @@
 #include "rhea/pretrained/adapter.h"
 #include "rhea/pretrained/custom_model.h"
 #include "rhea/pretrained/described_model.h"
+#include "rhea/pretrained/hf/foreign_adapters.h"
 #include "rhea/pretrained/long_rope.h"
 #include "rhea/pretrained/provenance.h"
 #include "rhea/pretrained/recorded_prompt.h"
@@ -114,6 +115,13 @@ Pretrained open_stored_base(const fs::path& checkpoint, const std::optional<Prov
   return open_pretrained(is_full_run ? (path / kModelName).string() : name);
 }
 
+// Earlier releases took only the adapter of a torchtune folder, and their runs keep doing so.
+bool began_with_unmerged_adapter(const Provenance& provenance, const Pretrained& start) {
+  return start.adapter.empty() && has_weights_and_adapter(start.tokenizer) &&
+         JsonFile(start.tokenizer / "adapter_config.json").top().has("base_model_name_or_path") &&
+         provenance.base_fingerprint != weights_fingerprint(start, /*with_adapter=*/true);
+}
+
 }  // namespace
 
 void warn_of_prompt_template(const DatasetConfig& config) {
@@ -146,6 +154,9 @@ Pretrained open_starting_model(const fs::path& checkpoint, const std::string& na
   const auto provenance = read_provenance(checkpoint);
   Pretrained start = open_stored_base(checkpoint, provenance, name);
   grow_for_tokens(start, provenance.value_or(Provenance()).trained_tokens);
+  if (provenance && began_with_unmerged_adapter(*provenance, start)) {
+    return open_as_adapter(start.tokenizer);
+  }
   return start;
 }
 

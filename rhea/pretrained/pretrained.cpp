@@ -1,5 +1,6 @@
 #include "rhea/pretrained/pretrained.h"
 
+#include "rhea/checkpoint/foreign/distributed_checkpoint.h"
 #include "rhea/checkpoint/index.h"
 #include "rhea/checkpoint/step_folders.h"
 #include "rhea/core/error.h"
@@ -8,12 +9,14 @@
 #include "rhea/core/gguf_split.h"
 #include "rhea/core/json_view.h"
 #include "rhea/core/log.h"
+#include "rhea/core/process/outcome.h"
 #include "rhea/core/storage.h"
 #include "rhea/hub/hub.h"
 #include "rhea/pretrained/described_model.h"
 #include "rhea/pretrained/end_tokens.h"
 #include "rhea/pretrained/gguf/gguf_model.h"
 #include "rhea/pretrained/hf/config_json.h"
+#include "rhea/pretrained/hf/foreign_adapters.h"
 #include "rhea/pretrained/hf/hf_folder.h"
 #include "rhea/pretrained/long_rope.h"
 #include "rhea/pretrained/run_checkpoint.h"
@@ -22,6 +25,7 @@
 
 #include <fmt/ranges.h>
 
+#include <algorithm>
 #include <vector>
 #include "rhea/core/stop_signal.h"
 #include "rhea/hub/hub_name.h"
@@ -53,17 +57,10 @@ Pretrained open_adapter_base(const fs::path& folder, const std::string& base) {
   }
 }
 
-// trainable_token_indices is one list, or a list per module. Loading the adapter rejects an id that its tokenizer lacks.
-void grow_for_adapter(const JsonView& config, Pretrained& source) {
-  if (!config.has("trainable_token_indices")) {
-    return;
-  }
-  const JsonView indices = config["trainable_token_indices"];
-  const bool is_by_module = indices.is_object() && !indices.fields().empty();
-  std::int64_t needed = 0;
-  for (const JsonView& id : (is_by_module ? indices.fields().front().second : indices).items()) {
-    needed = std::max(needed, id.integer(0, INT32_MAX) + 1);
-  }
+// Loading the adapter rejects an id that its tokenizer lacks.
+void grow_for_adapter(Pretrained& source) {
+  const std::vector<std::int32_t> ids = tokens_of_adapter(source.adapter);
+  const std::int64_t needed = ids.empty() ? 0 : std::int64_t{std::ranges::max(ids)} + 1;
   if (needed > vocab_size_of(source) && needed <= load_tokenizer(source.tokenizer)->vocab_size()) {
     grow_vocabulary(source, needed);
   }
@@ -71,6 +68,7 @@ void grow_for_adapter(const JsonView& config, Pretrained& source) {
 
 // An adapter names its base as it was given: a name on the hub, a path, or a path from its own folder.
 Pretrained open_adapter(const fs::path& folder) {
+  reject_mlx_adapter(folder);
   const JsonFile config(folder / kAdapterConfig);
   std::string base(config.top().string("base_model_name_or_path", ""));
   if (base.empty()) {
@@ -80,7 +78,7 @@ Pretrained open_adapter(const fs::path& folder) {
   if (!fs::exists(base) && fs::exists(folder / base)) {
     base = (folder / base).string();
   }
-  if (fs::exists(fs::path(base) / kAdapterConfig)) {
+  if (fs::exists(fs::path(base) / kAdapterConfig) && !has_merged_adapter(base)) {
     config.top()["base_model_name_or_path"].refuse("{} is an adapter itself; merge it into its base first", base);
   }
   if (looks_like_hub_name(base) && config.top().has("revision")) {
@@ -93,7 +91,7 @@ Pretrained open_adapter(const fs::path& folder) {
     source.tokenizer = folder;
     read_end_tokens(folder, source);
   }
-  grow_for_adapter(config.top(), source);
+  grow_for_adapter(source);
   return source;
 }
 
@@ -129,6 +127,20 @@ std::string pinned_name(const std::string& model, const fs::path& path) {
   return fs::absolute(path).lexically_normal().string();
 }
 
+Pretrained open_folder_with_adapter(const fs::path& folder) {
+  if (has_merged_adapter(folder)) {
+    log_info("{}: loading its full weights, into which torchtune has merged the adapter beside them", folder.string());
+    return open_hf_folder(folder);
+  }
+  if (has_weights_and_adapter(folder)) {
+    warn_about("model",
+               "{} holds both an adapter and full weights. Rhea applies the adapter to the base that it names. To load the "
+               "weights instead, move {} away",
+               folder.string(), kAdapterConfig);
+  }
+  return open_adapter(folder);
+}
+
 Pretrained open_path(const fs::path& path, SavedRuns& runs) {
   if (is_gguf(path)) {
     return open_gguf(path);
@@ -141,7 +153,7 @@ Pretrained open_path(const fs::path& path, SavedRuns& runs) {
   }
   reject_custom_model(path);
   if (fs::exists(path / kAdapterConfig)) {
-    return with_provenance(open_adapter(path), path, runs);
+    return with_provenance(open_folder_with_adapter(path), path, runs);
   }
   if (fs::exists(path / "config.json")) {
     return with_provenance(open_hf_folder(path), path, runs);
@@ -163,6 +175,7 @@ Pretrained open_path(const fs::path& path, SavedRuns& runs) {
   if (!files.empty()) {
     fail_usage("{}: this folder has several GGUF files; name one of them: {}", path.string(), fmt::join(files, ", "));
   }
+  reject_distributed_checkpoint(path);
   fail_usage(
       "{}: no model there. Expected config.json (a Hugging Face folder), {} (an adapter), a GGUF file or the folder of a run",
       path.string(), kAdapterConfig);
@@ -190,6 +203,13 @@ Pretrained open_pretrained(const std::string& model, SavedRuns& runs) {
   source.name = model;
   source.base = source.base.empty() ? model : source.base;
   source.pinned_base = source.pinned_base.empty() ? pinned_name(model, path) : source.pinned_base;
+  return source;
+}
+
+Pretrained open_as_adapter(const fs::path& folder) {
+  SavedRuns runs;
+  Pretrained source = with_provenance(open_adapter(folder), folder, runs);
+  source.name = folder.string();
   return source;
 }
 

@@ -1,7 +1,9 @@
 #include "rhea/pretrained/vocabulary/grow_vocabulary.h"
 
+#include "rhea/core/json_view.h"
 #include "rhea/ops/quantize.h"
 #include "rhea/peft/trainable_tokens.h"
+#include "rhea/pretrained/provenance.h"
 
 #include <ATen/ops/cat.h>
 
@@ -54,6 +56,25 @@ std::map<std::string, std::int64_t> gained_rows(const Model& before, const Model
 
 std::int64_t vocab_size_of(const Pretrained& source) {
   return std::visit([](const auto& args) { return args.vocab_size; }, source.args);
+}
+
+// trainable_token_indices is one list, or a list per module.
+std::vector<std::int32_t> tokens_of_adapter(const std::filesystem::path& adapter) {
+  const std::filesystem::path path = adapter / "adapter_config.json";
+  if (!std::filesystem::exists(path)) {
+    return read_provenance(adapter).value_or(Provenance()).trained_tokens;
+  }
+  const JsonFile config(path);
+  if (!config.top().has("trainable_token_indices")) {
+    return {};
+  }
+  const JsonView indices = config.top()["trainable_token_indices"];
+  const bool is_by_module = indices.is_object() && !indices.fields().empty();
+  std::vector<std::int32_t> ids;
+  for (const JsonView& id : (is_by_module ? indices.fields().front().second : indices).items()) {
+    ids.push_back(static_cast<std::int32_t>(id.integer(0, INT32_MAX)));
+  }
+  return ids;
 }
 
 void grow_vocabulary(Pretrained& source, std::int64_t vocab_size) {

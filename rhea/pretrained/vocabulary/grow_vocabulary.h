@@ -12,6 +12,9 @@ namespace rhea {
 
 std::int64_t vocab_size_of(const Pretrained& source);
 
+// Returns the tokens whose rows an adapter folder or a checkpoint has trained.
+std::vector<std::int32_t> tokens_of_adapter(const std::filesystem::path& adapter);
+
 // Both leave a model alone that is large enough.
 void grow_vocabulary(Pretrained& source, std::int64_t vocab_size);
 void grow_for_tokens(Pretrained& source, std::span<const std::int32_t> ids);
