@@ -4,9 +4,11 @@
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
 #include "rhea/core/printable.h"
+#include "rhea/core/process/outcome.h"
 #include "rhea/data/token_files/token_corpus.h"
 #include "rhea/finetune/tokens/added_tokens.h"
 #include "rhea/peft/trainable_tokens.h"
+#include "rhea/pretrained/vocabulary/grow_vocabulary.h"
 #include "rhea/train/build.h"
 
 #include <ATen/ops/full.h>
@@ -19,16 +21,9 @@
 namespace rhea {
 namespace {
 
-// Plain text spells a special token only by accident.
-std::vector<std::int32_t> candidate_tokens(const Dataset& dataset, const UsedTokens& used, const Tokenizer& tokenizer,
-                                           std::int64_t vocab_size) {
-  std::vector<std::int32_t> ids(used.all.begin(), used.all.end());
-  std::erase_if(ids,
-                [&](std::int32_t id) { return id >= vocab_size || (dataset.format == nullptr && tokenizer.is_special(id)); });
-  return ids;
-}
-
-std::set<std::int32_t> find_untrained(const Pretrained& base, Model& shapes, const std::vector<std::int32_t>& candidates) {
+std::set<std::int32_t> find_untrained(const Pretrained& base, Model& shapes, const UsedTokens& used) {
+  std::vector<std::int32_t> candidates(used.all.begin(), used.all.end());
+  std::erase_if(candidates, [&shapes](std::int32_t id) { return id >= shapes.shape().vocab_size; });
   std::set<std::int32_t> untrained;
   for (const Parameter* matrix : token_matrices(shapes)) {
     if (candidates.empty() || std::ranges::count(base.weights->names(), matrix->name) == 0) {
@@ -53,12 +48,29 @@ std::set<std::int32_t> named_tokens(const std::vector<std::string>& names, const
   return ids;
 }
 
-void log_trained_tokens(const std::set<std::int32_t>& ids, const Tokenizer& tokenizer, bool are_untrained) {
+std::string listed_tokens(const std::set<std::int32_t>& ids, const Tokenizer& tokenizer) {
   std::vector<std::string> shown;
   std::ranges::transform(ids, std::back_inserter(shown),
                          [&tokenizer](std::int32_t id) { return printable(tokenizer.token(id)); });
+  return fmt::to_string(fmt::join(shown, ", "));
+}
+
+void log_trained_tokens(const std::set<std::int32_t>& ids, const Tokenizer& tokenizer, bool are_untrained) {
   if (!ids.empty()) {
-    log_info("training the {}embeddings of {} (adapter.train_tokens)", are_untrained ? "untrained " : "", fmt::join(shown, ", "));
+    log_info("training the {}embeddings of {} (adapter.train_tokens)", are_untrained ? "untrained " : "",
+             listed_tokens(ids, tokenizer));
+  }
+}
+
+void warn_of_tokens_outside_adapter(const Pretrained& base, UsedTokens used, const Tokenizer& tokenizer) {
+  for (const std::int32_t id : tokens_of_adapter(base.adapter)) {
+    used.all.erase(id);
+  }
+  if (const auto ids = find_untrained(base, *build_model(base), used); !ids.empty() && log_rank() == 0) {
+    warn_about("training",
+               "the embeddings of {} stay untrained, because the adapter of model.path keeps its own tokens. To train them, "
+               "merge it first with rhea export",
+               listed_tokens(ids, tokenizer));
   }
 }
 
@@ -91,6 +103,9 @@ std::vector<std::int32_t> choose_trained_tokens(const FinetuneConfig& config, co
       fail_usage(
           "adapter.train_tokens: model.path already has an adapter, which keeps its own tokens. Merge it first with rhea export");
     }
+    if (is("auto") && base.weights && !config.adapter.is_none()) {
+      warn_of_tokens_outside_adapter(base, used, tokenizer);
+    }
     return {};
   }
   const auto shapes = build_model(base);
@@ -104,7 +119,7 @@ std::vector<std::int32_t> choose_trained_tokens(const FinetuneConfig& config, co
   if (has_names) {
     ids.merge(named_tokens(names, tokenizer, vocab_size));
   } else if (is("auto") && base.weights) {
-    ids.merge(find_untrained(base, *shapes, candidate_tokens(dataset, used, tokenizer, vocab_size)));
+    ids.merge(find_untrained(base, *shapes, used));
   }
   log_trained_tokens(ids, tokenizer, /*are_untrained=*/!has_names);
   return {ids.begin(), ids.end()};

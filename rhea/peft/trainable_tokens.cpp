@@ -8,6 +8,7 @@
 #include <c10/core/GradMode.h>
 
 #include <algorithm>
+#include <cmath>
 #include "rhea/ops/device/host_copy.h"
 
 namespace rhea {
@@ -25,6 +26,25 @@ at::Tensor chunk_of_rows(const ops::Weight& matrix, std::int64_t first) {
 
 at::Tensor unit_rows(const at::Tensor& rows) {
   return rows / rows.norm(2, 1, /*keepdim=*/true).clamp_min(1e-30);
+}
+
+// Returns the cosine of each of these rows with its nearest other row.
+at::Tensor nearest_cosines(const ops::Weight& matrix, const at::Tensor& ids) {
+  const at::Tensor directions = unit_rows(matrix.unpacked_rows(ids, at::kFloat));
+  at::Tensor nearest = at::zeros({ids.numel()}, at::kFloat);
+  for (std::int64_t first = 0; first < matrix.rows(); first += kRowsPerChunk) {
+    const at::Tensor cosines = unit_rows(chunk_of_rows(matrix, first)).mm(directions.t());
+    const at::Tensor is_itself = at::arange(first, first + cosines.size(0), at::kLong).unsqueeze(1).eq(ids);
+    nearest = nearest.maximum(cosines.masked_fill(is_itself, 0).amax(0));
+  }
+  return nearest;
+}
+
+// A random direction's cosines have a deviation of 1 / sqrt(width), and the largest of n is about sqrt(2 ln n) deviations. For
+// SmolLM2-135M and DistilGPT2 this bound is 6.6: random rows reached 5.4, and sampled trained rows had at least 9.4.
+double largest_chance_cosine(const ops::Weight& matrix) {
+  constexpr double kMargin = 2;
+  return (std::sqrt(2 * std::log(matrix.rows())) + kMargin) / std::sqrt(matrix.columns());
 }
 
 }  // namespace
@@ -53,22 +73,20 @@ std::vector<std::int32_t> untrained_tokens(const ops::Weight& matrix, std::span<
   if (candidates.empty()) {
     return {};
   }
-  const at::Tensor directions = unit_rows(matrix.unpacked_rows(id_tensor(candidates), at::kFloat));
-  const auto count_parallel = [&](const at::Tensor& rows) {
-    return unit_rows(rows).mm(directions.t()).gt(kParallelCosine).sum(0);
-  };
-  at::Tensor parallel = count_parallel(mean_row(matrix));  // the loop counts the row itself too
-  std::vector<at::Tensor> chunk_norms;
-  for (std::int64_t first = 0; first < matrix.rows(); first += kRowsPerChunk) {
-    const at::Tensor rows = chunk_of_rows(matrix, first);
-    parallel += count_parallel(rows);
-    chunk_norms.push_back(rows.norm(2, 1));
-  }
-  const at::Tensor norms = at::cat(chunk_norms);
-  const double nearly_zero = kZeroFraction * norms.median().item<double>();
+  constexpr std::int64_t kSampledRows = 32;
+  const at::Tensor ids = id_tensor(candidates);
+  const at::Tensor sample = at::arange(0, matrix.rows(), std::max<std::int64_t>(1, matrix.rows() / kSampledRows), at::kLong);
+  const at::Tensor nearest = nearest_cosines(matrix, at::cat({ids, sample}));
+  const at::Tensor rows = matrix.unpacked_rows(ids, at::kFloat);
+  const at::Tensor with_mean = unit_rows(rows).mm(unit_rows(mean_row(matrix)).t());
+  const double nearly_zero = kZeroFraction * matrix.unpacked_rows(sample, at::kFloat).norm(2, 1).median().item<double>();
+  const double chance = largest_chance_cosine(matrix);
+  const bool has_structure = nearest.slice(0, ids.numel()).median().item<double>() > chance;  // else all rows look random
   std::vector<std::int32_t> untrained;
   for (std::int64_t i = 0; i < std::ssize(candidates); ++i) {
-    if (parallel[i].item<std::int64_t>() > 1 || norms[candidates[i]].item<double>() < nearly_zero) {
+    const auto cosine = nearest[i].item<double>();
+    const bool is_parallel = std::max(cosine, with_mean[i].item<double>()) > kParallelCosine;
+    if (is_parallel || (has_structure && cosine < chance) || rows[i].norm().item<double>() < nearly_zero) {
       untrained.push_back(candidates[i]);
     }
   }

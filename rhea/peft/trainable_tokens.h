@@ -18,6 +18,7 @@ at::Tensor mean_row(const ops::Weight& matrix);
 
 // Returns the candidates whose row in `matrix` looks untrained: nearly zero, or nearly parallel to another row or to the mean.
 // Tokens that never occur all receive the same gradient, so their rows end up alike, and added ones begin as the mean.
+// A row that was drawn at random is untrained too: no other is nearer to it than chance allows.
 std::vector<std::int32_t> untrained_tokens(const ops::Weight& matrix, std::span<const std::int32_t> candidates);
 
 // Adds the parameter "<matrix>.token_rows", initialized with the frozen rows. `ids` must be distinct and within the matrix.

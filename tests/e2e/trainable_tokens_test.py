@@ -1,15 +1,17 @@
 """Untrained chat tokens are detected and trained, with PEFT's trainable_token_indices as the oracle."""
 
 import json
+import pathlib
 
 import numpy as np
 import torch
 from peft import PeftModel
+from safetensors.numpy import load_file, save_file
 from tokenizers import Tokenizer
 from transformers import LlamaForCausalLM
 
 from program import losses, require, rhea
-from tiny_base import exported, finetune, prepare, write_chats
+from tiny_base import exported, finetune, prepare, warnings_of, write_chats
 
 
 def a_base_model_learns_to_stop(folder):
@@ -46,3 +48,28 @@ def a_step_equals_that_of_peft(folder):
         theirs = model.merge_and_unload().state_dict()
         for name, ours in exported(root, root / "run").items():
             require(np.allclose(ours, theirs[name].numpy(), atol=1e-5), f"tied={tied}: {name} differs from PEFT's")
+
+
+def trained_ids(root: pathlib.Path) -> list[int]:
+    return json.loads((root / "run/adapter/adapter_config.json").read_text())["trainable_token_indices"]["embed_tokens"]
+
+
+def test_special_tokens_in_plain_text_are_trained(tmp_path: pathlib.Path) -> None:
+    root = prepare(tmp_path, untrained="alike")
+    texts = root / "texts.jsonl"
+    texts.write_text("".join(json.dumps({"text": f"Note {i}.<|unused_0|>" * 9}) + "\n" for i in range(40)))
+    finetune(root, f"dataset.path={texts}", "validation.enable=false")
+    assert trained_ids(root) == [3]
+    write_chats(root / "chats.jsonl", question="{}<|unused_0|>")
+    child = finetune(root, f"model.path={root}/run", f"job.dump_folder={root}/child")
+    assert warnings_of(child, "of <|im_start|>, <|im_end|> stay untrained")
+
+
+def test_a_random_row_among_trained_ones_is_trained(tmp_path: pathlib.Path) -> None:
+    root = prepare(tmp_path, dim=128)
+    weights = load_file(root / "base/model.safetensors")
+    rows = weights["model.embed_tokens.weight"]
+    rows[2:] += rows[0]  # trained rows share directions
+    save_file(weights, root / "base/model.safetensors")
+    finetune(root)
+    assert trained_ids(root) == [1]
