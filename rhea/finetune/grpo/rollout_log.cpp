@@ -1,15 +1,19 @@
 // Rewards are means over the prompts, so that those with more completions do not count more. They leave out nulls, whose fraction
 // is logged as unscored. The entropy is estimated by the mean negative log-probability of the sampled tokens.
 #include "rhea/chat/thought_marks.h"
+#include "rhea/checkpoint/step_folders.h"
+#include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/json_string.h"
 #include "rhea/core/json_text.h"
 #include "rhea/core/log.h"
+#include "rhea/core/process/outcome.h"
 #include "rhea/distributed/world.h"
 #include "rhea/finetune/grpo/episodes.h"
 #include "rhea/finetune/grpo/reward_program.h"
 #include "rhea/finetune/grpo/rollout_steps.h"
 #include "rhea/metrics/run_estimate.h"
+#include "rhea/train/run_folder.h"
 
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
@@ -125,6 +129,31 @@ void warn_of_unclosed_thoughts(std::span<const Rollout> rollouts, ProcessGroup& 
   }
 }
 
+// Tells whether a group has nulls beside a reward other than 0, and so would give a signal if they counted as 0.
+bool nulls_hide_signal(std::span<const Rollout> rollouts, ProcessGroup& ranks) {
+  const auto is_null = [](const Rollout& rollout) { return std::isnan(rollout.reward); };
+  const auto is_nonzero = [](const Rollout& rollout) { return std::abs(rollout.reward) > 0; };
+  const std::int64_t groups = std::ranges::count_if(groups_of(rollouts), [&](std::span<const Rollout> group) {
+    return std::ranges::any_of(group, is_null) && std::ranges::any_of(group, is_nonzero);
+  });
+  return all_reduce(ranks, groups, ReduceOp::kSum) > 0;
+}
+
+std::string null_reward_advice(std::int64_t steps, const RolloutMeans& means) {
+  return fmt::format(
+      "for {} steps there was nothing to learn from: {:.0f} % of this step's rewards are null (None in Python), and no prompt "
+      "has "
+      "two different ones besides. A null leaves its completion out of training, so return 0 for a wrong completion",
+      steps, 100 * means.of("unscored"));
+}
+
+// Counts the step that is being logged.
+std::int64_t steps_of_this_command(const RunContext& run) {
+  const StartingPoint& start = run.checkpointer.start();
+  const std::int64_t before = start.resumes ? step_of(start.checkpoints.front().filename().string()).value_or(0) : 0;
+  return run.state.progress.step + 1 - before;
+}
+
 void report_first_step(const RolloutMeans& means, const RunContext& run) {
   const std::int64_t planned = run.state.progress.planned_steps;
   const std::int64_t steps = planned > 0 ? planned : run.budget.steps;
@@ -169,6 +198,7 @@ void RolloutLog::add(const Episodes& episodes, StepTotals& totals) {
 void RolloutLog::add(const EpisodeBatch& batch, StepTotals& totals) {
   constexpr std::int64_t kFirstWarning = 3;
   constexpr std::int64_t kWarningInterval = 50;
+  constexpr std::int64_t kMostNullSteps = 10;
   save(batch);
   ProcessGroup& ranks = *run_->layout.ranks;
   const RolloutMeans means = means_of(batch, ranks);
@@ -190,8 +220,14 @@ void RolloutLog::add(const EpisodeBatch& batch, StepTotals& totals) {
   if (is_stuck || is_first) {
     warn_of_unclosed_thoughts(batch.rollouts, ranks);
   }
-  if (is_stuck && means.of("unscored") == 1) {
-    log_warning("every reward of this step is null, and for {} steps there was nothing to learn from", steps_without_signal_);
+  const bool blames_nulls = steps_without_signal_ > 0 && (means.of("unscored") == 1 || nulls_hide_signal(batch.rollouts, ranks));
+  const bool has_never_learned = steps_without_signal_ == steps_of_this_command(*run_);
+  if (blames_nulls && has_never_learned && steps_without_signal_ >= kMostNullSteps) {
+    fail_usage("{}", null_reward_advice(steps_without_signal_, means));
+  }
+  const bool is_last = run_->state.progress.step + 1 == run_->state.progress.planned_steps;
+  if (blames_nulls && (is_stuck || (has_never_learned && is_last))) {
+    warn_about("training", "{}", null_reward_advice(steps_without_signal_, means));
   } else if (is_stuck) {
     log_warning(
         "for {} steps, all completions of each prompt got the same reward (mean {:.3g}), so there is nothing to learn from. If "

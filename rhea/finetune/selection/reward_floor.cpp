@@ -59,7 +59,10 @@ std::int64_t apply_reward_floor(std::span<Outcome> outcomes, double floor) {
 void fill_null_rewards(std::span<Outcome> outcomes) {
   const auto is_null = [](const Outcome& outcome) { return std::isnan(outcome.scores.at("reward")); };
   if (!outcomes.empty() && std::ranges::all_of(outcomes, is_null)) {
-    fail("the reward is null for all {} evaluated prompts, so the model has no score", outcomes.size());
+    fail(
+        "the reward is null for all {} evaluated prompts, so the model has no score. Return 0 for a wrong response, not null or "
+        "None",
+        outcomes.size());
   }
   const double floor = reward_floor(outcomes);
   const std::int64_t unscored = apply_reward_floor(outcomes, floor);
