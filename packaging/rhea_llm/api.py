@@ -13,7 +13,7 @@ from typing import Any, TypeAlias
 from rhea_llm import changes
 from rhea_llm.callbacks import collect_callbacks
 from rhea_llm.data import Data, StrPath, paths_of
-from rhea_llm.episodes import placeholder_records
+from rhea_llm.episodes import with_placeholders
 from rhea_llm.process import rhea
 from rhea_llm.reward import EnvironmentFactory, Rewards, Tools
 from rhea_llm.run import Run, predict_with
@@ -86,8 +86,10 @@ def grpo(
 
     `reward_weights`, `tools` and `environment_factory` are as in TRL too. If reset() returns the prompts, `data` may be None.
     """
-    if data is None and callable(environment_factory):
-        data = placeholder_records()
+    if callable(environment_factory) or (environment_factory is not None and data is not None):
+        data = with_placeholders(data)
+        if sections.get("validation_data") is not None:
+            sections["validation_data"] = with_placeholders(sections["validation_data"])
     called = {"reward_weights": reward_weights, "tools": tools, "environment_factory": environment_factory}
     return train("grpo", data, output, sections | {"model": model}, reward, **called)
 
@@ -126,6 +128,8 @@ def evaluate(
     output = Path(output).expanduser()
     if (output / "config.toml").exists():
         raise ValueError(f"{output} is a training run; the results of an evaluation need a folder of their own")
+    if environment_factory is not None and data is not None:
+        data = with_placeholders(data)
     callbacks = collect_callbacks({}, reward, reward_weights, tools, environment_factory)
     with tempfile.TemporaryDirectory(prefix="rhea-") as scratch:
         paths = paths_of(models if isinstance(models, str | os.PathLike) else list(models), Path(scratch))

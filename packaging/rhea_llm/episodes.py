@@ -8,20 +8,35 @@ import asyncio
 import concurrent.futures
 import dataclasses
 import inspect
+import os
 import warnings
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any
 
+from rhea_llm.data import Data, plain, records_of
 from rhea_llm.event_loop import LOOP
 from rhea_llm.reward import EnvironmentFactory, NamedRewards, Request, accepted_arguments, checked_rewards
 from rhea_llm.tool_schema import tool_schema
 
-# Marks the records of a run without data, whose prompts come from the environment alone.
+# Marks the records whose prompts come from the environment alone.
 PLACEHOLDER = "rhea_placeholder"
 
 
-def placeholder_records() -> list[dict[str, object]]:
-    return [{"prompt": f"episode {number}", PLACEHOLDER: True} for number in range(1000)]
+def lacks_prompt(record: object) -> bool:
+    """Rhea finds prompts under many names, so only a record without other text or lists has none for certain."""
+    if not isinstance(record, Mapping):
+        return False
+    return not any(isinstance(plain(value), str | list | dict) for name, value in record.items() if name != "environment")
+
+
+def with_placeholders(data: Data | None) -> Data:
+    """Gives prompts to records that only choose or seed their environment, and makes such records if there is no data."""
+    if isinstance(data, str | os.PathLike):
+        return data
+    records: Iterable[Any] = [{}] * 1000 if data is None else records_of(data)
+    if data is None or all(map(lacks_prompt, records)):
+        return [{**record, "prompt": f"episode {number}", PLACEHOLDER: True} for number, record in enumerate(records)]
+    return records if isinstance(data, Iterator) else data
 
 
 def methods_of(environment: object) -> list[Callable[..., Any]]:

@@ -65,21 +65,44 @@ def checked_rewards(result: object, count: int) -> list[float | None]:
 @dataclasses.dataclass
 class NamedRewards:
     name: str
-    weight: float
+    weight: float | None  # None: it is only logged
     values: list[float | None]
+
+
+class LoggedMetrics:
+    """TRL's log_metric. Only a function that names it gets it, since others may take every keyword argument for a column."""
+
+    def __init__(self) -> None:
+        self.values: dict[str, list[float]] = {}
+
+    def log(self, name: str, value: float) -> None:
+        if math.isfinite(value):
+            self.values.setdefault(name, []).append(float(value))
+
+    def argument_for(self, function: Reward) -> dict[str, Any]:
+        return {"log_metric": self.log} if "log_metric" in inspect.signature(function).parameters else {}
+
+    def means(self, count: int) -> list[NamedRewards]:
+        return [NamedRewards(name, None, [sum(values) / len(values)] * count) for name, values in self.values.items()]
 
 
 def call_rewards(
     functions: list[Reward], weights: list[float], requests: list[Request], extra: dict[str, Any]
 ) -> list[NamedRewards]:
     """Async functions run concurrently, after the others."""
-    results = [function(**accepted_arguments(function, trl_arguments(requests) | extra)) for function in functions]
+    logged = LoggedMetrics()
+    results = [
+        function(**accepted_arguments(function, logged.argument_for(function) | trl_arguments(requests) | extra))
+        for function in functions
+    ]
     named = zip(functions, weights, LOOP.wait_for_all(results), strict=True)
-    return [NamedRewards(name_of(function), weight, checked_rewards(result, len(requests))) for function, weight, result in named]
+    count = len(requests)
+    rewards = [NamedRewards(name_of(function), weight, checked_rewards(result, count)) for function, weight, result in named]
+    return rewards + logged.means(count)
 
 
 def answer_of(index: int, rewards: list[NamedRewards]) -> dict[str, Any]:
-    weighted = [each.weight * value for each in rewards if (value := each.values[index]) is not None]
+    weighted = [each.weight * value for each in rewards if each.weight is not None and (value := each.values[index]) is not None]
     named: dict[str, float | None] = {}
     for each in rewards:
         name = each.name if each.name not in named else f"{each.name}_{len(named) + 1}"

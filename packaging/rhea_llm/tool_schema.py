@@ -42,12 +42,26 @@ def type_schema(hint: Any) -> dict[str, Any]:
     return {"type": SIMPLE_TYPES.get(hint, "array" if hint in (list, tuple) else "object")}
 
 
+def argument_descriptions(section: str) -> dict[str, str]:
+    """A line such as `Format: ...` continues a description if it is indented further than its argument."""
+    lines: dict[str, list[str]] = {}
+    current: list[str] = []
+    indent = None
+    for number, line in enumerate(section.splitlines()):
+        entry = re.match(r"(\s*)(\w+)(?: \([^)]*\))?:(.*)", line)
+        if entry and (indent is None or len(entry[1]) <= indent):
+            indent = len(entry[1]) if number > 0 else None  # the first line is that of `Args:`
+            current = lines[entry[2]] = [entry[3].strip()]
+        else:
+            current.append(line.strip())
+    return {name: " ".join(filter(None, parts)) for name, parts in lines.items()}
+
+
 def docstring_parts(function: Callable[..., Any]) -> tuple[str, dict[str, str], str | None]:
     """Returns the description, that of each argument, and that of the result."""
     description, *rest = re.split(r"(?m)^\s*(Args|Returns|Raises):", inspect.getdoc(function) or "")
     sections = dict(zip(rest[::2], rest[1::2], strict=True))
-    entries = re.split(r"(?m)^\s*(\w+)(?: \([^)\n]*\))?:", sections.get("Args", ""))[1:]
-    arguments = {name: re.sub(r"\s*\n\s*", " ", text.strip()) for name, text in zip(entries[::2], entries[1::2], strict=True)}
+    arguments = argument_descriptions(sections.get("Args", ""))
     return description.strip(), arguments, sections["Returns"].strip() if "Returns" in sections else None
 
 

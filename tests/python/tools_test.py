@@ -3,6 +3,7 @@
 import asyncio
 import functools
 import json
+import pathlib
 import re
 import signal
 import typing
@@ -243,3 +244,48 @@ def test_a_schema_is_that_of_transformers():
 
     assert tool_schema(find) == transformers.utils.get_json_schema(find)
     assert tool_schema(Counter().triple) == transformers.utils.get_json_schema(Counter().triple)
+
+
+def test_a_description_may_have_a_line_with_a_colon() -> None:
+    def weather(day: str, unit: str) -> str:
+        """Gives the forecast.
+
+        Args:
+            day: The day.
+                Format: YYYY-MM-DD
+                unit: days
+            unit (str):
+                Celsius.
+        """
+
+    assert tool_schema(weather) == transformers.utils.get_json_schema(weather)
+
+
+def test_records_may_only_choose_their_environment(caller: pathlib.Path, tmp_path: pathlib.Path) -> None:
+    class Asker(Counter):
+        def reset(self, seed: int) -> str:
+            self.total = 0
+            return f"Triple {seed}."
+
+    def logging_reward(completions: list[object], log_metric: typing.Callable[[str, float], None]) -> list[float]:
+        log_metric("parsed", 0.25)
+        return [0] * len(completions)
+
+    records = ({"environment": "ask", "seed": 7} for _ in range(8))
+    run = train(caller, tmp_path, records, reward=logging_reward, environment_factory={"ask": Asker}).folder
+    assert {episode["prompt_messages"][-1]["content"] for episode in completions(run, 1)} == {"Triple 7."}
+    assert curve(run, "train_reward_parsed") == [0.25] * STEPS
+    assert curve(run, "train_reward") == curve(run, "train_reward_Asker")
+
+
+def test_a_reward_of_one_or_none_is_rejected_with_advice(caller: pathlib.Path, tmp_path: pathlib.Path) -> None:
+    def attempt(wrong: float | None) -> rhea_llm.Run:
+        def reward(completions: list[object]) -> list[float | None]:
+            return [1 if i % 2 else wrong for i in range(len(completions))]
+
+        brief = {"training": {"steps": 11, "seq_len": 256, "global_batch_size": 1}, "grpo": {"max_new_tokens": 2}}
+        return train(caller, tmp_path, reward=reward, **brief)
+
+    with pytest.raises(rhea_llm.ConfigError, match="None in Python.*return 0"):
+        attempt(None)
+    assert max(curve(attempt(0).folder, "train_no_signal")) == 0
