@@ -69,9 +69,15 @@ ModelUse use_in_evaluation(const EvalConfig& config, const DatasetConfig& traine
           .constrains_copies = data.constrain_copies};
 }
 
-// A calibration predicts whether a row is right, and declared kinds change what that means.
+// A calibration predicts whether a row is right, and declared kinds change what that means. Earlier releases graded by guessed
+// kinds too.
 bool is_graded_as_trained(const Task& task, const DatasetConfig& trained) {
-  const std::optional<TableSpec> table = trained_table(trained);
+  std::optional<TableSpec> table = trained_table(trained);
+  if (table && !spec_of(trained).has_robust_confidence) {
+    for (auto& [name, rule] : table->rules) {
+      rule.is_declared = true;
+    }
+  }
   return !table || task.matching.table == nullptr || forgiving_kinds(*table) == forgiving_kinds(task.matching.table->table);
 }
 

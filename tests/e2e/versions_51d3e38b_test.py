@@ -2,6 +2,9 @@
 
 import pathlib
 
+import json
+import shutil
+
 import pytest
 from program import logged_step, losses
 from tiny_base import read_lines
@@ -65,6 +68,19 @@ def test_an_unfinished_run_ends_as_in_its_release(workspace, name, by):
 @pytest.mark.parametrize("model", ["parent", "parent/adapter"])
 def test_a_finished_table_run_predicts_every_kind_of_column(workspace, model):
     assert predict_table(workspace, model, "again.csv") == near(expected_of(workspace, "parent"))
+
+
+def test_a_curve_that_guessed_kinds_have_graded_is_not_called_calibrated(workspace: Workspace) -> None:
+    path = workspace.folder / "parent/adapter/rhea.json"
+    curves = dict.fromkeys(["response", "present_field", "absent_field"], {"slope": 1, "intercept": 0})
+    saved = read_json(path)
+    saved["description"]["result.calibration"] = {"examples": 30, "curves": curves, "without_fold": [curves] * 5}
+    path.write_text(json.dumps(saved))
+    shutil.copytree(path.parent, workspace.folder / "copy")  # only its run says which kinds were declared
+    for model, examples in ("parent", 30), ("copy", 0):
+        workspace.rhea("eval", model, "dataset.path=more.csv", "eval.max_examples=4", f"eval.output={model}-scores")
+        scores = read_json(workspace.folder / f"{model}-scores/results.json")["models"][-1]
+        assert scores["confidence"]["calibration_examples"] == examples
 
 
 def test_a_child_of_an_export_knows_which_kinds_were_declared(workspace):
