@@ -153,6 +153,17 @@ void drop_tokens_of(std::span<const std::string> names, const FieldSpans& object
   }
 }
 
+// Once each field has its line, nothing can change the row. A model that broke the last line hardly expects the end token there.
+void drop_tokens_after_row(std::span<const std::string> fields, const FieldSpans& lines, DecodedResponse& response) {
+  const auto is_written = [&lines](const std::string& name) {
+    return std::ranges::count(lines.fields, name, &FieldSpan::name) > 0;
+  };
+  if (std::ranges::all_of(fields, is_written)) {
+    const std::size_t end = response.text.find('\n', lines.closing);
+    std::erase_if(response.tokens, [end](const DecodedToken& token) { return token.span.begin > end; });
+  }
+}
+
 std::optional<FieldSpans> locate_fields(std::string_view text, ResponseForm form) {
   return form == ResponseForm::kLines ? locate_line_fields(text) : locate_json_fields(text);
 }
@@ -216,6 +227,9 @@ Confidence raw_confidence(const Tokenizer& tokenizer, const Completion& completi
   const std::optional<FieldSpans> object = fields.empty() ? std::nullopt : locate_fields(response.text, form);
   if (object) {
     drop_tokens_of(ignored, *object, response);
+  }
+  if (object && form == ResponseForm::kLines) {
+    drop_tokens_after_row(fields, *object, response);
   }
   confidence.response = 1;
   for (const DecodedToken& token : response.tokens) {

@@ -16,7 +16,7 @@ using DecodingStep = std::vector<std::pair<std::string, double>>;  // the chosen
 
 Confidence confidence_of_steps(const std::vector<DecodingStep>& steps, const std::vector<std::string>& fields,
                                const GreedyRow& row, FinishReason reason = FinishReason::kEndToken,
-                               const std::vector<std::string>& ignored = {}) {
+                               const std::vector<std::string>& ignored = {}, ResponseForm form = ResponseForm::kJson) {
   std::map<std::string, std::int32_t> vocab;
   Completion completion;
   completion.reason = reason;
@@ -30,7 +30,7 @@ Confidence confidence_of_steps(const std::vector<DecodingStep>& steps, const std
   }
   const auto tokenizer = test::Folder().load(fmt::format(
       R"({{"model": {{"type": "BPE", "vocab": {}, "merges": []}}, "decoder": {{"type": "Fuse"}}}})", test::Json(vocab).dump()));
-  return raw_confidence(*tokenizer, completion, fields, ignored, row);
+  return raw_confidence(*tokenizer, completion, fields, ignored, row, form);
 }
 
 // Returns the confidence of the response, and then those of the fields.
@@ -70,6 +70,14 @@ TEST(RawConfidence, LeavesOutTheValueOfAnIgnoredField) {
 
 TEST(RawConfidence, KeepsTheProbabilityOfAForcedToken) {
   expect_confidences(confidences_of({{{"{\"a\":", 1}}, {{"1", 0.01}, {"null", 0.99}}, {{"}", 1}}}, {"a"}), {0.01, 0.01});
+}
+
+TEST(RawConfidence, IgnoresWhatFollowsTheLastPossibleLine) {
+  const std::vector<DecodingStep> steps = {{{"a: 1\nb: 2", 0.8}}, {{"\n", 0.5}}, {{"\n", 0.01}, {"c", 0.9}}};
+  const auto of_row = [&steps](const std::vector<std::string>& fields) {
+    return confidence_of_steps(steps, fields, {}, FinishReason::kEndToken, {}, ResponseForm::kLines).response;
+  };
+  expect_confidences({of_row({"a", "b"}), of_row({"a", "b", "c"})}, {0.4, 0.004});
 }
 
 TEST(RawConfidence, NamesOnlyTheValuesThatWereForced) {
