@@ -2,6 +2,8 @@
 
 #include "rhea/core/text.h"
 
+#include <algorithm>
+
 namespace rhea {
 
 // Semicolons and tabs are always quoted: they separate cells in some spreadsheets, where a formula could follow them.
@@ -16,9 +18,11 @@ std::string csv_cell(std::string_view text, char separator) {
   return quoted + "\"";
 }
 
+// A text that looks guarded already gets a further apostrophe, so that with_formula() leaves its own.
 std::string without_formula(const std::string& text) {
-  const bool is_formula = trimmed(text).find_first_of("=+-@") == 0;
-  const bool is_number = text.find_first_not_of("+-.0123456789") == std::string::npos && parse_number<double>(text);
+  const std::string bare = text.substr(std::min(text.find_first_not_of('\''), text.size()));
+  const bool is_formula = trimmed(bare).find_first_of("=+-@") == 0;
+  const bool is_number = bare.find_first_not_of("+-.0123456789") == std::string::npos && parse_number<double>(bare);
   return is_formula && !is_number ? "'" + text : text;
 }
 
