@@ -1,5 +1,5 @@
 # libxlsxwriter (BSD) as the target xlsxwriter::xlsxwriter: the system's, or else a static library built from its source, as with the
-# conda toolchain and in the wheel.
+# conda toolchain and in the wheel. Optional, because conda-forge lacks it: without it, predict writes no new workbooks.
 pkg_check_modules(xlsxwriter QUIET IMPORTED_TARGET GLOBAL xlsxwriter)
 if(xlsxwriter_FOUND)
   add_library(xlsxwriter::xlsxwriter ALIAS PkgConfig::xlsxwriter)
@@ -10,9 +10,12 @@ set(RHEA_XLSXWRITER_URL https://deb.debian.org/debian/pool/main/libx/libxlsxwrit
     CACHE STRING "Where to get the source of libxlsxwriter 1.1.4: a URL, or file:///PATH")
 set(xlsxwriter_dir ${CMAKE_BINARY_DIR}/libxlsxwriter-1.1.4)
 if(NOT EXISTS ${xlsxwriter_dir}/License.txt)
-  rhea_download(libxlsxwriter-1.1.4 ${RHEA_XLSXWRITER_URL} b379eb35fdd9c653ebe72485b9c992f612c7ea66f732784457997d6e782f619b "")
+  rhea_download(libxlsxwriter-1.1.4 ${RHEA_XLSXWRITER_URL} b379eb35fdd9c653ebe72485b9c992f612c7ea66f732784457997d6e782f619b
+                "rhea predict will write .xlsx files only from .xlsx input")
   if(NOT downloaded)
-    message(FATAL_ERROR "Install libxlsxwriter (libxlsxwriter-dev), or set RHEA_XLSXWRITER_URL.")
+    add_library(xlsxwriter::xlsxwriter INTERFACE IMPORTED GLOBAL)
+    target_compile_definitions(xlsxwriter::xlsxwriter INTERFACE RHEA_WITHOUT_XLSXWRITER)
+    return()
   endif()
 endif()
 

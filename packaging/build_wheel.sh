@@ -26,4 +26,10 @@ torch=$("${RHEA_CUDA_PYTHON:-$python}" -c "import importlib.util as u; print(u.f
 # The build folder lies directly in the tree, as build/ does, so that both share the compiler cache.
 "$python" -m pip wheel --verbose --no-deps --no-build-isolation --wheel-dir "$scratch" --config-settings=build-dir="$work" \
   --config-settings=cmake.define.RHEA_TORCH_DIR="$torch" .
+for library in xgrammar markdown-it libxlsxwriter; do
+  if ! compgen -G "$work/$library-*/" >/dev/null; then
+    echo "build_wheel: $library could not be downloaded, and a wheel must be complete" >&2
+    exit 1
+  fi
+done
 "$python" packaging/repair_wheel.py "$scratch"/*.whl "$RHEA_TOOLCHAIN_DIR" "$output"

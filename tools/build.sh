@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Configures and builds. Usage: tools/build.sh PRESET [ninja targets...]
 #
-# Environment, which the build folder remembers: RHEA_SIMD (cmake/simd.cmake), RHEA_TORCH_DIR and RHEA_PYTHON (setup.sh).
+# Environment, which the build folder remembers: RHEA_SIMD (cmake/simd.cmake), RHEA_TORCH_DIR and RHEA_PYTHON (setup.sh),
+# and RHEA_XGRAMMAR_URL, RHEA_MARKDOWN_IT_URL and RHEA_XLSXWRITER_URL (packaging/README.md).
 # CMAKE_BUILD_PARALLEL_LEVEL sets the number of jobs.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -29,7 +30,7 @@ configure() {
 }
 
 settings=()
-for name in RHEA_SIMD RHEA_TORCH_DIR RHEA_PYTHON; do
+for name in RHEA_SIMD RHEA_TORCH_DIR RHEA_PYTHON RHEA_XGRAMMAR_URL RHEA_MARKDOWN_IT_URL RHEA_XLSXWRITER_URL; do
   [ -z "${!name:-}" ] || settings+=("-D$name=${!name}")
 done
 if [ ! -e "$folder/build.ninja" ]; then

@@ -71,6 +71,9 @@ TableCopy::TableCopy(const PromptRows& rows, const AddedColumns& added, SourceKi
   if (output == SourceKind::kXlsx && (height_ > kXlsxRows || columns > kXlsxColumns)) {
     fail_usage("{} rows and {} columns do not fit a worksheet. Write .csv or .jsonl", height_, columns);
   }
+  if (output == SourceKind::kXlsx && !keeps_workbook()) {
+    require_xlsx_writer();
+  }
   const bool reads_workbook = std::ranges::count(rows.files(), SourceKind::kXlsx, &SourceFile::kind) > 0;
   if (reads_workbook && output == SourceKind::kXlsx && !keeps_workbook()) {
     log_warning(

@@ -5,13 +5,36 @@
 #include "rhea/serve/predict/xlsx_check.h"
 #include "rhea/tokenizers/text/pattern.h"
 
+#ifndef RHEA_WITHOUT_XLSXWRITER
 #include <xlsxwriter.h>
+#endif
 
 #include <array>
 #include <cerrno>
 #include <cstdio>
 
 namespace rhea {
+
+#ifdef RHEA_WITHOUT_XLSXWRITER
+
+void require_xlsx_writer() {
+  fail_usage(
+      "this build lacks libxlsxwriter, so it writes .xlsx only as a copy of one .xlsx input. Write .csv or .jsonl, or build "
+      "again with RHEA_XLSXWRITER_URL (packaging/README.md)");
+}
+
+XlsxWriter::XlsxWriter(const std::filesystem::path& /*path*/, const std::string& /*sheet*/) : book_(nullptr, nullptr) {
+  require_xlsx_writer();
+}
+
+void XlsxWriter::set_width(std::size_t /*column*/, std::size_t /*characters*/) {}
+void XlsxWriter::write_text(std::uint32_t /*row*/, std::size_t /*column*/, const std::string& /*text*/, bool /*is_bold*/) {}
+void XlsxWriter::write_number(std::uint32_t /*row*/, std::size_t /*column*/, const StoredNumber& /*number*/) {}
+void XlsxWriter::close() {}
+
+#else
+
+void require_xlsx_writer() {}
 
 XlsxWriter::XlsxWriter(const std::filesystem::path& path, const std::string& sheet)
     : path_(path.string()), book_(nullptr, &::lxw_workbook_free) {
@@ -101,5 +124,7 @@ void XlsxWriter::close() {
   }
   check(status);
 }
+
+#endif
 
 }  // namespace rhea

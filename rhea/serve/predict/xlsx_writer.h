@@ -10,6 +10,9 @@ struct lxw_worksheet;
 
 namespace rhea {
 
+// Throws UsageError if this build lacks the library.
+void require_xlsx_writer();
+
 // All members throw Error. Temporary files go beside `path`.
 class XlsxWriter {
  public:
