@@ -64,6 +64,10 @@ void write_typed_cell(XlsxWriter& writer, std::uint32_t row, std::size_t column,
 
 }  // namespace
 
+std::string as_text_cell(const std::string& text) {
+  return text.size() > 1 ? without_formula(text) : text;
+}
+
 TableCopy::TableCopy(const PromptRows& rows, const AddedColumns& added, SourceKind output)
     : rows_(&rows), added_(&added), output_(output) {
   visit_rows([this](const TableRow& row, RowRole role) { survey(row, role); });
@@ -151,7 +155,8 @@ std::string TableCopy::csv_line(const TableRow& row, const Cells& added) const {
     line_end = row.text.substr(line.size());
   } else {
     for (std::size_t i = 0; i < row.cells.size(); ++i) {
-      line.append(i > 0 ? 1 : 0, separator).append(csv_cell(row.cells[i]));
+      const bool stays = !row.text.empty() || row.numbers.contains(i);  // a cell of CSV means what it meant there
+      line.append(i > 0 ? 1 : 0, separator).append(csv_cell(stays ? row.cells[i] : as_text_cell(row.cells[i])));
     }
   }
   line = as_utf8(line);
@@ -168,9 +173,7 @@ std::string TableCopy::csv_line(const TableRow& row, const Cells& added) const {
 
 TableCopy::Cells TableCopy::as_csv_cells(Cells added) const {
   for (std::size_t i = 0; i < added.size(); ++i) {
-    if (added[i].size() > 1) {  // a lone sign is a label
-      added[i] = without_formula(added[i]);
-    }
+    added[i] = as_text_cell(added[i]);
     if (keeps_dialect() && has_semicolons_ && decimal_commas_ >= 0 && stored_number_of(added_->type(i), added[i])) {
       std::ranges::replace(added[i], '.', ',');
     }
@@ -189,7 +192,7 @@ void TableCopy::write_csv(const std::filesystem::path& path, const std::function
   visit_rows([&](const TableRow& row, RowRole role) {
     Cells added;
     if (role == RowRole::kHeader) {
-      added = added_->names();
+      std::ranges::transform(added_->names(), std::back_inserter(added), as_text_cell);
     } else if (role == RowRole::kRecord) {
       added = as_csv_cells(next_cells());
       ++records;

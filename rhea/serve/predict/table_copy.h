@@ -6,6 +6,9 @@
 
 namespace rhea {
 
+// Keeps a spreadsheet from running the text as a formula. A lone sign is a label, and stays.
+std::string as_text_cell(const std::string& text);
+
 class TableCopy {
  public:
   using Cells = std::vector<std::string>;
