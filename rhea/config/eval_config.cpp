@@ -69,6 +69,8 @@ void check_hosted_models(const EvalConfig& config) {
   const bool has_hosted = std::ranges::any_of(eval.models, is_model_address);
   require_no_effect_lost(!eval.system.empty() && !has_hosted, "eval.system",
                          "a hosted model. Local models take dataset.system_prompt");
+  require_no_effect_lost(!eval.extra_body.empty() && !has_hosted && !is_model_address(eval.judge), "eval.extra_body",
+                         "a hosted model or judge");
   if (has_hosted && (eval.constrain || config.task.chat || !eval.teacher.empty())) {
     fail_usage("eval.constrain, eval.teacher and task.chat are for local models: leave them out, or the hosted model");
   }
@@ -145,6 +147,7 @@ void EvalSection::declare(KeyTable& keys) {
            "a local or hosted model that compares each response with the baseline's, or for a single model with the reference");
   keys.add("criterion", &criterion,
            "what the judge looks for, as in \"polite, and states our policy\"; empty: correct and helpful");
+  keys.add("extra_body", &extra_body, "as predict.extra_body, for all hosted models and a hosted judge");
   keys.add("with_base", &with_base, "compare a single fine-tuned model with its base model");
   keys.add("teacher", &teacher, "also measure each model's KL divergence from this one, which needs the same tokenizer");
   keys.add("reward", &reward,

@@ -39,6 +39,7 @@ struct EvalSection : ScoringConfig {
   std::string judge = {};
   std::string criterion = {};
   std::string reward_command = {};
+  std::string extra_body = {};
   void declare(KeyTable& keys);
 };
 

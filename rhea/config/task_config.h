@@ -9,6 +9,7 @@
 namespace rhea {
 
 class KeyTable;
+class LoggedSchemas;
 struct TableTask;
 struct TaskOrigin;
 
@@ -38,6 +39,7 @@ struct TaskConfig {
   std::string response_schema = {};               // has no key: the JSON schema under which a table run decodes
   std::shared_ptr<const TableTask> table = {};    // has no key, and is internal
   std::shared_ptr<const TaskOrigin> origin = {};  // likewise
+  std::shared_ptr<LoggedSchemas> schemas = {};    // likewise
   void declare(KeyTable& keys);
 };
 

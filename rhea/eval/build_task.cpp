@@ -12,6 +12,7 @@
 #include "rhea/eval/table_decoding.h"
 #include "rhea/eval/table_lines.h"
 #include "rhea/eval/tasks/document_task.h"
+#include "rhea/eval/tasks/logged_schemas.h"
 #include "rhea/eval/tasks/response_end.h"
 #include "rhea/eval/tasks/template_task.h"
 #include "rhea/pretrained/inference_defaults.h"
@@ -127,7 +128,9 @@ Task build_corpus_task(const EvalConfig& config, const Pretrained& source, const
   score_lines_as_json(task, config.eval, config.dataset, dataset.corpora, tokenizer);
   set_table_decoding(task, config.eval, config.dataset, tokenizer);
   task.keeps_prompts = format == "prompt";  // as in rollouts
-  return with_answer_lists(std::move(task), config.dataset);
+  task = with_answer_lists(std::move(task), config.dataset);
+  use_logged_schemas(task, config.dataset, dataset.corpora, tokenizer);
+  return task;
 }
 
 }  // namespace

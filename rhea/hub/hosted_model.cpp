@@ -1,9 +1,9 @@
 #include "rhea/hub/hosted_model.h"
 
 #include "rhea/core/error.h"
-#include "rhea/core/json_view.h"
 #include "rhea/core/printable.h"
 #include "rhea/core/text.h"
+#include "rhea/hub/api_reply.h"
 #include "rhea/hub/http.h"
 
 #include <cstdlib>
@@ -27,35 +27,37 @@ bool is_loopback_url(std::string_view url) {
   return host == "localhost" || host == "127.0.0.1" || host == "[::1]";
 }
 
-std::string message_of_error(std::string body) {
-  try {
-    const std::string name = "the reply";
-    JsonParser parser;
-    const JsonView error = parser.parse(name, body)["error"];
-    return std::string(error.is_string() ? error.string() : error["message"].string());
-  } catch (const Error&) {
-    return {};
-  }
+bool is_version_query(std::string_view query) {
+  return query.starts_with("?api-version=") && query.find_first_of("&;@") == std::string_view::npos;
 }
 
-// Tells whether the failure is the server's or the account's, whatever the request.
-bool fails_all_requests(const HttpReply& reply) {
-  const bool has_no_connection = reply.status == 0 && !reply.has_stalled;
-  return has_no_connection || (reply.status >= 401 && reply.status <= 405) || reply.status == 429;
+// An error that names no status at all may pass. An empty account shares the status of a rate limit.
+HostedFailure failure_of_error(int status, const ApiError& error) {
+  if (status == 429) {
+    return error.code == "insufficient_quota" ? HostedFailure::kLasting : HostedFailure::kRateLimit;
+  }
+  if (status == 400 || status == 422) {
+    return HostedFailure::kRejected;
+  }
+  return status == 0 || status == 408 || status >= 500 ? HostedFailure::kTemporary : HostedFailure::kLasting;
 }
 
 }  // namespace
 
 HostedModel::HostedModel(const std::string& address, std::int64_t timeout_seconds) : timeout_seconds_(timeout_seconds) {
   const std::size_t mark = address.find('#');
-  const std::string base = address.substr(0, mark);
-  if (base.find_first_of("@?") != std::string::npos) {
-    fail_usage("a model's address cannot have a user name or a query. Put the key into the environment variable RHEA_API_KEY");
+  const std::string base = address.substr(0, address.find_first_of("?#"));
+  const std::string query = address.substr(0, mark).substr(base.size());
+  if (base.find('@') != std::string::npos || !(query.empty() || is_version_query(query))) {
+    fail_usage(
+        "a model's address cannot have a user name, or a query other than api-version. Put the key into the environment variable "
+        "RHEA_API_KEY");
   }
   url_ = base.substr(0, base.find_last_not_of('/') + 1);
   if (!url_.ends_with("/chat/completions")) {
     url_ += "/chat/completions";
   }
+  url_ += query;
   name_ = mark == std::string::npos ? "" : address.substr(mark + 1);
   key_ = is_of_openai() ? key_from("OPENAI_API_KEY") : "";
   has_general_key_ = key_.empty();
@@ -79,22 +81,49 @@ void require_one_host_per_key(std::span<const std::string> addresses) {
   }
 }
 
-std::string HostedModel::without_key(std::string text) const {
+// Makes a server's text fit for a message.
+std::string HostedModel::shown(std::string text) const {
   constexpr std::size_t kShortestSecret = 8;  // a placeholder such as "none" is a word of the text too
-  if (key_.size() < kShortestSecret) {
-    return text;
-  }
-  for (std::size_t at = text.find(key_); at != std::string::npos; at = text.find(key_, at + 1)) {
+  constexpr std::size_t kShown = 300;
+  for (std::size_t at = text.find(key_); key_.size() >= kShortestSecret && at != std::string::npos;
+       at = text.find(key_, at + 1)) {
     text.replace(at, key_.size(), "[key]");
   }
-  return text;
+  return shortened(printable(text), kShown);
 }
 
-HostedAnswer HostedModel::complete(HttpClient& client, const std::string& request, const std::stop_token& stop) const {
-  constexpr int kRetries = 5;
-  constexpr int kRetriesOfStall = 1;  // the server may have done the work, and charges for it
+HostedAnswer HostedModel::answer_of(const HttpReply& reply, std::string body) const {
+  if (reply.has_stalled) {
+    return {.failure = HostedFailure::kUnfinished, .problem = fmt::format("the server was silent for {} s", timeout_seconds_)};
+  }
+  if (!reply.problem.empty()) {
+    return {.failure = HostedFailure::kTemporary, .problem = reply.problem};
+  }
+  if (reply.status / 100 == 3) {
+    return {.failure = HostedFailure::kLasting,
+            .problem =
+                fmt::format("{}, a redirect to {:?}, which is not followed", reply.failure(), shown(reply.header("location")))};
+  }
+  if (!reply.is_complete()) {
+    const ApiError error = read_api_error(body);
+    return {.failure = failure_of_error(reply.status, error),
+            .problem = reply.failure() + (error.message.empty() ? "" : ": " + shown(error.message))};
+  }
+  const ApiReply read = read_api_reply(body);
+  switch (read.ending) {
+    case ReplyEnding::kError:
+      return {.failure = failure_of_error(read.error.status, read.error),
+              .problem = "the server reports an error: " + shown(read.error.message)};
+    case ReplyEnding::kBrokenOff:
+      return {.failure = HostedFailure::kUnfinished,
+              .problem = fmt::format("the server broke the response off ({})", shown(read.reason))};
+    case ReplyEnding::kNotAReply: return {.failure = HostedFailure::kLasting, .problem = "no chat completion: " + shown(body)};
+    default: return {.body = std::move(body)};
+  }
+}
+
+HostedAnswer HostedModel::complete(HttpClient& client, const std::string& request) const {
   constexpr std::size_t kLongestBody = 64 << 20;
-  constexpr std::size_t kShown = 300;
   std::string body;
   const auto receive = [&body](std::uint64_t /*offset*/, std::string_view bytes) {
     body += bytes;
@@ -102,35 +131,24 @@ HostedAnswer HostedModel::complete(HttpClient& client, const std::string& reques
       fail("the server's reply is larger than {} MiB", kLongestBody >> 20U);
     }
   };
+  const bool has_key_header = !key_.empty() && url_.find('?') != std::string::npos;  // as Azure's versioned addresses need
   const HttpRequest post{.url = url_,
                          .token = key_,
                          .receive = receive,
                          .is_internal = is_loopback_url(url_),
                          .json_body = request,
-                         .silence_seconds = timeout_seconds_};
-  HttpReply reply;
-  Retries retries(kRetries, " (rate limit)");
-  int stalls = 0;
-  do {
-    body.clear();
-    reply = client.get(post);
-    stalls += reply.has_stalled ? 1 : 0;
-  } while (!reply.is_complete() && stalls <= kRetriesOfStall && retries.wait(reply, stop));
-  body = without_key(std::move(body));
-  if (reply.is_complete()) {
-    return {.body = std::move(body), .problem = ""};
+                         .silence_seconds = timeout_seconds_,
+                         .header = has_key_header ? "api-key: " + key_ : ""};
+  const HttpReply reply = client.get(post);
+  HostedAnswer answer = answer_of(reply, std::move(body));
+  if (reply.status == 407) {
+    fail("{}: the proxy demands a user name and a password (status 407)", url_);
   }
-  std::string problem = reply.has_stalled ? fmt::format("the server was silent for {} s", timeout_seconds_) : reply.failure();
-  if (reply.status / 100 == 3) {
-    problem +=
-        fmt::format(", a redirect to {:?}, which is not followed", without_key(shortened(reply.header("location"), kShown)));
-  } else if (const std::string message = message_of_error(body); !message.empty()) {
-    problem += ": " + shortened(printable(message), kShown);
+  if (reply.status == 401) {
+    fail("{}: {}{}", url_, answer.problem, key_.empty() ? ". Put its key into RHEA_API_KEY" : "");
   }
-  if (fails_all_requests(reply)) {
-    fail("{}: {}{}", url_, problem, reply.status == 401 && key_.empty() ? ". Put its key into RHEA_API_KEY" : "");
-  }
-  return {.body = "", .problem = std::move(problem), .is_invalid = reply.status == 400 || reply.status == 422};
+  answer.pause = reply.requested_pause();
+  return answer;
 }
 
 }  // namespace rhea

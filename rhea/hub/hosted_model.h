@@ -1,44 +1,56 @@
 // A model behind an OpenAI-compatible address, which is written ADDRESS#NAME, as in https://api.openai.com/v1#gpt-4.1.
 //
 // The key is RHEA_API_KEY, but OpenAI's own host prefers OPENAI_API_KEY. It goes only to that address, since no redirect is
-// followed, and is removed from every message. A rate limit, a server error and a stall are tried again after growing pauses.
+// followed, and is removed from every message.
 #pragma once
 
 #include "rhea/core/model_address.h"
 
+#include <chrono>
 #include <cstdint>
 #include <span>
-#include <stop_token>
 #include <string>
 #include <string_view>
 
 namespace rhea {
 
 class HttpClient;
+struct HttpReply;
+
+enum class HostedFailure : std::uint8_t {
+  kNone,
+  kRateLimit,
+  kTemporary,   // of the network or the server
+  kUnfinished,  // the server has stalled, or has broken the response off
+  kRejected,    // it may accept the request in another form
+  kLasting
+};
 
 struct HostedAnswer {
-  std::string body;         // of a chat completion
-  std::string problem;      // why this request has none
-  bool is_invalid = false;  // the server does not accept one of its parameters
+  HostedFailure failure = HostedFailure::kNone;
+  std::string body = {};                 // of a chat completion
+  std::string problem = {};              // why this request has none
+  std::chrono::milliseconds pause = {};  // that the server asks for
 };
 
 class HostedModel {
  public:
-  // Throws UsageError for an address with a user name or a query, which may hold a key.
+  // Throws UsageError for an address with a user name or a query other than api-version, which may hold a key.
   HostedModel(const std::string& address, std::int64_t timeout_seconds);
 
   [[nodiscard]] const std::string& name() const { return name_; }  // empty: the server's only model
   [[nodiscard]] const std::string& url() const { return url_; }
   [[nodiscard]] bool is_of_openai() const { return url_.starts_with("https://api.openai.com/"); }
 
-  // Any thread may call it with a client of its own. Throws Error if other requests would fail too, as without a connection, a
-  // valid key or a quota. Throws Stopped after a signal, and when `stop` ends a pause.
-  [[nodiscard]] HostedAnswer complete(HttpClient& client, const std::string& request, const std::stop_token& stop) const;
+  // Sends the request once. Any thread may call it with a client of its own. Throws Error if the server or a proxy wants other
+  // credentials, and Stopped after a signal.
+  [[nodiscard]] HostedAnswer complete(HttpClient& client, const std::string& request) const;
 
  private:
   friend void require_one_host_per_key(std::span<const std::string> addresses);
 
-  [[nodiscard]] std::string without_key(std::string text) const;
+  [[nodiscard]] std::string shown(std::string text) const;
+  [[nodiscard]] HostedAnswer answer_of(const HttpReply& reply, std::string body) const;
 
   std::string url_;
   std::string name_;

@@ -199,8 +199,10 @@ HttpReply HttpClient::get(const HttpRequest& request) {
   }
   std::string no_handshake = "Expect:";
   std::string content_type = "Content-Type: application/json";
-  curl_slist last_header{.data = no_handshake.data(), .next = nullptr};
-  curl_slist headers{.data = content_type.data(), .next = &last_header};
+  std::string further = request.header;
+  curl_slist third_header{.data = further.data(), .next = nullptr};
+  curl_slist second_header{.data = no_handshake.data(), .next = further.empty() ? nullptr : &third_header};
+  curl_slist headers{.data = content_type.data(), .next = &second_header};
   if (!request.json_body.empty()) {
     set(CURLOPT_HTTPHEADER, &headers);
     set(CURLOPT_POSTFIELDS, request.json_body.c_str());
@@ -223,6 +225,13 @@ std::string HttpReply::failure() const {
   return problem.empty() ? fmt::format("the server answers with status {}", status) : problem;
 }
 
+std::chrono::milliseconds HttpReply::requested_pause() const {
+  if (const int milliseconds = to_int(header("retry-after-ms")); milliseconds > 0) {
+    return std::chrono::milliseconds(milliseconds);
+  }
+  return std::chrono::seconds(std::max(0, requested_pause_seconds(*this)));
+}
+
 bool Retries::wait(const HttpReply& reply, const std::stop_token& stop) {
   using Clock = std::chrono::steady_clock;
   constexpr int kLongestWish = 300;  // seconds
@@ -232,7 +241,8 @@ bool Retries::wait(const HttpReply& reply, const std::stop_token& stop) {
   const int wish = std::clamp(requested_pause_seconds(reply), 0, kLongestWish);
   const std::chrono::milliseconds pause(std::max(wish * 1000, 100 << (2 * tried_++)));
   if (pause > std::chrono::seconds(5)) {
-    log_info("{}: trying again in {} s{}", reply.failure(), pause.count() / 1000, reply.status == 429 ? about_rate_limit_ : "");
+    log_info("{}: trying again in {} s{}", reply.failure(), pause.count() / 1000,
+             reply.status == 429 ? " (rate limit; it is higher with HF_TOKEN than without)" : "");
   }
   for (const auto end = Clock::now() + pause; Clock::now() < end;) {
     if (stop_requested() || stop.stop_requested()) {

@@ -2,6 +2,7 @@
 // start of each program 20 ms longer.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -26,6 +27,7 @@ struct HttpRequest {
   // Is sent by POST, and then no redirect is followed, and `receive` gets the body of an error too. Empty: the method is GET.
   std::string json_body = {};
   long silence_seconds = 30;  // after which the connection counts as dead
+  std::string header = {};    // a further one of a POST, as "Name: value"
 };
 
 struct HttpReply {
@@ -39,6 +41,8 @@ struct HttpReply {
   bool is_temporary() const { return !problem.empty() || status == 408 || status == 429 || status / 100 == 5; }
   // For people, where it is not complete.
   std::string failure() const;
+  // How long the server asks its client to wait; 0 if it does not say.
+  [[nodiscard]] std::chrono::milliseconds requested_pause() const;
   std::string header(const std::string& name) const { return headers.contains(name) ? headers.at(name) : ""; }
 };
 
@@ -57,15 +61,13 @@ class HttpClient {
 // Growing pauses between tries: 0.1, 0.4, 1.6, ... seconds, or as long as the server asks for.
 class Retries {
  public:
-  explicit Retries(int most, std::string_view about_rate_limit = " (rate limit; it is higher with HF_TOKEN than without)")
-      : most_(most), about_rate_limit_(about_rate_limit) {}
+  explicit Retries(int most) : most_(most) {}
   // Waits, and returns whether to try again. Throws Stopped when the program is asked to stop.
   bool wait(const HttpReply& reply, const std::stop_token& stop = {});
   void start_over() { tried_ = 0; }
 
  private:
   int most_, tried_ = 0;
-  std::string_view about_rate_limit_;
 };
 
 }  // namespace rhea

@@ -79,7 +79,8 @@ def test_a_hosted_model_writes_the_json_of_a_table_in_lines(mock):
     mock.answer, mock.rejects_schemas = lambda request: cells[request["messages"][-1]["content"]], True
     _, scores = evaluate(mock.address, "run", "dataset.cache_folder=cache")
     assert scores["models"][0]["metrics"]["json_match"]["value"] == 1
-    assert sum("response_format" in body for _, _, body in mock.requests) == scores["examples"]
+    assert sum("response_format" in body for _, _, body in mock.requests) == 3  # each form is tried once
+    assert '"size"' in mock.requests[-1][2]["messages"][0]["content"]
 
 
 def test_failed_requests_are_counted_and_a_kill_loses_no_reply(mock):
@@ -91,7 +92,8 @@ def test_failed_requests_are_counted_and_a_kill_loses_no_reply(mock):
         process.kill()
     mock.released.set()
     result, scores = evaluate(*arguments)
-    assert mock.asked == {"fine": 1, "refuse": 1, "400": 2, "429": 3, "late": 2, "last": 1}
+    del mock.asked["400"]  # as the first request, it is sent in every form
+    assert mock.asked == {"fine": 1, "refuse": 1, "429": 3, "late": 2, "last": 1}
     assert scores["models"][0]["metrics"]["exact_match"]["count"] == 4 and "2 of 6 requests got no response" in result.stdout
 
 
@@ -142,9 +144,10 @@ def test_a_reward_gets_whole_and_empty_hosted_responses(mock):
 def test_a_label_is_not_asked_for_as_json(mock):
     write_records("table.jsonl", [{"text": f"{item} {i}", "item": item} for item in ITEMS for i in range(4)])
     finetune(prepare("."), "dataset.path=table.jsonl", "dataset.inputs=text", "dataset.outputs=item", "validation.share=0.3")
-    mock.answer = lambda request: request["messages"][-1]["content"].split()[0]
+    mock.answer = lambda request: request["messages"][-1]["content"].split()[0].title() + "."
     _, scores = evaluate(mock.address, "run", "dataset.cache_folder=cache")
     assert scores["models"][0]["metrics"]["accuracy"]["value"] == 1
+    assert all(item in body["messages"][0]["content"] for item in ITEMS for _, _, body in mock.requests)
     assert not any("response_format" in body for _, _, body in mock.requests)
 
 

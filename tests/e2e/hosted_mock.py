@@ -22,6 +22,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         mock, prompt = self.server, request["messages"][-1]["content"]
         mock.requests.append((self.path, self.headers["Authorization"], request))
         mock.asked[prompt] += 1
+        mock.last_headers = self.headers
         if prompt == "stall" or (prompt.startswith("late") and not mock.released.is_set()):
             mock.released.wait(60)
         elif prompt in ("429", "500") and mock.asked[prompt] < 3:
@@ -39,7 +40,10 @@ class Handler(http.server.BaseHTTPRequestHandler):
                 "long": completion("So", "length"),
                 "odd": [],
             }
-            answer = mock.answer(request)  # a text, or the calls of tools
+            answer = mock.answer(request)  # a text, the calls of tools, or a status with its body and headers
+            if isinstance(answer, tuple):
+                self.reply(*answer[:2], **dict(answer[2:]))
+                return
             usual = completion(answer) if isinstance(answer, str) else completion(None, "tool_calls", tool_calls=answer)
             self.reply(200, unusual.get(prompt, usual))
 
@@ -55,9 +59,13 @@ class Handler(http.server.BaseHTTPRequestHandler):
         pass
 
 
+class Server(http.server.ThreadingHTTPServer):
+    request_queue_size = 64
+
+
 @contextlib.contextmanager
 def hosted_mock(port=0):
-    with http.server.ThreadingHTTPServer(("127.0.0.1", port), Handler) as server:
+    with Server(("127.0.0.1", port), Handler) as server:
         server.requests, server.asked, server.released = [], collections.Counter(), threading.Event()
         server.address = f"http://127.0.0.1:{server.server_port}/v1#teacher"
         server.answer = lambda request: f"<think>Hm.</think> Re: {request['messages'][-1]['content']}"

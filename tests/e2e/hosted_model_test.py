@@ -97,7 +97,7 @@ def test_a_predicted_sheet_trains_without_its_guards_and_cut_off_rows(mock, colu
 
 
 def test_a_served_model_answers_as_the_local_one(tmp_path):
-    base, prompts = make_base(tmp_path / "base"), ["Tea?", "Coffee?"]
+    base, prompts = make_base(tmp_path / "base", tied=False), ["Tea?", "Coffee?"]
     with serve(base) as server:
         hosted = rhea_llm.predict(f"{server.url}/v1", prompts, max_new_tokens=6)
-    assert hosted == [text.strip() for text in rhea_llm.predict(base, prompts, max_new_tokens=6)]
+    assert all(hosted) and hosted == [text.strip() for text in rhea_llm.predict(base, prompts, max_new_tokens=6)]

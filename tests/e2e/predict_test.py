@@ -49,6 +49,8 @@ def rows_keep_their_columns_and_get_the_servers_response(folder):
         predict(root, source, f"out/{source}.jsonl", SHORT)
         found = read_lines(root / f"out/{source}.jsonl")
         require([row.pop("response") for row in found] == expected, f"{source} has other responses than the server")
+        notes = ["cut off" if reply["choices"][0]["finish_reason"] == "length" else None for reply in replies]
+        require([row.pop("prediction_note") for row in found] == notes, f"{source} does not mark what was cut off")
         require(not source.startswith("rows") or found == rows, f"{source} has lost columns: {found}")
     predict(root, "rows.jsonl", "out.csv", SHORT)
     first = read_csv(root / "out.csv")[1]
@@ -77,6 +79,16 @@ def a_response_is_never_a_formula(folder):
     for model, settings, cell in (("run", [], "'=1+1"), ("base", ['predict.schema={"const": -1.5}'], "-1.5")):
         predict(root, "chats.jsonl", f"{model}.csv", *settings, model=model)
         require({row["response"] for row in read_csv(root / f"{model}.csv")} == {cell}, (root / f"{model}.csv").read_text())
+
+
+def test_copied_text_is_never_a_formula(tmp_path):
+    root = tiny_base.prepare(tmp_path)
+    write_rows(root / "rows.jsonl", [{"prompt": "=1+1", "@id": -2e-9}])
+    for output, delimiter in (("out.csv", ","), ("out.tsv", "\t")):
+        predict(root, "rows.jsonl", output, SHORT)
+        with open(root / output, newline="") as file:
+            row = next(csv.DictReader(file, delimiter=delimiter))
+        require((row["prompt"], float(row["'@id"])) == ("'=1+1", -2e-9), f"{row}")
 
 
 @pytest.mark.core

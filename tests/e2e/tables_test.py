@@ -201,7 +201,7 @@ def test_a_workbook_comes_back_with_its_cells(root, tmp_path):
         (
             'Nr;question\r\n"01";Größe?\r\n;\r\n2;"a\nb"',
             "utf-8-sig",
-            '\ufeffNr;question;response\r\n"01";Größe?;7\r\n;;\r\n2;"a\nb";7',
+            '\ufeffNr;question;response;prediction_note\r\n"01";Größe?;7;\r\n;;;\r\n2;"a\nb";7;',
         ),
     ],
     ids=["excel"],
@@ -215,12 +215,13 @@ def test_a_csv_keeps_its_rows_and_dialect(root, tmp_path, source, encoding, expe
 def test_other_inputs_keep_their_rows_too(root, tmp_path):
     (tmp_path / "in.csv").write_text("question\n007\n\n12\n")
     predict(root / "base", tmp_path / "in.csv", tmp_path / "a.xlsx", SEVEN)
-    assert cells_of(tmp_path / "a.xlsx")[1:] == [["007", "7"], [None, None], [12, "7"]]
+    assert cells_of(tmp_path / "a.xlsx")[1:] == [["007", "7", None], [None] * 3, [12, "7", None]]
     predict(root / "base", tmp_path / "in.csv", tmp_path / "b.jsonl", SEVEN)
     assert [row["response"] for row in read_lines(tmp_path / "b.jsonl")] == ["7", None, "7"]
     (tmp_path / "a.txt").write_text("Dear shop,\n\nhello\n")
     predict(root / "base", "a.txt", "c.xlsx", SEVEN, "predict.per_file=true", cwd=tmp_path)
-    assert cells_of(tmp_path / "c.xlsx") == [["file", "prompt", "response"], ["a.txt", "Dear shop,\n\nhello", "7"]]
+    header = ["file", "prompt", "response", "prediction_note"]
+    assert cells_of(tmp_path / "c.xlsx") == [header, ["a.txt", "Dear shop,\n\nhello", "7", None]]
 
 
 @pytest.mark.parametrize(

@@ -15,8 +15,7 @@ void PredictConfig::declare(KeyTable& keys) {
            "required: a run, an adapter, a Hugging Face folder, a GGUF file, a hub name, or an OpenAI-compatible ADDRESS#NAME");
   keys.add("output", &output, "required: a new .xlsx, .tsv, .jsonl or .csv file, which gets the rows with their responses");
   keys.add("column", &column, "the name of the response column; by default, a table run has its output columns instead");
-  keys.add("confidence", &confidence,
-           "add each response's probability of being right, and mark rows that are cut off; auto: for a table run",
+  keys.add("confidence", &confidence, "add each response's probability of being right; auto: for a table run",
            one_of({"auto", "true", "false"}));
   keys.add("per_file", &per_file, "a whole text file is one prompt, with its name in the column file; false: each line is one");
   keys.add("schema", &schema, std::string(kSchemaHelp));
@@ -34,6 +33,8 @@ void PredictConfig::declare(KeyTable& keys) {
            between(1, 4096));
   keys.add("timeout_seconds", &timeout_seconds, "longest wait for a hosted model, after which a request is repeated once",
            between(1, 86400));
+  keys.add("extra_body", &extra_body,
+           R"(further members of each request to a hosted model, as in {"reasoning_effort": "low"}; null removes a member)");
   keys.add("dtype", &dtype,
            "precision of activations and matmuls; auto: on a CPU int16 if the run was scored in it, else float32; the fastest on "
            "a GPU",
@@ -56,6 +57,9 @@ void check(const PredictConfig& config) {
   }
   if (config.timeout_seconds != PredictConfig().timeout_seconds && !is_model_address(config.model)) {
     fail_usage("predict.timeout_seconds is for a hosted model: leave it out");
+  }
+  if (!config.extra_body.empty() && !is_model_address(config.model)) {
+    fail_usage("predict.extra_body is for a hosted model: leave it out");
   }
   if (config.paths.empty()) {
     fail_usage("dataset.path is not set: name the rows to answer (dataset.path=questions.csv)");

@@ -38,6 +38,7 @@ struct PredictConfig {
   bool has_given_limit = false;  // not a key: max_new_tokens was given, and so applies to the rows of a table too
 
   std::int64_t timeout_seconds = 300;  // [predict]
+  std::string extra_body = {};
 
   void declare(KeyTable& keys);
 };

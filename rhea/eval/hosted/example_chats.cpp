@@ -13,6 +13,7 @@
 #include "rhea/eval/example_records.h"
 #include "rhea/eval/run_data.h"
 #include "rhea/eval/tasks/chat_documents.h"
+#include "rhea/eval/tasks/logged_schemas.h"
 #include "rhea/tokenizers/text_stream.h"
 #include "rhea/train/build_dataset.h"
 #include "rhea/train/builders/dataset.h"
@@ -45,7 +46,7 @@ ChatRecord read_chat_record(const JsonView& record, const DatasetConfig& dataset
 
 AskedChat whole_chat(const JsonView& record, const DatasetConfig& dataset) {
   ChatRecord chat = read_chat_record(record, dataset);
-  return {.messages = std::move(chat.messages), .tools = chat.tools};
+  return {.messages = std::move(chat.messages), .tools = chat.tools, .json_schema = logged_schema(record)};
 }
 
 // Counts from the end, because a long chat may have lost its first exchanges.
@@ -91,7 +92,11 @@ std::vector<AskedChat> chats_of_records(const Task& task, const TaskOrigin& orig
     }
     const Example example = task.example(std::ssize(chats), kUnlimitedContext);
     chats.push_back(read(parser.parse(task.dataset, record.json)));
-    drop_last_responses(chats.back().messages, 1 + count_later_responses(example, origin.corpora));
+    const std::int64_t later = count_later_responses(example, origin.corpora);
+    drop_last_responses(chats.back().messages, 1 + later);
+    if (later > 0) {
+      chats.back().json_schema.clear();  // the request has asked only for the last response
+    }
     add_prompt_settings(dataset, chats.back());
   }
   return chats;

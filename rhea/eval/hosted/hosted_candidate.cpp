@@ -6,8 +6,12 @@
 #include "rhea/core/error.h"
 #include "rhea/core/hash.h"
 #include "rhea/core/log.h"
+#include "rhea/core/printable.h"
 #include "rhea/data/cache/cache_folder.h"
 #include "rhea/eval/hosted/example_chats.h"
+#include "rhea/eval/hosted/hosted_client.h"
+#include "rhea/eval/hosted/saved_replies.h"
+#include "rhea/eval/hosted/task_briefing.h"
 #include "rhea/eval/run_data.h"
 #include "rhea/eval/scores/judge.h"
 #include "rhea/eval/scores/structured_scores.h"
@@ -59,6 +63,14 @@ std::vector<Candidate> local_candidates(EvalConfig config) {
   return build_candidates(config, {stand_in_model(first, config.dataset.cache_folder)});
 }
 
+// The scored examples may lack some of the labels, which would make the hosted model's choice easier than the local one's.
+void add_trained_labels(Task& task) {
+  const std::shared_ptr<const RunExamples>& training = task.matching.origin->training;
+  if (task.kind == TaskKind::kLabels && training != nullptr) {
+    task.labels.insert(training->all.labels.begin(), training->all.labels.end());
+  }
+}
+
 // A hosted model writes JSON also where the local one has learned lines.
 Candidate hosted_candidate(const std::string& address, const Candidate& local) {
   if (!has_responses(local.task)) {
@@ -67,11 +79,15 @@ Candidate hosted_candidate(const std::string& address, const Candidate& local) {
   }
   Candidate candidate{
       .name = address, .source = local.source, .tokenizer = load_tokenizer(local.source.tokenizer), .task = local.task};
+  add_trained_labels(candidate.task);
   TaskOrigin origin = *local.task.matching.origin;
   origin.lines = nullptr;
   origin.training = nullptr;
   origin.is_trained.clear();
   candidate.task.matching.origin = std::make_shared<const TaskOrigin>(std::move(origin));
+  if (candidate.task.matching.response_schema.empty()) {
+    candidate.task.matching.response_schema = schema_of_table_rows(local.task);  // under which a null equals a missing key
+  }
   return candidate;
 }
 
@@ -87,26 +103,33 @@ void replace_system_prompt(const std::string& system, AskedChat& chat) {
   chat.messages.insert(chat.messages.begin(), make_message("system", system));
 }
 
-// The schema of a single output describes bare text, which only Rhea can enforce.
-std::string schema_of_table(const Task& task) {
-  const bool has_object = task.matching.table != nullptr && task.matching.table->table.outputs.size() > 1;
-  return has_object ? task.matching.response_schema : "";
+std::vector<AskedChat> briefed_chats(const EvalConfig& config, const Candidate& candidate, const std::string& json_schema) {
+  constexpr std::size_t kShownBytes = 400;
+  std::vector<AskedChat> chats = chats_of_examples(candidate.task, *candidate.tokenizer);
+  for (AskedChat& chat : chats) {
+    if (!config.eval.system.empty()) {
+      replace_system_prompt(config.eval.system, chat);
+    }
+    if (!json_schema.empty()) {
+      chat.json_schema = json_schema;
+    }
+  }
+  add_task_briefing(candidate.task, chats);
+  if (const auto told = std::ranges::find_if_not(chats, &std::string::empty, &AskedChat::instruction); told != chats.end()) {
+    log_info("{} is told the task: {:?}", candidate.name, shortened(told->instruction, kShownBytes));
+  }
+  return chats;
 }
 
 // The task's own limit counts another model's tokens, and leaves no room for reasoning.
 std::vector<ChatReply> ask_for_responses(const EvalConfig& config, const Candidate& candidate, const std::string& json_schema) {
-  const Task& task = candidate.task;
-  std::vector<AskedChat> chats = chats_of_examples(task, *candidate.tokenizer);
-  if (!config.eval.system.empty()) {
-    std::ranges::for_each(chats, std::bind_front(replace_system_prompt, config.eval.system));
-  }
+  const std::vector<AskedChat> chats = briefed_chats(config, candidate, json_schema);
   HostedOptions options = hosted_options_of(config, candidate.name);
-  options.max_new_tokens = config.eval.max_new_tokens;
-  if (options.max_new_tokens == 0) {
-    options.max_new_tokens = std::max(PredictConfig().max_new_tokens, task.example(0, kUnlimitedContext).max_new_tokens);
+  options.request.max_new_tokens = config.eval.max_new_tokens;
+  if (config.eval.max_new_tokens == 0) {
+    options.request.max_new_tokens =
+        std::max(PredictConfig().max_new_tokens, candidate.task.example(0, kUnlimitedContext).max_new_tokens);
   }
-  options.may_drop_schema = json_schema.empty();
-  options.json_schema = json_schema.empty() ? schema_of_table(task) : json_schema;
   HostedClient client(std::move(options));
   TaskProgress progress(candidate.name);
   double done = 0;
@@ -121,8 +144,8 @@ Outcome outcome_of_reply(const Candidate& candidate, const Judge& judge, std::in
   const Task& task = candidate.task;
   Outcome outcome = judge.outcome(task.example(i, kUnlimitedContext), {});
   outcome.text = reply.response.substr(0, AnswerMatcher(task.matching).find_stop(reply.response));
-  if (reply.calls_tools) {
-    outcome.text.insert(0, "[TOOL_CALLS]");  // which makes it one of the formats of tool_calls.h
+  if (!reply.tool_calls.empty()) {
+    outcome.text += "[TOOL_CALLS]" + reply.tool_calls;  // which makes it one of the formats of tool_calls.h
   }
   outcome.is_cut_off = reply.is_cut_off;
   outcome.generated = candidate.tokenizer->encode(outcome.text);
@@ -133,6 +156,20 @@ Outcome outcome_of_reply(const Candidate& candidate, const Judge& judge, std::in
   return outcome;
 }
 
+// Returns their problems. A response in the wrong form, or a part of one, does not show that the model lacks the answer.
+std::vector<std::string> mark_unusable(std::span<const ChatReply> replies, std::span<Outcome> outcomes) {
+  std::vector<std::string> problems;
+  for (std::size_t i = 0; i < replies.size(); ++i) {
+    const ChatReply& reply = replies[i];
+    const bool is_right = outcomes[i].correct && !reply.response.empty();
+    if (!is_right && (reply.is_cut_off || !reply.problem.empty())) {
+      problems.push_back(reply.problem.empty() ? "cut off at eval.max_new_tokens" : reply.problem);
+      outcomes[i].scores[kUnscored] = 1;
+    }
+  }
+  return problems;
+}
+
 }  // namespace
 
 void check_addresses(const EvalConfig& config) {
@@ -140,6 +177,7 @@ void check_addresses(const EvalConfig& config) {
   addresses.push_back(config.eval.judge);
   std::erase_if(addresses, [](const std::string& name) { return !is_model_address(name); });
   require_one_host_per_key(addresses);
+  read_extra_body(config.eval.extra_body, "eval.extra_body");
 }
 
 std::vector<Candidate> build_candidates_with_hosted(const EvalConfig& config) {
@@ -162,34 +200,41 @@ std::vector<Candidate> build_candidates_with_hosted(const EvalConfig& config) {
 
 HostedOptions hosted_options_of(const EvalConfig& config, const std::string& address) {
   prepare_cache(config.dataset.cache_folder);
-  return {.address = address, .saved_replies = saved_replies_of(config), .concurrency = config.eval.batch_size};
+  const std::filesystem::path saved = saved_replies_of(config);
+  if (are_replies_older(saved, std::chrono::weeks(1))) {
+    log_info("the replies in {} are more than a week old, and are asked for again", saved.string());
+    std::filesystem::remove(saved);
+  }
+  return {.address = address,
+          .saved_replies = saved,
+          .concurrency = config.eval.batch_size,
+          .request = {.extra_body = read_extra_body(config.eval.extra_body, "eval.extra_body")},
+          .warns_of_reuse = true};
 }
 
 void forget_replies(const EvalConfig& config) {
+  if (take_incomplete_mark(saved_replies_of(config))) {
+    log_info("the same command asks only for the replies that have failed");
+    return;
+  }
   std::error_code ignored;
   std::filesystem::remove(saved_replies_of(config), ignored);
 }
 
 HostedOutcomes run_hosted_task(const EvalConfig& config, const Candidate& candidate, const std::string& json_schema) {
   const std::vector<ChatReply> replies = ask_for_responses(config, candidate, json_schema);
+  if (std::ranges::all_of(replies, [](const ChatReply& reply) { return reply.response.empty() && reply.tool_calls.empty(); })) {
+    fail("{} gave no response: {}", candidate.name, replies.front().problem);
+  }
   const Judge judge(candidate.task);
   HostedOutcomes result;
-  std::vector<std::string> problems;
   for (const ChatReply& reply : replies) {
     result.outcomes.push_back(outcome_of_reply(candidate, judge, std::ssize(result.outcomes), reply));
-    if (!reply.problem.empty()) {
-      problems.push_back(reply.problem);
-      result.outcomes.back().scores[kUnscored] = 1;
-    }
-  }
-  if (problems.size() == replies.size()) {
-    forget_replies(config);
-    fail("{} gave no response: {}", candidate.name, problems.front());
   }
   add_structured_scores(candidate.task, result.outcomes);
-  if (!problems.empty()) {
-    result.caveat = fmt::format("{}: {} of {} requests got no response, and are scored as empty ones. The first: {}",
-                                candidate.name, problems.size(), replies.size(), problems.front());
+  if (const std::vector<std::string> problems = mark_unusable(replies, result.outcomes); !problems.empty()) {
+    result.caveat = fmt::format("{}: {} of {} requests got no response that could be used. The first: {}", candidate.name,
+                                problems.size(), replies.size(), problems.front());
   }
   return result;
 }

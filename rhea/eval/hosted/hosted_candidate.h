@@ -2,11 +2,13 @@
 // are scored. Without a local model, a tokenizer of bytes and a plain chat template stand in.
 #pragma once
 
+#include "rhea/core/model_address.h"
 #include "rhea/eval/candidates.h"
-#include "rhea/eval/hosted/hosted_client.h"
 #include "rhea/eval/scores/run_task.h"
 
 namespace rhea {
+
+struct HostedOptions;
 
 inline bool is_hosted(const Candidate& candidate) {
   return is_model_address(candidate.name);
@@ -18,16 +20,17 @@ void check_addresses(const EvalConfig& config);
 // Does what build_candidates() does, if eval.models has an address.
 std::vector<Candidate> build_candidates_with_hosted(const EvalConfig& config);
 
-// Returns the options of any hosted model of this command. Their replies are saved in the cache until forget_replies().
+// Returns the options of any hosted model of this command. Their replies are saved in the cache for up to a week.
 HostedOptions hosted_options_of(const EvalConfig& config, const std::string& address);
+// Removes them, unless a request has failed.
 void forget_replies(const EvalConfig& config);
 
 struct HostedOutcomes {
   std::vector<Outcome> outcomes = {};
-  std::string caveat = {};  // about the requests that got no response
+  std::string caveat = {};  // about the requests that got no usable response
 };
 
-// A request without a response is scored as an empty one. Throws Error if none has one, or if a signal came.
+// An example without a usable response is marked with kUnscored. Throws Error if no request got any, or if a signal came.
 HostedOutcomes run_hosted_task(const EvalConfig& config, const Candidate& candidate, const std::string& json_schema);
 
 }  // namespace rhea

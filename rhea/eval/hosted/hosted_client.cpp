@@ -1,123 +1,24 @@
 #include "rhea/eval/hosted/hosted_client.h"
 
 #include "rhea/chat/messages.h"
-#include "rhea/chat/normalize/call_ids.h"
 #include "rhea/chat/normalize/message_fields.h"
-#include "rhea/chat/thought_marks.h"
-#include "rhea/core/descriptor.h"
-#include "rhea/core/files.h"
 #include "rhea/core/hash.h"
-#include "rhea/core/json_string.h"
-#include "rhea/core/json_view.h"
-#include "rhea/core/log.h"
-#include "rhea/core/printable.h"
+#include "rhea/core/process/outcome.h"
 #include "rhea/core/stop_signal.h"
-#include "rhea/core/storage.h"
 #include "rhea/core/text.h"
+#include "rhea/eval/hosted/chat_reply.h"
+#include "rhea/eval/hosted/saved_replies.h"
 #include "rhea/hub/http.h"
 
-#include <fcntl.h>
 #include <fmt/ranges.h>
-#include <unistd.h>
 
 #include <algorithm>
-#include <atomic>
-#include <sstream>
 #include <thread>
 
 namespace rhea {
 namespace {
 
-// The API wants arguments as JSON text, and an id for each call.
-jinja::Value call_for_api(const jinja::Value& call, std::size_t number) {
-  const jinja::Value function = get_field(call, "function");
-  const jinja::Value arguments = get_field(function, "arguments");
-  const jinja::Value id = get_field(call, "id");
-  return jinja::Value::dictionary(
-      {{"id", id.is_none() ? jinja::Value(tool_call_id(number)) : id},
-       {"type", "function"},
-       {"function", with_field(function, "arguments", arguments.is_string() ? arguments : jinja::to_json(arguments, {}))}});
-}
-
-// Leaves out what servers reject, such as weights and reasoning.
-jinja::Value messages_for_api(const std::vector<jinja::Value>& messages) {
-  std::vector<jinja::Value> converted;
-  std::vector<jinja::Value> calls;
-  std::size_t results = 0;
-  for (const jinja::Value& message : messages) {
-    jinja::Value own = jinja::Value::dictionary({{"role", get_field(message, "role")}, {"content", content_text(message)}});
-    const std::size_t first = calls.size();
-    for (const jinja::Value& call : list_field(message, "tool_calls")) {
-      calls.push_back(call_for_api(call, calls.size()));
-    }
-    if (calls.size() > first) {
-      own = with_field(own, "tool_calls", jinja::Value::list({calls.begin() + static_cast<std::ptrdiff_t>(first), calls.end()}));
-      results = first;
-    }
-    if (string_field(message, "role") == "tool") {
-      const jinja::Value id = get_field(message, "tool_call_id");
-      own = with_field(own, "tool_call_id", id.is_none() && results < calls.size() ? get_field(calls[results], "id") : id);
-      ++results;
-    }
-    converted.push_back(std::move(own));
-  }
-  return jinja::Value::list(std::move(converted));
-}
-
-// As a local model's calls are written.
-std::string text_of_calls(const JsonView& calls) {
-  std::vector<std::string> written;
-  JsonParser parser;
-  for (const JsonView& call : calls.items()) {
-    const JsonView arguments = call["function"]["arguments"];
-    std::string json = "{}";
-    if (!arguments.is_string() || !trimmed(arguments.string()).empty()) {
-      json = (arguments.is_string() ? parser.parse(arguments) : arguments).to_json();
-    }
-    written.push_back(fmt::format(R"({{"name":{},"arguments":{}}})", json_string(call["function"]["name"].string()), json));
-  }
-  return fmt::format("[{}]", fmt::join(written, ","));
-}
-
-// The first of several lines keeps its indent.
-std::string text_of_message(const JsonView& message) {
-  const std::string content = content_text(to_jinja(message));
-  const std::string_view answer = std::string_view(content).substr(reasoning_length(content));
-  const std::string_view text = trimmed(answer);
-  if (text.find('\n') == std::string_view::npos) {
-    return std::string(text);
-  }
-  return std::string(trimmed(answer.substr(0, answer.find_last_not_of(kSpaces) + 1), "\r\n"));
-}
-
-ChatReply read_choice(const JsonView& choice) {
-  constexpr std::size_t kShown = 200;
-  const JsonView message = choice["message"];
-  const std::string_view reason = choice.string("finish_reason", "");
-  if (const std::string_view refusal = message.string("refusal", ""); !refusal.empty() || reason == "content_filter") {
-    return {.response = "", .problem = "refused: " + shortened(printable(refusal.empty() ? reason : refusal), kShown)};
-  }
-  if (reason == "error" || reason == "abort") {
-    return {.problem = fmt::format("the server broke the response off ({})", reason)};
-  }
-  const bool is_cut_off = reason == "length" || reason == "max_tokens" || reason == "model_length";
-  if (!is_cut_off && message.has("tool_calls") && !message["tool_calls"].items().empty()) {
-    return {.response = text_of_calls(message["tool_calls"]), .calls_tools = true};
-  }
-  const std::string response = text_of_message(message);
-  return {.response = response, .problem = response.empty() && !is_cut_off ? "the reply is empty" : "", .is_cut_off = is_cut_off};
-}
-
-ChatReply read_reply(std::string body) {
-  try {
-    const std::string name = "the reply";
-    JsonParser parser;
-    const std::vector<JsonView> choices = parser.parse(name, body)["choices"].items();
-    return choices.empty() ? ChatReply{.response = "", .problem = "the reply is empty"} : read_choice(choices.front());
-  } catch (const Error& error) {
-    return {.response = "", .problem = fmt::format("no chat completion ({})", error.what())};
-  }
-}
+constexpr int kMostTries = 6;  // of one request. As many failures in a row put the server in doubt
 
 // Returns the tokens of the prompt and of the completion; 0 where the reply does not tell.
 std::pair<std::int64_t, std::int64_t> usage_of_reply(std::string body) {
@@ -131,17 +32,45 @@ std::pair<std::int64_t, std::int64_t> usage_of_reply(std::string body) {
   }
 }
 
+// A server may take one schema and reject another, or reject any beside tools.
+std::string kind_of_chat(const AskedChat& chat) {
+  const bool has_system = !chat.instruction.empty() || string_field(chat.messages.front(), "role") == "system";
+  return fmt::format("{} {} {:x}", has_system, chat.tools.truth(), xxh64(chat.json_schema));
+}
+
+int tries_after(HostedFailure failure, bool is_probe) {
+  switch (failure) {
+    case HostedFailure::kTemporary: return is_probe ? kMostTries / 2 : kMostTries;
+    case HostedFailure::kUnfinished: return 2;  // each may be charged for
+    default: return 1;
+  }
+}
+
 }  // namespace
 
+struct HostedClient::Worker {
+  std::stop_token stop;
+  bool is_probe = false;
+  HttpClient http = {};
+};
+
 HostedClient::HostedClient(HostedOptions options)
-    : options_(std::move(options)), model_(options_.address, options_.timeout_seconds) {
+    : options_(std::move(options)),
+      model_(options_.address, options_.timeout_seconds),
+      gate_(options_.concurrency),
+      common_form_{.has_new_limit_name = model_.is_of_openai()} {
   log_info("the prompts are sent to {}", model_.url());
 }
 
 HostedClient::~HostedClient() {
-  if (reused_replies_ > 0) {
-    log_info("{} replies are those that an interrupted command has saved in {}", with_thousands(reused_replies_),
-             options_.saved_replies.string());
+  std::error_code ignored;
+  const std::string reuse =
+      fmt::format("{} replies of {} are those that an earlier command has saved in {}", with_thousands(reused_replies_.load()),
+                  options_.address, std::filesystem::weakly_canonical(options_.saved_replies, ignored).string());
+  if (reused_replies_ > 0 && options_.warns_of_reuse) {
+    warn_about("saved_replies", "{}. They are out of date if the model at that address has changed", reuse);
+  } else if (reused_replies_ > 0) {
+    log_info("{}", reuse);
   }
   if (replies_ > 0) {
     log_info("{} gave {} replies, for which it counted {} prompt tokens and {} completion tokens", options_.address,
@@ -150,103 +79,196 @@ HostedClient::~HostedClient() {
 }
 
 std::string HostedClient::request_of(const AskedChat& chat, RequestForm form) const {
-  std::string members =
-      fmt::format(R"("messages": {}, "{}": {}, "temperature": {})", jinja::to_json(messages_for_api(chat.messages), {}),
-                  form.has_new_limit_name || model_.is_of_openai() ? "max_completion_tokens" : "max_tokens",
-                  options_.max_new_tokens, options_.temperature);
-  if (!model_.name().empty()) {
-    members += R"(, "model": )" + json_string(model_.name());
-  }
-  if (options_.temperature > 0) {
-    members += fmt::format(R"(, "seed": {})", static_cast<std::uint64_t>(options_.seed) + static_cast<std::uint64_t>(chat.index));
-  }
-  if (chat.tools.truth()) {
-    members += R"(, "tools": )" + jinja::to_json(chat.tools, {});
-  }
-  if (!form.drops_schema && !options_.json_schema.empty()) {
-    members +=
-        fmt::format(R"(, "response_format": {{"type": "json_schema", "json_schema": {{"name": "response", "schema": {}}}}})",
-                    options_.json_schema);
-  }
-  return "{" + members + "}";
+  return chat_request(model_.name(), options_.request, chat, form);
 }
 
-// A line that a kill has cut short is no JSON.
-void HostedClient::read_saved_replies() {
-  std::map<std::string, std::string> replies;
-  std::istringstream lines(
-      file_type_of(options_.saved_replies) == std::filesystem::file_type::regular ? read_file(options_.saved_replies) : "");
-  const std::string name = options_.saved_replies.string();
-  JsonParser parser;
-  for (std::string line; std::getline(lines, line);) {
-    try {
-      const JsonView entry = parser.parse(name, line);
-      replies[std::string(entry["key"].string())] = entry["body"].string();
-    } catch (const Error&) {
-      continue;
+void HostedClient::load_saved_replies() {
+  saved_ = read_saved_replies(options_.saved_replies);
+  options_.warns_of_reuse = options_.warns_of_reuse || are_replies_older(options_.saved_replies, std::chrono::days(1));
+}
+
+std::string HostedClient::key_of(const AskedChat& chat) const {
+  const std::string request = request_of(chat, {.schema = SchemaForm::kLoose, .has_new_limit_name = model_.is_of_openai()});
+  return fmt::format("{}-{:016x}", chat.index, xxh64(model_.url() + request));
+}
+
+// An earlier release sent no instruction and no logged schema. Its reply counts if it is seen to fit the task all the same.
+std::optional<ChatReply> HostedClient::saved_reply(const AskedChat& chat) const {
+  const auto reply_to = [&](const AskedChat& sent) {
+    const std::string key = key_of(sent);
+    return read_chat_reply(chat, saved_ && saved_->contains(key) ? read_api_reply(saved_->at(key)) : ApiReply());
+  };
+  if (ChatReply reply = reply_to(chat); !reply.is_worth_repeating) {
+    return reply;
+  }
+  if (chat.json_schema.empty() && chat.labels.empty()) {
+    return std::nullopt;
+  }
+  for (const std::string& schema : {chat.json_schema, std::string()}) {
+    ChatReply reply = reply_to({.index = chat.index, .messages = chat.messages, .tools = chat.tools, .json_schema = schema});
+    if (reply.problem.empty() && !reply.is_cut_off) {
+      return reply;
     }
   }
-  saved_ = std::move(replies);
+  return std::nullopt;
 }
 
-void HostedClient::save_reply(const std::string& key, const std::string& body) {
-  const auto [prompt_tokens, completion_tokens] = usage_of_reply(body);
-  const std::string line = fmt::format("\n{{\"key\": \"{}\", \"body\": {}}}", key, json_string(body));
+ChatReply HostedClient::accept(const AskedChat& chat, const HostedAnswer& answer) {
+  const std::string key = key_of(chat);
+  const auto [prompt_tokens, completion_tokens] = usage_of_reply(answer.body);
   const std::scoped_lock lock(mutex_);
   ++replies_;
   prompt_tokens_ += prompt_tokens;
   completion_tokens_ += completion_tokens;
-  retry_storage([&] {
-    const Descriptor file(
-        ::open(options_.saved_replies.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0666));  // NOLINT(*-vararg)
-    errno = ENOSPC;                                                                                // the reason for a short write
-    if (!file || ::write(file.get(), line.data(), line.size()) != std::ssize(line) || ::fsync(file.get()) != 0) {
-      const int code = errno;
-      fail_io(code, fmt::format("cannot write {}: {}", options_.saved_replies.string(), std::generic_category().message(code)));
-    }
-  });
+  save_reply(options_.saved_replies, key, answer.body);
+  return read_chat_reply(chat, read_api_reply(answer.body));
 }
 
-ChatReply HostedClient::ask_one(const AskedChat& chat, HttpClient& client, const std::stop_token& stop) {
+// A rate limit uses up no try. An exception stops all workers, so none waits for the place that it leaves taken.
+HostedAnswer HostedClient::send(const std::string& request, Worker& worker) {
+  constexpr std::chrono::milliseconds kLongestPause = std::chrono::minutes(5);
+  for (int tries = 0;;) {
+    const auto sent = gate_.enter(worker.stop);
+    HostedAnswer answer = model_.complete(worker.http, request);
+    const bool waits = answer.failure == HostedFailure::kRateLimit && gate_.note_rate_limit(sent, answer.pause);
+    gate_.leave();
+    if (waits) {
+      continue;
+    }
+    if (answer.failure == HostedFailure::kNone) {
+      gate_.note_success();
+      failures_ = 0;
+      return answer;
+    }
+    ++failures_;
+    const std::chrono::milliseconds pause(100 << (2 * tries));
+    if (++tries >= tries_after(answer.failure, worker.is_probe)) {
+      return answer;
+    }
+    if (pause > std::chrono::seconds(5)) {
+      log_info("{}: trying again", answer.problem);
+    }
+    pause_for(std::clamp(answer.pause, pause, kLongestPause), worker.stop);
+  }
+}
+
+std::vector<RequestForm> HostedClient::forms_for(const AskedChat& chat) {
+  std::unique_lock lock(mutex_);
+  if (const auto settled = forms_.find(kind_of_chat(chat)); settled != forms_.end()) {
+    return {settled->second};
+  }
+  const std::vector<RequestForm> all = forms_from(common_form_);
+  lock.unlock();
+  std::vector<RequestForm> distinct;
+  std::set<std::uint64_t> requests;
+  std::ranges::copy_if(all, std::back_inserter(distinct),
+                       [&](const RequestForm& form) { return requests.insert(xxh64(request_of(chat, form))).second; });
+  return distinct;
+}
+
+// Sets `form` to the last that was sent. If all are rejected, any of the server's reasons may be the one that matters.
+HostedAnswer HostedClient::send_in_any_form(const AskedChat& chat, Worker& worker, RequestForm& form) {
+  constexpr std::size_t kMostReasons = 4;
+  std::vector<std::string> reasons;
+  for (std::vector<RequestForm> forms = forms_for(chat); !forms.empty();) {
+    form = forms.front();
+    forms.erase(forms.begin());
+    HostedAnswer answer = send(request_of(chat, form), worker);
+    if (answer.failure == HostedFailure::kNone) {
+      settle(chat, form);
+    }
+    if (answer.failure != HostedFailure::kRejected) {
+      return answer;
+    }
+    prefer_forms_by_error(form, answer.problem, forms);
+    if (reasons.size() < kMostReasons && std::ranges::count(reasons, answer.problem) == 0) {
+      reasons.push_back(answer.problem);
+    }
+  }
+  return {.failure = HostedFailure::kRejected, .problem = fmt::to_string(fmt::join(reasons, "; in another form, "))};
+}
+
+void HostedClient::settle(const AskedChat& chat, const RequestForm& form) {
+  const std::scoped_lock lock(mutex_);
+  RequestForm& settled = forms_.try_emplace(kind_of_chat(chat), form).first->second;
+  settled.repeats_schema = settled.repeats_schema || form.repeats_schema;
+  if (!has_settled_.exchange(true)) {
+    common_form_ = form;
+    common_form_.schema = SchemaForm::kStrict;
+  }
+  const auto warn_once = [this](bool holds, std::string_view what) {
+    if (holds && warnings_.insert(what).second) {
+      warn_about("hosted_request", "{} {}", options_.address, what);
+    }
+  };
+  warn_once(form.drops_temperature,
+            "rejects the temperature, which is left out. It may sample, and answer differently each time");
+  warn_once(form.drops_seed, "rejects the seed, which is left out");
+  warn_once(form.drops_system_role, "rejects a system prompt, which begins the user's message instead");
+  warn_once(form.tells_schema() && !chat.is_schema_a_hint,
+            "rejects or ignores the schema in response_format. The prompt has it instead, and each reply is checked");
+}
+
+void HostedClient::require_working_server(const HostedAnswer& failure, const std::stop_token& stop) {
+  const std::scoped_lock lock(probe_mutex_);
+  const std::int64_t enough = failure.failure == HostedFailure::kRateLimit ? 1 : kMostTries;
+  if (failures_ < enough) {
+    return;
+  }
+  Worker probe{.stop = stop, .is_probe = true};
+  RequestForm form;
+  const HostedAnswer answer = send_in_any_form({.messages = {make_message("user", "Reply with OK.")}}, probe, form);
+  if (answer.failure != HostedFailure::kNone && failures_ > enough) {  // else another has succeeded meanwhile
+    fail("all requests to {} fail ({}). The same command asks only for the missing replies", model_.url(), failure.problem);
+  }
+}
+
+ChatReply HostedClient::ask_one(const AskedChat& chat, Worker& worker) {
   if (chat.messages.empty()) {
     return {.problem = "it has no prompt"};
   }
-  const std::string request = request_of(chat);
-  const std::string key = fmt::format("{}-{:016x}", chat.index, xxh64(model_.url() + request));
-  if (saved_ && saved_->contains(key)) {
-    const std::scoped_lock lock(mutex_);
+  if (std::optional<ChatReply> saved = saved_reply(chat)) {
     ++reused_replies_;
-    return read_reply(saved_->at(key));
+    return std::move(*saved);
   }
-  HostedAnswer answer = model_.complete(client, request, stop);
-  const bool renames_limit = answer.is_invalid && answer.problem.find("max_completion_tokens") != std::string::npos;
-  if (renames_limit) {  // as OpenAI's newer models ask, also at other hosts
-    answer = model_.complete(client, request_of(chat, {.has_new_limit_name = true}), stop);
+  RequestForm form;
+  HostedAnswer answer = send_in_any_form(chat, worker, form);
+  if (answer.failure != HostedFailure::kNone) {
+    require_working_server(answer, worker.stop);
+    return {.problem = answer.problem, .is_worth_repeating = true};
   }
-  if (answer.is_invalid && options_.may_drop_schema && !options_.json_schema.empty()) {
-    answer = model_.complete(client, request_of(chat, {.drops_schema = true, .has_new_limit_name = renames_limit}), stop);
+  ChatReply reply = accept(chat, answer);
+  RequestForm telling = form;
+  telling.repeats_schema = true;
+  if (!reply.is_misfit() || request_of(chat, telling) == request_of(chat, form)) {
+    return reply;
   }
-  if (!answer.problem.empty()) {
-    return {.problem = answer.problem};
+  answer = send(request_of(chat, telling), worker);
+  if (answer.failure != HostedFailure::kNone) {
+    return reply;
   }
-  save_reply(key, answer.body);
-  return read_reply(answer.body);
+  settle(chat, telling);
+  return accept(chat, answer);
 }
 
 // After a failure, the requests on their way still end, so that their replies are saved.
 std::optional<std::vector<ChatReply>> HostedClient::ask(std::span<const AskedChat> chats, const std::function<void()>& on_reply) {
   if (!saved_) {
-    read_saved_replies();
+    load_saved_replies();
   }
   std::vector<ChatReply> replies(chats.size());
   std::atomic<std::size_t> next = 0;
   std::stop_source failed;
   std::exception_ptr error;
-  const auto work = [&] {
+  const auto work = [&](bool only_settles) {
     try {
-      HttpClient client;
-      for (std::size_t i = next++; i < chats.size() && !failed.stop_requested() && !stop_requested(); i = next++) {
-        replies[i] = ask_one(chats[i], client, failed.get_token());
+      Worker worker{.stop = failed.get_token()};
+      while (!(only_settles && has_settled_)) {
+        const std::size_t i = next++;
+        if (i >= chats.size()) {
+          return;
+        }
+        replies[i] = ask_one(chats[i], worker);
         const std::scoped_lock lock(mutex_);
         on_reply();
       }
@@ -256,14 +278,18 @@ std::optional<std::vector<ChatReply>> HostedClient::ask(std::span<const AskedCha
       }
     }
   };
+  work(/*only_settles=*/true);
   std::vector<std::jthread> workers(std::min<std::size_t>(options_.concurrency, chats.size()));
-  std::ranges::generate(workers, [&work] { return std::jthread(work); });
+  std::ranges::generate(workers, [&work] { return std::jthread(work, /*only_settles=*/false); });
   workers.clear();
   if (stop_requested()) {
     return std::nullopt;
   }
   if (error) {
     std::rethrow_exception(error);
+  }
+  if (std::ranges::any_of(replies, &ChatReply::is_worth_repeating)) {
+    mark_replies_incomplete(options_.saved_replies);
   }
   return replies;
 }

@@ -1,17 +1,19 @@
 // Asks a hosted model for the responses to many chats, several at a time.
 //
-// Each reply is appended to a file as it comes, under its chat's index and a hash of its address and request. So a command that
-// is repeated after a kill asks only for the replies that were on their way.
+// The first request goes alone, and is sent in other forms until the server accepts one, which the others then take. After
+// several failures without a success, a trivial request tells whether the chats are at fault, or the server or the account.
+// Replies are saved under their chat's index and a hash of its address and request.
 #pragma once
 
-#include "rhea/eval/asked_chat.h"
+#include "rhea/eval/hosted/chat_request.h"
+#include "rhea/eval/hosted/request_gate.h"
 #include "rhea/hub/hosted_model.h"
 
+#include <atomic>
 #include <filesystem>
 #include <functional>
 #include <map>
-#include <mutex>
-#include <optional>
+#include <set>
 #include <span>
 
 namespace rhea {
@@ -21,17 +23,8 @@ struct HostedOptions {
   std::filesystem::path saved_replies;  // its folder must exist
   std::int64_t timeout_seconds = 300;
   std::int64_t concurrency = 1;
-  std::int64_t max_new_tokens = 0;
-  double temperature = 0;
-  std::int64_t seed = 0;  // a chat samples with this plus its index
-  std::string json_schema = {};
-  bool may_drop_schema = false;  // if the server rejects a request with it
-};
-
-// How a request is changed after the server has rejected it.
-struct RequestForm {
-  bool drops_schema = false;
-  bool has_new_limit_name = false;
+  RequestSettings request = {};
+  bool warns_of_reuse = false;  // else only of replies that are more than a day old
 };
 
 class HostedClient {
@@ -42,23 +35,40 @@ class HostedClient {
   // Logs the tokens that the server has counted.
   ~HostedClient();
 
-  // Returns nothing if the program was asked to stop. Throws Error if all requests would fail, as without a valid key.
+  // Returns nothing if the program was asked to stop. Throws Error if all requests fail, as without a valid key or credit.
   std::optional<std::vector<ChatReply>> ask(std::span<const AskedChat> chats, const std::function<void()>& on_reply);
 
   [[nodiscard]] std::string request_of(const AskedChat& chat, RequestForm form = {}) const;
 
  private:
-  ChatReply ask_one(const AskedChat& chat, HttpClient& client, const std::stop_token& stop);
-  void read_saved_replies();
-  void save_reply(const std::string& key, const std::string& body);
+  struct Worker;
+
+  void load_saved_replies();
+  [[nodiscard]] std::string key_of(const AskedChat& chat) const;
+  [[nodiscard]] std::optional<ChatReply> saved_reply(const AskedChat& chat) const;
+  ChatReply accept(const AskedChat& chat, const HostedAnswer& answer);
+
+  HostedAnswer send(const std::string& request, Worker& worker);
+  std::vector<RequestForm> forms_for(const AskedChat& chat);
+  HostedAnswer send_in_any_form(const AskedChat& chat, Worker& worker, RequestForm& form);
+  void settle(const AskedChat& chat, const RequestForm& form);
+  void require_working_server(const HostedAnswer& failure, const std::stop_token& stop);
+  ChatReply ask_one(const AskedChat& chat, Worker& worker);
 
   HostedOptions options_;
   HostedModel model_;
+  RequestGate gate_;
   std::optional<std::map<std::string, std::string>> saved_;  // by an earlier command; none before they are read
+  std::atomic<std::int64_t> reused_replies_ = 0;
+  std::atomic<std::int64_t> failures_ = 0;  // since the last success
+  std::atomic<bool> has_settled_ = false;
+  std::mutex probe_mutex_;
 
-  std::mutex mutex_;  // guards the file and the counts
+  std::mutex mutex_;                          // guards the file and all below
+  RequestForm common_form_;                   // from which a new kind of chat begins
+  std::map<std::string, RequestForm> forms_;  // by the kind of chat
+  std::set<std::string_view> warnings_;
   std::int64_t replies_ = 0;
-  std::int64_t reused_replies_ = 0;
   std::int64_t prompt_tokens_ = 0;
   std::int64_t completion_tokens_ = 0;
 };

@@ -7,6 +7,7 @@
 #include "rhea/core/error.h"
 #include "rhea/distributed/process_group.h"
 #include "rhea/eval/hosted/hosted_candidate.h"
+#include "rhea/eval/hosted/hosted_client.h"
 #include "rhea/eval/scores/task_progress.h"
 #include "rhea/pretrained/adapter.h"
 #include "rhea/pretrained/inference_defaults.h"
@@ -21,9 +22,7 @@ constexpr const char* kJudging = "judging";
 AskJudge open_hosted_judge(const EvalConfig& config) {
   constexpr std::int64_t kTokensWithReasoning = 2048;
   HostedOptions options = hosted_options_of(config, config.eval.judge);
-  options.max_new_tokens = kTokensWithReasoning;
-  options.json_schema = kVerdictSchema;
-  options.may_drop_schema = true;
+  options.request.max_new_tokens = kTokensWithReasoning;
   return [client = std::make_shared<HostedClient>(std::move(options))](std::span<const AskedChat> chats) {
     TaskProgress progress(kJudging);
     double done = 0;

@@ -12,6 +12,7 @@
 #include "rhea/eval/scores/teacher_kl.h"
 #include "rhea/eval/table_decoding.h"
 #include "rhea/eval/table_lines.h"
+#include "rhea/eval/tasks/logged_schemas.h"
 #include "rhea/inference/cache_size.h"
 #include "rhea/inference/grammar/grammar_compiler.h"
 #include "rhea/models/model.h"
@@ -97,6 +98,7 @@ class TaskRun {
   struct OpenExample {
     std::int64_t place = 0;  // in outcomes_
     Example example;
+    std::string logged_schema = {};
     ExampleResults results = {};
     std::int64_t requests = 0, finished = 0;
   };
@@ -122,7 +124,10 @@ class TaskRun {
     const auto open = std::make_shared<OpenExample>(OpenExample{.place = place, .example = std::move(example)});
     const bool generates = options_.generates && open->example.max_new_tokens > 0;
     open->results.logprobs.resize(open->example.scored.size());
-    if (generates && takes_drafts_ && reference_follows_prompt(open->example)) {
+    if (generates && task_->matching.schemas != nullptr && !decoder_.is_constrained() && decoder_.lines == nullptr) {
+      open->logged_schema = task_->matching.schemas->enforced_for(open->example, grammars_);
+    }
+    if (generates && takes_drafts_ && open->logged_schema.empty() && reference_follows_prompt(open->example)) {
       open->requests = 1;
       engine_.submit(verifying_request(open));
       return;
@@ -179,9 +184,10 @@ class TaskRun {
   }
 
   Request generation_request(const std::shared_ptr<OpenExample>& open) {
-    Request request = decoder_.request(row_prompt(*task_, open->example, *tokenizer_), grammars_,
-                                       {.tokens = open->example.max_new_tokens, .is_given = true, .is_of_task = true},
-                                       {.end_tokens = task_->end_tokens, .choices = label_tokens_});
+    const RowDecoder decoder = decoder_.with_schema(open->logged_schema);
+    Request request = decoder.request(row_prompt(*task_, open->example, *tokenizer_), grammars_,
+                                      {.tokens = open->example.max_new_tokens, .is_given = true, .is_of_task = true},
+                                      {.end_tokens = task_->end_tokens, .choices = label_tokens_});
     // A task's limit is that of its longest reference, which must not cost a shorter example its prompt.
     const std::vector<Continuation>& references = open->example.scored;
     const bool reference_fits = !references.empty() && std::ssize(references.front().tokens) <= engine_.context();

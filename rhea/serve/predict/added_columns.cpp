@@ -1,11 +1,12 @@
 #include "rhea/serve/predict/added_columns.h"
 
+#include "rhea/core/model_address.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/table/predicted_sheet.h"
 #include "rhea/data/table/table_example.h"
 #include "rhea/eval/confidence/confidence.h"
-#include "rhea/hub/hosted_model.h"
 #include "rhea/serve/predict/prompt_reader.h"
+#include "rhea/serve/predict/unfinished_output.h"
 
 #include <fmt/ranges.h>
 
@@ -70,7 +71,8 @@ AddedColumns::AddedColumns(const PredictConfig& config, const PromptRows& rows) 
       add(field + "_confidence", CellType::kNumber);
     }
   }
-  has_note_ = task.has_confidence || task.is_table() || is_model_address(config.model);
+  has_note_ =
+      task.has_confidence || task.is_table() || is_model_address(config.model) || !was_begun_without(config.output, "has_notes");
   if (has_note_) {
     add("prediction_note", CellType::kText);
   }

@@ -14,6 +14,8 @@ class AddedColumns {
 
   [[nodiscard]] const std::vector<std::string>& names() const { return names_; }
   [[nodiscard]] CellType type(std::size_t column) const { return types_[column]; }
+  // Only an output that an earlier release has begun may lack prediction_note.
+  [[nodiscard]] bool has_note() const { return has_note_; }
 
   // Returns a cell per column, or nothing where it has no value.
   [[nodiscard]] std::vector<std::optional<std::string>> cells(const ScoredPrediction& scored) const;

@@ -5,9 +5,12 @@
 #include "rhea/core/json_string.h"
 #include "rhea/core/json_view.h"
 #include "rhea/core/log.h"
+#include "rhea/core/model_address.h"
+#include "rhea/core/process/outcome.h"
 #include "rhea/core/storage.h"
 #include "rhea/core/text.h"
 #include "rhea/data/readers/tables/csv_text.h"
+#include "rhea/eval/hosted/saved_replies.h"
 #include "rhea/serve/predict/prompt_reader.h"
 #include "rhea/serve/predict/table_copy.h"
 #include "rhea/serve/predict/unfinished_output.h"
@@ -25,6 +28,7 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr const char* kRowsName = "rows.unfinished";
+constexpr const char* kOutputsName = ".outputs";  // lists the versions of the output that lack a hosted model's replies
 constexpr std::int64_t kWarnedRows = 5;
 
 std::string file_version(const fs::path& path) {
@@ -62,6 +66,9 @@ std::string fingerprint_of(const PredictConfig& config, const std::string& json_
   std::vector<std::string> texts = {config.column, json_schema, config.system, config.dtype};
   if (!config.inputs.empty() || config.per_file || task.has_confidence) {  // else as in the releases without these keys
     texts.push_back(fmt::format("{} {} {} {}", config.inputs, config.per_file, task.has_confidence, task.calibration.json()));
+  }
+  if (!config.extra_body.empty()) {
+    texts.push_back(config.extra_body);
   }
   texts.insert(texts.end(), task.decoder.copied.begin(), task.decoder.copied.end());
   const std::string all =
@@ -101,7 +108,7 @@ std::string jsonl_line(const PromptRow& row, const AddedColumns& added, const Ad
 std::string csv_header(std::vector<std::string> columns, const AddedColumns& added) {
   columns.insert(columns.end(), added.names().begin(), added.names().end());
   for (std::string& column : columns) {
-    column = csv_cell(column);
+    column = csv_cell(as_text_cell(column));
   }
   return fmt::format("{}\r\n", fmt::join(columns, ","));
 }
@@ -115,21 +122,62 @@ std::string csv_record(const PromptRow& row, std::span<const std::string> column
   for (const std::string& column : columns) {
     if (record.has(column)) {
       const JsonView value = record[column];
-      line += csv_cell(value.is_string() ? std::string(value.string()) : value.to_json());
+      line += csv_cell(value.is_string() ? as_text_cell(std::string(value.string())) : value.to_json());
     }
     line += ',';
   }
   return line;
 }
 
-void require_absent(const fs::path& path) {
-  if (fs::exists(fs::symlink_status(path))) {
+std::string listed_outputs(const fs::path& folder) {
+  return fs::exists(folder / kOutputsName) ? read_file(folder / kOutputsName) : "";
+}
+
+std::string output_version(const fs::path& path, const std::string& fingerprint) {
+  const MappedFile file(path);
+  Xxh64 hash;
+  hash.update(file.bytes().data(), file.bytes().size());
+  return fmt::format("{} {:016x}\n", fingerprint, hash.digest());
+}
+
+// Only the same command may replace an output, if that lacks replies and nobody has edited it.
+void require_free_output(const fs::path& path, const fs::path& folder, const std::string& fingerprint) {
+  if (!fs::exists(fs::symlink_status(path))) {
+    return;
+  }
+  const std::string listed = listed_outputs(folder);
+  if (listed.empty()) {
     fail_usage("{} exists already, and rhea predict never overwrites. Name a new file", path.string());
+  }
+  if (listed.find(output_version(path, fingerprint)) == std::string::npos) {
+    fail_usage(
+        "{} exists already, and it, the input or the settings have changed. Move it away, and this command asks only for the "
+        "replies that {} lacks",
+        path.string(), folder.string());
   }
 }
 
+// Leaves a hosted model's replies, from which the next command writes all rows again.
+void discard_rows(const fs::path& folder) {
+  fs::remove(folder / kPredictionProgressName);
+  fs::remove(folder / kRowsName);
+  take_incomplete_mark(saved_replies_in(folder));
+}
+
+bool has_stale_rows(const fs::path& folder, const std::string& fingerprint) {
+  if (!fs::exists(folder / kPredictionProgressName)) {
+    return true;
+  }
+  const JsonFile progress(folder / kPredictionProgressName);
+  return progress.top()["fingerprint"].string() != fingerprint || progress.top()["unanswered"].number() > 0;
+}
+
 // On NFS and FUSE, a folder cannot be removed while a file in it is open.
-void remove_locked_folder(const fs::path& folder, std::unique_ptr<FileLock> lock) {
+void close_folder(const fs::path& folder, std::unique_ptr<FileLock> lock, bool keeps_replies) {
+  if (keeps_replies) {
+    discard_rows(folder);
+    return;
+  }
   lock.reset();
   std::error_code error;
   fs::remove_all(folder, error);
@@ -147,7 +195,7 @@ PredictionFile::PredictionFile(const PredictConfig& config, const std::string& j
       input_versions_(input_versions(rows)),
       rows_(&rows),
       added_(std::make_shared<const AddedColumns>(config, rows)) {
-  require_absent(path_);
+  require_free_output(path_, folder_, fingerprint_);
   if (const SourceKind kind = kind_of(path_); rows.copies_sheet() || kind == SourceKind::kXlsx || kind == SourceKind::kTsv) {
     table_ = std::make_shared<const TableCopy>(rows, *added_, kind);
   }
@@ -155,6 +203,9 @@ PredictionFile::PredictionFile(const PredictConfig& config, const std::string& j
   lock_ = FileLock::try_lock(folder_ / ".lock");
   if (!lock_) {
     fail_usage("another process is writing {}", path_.string());
+  }
+  if (is_model_address(config.model) && fs::exists(saved_replies_in(folder_)) && has_stale_rows(folder_, fingerprint_)) {
+    discard_rows(folder_);
   }
   if (fs::exists(folder_ / kPredictionProgressName)) {
     resume();
@@ -221,8 +272,9 @@ void PredictionFile::commit(const std::string& text) {
   progress_.bytes += std::ssize(text);
   write_file_atomically(
       folder_ / kPredictionProgressName,
-      fmt::format(R"({{"fingerprint":"{}","rows":{},"bytes":{},"unanswered":{},"cut_off":{},"keeps_layout":{}}})", fingerprint_,
-                  progress_.rows, progress_.bytes, progress_.unanswered, progress_.cut_off, !rows_->keeps_earlier_output_));
+      fmt::format(R"({{"fingerprint":"{}","rows":{},"bytes":{},"unanswered":{},"cut_off":{},"keeps_layout":{},"has_notes":{}}})",
+                  fingerprint_, progress_.rows, progress_.bytes, progress_.unanswered, progress_.cut_off,
+                  !rows_->keeps_earlier_output_, added_->has_note()));
 }
 
 fs::path PredictionFile::write_table() const {
@@ -257,18 +309,25 @@ fs::path PredictionFile::write_table() const {
 
 void PredictionFile::finish() {
   if (progress_.unanswered == progress_.rows) {
-    remove_locked_folder(folder_, std::move(lock_));
+    close_folder(folder_, std::move(lock_), /*keeps_replies=*/!read_saved_replies(saved_replies_in(folder_)).empty());
     fail("none of the {} rows got a response", progress_.rows);
   }
   fs::path finished = folder_ / kRowsName;
   if (table_) {
     retry_storage([&] { finished = write_table(); });
   }
-  require_absent(path_);
+  require_free_output(path_, folder_, fingerprint_);
+  const bool lacks_replies = take_incomplete_mark(saved_replies_in(folder_)) && progress_.unanswered > 0;
+  if (lacks_replies) {
+    write_file_atomically(folder_ / kOutputsName, listed_outputs(folder_) + output_version(finished, fingerprint_));
+  }
   rename_path(finished, path_);
   sync_folder(fs::absolute(path_).parent_path());
-  remove_locked_folder(folder_, std::move(lock_));
-  if (progress_.unanswered > 0) {
+  close_folder(folder_, std::move(lock_), lacks_replies);
+  if (lacks_replies) {
+    warn_about("failed_requests", "{} of {} rows have no response. The same command asks again only for those that failed",
+               progress_.unanswered, progress_.rows);
+  } else if (progress_.unanswered > 0) {
     log_warning("{} of {} rows have no response", progress_.unanswered, progress_.rows);
   }
   if (progress_.cut_off > 0) {

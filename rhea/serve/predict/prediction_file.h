@@ -1,5 +1,6 @@
 // The output of `rhea predict`, which appears only when it is complete. Until then the rows are in the folder OUTPUT.unfinished,
-// from which the same command resumes after a kill.
+// from which the same command resumes after a kill. If requests to a hosted model have failed, the folder stays with the other
+// replies, and the same command completes the output.
 #pragma once
 
 #include "rhea/core/file_lock.h"

@@ -7,7 +7,11 @@
 #include "rhea/core/log.h"
 #include "rhea/core/printable.h"
 #include "rhea/core/stop_signal.h"
+#include "rhea/core/text.h"
+#include "rhea/eval/hosted/chat_reply.h"
 #include "rhea/eval/hosted/hosted_client.h"
+#include "rhea/eval/matching/schema_check.h"
+#include "rhea/eval/tasks/logged_schemas.h"
 #include "rhea/inference/cache_size.h"
 #include "rhea/serve/choice_decoder.h"
 #include "rhea/serve/model_resources.h"
@@ -43,48 +47,66 @@ void set_tool_options(const PromptRow& row, const std::string& default_tools, se
   }
 }
 
+// Training reads both forms.
+std::string response_with_calls(std::string_view text, const std::string& calls) {
+  if (text.empty() || calls.empty()) {
+    return std::string(text) + calls;
+  }
+  return fmt::format(R"([{{"role":"assistant","content":{},"tool_calls":{}}}])", json_string(text), calls);
+}
+
 std::string response_text(const serve::Delta& delta, const RowDecoder& decoder) {
   if (delta.tool_calls.empty()) {
     return decoder.response(delta.content, delta.finish_reason == "length");
   }
-  std::string calls;
-  for (const ToolCall& call : delta.tool_calls) {
-    calls += fmt::format(R"({}{{"name":{},"arguments":{}}})", calls.empty() ? "" : ",", json_string(call.name), call.arguments);
-  }
-  return "[" + calls + "]";
+  return response_with_calls(trimmed(delta.content), tool_calls_json(delta.tool_calls));
 }
 
-HostedOptions hosted_options(const PredictConfig& config, const std::string& json_schema) {
+std::string logged_schema_of_row(const PromptRow& row) {
+  std::string json = row.json;
+  return json.empty() ? "" : logged_schema(JsonParser().parse(row.place, json));
+}
+
+HostedOptions hosted_options(const PredictConfig& config) {
   if (config.confidence == "true" || config.dtype != "auto" || config.device != "auto") {
     fail_usage("predict.confidence, predict.dtype and predict.device are for local models: leave them out");
   }
   return {.address = config.model,
-          .saved_replies = unfinished_folder_of(config.output) / ".replies",
+          .saved_replies = saved_replies_in(unfinished_folder_of(config.output)),
           .timeout_seconds = config.timeout_seconds,
           .concurrency = config.batch_size,
-          .max_new_tokens = config.max_new_tokens,
-          .temperature = config.temperature,
-          .seed = config.seed,
-          .json_schema = json_schema};
+          .request = {.max_new_tokens = config.max_new_tokens,
+                      .temperature = config.temperature,
+                      .seed = config.seed,
+                      .extra_body = read_extra_body(config.extra_body, "predict.extra_body")}};
 }
 
-AskedChat asked_chat(const PromptRow& row) {
-  return row.defect.empty() ? AskedChat{.index = row.index, .messages = row.messages, .tools = row.tools} : AskedChat();
+AskedChat asked_chat(const std::string& json_schema, const PromptRow& row) {
+  if (!row.defect.empty()) {
+    return {};
+  }
+  return {.index = row.index,
+          .messages = row.messages,
+          .tools = row.tools,
+          .json_schema = json_schema.empty() ? logged_schema_of_row(row) : json_schema};
 }
 
-std::optional<std::vector<ScoredPrediction>> predict_hosted(HostedClient& client, const std::vector<PromptRow>& rows,
+std::optional<std::vector<ScoredPrediction>> predict_hosted(HostedClient& client, const std::string& json_schema,
+                                                            const std::vector<PromptRow>& rows,
                                                             const std::function<void()>& on_row) {
   std::vector<AskedChat> chats;
-  std::ranges::transform(rows, std::back_inserter(chats), asked_chat);
+  std::ranges::transform(rows, std::back_inserter(chats), std::bind_front(asked_chat, json_schema));
   const auto replies = client.ask(chats, on_row);
   if (!replies) {
     return std::nullopt;
   }
   std::vector<ScoredPrediction> predictions;
-  for (const auto& [response, problem, is_cut_off, calls_tools] : *replies) {
+  for (const ChatReply& reply : *replies) {
     const std::string& defect = rows[predictions.size()].defect;
     predictions.emplace_back(
-        Prediction{.response = response, .problem = defect.empty() ? problem : defect, .is_cut_off = is_cut_off});
+        Prediction{.response = reply.problem.empty() ? response_with_calls(reply.response, reply.tool_calls) : "",
+                   .problem = defect.empty() ? reply.problem : defect,
+                   .is_cut_off = reply.is_cut_off});
   }
   return predictions;
 }
@@ -94,6 +116,7 @@ std::optional<std::vector<ScoredPrediction>> predict_hosted(HostedClient& client
 struct Predictor::OpenRow {
   serve::OutputOptions output = {.endpoint = serve::Endpoint::kChat};
   std::optional<serve::ChoiceDecoder> decoder;
+  std::string checked_schema;  // a logged one that no grammar enforces
 };
 
 Predictor::Predictor(const PredictConfig& config, std::string json_schema, c10::Device device)
@@ -103,9 +126,12 @@ Predictor::Predictor(const PredictConfig& config, std::string json_schema, c10::
     : Predictor(config, std::move(json_schema), device, rows.reader().task()) {}
 
 Predictor::Predictor(const PredictConfig& config, std::string json_schema, c10::Device device, const TrainedTask& task)
-    : config_(config), json_schema_(std::move(json_schema)), task_(std::make_shared<const TrainedTask>(task)) {
+    : config_(config),
+      json_schema_(std::move(json_schema)),
+      task_(std::make_shared<const TrainedTask>(task)),
+      enforced_(std::make_shared<EnforcedSchemas>()) {
   if (is_model_address(config.model)) {
-    hosted_ = std::make_shared<HostedClient>(hosted_options(config, json_schema_));
+    hosted_ = std::make_shared<HostedClient>(hosted_options(config));
     return;
   }
   if (task_->has_confidence) {
@@ -136,7 +162,7 @@ std::string Predictor::prompt_text(const PromptRow& row) const {
     fail("{}", row.defect);
   }
   if (hosted_) {
-    return hosted_->request_of(asked_chat(row));
+    return hosted_->request_of(asked_chat(json_schema_, row));
   }
   return model_.chat ? model_.chat->render(row.messages, row.tools, {}) : content_text(row.messages.back());
 }
@@ -180,7 +206,14 @@ Request Predictor::request_of(const PromptRow& row, OpenRow& open) const {
   if (config_.temperature == 0) {
     request.repetition_penalty = 1;  // as in rhea eval
   }
-  request = task_->decoder.with_schema(json_schema_).request(prompt, *model_.grammars, task_->limit, std::move(request));
+  std::string schema = json_schema_;
+  if (schema.empty() && !task_->is_table()) {
+    open.checked_schema = logged_schema_of_row(row);
+    if (!row.tools.truth() && enforced_->has(open.checked_schema, *model_.grammars)) {  // a grammar would forbid calls
+      schema = std::exchange(open.checked_schema, "");
+    }
+  }
+  request = task_->decoder.with_schema(schema).request(prompt, *model_.grammars, task_->limit, std::move(request));
   if (task_->has_confidence || task_->is_table()) {
     request_confidence(request, task_->decoder.fields);
   }
@@ -199,6 +232,11 @@ ScoredPrediction Predictor::finish_row(OpenRow& open, const Completion& completi
   serve::ChoiceDecoder& decoder = open.decoder.value();  // NOLINT(bugprone-unchecked-optional-access)
   decoder.finish(completion.reason == FinishReason::kLength);
   const serve::Delta delta = decoder.take();
+  if (!open.checked_schema.empty() && delta.tool_calls.empty() && delta.finish_reason != "length") {
+    if (const std::string violation = schema_violation(open.checked_schema, delta.content); !violation.empty()) {
+      return ScoredPrediction({.response = "", .problem = fmt::format("it does not fit the logged schema ({})", violation)});
+    }
+  }
   std::shared_ptr<const Confidence> confidence;
   if (task_->has_confidence || task_->is_table()) {  // a table's note names the forced values
     const Confidence raw = task_->decoder.with_schema(json_schema_)
@@ -225,7 +263,7 @@ std::optional<std::vector<Prediction>> Predictor::predict(const std::vector<Prom
 std::optional<std::vector<ScoredPrediction>> Predictor::predict_scored(const std::vector<PromptRow>& rows,
                                                                        const std::function<void()>& on_row) const {
   if (hosted_) {
-    return predict_hosted(*hosted_, rows, on_row);
+    return predict_hosted(*hosted_, json_schema_, rows, on_row);
   }
   std::vector<ScoredPrediction> predictions(rows.size());
   std::deque<OpenRow> open_rows(rows.size());

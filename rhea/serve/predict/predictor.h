@@ -10,12 +10,13 @@
 
 namespace rhea {
 
+class EnforcedSchemas;
 class HostedClient;
 struct Confidence;
 struct TrainedTask;
 
 struct Prediction {
-  std::string response;  // without reasoning; tool calls as a JSON list
+  std::string response;  // without reasoning; tool calls as a JSON list, or with a text beside them as a list of one message
   std::string problem;   // why the row has no response; empty if it has
   bool is_cut_off = false;
 };
@@ -61,6 +62,7 @@ class Predictor {
   PredictConfig config_;
   std::string json_schema_;
   std::shared_ptr<const TrainedTask> task_;
+  std::shared_ptr<EnforcedSchemas> enforced_;
   std::shared_ptr<HostedClient> hosted_;  // in place of model_, if predict.model is an address
   serve::ServedModel model_;              // without `chat` if it was trained on text prompts
 };

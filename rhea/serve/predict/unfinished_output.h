@@ -11,10 +11,18 @@ inline std::filesystem::path unfinished_folder_of(const std::string& output) {
   return output + ".unfinished";
 }
 
+inline std::filesystem::path saved_replies_in(const std::filesystem::path& folder) {
+  return folder / ".replies";
+}
+
+inline bool was_begun_without(const std::string& output, std::string_view feature) {
+  const std::filesystem::path progress = unfinished_folder_of(output) / kPredictionProgressName;
+  return std::filesystem::exists(progress) && !JsonFile(progress).top().boolean(feature, false);
+}
+
 // Such a folder holds whole rows in one dialect, without the blank ones, and has to be finished in the same way.
 inline bool was_begun_by_earlier_release(const std::string& output) {
-  const std::filesystem::path progress = unfinished_folder_of(output) / kPredictionProgressName;
-  return std::filesystem::exists(progress) && !JsonFile(progress).top().boolean("keeps_layout", false);
+  return was_begun_without(output, "keeps_layout");
 }
 
 }  // namespace rhea

@@ -50,9 +50,10 @@ class Predictions : public ::testing::Test {
 TEST_F(Predictions, ACsvKeepsItsRowsAndDialect) {
   for (const auto& [input, output] : {
            std::pair{"\ufeffNr;question\r\n\"01\";Größe?\r\n;\r\n2;\"a\nb\"",
-                     "\ufeffNr;question;response\r\n\"01\";Größe?;7\r\n;;\r\n2;\"a\nb\";8"},
-           {"sep=|\nTitle\n\nid|question\n1|Gr\366\337e\n", "\ufeffsep=|\nTitle\n\nid|question|response\n1|Größe|7\n"},
-           {"question\nA?\n\nB?\n\n", "question,response\nA?,7\n,\nB?,8\n\n"},
+                     "\ufeffNr;question;response;prediction_note\r\n\"01\";Größe?;7;\r\n;;;\r\n2;\"a\nb\";8;"},
+           {"sep=|\nTitle\n\nid|question\n1|Gr\366\337e\n",
+            "\ufeffsep=|\nTitle\n\nid|question|response|prediction_note\n1|Größe|7|\n"},
+           {"question\nA?\n\nB?\n\n", "question,response,prediction_note\nA?,7,\n,,\nB?,8,\n\n"},
        }) {
     use_files("in.csv", input, "out.csv");
     EXPECT_EQ(save({"7", "8"}), output);
@@ -62,13 +63,15 @@ TEST_F(Predictions, ACsvKeepsItsRowsAndDialect) {
 TEST_F(Predictions, CellsAreQuotedAndNeverFormulas) {
   for (const auto& [name, content] : {std::pair{"in.csv", "prompt\r\na\r\nb\r\n"}, {"in.txt", "a\nb\n"}}) {
     use_files(name, content, "out.csv");
-    EXPECT_EQ(save({"=A1", R"(x, "y")"}), "prompt,response\r\na,'=A1\r\nb,\"x, \"\"y\"\"\"\r\n");
+    EXPECT_EQ(save({"=A1", R"(x, "y")"}), "prompt,response,prediction_note\r\na,'=A1,\r\nb,\"x, \"\"y\"\"\",\r\n");
   }
 }
 
 TEST_F(Predictions, JsonKeepsItsTextAndRowsWithoutAPrompt) {
   use_files("in.jsonl", "{\"prompt\": \"a\", \"n\": 1.10}\n{\"n\": 2}\n", "out.jsonl");
-  EXPECT_EQ(save({"7", ""}), "{\"prompt\": \"a\", \"n\": 1.10, \"response\": \"7\"}\n{\"n\": 2, \"response\": null}\n");
+  EXPECT_EQ(save({"7", ""}),
+            "{\"prompt\": \"a\", \"n\": 1.10, \"response\": \"7\", \"prediction_note\": null}\n"
+            "{\"n\": 2, \"response\": null, \"prediction_note\": \"no response: it has no prompt\"}\n");
 }
 
 TEST_F(Predictions, AResumeDropsAHalfWrittenBatch) {
@@ -80,7 +83,7 @@ TEST_F(Predictions, AResumeDropsAHalfWrittenBatch) {
   write_file(saved, rows.substr(1));
   expect_has(messages_of_saving(), "exit 2*has lost rows");
   write_file(saved, rows + "c,half of a long respo");
-  EXPECT_EQ(save({"3"}), "prompt,response\r\na,1\r\nb,2\r\nc,3\r\n");
+  EXPECT_EQ(save({"3"}), "prompt,response,prediction_note\r\na,1,\r\nb,2,\r\nc,3,\r\n");
   EXPECT_FALSE(std::filesystem::exists(saved.parent_path()));
   expect_has(messages_of_saving(), "exit 2*never overwrites");
 }
