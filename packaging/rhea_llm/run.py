@@ -1,4 +1,5 @@
 """The folder of a run or an evaluation."""
+import contextlib
 import importlib
 import os
 import tempfile
@@ -14,6 +15,7 @@ from rhea_llm.display import report_frame
 from rhea_llm.outcome import OutcomeFile
 from rhea_llm.process import rhea
 from rhea_llm.reward import COMMAND, EnvironmentFactory, Rewards, Tools
+from rhea_llm.saved_replies import kept_replies
 from rhea_llm.settings import flatten, overrides
 
 RESPONSE_COLUMN = "rhea_response"
@@ -30,8 +32,11 @@ def predict_with(model: StrPath, data: Data, is_table: bool, dataset: Mapping[st
     with tempfile.TemporaryDirectory(prefix="rhea-") as scratch:
         output = Path(scratch, "responses.jsonl")
         own = {"predict__model": model, "predict__output": output, "dataset__inputs": keys.pop("inputs", None)}
-        given = flatten({"predict": keys, "dataset": dataset}, dataset__path=paths_of(data, Path(scratch)), **own)
-        rhea("run", "predict", *overrides(given), quiet=True)
+        paths = paths_of(data, Path(scratch))
+        given = flatten({"predict": keys, "dataset": dataset}, dataset__path=paths, **own)
+        is_hosted = str(model).startswith(("http://", "https://"))
+        with kept_replies(output, [str(model), *paths]) if is_hosted else contextlib.nullcontext():
+            rhea("run", "predict", *overrides(given), quiet=True)
         records = run_files.read_lines(output)
     if pandas is None:
         return [record[str(column)] for record in records]
