@@ -93,8 +93,10 @@ std::unique_ptr<Model> build_model(const Pretrained& source, std::int64_t max_se
   ModelArgs args = with_rope_factors(source.args, source.rope_factors);
   const std::int64_t longest = std::visit([](const auto& model) { return model.max_seq_len; }, args);
   if (max_seq_len > longest) {
-    fail_usage("{} reads at most {} tokens at a time, not {}: lower training.seq_len, or chat.context in a chat", source.name,
-               longest, max_seq_len);
+    fail_usage(
+        "{} reads at most {} tokens at a time, not {}: lower training.seq_len, or chat.context in a chat. To extend the context "
+        "of a model with RoPE, raise max_position_embeddings and set rope_scaling in the config.json of a copy",
+        source.name, longest, max_seq_len);
   }
   // GPT-2 has a parameter for each position.
   if (auto* decoder = std::get_if<DecoderArgs>(&args)) {
