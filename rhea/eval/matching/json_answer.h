@@ -1,6 +1,8 @@
 // Reads a response that is a JSON object or array, in a form in which equal values are equal texts.
 #pragma once
 
+#include "rhea/chat/normalize/code_fence.h"
+
 #include <optional>
 #include <set>
 #include <string>
@@ -25,8 +27,5 @@ std::optional<JsonAnswer> read_json_answer(std::string_view text);
 
 // Does the same for the row of a table, in which a null at the top level equals a missing key.
 std::optional<JsonAnswer> read_json_cells(std::string_view text);
-
-// Returns the contents of a text that is one Markdown code block, and any other text as it is.
-std::string_view without_code_fence(std::string_view text);
 
 }  // namespace rhea
