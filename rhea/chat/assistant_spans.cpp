@@ -335,6 +335,21 @@ std::vector<TextSpan> spans_of_last_turn(const ChatTemplate& chat_template, cons
   return rendered.generated.empty() ? rendered.generated : marks_of_last_turn(chat_template, input, rendered.generated);
 }
 
+// A logged call trains only its last response, so the earlier ones need not be found.
+std::optional<TextSpan> span_of_only_target(const ChatTemplate& chat_template, const ChatInput& input, std::string_view whole,
+                                            const std::vector<Value>& messages) {
+  const auto first =
+      std::ranges::find_if(messages, [](const Value& message) { return is_assistant(message) && !is_masked(message); });
+  if (chat_template.marks_generation() || messages.end() - first != 1) {
+    return std::nullopt;
+  }
+  try {
+    return TurnFinder(chat_template, input, whole).find(messages.size() - 1);
+  } catch (const Error&) {
+    return std::nullopt;  // an excerpt may still show it
+  }
+}
+
 }  // namespace
 
 std::vector<TextSpan> assistant_spans(const ChatTemplate& chat_template, const ChatInput& input, const RenderedChat& rendered,
@@ -344,6 +359,9 @@ std::vector<TextSpan> assistant_spans(const ChatTemplate& chat_template, const C
   if (train_on == TrainOn::kLast && !turns.empty()) {
     return is_masked(messages[turns.back()]) ? std::vector<TextSpan>()
                                              : spans_of_last_turn(chat_template, input, rendered, turns.back());
+  }
+  if (const auto span = span_of_only_target(chat_template, input, rendered.text, messages)) {
+    return {*span};
   }
   const std::vector<TextSpan> spans =
       chat_template.marks_generation() ? rendered.generated : find_turns(chat_template, input, rendered.text, turns);

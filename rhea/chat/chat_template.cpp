@@ -1,6 +1,7 @@
 #include "rhea/chat/chat_template.h"
 
 #include "rhea/chat/jinja/parser.h"
+#include "rhea/chat/normalize/message_fields.h"
 #include "rhea/chat/prompt_settings.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
@@ -20,13 +21,17 @@ using jinja::Value;
 
 constexpr std::uint64_t kMaxFileBytes = std::uint64_t{64} << 20;
 
-// The names that a message's reasoning may have; the first one found counts.
-constexpr const char* kReasoningNames[] = {"reasoning_content", "thinking", "reasoning"};
+bool is_prepared(const Value& message) {
+  const auto is_kept = [](const auto& item) {
+    return !item.second.is_none() && std::ranges::count(kReasoningKeys, item.first) == 0;
+  };
+  return message.dictionary() == nullptr || std::ranges::all_of(message.dictionary()->items, is_kept);
+}
 
 // The message without keys that have no value, and with its reasoning under the names that templates read.
 Value prepared(const Value& message) {
   const jinja::Dictionary* dictionary = message.dictionary();
-  if (dictionary == nullptr) {
+  if (is_prepared(message)) {
     return message;
   }
   std::vector<std::pair<std::string, Value>> items;
@@ -35,7 +40,7 @@ Value prepared(const Value& message) {
       items.emplace_back(key, value);
     }
   }
-  for (const char* name : kReasoningNames) {
+  for (const std::string_view name : kReasoningKeys) {  // the first one found counts
     const Value* reasoning = dictionary->find(name);
     if (reasoning != nullptr && !reasoning->is_none()) {
       const Value* thinking = dictionary->find("thinking");
@@ -50,6 +55,9 @@ Value prepared(const Value& message) {
 }
 
 Value prepared_messages(const Value& messages) {
+  if (messages.kind() == "list" && std::ranges::all_of(messages.sequence()->items, is_prepared)) {
+    return messages;
+  }
   std::vector<Value> list;
   for (const Value& message : jinja::iterate(messages)) {
     list.push_back(prepared(message));

@@ -22,6 +22,25 @@ T get(const JsonView& view, const char* expected) {
   return value;
 }
 
+std::optional<simdjson::dom::element> last_member(const JsonView& object, std::string_view name) {
+  std::optional<simdjson::dom::element> found;
+  for (const simdjson::dom::key_value_pair field : object_of(object)) {
+    if (field.key == name) {
+      found = field.value;
+    }
+  }
+  return found;
+}
+
+// Every view has a key, so formatting it would take much of the time of reading a record.
+std::string joined_key(std::initializer_list<std::string_view> pieces) {
+  std::string key;
+  for (const std::string_view piece : pieces) {
+    key += piece;
+  }
+  return key;
+}
+
 void refuse_repeated(const JsonView& top, simdjson::dom::element element) {
   simdjson::dom::array array;
   simdjson::dom::object object;
@@ -80,6 +99,7 @@ bool JsonView::is_string() const {
 
 std::vector<std::string_view> JsonView::names() const {
   std::vector<std::string_view> names;
+  names.reserve(object_of(*this).size());
   for (const auto field : object_of(*this)) {
     names.push_back(field.key);
   }
@@ -87,12 +107,7 @@ std::vector<std::string_view> JsonView::names() const {
 }
 
 std::optional<JsonView> JsonView::find(std::string_view name) const {
-  std::optional<simdjson::dom::element> found;
-  for (const simdjson::dom::key_value_pair field : object_of(*this)) {
-    if (field.key == name) {
-      found = field.value;
-    }
-  }
+  const auto found = last_member(*this, name);
   if (!found) {
     return std::nullopt;
   }
@@ -100,7 +115,7 @@ std::optional<JsonView> JsonView::find(std::string_view name) const {
 }
 
 bool JsonView::has(std::string_view name) const {
-  const auto found = find(name);
+  const auto found = last_member(*this, name);
   return found && !found->is_null();
 }
 
@@ -122,8 +137,9 @@ std::vector<std::pair<std::string_view, JsonView>> JsonView::fields() const {
 
 std::vector<JsonView> JsonView::items() const {
   std::vector<JsonView> views;
+  views.reserve(array_of(*this).size());
   for (const simdjson::dom::element item : array_of(*this)) {
-    views.emplace_back(*file_, fmt::format("{}[{}]", key_, views.size()), opaque(item));
+    views.emplace_back(*file_, joined_key({key_, "[", std::to_string(views.size()), "]"}), opaque(item));
   }
   return views;
 }
@@ -170,7 +186,7 @@ void JsonView::refuse_repeated_names() const {
 }
 
 std::string JsonView::key_of(std::string_view name) const {
-  return key_.empty() ? std::string(name) : fmt::format("{}.{}", key_, name);
+  return key_.empty() ? std::string(name) : joined_key({key_, ".", name});
 }
 
 struct JsonParser::Impl {

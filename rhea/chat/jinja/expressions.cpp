@@ -51,6 +51,35 @@ Value variable(const Scope& scope, const std::string& name) {
 }
 
 // One function for each level of Jinja's grammar, from the loosest operators to the tightest.
+struct Term {
+  int line;
+  std::string sign;
+  const Expression* value;
+};
+
+// Templates spend much of their time on 'a' + b + 'c', so strings are appended to one buffer.
+Value add_terms(Value sum, const std::vector<Term>& terms, Scope& scope) {
+  using PlainString = std::shared_ptr<const std::string>;
+  std::shared_ptr<std::string> buffer;  // of `sum`, while nothing else has seen it
+  for (const Term& term : terms) {
+    const int outer_line = scope.run.enter(term.line);
+    const Value value = term.value->evaluate(scope);
+    if (term.sign.front() == '+' && sum.get_if<PlainString>() != nullptr && value.get_if<PlainString>() != nullptr) {
+      scope.run.work(sum.weight() + value.weight());
+      if (buffer == nullptr) {
+        buffer = std::make_shared<std::string>(*sum.string());
+        sum = Value::Variant(PlainString(buffer));
+      }
+      *buffer += *value.string();
+    } else {
+      sum = calculate(scope.run, term.sign, sum, value);
+      buffer.reset();
+    }
+    scope.run.leave(outer_line);
+  }
+  return sum;
+}
+
 class ExpressionParser {
  public:
   ExpressionParser(Tokens& tokens, Expressions& expressions) : tokens_(tokens), expressions_(expressions) {}
@@ -170,7 +199,18 @@ class ExpressionParser {
     });
   }
 
-  Node sum() { return binary({"+", "-"}, &ExpressionParser::concatenation); }
+  Node sum() {
+    const Node first = concatenation();
+    std::vector<Term> terms;
+    while (const Token* token = tokens_.skip_any({"+", "-"})) {
+      terms.push_back({.line = token->line, .sign = token->text, .value = concatenation()});
+    }
+    if (terms.empty()) {
+      return first;
+    }
+    return make(first->line, [first, terms](Scope& scope) { return add_terms(first->evaluate(scope), terms, scope); });
+  }
+
   Node concatenation() { return binary({"~"}, &ExpressionParser::product); }
   Node product() { return binary({"*", "/", "//", "%"}, &ExpressionParser::power); }
   Node power() { return binary({"**"}, &ExpressionParser::operand); }  // left-associative, unlike Python's

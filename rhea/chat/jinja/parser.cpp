@@ -5,6 +5,7 @@
 #include "rhea/core/error.h"
 
 #include <algorithm>
+#include <array>
 #include <initializer_list>
 
 namespace rhea::jinja {
@@ -21,6 +22,33 @@ std::string capture(const Statements& body, Scope& scope) {
   return text;
 }
 
+// The members of the variable `loop` that change. They are looked up once.
+class LoopTurn {
+ public:
+  explicit LoopTurn(NamedValues& loop) {
+    std::ranges::transform(kNames, members_.begin(), [&loop](const char* name) { return &loop[name]; });
+  }
+
+  void describe(const std::vector<Value>& values, std::size_t i) const {
+    const auto& [index, index0, revindex, revindex0, length, first, last, previtem, nextitem] = members_;
+    const auto done = static_cast<std::int64_t>(i), all = std::ssize(values);
+    *index = done + 1;
+    *index0 = done;
+    *revindex = all - done;
+    *revindex0 = all - done - 1;
+    *length = all;
+    *first = done == 0;
+    *last = done + 1 == all;
+    *previtem = i > 0 ? values[i - 1] : Value::undefined("there is no previous item");
+    *nextitem = i + 1 < values.size() ? values[i + 1] : Value::undefined("there is no next item");
+  }
+
+ private:
+  static constexpr std::array kNames = {"index", "index0", "revindex", "revindex0", "length",
+                                        "first", "last",   "previtem", "nextitem"};
+  std::array<Value*, kNames.size()> members_ = {};
+};
+
 struct For {  // {% for names in items if condition %} {% else %}
   AssignmentTarget target;
   Node items;
@@ -32,10 +60,11 @@ struct For {  // {% for names in items if condition %} {% else %}
     const auto loop = scope.run.make_namespace();
     loop->is_loop = true;
     loop->values = {{"depth", 1}, {"depth0", 0}};  // recursive loops are not supported
+    const LoopTurn turn(loop->values);
     for (std::size_t i = 0; i < values.size(); ++i) {
       constexpr std::size_t kTurn = 256;
       scope.run.work(kTurn);
-      describe_turn(values, i, loop->values);
+      turn.describe(values, i);
       const auto inner = scope.make_child();
       inner->variables["loop"] = Value::Variant(loop);
       target.assign(*inner, values[i]);
@@ -58,20 +87,6 @@ struct For {  // {% for names in items if condition %} {% else %}
       });
     }
     return values;
-  }
-
-  // The variable `loop`.
-  static void describe_turn(const std::vector<Value>& values, std::size_t i, NamedValues& loop) {
-    const auto index = static_cast<std::int64_t>(i), length = std::ssize(values);
-    loop["index"] = index + 1;
-    loop["index0"] = index;
-    loop["revindex"] = length - index;
-    loop["revindex0"] = length - index - 1;
-    loop["length"] = length;
-    loop["first"] = index == 0;
-    loop["last"] = index + 1 == length;
-    loop["previtem"] = i > 0 ? values[i - 1] : Value::undefined("there is no previous item");
-    loop["nextitem"] = i + 1 < values.size() ? values[i + 1] : Value::undefined("there is no next item");
   }
 };
 

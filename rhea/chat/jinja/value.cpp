@@ -21,6 +21,19 @@ bool equal_dictionaries(const Dictionary& left, const Dictionary& right) {
          });
 }
 
+constexpr std::size_t kUnindexedItems = 12;  // as in a message: to search them is faster than to fill `places`
+
+// Returns the number of items if there is no such key.
+std::size_t place_of_key(const Dictionary& dictionary, std::string_view key) {
+  const auto& items = dictionary.items;
+  if (dictionary.places.empty()) {
+    return std::ranges::find_if(items, [key](const auto& item) { return item.first.size() == key.size() && item.first == key; }) -
+           items.begin();
+  }
+  const auto found = dictionary.places.find(key);
+  return found == dictionary.places.end() ? items.size() : found->second;
+}
+
 }  // namespace
 
 void Container::count(const Value& item) {
@@ -49,12 +62,14 @@ Value Value::dictionary(std::vector<std::pair<std::string, Value>> items) {
   for (auto& [key, value] : items) {
     dictionary->count(value);
     dictionary->weight += key.size();
-    if (const auto known = dictionary->places.find(key); known != dictionary->places.end()) {
-      dictionary->items[known->second].second = std::move(value);
+    if (const std::size_t known = place_of_key(*dictionary, key); known < dictionary->items.size()) {
+      dictionary->items[known].second = std::move(value);
       continue;
     }
     dictionary->items.emplace_back(std::move(key), std::move(value));
-    dictionary->places.emplace(dictionary->items.back().first, dictionary->items.size() - 1);
+    if (items.size() > kUnindexedItems) {
+      dictionary->places.emplace(dictionary->items.back().first, dictionary->items.size() - 1);
+    }
   }
   return Variant(std::shared_ptr<const Dictionary>(std::move(dictionary)));
 }
@@ -120,8 +135,8 @@ std::size_t Value::weight() const {
 }
 
 const Value* Dictionary::find(std::string_view key) const {
-  const auto found = places.find(key);
-  return found == places.end() ? nullptr : &items[found->second].second;
+  const std::size_t place = place_of_key(*this, key);
+  return place == items.size() ? nullptr : &items[place].second;
 }
 
 void require_defined(const Value& value) {

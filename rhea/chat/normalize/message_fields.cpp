@@ -35,7 +35,10 @@ jinja::Value with_field(const jinja::Value& object, std::string_view key, const 
   if (object.dictionary() == nullptr) {
     jinja::refuse("expected an object with \"{}\", found {}", key, object.kind());
   }
-  auto items = object.dictionary()->items;
+  const auto& own = object.dictionary()->items;
+  std::vector<std::pair<std::string, jinja::Value>> items;
+  items.reserve(own.size() + 1);
+  items.assign(own.begin(), own.end());
   items.emplace_back(key, value);
   return jinja::Value::dictionary(std::move(items));
 }
@@ -80,7 +83,9 @@ jinja::Value without_reasoning(jinja::Value message) {
     return message;
   }
   for (const std::string_view key : kReasoningKeys) {
-    message = with_field(message, key, {});
+    if (!get_field(message, key).is_none()) {
+      message = with_field(message, key, {});
+    }
   }
   const std::string content = content_text(message);
   const std::size_t close = content.rfind(kThinkClose);

@@ -91,7 +91,7 @@ TEST(ChatTemplate, SurvivesTemplatesThatMeanHarm) {
   };
   EXPECT_NE(refusal("{{ " + repeated("(", 100000) + "1" + repeated(")", 100000) + " }}").find("nested deeper"),
             std::string::npos);
-  EXPECT_NE(refusal("{{ 1" + repeated(" + 1", 100000) + " }}").find("nested deeper"), std::string::npos);
+  EXPECT_NE(refusal("{{ 1" + repeated(" * 1", 100000) + " }}").find("nested deeper"), std::string::npos);
   EXPECT_NE(refusal("{{ " + repeated("not ", 100000) + "1 }}").find("nested deeper"), std::string::npos);
   EXPECT_NE(refusal("{{ x" + repeated(".y", 100000) + " }}").find("nested deeper"), std::string::npos);
   EXPECT_NE(refusal(repeated("{% if 1 %}", 100000)).find("nested deeper"), std::string::npos);
