@@ -55,14 +55,6 @@ void collect_error(const JsonView& written, int levels, ApiError& error) {
   }
 }
 
-bool reports_error(const JsonView& object) {
-  const auto error = find_member(object, {"error", "errors"});
-  if (error && !is_spelling_of(error->to_json(), {"\"\"", "{}", "[]", "false", "0"})) {
-    return true;
-  }
-  return is_spelling_of(scalar_member(object, {"object", "type"}), {"error"}) || error_status_of(object) != 0;
-}
-
 std::string finish_reason_of(const JsonView& object) {
   return scalar_member(object, {"finish_reason", "stop_reason", "done_reason", "completion_reason"});
 }
@@ -141,8 +133,9 @@ std::string reasoning_text(const JsonView& value) {
 }
 
 bool is_reply_message(const JsonView& value) {
-  const std::string role = scalar_member(value, {"role", "type"});
-  if (is_spelling_of(role, {"assistant", "ai"})) {
+  const std::string role = scalar_member(value, {"role"});
+  const bool is_of_langchain = role.empty() && names_member(value, {"response_metadata"});
+  if (is_of_langchain || is_spelling_of(role, {"assistant", "ai"})) {
     return names_member(value, {"content", "parts", "tool_calls", "function_call", "refusal"});
   }
   return is_spelling_of(role, {"model"}) && names_member(value, {"parts"});
@@ -219,6 +212,10 @@ bool is_reply_part(const JsonView& part) {
   return is_reply_message(part) || (is_spelling_of(type, {"tool_use", "function_call"}) && names_member(part, {"id", "call_id"}));
 }
 
+bool has_other_speaker(const std::vector<JsonView>& items) {
+  return std::ranges::any_of(items, [](const JsonView& item) { return find_member(item, {"role"}) && !is_reply_message(item); });
+}
+
 // Inside a choice, a message needs no role.
 ApiReply read_reply_choice(const JsonView& choice) {
   ApiReply reply{.ending = ReplyEnding::kNormal, .has_envelope = true};
@@ -231,7 +228,7 @@ ApiReply read_reply_choice(const JsonView& choice) {
     return {};
   }
   apply_ending(choice, reply);
-  if (reports_error(choice)) {
+  if (reports_api_error(choice)) {
     reply.ending = ReplyEnding::kError;
     collect_error(find_member(choice, {"error"}).value_or(choice), kReplyLevels, reply.error);
   }
@@ -256,7 +253,7 @@ ApiReply read_reply_object(const JsonView& object) {
                           (names_member(object, {"done"}) && names_member(object, {"model"}));
   const std::vector<JsonView> parts = list_member(object, {"output", "content"});
   if (scalar_member(object, {"object"}) == "response" ||
-      std::ranges::any_of(parts, has_ending ? is_reply_part : is_reply_message)) {
+      (std::ranges::any_of(parts, has_ending ? is_reply_part : is_reply_message) && !has_other_speaker(parts))) {
     add_reply_parts(parts, reply);
     reply.has_envelope = true;
     return reply;
@@ -291,8 +288,7 @@ ApiReply read_wrapped_reply(const JsonView& wrapper, int levels) {
 }
 
 ApiReply read_reply_list(const std::vector<JsonView>& items, int levels) {
-  const auto is_of_another = [](const JsonView& item) { return find_member(item, {"role"}) && !is_reply_message(item); };
-  if (std::ranges::any_of(items, is_reply_part) && std::ranges::none_of(items, is_of_another)) {
+  if (std::ranges::any_of(items, is_reply_part) && !has_other_speaker(items)) {
     ApiReply reply{.ending = ReplyEnding::kNormal};
     add_reply_parts(items, reply);
     return reply;
@@ -309,7 +305,7 @@ ApiReply read_reply_within(const JsonView& value, int levels) {
   if (body->is_array()) {
     return read_reply_list(body->items(), levels);
   }
-  if (reports_error(*body)) {
+  if (reports_api_error(*body)) {
     ApiReply failed{.ending = ReplyEnding::kError};
     collect_error(*body, kReplyLevels, failed.error);
     return failed;
@@ -349,6 +345,15 @@ ApiError read_api_error(std::string_view body) {
 ReplyEnding stated_ending(const JsonView& object) {
   const std::string reason = finish_reason_of(object);
   return reason.empty() ? ReplyEnding::kNotAReply : ending_of_reason(reason);
+}
+
+bool reports_api_error(const JsonView& object) {
+  const auto error = find_member(object, {"error", "errors"});
+  if (error && !is_spelling_of(error->to_json(),
+                               {"\"\"", "{}", "[]", "false", "0", "\"false\"", "\"0\"", "\"none\"", "\"null\"", "\"nan\""})) {
+    return true;
+  }
+  return is_spelling_of(scalar_member(object, {"object", "type"}), {"error"}) || error_status_of(object) != 0;
 }
 
 }  // namespace rhea

@@ -49,6 +49,9 @@ ApiReply read_api_reply(std::string_view body);
 // For a body that is known to be an error, as by its HTTP status. If it has no message, all of it is the message.
 ApiError read_api_error(std::string_view body);
 
+// Tells whether one of an object's own members is an error, or an HTTP status of one.
+bool reports_api_error(const JsonView& object);
+
 // Returns how a reply has ended by the finish reason among an object's own members; kNotAReply if there is none.
 ReplyEnding stated_ending(const JsonView& object);
 

@@ -4,10 +4,13 @@
 #include "rhea/hub/bodies/python_literal.h"
 
 #include <algorithm>
-#include <cctype>
 
 namespace rhea {
 namespace {
+
+int lower_letter(char letter) {
+  return letter >= 'A' && letter <= 'Z' ? letter - 'A' + 'a' : letter;
+}
 
 bool has_same_letters(std::string_view written, std::string_view name) {
   std::size_t at = 0;
@@ -18,7 +21,7 @@ bool has_same_letters(std::string_view written, std::string_view name) {
     if (at < name.size() && name[at] == '_') {
       ++at;
     }
-    if (at == name.size() || std::tolower(static_cast<unsigned char>(letter)) != name[at]) {
+    if (at == name.size() || lower_letter(letter) != name[at]) {
       return false;
     }
     ++at;
