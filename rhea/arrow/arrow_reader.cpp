@@ -56,9 +56,13 @@ class ArrowReader : public ArrowRecordReader {
       append_json_string(name, key);
       key += ':';
     }
-    for (const std::string& name : batches_.full_schema->field_names()) {
-      if (column.empty() && batches_.schema->GetFieldIndex(name) < 0) {
-        warnings_.push_back(fmt::format("{}: the binary column {:?} is left out. To keep it, store it as text", path, name));
+    for (const auto& field : batches_.full_schema->fields()) {
+      if (!has_json_form(*field->type())) {
+        binary_columns_.push_back(field->name());
+        warnings_.push_back(
+            fmt::format("{}: the binary column {:?} is left out. A text model cannot see pictures or other media; text must be "
+                        "stored as a string",
+                        path, field->name()));
       }
     }
   }
@@ -79,6 +83,7 @@ class ArrowReader : public ArrowRecordReader {
     return json;
   }
 
+  [[nodiscard]] std::vector<std::string> binary_columns() const override { return binary_columns_; }
   std::string place() const override { return fmt::format("{}: row {}", path_, rows_); }
   std::vector<std::string> warnings() const override { return warnings_; }
 
@@ -129,6 +134,7 @@ class ArrowReader : public ArrowRecordReader {
   Batches batches_;
   ClassLabels labels_;
   std::vector<std::string> warnings_;
+  std::vector<std::string> binary_columns_;
   std::vector<std::string> keys_;  // of each column, what stands before its value: {"a": or ,"b":
   std::shared_ptr<arrow::RecordBatch> batch_;
   std::int64_t row_in_batch_ = 0;  // of the next row

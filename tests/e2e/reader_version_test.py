@@ -47,7 +47,7 @@ def test_the_first_command_keeps_the_version_and_the_length(earlier):
     assert "longer than 1024 tokens" in log
 
 
-@pytest.mark.parametrize(("start", "version"), [("chats", 1), ("base", 4)], ids=["chats-1", "base-4"])
+@pytest.mark.parametrize(("start", "version"), [("chats", 1), ("base", 5)], ids=["chats-1", "base-5"])
 def test_a_run_on_its_parents_data_inherits_the_version(earlier, start, version):
     earlier.rhea(*expected_of(earlier, "command"), f"model.path={start}", "training.steps=1", "job.dump_folder=child")
     assert f"reader_version = {version}" in (earlier.folder / "child/config.toml").read_text()

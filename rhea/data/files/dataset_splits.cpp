@@ -11,6 +11,7 @@
 #include "rhea/core/process/outcome.h"
 #include "rhea/data/files/data_formats.h"
 #include "rhea/data/files/unsupported_files.h"
+#include "rhea/data/readers/field_names.h"
 #include "rhea/hub/hub.h"
 #include "rhea/hub/split_names.h"
 
@@ -223,6 +224,25 @@ std::string split_of(const fs::path& path) {
     }
   }
   return split_keyword(path.filename().string());
+}
+
+bool are_titled_notes(const DatasetRoot& root, const Paths& files) {
+  if (is_hub_dataset(root.name) || std::ranges::any_of(files, has_record_format)) {
+    return false;
+  }
+  const SplitFiles groups = group_by_split(root, files);
+  std::map<std::vector<std::string>, std::string> split_of_title;
+  for (const auto& [split, own] : groups.by_split) {
+    for (const fs::path& file : own) {
+      std::vector<std::string> words = singular_words(file.stem().string());
+      const bool is_terse = groups.others.empty() && std::ranges::count(words, "train") > 0;
+      const auto keywords = std::erase_if(words, [](const std::string& word) { return !split_keyword(word).empty(); });
+      if (is_terse || keywords == 0 || words.empty() || split_of_title.try_emplace(words, split).first->second != split) {
+        return false;
+      }
+    }
+  }
+  return groups.by_split.size() > 1;
 }
 
 bool is_repository_metadata(const fs::path& path) {

@@ -25,6 +25,10 @@ struct DatasetRoot {
 std::vector<std::filesystem::path> choose_data_files(const DatasetRoot& root, std::vector<std::filesystem::path> files,
                                                      const std::string& split);
 
+// Tells whether the files are texts whose titles only happen to have the words of splits, as "staff-training.md" does. The names
+// of real splits have no other word, or share their other words.
+bool are_titled_notes(const DatasetRoot& root, const std::vector<std::filesystem::path>& files);
+
 // Tells whether a repository's file is never data, such as its card. `path` is relative to the repository.
 bool is_repository_metadata(const std::filesystem::path& path);
 

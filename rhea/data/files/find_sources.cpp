@@ -120,11 +120,21 @@ struct FolderSelection {
         return std::move(*texts);
       }
     }
-    std::vector<fs::path> chosen = declared ? *declared : choose_data_files(root, files, split);
+    std::vector<fs::path> chosen = declared ? *declared : choose_by_names(root, files);
     if (!declared && version != ReaderVersion::kVersion1) {
       skip_stray_files(root, chosen, names_stray_files && log_rank() == 0);
     }
     return chosen;
+  }
+
+  [[nodiscard]] std::vector<fs::path> choose_by_names(const DatasetRoot& root, std::vector<fs::path> files) const {
+    if (version <= ReaderVersion::kVersion4 || !split.empty() || !are_titled_notes(root, files)) {
+      return choose_data_files(root, files, split);
+    }
+    log_info("{}: all files are read, because their names are titles. To read a split, set dataset.split", root.name);
+    skip_media_files(root, files);
+    reject_unsupported_files(root, files);
+    return files;
   }
 };
 

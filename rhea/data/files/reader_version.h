@@ -13,7 +13,9 @@ class RecordReader;
 // kVersion2 leaves out a row whose split cell is empty, and knows a conversation only by its first prompt.
 // kVersion3 reads ** as *, takes any folder for a published dataset (working_folder.h), and reads no logs
 // (sample_formats/logs/). It scores only the last response of a pair, and templates a prompt that has the template already.
-enum class ReaderVersion : std::uint8_t { kVersion1 = 1, kVersion2 = 2, kVersion3 = 3, kCurrent = 4 };
+// kVersion4 knows a logged call by lists of keys, joins no batch files, and takes envelopes and references to media for text
+// (sample_formats/checks/). It finds splits in the titles of notes, and validates on responses that were trained on.
+enum class ReaderVersion : std::uint8_t { kVersion1 = 1, kVersion2 = 2, kVersion3 = 3, kVersion4 = 4, kCurrent = 5 };
 
 // The public functions of these names use the current version.
 std::vector<SourceFile> find_sources(const SourceOptions& options, ReaderVersion version, bool names_stray_files = true);

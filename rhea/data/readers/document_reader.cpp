@@ -1,6 +1,9 @@
 #include "rhea/data/readers/document_reader.h"
 
 #include "rhea/data/readers/passages.h"
+#include "rhea/data/readers/record_input.h"
+#include "rhea/data/sample_formats/logs/batch_files.h"
+#include "rhea/data/sample_formats/sample_format.h"
 
 #include <algorithm>
 #include <vector>
@@ -22,7 +25,7 @@ class FilesReader : public DocumentReader {
         return false;
       }
       const SourceFile& file = files_[opened_++];
-      reader_ = is_records(file.kind) ? open_text_field(file, options_, version_) : open_text(file, options_.document_start);
+      reader_ = is_records(file.kind) ? open_rows(file) : open_text(file, options_.document_start);
       if (passage_bytes_ > 0 && options_.document_start.empty() && needs_passages(file, corpus_bytes_)) {
         reader_ = cut_into_passages(std::move(reader_), std::min(passage_bytes_, choose_passage_bytes(corpus_bytes_)));
       }
@@ -33,6 +36,15 @@ class FilesReader : public DocumentReader {
   std::vector<std::string> warnings() const override { return warnings_; }
 
  private:
+  std::unique_ptr<DocumentReader> open_rows(const SourceFile& file) {
+    if (options_.format == nullptr) {
+      return open_text_field(file, options_, version_);
+    }
+    return open_text_field(file, options_, version_, [&](const std::string& column) {
+      return batches_.joined(file, open_records(file, column, version_, {.names = options_.format->named_columns()}));
+    });
+  }
+
   void close_file() {
     if (const auto reader = std::move(reader_)) {
       const std::vector<std::string> added = reader->warnings();
@@ -46,6 +58,7 @@ class FilesReader : public DocumentReader {
   ReaderVersion version_;
   std::int64_t passage_bytes_;
   std::uint64_t corpus_bytes_ = total_bytes(files_);
+  BatchJoin batches_{files_, version_};
   std::size_t opened_ = 0;
   std::unique_ptr<DocumentReader> reader_;
 };

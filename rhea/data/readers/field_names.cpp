@@ -5,12 +5,21 @@
 #include "rhea/tokenizers/text/pattern.h"
 
 #include <algorithm>
+#include <cctype>
 
 namespace rhea {
 namespace {
 
 bool names_any(std::span<const std::string> cells, std::span<const std::string_view> names) {
   return std::ranges::any_of(cells, [&](const std::string& cell) { return is_one_of_fields(cell, names); });
+}
+
+bool is_same_field(std::string_view a, std::string_view b) {
+  const auto is_plain = [](char c) { return (c >= 'a' && c <= 'z') || c == '_'; };
+  if (std::ranges::all_of(a, is_plain) && std::ranges::all_of(b, is_plain)) {
+    return a == b;
+  }
+  return canonical_field_name(a) == canonical_field_name(b);
 }
 
 // A negative index counts from the end.
@@ -57,7 +66,7 @@ std::optional<std::string_view> match_field(const JsonView& record, std::string_
   const std::vector<std::string_view> names = record.names();
   auto found = std::ranges::find(names, name);
   if (found == names.end()) {
-    found = std::ranges::find(names, canonical_field_name(name), canonical_field_name);
+    found = std::ranges::find_if(names, [name](std::string_view own) { return is_same_field(own, name); });
   }
   return found == names.end() ? std::nullopt : std::optional(*found);
 }
@@ -93,6 +102,26 @@ bool has_known_field_name(std::span<const std::string> cells) {
   constexpr std::string_view kText[] = {"text"};
   return names_any(cells, kText) || names_any(cells, kMessagesNames) || names_any(cells, kPromptNames) ||
          names_any(cells, kResponseNames);
+}
+
+std::vector<std::string> singular_words(std::string_view name) {
+  std::vector<std::string> words;
+  unsigned char previous = ' ';
+  for (const unsigned char c : name) {
+    if (std::isalpha(c) != 0) {
+      if (std::isalpha(previous) == 0 || (std::islower(previous) != 0 && std::isupper(c) != 0)) {
+        words.emplace_back();
+      }
+      words.back() += static_cast<char>(std::tolower(c));
+    }
+    previous = c;
+  }
+  for (std::string& word : words) {
+    if (word.ends_with('s') && !word.ends_with("ss")) {
+      word.pop_back();
+    }
+  }
+  return words;
 }
 
 }  // namespace rhea

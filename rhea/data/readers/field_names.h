@@ -20,6 +20,8 @@ inline constexpr auto kSystemNames = std::to_array<std::string_view>({"system", 
 // Converts " System Prompt" to "system_prompt".
 std::string canonical_field_name(std::string_view name);
 bool is_one_of_fields(std::string_view name, std::span<const std::string_view> canonical_names);
+// Splits "userQuestions (en)" into "user", "question", "en".
+std::vector<std::string> singular_words(std::string_view name);
 
 // Returns the record's own spelling of a field, null or not. An exact match wins over one that differs in case or spacing.
 std::optional<std::string_view> match_field(const JsonView& record, std::string_view name);

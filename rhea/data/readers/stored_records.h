@@ -14,6 +14,8 @@ class ArrowRecordReader : public RecordReader {
  public:
   // Returns the last record without these conversions.
   [[nodiscard]] virtual std::string stored() const = 0;
+  // Returns the columns that have no form in JSON, and are left out.
+  [[nodiscard]] virtual std::vector<std::string> binary_columns() const = 0;
 };
 
 // Returns the stored form of `json`, which must be the reader's last record.

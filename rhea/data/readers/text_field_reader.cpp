@@ -7,6 +7,8 @@
 #include "rhea/data/readers/kept_columns.h"
 #include "rhea/data/readers/record_input.h"
 #include "rhea/data/readers/stored_records.h"
+#include "rhea/data/sample_formats/checks/content_check.h"
+#include "rhea/data/sample_formats/checks/media_references.h"
 #include "rhea/data/sample_formats/column_advice.h"
 #include "rhea/data/sample_formats/sample_format.h"
 
@@ -47,6 +49,17 @@ std::string without_schema_nulls(std::string_view json) {
   return result;
 }
 
+// The records lack these columns, so the check of their content cannot find them.
+void reject_media_columns(const SourceFile& file, const RecordReader& records) {
+  const auto* arrow = dynamic_cast<const ArrowRecordReader*>(&records);
+  for (const std::string& name : arrow != nullptr ? arrow->binary_columns() : std::vector<std::string>()) {
+    if (names_media(name)) {
+      fail_usage("{}: the column {:?} {}", file.path.string(), name,
+                 with_way_to_keep("holds pictures or other media, which a text model cannot see"));
+    }
+  }
+}
+
 class TextFieldReader : public DocumentReader {
  public:
   TextFieldReader(const SourceFile& file, const SourceOptions& options, ReaderVersion version, const OpenRecords& open)
@@ -63,6 +76,9 @@ class TextFieldReader : public DocumentReader {
         fail("{}{}", missing.what(), text_field_advice(missing.columns(), options_.names));
       }
       records_ = open(*column);
+    }
+    if (takes_rows_ && version > ReaderVersion::kVersion4 && options.format->named_columns().empty()) {
+      reject_media_columns(file, *records_);
     }
   }
 

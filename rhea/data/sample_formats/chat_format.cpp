@@ -1,8 +1,10 @@
 // Whole chats: the messages of a row, rendered by the tokenizer's chat template.
 #include "rhea/chat/chat_renderer.h"
 #include "rhea/chat/messages.h"
+#include "rhea/chat/normalize/message_fields.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/sample_formats/chat_record.h"
+#include "rhea/data/sample_formats/logs/record_samples.h"
 #include "rhea/data/sample_formats/prompt_hashes.h"
 #include "rhea/data/sample_formats/sample_format.h"
 #include "rhea/data/sample_formats/values/versioned_formats.h"
@@ -12,35 +14,46 @@
 namespace rhea {
 namespace {
 
-class ChatFormat : public SampleFormat {
+class ChatFormat : public LogFormat {
  public:
   ChatFormat(const FormatOptions& options, ChatRenderer renderer, ReaderVersion version, const ChatLines& lines,
              const ChatLimit& limit)
-      : SampleFormat(fmt::format("{}, columns {}, {}", options.name == "prompt" ? "prompts and references" : "chat",
-                                 fmt::join(options.column_map, " "), renderer.describe() + lines.describe() + limit.describe())),
+      : LogFormat(fmt::format("{}, columns {}, {}", options.name == "prompt" ? "prompts and references" : "chat",
+                              fmt::join(options.column_map, " "), renderer.describe() + lines.describe() + limit.describe())),
         columns_(mapped_columns(options.column_map)),
         reader_(options.column_map, /*reads_prompts=*/options.name == "prompt", version),
         renderer_(std::move(renderer)),
         lines_(lines),
         limit_(limit),
-        checks_prompts_(reader_.reads_prompts() && version > ReaderVersion::kVersion3) {}
+        checks_prompts_(reader_.reads_prompts() && version > ReaderVersion::kVersion3),
+        version_(version) {}
 
   void add_samples(const JsonView& row, std::vector<Sample>& samples) const override {
+    samples.push_back(std::move(read_samples(row).samples.front()));
+  }
+
+  [[nodiscard]] RecordSamples read_samples(const JsonView& row) const override {
     ChatRecord chat = reader_.read(row);
     if (!chat.defect.empty()) {
-      samples.push_back({.text = "", .warnings = {"skipped, because " + chat.defect}});
-      return;
+      return {.samples = {skipped_sample(chat.defect)}};
     }
     if (checks_prompts_) {
       reject_rendered_prompt(row);
     }
-    lines_.rewrite_reference(chat.messages);
+    RecordSamples read{.hashes = hash_messages(chat.messages)};
+    if (version_ > ReaderVersion::kVersion4 && !is_whole_chat(row, chat)) {
+      const bool lacks_reference = reader_.reads_prompts() && content_text(chat.messages.back()).empty();
+      const int envelopes = (chat.origin.has_request ? 1 : 0) + (chat.origin.has_reply ? 1 : 0);
+      read.envelopes = lacks_reference ? std::nullopt : std::optional(envelopes);
+    }
+    lines_.rewrite_reference(chat.messages, version_);
     const auto render = [&](std::vector<jinja::Value> messages) {
       return renderer_.render(std::move(messages), chat.tools, row.file());
     };
-    samples.push_back(render_within(limit_, chat.messages, render));
-    samples.back().unused_fields = std::move(chat.unused_fields);
-    samples.back().warnings.merge(chat.warnings);
+    Sample& sample = read.samples.emplace_back(render_within(limit_, chat.messages, render));
+    sample.unused_fields = std::move(chat.unused_fields);
+    sample.warnings.merge(chat.warnings);
+    return read;
   }
 
   void add_speakers(const JsonView& row, std::set<std::string>& speakers) const override {
@@ -58,6 +71,12 @@ class ChatFormat : public SampleFormat {
   [[nodiscard]] std::vector<std::string> named_columns() const override { return columns_; }
 
  private:
+  // Examples that were added to a log as messages are no failed calls.
+  static bool is_whole_chat(const JsonView& row, const ChatRecord& chat) {
+    return !chat.origin.has_reply && match_field(row, "messages") && !match_field(row, "response") &&
+           !match_field(row, "completion");
+  }
+
   void reject_rendered_prompt(const JsonView& row) const {
     const ChatSchema schema = reader_.require_schema(row);
     const auto prompt = schema.prompt.empty() ? std::nullopt : find_field(row, schema.prompt);
@@ -74,6 +93,7 @@ class ChatFormat : public SampleFormat {
   ChatLines lines_;
   ChatLimit limit_;
   bool checks_prompts_;
+  ReaderVersion version_;
 };
 
 }  // namespace

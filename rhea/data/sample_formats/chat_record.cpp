@@ -7,10 +7,16 @@
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/readers/tables/csv_text.h"
 #include "rhea/data/sample_formats/blank_record.h"
+#include "rhea/data/sample_formats/checks/raw_bodies.h"
 #include "rhea/data/sample_formats/column_advice.h"
 #include "rhea/data/sample_formats/gemini_record.h"
 #include "rhea/data/sample_formats/logs/api_bodies.h"
+#include "rhea/data/sample_formats/logs/batch_files.h"
+#include "rhea/data/sample_formats/logs/logged_call.h"
 #include "rhea/data/sample_formats/logs/logged_messages.h"
+#include "rhea/data/sample_formats/logs/logged_reply.h"
+#include "rhea/data/sample_formats/logs/logged_request.h"
+#include "rhea/data/sample_formats/pair_record.h"
 #include "rhea/data/sample_formats/record_fields.h"
 #include "rhea/data/sample_formats/values/list_values.h"
 #include "rhea/data/sample_formats/values/tool_datasets.h"
@@ -25,6 +31,7 @@ const std::vector<std::string> kMappableChatFields = {"messages", "conversations
                                                       "response", "input",         "history",   "instruction", "output",
                                                       "question", "answer",        "completion"};
 constexpr std::string_view kMappedPromptNames[] = {"prompt", "instruction", "question"};
+constexpr const char* kUnreadableReply = "the logged response is an error, a stream, or has a layout that Rhea does not read";
 constexpr auto kTotalRowNames = std::to_array<std::string_view>({"total", "totals", "subtotal", "grand_total"});
 
 // Returns the record's spelling of a field, or a path into it as it is; empty if it has neither.
@@ -100,6 +107,20 @@ bool reads_logs(const ChatSchema& schema) {
   return schema.version > ReaderVersion::kVersion3;
 }
 
+bool reads_shapes(const ChatSchema& schema) {
+  return schema.version > ReaderVersion::kVersion4;
+}
+
+// After messages, a list of content parts is no task's answer.
+ChatRecord reply_of_record(const JsonView& record, const ChatSchema& schema) {
+  const auto field = find_field(record, schema.response);
+  if (!field || (reads_shapes(schema) && schema.response.ends_with(kWholeList))) {
+    return {};
+  }
+  const bool is_no_data = field->is_array() && !is_list_response(record, schema.response, schema.version);
+  return read_logged_reply(*field, schema.version, /*may_be_parts=*/is_no_data || schema.has_request || !schema.messages.empty());
+}
+
 void append_prompt(const JsonView& record, const ChatSchema& schema, const ColumnMap& columns, const std::string& text,
                    std::vector<jinja::Value>& messages) {
   const JsonView field = field_at(record, schema.prompt);
@@ -116,11 +137,12 @@ void append_prompt(const JsonView& record, const ChatSchema& schema, const Colum
 // Sets the chat's defect if the response is not to be trained on.
 void append_response(const JsonView& record, const ChatSchema& schema, const std::string& text, ChatRecord& chat) {
   const JsonView field = field_at(record, schema.response);
-  const ChatRecord logged = reads_logs(schema) ? read_logged_response(field) : ChatRecord();
+  const ChatRecord logged = reply_of_record(record, schema);
   if (!logged.defect.empty()) {
     chat = logged;
   } else if (!logged.messages.empty()) {
     chat.messages.insert(chat.messages.end(), logged.messages.begin(), logged.messages.end());
+    chat.origin.has_reply = true;
   } else if (text_list(field).empty() && !is_list_response(record, schema.response, schema.version)) {
     append_turn(field, "assistant", text, chat.messages, schema.version);
   } else {
@@ -139,6 +161,9 @@ void mask_prompt(std::span<jinja::Value> messages) {
 // is more often a reference for the whole trace.
 void append_separate_response(const JsonView& record, const ColumnMap& columns, ChatSchema& schema, ChatRecord& chat) {
   claim_field(record, schema, schema.response, std::to_array<std::string_view>({columns.column_of("response"), "completion"}));
+  if (schema.response.empty() && reads_shapes(schema)) {
+    schema.response = find_reply_field(record, schema.messages);
+  }
   if (field_text(record, schema.response).empty()) {
     schema.response = {};
     return;
@@ -185,7 +210,8 @@ ChatRecord read_exchange(const JsonView& record, const ChatSchema& schema, const
     append_history(field_at(record, schema.history), chat.messages);
   }
   const std::size_t history = chat.messages.size();
-  const auto request = reads_logs(schema) ? read_logged_request(field_at(record, schema.prompt)) : std::nullopt;
+  const bool has_key_lists = schema.version == ReaderVersion::kVersion4;
+  const auto request = has_key_lists ? read_version4_request(field_at(record, schema.prompt)) : std::nullopt;
   if (request && !request->defect.empty()) {
     return *request;
   }
@@ -205,13 +231,59 @@ ChatRecord read_exchange(const JsonView& record, const ChatSchema& schema, const
   }
   const bool is_raw = !reads_prompts && !chat.messages.empty() && content_text(chat.messages.back()) == response;
   if (request && is_raw && (resembles_api_output(response) || has_error_status(record))) {
-    return {.defect = "the logged response is an error, a stream, or has a layout that Rhea does not read"};
+    return {.defect = kUnreadableReply};
+  }
+  return chat;
+}
+
+std::string missing_response_defect(const JsonView& record, const ColumnMap& columns) {
+  if (is_batch_request(record)) {
+    return kHalfOfBatch;
+  }
+  return fmt::format("the logged call has no response. If a field holds it, add {}",
+                     columns.setting_with({{"response", "COLUMN"}}));
+}
+
+// Some logs keep only the text of a reply.
+void append_logged_text(const JsonView& record, const ChatSchema& schema, const ColumnMap& columns, ChatRecord& chat) {
+  const std::string text = response_cell(record, schema, columns, chat.warnings);
+  if (std::string defect = cell_defect("response", text); !defect.empty()) {
+    chat = {.defect = schema.response.empty() ? missing_response_defect(record, columns) : std::move(defect)};
+    return;
+  }
+  append_response(record, schema, text, chat);
+  if (content_text(chat.messages.back()) == text && !has_predicted_response(record) && is_trace_of_failure(text)) {
+    chat = {.defect = kUnreadableReply};
+  } else if (field_at(record, schema.response).is_object()) {
+    chat.warnings.emplace("the logged response is an object, but no reply that Rhea knows, so it is trained as JSON");
+  }
+}
+
+ChatRecord read_call(const JsonView& record, const ChatSchema& schema, const ColumnMap& columns, bool reads_prompts) {
+  if (schema.prompt.empty()) {
+    return {.defect = kHalfOfBatch};
+  }
+  ChatRecord chat = LoggedRequest(field_at(record, schema.prompt)).read();
+  chat.origin.has_request = true;
+  mask_prompt(chat.messages);
+  if (reads_prompts || !chat.defect.empty()) {
+    return chat;
+  }
+  ChatRecord reply = reply_of_record(record, schema);
+  if (!reply.defect.empty()) {
+    return reply;
+  }
+  chat.origin.has_reply = !reply.messages.empty();
+  chat.messages.insert(chat.messages.end(), reply.messages.begin(), reply.messages.end());
+  if (!chat.origin.has_reply) {
+    append_logged_text(record, schema, columns, chat);
   }
   return chat;
 }
 
 // The answer column wins over a response that the messages end with. Returns the number of the reference's messages.
-std::size_t append_reference(const JsonView& record, const ChatSchema& schema, std::vector<jinja::Value>& messages) {
+std::size_t append_reference(const JsonView& record, const ChatSchema& schema, ChatRecord& chat) {
+  std::vector<jinja::Value>& messages = chat.messages;
   const std::string reference = field_text(record, schema.response);
   if (!messages.empty() && is_assistant(messages.back())) {
     if (reference.empty()) {
@@ -220,12 +292,13 @@ std::size_t append_reference(const JsonView& record, const ChatSchema& schema, s
     messages.pop_back();
   }
   const std::size_t prompt_messages = messages.size();
-  const ChatRecord logged =
-      reads_logs(schema) && !reference.empty() ? read_logged_response(field_at(record, schema.response)) : ChatRecord();
+  const ChatRecord logged = reply_of_record(record, schema);
+  chat.origin.has_reply = !logged.messages.empty();
   if (!logged.messages.empty()) {
     messages.insert(messages.end(), logged.messages.begin(), logged.messages.end());
   } else if (!logged.defect.empty()) {
     messages.push_back(make_message("assistant", ""));  // it is no reference
+    chat.warnings.insert("there is no reference answer, because " + logged.defect);
   } else if (has_key_text(reference, "role") && !is_list_response(record, schema.response, schema.version)) {
     append_turn(field_at(record, schema.response), "assistant", reference, messages, schema.version);
   } else {
@@ -335,6 +408,38 @@ ChatRecord read_whole_chat(const JsonView& record, const ChatSchema& schema) {
   return {.messages = read_conversation(field_at(record, schema.messages), schema.version)};
 }
 
+// Without a response, a request may also be the prompt of a pair, or a whole chat in a wrapper.
+bool is_other_than_call(const JsonView& record, const ChatSchema& schema) {
+  return schema.response.empty() &&
+         (find_pair_fields(record, pair_columns({})) ||
+          field_text(record, fmt::format("{}.messages.-1.role", schema.prompt)) == "assistant") &&
+         !is_batch_request(record);
+}
+
+// One malformed call does not stop a log.
+ChatRecord read_messages_of(const JsonView& record, const ChatSchema& schema, const ColumnMap& columns, bool reads_prompts) {
+  try {
+    if (schema.has_request) {
+      return read_call(record, schema, columns, reads_prompts);
+    }
+    return schema.messages.empty() ? read_exchange(record, schema, columns, reads_prompts) : read_whole_chat(record, schema);
+  } catch (const Error&) {
+    if (!reads_shapes(schema) || (!schema.has_request && find_reply_field(record, schema.messages).empty())) {
+      throw;
+    }
+    return {.defect = kUnreadableCall};
+  }
+}
+
+void prepend_system_prompt(const JsonView& record, ChatSchema& schema, ChatRecord& chat) {
+  if (schema.has_request && string_field(chat.messages.front(), "role") == "system") {
+    schema.system = {};
+  }
+  if (const std::string system = system_text(record, schema.system); !system.empty() && !is_glaive_schema(record, schema)) {
+    chat.messages.insert(chat.messages.begin(), make_message("system", system));
+  }
+}
+
 }  // namespace
 
 bool ChatSchema::uses(std::string_view field) const {
@@ -402,7 +507,15 @@ std::optional<ChatSchema> ChatRecordReader::find_schema(const JsonView& record) 
   if (columns_.column_of("input") != "input") {
     claim(schema.input, {columns_.column_of("input")});
   }
-  if (reads_logs(schema) && record.has("request") && read_logged_request(record["request"])) {
+  if (reads_shapes(schema)) {
+    claim_field(record, schema, schema.response, kResponseNames);
+    find_logged_call(record, schema);
+  }
+  if (schema.has_request) {
+    return !reads_prompts_ && is_other_than_call(record, schema) ? std::nullopt : std::optional(schema);
+  }
+  const bool has_key_lists = version_ == ReaderVersion::kVersion4;
+  if (has_key_lists && record.has("request") && read_version4_request(record["request"])) {
     claim(schema.prompt, {"request"});
   }
   claim_field(record, schema, schema.prompt, kPromptNames);
@@ -421,7 +534,7 @@ std::optional<ChatSchema> ChatRecordReader::find_schema(const JsonView& record) 
     const bool is_gemini = !schema.messages.empty() && is_gemini_chat(record[schema.messages]);
     return is_gemini ? std::optional(messages_schema(record, schema)) : std::nullopt;
   }
-  if (const auto request = reads_logs(schema) ? read_logged_request(field_at(record, schema.prompt)) : std::nullopt) {
+  if (const auto request = has_key_lists ? read_version4_request(field_at(record, schema.prompt)) : std::nullopt) {
     const bool has_system = !request->messages.empty() && string_field(request->messages.front(), "role") == "system";
     schema.system = has_system ? "" : schema.system;
     schema.input = {};
@@ -459,12 +572,34 @@ ChatSchema ChatRecordReader::require_schema(const JsonView& record) const {
 }
 
 ChatRecord ChatRecordReader::read(const JsonView& record) const {
+  ChatRecord chat = read_with_findings(record);
+  if (std::string defect = chat.findings.defect(); !defect.empty()) {
+    return {.defect = std::move(defect)};
+  }
+  chat.warnings.merge(chat.findings.warnings);
+  return chat;
+}
+
+ChatRecord ChatRecordReader::read_with_findings(const JsonView& record) const {
+  ChatRecord chat = read_unchecked(record);
+  if (version_ <= ReaderVersion::kVersion4 || !chat.defect.empty()) {
+    return chat;
+  }
+  const bool is_call = (chat.origin.has_request || chat.origin.has_reply) && !has_predicted_response(record);
+  if (std::string defect = is_call && !reads_prompts_ ? failed_call_defect(record) : ""; !defect.empty()) {
+    return {.defect = std::move(defect)};
+  }
+  chat.origin.has_named_columns = !columns_.entries().empty();
+  chat.findings = check_content(record, chat.messages, chat.unused_fields, chat.origin);
+  return chat;
+}
+
+ChatRecord ChatRecordReader::read_unchecked(const JsonView& record) const {
   if (is_blank_record(record)) {
     return {.defect = "the row is empty"};
   }
   ChatSchema schema = require_schema(record);
-  ChatRecord chat =
-      schema.messages.empty() ? read_exchange(record, schema, columns_, reads_prompts_) : read_whole_chat(record, schema);
+  ChatRecord chat = read_messages_of(record, schema, columns_, reads_prompts_);
   const bool lacks_response = !schema.messages.empty() && !chat.messages.empty() && !is_assistant(chat.messages.back());
   const bool reads_answers = reads_logs(schema) && !reads_prompts_;
   if (reads_answers && is_cut_off_prediction(record)) {
@@ -484,14 +619,12 @@ ChatRecord ChatRecordReader::read(const JsonView& record) const {
     return chat;
   }
   if (reads_prompts_) {
-    chat.reference_messages = append_reference(record, schema, chat.messages);
+    chat.reference_messages = append_reference(record, schema, chat);
   }
-  if (const std::string system = system_text(record, schema.system); !system.empty() && !is_glaive_schema(record, schema)) {
-    chat.messages.insert(chat.messages.begin(), make_message("system", system));
-  }
+  prepend_system_prompt(record, schema, chat);
   if (const auto tools = find_field(record, schema.tools); tools && !tools->is_null()) {
     const bool is_gemini = !schema.messages.empty() && is_gemini_chat(field_at(record, schema.messages));
-    chat.tools = is_gemini ? with_gemini_functions(read_tools(*tools)) : read_tools(*tools);
+    chat.tools = is_gemini ? with_gemini_functions(read_tools_cell(*tools)) : read_tools_cell(*tools);
   }
   if (version_ > ReaderVersion::kVersion3) {
     chat.tools = with_nested_functions(chat.tools);

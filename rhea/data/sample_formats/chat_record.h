@@ -4,6 +4,7 @@
 
 #include "rhea/chat/jinja/value.h"
 #include "rhea/data/files/reader_version.h"
+#include "rhea/data/sample_formats/checks/content_check.h"
 #include "rhea/data/sample_formats/column_map.h"
 
 #include <set>
@@ -14,6 +15,7 @@ namespace rhea {
 struct ChatSchema {
   std::string_view messages = {}, prompt = {}, input = {}, response = {}, history = {}, system = {}, tools = {};
   ReaderVersion version = ReaderVersion::kCurrent;
+  bool has_request = false;  // the prompt is a logged request. Its call may lack a response
 
   bool uses(std::string_view field) const;  // as a whole
 };
@@ -25,6 +27,8 @@ struct ChatRecord {
   std::string defect = {};  // why the record must be skipped; then there are no messages
   std::set<std::string> warnings = {};
   std::size_t reference_messages = 0;  // with reads_prompts: how many of the last messages are the reference answer
+  ContentOrigin origin = {};
+  ContentFindings findings = {};  // only from read_with_findings()
 };
 
 class ChatRecordReader {
@@ -41,9 +45,13 @@ class ChatRecordReader {
   // Throws Error that proposes a column map instead.
   ChatSchema require_schema(const JsonView& record) const;
 
+  // A record that fails the content check gets a defect.
   ChatRecord read(const JsonView& record) const;
+  // Leaves that decision to the caller.
+  [[nodiscard]] ChatRecord read_with_findings(const JsonView& record) const;
 
  private:
+  [[nodiscard]] ChatRecord read_unchecked(const JsonView& record) const;
   std::string_view mapped_field(const JsonView& record, std::span<const std::string_view> names) const;
 
   [[nodiscard]] ChatSchema messages_schema(const JsonView& record, const ChatSchema& found) const;

@@ -4,6 +4,7 @@
 #include "rhea/core/lower_case.h"
 #include "rhea/data/readers/field_advice.h"
 #include "rhea/data/readers/field_names.h"
+#include "rhea/data/sample_formats/checks/media_references.h"
 #include "rhea/data/sample_formats/record_fields.h"
 #include "rhea/data/sample_formats/values/list_values.h"
 #include "rhea/data/table/predicted_sheet.h"
@@ -11,31 +12,9 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <cctype>
 
 namespace rhea {
 namespace {
-
-// Splits "userQuestions (en)" into "user", "question", "en".
-std::vector<std::string> singular_words(std::string_view name) {
-  std::vector<std::string> words;
-  unsigned char previous = ' ';
-  for (const unsigned char c : name) {
-    if (std::isalpha(c) != 0) {
-      if (std::isalpha(previous) == 0 || (std::islower(previous) != 0 && std::isupper(c) != 0)) {
-        words.emplace_back();
-      }
-      words.back() += static_cast<char>(std::tolower(c));
-    }
-    previous = c;
-  }
-  for (std::string& word : words) {
-    if (word.ends_with('s') && !word.ends_with("ss")) {
-      word.pop_back();
-    }
-  }
-  return words;
-}
 
 // Returns how much a name suggests a response (positive) or a prompt (negative). The first explicit word decides.
 int response_score(std::string_view name) {
@@ -142,6 +121,15 @@ std::string plain_text_advice(const JsonView& record, std::string_view otherwise
   const std::string_view text = match_field(record, "text").value_or(otherwise);
   return fmt::format(". To train on {:?} as plain text, add dataset.format=text{}", text,
                      text == "text" ? "" : " " + shell_setting("dataset.text_key", text));
+}
+
+std::string media_remark(const JsonView& record) {
+  for (const auto& [name, field] : record.fields()) {
+    if (holds_media(field)) {
+      return fmt::format(". {:?} refers to pictures or other media, which a text model cannot see", name);
+    }
+  }
+  return {};
 }
 
 // Returns the first field whose name has one of the words, and none of the others.
@@ -281,7 +269,8 @@ std::string column_map_advice(const JsonView& record, const ColumnMap& columns, 
     const bool is_target_list = is_list_response(record, name) && response_score(name) > 0;
     const bool is_cell = (!field.is_array() && !field.is_object()) || is_target_list || is_list_prompt(record, name);
     const bool describes_prediction = std::ranges::count(prediction_columns(record), name) > 0;
-    if (is_cell && !describes_prediction && !is_metadata_field(name) && name != "system" && name != "rejected") {
+    if (is_cell && !holds_media(field) && !describes_prediction && !is_metadata_field(name) && name != "system" &&
+        name != "rejected") {
       cells.push_back(name);
     }
   }
@@ -291,7 +280,7 @@ std::string column_map_advice(const JsonView& record, const ColumnMap& columns, 
   if (cells.empty()) {
     return ". Name them with dataset.column_map=prompt=COLUMN,response=COLUMN";
   }
-  const std::string as_text = offers_text ? plain_text_advice(record, cells.front()) : "";
+  const std::string as_text = media_remark(record) + (offers_text ? plain_text_advice(record, cells.front()) : "");
   if (offers_text && cells.size() > 2) {
     return as_text + table_advice(record, cells);
   }

@@ -13,6 +13,7 @@
 #include "rhea/data/sample_formats/blank_record.h"
 #include "rhea/data/sample_formats/chat_record.h"
 #include "rhea/data/sample_formats/column_advice.h"
+#include "rhea/data/sample_formats/logs/batch_files.h"
 #include "rhea/data/sample_formats/pair_record.h"
 #include "rhea/data/sample_formats/record_fields.h"
 #include "rhea/data/sample_formats/sample_format.h"
@@ -106,8 +107,10 @@ void warn_of_transcript(const JsonView& record) {
 void visit_each_record(std::span<const SourceFile> files, const std::vector<std::string>& columns, ReaderVersion version,
                        bool as_stored, const std::function<bool(const JsonView&)>& visit) {
   JsonParser parser;
+  BatchJoin batches(files, version);
   for (const SourceFile& file : files) {
-    const auto records = is_records(file.kind) ? open_records(file, "", version, {.names = columns}) : nullptr;
+    const auto records =
+        is_records(file.kind) ? batches.joined(file, open_records(file, "", version, {.names = columns})) : nullptr;
     for (std::string json; records != nullptr && records->next(json);) {
       if (as_stored) {
         json = stored_record(*records, json);
@@ -238,10 +241,17 @@ bool begins_with_reasoning(std::span<const SourceFile> files, const SampleFormat
   bool found = false;
   for (std::size_t i = 0; i < std::min(files.size(), kFiles) && !found; ++i) {
     int seen = 0;
-    visit_records(files.subspan(i, 1), format.named_columns(), [&](const JsonView& record) {
+    bool is_batch = false;
+    const auto look = [&](const JsonView& record) {
+      is_batch = is_batch || is_batch_request(record);
       found = renders_reasoning(format, record);
       return !found && ++seen < kRecordsPerFile;
-    });
+    };
+    visit_records(files.subspan(i, 1), format.named_columns(), look);
+    if (is_batch && !found) {  // whose responses are in another file
+      seen = 0;
+      visit_records(files, format.named_columns(), look);
+    }
   }
   return found;
 }

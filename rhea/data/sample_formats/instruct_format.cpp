@@ -4,11 +4,14 @@
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/data/readers/field_names.h"
+#include "rhea/data/sample_formats/checks/content_check.h"
 #include "rhea/data/sample_formats/column_map.h"
+#include "rhea/data/sample_formats/logs/record_samples.h"
 #include "rhea/data/sample_formats/prompt_hashes.h"
 #include "rhea/data/sample_formats/prompt_template_error.h"
 #include "rhea/data/sample_formats/sample_format.h"
 #include "rhea/data/sample_formats/template_variables.h"
+#include "rhea/data/sample_formats/values/versioned_formats.h"
 
 #include <fmt/ranges.h>
 #include <algorithm>
@@ -46,19 +49,33 @@ ChatTemplate read_prompt_template(const std::string& asked) {
 
 class InstructFormat : public SampleFormat {
  public:
-  InstructFormat(const FormatOptions& options, ChatTemplate prompt)
+  InstructFormat(const FormatOptions& options, ChatTemplate prompt, ReaderVersion version)
       : SampleFormat(fmt::format("instruct, columns {}, train on {}, prompt template {:016x}", fmt::join(options.column_map, " "),
                                  name_of(options.train_on), prompt.hash())),
         train_on_(options.train_on),
         columns_(options.column_map),
         prompt_(std::move(prompt)),
-        variables_(names_in_tags(prompt_.source())) {
+        variables_(names_in_tags(prompt_.source())),
+        checks_content_(version > ReaderVersion::kVersion4) {
+    for (const std::string& name : variables_) {
+      if (name != "output") {
+        inputs_.emplace_back(columns_.column_of(name));
+      }
+    }
     variables_.emplace("output");
   }
 
   void add_samples(const JsonView& row, std::vector<Sample>& samples) const override {
     const std::string_view output = columns_.require(row, "output").string();
-    Sample sample;
+    ContentFindings findings;
+    if (checks_content_) {
+      findings = check_template_cells(row, inputs_, {std::string(columns_.column_of("output"))}, !columns_.entries().empty());
+    }
+    if (const std::string defect = findings.defect(); !defect.empty()) {
+      samples.push_back(skipped_sample(defect));
+      return;
+    }
+    Sample sample{.text = "", .warnings = std::move(findings.warnings)};
     try {
       sample.text = render_prompt(row, sample.warnings);
     } catch (const Error& error) {
@@ -122,12 +139,14 @@ class InstructFormat : public SampleFormat {
   ColumnMap columns_;
   ChatTemplate prompt_;
   std::set<std::string> variables_;
+  std::vector<std::string> inputs_;  // their columns
+  bool checks_content_;
 };
 
 }  // namespace
 
-std::shared_ptr<const SampleFormat> build_instruct_format(const FormatOptions& options) {
-  return std::make_shared<InstructFormat>(options, read_prompt_template(options.prompt_template));
+std::shared_ptr<const SampleFormat> build_instruct_format(const FormatOptions& options, ReaderVersion version) {
+  return std::make_shared<InstructFormat>(options, read_prompt_template(options.prompt_template), version);
 }
 
 }  // namespace rhea

@@ -17,6 +17,8 @@
 #include "rhea/data/sample_formats/gemini_record.h"
 #include "rhea/data/sample_formats/logs/api_bodies.h"
 #include "rhea/data/sample_formats/logs/logged_messages.h"
+#include "rhea/data/sample_formats/logs/logged_reply.h"
+#include "rhea/data/sample_formats/logs/logged_request.h"
 #include "rhea/data/sample_formats/record_fields.h"
 
 #include <algorithm>
@@ -104,6 +106,8 @@ class PairFields {
     return system_text(*record_, path.empty() ? take(kGeminiSystemNames) : path);
   }
 
+  [[nodiscard]] bool are_named() const { return !columns_->entries().empty(); }
+
   [[nodiscard]] std::vector<std::string> unused() const {
     std::vector<std::string> names;
     for (const auto& [name, value] : record_->fields()) {
@@ -178,7 +182,7 @@ class PairReader {
     add_system_prompt();
     constexpr auto kToolsNames = std::to_array<std::string_view>({"tools", "input.tools"});
     if (const std::string_view tools = fields_.take(kToolsNames); !tools.empty()) {
-      pair_.tools = read_tools(field_at(*record_, tools));
+      pair_.tools = read_tools_cell(field_at(*record_, tools));
     }
     if (reads_logs()) {
       pair_.tools = with_nested_functions(pair_.tools);
@@ -187,21 +191,38 @@ class PairReader {
       }
     }
     pair_.unused_fields = fields_.unused();
+    if (std::string defect = version_ > ReaderVersion::kVersion4 ? check_chats() : ""; !defect.empty()) {
+      return {.defect = std::move(defect)};
+    }
     return std::move(pair_);
   }
 
  private:
+  std::string check_chats() {
+    for (std::size_t side = 0; side < pair_.chats.size(); ++side) {
+      const ContentOrigin origin{
+          .has_request = has_request_, .has_reply = has_reply_.at(side), .has_named_columns = fields_.are_named()};
+      ContentFindings findings = check_content(*record_, pair_.chats.at(side), pair_.unused_fields, origin);
+      if (std::string defect = findings.defect(); !defect.empty()) {
+        return defect;
+      }
+      pair_.warnings.merge(findings.warnings);
+    }
+    return {};
+  }
+
   [[nodiscard]] bool reads_logs() const { return version_ > ReaderVersion::kVersion3; }
 
   void read_chats(const PairPaths& paths) {
     for (std::size_t side = 0; side < paths.size(); ++side) {
       const std::string_view path = paths.at(side);
-      const ChatRecord logged = reads_logs() ? read_logged_response(field_at(*record_, path)) : ChatRecord();
+      const ChatRecord logged = read_logged_reply(field_at(*record_, path), version_, /*may_be_parts=*/false);
       if (!logged.defect.empty()) {
         pair_.defect = logged.defect;
         return;
       }
       pair_.chats.at(side) = logged.messages;
+      has_reply_.at(side) = !logged.messages.empty();
       if (logged.messages.empty()) {
         append_pair_field(field_at(*record_, path), "assistant", field_text(*record_, path), pair_.chats.at(side), version_);
       }
@@ -234,7 +255,11 @@ class PairReader {
       append_history(field_at(*record_, history), messages);
     }
     const JsonView field = field_at(*record_, path);
-    if (const auto request = reads_logs() ? read_logged_request(field) : std::nullopt; request && request->defect.empty()) {
+    const auto request = read_logged_request(field, find_field(*record_, chosen), version_);
+    if (request && (request->defect.empty() || version_ > ReaderVersion::kVersion4)) {
+      has_request_ = true;
+      pair_.defect = request->defect;
+      pair_.warnings.insert(request->warnings.begin(), request->warnings.end());
       messages.insert(messages.end(), request->messages.begin(), request->messages.end());
       pair_.tools = request->tools;
       return messages;
@@ -297,6 +322,8 @@ class PairReader {
   bool is_current_;
   ReaderVersion version_;
   PairRecord pair_;
+  bool has_request_ = false;
+  std::array<bool, 2> has_reply_ = {};
 };
 
 // Gemini's preference tuning lists two completions with their scores.

@@ -4,6 +4,8 @@
 #include "rhea/chat/chat_renderer.h"
 #include "rhea/chat/messages.h"
 #include "rhea/chat/normalize/message_fields.h"
+#include "rhea/data/sample_formats/checks/content_check.h"
+#include "rhea/data/sample_formats/logs/record_samples.h"
 #include "rhea/data/sample_formats/pair_record.h"
 #include "rhea/data/sample_formats/prompt_hashes.h"
 #include "rhea/data/sample_formats/sample_format.h"
@@ -19,10 +21,6 @@ namespace {
 
 std::string_view text_before_targets(const Sample& sample) {
   return std::string_view(sample.text).substr(0, sample.targets && !sample.targets->empty() ? sample.targets->front().begin : 0);
-}
-
-Sample skipped_pair(const std::string& defect) {
-  return {.text = "", .warnings = {"skipped, because " + defect}};
 }
 
 // Masks the messages that both chats begin with, if they part at a response that is not the last message of both.
@@ -56,11 +54,11 @@ class PreferenceFormat : public SampleFormat {
   void add_samples(const JsonView& row, std::vector<Sample>& samples) const override {
     PairRecord pair = read_pair(row, columns_, rules_, version_);
     if (!pair.defect.empty()) {
-      samples.push_back(skipped_pair(pair.defect));
+      samples.push_back(skipped_sample(pair.defect));
       return;
     }
-    lines_.rewrite_response(pair.chats[0]);
-    lines_.rewrite_response(pair.chats[1]);
+    lines_.rewrite_response(pair.chats[0], version_);
+    lines_.rewrite_response(pair.chats[1], version_);
     const bool has_rounds = scores_from_parting_ && mask_shared_messages(pair);
     const auto render = [&](std::vector<jinja::Value>& chat) {
       return has_rounds ? renderer_.render_all_responses(std::move(chat), pair.tools, row.file())
@@ -110,17 +108,22 @@ std::size_t before_last_word(std::string_view text) {
 
 class PreferenceTextFormat : public SampleFormat {
  public:
-  explicit PreferenceTextFormat(const FormatOptions& options)
+  PreferenceTextFormat(const FormatOptions& options, ReaderVersion version)
       : SampleFormat(fmt::format("{}, columns {}, train on {}", options.name, fmt::join(options.column_map, " "),
                                  name_of(options.train_on))),
         columns_(options.column_map, std::vector<std::string>{"prompt", "input", "chosen", "rejected"}),
         rules_(pair_rules(options.name)),
-        trains_on_prompt_(options.train_on == TrainOn::kAll) {}
+        trains_on_prompt_(options.train_on == TrainOn::kAll),
+        checks_content_(version > ReaderVersion::kVersion4) {}
 
   void add_samples(const JsonView& row, std::vector<Sample>& samples) const override {
     TextPair pair = read_text_pair(row, columns_, rules_);
+    ContentFindings findings = check(row, pair);
+    if (pair.defect.empty()) {
+      pair.defect = findings.defect();
+    }
     if (!pair.defect.empty()) {
-      samples.push_back(skipped_pair(pair.defect));
+      samples.push_back(skipped_sample(pair.defect));
       return;
     }
     const std::string prompt = pair.prompt.value_or("");
@@ -134,6 +137,7 @@ class PreferenceTextFormat : public SampleFormat {
       samples.push_back({.text = text, .targets = std::vector{TextSpan{trains_on_prompt_ ? 0 : begin, text.size()}}});
     }
     samples.back().unused_fields = std::move(pair.unused_fields);
+    samples.back().warnings = std::move(findings.warnings);
   }
 
   void hash_prompt(const JsonView& row, PromptHashes& hashes) const override {
@@ -143,15 +147,25 @@ class PreferenceTextFormat : public SampleFormat {
   }
 
  private:
+  [[nodiscard]] ContentFindings check(const JsonView& row, const TextPair& pair) const {
+    if (!checks_content_) {
+      return {};
+    }
+    const std::array messages = {make_message("user", pair.prompt.value_or("")), make_message("assistant", pair.responses[0]),
+                                 make_message("assistant", pair.responses[1])};
+    return check_content(row, messages, pair.unused_fields, {.has_named_columns = !columns_.entries().empty()});
+  }
+
   ColumnMap columns_;
   PairRules rules_;
   bool trains_on_prompt_;
+  bool checks_content_;
 };
 
 }  // namespace
 
-std::shared_ptr<const SampleFormat> build_preference_text_format(const FormatOptions& options) {
-  return std::make_shared<PreferenceTextFormat>(options);
+std::shared_ptr<const SampleFormat> build_preference_text_format(const FormatOptions& options, ReaderVersion version) {
+  return std::make_shared<PreferenceTextFormat>(options, version);
 }
 
 std::shared_ptr<const SampleFormat> build_preference_format(const FormatOptions& options, ChatRenderer renderer,

@@ -23,6 +23,8 @@ struct PromptHashes {
   std::uint64_t text_key = 0;  // the key if that is text, and else the inputs
 
   std::vector<std::uint64_t> exchanges = {};  // of each response with the message before it
+
+  std::uint64_t record = 0;  // of the JSON that its DocumentReader gave, by which the record is found again
 };
 
 // Returns the text without white space and the case of ASCII letters.

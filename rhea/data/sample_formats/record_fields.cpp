@@ -9,6 +9,7 @@
 #include "rhea/data/sample_formats/gemini_record.h"
 #include "rhea/data/sample_formats/logs/logged_messages.h"
 #include "rhea/data/sample_formats/values/list_values.h"
+#include "rhea/hub/bodies/members.h"
 
 #include <fmt/ranges.h>
 
@@ -37,7 +38,22 @@ std::vector<jinja::Value> read_response_items(const JsonView& list) {
 }  // namespace
 
 JsonView parsed_cell(const JsonView& cell, JsonParser& parser) {
-  return cell.is_string() && trimmed(cell.string()).starts_with('[') ? parser.parse(cell) : cell;
+  if (!cell.is_string() || !trimmed(cell.string()).starts_with('[')) {
+    return cell;
+  }
+  const std::optional<JsonView> list = as_structure(cell, parser);
+  return list ? *list : parser.parse(cell);  // which says what is wrong
+}
+
+jinja::Value read_tools_cell(const JsonView& cell) {
+  JsonParser parser;
+  return read_tools(parsed_cell(cell, parser));
+}
+
+bool begins_as_structure(std::string_view text) {
+  const std::size_t key = text.find_first_not_of("[{ \t\r\n");
+  const bool opens_object = text.substr(0, key).find('{') != std::string_view::npos;
+  return opens_object && (key == std::string_view::npos || text[key] == '"' || text[key] == '\'');
 }
 
 JsonView field_at(const JsonView& record, std::string_view path) {
@@ -93,16 +109,17 @@ bool resembles_answer_list(const JsonView& field) {
 
 std::string system_text(const JsonView& record, std::string_view path) {
   const auto value = find_field(record, path);
-  if (!value || value->is_null()) {
-    return {};
-  }
-  if (value->is_array()) {
+  return !value || value->is_null() ? "" : system_text(*value);
+}
+
+std::string system_text(const JsonView& value) {
+  if (value.is_array()) {
     std::vector<std::string_view> blocks;
-    std::ranges::transform(value->items(), std::back_inserter(blocks),
+    std::ranges::transform(value.items(), std::back_inserter(blocks),
                            [](const JsonView& block) { return block["text"].string(); });
     return fmt::to_string(fmt::join(blocks, "\n"));
   }
-  return is_gemini_message(*value) ? content_text(read_gemini_message(*value).back()) : std::string(value->string());
+  return is_gemini_message(value) ? content_text(read_gemini_message(value).back()) : std::string(value.string());
 }
 
 std::vector<jinja::Value> read_conversation(const JsonView& field, ReaderVersion version) {
@@ -113,7 +130,8 @@ std::vector<jinja::Value> read_conversation(const JsonView& field, ReaderVersion
   }
   const bool reads_logs = version > ReaderVersion::kVersion3;
   if (reads_logs && !is_gemini_chat(list)) {
-    return join_split_turns(has_response_items(list) ? read_response_items(list) : read_messages_with_lists(list));
+    std::vector<jinja::Value> messages = has_response_items(list) ? read_response_items(list) : read_messages_with_lists(list);
+    return join_split_turns(version > ReaderVersion::kVersion4 ? without_commentary(messages) : std::move(messages));
   }
   if (!is_gemini_chat(list)) {
     return version == ReaderVersion::kVersion1 ? read_messages(list) : read_messages_with_lists(list);

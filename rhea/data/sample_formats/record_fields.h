@@ -11,8 +11,12 @@
 
 namespace rhea {
 
-// In a CSV file, a cell holds the text of a JSON array.
+// In a CSV file, a cell holds the text of a JSON array or a Python list.
 JsonView parsed_cell(const JsonView& cell, JsonParser& parser);
+jinja::Value read_tools_cell(const JsonView& cell);
+
+// Tells whether the text begins as a JSON object or a Python dict does, or a list of them.
+bool begins_as_structure(std::string_view text);
 
 // Returns the value at a path (find_field). Throws Error if it is missing.
 JsonView field_at(const JsonView& record, std::string_view path);
@@ -39,6 +43,7 @@ inline constexpr std::string_view kLiteralListWarning =
 
 // Returns a system prompt, which is a text, Anthropic's blocks or Gemini's parts. Empty if the field is missing or null.
 std::string system_text(const JsonView& record, std::string_view path);
+std::string system_text(const JsonView& value);
 
 // Reads a list of messages in the form of OpenAI's APIs, ShareGPT or Gemini, or the JSON text of one.
 std::vector<jinja::Value> read_conversation(const JsonView& field, ReaderVersion version);

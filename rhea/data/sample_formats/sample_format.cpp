@@ -14,15 +14,15 @@ std::shared_ptr<const SampleFormat> build_sample_format(const FormatOptions& opt
     return nullptr;
   }
   if (options.name == "instruct") {
-    return build_instruct_format(options);
+    return build_instruct_format(options, version);
   }
   if (options.name.starts_with("preference_text")) {
-    return build_preference_text_format(options);
+    return build_preference_text_format(options, version);
   }
   ChatRenderer renderer = build_chat_renderer(options, tokenizer, tokenizer_path);
   if (options.name == "table") {
     const TableSpec table = parse_table_spec(options.prompt_template);
-    return std::make_shared<TableFormat>(table, table, std::move(renderer));
+    return std::make_shared<TableFormat>(table, table, std::move(renderer), version);
   }
   if (options.name == "chat" || options.name == "prompt") {
     return build_chat_format(options, std::move(renderer), version, lines, options.name == "chat" ? limit : ChatLimit());
@@ -44,6 +44,14 @@ std::shared_ptr<const SampleFormat> build_chat_format(const FormatOptions& optio
 
 std::shared_ptr<const SampleFormat> build_preference_format(const FormatOptions& options, ChatRenderer renderer) {
   return build_preference_format(options, std::move(renderer), ReaderVersion::kCurrent);
+}
+
+std::shared_ptr<const SampleFormat> build_instruct_format(const FormatOptions& options) {
+  return build_instruct_format(options, ReaderVersion::kCurrent);
+}
+
+std::shared_ptr<const SampleFormat> build_preference_text_format(const FormatOptions& options) {
+  return build_preference_text_format(options, ReaderVersion::kCurrent);
 }
 
 ChatRenderer build_chat_renderer(const FormatOptions& options, const Tokenizer& tokenizer,

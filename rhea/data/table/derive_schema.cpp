@@ -6,6 +6,7 @@
 #include "rhea/data/readers/split_records.h"
 #include "rhea/data/readers/tables/table_reader.h"
 #include "rhea/data/resolved_dataset.h"
+#include "rhea/data/sample_formats/checks/content_check.h"
 #include "rhea/data/sample_formats/detect_format.h"
 #include "rhea/data/sample_formats/record_fields.h"
 #include "rhea/data/table/predicted_sheet.h"
@@ -82,6 +83,29 @@ std::map<std::string, ColumnKind> declared_kinds(const DatasetConfig& dataset, c
   return kinds;
 }
 
+// The cell of a skipped row must not become a label. Throws UsageError if all rows are skipped.
+void visit_understood_rows(const TableRecords& rows, const DatasetConfig& dataset, const ColumnNames& outputs,
+                           const std::function<void(const JsonView&, const SourceFile&)>& visit) {
+  const bool checks_content = reader_version(dataset) > ReaderVersion::kVersion4;
+  std::string first_defect;
+  bool has_rows = false;
+  for (std::size_t file = 0; file < rows.files().size(); ++file) {
+    rows.visit_file(file, [&](const JsonView& record) {
+      const std::string defect = checks_content ? check_cells(record, dataset.inputs, outputs).defect() : "";
+      if (defect.empty()) {
+        has_rows = true;
+        visit(record, rows.files()[file]);
+      } else if (first_defect.empty()) {
+        first_defect = fmt::format("{}: {}", record.file(), defect);
+      }
+      return true;
+    });
+  }
+  if (!has_rows && !first_defect.empty()) {
+    fail_usage("{}. If this is a log of API calls, leave out dataset.inputs and dataset.outputs", first_defect);
+  }
+}
+
 }  // namespace
 
 TableSpec derive_table_spec(const DatasetConfig& dataset, const std::set<std::uint64_t>& held_out) {
@@ -98,12 +122,9 @@ TableSpec derive_table_spec(const DatasetConfig& dataset, const std::set<std::ui
   require_columns_in(*rows, std::nullopt, unknown, "dataset.outputs");
   const bool describes = known.describes_columns || !dataset.output_kinds.empty();
   TableSurvey survey(inputs, names);
-  for (std::size_t file = 0; file < rows->files().size(); ++file) {
-    rows->visit_file(file, [&](const JsonView& record) {
-      survey.add(record, /*has_types=*/!is_sheet(rows->files()[file].kind), describes, held_out);
-      return true;
-    });
-  }
+  visit_understood_rows(*rows, dataset, names, [&](const JsonView& record, const SourceFile& file) {
+    survey.add(record, /*has_types=*/!is_sheet(file.kind), describes, held_out);
+  });
   TableSpec table = survey.spec(earlier, known.writes_nulls);
   if (describes) {
     survey.describe_columns(table, earlier, declared_kinds(dataset, names, earlier));

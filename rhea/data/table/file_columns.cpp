@@ -5,6 +5,7 @@
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/data/sample_formats/column_map.h"
 #include "rhea/data/sample_formats/sample_format.h"
+#include "rhea/data/sample_formats/values/versioned_formats.h"
 
 #include <fmt/ranges.h>
 
@@ -97,7 +98,8 @@ bool has_mapped_columns(const DatasetConfig& dataset) {
     has_all = std::ranges::all_of(columns, [&record](const std::string& name) { return find_field(record, name).has_value(); });
     if (dataset.format == "instruct" || dataset.prompt_template != DatasetConfig().prompt_template) {
       std::vector<Sample> samples;
-      build_instruct_format({.prompt_template = dataset.prompt_template, .column_map = dataset.column_map})
+      build_instruct_format({.prompt_template = dataset.prompt_template, .column_map = dataset.column_map},
+                            reader_version(dataset))
           ->add_samples(record, samples);
     }
     return false;

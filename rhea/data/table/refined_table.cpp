@@ -6,6 +6,7 @@
 #include "rhea/core/text.h"
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/data/sample_formats/chat_record.h"
+#include "rhea/data/table/chat_lines.h"
 #include "rhea/data/table/response_lines.h"
 #include "rhea/data/table/table_example.h"
 #include "rhea/data/table/table_survey.h"
@@ -35,7 +36,9 @@ ExchangeCounts visit_exchanges(const DatasetConfig& dataset, const TableSpec& ta
       return true;
     }
     const std::string prompt = content_text(chat.messages[chat.messages.size() - 2]);
-    const std::string response(trimmed(content_text(chat.messages.back())));
+    const jinja::Value& last = chat.messages.back();
+    const std::string response(
+        trimmed(table.writes_lines ? json_in_response(last, reader_version(dataset)) : content_text(last)));
     ++counts.all;
     counts.other_prompts += is_row_prompt(table, prompt) ? 0 : 1;
     if (const auto cells = cells_of_response(table, table.writes_lines ? json_of_lines(table, response) : response)) {

@@ -4,6 +4,7 @@
 #include "rhea/chat/normalize/content_checks.h"
 #include "rhea/core/text.h"
 #include "rhea/data/readers/split_records.h"
+#include "rhea/data/sample_formats/logs/record_samples.h"
 #include "rhea/data/sample_formats/prompt_hashes.h"
 #include "rhea/data/sample_formats/record_fields.h"
 #include "rhea/data/table/predicted_sheet.h"
@@ -32,21 +33,23 @@ std::string describe_table_layout(TableSpec spec) {
 
 }  // namespace
 
-TableFormat::TableFormat(TableSpec spec, const TableSchema& in_file, ChatRenderer renderer)
+TableFormat::TableFormat(TableSpec spec, const TableSchema& in_file, ChatRenderer renderer, ReaderVersion version)
     : SampleFormat(fmt::format("table {} from {} and {}, {}", describe_table_layout(spec), in_file.inputs, in_file.output_names(),
                                renderer.describe())),
       spec_(std::move(spec)),
       inputs_(in_file.inputs),
       outputs_(in_file.output_names()),
-      renderer_(std::move(renderer)) {}
+      renderer_(std::move(renderer)),
+      version_(version) {}
 
 void TableFormat::add_samples(const JsonView& record, std::vector<Sample>& samples) const {
   const TableExample row = read(record);
   if (const std::string defect = defect_of(row); !defect.empty()) {
-    samples.push_back({.text = "", .warnings = {"skipped, because " + defect}});
+    samples.push_back(skipped_sample(defect));
     return;
   }
   Sample& sample = samples.emplace_back(render(row, record.file()));
+  sample.warnings.insert(row.findings.warnings.begin(), row.findings.warnings.end());
   std::vector<std::string> known = named_columns();
   known.emplace_back(kSplitColumn);
   std::ranges::move(prediction_columns(record), std::back_inserter(known));
@@ -67,7 +70,7 @@ void TableFormat::add_samples(const JsonView& record, std::vector<Sample>& sampl
 }
 
 void TableFormat::hash_prompt(const JsonView& record, PromptHashes& hashes) const {
-  const TableExample row = read(record);
+  const TableExample row = read_cells(record);
   hashes = hash_exchange(row.prompt, table_response(spec_, row.prompt, row.cells));
   hashes.row = hash_of_cells(record, spec_.key.columns);
   hashes.inputs = hash_of_cells(record, inputs_);
@@ -86,6 +89,14 @@ std::vector<std::string> TableFormat::output_columns(const JsonView& record) con
 }
 
 TableExample TableFormat::read(const JsonView& record) const {
+  TableExample row = read_cells(record);
+  if (version_ > ReaderVersion::kVersion4) {
+    row.findings = check_cells(record, inputs_, output_columns(record));
+  }
+  return row;
+}
+
+TableExample TableFormat::read_cells(const JsonView& record) const {
   return {.prompt = table_prompt(spec_.inputs, table_cells(record, inputs_)),
           .cells = spec_.rules.empty() ? table_cells(record, outputs_) : labelled_cells(record, output_columns(record))};
 }
@@ -123,6 +134,9 @@ Sample TableFormat::render_exchange(std::string_view prompt, std::string_view re
 }
 
 std::string TableFormat::defect_of(const TableExample& row) const {
+  if (std::string defect = row.findings.defect(); !defect.empty()) {
+    return defect;
+  }
   if (const auto error = std::ranges::find_if(row.cells, is_spreadsheet_error); error != row.cells.end()) {
     return cell_defect("output", *error);
   }

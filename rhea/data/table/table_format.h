@@ -3,6 +3,8 @@
 
 #include "rhea/chat/chat_renderer.h"
 #include "rhea/config/spec/table_spec.h"
+#include "rhea/data/files/reader_version.h"
+#include "rhea/data/sample_formats/checks/content_check.h"
 #include "rhea/data/sample_formats/sample_format.h"
 
 #include <functional>
@@ -12,6 +14,7 @@ namespace rhea {
 struct TableExample {
   std::string prompt;
   std::vector<std::string> cells;  // one per output
+  ContentFindings findings = {};
 };
 
 using RowVisitor = std::function<void(const TableExample& row, const std::string& place)>;
@@ -20,7 +23,7 @@ using VisitRows = std::function<void(const RowVisitor&)>;  // makes one pass ove
 class TableFormat : public SampleFormat {
  public:
   // `in_file` is the same table under the names that the records have.
-  TableFormat(TableSpec spec, const TableSchema& in_file, ChatRenderer renderer);
+  TableFormat(TableSpec spec, const TableSchema& in_file, ChatRenderer renderer, ReaderVersion version);
 
   void add_samples(const JsonView& record, std::vector<Sample>& samples) const override;
   void hash_prompt(const JsonView& record, PromptHashes& hashes) const override;
@@ -38,12 +41,14 @@ class TableFormat : public SampleFormat {
 
  private:
   [[nodiscard]] Sample render_exchange(std::string_view prompt, std::string_view response, const std::string& place) const;
+  [[nodiscard]] TableExample read_cells(const JsonView& record) const;
   [[nodiscard]] std::vector<std::string> output_columns(const JsonView& record) const;
 
   TableSpec spec_;
   std::vector<std::string> inputs_;
   std::vector<std::string> outputs_;
   ChatRenderer renderer_;
+  ReaderVersion version_;
 };
 
 }  // namespace rhea

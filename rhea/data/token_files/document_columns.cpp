@@ -29,7 +29,7 @@ DocumentColumns::DocumentColumns(const std::filesystem::path& path, bool is_weig
     entry.columns = line;
     bool has_numbers = take_cell(entry.columns, entry.weight);
     for (std::uint64_t* hash : {&entry.hashes.system, &entry.hashes.prompt, &entry.hashes.turns, &entry.hashes.example,
-                                &entry.hashes.row, &entry.hashes.inputs, &entry.hashes.text_key}) {
+                                &entry.hashes.row, &entry.hashes.inputs, &entry.hashes.text_key, &entry.hashes.record}) {
       has_numbers = has_numbers && take_cell(entry.columns, *hash);
     }
     while (has_numbers && !entry.columns.starts_with('{')) {
@@ -54,7 +54,8 @@ std::uint64_t DocumentColumns::hash_of_weights() const {
 }
 
 void DocumentColumnsWriter::add(std::string_view columns, double weight, const PromptHashes& hashes) {
-  std::vector numbers = {hashes.system, hashes.prompt, hashes.turns, hashes.example, hashes.row, hashes.inputs, hashes.text_key};
+  std::vector numbers = {hashes.system, hashes.prompt, hashes.turns,    hashes.example,
+                         hashes.row,    hashes.inputs, hashes.text_key, hashes.record};
   numbers.insert(numbers.end(), hashes.exchanges.begin(), hashes.exchanges.end());
   file_.write(fmt::format("{} {} {}\n", weight, fmt::join(numbers, " "), columns));
 }

@@ -1,12 +1,14 @@
 #include "rhea/data/token_files/encode_corpus.h"
 
 #include "rhea/core/error.h"
+#include "rhea/core/hash.h"
 #include "rhea/core/printable.h"
 #include "rhea/core/process/outcome.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/core/utf8.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/sample_formats/column_advice.h"
+#include "rhea/data/sample_formats/logs/record_samples.h"
 #include "rhea/data/token_files/document_columns.h"
 
 #include <fmt/ranges.h>
@@ -18,6 +20,7 @@
 #include <map>
 #include <mutex>
 #include <thread>
+#include <utility>
 
 namespace rhea {
 namespace {
@@ -27,6 +30,11 @@ bool begins_texts_with_space(const Tokenizer& tokenizer) {
   const std::vector<std::int32_t> word = tokenizer.encode("a"), words = tokenizer.encode("a a");
   return words.size() == 2 * word.size() && std::equal(word.begin(), word.end(), words.begin()) &&
          std::equal(word.begin(), word.end(), words.begin() + static_cast<std::ptrdiff_t>(word.size()));
+}
+
+// A row's place ends with its number.
+std::string_view file_of_row(const DocumentPart& row) {
+  return std::string_view(row.place).substr(0, row.place.find_last_not_of("0123456789"));
 }
 
 // What a thread makes of a bundle of documents.
@@ -61,9 +69,11 @@ class Encoding {
       std::vector<DocumentPart> bundle;
       for (std::uint64_t turn = 0; take(bundle, turn);) {
         EncodedDocuments encoded{.turn = turn};
-        for (DocumentPart& part : bundle) {
+        const std::vector<RecordSamples> records = read_rows(parser, bundle);
+        for (std::size_t i = 0; i < bundle.size(); ++i) {
+          DocumentPart& part = bundle[i];
           if (options_.format != nullptr) {
-            encode_row(parser, part, encoded);
+            encode_row(parser, part, records[i], encoded);
           } else {
             encode_text(part, encoded);
           }
@@ -140,14 +150,25 @@ class Encoding {
     }
   }
 
-  // A document for each sample, or nothing if one of them has no target or no exact mask.
-  void encode_row(JsonParser& parser, DocumentPart& row, EncodedDocuments& encoded) {
-    const JsonView view = parser.parse(row.place, row.text);
-    if (!view.is_object()) {
-      view.refuse("expected an object");
+  // Returns none for plain text.
+  std::vector<RecordSamples> read_rows(JsonParser& parser, std::vector<DocumentPart>& rows) const {
+    std::vector<RecordSamples> records;
+    for (std::size_t i = 0, first_of_file = 0; options_.format != nullptr && i < rows.size(); ++i) {
+      const JsonView view = parser.parse(rows[i].place, rows[i].text);
+      if (!view.is_object()) {
+        view.refuse("expected an object");
+      }
+      records.push_back(read_record_samples(*options_.format, view));
+      if (i + 1 == rows.size() || file_of_row(rows[i]) != file_of_row(rows[i + 1])) {
+        skip_text_among_envelopes(std::span(records).subspan(std::exchange(first_of_file, i + 1)));
+      }
     }
-    std::vector<Sample> samples;
-    options_.format->add_samples(view, samples);
+    return records;
+  }
+
+  // A document for each sample, or nothing if one of them has no target or no exact mask.
+  void encode_row(JsonParser& parser, DocumentPart& row, const RecordSamples& record, EncodedDocuments& encoded) {
+    const std::vector<Sample>& samples = record.samples;
     std::size_t begin = encoded.ids.size(), document = encoded.ends.size();
     note_warnings(samples, row.place);
     for (const Sample& sample : samples) {
@@ -157,8 +178,8 @@ class Encoding {
         encoded.targets.resize(begin);
         encoded.ends.resize(document);
         note(result == MaskResult::kNoTarget ? without_target_ : without_mask_, row.place);
-        if (result == MaskResult::kNoTarget) {
-          note_speakers(view);
+        if (result == MaskResult::kNoTarget && !sample.text.empty()) {
+          note_speakers(parser.parse(row.place, row.text));
         }
         return;
       }
@@ -169,8 +190,11 @@ class Encoding {
       check_text(sample.text, row.place, std::span(encoded.ids).subspan(begin, end - begin), encoded.turn);
       begin = end;
     }
-    PromptHashes hashes;
-    options_.format->hash_prompt(view, hashes);
+    PromptHashes hashes = record.hashes.value_or(PromptHashes());
+    if (!record.hashes) {
+      options_.format->hash_prompt(parser.parse(row.place, row.text), hashes);
+    }
+    hashes.record = xxh64(row.text);
     encoded.hashes.resize(encoded.ends.size(), hashes);
   }
 

@@ -53,7 +53,7 @@ std::string describe(std::span<const SourceFile> files, const SourceOptions& opt
                 : "";
   }
   if (has_columns_file(options)) {
-    text += fmt::format("columns={} weight_column={} with prompt, cell and exchange hashes\n", options.columns,
+    text += fmt::format("columns={} weight_column={} with prompt, cell, record and exchange hashes\n", options.columns,
                         options.weight_column);
   }
   return text;

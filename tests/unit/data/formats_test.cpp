@@ -188,7 +188,7 @@ TEST_F(FormatsTest, ACellOfACsvFileMayHoldTheChat) {
   };
   EXPECT_EQ(write(R"( [{""role"":""user"",""content"":""a""},{""role"":""assistant"",""content"":""b""}])"), "[U]a.\n[A]<b.\n>");
   const std::string place = (folder_ / "rows.csv").string() + ":2: messages: ";
-  EXPECT_SAYS(write("[{'role': 'user'}]"), place + "the string is not valid JSON: ");
+  EXPECT_SAYS(write("[{'role': user}]"), place + "the string is not valid JSON: ");
   EXPECT_SAYS(write("Hello"), place + "expected an array");
   EXPECT_SAYS(write(R"([{""role"":7}])"), "rows.csv:2: messages[0].role: expected a string");
 }

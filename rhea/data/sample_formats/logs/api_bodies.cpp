@@ -122,7 +122,11 @@ jinja::Value nested_function(const jinja::Value& tool) {
 
 }  // namespace
 
-std::optional<ChatRecord> read_logged_request(const JsonView& field) {
+bool has_only_request_members(const JsonView& object) {
+  return is_message_of(object, "user") || is_request(object);
+}
+
+std::optional<ChatRecord> read_version4_request(const JsonView& field) {
   JsonParser parser;
   const std::optional<JsonView> body = as_object(field, parser);
   if (body && is_message_of(*body, "user")) {
@@ -140,7 +144,7 @@ std::optional<ChatRecord> read_logged_request(const JsonView& field) {
     request.messages.push_back(make_message("system", system));
   }
   const std::string_view key = is_chat ? "messages" : "input";
-  append_turn((*body)[key], "user", field_text(*body, key), request.messages, ReaderVersion::kCurrent);
+  append_turn((*body)[key], "user", field_text(*body, key), request.messages, ReaderVersion::kVersion4);
   if (is_assistant(request.messages.back())) {
     return ChatRecord{.defect = "the logged request ends with a prefilled response"};
   }
@@ -150,7 +154,7 @@ std::optional<ChatRecord> read_logged_request(const JsonView& field) {
   return request;
 }
 
-ChatRecord read_logged_response(const JsonView& field) {
+ChatRecord read_version4_response(const JsonView& field) {
   JsonParser parser;
   const std::optional<JsonView> body = as_object(field, parser);
   const std::optional<JsonView> output = body ? output_of_response(*body) : std::nullopt;
@@ -161,7 +165,7 @@ ChatRecord read_logged_response(const JsonView& field) {
     return {.defect = fmt::format("the logged response was cut off or refused ({})", reason)};
   }
   return {.messages =
-              output->is_object() ? std::vector{read_message(*output)} : read_conversation(*output, ReaderVersion::kCurrent)};
+              output->is_object() ? std::vector{read_message(*output)} : read_conversation(*output, ReaderVersion::kVersion4)};
 }
 
 bool resembles_api_output(const std::string& text) {

@@ -15,7 +15,7 @@ constexpr auto kKnownKeys = std::to_array<std::string_view>(
     {"role", "content", "from", "value", "name", "tool_calls", "function_call", "tool_call_id", "weight", "train", "training",
      "loss_mask", "loss", "loss_weight", "masked", "train_detail", "reasoning_content", "thinking", "reasoning",
      // of the APIs, and without meaning for training
-     "id", "type", "status", "model", "usage", "stop_reason", "annotations"});
+     "id", "type", "status", "model", "usage", "stop_reason", "annotations", "phase"});
 
 // Returns nothing for a value that is neither 0 nor 1.
 std::optional<bool> as_flag(const jinja::Value& value) {
@@ -124,6 +124,18 @@ std::vector<jinja::Value> join_split_turns(const std::vector<jinja::Value>& mess
     }
   }
   return turns;
+}
+
+std::vector<jinja::Value> without_commentary(const std::vector<jinja::Value>& messages) {
+  std::vector<jinja::Value> kept;
+  for (const jinja::Value& message : messages) {
+    const bool is_final = string_field(message, "phase") == "final_answer";
+    while (is_final && !kept.empty() && string_field(kept.back(), "phase") == "commentary") {
+      kept.pop_back();
+    }
+    kept.push_back(message);
+  }
+  return kept;
 }
 
 void interpret_messages(std::vector<jinja::Value>& messages, std::set<std::string>& warnings) {

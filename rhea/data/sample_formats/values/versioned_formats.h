@@ -15,6 +15,8 @@ std::shared_ptr<const SampleFormat> build_chat_format(const FormatOptions& optio
                                                       const ChatLines& lines = {}, const ChatLimit& limit = {});
 std::shared_ptr<const SampleFormat> build_preference_format(const FormatOptions& options, ChatRenderer renderer,
                                                             ReaderVersion version, const ChatLines& lines = {});
+std::shared_ptr<const SampleFormat> build_instruct_format(const FormatOptions& options, ReaderVersion version);
+std::shared_ptr<const SampleFormat> build_preference_text_format(const FormatOptions& options, ReaderVersion version);
 
 ChatRenderer build_chat_renderer(const FormatOptions& options, const Tokenizer& tokenizer,
                                  const std::filesystem::path& tokenizer_path);

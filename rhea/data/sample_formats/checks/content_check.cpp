@@ -1,0 +1,184 @@
+#include "rhea/data/sample_formats/checks/content_check.h"
+
+#include "rhea/chat/messages.h"
+#include "rhea/chat/normalize/message_fields.h"
+#include "rhea/core/text.h"
+#include "rhea/data/readers/field_names.h"
+#include "rhea/data/sample_formats/checks/media_references.h"
+#include "rhea/data/sample_formats/checks/raw_bodies.h"
+#include "rhea/data/sample_formats/record_fields.h"
+#include "rhea/data/table/table_example.h"
+#include "rhea/hub/api_reply.h"
+#include "rhea/hub/bodies/members.h"
+
+#include <algorithm>
+
+namespace rhea {
+namespace {
+
+std::string unseen_media(std::string_view where) {
+  return fmt::format("{} refers to a picture or other media, which a text model cannot see", where);
+}
+
+bool has_attached_media(const jinja::Value& message) {
+  return std::ranges::any_of(message.dictionary()->items, [](const auto& item) {
+    const auto& [key, value] = item;
+    return key != "role" && key != "content" && value.truth() && !jinja::to_number(value) && names_media(key);
+  });
+}
+
+// A cell may hold a list of files, or of content parts.
+bool lists_media(std::string_view text) {
+  if (!text.starts_with('[')) {
+    return false;
+  }
+  JsonParser parser;
+  const std::optional<JsonView> list = parse_structure(text, parser);
+  const std::vector<JsonView> items = list ? list->items() : std::vector<JsonView>();
+  const auto is_file = [](const JsonView& item) { return item.is_string() && is_media_reference(item.string()); };
+  const auto is_part = [](const JsonView& item) { return names_media(scalar_member(item, {"type"})) && holds_media(item); };
+  return !items.empty() && (std::ranges::all_of(items, is_file) || std::ranges::any_of(items, is_part));
+}
+
+class ContentChecker {
+ public:
+  explicit ContentChecker(const ContentOrigin& origin) : origin_(origin) {}
+
+  // Later in a chat, a file's name is an answer to a question.
+  void check_prompt(const jinja::Value& message) {
+    const std::string text = content_text(message);
+    placeholder_ = std::max(placeholder_, find_placeholder(text));
+    const bool is_file = !has_response_ && !origin_.has_request && (is_media_reference(text) || lists_media(text));
+    if (is_file || is_encoded_media(text) || placeholder_ == Placeholder::kApart || has_attached_media(message)) {
+      findings_.prompt = unseen_media("the prompt");
+    } else if (!origin_.has_request) {
+      note("prompt", body_in_prompt(text), origin_.has_reply, findings_.prompt);
+    }
+    if (origin_.has_reply && !origin_.has_request && begins_as_structure(text) && text.ends_with('}')) {
+      findings_.warnings.emplace("the prompt of a logged reply is JSON, but no request that Rhea knows, so it is read as text");
+    }
+    add_context(text);
+  }
+
+  void add_context(const std::string& text) { context_ += text; }
+
+  void check_response(const jinja::Value& message) {
+    has_response_ = true;
+    if (origin_.has_reply || is_masked(message)) {
+      return;
+    }
+    const std::string text = content_text(message);
+    if (is_encoded_media(text)) {
+      findings_.response = unseen_media("the response");
+    }
+    note("response", body_in_response(text, context_), origin_.has_request, findings_.response);
+  }
+
+  void check_outcome_field(const JsonView& record, const std::string& name) {
+    if (is_spelling_of(name, {"finish_reason", "stop_reason", "done_reason"}) && stated_ending(record) == ReplyEnding::kCutOff) {
+      findings_.response = fmt::format("{:?} says that the response was cut off", name);
+    }
+    if (is_spelling_of(name, {"status", "status_code", "http_status"}) &&
+        parse_number<int>(field_text(record, name)).value_or(0) >= 400 && reports_api_error(record)) {
+      findings_.warnings.insert(
+          fmt::format("{:?} may say that a call has failed, but the record is used. Remove failed calls", name));
+    }
+  }
+
+  void check_media_field(const JsonView& value, const std::string& name) {
+    const bool has_placeholder = placeholder_ != Placeholder::kNone;
+    if (!holds_media(value) && !(has_placeholder && names_media(name) && !value.is_null())) {
+      return;
+    }
+    const std::string finding = unseen_media(fmt::format("the field {:?}", name));
+    if (has_placeholder || (names_media(name) && !origin_.has_named_columns && !origin_.has_request)) {
+      findings_.prompt = finding;
+    } else {
+      findings_.warnings.insert(finding + ". Leave out the records whose response depends on it");
+    }
+  }
+
+  [[nodiscard]] const ContentFindings& findings() const { return findings_; }
+
+ private:
+  // The other half of a logged call removes a doubt.
+  void note(std::string_view part, const RawBody& body, bool is_logged, std::string& finding) {
+    if (body.what.empty()) {
+      return;
+    }
+    if (body.is_certain || is_logged) {
+      finding = fmt::format("the {} is {}, not the text of a message", part, body.what);
+    } else {
+      findings_.warnings.insert(fmt::format("the {} looks like {}, but is read as text", part, body.what));
+    }
+  }
+
+  ContentOrigin origin_;
+  ContentFindings findings_;
+  std::string context_;
+  Placeholder placeholder_ = Placeholder::kNone;
+  bool has_response_ = false;
+};
+
+}  // namespace
+
+std::string with_way_to_keep(std::string_view finding) {
+  return fmt::format("{}. To use the text as it is, add dataset.reader_version=4", finding);
+}
+
+std::string ContentFindings::defect() const {
+  const std::string& finding = prompt.empty() ? response : prompt;
+  return finding.empty() ? "" : with_way_to_keep(finding);
+}
+
+ContentFindings check_content(const JsonView& record, std::span<const jinja::Value> messages,
+                              std::span<const std::string> unused_fields, const ContentOrigin& origin) {
+  ContentChecker checker(origin);
+  for (const jinja::Value& message : messages) {
+    if (is_assistant(message)) {
+      checker.check_response(message);
+    } else if (string_field(message, "role") == "user") {
+      checker.check_prompt(message);
+    } else {
+      checker.add_context(content_text(message));
+    }
+  }
+  for (const std::string& name : unused_fields) {
+    checker.check_outcome_field(record, name);
+    checker.check_media_field(record[name], name);
+  }
+  return checker.findings();
+}
+
+ContentFindings check_cells(const JsonView& record, std::span<const std::string> inputs, std::span<const std::string> outputs,
+                            bool has_named_columns) {
+  std::vector<jinja::Value> messages;
+  std::vector<std::string> used;
+  for (const auto& [role, columns] : {std::pair("user", inputs), std::pair("assistant", outputs)}) {
+    for (const std::string& column : columns) {
+      messages.push_back(make_message(role, field_text(record, column)));
+      used.push_back(column);
+    }
+  }
+  ContentFindings findings =
+      check_content(record, messages, other_columns(record, used), {.has_named_columns = has_named_columns});
+  for (const std::string& column : inputs) {
+    if (const auto cell = find_field(record, column); cell && names_media(column) && holds_media(*cell)) {
+      findings.prompt = unseen_media(fmt::format("the column {:?}", column));
+    }
+  }
+  return findings;
+}
+
+ContentFindings check_template_cells(const JsonView& record, std::vector<std::string> inputs, std::vector<std::string> outputs,
+                                     bool has_named_columns) {
+  const auto lacks_text = [&record](const std::string& column) {
+    const auto cell = find_field(record, column);
+    return !cell || !cell->is_string();
+  };
+  std::erase_if(inputs, lacks_text);
+  std::erase_if(outputs, lacks_text);
+  return check_cells(record, inputs, outputs, has_named_columns);
+}
+
+}  // namespace rhea

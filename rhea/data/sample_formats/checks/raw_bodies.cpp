@@ -1,0 +1,213 @@
+#include "rhea/data/sample_formats/checks/raw_bodies.h"
+
+#include "rhea/core/lower_case.h"
+#include "rhea/core/text.h"
+#include "rhea/data/sample_formats/logs/api_bodies.h"
+#include "rhea/data/sample_formats/logs/logged_request.h"
+#include "rhea/data/sample_formats/record_fields.h"
+#include "rhea/hub/api_reply.h"
+#include "rhea/hub/bodies/members.h"
+
+#include <algorithm>
+#include <array>
+#include <cctype>
+
+namespace rhea {
+namespace {
+
+constexpr std::string_view kRawRequest = "an API's request";
+constexpr std::string_view kRawReply = "an API's reply";
+constexpr std::string_view kRawError = "an API's error";
+constexpr std::string_view kCutJson = "JSON that is cut short";
+
+std::string_view leading_identifier(std::string_view text) {
+  return {text.begin(), std::ranges::find_if(text, [](unsigned char c) { return std::isalnum(c) == 0 && c != '_' && c != '.'; })};
+}
+
+// The keys of a text that need not be valid: "key":, 'key':, \"key\": or key=.
+class WrittenKeys {
+ public:
+  explicit WrittenKeys(std::string_view text) {
+    while (!text.empty()) {
+      const std::string_view word = leading_identifier(text);
+      text.remove_prefix(std::max<std::size_t>(word.size(), 1));
+      if (!word.empty() &&
+          (text.starts_with('=') || text.starts_with("\":") || text.starts_with("':") || text.starts_with("\\\":"))) {
+        keys_.push_back(word);
+      }
+    }
+  }
+
+  [[nodiscard]] bool has(MemberNames names) const {
+    return std::ranges::any_of(keys_, [names](std::string_view key) { return is_spelling_of(key, names); });
+  }
+
+  // Whatever its layout, a reply tells why it ended or counts its tokens.
+  [[nodiscard]] bool describe_generation() const {
+    return has({"finish_reason", "done_reason", "completion_reason", "response_metadata", "usage_metadata", "generated_text"}) ||
+           (has({"usage"}) && has({"stop_reason", "completion_tokens", "output_tokens", "total_tokens"})) ||
+           (has({"choices"}) && has({"delta", "object"}) && has({"content", "model"}));
+  }
+
+  [[nodiscard]] bool begin_envelope() const {
+    return (has({"role"}) && has({"content", "parts", "messages", "message"})) ||
+           (has({"model"}) && has({"messages", "object"})) || (has({"choices"}) && has({"message", "index"}));
+  }
+
+ private:
+  std::vector<std::string_view> keys_;
+};
+
+// Tells whether the text opens an object, and never closes it.
+bool is_cut_structure(std::string_view text) {
+  if (!begins_as_structure(text)) {
+    return false;
+  }
+  std::int64_t depth = 0;
+  char quote = 0;
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    const char c = text[i];
+    if (c == '\\') {
+      ++i;
+    } else if (quote != 0) {
+      quote = c == quote ? '\0' : quote;
+    } else if (c == '"' || c == '\'') {
+      quote = c;
+    } else if (c == '{' || c == '[') {
+      ++depth;
+    } else if ((c == '}' || c == ']') && --depth == 0) {
+      return false;
+    }
+  }
+  return true;
+}
+
+bool is_event_stream(std::string_view text) {
+  return text.starts_with("data: {") || text.starts_with("data:{") || text.starts_with("event: ");
+}
+
+// Such as ChatCompletion(id='c', ...), or LangChain's content='Yes.' response_metadata={...}.
+bool is_printed_object(std::string_view text) {
+  const std::string_view name = leading_identifier(text);
+  const std::string_view rest = text.substr(name.size());
+  return !name.empty() && (rest.starts_with('(') || rest.starts_with('=')) && text.find('\n') == std::string_view::npos;
+}
+
+// JSON that was encoded twice, printed as bytes, or has Python objects in it.
+bool is_damaged_structure(std::string_view text) {
+  const bool is_quoted = text.starts_with("\"{") || text.starts_with("b'{");
+  return is_quoted || (begins_as_structure(text) && (text.ends_with('}') || text.ends_with(']')));
+}
+
+bool has_words(std::string_view text, std::string_view words) {
+  const auto letter = [](unsigned char c) { return c == '_' ? ' ' : std::tolower(c); };
+  return !std::ranges::search(text, words, {}, letter, letter).empty();
+}
+
+// The shape of an error does not tell whose it is. These are failures of a service, not findings about a prompt.
+bool tells_of_outage(std::string_view text, std::string_view prompt) {
+  constexpr auto kOutages = std::to_array<std::string_view>(
+      {"rate limit", "ratelimit", "too many requests", "quota", "overloaded", "timed out", "timeout", "time-out", "bad gateway",
+       "service unavailable", "server error", "api key", "context length", "invalid request error", "resource exhausted"});
+  return std::ranges::any_of(kOutages, [text](std::string_view words) { return has_words(text, words); }) &&
+         std::ranges::none_of(kOutages, [prompt](std::string_view words) { return has_words(prompt, words); });
+}
+
+RawBody error_in_json(const JsonView& body, const ApiReply& reply, std::string_view text, std::string_view prompt) {
+  constexpr std::size_t kCompared = 100;
+  const ApiError& error = reply.error;
+  const WrittenKeys keys(text);
+  const bool is_described = keys.has({"message"}) && !error.message.empty() && (keys.has({"error"}) || keys.has({"object"}));
+  const bool is_bare = names_member(body, {"error", "detail", "message"}) && body.names().size() == 1;
+  if ((!is_described && !is_bare) || has_words(prompt, error.message.substr(0, kCompared))) {
+    return {};
+  }
+  const bool has_outage_status = (error.status == 429 || error.status >= 500) && !has_words(prompt, std::to_string(error.status));
+  if (has_outage_status || keys.has({"param"}) || tells_of_outage(text, prompt)) {
+    return {.what = kRawError, .is_certain = true};
+  }
+  return {.what = is_described || keys.has({"error"}) ? kRawError : ""};
+}
+
+// A gateway's page, or an exception as a client prints it.
+RawBody error_in_text(std::string_view text, std::string_view prompt) {
+  constexpr std::size_t kHead = 300;
+  const std::string_view head = text.substr(0, kHead);
+  const std::string word = lower_case(std::string(leading_identifier(head)));
+  if (word.ends_with("error") || word.ends_with("exception")) {
+    const bool has_body = has_words(head, "error code: ") && has_words(head, " - {");
+    const bool is_outage = head.substr(word.size()).starts_with(':') && tells_of_outage(head, prompt);
+    return {.what = has_body || is_outage ? kRawError : "", .is_certain = has_body};
+  }
+  const bool is_page = head.starts_with('<') && has_words(head, "<html") && has_words(head, "50") && !has_words(prompt, "page");
+  return is_page && tells_of_outage(head, prompt) ? RawBody{.what = kRawError, .is_certain = true} : RawBody();
+}
+
+// A logger may write a status or a time before a body, but a question about that body looks the same.
+bool has_body_after_words(std::string_view text) {
+  constexpr std::size_t kLongestPrefix = 80;
+  if (!text.ends_with('}') || text.find('{') > kLongestPrefix) {
+    return false;
+  }
+  const WrittenKeys keys(text);
+  return keys.describe_generation() || keys.begin_envelope();
+}
+
+RawBody unparsed_body(std::string_view text, std::string_view what) {
+  const bool is_cut = is_cut_structure(text);
+  const bool is_structure = is_cut || is_damaged_structure(text) || is_event_stream(text);
+  if (!is_structure && !is_printed_object(text)) {
+    return {.what = has_body_after_words(text) ? what : ""};
+  }
+  const WrittenKeys keys(text);
+  const bool is_printed_message = keys.has({"role"}) && keys.has({"refusal", "tool_calls"});
+  if (keys.describe_generation() || is_printed_message || (is_structure && keys.begin_envelope())) {
+    return {.what = what, .is_certain = true};
+  }
+  return {.what = is_cut ? kCutJson : ""};
+}
+
+}  // namespace
+
+RawBody body_in_prompt(std::string_view text) {
+  text = trimmed(text);
+  JsonParser parser;
+  const std::optional<JsonView> body = parse_structure(text, parser);
+  if (!body) {
+    return unparsed_body(text, kRawRequest);
+  }
+  if (read_api_reply(*body).has_envelope) {
+    return {.what = kRawReply, .is_certain = true};
+  }
+  const LoggedRequest request(*body);
+  const bool has_settings = has_generation_setting(*body) || (request.is_possible() && WrittenKeys(text).has({"model"}));
+  return {.what = request.is_possible() || has_settings ? kRawRequest : "", .is_certain = request.is_certain() && has_settings};
+}
+
+RawBody body_in_response(std::string_view text, std::string_view prompt) {
+  text = trimmed(text);
+  JsonParser parser;
+  const std::optional<JsonView> body = parse_structure(text, parser);
+  if (!body) {
+    const RawBody unparsed = unparsed_body(text, kRawReply);
+    return unparsed.what.empty() ? error_in_text(text, prompt) : unparsed;
+  }
+  const ApiReply reply = read_api_reply(*body);
+  const bool is_message = body->is_object() && reply.ending != ReplyEnding::kNotAReply && reply.ending != ReplyEnding::kError;
+  if (reply.has_envelope || is_message || WrittenKeys(text).describe_generation()) {
+    return {.what = kRawReply, .is_certain = true};
+  }
+  if (WrittenKeys(text).begin_envelope() && has_words(text, "assistant")) {
+    return {.what = kRawReply};
+  }
+  return error_in_json(*body, reply, text, prompt);
+}
+
+bool is_trace_of_failure(std::string_view text) {
+  constexpr auto kStatusLines = std::to_array<std::string_view>(
+      {"too many requests", "internal server error", "bad gateway", "service unavailable", "gateway timeout"});
+  const std::string line = lower_case(std::string(trimmed(text, "0123456789:. \r\n")));
+  return std::ranges::count(kStatusLines, line) > 0 || resembles_api_output(line);
+}
+
+}  // namespace rhea

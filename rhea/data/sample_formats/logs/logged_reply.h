@@ -1,0 +1,21 @@
+// The reply of a logged call as a message. rhea/hub/api_reply.h recognizes it.
+#pragma once
+
+#include "rhea/data/sample_formats/chat_record.h"
+
+namespace rhea {
+
+// Returns one message, or a defect if the model did not finish it. Returns neither for any other value, also for an error, which
+// may be a task's answer (checks/raw_bodies.h). A bare list of content parts is a reply only if `may_be_parts`.
+ChatRecord read_logged_reply(const JsonView& field, ReaderVersion version, bool may_be_parts);
+
+// Tells whether an API has written the field: a reply, or a provider's error.
+bool holds_api_output(const JsonView& field);
+
+// Returns the one field other than `prompt` with an envelope or a provider's error; empty if there are none or several.
+std::string_view find_reply_field(const JsonView& record, std::string_view prompt);
+
+// Returns a defect if the record's own fields say that its call failed or did not end normally.
+std::string failed_call_defect(const JsonView& record);
+
+}  // namespace rhea

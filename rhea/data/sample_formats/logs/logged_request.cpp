@@ -1,0 +1,207 @@
+#include "rhea/data/sample_formats/logs/logged_request.h"
+
+#include "rhea/chat/messages.h"
+#include "rhea/chat/normalize/normalize_message.h"
+#include "rhea/chat/normalize/response_items.h"
+#include "rhea/core/lower_case.h"
+#include "rhea/data/sample_formats/checks/media_references.h"
+#include "rhea/data/sample_formats/gemini_record.h"
+#include "rhea/data/sample_formats/logs/api_bodies.h"
+#include "rhea/data/sample_formats/logs/logged_messages.h"
+#include "rhea/data/sample_formats/logs/logged_reply.h"
+#include "rhea/data/sample_formats/record_fields.h"
+#include "rhea/hub/bodies/members.h"
+
+#include <algorithm>
+
+namespace rhea {
+namespace {
+
+bool is_user_turn(const JsonView& message) {
+  const std::string role = scalar_member(message, {"role"});
+  return role.empty() ? is_gemini_message(message)
+                      : canonical_role(role) == "user" && names_member(message, {"content", "parts"});
+}
+
+std::optional<JsonView> input_of_request(const JsonView& body) {
+  return find_member(body, {"messages", "contents", "input", "prompt"});
+}
+
+std::optional<JsonView> system_of_request(const JsonView& body) {
+  const MemberNames names = {"system", "instructions", "system_instruction", "system_prompt"};
+  const auto own = find_member(body, names);
+  return own ? own : find_member(find_member(body, {"config"}).value_or(body), names);
+}
+
+bool holds_dialogue(const JsonView& body) {
+  const std::optional<JsonView> input = input_of_request(body);
+  return input && input->is_array() && std::ranges::any_of(input->items(), is_user_turn);
+}
+
+bool names_model(const JsonView& body) {
+  return names_member(body, {"model", "model_id"});
+}
+
+bool has_request_shape(const JsonView& body) {
+  return input_of_request(body) && (names_model(body) || has_generation_setting(body) || holds_dialogue(body));
+}
+
+bool can_only_be_request(const JsonView& body) {
+  const bool is_plain_dialogue = (names_model(body) || body.names().size() == 1) && holds_dialogue(body);
+  return is_plain_dialogue || has_generation_setting(body) || has_only_request_members(body);
+}
+
+bool is_named_as_request(const JsonView& value) {
+  const std::string name = lower_case(value.key());
+  return name.ends_with("request") || name.ends_with("body");
+}
+
+// Settings are numbers and single words. Other text may have been a part of the prompt.
+void warn_of_unread_members(const JsonView& body, std::set<std::string>& warnings) {
+  for (const auto& [name, value] : body.fields()) {
+    if (!value.is_string() || value.string().find(' ') == std::string_view::npos || begins_as_structure(value.string())) {
+      continue;
+    }
+    if (value.key() != input_of_request(body).value_or(body).key() &&
+        value.key() != system_of_request(body).value_or(body).key()) {
+      warnings.insert(fmt::format("the logged request has text in {:?}, which the model does not see", name));
+    }
+  }
+}
+
+// Bedrock has a function in "toolSpec", and its parameters in "inputSchema". Rhea does not convert those.
+jinja::Value tools_of_request(const JsonView& body) {
+  if (const auto config = find_member(body, {"tool_config"}); config && find_member(*config, {"tools"})) {
+    config->refuse("these tools have an unknown form");
+  }
+  auto tools = find_member(body, {"tools", "functions"});
+  if (const auto config = find_member(body, {"config"}); config && !tools) {
+    tools = find_member(*config, {"tools"});
+  }
+  return tools ? with_gemini_functions(read_tools_cell(*tools)) : jinja::Value();
+}
+
+// Unlike in a dataset, a list in a message that was sent always holds content parts, and never data.
+std::vector<jinja::Value> read_sent_messages(const JsonView& list) {
+  if (!list.is_array() || is_gemini_chat(list) || has_response_items(list)) {
+    return read_conversation(list, ReaderVersion::kCurrent);
+  }
+  return join_split_turns(without_commentary(read_messages(list)));
+}
+
+ChatRecord read_request_body(const JsonView& body) {
+  const std::optional<JsonView> input = input_of_request(body);
+  if (!input) {
+    return {.messages = is_gemini_message(body) ? read_gemini_message(body) : std::vector{read_message(body)}};
+  }
+  ChatRecord request{.tools = tools_of_request(body)};
+  if (!input->is_string() || names_member(body, {"messages"})) {
+    request.messages = read_sent_messages(*input);
+  } else if (std::string defect = cell_defect("prompt", input->string()); !defect.empty()) {
+    return {.defect = std::move(defect)};
+  } else {
+    request.messages = {make_message("user", input->string())};
+  }
+  if (is_assistant(request.messages.back())) {
+    return {.defect = "the logged request ends with a prefilled response"};
+  }
+  if (const auto system = system_of_request(body); system && !system_text(*system).empty()) {
+    request.messages.insert(request.messages.begin(), make_message("system", system_text(*system)));
+  }
+  warn_of_unread_members(body, request.warnings);
+  return request;
+}
+
+}  // namespace
+
+LoggedRequest::LoggedRequest(const JsonView& field) {
+  search(field, /*level=*/0);
+}
+
+void LoggedRequest::search(const JsonView& value, int level) {
+  constexpr int kDeepest = 3;
+  const bool may_be_text = value.is_string() && begins_as_structure(value.string());
+  const std::optional<JsonView> object = may_be_text ? as_structure(value, parsers_.emplace_back()) : value;
+  if (level > kDeepest || !object || !object->is_object()) {
+    return;
+  }
+  const bool is_message = level == 0 && names_member(*object, {"role"}) && is_user_turn(*object);
+  if (is_message || has_request_shape(*object)) {
+    body_ = object;
+    is_certain_ = is_named_as_request(value) || (level == 0 && can_only_be_request(*object));
+    return;
+  }
+  for (const auto& [name, member] : object->fields()) {
+    if (!body_) {
+      search(member, level + 1);
+    }
+  }
+  if (body_) {
+    is_certain_ = is_certain_ || is_named_as_request(value);
+    wrappers_.push_back(*object);
+  }
+}
+
+ChatRecord LoggedRequest::read() const {
+  if (!body_) {
+    return {.defect = "the logged request is empty, cut short, or has a layout that Rhea does not read"};
+  }
+  if (std::string defect = stored_context_defect(*body_); !defect.empty()) {
+    return {.defect = std::move(defect)};
+  }
+  for (const std::string_view name : body_->names()) {
+    if (names_media(name) && holds_media((*body_)[name])) {
+      return {.defect = kUnreadableCall};
+    }
+  }
+  try {
+    ChatRecord request = read_request_body(*body_);
+    for (const JsonView& wrapper : wrappers_) {
+      warn_of_unread_members(wrapper, request.warnings);
+    }
+    return request;
+  } catch (const Error&) {
+    return {.defect = kUnreadableCall};
+  }
+}
+
+bool is_logged_request(const JsonView& field, const std::optional<JsonView>& response, ReaderVersion version) {
+  if (version <= ReaderVersion::kVersion4) {
+    return read_logged_request(field, response, version).has_value();
+  }
+  const LoggedRequest request(field);
+  return request.is_certain() || (request.is_possible() && response && holds_api_output(*response));
+}
+
+std::optional<ChatRecord> read_logged_request(const JsonView& field, const std::optional<JsonView>& response,
+                                              ReaderVersion version) {
+  if (version <= ReaderVersion::kVersion4) {
+    return version == ReaderVersion::kVersion4 ? read_version4_request(field) : std::nullopt;
+  }
+  return is_logged_request(field, response, version) ? std::optional(LoggedRequest(field).read()) : std::nullopt;
+}
+
+bool has_generation_setting(const JsonView& object) {
+  const auto limits_tokens = [](std::string_view name) {
+    const std::string lower = lower_case(std::string(name));
+    return lower.starts_with("max") && lower.find("token") != std::string::npos;
+  };
+  return names_member(object, {"top_p", "response_format", "tool_choice", "generation_config", "inference_config"}) ||
+         (object.is_object() && std::ranges::any_of(object.names(), limits_tokens));
+}
+
+std::string stored_context_defect(const JsonView& request) {
+  for (const std::string_view name : {"previous_response_id", "conversation", "cached_content"}) {
+    const auto stored = find_member(request, {name});
+    if (stored && (stored->is_object() || (stored->is_string() && !stored->string().empty()))) {
+      return fmt::format("the logged request lacks its earlier turns ({})", name);
+    }
+  }
+  if (!list_member(request, {"context"}).empty()) {
+    return "the logged request lacks its earlier turns (context)";
+  }
+  const auto prompt = find_member(request, {"prompt"});
+  return prompt && find_member(*prompt, {"id"}) ? "the logged request lacks its stored prompt" : "";
+}
+
+}  // namespace rhea
