@@ -9,6 +9,7 @@
 #include "rhea/data/sample_formats/chat_record.h"
 #include "rhea/data/sample_formats/prompt_template_error.h"
 #include "rhea/data/sample_formats/record_fields.h"
+#include "rhea/data/sample_formats/values/versioned_formats.h"
 #include "rhea/data/table/file_columns.h"
 #include "rhea/data/table/table_example.h"
 #include "rhea/serve/predict/column_checks.h"
@@ -151,7 +152,7 @@ void check_trained_input(const TrainedTask& task, const MapEntries& map, const C
 }  // namespace
 
 PromptReader::PromptReader(const PredictConfig& config, TrainedTask task, const JsonView& first, const JsonView& header)
-    : task_(std::move(task)), system_(config.system) {
+    : task_(std::move(task)), system_(config.system), has_named_columns_(!config.inputs.empty() || !config.column_map.empty()) {
   if (task_.description.has_text_prompts() && !system_.empty()) {
     fail_usage("predict.system would have no effect: {} was trained without a chat template", config.model);
   }
@@ -170,7 +171,9 @@ void PromptReader::choose_template(const PredictConfig& config, const JsonView& 
     fail_usage("dataset.inputs would have no effect: the model's template {:?} makes its prompts", dataset.prompt_template);
   }
   template_ = build_instruct_format(
-      {.prompt_template = dataset.prompt_template, .column_map = template_columns(config.column_map, dataset.column_map)});
+      {.prompt_template = dataset.prompt_template, .column_map = template_columns(config.column_map, dataset.column_map)},
+      ReaderVersion::kVersion4);  // read_chat() checks the content
+  setting_of_columns_ = shell_setting("dataset.column_map", "output=output");
   log_info("prompts are made by the model's template {:?}", dataset.prompt_template);
   if (const ChatRecord chat = apply_prompt_template(*template_, first); chat.defect.empty()) {
     log_prompt_columns(first, other_columns(first, chat.unused_fields));
@@ -190,6 +193,7 @@ void PromptReader::choose_inputs(const PredictConfig& config, const JsonView& he
       fmt::format("The prompt is made of {:?}. If your columns have other names, list them in this order in dataset.inputs",
                   fmt::join(input_names_, ", ")));
   log_prompt_columns(header, inputs_);
+  setting_of_columns_ = columns_setting("dataset.inputs", std::vector<std::string_view>(inputs_.begin(), inputs_.end()));
 }
 
 void PromptReader::choose_chat(const PredictConfig& config, const JsonView& first, const JsonView& header) {
@@ -203,11 +207,15 @@ void PromptReader::choose_chat(const PredictConfig& config, const JsonView& firs
     MapEntries given = config.column_map;
     std::erase_if(given, maps_response);
     require_prompt_columns(header, mapped_columns(given), "Correct dataset.column_map");
-    if (!schema.prompt.empty()) {
+    if (!schema.prompt.empty() && !schema.has_request) {
       reject_nested_messages(first, schema.prompt);
     }
   }
   check_trained_input(task_, column_map_, schema, header);
+  const bool has_messages = !schema.messages.empty();
+  setting_of_columns_ =
+      ColumnMap(column_map_)
+          .setting_with({{has_messages ? "messages" : "prompt", std::string(has_messages ? schema.messages : schema.prompt)}});
   const std::string doubt = std::ranges::all_of(column_map_, maps_response) ? doubt_about_prompt(first, schema, may_reject) : "";
   log_info("reading the rows as {}", describe_schema(schema));
   log_prompt_columns(header, columns_of_prompt(schema));
@@ -217,20 +225,37 @@ void PromptReader::choose_chat(const PredictConfig& config, const JsonView& firs
 }
 
 ChatRecord PromptReader::read_chat(const JsonView& record) const {
+  const bool checks_content = reader_version(task_.description.dataset) > ReaderVersion::kVersion4;
   if (template_) {
-    return apply_prompt_template(*template_, record);
+    ChatRecord chat = apply_prompt_template(*template_, record);
+    if (checks_content && chat.defect.empty()) {
+      const bool was_mapped = !task_.description.dataset.column_map.empty();
+      chat.findings = check_template_cells(record, other_columns(record, chat.unused_fields), {}, was_mapped);
+    }
+    return chat;
   }
   if (!inputs_.empty()) {
     const std::string prompt = table_prompt(input_names_, table_cells(record, inputs_));
     const std::string defect = cell_defect("input", prompt);
-    return defect.empty() ? ChatRecord{.messages = {make_message("user", prompt)}} : ChatRecord{.defect = defect};
+    if (!defect.empty()) {
+      return {.defect = defect};
+    }
+    return {.messages = {make_message("user", prompt)},
+            .findings = checks_content ? check_cells(record, inputs_, {}) : ContentFindings()};
   }
   const ChatRecordReader reader = reader_for(record, column_map_, reader_version(task_.description.dataset));
-  return has_prompt_columns(reader, record) ? reader.read(record) : ChatRecord();
+  return has_prompt_columns(reader, record) ? reader.read_with_findings(record) : ChatRecord();
+}
+
+ContentFindings PromptReader::check(const JsonView& record) const {
+  return read_chat(record).findings;
 }
 
 PromptRow PromptReader::read(const JsonView& record) const {
   ChatRecord chat = read_chat(record);
+  if (!chat.findings.prompt.empty() && !has_named_columns_) {
+    chat = {.defect = chat.findings.prompt};
+  }
   chat.messages.resize(chat.messages.size() - chat.reference_messages);
   const std::string* first_role = chat.messages.empty() ? nullptr : role_of(chat.messages.front());
   if (!system_.empty() && first_role != nullptr && *first_role != "system") {

@@ -16,6 +16,11 @@ class PromptReader {
 
   // The text of a prompt template becomes the only message.
   [[nodiscard]] PromptRow read(const JsonView& record) const;
+  // Returns what the check of its content says of the prompt. read() gives such a row a defect, unless the command names its
+  // columns.
+  [[nodiscard]] ContentFindings check(const JsonView& record) const;
+  [[nodiscard]] bool has_named_columns() const { return has_named_columns_; }
+  [[nodiscard]] const std::string& setting_of_columns() const { return setting_of_columns_; }
 
   [[nodiscard]] const TrainedTask& task() const { return task_; }
   [[nodiscard]] const std::vector<std::string>& inputs() const { return inputs_; }
@@ -30,6 +35,8 @@ class PromptReader {
 
   TrainedTask task_;
   std::string system_;
+  bool has_named_columns_;
+  std::string setting_of_columns_;  // names those that are read anyway
   std::vector<std::string> column_map_;
   std::vector<std::string> inputs_;               // as the rows call them
   std::vector<std::string> input_names_;          // as the prompt does

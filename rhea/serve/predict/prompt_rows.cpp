@@ -3,6 +3,7 @@
 #include "rhea/chat/normalize/message_fields.h"
 #include "rhea/core/json_string.h"
 #include "rhea/core/log.h"
+#include "rhea/core/process/outcome.h"
 #include "rhea/core/text.h"
 #include "rhea/data/files/input_buffer.h"
 #include "rhea/data/files/text_encoding.h"
@@ -16,6 +17,7 @@
 #include "rhea/serve/predict/xlsx_writer.h"
 
 #include <algorithm>
+#include <map>
 
 namespace rhea {
 namespace {
@@ -45,7 +47,10 @@ class LineRecords : public RecordReader {
     line.clear();
     while (input_.refill() && !line.ends_with('\n')) {
       const std::string_view rest = input_.rest();
-      const std::string_view piece = rest.substr(0, std::min(rest.find('\n'), rest.size() - 1) + 1);
+      if (line.ends_with('\r') && !rest.starts_with('\n')) {
+        break;
+      }
+      const std::string_view piece = rest.substr(0, std::min(rest.find_first_of("\r\n"), rest.size() - 1) + 1);
       line += piece;
       input_.use(piece.size());
     }
@@ -121,6 +126,39 @@ void check_text_files(const std::vector<SourceFile>& files, bool per_file) {
     log_warning("each line of these {} files is a prompt. For one response per file, add predict.per_file=true", texts);
   }
 }
+
+class FindingCounts {
+ public:
+  void add(const PromptReader& reader, const JsonView& record) {
+    ContentFindings found = reader.check(record);
+    if (!found.prompt.empty() && reader.has_named_columns()) {
+      found.warnings.insert(found.prompt);
+    } else if (!found.prompt.empty()) {
+      const std::string text = fmt::format("{}. To answer the text as it is, add {}", found.prompt, reader.setting_of_columns());
+      found.warnings.insert("not answered, because " + text);
+      if (unanswered_++ == 0) {
+        first_unanswered_ = fmt::format("{}: {}", record.file(), text);
+      }
+    }
+    for (const std::string& warning : found.warnings) {
+      ++warnings_.try_emplace(warning, 0, record.file()).first->second.first;
+    }
+  }
+
+  void report(std::int64_t rows) const {
+    if (unanswered_ == rows) {
+      fail_usage("{}", first_unanswered_);
+    }
+    for (const auto& [warning, found] : warnings_) {
+      warn_about("data", "{} of {} rows: {} (see {})", found.first, rows, warning, found.second);
+    }
+  }
+
+ private:
+  std::map<std::string, std::pair<std::int64_t, std::string>> warnings_;  // their number and first place
+  std::int64_t unanswered_ = 0;
+  std::string first_unanswered_;
+};
 
 ReaderVersion version_of_rows(bool keeps_earlier_output) {
   return keeps_earlier_output ? ReaderVersion::kVersion1 : ReaderVersion::kCurrent;
@@ -229,11 +267,14 @@ void PromptRows::require_inputs_in(const SourceFile& file) const {
 // Throws for a malformed row.
 void PromptRows::check_rows(const std::string& system) const {
   std::int64_t with_other_system = 0;
+  FindingCounts findings;
   visit_rows([&](const std::string& /*json*/, const JsonView& record) {
     const PromptRow row = reader_->read(record);
+    findings.add(*reader_, record);
     with_other_system += !system.empty() && !row.messages.empty() && content_text(row.messages.front()) != system ? 1 : 0;
     return true;
   });
+  findings.report(size_);
   if (with_other_system > 0) {
     log_warning(
         "predict.system does not reach {} of {} rows, which have a system prompt of their own. If that column means something "
