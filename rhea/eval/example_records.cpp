@@ -1,11 +1,14 @@
 #include "rhea/eval/example_records.h"
 
+#include "rhea/core/hash.h"
 #include "rhea/core/log.h"
 #include "rhea/core/log_filter.h"
 #include "rhea/core/storage.h"
 #include "rhea/core/text.h"
 #include "rhea/data/loader/split.h"
+#include "rhea/data/readers/document_reader.h"
 #include "rhea/data/readers/split_records.h"
+#include "rhea/data/resolved_dataset.h"
 #include "rhea/data/sample_formats/prompt_hashes.h"
 #include "rhea/data/sample_formats/sample_format.h"
 #include "rhea/data/table/table_dataset.h"
@@ -14,35 +17,10 @@
 #include "rhea/train/build_dataset.h"
 #include "rhea/train/builders/dataset.h"
 
-#include <cstdlib>
+#include <map>
 
 namespace rhea {
 namespace {
-
-namespace fs = std::filesystem;
-
-// Keeps a second copy of the data, with columns that were never trained on, out of the user's cache.
-class TemporaryCache {
- public:
-  TemporaryCache() {
-    std::error_code error;
-    folder_ = fs::temp_directory_path(error) / "rhea-columns-XXXXXX";
-    if (error || mkdtemp(folder_.data()) == nullptr) {
-      fail("cannot create {}", folder_);
-    }
-  }
-  TemporaryCache(const TemporaryCache&) = delete;
-  TemporaryCache& operator=(const TemporaryCache&) = delete;
-  ~TemporaryCache() {
-    std::error_code ignored;
-    fs::remove_all(folder_, ignored);
-  }
-
-  [[nodiscard]] const std::string& folder() const { return folder_; }
-
- private:
-  std::string folder_;
-};
 
 using DocumentPlace = std::pair<std::size_t, std::int64_t>;  // a corpus, and a document of it
 
@@ -124,15 +102,29 @@ std::vector<SourceRecord> records_of_table(const Task& task, const DatasetConfig
   return records;
 }
 
-std::vector<SourceRecord> records_of_chats(const Task& task, DatasetConfig dataset, const Tokenizer& tokenizer) {
-  const TemporaryCache cache;
-  dataset.cache_folder = cache.folder();
-  dataset.columns = {"*"};
-  dataset.streaming = false;
-  const Corpora corpora = build_dataset(dataset, tokenizer).corpora;
+// The token cache has a hash of each document's record, so nothing is rendered again.
+std::vector<SourceRecord> records_of_chats(const Task& task, const DatasetConfig& dataset, const Tokenizer& tokenizer,
+                                           const Corpora& open) {
   std::vector<SourceRecord> records(task.size);
+  auto [chats, layout] = resolve_dataset(dataset);
+  const auto format = build_format(chats, tokenizer);
+  if (format == nullptr) {
+    return records;
+  }
+  const Corpora corpora = open.empty() ? build_dataset(dataset, tokenizer).corpora : open;
+  std::multimap<std::uint64_t, std::int64_t> wanted;
   for (const auto& [place, example] : examples_by_place(task, corpora)) {
-    records[example].json = corpora[place.first]->columns(place.second);
+    wanted.emplace(corpora[place.first]->prompt_hashes(place.second).record, example);
+  }
+  chats.path.insert(chats.path.end(), layout.unmapped.begin(), layout.unmapped.end());
+  SourceOptions options = source_options(dataset, chats.path, format);
+  options.columns = {"*"};
+  options.weight_column.clear();
+  const auto rows = open_documents(dataset_files(dataset, chats.path), options, reader_version(dataset));
+  for (DocumentPart row; !wanted.empty() && rows->next(row);) {
+    for (auto [example, end] = wanted.equal_range(xxh64(row.text)); example != end; example = wanted.erase(example)) {
+      records[example->second].json = row.columns;
+    }
   }
   return records;
 }
@@ -142,7 +134,7 @@ std::vector<SourceRecord> records_of_chats(const Task& task, DatasetConfig datas
 std::vector<SourceRecord> require_records(const Task& task, const DatasetConfig& dataset, const Tokenizer& tokenizer,
                                           const Corpora& open) {
   const LogFilter said_before(LogFilter::Drops::kAll);
-  return is_table(dataset) ? records_of_table(task, dataset, tokenizer, open) : records_of_chats(task, dataset, tokenizer);
+  return is_table(dataset) ? records_of_table(task, dataset, tokenizer, open) : records_of_chats(task, dataset, tokenizer, open);
 }
 
 std::vector<SourceRecord> records_of_examples(const Task& task, const DatasetConfig& dataset, const Tokenizer& tokenizer,
