@@ -57,6 +57,24 @@ def test_one_conversation_cannot_validate_itself():
     require_error(train("run", "base", log, BRIEF, check=False), "none can be scored")
 
 
+def test_the_validation_loss_leaves_out_trained_turns():
+    def validate(name, chat):
+        log = train(name, "base", "log.jsonl", BRIEF, f"validation.path={write_log(f'{name}.jsonl', [chat])}")
+        return log, [line["validation_loss"] for line in read_lines(f"{name}/metrics.jsonl") if "validation_loss" in line]
+
+    first, both = windows(0)[:2]
+    write_log("log.jsonl", [first])
+    log, losses = validate("shared", both)
+    assert warnings_of(log, "1 of 1 validation examples have earlier exchanges")
+    assert losses and losses == validate("masked", [both[0], both[1] | {"weight": 0}, *both[2:]])[1]
+
+
+def test_each_line_end_separates_prompts():
+    pathlib.Path("in.txt").write_bytes(b"a\rb\r\nc\nd")
+    rhea("predict", "./base", "dataset.path=in.txt", "--output", "out.jsonl", "predict.max_new_tokens=1")
+    assert [row["prompt"] for row in read_lines("out.jsonl")] == [*"abcd"]
+
+
 def test_a_trained_exchange_of_a_validation_file_is_not_scored():
     test = write_log("test.jsonl", windows(0)[:3] + windows(1)[:3])
     log = train("run", "base", write_log("log.jsonl", windows(0)[3:]), BRIEF, f"validation.path={test}")

@@ -4,11 +4,27 @@
 #include "rhea/core/random.h"
 #include "rhea/data/cache/index_cache.h"
 #include "rhea/data/loader/batch.h"
+#include "rhea/data/loader/target_runs.h"
 
 #include <algorithm>
 #include <string>
 
 namespace rhea {
+namespace {
+
+std::int64_t first_scored_position(const TokenCorpus& corpus, std::int64_t document, const DataLoaderOptions& options) {
+  if (options.excluded.empty() || options.effective_split() == Split::kTraining) {
+    return 0;
+  }
+  for (const TargetRun& run : target_runs(corpus, document)) {
+    if (options.excluded.contains(run.hash)) {
+      return run.end + (options.bos_id ? 1 : 0);
+    }
+  }
+  return 0;
+}
+
+}  // namespace
 
 FramedDocuments::FramedDocuments(const std::shared_ptr<const TokenCorpus>& corpus, const DataLoaderOptions& options)
     : split_(corpus, options),
@@ -79,9 +95,11 @@ std::int64_t FramedDocuments::ignore_non_targets(std::int64_t number, std::int64
   if (targets.all()) {
     return 0;
   }
+  const std::int64_t scored = first_scored_position(split_.corpus(), number, options_);
   std::int64_t ignored = 0;
   for (std::size_t i = 0; i < labels.size(); ++i) {
-    if (!is_target(targets, number, first + static_cast<std::int64_t>(i))) {
+    if (const std::int64_t position = first + static_cast<std::int64_t>(i);
+        position < scored || !is_target(targets, number, position)) {
       labels[i] = kIgnoredLabel;
       ++ignored;
     }

@@ -4,6 +4,7 @@
 #include "rhea/core/process/outcome.h"
 #include "rhea/data/loader/shared_exchanges.h"
 #include "rhea/data/loader/split.h"
+#include "rhea/data/loader/target_runs.h"
 
 #include <algorithm>
 #include <bit>
@@ -38,8 +39,7 @@ std::uint64_t hash_of_request(const PromptHashes& record) {
   return record.turns ^ std::rotl(record.system, 1);
 }
 
-LeakedExamples find_leaked_examples(const HeldOutSet& validation, const Corpora& training,
-                                    const TrainedExamples* only = nullptr) {
+std::vector<PromptHashes> trained_records(const HeldOutSet& validation, const Corpora& training, const TrainedExamples* only) {
   DataLoaderOptions options = validation.options;
   options.split = options.split == Split::kHeldOut ? Split::kTraining : Split::kAll;
   std::vector<PromptHashes> records;
@@ -51,6 +51,12 @@ LeakedExamples find_leaked_examples(const HeldOutSet& validation, const Corpora&
       records.push_back(std::move(record));
     }
   });
+  return records;
+}
+
+LeakedExamples find_leaked_examples(const HeldOutSet& validation, const Corpora& training,
+                                    const TrainedExamples* only = nullptr) {
+  std::vector<PromptHashes> records = trained_records(validation, training, only);
   const std::size_t trained = records.size();
   std::vector<std::uint64_t> documents;
   visit_examples_of_split(validation.corpora, validation.options, [&](const TokenCorpus& corpus, std::int64_t document) {
@@ -108,6 +114,36 @@ HeldOutSet without_leaked_examples(const HeldOutSet& validation, const Corpora& 
                finding);
   }
   warn_about("overlap", "{}, so their scores are too optimistic", finding);
+  return validation;
+}
+
+HeldOutSet without_trained_turns(HeldOutSet validation, const Corpora& training) {
+  std::vector<PromptHashes> records = trained_records(validation, training, /*only=*/nullptr);
+  const std::size_t trained = records.size();
+  std::vector<std::vector<TargetRun>> responses;
+  visit_examples_of_split(validation.corpora, validation.options, [&](const TokenCorpus& corpus, std::int64_t document) {
+    records.push_back(corpus.prompt_hashes(document));
+    responses.push_back(target_runs(corpus, document));
+  });
+  const std::vector<std::size_t> new_exchanges = count_new_exchanges(records, trained);
+  std::int64_t chats = 0;
+  for (std::size_t i = 0; i < responses.size() && !validation.options.pairs; ++i) {
+    const std::size_t kept = new_exchanges[i];
+    if (kept == 0 || kept >= std::min(responses[i].size(), records[trained + i].exchanges.size())) {
+      continue;
+    }
+    const std::size_t first_new = responses[i].size() - kept;
+    if (responses[i][first_new].begin < validation.options.seq_len) {  // or truncation would leave no target
+      validation.options.excluded.insert(responses[i][first_new - 1].hash);
+      ++chats;
+    }
+  }
+  if (chats > 0) {
+    warn_about(
+        "overlap",
+        "{} of {} validation examples have earlier exchanges that are trained on, so the loss counts only their later responses",
+        chats, responses.size());
+  }
   return validation;
 }
 

@@ -11,6 +11,10 @@ namespace rhea {
 // Throws UsageError if the training data's own split has no others, unless they are plain duplicates.
 HeldOutSet without_leaked_examples(const HeldOutSet& validation, const Corpora& training, bool keeps_all);
 
+// Returns the set with a loss that leaves out the earlier responses of a chat, as far as they are trained on. Warns of those
+// chats.
+HeldOutSet without_trained_turns(HeldOutSet validation, const Corpora& training);
+
 // Returns the document_hash() of each such example. Only those documents of `training` count that the record has.
 std::set<std::uint64_t> leaked_documents(const Corpora& scored, const Corpora& training, const TrainedExamples& record);
 

@@ -132,7 +132,7 @@ void join_conversations(std::span<const PromptHashes> records, std::span<std::ui
   }
 }
 
-std::vector<bool> find_trained_exchanges(std::span<const PromptHashes> records, std::size_t trained) {
+std::vector<std::size_t> count_new_exchanges(std::span<const PromptHashes> records, std::size_t trained) {
   std::unordered_set<std::uint64_t> ambiguous;
   visit_repeated_exchanges(records, [&ambiguous](ExchangePlaces places) {
     if (!have_one_history(places)) {
@@ -144,10 +144,19 @@ std::vector<bool> find_trained_exchanges(std::span<const PromptHashes> records, 
     std::ranges::copy(exchanges_in_context(record, ambiguous), std::back_inserter(seen));
   }
   std::ranges::sort(seen);
-  std::vector<bool> is_trained;
+  const auto is_seen = [&seen](std::uint64_t exchange) { return std::ranges::binary_search(seen, exchange); };
+  std::vector<std::size_t> counts;
   for (const PromptHashes& record : records.subspan(trained)) {
     const std::vector<std::uint64_t> own = exchanges_in_context(record, ambiguous);
-    is_trained.push_back(!own.empty() && std::ranges::binary_search(seen, own.back()));
+    counts.push_back(std::find_if(own.rbegin(), own.rend(), is_seen) - own.rbegin());
+  }
+  return counts;
+}
+
+std::vector<bool> find_trained_exchanges(std::span<const PromptHashes> records, std::size_t trained) {
+  std::vector<bool> is_trained;
+  for (const std::size_t count : count_new_exchanges(records, trained)) {
+    is_trained.push_back(count == 0 && !records[trained + is_trained.size()].exchanges.empty());
   }
   return is_trained;
 }

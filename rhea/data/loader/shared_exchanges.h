@@ -16,4 +16,7 @@ void join_conversations(std::span<const PromptHashes> records, std::span<std::ui
 // The first `trained` records are trained on. Tells of each other record whether they hold its last exchange, which is scored.
 std::vector<bool> find_trained_exchanges(std::span<const PromptHashes> records, std::size_t trained);
 
+// Returns for each of those other records how many exchanges follow the last one that is trained on.
+std::vector<std::size_t> count_new_exchanges(std::span<const PromptHashes> records, std::size_t trained);
+
 }  // namespace rhea

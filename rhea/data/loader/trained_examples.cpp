@@ -4,7 +4,7 @@
 #include "rhea/core/files.h"
 #include "rhea/core/hash.h"
 #include "rhea/core/json_view.h"
-#include "rhea/core/log.h"
+#include "rhea/core/process/outcome.h"
 #include "rhea/data/loader/prompts.h"
 #include "rhea/data/loader/split.h"
 #include "rhea/data/sample_formats/prompt_hashes.h"
@@ -135,7 +135,8 @@ HeldOutSet without_trained(HeldOutSet set, const TrainedExamples& earlier, const
     if (share == 0 || now.shares.contains(dataset)) {
       options.held_out_share = std::min(options.held_out_share, share);
     } else if (!recognizes_tokens(earlier, now)) {
-      log_warning(
+      warn_about(
+          "overlap",
           "the model has seen this dataset with other prompts or another validation.split_by, so Rhea cannot check that the "
           "held-out examples are new to it");
     }

@@ -101,6 +101,9 @@ std::unique_ptr<DataLoader> loader_without_leaks(HeldOutSet set, const DatasetCo
   if (dataset.format != nullptr) {
     set = without_leaked_examples(set, dataset.corpora, /*keeps_all=*/reader_version(config) <= ReaderVersion::kVersion2);
   }
+  if (dataset.format != nullptr && reader_version(config) > ReaderVersion::kVersion4) {
+    set = without_trained_turns(std::move(set), dataset.corpora);
+  }
   warn_of_leakage(config, dataset, set.corpora, tokenizer, set.options);
   return build_validation_loader(set.corpora, tokenizer, dataset.framing, set.options);
 }
