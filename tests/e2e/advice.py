@@ -6,12 +6,13 @@ import subprocess
 from program import ROOT, require
 
 SOURCES = ["data", "eval", "chat", "train/builders", "finetune/dpo", "finetune/grpo", "finetune/base_model.cpp"]
+SOURCES += [f"serve/predict/{name}.cpp" for name in ("column_checks", "prompt_reader", "prompt_rows")]
 KEY = r"\b(?:dataset|task|eval|validation|training|checkpoint|model|tokenizer|job|grpo|dpo)\.\w+="
 SETTING = rf"(?:'{KEY}[^']*'(?:\\''[^']*')*|{KEY}(?:'[^']*'|[^\s;)]*(?:\.\.\.|[^\s;).,:])))"
 STRING = r'"(?:\\.|[^"\\\n])*"'
 TOKEN = re.compile(rf"""//.*|R"\((?P<raw>(?s:.*?))\)"|'(?:\\.|[^'\\])'|(?P<strings>(?:{STRING}\s*)+)|;""")
 # Code that makes a setting for a placeholder of the message.
-MAKES_SETTING = re.compile(r"setting_with\(|shell_setting\(|options\.text_field\)")
+MAKES_SETTING = re.compile(r"setting_with\(|shell_setting\(|columns_setting\(|setting_of_columns\(|options\.text_field\)")
 
 
 class Advice:

@@ -90,6 +90,39 @@ def advice_on_columns(folder):
     require(TRAINED in run(folder, "data inspect", exchange, *advised(encoded, "plain text only")).stdout, encoded.stderr)
 
 
+def test_advice_on_logs_and_media(tmp_path):
+    request = {"model": "m", "messages": CHAT[:1]}
+    follow(
+        tmp_path, [write(tmp_path, "a.jsonl", [{"sent": request, "got": "Yes."}])], {"a field holds it": TRAINED}, fill=["got"]
+    )
+    log = write(tmp_path, "b.jsonl", [{"sent": request, "got": {"choices": [{"message": CHAT[1]}]}}])
+    assert TRAINED in run(tmp_path, "data inspect", log).stdout
+    follow(tmp_path, [log, "dataset.inputs=sent", "dataset.outputs=got"], {"the text as it is": '"choices"'})
+    pictures = write(tmp_path, "c.jsonl", [EXCHANGE | {"image": "a.png"}])
+    follow(tmp_path, [pictures], {"the text as it is": TRAINED})
+    for task in [], ["task.prompt={{ question }}", "task.answer={{ answer }}"]:
+        follow(tmp_path, [pictures, "eval.max_new_tokens=1", *task], {"the text as it is": "exact_match"}, "eval")
+    table = write(tmp_path, "d.csv", "scan,title,text,label\na.png,Hi,Tea?,Yes.\n")
+    follow(tmp_path, [table], {"respond to": "user\ntitle: Hi\ntext: Tea?"})
+
+
+def test_advice_of_predict(tmp_path):
+    make_base(f"{tmp_path}/base")
+    text = "Is there any tea?"
+    cases = [
+        ({"question": text, "image": "a.png"}, "the text as it is"),
+        ({"note": text, "topic": "x"}, "is the prompt?"),
+        ({"ticket": {"messages": [user(text)], "topic": "x"}, "number": 1}, "are nested"),
+        ({"user": "ann", "note": text}, "a name or an id"),
+        ({"question": "Why?", "note": text}, "does not see the text"),
+    ]
+    for number, (record, after) in enumerate(cases):
+        command = ["predict", "./base", write(tmp_path, "a.jsonl", [record]), "predict.max_new_tokens=1", "--output"]
+        advice = advised(rhea(*command, f"first{number}.jsonl", cwd=tmp_path, check=False), after, fill=["note"])
+        log = rhea(*command, f"second{number}.jsonl", *advice, cwd=tmp_path).stderr
+        assert text in log and after not in log
+
+
 def advice_on_mixtures(folder):
     write(folder, "usual.jsonl", [{"prompt": "Milk?", "response": "No."}])
     write(folder, "own.csv", "text,category\nTea?,Yes.\n")
