@@ -221,7 +221,9 @@ void check(const EvaluatorConfig& config, const TrainConfig& training) {
   const bool is_set = selects || config.freq > 0 || config.constrain || config.kind != defaults.kind ||
                       config.max_examples != defaults.max_examples || config.max_new_tokens != defaults.max_new_tokens ||
                       config.batch_size != defaults.batch_size;
-  require_no_effect_lost(is_set && !(config.enable && training.validation.enable), "[eval]", "eval.enable and validation.enable");
+  const bool trains_on_all = training.validation.share == 0;  // which repeats a run with all its other settings
+  require_no_effect_lost(is_set && !trains_on_all && !(config.enable && training.validation.enable), "[eval]",
+                         "eval.enable and validation.enable");
   require_no_effect_lost(selects && config.freq == 0, "eval.keep_best or eval.patience", "eval.freq");
   require_no_effect_lost(config.metric != defaults.metric && !selects, "eval.metric", "eval.keep_best or eval.patience");
   require_no_effect_lost(config.kind == "completion", "eval.kind=completion", "task.prompt, which only rhea eval has");

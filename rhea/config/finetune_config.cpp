@@ -49,6 +49,11 @@ void LoraConfig::declare(KeyTable& keys) {
   keys.add(kMustMatch, "train_tokens", &train_tokens,
            "tokens whose embedding and head rows are trained too; auto: added and special tokens of the data that are untrained "
            "in the base model; none: no token");
+  keys.add(kOwn, "replay", &replay,
+           "weight of a KL term toward the starting model on bundled general chats; a larger one forgets less, and learns more "
+           "slowly; 0: none; -1: the usual weight if an assistant learns chats or pairs, and none for tables, labels and text. "
+           "The default is 0 if optimizer.lr is given",
+           at_least(-1));
 }
 
 void ResultConfig::declare(KeyTable& keys) {
@@ -105,7 +110,11 @@ void FinetuneConfig::declare(KeyTable& keys) {
            "find_length: with fewer held-out examples, noisy scores of short answers neither end the run nor replace its last "
            "weights",
            at_least(0));
-  keys.set_affects(Affects::kLength, {"find_length", "reliable_examples"});
+  keys.add("learned_probability", &learned_probability,
+           "find_length: end the run once both the held-out and the trained responses have this mean probability; a larger "
+           "one trains longer; 0, a table's default: never",
+           between(0, 1));
+  keys.set_affects(Affects::kLength, {"find_length", "reliable_examples", "learned_probability"});
   result.declare(keys);
   keys.set_dependent_defaults({.resolve = [this](KeyTable& table) { resolve_settings(*this, table, read_earlier_runs(*this)); },
                                .describe = [this](KeyTable& table) { describe_defaults(*this, table); }});
@@ -147,6 +156,9 @@ void check_plan(const FinetuneConfig& config) {
   config.check_recipe();
   check(config.eval, config);
   check_find_length(config);
+  if (config.adapter.replay < 0 && config.adapter.replay != -1) {
+    fail_usage("adapter.replay = {}: expected a weight of at least 0, or -1", config.adapter.replay);
+  }
   if (config.metrics.final_sample_tokens > 0) {
     fail_usage("metrics.final_sample_tokens is for pretrain; here, result.answers shows what the model says");
   }

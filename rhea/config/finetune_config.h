@@ -30,6 +30,7 @@ struct LoraConfig {
   std::vector<std::string> targets;
   bool rank_stabilized = false;
   std::vector<std::string> train_tokens = {"auto"};
+  double replay = 0;  // -1: the usual weight, where the model is an assistant and the data are chats
 
   [[nodiscard]] bool is_none() const { return kind == "none"; }  // all weights are trained
   [[nodiscard]] bool is_dora() const { return kind == "dora"; }
@@ -74,6 +75,7 @@ struct FinetuneConfig : TrainConfig {
   EvaluatorConfig eval;
   std::int64_t extra_weight_bytes = 0;  // not a key: of a second model, for the memory plan
   FinetuneDefaults dependent_defaults;
+  double learned_probability = 0;  // eval.learned_probability
 
   FinetuneConfig();  // with defaults for small sets of chats
   void declare(KeyTable& keys) override;

@@ -223,6 +223,7 @@ bool parse_arguments(KeyTable& keys, const Program& program, std::span<const std
   if (training != nullptr) {
     training->job.saved_runs->bundled_configs() = reconcile_bundled_configs(*training, keys, files);
     adopt_loaded_run(*training, keys, find_loaded_run(*training));
+    resolve_empty_share(training->validation);
   }
   keys.resolve_defaults();
   return true;

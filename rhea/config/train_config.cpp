@@ -360,8 +360,9 @@ void ValidationConfig::declare(KeyTable& keys) {
            "the split to validate on, as dataset.split (of validation.path if set, else of dataset.path); a new run of finetune "
            "takes the validation split of local data");
   keys.add("share", &share,
-           "fraction of the documents to hold out; a larger fraction measures more accurately but leaves less to train on",
-           {.least = 0, .most = 0.5, .above_least = true});
+           "fraction of the documents to hold out; a larger fraction measures more accurately but leaves less to train on; 0: "
+           "train on all, without validation",
+           between(0, 0.5));
   keys.add("max_examples", &max_examples,
            "lower validation.share so that about this many examples are held out at most; 0: no limit", at_least(0));
   keys.add(

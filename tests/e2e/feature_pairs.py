@@ -43,6 +43,7 @@ SETTINGS = {
     HOLD_OUT: "validation.enable=true validation.path= validation.share=0.25",
     VALIDATION_FILE: "validation.enable=true validation.path=DATA",
     "an adapter": "adapter.kind=lora",
+    "adapter.replay": "adapter.replay=1",
     "adapter.dropout": "adapter.dropout=0.1",
     "adapter.targets or adapter.rank_stabilized": "adapter.rank_stabilized=true",
     "model.quantize": "model.quantize=q8_0",

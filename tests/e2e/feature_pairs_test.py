@@ -156,7 +156,9 @@ def problem_of(names, folder, number):
             failed = [each for each in findings if (each["kind"], each["level"]) == ("not_measured", "doubt")]
             assert not failed, (settings, failed)
         saves_nothing = "checkpoint.enable=false" in settings
-        if any(0 < norm < math.inf for norm in norms) and (saves_nothing or has_changed_weights(folder)):
+        # The first checkpoint already has the first update, and GRPO's later groups may all have equal rewards.
+        has_one_update = recipe == "grpo" and not any(norms[1:])
+        if any(0 < norm < math.inf for norm in norms) and (saves_nothing or has_one_update or has_changed_weights(folder)):
             return None
     return f"rhea run {program} {' '.join(settings)}\n{verdicts}"
 

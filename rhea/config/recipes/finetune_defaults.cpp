@@ -10,6 +10,7 @@
 
 #include "rhea/config/child_keys.h"
 #include "rhea/config/pretrain_config.h"
+#include "rhea/config/recipes/dpo_config.h"
 #include "rhea/config/rules/rules.h"
 #include "rhea/config/run_config.h"
 #include "rhea/config/scaling/auto_settings.h"
@@ -24,6 +25,8 @@ namespace {
 constexpr double kTunedDecayRatio = 0.5;
 constexpr double kTunedBeta2 = 0.95;
 constexpr std::int64_t kReliableExamples = 100;  // at which the noise of a check is about the gain that the search looks for
+constexpr double kLearnedProbability = 0.95;
+constexpr std::int64_t kWidestNarrowModel = 256;
 
 // Such a run only has to adapt to the rounding. The full rate would undo what the decay of the first run has gained.
 bool quantizes_trained_adapter(const FinetuneConfig& config) {
@@ -136,15 +139,35 @@ void resolve_find_length(FinetuneConfig& config, const KeyTable& keys, const std
   }
 }
 
-void resolve_reliable_examples(FinetuneConfig& config, const KeyTable& keys, const std::optional<FinetuneConfig>& saved) {
-  constexpr const char* kName = "eval.reliable_examples";
-  const bool is_typed = std::ranges::any_of(
-      keys.keys(), [](const Key& key) { return key.full_name() == kName && origin_of(key) == ValueOrigin::kCommandLine; });
-  if (is_typed && !saved && !config.training.find_length) {
-    fail_usage("{} would have no effect: it needs eval.find_length", kName);
+void resolve_search_limits(FinetuneConfig& config, const KeyTable& keys, const std::optional<FinetuneConfig>& saved) {
+  constexpr const char* kReliable = "eval.reliable_examples";
+  constexpr const char* kLearned = "eval.learned_probability";
+  for (const Key& key : keys.keys()) {
+    const bool is_limit = key.full_name() == kReliable || key.full_name() == kLearned;
+    if (is_limit && origin_of(key) == ValueOrigin::kCommandLine && !saved && !config.training.find_length) {
+      fail_usage("{} would have no effect: it needs eval.find_length", key.full_name());
+    }
   }
   if (config.dependent_defaults.finds_length) {
-    set_default(keys, kName, config.eval.reliable_examples, saved ? saved->eval.reliable_examples : kReliableExamples);
+    const double learned = config.dataset.outputs.empty() ? kLearnedProbability : 0;
+    set_default(keys, kReliable, config.eval.reliable_examples, saved ? saved->eval.reliable_examples : kReliableExamples);
+    set_default(keys, kLearned, config.learned_probability, saved ? saved->learned_probability : learned);
+  }
+}
+
+// A narrow model is no assistant, and the weights of an initial checkpoint are not those that replay would keep.
+bool replays_by_default(const FinetuneConfig& config, const KeyTable& keys) {
+  const FinetuneDefaults& defaults = config.dependent_defaults;
+  const bool is_tuned = defaults.tunes_lora || dynamic_cast<const TunedDpoConfig*>(&config) != nullptr;
+  return is_tuned && !keys.is_given("optimizer.lr") && !config.adapter.is_none() && config.dataset.outputs.empty() &&
+         config.checkpoint.initial_load_path.empty() && defaults.hidden_size && defaults.hidden_size() > kWidestNarrowModel;
+}
+
+void resolve_replay(FinetuneConfig& config, const KeyTable& keys, const std::optional<FinetuneConfig>& saved) {
+  if (saved) {
+    set_default(keys, "adapter.replay", config.adapter.replay, saved->adapter.replay);
+  } else if (replays_by_default(config, keys)) {
+    set_default(keys, "adapter.replay", config.adapter.replay, -1.0);
   }
 }
 
@@ -184,6 +207,7 @@ void resolve_validation(FinetuneConfig& config, const KeyTable& keys, const std:
   set_default(keys, "validation.share", validation.share, source.share);
   set_default(keys, "validation.max_examples", validation.max_examples, source.max_examples);
   set_default(keys, "validation.max_overhead", validation.max_overhead, source.max_overhead);
+  resolve_empty_share(validation);
   if (is_asked_for(keys, "validation.freq") && !is_asked_for(keys, "validation.max_overhead")) {
     validation.max_overhead = 0;  // also when the run resumes
   }
@@ -243,6 +267,12 @@ double lora_learning_rate(std::int64_t hidden_size) {
   return std::clamp(1.152 / static_cast<double>(hidden_size), 2e-4, 2e-3);
 }
 
+void resolve_empty_share(ValidationConfig& validation) {
+  if (validation.share == 0 && holds_out_examples(validation)) {
+    validation.enable = false;
+  }
+}
+
 void resolve_settings(FinetuneConfig& config, const KeyTable& keys, const EarlierRuns& earlier) {
   const std::optional<FinetuneConfig>& saved = earlier.saved;
   std::string& precision = config.training.mixed_precision_param;
@@ -268,18 +298,18 @@ void resolve_settings(FinetuneConfig& config, const KeyTable& keys, const Earlie
   }
   resolve_epochs(config, keys, saved);
   resolve_find_length(config, keys, saved);
-  resolve_reliable_examples(config, keys, saved);
+  resolve_search_limits(config, keys, saved);
   const bool selects = config.eval.keep_best || config.eval.patience > 0;
   if (saved && !selects && config.eval.metric == saved->eval.metric) {
     config.eval.metric = EvaluatorConfig().metric;  // selection is turned off, and its saved metric with it
   }
   resolve_optimizer(config, keys, earlier);
+  resolve_replay(config, keys, saved);
   const auto finetuning_rate = [&config] { return config.dependent_defaults.hidden_size ? tuned_learning_rate(config) : 0; };
   resolve_post_training(config, keys, earlier, finetuning_rate);
 }
 
 void resolve_narrow_base(FinetuneConfig& config, const KeyTable& keys, const EarlierRuns& earlier, const RunSpec* base) {
-  constexpr std::int64_t kWidest = 256;
   constexpr double kRateFraction = 0.2;
   if (earlier.saved) {
     if (earlier.saved->adapter.is_none()) {
@@ -295,7 +325,7 @@ void resolve_narrow_base(FinetuneConfig& config, const KeyTable& keys, const Ear
   const auto is_about_adapter = [](const Key& key) { return key.is_given && key.section == "adapter" && key.name != "kind"; };
   const bool needs_adapter = std::ranges::any_of(keys.keys(), is_about_adapter) || config.model.quantize != "none" ||
                              !config.checkpoint.initial_load_path.empty() || config.optimizer.loraplus_lr_ratio != 1;
-  if (pretraining.model.dim > kWidest || needs_adapter) {
+  if (pretraining.model.dim > kWidestNarrowModel || needs_adapter) {
     return;
   }
   if (!keys.is_given("adapter.kind")) {

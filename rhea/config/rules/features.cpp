@@ -80,6 +80,7 @@ void RunFeatures::add_finetuning(const FinetuneConfig& config) {
   add(kDora, "adapter.kind=dora", adapter.is_dora());
   add(kDropout, "adapter.dropout", adapter.dropout > 0);
   add(kAdapterOptions, "adapter.targets or adapter.rank_stabilized", !adapter.targets.empty() || adapter.rank_stabilized);
+  add(kReplay, "adapter.replay", adapter.replay > 0);
   add(kQuantizedBase, "model.quantize", config.model.quantize != "none");
   add(kQat, "model.qat", config.model.qat != "none");
   add(kMergedModel, "result.merged_model=true", config.result.merged_model);

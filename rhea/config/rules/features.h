@@ -65,6 +65,7 @@ enum class RunFeature : std::uint8_t {
   kCutQuantizedBlocks,
   // Appended, so that the others keep their values
   kInt8,
+  kReplay,
 };
 
 class RunFeatures {

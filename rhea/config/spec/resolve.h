@@ -48,6 +48,9 @@ inline constexpr std::int64_t kEnoughStepsPerEpoch = 80;
 // Takes over how the loaded run has read its data.
 void adopt_loaded_run(TrainConfig& config, KeyTable& keys, const LoadedRun& loaded);
 
+// Makes validation.share=0 turn validation off, unless that has data of its own.
+void resolve_empty_share(ValidationConfig& validation);
+
 // Sets the defaults that depend on other settings, on the model's size and on earlier runs. Calling it again is harmless.
 void resolve_settings(FinetuneConfig& config, const KeyTable& keys, const EarlierRuns& earlier);
 

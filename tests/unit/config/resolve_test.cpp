@@ -55,6 +55,17 @@ TEST(Resolve, TheSequenceLengthFollowsTheDataWithinMemory) {
   EXPECT_EQ(Resolving<FinetuneConfig>().length_for({.usual_maximum = 1280}), 1024);
 }
 
+TEST(Resolve, ReplayIsForNewAdaptersAtTheDefaultRate) {
+  EXPECT_EQ(Resolving().config.adapter.replay, -1);
+  EXPECT_EQ(Resolving<TunedDpoConfig>().config.adapter.replay, -1);
+  for (const char* setting : {"optimizer.lr=1e-3", "adapter.kind=none", "adapter.replay=0", "dataset.outputs=b"}) {
+    EXPECT_EQ(Resolving({setting}).config.adapter.replay, 0) << setting;
+  }
+  const Resolving earlier({}, {.saved = FinetuneConfig()});
+  EXPECT_EQ(earlier.config.adapter.replay, 0);
+  EXPECT_EQ(earlier.config.learned_probability, 0);
+}
+
 TEST(Resolve, ADataPositionKeepsItsLength) {
   const EarlierRuns earlier{.position = PositionSettings{.dataset = {}, .seq_len = 1280}};
   EXPECT_EQ(Resolving().length_for({.usual_maximum = 2000}, earlier), 1280);
