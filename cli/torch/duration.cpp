@@ -5,6 +5,7 @@
 #include <rhea/models/prefix_tree.h>
 #include <rhea/train/memory/memory_check.h>
 #include <rhea/train/microbatch.h>
+#include <rhea/train/objectives/replay.h>
 #include <rhea/train/plan/plan.h>
 #include <rhea/train/plan/step_time.h>
 #include <rhea/train/validate.h>
@@ -85,6 +86,19 @@ double step_flops(const FinetuneConfig& config, const FinetuneModels& models, co
   return training_flops(*models.trained, step) + (frozen != nullptr ? forward_flops(*frozen, step) : 0);
 }
 
+double replay_flops(const ReplayPlan* replay, const Model& model, std::int64_t steps) {
+  if (replay == nullptr) {
+    return 0;
+  }
+  const Batch& batch = replay->batches.front();
+  const StepSize step{.microbatches = 1,
+                      .rows = 1,
+                      .tokens = static_cast<double>(computed_tokens(batch)),
+                      .targets = static_cast<double>(batch.valid_labels)};
+  return (static_cast<double>(steps) * training_flops(model, step)) +
+         (static_cast<double>(replay->batches.size()) * forward_flops(model, step));
+}
+
 double scoring_flops(const FinetuneConfig& config, const Model& model, DataLoader* validation) {
   constexpr double kEvaluationPasses = 4;  // the model and its base each score and generate
   if (validation == nullptr) {
@@ -110,8 +124,8 @@ double answering_flops(const FinetuneConfig& config, const Model& model) {
 double estimate_finetune_seconds(const FinetuneConfig& config, const FinetuneModels& models, const DataLoaders& loaders,
                                  const RunPlace& place, std::int64_t steps) {
   const double training = static_cast<double>(steps) * step_flops(config, models, mean_of_first_steps(loaders.training()));
-  const double flops =
-      training + scoring_flops(config, *models.trained, loaders.validation()) + answering_flops(config, *models.trained);
+  const double flops = training + replay_flops(models.replay, *models.trained, steps) +
+                       scoring_flops(config, *models.trained, loaders.validation()) + answering_flops(config, *models.trained);
   const auto sharing_ranks = static_cast<double>(config.parallelism.model_parallel_size());
   return flops / sharing_ranks / estimate_training_flops(*models.trained, place.device);
 }

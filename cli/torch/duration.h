@@ -7,6 +7,7 @@ namespace rhea {
 class DataLoaders;
 class Model;
 struct FinetuneConfig;
+struct ReplayPlan;
 struct RunPlace;
 }  // namespace rhea
 
@@ -16,6 +17,7 @@ namespace rhea::cli {
 struct FinetuneModels {
   const Model* trained = nullptr;
   const Model* teacher = nullptr;
+  const ReplayPlan* replay = nullptr;
 };
 
 // Counts the FLOPs of the first steps' batches and of scoring the held-out examples. For GRPO it is an upper bound.

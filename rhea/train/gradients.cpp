@@ -12,6 +12,7 @@
 #include "rhea/train/memory/device_memory.h"
 #include "rhea/train/mixed_precision.h"
 #include "rhea/train/objectives/label_weights.h"
+#include "rhea/train/objectives/replay.h"
 #include "rhea/train/objectives/step_counts.h"
 
 #include <ATen/TensorOperators.h>
@@ -93,6 +94,19 @@ struct Accumulation {
           std::max(losses.activation_bytes, allocated_device_memory(model.device()) - allocated - head_gradient_bytes(model));
     }
     record(sums).backward();
+  }
+
+  // A rank contributes by its share of the step's items, so a replica that is still catching up adds nothing from its old
+  // weights. The gradients of all ranks are summed after the last microbatch, which must follow.
+  void regularize(const Regularizer& regularizer) const {
+    if (losses.valid_labels == 0 && layout.shards == nullptr) {
+      return;
+    }
+    const double share =
+        static_cast<double>(losses.valid_labels) / static_cast<double>(losses.global_valid_labels * layout.loss_copies());
+    begin_microbatch(layout, /*is_last=*/false);
+    precision.scale(regularizer(model) * share).backward();
+    end_microbatch(layout, model, /*is_last=*/false);
   }
 
   // Leaves the generators in the same state on all ranks, whatever each has drawn.
@@ -179,17 +193,24 @@ at::Tensor cross_entropy(Model& model, const Microbatch& microbatch) {
   return -(model.token_logprobs(microbatch.inputs, microbatch.labels) * weights).sum();
 }
 
+Objective objective_of(const LossFunction& loss) {
+  Objective objective;
+  objective.evaluate = [&loss](Model& model, const Microbatch& batch) { return ObjectiveSums{.loss = loss(model, batch)}; };
+  return objective;
+}
+
 StepLosses compute_gradients(Model& model, std::span<const Microbatch> microbatches, const Layout& layout,
                              MixedPrecision& precision, const LossFunction& loss_function) {
-  Objective objective;
-  objective.evaluate = [&loss_function](Model& of, const Microbatch& batch) {
-    return ObjectiveSums{.loss = loss_function(of, batch)};
-  };
-  return compute_gradients(model, microbatches, layout, precision, objective);
+  return compute_gradients(model, microbatches, layout, precision, objective_of(loss_function));
 }
 
 StepLosses compute_gradients(Model& model, std::span<const Microbatch> microbatches, const Layout& layout,
                              MixedPrecision& precision, const Objective& objective) {
+  return compute_regularized_gradients(model, microbatches, layout, precision, objective, /*regularizer=*/{});
+}
+
+StepLosses compute_regularized_gradients(Model& model, std::span<const Microbatch> microbatches, const Layout& layout,
+                                         MixedPrecision& precision, const Objective& objective, const Regularizer& regularizer) {
   clear_gradients(model);
   const auto counter = std::make_shared<FlopCounter>();
   const FlopCounting counting(counter);
@@ -211,6 +232,9 @@ StepLosses compute_gradients(Model& model, std::span<const Microbatch> microbatc
                                   mean ? 1 / *mean : normalization,
                                   auxiliary_weight(model, microbatches, layout, losses),
                                   ops::draw_seed()};
+  if (regularizer && losses.global_valid_labels > 0) {
+    accumulation.regularize(regularizer);
+  }
   accumulation.run(with_items(microbatches, items));
   precision.unscale(gradients_of(trained_parameters(model)), *layout.ranks);
   for (const ObjectiveSums& sums : metrics) {

@@ -91,6 +91,7 @@ def kills_do_not_change_the_result(folder):
     settings = [
         *prepare(folder),
         "adapter.dropout=0.1",
+        "adapter.replay=1",
         "optimizer.lr=2e-4",
         "dataset.epochs=0",
         f"training.steps={60 * kills + 60}",

@@ -65,6 +65,8 @@ class Project:
             self.settings |= {"grpo.group_size": 3, "grpo.probe_size": 2}
         if seed % 3 == 2:
             self.settings["model.add_tokens"] = "fine"
+        if seed % 5 < 2 and self.recipe != "grpo" and self.settings.keys().isdisjoint({"adapter.kind", "dataset.system_prompt"}):
+            self.settings["adapter.replay"] = 0.5  # a system prompt would leave no room for a general chat
         self.repeats_prompts = seed % 5 == 1
         self.program = self.recipe
         if self.recipe == "finetune" and seed % 3 == 1:

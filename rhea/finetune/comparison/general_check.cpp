@@ -1,25 +1,13 @@
-#include "rhea/chat/answer_end.h"
 #include "rhea/chat/find_template.h"
-#include "rhea/chat/messages.h"
-#include "rhea/chat/prompt.h"
-#include "rhea/chat/prompt_settings.h"
 #include "rhea/core/error.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/eval/tasks/answers.h"
 #include "rhea/finetune/comparison/checks.h"
+#include "rhea/finetune/replay/question_prompts.h"
 #include "rhea/inference/engine.h"
-#include "rhea/pretrained/inference_defaults.h"
-
-#include <algorithm>
 
 namespace rhea {
 namespace {
-
-ChatTemplate template_for_questions(const Pretrained& source) {
-  PromptSettings settings = prompt_settings_of(source);
-  settings.thinking = kThinkingOff;
-  return with_prompt_settings(find_chat_template("", source.tokenizer, "dataset.chat_template"), settings, source.tokenizer);
-}
 
 bool can_chat(const Pretrained& source) {
   return !failure_of([&source] { find_chat_template("", source.tokenizer, "dataset.chat_template"); });
@@ -37,15 +25,7 @@ Pretrained start_as_asked(const DescribedModel& start, const Pretrained& tuned) 
 
 class Examiner {
  public:
-  explicit Examiner(const Pretrained& source)
-      : tokenizer_(load_tokenizer(source.tokenizer)),
-        chat_(template_for_questions(source)),
-        input_{.messages = {}, .variables = special_token_variables(*tokenizer_, source.tokenizer), .now = prompt_date(source)},
-        end_tokens_(source.end_tokens) {
-    if (const auto end = find_answer_end(chat_, *tokenizer_, input_.variables).token) {
-      end_tokens_.push_back(*end);
-    }
-  }
+  explicit Examiner(const Pretrained& source) : tokenizer_(load_tokenizer(source.tokenizer)), prompts_(source, *tokenizer_) {}
 
   std::vector<std::string> ask(Model& model, const RunTaskOptions& options, std::span<const AskedQuestion> questions) const {
     Engine engine(
@@ -64,24 +44,19 @@ class Examiner {
  private:
   // It ends one token after the answer, which shows that the word is complete.
   Request request(const AskedQuestion& asked, std::string& response) const {
-    ChatInput input = input_;
-    input.messages = jinja::Value::list({make_message("user", asked.question.prompt)});
-    Request request{.max_new_tokens = asked.max_new_tokens, .end_tokens = end_tokens_};
-    std::ranges::transform(tokenizer_->encode_located(build_prompt(chat_, std::move(input))), std::back_inserter(request.prompt),
-                           &LocatedToken::id);
+    Request request{.max_new_tokens = asked.max_new_tokens, .end_tokens = prompts_.end_tokens()};
+    request.prompt = prompts_.encode(asked.question.prompt);
     request.on_token = [this, &asked, &response, ids = std::vector<std::int32_t>()](const ScoredToken& token) mutable {
       const bool was_answered = asked.question.is_answered_by(response);
       ids.push_back(token.id);
-      response = response_text(*tokenizer_, ids, end_tokens_);
+      response = response_text(*tokenizer_, ids, prompts_.end_tokens());
       return !(was_answered && asked.question.is_answered_by(response));
     };
     return request;
   }
 
   std::unique_ptr<Tokenizer> tokenizer_;
-  ChatTemplate chat_;
-  ChatInput input_;
-  std::vector<std::int32_t> end_tokens_;
+  QuestionPrompts prompts_;
 };
 
 AskModel asker_of(const ComparedModel& compared, const Pretrained& prompted, ModelHost& host) {

@@ -11,6 +11,7 @@
 #include "rhea/finetune/distill/teacher.h"
 #include "rhea/finetune/plan/folder_rules.h"
 #include "rhea/finetune/prepare_model.h"
+#include "rhea/finetune/replay/replay_plan.h"
 #include "rhea/finetune/results.h"
 #include "rhea/train/checks/same_job.h"
 #include "rhea/train/plan/dry_run.h"
@@ -92,6 +93,7 @@ void FinetunePlan::plan_examples(const Model& shapes) {
   const bool knows_tokens = base_.weights != nullptr && base_.adapter.empty();
   features_.set(RunFeature::kFrozenEmbeddings, has(RunFeature::kAdapter) && knows_tokens && provenance_.trained_tokens.empty());
   check_rules(features_);
+  replay_ = plan_replay(*this);
 }
 
 TrainableModel build_model(const FinetunePlan& plan) {

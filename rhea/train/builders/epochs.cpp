@@ -8,11 +8,6 @@ namespace {
 constexpr std::int64_t kFewestEpochs = 2;
 constexpr std::int64_t kUsualEpochs = 6;
 
-bool has_short_answers(const DatasetSize& size) {
-  constexpr std::int64_t kShortAnswerTokens = 12;
-  return size.targets <= kShortAnswerTokens * size.documents;
-}
-
 std::int64_t epochs_in(std::int64_t steps, const DatasetSize& size) {
   return steps * size.step_tokens / size.tokens;
 }
@@ -25,6 +20,11 @@ std::int64_t epochs_within_steps(std::int64_t usual, std::int64_t fewest_steps, 
 }
 
 }  // namespace
+
+bool has_short_answers(const DatasetSize& size) {
+  constexpr std::int64_t kShortAnswerTokens = 12;
+  return size.targets <= kShortAnswerTokens * size.documents;
+}
 
 // Runs without a run_spec.json resume by these rules.
 std::int64_t fixed_epochs(const DatasetSize& size, std::int64_t small_dataset_epochs) {

@@ -12,6 +12,9 @@ struct DatasetSize {
   std::int64_t step_tokens = 1;
 };
 
+// Tells whether the responses are about as short as labels.
+bool has_short_answers(const DatasetSize& size);
+
 // Returns the length of a run without eval.find_length. `small_dataset_epochs` is the key's value.
 std::int64_t fixed_epochs(const DatasetSize& size, std::int64_t small_dataset_epochs);
 

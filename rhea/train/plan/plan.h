@@ -11,6 +11,7 @@
 namespace rhea {
 
 struct DryRun;
+struct ReplayPlan;
 
 // Installs the handlers of stop signals, and joins the other ranks.
 World build_world(const TrainConfig& config);
@@ -29,6 +30,7 @@ class TrainingPlan {
   [[nodiscard]] const Dataset& dataset() const { return dataset_; }
   // Returns what each checkpoint records of the plan, by file name.
   [[nodiscard]] const std::map<std::string, std::string>& checkpoint_files() const { return checkpoint_files_; }
+  [[nodiscard]] const ReplayPlan* replay() const { return replay_.get(); }  // of adapter.replay; null: none
 
  protected:
   TrainingPlan(const TrainConfig& config, const World& world, const DryRun* dry_run);
@@ -43,6 +45,7 @@ class TrainingPlan {
   std::unique_ptr<Tokenizer> tokenizer_;
   Dataset dataset_;
   std::map<std::string, std::string> checkpoint_files_;
+  std::shared_ptr<const ReplayPlan> replay_;
 };
 
 class PretrainPlan : public TrainingPlan {

@@ -8,6 +8,7 @@
 #include "rhea/core/stop_signal.h"
 #include "rhea/pretrained/result_step.h"
 #include "rhea/train/losses.h"
+#include "rhea/train/objectives/replay.h"
 #include "rhea/train/pretraining/timed_steps.h"
 #include "rhea/train/run_length.h"
 
@@ -24,15 +25,6 @@ Budget budget_of(const TrainConfig& config, const Model& model, const DataLoader
     return build_budget(config.training);  // the tokens of a step depend on what it generates
   }
   return build_budget(config.training, model, loader.options().world);
-}
-
-template <class Loss>
-StepLosses compute_with_dropout(RunContext& run, std::span<const Microbatch> microbatches, const Loss& loss) {
-  const TrainingState& state = run.state;
-  const auto* finetune = dynamic_cast<const FinetuneConfig*>(&run.config);
-  const double dropout = finetune != nullptr ? finetune->adapter.dropout : 0;
-  return compute_gradients(state.model, microbatches, run.layout, state.precision,
-                           with_dropout(loss, state.model, dropout, run.config.debug.seed, state.progress.step));
 }
 
 // Returns false if the checkpoint has no state of that name.
@@ -85,10 +77,14 @@ TrainingRun::TrainingRun(const TrainingPlan& plan, const DataLoaders& loaders, T
              .guard = guard_.get(),
              .base = plan.config().base_model().empty() ? "" : fingerprint(*model),
              .outer_optimizer = outer_optimizer},
+      replay_(build_replay(plan.replay(), *model, plan.world().group())),
       context_(plan.folder(),
                {plan.config(), plan.world(), model.layout(), plan.tokenizer(), state_, budget_, loaders.validation()}) {
   for (const auto& [name, contents] : plan.checkpoint_files()) {
     context_.checkpointer.add_file(name, contents);
+  }
+  if (plan.replay() != nullptr) {
+    context_.checkpointer.add_file(kReplayWeightName, fmt::to_string(replay_ != nullptr ? plan.replay()->weight : 0));
   }
 }
 
@@ -209,11 +205,21 @@ std::vector<Microbatch> begin_step(TrainingRun& run) {
 }
 
 StepLosses compute_gradients(TrainingRun& run, std::span<const Microbatch> microbatches, const LossFunction& loss) {
-  return compute_with_dropout(run, microbatches, loss);
+  return compute_gradients(run, microbatches, objective_of(loss));
 }
 
 StepLosses compute_gradients(TrainingRun& run, std::span<const Microbatch> microbatches, const Objective& objective) {
-  return compute_with_dropout(run, microbatches, objective);
+  const TrainingState& state = run.state_;
+  const TrainConfig& config = run.context_.config;
+  const auto* finetune = dynamic_cast<const FinetuneConfig*>(&config);
+  const double dropout = finetune != nullptr ? finetune->adapter.dropout : 0;
+  Regularizer replay;
+  if (run.replay_ != nullptr) {
+    replay = [&run](Model& model) { return run.replay_->loss(model, run.progress_.step); };
+  }
+  return compute_regularized_gradients(state.model, microbatches, run.context_.layout, state.precision,
+                                       with_dropout(objective, state.model, dropout, config.debug.seed, state.progress.step),
+                                       replay);
 }
 
 StepTotals compute_global_losses(TrainingRun& run, const StepLosses& losses) {

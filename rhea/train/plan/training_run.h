@@ -8,6 +8,8 @@
 
 namespace rhea {
 
+class Replay;
+
 class TrainingRun {
  public:
   // Restores the parts from the plan's checkpoint, if it has one, and opens the logs. All must outlive the run. A collective.
@@ -37,6 +39,7 @@ class TrainingRun {
  private:
   friend bool should_continue_training(TrainingRun& run);
   friend std::optional<std::vector<Batch>> begin_step(TrainingRun& run, LrSchedule& schedule);
+  friend StepLosses compute_gradients(TrainingRun& run, std::span<const Microbatch> microbatches, const Objective& objective);
   friend Update run_optimizer_step(TrainingRun& run, double lr, const StepTotals& totals);
 
   void add_state(const std::string& name, const std::function<TensorMap()>& read);
@@ -48,6 +51,7 @@ class TrainingRun {
   Progress progress_;
   Budget budget_;
   TrainingState state_;
+  std::shared_ptr<const Replay> replay_;  // reads the starting weights, before context_ restores others
   RunContext context_;
   std::int64_t updated_step_ = -1;
   std::int64_t batches_of_step_ = 0;
@@ -61,7 +65,7 @@ bool should_continue_training(TrainingRun& run);
 std::vector<Microbatch> begin_step(TrainingRun& run);
 // Returns them as the loader made them.
 std::optional<std::vector<Batch>> begin_step(TrainingRun& run, LrSchedule& schedule);
-// Both also apply adapter.dropout.
+// Both also apply adapter.dropout and adapter.replay.
 StepLosses compute_gradients(TrainingRun& run, std::span<const Microbatch> microbatches, const LossFunction& loss);
 StepLosses compute_gradients(TrainingRun& run, std::span<const Microbatch> microbatches, const Objective& objective);
 // Also computes the gradient norm.

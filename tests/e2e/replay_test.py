@@ -1,0 +1,117 @@
+"""adapter.replay adds the gradient of a KL term, in any layout and after a resume, and only where it should."""
+
+import json
+import re
+
+import numpy as np
+import pytest
+import tiny_base
+from grpo_setup import write_records
+from program import ROOT, losses, rhea
+from safetensors.numpy import load_file
+from tiny_base import require_error, same_weights, warnings_of
+
+SETTINGS = ["adapter.replay=3", "training.global_batch_size=2", "training.seq_len=256", "validation.enable=false"]
+SETTINGS += ["eval.enable=false", "optimizer.lr=1e-2", "dataset.system_prompt=Hi.", "checkpoint.keep_latest_k=0"]
+REPLAYS = "replaying general chats"
+
+
+def train(root, run, *settings, check=True):
+    return tiny_base.finetune(root, *SETTINGS, f"job.dump_folder={run}", *settings, check=check)
+
+
+def adapter_of(run):
+    return load_file(run / "adapter/adapter_model.safetensors")
+
+
+def chats_in(source):
+    """Returns the first two strings of each row of a C++ table."""
+    string = r'(R"\(.*?\)"|"(?:\\.|[^"\\])*")'
+    rows = re.findall(rf"\{{{string},\s+{string}", (ROOT / "rhea" / source).read_text())
+    return [[text[3:-2] if text[0] == "R" else json.loads(text) for text in row] for row in rows]
+
+
+@pytest.fixture(scope="module")
+def root(tmp_path_factory):
+    folder = tiny_base.prepare(tmp_path_factory.mktemp("replay"))
+    assert REPLAYS in train(folder, folder / "run").stderr
+    return folder
+
+
+def test_no_replayed_question_is_reported():
+    replayed, reported = dict(chats_in("finetune/replay/general_chats.cpp")), dict(chats_in("eval/general/questions.cpp"))
+    assert len(replayed) > 40 and len(reported) > 40 and replayed.keys().isdisjoint(reported)
+
+
+def test_the_gradient_is_that_of_pytorch(root, tmp_path):
+    """The term has no gradient at the start, so with SGD the second step differs by exactly its update."""
+    import peft
+    import torch
+    import transformers
+
+    base = tiny_base.make_base(tmp_path / "base")
+    (base / "config.json").write_text((base / "config.json").read_text().replace(": 256", ": 512"))
+    sgd = [f"model.path={base}", "optimizer.name=SGD", "optimizer.lr=0.1", "training.max_norm=0", "training.seq_len=512"]
+    for name, steps, weight in [("first", 1, 0), ("plain", 2, 0), ("replayed", 2, 3)]:
+        train(root, tmp_path / name, *sgd, "lr_scheduler.total_steps=9", f"training.steps={steps}", f"adapter.replay={weight}")
+
+    tokenizer = transformers.PreTrainedTokenizerFast.from_pretrained(base)
+    model = transformers.LlamaForCausalLM.from_pretrained(base)
+    model = peft.PeftModel.from_pretrained(model, tmp_path / "first/adapter", is_trainable=True)
+    divergences = []
+    for question, response in chats_in("finetune/replay/general_chats.cpp")[3:6]:
+        messages = [{"role": "system", "content": "Hi."}, {"role": "user", "content": question}]
+        prompt = tokenizer.apply_chat_template(messages, tokenize=False, add_generation_prompt=True)
+        tokens, first = torch.tensor([tokenizer.encode(prompt + response)]), len(tokenizer.encode(prompt)) - 1
+        with torch.no_grad(), model.disable_adapter():
+            start = model(tokens).logits[0, first:].log_softmax(-1)
+        divergences.append((start.exp() * (start - model(tokens).logits[0, first:].log_softmax(-1))).sum(-1))
+    (3 * torch.cat(divergences).mean()).backward()
+
+    plain, rate = adapter_of(tmp_path / "plain"), losses(tmp_path / "plain")[2][2]
+    for name, replayed in adapter_of(tmp_path / "replayed").items():
+        expected = model.get_parameter(name.replace(".weight", ".default.weight")).grad
+        np.testing.assert_allclose((plain[name] - replayed) / rate, expected, rtol=1e-3, atol=1e-5)  # a difference in fp32
+    assert losses(tmp_path / "replayed")[2][0] == pytest.approx(losses(tmp_path / "plain")[2][0], rel=1e-6)
+
+
+@pytest.mark.parametrize("layout", ["data_parallel_shard", "tensor_parallel", "context_parallel"])
+def test_the_layout_does_not_matter(root, tmp_path, layout):
+    train(root, tmp_path, "--nproc=2", f"parallelism.{layout}_degree=2")
+    np.testing.assert_allclose(list(losses(tmp_path).values()), list(losses(root / "run").values()), rtol=1e-4)
+
+
+@pytest.mark.parametrize("setting", ["model.quantize=q8_0", "adapter.kind=dora", "model.path={}/run"])
+def test_a_resume_is_bitwise(root, tmp_path, setting):
+    settings = [setting.format(root), "lr_scheduler.total_steps=4"]
+    train(root, tmp_path / "whole", *settings)
+    train(root, tmp_path / "parts", *settings, "training.steps=2")
+    train(root, tmp_path / "parts", *settings)
+    assert same_weights(adapter_of(tmp_path / "whole"), adapter_of(tmp_path / "parts"))
+
+
+def test_a_model_that_ends_no_turn_is_left_to_learn(root, tmp_path):
+    base = tiny_base.make_base(tmp_path / "base", untrained="zero")
+    assert "no assistant yet" in train(root, tmp_path / "run", f"model.path={base}", "adapter.replay=-1").stderr
+
+
+def test_an_assistant_replays_for_narrow_chats_alone(root, tmp_path):
+    train(root, tmp_path / "assistant", "adapter.replay=0", "training.steps=40")
+    files = {
+        "chats": [{"prompt": f"Is {i} open?", "completion": f"At {i}."} for i in range(20)],
+        "varied": [{"prompt": q, "completion": a} for q, a in chats_in("finetune/replay/general_chats.cpp")],
+        "labels": [{"prompt": f"Is {i} open?", "completion": "ab"[i % 2]} for i in range(20)],
+        "texts": [{"text": f"Shop {i} is open."} for i in range(20)],
+    }
+    for name, records in files.items():
+        write_records(tmp_path / f"{name}.jsonl", records)
+        paths = [f"model.path={tmp_path}/assistant", f"dataset.path={tmp_path}/{name}.jsonl", "dataset.system_prompt="]
+        assert (REPLAYS in train(root, tmp_path / name, *paths, "adapter.replay=-1").stderr) == (name == "chats")
+    for name in ("chats", "varied"):
+        log = rhea("resume", tmp_path / name, "training.steps=5").stderr
+        assert (REPLAYS in log) == (name == "chats") and "the prompts vary" not in log
+
+
+def test_an_obstacle_is_an_error_only_for_a_given_weight(root, tmp_path):
+    require_error(train(root, tmp_path, "training.seq_len=52", check=False), "no general chat fits")
+    assert warnings_of(train(root, tmp_path, "training.seq_len=52", "adapter.replay=-1"), "no general chat fits")
