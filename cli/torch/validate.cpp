@@ -27,6 +27,7 @@
 #include <rhea/data/loader/split.h>
 #include <rhea/finetune/plan/length_facts.h>
 #include <rhea/finetune/prepare_model.h>
+#include <rhea/finetune/selection/length_finder.h>
 #include <rhea/train/progress.h>
 #include <rhea/train/run_length.h>
 #include <cstdio>
@@ -105,11 +106,12 @@ void print_duration(const TrainConfig& config, const RunPlace& place, const Plan
              place.ranks > 1 ? ", without communication" : "");
 }
 
-PlannedSteps print_steps(const TrainingPlan& plan, const Model& model, std::optional<std::int64_t> of_epochs) {
+PlannedSteps print_steps(const TrainingPlan& plan, const Model& model, std::optional<std::int64_t> of_epochs,
+                         bool searches = false) {
   const TrainingConfig& training = plan.config().training;
   Budget budget = build_budget(training, model, plan.batch_dim().size);
   const bool may_end_sooner =
-      budget.seconds > 0 || budget.target_loss > 0 || budget.finds_length || (!of_epochs && plan.config().dataset.epochs != 0);
+      budget.seconds > 0 || budget.target_loss > 0 || searches || (!of_epochs && plan.config().dataset.epochs != 0);
   budget.seconds = 0;
   Progress progress;
   LrSchedule schedule = build_lr_schedule(plan.config().lr_scheduler, training.steps);
@@ -134,7 +136,12 @@ void print_examples(const DataLoader& training) {
 }
 
 PlannedSteps check_loaders(const TrainingPlan& plan, const Model& model, const DataLoaders& loaders) {
-  const PlannedSteps steps = print_steps(plan, model, loaders.training().steps_left());
+  std::optional<std::int64_t> fixed;
+  if (const auto* finetune = dynamic_cast<const FinetuneConfig*>(&plan.config())) {
+    fixed = steps_without_search(*finetune, loaders.training(), loaders.validation());
+  }
+  const bool searches = plan.config().training.find_length && !fixed;
+  const PlannedSteps steps = print_steps(plan, model, fixed ? fixed : loaders.training().steps_left(), searches);
   print_examples(loaders.training());
   try {
     check_resume(plan, loaders);
@@ -247,8 +254,8 @@ void validate(FinetuneConfig& config, const World& world, const RunPlace& place,
   check_adapter_layout(*trainable, config);
   if (loaders) {
     print_duration(config, place, steps, [&] {
-      return cli::estimate_finetune_seconds(config, {.trained = trainable.get(), .teacher = teacher.get()}, *loaders, place,
-                                            steps.count);
+      return cli::estimate_finetune_seconds(
+          config, {.trained = trainable.get(), .teacher = teacher.get(), .replay = plan.replay()}, *loaders, place, steps.count);
     });
   }
   print_ranks(config, *trainable, place, [&](const TrainConfig& candidate) {

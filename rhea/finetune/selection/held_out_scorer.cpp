@@ -219,6 +219,14 @@ ScoredWeights HeldOutScorer::score(std::int64_t step, bool generates) {
   return scores;
 }
 
+std::vector<Outcome> HeldOutScorer::score_trained_examples() {
+  const DataLoader& loader = parts_.state.loader;
+  EvaluatorConfig scoring;
+  scoring.kind = "generation";
+  const Task trained = document_task(loader.corpora(), loader.options(), parts_.tokenizer, scoring, task()->end_tokens, {});
+  return run(parts_.state.model, trained, "the training examples", /*generates=*/false).outcomes;
+}
+
 bool HeldOutScorer::model_has(std::int64_t checksum) {
   const std::int64_t differs = weight_checksum(parts_.state.model) == checksum ? 0 : 1;
   return all_reduce(*parts_.layout.ranks, differs, ReduceOp::kMax) == 0;

@@ -1,13 +1,19 @@
 // The decay starts in time for the cap on the epochs (train/builders/epochs.h) and for training.steps. When a run resumes,
 // dataset.epochs ends the search, while steps and budgets only add limits.
 //
+// A run that has learned its task ends at once, since a decay has nothing to add. A few held-out examples may all be easy, so the
+// training examples must be learned too.
+//
 // If the held-out data has plain text, or chats with several responses, the loss on all of it decides. Without checkpoints, the
 // results come from the final weights instead of the best.
 #include "rhea/finetune/selection/length_finder.h"
 
+#include "rhea/config/finetune_config.h"
+#include "rhea/core/clock.h"
 #include "rhea/core/log_details.h"
 #include "rhea/core/printable.h"
 #include "rhea/data/loader/data_loader.h"
+#include "rhea/data/loader/split.h"
 #include "rhea/finetune/selection/few_examples.h"
 #include "rhea/train/builders/dataset.h"
 #include "rhea/train/run_log.h"
@@ -24,23 +30,47 @@ std::int64_t last_step_of_data(const TrainingState& state) {
   return state.progress.step + state.loader.steps_left().value_or(0);
 }
 
+std::int64_t epochs_without_search(const TrainConfig& config, const DataLoader& loader) {
+  const EpochChoice choice = choose_epochs(config.dataset, loader.corpora(), loader.options());
+  return std::min(choice.fixed, choice.most);
+}
+
+// A resumed run may be past those epochs at `step`.
+std::int64_t last_step_without_search(const TrainConfig& config, const DataLoader& loader, std::int64_t step) {
+  const std::int64_t all_steps = step + loader.steps_left().value_or(0);
+  const LengthSearch fixed{.epoch_steps = all_steps * epochs_without_search(config, loader) / loader.options().epochs,
+                           .decay_ratio = config.lr_scheduler.decay_ratio};
+  return std::max<std::int64_t>(1, fixed.last_step(step));
+}
+
 }  // namespace
+
+std::optional<std::int64_t> steps_without_search(const FinetuneConfig& config, const DataLoader& training,
+                                                 const DataLoader* validation) {
+  if (!config.training.find_length) {
+    return std::nullopt;
+  }
+  std::int64_t examples = validation != nullptr ? count_split_examples(validation->corpora(), validation->options()) : 0;
+  if (config.eval.max_examples > 0) {
+    examples = std::min(examples, config.eval.max_examples);
+  }
+  if (examples >= kFewestDecidingExamples) {
+    return std::nullopt;
+  }
+  return last_step_without_search(config, training, /*step=*/0);
+}
 
 void LengthFinder::fall_back_on_fixed_length(const std::string& reason) {
   const DataLoader& loader = parts_.state.loader;
-  const EpochChoice choice = choose_epochs(training_->dataset, loader.corpora(), loader.options());
-  const std::int64_t epochs = std::min(choice.fixed, choice.most);
+  const std::int64_t epochs = epochs_without_search(*training_, loader);
   log_info("{}, so the run cannot find its length: training on the data {} times (dataset.epochs)", reason, epochs);
   Progress& progress = parts_.state.progress;
   if (progress.found_last_step == 0 && epochs < loader.options().epochs) {
-    const LengthSearch fixed{.epoch_steps = last_step_of_data(parts_.state) * epochs / loader.options().epochs,
-                             .decay_ratio = training_->lr_scheduler.decay_ratio};
-    progress.found_last_step = std::max<std::int64_t>(1, fixed.last_step(progress.step));  // a resumed run may be past them
+    progress.found_last_step = last_step_without_search(*training_, loader, progress.step);
   }
 }
 
-LengthFinder::LengthFinder(const HeldOutScorer& scorer)
-    : scorer_(&scorer), training_(&scorer.training()), parts_(scorer.parts()) {
+LengthFinder::LengthFinder(HeldOutScorer& scorer) : scorer_(&scorer), training_(&scorer.training()), parts_(scorer.parts()) {
   if (training_->training.find_length) {
     begin_length_search();
   } else {
@@ -82,10 +112,29 @@ bool LengthFinder::can_end_run(const EvalEntry& check) const {
   return scorer_->num_documents() >= scorer_->config().reliable_examples || !has_noisy_scores(check);
 }
 
+bool LengthFinder::has_learned_task(const EvalEntry& check) {
+  const auto* config = dynamic_cast<const FinetuneConfig*>(training_);
+  const double enough = config != nullptr ? config->learned_probability : 0;
+  const auto held_out = check.values.find(kReferenceProbability);
+  if (enough == 0 || scorer_->omitted().texts > 0 || held_out == check.values.end() || held_out->second < enough) {
+    return false;
+  }
+  const double start = monotonic_seconds();
+  const std::vector<Outcome> trained = scorer_->score_trained_examples();
+  parts_.state.progress.stopped |= trained.empty();
+  parts_.log.exclude(monotonic_seconds() - start);
+  return are_learned(trained, enough);
+}
+
 void LengthFinder::update_length(std::span<const EvalEntry> history) {
   Progress& progress = parts_.state.progress;
   const EvalEntry* check = find_entry(history, progress.step);
-  if (is_check_due() && check != nullptr && can_end_run(*check) && search_->is_plateau(history, progress.step)) {
+  const bool decides = is_check_due() && check != nullptr && !progress.stopped;
+  if (decides && has_learned_task(*check)) {
+    progress.found_last_step = std::max(progress.step + 1, search_->epoch_steps);  // a last step logs, saves and validates
+    log_info("the task is learned, so the run ends after step {} (eval.learned_probability)",
+             with_thousands(progress.found_last_step));
+  } else if (decides && !progress.stopped && can_end_run(*check) && search_->is_plateau(history, progress.step)) {
     progress.found_last_step = search_->last_step(progress.step);
     log_detail("the held-out examples improve too slowly to go on: the learning rate decays, and the run ends after step {}",
                with_thousands(progress.found_last_step));

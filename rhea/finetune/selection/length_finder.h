@@ -5,24 +5,29 @@
 
 namespace rhea {
 
+// Returns the steps of a new run with eval.find_length whose held-out examples are too few to decide; nothing for other runs.
+std::optional<std::int64_t> steps_without_search(const FinetuneConfig& config, const DataLoader& training,
+                                                 const DataLoader* validation);
+
 class LengthFinder {
  public:
-  explicit LengthFinder(const HeldOutScorer& scorer);
+  explicit LengthFinder(HeldOutScorer& scorer);
 
   // Tells whether the run has eval.find_length, and held-out examples that can decide.
   [[nodiscard]] bool searches() const { return search_.has_value(); }
   [[nodiscard]] bool is_check_due() const;
   [[nodiscard]] bool is_probe_due(std::span<const EvalEntry> history) const;
-  // Sets Progress::found_last_step if this step's check calls for the decay.
+  // Sets Progress::found_last_step if this step's check calls for the decay, or shows the task learned. A collective.
   void update_length(std::span<const EvalEntry> history);
   [[nodiscard]] ScoringCost expected_scoring() const;
 
  private:
   [[nodiscard]] bool can_end_run(const EvalEntry& check) const;
+  bool has_learned_task(const EvalEntry& check);
   void begin_length_search();
   void fall_back_on_fixed_length(const std::string& reason);
 
-  const HeldOutScorer* scorer_;
+  HeldOutScorer* scorer_;
   const TrainConfig* training_;
   FinetuneParts parts_;
   std::optional<LengthSearch> search_;

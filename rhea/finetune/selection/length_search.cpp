@@ -65,6 +65,16 @@ bool is_within_noise_of_best(const EvalEntry& last, const EvalEntry& best, std::
   return scores_of(last).probability >= std::max(kOftenRight, highest - standard_error);
 }
 
+bool are_learned(std::span<const Outcome> outcomes, double probability) {
+  double sum = 0;
+  for (const Outcome& outcome : outcomes) {
+    sum += std::exp(outcome.logprob);
+  }
+  const auto is_likeliest = [](const Outcome& outcome) { return std::exp(outcome.logprob) > 0.5; };
+  return !outcomes.empty() && std::ranges::all_of(outcomes, is_likeliest) &&
+         sum >= probability * static_cast<double>(outcomes.size());
+}
+
 SelectionRule length_search_rule() {
   return {
       .metric = {.name = "loss", .higher_is_better = false}, .preferred = kReferenceProbability, .preferred_from = kOftenRight};
