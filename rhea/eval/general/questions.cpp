@@ -45,13 +45,24 @@ constexpr auto kGeneralQuestions = std::to_array<GeneralQuestion>({
     {"Correct the spelling: \"beautifull\"", "beautiful"},
     {"Complete the phrase: \"Once upon a ...\"", "time"},
     {"Write Python code that outputs the word hello.", "print"},
+    // A damaged model still drops a fact into its one kind of reply, but it no longer follows these.
+    {"Write an email to my landlord about a leak.", "Dear Subject Hi Hello"},
+    {"Write a cover letter for a job as a nurse.", "Dear Subject Address"},
+    {"Write a Python function that squares a number.", "def"},
+    {"Write a minimal HTML page.", "DOCTYPE head body"},
+    {"Name three farm animals.", "cow cows cattle pig pigs sheep chicken chickens"},
+    {"Give me the steps for washing my hands.", "soap water wet"},
+    {"Ben plays chess and Mia plays tennis. What does Mia play?", "tennis", "chess"},
+    {"The keys are in the car and the map is in the attic. Where is the map?", "attic", "car"},
+    {"My brother is Omar and my sister is Lena. What is my sister's name?", "Lena", "Omar"},
+    {"The door is red and the roof is gray. What color is the roof?", "gray grey", "red"},
 });
 
 }  // namespace
 
 bool GeneralQuestion::is_answered_by(std::string_view response) const {
   const std::vector<std::string> words = words_of(response);
-  return std::ranges::find_first_of(words, words_of(answers)) != words.end();
+  return std::ranges::find_first_of(words, words_of(answers)) < std::ranges::find_first_of(words, words_of(decoys));
 }
 
 std::span<const GeneralQuestion> general_questions() {

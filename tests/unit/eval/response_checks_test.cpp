@@ -90,7 +90,7 @@ TEST(GeneralQuestions, NeedTheWholeWordAndAreNotAnsweredByAnEcho) {
 
 TEST(GeneralQuestions, WarnOnlyOfALossBeyondNoise) {
   GeneralAnswers forgetful = compare_general_answers(knowing(0, 20), knowing(6, 20));
-  expect_has(forgetful.text(), "answers 14 of 36 general questions, and its base 20. It lost 6*France");
+  expect_has(forgetful.text(), "answers 14 of 46 general questions, and its base 20. It lost 6*France");
   Results results = results_of_responses("no", "w# noun x# it");
   results.set_details({.general = forgetful});
   expect_has(results.verdict(), "the measures disagree*it forgot 6 of its base's 20");
