@@ -1,5 +1,7 @@
 """A tiny model learns some of the general questions by heart, and further runs make it forget them."""
 
+import shlex
+
 import pytest
 import tiny_base
 from grpo_setup import write_records
@@ -39,11 +41,19 @@ def train_further(root, run, recipe, data, *settings):
 @pytest.mark.parametrize("settings", [[], ["validation.enable=false"], ["--nproc", "2"]], ids=["scored", "unscored", "sharded"])
 def test_lost_answers_are_a_warning(root, tmp_path, settings):
     log = train_further(root, tmp_path, "finetune", "new.jsonl", *LEARN, "training.steps=40", *settings)
-    assert warnings_of(log, "answers 0 of 36 general questions, and its base 8")
+    assert warnings_of(log, "answers 0 of 46 general questions, and its base 8")
     if "validation.enable=false" not in settings:
         results = read_json(tmp_path / "eval/results.json")
         assert {lost["prompt"]: lost["base"] for lost in results["general_questions"]["lost"]} == KNOWN
         assert results["verdict"].startswith("the measures disagree")
+
+
+@pytest.mark.parametrize(("kind", "remedy"), [("lora", "adapter.replay="), ("none", "optimizer.lr=")])
+def test_the_warning_has_a_command(root, tmp_path, kind, remedy):
+    log = train_further(root, tmp_path / "run", "finetune", "new.jsonl", *LEARN, f"adapter.kind={kind}", "training.steps=40")
+    (warning,) = warnings_of(log, remedy)
+    again = rhea(*shlex.split(warning.partition("To forget less: rhea")[2]))
+    assert (tmp_path / "run-2/eval/results.json").exists() and ("replaying" in again.stderr) == (kind == "lora")
 
 
 @pytest.mark.parametrize("settings", [["eval.general_questions=false"], ["dataset.inputs=prompt", "dataset.outputs=completion"]])

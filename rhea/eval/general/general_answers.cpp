@@ -59,8 +59,9 @@ Finding GeneralAnswers::finding() const {
 
 void report_general_answers(const GeneralAnswers& answers, bool is_detail) {
   if (answers.is_warning()) {
-    const std::string advice = ". To forget less, train less, or add general chats to the data (eval.general_questions)";
-    log_warning_of(name_of(FindingKind::kForgetting), answers.text() + advice, is_detail);
+    const std::string remedy = answers.remedy.empty() ? "train it with a larger adapter.replay" : answers.remedy;
+    log_warning_of(name_of(FindingKind::kForgetting), answers.text() + " (eval.general_questions). To forget less: " + remedy,
+                   is_detail);
   } else if (answers.were_asked()) {
     const DetailScope details(is_detail);
     print_wrapped("\n" + answers.text() + "\n");

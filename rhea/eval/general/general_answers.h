@@ -18,6 +18,7 @@ struct GeneralAnswers {
   Metric after = {};
   std::vector<LostAnswer> lost = {};
   bool is_chat_model = true;  // else the user has declared a single task, and losses are only mentioned
+  std::string remedy = {};    // the command of a run that forgets less; empty: the run is not known
 
   [[nodiscard]] bool were_asked() const { return !before.name.empty(); }
   // Tells whether a chat model has lost six answers, which a sign test would call significant. Gained ones make up for none.

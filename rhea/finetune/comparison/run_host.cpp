@@ -12,6 +12,7 @@
 #include "rhea/eval/example_records.h"
 #include "rhea/eval/run_data.h"
 #include "rhea/eval/table_lines.h"
+#include "rhea/finetune/advice/next_run.h"
 #include "rhea/finetune/comparison/checks.h"
 #include "rhea/finetune/grpo/reward_control.h"
 #include "rhea/finetune/selection/earlier_scoring.h"
@@ -251,6 +252,7 @@ void report_general_questions(const RunModels& models, const FinetuneParts& part
   for (const Finding& finding : details.findings) {
     log_detail("{}", finding.text);
   }
+  details.general.remedy = run_that_forgets_less(models.config).line();
   report_general_answers(details.general, /*is_detail=*/false);
 }
 

@@ -11,6 +11,8 @@
 #include "rhea/eval/scores/result_details.h"
 #include "rhea/eval/scores/results.h"
 #include "rhea/eval/verdict/summary.h"
+#include "rhea/finetune/advice/memorized_rows.h"
+#include "rhea/finetune/advice/next_run.h"
 #include "rhea/finetune/answers.h"
 #include "rhea/train/progress.h"
 #include "rhea/train/run/held_out.h"
@@ -24,13 +26,17 @@
 namespace rhea {
 namespace {
 
+// Returns 0 for a run that counts only steps.
+std::int64_t epochs_begun(const TrainingState& state) {
+  const std::int64_t all_steps = state.progress.step + state.loader.steps_left().value_or(0);
+  return ((state.progress.step * state.loader.options().epochs) + all_steps - 1) / all_steps;
+}
+
 // Returns the end of the sentence "To train further".
 std::string how_to_train_further(const TrainingState& state, const TrainConfig& config, const std::string& folder) {
   const std::int64_t last_step = state.progress.step;
   if (last_step == state.progress.found_last_step || state.loader.steps_left() == 0) {
-    const std::int64_t all_steps = last_step + state.loader.steps_left().value_or(0);
-    const std::int64_t epochs_begun = ((last_step * state.loader.options().epochs) + all_steps - 1) / all_steps;
-    return fmt::format(": rhea resume {} dataset.epochs={}", folder, 2 * epochs_begun);
+    return fmt::format(": rhea resume {} dataset.epochs={}", folder, 2 * epochs_begun(state));
   }
   if (last_step == config.training.steps) {
     return fmt::format(": rhea resume {} training.steps={}", folder, 2 * last_step);
@@ -45,9 +51,12 @@ std::string command_to_try(const std::string& folder, const DatasetConfig& datas
   return fmt::format("To try it:               rhea chat {}\n", folder);
 }
 
-std::string screen_commands(const std::string& folder, const DatasetConfig& dataset, Standing standing) {
+std::string screen_commands(const std::string& folder, const DatasetConfig& dataset, Standing standing,
+                            const std::string& next_run) {
   std::string text = fmt::format("For all scores:          rhea report {}\n{}", folder, command_to_try(folder, dataset));
-  if (standing == Standing::kUnproven || standing == Standing::kUnclear) {
+  if (!next_run.empty()) {
+    text += next_run;
+  } else if (standing == Standing::kUnproven || standing == Standing::kUnclear) {
     text += fmt::format("To score a test file:    rhea eval {} dataset.path=FILE\n", folder);
   } else if (standing == Standing::kBetter) {
     text += fmt::format("To export it:            rhea export {} NAME.gguf\n", folder);
@@ -129,9 +138,37 @@ Finding finding_of_mixture(const HeldOutScorer& scorer) {
       fmt::format("On all held-out data of the run, with its plain texts, the loss went from {:.3f} to {:.3f}", before, after)};
 }
 
+double held_out_loss_of(const ModelResults& model) {
+  const auto loss = std::ranges::find(model.metrics, "loss", &Metric::name);
+  return loss == model.metrics.end() ? NAN : loss->value;
+}
+
+// The training loss is that of the last weights.
+bool has_memorized_rows(const HeldOutScorer& scorer, const Results& results) {
+  const Progress& progress = scorer.parts().state.progress;
+  const TrainConfig& config = scorer.training();
+  const bool learns_replies = scorer.trains_on_loss() && scorer.task()->kind == TaskKind::kGeneration;
+  const FinalLosses losses{.training = progress.loss,
+                           .held_out = held_out_loss_of(results.models().back()),
+                           .held_out_of_base = held_out_loss_of(results.models().front())};
+  return learns_replies && holds_out_examples(config.validation) && scorer.latest().step == progress.step &&
+         losses.show_memorization();
+}
+
+// The screen has room for one.
+std::string command_of_next_run(const HeldOutScorer& scorer, const Results& results) {
+  if (has_memorized_rows(scorer, results)) {
+    return run_on_all_rows(scorer.training(), epochs_begun(scorer.parts().state)).lines("To train on all rows:");
+  }
+  return results.details().general.is_warning() ? run_that_forgets_less(scorer.training()).lines("To forget less:") : "";
+}
+
 std::vector<std::string> final_advice(const HeldOutScorer& scorer, const Results& results, const BestWeights& best,
                                       bool has_searched, const std::string& folder) {
   constexpr std::int64_t kFewExamples = 30;
+  if (has_memorized_rows(scorer, results)) {
+    return advice_on_facts(results.models().back().outcomes);
+  }
   const Task& task = *scorer.task();
   std::vector<std::string> advice;
   if (holds_out_examples(scorer.training().validation) && !spec_of(scorer.training().dataset).knows_trained_examples) {
@@ -189,6 +226,7 @@ std::string conclude_run(Results& results, const HeldOutScorer& scorer, BestWeig
   }
   best.add_to_history(make_eval_entry(0, scorer.id(), results.models().front().metrics));
   ResultDetails details = results.details();
+  details.general.remedy = run_that_forgets_less(scorer.training()).line();
   details.preface = preface_of_mixture(scorer);
   std::erase_if(details.findings, [](const Finding& earlier) { return earlier.kind == FindingKind::kMixedInTexts; });
   if (scorer.omitted().texts > 0) {
@@ -207,12 +245,13 @@ std::string conclude_run(Results& results, const HeldOutScorer& scorer, BestWeig
   for (const std::string& sentence : advice) {
     text += sentence + "\n";
   }
-  text += next_commands(folder, scorer.training().dataset);
+  const std::string next_run = command_of_next_run(scorer, results);
+  text += next_run + next_commands(folder, scorer.training().dataset);
   if (!shows_one_screen()) {
     return text;
   }
   log_detail("all scores:{}", text);
-  return verdict_screen(board, advice, screen_commands(folder, scorer.training().dataset, verdict_of(board).standing));
+  return verdict_screen(board, advice, screen_commands(folder, scorer.training().dataset, verdict_of(board).standing, next_run));
 }
 
 }  // namespace rhea

@@ -1,0 +1,72 @@
+#include "rhea/finetune/advice/next_run.h"
+
+#include "rhea/config/finetune_config.h"
+#include "rhea/config/rules/rules.h"
+#include "rhea/finetune/replay/replay_plan.h"
+
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <iomanip>
+#include <sstream>
+
+namespace rhea {
+namespace {
+
+std::string path_for_shell(const std::string& path) {
+  if (path.find_first_of(" '\"()&;") == std::string::npos) {
+    return path;
+  }
+  std::ostringstream text;
+  text << std::quoted(path);
+  return text.str();
+}
+
+NextRun repeated_run(const TrainConfig& config, const std::string& suffix, const std::vector<std::string>& settings) {
+  const std::filesystem::path saved = std::filesystem::path(config.job.dump_folder) / "config.toml";
+  NextRun run{{config.job.invocation.command, "--config", path_for_shell(saved.string()),
+               "job.dump_folder=" + path_for_shell(saved.parent_path().string() + suffix)}};
+  run.words.insert(run.words.end(), settings.begin(), settings.end());
+  return run;
+}
+
+std::string setting_that_forgets_less(const TrainConfig& config) {
+  constexpr double kFactor = 4;
+  const auto* finetune = dynamic_cast<const FinetuneConfig*>(&config);
+  if (finetune == nullptr || finetune->unsharded_models().generates ||
+      !obstacle_to(RunFeature::kReplay, RunFeatures(config)).empty()) {
+    return fmt::format("optimizer.lr={:.2g}", config.optimizer.lr / kFactor);
+  }
+  const double weight = finetune->adapter.replay;
+  return fmt::format("adapter.replay={:g}", weight == 0 ? kUsualReplayWeight : kFactor * std::max(weight, kUsualReplayWeight));
+}
+
+}  // namespace
+
+std::string NextRun::line() const {
+  return fmt::to_string(fmt::join(words, " "));
+}
+
+std::string NextRun::lines(const std::string& title) const {
+  constexpr std::size_t kColumns = 76;
+  std::string text;
+  std::string last = fmt::format("{:24}", title);
+  for (const std::string& word : words) {
+    if (last.size() + word.size() > kColumns) {
+      text += last + " \\\n";
+      last = " ";
+    }
+    last += " " + word;
+  }
+  return text + last + "\n";
+}
+
+NextRun run_that_forgets_less(const TrainConfig& config) {
+  return repeated_run(config, "-2", {setting_that_forgets_less(config)});
+}
+
+NextRun run_on_all_rows(const TrainConfig& config, std::int64_t epochs) {
+  return repeated_run(config, "-all", {"validation.share=0", fmt::format("dataset.epochs={}", epochs)});
+}
+
+}  // namespace rhea

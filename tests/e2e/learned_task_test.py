@@ -1,0 +1,67 @@
+"""A run ends when it has learned its task, and tells a file of facts from a task."""
+
+import random
+import re
+import shlex
+
+import pytest
+from grpo_setup import write_records
+from program import BIN, logged_step, rhea, tensors
+from terminal import on_terminal, screen_of
+from tiny_base import make_base, write_chats
+
+SETTINGS = ["model.path=base", "dataset.path=chats.jsonl", "training.seq_len=256", "optimizer.lr=1e-2"]
+SETTINGS += ["training.mixed_precision_param=float32", "eval.general_questions=false"]
+LEARNED = "the task is learned"
+
+
+@pytest.fixture(autouse=True)
+def folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    make_base("base", dim=64, tied=False)
+
+
+def train(run, *settings):
+    return rhea("finetune", *SETTINGS, f"job.dump_folder={run}", *settings).stderr
+
+
+def write_facts():
+    letters = random.Random(0)
+    answers = ("".join(letters.choices("abcdefghijklmnopqrstuvwxyz", k=8)) for _ in range(16))
+    write_records("chats.jsonl", [{"prompt": f"Who is {i}?", "completion": answer} for i, answer in enumerate(answers)])
+
+
+def test_a_learned_task_ends_the_run():
+    write_chats("chats.jsonl", count=150)
+    saving = ["checkpoint.interval=1", "checkpoint.keep_latest_k=3"]
+    assert LEARNED in train("run", *saving) and LEARNED not in train("long", "eval.learned_probability=0")
+    last = logged_step("run")
+    assert 2 * last < logged_step("long")
+    weights = tensors(f"run/checkpoint/step-{last}")
+    train("run", *saving, f"checkpoint.load_step={last - 1}")
+    assert logged_step("run") == last and weights and tensors(f"run/checkpoint/step-{last}") == weights
+    assert LEARNED in train("ranks", "--nproc=2")
+
+
+def test_easy_held_out_examples_do_not_end_it():
+    write_chats("easy.jsonl", count=12, question="Is 9{}9 fine?")
+    records = [{"prompt": f"Is {i} fine?", "completion": "Yes."} for i in range(99)]
+    write_records("chats.jsonl", records + [{"prompt": "Why?", "completion": answer} for answer in "ab"])
+    assert LEARNED not in train("run", "validation.path=easy.jsonl")
+
+
+def test_validate_plans_the_length_without_a_search():
+    write_facts()
+    planned = re.search(r"^steps +(\d+)$", rhea("validate", *SETTINGS).stdout, re.M)
+    assert "cannot find its length" in train("run") and logged_step("run") == int(planned[1])
+
+
+def test_a_file_of_facts_gets_the_command_that_trains_on_all(tmp_path):
+    write_facts()
+    command = [BIN / "rhea", "finetune", *SETTINGS, "job.dump_folder=my run", "dataset.epochs=60", "eval.max_new_tokens=9"]
+    screen = screen_of(on_terminal(command, tmp_path, 0)).partition("Verdict")[2]
+    assert "It memorized its rows" in screen and 'It never saw "Who is' in screen and "fewer epochs" not in screen
+    assert len(screen.splitlines()) < 23 and max(map(len, screen.splitlines())) <= 80
+    printed = re.search(r"To train on all rows: +rhea (.*)", screen.replace("\\\n", ""))[1]
+    assert "kept for validation" not in rhea(*shlex.split(printed)).stderr
+    assert logged_step("my run-all") >= logged_step("my run")
