@@ -158,7 +158,8 @@ bool has_memorized_rows(const HeldOutScorer& scorer, const Results& results) {
 // The screen has room for one.
 std::string command_of_next_run(const HeldOutScorer& scorer, const Results& results) {
   if (has_memorized_rows(scorer, results)) {
-    return run_on_all_rows(scorer.training(), epochs_begun(scorer.parts().state)).lines("To train on all rows:");
+    const std::int64_t epochs = epochs_begun(scorer.parts().state) * 3 / 2;  // numbers are memorized last
+    return run_on_all_rows(scorer.training(), epochs).lines("To train on all rows:");
   }
   return results.details().general.is_warning() ? run_that_forgets_less(scorer.training()).lines("To forget less:") : "";
 }
