@@ -12,7 +12,7 @@ import rhea_llm
 from grpo_setup import write_records
 from hosted_mock import KEY, completion, hosted_mock
 from program import rhea
-from tiny_base import CHATML, make_base, read_lines, require_error
+from tiny_base import CHATML, finetune, make_base, prepare, read_lines, require_error
 
 SCHEMA = {"type": "object", "properties": {"team": {"enum": ["pay", "tech"]}}, "required": ["team"]}
 RIGHT = '{"team": "pay"}'
@@ -158,3 +158,9 @@ def test_each_logged_request_keeps_its_own_schema(mock):
         predict(model, "predict.column=again")
         assert [row["again"] for row in read_lines("out.jsonl")] == list("0123")
         os.remove("out.jsonl")
+
+
+def test_a_run_scores_under_logged_schemas_too(mock):
+    write_records("in.jsonl", map(logged_call, range(24)))
+    finetune(prepare("."), "dataset.path=in.jsonl", "validation.share=0.3")
+    assert {output["correct"] for line in read_lines("run/eval/examples.jsonl") for output in line["outputs"]} == {True}

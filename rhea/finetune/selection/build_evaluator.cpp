@@ -10,6 +10,7 @@
 #include "rhea/eval/run_data.h"
 #include "rhea/eval/table_decoding.h"
 #include "rhea/eval/table_lines.h"
+#include "rhea/eval/tasks/logged_schemas.h"
 #include "rhea/eval/tasks/response_end.h"
 #include "rhea/finetune/frozen_model.h"
 #include "rhea/finetune/selection/earlier_scoring.h"
@@ -98,6 +99,8 @@ EvaluatorSetup evaluator_setup(const FinetuneConfig& config, const Pretrained& b
     setup.task = with_answer_lists(std::move(task), validation_dataset(config.dataset, config.validation));
     score_lines_as_json(*setup.task, setup.config, trained, parts.validation->corpora(), parts.tokenizer);
     set_table_decoding(*setup.task, setup.config, trained, parts.tokenizer);
+    use_logged_schemas(*setup.task, validation_dataset(config.dataset, config.validation), parts.validation->corpora(),
+                       parts.tokenizer);
     if (keeps_earlier_scoring(config, parts)) {
       cut_off_labels(*setup.task);
     }
