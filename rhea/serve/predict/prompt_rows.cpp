@@ -22,6 +22,14 @@
 namespace rhea {
 namespace {
 
+// A row is copied several times, so a huge one would run out of memory before it is found too long for the context.
+void require_row_size(std::size_t bytes, std::string_view place) {
+  constexpr std::size_t kMostMebibytes = 128;
+  if (bytes > kMostMebibytes << 20U) {
+    fail("{}: a row has more than {} MiB, which no prompt can hold. Split it or remove it", place, kMostMebibytes);
+  }
+}
+
 // A text file as rows with the one column "prompt".
 class LineRecords : public RecordReader {
  public:
@@ -52,6 +60,7 @@ class LineRecords : public RecordReader {
       }
       const std::string_view piece = rest.substr(0, std::min(rest.find_first_of("\r\n"), rest.size() - 1) + 1);
       line += piece;
+      require_row_size(line.size(), fmt::format("{}:{}", path_, line_ + 1));
       input_.use(piece.size());
     }
     return !line.empty();
@@ -75,6 +84,7 @@ class FileRecord : public RecordReader {
     std::string text;
     for (input.skip_byte_order_mark(); input.refill(); input.use(input.rest().size())) {
       text += input.rest();
+      require_row_size(text.size(), path_);
     }
     json = fmt::format(R"({{"file":{},"prompt":{}}})", json_string(path_), json_string(trimmed(text)));
     return true;
@@ -226,6 +236,7 @@ std::unique_ptr<RecordReader> PromptRows::open(const SourceFile& file,
 void PromptRows::visit_rows(const VisitRow& visit, bool warns) const {
   JsonParser parser;
   const auto visit_json = [&](const std::string& json, const std::string& place) {
+    require_row_size(json.size(), place);
     std::string padded = json;
     return visit(json, parser.parse(place, padded));
   };
