@@ -96,6 +96,12 @@ def test_a_predicted_sheet_trains_without_its_guards_and_cut_off_rows(mock, colu
     assert "- one" in shown and "'- one" not in shown and "So<" not in shown
 
 
+def test_copied_prompts_train_without_their_guards(mock):
+    pathlib.Path("in.txt").write_text("- two ropes\n")
+    rhea("predict", mock.address, "dataset.path=in.txt", "--output", "out.csv")
+    assert "'- two" in pathlib.Path("out.csv").read_text() and "'- two" not in inspect("out.csv").stdout
+
+
 def test_a_served_model_answers_as_the_local_one(tmp_path):
     base, prompts = make_base(tmp_path / "base", tied=False), ["Tea?", "Coffee?"]
     with serve(base) as server:

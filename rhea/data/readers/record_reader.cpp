@@ -19,6 +19,7 @@ std::unique_ptr<RecordReader> open_sheet(const SourceFile& file, const std::stri
   }
   TableOptions of_version = options;
   of_version.unguards_mistakes = version > ReaderVersion::kVersion3;
+  of_version.unguards_predictions = version > ReaderVersion::kVersion4;
   return open_stored_records(file, open_plain_stream(file.path), of_version);
 }
 

@@ -40,7 +40,8 @@ enum class RowRole : std::uint8_t { kTitle, kHeader, kRecord, kSkipped };
 struct TableOptions {
   std::vector<std::string> names = {};  // of columns that the user has named: they choose the sheet, separator and header row
   std::function<void(const TableRow&, RowRole)> on_row = {};  // sees each row in order, when the reader passes it
-  bool unguards_mistakes = false;  // the cells of an evaluation's mistakes.csv lose the apostrophes of without_formula()
+  bool unguards_mistakes = false;     // the cells of an evaluation's mistakes.csv lose the apostrophes of without_formula()
+  bool unguards_predictions = false;  // so do those of a file that rhea predict has written
 };
 
 inline bool is_sheet(SourceKind kind) {
