@@ -196,7 +196,7 @@ def test_multiple_choice(run, is_good):
     [
         ("to-table", "", "dataset.inputs=prompt,more dataset.outputs=response"),
         ("to-map", "", "dataset.column_map=prompt=longer,response=response"),
-        ("from-table", "dataset.inputs=prompt,more dataset.outputs=response", "dataset.column_map=prompt=longer,response=response"),
+        ("remap", "dataset.inputs=prompt,more dataset.outputs=response", "dataset.column_map=prompt=longer,response=response"),
     ],
 )
 def test_a_start_scores_as_it_does_as_a_rival(name, first, second):
