@@ -120,9 +120,7 @@ bool give_own_task(Candidate& candidate, const DescribedModel& start, const Tune
   const bool has_own_prompts = start.description.is_finetune() && tuned.task.kind != TaskKind::kText;
   const bool has_own_template = has_own_prompts && tokenizer != nullptr && adopt_chat_template_of(start, tuned.tokenizer, scored);
   const bool has_own_tokenizer = lacks_tokens || has_own_template;
-  if (has_own_tokenizer) {
-    candidate.tokenizer = std::move(tokenizer);
-  }
+  candidate.tokenizer = has_own_tokenizer ? std::move(tokenizer) : load_tokenizer(tuned.tokenizer.file());
   const RivalReading reading =
       has_own_prompts ? read_as_rival(start, tuned.model, tuned.config, scored) : RivalReading{scored, scored};
   for (const DatasetConfig& dataset : {reading.own, reading.on_childs_columns}) {
@@ -156,7 +154,6 @@ Candidate start_candidate(const DescribedModel& start, const TunedTask& tuned) {
   const std::string& type = source.qat_type.empty() ? source.quantization : source.qat_type;
   Candidate candidate{
       .name = type.empty() ? source.name : fmt::format("{} ({})", source.name, type), .source = source, .task = tuned.task};
-  candidate.tokenizer = load_tokenizer(tuned.tokenizer.file());
   bool has_own_task = false;
   const std::optional<std::string> failure = failure_of([&] { has_own_task = give_own_task(candidate, start, tuned); });
 
@@ -166,8 +163,10 @@ Candidate start_candidate(const DescribedModel& start, const TunedTask& tuned) {
   origin.training = nullptr;
   origin.is_trained.clear();
   origin.has_own_tokens = has_own_task;
-  if (failure) {
+  if (failure || candidate.tokenizer == nullptr) {
     candidate.tokenizer = load_tokenizer(tuned.tokenizer.file());
+  }
+  if (failure) {
     origin.findings.push_back({.text = "The base got the fine-tune's tokens and prompts instead of its own: " + *failure});
   }
   candidate.task.matching.origin = std::make_shared<const TaskOrigin>(std::move(origin));
