@@ -77,9 +77,8 @@ std::string next_commands(const std::string& folder, const DatasetConfig& datase
 
 // Returns 0 if it is unknown.
 double standard_error_of_loss(const Results& results) {
-  const std::vector<Metric>& metrics = results.models().back().metrics;
-  const auto loss = std::ranges::find(metrics, "loss", &Metric::name);
-  return loss == metrics.end() || loss->deviations.size() < 2 ? 0 : loss->standard_error();
+  const Metric* loss = find_metric(results.models().back().metrics, "loss");
+  return loss == nullptr || loss->deviations.size() < 2 ? 0 : loss->standard_error();
 }
 
 std::string length_advice(const HeldOutScorer& scorer, const Results& results, const std::vector<EvalEntry>& history,
@@ -139,8 +138,8 @@ Finding finding_of_mixture(const HeldOutScorer& scorer) {
 }
 
 double held_out_loss_of(const ModelResults& model) {
-  const auto loss = std::ranges::find(model.metrics, "loss", &Metric::name);
-  return loss == model.metrics.end() ? NAN : loss->value;
+  const Metric* loss = find_metric(model.metrics, "loss");
+  return loss == nullptr ? NAN : loss->value;
 }
 
 // The training loss is that of the last weights.

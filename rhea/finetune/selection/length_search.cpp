@@ -8,6 +8,7 @@
 // at the first check without a gain, or at the second in a row if the scores are noisy. By default it takes as many steps again.
 #include "rhea/finetune/selection/length_search.h"
 
+#include "rhea/eval/scores/statistics.h"
 #include "rhea/finetune/selection/few_examples.h"
 #include "rhea/train/validate.h"
 
@@ -66,13 +67,8 @@ bool is_within_noise_of_best(const EvalEntry& last, const EvalEntry& best, std::
 }
 
 bool are_learned(std::span<const Outcome> outcomes, double probability) {
-  double sum = 0;
-  for (const Outcome& outcome : outcomes) {
-    sum += std::exp(outcome.logprob);
-  }
   const auto is_likeliest = [](const Outcome& outcome) { return std::exp(outcome.logprob) > 0.5; };
-  return !outcomes.empty() && std::ranges::all_of(outcomes, is_likeliest) &&
-         sum >= probability * static_cast<double>(outcomes.size());
+  return !outcomes.empty() && std::ranges::all_of(outcomes, is_likeliest) && reference_probability(outcomes).value >= probability;
 }
 
 SelectionRule length_search_rule() {
