@@ -1,5 +1,6 @@
 // The files that `rhea predict` reads and writes.
 #include "rhea/serve/predict/prediction_file.h"
+#include "rhea/chat/normalize/message_fields.h"
 
 #include "tests/unit/core/messages.h"
 #include "tests/unit/core/temporary_folder.h"
@@ -109,6 +110,18 @@ TEST_F(Predictions, AResumeNeedsTheSameModelInputAndSettings) {
   expect_rejected("input");
 }
 
+TEST_F(Predictions, ANestedRequestIsReadAsItsMessages) {
+  use_files("in.jsonl", R"({"body": {"messages": [{"role": "user", "content": "Hi"}]}})", "out.csv");
+  config_.column_map = {"prompt=body"};
+  std::vector<jinja::Value> messages;
+  PromptRows(config_).for_each_batch(0, 1, [&messages](const std::vector<PromptRow>& batch) {
+    messages = batch.front().messages;
+    return true;
+  });
+  ASSERT_EQ(messages.size(), 1);
+  EXPECT_EQ(content_text(messages.front()), "Hi");
+}
+
 TEST_F(Predictions, DoubtfulPromptsAreReported) {
   const auto report_on = [this](const char* record, const std::vector<std::string>& column_map = {}) {
     use_files("in.jsonl", record, "out.csv");
@@ -117,8 +130,8 @@ TEST_F(Predictions, DoubtfulPromptsAreReported) {
   };
   expect_has(report_on(R"({"question": "When?", "passage": "It was in 1902."})"), "dataset.inputs=question,passage*wrote 1 rows");
   expect_has(report_on(R"({"question": "When?", "passage": "1902"})", {"input=pasage"}), R"(exit 2*did you mean "passage")");
-  expect_has(report_on(R"({"body": {"messages": [{"role": "user", "content": "Hi"}]}})", {"prompt=body"}),
-             "exit 2*=body.messages");
+  expect_has(report_on(R"({"ticket": {"messages": [{"role": "user", "content": "Hi"}], "topic": "x"}})", {"prompt=ticket"}),
+             "exit 2*=ticket.messages");
   expect_has(report_on(R"({"prompt": "Hi", "Response": "Yes"})"), R"(exit 2*a column "response" already)");
   report_on(R"({"prompt": "Hi", "tools": [{"type": "function", "function": {"name": "f"}}]})");
   expect_has(shown_prompt(), "leaves them out");
