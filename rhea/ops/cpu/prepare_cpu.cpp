@@ -32,6 +32,9 @@ void keep_freed_memory() {
   mallopt(M_MMAP_MAX, 0);
   mallopt(M_TRIM_THRESHOLD, -1);
   mallopt(M_TOP_PAD, 64 << 20);
+  // The heap takes that padding now. Otherwise chance would decide whether the memory check sees it as free.
+  void* const volatile block = std::malloc(2 << 20);  // NOLINT(*-no-malloc)
+  std::free(block);                                   // NOLINT(*-no-malloc)
 #endif
 }
 
