@@ -57,3 +57,9 @@ def test_a_finished_run_does_not_pass_for_that_of_an_edited_config(root: pathlib
     record_hashes(root, {NAME: "1"})
     for _ in range(2):
         require_error(finetune(root, *BUNDLED, "adapter.rank=3", check=False), "other settings")
+
+
+def test_a_run_without_a_bundled_config_lends_it_no_settings(tmp_path: pathlib.Path) -> None:
+    finetune(prepare(tmp_path), *EARLIER)
+    result = finetune(tmp_path, *BUNDLED, "adapter.rank=3", "training.steps=6", check=False)
+    assert not warnings_of(result, "keeps them")

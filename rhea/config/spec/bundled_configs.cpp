@@ -79,12 +79,15 @@ bool names_other_config(const ConfigHashes& hashes, const KeyTable& keys, const 
   });
 }
 
-// A finished run must reject a config that was edited for the next experiment, instead of passing for its result.
+// A finished run must reject a config that was edited for the next experiment, instead of passing for its result. One that
+// was trained without a bundled config has none that an upgrade could have changed.
 bool may_be_next_experiment(const KeyTable& keys, const RunSpec& saved) {
   const auto outcome = read_outcome(saved.config.path.parent_path() / kOutcomeName);
   const auto is_new_limit = [](const Key& key) { return key.affects == Affects::kLength && is_set_by_user(key); };
-  return saved.bundled_configs && outcome && outcome->ending == Ending::kFinished &&
-         std::ranges::none_of(keys_unlike_run(keys, saved), is_new_limit);
+  if (!saved.bundled_configs || !outcome || outcome->ending != Ending::kFinished) {
+    return false;
+  }
+  return saved.bundled_configs->empty() || std::ranges::none_of(keys_unlike_run(keys, saved), is_new_limit);
 }
 
 bool stays_with_run(const Key& key, const RunSpec& saved) {
