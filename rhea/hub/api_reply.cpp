@@ -112,6 +112,9 @@ void add_tool_call(const JsonView& call, ApiReply& reply) {
     read.arguments = arguments->string();
     read.has_text_arguments = true;
   }
+  if (read.name.empty() && read.id.empty() && read.arguments == "{}" && !reply.text.empty()) {
+    return;  // some servers fill in an empty call beside the text
+  }
   if (read.name.empty()) {
     end_reply(ReplyEnding::kBrokenOff, "a tool call without a name", reply);
   }
@@ -349,8 +352,8 @@ ReplyEnding stated_ending(const JsonView& object) {
 
 bool reports_api_error(const JsonView& object) {
   const auto error = find_member(object, {"error", "errors"});
-  if (error && !is_spelling_of(error->to_json(),
-                               {"\"\"", "{}", "[]", "false", "0", "\"false\"", "\"0\"", "\"none\"", "\"null\"", "\"nan\""})) {
+  if (error && !is_spelling_of(error->to_json(), {"\"\"", "{}", "[]", "false", "0", "\"false\"", "\"0\"", "\"none\"", "\"null\"",
+                                                  "\"nan\"", "\"n/a\""})) {
     return true;
   }
   return is_spelling_of(scalar_member(object, {"object", "type"}), {"error"}) || error_status_of(object) != 0;

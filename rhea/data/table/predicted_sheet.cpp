@@ -13,6 +13,18 @@ bool is_predicted_row(const JsonView& record) {
   return record.is_object() && record.find("prediction_note").has_value();
 }
 
+// predict.column may have any name. It follows the file's own columns, and gets the prefix if one of them has its name.
+bool is_column_of_response(const JsonView& record, const std::string& column) {
+  if (column == "response" || column.starts_with(kPredictedPrefix)) {
+    return true;
+  }
+  const std::vector<std::string> added = prediction_columns(record);
+  std::vector<std::string_view> names = record.names();
+  const bool has_prefixed = std::ranges::any_of(names, [](std::string_view name) { return name.starts_with(kPredictedPrefix); });
+  std::erase_if(names, [&added](std::string_view name) { return std::ranges::count(added, name) > 0; });
+  return !has_prefixed && !names.empty() && names.back() == column;
+}
+
 }  // namespace
 
 std::vector<std::string> prediction_columns(const JsonView& record) {
@@ -51,7 +63,7 @@ std::vector<std::string> labelled_columns(const JsonView& record, const std::vec
 
 std::vector<std::string> labelled_cells(const JsonView& record, std::span<const std::string> columns) {
   std::vector<std::string> cells = table_cells(record, columns);
-  if (columns.size() == 1 && columns.front() == "response" && is_cut_off_prediction(record)) {
+  if (columns.size() == 1 && is_cut_off_prediction(record) && is_column_of_response(record, columns.front())) {
     return {""};
   }
   for (std::string& cell : cells) {

@@ -105,7 +105,7 @@ class Encoding {
                              .rows_without_target = without_target_.count,
                              .rows_without_mask = without_mask_.count,
                              .warnings = describe_texts()};
-    for (const auto& more : {documents_.warnings(), examples, left_out}) {
+    for (const auto& more : {documents_.warnings(), examples, describe_bare_texts(), left_out}) {
       report.warnings.insert(report.warnings.end(), more.begin(), more.end());
     }
     for (const std::string& warning : report.warnings) {
@@ -196,6 +196,30 @@ class Encoding {
     }
     hashes.record = xxh64(row.text);
     encoded.hashes.resize(encoded.ends.size(), hashes);
+    note_envelopes(record, row);
+  }
+
+  void note_envelopes(const RecordSamples& record, const DocumentPart& row) {
+    if (record.envelopes) {
+      const std::lock_guard lock(write_mutex_);
+      ++by_envelopes_[std::string(file_of_row(row))]
+            .try_emplace(*record.envelopes, Finding{.example = row.place})
+            .first->second.count;
+    }
+  }
+
+  // What skip_text_among_envelopes() has left, as it does where failures come in a row.
+  std::vector<std::string> describe_bare_texts() const {
+    std::vector<std::string> sentences;
+    for (const auto& [file, kinds] : by_envelopes_) {
+      if (const Finding& barest = kinds.begin()->second; kinds.size() > 1) {
+        sentences.push_back(fmt::format(
+            "{} examples have bare text where others of their file have an API's request or reply (see {}). They are trained on, "
+            "so remove them if they are failed calls",
+            with_thousands(barest.count), barest.example));
+      }
+    }
+    return sentences;
   }
 
   void note(Finding& finding, const std::string& example, std::int64_t count = 1) {
@@ -404,6 +428,7 @@ class Encoding {
   Finding without_target_, without_mask_;                             // rows
   std::set<std::string> speakers_left_out_;                           // of some of the rows without a target
   std::map<std::string, Finding> example_warnings_;
+  std::map<std::string, std::map<int, Finding>> by_envelopes_;  // the rows of each file that are trained on
   std::set<std::string> unused_fields_;
   std::int64_t examples_ = 0, documents_written_ = 0;
 };

@@ -87,7 +87,7 @@ class ContentChecker {
 
   void check_media_field(const JsonView& value, const std::string& name) {
     const bool has_placeholder = placeholder_ != Placeholder::kNone;
-    if (!holds_media(value) && !(has_placeholder && names_media(name) && !value.is_null())) {
+    if (!holds_media(value) && !(has_placeholder && names_media(name) && !value.is_null() && value.to_json() != "false")) {
       return;
     }
     const std::string finding = unseen_media(fmt::format("the field {:?}", name));
@@ -153,15 +153,25 @@ ContentFindings check_content(const JsonView& record, std::span<const jinja::Val
 ContentFindings check_cells(const JsonView& record, std::span<const std::string> inputs, std::span<const std::string> outputs,
                             bool has_named_columns) {
   std::vector<jinja::Value> messages;
-  std::vector<std::string> used;
-  for (const auto& [role, columns] : {std::pair("user", inputs), std::pair("assistant", outputs)}) {
-    for (const std::string& column : columns) {
-      messages.push_back(make_message(role, field_text(record, column)));
-      used.push_back(column);
+  std::vector<std::string> file_columns;  // beside other inputs, a file's name may be all that the model needs of it
+  for (const std::string& column : inputs) {
+    const std::string text = field_text(record, column);
+    if (inputs.size() > 1 && is_media_reference(text) && !is_encoded_media(text)) {
+      file_columns.push_back(column);
+    } else {
+      messages.push_back(make_message("user", text));
     }
   }
+  for (const std::string& column : outputs) {
+    messages.push_back(make_message("assistant", field_text(record, column)));
+  }
+  std::vector<std::string> used(inputs.begin(), inputs.end());
+  used.insert(used.end(), outputs.begin(), outputs.end());
   ContentFindings findings =
       check_content(record, messages, other_columns(record, used), {.has_named_columns = has_named_columns});
+  for (const std::string& column : file_columns) {
+    findings.warnings.insert(unseen_media(fmt::format("the column {:?}", column)) + ". It sees only the file's name");
+  }
   for (const std::string& column : inputs) {
     if (const auto cell = find_field(record, column); cell && names_media(column) && holds_media(*cell)) {
       findings.prompt = unseen_media(fmt::format("the column {:?}", column));

@@ -19,6 +19,7 @@ constexpr std::string_view kRawRequest = "an API's request";
 constexpr std::string_view kRawReply = "an API's reply";
 constexpr std::string_view kRawError = "an API's error";
 constexpr std::string_view kCutJson = "JSON that is cut short";
+constexpr std::size_t kLongestPrefix = 80;  // before a body
 
 std::string_view leading_identifier(std::string_view text) {
   return {text.begin(), std::ranges::find_if(text, [](unsigned char c) { return std::isalnum(c) == 0 && c != '_' && c != '.'; })};
@@ -86,11 +87,20 @@ bool is_event_stream(std::string_view text) {
   return text.starts_with("data: {") || text.starts_with("data:{") || text.starts_with("event: ");
 }
 
-// Such as ChatCompletion(id='c', ...), or LangChain's content='Yes.' response_metadata={...}.
+// Such as ChatCompletion(id='c', ...), a list of such, or LangChain's content='Yes.' response_metadata={...}. Code looks alike,
+// so several lines need more evidence.
 bool is_printed_object(std::string_view text) {
+  text.remove_prefix(text.starts_with('[') ? 1 : 0);
   const std::string_view name = leading_identifier(text);
   const std::string_view rest = text.substr(name.size());
-  return !name.empty() && (rest.starts_with('(') || rest.starts_with('=')) && text.find('\n') == std::string_view::npos;
+  if (name.empty() || (!rest.starts_with('(') && !rest.starts_with('='))) {
+    return false;
+  }
+  if (text.find('\n') == std::string_view::npos) {
+    return true;
+  }
+  const WrittenKeys keys(text);
+  return keys.has({"finish_reason"}) && keys.has({"usage_metadata"});
 }
 
 // JSON that was encoded twice, printed as bytes, or has Python objects in it.
@@ -119,19 +129,37 @@ RawBody error_in_json(const JsonView& body, const ApiReply& reply, std::string_v
   const WrittenKeys keys(text);
   const bool is_described = keys.has({"message"}) && !error.message.empty() && (keys.has({"error"}) || keys.has({"object"}));
   const bool is_bare = names_member(body, {"error", "detail", "message"}) && body.names().size() == 1;
-  if ((!is_described && !is_bare) || has_words(prompt, error.message.substr(0, kCompared))) {
+  const bool has_outage_status = (error.status == 429 || error.status >= 500) && !has_words(prompt, std::to_string(error.status));
+  if (!is_described && !is_bare) {
+    const bool is_outage = reply.ending == ReplyEnding::kError && tells_of_outage(text, prompt);
+    return {.what = is_outage ? kRawError : "", .is_certain = is_outage && has_outage_status};
+  }
+  if (has_words(prompt, error.message.substr(0, kCompared))) {
     return {};
   }
-  const bool has_outage_status = (error.status == 429 || error.status >= 500) && !has_words(prompt, std::to_string(error.status));
   if (has_outage_status || keys.has({"param"}) || tells_of_outage(text, prompt)) {
     return {.what = kRawError, .is_certain = true};
   }
   return {.what = is_described || keys.has({"error"}) ? kRawError : ""};
 }
 
+// A client may print a status or a sentence before the body.
+RawBody error_after_words(std::string_view text, std::string_view prompt) {
+  const std::size_t begin = text.find('{');
+  if (begin > kLongestPrefix) {
+    return {};
+  }
+  JsonParser parser;
+  const std::optional<JsonView> body = parse_structure(text.substr(begin), parser);
+  return body ? error_in_json(*body, read_api_reply(*body), text.substr(begin), prompt) : RawBody();
+}
+
 // A gateway's page, or an exception as a client prints it.
 RawBody error_in_text(std::string_view text, std::string_view prompt) {
   constexpr std::size_t kHead = 300;
+  if (const RawBody found = error_after_words(text, prompt); found.is_certain) {
+    return found;
+  }
   const std::string_view head = text.substr(0, kHead);
   const std::string word = lower_case(std::string(leading_identifier(head)));
   if (word.ends_with("error") || word.ends_with("exception")) {
@@ -145,7 +173,6 @@ RawBody error_in_text(std::string_view text, std::string_view prompt) {
 
 // A logger may write a status or a time before a body, but a question about that body looks the same.
 bool has_body_after_words(std::string_view text) {
-  constexpr std::size_t kLongestPrefix = 80;
   if (!text.ends_with('}') || text.find('{') > kLongestPrefix) {
     return false;
   }
@@ -161,7 +188,8 @@ RawBody unparsed_body(std::string_view text, std::string_view what) {
   }
   const WrittenKeys keys(text);
   const bool is_printed_message = keys.has({"role"}) && keys.has({"refusal", "tool_calls"});
-  if (keys.describe_generation() || is_printed_message || (is_structure && keys.begin_envelope())) {
+  const bool is_printed_part = text.starts_with('[') && keys.has({"text"}) && has_words(text, "type='text'");
+  if (keys.describe_generation() || is_printed_message || is_printed_part || (is_structure && keys.begin_envelope())) {
     return {.what = what, .is_certain = true};
   }
   return {.what = is_cut ? kCutJson : ""};
@@ -204,10 +232,14 @@ RawBody body_in_response(std::string_view text, std::string_view prompt) {
 }
 
 bool is_trace_of_failure(std::string_view text) {
-  constexpr auto kStatusLines = std::to_array<std::string_view>(
-      {"too many requests", "internal server error", "bad gateway", "service unavailable", "gateway timeout"});
+  constexpr auto kStatusLines =
+      std::to_array<std::string_view>({"too many requests", "internal server error", "bad gateway", "service unavailable",
+                                       "gateway timeout", "connection error", "request timed out"});
   const std::string line = lower_case(std::string(trimmed(text, "0123456789:. \r\n")));
-  return std::ranges::count(kStatusLines, line) > 0 || resembles_api_output(line);
+  JsonParser parser;
+  const std::optional<JsonView> body = parse_structure(trimmed(text), parser);
+  const bool is_answer_in_json = body && read_api_reply(*body).ending == ReplyEnding::kNotAReply;
+  return std::ranges::count(kStatusLines, line) > 0 || (!is_answer_in_json && resembles_api_output(line));
 }
 
 }  // namespace rhea

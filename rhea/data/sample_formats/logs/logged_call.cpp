@@ -35,14 +35,17 @@ std::string_view field_of_body(const JsonView& record, MemberNames words) {
 }
 
 // A request that is missing or cut short has no shape.
-std::string_view damaged_request_field(const JsonView& record, const std::optional<JsonView>& response) {
+std::string_view damaged_request_field(const JsonView& record, const std::optional<JsonView>& response, bool has_other_prompt) {
   const std::string_view name = field_of_body(record, {"request", "req"});
   const std::string text = field_text(record, name);
   const bool has_reply = response && holds_api_output(*response);
-  JsonParser parser;
-  if (has_reply) {
-    return text.empty() || begins_as_structure(text) ? name : "";
+  if (text.empty()) {
+    return has_reply || !has_other_prompt ? name : "";
   }
+  if (has_reply) {
+    return begins_as_structure(text) ? name : "";
+  }
+  JsonParser parser;
   return begins_as_structure(text) && !parse_structure(text, parser) ? name : "";
 }
 
@@ -65,7 +68,7 @@ std::string_view request_field(const JsonView& record, const ChatSchema& schema)
   }
   const std::vector<std::string_view> names = record.names();
   const auto found = std::ranges::find_if(names, is_request);
-  return found != names.end() ? *found : damaged_request_field(record, response);
+  return found != names.end() ? *found : damaged_request_field(record, response, !usual.empty());
 }
 
 // Beside a reply, a request may also be the mere text of the prompt.

@@ -1,0 +1,84 @@
+"""What a failed call leaves in a log is never trained on unnoticed, and good records that resemble it are kept."""
+
+import csv
+import io
+import json
+
+import pytest
+from record_files import assistant, run, user, write
+
+ERRORS = [
+    '{"error": "Rate limit exceeded", "status": 429}',
+    '{"statusCode": 429, "message": "Rate limit is exceeded. Try again in 5 seconds."}',
+    "429 RESOURCE_EXHAUSTED. {'error': {'code': 429, 'message': 'You exceeded your quota', 'status': 'RESOURCE_EXHAUSTED'}}",
+    "An error occurred: Error code: 429 - {'error': {'message': 'Rate limit reached', 'type': 'requests', 'param': None}}",
+    'API Error: 529 {"type":"error","error":{"type":"overloaded_error","message":"Overloaded"}}',
+]
+PRINTED_REPLIES = [
+    "[TextBlock(citations=None, text='Yes.', type='text')]",
+    "[Choice(finish_reason='stop', message=ChatCompletionMessage(content='Yes.', refusal=None, role='assistant'))]",
+    "candidates=[Candidate(\n  content=Content(parts=[Part(text='Yes.')]),\n  finish_reason='STOP',\n)] usage_metadata=None",
+]
+REPLY = {"choices": [{"finish_reason": "stop", "message": assistant("Yes.")}]}
+
+
+def call(number, response, **fields):
+    return {"request": {"model": "m", "messages": [user(f"Q{number}")]}, "response": response, **fields}
+
+
+def as_csv(rows):
+    text = io.StringIO()
+    csv.writer(text).writerows(rows)
+    return text.getvalue()
+
+
+def inspect(folder, documents, *settings):
+    result = run(folder, "data inspect", *settings)
+    assert f"documents   {documents}\n" in result.stdout, result.stdout + result.stderr
+    return result
+
+
+def test_errors_and_printed_replies_are_skipped(tmp_path):
+    responses = list(enumerate(["Yes.", *ERRORS, *PRINTED_REPLIES]))
+    inspect(tmp_path, 1, write(tmp_path, "a.jsonl", [{"prompt": f"Q{i}", "response": text} for i, text in responses]))
+    inspect(tmp_path, 1, write(tmp_path, "b.jsonl", [call(i, text) for i, text in responses]))
+
+
+def test_the_record_or_the_client_says_that_the_call_failed(tmp_path):
+    calls = [call(0, "Yes.", status="ok"), call(1, "Oops", status="error"), call(2, "Oops", success=False)]
+    inspect(tmp_path, 1, write(tmp_path, "a.jsonl", [*calls, call(3, "Connection error.")]))
+
+
+def test_much_bare_text_among_replies_gets_a_warning(tmp_path):
+    calls = [call(i, REPLY if i < 6 else "Oops") for i in range(10)]
+    assert "4 examples have bare text" in inspect(tmp_path, 10, write(tmp_path, "a.jsonl", calls)).stderr
+
+
+def test_a_call_without_request_and_reply_costs_only_its_record(tmp_path):
+    calls = [call(i, REPLY) for i in range(5)]
+    inspect(tmp_path, 5, write(tmp_path, "a.jsonl", [*calls, {"request": None, "response": None, "error": "timeout"}]))
+    rows = [["request", "response", "status"], *([*map(json.dumps, each.values()), 200] for each in calls), ["", "", 500]]
+    inspect(tmp_path, 5, write(tmp_path, "a.csv", as_csv(rows)))
+
+
+def test_answers_in_json_may_have_the_keys_of_a_reply(tmp_path):
+    answers = [
+        '{"name": "Ann", "role": "engineer"}',
+        '{"total": 3, "error": null}',
+        '{"question": "Why?", "choices": ["a", "b"]}',
+    ]
+    inspect(tmp_path, 3, write(tmp_path, "a.jsonl", [call(i, text) for i, text in enumerate(answers)]))
+
+
+def test_a_row_stays_if_one_of_its_inputs_names_a_picture(tmp_path):
+    rows = [["subject", "attachment", "team"], ["Bill", "invoice.pdf", "sales"], ["Crash", "shot.png", "bugs"]]
+    result = inspect(
+        tmp_path, 2, write(tmp_path, "a.csv", as_csv(rows)), "dataset.inputs=subject,attachment", "dataset.outputs=team"
+    )
+    assert "only the file's name" in result.stderr
+
+
+@pytest.mark.parametrize("column", ["response", "summary"])
+def test_a_cut_off_prediction_is_no_label(tmp_path, column):
+    rows = [["prompt", column, "prediction_note"], ["a", "whole", ""], ["b", "half an ans", "cut off"]]
+    inspect(tmp_path, 1, write(tmp_path, "a.csv", as_csv(rows)), "dataset.inputs=prompt", f"dataset.outputs={column}")
