@@ -35,6 +35,15 @@ EchoedTexts take_first_lines(EchoedTexts& texts) {
   return lines;
 }
 
+// An instruction may be worded in several ways.
+EchoedTexts after_first_colons(EchoedTexts texts) {
+  for (std::string_view& text : texts) {
+    text.remove_prefix(text.find(':') + 1);
+    text.remove_prefix(std::min(text.find_first_not_of(" \n"), text.size()));
+  }
+  return texts;
+}
+
 }  // namespace
 
 std::vector<std::string> echoed_inputs(std::span<const Outcome> outcomes) {
@@ -44,7 +53,7 @@ std::vector<std::string> echoed_inputs(std::span<const Outcome> outcomes) {
   for (const Outcome& outcome : outcomes) {
     rest.emplace_back(outcome.question);
   }
-  std::vector<EchoedTexts> parts = {rest, without_shared_frame(rest)};
+  std::vector<EchoedTexts> parts = {rest, without_shared_frame(rest), after_first_colons(rest)};
   while (!rest.front().empty() && parts.size() < kMostParts) {
     parts.push_back(without_shared_frame(take_first_lines(rest)));
   }

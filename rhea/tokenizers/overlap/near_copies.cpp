@@ -2,6 +2,8 @@
 
 #include "rhea/core/hash.h"
 #include "rhea/tokenizers/overlap/shingles.h"
+#include "rhea/tokenizers/text/regex.h"
+#include "rhea/tokenizers/text_stream.h"
 
 #include <algorithm>
 #include <bitset>
@@ -57,10 +59,16 @@ std::uint64_t hash_of_questions(std::string_view text) {
   return xxh64(questions);
 }
 
+std::string without_clocks(const std::string& text) {
+  static const Regex clock(R"(\d{4}-\d\d-\d\d(?:T[\d:.]+)?|\d\d?:\d\d(?::\d\d(?:\.\d+)?)?)");
+  return clock.replace_all(to_valid_text(text), "");
+}
+
 struct ExchangeDigest {
   explicit ExchangeDigest(const ExchangeText& text)
       : system(xxh64(text.system)),
         turns(hash_of_wording(text.turns)),
+        undated(hash_of_wording(without_clocks(text.turns))),
         questions(hash_of_questions(text.turns)),
         response(hash_of_wording(text.response)),
         system_words(hashed_words(text.system)),
@@ -84,7 +92,7 @@ struct ExchangeDigest {
     return (system_words ^ other.system_words).count() <= kMostOtherWords;
   }
 
-  std::uint64_t system, turns, questions, response;
+  std::uint64_t system, turns, undated, questions, response;
   HashedWords system_words, response_words;
 };
 
@@ -95,17 +103,17 @@ class TrainedExchanges {
   void add(const ExchangeText& text) {
     index_->add_trained(text.turns);
     const auto number = static_cast<std::int32_t>(digests_.size());
-    by_turns_[digests_.emplace_back(text).turns].push_back(number);
+    by_turns_[digests_.emplace_back(text).undated].push_back(number);
   }
 
   [[nodiscard]] bool has_same_turns(const ExchangeDigest& scored) const {
-    const auto found = by_turns_.find(scored.turns);
+    const auto found = by_turns_.find(scored.undated);
     if (found == by_turns_.end()) {
       return false;
     }
     const std::vector<std::int32_t>& twins = found->second;
     const auto is_equal = [&](std::int32_t i) {
-      return digests_[i].system == scored.system && digests_[i].response == scored.response;
+      return digests_[i].turns == scored.turns && digests_[i].system == scored.system && digests_[i].response == scored.response;
     };
     if (scored.response_words.any() && std::ranges::any_of(twins, is_equal)) {
       return true;

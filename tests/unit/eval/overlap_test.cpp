@@ -57,6 +57,13 @@ TEST_F(NearCopies, AClockMakesNoNewRequest) {
   }
 }
 
+TEST_F(NearCopies, NorDoesAClockInTheMessage) {
+  const Make ask = [&](int i) {
+    return chat("", fmt::format("[10:{:02}:{:02}] {}", i / 60, i % 60, made_up_words(i % 12, 3)), i % 2);
+  };
+  EXPECT_EQ(copies(ask), kScored);
+}
+
 TEST_F(NearCopies, NorDoesAnIdOrASignature) {
   EXPECT_EQ(copies([&](int i) { return chat("", fmt::format("Ticket {}: {}", i, made_up_words(i % 50, 9)), i % 2); }), kScored);
   const Make sign = [&](int i) {

@@ -1,6 +1,7 @@
 // Controls, style and the general questions, against sums that can be checked by hand.
 #include "rhea/eval/scores/response_checks.h"
 
+#include "rhea/eval/scores/echo.h"
 #include "rhea/eval/scores/judge.h"
 #include "rhea/eval/scores/result_details.h"
 #include "rhea/eval/scores/results.h"
@@ -43,6 +44,11 @@ TEST(Controls, ExposeAPatternAroundThePrompt) {
   EXPECT_EQ(results_of_responses("no", "w# noun x# it").verdict(),
             "token_f1 is better (75.0 % against 0.0 %). Form alone earns 50.0 %, against the model's token_f1 (75.0 %). Word "
             "overlap does not check facts");
+}
+
+TEST(Controls, FindAnEchoBehindInstructionsThatVary) {
+  const std::vector<Outcome> outcomes = {written("Fix it: a b c", "a b c", ""), written("Proofread this: d e f", "d e f", "")};
+  EXPECT_EQ(echoed_inputs(outcomes), (std::vector<std::string>{"a b c", "d e f"}));
 }
 
 TEST(ResponseStyle, RepetitionContradictsABetterOverlap) {
