@@ -271,6 +271,44 @@ def test_a_base_that_was_only_cut_off_is_not_beaten():
     assert standing != "better" and "wording" in kinds
 
 
+def test_nor_is_it_beaten_if_the_prompt_lists_the_labels_or_a_reward_scores():
+    def listing(numbers, letters, words=""):
+        path = f"listed-{letters}-{len(words)}-{numbers[0]}.jsonl"
+        write_records(path, [chat(f"p, q or r? {i} {WORDS[i % 3]}", words + letters[i % 3]) for i in numbers])
+        return path
+
+    unchecked = f"{FULL} validation.enable=false"
+    train("listing", "teacher-abc", listing(range(100, 190), "pqr"), unchecked)
+    train("telling", "listing", listing(range(100, 190), "pqr", "Well, it is "), f"{unchecked} training.steps=250")
+    test = listing(range(500, 560), "pqr")
+    train("curt", "telling", listing(range(200, 290), "pqq"), f"{FULL} validation.path={test}")
+    assert "wording" in one_verdict("curt", test)[1]
+    pathlib.Path("contains.py").write_text(
+        ENVIRONMENT.replace('r["response"] == r["reference"]', 'r["reference"] in r["response"]')
+    )
+    rewarded = evaluate("curt", f"dataset.path={test}", f"eval.reward_command={sys.executable} contains.py")
+    assert rewarded["summary"]["standing"] != "better"
+
+
+def test_a_run_that_went_on_with_other_data_keeps_a_doubt():
+    test = unseen("labels")
+    train("onward", "base", write_data("labels", "abc"), f"{FULL} validation.path={test}")
+    other = write_data("labels", "abb", range(300, 390))
+    rhea("resume", "onward", f"dataset.path={other}", "training.steps=200", "checkpoint.exclude_from_loading=data")
+    rhea("resume", "onward", "training.steps=201")
+    assert "not_measured" in one_verdict("onward", test)[1]
+
+
+def test_a_field_of_free_text_does_not_hide_the_others():
+    def answer(i):
+        return json.dumps({"k": "abc"[i % 3], "why": "".join(random.Random(i).choices("defghijk", k=5))})
+
+    write_records("reasons.jsonl", [chat(f"{i} {WORDS[i % 3]}", answer(i)) for i in range(100, 260)])
+    train("reasons", "base", "reasons.jsonl", f"{FULL} training.steps=260 validation.share=0.3")
+    for results in read_json("reasons/eval/results.json"), evaluate("reasons"):
+        assert facts_of(results["summary"])[:2] == ("better", "field_recall")
+
+
 def test_a_score_on_training_data_proves_nothing():
     data = write_data("labels", "abc")
     shutil.copy(data, "copy.jsonl")

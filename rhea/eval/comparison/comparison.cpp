@@ -21,6 +21,7 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr const char* kComparisonName = "eval/comparison.json";
+constexpr const char* kEarlierDataName = "eval/earlier_data.txt";
 
 // Declares only these two keys, so that this module does not depend on the training config.
 struct ModelsOfRun {
@@ -115,6 +116,17 @@ void save_comparison(const fs::path& run, const Comparison& comparison) {
                                        {"constrain", comparison.scoring.constrain},
                                        {"general_questions", comparison.asks_general_questions}};
   write_file_atomically(run / kComparisonName, dump_json(json, 2, InvalidUtf8::kReplace) + "\n");
+}
+
+void note_earlier_data(const fs::path& run) {
+  write_file_atomically(run / kEarlierDataName, "This run was continued on other data.\n");
+}
+
+std::optional<Finding> finding_of_earlier_data(const Description& trained) {
+  if (trained.run.empty() || !path_exists(trained.run / kEarlierDataName)) {
+    return std::nullopt;
+  }
+  return Finding{.text = "The run went on with other data, and what it forgot of the earlier data was not measured"};
 }
 
 Comparison load_comparison(const DescribedModel& model) {

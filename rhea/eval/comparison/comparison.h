@@ -22,6 +22,10 @@ Comparison plan_comparison(const DatasetConfig& dataset, const EvaluatorConfig& 
 
 void save_comparison(const std::filesystem::path& run, const Comparison& comparison);
 
+// A run that goes on with other data is still compared with its first start, so it keeps a doubt from then on.
+void note_earlier_data(const std::filesystem::path& run);
+std::optional<Finding> finding_of_earlier_data(const Description& trained);
+
 // A run without the file gets its comparison from its config, and a model away from its run from its description.
 Comparison load_comparison(const DescribedModel& model);
 

@@ -66,6 +66,20 @@ void keep_common_metrics(std::vector<ModelResults>& models) {
   }
 }
 
+// With a field of free text, no answer is entirely right, however good the other fields are.
+void lead_with_fields_if_none_match(std::vector<ModelResults>& models) {
+  constexpr double kHardlyAny = 0.1;
+  const auto hardly_matches = [](const ModelResults& model) {
+    return model.metrics.front().name == "json_match" && model.metrics.front().value < kHardlyAny;
+  };
+  if (!std::ranges::all_of(models, hardly_matches)) {
+    return;
+  }
+  for (ModelResults& model : models) {
+    std::ranges::stable_partition(model.metrics, [](const Metric& metric) { return metric.name == "field_recall"; });
+  }
+}
+
 ResultJson model_json(const ModelResults& model, TaskKind kind) {
   ResultJson json = {{"name", model.name},
                      {"metrics", metrics_json(model.metrics)},
@@ -247,6 +261,9 @@ void Results::set_details(ResultDetails details) {
   };
   if (details.are_rivals && std::ranges::any_of(models_, is_exact)) {
     lead_with_exact_match();
+  }
+  if (table_ == nullptr && models_.size() > 1) {
+    lead_with_fields_if_none_match(models_);
   }
   for (Metric& metric : models_.empty() ? std::span<Metric>() : std::span(models_.front().metrics)) {
     if (metric.name == kWinRate && models_.size() > 1) {  // it ties with itself

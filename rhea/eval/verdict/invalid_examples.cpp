@@ -1,6 +1,7 @@
 #include "rhea/eval/verdict/invalid_examples.h"
 
 #include "rhea/chat/thought_marks.h"
+#include "rhea/eval/judging/judgement.h"
 #include "rhea/eval/scores/unscored.h"
 
 #include <fmt/format.h>
@@ -54,14 +55,18 @@ void add_invalid_examples(const Scoreboard& board, Verdict& verdict) {
   ExampleMarks unscored;
   ExampleMarks unfinished;
   ExampleMarks truncated;
+  ExampleMarks judged_in_part;
   for (std::size_t i = 0; i < after.size(); ++i) {
     unscored.push_back(before[i].scores.contains(kUnscored) || after[i].scores.contains(kUnscored));
     unfinished.push_back(before[i].is_cut_off && has_unfinished_reasoning(before[i].text));
+    judged_in_part.push_back(verdict.main.after->name == kWinRate && before[i].is_cut_off && !unfinished.back());
     truncated.push_back(before[i].is_truncated || after[i].is_truncated);
   }
   constexpr FindingKind kKind = FindingKind::kUnanswered;
   add_group(board, kKind, unscored, "lack a score, because a request failed or a reward was null", verdict);
   add_group(board, kKind, unfinished, "have a response that was cut off while reasoning (eval.max_new_tokens)", verdict);
+  add_group(board, kKind, judged_in_part, "showed the judge a cut-off response of the other model (eval.max_new_tokens)",
+            verdict);
   add_group(board, kKind, truncated, "lost their beginning to fit the context", verdict);
 }
 

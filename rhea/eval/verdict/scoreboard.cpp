@@ -77,7 +77,7 @@ bool is_comparable(std::string_view metric, const ModelResults& a, const ModelRe
 const Metric* response_metric(const ModelResults& model, TaskKind kind) {
   const auto is_of_responses = [kind](const Metric& metric) {
     const bool is_label_accuracy = kind == TaskKind::kLabels && metric.name == "accuracy";
-    const bool is_overlap = metric.name.ends_with("_match") || metric.name == "token_f1";
+    const bool is_overlap = metric.name.ends_with("_match") || metric.name == "token_f1" || metric.name == "field_recall";
     return !metric.direction && (is_label_accuracy || is_overlap || is_column_score(metric.name));
   };
   const auto found = std::ranges::find_if(model.metrics, is_of_responses);

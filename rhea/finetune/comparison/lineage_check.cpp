@@ -1,3 +1,4 @@
+#include "rhea/core/error.h"
 #include "rhea/core/log_filter.h"
 #include "rhea/core/model_address.h"
 #include "rhea/eval/comparison/start_model.h"
@@ -74,6 +75,9 @@ void check_lineage(const ComparedModel& tuned, const ComparedModel& baseline, Mo
   constexpr int kMostRounds = 100;  // folders that were reused can form a circle
   if (const auto texts = finding_of_run(tuned.model.description, FindingKind::kMixedInTexts)) {
     details.findings.push_back(*texts);
+  }
+  if (const auto earlier = finding_of_earlier_data(tuned.model.description)) {
+    details.findings.push_back(*earlier);
   }
   ComparedModel round = tuned;
   for (int count = 0; count < kMostRounds; ++count) {

@@ -29,10 +29,13 @@ bool states_answer(const Task& task, const Outcome& outcome) {
   if (outcome.correct || has_unfinished_reasoning(outcome.text) || !has_phrase(words, outcome.reference)) {
     return outcome.correct;
   }
-  const auto is_other_label = [&](const auto& label) {
-    return has_phrase(words, label.first) && !has_phrase(expected, label.first);
+  const auto has_other_label = [&](const std::vector<std::string>& text) {
+    return std::ranges::any_of(
+        task.labels, [&](const auto& label) { return has_phrase(text, label.first) && !has_phrase(expected, label.first); });
   };
-  return !has_phrase(words_of(outcome.question), outcome.reference) && std::ranges::none_of(task.labels, is_other_label);
+  const std::vector<std::string> asked = words_of(outcome.question);
+  const bool may_be_echo = has_phrase(asked, outcome.reference) && !has_other_label(asked) && 2 * words.size() >= asked.size();
+  return !may_be_echo && !has_other_label(words);
 }
 
 Task with_further_tokens(Task task) {
@@ -84,9 +87,9 @@ void check_wordy_baseline(const ComparedModel& baseline, const Scoreboard& board
   const Task& task = baseline.task;
   const ModelResults& judged = board.models[board.judged_model()];
   const Metric& main = judged.metrics.front();
+  const Metric* written = response_metric(judged, board.kind);
   const bool is_constrained = task.constrain || !task.matching.response_schema.empty();
-  if (!has_responses(task) || board.is_prose() || response_metric(judged, board.kind) != &main ||
-      (is_constrained && !is_model_address(baseline.name))) {
+  if (!has_responses(task) || board.is_prose() || written == nullptr || (is_constrained && !is_model_address(baseline.name))) {
     return;
   }
   const std::vector<Outcome>& scored = board.models[board.baseline_model()].outcomes;
@@ -105,7 +108,8 @@ void check_wordy_baseline(const ComparedModel& baseline, const Scoreboard& board
       sample.after.push_back(judged.outcomes[i]);
       if (!scored[i].correct && states(finished[i])) {
         ++sample.found;
-        sample.regraded += finished[i].scores[main.name] > 0 ? 1 : 0;
+        const bool was_graded_in_part = board.judges_responses(main) && scored[i].is_cut_off;  // by a judge or a reward
+        sample.regraded += (written == &main ? finished[i].scores[main.name] > 0 : was_graded_in_part) ? 1 : 0;
       }
     }
     const Metric before = share_metric("stated", sample.before, states);

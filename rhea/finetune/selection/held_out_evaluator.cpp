@@ -3,10 +3,13 @@
 #include "rhea/core/clock.h"
 #include "rhea/core/log.h"
 #include "rhea/distributed/world.h"
+#include "rhea/eval/comparison/comparison.h"
 #include "rhea/finetune/export/model_card.h"
 #include "rhea/finetune/selection/final_comparison.h"
 #include "rhea/finetune/selection/length_finder.h"
 #include "rhea/finetune/selection/selection_files.h"
+#include "rhea/train/checkpointer.h"
+#include "rhea/train/run_folder.h"
 #include "rhea/train/run_log.h"
 #include "rhea/train/training_state.h"
 
@@ -32,6 +35,8 @@ void HeldOutEvaluator::resume() {
   parts_.log.exclude(monotonic_seconds() - start);
   if (!best_->starts_new_data()) {
     evaluate_if_due();  // the run may have been killed between a checkpoint and its evaluation
+  } else if (parts_.checkpointer.start().resumes && parts_.world.rank() == 0) {
+    note_earlier_data(scorer_->training().job.dump_folder);
   }
 }
 
