@@ -25,9 +25,9 @@ def train(run, *settings):
     return rhea("finetune", *SETTINGS, f"job.dump_folder={run}", *settings).stderr
 
 
-def write_facts():
+def write_facts(count=16):
     letters = random.Random(0)
-    answers = ("".join(letters.choices("abcdefghijklmnopqrstuvwxyz", k=8)) for _ in range(16))
+    answers = ("".join(letters.choices("abcdefghijklmnopqrstuvwxyz", k=8)) for _ in range(count))
     write_records("chats.jsonl", [{"prompt": f"Who is {i}?", "completion": answer} for i, answer in enumerate(answers)])
 
 
@@ -50,6 +50,14 @@ def test_easy_held_out_examples_do_not_end_it():
     assert LEARNED not in train("run", "validation.path=easy.jsonl")
 
 
+def test_a_rare_response_that_is_still_wrong_does_not_either():
+    """A sample of the training examples is likely to lack those two."""
+    write_chats("easy.jsonl", count=12, question="Is 9{}9 fine?")
+    records = [{"prompt": f"Is {i} fine?", "completion": "Yes."} for i in range(1500)]
+    write_records("chats.jsonl", records + [{"prompt": "Why?", "completion": answer} for answer in "ab"])
+    assert LEARNED not in train("run", "validation.path=easy.jsonl")
+
+
 def test_validate_plans_the_length_without_a_search():
     write_facts()
     planned = re.search(r"^steps +(\d+)$", rhea("validate", *SETTINGS).stdout, re.M)
@@ -58,10 +66,16 @@ def test_validate_plans_the_length_without_a_search():
 
 def test_a_file_of_facts_gets_the_command_that_trains_on_all(tmp_path):
     write_facts()
+    (tmp_path / "my run-all").mkdir()  # a command that named it would continue another run
     command = [BIN / "rhea", "finetune", *SETTINGS, "job.dump_folder=my run", "dataset.epochs=60", "eval.max_new_tokens=9"]
     screen = screen_of(on_terminal(command, tmp_path, 0)).partition("Verdict")[2]
     assert "It memorized its rows" in screen and 'It never saw "Who is' in screen and "fewer epochs" not in screen
     assert len(screen.splitlines()) < 23 and max(map(len, screen.splitlines())) <= 80
     printed = re.search(r"To train on all rows: +rhea (.*)", screen.replace("\\\n", ""))[1]
     assert "kept for validation" not in rhea(*shlex.split(printed)).stderr
-    assert logged_step("my run-all") >= logged_step("my run")
+    assert logged_step("my run-all-2") >= logged_step("my run")
+
+
+def test_so_does_a_file_of_facts_that_is_large_enough_for_the_search():
+    write_facts(150)
+    assert "validation.share=0 " in rhea("finetune", *SETTINGS, "job.dump_folder=run").stdout

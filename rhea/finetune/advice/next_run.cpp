@@ -2,6 +2,7 @@
 
 #include "rhea/config/finetune_config.h"
 #include "rhea/config/rules/rules.h"
+#include "rhea/core/storage.h"
 #include "rhea/finetune/replay/replay_plan.h"
 
 #include <fmt/ranges.h>
@@ -13,19 +14,19 @@
 namespace rhea {
 namespace {
 
-std::string path_for_shell(const std::string& path) {
-  if (path.find_first_of(" '\"()&;") == std::string::npos) {
-    return path;
+// A command that names an existing run would continue it.
+std::string unused_folder(const std::string& wanted) {
+  std::string folder = wanted;
+  for (int number = 2; path_exists(folder); ++number) {
+    folder = fmt::format("{}-{}", wanted, number);
   }
-  std::ostringstream text;
-  text << std::quoted(path);
-  return text.str();
+  return folder;
 }
 
 NextRun repeated_run(const TrainConfig& config, const std::string& suffix, const std::vector<std::string>& settings) {
   const std::filesystem::path saved = std::filesystem::path(config.job.dump_folder) / "config.toml";
   NextRun run{{config.job.invocation.command, "--config", path_for_shell(saved.string()),
-               "job.dump_folder=" + path_for_shell(saved.parent_path().string() + suffix)}};
+               "job.dump_folder=" + path_for_shell(unused_folder(saved.parent_path().string() + suffix))}};
   run.words.insert(run.words.end(), settings.begin(), settings.end());
   return run;
 }
@@ -42,6 +43,15 @@ std::string setting_that_forgets_less(const TrainConfig& config) {
 }
 
 }  // namespace
+
+std::string path_for_shell(const std::string& path) {
+  if (path.find_first_of(" '\"()&;") == std::string::npos) {
+    return path;
+  }
+  std::ostringstream text;
+  text << std::quoted(path);
+  return text.str();
+}
 
 std::string NextRun::line() const {
   return fmt::to_string(fmt::join(words, " "));

@@ -11,6 +11,7 @@
 #include "rhea/eval/scores/result_details.h"
 #include "rhea/eval/scores/results.h"
 #include "rhea/eval/verdict/summary.h"
+#include "rhea/eval/verdict/verdict.h"
 #include "rhea/finetune/advice/memorized_rows.h"
 #include "rhea/finetune/advice/next_run.h"
 #include "rhea/finetune/answers.h"
@@ -154,6 +155,15 @@ bool has_memorized_rows(const HeldOutScorer& scorer, const Results& results) {
          losses.show_memorization();
 }
 
+// The length search ends such a run before it has memorized anything.
+bool may_be_facts(const HeldOutScorer& scorer, const Results& results) {
+  const Scoreboard board = results.scoreboard();
+  const Verdict verdict = verdict_of(board);
+  const bool beats_trivial = std::ranges::all_of(verdict.trivial, &TrivialBaseline::is_passed);
+  return scorer.trains_on_loss() && scorer.task()->kind == TaskKind::kGeneration && board.table == nullptr &&
+         holds_out_examples(scorer.training().validation) && !beats_trivial;
+}
+
 // The screen has room for one.
 std::string command_of_next_run(const HeldOutScorer& scorer, const Results& results) {
   if (has_memorized_rows(scorer, results)) {
@@ -174,8 +184,12 @@ std::vector<std::string> final_advice(const HeldOutScorer& scorer, const Results
   if (holds_out_examples(scorer.training().validation) && !spec_of(scorer.training().dataset).knows_trained_examples) {
     advice.emplace_back(kUncheckedHeldOut);
   }
-  if (std::ssize(results.models().back().metrics.front().deviations) < kFewExamples &&
-      task.size != scorer.config().max_examples && task.kind != TaskKind::kText) {
+  if (has_searched && may_be_facts(scorer, results)) {
+    advice.emplace_back(
+        "If each row is a fact of its own, train on all rows (validation.share=0 dataset.epochs=15), or put the facts into the "
+        "prompt.");
+  } else if (std::ssize(results.models().back().metrics.front().deviations) < kFewExamples &&
+             task.size != scorer.config().max_examples && task.kind != TaskKind::kText) {
     advice.emplace_back(
         "So few examples show only large differences. For more, run rhea eval on a test file, or raise "
         "validation.share in a new run.");
@@ -240,18 +254,19 @@ std::string conclude_run(Results& results, const HeldOutScorer& scorer, BestWeig
     results.write(folder / "eval", scorer.latest().step);
     announce_verdict(board);
   }
-  const std::vector<std::string> advice = final_advice(scorer, results, best, has_searched, folder);
+  const std::string run = path_for_shell(folder);
+  const std::vector<std::string> advice = final_advice(scorer, results, best, has_searched, run);
   std::string text = results.table();
   for (const std::string& sentence : advice) {
     text += sentence + "\n";
   }
   const std::string next_run = command_of_next_run(scorer, results);
-  text += next_run + next_commands(folder, scorer.training().dataset);
+  text += next_run + next_commands(run, scorer.training().dataset);
   if (!shows_one_screen()) {
     return text;
   }
   log_detail("all scores:{}", text);
-  return verdict_screen(board, advice, screen_commands(folder, scorer.training().dataset, verdict_of(board).standing, next_run));
+  return verdict_screen(board, advice, screen_commands(run, scorer.training().dataset, verdict_of(board).standing, next_run));
 }
 
 }  // namespace rhea

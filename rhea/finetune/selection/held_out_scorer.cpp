@@ -11,6 +11,7 @@
 #include "rhea/eval/scores/column_scores.h"
 #include "rhea/eval/scores/structured_scores.h"
 #include "rhea/eval/table_decoding.h"
+#include "rhea/finetune/selection/few_examples.h"
 #include "rhea/finetune/selection/selection_files.h"
 #include "rhea/inference/cache_size.h"
 #include "rhea/pretrained/integer_inference.h"
@@ -223,8 +224,16 @@ std::vector<Outcome> HeldOutScorer::score_trained_examples() {
   const DataLoader& loader = parts_.state.loader;
   EvaluatorConfig scoring;
   scoring.kind = "generation";
-  const Task trained = document_task(loader.corpora(), loader.options(), parts_.tokenizer, scoring, task()->end_tokens, {});
-  return run(parts_.state.model, trained, "the training examples", /*generates=*/false).outcomes;
+  const auto score_examples = [&] {
+    const Task trained = document_task(loader.corpora(), loader.options(), parts_.tokenizer, scoring, task()->end_tokens, {});
+    return run(parts_.state.model, trained, "the training examples", /*generates=*/false).outcomes;
+  };
+  std::vector<Outcome> sample = score_examples();
+  if (std::ssize(sample) < scoring.max_examples || !are_learned(sample, /*probability=*/0)) {
+    return sample;
+  }
+  scoring.max_examples = 0;  // the sample may lack a rare kind of response
+  return score_examples();
 }
 
 bool HeldOutScorer::model_has(std::int64_t checksum) {

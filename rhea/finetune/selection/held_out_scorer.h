@@ -45,7 +45,7 @@ class HeldOutScorer {
   const ScoredWeights& score_once(std::int64_t step);
   // Returns latest(), after generating its responses again if a recipe's own scoring has left them without confidences.
   const ScoredWeights& latest_with_confidence();
-  // Scores the references of a sample of the training examples. Returns none if a signal came.
+  // Scores the references of a sample of the training examples, and of all if those are right. Returns none if a signal came.
   std::vector<Outcome> score_trained_examples();
   void score_base(Model& base);
   // Scores the base if the recipe's metric is relative to it. Returns false if a signal came.
