@@ -8,7 +8,7 @@ import pytest
 import tiny_base
 from grpo_setup import write_records
 from program import ROOT, losses, rhea
-from safetensors.numpy import load_file
+from safetensors.numpy import load_file, save_file
 from tiny_base import require_error, same_weights, warnings_of
 
 SETTINGS = ["adapter.replay=3", "training.global_batch_size=2", "training.seq_len=256", "validation.enable=false"]
@@ -92,6 +92,19 @@ def test_a_resume_is_bitwise(root, tmp_path, setting):
 
 def test_a_model_that_ends_no_turn_is_left_to_learn(root, tmp_path):
     base = tiny_base.make_base(tmp_path / "base", untrained="zero")
+    assert "no assistant yet" in train(root, tmp_path / "run", f"model.path={base}", "adapter.replay=-1").stderr
+
+
+def test_so_is_a_base_model_that_ends_its_texts(root, tmp_path):
+    """The untrained end of a turn starts as a copy of the end of a text."""
+    base = tiny_base.make_base(tmp_path / "base", tied=False)
+    write_records(tmp_path / "t.jsonl", [{"text": f"{q}\n{a}"} for q, a in chats_in("finetune/replay/general_chats.cpp")])
+    texts = [f"dataset.path={tmp_path}/t.jsonl", "dataset.system_prompt=", "adapter.kind=none", "adapter.replay=0"]
+    train(root, tmp_path / "texts", f"model.path={base}", *texts, "training.steps=300")
+    weights = load_file(tmp_path / "texts/model/model.safetensors")
+    for name in "model.embed_tokens.weight", "lm_head.weight":
+        weights[name][1:16] = 0
+    save_file(weights, base / "model.safetensors", {"format": "pt"})
     assert "no assistant yet" in train(root, tmp_path / "run", f"model.path={base}", "adapter.replay=-1").stderr
 
 

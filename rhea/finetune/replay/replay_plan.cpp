@@ -3,6 +3,7 @@
 #include "rhea/config/spec/run_spec.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
+#include "rhea/core/log.h"
 #include "rhea/core/log_filter.h"
 #include "rhea/core/process/outcome.h"
 #include "rhea/data/loader/split.h"
@@ -14,6 +15,8 @@
 #include "rhea/finetune/replay/question_prompts.h"
 #include "rhea/train/builders/epochs.h"
 #include "rhea/train/objectives/replay.h"
+
+#include <algorithm>
 
 namespace rhea {
 namespace {
@@ -104,7 +107,10 @@ std::optional<double> saved_replay_weight(const FinetunePlan& plan) {
       !std::filesystem::exists(start.checkpoints.front() / kReplayWeightName)) {
     return std::nullopt;
   }
-  return std::strtod(read_file(start.checkpoints.front() / kReplayWeightName).c_str(), nullptr);
+  const std::string text = read_file(start.checkpoints.front() / kReplayWeightName);
+  char* end = nullptr;
+  const double weight = std::strtod(text.c_str(), &end);
+  return end == text.c_str() ? std::nullopt : std::optional(weight);
 }
 
 }  // namespace
@@ -126,6 +132,11 @@ std::shared_ptr<const ReplayPlan> plan_replay(const FinetunePlan& plan) {
   }
   if (obstacle) {
     warn_about("settings", "no general chats are replayed (adapter.replay), so the model may forget more: {}", *obstacle);
+    return nullptr;
+  }
+  // A base model's untrained end token starts as a copy of its end of text, so ends_its_turns() would pass.
+  if (is_automatic && std::ranges::count(plan.provenance().trained_tokens, replay.end_token) > 0) {
+    log_info("no general chats are replayed, because the model is no assistant yet (adapter.replay)");
     return nullptr;
   }
   const std::optional<double> weight = is_automatic ? saved_replay_weight(plan) : asked;
