@@ -17,6 +17,8 @@
 
 namespace rhea {
 
+class RouterStatistics;
+
 struct RopeTables {
   at::Tensor cos, sin;  // of ops::rope_tables(), on the weights' device
 };
@@ -33,6 +35,7 @@ class Decoder : public Model {
 
   // The experts of each layer; empty for a dense model.
   std::deque<Experts>& experts() { return experts_; }
+  RouterStatistics* router_statistics() const { return router_statistics_.get(); }  // internal; null for a dense model
 
  protected:
   void begin_forward(const Context& context) override;
@@ -54,6 +57,7 @@ class Decoder : public Model {
   Parameter* output_;
   std::vector<RopeTables> rope_;  // for each of args_.kinds
   std::deque<Experts> experts_;
+  std::shared_ptr<RouterStatistics> router_statistics_;
 };
 
 }  // namespace rhea

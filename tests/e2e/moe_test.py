@@ -2,6 +2,8 @@
 
 import math
 
+import pytest
+from grpo_setup import curve
 from program import ROOT, losses, require, rhea, tiny
 
 CONFIG = ROOT / "configs/qwen3_moe/debugmodel.toml"
@@ -28,3 +30,6 @@ def training_does_not_depend_on_the_batch_split(folder):
     for step in range(1, 5):  # later, rounding may send a token to another expert
         for found, expected in zip(split[step], whole[step], strict=True):
             require(math.isclose(found, expected, rel_tol=1e-4), f"step {step}: {split[step]}, expected {whole[step]}")
+    for name in "train_balance_loss", "train_max_load", "train_min_load":
+        found, expected = (curve(f"{folder}/{run}", name)[:3] for run in ("split", "whole"))
+        assert len(found) == 3 and found == pytest.approx(expected, rel=1e-3), name

@@ -1,6 +1,7 @@
 #include "rhea/models/blocks/block.h"
 
 #include "rhea/models/blocks/int8_layer.h"
+#include "rhea/models/blocks/router_statistics.h"
 #include "rhea/ops/fused_linear.h"
 #include "rhea/ops/norm.h"
 
@@ -33,6 +34,13 @@ LayerBuilder LayerBuilder::unprefixed() const {
   LayerBuilder builder = *this;
   builder.prefix_.clear();
   return builder;
+}
+
+RouterStatistics& LayerBuilder::router_statistics() const {
+  if (decoder_->router_statistics_ == nullptr) {
+    decoder_->router_statistics_ = std::make_shared<RouterStatistics>(args().moe.experts, args().moe.top_k);
+  }
+  return *decoder_->router_statistics_;
 }
 
 Initializer LayerBuilder::inner_init() {

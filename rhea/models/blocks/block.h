@@ -39,6 +39,7 @@ class LayerBuilder {
                                      Initializer init, bool has_bias = false) const;
   [[nodiscard]] RmsNorm norm(const std::string& name, std::int64_t size, bool exists = true) const;
   [[nodiscard]] Experts& experts() const { return decoder_->experts_.emplace_back(); }
+  [[nodiscard]] RouterStatistics& router_statistics() const;
 
  private:
   Decoder* decoder_;

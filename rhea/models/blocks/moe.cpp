@@ -4,6 +4,7 @@
 // 0.01 in pre-training. In SFT it is router_aux_loss_coef if config.json sets output_router_logits, and otherwise 0. DPO,
 // distillation and GRPO apply none.
 #include "rhea/models/blocks/block.h"
+#include "rhea/models/blocks/router_statistics.h"
 
 #include <ATen/TensorOperators.h>
 #include <ATen/ops/arange.h>
@@ -36,7 +37,11 @@ at::Tensor with_load_balancing(const at::Tensor& probabilities, const at::Tensor
 
 class MoeBlock {
  public:
-  explicit MoeBlock(const LayerBuilder& builder) : args_(&builder.args()), experts_(&builder.experts()) {
+  explicit MoeBlock(const LayerBuilder& builder)
+      : args_(&builder.args()),
+        experts_(&builder.experts()),
+        statistics_(&builder.router_statistics()),
+        number_(statistics_->add_router()) {
     const std::int64_t experts = args_->moe.experts, dim = args_->dim, hidden = args_->hidden_dim_of(builder.kind());
     const auto stacked = [&](const char* name, std::int64_t out, std::int64_t in, Initializer init) {
       Parameter& parameter = builder.parameter(name, {experts, out, in}, init);
@@ -72,6 +77,7 @@ class MoeBlock {
     at::Tensor probabilities = ops::linear(x, router).softmax(-1, at::kFloat);
     const at::Tensor chosen =
         probabilities.detach().argsort(/*stable=*/true, -1, /*descending=*/true).narrow(-1, 0, moe.top_k).contiguous();
+    statistics_->record(number_, probabilities.detach(), chosen);
     if (context.auxiliary_loss && probabilities.requires_grad()) {
       const double coefficient = moe.balance_coefficient * static_cast<double>(moe.experts) / static_cast<double>(args_->layers);
       probabilities = with_load_balancing(probabilities, chosen, coefficient, context.auxiliary_loss);
@@ -82,6 +88,8 @@ class MoeBlock {
 
   const DecoderArgs* args_;
   Experts* experts_;
+  RouterStatistics* statistics_;
+  std::int64_t number_;  // of its router
   const Parameter* router_ = nullptr;
 };
 
