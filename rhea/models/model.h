@@ -246,6 +246,8 @@ class Model {
   virtual const Parameter* lookup_table() const = 0;  // the parameter that is only looked up, in no product; null: none
 
  private:
+  friend class Module;  // runs its layers through the hooks
+
   // wanted [batch, seq] bool: the hidden states of other tokens are unspecified. Undefined: all.
   Outputs forward_where(const ModelInputs& inputs, const at::Tensor& wanted, std::shared_ptr<AuxiliaryLoss> auxiliary_loss = {});
   std::shared_ptr<AuxiliaryLoss> take_auxiliary_loss(const at::Tensor& tokens);

@@ -48,6 +48,11 @@ at::Tensor closed_leaf(const Parameter& parameter, at::ScalarType dtype) {
   return whole.set_requires_grad(parameter.tensor.requires_grad());
 }
 
+bool has_linear(const Model& model, const std::vector<Parameter*>& parameters) {
+  return std::ranges::any_of(model.linears(),
+                             [&parameters](const Linear& linear) { return std::ranges::count(parameters, linear.weight) > 0; });
+}
+
 }  // namespace
 
 at::Tensor gradient_or_zeros(const at::Tensor& leaf) {
@@ -180,7 +185,8 @@ at::Tensor Exchange::run(std::int64_t part, const Model::Body& body, const at::T
     close(unit);
   }
   // An embedding's backward pass does not read its table.
-  return unit == 0 ? y : ops::when_backward(y, [this, unit] { open(unit, unit > 1 ? unit - 1 : units_.size()); });
+  const bool is_read_in_backward = unit > 0 || has_linear(model_, units_[0].parameters);
+  return !is_read_in_backward ? y : ops::when_backward(y, [this, unit] { open(unit, unit > 1 ? unit - 1 : units_.size()); });
 }
 
 void Exchange::begin(bool is_last) {
