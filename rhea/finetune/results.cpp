@@ -1,9 +1,11 @@
 #include "rhea/finetune/results.h"
 
+#include "rhea/checkpoint/safetensors.h"
 #include "rhea/config/finetune_config.h"
 #include "rhea/config/spec/run_spec.h"
 #include "rhea/core/files.h"
 #include "rhea/core/log_details.h"
+#include "rhea/core/storage.h"
 #include "rhea/core/unfinished_status.h"
 #include "rhea/distributed/world.h"
 #include "rhea/finetune/answers.h"
@@ -23,6 +25,7 @@
 #include "rhea/pretrained/result_checksums.h"
 #include "rhea/pretrained/result_step.h"
 #include "rhea/train/checkpointer.h"
+#include "rhea/train/checks/plain_architecture.h"
 #include "rhea/train/progress.h"
 #include "rhea/train/run/identity.h"
 #include "rhea/train/training_state.h"
@@ -62,7 +65,8 @@ std::unique_ptr<Model> gather_master_weights(const FinetuneConfig& config, const
 // itself.
 std::unique_ptr<Model> gather_for_saving(const FinetuneConfig& config, const Pretrained& base, const FinetuneParts& parts,
                                          bool evaluates) {
-  if (parts.layout.is_sharded() && config.adapter.is_none()) {
+  const bool has_added_parameters = !added_parameters(config, parts.state.model).empty();
+  if (config.adapter.is_none() && (parts.layout.is_sharded() || has_added_parameters)) {
     return gather_master_weights(config, base, parts);
   }
   if (!evaluates && std::ranges::any_of(parts.state.model.parameters(), is_frozen_shard)) {
@@ -71,6 +75,26 @@ std::unique_ptr<Model> gather_for_saving(const FinetuneConfig& config, const Pre
     gather_weights(parts.layout);
   }
   return nullptr;
+}
+
+// Returns the file's name, if the recipe has added parameters. A collective.
+std::vector<std::string> save_added_parameters(const FinetuneConfig& config, const FinetuneParts& parts) {
+  const Model& model = parts.state.model;
+  std::vector<NamedTensor> tensors;
+  for (const std::string& name : added_parameters(config, model)) {
+    const Parameter& parameter = *std::ranges::find(model.parameters(), name, &Parameter::name);
+    tensors.push_back({.name = name, .tensor = gather_parameter(model, parameter, parts.layout)});
+  }
+  if (tensors.empty()) {
+    return {};
+  }
+  if (parts.world.rank() == 0) {
+    const std::filesystem::path path = std::filesystem::path(config.job.dump_folder) / kAddedParametersName;
+    const std::filesystem::path unfinished = path.string() + ".tmp";
+    write_safetensors(unfinished, tensors);
+    rename_path(unfinished, path);
+  }
+  return {kAddedParametersName};
 }
 
 // A sharded run has not planned for the memory of its base.
@@ -99,6 +123,7 @@ void write_results(const FinetuneConfig& config, const Pretrained& base, const F
   ops::cpu::trim_large_blocks();
   const bool evaluates = evaluator.task().has_value();
   const ModelProbe probe = probe_before_saving(config, parts);
+  const std::vector<std::string> added_files = save_added_parameters(config, parts);
   const auto gathered = gather_for_saving(config, base, parts, evaluates);
   Model& model = gathered ? *gathered : parts.state.model;
   if (parts.world.rank() == 0) {
@@ -110,6 +135,7 @@ void write_results(const FinetuneConfig& config, const Pretrained& base, const F
     if (evaluates) {
       record.files = {kEvalResultsName, kEvalExamplesName};
     }
+    record.files.insert(record.files.end(), added_files.begin(), added_files.end());
     const DetailScope details(evaluates);  // the scores end with the next commands
     save_results(config, model, base, std::move(record), answers, as_trained(config.dataset, parts.checkpointer.spec().data));
     check_written_result(config, probe, model);

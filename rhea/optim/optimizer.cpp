@@ -120,6 +120,14 @@ void Optimizer::zero_grad() {
   }
 }
 
+std::vector<NamedTensor> Optimizer::parameters() const {
+  std::vector<NamedTensor> all;
+  for (const Group& group : groups_) {
+    all.insert(all.end(), group.options.parameters.begin(), group.options.parameters.end());
+  }
+  return all;
+}
+
 std::vector<NamedTensor> Optimizer::named_state() const {
   std::vector<NamedTensor> named = {{"step", step_}};
   for (const auto& [options, state, indices] : groups_) {

@@ -75,6 +75,9 @@ class Optimizer {
   // Drops all gradients and their memory.
   void zero_grad();
 
+  // Returns the parameters of all groups.
+  [[nodiscard]] std::vector<NamedTensor> parameters() const;
+
   // The live state by name: "step" (a scalar, fp32: updates made so far) and what each rule keeps.
   TensorMap state() const;
 

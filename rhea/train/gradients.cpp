@@ -4,6 +4,8 @@
 #include "rhea/core/flops/flop_counter.h"
 #include "rhea/core/random.h"
 #include "rhea/distributed/process_group.h"
+#include "rhea/models/blocks/router_statistics.h"
+#include "rhea/models/decoder.h"
 #include "rhea/models/model.h"
 #include "rhea/ops/device/host_copy.h"
 #include "rhea/ops/random/generator.h"
@@ -42,6 +44,41 @@ void clear_gradients(Model& model) {
   }
 }
 
+std::uint64_t hash_of_values(const at::Tensor& tensor) {
+  const at::Tensor values = ops::on_host(tensor).contiguous();
+  return xxh64({static_cast<const char*>(values.const_data_ptr()), values.nbytes()});
+}
+
+// Names the random numbers of a microbatch. One from a loader draws the same on whichever data-parallel rank it runs, and other
+// examples with the same tokens draw others. Empty: the generators continue.
+std::string name_of_noise(const Microbatch& microbatch, const Layout& layout) {
+  if (!microbatch.row_hashes.empty()) {
+    std::vector<std::int64_t> documents;
+    std::ranges::transform(microbatch.examples, std::back_inserter(documents), &ExampleRecord::document);
+    return fmt::format("{} {}", microbatch.row_hashes, documents);
+  }
+  if (layout.ranks->size() == layout.model_parallel_size()) {
+    return {};
+  }
+  // The ranks that split a microbatch must draw alike, and only its tokens tell them from the others.
+  const std::uint64_t rank = layout.loss_copies() > 1 ? hash_of_values(microbatch.inputs.tokens) : layout.ranks->rank();
+  return fmt::format("{} {}", rank, ops::draw_seed());
+}
+
+RouterStatistics* router_statistics_of(const Model& model) {
+  const auto* decoder = dynamic_cast<const Decoder*>(&model);
+  return decoder != nullptr ? decoder->router_statistics() : nullptr;
+}
+
+// Adds them as sums over this rank's items, as an objective's metrics are.
+void add_router_metrics(RouterStatistics& statistics, ProcessGroup& ranks, StepLosses& losses) {
+  at::Tensor sums = statistics.take_sums();
+  ranks.all_reduce(sums, ReduceOp::kSum);
+  for (const auto& [name, value] : statistics.summarize(sums)) {
+    losses.metrics.emplace_back(name, value * static_cast<double>(losses.valid_labels));
+  }
+}
+
 // One step's forward and backward passes.
 struct Accumulation {
   Model& model;
@@ -67,16 +104,16 @@ struct Accumulation {
     return precision.scale(loss / static_cast<double>(losses.global_valid_labels * layout.loss_copies()));
   }
 
-  // A microbatch draws the same random numbers on whichever data-parallel rank it runs.
   void seed_microbatch(const Microbatch& microbatch) const {
     const int stage = layout.pipeline ? layout.pipeline->group().rank() : 0;
-    if (!microbatch.row_hashes.empty()) {
-      ops::seed_generators(model.device(), stream_key(seed + stage, fmt::format("{}", microbatch.row_hashes)));
+    if (const std::string name = name_of_noise(microbatch, layout); !name.empty()) {
+      ops::seed_generators(model.device(), stream_key(seed + stage, name));
     }
   }
 
   ObjectiveSums evaluate(const Microbatch& microbatch) const {
     seed_microbatch(microbatch);
+    const RouterRecording recording(router_statistics_of(model), microbatch.labels);
     ObjectiveSums sums;
     sums.loss = model.with_auxiliary_loss(microbatch.labels, auxiliary_weight, [&] {
       sums = objective.evaluate(model, microbatch);
@@ -212,6 +249,9 @@ StepLosses compute_gradients(Model& model, std::span<const Microbatch> microbatc
 StepLosses compute_regularized_gradients(Model& model, std::span<const Microbatch> microbatches, const Layout& layout,
                                          MixedPrecision& precision, const Objective& objective, const Regularizer& regularizer) {
   clear_gradients(model);
+  if (RouterStatistics* statistics = router_statistics_of(model)) {
+    statistics->take_sums();  // of a step that has failed
+  }
   const auto counter = std::make_shared<FlopCounter>();
   const FlopCounting counting(counter);
   const auto [items, weight] = count_globally(objective, microbatches, *layout.ranks);
@@ -239,6 +279,9 @@ StepLosses compute_regularized_gradients(Model& model, std::span<const Microbatc
   precision.unscale(gradients_of(trained_parameters(model)), *layout.ranks);
   for (const ObjectiveSums& sums : metrics) {
     add_metrics(losses.metrics, sums);
+  }
+  if (RouterStatistics* statistics = router_statistics_of(model)) {
+    add_router_metrics(*statistics, *layout.ranks, losses);
   }
   report_once(losses, layout);
   losses.flops = counter->flops;

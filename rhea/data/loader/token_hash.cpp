@@ -18,7 +18,25 @@ std::uint64_t hash_spaced_documents(const Corpora& corpora) {
   return hash.digest();
 }
 
+std::uint64_t hash_all_columns(const Corpora& corpora) {
+  Xxh64 hash;
+  bool has_columns = false;
+  for (const auto& corpus : corpora) {
+    for (std::int64_t i = 0; i < corpus->num_documents(); ++i) {
+      const std::string_view columns = corpus->columns(i);
+      has_columns = has_columns || columns != "{}";
+      hash.update(columns.data(), columns.size());
+    }
+  }
+  return has_columns ? hash.digest() : 0;
+}
+
 }  // namespace
+
+std::uint64_t hash_of_columns(const Corpora& corpora) {
+  const IndexCache cache = IndexCache::of_all(corpora, &TokenCorpus::index_cache);
+  return cache.value("columns", [&corpora] { return hash_all_columns(corpora); });
+}
 
 std::uint64_t hash_of_tokens(const Corpora& corpora) {
   const IndexCache cache = IndexCache::of_all(corpora, &TokenCorpus::index_cache);

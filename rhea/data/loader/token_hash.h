@@ -11,6 +11,9 @@ namespace rhea {
 // Hashes the token ids; beyond 2^28 tokens, those of evenly spaced documents.
 std::uint64_t hash_of_tokens(const Corpora& corpora);
 
+// Hashes the values of dataset.columns; 0: no document has any.
+std::uint64_t hash_of_columns(const Corpora& corpora);
+
 // Returns the document_hash() that a document with these ids has in the token cache.
 std::uint64_t hash_of_ids(std::span<const std::int32_t> ids, std::int64_t vocab_size);
 

@@ -73,6 +73,7 @@ void FinetunePlan::plan_teacher(bool needs_weights) {
   if (needs_weights) {
     checkpoint_files_[kTeacherFingerprintName] =
         checked_fingerprint(teacher_, *folder_, agreed_hash("teacher", teacher_, world()));
+    folder_->identity().add_input("the teacher's weights", xxh64(checkpoint_files_[kTeacherFingerprintName]));
   }
 }
 

@@ -56,14 +56,15 @@ bool is_adapter_parameter(const std::string& name) {
   return name.find(".lora_") != std::string::npos || name.ends_with(kTokenRowsSuffix);
 }
 
-std::string first_added_parameter(const Model& model, const Model& plain) {
+std::vector<std::string> names_added_to(const Model& plain, const Model& model) {
   const ParametersByName known = by_name(plain);
+  std::vector<std::string> names;
   for (const Parameter& parameter : model.parameters()) {
     if (!known.contains(parameter.name) && !is_adapter_parameter(parameter.name)) {
-      return parameter.name;
+      names.push_back(parameter.name);
     }
   }
-  return {};
+  return names;
 }
 
 std::string difference_in_parameters(const Model& model, const Model& plain, bool ships_adapter) {
@@ -96,8 +97,8 @@ std::vector<std::string> changes_of_recipe(const TrainConfig& config, Model& mod
       std::ranges::any_of(model.parameters(), [](const Parameter& parameter) { return parameter.parametrization != nullptr; })) {
     changes.emplace_back("replaces or parametrizes layers");
   }
-  if (const std::string added = first_added_parameter(model, plain); !added.empty()) {
-    changes.push_back("adds the parameter " + added);
+  if (const std::vector<std::string> added = names_added_to(plain, model); !added.empty()) {
+    changes.push_back("adds the parameter " + added.front());
   }
   return changes;
 }
@@ -187,6 +188,14 @@ auto suspend_qat(Model& model, bool has_qat) {
 }
 
 }  // namespace
+
+std::vector<std::string> added_parameters(const TrainConfig& config, const Model& model) {
+  const auto plain = build_plain_model(config, model);
+  std::vector<std::string> names = plain != nullptr ? names_added_to(*plain, model) : std::vector<std::string>();
+  const ParametersByName own = by_name(model);
+  std::erase_if(names, [&](const std::string& name) { return !model.is_checkpointed(*own.at(name)); });
+  return names;
+}
 
 std::string difference_from_plain(const TrainConfig& config, Model& model, const Layout& layout, ProcessGroup& ranks) {
   const auto plain = build_plain_model(config, model);

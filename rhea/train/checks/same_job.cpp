@@ -2,6 +2,7 @@
 
 #include "rhea/config/changed_settings.h"
 #include "rhea/config/run_config.h"
+#include "rhea/config/spec/own_settings.h"
 #include "rhea/config/train_config.h"
 #include "rhea/core/error.h"
 #include "rhea/distributed/world.h"
@@ -36,7 +37,7 @@ void require_same_settings(const TrainConfig& config, const World& world) {
       lines += fmt::format("{} = {}\n", key.full_name(), to_toml(key.field));
     }
   }
-  require_same_on_all_ranks(world, lines);
+  require_same_on_all_ranks(world, lines + describe_own_settings(config));
 }
 
 void require_same_checkpoints(const TrainConfig& config, const World& world) {

@@ -14,6 +14,10 @@
 
 namespace rhea {
 
+bool is_default_objective(const Objective& objective) {
+  return objective.evaluate.target_type() == Objective().evaluate.target_type();
+}
+
 NamedMetrics zero_metrics(const Objective& objective) {
   NamedMetrics metrics;
   for (const std::string& name : objective.metric_names) {

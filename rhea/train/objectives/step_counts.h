@@ -26,4 +26,7 @@ std::vector<const Microbatch*> with_items(std::span<const Microbatch> microbatch
 // be added over all ranks. computed_tokens is shared evenly, for throughput per rank.
 void report_once(StepLosses& losses, const Layout& layout);
 
+// Tells whether it is the cross entropy that an Objective begins as.
+bool is_default_objective(const Objective& objective);
+
 }  // namespace rhea

@@ -9,6 +9,7 @@
 #include "rhea/pretrained/result_step.h"
 
 #include <fmt/format.h>
+#include <algorithm>
 #include <array>
 #include <nlohmann/json.hpp>
 
@@ -16,8 +17,19 @@ namespace rhea {
 namespace {
 
 const char* name_of_part(RunIdentity::Part part) {
-  constexpr std::array kNames = {"identity.data", "identity.targets", "identity.held_out", "identity.reward"};
+  constexpr std::array kNames = {"identity.data", "identity.targets", "identity.held_out", "identity.reward", "identity.columns"};
   return kNames.at(static_cast<std::size_t>(part));
+}
+
+constexpr std::string_view kInputPrefix = "identity.input.";
+
+std::string label_of_part(const std::string& name) {
+  const std::map<std::string, std::string> labels = {{"identity.data", "dataset tokens"},
+                                                     {"identity.targets", "dataset targets"},
+                                                     {"identity.held_out", "held-out tokens"},
+                                                     {"identity.reward", "reward program"},
+                                                     {"identity.columns", "values of dataset.columns"}};
+  return name.starts_with(kInputPrefix) ? name.substr(kInputPrefix.size()) : labels.at(name);
 }
 
 std::uint64_t hash_of_targets(const DataLoader& loader) {
@@ -56,9 +68,39 @@ void RunIdentity::set(Part part, std::uint64_t hash) {
 void RunIdentity::set_data(const DataLoader& training, const DataLoader* validation) {
   set(Part::kData, hash_of_tokens(training.corpora()));
   set(Part::kTargets, hash_of_targets(training));
+  if (const std::uint64_t columns = hash_of_columns(training.corpora()); columns != 0) {
+    set(Part::kColumns, columns);
+  }
   if (validation != nullptr) {
     set(Part::kHeldOut, hash_of_tokens(validation->corpora()) ^ hash_of_targets(*validation));
   }
+}
+
+void RunIdentity::add_input(const std::string& name, std::uint64_t hash) {
+  parts_[std::string(kInputPrefix) + name] = fmt::format("{:016x}", hash);
+}
+
+std::string RunIdentity::changed_input(const RunIdentity& saved) const {
+  for (const auto& [name, hash] : parts_) {
+    const bool is_input = name.starts_with(kInputPrefix) || name == name_of_part(Part::kColumns);
+    if (is_input && saved.parts_.contains(name) && saved.parts_.at(name) != hash) {
+      return label_of_part(name);
+    }
+  }
+  return {};
+}
+
+bool RunIdentity::has_inputs() const {
+  const auto is_input = [](const auto& part) { return part.first.starts_with(kInputPrefix); };
+  return parts_.contains(name_of_part(Part::kColumns)) || std::ranges::any_of(parts_, is_input);
+}
+
+std::string RunIdentity::describe() const {
+  std::string lines;
+  for (const auto& [name, hash] : parts_) {
+    lines += fmt::format("{} = hash {}\n", label_of_part(name), hash);
+  }
+  return lines;
 }
 
 RunIdentity::Check RunIdentity::check(Part part, const RunIdentity& saved) const {
@@ -74,7 +116,8 @@ bool RunIdentity::has_other_data_than(const std::filesystem::path& checkpoint) c
     return false;
   }
   const RunIdentity saved = of_checkpoint(checkpoint);
-  return check(Part::kData, saved) == Check::kFailed || check(Part::kTargets, saved) == Check::kFailed;
+  return check(Part::kData, saved) == Check::kFailed || check(Part::kTargets, saved) == Check::kFailed ||
+         !changed_input(saved).empty();
 }
 
 std::string RunIdentity::json() const {

@@ -4,6 +4,7 @@
 #include "rhea/checkpoint/step_folders.h"
 #include "rhea/config/finetune_recipes.h"
 #include "rhea/config/recipe_name.h"
+#include "rhea/config/recipes/indexed_config.h"
 #include "rhea/config/run_config.h"
 #include "rhea/config/scaling/auto_settings.h"
 #include "rhea/config/spec/run_spec.h"
@@ -53,7 +54,18 @@ void require_same_recipe(const fs::path& checkpoint, const TrainConfig& now) {
 
 // Returns whether a finished run is checked against the content of its base model and data before it counts as done.
 bool compares_inputs(const fs::path& checkpoint) {
-  return fs::exists(checkpoint / kProvenanceName);
+  return fs::exists(checkpoint / kProvenanceName) || RunIdentity::of_checkpoint(checkpoint).has_inputs();
+}
+
+std::string describe_changed_data(const RunIdentity& now, const fs::path& checkpoint) {
+  const std::string input = now.changed_input(RunIdentity::of_checkpoint(checkpoint));
+  return input.empty() ? "the data has changed" : fmt::format("the data has changed ({})", input);
+}
+
+// Returns the tokenizer that the checkpoint's model knows, unless it gets another one or has none.
+fs::path kept_tokenizer(const StartingPoint& start, const TrainConfig& config) {
+  const bool keeps_none = contains(start.exclude, "tokenizer") || is_indexed(config);
+  return keeps_none ? fs::path() : tokenizer_of_checkpoint(start.checkpoints.front());
 }
 
 void warn_of_changed_source(const fs::path& checkpoint, const TrainConfig& config) {
@@ -245,9 +257,7 @@ StartingPoint RunFolder::find_own_start(const std::vector<std::int64_t>& steps) 
   if (!start.changes.empty()) {
     log_info("the run continues with other settings: {}", describe(start.changes));
   }
-  if (!contains(start.exclude, "tokenizer")) {
-    start.tokenizer = tokenizer_of_checkpoint(start.checkpoints.front());
-  }
+  start.tokenizer = kept_tokenizer(start, config_);
   return start;
 }
 
@@ -269,9 +279,7 @@ StartingPoint RunFolder::find_initial_start() const {
   start.checkpoints = {checkpoint};
   start.model_only = config_.checkpoint.initial_load_model_only;
   start.exclude = config_.checkpoint.exclude_from_loading;
-  if (!contains(start.exclude, "tokenizer")) {
-    start.tokenizer = tokenizer_of_checkpoint(checkpoint);
-  }
+  start.tokenizer = kept_tokenizer(start, config_);
   return start;
 }
 
@@ -324,7 +332,7 @@ bool RunFolder::has_results(const fs::path& checkpoint) const {
 // results are missing.
 std::string RunFolder::changes_since_end(const fs::path& checkpoint, bool lacks_results) const {
   if (identity_.has_other_data_than(checkpoint)) {
-    return "the data has changed";
+    return describe_changed_data(identity_, checkpoint);
   }
   const ChangedSettings changes = training_changes(checkpoint, config_, lacks_results || compares_inputs(checkpoint));
   const RunIdentity::Check reward = identity_.check(RunIdentity::Part::kReward, RunIdentity::of_results(folder_));
@@ -400,8 +408,8 @@ void RunFolder::require_work(const Progress& progress, const DataLoader& loader)
     return;
   }
   if (start_.resumes && !contains(config_.checkpoint.exclude_from_loading, "data")) {
-    fail_usage("the data has changed since the run in {} was saved. To continue on it, add checkpoint.exclude_from_loading=data",
-               folder_.string());
+    fail_usage("{} since the run in {} was saved. To continue on it, add checkpoint.exclude_from_loading=data",
+               describe_changed_data(identity_, start_.checkpoints.front()), folder_.string());
   }
   if (!limit.empty()) {
     fail_usage("{} has reached {}, so no step would train on the new data. Raise that limit", start_.checkpoints.front().string(),
