@@ -123,6 +123,12 @@ void KeyTable::add(InChild in_child, std::string name, Field field, std::string 
   in_child_[keys_.back().full_name()] = in_child;
 }
 
+void KeyTable::remove_if(const std::function<bool(const Key&)>& is_unused) {
+  std::erase_if(keys_, is_unused);
+  std::erase_if(sections_,
+                [this](const SectionHelp& section) { return std::ranges::count(keys_, section.name, &Key::section) == 0; });
+}
+
 std::optional<InChild> KeyTable::in_child(const Key& key) const {
   const auto found = in_child_.find(key.full_name());
   return found == in_child_.end() ? std::nullopt : std::optional(found->second);

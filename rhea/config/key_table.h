@@ -143,6 +143,9 @@ class KeyTable {
   // Declares what these keys of the current section affect; without names, all that it has so far.
   void set_affects(Affects affects, std::initializer_list<std::string_view> names = {});
 
+  // Removes keys that a recipe has no use for, and the sections that become empty. Their fields keep their values.
+  void remove_if(const std::function<bool(const Key&)>& is_unused);
+
   // Defaults that depend on other settings. parse_config() calls `resolve` after reading everything, and `describe` before it
   // prints the help.
   struct DependentDefaults {

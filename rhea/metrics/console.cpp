@@ -46,8 +46,8 @@ std::string named_text(const std::vector<std::pair<std::string, double>>& metric
   return text;
 }
 
-Field speed_field(double tokens_per_second) {
-  return {kBlue, fmt::format("tps: {}", decimal_with_thousands(tokens_per_second))};
+Field speed_field(double tokens_per_second, const CountNames& names) {
+  return {kBlue, fmt::format("{}: {}", names.rate, decimal_with_thousands(tokens_per_second))};
 }
 
 }  // namespace
@@ -61,7 +61,7 @@ std::string decimal_with_thousands(double value, int digits) {
   return text;
 }
 
-std::string progress_text(const ProgressStatus& status) {
+std::string progress_text(const ProgressStatus& status, const CountNames& names) {
   std::string text =
       status.total_steps > 0 ? fmt::format("{}/{}", status.step, status.total_steps) : fmt::format("step {}", status.step);
   if (status.may_end_earlier) {
@@ -71,19 +71,19 @@ std::string progress_text(const ProgressStatus& status) {
     text += fmt::format("  loss {:.4f}", status.loss);
   }
   if (status.tokens_per_second > 0.0) {
-    text += fmt::format("  {} tok/s", decimal_with_thousands(status.tokens_per_second));
+    text += fmt::format("  {} {}", decimal_with_thousands(status.tokens_per_second), names.bar_rate);
   }
   return text;
 }
 
 // ">" keeps "nan" and "inf" on the right as well, as Python does.
-std::string console_line(const StepMetrics& m, bool colour, bool is_short) {
+std::string console_line(const StepMetrics& m, bool colour, bool is_short, const CountNames& names) {
   std::vector<Field> fields = {
       {kRed, fmt::format("step: {:2}", m.step)},
       {kGreen, fmt::format("loss: {:>8.5f}", m.loss)},
       {kOrange, fmt::format("grad_norm: {:>7.4f}", m.grad_norm)},
       is_short ? Field{kTurquoise, fmt::format("memory: {:.2f}GiB", m.memory_gib)} : memory_field(m.memory_gib, m.memory_share),
-      speed_field(m.tokens_per_second),
+      speed_field(m.tokens_per_second, names),
   };
   if (!is_short) {
     fields.push_back({kCyan, fmt::format("tflops: {}", decimal_with_thousands(m.tflops, 2))});
@@ -95,11 +95,11 @@ std::string console_line(const StepMetrics& m, bool colour, bool is_short) {
   return join(fields, colour) + named_text(m.named);
 }
 
-std::string console_line(const ValidationMetrics& m, bool colour) {
+std::string console_line(const ValidationMetrics& m, bool colour, const CountNames& names) {
   return join({{kYellow, fmt::format("validate step: {:2}", m.step)},
                {kGreen, fmt::format("loss: {:>7.4f}", m.loss)},
                memory_field(m.memory_gib, m.memory_share),
-               speed_field(m.tokens_per_second)},
+               speed_field(m.tokens_per_second, names)},
               colour) +
          named_text(m.named);
 }

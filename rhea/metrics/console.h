@@ -1,6 +1,7 @@
 // The console line of a logged step, in torchtitan's order of fields and widths, so that scripts made for it can read ours.
 #pragma once
 
+#include "rhea/metrics/count_names.h"
 #include "rhea/metrics/step_metrics.h"
 
 #include <cstdint>
@@ -12,10 +13,10 @@ namespace rhea {
 //
 // An unknown MFU is "n/a". Ends with "  skipped: 2" once steps were skipped. With colour each field has its own.
 // `is_short` leaves out tflops and the fraction of the memory, to fit a terminal.
-std::string console_line(const StepMetrics& metrics, bool colour, bool is_short = false);
+std::string console_line(const StepMetrics& metrics, bool colour, bool is_short = false, const CountNames& names = kTokenNames);
 
 // "validate step: 10  loss:  2.7465  memory:  0.81GiB(5.20%)  tps: 7,120"
-std::string console_line(const ValidationMetrics& metrics, bool colour);
+std::string console_line(const ValidationMetrics& metrics, bool colour, const CountNames& names = kTokenNames);
 
 // 1234567 as "1,234,567"; digits after the point as asked for. NaN and infinity as "nan" and "inf".
 std::string decimal_with_thousands(double value, int digits = 0);
@@ -29,6 +30,6 @@ struct ProgressStatus {
 };
 
 // "420/1000  loss 2.7475  2,330 tok/s", for the progress bar (rhea/core/progress_bar.h).
-std::string progress_text(const ProgressStatus& status);
+std::string progress_text(const ProgressStatus& status, const CountNames& names = kTokenNames);
 
 }  // namespace rhea

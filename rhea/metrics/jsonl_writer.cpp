@@ -47,19 +47,19 @@ std::filesystem::path prepared(std::filesystem::path path, std::optional<std::in
 
 }  // namespace
 
-std::string json_line(const StepMetrics& m) {
-  return fmt::format(R"({{"step":{},"loss":{},"max_loss":{},"grad_norm":{},"lr":{},"tokens":{},"tps":{},"mfu":{},)"
+std::string json_line(const StepMetrics& m, const CountNames& names) {
+  return fmt::format(R"({{"step":{},"loss":{},"max_loss":{},"grad_norm":{},"lr":{},"{}":{},"{}":{},"mfu":{},)"
                      R"("memory_gib":{},"time":{},"data_wait":{},"skipped":{}{}}})",
-                     m.step, number(m.loss), number(m.max_loss), number(m.grad_norm), number(m.lr), m.tokens,
-                     number(m.tokens_per_second), m.mfu < 0.0 ? "null" : number(m.mfu), number(m.memory_gib), number(m.seconds),
-                     number(m.data_wait_seconds), m.skipped_steps, named_fields(m.named, "train_"));
+                     m.step, number(m.loss), number(m.max_loss), number(m.grad_norm), number(m.lr), names.total, m.tokens,
+                     names.rate, number(m.tokens_per_second), m.mfu < 0.0 ? "null" : number(m.mfu), number(m.memory_gib),
+                     number(m.seconds), number(m.data_wait_seconds), m.skipped_steps, named_fields(m.named, "train_"));
 }
 
-std::string json_line(const ValidationMetrics& m, std::optional<double> bits_per_byte) {
+std::string json_line(const ValidationMetrics& m, std::optional<double> bits_per_byte, const CountNames& names) {
   const std::string of_text = bits_per_byte ? R"(,"validation_bits_per_byte":)" + number(*bits_per_byte) : "";
-  return fmt::format(R"({{"step":{},"validation_loss":{},"validation_tokens":{},"tps":{},"memory_gib":{},"time":{}{}}})", m.step,
-                     number(m.loss), m.tokens, number(m.tokens_per_second), number(m.memory_gib), number(m.seconds),
-                     of_text + named_fields(m.named, "validation_mean_"));
+  return fmt::format(R"({{"step":{},"validation_loss":{},"validation_{}":{},"{}":{},"memory_gib":{},"time":{}{}}})", m.step,
+                     number(m.loss), names.total, m.tokens, names.rate, number(m.tokens_per_second), number(m.memory_gib),
+                     number(m.seconds), of_text + named_fields(m.named, "validation_mean_"));
 }
 
 JsonlWriter::JsonlWriter(std::filesystem::path path, std::optional<std::int64_t> resume_step)

@@ -40,6 +40,7 @@ struct Logger::Writers {
   std::optional<JsonlWriter> jsonl;
   std::optional<TensorboardWriter> tensorboard;
   std::optional<ProgressBar> bar;
+  CountNames names = kTokenNames;
   ProgressStatus status;
   std::string bar_metric;  // follows the status
   double share = 0;
@@ -87,7 +88,7 @@ Logger::~Logger() = default;
 void Logger::log(const StepMetrics& metrics) {
   if (writers_ && writers_->console) {
     const bool is_terminal = isatty(STDERR_FILENO) != 0;
-    log_info("{}", console_line(metrics, writers_->colour, /*is_short=*/is_terminal));
+    log_info("{}", console_line(metrics, writers_->colour, /*is_short=*/is_terminal, writers_->names));
   }
   record(metrics);
 }
@@ -111,13 +112,23 @@ void Logger::log(const ValidationMetrics& metrics) {
 void Logger::log(const ValidationMetrics& metrics, std::optional<double> bits_per_byte) {
   if (writers_ && writers_->console) {
     const std::string of_text = bits_per_byte ? fmt::format("  bits_per_byte: {:.4f}", *bits_per_byte) : "";
-    log_info("{}{}", console_line(metrics, writers_->colour), of_text);
+    log_info("{}{}", console_line(metrics, writers_->colour, writers_->names), of_text);
   }
   if (writers_ && metrics.named.empty()) {
     writers_->bar_metric = fmt::format("  val {:.4f}", metrics.loss);
   }
   if (writers_) {
     writers_->write(metrics, bits_per_byte);
+  }
+}
+
+void Logger::count_examples() {
+  if (!writers_) {
+    return;
+  }
+  writers_->names = kExampleNames;
+  if (writers_->jsonl) {
+    writers_->jsonl->set_names(kExampleNames);
   }
 }
 
@@ -138,7 +149,7 @@ void Logger::show_progress(std::int64_t step, std::int64_t total_steps, double s
   writers_->status.may_end_earlier = time_left.least < time_left.most;
   writers_->share = share;
   writers_->time_left = time_left;
-  const std::string text = progress_text(writers_->status) + writers_->bar_metric;
+  const std::string text = progress_text(writers_->status, writers_->names) + writers_->bar_metric;
   if (time_left.most < 0) {
     writers_->bar->update(share, text, monotonic_seconds());
   } else {

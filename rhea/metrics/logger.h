@@ -44,6 +44,9 @@ class Logger {
   // Does the same without a line on the console.
   void record(const StepMetrics& metrics);
 
+  // Reports the metrics' counts of tokens as counts of examples.
+  void count_examples();
+
   // Moves the bar: `share` of the run is done, 0 to 1. total_steps: 0 where nobody knows yet. Cheap.
   void show_progress(std::int64_t step, std::int64_t total_steps, double share);
   // The same with the caller's estimate of the time left. If that is a range, total_steps is an upper limit.

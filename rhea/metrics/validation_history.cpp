@@ -14,9 +14,10 @@ std::vector<ValidationPoint> read_validations(const std::filesystem::path& run) 
     if (!line.has("validation_loss")) {
       return;
     }
-    history.push_back({.step = line["step"].integer(0, INT64_MAX),
-                       .loss = line["validation_loss"].number(),
-                       .tokens = line["validation_tokens"].integer(0, INT64_MAX)});
+    history.push_back(
+        {.step = line["step"].integer(0, INT64_MAX),
+         .loss = line["validation_loss"].number(),
+         .tokens = line[line.has("validation_examples") ? "validation_examples" : "validation_tokens"].integer(0, INT64_MAX)});
     if (line.has("validation_bits_per_byte")) {
       history.back().bits_per_byte = line["validation_bits_per_byte"].number();
     }

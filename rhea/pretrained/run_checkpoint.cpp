@@ -116,6 +116,7 @@ bool is_run(const fs::path& path) {
 
 Pretrained open_run(const fs::path& path) {
   const fs::path checkpoint = best_or_newest(path, resolve_checkpoint(path, checkpoint_folder_name(path)));
+  reject_custom_model(checkpoint);
   const PretrainConfig config = read_run_config(checkpoint / kConfigName);
   Pretrained source{
       .name = path.string(), .args = configured_model_args(config), .tokenizer = tokenizer_of_checkpoint(checkpoint)};
@@ -125,7 +126,6 @@ Pretrained open_run(const fs::path& path) {
   if (const auto eos = load_tokenizer(source.tokenizer)->eos_id()) {
     source.end_tokens = {*eos};
   }
-  reject_custom_model(checkpoint);
   source.family = configured_family(config.model);
   source.weights = checkpoint_weights(checkpoint);
   source.pinned_base = fs::canonical(checkpoint).string();

@@ -14,10 +14,10 @@
 #include "rhea/models/model.h"
 #include "rhea/parallel/layout.h"
 #include "rhea/parallel/sharded_optimizer.h"
-#include "rhea/pretrained/tokenizer_files.h"
 #include "rhea/tokenizers/tokenizer.h"
 #include "rhea/train/progress.h"
 #include "rhea/train/run/disk_space.h"
+#include "rhea/train/run/run_tokenizer.h"
 #include "rhea/train/run_folder.h"
 
 #include <ATen/ops/aminmax.h>
@@ -85,7 +85,7 @@ Checkpointer::Checkpointer(const TrainConfig& config, const World& world, const 
     return;
   }
   text_.config_toml = run_config_text(config);
-  text_.files = tokenizer_files(tokenizer.file(), config.dataset.chat_template);
+  text_.files = tokenizer_files_of_run(config, tokenizer);
   if (!identity().stamp().empty()) {
     text_.files[RunIdentity::kFileName] = identity().json();
   }
@@ -218,6 +218,10 @@ Snapshot Checkpointer::snapshot_of(const TrainingState& state, bool model_only) 
 // All ranks call it before they save.
 void Checkpointer::check_model(const TrainingState& state) {
   require_equal_replicas(state.model, world_.group(), state.progress.step);
+  if (is_indexed(config_)) {
+    add_file(kCustomModelName, "it is not a language model\n");
+    return;
+  }
   const std::string difference = difference_from_plain(config_, state.model, layout_, world_.group());
   const bool was_custom = text_.files.erase(kCustomModelName) > 0;
   if (difference.empty()) {

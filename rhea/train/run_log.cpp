@@ -2,6 +2,7 @@
 
 #include "rhea/config/finetune_config.h"
 #include "rhea/config/parse.h"
+#include "rhea/config/recipes/indexed_config.h"
 #include "rhea/config/run_config.h"
 #include "rhea/config/spec/run_spec.h"
 #include "rhea/config/train_config.h"
@@ -19,7 +20,6 @@
 #include "rhea/models/gpu_dtype.h"
 #include "rhea/models/model.h"
 #include "rhea/parallel/frozen_weights.h"
-#include "rhea/pretrained/tokenizer_files.h"
 #include "rhea/tokenizers/tokenizer.h"
 #include "rhea/train/build.h"
 #include "rhea/train/memory/device_memory.h"
@@ -27,6 +27,7 @@
 #include "rhea/train/mixed_precision.h"
 #include "rhea/train/plan/step_time.h"
 #include "rhea/train/pretraining/held_out_text.h"
+#include "rhea/train/run/run_tokenizer.h"
 #include "rhea/train/step.h"
 #include "rhea/train/validate.h"
 
@@ -131,6 +132,15 @@ std::string describe_limit(const Progress& progress, const Budget& budget) {
   return reason.empty() ? "the dataset's epochs are over" : "reached " + reason;
 }
 
+// Rhea cannot tell a module's FLOPs or the memory of its activations.
+void log_indexed_head(const TrainConfig& config, const World& world, const Model& model) {
+  const int ranks = data_parallel_degrees(config.parallelism, world.size()).size();
+  const std::int64_t examples = microbatches_per_step(config.training, ranks) * ranks * config.training.local_batch_size;
+  log_info("model {}: {} parameters; {} examples per step", config.model_name(), with_thousands(model.num_parameters()),
+           with_thousands(examples));
+  log_info("device: {}; the full log is {}", world.device_name(), log_file_of(config).string());
+}
+
 void print_final_plot(const TrainConfig& config) {
   const ValueOrigin origin = origin_in(config, "metrics.final_plot");
   const bool is_asked_for = origin == ValueOrigin::kCommandLine || origin == ValueOrigin::kFile;
@@ -171,10 +181,11 @@ RunLog::RunLog(const TrainConfig& config, const World& world, const Model& model
                std::optional<std::int64_t> resumed_step)
     : config_(config),
       world_(world),
-      peak_flops_([&world, dtype = model.compute_dtype(), int16 = uses_int16_matmuls(model), int8 = trains_in_int8(model)] {
-        return world.rank() == 0 ? peak_of(world, dtype, int16, int8) : -1.0;
+      peak_flops_([&world, counts_flops = !is_indexed(config), dtype = model.compute_dtype(), int16 = uses_int16_matmuls(model),
+                   int8 = trains_in_int8(model)] {
+        return world.rank() == 0 && counts_flops ? peak_of(world, dtype, int16, int8) : -1.0;
       }),
-      plan_(plan_run_memory(config, model, world.size(), world.device())),
+      plan_(is_indexed(config) ? MemoryPlan() : plan_run_memory(config, model, world.size(), world.device())),
       resumed_step_(resumed_step),
       meter_(monotonic_seconds()) {
   if (world.rank() == 0) {
@@ -184,7 +195,7 @@ RunLog::RunLog(const TrainConfig& config, const World& world, const Model& model
       config_rollback_ = std::make_shared<ConfigRollback>(folder, std::move(saved));
     }
     write_file_atomically(folder / "config.toml", run_config_text(config));
-    for (const auto& [name, contents] : tokenizer_files(tokenizer.file(), config.dataset.chat_template)) {
+    for (const auto& [name, contents] : tokenizer_files_of_run(config, tokenizer)) {
       write_file_atomically(folder / "tokenizer" / name, contents);
     }
     log_head(model);
@@ -199,6 +210,9 @@ RunLog::RunLog(const TrainConfig& config, const World& world, const Model& model
     log_into_folder(config);
   }
   logger_ = std::make_unique<Logger>(logger_options(config, world, resumed_step));
+  if (is_indexed(config)) {
+    logger_->count_examples();
+  }
   if (world.rank() == 0) {
     trackers_ = start_trackers(config);  // after the logger has dropped the steps that a resumed run repeats
   }
@@ -215,6 +229,10 @@ void RunLog::log_head(const Model& model) const {
   const std::int64_t seq_len = config_.training.seq_len;
   if (config_.job.print_config) {
     print_unwrapped(to_toml(keys_of(config_)));
+  }
+  if (is_indexed(config_)) {
+    log_indexed_head(config_, world_, model);
+    return;
   }
   log_detail("model {}: {} parameters, {} FLOPs per token at length {} (torchtitan's formula), {} with causal attention",
              config_.model_name(), with_thousands(model.num_parameters()), with_thousands(model.flops_per_token(seq_len)),
@@ -294,7 +312,7 @@ std::function<void(double)> RunLog::show_activity(std::string activity) {
 }
 
 void RunLog::log_activations(std::int64_t measured_bytes) {
-  if (world_.rank() != 0 || measured_bytes <= 0 || std::exchange(has_logged_activations_, true)) {
+  if (world_.rank() != 0 || measured_bytes <= 0 || is_indexed(config_) || std::exchange(has_logged_activations_, true)) {
     return;
   }
   constexpr double kGib = 1 << 30;
@@ -377,8 +395,8 @@ void RunLog::finish(const Progress& progress, const Budget& budget, const std::s
   if (trackers_ && progress.stopped) {
     trackers_->mark_as_stopped();
   }
-  log_info("training ended after step {}: {}, {} tokens in {:.1f} s", progress.step, why, with_thousands(progress.tokens),
-           progress.seconds);
+  log_info("training ended after step {}: {}, {} {} in {:.1f} s", progress.step, why, with_thousands(progress.tokens),
+           is_indexed(config_) ? "examples" : "tokens", progress.seconds);
   if (resumed_step_ == progress.step && !progress.stopped && !config_.result_name().empty()) {
     log_info("the run had ended already, so nothing was trained now; its results are written again");
   } else if (resumed_step_ == progress.step && !progress.stopped) {
@@ -393,10 +411,11 @@ void RunLog::finish(const Progress& progress, const Budget& budget, const std::s
   }
   if (validation_loss_) {
     const DetailScope details(ends_with_scores(config_));
-    log_info("validation loss {:.4f} nats per token (perplexity {:.2f})", *validation_loss_, std::exp(*validation_loss_));
+    const std::string unit = fmt::format(" nats per token (perplexity {:.2f})", std::exp(*validation_loss_));
+    log_info("validation loss {:.4f}{}", *validation_loss_, has_perplexity_ ? unit : "");
   }
   const fs::path folder = config_.job.dump_folder;
-  log_detail("written to {}: config.toml, metrics.jsonl, tokenizer/{}", folder.string(),
+  log_detail("written to {}: config.toml, metrics.jsonl{}{}", folder.string(), is_indexed(config_) ? "" : ", tokenizer/",
              last_checkpoint.empty() ? "" : ", the last checkpoint is " + last_checkpoint);
   if (progress.stopped && !config_.checkpoint.enable) {
     log_warning("nothing was saved, because checkpoint.enable=false");

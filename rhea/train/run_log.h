@@ -48,6 +48,9 @@ class RunLog {
   [[nodiscard]] const HeldOutText* held_out_text() const { return held_out_text_.get(); }
   void set_held_out_text(const HeldOutText& text);
 
+  // Internal: the validation loss is not a cross entropy.
+  void omit_perplexity() { has_perplexity_ = false; }
+
   // Logs a memory plan that replaces the first.
   void replace_plan(const MemoryPlan& plan);
 
@@ -91,6 +94,7 @@ class RunLog {
   std::unique_ptr<Logger> logger_;
   ThroughputMeter meter_;
   std::optional<double> validation_loss_;
+  bool has_perplexity_ = true;
   // Puts back the config.toml of a resumed run whose new settings are rejected before its first step.
   class ConfigRollback;
   std::shared_ptr<ConfigRollback> config_rollback_;

@@ -50,10 +50,10 @@ DataFormat earlier_format(const RunSpec& spec) {
 
 }  // namespace
 
-// An earlier release may have started a run in the folder of a later one.
+// An earlier release may have started a run in the folder of a later one. A run on indexed examples has no keys of text.
 bool needs_upgrade(const RunSpec& spec) {
-  return spec.version < kRunSpecVersion || !spec.settings.contains("dataset.swap_values") ||
-         !spec.settings.contains("dataset.reader_version");
+  const bool has_recent_keys = spec.settings.contains("dataset.swap_values") && spec.settings.contains("dataset.reader_version");
+  return spec.version < kRunSpecVersion || (spec.settings.contains("dataset.path") && !has_recent_keys);
 }
 
 void upgrade_run(RunSpec& spec) {

@@ -2,6 +2,7 @@
 
 #include "rhea/config/child_keys.h"
 #include "rhea/config/pretrain_config.h"
+#include "rhea/config/recipes/indexed_config.h"
 #include "rhea/config/run_config.h"
 #include "rhea/config/spec/earlier_runs.h"
 #include "rhea/core/log.h"
@@ -178,8 +179,11 @@ void resolve_run(KeyTable& keys, const RunPlace* place) {
 }
 
 void resolve_run(KeyTable& keys) {
-  if (keys.train_config() != nullptr) {
-    set_log_rank(launched_rank());  // the ranks have not met yet
+  if (keys.train_config() == nullptr) {
+    return;
+  }
+  set_log_rank(launched_rank());  // the ranks have not met yet
+  if (!is_indexed(*keys.train_config())) {
     resolve_run(keys, nullptr);
   }
 }

@@ -1,7 +1,9 @@
 // Builds the training and validation loaders.
+#include "rhea/config/recipes/indexed_config.h"
 #include "rhea/config/run_config.h"
 #include "rhea/core/hash.h"
 #include "rhea/core/log_details.h"
+#include "rhea/core/printable.h"
 #include "rhea/data/loader/leaked_examples.h"
 #include "rhea/data/loader/prompts.h"
 #include "rhea/data/loader/split.h"
@@ -108,6 +110,18 @@ std::unique_ptr<DataLoader> loader_without_leaks(HeldOutSet set, const DatasetCo
   return build_validation_loader(set.corpora, tokenizer, dataset.framing, set.options);
 }
 
+// An index needs a label after it, or its sequence would count as padding.
+std::unique_ptr<DataLoader> index_loader(DataLoaderOptions options, const Corpora& indices) {
+  options.eos_id = 0;
+  if (options.split == Split::kHeldOut) {
+    options.epochs = options.microbatches = 1;
+    options.shuffle = false;
+    log_info("{} of the {} examples are held out for validation", with_thousands(count_split_examples(indices, options)),
+             with_thousands(total_of(indices, &TokenCorpus::num_documents)));
+  }
+  return std::make_unique<DataLoader>(indices, options);
+}
+
 }  // namespace
 
 EpochChoice choose_epochs(const DatasetConfig& dataset, const Corpora& corpora, const DataLoaderOptions& options) {
@@ -161,6 +175,9 @@ std::unique_ptr<DataLoader> build_dataloader(const TrainConfig& config, const Da
   }
   options = with_split(options, Split::kTraining, config.dataset, config.validation, dataset.corpora, tokenizer);
   options.epochs = epochs(config, dataset.corpora, options);
+  if (is_indexed(config)) {
+    return index_loader(options, dataset.corpora);
+  }
   const auto table = std::dynamic_pointer_cast<const TableFormat>(dataset.format);
   if (table == nullptr && (!config.dataset.output_kinds.empty() || config.dataset.empty_rows != "auto")) {
     fail_usage("dataset.output_kinds and dataset.empty_rows are for tables: they need dataset.inputs and dataset.outputs");
@@ -187,6 +204,9 @@ std::unique_ptr<DataLoader> build_validation_loader(const TrainConfig& config, c
   options.local_batch_size = section.local_batch_size;
   if (holds_out_examples(section)) {
     options = with_split(options, Split::kHeldOut, config.dataset, section, dataset.corpora, tokenizer);
+    if (is_indexed(config)) {
+      return index_loader(options, dataset.corpora);
+    }
     if (const std::int64_t bytes = spec_of(config.dataset).passage_bytes; bytes > 0) {
       log_info("to hold out text, large files are cut into documents of about {} bytes. validation.path avoids that", bytes);
     }

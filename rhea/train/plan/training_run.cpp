@@ -2,17 +2,22 @@
 
 #include "rhea/checkpoint/reader.h"
 #include "rhea/config/finetune_config.h"
+#include "rhea/config/recipes/indexed_config.h"
 #include "rhea/core/error.h"
 #include "rhea/core/hash.h"
 #include "rhea/core/process/outcome.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/pretrained/result_step.h"
+#include "rhea/train/checks/plain_architecture.h"
+#include "rhea/train/checks/trained_tensors.h"
 #include "rhea/train/losses.h"
 #include "rhea/train/objectives/replay.h"
+#include "rhea/train/objectives/step_counts.h"
 #include "rhea/train/pretraining/timed_steps.h"
 #include "rhea/train/run_length.h"
 
 #include <ATen/ops/from_blob.h>
+#include <fmt/ranges.h>
 #include <algorithm>
 #include <exception>
 #include <utility>
@@ -61,6 +66,39 @@ void warn_of_dropped_state(const Optimizer& optimizer, const RunFolder& folder) 
   }
 }
 
+void require_validation_objective(const RunContext& run) {
+  if (is_indexed(run.config) && run.validation != nullptr && is_default_objective(run.objective)) {
+    fail_usage("validation needs the recipe's objective: assign it to run.context().objective before the loop");
+  }
+}
+
+// Padding fills the last step of the epochs.
+std::int64_t count_examples(std::span<const Microbatch> microbatches) {
+  std::int64_t count = 0;
+  for (const Microbatch& microbatch : microbatches) {
+    count += std::ssize(microbatch.examples);
+  }
+  return count;
+}
+
+// No other program computes with them, so they must not go unmentioned.
+void announce_added_parameters(const TrainConfig& config, const Model& model) {
+  const auto* finetune = dynamic_cast<const FinetuneConfig*>(&config);
+  const std::vector<std::string> names = finetune != nullptr ? added_parameters(config, model) : std::vector<std::string>();
+  if (names.empty()) {
+    return;
+  }
+  if (finetune->result.merged_model) {
+    fail_usage("result.merged_model cannot be used with the recipe's parameter {}: merge with rhea export afterwards", names[0]);
+  }
+  if (log_rank() == 0) {
+    warn_about("recipe",
+               "{}/ cannot hold the recipe's {}, so the result has them in {}. Rhea scores, selects and serves the language "
+               "model alone, unless build_evaluator() gets a RecipeMetric",
+               config.result_name(), fmt::join(names, ", "), kAddedParametersName);
+  }
+}
+
 }  // namespace
 
 TrainingRun::TrainingRun(const TrainingPlan& plan, const DataLoaders& loaders, TrainableModel& model, Optimizer& optimizer,
@@ -80,6 +118,7 @@ TrainingRun::TrainingRun(const TrainingPlan& plan, const DataLoaders& loaders, T
       replay_(build_replay(plan.replay(), *model, plan.world().group())),
       context_(plan.folder(),
                {plan.config(), plan.world(), model.layout(), plan.tokenizer(), state_, budget_, loaders.validation()}) {
+  announce_added_parameters(plan.config(), *model);
   for (const auto& [name, contents] : plan.checkpoint_files()) {
     context_.checkpointer.add_file(name, contents);
   }
@@ -217,9 +256,16 @@ StepLosses compute_gradients(TrainingRun& run, std::span<const Microbatch> micro
   if (run.replay_ != nullptr) {
     replay = [&run](Model& model) { return run.replay_->loss(model, run.progress_.step); };
   }
-  return compute_regularized_gradients(state.model, microbatches, run.context_.layout, state.precision,
-                                       with_dropout(objective, state.model, dropout, config.debug.seed, state.progress.step),
-                                       replay);
+  const Layout& layout = run.context_.layout;
+  clear_outside_gradients(state, /*is_unreduced=*/layout.ranks != &run.context_.world.group());
+  require_validation_objective(run.context_);
+  StepLosses losses = compute_regularized_gradients(
+      state.model, microbatches, layout, state.precision,
+      with_dropout(objective, state.model, dropout, config.debug.seed, state.progress.step), replay);
+  if (is_indexed(config)) {
+    losses.tokens = losses.computed_tokens = count_examples(microbatches);
+  }
+  return losses;
 }
 
 StepTotals compute_global_losses(TrainingRun& run, const StepLosses& losses) {

@@ -2,6 +2,7 @@
 
 #include "rhea/checkpoint/step_folders.h"
 #include "rhea/config/pretrain_config.h"
+#include "rhea/config/recipes/indexed_config.h"
 #include "rhea/config/scaling/auto_settings.h"
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
@@ -13,6 +14,7 @@
 #include "rhea/distributed/world.h"
 #include "rhea/metrics/validation_history.h"
 #include "rhea/pretrained/run_checkpoint.h"
+#include "rhea/train/objectives/step_counts.h"
 #include "rhea/train/pretraining/held_out_text.h"
 #include "rhea/train/run/bookkeeping.h"
 #include "rhea/train/run/first_rank.h"
@@ -27,7 +29,7 @@ namespace {
 constexpr double kHarmlessPasses = 4;  // Muennighoff et al., "Scaling Data-Constrained Language Models", 2023
 
 bool keeps_best_weights(const TrainConfig& config) {
-  return has_auto_flavor(config) && config.checkpoint.enable;
+  return (has_auto_flavor(config) || is_indexed(config)) && config.checkpoint.enable;
 }
 
 // They have no score on the new set, and may well be better on it.
@@ -35,7 +37,7 @@ void keep_best_of_earlier_set(const std::filesystem::path& run, std::span<const 
   const std::filesystem::path weights = run / kBestFolderName / step_folder_name(best_validation(history).step);
   if (path_exists(weights)) {
     write_file_atomically(keep_marker(weights), "");
-    warn_about("data", "the validation text has changed, so the best weights are chosen anew. The earlier ones stay in {}",
+    warn_about("data", "the validation data has changed, so the best weights are chosen anew. The earlier ones stay in {}",
                weights.string());
   }
 }
@@ -65,12 +67,32 @@ void save_best_weights(RunContext& run) {
   }
 }
 
+// Returns nothing if the best weights are the last ones.
+std::string name_of_best_step(const std::filesystem::path& run, std::int64_t last_step) {
+  const std::vector<ValidationPoint> history = read_validations(run);
+  if (history.empty() || best_validation(history).step == last_step) {
+    return {};
+  }
+  const std::string name = step_folder_name(best_validation(history).step);
+  if (!path_exists(run / kBestFolderName / name)) {
+    warn_about("storage", "the best weights, of {}, are missing, so the model keeps its last ones", name);
+    return {};
+  }
+  return name;
+}
+
 std::string score_text(const ValidationPoint& point) {
   return point.bits_per_byte ? fmt::format("{:.3f} bits per byte", *point.bits_per_byte) : fmt::format("{:.3f}", point.loss);
 }
 
+std::string_view name_of_data(const TrainConfig& config) {
+  return is_indexed(config) ? "examples" : "text";
+}
+
 void warn_of_rising_loss(const RunContext& run, const ValidationPoint& best, const ValidationPoint& last, double passes) {
-  const char* advice = passes > 1 ? "The model is overfitting: add text, or train for fewer steps" : "Try a lower optimizer.lr";
+  const std::string advice =
+      passes > 1 ? fmt::format("The model is overfitting: add {}, or train for fewer steps", name_of_data(run.config))
+                 : "Try a lower optimizer.lr";
   warn_about("training", "the validation loss rose from {} at step {} to {} at step {}. {}", score_text(best),
              with_thousands(best.step), score_text(last), with_thousands(last.step), advice);
   if (!keeps_best_weights(run.config)) {
@@ -94,8 +116,8 @@ void warn_of_overfitting(const RunContext& run, std::span<const ValidationPoint>
   if (const ValidationPoint best = best_validation(history); last.loss > kNoise * best.loss) {
     warn_of_rising_loss(run, best, last, passes);
   } else if (passes > kHarmlessPasses && training_loss < kMemorized * last.loss) {
-    warn_about("training", "the training loss is {:.3f}, but the validation loss {:.3f}. The model is overfitting: add text",
-               training_loss, last.loss);
+    warn_about("training", "the training loss is {:.3f}, but the validation loss {:.3f}. The model is overfitting: add {}",
+               training_loss, last.loss, name_of_data(run.config));
   }
 }
 
@@ -110,28 +132,52 @@ void log_bits_per_byte(const RunContext& run, std::span<const ValidationPoint> h
            with_thousands(text->bytes));
 }
 
+// Returns the positions that an epoch of a corpus takes in sequences, with their padding.
+std::int64_t positions_of_epoch(const std::shared_ptr<const TokenCorpus>& corpus, DataLoaderOptions options) {
+  if (options.packing == Packing::kConcat) {
+    const CorpusSplit split(corpus, options);
+    const std::int64_t framing = (options.bos_id ? 1 : 0) + (options.eos_id ? 1 : 0);
+    return split.num_tokens() + (framing * split.num_documents());
+  }
+  options.world = options.microbatches = options.local_batch_size = options.epochs = 1;
+  options.rank = 0;
+  options.weights = {};
+  return DataLoader(corpus, options).steps_left().value_or(1) * options.seq_len;
+}
+
 }  // namespace
 
 double count_passes(const DataLoader& loader, std::int64_t tokens) {
   const DataLoaderOptions& options = loader.options();
-  const std::int64_t framing = (options.bos_id ? 1 : 0) + (options.eos_id ? 1 : 0);
   const double all_weights = std::reduce(options.weights.begin(), options.weights.end());
   double most = 0;
   for (std::size_t i = 0; i < loader.corpora().size(); ++i) {
-    const CorpusSplit split(loader.corpora()[i], options);
     const double part = options.weights.empty() ? 1 : options.weights[i] / all_weights;
-    const auto size = static_cast<double>(split.num_tokens() + (framing * split.num_documents()));
+    const auto size = static_cast<double>(positions_of_epoch(loader.corpora()[i], options));
     most = std::max(most, part * static_cast<double>(tokens) / size);
   }
   return most;
 }
 
 void note_pretraining_validation(RunContext& run, const ValidationResult& result) {
-  if (run.world.rank() == 0 && run.log.held_out_text() == nullptr && result.metrics.empty()) {
+  if (run.world.rank() == 0 && run.log.held_out_text() == nullptr && is_default_objective(run.objective)) {
     run.log.set_held_out_text(measure_held_out_text(*run.validation, run.config.validation.steps, run.tokenizer));
   }
   if (keeps_best_weights(run.config) && is_true_on_first_rank(run.world, [&] { return is_lowest_loss(run, result); })) {
     save_best_weights(run);
+  }
+}
+
+void restore_best_module(RunContext& run) {
+  if (!is_indexed(run.config) || !keeps_best_weights(run.config) || run.state.progress.stopped) {
+    return;
+  }
+  const std::filesystem::path folder = run.config.job.dump_folder;
+  const std::string name = on_first_rank(run.world, [&] { return name_of_best_step(folder, run.state.progress.step); });
+  if (!name.empty()) {
+    restore_model(run.state, folder / kBestFolderName / name);
+    log_info("the model now has the weights with the lowest validation loss, from {}",
+             (folder / kBestFolderName / name).string());
   }
 }
 
@@ -144,7 +190,7 @@ void report_pretraining(const RunContext& run) {
   const double passes = count_passes(run.state.loader, progress.tokens);
   log_bits_per_byte(run, history);
   if (passes > 0) {
-    log_info("passes over the corpus: {:.3g}", passes);
+    log_info("passes over the {}: {:.3g}", is_indexed(run.config) ? "examples" : "corpus", passes);
   }
   warn_of_overfitting(run, history, passes);
 }

@@ -1,5 +1,6 @@
 #include "rhea/train/run/bookkeeping.h"
 
+#include "rhea/config/recipes/indexed_config.h"
 #include "rhea/config/spec/run_spec.h"
 #include "rhea/core/log.h"
 #include "rhea/core/log_details.h"
@@ -11,6 +12,7 @@
 #include "rhea/ops/random/generator.h"
 #include "rhea/train/build.h"
 #include "rhea/train/checks/same_job.h"
+#include "rhea/train/objectives/step_counts.h"
 #include "rhea/train/pretraining/pretraining_report.h"
 #include "rhea/train/run/held_out.h"
 #include "rhea/train/run/released_evaluator.h"
@@ -32,18 +34,15 @@ RunFolder& with_identity(RunFolder& folder, const RunParts& parts) {
   if (parts.validation != nullptr) {
     folder.spec().data.leaked_records = excluded_records({parts.validation->corpora(), parts.validation->options()});
   }
-  std::string inputs =
+  const std::string inputs =
       fmt::format("tokenizer = hash {:016x}\ndataset = {}\n", parts.tokenizer.hash(), parts.state.loader.position().stream);
-  for (const auto& [name, hash] : folder.identity().stamp()) {
-    inputs += fmt::format("{} = hash {}\n", name.substr(name.find('.') + 1), hash);
-  }
-  require_same_on_all_ranks(parts.world, inputs);
+  require_same_on_all_ranks(parts.world, inputs + folder.identity().describe());
   return folder;
 }
 
 // Runs before the log measures the device's peak, which depends on the thread count.
 const RunParts& with_fitted_threads(const RunParts& parts) {
-  if (parts.world.device().is_cpu()) {
+  if (parts.world.device().is_cpu() && !is_indexed(parts.config)) {
     const TrainingConfig& training = parts.config.training;
     const std::int64_t sequences = std::max(training.local_batch_size, training.global_batch_size / parts.world.size());
     log_detail("threads: {}", ops::cpu::fit_threads_to(parts.state.model.shape().dim, sequences * training.seq_len));
@@ -86,6 +85,9 @@ void run_validation(RunContext& run) {
   progress.stopped = !result;
   if (result && is_pretraining(run)) {
     note_pretraining_validation(run, *result);
+  }
+  if (!is_default_objective(run.objective)) {
+    run.log.omit_perplexity();
   }
   if (result) {
     run.log.log(progress, *result);
@@ -183,8 +185,10 @@ void end_run(RunContext& run, bool saves) {
   }
   if (is_pretraining(run)) {
     report_pretraining(run);
+    restore_best_module(run);
   }
-  if (hides_details() && !progress.stopped && run.config.result_name().empty() && !last_checkpoint.empty()) {
+  const bool can_generate = run.config.result_name().empty() && !is_indexed(run.config);
+  if (hides_details() && !progress.stopped && can_generate && !last_checkpoint.empty()) {
     log_info("to try it: rhea generate {} \"Once upon a time\"", run.config.job.dump_folder);
   }
   if (!run.data_failure.empty()) {

@@ -1,0 +1,21 @@
+// The configuration of a recipe whose examples are not tokens (train/plan/indexed_plan.h). It has the keys of pre-training,
+// without those of the model, the tokenizer, text and model parallelism. Derive from it to add your own, and override
+// with_defaults().
+#pragma once
+
+#include "rhea/config/train_config.h"
+
+namespace rhea {
+
+struct IndexedConfig : TrainConfig {
+  IndexedConfig();
+  void declare(KeyTable& keys) override;
+  [[nodiscard]] std::unique_ptr<TrainConfig> with_defaults() const override { return std::make_unique<IndexedConfig>(); }
+  [[nodiscard]] std::string model_name() const override { return "of the recipe"; }
+};
+
+inline bool is_indexed(const TrainConfig& config) {
+  return dynamic_cast<const IndexedConfig*>(&config) != nullptr;
+}
+
+}  // namespace rhea

@@ -1,0 +1,13 @@
+// A corpus that only counts, so that the loader shuffles, holds out and deals out examples which it cannot read.
+#pragma once
+
+#include "rhea/data/token_files/token_corpus.h"
+
+#include <filesystem>
+
+namespace rhea {
+
+// Returns the corpus whose document i is the one token i. Its file takes twelve bytes per example.
+std::shared_ptr<const TokenCorpus> open_index_corpus(std::int64_t examples, const std::filesystem::path& cache_folder);
+
+}  // namespace rhea

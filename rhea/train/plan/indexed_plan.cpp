@@ -1,0 +1,70 @@
+#include "rhea/train/plan/indexed_plan.h"
+
+#include "rhea/core/error.h"
+#include "rhea/core/random.h"
+#include "rhea/data/token_files/index_corpus.h"
+#include "rhea/ops/device/host_copy.h"
+#include "rhea/tokenizers/no_tokenizer.h"
+
+#include <ATen/ops/empty.h>
+
+namespace rhea {
+namespace {
+
+// Restoring a checkpoint compares the names and shapes of the parameters.
+void accept_any_module(const TrainConfig& /*before*/, const std::string& /*folder*/, std::string_view /*advice*/) {}
+
+// Only the recipe knows whether it has written its results.
+ResultRules results_of_recipe() {
+  return {.are_complete = [](const std::filesystem::path& /*checkpoint*/, std::int64_t /*step*/) { return false; }};
+}
+
+Module& require_layers(const std::unique_ptr<Module>& module) {
+  if (module == nullptr || module->shape().layers == 0 || module->parameters().empty()) {
+    fail_usage("build_model: the module needs a parameter and a layer: see Module::add_layer()");
+  }
+  return *module;
+}
+
+}  // namespace
+
+IndexedPlan::IndexedPlan(const IndexedConfig& config, const World& world, std::int64_t examples, std::uint64_t content_hash)
+    : TrainingPlan(config, world, /*dry_run=*/nullptr) {
+  check_training(config, /*has_tokenizer=*/false);
+  folder_ = std::make_unique<RunFolder>(config, world, accept_any_module, results_of_recipe());
+  folder_->identity().add_input("the examples", content_hash);
+  tokenizer_ = no_tokenizer();
+  dataset_.corpora = {open_index_corpus(examples, config.dataset.cache_folder)};
+}
+
+TrainableModel build_model(const IndexedPlan& plan, std::unique_ptr<Module> module) {
+  PreparedModel prepared = prepare_model(require_layers(module), plan.config(), plan.world(), plan.mesh());
+  return {std::move(module), std::move(prepared)};
+}
+
+TrainableModel build_model(const IndexedPlan& plan, std::unique_ptr<Module> module, const ParallelGroups& groups) {
+  PreparedModel prepared = prepare_model(require_layers(module), plan.config(), plan.world(), groups);
+  return {std::move(module), std::move(prepared)};
+}
+
+at::Tensor example_indices(const Microbatch& microbatch) {
+  at::Tensor indices = at::empty({std::ssize(microbatch.examples)}, at::kLong);
+  std::ranges::transform(microbatch.examples, indices.mutable_data_ptr<std::int64_t>(), &ExampleRecord::document);
+  return indices;
+}
+
+at::Tensor example_randn(const RunContext& run, const Microbatch& microbatch, std::string_view name, at::IntArrayRef shape) {
+  const std::string when = run.state.model.is_training() ? std::to_string(run.state.progress.step) : "validation";
+  const auto size = static_cast<std::size_t>(c10::multiply_integers(shape));
+  std::vector<std::int64_t> sizes = {std::ssize(microbatch.examples)};
+  sizes.insert(sizes.end(), shape.begin(), shape.end());
+  const at::Tensor noise = at::empty(sizes, at::kFloat);
+  const std::span values(noise.mutable_data_ptr<float>(), static_cast<std::size_t>(noise.numel()));
+  for (std::size_t i = 0; i < microbatch.examples.size(); ++i) {
+    const std::string stream = fmt::format("{} of example {} in {}", name, microbatch.examples[i].document, when);
+    fill_normal(values.subspan(i * size, size), stream_key(run.config.debug.seed, stream), /*first=*/0);
+  }
+  return run.world.device().is_cpu() ? noise : ops::to_device(noise, run.world.device());
+}
+
+}  // namespace rhea

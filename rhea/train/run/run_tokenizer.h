@@ -1,0 +1,18 @@
+// The copy of the tokenizer that a run keeps in its folder and its checkpoints.
+#pragma once
+
+#include "rhea/config/recipes/indexed_config.h"
+#include "rhea/pretrained/tokenizer_files.h"
+#include "rhea/tokenizers/tokenizer.h"
+
+namespace rhea {
+
+// Returns the files by name. An indexed run has none.
+inline std::map<std::string, std::string> tokenizer_files_of_run(const TrainConfig& config, const Tokenizer& tokenizer) {
+  if (is_indexed(config)) {
+    return {};
+  }
+  return tokenizer_files(tokenizer.file(), config.dataset.chat_template);
+}
+
+}  // namespace rhea
