@@ -107,7 +107,10 @@ std::string recipes_having(const DocumentedKeys& keys) {
   }
   name_family(names, "pretrain", {"pretrain", "pretrain_fault_tolerant", "pretrain_torchft"});
   name_family(names, "pretrain", {"pretrain", "pretrain_diloco"});
-  name_family(names, "finetune", {"finetune", "finetune_fault_tolerant"});
+  for (const FinetuneRecipe& recipe : finetune_recipes()) {
+    const std::string name(recipe.name);
+    name_family(names, name, {name, name + "_fault_tolerant"});
+  }
   name_family(names, "fine-tuning", {"finetune", "dpo", "distill", "grpo"});
   name_family(names, "training", {"pretrain", "fine-tuning"});
   return fmt::format("{}", fmt::join(names, ", "));
@@ -171,6 +174,9 @@ const std::vector<Recipe>& builtin_recipes() {
   static const std::vector<Recipe> recipes = with_finetune_recipes({
       recipe_of<PretrainConfig>("pretrain", "pre-train a language model from scratch, or continue pre-training"),
       recipe_of<FinetuneReplicaConfig>("finetune_fault_tolerant", "fine-tune with replicas that may fail and rejoin"),
+      recipe_of<DpoReplicaConfig>("dpo_fault_tolerant", "DPO with replicas that may fail and rejoin"),
+      recipe_of<DistillReplicaConfig>("distill_fault_tolerant", "distillation with replicas that may fail and rejoin"),
+      recipe_of<GrpoReplicaConfig>("grpo_fault_tolerant", "GRPO with replicas that may fail and rejoin"),
       recipe_of<FaultTolerantConfig>("pretrain_fault_tolerant", "pre-train with replica groups that may fail and rejoin"),
       recipe_of<FaultTolerantConfig>("pretrain_torchft", "pre-train as a replica group of a torchft job"),
       recipe_of<DilocoConfig>("pretrain_diloco", "pre-train with DiLoCo or Local SGD over slow networks"),
@@ -189,12 +195,17 @@ void Recipe::check(std::span<const std::string> arguments) const {
 
 std::string Recipe::help(std::span<const std::string> arguments, std::string_view usage) const {
   std::vector<std::string_view> subjects = {program.name};
-  if (program.name.ends_with("_fault_tolerant")) {
+  const bool has_replicas = program.name.ends_with("_fault_tolerant");
+  const bool finetunes_on_replicas = has_replicas && !program.name.starts_with("pretrain");
+  if (has_replicas) {
     subjects.emplace_back("synchronous replicas");
+  }
+  if (finetunes_on_replicas) {
+    subjects.emplace_back("fine-tuning on replicas");
   }
   const HelpOptions options{.usage = usage,
                             .own_rules = rules_of_recipes(subjects, replica_rules()),
-                            .has_one_process = program.name == "finetune_fault_tolerant" || program.name == "pretrain_torchft"};
+                            .has_one_process = finetunes_on_replicas || program.name == "pretrain_torchft"};
   std::string text;
   with_keys([&](KeyTable& keys) {
     text = requested_help(keys, program, arguments, options);
@@ -229,7 +240,7 @@ std::string config_documentation() {
   text +=
       "\n## Sections\n\nWhere recipes differ, the first line of a cell applies to those that the cell does not name.\n"
       "\"Fine-tuning\" stands for finetune, dpo, distill and grpo, and \"training\" for those and pretrain. The fault-tolerant\n"
-      "recipes count as pretrain or finetune unless they are named. `rhea run RECIPE --help-all` lists the keys of one recipe.\n";
+      "recipes count as their plain recipes unless they are named. `rhea run RECIPE --help-all` lists the keys of one recipe.\n";
   for (const DocumentedKeys& section : group_keys(keys, &DocumentedKey::section)) {
     text += section_documentation(section);
   }

@@ -151,8 +151,8 @@ bool configures_fault_tolerance(const std::string& argument) {
   return argument.starts_with("fault_tolerance.") || argument.starts_with("--fault_tolerance.");
 }
 
-// Without RECIPE, the config names it. As in torchtitan, a fault_tolerance setting makes any config of pretrain or finetune a
-// replica.
+// Without RECIPE, the config names it. As in torchtitan, a fault_tolerance setting makes any config of pretrain or of a
+// fine-tuning recipe a replica.
 void infer_recipe(Arguments& arguments) {
   const bool is_setting = arguments[0].find('=') != std::string::npos && !std::filesystem::exists(arguments[0]);
   if (!arguments[0].starts_with('-') && !is_setting) {
@@ -164,7 +164,7 @@ void infer_recipe(Arguments& arguments) {
     return;
   }
   std::string recipe = recipe_of_config(find_config(config));
-  if ((recipe == "pretrain" || recipe == "finetune") && std::ranges::any_of(arguments, configures_fault_tolerance)) {
+  if (find_recipe(recipe + "_fault_tolerant") != nullptr && std::ranges::any_of(arguments, configures_fault_tolerance)) {
     recipe += "_fault_tolerant";
   }
   arguments.insert(arguments.begin(), recipe);
@@ -196,10 +196,11 @@ void check_settings(const Recipe& recipe, const Arguments& arguments) {
     if (accepts_fault_tolerance(recipe) || !asks_for_fault_tolerance(arguments)) {
       throw;
     }
-    fail_usage(
-        "{}\nThe fault-tolerant recipes are: rhea run pretrain_fault_tolerant, and rhea run finetune_fault_tolerant "
-        "(docs/fault_tolerance.md)",
-        error.what());
+    const std::string variant = recipe.program.name + "_fault_tolerant";
+    if (find_recipe(variant) == nullptr) {
+      throw;
+    }
+    fail_usage("{}\nThe fault-tolerant form of this recipe is: rhea run {} (docs/fault_tolerance.md)", error.what(), variant);
   }
 }
 

@@ -1,6 +1,7 @@
 // Which recipe's config a command line describes, for the commands that take any: `rhea validate` and `rhea data inspect`.
 #pragma once
 
+#include "cli/replica_recipes.h"
 #include "rhea/config/file_readers.h"
 #include "rhea/config/finetune_recipes.h"
 #include "rhea/config/parse.h"
@@ -79,7 +80,7 @@ inline std::string recipe_of_settings(std::span<const std::string> files, std::s
   }
   const bool has_replicas = names.contains("fault_tolerance");
   if (const FinetuneRecipe* recipe = find_finetuning(files, settings)) {
-    return has_replicas && recipe->name == "finetune" ? "finetune_fault_tolerant" : std::string(recipe->name);
+    return std::string(recipe->name) + (has_replicas ? "_fault_tolerant" : "");
   }
   if (!declared.empty() && !(declared == "pretrain" && has_replicas)) {
     return declared;
@@ -108,6 +109,12 @@ void with_training_config(const Program& program, const std::vector<std::string>
     parse(*recipe->make_config());
   } else if (name == "finetune_fault_tolerant") {
     parse(FinetuneReplicaConfig());
+  } else if (name == "dpo_fault_tolerant") {
+    parse(DpoReplicaConfig());
+  } else if (name == "distill_fault_tolerant") {
+    parse(DistillReplicaConfig());
+  } else if (name == "grpo_fault_tolerant") {
+    parse(GrpoReplicaConfig());
   } else if (name == "pretrain_diloco") {
     parse(DilocoConfig());
   } else if (name.starts_with("pretrain_")) {

@@ -31,7 +31,7 @@ void dpo(const DpoConfig& config) {
     if (microbatches.empty()) {
       break;  // the epochs are over
     }
-    const Objective objective = preference_objective(config.dpo, reference, microbatches, world.group());
+    const Objective objective = preference_objective(config.dpo, reference, microbatches, *model.layout().ranks);
     const StepLosses losses = compute_gradients(run, microbatches, objective);
     const StepTotals totals = compute_global_losses(run, losses);
     clip_gradients(*model, config.training.max_norm, totals.gradient_norm);

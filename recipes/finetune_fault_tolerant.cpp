@@ -7,7 +7,7 @@
 // The replicas split each batch and all-reduce the gradients of what is trained. If one fails, the others retry the same batch,
 // so each folder ends with the result of finetune.cpp.
 
-#include <rhea/ft/finetune/finetune_replicas.h>
+#include <rhea/ft/build_replicas.h>
 #include <rhea/recipe.h>
 
 using namespace rhea;
@@ -24,7 +24,7 @@ void finetune(const FinetuneReplicaConfig& given) {
   model.layout() = Layout(replica_mesh.groups().ranks);
   const auto optimizer = build_optimizer(config.optimizer, trained_parameters(*model));
   TrainingRun run(plan, loaders, model, *optimizer);  // restores them when the run resumes
-  ReplicaEvaluator evaluator(config, plan.base(), finetune_parts(run), plan.folder(), replica_mesh);
+  ReplicaEvaluator evaluator(plan, run, replica_mesh);
 
   // A step has two halves. `compute` holds every collective between replicas and may fail; `update` runs once all have its
   // result. A replica that rejoins replays `update`, so state of your own changes there.
@@ -38,13 +38,13 @@ void finetune(const FinetuneReplicaConfig& given) {
     return run_optimizer_step(run, run.learning_rate(), totals);
   };
 
-  auto replicas = build_replicas(config, plan.provenance(), run, replica_mesh, run.schedule(), evaluator, compute, update);
+  auto replicas = build_replicas(config.fault_tolerance, plan, run, replica_mesh, compute, update, &evaluator);
   while (const auto totals = compute_with_quorum(run, *replicas, run.schedule())) {
     const Update outcome = update(*totals);
     end_step(run, *replicas, replica_mesh, losses, *totals, outcome, run.learning_rate());
     evaluator.evaluate_if_due();
   }
-  end_run(run, std::move(replicas));
+  end_run(run, std::move(replicas), evaluator);
   write_results(plan, evaluator.alone());
 }
 

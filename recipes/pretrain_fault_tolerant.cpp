@@ -7,8 +7,7 @@
 // The groups split each batch and all-reduce their gradients. If one fails, the others retry the same batch, so the weights are
 // those of pretrain.cpp whatever fails.
 
-#include <rhea/ft/config/fault_tolerant_config.h>
-#include <rhea/ft/replicas/replica_steps.h>
+#include <rhea/ft/build_replicas.h>
 #include <rhea/recipe.h>
 
 using namespace rhea;
@@ -37,7 +36,7 @@ void pretrain(const FaultTolerantConfig& given) {
     return run_optimizer_step(run, run.learning_rate(), totals);
   };
 
-  auto replicas = build_replicas(config, run, replica_mesh, run.schedule(), compute, update);
+  auto replicas = build_replicas(config.fault_tolerance, plan, run, replica_mesh, compute, update);
   while (const auto totals = compute_with_quorum(run, *replicas, run.schedule())) {
     const Update outcome = update(*totals);
     end_step(run, *replicas, replica_mesh, losses, *totals, outcome, run.learning_rate());

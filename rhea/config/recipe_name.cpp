@@ -13,9 +13,15 @@ bool is_training_recipe(const std::string& name) {
   return find_finetune_recipe(name) != nullptr || name == "pretrain" || name.starts_with("pretrain_");
 }
 
+// Returns "dpo" for dpo_VARIANT; empty if the name is not a variant of a fine-tuning recipe.
+std::string recipe_of_variant(const std::string& name) {
+  const std::string recipe = name.substr(0, name.find('_'));
+  return recipe != name && find_finetune_recipe(recipe) != nullptr ? recipe : "";
+}
+
 void require_known_recipe(const std::string& name) {
-  if (name.starts_with("finetune_")) {
-    fail_usage("job.recipe = {}: write \"finetune\". The config's other sections then select the variant", name);
+  if (const std::string recipe = recipe_of_variant(name); !recipe.empty()) {
+    fail_usage("job.recipe = {}: write {:?}. The config's other sections then select the variant", name, recipe);
   }
   if (!name.empty() && !is_training_recipe(name)) {
     fail_usage("job.recipe: there is no training recipe {:?}; rhea ls lists them", name);

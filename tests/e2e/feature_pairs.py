@@ -13,13 +13,17 @@ FSDP, TENSOR, PIPELINE, CONTEXT, EXPERT = (
 )
 HOLD_OUT, VALIDATION_FILE = "validation.enable on held-out examples", "validation.enable with validation.path"
 # The names by which the tables know each recipe.
+ON_REPLICAS = {"fine-tuning", "fine-tuning on replicas", "synchronous replicas"}
 RECIPES = {
     "finetune": {"fine-tuning"},
     "pretrain": {"pre-training"},
     "dpo": {"fine-tuning", "rhea dpo"},
     "distill": {"fine-tuning", "rhea distill"},
     "grpo": {"fine-tuning", "rhea grpo"},
-    "finetune_fault_tolerant": {"fine-tuning", "synchronous replicas"},
+    "finetune_fault_tolerant": ON_REPLICAS,
+    "dpo_fault_tolerant": ON_REPLICAS | {"rhea dpo"},
+    "distill_fault_tolerant": ON_REPLICAS | {"rhea distill"},
+    "grpo_fault_tolerant": ON_REPLICAS | {"rhea grpo"},
     "pretrain_fault_tolerant": {"pre-training", "synchronous replicas"},
     "pretrain_diloco": {"pre-training"},
     "pretrain_torchft": {"pre-training", "synchronous replicas"},
@@ -97,7 +101,7 @@ def implied(names):
 
 
 def ranks_of(names):
-    if names & {"finetune_fault_tolerant", "pretrain_torchft"}:
+    if implied(names) & {"fine-tuning on replicas", "pretrain_torchft"}:
         return 1
     return 2 ** len(implied(names) & {FSDP, TENSOR, PIPELINE, CONTEXT})
 

@@ -70,9 +70,10 @@ def has_replicas(recipe):
 
 def command_of(names, folder):
     (recipe,) = names & table.RECIPES.keys()
-    words = f"--nproc={table.ranks_of(names)} {COMMON} {model_settings(names)} {OF_RECIPE.get(recipe, '')}".split()
+    plain = recipe.removesuffix("_fault_tolerant")
+    words = f"--nproc={table.ranks_of(names)} {COMMON} {model_settings(names)} {OF_RECIPE.get(plain, '')}".split()
     words += [f"{key}={value}" for name in sorted(names - {recipe}) for key, value in table.settings_of(name).items()]
-    if recipe == "grpo" and len(names) % 2 and names.isdisjoint({"dataset.columns", "dataset.streaming"}):
+    if plain == "grpo" and len(names) % 2 and names.isdisjoint({"dataset.columns", "dataset.streaming"}):
         words += EPISODES
     words += ["fault_tolerance.group_size=1"] * has_replicas(recipe)
     data = {"dpo": "pairs", "pretrain": "texts"}.get(recipe.partition("_")[0], "chats")
@@ -85,7 +86,7 @@ def verdict(result):
 
 
 def validate(recipe, settings):
-    named = "finetune" if recipe == "finetune_fault_tolerant" else recipe
+    named = recipe if recipe.startswith("pretrain") else recipe.removesuffix("_fault_tolerant")
     return verdict(rhea("validate", f"job.recipe={named}", *settings, check=False))
 
 
@@ -157,7 +158,7 @@ def problem_of(names, folder, number):
             assert not failed, (settings, failed)
         saves_nothing = "checkpoint.enable=false" in settings
         # The first checkpoint already has the first update, and GRPO's later groups may all have equal rewards.
-        has_one_update = recipe == "grpo" and not any(norms[1:])
+        has_one_update = recipe.startswith("grpo") and not any(norms[1:])
         if any(0 < norm < math.inf for norm in norms) and (saves_nothing or has_one_update or has_changed_weights(folder)):
             return None
     return f"rhea run {program} {' '.join(settings)}\n{verdicts}"

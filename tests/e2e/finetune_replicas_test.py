@@ -156,6 +156,6 @@ def other_held_out_examples_are_rejected(folder):
 def other_recipes_point_here(folder):
     settings = [*prepare(folder), f"job.dump_folder={folder}/run"]
     for recipe in "finetune", "dpo":
-        require_error(rhea(recipe, *settings, "fault_tolerance.replica_id=0", check=False), "rhea run finetune_fault_tolerant")
+        require_error(rhea(recipe, *settings, "fault_tolerance.replica_id=0", check=False), f"rhea run {recipe}_fault_tolerant")
     require_error(rhea("run", "finetune_fault_tolerant", "--nproc=2", *settings, check=False), "has one process")
     require("optimizer" in rhea("validate", *settings, "fault_tolerance.group_size=3").stdout, "not validated")

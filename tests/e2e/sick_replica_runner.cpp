@@ -1,6 +1,7 @@
 // The fault-tolerant recipe that RHEA_TEST_RECIPE names, on a faulty machine. Each file in the folder RHEA_TEST_FAULTS turns on
 // the fault of its name. NAME.once is removed when it strikes.
 
+#include <rhea/ft/build_replicas.h>
 #include <rhea/ft/config/fault_tolerant_config.h>
 #include <rhea/ft/finetune/finetune_replicas.h>
 #include <rhea/ft/replicas/local_weights.h>

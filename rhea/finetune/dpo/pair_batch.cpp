@@ -10,6 +10,9 @@
 namespace rhea {
 
 std::vector<PackedSequence> find_sequences(const Microbatch& batch) {
+  if (batch.labels.numel() == 0) {
+    return {};
+  }
   if (!batch.inputs.document_starts.defined()) {
     fail("preference pairs need a loader that packs whole documents");
   }

@@ -14,8 +14,8 @@ namespace rhea {
 
 class DataLoader;
 
-// Returns the objective of the step with these microbatches. A collective: a cross entropy in the loss is a mean over the tokens
-// of the whole step. `reference` must outlive the objective.
+// Returns the objective of the step with these microbatches. A collective of the layout's ranks: a cross entropy in the loss is
+// a mean over the tokens of the whole step. `reference` must outlive the objective.
 Objective preference_objective(const PreferenceLossConfig& config, const LogprobTable& reference,
                                std::span<const Microbatch> microbatches, ProcessGroup& ranks);
 

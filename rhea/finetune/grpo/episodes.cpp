@@ -130,10 +130,13 @@ Episodes EpisodeSampler::sample(std::span<const Batch> prompts, const DataPositi
   const std::vector<Rollout> own = prompts_of_step(*run_, prompts, options_.end_tokens);
   const auto batch = std::make_shared<EpisodeBatch>();
   std::string problem;
-  with_sampling_model(
-      *run_, [&](Model& model, std::uint64_t seed) { problem = problem_of([&] { *batch = play_and_score(model, own, seed); }); });
+  with_sampling_model(*run_, [&](Model& model, std::uint64_t seed) {
+    if (!own.empty()) {
+      problem = problem_of([&] { *batch = play_and_score(model, own, seed); });
+    }
+  });
   stop_on_problem(*run_, problem, position);
-  if (is_kl_due()) {
+  if (is_kl_due() && !own.empty()) {
     batch->kl_sum = measure_kl_sum(*plan_, run_->context().state.model, *batch, options_.engine);
   }
   return Episodes(batch);

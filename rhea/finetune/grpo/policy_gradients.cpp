@@ -153,16 +153,14 @@ ObjectiveSums policy_loss(Model& model, Model* reference, const Microbatch& batc
   return {.loss = loss + config.beta * penalty, .metrics = {(token_kl.detach() * is_completion).sum()}};
 }
 
-// Metrics are divided by the loss's items, which only dapo counts in completion tokens.
+// The KL metric is divided by the loss's items, which only dapo counts in completion tokens.
 void rescale_metrics_per_token(StepLosses& losses, const EpisodeBatch& batch, ProcessGroup& ranks) {
   std::int64_t tokens = 0;
   for (const EpisodeDetails& details : batch.details) {
     tokens += sampled_tokens(details);
   }
   tokens = all_reduce(ranks, tokens, ReduceOp::kSum);
-  for (auto& [name, sum] : losses.metrics) {
-    sum *= static_cast<double>(losses.global_valid_labels) / static_cast<double>(tokens);
-  }
+  losses.metrics.front().second *= static_cast<double>(losses.global_valid_labels) / static_cast<double>(tokens);
 }
 
 StepLosses gradients_of_episodes(Model& model, Model* reference, const EpisodeBatch& episodes, const GrpoConfig& config,

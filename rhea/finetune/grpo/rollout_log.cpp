@@ -70,6 +70,11 @@ class RolloutMeans {
   Sums sums_;
 };
 
+// Means that lead to warnings, and are not logged. They travel with the others, so that the collectives of a step do not depend
+// on what a rank has seen before.
+constexpr const char* kUnclosedThoughts = "unclosed thoughts";
+constexpr const char* kHiddenSignal = "hidden signal";
+
 std::string metric_of_reward(std::string name) {
   std::ranges::replace_if(name, [](unsigned char c) { return c < 0x80 && std::isalnum(c) == 0; }, '_');
   return "reward_" + name;
@@ -88,6 +93,7 @@ void add_episode(const Rollout& rollout, const EpisodeDetails& details, double w
   means.add("length", tokens);
   means.add("truncated", rollout.is_truncated ? 1 : 0);
   means.add("unscored", std::isnan(rollout.reward) ? 1 : 0);
+  means.add(kUnclosedThoughts, !rollout.is_truncated && has_unfinished_reasoning(rollout.response) ? 1 : 0);
   means.add("timed_out", details.has_timed_out ? 1 : 0);
   if (!details.logprobs.empty()) {
     means.add("entropy", -std::accumulate(details.logprobs.begin(), details.logprobs.end(), 0.0), tokens);
@@ -97,6 +103,13 @@ void add_episode(const Rollout& rollout, const EpisodeDetails& details, double w
   }
 }
 
+// Tells whether the group has nulls beside a reward other than 0, and so would give a signal if they counted as 0.
+bool nulls_hide_signal(std::span<const Rollout> group) {
+  const auto is_null = [](const Rollout& rollout) { return std::isnan(rollout.reward); };
+  const auto is_nonzero = [](const Rollout& rollout) { return std::abs(rollout.reward) > 0; };
+  return std::ranges::any_of(group, is_null) && std::ranges::any_of(group, is_nonzero);
+}
+
 RolloutMeans means_of(const EpisodeBatch& batch, ProcessGroup& ranks) {
   RolloutMeans means;
   std::size_t index = 0;
@@ -104,6 +117,7 @@ RolloutMeans means_of(const EpisodeBatch& batch, ProcessGroup& ranks) {
   for (const std::span<const Rollout> group : groups_of(std::span(batch.rollouts))) {
     const bool has_gradient = std::ranges::any_of(group, [](const Rollout& rollout) { return rollout.advantage != 0; });
     means.add("no_signal", has_gradient ? 0 : 1);
+    means.add(kHiddenSignal, nulls_hide_signal(group) ? 1 : 0);
     for (const Rollout& rollout : group) {
       tokens += sampled_tokens(batch.details[index]);
       add_episode(rollout, batch.details[index++], 1 / static_cast<double>(group.size()), means);
@@ -116,27 +130,12 @@ RolloutMeans means_of(const EpisodeBatch& batch, ProcessGroup& ranks) {
   return means;
 }
 
-void warn_of_unclosed_thoughts(std::span<const Rollout> rollouts, ProcessGroup& ranks) {
-  const auto is_unclosed = [](const Rollout& rollout) {
-    return !rollout.is_truncated && has_unfinished_reasoning(rollout.response);
-  };
-  const std::int64_t all = all_reduce(ranks, std::int64_t{std::ssize(rollouts)}, ReduceOp::kSum);
-  const std::int64_t unclosed = all_reduce(ranks, std::int64_t{std::ranges::count_if(rollouts, is_unclosed)}, ReduceOp::kSum);
-  if (ranks.rank() == 0 && 2 * unclosed > all) {
+void warn_of_unclosed_thoughts(const RolloutMeans& means) {
+  if (log_rank() == 0 && means.of(kUnclosedThoughts) > 0.5) {
     log_warning(
         "most completions end without closing their thought, so they have no answer. If the model was fine-tuned without "
         "reasoning, start a new run with dataset.thinking=false");
   }
-}
-
-// Tells whether a group has nulls beside a reward other than 0, and so would give a signal if they counted as 0.
-bool nulls_hide_signal(std::span<const Rollout> rollouts, ProcessGroup& ranks) {
-  const auto is_null = [](const Rollout& rollout) { return std::isnan(rollout.reward); };
-  const auto is_nonzero = [](const Rollout& rollout) { return std::abs(rollout.reward) > 0; };
-  const std::int64_t groups = std::ranges::count_if(groups_of(rollouts), [&](std::span<const Rollout> group) {
-    return std::ranges::any_of(group, is_null) && std::ranges::any_of(group, is_nonzero);
-  });
-  return all_reduce(ranks, groups, ReduceOp::kSum) > 0;
 }
 
 std::string null_reward_advice(std::int64_t steps, const RolloutMeans& means) {
@@ -204,10 +203,11 @@ void RolloutLog::add(const EpisodeBatch& batch, StepTotals& totals) {
   const RolloutMeans means = means_of(batch, ranks);
   NamedMetrics metrics = means.in_order();
   std::erase_if(metrics, [](const auto& metric) {
-    return metric.second == 0 && (metric.first == "unscored" || metric.first == "timed_out");
+    const bool is_rare = metric.first == "unscored" || metric.first == "timed_out";
+    return (is_rare && metric.second == 0) || metric.first == kUnclosedThoughts || metric.first == kHiddenSignal;
   });
   totals.metrics.insert(totals.metrics.begin(), metrics.begin(), metrics.end());
-  const bool is_first = run_->state.progress.step == 0;
+  const bool is_first = run_->state.progress.step == 0 && batch.size() > 0;
   if (is_first) {
     report_first_step(means, *run_);
   }
@@ -218,9 +218,9 @@ void RolloutLog::add(const EpisodeBatch& batch, StepTotals& totals) {
   steps_without_signal_ = means.of("no_signal") == 1 ? steps_without_signal_ + 1 : 0;
   const bool is_stuck = steps_without_signal_ % kWarningInterval == kFirstWarning;
   if (is_stuck || is_first) {
-    warn_of_unclosed_thoughts(batch.rollouts, ranks);
+    warn_of_unclosed_thoughts(means);
   }
-  const bool blames_nulls = steps_without_signal_ > 0 && (means.of("unscored") == 1 || nulls_hide_signal(batch.rollouts, ranks));
+  const bool blames_nulls = steps_without_signal_ > 0 && (means.of("unscored") == 1 || means.of(kHiddenSignal) > 0);
   const bool has_never_learned = steps_without_signal_ == steps_of_this_command(*run_);
   if (blames_nulls && has_never_learned && steps_without_signal_ >= kMostNullSteps) {
     fail_usage("{}", null_reward_advice(steps_without_signal_, means));
@@ -240,7 +240,7 @@ void RolloutLog::add(const EpisodeBatch& batch, StepTotals& totals) {
 
 void RolloutLog::save(const EpisodeBatch& batch) const {
   const std::int64_t step = run_->state.progress.step + 1;
-  if (save_freq_ == 0 || step % save_freq_ != 0) {
+  if (save_freq_ == 0 || step % save_freq_ != 0 || batch.size() == 0) {
     return;
   }
   std::string lines;

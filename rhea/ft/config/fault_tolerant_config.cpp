@@ -3,6 +3,7 @@
 #include "rhea/config/key_table.h"
 #include "rhea/config/run_config.h"
 #include "rhea/config/scaling/auto_settings.h"
+#include "rhea/config/spec/own_settings.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
@@ -14,6 +15,7 @@
 #include <string_view>
 #include <utility>
 #include "rhea/config/recipe_name.h"
+#include "rhea/ft/config/replica_settings.h"
 
 namespace rhea {
 namespace {
@@ -128,7 +130,7 @@ std::string learning_settings_among(const TrainConfig& config, const std::functi
 }  // namespace
 
 std::string learning_settings(const TrainConfig& config) {
-  return learning_settings_among(config, [](const Key& /*key*/) { return true; });
+  return learning_settings_among(config, [](const Key& /*key*/) { return true; }) + describe_own_settings(config);
 }
 
 std::string update_settings(const TrainConfig& config) {
@@ -159,8 +161,8 @@ const FeatureRules& replica_rules() {
        "they must compute bitwise identical updates, but Muon's matmuls depend on the CPU and the number of threads. Use AdamW, "
        "or the pretrain_diloco recipe"},
       {"pretrain_diloco", {kBf16Weights}, "it would round DiLoCo's outer updates away"},
-      {"finetune_fault_tolerant", {kNoCheckpoints}, "a replica that rejoins needs a checkpoint of the state that it receives"},
-      {"finetune_fault_tolerant",
+      {"fine-tuning on replicas", {kNoCheckpoints}, "a replica that rejoins needs a checkpoint of the state that it receives"},
+      {"fine-tuning on replicas",
        {kTensorParallelism, kPipelineParallelism, kContextParallelism, kExpertParallelism},
        "a replica has one process"},
       {"pretrain_torchft",
@@ -172,6 +174,14 @@ const FeatureRules& replica_rules() {
        "groups of torchft's would not do the same"},
   };
   return rules;
+}
+
+void reject_auto_flavor(const TrainConfig& config) {
+  if (has_auto_flavor(config)) {
+    fail_usage(
+        "model.flavor=auto does not choose for replica groups. `rhea validate llama3/auto` prints its choices: give them with "
+        "another model.flavor");
+  }
 }
 
 void check(const FaultTolerantConfig& config) {
@@ -188,18 +198,18 @@ void check_plan(const FaultTolerantConfig& config) {
     fail_usage("fault_tolerance.fragment_sync_delay = {} must be less than fault_tolerance.sync_steps = {}",
                diloco->fragment_sync_delay, config.fault_tolerance.sync_steps);
   }
-  if (has_auto_flavor(config)) {
-    fail_usage(
-        "model.flavor=auto does not choose for replica groups. `rhea validate llama3/auto` prints its choices: give them with "
-        "another model.flavor");
-  }
+  reject_auto_flavor(config);
   // DiLoCo's replicas share only the outer update, which is elementwise.
   check_replica(config.fault_tolerance, is_diloco ? OptimizerConfig() : config.optimizer, "pretrain");
   check_rules(RunFeatures(config), is_diloco ? "pretrain_diloco" : config.job.recipe, replica_rules());
 }
 
 void adapt_to_group(FaultTolerantConfig& config, int ranks) {
-  const std::string folder = fmt::format("replica-{}", config.fault_tolerance.replica_id);
+  share_job_folder(config, config.fault_tolerance, ranks);
+}
+
+void share_job_folder(TrainConfig& config, const FaultToleranceConfig& replica, int ranks) {
+  const std::string folder = fmt::format("replica-{}", replica.replica_id);
   const fs::path given = config.job.dump_folder;
   // The name alone proves nothing: a new job's folder may be called replica-0 too.
   const bool has_replica_name = !given.empty() && name_of_folder(given) == folder;
@@ -218,9 +228,9 @@ void adapt_to_group(FaultTolerantConfig& config, int ranks) {
   }
   if (config.training.global_batch_size < 0) {
     config.training.global_batch_size =
-        config.training.local_batch_size * config.fault_tolerance.group_size * data_parallel_ranks(config, ranks);
+        config.training.local_batch_size * replica.group_size * data_parallel_ranks(config, ranks);
   }
-  config.training.global_batch_size *= config.fault_tolerance.sync_steps;
+  config.training.global_batch_size *= replica.sync_steps;
 }
 
 FaultTolerantConfig for_this_torchft_group(const FaultTolerantConfig& config, int ranks) {

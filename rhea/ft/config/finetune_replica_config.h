@@ -2,7 +2,7 @@
 #pragma once
 
 #include "rhea/config/finetune_config.h"
-#include "rhea/ft/config/fault_tolerant_config.h"
+#include "rhea/ft/config/with_replicas.h"
 
 namespace rhea {
 

@@ -9,12 +9,9 @@
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/storage.h"
-#include "rhea/data/loader/data_loader.h"
-#include "rhea/data/loader/token_hash.h"
+#include "rhea/finetune/grpo/rollout_steps.h"
+#include "rhea/finetune/plan/finetune_plan.h"
 #include "rhea/finetune/selection/selection_files.h"
-#include "rhea/models/model.h"
-#include "rhea/pretrained/provenance.h"
-#include "rhea/train/mixed_precision.h"
 #include "rhea/train/run_folder.h"
 
 #include <algorithm>
@@ -54,28 +51,25 @@ void adopt_best_weights(const fs::path& state, const fs::path& best) {
   }
 }
 
-std::string describe_base(const Provenance& plan, const Model& model) {
-  return fmt::format("the base model's fingerprint = {}\ntraining.mixed_precision_param = {}\n", plan.base_fingerprint,
-                     precision_name(model));
-}
-
-// Each replica decides from its own copy of these examples which step is best, and when to end.
-std::string describe_held_out(const DataLoader* validation) {
-  if (validation == nullptr) {
-    return "";
-  }
-  return fmt::format("held-out tokens = hash {:016x}\n", hash_of_tokens(validation->corpora()));
-}
-
-// A replica that resumes a run of an earlier release can have another cap than one that starts with an empty folder.
-std::string describe_chosen_epochs(const DatasetConfig& dataset, const DataLoader& loader) {
-  if (dataset.epochs >= 0) {
-    return "";
-  }
-  return fmt::format("the epochs chosen in the run's folder = {}\n", loader.options().epochs);
+// Prompts have no loss.
+bool validates_by_metric(const TrainConfig& config) {
+  return dynamic_cast<const FinetuneConfig&>(config).unsharded_models().generates;
 }
 
 }  // namespace
+
+ReplicaEvaluator::ReplicaEvaluator(const FinetunePlan& plan, TrainingRun& run, ReplicaMesh& mesh, RecipeMetric metric)
+    : config_(&plan.config()),
+      base_(&plan.base()),
+      parts_(finetune_parts(run)),
+      folder_(&plan.folder()),
+      mesh_(&mesh),
+      metric_(std::move(metric)) {
+  if (validates_by_metric(*config_)) {
+    run.context().validation = nullptr;
+  }
+  resume();
+}
 
 ReplicaEvaluator::ReplicaEvaluator(const FinetuneReplicaConfig& config, const Pretrained& base, const FinetuneParts& parts,
                                    RunFolder& folder, ReplicaMesh& mesh)
@@ -85,14 +79,19 @@ ReplicaEvaluator::ReplicaEvaluator(const FinetuneReplicaConfig& config, const Pr
 
 void ReplicaEvaluator::resume() {
   mesh_->alone([this] {
-    evaluator_ = std::make_unique<HeldOutEvaluator>(build_held_out_evaluator(*config_, *base_, parts_));
+    evaluator_ = std::make_unique<HeldOutEvaluator>(build_held_out_evaluator(*config_, *base_, parts_, metric_));
     evaluator_->resume();
   });
   parts_.state.progress.stopped_early = evaluator_->is_out_of_patience();
 }
 
 void ReplicaEvaluator::evaluate_if_due() {
-  mesh_->alone([this] { evaluator_->evaluate_if_due(); });
+  mesh_->alone([this] {
+    if (validates_by_metric(*config_)) {
+      evaluator_->validate_if_due();
+    }
+    evaluator_->evaluate_if_due();
+  });
   parts_.state.progress.stopped_early = evaluator_->is_out_of_patience();
 }
 
@@ -127,26 +126,14 @@ void ReplicaEvaluator::adopt(const fs::path& state) {
   resume();
 }
 
-std::unique_ptr<Replicas> build_replicas(const FinetuneReplicaConfig& config, const Provenance& plan, RunContext& run,
-                                         ReplicaMesh& mesh, LrSchedule& schedule, ReplicaEvaluator& evaluator,
-                                         std::function<StepTotals(std::span<const Microbatch>)> compute,
-                                         std::function<Update(const StepTotals&)> update) {
-  ReplicaOptions options = replica_options(config, config.fault_tolerance);
-  options.settings = shared_settings(config) + describe_base(plan, run.state.model) + describe_held_out(run.validation);
-  options.settings += describe_chosen_epochs(config.dataset, run.state.loader);
-  options.has_own_checkpoints = true;
-  StepFunctions functions = step_functions(run, schedule, std::move(compute), std::move(update));
-  functions.update = [&evaluator, replay = std::move(functions.update)](const StepTotals& totals) {
-    replay(totals);
-    evaluator.evaluate_if_due();
-  };
-  functions.files = [&evaluator] { return evaluator.files(); };
-  functions.adopt_files = [&evaluator](const fs::path& state) { evaluator.adopt(state); };
-  auto replicas = std::make_unique<Replicas>(std::move(options), run.world, mesh, run.layout, run.state, std::move(functions));
-  if (config.checkpoint.load_step >= 0) {
-    replicas->allow_repeating_steps();
+void end_run(RunContext& run, std::unique_ptr<Replicas> replicas, ReplicaEvaluator& evaluator) {
+  if (!validates_by_metric(run.config)) {
+    end_run(run, std::move(replicas));
+    return;
   }
-  return replicas;
+  run.state.progress.stopped |= replicas->is_leaving();
+  replicas.reset();
+  end_run(run, evaluator.alone());
 }
 
 }  // namespace rhea

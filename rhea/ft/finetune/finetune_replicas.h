@@ -8,16 +8,19 @@
 
 namespace rhea {
 
+class FinetunePlan;
 class RunFolder;
+class TrainingRun;
 struct Provenance;
 
 class ReplicaEvaluator {
  public:
-  // Builds and resumes a HeldOutEvaluator. All arguments must outlive this object.
+  // Builds and resumes a HeldOutEvaluator, as build_evaluator() does. The plan, the run and the mesh must outlive this object.
+  ReplicaEvaluator(const FinetunePlan& plan, TrainingRun& run, ReplicaMesh& mesh, RecipeMetric metric = {});
   ReplicaEvaluator(const FinetuneReplicaConfig& config, const Pretrained& base, const FinetuneParts& parts, RunFolder& folder,
                    ReplicaMesh& mesh);
 
-  // Evaluates without the other replicas, and sets Progress::stopped_early.
+  // Evaluates without the other replicas, and sets Progress::stopped_early. In GRPO it validates too.
   void evaluate_if_due();
 
   // Returns the evaluator itself, for use after the replica has left the quorum.
@@ -31,15 +34,19 @@ class ReplicaEvaluator {
  private:
   void resume();
 
-  const FinetuneReplicaConfig* config_;
+  const FinetuneConfig* config_;
   const Pretrained* base_;
   FinetuneParts parts_;
   RunFolder* folder_;
   ReplicaMesh* mesh_;
+  RecipeMetric metric_;
   std::unique_ptr<HeldOutEvaluator> evaluator_;
 };
 
-// As for pre-training. The replicas also compare their base models and precisions.
+// Ends the run as in replica_steps.h. In GRPO it validates the last step too.
+void end_run(RunContext& run, std::unique_ptr<Replicas> replicas, ReplicaEvaluator& evaluator);
+
+// The overload of build_replicas.h, for a recipe without a FinetunePlan.
 std::unique_ptr<Replicas> build_replicas(const FinetuneReplicaConfig& config, const Provenance& plan, RunContext& run,
                                          ReplicaMesh& mesh, LrSchedule& schedule, ReplicaEvaluator& evaluator,
                                          std::function<StepTotals(std::span<const Microbatch>)> compute,

@@ -9,13 +9,13 @@
 #include "rhea/parallel/layout.h"
 #include "rhea/tokenizers/tokenizer.h"
 #include "rhea/train/progress.h"
+#include "rhea/train/run/identity.h"
 #include "rhea/train/training_state.h"
 
 #include <fmt/ranges.h>
 
 #include <algorithm>
 #include <string_view>
-#include "rhea/data/loader/token_hash.h"
 
 namespace rhea {
 namespace {
@@ -61,7 +61,9 @@ std::string describe_inputs(const std::filesystem::path& tokenizer, const Traini
   }
   text += fmt::format("dataset = {}\n", state.loader.position().stream);
   if (world.rank() == 0) {
-    text += fmt::format("dataset tokens = hash {:016x}\n", hash_of_tokens(state.loader.corpora()));
+    RunIdentity identity;
+    identity.set_data(state.loader, /*validation=*/nullptr);
+    text += identity.describe();
   }
   world.group().barrier();  // reading them may take longer than a step may
   if (compares_weights) {

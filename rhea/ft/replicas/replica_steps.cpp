@@ -1,28 +1,16 @@
 #include "rhea/ft/replicas/replica_steps.h"
 
+#include "rhea/config/train_config.h"
 #include "rhea/core/random.h"
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/distributed/world.h"
-#include "rhea/ft/config/fault_tolerant_config.h"
 #include "rhea/ft/replicas/save_claim.h"
 #include "rhea/models/model.h"
 #include "rhea/ops/random/generator.h"
-#include "rhea/optim/optimizer.h"
 #include "rhea/train/run_length.h"
 
 namespace rhea {
 namespace {
-
-// Rules that are not elementwise need collectives under FSDP, and a committed update cannot be retried if those fail.
-void require_update_without_collectives(const TrainingState& state) {
-  std::vector<std::string> sharded;
-  for (const Parameter& parameter : state.model.parameters()) {
-    if (parameter.is_sharded()) {
-      sharded.push_back(parameter.name);
-    }
-  }
-  (state.outer_optimizer != nullptr ? *state.outer_optimizer : state.optimizer).require_shardable(sharded);
-}
 
 // A replica that has healed takes over the job's training time. Its own setup does not count, even before its first step.
 void catch_up_clock(RunContext& run) {
@@ -65,22 +53,6 @@ StepFunctions step_functions(RunContext& run, LrSchedule& schedule,
     progress.loss = run.log.is_due(progress, run.budget) ? totals.loss : progress.loss;
   };
   return functions;
-}
-
-std::unique_ptr<Replicas> build_replicas(const FaultTolerantConfig& config, RunContext& run, ReplicaMesh& mesh,
-                                         LrSchedule& schedule, std::function<StepTotals(std::span<const Microbatch>)> compute,
-                                         std::function<Update(const StepTotals&)> update) {
-  require_update_without_collectives(run.state);
-  StepFunctions functions = step_functions(run, schedule, std::move(compute), std::move(update));
-  auto replicas =
-      std::make_unique<Replicas>(replica_options(config), run.world, mesh, run.layout, run.state, std::move(functions));
-  if (config.checkpoint.enable) {
-    replicas->watch_checkpoints(std::filesystem::path(config.job.dump_folder) / config.checkpoint.folder);
-  }
-  if (config.checkpoint.load_step >= 0) {
-    replicas->allow_repeating_steps();
-  }
-  return replicas;
 }
 
 std::optional<StepTotals> compute_with_quorum(RunContext& run, Replicas& replicas, LrSchedule& schedule) {

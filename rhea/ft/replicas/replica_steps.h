@@ -6,8 +6,7 @@
 
 namespace rhea {
 
-// Connects to the lighthouse. `compute` runs forward, backward and every collective between groups; `update` changes the weights.
-// A group that rejoins replays the steps of the others with these two functions.
+// The overload of ft/build_replicas.h, for a recipe without a plan.
 std::unique_ptr<Replicas> build_replicas(const FaultTolerantConfig& config, RunContext& run, ReplicaMesh& mesh,
                                          LrSchedule& schedule, std::function<StepTotals(std::span<const Microbatch>)> compute,
                                          std::function<Update(const StepTotals&)> update);

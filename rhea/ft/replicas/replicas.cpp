@@ -25,6 +25,7 @@
 #include <ATen/ops/empty.h>
 #include <ATen/ops/tensor.h>
 #include <ATen/ops/zeros.h>
+#include <c10/util/ScopeExit.h>
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
@@ -179,6 +180,7 @@ bool Replicas::begin_step() {
     return false;
   }
   state_.loader.skip_microbatches({});
+  step_position_ = state_.loader.position();
   return true;
 }
 
@@ -192,6 +194,7 @@ bool Replicas::begin_sharded_step() {
     skipped.push_back(!is_own(i) && !is_compared);
   }
   state_.loader.skip_microbatches(std::move(skipped));
+  step_position_ = state_.loader.position();
   return true;
 }
 
@@ -523,6 +526,10 @@ std::vector<Microbatch> Replicas::share(std::span<const Batch> batches) const {
 std::optional<StepTotals> Replicas::attempt(std::span<const Batch> batches) {
   const std::int64_t checksum = batches.empty() ? 0 : batch_checksum(batches.first(1));
   require_same_batch(world_.group(), checksum, state_.progress.step + 1);
+  const auto forget = c10::make_scope_exit([this] { own_batches_.clear(); });
+  for (std::int64_t i = 0; i < std::ssize(batches); ++i) {
+    own_batches_.push_back(is_own(i) ? batches[static_cast<std::size_t>(i)] : Batch());
+  }
   return add_up(share(batches), Wish::kNothing, checksum);
 }
 

@@ -24,6 +24,7 @@
 #pragma once
 
 #include "rhea/data/loader/batch.h"
+#include "rhea/data/loader/data_position.h"
 #include "rhea/ft/lighthouse/quorum.h"
 #include "rhea/ft/replicas/checksums.h"
 #include "rhea/ft/replicas/memory_holder.h"
@@ -108,6 +109,12 @@ class Replicas {
 
   // Computes this group's part of a step's batches. Nothing when a group was lost or outvoted; other errors pass through.
   std::optional<StepTotals> attempt(std::span<const Batch> batches);
+
+  // For a `compute` that needs the loader's batches instead of microbatches, as GRPO's does. Returns those of the current
+  // attempt, each in its place in the step; the other ranks' have no sequences. A replica that heals gets none.
+  std::span<const Batch> own_batches() const { return own_batches_; }
+  // Returns the loader's position before those batches.
+  const DataPosition& step_position() const { return step_position_; }
 
   // Whether this group writes checkpoints: its own, or those that all of them share. A group that stops without a quorum may be
   // the last one with the state.
@@ -200,6 +207,8 @@ class Replicas {
   std::optional<Source> source_ = {};  // this group listens, and gets the state of those
   Wish agreed_ = Wish::kNothing;
   bool is_leaving_ = false;
+  std::vector<Batch> own_batches_;
+  DataPosition step_position_;
 };
 
 }  // namespace rhea

@@ -66,6 +66,9 @@ std::vector<Rollout> prompts_of_step(const RunContext& run, std::span<const Batc
   };
   std::vector<Rollout> prompts;
   for (std::int64_t i = 0; i < std::ssize(batches); ++i) {
+    if (batches[i].rows == 0) {
+      continue;  // DataLoader::skip_microbatches()
+    }
     const std::int64_t first_group = ((i * split.world) + split.rank) * split.local_batch_size;
     std::ranges::move(read(batches[i], first_group), std::back_inserter(prompts));
     for (std::int64_t row = 0; row < batches[i].rows; ++row) {
@@ -107,7 +110,7 @@ std::string problem_of(const std::function<void()>& work) {
 
 void stop_on_problem(RunContext& run, const std::string& problem, const DataPosition& position) {
   const std::int64_t failed =
-      all_reduce(*run.layout.ranks, std::int64_t{problem.empty() ? -1 : run.world.rank()}, ReduceOp::kMax);
+      all_reduce(run.world.group(), std::int64_t{problem.empty() ? -1 : run.world.rank()}, ReduceOp::kMax);
   if (failed < 0) {
     return;
   }

@@ -1,0 +1,19 @@
+// Internal parts that the configs of all replicas share.
+#pragma once
+
+#include "rhea/config/finetune_config.h"
+#include "rhea/ft/config/fault_tolerant_config.h"
+
+namespace rhea {
+
+// Does what adapt_to_group() does, for any config.
+void share_job_folder(TrainConfig& config, const FaultToleranceConfig& replica, int ranks);
+
+// Throws UsageError for settings that replicas cannot train with.
+void check_for_replicas(const TrainConfig& config, const FaultToleranceConfig& replica);
+void reject_auto_flavor(const TrainConfig& config);  // a part of it
+
+// Returns the settings of evaluation, which decide when a fine-tune ends and which weights it keeps.
+std::string evaluation_settings(const FinetuneConfig& config);
+
+}  // namespace rhea

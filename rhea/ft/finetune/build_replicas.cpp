@@ -1,0 +1,135 @@
+// Has the overloads of earlier releases too, which differ only in how they get the parts.
+#include "rhea/ft/build_replicas.h"
+
+#include "rhea/core/error.h"
+#include "rhea/data/loader/data_loader.h"
+#include "rhea/data/loader/token_hash.h"
+#include "rhea/finetune/plan/finetune_plan.h"
+#include "rhea/ft/config/replica_settings.h"
+#include "rhea/optim/optimizer.h"
+#include "rhea/pretrained/provenance.h"
+#include "rhea/train/mixed_precision.h"
+
+namespace rhea {
+namespace {
+
+struct ReplicaParts {
+  const FaultToleranceConfig* config;
+  RunContext* run;
+  ReplicaMesh* mesh;
+  std::string base_fingerprint = {};  // of a fine-tune
+  ReplicaEvaluator* evaluator = nullptr;
+};
+
+// Rules that are not elementwise need collectives under FSDP, and a committed update cannot be retried if those fail.
+void require_update_without_collectives(const TrainingState& state) {
+  std::vector<std::string> sharded;
+  for (const Parameter& parameter : state.model.parameters()) {
+    if (parameter.is_sharded()) {
+      sharded.push_back(parameter.name);
+    }
+  }
+  (state.outer_optimizer != nullptr ? *state.outer_optimizer : state.optimizer).require_shardable(sharded);
+}
+
+// A recipe that has missed one of these changes would train alone, or on a part of the data.
+void require_parts_of_replica(const RunContext& run, ReplicaMesh& mesh) {
+  if (run.config.training.global_batch_size < 0) {
+    fail_usage("build_replicas: the plan needs the config that for_this_replica() returns");
+  }
+  if (run.layout.ranks != &mesh.groups().ranks) {
+    fail_usage(
+        "build_replicas: the model does not all-reduce over the replicas. Pass replica_mesh.groups() to build_model(), or in a "
+        "fine-tune, set model.layout() = Layout(replica_mesh.groups().ranks)");
+  }
+  if (run.state.loader.options().world != 1) {
+    fail_usage("build_replicas: each rank must read the whole step, from DataLoaders(plan, BatchDimInfo{{}}, plan.batch_dim())");
+  }
+}
+
+// Each replica of a fine-tune decides from its own copy of the held-out examples which step is best, and when to end. One that
+// resumes a run of an earlier release can have another cap on its epochs than one that starts with an empty folder.
+std::string describe_finetune(const FinetuneConfig& config, const RunContext& run, const std::string& base_fingerprint) {
+  std::string text = evaluation_settings(config) + run.checkpointer.identity().describe();
+  text += fmt::format("the base model's fingerprint = {}\ntraining.mixed_precision_param = {}\n", base_fingerprint,
+                      precision_name(run.state.model));
+  if (run.validation != nullptr) {
+    text += fmt::format("held-out columns = hash {:016x}\n", hash_of_columns(run.validation->corpora()));
+  }
+  if (config.dataset.epochs < 0) {
+    text += fmt::format("the epochs chosen in the run's folder = {}\n", run.state.loader.options().epochs);
+  }
+  return text;
+}
+
+// Other replicas validate alone, so their held-out data may differ.
+std::string describe_training_inputs(const RunContext& run) {
+  RunIdentity identity = run.checkpointer.identity();
+  identity.set(RunIdentity::Part::kHeldOut, 0);
+  return identity.describe();
+}
+
+void heal_with_evaluator(StepFunctions& functions, ReplicaEvaluator& evaluator) {
+  functions.update = [&evaluator, replay = std::move(functions.update)](const StepTotals& totals) {
+    replay(totals);
+    evaluator.evaluate_if_due();
+  };
+  functions.files = [&evaluator] { return evaluator.files(); };
+  functions.adopt_files = [&evaluator](const std::filesystem::path& state) { evaluator.adopt(state); };
+}
+
+std::unique_ptr<Replicas> connect_replicas(const ReplicaParts& parts, StepFunctions functions) {
+  const RunContext& run = *parts.run;
+  const TrainConfig& config = run.config;
+  const auto* finetune = dynamic_cast<const FinetuneConfig*>(&config);
+  require_update_without_collectives(run.state);
+  ReplicaOptions options = replica_options(config, *parts.config);
+  options.settings +=
+      finetune != nullptr ? describe_finetune(*finetune, run, parts.base_fingerprint) : describe_training_inputs(run);
+  options.has_own_checkpoints = finetune != nullptr;
+  if (parts.evaluator != nullptr) {
+    heal_with_evaluator(functions, *parts.evaluator);
+  }
+  auto replicas = std::make_unique<Replicas>(options, run.world, *parts.mesh, run.layout, run.state, std::move(functions));
+  if (config.checkpoint.enable && !options.has_own_checkpoints) {
+    replicas->watch_checkpoints(std::filesystem::path(config.job.dump_folder) / config.checkpoint.folder);
+  }
+  if (config.checkpoint.load_step >= 0) {
+    replicas->allow_repeating_steps();
+  }
+  return replicas;
+}
+
+}  // namespace
+
+std::unique_ptr<Replicas> build_replicas(const FaultToleranceConfig& config, const TrainingPlan& plan, TrainingRun& run,
+                                         ReplicaMesh& mesh, std::function<StepTotals(std::span<const Microbatch>)> compute,
+                                         std::function<Update(const StepTotals&)> update, ReplicaEvaluator* evaluator) {
+  require_parts_of_replica(run, mesh);
+  ReplicaParts parts{.config = &config, .run = &run.context(), .mesh = &mesh, .evaluator = evaluator};
+  if (!plan.config().base_model().empty()) {
+    parts.base_fingerprint = static_cast<const FinetunePlan&>(plan).provenance().base_fingerprint;
+  }
+  return connect_replicas(parts, step_functions(run, run.schedule(), std::move(compute), std::move(update)));
+}
+
+std::unique_ptr<Replicas> build_replicas(const FaultTolerantConfig& config, RunContext& run, ReplicaMesh& mesh,
+                                         LrSchedule& schedule, std::function<StepTotals(std::span<const Microbatch>)> compute,
+                                         std::function<Update(const StepTotals&)> update) {
+  return connect_replicas({.config = &config.fault_tolerance, .run = &run, .mesh = &mesh},
+                          step_functions(run, schedule, std::move(compute), std::move(update)));
+}
+
+std::unique_ptr<Replicas> build_replicas(const FinetuneReplicaConfig& config, const Provenance& plan, RunContext& run,
+                                         ReplicaMesh& mesh, LrSchedule& schedule, ReplicaEvaluator& evaluator,
+                                         std::function<StepTotals(std::span<const Microbatch>)> compute,
+                                         std::function<Update(const StepTotals&)> update) {
+  const ReplicaParts parts{.config = &config.fault_tolerance,
+                           .run = &run,
+                           .mesh = &mesh,
+                           .base_fingerprint = plan.base_fingerprint,
+                           .evaluator = &evaluator};
+  return connect_replicas(parts, step_functions(run, schedule, std::move(compute), std::move(update)));
+}
+
+}  // namespace rhea
