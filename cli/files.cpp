@@ -34,6 +34,7 @@ int list(Arguments& arguments) {
     text += fmt::format("  {:<24} {}\n", recipe.program.name, recipe.program.summary);
   }
   text += "\na model to edit, with its pre-training loop: rhea cp llama mine.cpp\n";
+  text += "a trainer that is not a language model's, flow matching on images: rhea cp flow mine.cpp\n";
   text += "\nconfigurations (rhea pretrain --config NAME, rhea cat NAME)\n";
   for (const auto& [name, path] : all_configs()) {
     text += fmt::format("  {:<24} {}\n", name, first_comment(path));
@@ -83,10 +84,23 @@ int write_translation(const TranslatedConfig& config, const fs::path& source, co
                            config.recipe));
 }
 
+// A recipe includes its own headers from a folder with its name. Those that the user has already may be edited.
+void copy_recipe_headers(const fs::path& source, const fs::path& destination, bool force) {
+  const fs::path folder = fs::path(source).replace_extension();
+  for (const std::string& name : names_in(folder)) {
+    const fs::path copy = destination.parent_path() / folder.filename() / name;
+    const bool is_kept = fs::exists(copy) && !force;
+    if (!is_kept) {
+      write_file_atomically(copy, read_file(folder / name));
+    }
+    print(fmt::format("{} {}\n", is_kept ? "kept" : "copied", copy.string()));
+  }
+}
+
 int copy(Arguments& arguments) {
   const bool force = take_flag(arguments, "--force");
   require_count(arguments, 2, kCopyUsage);
-  const bool is_recipe = find_recipe(arguments[0]) != nullptr || arguments[0] == "llama";
+  const bool is_recipe = find_recipe(arguments[0]) != nullptr || arguments[0] == "llama" || arguments[0] == "flow";
   const fs::path source = is_recipe ? find_recipe_source(arguments[0]) : find_config(arguments[0]);
   const std::optional<TranslatedConfig> translated = translate_if_foreign(source);
   const fs::path name = translated ? source.filename().replace_extension(".toml") : source.filename();
@@ -105,6 +119,9 @@ int copy(Arguments& arguments) {
   if (is_yaml(source) != is_yaml(destination) && (source.extension() == ".toml" || destination.extension() == ".toml")) {
     fail_usage("{} is no config that Rhea translates, so its copy needs the extension {}", source.string(),
                source.extension().string());
+  }
+  if (is_recipe) {
+    copy_recipe_headers(source, destination, force);
   }
   write_file_atomically(destination, read_file(source));
   if (source.extension() == ".cpp") {

@@ -30,7 +30,7 @@ rhea_runners(torch_runners
   fuzz/fuzz_checkpoint_runner.cpp fuzz/fuzz_state_runner.cpp parity/families_runner.cpp parity/gguf_runner.cpp parity/lora_runner.cpp
   parity/optimizer_runner.cpp parity/parity_runner.cpp parity/pretrained_runner.cpp parity/quantized_runner.cpp
   parity/sharded_runner.cpp e2e/ema_runner.cpp e2e/habits_runner.cpp e2e/own_key_runner.cpp e2e/replica_mesh_runner.cpp
-  e2e/lost_round_runner.cpp e2e/lost_vote_runner.cpp)
+  e2e/lost_round_runner.cpp e2e/own_objective_runner.cpp e2e/lost_vote_runner.cpp)
 
 # Some of these read and write megabytes of JSON, so they are optimized.
 rhea_program_group(light_runners LINK rhea_data rhea_config)
@@ -67,6 +67,9 @@ foreach(runner pretrained_runner gguf_runner)
   rhea_grouped_program(torch_runners new_family_${runner} parity/${runner}.cpp)
   target_link_libraries(new_family_${runner} PRIVATE new_family)
 endforeach()
+
+add_executable(flow_runner ${CMAKE_SOURCE_DIR}/recipes/flow.cpp)
+rhea_test_target(flow_runner torch_tests rhea)
 
 # It replaces functions of libc, so it shares no program with other runners.
 add_executable(sick_replica_runner e2e/sick_replica_runner.cpp)

@@ -41,6 +41,7 @@ EXCEPTIONS = {
     r"^sbatch ": "needs Slurm; the long suite starts one and submits this script",
     r"rhea doctor --gpu": "needs a GPU; tests/e2e/gpu_test.py runs it on a stand-in",
     r"--config eval/": "needs the published data set; tests/parity/lm_eval_test.py runs the tasks on local files",
+    r"my_flow\.cpp": "needs Fashion-MNIST; tests/e2e/flow_test.py runs the recipe and the guide's edit",
     r"python benchmarks/": "a measurement, which takes up to hours",
 }
 
