@@ -16,7 +16,7 @@ struct FlowConfig : rhea::IndexedConfig {
   FlowConfig() {
     job.dump_folder = "outputs/flow";
     training.local_batch_size = 32;
-    training.steps = 2000;
+    training.steps = 3000;
     optimizer.lr = 3e-3;
     optimizer.weight_decay = 0;
     lr_scheduler.warmup_steps = 20;
