@@ -44,6 +44,25 @@ def test_two_replicas_train_as_one_process(recipe):
     assert found == pytest.approx([loss for loss, _, _ in losses("run").values()], rel=1e-5)  # the order of sums differs
 
 
+@pytest.mark.parametrize("recipe", ["dpo_fault_tolerant", "distill_fault_tolerant", "grpo_fault_tolerant"])
+def test_two_replicas_post_train_as_one_process(recipe):
+    plain = recipe.partition("_")[0]
+    settings = [*FINETUNE, "training.global_batch_size=4", "validation.enable=false"]
+    if plain == "dpo":
+        grpo_setup.write_records(
+            "pairs.jsonl", [{"prompt": f"Is {i} odd?", "chosen": "Yes.", "rejected": "No"} for i in range(20)]
+        )
+        settings.append("dataset.path=pairs.jsonl")
+    elif plain == "distill":
+        settings.append(f"distill.teacher={tiny_base.make_base('teacher', seed=1)}")
+    else:
+        settings = grpo_setup.settings(grpo_setup.prepare("."))
+    rhea(plain, *settings)
+    expected = [norm for _, norm, _ in losses("run").values()]
+    for log in train_two_replicas(recipe, *settings):
+        assert [norm for _, norm, _ in log.values()] == pytest.approx(expected, rel=1e-3) and any(expected)
+
+
 def test_two_torchft_replicas_share_their_gradients():
     first, second = train_two_replicas("pretrain_torchft", *PRETRAIN)
     for step in range(1, 5):
