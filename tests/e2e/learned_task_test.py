@@ -58,17 +58,31 @@ def test_a_rare_response_that_is_still_wrong_does_not_either():
     assert LEARNED not in train("run", "validation.path=easy.jsonl")
 
 
+def test_nor_do_learned_chats_beside_plain_texts():
+    write_chats("easy.jsonl", count=12, question="Is 9{}9 fine?")
+    write_chats("chats.jsonl", count=150)
+    goods = ["tea", "jam", "figs"]
+    write_records("texts.jsonl", [{"text": f"Shop {i} opens at {i * 7 % 12} and sells {goods[i % 3]}."} for i in range(6)])
+    assert LEARNED not in train("run", 'dataset.path=["chats.jsonl","texts.jsonl"]', "validation.path=easy.jsonl")
+
+
+def test_a_learned_task_is_no_file_of_facts():
+    write_chats("chats.jsonl", count=150)
+    assert "validation.share=0" not in rhea("finetune", *SETTINGS, "job.dump_folder=run").stdout
+
+
 def test_validate_plans_the_length_without_a_search():
     write_facts()
     planned = re.search(r"^steps +(\d+)$", rhea("validate", *SETTINGS).stdout, re.M)
     assert "cannot find its length" in train("run") and logged_step("run") == int(planned[1])
 
 
-def test_a_file_of_facts_gets_the_command_that_trains_on_all(tmp_path):
+@pytest.mark.parametrize("selection", [[], ["eval.freq=1000", "eval.patience=50"]], ids=["plain", "patience"])
+def test_a_file_of_facts_gets_the_command_that_trains_on_all(tmp_path, selection):
     write_facts()
     (tmp_path / "my run-all").mkdir()  # a command that named it would continue another run
     command = [BIN / "rhea", "finetune", *SETTINGS, "job.dump_folder=my run", "dataset.epochs=60", "eval.max_new_tokens=9"]
-    screen = screen_of(on_terminal(command, tmp_path, 0)).partition("Verdict")[2]
+    screen = screen_of(on_terminal(command + selection, tmp_path, 0)).partition("Verdict")[2]
     assert "It memorized its rows" in screen and 'It never saw "Who is' in screen and "fewer epochs" not in screen
     assert len(screen.splitlines()) < 23 and max(map(len, screen.splitlines())) <= 80
     printed = re.search(r"To train on all rows: +rhea (.*)", screen.replace("\\\n", ""))[1]

@@ -76,7 +76,15 @@ NextRun run_that_forgets_less(const TrainConfig& config) {
 }
 
 NextRun run_on_all_rows(const TrainConfig& config, std::int64_t epochs) {
-  return repeated_run(config, "-all", {"validation.share=0", fmt::format("dataset.epochs={}", epochs)});
+  std::vector<std::string> settings = {"validation.share=0"};
+  if (epochs > 0) {
+    settings.push_back(fmt::format("dataset.epochs={}", epochs));
+  }
+  const auto* finetune = dynamic_cast<const FinetuneConfig*>(&config);
+  if (finetune != nullptr && (finetune->eval.keep_best || finetune->eval.patience > 0)) {  // these need held-out rows
+    settings.insert(settings.end(), {"eval.keep_best=false", "eval.patience=0", "eval.metric=auto"});
+  }
+  return repeated_run(config, "-all", settings);
 }
 
 }  // namespace rhea

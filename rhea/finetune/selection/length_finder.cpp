@@ -2,7 +2,7 @@
 // dataset.epochs ends the search, while steps and budgets only add limits.
 //
 // A run that has learned its task ends at once, since a decay has nothing to add. A few held-out examples may all be easy, so the
-// training examples must be learned too.
+// training examples must be learned too. Plain texts have no response to check, so a run with any never ends this way.
 //
 // If the held-out data has plain text, or chats with several responses, the loss on all of it decides. Without checkpoints, the
 // results come from the final weights instead of the best.
@@ -14,6 +14,7 @@
 #include "rhea/core/printable.h"
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/data/loader/split.h"
+#include "rhea/eval/tasks/chat_documents.h"
 #include "rhea/finetune/selection/few_examples.h"
 #include "rhea/train/builders/dataset.h"
 #include "rhea/train/run_log.h"
@@ -41,6 +42,15 @@ std::int64_t last_step_without_search(const TrainConfig& config, const DataLoade
   const LengthSearch fixed{.epoch_steps = all_steps * epochs_without_search(config, loader) / loader.options().epochs,
                            .decay_ratio = config.lr_scheduler.decay_ratio};
   return std::max<std::int64_t>(1, fixed.last_step(step));
+}
+
+bool has_plain_text(const std::shared_ptr<const TokenCorpus>& corpus) {
+  for (std::int64_t number = 0; number < corpus->num_documents(); ++number) {
+    if (CorpusDocument{.corpus = corpus, .number = number}.is_text()) {
+      return true;
+    }
+  }
+  return false;
 }
 
 }  // namespace
@@ -117,6 +127,9 @@ bool LengthFinder::has_learned_task(const EvalEntry& check) {
   const double enough = config != nullptr ? config->learned_probability : 0;
   const auto held_out = check.values.find(kReferenceProbability);
   if (enough == 0 || scorer_->omitted().texts > 0 || held_out == check.values.end() || held_out->second < enough) {
+    return false;
+  }
+  if (std::ranges::any_of(parts_.state.loader.corpora(), has_plain_text)) {
     return false;
   }
   const double start = monotonic_seconds();
