@@ -13,6 +13,9 @@ constexpr int kReplyLevels = 6;  // of wrappers
 
 int error_status_of(const JsonView& object) {
   for (const std::string_view name : {"status_code", "http_status", "status", "code"}) {
+    if (name == "code" && !names_member(object, {"message", "msg", "detail", "error", "error_message"})) {
+      continue;  // of an account or a product
+    }
     if (const int status = parse_number<int>(scalar_member(object, {name})).value_or(0); status >= 400 && status < 600) {
       return status;
     }
@@ -55,7 +58,16 @@ void collect_error(const JsonView& written, int levels, ApiError& error) {
   }
 }
 
+// Google's Python clients write the reason as the number or the full name of an enum.
 std::string finish_reason_of(const JsonView& object) {
+  constexpr std::string_view kEnum = "FinishReason.";
+  const std::string reason = scalar_member(object, {"finish_reason"});
+  if (reason == "1" || reason == "2") {
+    return reason == "1" ? "STOP" : "MAX_TOKENS";
+  }
+  if (reason.starts_with(kEnum)) {
+    return reason.substr(kEnum.size());
+  }
   return scalar_member(object, {"finish_reason", "stop_reason", "done_reason", "completion_reason"});
 }
 
@@ -238,6 +250,15 @@ ApiReply read_reply_choice(const JsonView& choice) {
   return reply;
 }
 
+// A task's answer may also have a text and a reason why something ended, among its other fields.
+bool is_about_generation(const JsonView& object) {
+  const auto counts_tokens = [](std::string_view name) {
+    return lower_case(std::string(name)).find("token") != std::string::npos;
+  };
+  return names_member(object, {"finish_reason", "model", "usage", "completion", "generation", "output_text"}) ||
+         std::ranges::any_of(object.names(), counts_tokens);
+}
+
 // Reads an object that is no mere wrapper.
 ApiReply read_reply_object(const JsonView& object) {
   ApiReply reply{.ending = ReplyEnding::kNormal};
@@ -262,7 +283,7 @@ ApiReply read_reply_object(const JsonView& object) {
     return reply;
   }
   const auto text = find_member(object, {"response", "text", "content", "completion", "generation", "output_text"});
-  if (!has_ending || !text || !text->is_string()) {
+  if (!has_ending || !text || !text->is_string() || !is_about_generation(object)) {
     return {};
   }
   if (!find_member(object, {"content"})) {

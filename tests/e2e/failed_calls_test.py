@@ -82,3 +82,35 @@ def test_a_row_stays_if_one_of_its_inputs_names_a_picture(tmp_path):
 def test_a_cut_off_prediction_is_no_label(tmp_path, column):
     rows = [["prompt", column, "prediction_note"], ["a", "whole", ""], ["b", "half an ans", "cut off"]]
     inspect(tmp_path, 1, write(tmp_path, "a.csv", as_csv(rows)), "dataset.inputs=prompt", f"dataset.outputs={column}")
+
+
+def test_a_json_answer_with_a_text_and_a_reason_stays_whole(tmp_path):
+    answers = [{"text": "New fan", "completion_reason": "completed", "hours": 2}, {"id": 1, "done_reason": "fixed"}]
+    records = [{"prompt": f"Q{i}", "response": json.dumps(answer)} for i, answer in enumerate(answers)]
+    assert '"hours": 2' in inspect(tmp_path, 2, write(tmp_path, "a.jsonl", records), "--tokens", "2000").stdout
+
+
+def test_a_flat_log_loses_its_failed_calls(tmp_path):
+    texts = ["Yes.", "Connection error.", "Request timed out.", "Error: Request timed out."]
+    records = [{"messages": [user(f"Q{i}")], "response": text} for i, text in enumerate(texts)]
+    records.append({"messages": [user("Filtered")], "response": "Ye", "finish_reason": "content_filter"})
+    records.append({"messages": [user("Lost")], "response": "Ye", "error": "ReadTimeout"})
+    assert '"error" may say that a call has failed' in inspect(tmp_path, 2, write(tmp_path, "a.jsonl", records)).stderr
+
+
+def test_gemini_may_give_its_finish_reason_as_an_enum(tmp_path):
+    content = {"role": "model", "parts": [{"text": "Yes."}]}
+    reasons = [1, "FinishReason.STOP", 2, 3]
+    calls = [call(i, {"candidates": [{"content": content, "finish_reason": reason}]}) for i, reason in enumerate(reasons)]
+    inspect(tmp_path, 2, write(tmp_path, "a.jsonl", calls))
+
+
+def test_a_cut_off_prediction_does_not_cost_the_own_answer(tmp_path):
+    rows = [["question", "answer", "guess", "prediction_note"], ["A?", "a", "So", "cut off"], ["B?", "b", "b", ""]]
+    path = write(tmp_path, "a.csv", as_csv(rows))
+    inspect(tmp_path, 2, path)
+    inspect(tmp_path, 1, path, "dataset.column_map=response=guess")
+
+
+def test_a_column_of_codes_is_no_status(tmp_path):
+    inspect(tmp_path, 2, write(tmp_path, "a.jsonl", [call(code, REPLY, code=code) for code in (100, 410)]))

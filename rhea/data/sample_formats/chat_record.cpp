@@ -397,6 +397,17 @@ void warn_of_replaced_answer(const JsonView& record, const ChatSchema& schema, C
   }
 }
 
+// The note is about the column that `rhea predict` has added, not about the record's own answer.
+bool reads_cut_off_prediction(const JsonView& record, const ChatSchema& schema) {
+  if (!is_cut_off_prediction(record)) {
+    return false;
+  }
+  if (!reads_shapes(schema) || schema.response.empty() || !record.has(schema.response)) {
+    return true;
+  }
+  return labelled_cells(record, std::vector{std::string(schema.response)}).front().empty();
+}
+
 bool is_glaive_schema(const JsonView& record, const ChatSchema& schema) {
   return schema.messages == "chat" && is_glaive_record(record);
 }
@@ -602,7 +613,7 @@ ChatRecord ChatRecordReader::read_unchecked(const JsonView& record) const {
   ChatRecord chat = read_messages_of(record, schema, columns_, reads_prompts_);
   const bool lacks_response = !schema.messages.empty() && !chat.messages.empty() && !is_assistant(chat.messages.back());
   const bool reads_answers = reads_logs(schema) && !reads_prompts_;
-  if (reads_answers && is_cut_off_prediction(record)) {
+  if (reads_answers && reads_cut_off_prediction(record, schema)) {
     return {.defect = "its prediction_note says that the response was cut off"};
   }
   std::string_view mapped = reads_answers && !schema.messages.empty() ? mapped_field(record, kResponseNames) : "";

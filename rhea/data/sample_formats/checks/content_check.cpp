@@ -77,9 +77,14 @@ class ContentChecker {
   void check_outcome_field(const JsonView& record, const std::string& name) {
     if (is_spelling_of(name, {"finish_reason", "stop_reason", "done_reason"}) && stated_ending(record) == ReplyEnding::kCutOff) {
       findings_.response = fmt::format("{:?} says that the response was cut off", name);
+    } else if (is_spelling_of(name, {"finish_reason"}) &&
+               is_spelling_of(field_text(record, name), {"content_filter", "safety", "error"})) {
+      findings_.response = fmt::format("{:?} says that the response was broken off", name);
     }
-    if (is_spelling_of(name, {"status", "status_code", "http_status"}) &&
-        parse_number<int>(field_text(record, name)).value_or(0) >= 400 && reports_api_error(record)) {
+    const bool has_failed_status = is_spelling_of(name, {"status", "status_code", "http_status"}) &&
+                                   parse_number<int>(field_text(record, name)).value_or(0) >= 400;
+    const bool has_error = is_spelling_of(name, {"error"}) && !field_text(record, name).empty();
+    if ((has_failed_status || has_error) && reports_api_error(record)) {
       findings_.warnings.insert(
           fmt::format("{:?} may say that a call has failed, but the record is used. Remove failed calls", name));
     }

@@ -45,7 +45,8 @@ class WrittenKeys {
 
   // Whatever its layout, a reply tells why it ended or counts its tokens.
   [[nodiscard]] bool describe_generation() const {
-    return has({"finish_reason", "done_reason", "completion_reason", "response_metadata", "usage_metadata", "generated_text"}) ||
+    return has({"finish_reason", "response_metadata", "usage_metadata", "generated_text"}) ||
+           (has({"done_reason", "completion_reason"}) && has({"model", "output_text", "token_count", "eval_count"})) ||
            (has({"usage"}) && has({"stop_reason", "completion_tokens", "output_tokens", "total_tokens"})) ||
            (has({"choices"}) && has({"delta", "object"}) && has({"content", "model"}));
   }
@@ -154,9 +155,20 @@ RawBody error_after_words(std::string_view text, std::string_view prompt) {
   return body ? error_in_json(*body, read_api_reply(*body), text.substr(begin), prompt) : RawBody();
 }
 
+// What str(e) gives for a lost call in the clients of OpenAI and Anthropic, perhaps after a word such as "Error:".
+bool is_lost_call(std::string_view text) {
+  const std::size_t colon = text.find(": ");
+  const bool has_prefix = colon <= kLongestPrefix && has_words(text.substr(0, colon), "error");
+  const std::string_view rest = has_prefix ? text.substr(colon + 2) : text;
+  return rest == "Connection error." || rest == "Request timed out.";
+}
+
 // A gateway's page, or an exception as a client prints it.
 RawBody error_in_text(std::string_view text, std::string_view prompt) {
   constexpr std::size_t kHead = 300;
+  if (is_lost_call(text)) {
+    return {.what = kRawError, .is_certain = !has_words(prompt, "connect") && !has_words(prompt, "timed out")};
+  }
   if (const RawBody found = error_after_words(text, prompt); found.is_certain) {
     return found;
   }
@@ -238,7 +250,8 @@ bool is_trace_of_failure(std::string_view text) {
   const std::string line = lower_case(std::string(trimmed(text, "0123456789:. \r\n")));
   JsonParser parser;
   const std::optional<JsonView> body = parse_structure(trimmed(text), parser);
-  const bool is_answer_in_json = body && read_api_reply(*body).ending == ReplyEnding::kNotAReply;
+  const bool is_answer_in_json =
+      body && read_api_reply(*body).ending == ReplyEnding::kNotAReply && !names_member(*body, {"status_code"});
   return std::ranges::count(kStatusLines, line) > 0 || (!is_answer_in_json && resembles_api_output(line));
 }
 
