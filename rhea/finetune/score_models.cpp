@@ -132,7 +132,7 @@ bool evaluates_in_integers(const std::string& dtype, const Model& model, const D
 
 // A file may have been edited since the training, but not replaced. The record of a large corpus has no hashes.
 Task sample_as_trained(const RunExamples& training, const TrainedExamples& record) {
-  Task sample = training.trained(kMostNearestExamples);
+  Task sample = training.trained(/*sample=*/0);
   const std::vector<bool> is_trained = find_documents(sample, {record.hashes.begin(), record.hashes.end()});
   if (!record.hashes.empty() && std::ranges::count(is_trained, true) == 0) {
     fail("{} no longer holds it", sample.dataset);

@@ -309,6 +309,42 @@ def test_a_field_of_free_text_does_not_hide_the_others():
         assert facts_of(results["summary"])[:2] == ("better", "field_recall")
 
 
+def write_amounts(path, numbers, **columns):
+    rows = [[f"{i} {WORDS[i % 3]}", *(cell(i) for cell in columns.values())] for i in numbers]
+    with open(path, "w") as file:
+        csv.writer(file).writerows([["body", *columns], *rows])
+    return path
+
+
+def amount(i, spread=30):
+    return round(50 + spread * (i % 3 - 1) + random.Random(i).uniform(-3, 3), 1)
+
+
+def test_an_amount_does_not_hide_the_other_columns():
+    columns = {"k": lambda i: "abc"[i % 3], "price": amount}
+    data, test = write_amounts("priced.csv", range(100, 300), **columns), write_amounts("new.csv", range(500, 560), **columns)
+    settings = f"{FULL} dataset.inputs=body validation.path={test}"
+    train("priced", "base", data, f"{settings} dataset.outputs=k,price training.steps=250")
+    assert one_verdict("priced", test) == ("better", set())
+    train("price", "base", data, f"{settings} dataset.outputs=price training.steps=5")
+    assert any("price=amount" in each["text"] for each in rhea_llm.Run("price").summary["findings"])
+
+
+def test_each_amount_must_beat_its_median():
+    data = write_amounts("flat.csv", range(100, 300), lo=amount, hi=lambda i: amount(i, spread=0))
+    test = write_amounts("varied.csv", range(500, 560), lo=amount, hi=lambda i: amount(i, spread=-30))
+    columns = "dataset.inputs=body dataset.outputs=lo,hi dataset.output_kinds=lo=amount,hi=amount"
+    train("flat", "base", data, f"{FULL} {columns} training.steps=300 validation.path={test}")
+    assert one_verdict("flat", test) == ("unproven", {"trivial_baseline"})
+
+
+def test_near_copies_are_found_in_all_of_a_large_file():
+    write_records("timed.jsonl", [chat(f"9:30 {i} {WORDS[i % 3]}", "abc"[i % 3]) for i in range(0, 40_000, 889)])
+    train("large", "base", write_data("labels", "abc", range(40_000)), f"{FULL} validation.path=timed.jsonl")
+    for summary in rhea_llm.Run("large").summary, evaluate("large")["summary"]:
+        assert any(each["kind"] == "overlap" and "45 of the 45" in each["text"] for each in summary["findings"])
+
+
 def test_a_score_on_training_data_proves_nothing():
     data = write_data("labels", "abc")
     shutil.copy(data, "copy.jsonl")

@@ -66,6 +66,18 @@ void keep_common_metrics(std::vector<ModelResults>& models) {
   }
 }
 
+// Tells whether an amount or free text, which must match literally, can hide the score of another column.
+bool can_hide_columns(const TableSpec& table) {
+  bool has_unmatched = false;
+  bool has_exact = false;
+  for (const std::string& name : table.output_names()) {
+    const ColumnRule& rule = table.rule(name);
+    has_unmatched = has_unmatched || rule.kind == ColumnKind::kAmount || (rule.kind == ColumnKind::kProse && !rule.is_declared);
+    has_exact = has_exact || (rule.kind != ColumnKind::kAmount && rule.kind != ColumnKind::kProse);
+  }
+  return has_unmatched && has_exact;
+}
+
 // With a field of free text, no answer is entirely right, however good the other fields are.
 void lead_with_fields_if_none_match(std::vector<ModelResults>& models) {
   constexpr double kHardlyAny = 0.1;
@@ -262,7 +274,7 @@ void Results::set_details(ResultDetails details) {
   if (details.are_rivals && std::ranges::any_of(models_, is_exact)) {
     lead_with_exact_match();
   }
-  if (table_ == nullptr && models_.size() > 1) {
+  if ((table_ == nullptr || can_hide_columns(table_->table)) && models_.size() > 1) {
     lead_with_fields_if_none_match(models_);
   }
   for (Metric& metric : models_.empty() ? std::span<Metric>() : std::span(models_.front().metrics)) {

@@ -72,6 +72,16 @@ std::vector<TrivialBaseline> baselines_of_responses(const Scoreboard& board, std
   return baselines;
 }
 
+// A main score that is no match of whole rows says nothing about the other amounts.
+void add_medians(const ModelResults& model, std::vector<TrivialBaseline>& baselines) {
+  for (const Metric& own : std::span(model.metrics).subspan(1)) {
+    const Metric* constant = find_metric(model.metrics, own.name.substr(0, own.name.rfind('.')) + ".constant_error");
+    if (constant != nullptr && constant->value > 0 && own.name.ends_with(".abs_error")) {
+      baselines.push_back(tested_baseline(TrivialKind::kConstant, *constant, own));
+    }
+  }
+}
+
 // A reward of 0 or 1 is taken to pay for the reference, so that the commonest one earns its share.
 std::vector<TrivialBaseline> baselines_of_reward(const Scoreboard& board, std::size_t model, const Metric& borrowed) {
   const auto& [name, outcomes, metrics] = board.models[model];
@@ -115,7 +125,12 @@ std::vector<TrivialBaseline> trivial_baselines(const Scoreboard& board, std::siz
   if (written == nullptr) {
     return {};
   }
-  return baselines_of_responses(board, model, *written, has_gain && written == &main);
+  const bool claims_gain = has_gain && written == &main;
+  std::vector<TrivialBaseline> baselines = baselines_of_responses(board, model, *written, claims_gain);
+  if (claims_gain && !main.is_binary) {
+    add_medians(results, baselines);
+  }
+  return baselines;
 }
 
 }  // namespace rhea

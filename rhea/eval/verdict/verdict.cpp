@@ -1,6 +1,8 @@
 #include "rhea/eval/verdict/verdict.h"
 
+#include "rhea/eval/scores/column_scores.h"
 #include "rhea/eval/scores/metric_text.h"
+#include "rhea/eval/table_decoding.h"
 #include "rhea/eval/verdict/invalid_examples.h"
 #include "rhea/eval/verdict/metric_traits.h"
 
@@ -55,6 +57,21 @@ void add_trivial_finding(const Scoreboard& board, Verdict& verdict) {
   }
 }
 
+void add_guessed_kind(const Scoreboard& board, Verdict& verdict) {
+  if (board.table == nullptr || verdict.main.trend == Trend::kBetter) {
+    return;
+  }
+  for (const auto& [name, rule] : board.table->table.rules) {
+    if (!rule.is_declared && can_forgive(rule.kind)) {
+      verdict.findings.push_back(
+          {FindingKind::kWording, FindingLevel::kNote,
+           fmt::format("The column {0:?} must match literally. To score it by its kind, list {0}={1} in dataset.output_kinds",
+                       name, name_of(rule.kind))});
+      return;
+    }
+  }
+}
+
 Standing standing_of(const Scoreboard& board, const Verdict& verdict) {
   if (board.models.size() == 1) {
     return Standing::kScored;
@@ -100,7 +117,8 @@ const TrivialBaseline* Verdict::best_trivial() const {
   if (trivial.empty() || trivial.front().own != main.after) {
     return nullptr;
   }
-  return &*std::ranges::min_element(trivial, {}, &TrivialBaseline::margin);
+  const auto end = std::ranges::find_if(trivial, [this](const TrivialBaseline& each) { return each.own != main.after; });
+  return &*std::ranges::min_element(trivial.begin(), end, {}, &TrivialBaseline::margin);
 }
 
 Verdict verdict_of(const Scoreboard& board) {
@@ -111,6 +129,7 @@ Verdict verdict_of(const Scoreboard& board) {
   add_changes(board, verdict);
   add_trivial_finding(board, verdict);
   add_invalid_examples(board, verdict);
+  add_guessed_kind(board, verdict);
   if (const GeneralAnswers& general = board.details.general; general.were_asked()) {
     verdict.findings.push_back(general.finding());
   }

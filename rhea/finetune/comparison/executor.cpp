@@ -72,7 +72,8 @@ class ComparisonChecks {
     const Description& trained = model.model.description;
     const bool has_templates = model.task.matching.origin->corpora.empty();
     if (trained.is_finetune() && !refines_task(trained.dataset) && !has_templates) {
-      details_.nearest = copy_nearest_examples(training, model.task, *model.tokenizer);
+      const Task sample = with_examples(training, sample_indices(training.size, kMostNearestExamples));
+      details_.nearest = copy_nearest_examples(sample, model.task, *model.tokenizer);
     }
   }
 
@@ -83,6 +84,10 @@ class ComparisonChecks {
     if (const std::optional<Task> training = host_->training_sample(*judged_)) {
       add_near_copies(*training, *judged_, details_);
       add_nearest(*judged_, *training);
+      if (training->size >= kMostNearestExamples && !is_small_and_local(judged_->model.description.dataset)) {
+        details_.findings.push_back(
+            {.level = FindingLevel::kNote, .text = "Near copies were looked for only in a sample of its training data"});
+      }
     } else if (judged_->model.description.is_finetune()) {
       details_.findings.push_back(
           {.level = FindingLevel::kNote,

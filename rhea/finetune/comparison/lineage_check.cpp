@@ -55,7 +55,7 @@ void check_data_of(const ComparedModel& ancestor, const ComparedModel& tuned, Re
     if (data == nullptr) {
       fail("it is too large or not at hand");
     }
-    add_near_copies(data->trained(kMostNearestExamples), tuned, details);
+    add_near_copies(data->trained(/*sample=*/0), tuned, details);
   });
 }
 

@@ -78,12 +78,12 @@ class RunHost : public ModelHost {
     const LogFilter not_evaluated(LogFilter::Drops::kAll);
     ScoringConfig sample;
     sample.kind = "generation";
-    sample.max_examples = kMostNearestExamples;
     const DatasetConfig& trained = tuned.model.description.dataset;
+    sample.max_examples = is_small_and_local(trained) ? 0 : kMostNearestExamples;
     Task task = refines_task(trained)
                     ? document_task(loader.corpora(), loader.options(), parts_->tokenizer, sample, tuned.task.end_tokens,
                                     {.responses = scored_responses_of_run(*config_, *parts_)})
-                    : sample_of_training(*scorer_, tuned.task.end_tokens);
+                    : sample_of_training(*scorer_, tuned.task.end_tokens, sample.max_examples);
     score_lines_as_json(task, sample, trained, loader.corpora(), parts_->tokenizer);
     return task;
   }

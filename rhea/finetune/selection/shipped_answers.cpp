@@ -21,7 +21,7 @@ namespace rhea {
 namespace {
 
 bool run_has_exact_answers(const HeldOutScorer& scorer, const Pretrained& base) {
-  const Task training = sample_of_training(scorer, base.end_tokens);
+  const Task training = sample_of_training(scorer, base.end_tokens, kMostNearestExamples);
   if (!has_responses(training)) {
     return false;
   }
@@ -54,7 +54,7 @@ Calibration fit_on_held_out(const Task& task, const ScoredWeights& scores, const
 
 }  // namespace
 
-Task sample_of_training(const HeldOutScorer& scorer, const std::vector<std::int32_t>& end_tokens) {
+Task sample_of_training(const HeldOutScorer& scorer, const std::vector<std::int32_t>& end_tokens, std::int64_t most) {
   const DataLoader& loader = scorer.parts().state.loader;
   if (loader.is_streaming() || loader.options().pairs || scorer.training().dataset.format == "prompt") {
     return {};  // these runs imitate no response
@@ -62,7 +62,7 @@ Task sample_of_training(const HeldOutScorer& scorer, const std::vector<std::int3
   const LogFilter not_evaluated(LogFilter::Drops::kAll);
   ScoringConfig config;
   config.kind = "generation";
-  config.max_examples = kMostNearestExamples;
+  config.max_examples = most;
   Task task = document_task(loader.corpora(), loader.options(), scorer.parts().tokenizer, config, end_tokens,
                             {.responses = scored_responses_of_run(scorer.training(), scorer.parts())});
   task.has_literal_references = true;

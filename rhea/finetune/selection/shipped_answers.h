@@ -22,8 +22,8 @@ struct ShippedAnswers {
   Calibration calibration = {};
 };
 
-// Returns a sample of the run's training examples.
-Task sample_of_training(const HeldOutScorer& scorer, const std::vector<std::int32_t>& end_tokens);
+// Returns at most this many of the run's training examples; 0: all.
+Task sample_of_training(const HeldOutScorer& scorer, const std::vector<std::int32_t>& end_tokens, std::int64_t most);
 
 // Measures the scorer's latest weights. A collective, whose result counts on rank 0.
 ShippedAnswers measure_answers(HeldOutScorer& scorer, const Pretrained& base);
