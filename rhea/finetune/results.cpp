@@ -21,6 +21,7 @@
 #include "rhea/parallel/frozen_weights.h"
 #include "rhea/parallel/full_weights.h"
 #include "rhea/parallel/layout.h"
+#include "rhea/pretrained/added_parameters.h"
 #include "rhea/pretrained/pretrained.h"
 #include "rhea/pretrained/result_checksums.h"
 #include "rhea/pretrained/result_step.h"

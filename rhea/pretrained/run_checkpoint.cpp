@@ -1,6 +1,7 @@
 #include "rhea/pretrained/run_checkpoint.h"
 
 #include "rhea/checkpoint/reader.h"
+#include "rhea/checkpoint/safetensors.h"
 #include "rhea/checkpoint/step_folders.h"
 #include "rhea/config/pretrain_config.h"
 #include "rhea/config/run_config.h"
@@ -8,6 +9,7 @@
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
 #include "rhea/metrics/validation_history.h"
+#include "rhea/pretrained/added_parameters.h"
 #include "rhea/pretrained/configured_model.h"
 #include "rhea/pretrained/custom_model.h"
 #include "rhea/pretrained/recorded_prompt.h"
@@ -25,6 +27,10 @@ class CheckpointWeights : public WeightSource {
   explicit CheckpointWeights(fs::path checkpoint) : checkpoint_(std::move(checkpoint)) {
     for (const auto& [name, record] : read_complete_index(checkpoint_).model) {
       names_.push_back(name);
+    }
+    if (const fs::path added = fs::canonical(checkpoint_).parent_path().parent_path() / kAddedParametersName; fs::exists(added)) {
+      const SafetensorsFile file(added);
+      std::erase_if(names_, [&file](const std::string& name) { return file.entries().contains(name); });
     }
   }
 

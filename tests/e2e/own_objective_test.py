@@ -40,6 +40,8 @@ def test_an_added_head_is_in_the_result(settings):
     head = load_file("run/recipe_parameters.safetensors")["score.weight"]
     assert head.any() and head.tobytes() == tensors("run/checkpoint/step-4")["model:score.weight"]
     rhea("generate", "run", "Hi", "generate.max_new_tokens=2")
+    child = tiny_base.settings(".", "dataset.columns=label", "model.path=run", "job.dump_folder=child")
+    assert warnings_of(rhea("run", RUNNER, *child, env={"PART": "head"}), "is not loaded")
 
 
 def test_a_tensor_outside_the_model_is_rejected_unless_it_is_registered():

@@ -15,9 +15,6 @@ struct TrainConfig;
 // weights a layer at a time. A collective, with the same result on all ranks.
 std::string difference_from_plain(const TrainConfig& config, Model& model, const Layout& layout, ProcessGroup& ranks);
 
-// In the folder of a fine-tune whose recipe has added parameters.
-inline constexpr const char* kAddedParametersName = "recipe_parameters.safetensors";
-
 // Returns the names of the trained parameters that belong neither to that architecture nor to an adapter.
 std::vector<std::string> added_parameters(const TrainConfig& config, const Model& model);
 

@@ -36,7 +36,7 @@ bool is_registered(const at::Tensor& tensor, const Optimizer& optimizer) {
 
 }  // namespace
 
-void clear_outside_gradients(const TrainingState& state, bool is_unreduced) {
+void require_saved_tensors(const TrainingState& state, bool is_unreduced) {
   for (const NamedTensor& outside : tensors_outside_model(state)) {
     if (is_unreduced || !is_registered(outside.tensor, state.optimizer)) {
       fail_usage(
@@ -44,6 +44,11 @@ void clear_outside_gradients(const TrainingState& state, bool is_unreduced) {
           "with model->add_parameter() and materialize(), before build_optimizer()",
           outside.name);
     }
+  }
+}
+
+void clear_outside_gradients(const TrainingState& state) {
+  for (const NamedTensor& outside : tensors_outside_model(state)) {
     outside.tensor.mutable_grad().reset();
   }
 }

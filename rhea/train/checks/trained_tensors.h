@@ -5,8 +5,10 @@ namespace rhea {
 
 struct TrainingState;
 
-// Clears the gradients of such tensors if they are registered state, which checkpoints hold. Throws UsageError for the others,
-// and if `is_unreduced`: other processes train too, and nothing would notice that their values drift apart.
-void clear_outside_gradients(const TrainingState& state, bool is_unreduced);
+// Throws UsageError for such a tensor unless it is registered state, which checkpoints hold. Also if `is_unreduced`: other
+// processes train too, and nothing would notice that its values drift apart.
+void require_saved_tensors(const TrainingState& state, bool is_unreduced);
+
+void clear_outside_gradients(const TrainingState& state);
 
 }  // namespace rhea

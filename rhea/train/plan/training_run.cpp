@@ -7,6 +7,8 @@
 #include "rhea/core/hash.h"
 #include "rhea/core/process/outcome.h"
 #include "rhea/core/stop_signal.h"
+#include "rhea/core/storage.h"
+#include "rhea/pretrained/added_parameters.h"
 #include "rhea/pretrained/result_step.h"
 #include "rhea/train/checks/plain_architecture.h"
 #include "rhea/train/checks/trained_tensors.h"
@@ -96,6 +98,10 @@ void announce_added_parameters(const TrainConfig& config, const Model& model) {
                "{}/ cannot hold the recipe's {}, so the result has them in {}. Rhea scores, selects and serves the language "
                "model alone, unless build_evaluator() gets a RecipeMetric",
                config.result_name(), fmt::join(names, ", "), kAddedParametersName);
+    if (const auto earlier = std::filesystem::path(finetune->model.path) / kAddedParametersName; path_exists(earlier)) {
+      warn_about("recipe", "{} is not loaded: {} began with the recipe's initial values, unless the recipe loads that file",
+                 earlier.string(), fmt::join(names, ", "));
+    }
   }
 }
 
@@ -257,7 +263,7 @@ StepLosses compute_gradients(TrainingRun& run, std::span<const Microbatch> micro
     replay = [&run](Model& model) { return run.replay_->loss(model, run.progress_.step); };
   }
   const Layout& layout = run.context_.layout;
-  clear_outside_gradients(state, /*is_unreduced=*/layout.ranks != &run.context_.world.group());
+  clear_outside_gradients(state);
   require_validation_objective(run.context_);
   StepLosses losses = compute_regularized_gradients(
       state.model, microbatches, layout, state.precision,
@@ -275,6 +281,7 @@ StepTotals compute_global_losses(TrainingRun& run, const StepLosses& losses) {
 }
 
 Update run_optimizer_step(TrainingRun& run, double lr, const StepTotals& totals) {
+  require_saved_tensors(run.state_, /*is_unreduced=*/run.context_.layout.ranks != &run.context_.world.group());
   run.updated_step_ = run.progress_.step;
   run.batches_of_step_ = 0;
   return run_optimizer_step(run.state_.optimizer, lr, run.state_.precision, run.guard_.get(), totals, run.progress_);
