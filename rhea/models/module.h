@@ -11,6 +11,8 @@
 // A layer is a unit of FSDP and of activation checkpointing. So it may use only its own matrices, and must get all else that has
 // a gradient through its inputs, which it does not change in place. Vectors are never sharded, and can be used anywhere.
 //
+// For any other parameter, such as a learned token, call add_parameter() and compute with its `tensor`.
+//
 // A Linear computes in the dtype of its input, so the first layer converts its inputs to compute_dtype().
 #pragma once
 

@@ -1,5 +1,6 @@
 #include "rhea/parallel/exchange.h"
 
+#include "rhea/models/module.h"
 #include "rhea/ops/gemm.h"
 #include "rhea/ops/gradient.h"
 #include "rhea/parallel/expert_parallel.h"
@@ -22,7 +23,8 @@ void free_memory(const at::Tensor& whole) {
   storage->set_data_ptr_noswap(c10::DataPtr(nullptr, storage->device()));
   storage->release_data_and_set_meta_custom_data_ptr_error_msg_(
       "a sharded parameter was accessed outside its FSDP unit: it is unsharded only while its layer computes (rhea/parallel). A "
-      "tensor that passes between layers beside the hidden states needs DDP and activation_checkpoint.mode=none");
+      "Module's layer may use only its own matrices. In a language model, a tensor that passes between layers beside the hidden "
+      "states needs DDP and activation_checkpoint.mode=none");
 }
 
 void allocate_memory(const at::Tensor& whole) {
@@ -168,7 +170,9 @@ at::Tensor Exchange::run(std::int64_t part, const Model::Body& body, const at::T
   }
   units_[unit].passes += ops::needs_gradient({x}) ? 1 : 0;
   const at::Tensor input = ops::when_backward(x, [this, unit] { end_pass(unit); });
-  open(unit, unit + 1);
+  // A prefetched matrix can be read before it has arrived. So a Module's first pass prefetches none, and such a read throws.
+  const bool is_first_pass = !std::exchange(units_[unit].has_run, true) && dynamic_cast<const Module*>(&model_) != nullptr;
+  open(unit, is_first_pass ? units_.size() : unit + 1);
   const at::Tensor y = body(input);
   if (unit == head) {  // what reads it, the loss, comes after it and has its backward pass first
     head_readers_ += y.requires_grad() ? 1 : 0;

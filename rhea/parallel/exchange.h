@@ -43,6 +43,7 @@ class Exchange {
     Pending arriving = {};
     std::int64_t passes = 0;  // forward passes whose backward pass is to come
     bool is_reduced = false;  // or on the way
+    bool has_run = false;
   };
   // A unit's gradients on their way to the ranks that keep them.
   struct Reduction {

@@ -7,6 +7,7 @@
 #include "rhea/tokenizers/no_tokenizer.h"
 
 #include <ATen/ops/empty.h>
+#include <c10/core/GradMode.h>
 
 namespace rhea {
 namespace {
@@ -26,6 +27,16 @@ Module& require_layers(const std::unique_ptr<Module>& module) {
   return *module;
 }
 
+// FSDP prefetches such a matrix but never waits for it, so an objective would read memory that is still being filled.
+void require_matrices_in_layers(const Module& module) {
+  for (const Parameter& parameter : module.parameters()) {
+    if (parameter.is_sharded() && module.unit_of(parameter) > module.shape().layers) {
+      fail_usage("build_model: {:?} was added after the last layer, so FSDP cannot unshard it. Use it in a further add_layer()",
+                 parameter.name);
+    }
+  }
+}
+
 }  // namespace
 
 IndexedPlan::IndexedPlan(const IndexedConfig& config, const World& world, std::int64_t examples, std::uint64_t content_hash)
@@ -39,11 +50,13 @@ IndexedPlan::IndexedPlan(const IndexedConfig& config, const World& world, std::i
 
 TrainableModel build_model(const IndexedPlan& plan, std::unique_ptr<Module> module) {
   PreparedModel prepared = prepare_model(require_layers(module), plan.config(), plan.world(), plan.mesh());
+  require_matrices_in_layers(*module);
   return {std::move(module), std::move(prepared)};
 }
 
 TrainableModel build_model(const IndexedPlan& plan, std::unique_ptr<Module> module, const ParallelGroups& groups) {
   PreparedModel prepared = prepare_model(require_layers(module), plan.config(), plan.world(), groups);
+  require_matrices_in_layers(*module);
   return {std::move(module), std::move(prepared)};
 }
 
@@ -54,7 +67,9 @@ at::Tensor example_indices(const Microbatch& microbatch) {
 }
 
 at::Tensor example_randn(const RunContext& run, const Microbatch& microbatch, std::string_view name, at::IntArrayRef shape) {
-  const std::string when = run.state.model.is_training() ? std::to_string(run.state.progress.step) : "validation";
+  // A normalizer, and the recipe's loop, run outside the model's passes. Validation runs without gradients.
+  const bool is_training = run.state.model.is_training() || c10::GradMode::is_enabled();
+  const std::string when = is_training ? std::to_string(run.state.progress.step) : "validation";
   const auto size = static_cast<std::size_t>(c10::multiply_integers(shape));
   std::vector<std::int64_t> sizes = {std::ssize(microbatch.examples)};
   sizes.insert(sizes.end(), shape.begin(), shape.end());
