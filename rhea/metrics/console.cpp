@@ -85,10 +85,13 @@ std::string console_line(const StepMetrics& m, bool colour, bool is_short, const
       is_short ? Field{kTurquoise, fmt::format("memory: {:.2f}GiB", m.memory_gib)} : memory_field(m.memory_gib, m.memory_share),
       speed_field(m.tokens_per_second, names),
   };
-  if (!is_short) {
+  const bool counts_flops = names.total == kTokenNames.total;  // most of a Module's operations are libtorch's
+  if (!is_short && counts_flops) {
     fields.push_back({kCyan, fmt::format("tflops: {}", decimal_with_thousands(m.tflops, 2))});
   }
-  fields.push_back({kMagenta, m.mfu < 0.0 ? "mfu: n/a" : fmt::format("mfu: {:.2f}%", 100.0 * m.mfu)});
+  if (counts_flops) {
+    fields.push_back({kMagenta, m.mfu < 0.0 ? "mfu: n/a" : fmt::format("mfu: {:.2f}%", 100.0 * m.mfu)});
+  }
   if (m.skipped_steps > 0) {
     fields.push_back({kYellow, fmt::format("skipped: {}", m.skipped_steps)});
   }

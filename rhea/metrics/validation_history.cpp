@@ -31,7 +31,7 @@ std::vector<ValidationPoint> read_validations(const std::filesystem::path& run) 
 bool has_same_set(const ValidationPoint& a, const ValidationPoint& b) {
   const double one = a.bits_per_byte.value_or(a.loss) * b.loss;
   const double other = b.bits_per_byte.value_or(b.loss) * a.loss;
-  return a.tokens == b.tokens && std::abs(one - other) <= 1e-9 * one;
+  return a.tokens == b.tokens && std::abs(one - other) <= 1e-9 * std::abs(one);
 }
 
 ValidationPoint best_validation(std::span<const ValidationPoint> history) {

@@ -15,12 +15,14 @@
 #include "rhea/metrics/validation_history.h"
 #include "rhea/pretrained/run_checkpoint.h"
 #include "rhea/train/objectives/step_counts.h"
+#include "rhea/train/pretraining/best_module.h"
 #include "rhea/train/pretraining/held_out_text.h"
 #include "rhea/train/run/bookkeeping.h"
 #include "rhea/train/run/first_rank.h"
 #include "rhea/train/validate.h"
 
 #include <algorithm>
+#include <cmath>
 #include <numeric>
 
 namespace rhea {
@@ -55,30 +57,11 @@ bool is_lowest_loss(const RunContext& run, const ValidationResult& result) {
   return best_validation(history).step == now.step;
 }
 
-// The run's checkpoints do not depend on it.
-void save_best_weights(RunContext& run) {
-  try {
-    run.checkpointer.save_weights(run.state, std::filesystem::path(run.config.job.dump_folder) / kBestFolderName, {});
-  } catch (const StorageError& error) {
-    if (run.world.size() > 1) {
-      throw;  // the other ranks wait in the save
-    }
-    warn_about("storage", "the best weights so far were not saved: {}", error.what());
+ValidationPoint best_point(const RunContext& run, std::span<const ValidationPoint> history) {
+  if (!is_indexed(run.config) || !keeps_best_weights(run.config)) {
+    return best_validation(history);
   }
-}
-
-// Returns nothing if the best weights are the last ones.
-std::string name_of_best_step(const std::filesystem::path& run, std::int64_t last_step) {
-  const std::vector<ValidationPoint> history = read_validations(run);
-  if (history.empty() || best_validation(history).step == last_step) {
-    return {};
-  }
-  const std::string name = step_folder_name(best_validation(history).step);
-  if (!path_exists(run / kBestFolderName / name)) {
-    warn_about("storage", "the best weights, of {}, are missing, so the model keeps its last ones", name);
-    return {};
-  }
-  return name;
+  return score_of_best_module(run).value_or(history.back());
 }
 
 std::string score_text(const ValidationPoint& point) {
@@ -101,7 +84,7 @@ void warn_of_rising_loss(const RunContext& run, const ValidationPoint& best, con
 }
 
 void warn_of_overfitting(const RunContext& run, std::span<const ValidationPoint> history, double passes) {
-  constexpr double kNoise = 1.01;
+  constexpr double kNoise = 0.01;
   constexpr double kMemorized = 0.5;  // the training loss, as a fraction of the validation loss
   if (history.empty()) {
     if (passes > kHarmlessPasses) {
@@ -113,9 +96,9 @@ void warn_of_overfitting(const RunContext& run, std::span<const ValidationPoint>
   }
   const ValidationPoint& last = history.back();
   const double training_loss = run.state.progress.loss;
-  if (const ValidationPoint best = best_validation(history); last.loss > kNoise * best.loss) {
+  if (const ValidationPoint best = best_point(run, history); last.loss - best.loss > kNoise * std::abs(best.loss)) {
     warn_of_rising_loss(run, best, last, passes);
-  } else if (passes > kHarmlessPasses && training_loss < kMemorized * last.loss) {
+  } else if (passes > kHarmlessPasses && training_loss >= 0 && training_loss < kMemorized * last.loss) {
     warn_about("training", "the training loss is {:.3f}, but the validation loss {:.3f}. The model is overfitting: add {}",
                training_loss, last.loss, name_of_data(run.config));
   }
@@ -163,21 +146,10 @@ void note_pretraining_validation(RunContext& run, const ValidationResult& result
   if (run.world.rank() == 0 && run.log.held_out_text() == nullptr && is_default_objective(run.objective)) {
     run.log.set_held_out_text(measure_held_out_text(*run.validation, run.config.validation.steps, run.tokenizer));
   }
-  if (keeps_best_weights(run.config) && is_true_on_first_rank(run.world, [&] { return is_lowest_loss(run, result); })) {
-    save_best_weights(run);
-  }
-}
-
-void restore_best_module(RunContext& run) {
-  if (!is_indexed(run.config) || !keeps_best_weights(run.config) || run.state.progress.stopped) {
-    return;
-  }
-  const std::filesystem::path folder = run.config.job.dump_folder;
-  const std::string name = on_first_rank(run.world, [&] { return name_of_best_step(folder, run.state.progress.step); });
-  if (!name.empty()) {
-    restore_model(run.state, folder / kBestFolderName / name);
-    log_info("the model now has the weights with the lowest validation loss, from {}",
-             (folder / kBestFolderName / name).string());
+  if (keeps_best_weights(run.config) && is_indexed(run.config)) {
+    save_module_if_best(run, result.loss);
+  } else if (keeps_best_weights(run.config) && is_true_on_first_rank(run.world, [&] { return is_lowest_loss(run, result); })) {
+    save_as_best(run, {});
   }
 }
 

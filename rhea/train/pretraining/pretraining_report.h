@@ -19,7 +19,4 @@ void note_pretraining_validation(RunContext& run, const ValidationResult& result
 // Logs the bits per byte and the passes over the corpus, and warns of overfitting. Call it once the metrics are closed.
 void report_pretraining(const RunContext& run);
 
-// Gives the model of a finished indexed run the weights with the lowest validation loss. A collective.
-void restore_best_module(RunContext& run);
-
 }  // namespace rhea

@@ -13,6 +13,7 @@
 #include "rhea/train/build.h"
 #include "rhea/train/checks/same_job.h"
 #include "rhea/train/objectives/step_counts.h"
+#include "rhea/train/pretraining/best_module.h"
 #include "rhea/train/pretraining/pretraining_report.h"
 #include "rhea/train/run/held_out.h"
 #include "rhea/train/run/released_evaluator.h"

@@ -1,0 +1,135 @@
+#include "rhea/train/pretraining/best_module.h"
+
+#include "rhea/checkpoint/step_folders.h"
+#include "rhea/config/recipes/indexed_config.h"
+#include "rhea/config/run_config.h"
+#include "rhea/core/files.h"
+#include "rhea/core/hash.h"
+#include "rhea/core/log.h"
+#include "rhea/core/process/outcome.h"
+#include "rhea/core/storage.h"
+#include "rhea/distributed/world.h"
+#include "rhea/pretrained/run_checkpoint.h"
+#include "rhea/train/run/bookkeeping.h"
+#include "rhea/train/run/first_rank.h"
+#include "rhea/train/run/identity.h"
+
+#include <cmath>
+
+namespace rhea {
+namespace {
+
+constexpr const char* kScoreName = "validation_loss.txt";
+
+struct BestModule {
+  std::filesystem::path folder;
+  ValidationPoint score;
+};
+
+// Returns the first line of a score. Losses are comparable only if it is the same.
+std::string measure_of(const RunContext& run) {
+  std::string text = run.checkpointer.identity().describe();
+  const IndexedConfig plain;
+  const KeyTable general = keys_of(plain);
+  const KeyTable keys = keys_of(run.config);
+  for (const Key& key : keys.keys()) {
+    const std::string name = key.full_name();
+    const bool is_own = !general.has_key(name) && changes_learning(key) && key.saved == Saved::kAsIs;
+    if (is_own || name == "debug.seed" || name == "validation.share" || name == "validation.steps") {
+      text += fmt::format("{} = {}\n", name, to_toml(key.field));
+    }
+  }
+  return fmt::format("{:016x}\n", xxh64(text));
+}
+
+std::optional<double> comparable_loss(const std::filesystem::path& weights, const std::string& measure) {
+  const std::string text = path_exists(weights / kScoreName) ? read_file(weights / kScoreName) : "";
+  return text.starts_with(measure) ? std::optional(std::stod(text.substr(measure.size()))) : std::nullopt;
+}
+
+// Returns the run's folder, and then those of the job's other replicas.
+std::vector<std::filesystem::path> folders_of_job(const TrainConfig& config) {
+  const std::filesystem::path own = config.job.dump_folder;
+  std::vector<std::filesystem::path> folders = {own};
+  if (config.checkpoint.folder.starts_with("../")) {
+    for (const auto& entry : std::filesystem::directory_iterator((own / "..").lexically_normal())) {
+      if (entry.path().filename().string().starts_with("replica-")) {
+        folders.push_back(entry.path());
+      }
+    }
+  }
+  return folders;
+}
+
+std::optional<BestModule> find_best_module(const RunContext& run, const std::vector<std::filesystem::path>& folders) {
+  const std::string measure = measure_of(run);
+  std::optional<BestModule> best;
+  for (const std::filesystem::path& folder : folders) {
+    for (const std::int64_t step : list_complete_steps(folder / kBestFolderName)) {
+      const std::filesystem::path weights = folder / kBestFolderName / step_folder_name(step);
+      const std::optional<double> loss = comparable_loss(weights, measure);
+      if (loss && step <= run.state.progress.step && (!best || *loss < best->score.loss)) {
+        best = BestModule{.folder = weights, .score = {.step = step, .loss = *loss}};
+      }
+    }
+  }
+  return best;
+}
+
+void keep_best_of_other_measures(const RunContext& run) {
+  const std::filesystem::path folder = std::filesystem::path(run.config.job.dump_folder) / kBestFolderName;
+  for (const std::int64_t step : list_complete_steps(folder)) {
+    const std::filesystem::path weights = folder / step_folder_name(step);
+    if (!comparable_loss(weights, measure_of(run)) && !path_exists(keep_marker(weights))) {
+      write_file_atomically(keep_marker(weights), "");
+      warn_about("data",
+                 "the examples or the objective have changed, so the best weights are chosen anew. The earlier ones stay in {}",
+                 weights.string());
+    }
+  }
+}
+
+}  // namespace
+
+void save_as_best(RunContext& run, const std::map<std::string, std::string>& files) {
+  try {
+    run.checkpointer.save_weights(run.state, std::filesystem::path(run.config.job.dump_folder) / kBestFolderName, files);
+  } catch (const StorageError& error) {
+    if (run.world.size() > 1) {
+      throw;  // the other ranks wait in the save
+    }
+    warn_about("storage", "the best weights so far were not saved: {}", error.what());
+  }
+}
+
+void save_module_if_best(RunContext& run, double loss) {
+  const auto is_best = [&] {
+    keep_best_of_other_measures(run);
+    const std::optional<BestModule> best = find_best_module(run, {run.config.job.dump_folder});
+    return std::isfinite(loss) && (!best || loss <= best->score.loss);
+  };
+  if (is_true_on_first_rank(run.world, is_best)) {
+    save_as_best(run, {{kScoreName, fmt::format("{}{}\n", measure_of(run), loss)}});
+  }
+}
+
+std::optional<ValidationPoint> score_of_best_module(const RunContext& run) {
+  const std::optional<BestModule> best = find_best_module(run, folders_of_job(run.config));
+  return best ? std::optional(best->score) : std::nullopt;
+}
+
+void restore_best_module(RunContext& run) {
+  if (!is_indexed(run.config) || !run.config.checkpoint.enable || run.validation == nullptr || run.state.progress.stopped) {
+    return;
+  }
+  const std::string weights = on_first_rank(run.world, [&] {
+    const std::optional<BestModule> best = find_best_module(run, folders_of_job(run.config));
+    return best && best->score.step != run.state.progress.step ? best->folder.string() : std::string();
+  });
+  if (!weights.empty()) {
+    restore_model(run.state, weights);
+    log_info("the model now has the weights with the lowest validation loss, from {}", weights);
+  }
+}
+
+}  // namespace rhea

@@ -1,0 +1,120 @@
+// A regression on indexed examples, whose keys bring about what a user's trainer may meet. With AS_REPLICA set, it is a replica.
+
+#include <rhea/ft/build_replicas.h>
+#include <rhea/recipe.h>
+#include <rhea/train/plan/indexed_plan.h>
+
+#include <ATen/TensorOperators.h>
+#include <ATen/ops/arange.h>
+
+#include <cstdlib>
+
+using namespace rhea;
+
+namespace {
+
+constexpr std::int64_t kRows = 200;
+
+struct RegressionConfig : IndexedConfig {
+  double offset = 0;
+  std::int64_t wrong_from = 1000;
+  std::int64_t slope = 1;
+  std::string misuse = "none";
+
+  void declare(KeyTable& keys) override {
+    IndexedConfig::declare(keys);
+    keys.section("test", "");
+    keys.add("offset", &offset, "is added to each example's loss");
+    keys.add("wrong_from", &wrong_from, "the step from which training has the opposite targets");
+    keys.add("slope", &slope, "of the targets");
+    keys.add("misuse", &misuse, "a matrix is used outside its layer", one_of({"none", "next", "last"}));
+    keys.set_affects(Affects::kNothing, {"slope"});  // it is the content hash
+  }
+  [[nodiscard]] std::unique_ptr<TrainConfig> with_defaults() const override { return std::make_unique<RegressionConfig>(); }
+};
+
+std::unique_ptr<Module> build_regressor(const std::string& misuse) {
+  auto module = std::make_unique<Module>();
+  const Linear& first = module->add_linear("first", 4, 4, Initializer::normal(0.3));
+  module->add_layer([&first, &model = *module, reads_next = misuse == "next"](const Tensors& x) {
+    return Tensors{reads_next ? first(x[0]).matmul(model.parameters().back().tensor) : first(x[0])};
+  });
+  const Linear& second = module->add_linear("second", 4, 4, Initializer::normal(0.3));
+  module->add_layer([&second](const Tensors& x) { return Tensors{second(x[0])}; });
+  if (misuse == "last") {
+    module->add_linear("last", 4, 4, Initializer::normal(0.3));
+  }
+  return module;
+}
+
+Objective regression_objective(const RegressionConfig& config, const RunContext& run) {
+  const auto evaluate = [&config, &run](Model& model, const Microbatch& batch) {
+    const at::Tensor x = (example_indices(batch).unsqueeze(1) * at::arange(1, 5, at::kFloat)).sin();
+    const bool is_wrong = model.is_training() && run.state.progress.step >= config.wrong_from;
+    const at::Tensor error = forward(model, {x})[0] - (x * (is_wrong ? -config.slope : config.slope));
+    return ObjectiveSums{.loss = error.square().sum() + (config.offset * static_cast<double>(x.size(0)))};
+  };
+  return {.evaluate = evaluate};
+}
+
+void log_noise(const RunContext& run, const Microbatch& batch) {
+  log_info("noise outside the objective: {:.5f}", example_randn(run, batch, "noise", {}).sum().item<double>());
+}
+
+void train_regressor(const RegressionConfig& config) {
+  const World world = build_world(config);
+  const IndexedPlan plan(config, world, kRows, config.slope);
+  const DataLoaders loaders = build_loaders(plan);
+  TrainableModel model = build_model(plan, build_regressor(config.misuse));
+  const auto optimizer = build_optimizer(config.optimizer, trained_parameters(*model));
+  TrainingRun run(plan, loaders, model, *optimizer);
+  run.context().objective = regression_objective(config, run);
+  while (should_continue_training(run)) {
+    const auto microbatches = begin_step(run);
+    log_noise(run, microbatches.front());
+    const StepLosses losses = compute_gradients(run, microbatches, run.context().objective);
+    const StepTotals totals = compute_global_losses(run, losses);
+    const double lr = run.learning_rate();
+    end_step(run, losses, totals, run_optimizer_step(run, lr, totals), lr);
+  }
+  end_run(run);
+}
+
+void train_regressor_on_replicas(const WithReplicas<RegressionConfig>& given) {
+  const World world = build_world(given);
+  const auto config = for_this_replica(given, world.size());
+  const IndexedPlan plan(config, world, kRows, config.slope);
+  ReplicaMesh mesh(world, plan.mesh(), ReplicaTopology::kHierarchical);
+  const DataLoaders loaders(plan, BatchDimInfo{}, plan.batch_dim());
+  TrainableModel model = build_model(plan, build_regressor(config.misuse), mesh.groups());
+  const auto optimizer = build_optimizer(config.optimizer, trained_parameters(*model));
+  TrainingRun run(plan, loaders, model, *optimizer);
+  run.context().objective = regression_objective(config, run);
+  StepLosses losses;
+  const auto compute = [&](std::span<const Microbatch> microbatches) {
+    losses = compute_gradients(run, microbatches, run.context().objective);
+    return compute_global_losses(run, losses);
+  };
+  const auto update = [&](const StepTotals& totals) { return run_optimizer_step(run, run.learning_rate(), totals); };
+  auto replicas = build_replicas(config.fault_tolerance, plan, run, mesh, compute, update);
+  while (const auto totals = compute_with_quorum(run, *replicas, run.schedule())) {
+    const Update outcome = update(*totals);
+    end_step(run, *replicas, mesh, losses, *totals, outcome, run.learning_rate());
+  }
+  end_run(run, std::move(replicas));
+}
+
+}  // namespace
+
+int main(int argc, char** argv) {
+  run_program([&] {
+    if (RegressionConfig config; std::getenv("AS_REPLICA") == nullptr) {
+      parse_config(config, {"regression", ""}, argc, argv);
+      train_regressor(config);
+      return;
+    }
+    WithReplicas<RegressionConfig> config;
+    parse_config(config, {"regression", ""}, argc, argv);
+    train_regressor_on_replicas(config);
+  });
+}

@@ -1,0 +1,64 @@
+"""A run on indexed examples ends on its best weights, draws new noise in each step, and rejects matrices that FSDP cannot serve."""
+
+import re
+
+import pytest
+from grpo_setup import curve
+from program import BIN, rhea
+from replica_job import start_lighthouse
+from tiny_base import require_error, warnings_of
+
+SETTINGS = """dataset.cache_folder=cache job.dump_folder=run training.local_batch_size=20 training.steps=60 optimizer.lr=0.05
+    lr_scheduler.warmup_steps=1 lr_scheduler.total_steps=9999 validation.enable=true validation.share=0.1 validation.freq=10
+    metrics.final_plot=false""".split()
+FSDP = ["--nproc=2", "parallelism.data_parallel_shard_degree=2"]
+
+
+@pytest.fixture(autouse=True)
+def here(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+def train(*settings, **options):
+    return rhea("run", BIN / "indexed_runner", *SETTINGS, *settings, **options)
+
+
+def restored_weights(result):
+    found = re.search(r"lowest validation loss, from (\S+)", result.stderr)
+    return found and found[1]
+
+
+def test_a_negative_loss_can_be_the_lowest():
+    result = train("test.offset=-1", "test.wrong_from=30")
+    losses = curve("run", "validation_loss")
+    assert min(losses) < 0 < losses[-1] and not warnings_of(result, "has changed")
+    assert restored_weights(result) == f"run/best/step-{10 * (1 + losses.index(min(losses)))}"
+
+
+@pytest.mark.parametrize("change", [["test.slope=-9", "checkpoint.exclude_from_loading=data"], ["test.offset=9"]])
+def test_a_loss_on_other_examples_or_of_another_objective_does_not_compete(change):
+    train()
+    result = train("training.steps=70", *change)
+    assert warnings_of(result, "chosen anew") and not restored_weights(result)
+
+
+def test_a_replica_gets_the_best_weights_of_steps_that_it_missed():
+    lighthouse, port = start_lighthouse("lighthouse.log", "--min_replicas=1", "--bind=127.0.0.1:0", "--join_timeout_ms=100")
+    job = [f"fault_tolerance.lighthouse=http://127.0.0.1:{port}", "fault_tolerance.group_size=2", "test.wrong_from=30"]
+    try:
+        first = train(*job, "fault_tolerance.replica_id=0", env={"AS_REPLICA": "1"})
+        second = train(*job, "fault_tolerance.replica_id=1", "training.steps=80", env={"AS_REPLICA": "1"})
+    finally:
+        lighthouse.kill()
+        lighthouse.wait()
+    assert "replica-0/best" in restored_weights(first) and restored_weights(second) == restored_weights(first)
+
+
+def test_noise_outside_the_objective_is_new_in_each_step():
+    log = train("validation.share=0", "training.local_batch_size=200", "training.steps=3").stderr
+    assert len({round(float(noise), 2) for noise in re.findall(r"outside the objective: (\S+)", log)}) == 3
+
+
+def test_fsdp_rejects_a_matrix_outside_its_layer():
+    require_error(train(*FSDP, "test.misuse=last", check=False), "after the last layer")
+    require_error(train(*FSDP, "test.misuse=next", check=False), "only its own matrices")
