@@ -16,7 +16,11 @@ int error_status_of(const JsonView& object) {
     if (name == "code" && !names_member(object, {"message", "msg", "detail", "error", "error_message"})) {
       continue;  // of an account or a product
     }
-    if (const int status = parse_number<int>(scalar_member(object, {name})).value_or(0); status >= 400 && status < 600) {
+    std::string text = scalar_member(object, {name});
+    if (text.ends_with(".0")) {
+      text.resize(text.size() - 2);  // as pandas writes a column with gaps
+    }
+    if (const int status = parse_number<int>(text).value_or(0); status >= 400 && status < 600) {
       return status;
     }
   }

@@ -49,6 +49,11 @@ def test_the_record_or_the_client_says_that_the_call_failed(tmp_path):
     inspect(tmp_path, 1, write(tmp_path, "a.jsonl", [*calls, call(3, "Connection error.")]))
 
 
+def test_a_log_of_texts_says_what_it_cannot_show(tmp_path):
+    assert "may go unnoticed" in inspect(tmp_path, 1, write(tmp_path, "a.jsonl", [call(0, "Oops")])).stderr
+    assert "unnoticed" not in inspect(tmp_path, 1, write(tmp_path, "b.jsonl", [call(0, "Yes.", finish_reason="stop")])).stderr
+
+
 def test_much_bare_text_among_replies_gets_a_warning(tmp_path):
     calls = [call(i, REPLY if i < 6 else "Oops") for i in range(10)]
     assert "4 examples have bare text" in inspect(tmp_path, 10, write(tmp_path, "a.jsonl", calls)).stderr
@@ -114,3 +119,47 @@ def test_a_cut_off_prediction_does_not_cost_the_own_answer(tmp_path):
 
 def test_a_column_of_codes_is_no_status(tmp_path):
     inspect(tmp_path, 2, write(tmp_path, "a.jsonl", [call(code, REPLY, code=code) for code in (100, 410)]))
+
+
+def reply(text, reason="stop"):
+    return {"choices": [{"finish_reason": reason, "message": assistant(text)}]}
+
+
+def test_a_reply_beside_its_text_tells_how_it_ended(tmp_path):
+    ends = [("Yes.", reply("Yes.")), ("Ye", reply("Ye", "length")), ("Sure,", reply(" yes.")), ("Sure,", json.loads(ERRORS[0]))]
+    chats = [{"messages": [user(f"Q{i}"), assistant(text)], "response": body} for i, (text, body) in enumerate(ends)]
+    inspect(tmp_path, 1, write(tmp_path, "a.jsonl", chats))
+    ends = [("Yes.", reply("Yes.")), ("Ye", reply("Ye", "length")), ("Corrected.", reply("Ye", "length"))]
+    inspect(tmp_path, 2, write(tmp_path, "b.jsonl", [call(i, text, raw=body) for i, (text, body) in enumerate(ends)]))
+
+
+def test_a_status_may_be_a_word_or_a_float(tmp_path):
+    statuses = [200.0, 429.0, "429.0", "incomplete", "cancelled"]
+    inspect(tmp_path, 1, write(tmp_path, "a.jsonl", [call(i, "Oops", status=status) for i, status in enumerate(statuses)]))
+    records = [{"prompt": "Q", "response": "Oops", "status": "error"}, {"prompt": "R", "response": "Oops", "success": False}]
+    warnings = inspect(tmp_path, 2, write(tmp_path, "b.jsonl", records)).stderr
+    assert '"status" may say that a call has failed' in warnings and '"success" may say' in warnings
+
+
+def test_exceptions_of_other_clients_are_skipped(tmp_path):
+    texts = [
+        "500 requests a day are your quota.",
+        "429 Client Error: Too Many Requests for url: https://api.example.com/v1/chat",
+        "429 Resource has been exhausted (e.g. check quota).",
+        "An error occurred (ThrottlingException) when calling the InvokeModel operation: Too many requests",
+        "HTTPSConnectionPool(host='api.example.com', port=443): Read timed out. (read timeout=600)",
+        'Traceback (most recent call last):\n  File "a.py", line 1\nopenai.RateLimitError: Rate limit reached',
+    ]
+    inspect(tmp_path, 1, write(tmp_path, "a.jsonl", [call(i, text) for i, text in enumerate(texts)]))
+
+
+def test_the_lists_of_a_request_are_not_dropped_unnoticed(tmp_path):
+    members = [{"documents": [{"text": "We open at nine."}]}, {"history": [user("I am Ann.")]}, {"images": ["<omitted>"]}]
+    calls = [{"request": {"model": "m", "prompt": f"Q{i}", **more}, "response": REPLY} for i, more in enumerate(members)]
+    warnings = inspect(tmp_path, 2, write(tmp_path, "a.jsonl", calls)).stderr
+    assert 'text in "documents"' in warnings and 'text in "history"' in warnings
+
+
+def test_a_title_that_begins_with_http_is_no_address(tmp_path):
+    rows = [["video_title", "topic"], ["http proxies explained", "web"], ["Dogs", "pets"]]
+    inspect(tmp_path, 2, write(tmp_path, "a.csv", as_csv(rows)), "dataset.inputs=video_title", "dataset.outputs=topic")

@@ -21,6 +21,7 @@
 #include "rhea/data/sample_formats/values/list_values.h"
 #include "rhea/data/sample_formats/values/tool_datasets.h"
 #include "rhea/data/table/predicted_sheet.h"
+#include "rhea/hub/api_reply.h"
 
 #include <algorithm>
 
@@ -256,6 +257,8 @@ void append_logged_text(const JsonView& record, const ChatSchema& schema, const 
     chat = {.defect = kUnreadableReply};
   } else if (field_at(record, schema.response).is_object()) {
     chat.warnings.emplace("the logged response is an object, but no reply that Rhea knows, so it is trained as JSON");
+  } else if (stated_ending(record) == ReplyEnding::kNotAReply && !has_predicted_response(record)) {
+    chat.warnings.emplace("the log has only the response's text, so a call that failed or was cut off may go unnoticed");
   }
 }
 

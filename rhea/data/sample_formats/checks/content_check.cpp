@@ -68,6 +68,7 @@ class ContentChecker {
       return;
     }
     const std::string text = content_text(message);
+    last_response_ = trimmed(text);
     if (is_encoded_media(text)) {
       findings_.response = unseen_media("the response");
     }
@@ -82,11 +83,35 @@ class ContentChecker {
       findings_.response = fmt::format("{:?} says that the response was broken off", name);
     }
     const bool has_failed_status = is_spelling_of(name, {"status", "status_code", "http_status"}) &&
-                                   parse_number<int>(field_text(record, name)).value_or(0) >= 400;
+                                   parse_number<double>(field_text(record, name)).value_or(0) >= 400;
     const bool has_error = is_spelling_of(name, {"error"}) && !field_text(record, name).empty();
-    if ((has_failed_status || has_error) && reports_api_error(record)) {
+    const bool has_failed_word =
+        (is_spelling_of(name, {"status"}) &&
+         is_spelling_of(field_text(record, name), {"error", "failed", "failure", "timeout", "incomplete"})) ||
+        (is_spelling_of(name, {"success", "ok"}) && is_spelling_of(field_text(record, name), {"false"}));
+    if (has_failed_word || ((has_failed_status || has_error) && reports_api_error(record))) {
       findings_.warnings.insert(
           fmt::format("{:?} may say that a call has failed, but the record is used. Remove failed calls", name));
+    }
+  }
+
+  // A log may keep the whole reply beside its text, or beside messages that end with that text or with a prefill.
+  void check_reply_field(const JsonView& value, const std::string& name) {
+    if (last_response_.empty() || value.is_array()) {
+      return;
+    }
+    const ApiReply reply = read_api_reply(value);
+    const bool has_failed = reply.ending == ReplyEnding::kError;
+    if (!reply.has_envelope && !has_failed) {
+      return;
+    }
+    const std::string_view text = trimmed(reply.text);
+    const bool is_same = !text.empty() && (text.ends_with(last_response_) || last_response_.ends_with(text));
+    const bool is_own_reply = is_spelling_of(name, {"response", "completion"}) && !origin_.has_named_columns;
+    if (reply.ending != ReplyEnding::kNormal && (is_same || is_own_reply)) {
+      findings_.response = fmt::format("{:?} says that the call has failed, or that the response was cut off", name);
+    } else if (is_own_reply && !is_same && !text.empty()) {
+      findings_.response = fmt::format("the messages end with a prefill, not with the reply in {:?}", name);
     }
   }
 
@@ -121,6 +146,7 @@ class ContentChecker {
   ContentOrigin origin_;
   ContentFindings findings_;
   std::string context_;
+  std::string last_response_;  // empty if it was taken out of an envelope
   Placeholder placeholder_ = Placeholder::kNone;
   bool has_response_ = false;
 };
@@ -150,6 +176,7 @@ ContentFindings check_content(const JsonView& record, std::span<const jinja::Val
   }
   for (const std::string& name : unused_fields) {
     checker.check_outcome_field(record, name);
+    checker.check_reply_field(record[name], name);
     checker.check_media_field(record[name], name);
   }
   return checker.findings();

@@ -74,7 +74,8 @@ bool holds_media(const JsonView& value) {
     return false;
   }
   const std::string_view text = trimmed(value.string());
-  if (is_media_reference(text) || ((has_media_suffix(text) || text.starts_with("http")) && names_media(value.key()))) {
+  const bool is_address = text.starts_with("http://") || text.starts_with("https://");
+  if (is_media_reference(text) || ((has_media_suffix(text) || is_address) && names_media(value.key()))) {
     return true;
   }
   JsonParser parser;

@@ -163,6 +163,19 @@ bool is_lost_call(std::string_view text) {
   return rest == "Connection error." || rest == "Request timed out.";
 }
 
+// Clients begin an exception with its status, or name its class before a colon.
+bool begins_as_exception(std::string_view text) {
+  constexpr std::size_t kLongestHeading = 120;
+  const int status = parse_number<int>(text.substr(0, 3)).value_or(0);
+  const bool has_status = (status == 429 || (status >= 500 && status < 600)) && text.size() > 4 && text[3] == ' ' &&
+                          std::isupper(static_cast<unsigned char>(text[4])) != 0;
+  const std::size_t colon = text.find(':');
+  const std::string_view heading = colon <= kLongestHeading ? text.substr(0, colon) : std::string_view();
+  const auto is_in_heading = [heading](std::string_view mark) { return heading.find(mark) != std::string_view::npos; };
+  return has_status || text.starts_with("Traceback (most recent call last):") ||
+         std::ranges::any_of(std::array{"Exception)", "ConnectionPool("}, is_in_heading);
+}
+
 // A gateway's page, or an exception as a client prints it.
 RawBody error_in_text(std::string_view text, std::string_view prompt) {
   constexpr std::size_t kHead = 300;
@@ -171,6 +184,9 @@ RawBody error_in_text(std::string_view text, std::string_view prompt) {
   }
   if (const RawBody found = error_after_words(text, prompt); found.is_certain) {
     return found;
+  }
+  if (begins_as_exception(text) && tells_of_outage(text, prompt)) {
+    return {.what = kRawError};
   }
   const std::string_view head = text.substr(0, kHead);
   const std::string word = lower_case(std::string(leading_identifier(head)));

@@ -99,7 +99,8 @@ std::string_view find_reply_field(const JsonView& record, std::string_view promp
 }
 
 std::string failed_call_defect(const JsonView& record) {
-  const bool has_failed_status = is_spelling_of(scalar_member(record, {"status"}), {"error", "failed", "failure", "timeout"});
+  const bool has_failed_status = is_spelling_of(scalar_member(record, {"status"}),
+                                                {"error", "failed", "failure", "timeout", "incomplete", "cancelled", "canceled"});
   if (reports_api_error(record) || has_failed_status || is_spelling_of(scalar_member(record, {"success", "ok"}), {"false"})) {
     return "the logged call has failed";
   }

@@ -56,10 +56,28 @@ bool is_named_as_request(const JsonView& value) {
   return name.ends_with("request") || name.ends_with("body");
 }
 
+bool holds_prose(const JsonView& value) {
+  if (value.is_array()) {
+    return std::ranges::any_of(value.items(), holds_prose);
+  }
+  if (value.is_object()) {
+    return std::ranges::any_of(value.fields(), [](const auto& field) { return holds_prose(field.second); });
+  }
+  return value.is_string() && value.string().find(' ') != std::string_view::npos && !begins_as_structure(value.string());
+}
+
+// Such as retrieved documents, or earlier turns.
+bool lists_prose(std::string_view name, const JsonView& value) {
+  if (is_spelling_of(name, {"extra_body"}) && value.is_object()) {
+    return std::ranges::any_of(value.fields(), [](const auto& field) { return lists_prose(field.first, field.second); });
+  }
+  return value.is_array() && !is_spelling_of(name, {"tools", "functions", "stop", "stop_sequences"}) && holds_prose(value);
+}
+
 // Settings are numbers and single words. Other text may have been a part of the prompt.
 void warn_of_unread_members(const JsonView& body, std::set<std::string>& warnings) {
   for (const auto& [name, value] : body.fields()) {
-    if (!value.is_string() || value.string().find(' ') == std::string_view::npos || begins_as_structure(value.string())) {
+    if (value.is_string() ? !holds_prose(value) : !lists_prose(name, value)) {
       continue;
     }
     if (value.key() != input_of_request(body).value_or(body).key() &&
@@ -67,6 +85,11 @@ void warn_of_unread_members(const JsonView& body, std::set<std::string>& warning
       warnings.insert(fmt::format("the logged request has text in {:?}, which the model does not see", name));
     }
   }
+}
+
+// A logger may have replaced the bytes of a picture.
+bool lists_items(const JsonView& value) {
+  return value.is_array() && !value.items().empty();
 }
 
 // Bedrock has a function in "toolSpec", and its parameters in "inputSchema". Rhea does not convert those.
@@ -150,7 +173,7 @@ ChatRecord LoggedRequest::read() const {
     return {.defect = std::move(defect)};
   }
   for (const std::string_view name : body_->names()) {
-    if (names_media(name) && holds_media((*body_)[name])) {
+    if (names_media(name) && (holds_media((*body_)[name]) || lists_items((*body_)[name]))) {
       return {.defect = kUnreadableCall};
     }
   }
