@@ -20,6 +20,7 @@
 #include "rhea/eval/scores/result_details.h"
 #include "rhea/eval/table_decoding.h"
 #include "rhea/eval/verdict/summary.h"
+#include "rhea/finetune/advice/next_run.h"
 #include "rhea/finetune/comparison/executor.h"
 #include "rhea/finetune/grpo/reward_sum.h"
 #include "rhea/finetune/grpo/run_reward.h"
@@ -140,6 +141,20 @@ Task sample_as_trained(const RunExamples& training, const TrainedExamples& recor
   return sample;
 }
 
+// The weights still know the copies that were deleted from the files afterwards.
+void require_same_data_if_overlapping(const Description& trained) {
+  const std::optional<Finding> found = finding_of_run(trained, FindingKind::kOverlap);
+  if (!found || found->level == FindingLevel::kNote) {
+    return;
+  }
+  const auto is_newer = [scored = std::filesystem::last_write_time(trained.run / kEvalResultsName)](const SourceFile& file) {
+    return std::filesystem::last_write_time(file.path) > scored;
+  };
+  if (std::ranges::any_of(dataset_files(trained.dataset, trained.dataset.path), is_newer)) {
+    fail("it has changed since the run found copies of it among its held-out examples");
+  }
+}
+
 // For training data that was not read again. Only its size excuses that, and only if the run itself found few copies.
 void require_no_known_overlap(const Description& trained) {
   if (trained.run.empty()) {
@@ -215,6 +230,7 @@ class LoadingHost : public ModelHost {
     const RunExamples* training = model.task.matching.origin->training.get();
     const Description& trained = model.model.description;
     if (training != nullptr) {
+      require_same_data_if_overlapping(trained);
       return sample_as_trained(*training, trained_record(model));
     }
     if (trained.is_finetune()) {
@@ -362,7 +378,7 @@ void report_results(const Results& results, const std::filesystem::path& folder)
   announce_verdict(results.scoreboard());
   if (shows_one_screen()) {
     const std::string command =
-        fmt::format("For all scores, add --verbose, or see them with the responses: rhea report {}\n", folder.string());
+        fmt::format("For all scores, add --verbose, or see them with the responses: rhea report {}\n", path_for_shell(folder));
     print_unwrapped(verdict_screen(results.scoreboard(), {}, command));
   } else {
     print_wrapped(results.table() + "\n");

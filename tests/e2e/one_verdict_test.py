@@ -309,6 +309,75 @@ def test_a_field_of_free_text_does_not_hide_the_others():
         assert facts_of(results["summary"])[:2] == ("better", "field_recall")
 
 
+def free_text(i):
+    return "".join(random.Random(i).choices("defghijk", k=5))
+
+
+def write_answers(path, numbers, answer):
+    write_records(path, [chat(f"{i} {WORDS[i % 3]}", answer(i)) for i in numbers])
+    return path
+
+
+@pytest.mark.parametrize("name", ["fields", "solutions", "columns"])
+def test_unscored_text_does_not_hide_the_commonest_answer(name):
+    def write(path, numbers, label):
+        if name == "columns":
+            return write_amounts(f"{path}.csv", numbers, k=label, why=free_text)
+        answers = {
+            "fields": lambda i: json.dumps({"k": label(i), "why": free_text(i)}),
+            "solutions": lambda i: f"{free_text(i)} #### {'abc'.index(label(i)) + 1}",
+        }
+        return write_answers(f"{path}.jsonl", numbers, answers[name])
+
+    data = write(f"even-{name}", range(100, 260), lambda i: "abc"[i % 3])
+    test = write(f"skewed-{name}", range(504, 684), lambda i: "a" if i // 3 % 3 else "abc"[i % 3])
+    table = "dataset.inputs=body dataset.outputs=k,why dataset.output_kinds=why=prose" * (name == "columns")
+    train(f"skewed-{name}", "base", data, f"{FULL} {table} training.steps=260 validation.path={test}")
+    assert one_verdict(f"skewed-{name}", test) == ("unproven", {"trivial_baseline"})
+
+
+def test_a_table_must_beat_a_copy_of_its_inputs():
+    def write(path, numbers, every):
+        rows = []
+        for i in numbers:
+            p, q, x, y = map(random.Random(i).choice, ["abcd", "mnop", "uvwxyz", "uvwxyz"])
+            rows.append(f"{p},{q},{i},{p if i % every else x},{q if i % every else y}\n")
+        pathlib.Path(path).write_text("p,q,n,x,y\n" + "".join(rows))
+        return path
+
+    data, test = write("raw.csv", range(100, 400), 10), write("dirty.csv", range(500, 560), 3)
+    columns = "dataset.inputs=p,q,n dataset.outputs=x,y"
+    train("copier", "base", data, f"{FULL} {columns} optimizer.lr=3e-3 training.steps=500 validation.path={test}")
+    assert one_verdict("copier", test) == ("unproven", {"trivial_baseline"})
+
+
+def test_a_lost_json_field_is_harm():
+    def write(path, numbers, k, u):
+        return write_answers(path, numbers, lambda i: json.dumps({"k": k[i % 3], "u": u[i % 3], "v": u[i % 3].upper()}))
+
+    test = write("kuv.jsonl", range(500, 545), "abc", "pqr")
+    train("k", "base", write("k.jsonl", range(100, 220), "abc", "qrp"), f"{FULL} training.steps=260 validation.path={test}")
+    train("uv", "k", write("uv.jsonl", range(300, 420), "bca", "pqr"), f"{FULL} training.steps=200 validation.path={test}")
+    assert one_verdict("uv", test) == ("mixed", {"worse_measure"})
+
+
+def test_an_argument_of_free_text_does_not_hide_the_call():
+    def call(i):
+        return json.dumps({"name": "abc"[i % 3], "parameters": {"k": "pqr"[i % 3], "q": free_text(i)}})
+
+    data, test = write_answers("calls.jsonl", range(100, 260), call), write_answers("new-calls.jsonl", range(500, 545), call)
+    train("caller", "base", data, f"{FULL} training.steps=300 validation.path={test}")
+    assert one_verdict("caller", test) == ("better", set())
+
+
+def test_deleting_the_copies_afterwards_proves_nothing():
+    shutil.copy(write_data("labels", "abc"), "deduplicated.jsonl")
+    write_records("stamped.jsonl", [chat(f"9:30 {i} {WORDS[i % 3]}", "abc"[i % 3]) for i in range(100, 145)])
+    train("stamped", "base", "deduplicated.jsonl", f"{FULL} validation.path=stamped.jsonl")
+    shutil.copy(write_data("labels", "abc", range(145, 220)), "deduplicated.jsonl")
+    assert evaluate("stamped")["summary"]["standing"] == "unproven"
+
+
 def write_amounts(path, numbers, **columns):
     rows = [[f"{i} {WORDS[i % 3]}", *(cell(i) for cell in columns.values())] for i in numbers]
     with open(path, "w") as file:

@@ -82,13 +82,20 @@ bool can_hide_columns(const TableSpec& table) {
 void lead_with_fields_if_none_match(std::vector<ModelResults>& models) {
   constexpr double kHardlyAny = 0.1;
   const auto hardly_matches = [](const ModelResults& model) {
-    return model.metrics.front().name == "json_match" && model.metrics.front().value < kHardlyAny;
+    const Metric& main = model.metrics.front();
+    return (main.name == "json_match" || main.name == "tool_call_match") && main.value < kHardlyAny;
   };
   if (!std::ranges::all_of(models, hardly_matches)) {
     return;
   }
+  const auto has_right_arguments = [](const ModelResults& model) {
+    const Metric* recall = find_metric(model.metrics, "argument_recall");
+    return recall != nullptr && recall->value >= kHardlyAny;
+  };
+  const char* of_calls = std::ranges::any_of(models, has_right_arguments) ? "argument_recall" : "right_tool";
+  const char* lead = models.front().metrics.front().name == "json_match" ? "field_recall" : of_calls;
   for (ModelResults& model : models) {
-    std::ranges::stable_partition(model.metrics, [](const Metric& metric) { return metric.name == "field_recall"; });
+    std::ranges::stable_partition(model.metrics, [lead](const Metric& metric) { return metric.name == lead; });
   }
 }
 

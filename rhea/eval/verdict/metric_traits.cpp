@@ -24,6 +24,8 @@ constexpr auto kKnownMetrics = std::to_array<KnownMetric>({
     {"field_precision", "precision of the fields"},
     {"field_recall", "recall of the fields"},
     {"tool_call_match", "share of right tool calls"},
+    {"argument_precision", "precision of the arguments"},
+    {"argument_recall", "recall of the arguments"},
     {"right_tool", "share of right tools"},
     {"valid_tool_call", "share of well-formed tool calls"},
     {"abs_error", "mean error"},

@@ -78,7 +78,8 @@ const Metric* response_metric(const ModelResults& model, TaskKind kind) {
   const auto is_of_responses = [kind](const Metric& metric) {
     const bool is_label_accuracy = kind == TaskKind::kLabels && metric.name == "accuracy";
     const bool is_overlap = metric.name.ends_with("_match") || metric.name == "token_f1" || metric.name == "field_recall";
-    return !metric.direction && (is_label_accuracy || is_overlap || is_column_score(metric.name));
+    const bool is_of_calls = metric.name == "argument_recall" || metric.name == "right_tool";
+    return !metric.direction && (is_label_accuracy || is_overlap || is_of_calls || is_column_score(metric.name));
   };
   const auto found = std::ranges::find_if(model.metrics, is_of_responses);
   return found == model.metrics.end() ? nullptr : &*found;

@@ -100,8 +100,9 @@ std::string form_sentence(const Verdict& verdict) {
 
 std::string further_sentences(const Scoreboard& board, const Verdict& verdict) {
   std::string text;
+  const bool has_worse_metric = verdict.main.trend == Trend::kWorse || !with_trend(verdict.others, Trend::kWorse).empty();
   for (const auto& [kind, level, words] : verdict.findings) {
-    const bool is_said = kind == FindingKind::kWorseMeasure || kind == FindingKind::kTrivialBaseline;
+    const bool is_said = (kind == FindingKind::kWorseMeasure && has_worse_metric) || kind == FindingKind::kTrivialBaseline;
     if (level != FindingLevel::kNote && !is_said) {
       text +=
           fmt::format(". But {}{}", static_cast<char>(std::tolower(static_cast<unsigned char>(words.front()))), words.substr(1));

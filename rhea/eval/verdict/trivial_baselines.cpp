@@ -4,6 +4,7 @@
 #include "rhea/eval/scores/label_metrics.h"
 #include "rhea/eval/scores/ratio_metric.h"
 #include "rhea/eval/scores/response_checks.h"
+#include "rhea/eval/verdict/blind_answers.h"
 #include "rhea/metrics/significance.h"
 
 #include <algorithm>
@@ -23,6 +24,24 @@ Metric majority_metric(const Scoreboard& board, std::span<const Outcome> outcome
   Metric metric = share_metric(own.name, outcomes, [&label](const Outcome& outcome) { return outcome.reference == label; });
   count_by_input({&metric, 1}, board.inputs);
   return metric;
+}
+
+// These go by what the metric scores, which may be only a part of each reference.
+void add_baselines_of_parts(const Scoreboard& board, std::span<const Outcome> outcomes, const Metric& own,
+                            std::vector<TrivialBaseline>& baselines) {
+  const auto add = [&](TrivialKind kind, const Metric& metric) {
+    if (metric.value > 0) {
+      baselines.push_back(tested_baseline(kind, metric, own));
+    }
+  };
+  if (own.name == "number_match") {
+    add(TrivialKind::kMajority, commonest_number_metric(board, outcomes, own));
+  } else if (own.name == "json_match" || own.name == "field_recall" || own.name == "argument_recall") {
+    add(TrivialKind::kMajority, commonest_fields_metric(board, outcomes, own));
+    if (const std::optional<Metric> copied = copied_cells_metric(board, outcomes, own)) {
+      add(TrivialKind::kEcho, *copied);
+    }
+  }
 }
 
 Metric chance_metric(std::span<const Outcome> outcomes, const Metric& own) {
@@ -47,6 +66,9 @@ std::vector<TrivialBaseline> baselines_of_responses(const Scoreboard& board, std
   std::vector<TrivialBaseline> baselines;
   if (board.kind == TaskKind::kLabels || (claims_gain && own.is_binary && majority_baseline(outcomes).count > 1)) {
     baselines.push_back(tested_baseline(TrivialKind::kMajority, majority_metric(board, outcomes, own), own));
+  }
+  if (claims_gain) {
+    add_baselines_of_parts(board, outcomes, own, baselines);
   }
   const Metric* constant = find_metric(metrics, own.name.substr(0, own.name.rfind('.')) + ".constant_error");
   if (constant != nullptr && !own.is_fraction) {

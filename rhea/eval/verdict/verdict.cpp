@@ -1,7 +1,9 @@
 #include "rhea/eval/verdict/verdict.h"
 
 #include "rhea/eval/scores/column_scores.h"
+#include "rhea/eval/scores/distinct_inputs.h"
 #include "rhea/eval/scores/metric_text.h"
+#include "rhea/eval/scores/structured_scores.h"
 #include "rhea/eval/table_decoding.h"
 #include "rhea/eval/verdict/invalid_examples.h"
 #include "rhea/eval/verdict/metric_traits.h"
@@ -31,6 +33,36 @@ void add_changes(const Scoreboard& board, Verdict& verdict) {
   const MetricChanges better = with_trend(verdict.others, Trend::kBetter);
   if (verdict.main.trend != Trend::kBetter && !better.empty()) {
     verdict.findings.push_back({FindingKind::kBetterMeasure, FindingLevel::kNote, change_in_words(better.front(), board.kind)});
+  }
+}
+
+// The columns of a table have metrics of their own. The fields of other answers are judged here.
+void add_lost_fields(const Scoreboard& board, Verdict& verdict) {
+  if (board.table != nullptr || verdict.has(FindingLevel::kHarm)) {
+    return;
+  }
+  for (const FieldCounts& counts : counts_by_field(board.models[verdict.baseline].outcomes)) {
+    const auto share_of = [&](std::size_t model) {
+      Metric metric = share_metric(counts.name, board.models[model].outcomes, [&counts](const Outcome& outcome) {
+        const auto is_asked = [&counts](const FieldOutcome& field) {
+          return field.name == counts.name && !field.expected.empty();
+        };
+        const auto is_wrong = [&](const FieldOutcome& field) { return is_asked(field) && field.expected != field.predicted; };
+        return std::ranges::any_of(outcome.fields, is_asked) && std::ranges::none_of(outcome.fields, is_wrong);
+      });
+      count_by_input({&metric, 1}, board.inputs);
+      return metric;
+    };
+    if (counts.correct == 0) {
+      continue;
+    }
+    const Metric before = share_of(verdict.baseline);
+    const Metric after = share_of(verdict.model);
+    if (MetricChange::between(before, after).trend == Trend::kWorse) {
+      verdict.findings.push_back({FindingKind::kWorseMeasure, FindingLevel::kHarm,
+                                  fmt::format("Its share of answers with the right {:?} is worse: {} instead of {}", counts.name,
+                                              number_text(after), number_text(before))});
+    }
   }
 }
 
@@ -127,6 +159,7 @@ Verdict verdict_of(const Scoreboard& board) {
   verdict.others = board.other_changes(verdict.baseline, verdict.model);
   verdict.trivial = trivial_baselines(board, verdict.model, verdict.main.trend == Trend::kBetter);
   add_changes(board, verdict);
+  add_lost_fields(board, verdict);
   add_trivial_finding(board, verdict);
   add_invalid_examples(board, verdict);
   add_guessed_kind(board, verdict);

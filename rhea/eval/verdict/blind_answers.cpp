@@ -1,0 +1,159 @@
+#include "rhea/eval/verdict/blind_answers.h"
+
+#include "rhea/config/table_schema.h"
+#include "rhea/eval/matching/reference.h"
+#include "rhea/eval/scores/distinct_inputs.h"
+#include "rhea/eval/scores/ratio_metric.h"
+
+#include <algorithm>
+#include <map>
+#include <ranges>
+
+namespace rhea {
+namespace {
+
+using FieldValues = std::vector<std::string>;
+using AnswerFields = std::map<std::string, FieldValues>;
+
+AnswerFields expected_fields(const Outcome& outcome) {
+  AnswerFields fields;
+  for (const FieldOutcome& field : outcome.fields) {
+    if (!field.expected.empty()) {
+      fields[field.name].push_back(field.expected);
+    }
+  }
+  return fields;
+}
+
+template <class Key>
+std::pair<Key, std::int64_t> commonest_of(const std::map<Key, std::int64_t>& counts) {
+  return *std::ranges::max_element(counts, {}, [](const auto& entry) { return entry.second; });
+}
+
+// Returns the answer that earns most if it is always given: a whole one for a match, and else each field's commonest value.
+AnswerFields commonest_fields(std::span<const Outcome> outcomes, bool is_whole) {
+  std::map<AnswerFields, std::int64_t> answers;
+  std::map<std::string, std::map<FieldValues, std::int64_t>> values;
+  for (const Outcome& outcome : outcomes) {
+    const AnswerFields fields = expected_fields(outcome);
+    answers[fields] += fields.empty() ? 0 : 1;
+    for (const auto& [name, value] : fields) {
+      ++values[name][value];
+    }
+  }
+  AnswerFields each;
+  for (const auto& [name, counts] : values) {
+    each[name] = commonest_of(counts).first;
+  }
+  return is_whole ? commonest_of(answers).first : each;
+}
+
+// An argument is named after its tool, and a constant answer calls only one.
+void keep_commonest_tool(std::span<const Outcome> outcomes, AnswerFields& arguments) {
+  const auto tool_of = [](const std::string& argument) { return argument.substr(0, argument.find('.')); };
+  std::map<std::string, std::int64_t> counts = {{"", 0}};
+  for (const Outcome& outcome : outcomes) {
+    for (const auto& [name, values] : expected_fields(outcome)) {
+      counts[tool_of(name)] += arguments.at(name) == values ? 1 : 0;
+    }
+  }
+  std::erase_if(arguments, [&, tool = commonest_of(counts).first](const auto& each) { return tool_of(each.first) != tool; });
+}
+
+// Returns the cells of a table_prompt() by their columns, and the whole prompt under the empty name.
+std::map<std::string, std::string> input_cells(const std::string& prompt) {
+  std::map<std::string, std::string> cells = {{"", prompt}};
+  for (const auto part : std::views::split(prompt, '\n')) {
+    const std::string line(part.begin(), part.end());
+    if (const std::size_t colon = line.find(": "); colon != std::string::npos) {
+      cells.emplace(line.substr(0, colon), line.substr(colon + 2));
+    }
+  }
+  return cells;
+}
+
+bool is_copy_of_cell(const FieldValues& values, const std::string& cell) {
+  return values.size() == 1 && (values.front() == cell || values.front() == cell_json(CellType::kText, cell));
+}
+
+// Returns for each output that mostly repeats an input the name of that input.
+std::map<std::string, std::string> copied_inputs(std::span<const Outcome> outcomes) {
+  std::map<std::string, std::map<std::string, std::int64_t>> copies;
+  for (const Outcome& outcome : outcomes) {
+    const auto cells = input_cells(outcome.question);
+    for (const auto& [output, values] : expected_fields(outcome)) {
+      for (const auto& [input, cell] : cells) {
+        copies[output][input] += is_copy_of_cell(values, cell) ? 1 : 0;
+      }
+    }
+  }
+  std::map<std::string, std::string> sources;
+  for (const auto& [output, counts] : copies) {
+    if (const auto [input, count] = commonest_of(counts); 3 * count >= std::ssize(outcomes)) {
+      sources[output] = input;
+    }
+  }
+  return sources;
+}
+
+// Scores the answer that copies these inputs, and is otherwise always the commonest.
+Metric blind_fields_metric(const Scoreboard& board, std::span<const Outcome> outcomes, const Metric& own,
+                           const std::map<std::string, std::string>& sources) {
+  AnswerFields constant = commonest_fields(outcomes, own.is_binary && own.name != "argument_recall");
+  if (own.name == "argument_recall") {
+    keep_commonest_tool(outcomes, constant);
+  }
+  const PerOutcome all = [](const Outcome& outcome) {
+    return static_cast<double>(std::ranges::count_if(outcome.fields, [](const auto& field) { return !field.expected.empty(); }));
+  };
+  const PerOutcome right = [&](const Outcome& outcome) {
+    auto cells = input_cells(sources.empty() ? "" : outcome.question);
+    double count = 0;
+    for (const auto& [name, values] : expected_fields(outcome)) {
+      const bool is_right = sources.contains(name) ? is_copy_of_cell(values, cells[sources.at(name)])
+                                                   : constant.contains(name) && constant.at(name) == values;
+      count += is_right ? static_cast<double>(values.size()) : 0;
+    }
+    return count;
+  };
+  const auto is_match = [&](const Outcome& outcome) {
+    const AnswerFields fields = expected_fields(outcome);
+    const auto is_spare = [&](const auto& field) { return !sources.contains(field.first) && !fields.contains(field.first); };
+    return !fields.empty() && right(outcome) == all(outcome) && std::ranges::none_of(constant, is_spare);
+  };
+  Metric metric = own.is_binary ? share_metric(own.name, outcomes, is_match) : ratio_or_zero(own.name, outcomes, right, all);
+  metric.is_fraction = true;
+  count_by_input({&metric, 1}, board.inputs);
+  return metric;
+}
+
+}  // namespace
+
+Metric commonest_fields_metric(const Scoreboard& board, std::span<const Outcome> outcomes, const Metric& own) {
+  return blind_fields_metric(board, outcomes, own, /*sources=*/{});
+}
+
+// Worked solutions differ, though their numbers may not. A common one is among any few of them.
+Metric commonest_number_metric(const Scoreboard& board, std::span<const Outcome> outcomes, const Metric& own) {
+  constexpr std::size_t kCandidates = 20;
+  std::optional<Metric> best;
+  for (std::size_t i = 0; i < outcomes.size(); i += 1 + (outcomes.size() / kCandidates)) {
+    Metric metric = share_metric(
+        own.name, outcomes, [&](const Outcome& outcome) { return matches_number(outcomes[i].reference, outcome.reference); });
+    if (!best || metric.value > best->value) {
+      best = std::move(metric);
+    }
+  }
+  count_by_input({&*best, 1}, board.inputs);
+  return *best;
+}
+
+std::optional<Metric> copied_cells_metric(const Scoreboard& board, std::span<const Outcome> outcomes, const Metric& own) {
+  if (board.table == nullptr) {
+    return std::nullopt;
+  }
+  const std::map<std::string, std::string> sources = copied_inputs(outcomes);
+  return sources.empty() ? std::nullopt : std::optional(blind_fields_metric(board, outcomes, own, sources));
+}
+
+}  // namespace rhea
