@@ -10,6 +10,7 @@
 #include <c10/util/ScopeExit.h>
 #include <torch/csrc/autograd/function.h>
 #include <torch/csrc/autograd/functions/utils.h>
+#include <torch/csrc/autograd/graph_task.h>
 #include <torch/csrc/autograd/variable.h>
 
 #include <algorithm>
@@ -41,6 +42,9 @@ class CustomNode : public torch::autograd::Node {
   variable_list apply(variable_list&& grad_outputs) override {
     if (!backward_) {
       fail("{}: backward was called a second time, but the tensors saved for it are already freed. {}", name_, kEscapeAdvice);
+    }
+    if (at::GradMode::is_enabled()) {
+      fail("{} has no second derivative, so a loss cannot use create_graph=true. Use finite differences", name_);
     }
     if (std::none_of(grad_outputs.begin(), grad_outputs.end(), [](const at::Tensor& grad) { return grad.defined(); })) {
       return variable_list(num_outputs());
@@ -148,6 +152,9 @@ at::Tensor checkpoint(std::function<at::Tensor(const at::Tensor&)> f, const at::
   }
   const at::Tensor input = wants_x ? x : at::empty({0}, x.options()).set_requires_grad(true);
   auto backward = [f = std::move(f), saved, wants_x, generators](at::TensorList grad) -> std::vector<at::Tensor> {
+    if (const auto* wanted = torch::autograd::get_current_graph_task_exec_info(); wanted != nullptr && !wanted->empty()) {
+      fail("autograd::grad() needs activation_checkpoint.mode=none: recomputation would add to the parameters' gradients");
+    }
     const at::AutoGradMode with_grad(true);
     const at::Tensor again = saved.detach().set_requires_grad(wants_x);
     const auto recompute = [&] {

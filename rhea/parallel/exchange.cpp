@@ -10,6 +10,7 @@
 #include <ATen/ops/zeros.h>
 #include <c10/core/GradMode.h>
 #include <c10/core/StorageImpl.h>
+#include <torch/csrc/autograd/graph_task.h>
 
 #include <algorithm>
 #include <utility>
@@ -174,6 +175,9 @@ at::Tensor Exchange::run(std::int64_t part, const Model::Body& body, const at::T
   const bool is_first_pass = !std::exchange(units_[unit].has_run, true) && dynamic_cast<const Module*>(&model_) != nullptr;
   open(unit, is_first_pass ? units_.size() : unit + 1);
   const at::Tensor y = body(input);
+  if (y.requires_grad() && !ops::needs_gradient({x})) {
+    ++units_[unit].passes;  // nothing reports the end of this pass, so the unit waits for finish()
+  }
   if (unit == head) {  // what reads it, the loss, comes after it and has its backward pass first
     head_readers_ += y.requires_grad() ? 1 : 0;
     return ops::when_backward(y, [this, head, last_layer] {
@@ -252,7 +256,9 @@ void Exchange::gather_all() {
 // A loss may run the model several times, as on two answers to compare.
 void Exchange::end_pass(std::size_t unit) {
   close(unit);
-  if (--units_[unit].passes == 0) {
+  const auto* wanted = torch::autograd::get_current_graph_task_exec_info();
+  const bool is_probe = wanted != nullptr && !wanted->empty();  // autograd::grad() in a loss, before the step's backward pass
+  if (!is_probe && --units_[unit].passes == 0) {
     reduce(unit);
   }
 }
