@@ -6,6 +6,7 @@
 
 #include <ATen/TensorOperators.h>
 #include <ATen/ops/arange.h>
+#include <torch/csrc/autograd/autograd.h>
 
 #include <cstdlib>
 
@@ -20,6 +21,7 @@ struct RegressionConfig : IndexedConfig {
   std::int64_t wrong_from = 1000;
   std::int64_t slope = 1;
   std::string misuse = "none";
+  std::string input = "plain";
 
   void declare(KeyTable& keys) override {
     IndexedConfig::declare(keys);
@@ -28,6 +30,7 @@ struct RegressionConfig : IndexedConfig {
     keys.add("wrong_from", &wrong_from, "the step from which training has the opposite targets");
     keys.add("slope", &slope, "of the targets");
     keys.add("misuse", &misuse, "a matrix is used outside its layer", one_of({"none", "next", "last"}));
+    keys.add("input", &input, "how an earlier pass changes the input", one_of({"plain", "chained", "probed", "second_order"}));
     keys.set_affects(Affects::kNothing, {"slope"});  // it is the content hash
   }
   [[nodiscard]] std::unique_ptr<TrainConfig> with_defaults() const override { return std::make_unique<RegressionConfig>(); }
@@ -47,11 +50,24 @@ std::unique_ptr<Module> build_regressor(const std::string& misuse) {
   return module;
 }
 
+at::Tensor after_earlier_pass(Model& model, const at::Tensor& x, const std::string& kind) {
+  if (kind == "plain") {
+    return x;
+  }
+  if (kind == "chained") {
+    return forward(model, {x})[0];
+  }
+  const at::Tensor probe = x.clone().set_requires_grad(true);
+  const bool has_graph = kind == "second_order";
+  return x + torch::autograd::grad({forward(model, {probe})[0].sum()}, {probe}, {}, has_graph, has_graph)[0];
+}
+
 Objective regression_objective(const RegressionConfig& config, const RunContext& run) {
   const auto evaluate = [&config, &run](Model& model, const Microbatch& batch) {
     const at::Tensor x = (example_indices(batch).unsqueeze(1) * at::arange(1, 5, at::kFloat)).sin();
     const bool is_wrong = model.is_training() && run.state.progress.step >= config.wrong_from;
-    const at::Tensor error = forward(model, {x})[0] - (x * (is_wrong ? -config.slope : config.slope));
+    const at::Tensor input = after_earlier_pass(model, x, config.input);
+    const at::Tensor error = forward(model, {input})[0] - (x * (is_wrong ? -config.slope : config.slope));
     return ObjectiveSums{.loss = error.square().sum() + (config.offset * static_cast<double>(x.size(0)))};
   };
   return {.evaluate = evaluate};

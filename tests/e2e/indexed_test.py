@@ -1,5 +1,6 @@
-"""A run on indexed examples ends on its best weights, draws new noise in each step, and rejects matrices that FSDP cannot serve."""
+"""A run on indexed examples ends on its best weights, draws new noise in each step, and never trains on wrong gradients."""
 
+import pathlib
 import re
 
 import pytest
@@ -62,3 +63,43 @@ def test_noise_outside_the_objective_is_new_in_each_step():
 def test_fsdp_rejects_a_matrix_outside_its_layer():
     require_error(train(*FSDP, "test.misuse=last", check=False), "after the last layer")
     require_error(train(*FSDP, "test.misuse=next", check=False), "only its own matrices")
+
+
+@pytest.mark.parametrize("kind", ["chained", "probed"])
+def test_fsdp_has_the_gradients_of_all_passes(kind):
+    steps = [f"test.input={kind}", "validation.share=0", "training.global_batch_size=80", "training.steps=3"]
+    train(*steps)
+    train(*steps, *FSDP, "job.dump_folder=sharded")
+    assert curve("sharded", "grad_norm") == pytest.approx(curve("run", "grad_norm"), rel=1e-4)
+
+
+def test_gradients_that_would_be_wrong_are_rejected():
+    for words, *settings in (
+        ("no second derivative", "test.input=second_order"),
+        ("activation_checkpoint.mode=none", "test.input=probed", "activation_checkpoint.mode=full"),
+    ):
+        result = train("validation.share=0", *settings, check=False)
+        assert result.returncode != 0 and words in result.stderr
+
+
+def test_a_rollback_leaves_the_later_best_weights():
+    settings = ["test.wrong_from=30", "checkpoint.interval=20", "checkpoint.keep_latest_k=5"]
+    assert restored_weights(train(*settings)) == "run/best/step-30"
+    train(*settings, "checkpoint.load_step=20", "optimizer.lr=0.2")
+    assert pathlib.Path("run/checkpoint/left-1/best/step-30").exists()
+
+
+def test_another_run_starts_from_the_best_weights():
+    best = restored_weights(train("test.wrong_from=30"))
+    assert f"started from {best}" in train("checkpoint.initial_load_path=run", "job.dump_folder=child").stderr
+
+
+def test_a_run_that_kept_only_its_weights_is_not_trained_again():
+    settings = ["checkpoint.last_save_model_only=true", "checkpoint.interval=50"]
+    train(*settings)
+    assert "nothing was trained now" in train(*settings).stderr
+
+
+def test_a_loss_on_fewer_held_out_examples_does_not_compete():
+    train("validation.steps=1", "validation.local_batch_size=1")
+    assert not restored_weights(train("validation.steps=1", "validation.local_batch_size=8", "training.steps=70"))

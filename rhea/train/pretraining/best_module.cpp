@@ -39,6 +39,9 @@ std::string measure_of(const RunContext& run) {
       text += fmt::format("{} = {}\n", name, to_toml(key.field));
     }
   }
+  if (run.config.validation.steps > 0) {
+    text += fmt::format("examples per validation step = {}\n", run.config.validation.local_batch_size * run.world.size());
+  }
   return fmt::format("{:016x}\n", xxh64(text));
 }
 

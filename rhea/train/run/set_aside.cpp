@@ -1,6 +1,7 @@
 // Moves the files that a run would overwrite out of its way.
 #include "rhea/checkpoint/reader.h"
 #include "rhea/checkpoint/step_folders.h"
+#include "rhea/config/recipes/indexed_config.h"
 #include "rhea/config/run_config.h"
 #include "rhea/config/spec/run_spec.h"
 #include "rhea/config/train_config.h"
@@ -38,6 +39,15 @@ void RunFolder::set_aside_steps(std::int64_t step) const {
   make_folder(aside);
   if (fs::exists(folder_ / "metrics.jsonl")) {
     copy_contents(folder_ / "metrics.jsonl", aside / "metrics.jsonl");
+  }
+  // An indexed run's best weights carry their own score, and would compete with the steps that replace them.
+  if (is_indexed(config_) && config_.checkpoint.load_step == step) {
+    for (const std::int64_t best : list_steps(folder_ / "best")) {
+      if (best > step) {
+        make_folder(aside / "best");
+        rename_path(folder_ / "best" / step_folder_name(best), aside / "best" / step_folder_name(best));
+      }
+    }
   }
   for (const std::int64_t other : later) {
     rename_path(checkpoints_ / step_folder_name(other), aside / step_folder_name(other));

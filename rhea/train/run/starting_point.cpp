@@ -273,7 +273,7 @@ StartingPoint RunFolder::find_initial_start() const {
         "rhea finetune model.path={0} dataset.path=TEXT adapter.kind=none",
         path);
   }
-  const bool takes_best = has_auto_flavor(config_) && config_.checkpoint.initial_load_model_only;
+  const bool takes_best = (has_auto_flavor(config_) || is_indexed(config_)) && config_.checkpoint.initial_load_model_only;
   const fs::path checkpoint = resolve_initial_checkpoint(config_.checkpoint, world_, takes_best);
   require_same_model_(*read_initial_config(checkpoint), path, "choose that model, or leave out checkpoint.initial_load_path");
   start.checkpoints = {checkpoint};
@@ -291,7 +291,7 @@ void RunFolder::select_newest(const std::vector<std::int64_t>& steps, StartingPo
   }
   const bool is_complete =
       has_only_weights(*index_of(newest)) && (!may_train_again(newest, config_) || !reason_to_end(newest).empty());
-  if (is_complete && !config_.result_name().empty()) {
+  if (is_complete && (!config_.result_name().empty() || is_indexed(config_))) {
     start.exclude.emplace_back("optimizer");  // at most the results are left to write
   }
   const bool needs_optimizer = !contains(start.exclude, "optimizer");
