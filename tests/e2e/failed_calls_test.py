@@ -163,3 +163,32 @@ def test_the_lists_of_a_request_are_not_dropped_unnoticed(tmp_path):
 def test_a_title_that_begins_with_http_is_no_address(tmp_path):
     rows = [["video_title", "topic"], ["http proxies explained", "web"], ["Dogs", "pets"]]
     inspect(tmp_path, 2, write(tmp_path, "a.csv", as_csv(rows)), "dataset.inputs=video_title", "dataset.outputs=topic")
+
+
+@pytest.mark.parametrize("settings", [[], ["dataset.column_map=response=response"]])
+def test_a_failed_call_may_lack_the_field_of_its_response(tmp_path, settings):
+    failed = {"prompt": "Lost", "error": "timeout"}
+    records = [failed, {"prompt": "A?", "response": "a"}, failed, {"prompt": "B?", "response": REPLY}]
+    assert "call has failed" in inspect(tmp_path, 2, write(tmp_path, "a.jsonl", records), *settings).stderr
+
+
+@pytest.mark.parametrize("settings", [["dataset.column_map=response=again"], ["dataset.inputs=prompt", "dataset.outputs=again"]])
+def test_a_second_prediction_has_its_own_note(tmp_path, settings):
+    header = ["prompt", "response", "prediction_note", "again", "predicted_prediction_note"]
+    rows = [header, ["a", "ha", "cut off", "whole", ""], ["b", "whole", "", "half", "cut off"]]
+    assert "half" not in inspect(tmp_path, 1, write(tmp_path, "a.csv", as_csv(rows)), *settings).stdout
+
+
+def test_a_column_after_the_note_does_not_hide_a_cut(tmp_path):
+    rows = [["prompt", "answer", "prediction_note", "checked_by"], ["a", "whole", "", "Ann"], ["b", "half", "cut off", "Ann"]]
+    inspect(tmp_path, 1, write(tmp_path, "a.csv", as_csv(rows)))
+
+
+def test_a_finished_answer_may_report_an_error(tmp_path):
+    answers = ['{"valid": true, "error": null}', '{"valid": false, "error": "name is missing"}']
+    inspect(tmp_path, 2, write(tmp_path, "a.jsonl", [call(i, text, finish_reason="stop") for i, text in enumerate(answers)]))
+
+
+def test_the_finish_reason_may_be_in_the_metadata(tmp_path):
+    records = [{"prompt": why, "response": "Ye", "response_metadata": {"finish_reason": why}} for why in ["stop", "length"]]
+    inspect(tmp_path, 1, write(tmp_path, "a.jsonl", records))

@@ -253,7 +253,9 @@ void append_logged_text(const JsonView& record, const ChatSchema& schema, const 
     return;
   }
   append_response(record, schema, text, chat);
-  if (content_text(chat.messages.back()) == text && !has_predicted_response(record) && is_trace_of_failure(text)) {
+  const bool is_answer = has_predicted_response(record) ||
+                         (stated_ending(record) == ReplyEnding::kNormal && read_api_reply(text).ending == ReplyEnding::kError);
+  if (content_text(chat.messages.back()) == text && !is_answer && is_trace_of_failure(text)) {
     chat = {.defect = kUnreadableReply};
   } else if (field_at(record, schema.response).is_object()) {
     chat.warnings.emplace("the logged response is an object, but no reply that Rhea knows, so it is trained as JSON");
@@ -401,14 +403,12 @@ void warn_of_replaced_answer(const JsonView& record, const ChatSchema& schema, C
 }
 
 // The note is about the column that `rhea predict` has added, not about the record's own answer.
-bool reads_cut_off_prediction(const JsonView& record, const ChatSchema& schema) {
-  if (!is_cut_off_prediction(record)) {
-    return false;
+bool reads_cut_off_prediction(const JsonView& record, const ChatSchema& schema, std::string_view mapped) {
+  const std::string_view response = mapped.empty() ? schema.response : mapped;
+  if (!reads_shapes(schema) || response.empty() || !record.has(response) || trimmed(field_text(record, response)).empty()) {
+    return is_cut_off_prediction(record);
   }
-  if (!reads_shapes(schema) || schema.response.empty() || !record.has(schema.response)) {
-    return true;
-  }
-  return labelled_cells(record, std::vector{std::string(schema.response)}).front().empty();
+  return record.find("prediction_note") && labelled_cells(record, std::vector{std::string(response)}).front().empty();
 }
 
 bool is_glaive_schema(const JsonView& record, const ChatSchema& schema) {
@@ -612,14 +612,22 @@ ChatRecord ChatRecordReader::read_unchecked(const JsonView& record) const {
   if (is_blank_record(record)) {
     return {.defect = "the row is empty"};
   }
-  ChatSchema schema = require_schema(record);
+  ChatSchema schema;
+  try {
+    schema = require_schema(record);
+  } catch (const Error&) {
+    if (version_ <= ReaderVersion::kVersion4 || reads_prompts_ || !reports_api_error(record)) {
+      throw;
+    }
+    return {.defect = "the logged call has failed"};  // its error stands in place of the response's field
+  }
   ChatRecord chat = read_messages_of(record, schema, columns_, reads_prompts_);
   const bool lacks_response = !schema.messages.empty() && !chat.messages.empty() && !is_assistant(chat.messages.back());
   const bool reads_answers = reads_logs(schema) && !reads_prompts_;
-  if (reads_answers && reads_cut_off_prediction(record, schema)) {
+  std::string_view mapped = reads_answers && !schema.messages.empty() ? mapped_field(record, kResponseNames) : "";
+  if (reads_answers && reads_cut_off_prediction(record, schema, mapped)) {
     return {.defect = "its prediction_note says that the response was cut off"};
   }
-  std::string_view mapped = reads_answers && !schema.messages.empty() ? mapped_field(record, kResponseNames) : "";
   if (reads_answers && mapped.empty() && has_predicted_response(record)) {
     mapped = schema.messages.empty() ? "" : "response";
     warn_of_replaced_answer(record, schema, chat);

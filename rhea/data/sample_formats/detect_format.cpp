@@ -18,8 +18,10 @@
 #include "rhea/data/sample_formats/record_fields.h"
 #include "rhea/data/sample_formats/sample_format.h"
 #include "rhea/data/sample_formats/values/list_values.h"
+#include "rhea/hub/api_reply.h"
 
 #include <algorithm>
+#include <exception>
 #include <functional>
 
 namespace rhea {
@@ -149,12 +151,19 @@ DetectedFormat detect_format(std::span<const SourceFile> files, const std::vecto
   }
   const ChatRecordReader reader(column_map, /*reads_prompts=*/false, version);
   DetectedFormat detected{"text", "plain text"};
+  std::exception_ptr first_failure;  // a log may begin with failed calls, which lack the response's field
   visit_each_record(files, mapped_columns(column_map), version, /*as_stored=*/false, [&](const JsonView& record) {
     if (is_blank_record(record)) {
       return true;
     }
     if (!column_map.empty() || !is_plain_text_record(record, files.front().weight_column)) {
-      detected = {"chat", describe_schema(reader.require_schema(record)) + ", rendered with the chat template"};
+      try {
+        detected = {"chat", describe_schema(reader.require_schema(record)) + ", rendered with the chat template"};
+      } catch (const Error&) {
+        first_failure = first_failure ? first_failure : std::current_exception();
+        return version > ReaderVersion::kVersion4 && reports_api_error(record);
+      }
+      first_failure = nullptr;
       return false;
     }
     warn_of_transcript(record);
@@ -163,6 +172,9 @@ DetectedFormat detect_format(std::span<const SourceFile> files, const std::vecto
     }
     return false;
   });
+  if (first_failure) {
+    std::rethrow_exception(first_failure);
+  }
   return detected;
 }
 
@@ -193,6 +205,9 @@ std::vector<AnswerList> read_answer_lists(std::span<const SourceFile> files, con
   std::int64_t number = -1;
   visit_each_record(files, mapped_columns(column_map), version, /*as_stored=*/false, [&](const JsonView& record) {
     ++number;
+    if (version > ReaderVersion::kVersion4 && reports_api_error(record) && !reader.read(record).defect.empty()) {
+      return true;
+    }
     const auto schema = reader.find_schema(record);
     if (!schema || schema->response.empty()) {
       return false;  // texts, or chats as messages

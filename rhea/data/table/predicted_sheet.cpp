@@ -25,6 +25,23 @@ bool is_column_of_response(const JsonView& record, const std::string& column) {
   return !has_prefixed && !names.empty() && names.back() == column;
 }
 
+// Each prediction adds its own note after its response. Users may add further columns after that.
+bool is_cut_off_column(const JsonView& record, const std::string& column) {
+  if (!is_predicted_row(record)) {
+    return false;
+  }
+  std::string_view previous;
+  for (const std::string_view name : record.names()) {
+    if (previous == column && name.ends_with("prediction_note")) {
+      return table_cell(record, std::string(name)) == "cut off";
+    }
+    if (!name.ends_with("confidence") && !name.ends_with("confidence_kind")) {
+      previous = name;
+    }
+  }
+  return is_cut_off_prediction(record) && is_column_of_response(record, column);
+}
+
 }  // namespace
 
 std::vector<std::string> prediction_columns(const JsonView& record) {
@@ -63,7 +80,7 @@ std::vector<std::string> labelled_columns(const JsonView& record, const std::vec
 
 std::vector<std::string> labelled_cells(const JsonView& record, std::span<const std::string> columns) {
   std::vector<std::string> cells = table_cells(record, columns);
-  if (columns.size() == 1 && is_cut_off_prediction(record) && is_column_of_response(record, columns.front())) {
+  if (columns.size() == 1 && is_cut_off_column(record, columns.front())) {
     return {""};
   }
   for (std::string& cell : cells) {

@@ -101,6 +101,13 @@ class ContentChecker {
       return;
     }
     const ApiReply reply = read_api_reply(value);
+    if (reply.ending == ReplyEnding::kNotAReply && !origin_.has_named_columns) {
+      JsonParser parser;
+      const std::optional<JsonView> details = as_structure(value, parser);  // such as LangChain's response_metadata
+      if (details && stated_ending(*details) == ReplyEnding::kCutOff) {
+        findings_.response = fmt::format("{:?} says that the response was cut off", name);
+      }
+    }
     const bool has_failed = reply.ending == ReplyEnding::kError;
     if (!reply.has_envelope && !has_failed) {
       return;
