@@ -336,7 +336,8 @@ def test_unscored_text_does_not_hide_the_commonest_answer(name):
     assert one_verdict(f"skewed-{name}", test) == ("unproven", {"trivial_baseline"})
 
 
-def test_a_table_must_beat_a_copy_of_its_inputs():
+@pytest.mark.parametrize("kinds", ["", "dataset.output_kinds=x=prose,y=prose"], ids=["exact", "prose"])
+def test_a_table_must_beat_a_copy_of_its_inputs(kinds):
     def write(path, numbers, every):
         rows = []
         for i in numbers:
@@ -346,9 +347,37 @@ def test_a_table_must_beat_a_copy_of_its_inputs():
         return path
 
     data, test = write("raw.csv", range(100, 400), 10), write("dirty.csv", range(500, 560), 3)
-    columns = "dataset.inputs=p,q,n dataset.outputs=x,y"
-    train("copier", "base", data, f"{FULL} {columns} optimizer.lr=3e-3 training.steps=500 validation.path={test}")
-    assert one_verdict("copier", test) == ("unproven", {"trivial_baseline"})
+    run, columns = f"copier-{len(kinds)}", f"dataset.inputs=p,q,n dataset.outputs=x,y {kinds}"
+    train(run, "base", data, f"{FULL} {columns} optimizer.lr=3e-3 training.steps=500 validation.path={test}")
+    assert one_verdict(run, test) == ("unproven", {"trivial_baseline"})
+
+
+def test_a_json_answer_must_beat_a_copy_of_its_prompt():
+    words = [x + y + z for x in "bcdefgh" for y in "bcdefgh" for z in "bcdefgh"]
+    random.Random(0).shuffle(words)
+    for path, part, every in ("tidy.jsonl", words[:280], 20), ("untidy.jsonl", words[280:], 3):
+        write_records(path, [chat(x, json.dumps({"t": x if i % every else x.upper()})) for i, x in enumerate(part, 1)])
+    train("parrot", "base", "tidy.jsonl", f"{FULL} optimizer.lr=3e-3 training.steps=500 validation.path=untidy.jsonl")
+    assert one_verdict("parrot", "untidy.jsonl") == ("unproven", {"trivial_baseline"})
+
+
+def test_memorized_rows_do_not_beat_a_trivial_baseline():
+    luck = random.Random(1)
+    rows = [chat("".join(luck.choices("defghijklmnop", k=5)), luck.choice("uvwxyz")) for _ in range(300)]
+    write_records("few.jsonl", rows[:57])
+    write_records("all.jsonl", rows)
+    train("rote", "base", "few.jsonl", f"{FULL} training.steps=350 validation.enable=false")
+    assert facts_of(evaluate("rote", "dataset.path=all.jsonl")["summary"])[:3] == ("unproven", "accuracy", [("doubt", "overlap")])
+
+
+def test_a_third_round_must_keep_the_task_of_the_first():
+    for path, numbers in ("later.jsonl", range(100, 250)), ("later-test.jsonl", range(500, 545)):
+        write_records(path, [chat(f"{i} {'ghk'[i % 3] * 3}", "pqr"[i % 3]) for i in numbers])
+    settings = f"{FULL} validation.path=later-test.jsonl"
+    train("round-1", "base", write_data("labels", "abc"), f"{FULL} validation.path={unseen('labels')}")
+    train("round-2", "round-1", "later.jsonl", f"{settings} training.steps=6 optimizer.lr=2e-4")
+    train("round-3", "round-2", "later.jsonl", settings)
+    assert one_verdict("round-3", "later-test.jsonl") == ("mixed", {"parent_task"})
 
 
 def test_a_lost_json_field_is_harm():

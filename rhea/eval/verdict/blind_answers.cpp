@@ -1,9 +1,12 @@
 #include "rhea/eval/verdict/blind_answers.h"
 
 #include "rhea/config/table_schema.h"
+#include "rhea/data/table/table_example.h"
 #include "rhea/eval/matching/reference.h"
+#include "rhea/eval/scores/column_scores.h"
 #include "rhea/eval/scores/distinct_inputs.h"
 #include "rhea/eval/scores/ratio_metric.h"
+#include "rhea/eval/table_decoding.h"
 
 #include <algorithm>
 #include <map>
@@ -127,6 +130,26 @@ Metric blind_fields_metric(const Scoreboard& board, std::span<const Outcome> out
   return metric;
 }
 
+// Scores a column of prose or amounts as a copy of the input that earns most.
+std::optional<Metric> copied_column_metric(const Scoreboard& board, std::span<const Outcome> outcomes, const Metric& own) {
+  const TableSpec& table = board.table->table;
+  std::vector<std::string> inputs = table.inputs;
+  inputs.emplace_back();
+  std::vector<Outcome> copies(outcomes.begin(), outcomes.end());
+  std::optional<Metric> best;
+  for (const std::string& input : inputs) {
+    for (Outcome& copy : copies) {
+      copy.text = table_response(table, "", std::vector(table.outputs.size(), input_cells(copy.question)[input]));
+      add_column_scores(table, copy);
+    }
+    std::optional<Metric> metric = board.metric_of(copies, own.name);
+    if (metric && (!best || (metric->value > best->value) == own.higher_is_better())) {
+      best = std::move(metric);
+    }
+  }
+  return best;
+}
+
 }  // namespace
 
 Metric commonest_fields_metric(const Scoreboard& board, std::span<const Outcome> outcomes, const Metric& own) {
@@ -149,11 +172,18 @@ Metric commonest_number_metric(const Scoreboard& board, std::span<const Outcome>
 }
 
 std::optional<Metric> copied_cells_metric(const Scoreboard& board, std::span<const Outcome> outcomes, const Metric& own) {
-  if (board.table == nullptr) {
-    return std::nullopt;
+  if (is_column_score(own.name)) {
+    const bool has_columns = board.table != nullptr && board.table->table.outputs.size() > 1;  // one has the plain echo
+    return has_columns ? copied_column_metric(board, outcomes, own) : std::nullopt;
   }
   const std::map<std::string, std::string> sources = copied_inputs(outcomes);
-  return sources.empty() ? std::nullopt : std::optional(blind_fields_metric(board, outcomes, own, sources));
+  // To sort several parts of a chat's prompt into fields, or to pass one to a tool, is a task.
+  const bool is_echo = board.table != nullptr || (sources.size() == 1 && own.name != "argument_recall");
+  if (sources.empty() || !is_echo) {
+    return std::nullopt;
+  }
+  Metric metric = blind_fields_metric(board, outcomes, own, sources);
+  return board.table == nullptr && metric.value == 1 ? std::nullopt : std::optional(std::move(metric));
 }
 
 }  // namespace rhea

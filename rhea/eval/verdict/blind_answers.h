@@ -9,7 +9,7 @@ namespace rhea {
 Metric commonest_fields_metric(const Scoreboard& board, std::span<const Outcome> outcomes, const Metric& own);
 Metric commonest_number_metric(const Scoreboard& board, std::span<const Outcome> outcomes, const Metric& own);
 
-// Copies each output of a table from the input that it often repeats. Returns nothing if none does.
+// Copies each output or field from the input that it often repeats. Returns nothing if none does.
 std::optional<Metric> copied_cells_metric(const Scoreboard& board, std::span<const Outcome> outcomes, const Metric& own);
 
 }  // namespace rhea

@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <numeric>
 
 namespace rhea {
 namespace {
@@ -29,6 +30,35 @@ bool gain_holds_without(const Scoreboard& board, const Verdict& verdict, const E
   return metric && MetricChange::between(*metric, *verdict.main.after).trend == Trend::kBetter;
 }
 
+// Returns the baseline's metric with the model's own scores on the marked examples, or on their clusters.
+Metric tied_where_marked(const Scoreboard& board, const TrivialBaseline& baseline, const ExampleMarks& marks) {
+  Metric tied = baseline.metric;
+  const Metric& own = *baseline.own;
+  for (std::size_t i = 0; i < marks.size(); ++i) {
+    if (marks[i]) {
+      const std::size_t unit = board.inputs.empty() ? i : static_cast<std::size_t>(board.inputs[i]);
+      tied.deviations.at(unit) = own.deviations.at(unit) + own.value - tied.value;
+    }
+  }
+  const double shift = std::reduce(tied.deviations.begin(), tied.deviations.end()) / static_cast<double>(tied.deviations.size());
+  tied.value += shift;
+  for (double& deviation : tied.deviations) {
+    deviation -= shift;
+  }
+  return tied;
+}
+
+// A start that lacks the form loses to any guess, so a model that has only memorized still beats it on the other examples.
+bool beats_trivial_without(const Scoreboard& board, const Verdict& verdict, const ExampleMarks& marks) {
+  return std::ranges::all_of(verdict.trivial, [&](const TrivialBaseline& baseline) {
+    if (baseline.kind == TrivialKind::kNearest || baseline.trend != Trend::kBetter) {
+      return true;
+    }
+    const Metric tied = tied_where_marked(board, baseline, marks);
+    return MetricChange::between(tied, *baseline.own).trend == Trend::kBetter;
+  });
+}
+
 void add_group(const Scoreboard& board, FindingKind kind, const ExampleMarks& marks, std::string_view what, Verdict& verdict) {
   const auto count = std::ranges::count(marks, true);
   if (count == 0) {
@@ -41,6 +71,9 @@ void add_group(const Scoreboard& board, FindingKind kind, const ExampleMarks& ma
     finding.text += ". The others show no clear gain";
   } else if (are_many(marks) && (kind == FindingKind::kOverlap || !has_gain)) {
     finding.level = FindingLevel::kDoubt;
+  } else if (has_gain && kind == FindingKind::kOverlap && !beats_trivial_without(board, verdict, marks)) {
+    finding.level = FindingLevel::kDoubt;
+    finding.text += ". On the others, it does not clearly beat a trivial baseline";
   }
   verdict.findings.push_back(std::move(finding));
 }

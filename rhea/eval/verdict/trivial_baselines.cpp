@@ -1,5 +1,6 @@
 #include "rhea/eval/verdict/trivial_baselines.h"
 
+#include "rhea/eval/scores/column_scores.h"
 #include "rhea/eval/scores/distinct_inputs.h"
 #include "rhea/eval/scores/label_metrics.h"
 #include "rhea/eval/scores/ratio_metric.h"
@@ -36,11 +37,15 @@ void add_baselines_of_parts(const Scoreboard& board, std::span<const Outcome> ou
   };
   if (own.name == "number_match") {
     add(TrivialKind::kMajority, commonest_number_metric(board, outcomes, own));
-  } else if (own.name == "json_match" || own.name == "field_recall" || own.name == "argument_recall") {
+    return;
+  }
+  if (own.name == "json_match" || own.name == "field_recall" || own.name == "argument_recall") {
     add(TrivialKind::kMajority, commonest_fields_metric(board, outcomes, own));
-    if (const std::optional<Metric> copied = copied_cells_metric(board, outcomes, own)) {
-      add(TrivialKind::kEcho, *copied);
-    }
+  } else if (!is_column_score(own.name)) {
+    return;
+  }
+  if (const std::optional<Metric> copied = copied_cells_metric(board, outcomes, own)) {
+    add(TrivialKind::kEcho, *copied);
   }
 }
 

@@ -10,6 +10,8 @@
 namespace rhea {
 namespace {
 
+constexpr int kMostRounds = 100;  // folders that were reused can form a circle
+
 // A run and its model/ count as one.
 bool is_same_model(const std::string& a, const std::string& b) {
   std::error_code not_paths;
@@ -69,10 +71,30 @@ void check_unknown_start(const ComparedModel& round, const ComparedModel& tuned,
   check_answers_of(baseline, tuned, host, details);
 }
 
+// The start may still know the tasks of its own earlier rounds. Only what speaks against the model is news.
+void check_earlier_tasks(const ComparedModel& start, const ComparedModel& tuned, ModelHost& host, ResultDetails& details) {
+  const LogFilter said_by_their_runs(LogFilter::Drops::kAll);
+  const auto round_of = [&tuned](const std::string& name) {
+    const DescribedModel model{{}, name.empty() ? Description() : describe_run(name, *tuned.model.runs), tuned.model.runs};
+    return ComparedModel{.name = name, .model = model, .comparison = load_comparison(model)};
+  };
+  ComparedModel round = round_of(tuned.comparison.start);
+  for (int count = 0; count < kMostRounds; ++count) {
+    ComparedModel earlier = round_of(round.comparison.start);
+    if (!earlier.model.description.is_finetune()) {
+      return;
+    }
+    ResultDetails own;
+    check_parent_task(start, round, tuned, host, own);
+    std::ranges::copy_if(own.findings, std::back_inserter(details.findings),
+                         [](const Finding& finding) { return finding.level != FindingLevel::kNote; });
+    round = std::move(earlier);
+  }
+}
+
 }  // namespace
 
 void check_lineage(const ComparedModel& tuned, const ComparedModel& baseline, ModelHost& host, ResultDetails& details) {
-  constexpr int kMostRounds = 100;  // folders that were reused can form a circle
   if (const auto texts = finding_of_run(tuned.model.description, FindingKind::kMixedInTexts)) {
     details.findings.push_back(*texts);
   }
@@ -89,6 +111,9 @@ void check_lineage(const ComparedModel& tuned, const ComparedModel& baseline, Mo
     check_answers_of(*ancestor, tuned, host, details);
     check_parent_task(*ancestor, round, tuned, host, details);
     if (is_same_model(ancestor->name, baseline.name) || !ancestor->model.description.is_finetune()) {
+      if (ancestor->model.description.is_finetune() && count == 0) {
+        check_earlier_tasks(*ancestor, tuned, host, details);
+      }
       return;
     }
     check_data_of(*ancestor, tuned, details);
