@@ -87,6 +87,9 @@ void train_regressor(const RegressionConfig& config) {
   run.context().objective = regression_objective(config, run);
   while (should_continue_training(run)) {
     const auto microbatches = begin_step(run);
+    if (microbatches.empty()) {
+      break;
+    }
     log_noise(run, microbatches.front());
     const StepLosses losses = compute_gradients(run, microbatches, run.context().objective);
     const StepTotals totals = compute_global_losses(run, losses);

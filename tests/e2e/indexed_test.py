@@ -103,3 +103,32 @@ def test_a_run_that_kept_only_its_weights_is_not_trained_again():
 def test_a_loss_on_fewer_held_out_examples_does_not_compete():
     train("validation.steps=1", "validation.local_batch_size=1")
     assert not restored_weights(train("validation.steps=1", "validation.local_batch_size=8", "training.steps=70"))
+
+
+@pytest.mark.parametrize("change", ["test.slope=-9", "validation.share=0"])
+def test_another_run_does_not_start_from_the_best_weights_of_an_earlier_round(change):
+    train("test.wrong_from=30")
+    train(change, "training.steps=70", "checkpoint.exclude_from_loading=data")
+    assert "started from run/checkpoint/step-70" in train("checkpoint.initial_load_path=run", "job.dump_folder=child").stderr
+
+
+def test_the_best_weights_of_replicas_reach_a_child_and_do_not_outlast_a_rollback():
+    lighthouse, port = start_lighthouse("lighthouse.log", "--min_replicas=1", "--bind=127.0.0.1:0", "--join_timeout_ms=100")
+    job = [f"fault_tolerance.lighthouse=http://127.0.0.1:{port}", "fault_tolerance.group_size=2", "test.wrong_from=30"]
+    job.append("checkpoint.interval=20")
+    rollback = ["fault_tolerance.replica_id=0", "checkpoint.load_step=20", "optimizer.lr=0.001"]
+    try:
+        best = restored_weights(train(*job, "fault_tolerance.replica_id=1", env={"AS_REPLICA": "1"}))
+        child = train("checkpoint.initial_load_path=run", "job.dump_folder=child")
+        again = train(*job, *rollback, env={"AS_REPLICA": "1"})
+    finally:
+        lighthouse.kill()
+        lighthouse.wait()
+    assert f"started from {best}" in child.stderr
+    assert "replica-1" not in (restored_weights(again) or "")
+
+
+def test_other_examples_with_the_same_indices_are_validated():
+    train("validation.share=0")
+    child = train("checkpoint.initial_load_path=run", "job.dump_folder=child", "test.slope=-3", "test.wrong_from=30")
+    assert len(curve("child", "validation_loss")) == 6 and restored_weights(child)

@@ -99,6 +99,15 @@ def test_changed_columns_are_changed_data():
         require_error(result, "values of dataset.columns")
 
 
+def test_changed_held_out_columns_are_scored_again():
+    tiny_base.prepare(".")
+    write_labelled()
+    settings = ["dataset.columns=label", "validation.enable=true", "validation.path=held_out.jsonl"]
+    for label in 0, 1:
+        write_records("held_out.jsonl", [{"prompt": f"Is {i} even?", "completion": "No.", "label": label} for i in range(12)])
+        assert "nothing to do" not in tiny_base.finetune(".", *settings).stderr
+
+
 def test_padding_is_no_pass_over_the_corpus():
     log = rhea(
         "pretrain", *tiny(".", dataset__packing="none", training__seq_len=256, training__local_batch_size=30, training__steps=5)

@@ -38,6 +38,9 @@ ScorerId identify_scorer(const Task& task, const RecipeMetric& metric, const Tra
     }
     const bool selects_by_responses = task.kind != TaskKind::kPreference;
     scorer += fmt::format(" {} {}", example.prompt.size(), selects_by_responses ? example.max_new_tokens : 0);
+    if (!metric.name.empty() && example.columns != "{}") {
+      scorer += example.columns;  // a recipe's metric may read them
+    }
   }
   if (const auto& own = task.matching.table) {
     scorer += fmt::to_string(fmt::join(own->decoder.copied, " "));

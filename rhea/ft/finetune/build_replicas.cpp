@@ -3,7 +3,6 @@
 
 #include "rhea/core/error.h"
 #include "rhea/data/loader/data_loader.h"
-#include "rhea/data/loader/token_hash.h"
 #include "rhea/finetune/plan/finetune_plan.h"
 #include "rhea/ft/config/replica_settings.h"
 #include "rhea/optim/optimizer.h"
@@ -53,9 +52,6 @@ std::string describe_finetune(const FinetuneConfig& config, const RunContext& ru
   std::string text = evaluation_settings(config) + run.checkpointer.identity().describe();
   text += fmt::format("the base model's fingerprint = {}\ntraining.mixed_precision_param = {}\n", base_fingerprint,
                       precision_name(run.state.model));
-  if (run.validation != nullptr) {
-    text += fmt::format("held-out columns = hash {:016x}\n", hash_of_columns(run.validation->corpora()));
-  }
   if (config.dataset.epochs < 0) {
     text += fmt::format("the epochs chosen in the run's folder = {}\n", run.state.loader.options().epochs);
   }

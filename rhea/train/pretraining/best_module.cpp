@@ -20,6 +20,7 @@ namespace rhea {
 namespace {
 
 constexpr const char* kScoreName = "validation_loss.txt";
+constexpr const char* kMeasureName = "validation_measure.txt";
 
 struct BestModule {
   std::filesystem::path folder;
@@ -50,33 +51,33 @@ std::optional<double> comparable_loss(const std::filesystem::path& weights, cons
   return text.starts_with(measure) ? std::optional(std::stod(text.substr(measure.size()))) : std::nullopt;
 }
 
-// Returns the run's folder, and then those of the job's other replicas.
-std::vector<std::filesystem::path> folders_of_job(const TrainConfig& config) {
-  const std::filesystem::path own = config.job.dump_folder;
+std::vector<std::filesystem::path> with_replicas(const std::filesystem::path& own, const std::filesystem::path& job) {
   std::vector<std::filesystem::path> folders = {own};
-  if (config.checkpoint.folder.starts_with("../")) {
-    for (const auto& entry : std::filesystem::directory_iterator((own / "..").lexically_normal())) {
-      if (entry.path().filename().string().starts_with("replica-")) {
-        folders.push_back(entry.path());
-      }
+  for (const auto& entry : std::filesystem::directory_iterator(job)) {
+    if (entry.path().filename().string().starts_with("replica-")) {
+      folders.push_back(entry.path());
     }
   }
   return folders;
 }
 
-std::optional<BestModule> find_best_module(const RunContext& run, const std::vector<std::filesystem::path>& folders) {
-  const std::string measure = measure_of(run);
+std::optional<BestModule> best_module_among(const std::vector<std::filesystem::path>& folders, const std::string& measure,
+                                            std::int64_t last_step) {
   std::optional<BestModule> best;
   for (const std::filesystem::path& folder : folders) {
     for (const std::int64_t step : list_complete_steps(folder / kBestFolderName)) {
       const std::filesystem::path weights = folder / kBestFolderName / step_folder_name(step);
       const std::optional<double> loss = comparable_loss(weights, measure);
-      if (loss && step <= run.state.progress.step && (!best || *loss < best->score.loss)) {
+      if (loss && step <= last_step && (!best || *loss < best->score.loss)) {
         best = BestModule{.folder = weights, .score = {.step = step, .loss = *loss}};
       }
     }
   }
   return best;
+}
+
+std::optional<BestModule> find_best_module(const RunContext& run, const std::vector<std::filesystem::path>& folders) {
+  return best_module_among(folders, measure_of(run), run.state.progress.step);
 }
 
 void keep_best_of_other_measures(const RunContext& run) {
@@ -93,6 +94,29 @@ void keep_best_of_other_measures(const RunContext& run) {
 }
 
 }  // namespace
+
+std::vector<std::filesystem::path> folders_of_job(const TrainConfig& config) {
+  const std::filesystem::path own = config.job.dump_folder;
+  if (!config.checkpoint.folder.starts_with("../")) {
+    return {own};
+  }
+  return with_replicas(own, (own / "..").lexically_normal());
+}
+
+void record_validation_measure(RunContext& run) {
+  if (is_indexed(run.config) && run.validation != nullptr) {
+    run.checkpointer.add_file(kMeasureName, measure_of(run));
+  }
+}
+
+std::filesystem::path best_module_or_newest(const std::filesystem::path& run, const std::filesystem::path& newest) {
+  if (!path_exists(newest / kMeasureName)) {
+    return newest;
+  }
+  const std::int64_t step = step_of(newest.filename().string()).value_or(0);
+  const std::optional<BestModule> best = best_module_among(with_replicas(run, run), read_file(newest / kMeasureName), step);
+  return best && best->score.step != step ? best->folder : newest;
+}
 
 void save_as_best(RunContext& run, const std::map<std::string, std::string>& files) {
   try {

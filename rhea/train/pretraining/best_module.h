@@ -4,13 +4,25 @@
 
 #include "rhea/metrics/validation_history.h"
 
+#include <filesystem>
 #include <map>
 #include <optional>
 #include <string>
+#include <vector>
 
 namespace rhea {
 
 struct RunContext;
+struct TrainConfig;
+
+// Returns the run's folder, and then those of the job's replicas.
+std::vector<std::filesystem::path> folders_of_job(const TrainConfig& config);
+
+// Makes the checkpoints of an indexed run record what its validation measures, for best_module_or_newest().
+void record_validation_measure(RunContext& run);
+
+// Returns the weights that a run, or a job of replicas, would end with at its newest checkpoint.
+std::filesystem::path best_module_or_newest(const std::filesystem::path& run, const std::filesystem::path& newest);
 
 // Saves the weights in best/, with these files. A failure only warns, since no checkpoint depends on them. A collective.
 void save_as_best(RunContext& run, const std::map<std::string, std::string>& files);

@@ -134,6 +134,7 @@ RunContext::RunContext(RunFolder& folder, const RunParts& parts)
       validation_freq(config.validation.freq) {
   log.save_spec(checkpointer.spec());
   validation = protect_held_out(config, tokenizer, state.loader, validation, checkpointer);
+  record_validation_measure(*this);
   plan_validations(*this);
   state.progress.stopped = stop_requested_anywhere(world.group());
 }

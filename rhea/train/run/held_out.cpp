@@ -2,6 +2,7 @@
 
 #include "rhea/checkpoint/index.h"
 #include "rhea/checkpoint/step_folders.h"
+#include "rhea/config/recipes/indexed_config.h"
 #include "rhea/config/run_config.h"
 #include "rhea/config/spec/run_spec.h"
 #include "rhea/config/train_config.h"
@@ -13,6 +14,7 @@
 #include "rhea/data/loader/trained_examples.h"
 #include "rhea/train/builders/dataset.h"
 #include "rhea/train/checkpointer.h"
+#include "rhea/train/run/identity.h"
 #include "rhea/train/run_folder.h"
 
 #include <fmt/ranges.h>
@@ -113,7 +115,24 @@ TrainedExamples trained_earlier(const RunData& run, const StartingPoint& start) 
   return checkpoint.empty() ? TrainedExamples() : trained_in(checkpoint, run, /*has_same_data=*/false);
 }
 
-DataLoader* drop_trained(DataLoader& validation, const TrainedExamples& earlier, const TrainedExamples& now) {
+// An index names an example only among examples with the same content hash.
+bool has_other_examples(const TrainConfig& config, const Checkpointer& checkpointer) {
+  if (!is_indexed(config) || checkpointer.start().checkpoints.empty()) {
+    return false;
+  }
+  const std::string name = "identity.input.the examples";
+  const RunIdentity saved = RunIdentity::of_checkpoint(checkpointer.start().checkpoints.front());
+  return saved.stamp().contains(name) && saved.stamp().at(name) != checkpointer.identity().stamp().at(name);
+}
+
+void warn_of_trained_indices(const DataLoader& validation, const TrainedExamples& earlier, const TrainedExamples& now) {
+  const HeldOutSet asked{validation.corpora(), validation.options()};
+  if (without_trained(asked, earlier, now).num_examples() < asked.num_examples()) {
+    log_warning("the examples have changed, so Rhea cannot check that the held-out ones are new to the model");
+  }
+}
+
+DataLoader* drop_trained(DataLoader& validation, const TrainedExamples& earlier, const TrainedExamples& now, bool has_path_key) {
   const HeldOutSet asked{validation.corpora(), validation.options()};
   const HeldOutSet untrained = without_trained(asked, earlier, now);
   const std::int64_t all = asked.num_examples();
@@ -122,13 +141,12 @@ DataLoader* drop_trained(DataLoader& validation, const TrainedExamples& earlier,
     return &validation;
   }
   if (left == 0) {
-    log_warning(
-        "all {} held-out examples were trained on earlier, so this run is not validated or evaluated. Set validation.path", all);
+    log_warning("all {} held-out examples were trained on earlier, so this run is not validated or evaluated{}", all,
+                has_path_key ? ". Set validation.path" : "");
     return nullptr;
   }
-  log_warning(
-      "{} of the {} held-out examples were trained on earlier, so only the other {} are scored. For more, set validation.path",
-      all - left, all, left);
+  log_warning("{} of the {} held-out examples were trained on earlier, so only the other {} are scored{}", all - left, all, left,
+              has_path_key ? ". For more, set validation.path" : "");
   validation.reset(untrained.corpora, untrained.options);
   return &validation;
 }
@@ -169,9 +187,15 @@ DataLoader* protect_held_out(const TrainConfig& config, const Tokenizer& tokeniz
                              DataLoader* validation, Checkpointer& checkpointer) {
   TrainedExamples earlier = trained_earlier({config, tokenizer, training}, checkpointer.start());
   const TrainedExamples now = trained_examples(dataset_name(config.dataset), training.corpora(), training.options());
+  if (has_other_examples(config, checkpointer)) {
+    if (validation != nullptr) {
+      warn_of_trained_indices(*validation, earlier, now);
+    }
+    earlier = {};
+  }
   if (validation != nullptr && !earlier.shares.empty()) {
     if (validation->options().effective_split() == Split::kHeldOut) {
-      validation = drop_trained(*validation, earlier, now);
+      validation = drop_trained(*validation, earlier, now, /*has_path_key=*/!is_indexed(config));
     } else {
       warn_of_trained(*validation, earlier, now);
     }

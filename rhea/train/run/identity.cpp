@@ -72,7 +72,8 @@ void RunIdentity::set_data(const DataLoader& training, const DataLoader* validat
     set(Part::kColumns, columns);
   }
   if (validation != nullptr) {
-    set(Part::kHeldOut, hash_of_tokens(validation->corpora()) ^ hash_of_targets(*validation));
+    const Corpora& held_out = validation->corpora();
+    set(Part::kHeldOut, hash_of_tokens(held_out) ^ hash_of_targets(*validation) ^ hash_of_columns(held_out));
   }
 }
 

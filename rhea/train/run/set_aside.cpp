@@ -10,12 +10,26 @@
 #include "rhea/core/storage.h"
 #include "rhea/pretrained/result_checksums.h"
 #include "rhea/pretrained/result_step.h"
+#include "rhea/train/pretraining/best_module.h"
 #include "rhea/train/run/protect_inputs.h"
 #include "rhea/train/run_folder.h"
 
 namespace rhea {
 
 namespace fs = std::filesystem;
+
+namespace {
+
+void set_aside_best(const fs::path& run, std::int64_t step, const fs::path& aside) {
+  for (const std::int64_t best : list_steps(run / "best")) {
+    if (best > step) {
+      make_folder(aside / "best");
+      rename_path(run / "best" / step_folder_name(best), aside / "best" / step_folder_name(best));
+    }
+  }
+}
+
+}  // namespace
 
 fs::path RunFolder::unused_name(const fs::path& folder, std::string_view name) {
   for (int number = 1;; ++number) {
@@ -42,11 +56,8 @@ void RunFolder::set_aside_steps(std::int64_t step) const {
   }
   // An indexed run's best weights carry their own score, and would compete with the steps that replace them.
   if (is_indexed(config_) && config_.checkpoint.load_step == step) {
-    for (const std::int64_t best : list_steps(folder_ / "best")) {
-      if (best > step) {
-        make_folder(aside / "best");
-        rename_path(folder_ / "best" / step_folder_name(best), aside / "best" / step_folder_name(best));
-      }
+    for (const fs::path& run : folders_of_job(config_)) {  // only one replica finds later checkpoints
+      set_aside_best(run, step, run == config_.job.dump_folder ? aside : aside / run.filename());
     }
   }
   for (const std::int64_t other : later) {

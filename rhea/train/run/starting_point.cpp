@@ -21,6 +21,7 @@
 #include "rhea/pretrained/result_step.h"
 #include "rhea/pretrained/run_checkpoint.h"
 #include "rhea/train/build.h"
+#include "rhea/train/pretraining/best_module.h"
 #include "rhea/train/run/first_rank.h"
 #include "rhea/train/run/reached_limit.h"
 #include "rhea/train/run/verify_checkpoints.h"
@@ -136,12 +137,15 @@ bool is_published_model(const fs::path& path) {
 }
 
 // Resolves checkpoint.initial_load_path on rank 0, because the search looks at every file of a checkpoint.
-fs::path resolve_initial_checkpoint(const CheckpointConfig& config, const World& world, bool takes_best) {
+fs::path resolve_initial_checkpoint(const TrainConfig& run, const World& world) {
+  const CheckpointConfig& config = run.checkpoint;
+  const bool takes_best = (has_auto_flavor(run) || is_indexed(run)) && config.initial_load_model_only;
+  const auto find_best = is_indexed(run) ? best_module_or_newest : best_or_newest;
   const std::string& path = config.initial_load_path;
   const std::string suffix = on_first_rank(world, [&] {
     try {
       const fs::path newest = resolve_checkpoint(path, config.folder);
-      return (takes_best ? best_or_newest(path, newest) : newest).string().substr(path.size());
+      return (takes_best ? find_best(path, newest) : newest).string().substr(path.size());
     } catch (const UsageError&) {
       return std::string();  // every rank throws it below
     }
@@ -273,8 +277,7 @@ StartingPoint RunFolder::find_initial_start() const {
         "rhea finetune model.path={0} dataset.path=TEXT adapter.kind=none",
         path);
   }
-  const bool takes_best = (has_auto_flavor(config_) || is_indexed(config_)) && config_.checkpoint.initial_load_model_only;
-  const fs::path checkpoint = resolve_initial_checkpoint(config_.checkpoint, world_, takes_best);
+  const fs::path checkpoint = resolve_initial_checkpoint(config_, world_);
   require_same_model_(*read_initial_config(checkpoint), path, "choose that model, or leave out checkpoint.initial_load_path");
   start.checkpoints = {checkpoint};
   start.model_only = config_.checkpoint.initial_load_model_only;
