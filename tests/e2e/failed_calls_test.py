@@ -175,8 +175,8 @@ def test_a_failed_call_may_lack_the_field_of_its_response(tmp_path, settings):
 @pytest.mark.parametrize("settings", [["dataset.column_map=response=again"], ["dataset.inputs=prompt", "dataset.outputs=again"]])
 def test_a_second_prediction_has_its_own_note(tmp_path, settings):
     header = ["prompt", "response", "prediction_note", "again", "predicted_prediction_note"]
-    rows = [header, ["a", "ha", "cut off", "whole", ""], ["b", "whole", "", "half", "cut off"]]
-    assert "half" not in inspect(tmp_path, 1, write(tmp_path, "a.csv", as_csv(rows)), *settings).stdout
+    rows = [header, ["a", "ha", "cut off", "whole", ""], ["b", "whole", "", "brok", "cut off"]]
+    assert "brok" not in inspect(tmp_path, 1, write(tmp_path, "a.csv", as_csv(rows)), *settings).stdout
 
 
 def test_a_column_after_the_note_does_not_hide_a_cut(tmp_path):
@@ -192,3 +192,38 @@ def test_a_finished_answer_may_report_an_error(tmp_path):
 def test_the_finish_reason_may_be_in_the_metadata(tmp_path):
     records = [{"prompt": why, "response": "Ye", "response_metadata": {"finish_reason": why}} for why in ["stop", "length"]]
     inspect(tmp_path, 1, write(tmp_path, "a.jsonl", records))
+
+
+PATH = "response.choices.0.message.content"
+
+
+@pytest.mark.parametrize(
+    "settings",
+    [
+        [f"dataset.column_map=messages=request.messages,response={PATH}"],
+        ["dataset.inputs=request.messages.0.content", f"dataset.outputs={PATH}"],
+    ],
+)
+def test_a_path_into_a_reply_does_not_hide_its_ending(tmp_path, settings):
+    reasons = ["stop", "length", "content_filter"]
+    calls = [call(why, {"choices": [{"finish_reason": why, "message": assistant("Yes.")}]}) for why in reasons]
+    assert "cut off or refused" in inspect(tmp_path, 1, write(tmp_path, "a.jsonl", calls), *settings).stderr
+
+
+def test_a_path_into_a_failed_call_costs_only_its_record(tmp_path):
+    calls = [call(0, REPLY), call(1, {"error": {"message": "Rate limit", "code": 429}})]
+    inspect(tmp_path, 1, write(tmp_path, "a.jsonl", calls), f"dataset.column_map=messages=request.messages,response={PATH}")
+
+
+def test_a_field_that_a_path_takes_apart_is_not_appended_to_the_prompt(tmp_path):
+    data = write(tmp_path, "a.jsonl", [{"input": {"question": "2+2?", "answer": "four", "user_id": "u17"}}])
+    assert "u17" not in inspect(tmp_path, 1, data, "dataset.column_map=prompt=input.question,response=input.answer").stdout
+
+
+def test_settings_that_name_a_prompt_do_not_replace_the_request(tmp_path):
+    settings = {"model": "m", "prompt": "template-2"}
+    records = [
+        {"experiment": settings, "payload": call(0, REPLY)["request"], "response": REPLY},
+        {"request": {"metadata": settings, "body": call(1, REPLY)["request"]}, "response": REPLY},
+    ]
+    assert "template-2" not in inspect(tmp_path, 2, write(tmp_path, "a.jsonl", records)).stdout

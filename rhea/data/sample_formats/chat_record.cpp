@@ -430,6 +430,21 @@ bool is_other_than_call(const JsonView& record, const ChatSchema& schema) {
          !is_batch_request(record);
 }
 
+// A path has chosen a part of this field, so the whole is not read as well.
+bool is_taken_apart(const JsonView& record, const ChatSchema& schema, std::string_view name) {
+  const auto field = match_field(record, name);
+  return field && std::ranges::any_of(std::array{schema.prompt, schema.response, schema.system, schema.tools},
+                                      [&](std::string_view path) { return !path.empty() && root_field(record, path) == *field; });
+}
+
+bool maps_response_into_error(const JsonView& record, const ColumnMap& columns) {
+  return std::ranges::any_of(columns.entries(), [&record](const auto& entry) {
+    const std::string_view root = root_field(record, entry.second);
+    return is_one_of_fields(entry.first, kResponseNames) && !root.empty() &&
+           read_api_reply(record[root]).ending == ReplyEnding::kError;
+  });
+}
+
 // One malformed call does not stop a log.
 ChatRecord read_messages_of(const JsonView& record, const ChatSchema& schema, const ColumnMap& columns, bool reads_prompts) {
   try {
@@ -554,8 +569,10 @@ std::optional<ChatSchema> ChatRecordReader::find_schema(const JsonView& record) 
     schema.input = {};
     return schema;  // the request is the whole prompt
   }
-  if (!columns_.column_of("input").empty()) {
-    claim_field(record, schema, schema.input, kInputNames);
+  for (const std::string_view name : kInputNames) {
+    if (!columns_.column_of("input").empty() && !(reads_shapes(schema) && is_taken_apart(record, schema, name))) {
+      claim(schema.input, {name});
+    }
   }
   if (columns_.column_of("history") != "history" || !has_prose_history(record)) {
     claim(schema.history, {columns_.column_of("history")});
@@ -616,7 +633,8 @@ ChatRecord ChatRecordReader::read_unchecked(const JsonView& record) const {
   try {
     schema = require_schema(record);
   } catch (const Error&) {
-    if (version_ <= ReaderVersion::kVersion4 || reads_prompts_ || !reports_api_error(record)) {
+    if (version_ <= ReaderVersion::kVersion4 || reads_prompts_ ||
+        !(reports_api_error(record) || maps_response_into_error(record, columns_))) {
       throw;
     }
     return {.defect = "the logged call has failed"};  // its error stands in place of the response's field
@@ -639,6 +657,11 @@ ChatRecord ChatRecordReader::read_unchecked(const JsonView& record) const {
   }
   if (!chat.defect.empty()) {
     return chat;
+  }
+  if (reads_answers && reads_shapes(schema)) {
+    if (std::string defect = enclosing_reply_defect(record, schema.response); !defect.empty()) {
+      return {.defect = std::move(defect)};
+    }
   }
   if (reads_prompts_) {
     chat.reference_messages = append_reference(record, schema, chat);

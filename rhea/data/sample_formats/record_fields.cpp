@@ -130,8 +130,9 @@ std::vector<jinja::Value> read_conversation(const JsonView& field, ReaderVersion
   }
   const bool reads_logs = version > ReaderVersion::kVersion3;
   if (reads_logs && !is_gemini_chat(list)) {
-    std::vector<jinja::Value> messages = has_response_items(list) ? read_response_items(list) : read_messages_with_lists(list);
-    return join_split_turns(version > ReaderVersion::kVersion4 ? without_commentary(messages) : std::move(messages));
+    const std::vector<jinja::Value> messages =
+        has_response_items(list) ? read_response_items(list) : read_messages_with_lists(list);
+    return join_split_turns(version > ReaderVersion::kVersion4 ? without_commentary(messages) : messages);
   }
   if (!is_gemini_chat(list)) {
     return version == ReaderVersion::kVersion1 ? read_messages(list) : read_messages_with_lists(list);

@@ -33,7 +33,7 @@ bool is_cut_off_column(const JsonView& record, const std::string& column) {
   std::string_view previous;
   for (const std::string_view name : record.names()) {
     if (previous == column && name.ends_with("prediction_note")) {
-      return table_cell(record, std::string(name)) == "cut off";
+      return table_cell(record, name) == "cut off";
     }
     if (!name.ends_with("confidence") && !name.ends_with("confidence_kind")) {
       previous = name;

@@ -6,6 +6,7 @@
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/sample_formats/checks/media_references.h"
 #include "rhea/data/sample_formats/checks/raw_bodies.h"
+#include "rhea/data/sample_formats/logs/logged_reply.h"
 #include "rhea/data/sample_formats/record_fields.h"
 #include "rhea/data/table/table_example.h"
 #include "rhea/hub/api_reply.h"
@@ -208,6 +209,11 @@ ContentFindings check_cells(const JsonView& record, std::span<const std::string>
   used.insert(used.end(), outputs.begin(), outputs.end());
   ContentFindings findings =
       check_content(record, messages, other_columns(record, used), {.has_named_columns = has_named_columns});
+  for (const std::string& column : outputs) {
+    if (std::string defect = enclosing_reply_defect(record, column); !defect.empty()) {
+      findings.response = std::move(defect);
+    }
+  }
   for (const std::string& column : file_columns) {
     findings.warnings.insert(unseen_media(fmt::format("the column {:?}", column)) + ". It sees only the file's name");
   }

@@ -66,7 +66,13 @@ std::string_view request_field(const JsonView& record, const ChatSchema& schema)
   if (!usual.empty() && canonical_field_name(usual) != "user") {
     return is_request(usual) ? usual : "";
   }
-  const std::vector<std::string_view> names = record.names();
+  // An experiment's settings may name a model and a prompt too, but list no messages.
+  std::vector<std::string_view> names = record.names();
+  std::ranges::stable_partition(names, [&record](std::string_view name) {
+    JsonParser parser;
+    const std::optional<JsonView> body = as_structure(record[name], parser);
+    return body && !list_member(*body, {"messages", "contents", "input"}).empty();
+  });
   const auto found = std::ranges::find_if(names, is_request);
   return found != names.end() ? *found : damaged_request_field(record, response, !usual.empty());
 }

@@ -6,6 +6,7 @@
 #include "rhea/core/json_text.h"
 #include "rhea/core/printable.h"
 #include "rhea/core/text.h"
+#include "rhea/data/readers/field_names.h"
 #include "rhea/data/sample_formats/checks/raw_bodies.h"
 #include "rhea/data/sample_formats/logs/api_bodies.h"
 #include "rhea/data/sample_formats/logs/logged_request.h"
@@ -96,6 +97,24 @@ std::string_view find_reply_field(const JsonView& record, std::string_view promp
     }
   }
   return found.size() == 1 ? found.front() : "";
+}
+
+std::string enclosing_reply_defect(const JsonView& record, std::string_view path) {
+  std::size_t end = path.find_first_of(".[");
+  if (end == std::string_view::npos || path.ends_with("eason") || path.ends_with("okens")) {
+    return {};  // a task may be to predict the reason or the count
+  }
+  for (; end != std::string_view::npos; end = path.find_first_of(".[", end + 1)) {
+    JsonParser parser;
+    const std::optional<JsonView> outer = find_field(record, path.substr(0, end));
+    const std::optional<JsonView> object = outer ? as_structure(*outer, parser) : std::nullopt;
+    const ReplyEnding ending = object ? stated_ending(*object) : ReplyEnding::kNotAReply;
+    if (ending == ReplyEnding::kCutOff || ending == ReplyEnding::kRefused ||
+        (object && find_member(*object, {"incomplete_details"}))) {
+      return "the logged response was cut off or refused";
+    }
+  }
+  return {};
 }
 
 std::string failed_call_defect(const JsonView& record) {

@@ -18,4 +18,8 @@ std::string_view find_reply_field(const JsonView& record, std::string_view promp
 // Returns a defect if the record's own fields say that its call failed or did not end normally.
 std::string failed_call_defect(const JsonView& record);
 
+// A path such as response.choices.0.message.content passes the objects that tell how the reply ended. Returns why the response
+// at its end is not whole; empty if it is.
+std::string enclosing_reply_defect(const JsonView& record, std::string_view path);
+
 }  // namespace rhea

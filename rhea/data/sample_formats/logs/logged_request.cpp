@@ -154,9 +154,11 @@ void LoggedRequest::search(const JsonView& value, int level) {
     is_certain_ = is_named_as_request(value) || (level == 0 && can_only_be_request(*object));
     return;
   }
-  for (const auto& [name, member] : object->fields()) {
-    if (!body_) {
-      search(member, level + 1);
+  for (const bool has_dialogue : {true, false}) {  // metadata may name a model and a prompt too
+    for (const auto& [name, member] : object->fields()) {
+      if (!body_ && holds_dialogue(member) == has_dialogue) {
+        search(member, level + 1);
+      }
     }
   }
   if (body_) {
