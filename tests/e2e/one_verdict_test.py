@@ -399,6 +399,31 @@ def test_an_argument_of_free_text_does_not_hide_the_call():
     assert one_verdict("caller", test) == ("better", set())
 
 
+def test_the_right_tool_must_beat_the_commonest_one():
+    def write(path, numbers, tool):
+        return write_answers(path, numbers, lambda i: json.dumps({"name": tool(i), "parameters": {"q": free_text(i)}}))
+
+    data = write("even-tools.jsonl", range(100, 260), lambda i: "abc"[i % 3])
+    test = write("skewed-tools.jsonl", range(504, 684), lambda i: "a" if i // 3 % 3 else "abc"[i % 3])
+    train("router", "base", data, f"{FULL} training.steps=260 validation.path={test}")
+    assert one_verdict("router", test) == ("unproven", {"trivial_baseline"})
+
+
+def test_a_constant_for_each_system_prompt_is_not_better():
+    def write(path, numbers, weights):
+        records = []
+        for i in numbers:
+            system, labels = [("Tone?", "abc"), ("Team?", "pqr")][i % 2]
+            turns = chat(free_text(i), random.Random(i).choices(labels, weights)[0])["messages"]
+            records.append({"messages": [{"role": "system", "content": system}, *turns]})
+        write_records(path, records)
+        return path
+
+    data, test = write("two-tasks.jsonl", range(100, 260), [1, 0, 0]), write("two-new.jsonl", range(500, 700), [2, 1, 1])
+    train("two-constants", "base", data, f"{FULL} validation.path={test}")
+    assert one_verdict("two-constants", test) == ("unproven", {"trivial_baseline"})
+
+
 def test_deleting_the_copies_afterwards_proves_nothing():
     shutil.copy(write_data("labels", "abc"), "deduplicated.jsonl")
     write_records("stamped.jsonl", [chat(f"9:30 {i} {WORDS[i % 3]}", "abc"[i % 3]) for i in range(100, 145)])

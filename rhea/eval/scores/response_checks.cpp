@@ -79,12 +79,38 @@ std::vector<bool> find_stock_exchanges(std::span<const Outcome> outcomes) {
   return is_stock;
 }
 
+// Numbers the system prompts that each set a task: many examples share one, and their references differ. The rest get 0.
+std::vector<std::int64_t> number_subtasks(const Task& task, std::span<const Outcome> outcomes) {
+  constexpr std::size_t kFewestOfSubtask = 10;
+  const auto ends_turn = [&task](std::int32_t token) { return std::ranges::count(task.end_tokens, token) > 0; };
+  std::map<std::vector<std::int32_t>, std::vector<std::int64_t>> by_first_turn;
+  for (std::int64_t i = 0; i < task.size; ++i) {
+    std::vector<std::int32_t> prompt = task.example(i, kUnlimitedContext).prompt;
+    if (std::ranges::count_if(prompt, ends_turn) > 1) {
+      prompt.erase(std::ranges::find_if(prompt, ends_turn), prompt.end());
+      by_first_turn[prompt].push_back(i);
+    }
+  }
+  std::vector<std::int64_t> numbers(outcomes.size());
+  for (const auto& entry : by_first_turn) {
+    const std::vector<std::int64_t>& members = entry.second;
+    const auto differs = [&](std::int64_t i) { return outcomes[i].reference != outcomes[members.front()].reference; };
+    if (members.size() >= kFewestOfSubtask && std::ranges::any_of(members, differs)) {
+      for (const std::int64_t i : members) {
+        numbers[i] = members.front() + 1;
+      }
+    }
+  }
+  return numbers;
+}
+
 // Returns the groups whose examples exchange their responses, each in a fixed random order. In chats of several turns, the place
 // of a response and stock exchanges such as farewells are part of the form.
 BorrowingGroups borrowing_groups(const Task& task, std::span<const Outcome> outcomes) {
   const std::int64_t size = std::ssize(outcomes);
   const bool has_examples = task.example && task.size == size;
   const std::vector<bool> is_continued = has_examples ? find_continued_examples(task) : std::vector<bool>(size);
+  const std::vector<std::int64_t> subtasks = has_examples ? number_subtasks(task, outcomes) : std::vector<std::int64_t>(size);
   const std::vector<bool> is_stock = find_stock_exchanges(outcomes);
   const bool keeps_stock = std::ranges::count(is_continued, true) > 0 && std::ranges::count(is_stock, false) > 1;
   const Permutation order(stream_key(0, "control"), size);
@@ -95,7 +121,7 @@ BorrowingGroups borrowing_groups(const Task& task, std::span<const Outcome> outc
       continue;
     }
     const char* later = is_continued[i] ? "middle" : "last";
-    groups[i > 0 && is_continued[i - 1] ? later : "first"].push_back(i);
+    groups[fmt::format("{} {}", subtasks[i], i > 0 && is_continued[i - 1] ? later : "first")].push_back(i);
   }
   return groups;
 }

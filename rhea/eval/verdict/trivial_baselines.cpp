@@ -1,5 +1,6 @@
 #include "rhea/eval/verdict/trivial_baselines.h"
 
+#include "rhea/chat/tool_calls.h"
 #include "rhea/eval/scores/column_scores.h"
 #include "rhea/eval/scores/distinct_inputs.h"
 #include "rhea/eval/scores/label_metrics.h"
@@ -10,6 +11,8 @@
 
 #include <algorithm>
 #include <array>
+#include <map>
+#include <set>
 
 namespace rhea {
 namespace {
@@ -27,6 +30,26 @@ Metric majority_metric(const Scoreboard& board, std::span<const Outcome> outcome
   return metric;
 }
 
+Metric commonest_tools_metric(const Scoreboard& board, std::span<const Outcome> outcomes, const Metric& own) {
+  const auto tools_of = [](const Outcome& outcome) {
+    std::multiset<std::string> names;
+    if (const std::optional<ToolCallResponse> parsed = read_tool_calls(outcome.reference)) {
+      for (const ToolCall& call : parsed->calls) {
+        names.insert(call.name);
+      }
+    }
+    return names;
+  };
+  std::map<std::multiset<std::string>, std::int64_t> counts;
+  for (const Outcome& outcome : outcomes) {
+    ++counts[tools_of(outcome)];
+  }
+  const auto commonest = std::ranges::max_element(counts, {}, [](const auto& entry) { return entry.second; });
+  Metric metric = share_metric(own.name, outcomes, [&](const Outcome& outcome) { return tools_of(outcome) == commonest->first; });
+  count_by_input({&metric, 1}, board.inputs);
+  return metric;
+}
+
 // These go by what the metric scores, which may be only a part of each reference.
 void add_baselines_of_parts(const Scoreboard& board, std::span<const Outcome> outcomes, const Metric& own,
                             std::vector<TrivialBaseline>& baselines) {
@@ -37,6 +60,10 @@ void add_baselines_of_parts(const Scoreboard& board, std::span<const Outcome> ou
   };
   if (own.name == "number_match") {
     add(TrivialKind::kMajority, commonest_number_metric(board, outcomes, own));
+    return;
+  }
+  if (own.name == "right_tool") {
+    add(TrivialKind::kMajority, commonest_tools_metric(board, outcomes, own));
     return;
   }
   if (own.name == "json_match" || own.name == "field_recall" || own.name == "argument_recall") {

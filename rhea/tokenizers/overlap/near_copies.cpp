@@ -13,6 +13,8 @@ namespace rhea {
 namespace {
 
 constexpr std::size_t kFewestSampledShingles = 32;
+constexpr std::int64_t kMostAgree = 80;  // percent
+constexpr std::int64_t kNearlyAllAgree = 95;
 
 using HashedWords = std::bitset<2048>;
 
@@ -123,8 +125,10 @@ class TrainedExchanges {
       return false;  // an instruction, whose subject is elsewhere
     }
     const bool may_be_reworded = scored.has_prose() && !is_common;
+    // A date or a time may decide a rare label, so requests that differ in one must nearly all agree.
+    const bool has_same_clock = std::ranges::any_of(twins, [&](std::int32_t i) { return digests_[i].turns == scored.turns; });
     return std::ranges::any_of(twins, [&](std::int32_t i) { return scored.has_system_of(digests_[i]); }) &&
-           (may_be_reworded || agree_with(twins, scored));
+           (may_be_reworded || agree_with(twins, scored, has_same_clock ? kMostAgree : kNearlyAllAgree));
   }
 
   [[nodiscard]] bool has_similar_turns(const ExchangeDigest& scored, const ShingleIndex::Sample& phrases) const {
@@ -144,7 +148,7 @@ class TrainedExchanges {
     const auto asks_the_same = [&](std::int32_t i) {
       return digests_[i].questions == scored.questions && scored.has_system_of(digests_[i]);
     };
-    return std::ranges::any_of(neighbors, asks_the_same) && agree_with(neighbors, scored);
+    return std::ranges::any_of(neighbors, asks_the_same) && agree_with(neighbors, scored, kMostAgree);
   }
 
  private:
@@ -165,9 +169,9 @@ class TrainedExchanges {
   }
 
   // Where similar requests get different responses, what differs between them is the task.
-  [[nodiscard]] bool agree_with(std::span<const std::int32_t> trained, const ExchangeDigest& scored) const {
+  [[nodiscard]] bool agree_with(std::span<const std::int32_t> trained, const ExchangeDigest& scored, std::int64_t percent) const {
     const auto agreeing = std::ranges::count_if(trained, [&](std::int32_t i) { return scored.has_response_of(digests_[i]); });
-    return 5 * agreeing >= 4 * std::ssize(trained);
+    return 100 * agreeing >= percent * std::ssize(trained);
   }
 
   ShingleIndex* index_;

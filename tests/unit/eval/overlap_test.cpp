@@ -64,6 +64,14 @@ TEST_F(NearCopies, NorDoesAClockInTheMessage) {
   EXPECT_EQ(copies(ask), kScored);
 }
 
+TEST_F(NearCopies, ButADateThatDecidesARareLabelDoes) {
+  const Make ask = [&](int i) {
+    const int month = 1 + (i / 3 % 12);
+    return chat("", fmt::format("{}{}-{:02}-01", made_up_words(i % 3, 1), 1900 + i, month), month > 10 ? 1 : 0);
+  };
+  EXPECT_EQ(copies(ask), 0);
+}
+
 TEST_F(NearCopies, NorDoesAnIdOrASignature) {
   EXPECT_EQ(copies([&](int i) { return chat("", fmt::format("Ticket {}: {}", i, made_up_words(i % 50, 9)), i % 2); }), kScored);
   const Make sign = [&](int i) {
