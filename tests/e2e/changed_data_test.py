@@ -103,6 +103,22 @@ def test_a_finished_run_notices_an_edited_reward_script(tmp_path, inputs):
         assert result.returncode == 2 and "the reward program has changed" in result.stderr
 
 
+@pytest.mark.parametrize(
+    ("name", "program"), [("reward", "./reward"), ("reward.py", "python3 -m reward"), ("reward.py", 'python3 "reward.py"')]
+)
+def test_a_reward_script_is_recognized_however_it_is_started(tmp_path, inputs, name, program):
+    command = ["grpo", "model.path=base", "dataset.path=held_out.jsonl", "job.dump_folder=grpo", "training.steps=1"]
+    command += ["training.seq_len=64", "grpo.max_new_tokens=2", "grpo.rewards=program", f"grpo.reward_command={program}"]
+    command += ["validation.path=held_out.jsonl"]
+    script = tmp_path / name
+    script.write_text("#!/usr/bin/env python3\nimport sys\nfor line in sys.stdin: print(1, flush=True)\n")
+    script.chmod(0o755)
+    rhea(*command, cwd=tmp_path)
+    script.write_text(script.read_text().replace("print(1", "print(2"))
+    result = rhea(*command, cwd=tmp_path, check=False)
+    assert result.returncode == 2 and "the reward program has changed" in result.stderr
+
+
 def test_the_texts_of_a_mixture_count_for_its_length_and_verdict(tmp_path, run):
     write_answers(tmp_path / "replay.jsonl", "abcd", range(400, 530))
     texts = ({"text": f"the quick brown fox {i} jumps over the lazy dog"} for i in range(300))

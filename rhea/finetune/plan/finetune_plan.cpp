@@ -17,8 +17,8 @@
 #include "rhea/train/plan/dry_run.h"
 #include "rhea/train/run/first_rank.h"
 
-#include <iomanip>
-#include <sstream>
+#include <algorithm>
+#include <utility>
 
 namespace rhea {
 namespace {
@@ -31,15 +31,49 @@ std::string agreed_hash(const char* role, const Pretrained& source, const World&
   return on_first_rank(world, [&hash] { return std::string(hash); });
 }
 
-// Hashes the scripts that a reward command names. Its other files may be outputs.
+// Splits at spaces outside of quotes, and drops the quotes.
+std::vector<std::string> words_of_command(std::string_view command) {
+  std::vector<std::string> words(1);
+  char quote = 0;
+  for (const char c : command) {
+    if (quote != 0 ? c == quote : (c == '\'' || c == '"')) {
+      quote = quote != 0 ? '\0' : c;
+    } else if (quote != 0 || (c != ' ' && c != '\t' && c != '\n')) {
+      words.back() += c;
+    } else if (!words.back().empty()) {
+      words.emplace_back();
+    }
+  }
+  return words;
+}
+
+// Empty: it is no script. A first line with #! may name another interpreter on each machine.
+std::string text_of_script(const std::filesystem::path& path) {
+  if (file_type_of(path) != std::filesystem::file_type::regular) {
+    return {};
+  }
+  if (const auto extension = path.extension(); extension == ".py" || extension == ".sh" || extension == ".js") {
+    return read_file(path);
+  }
+  if (read_beginning(path, 2) != "#!") {
+    return {};
+  }
+  const std::string text = read_file(path);
+  return text.substr(std::min(text.find('\n'), text.size()));
+}
+
+// Hashes the scripts and Python modules that a reward command names. Its other files may be outputs.
 std::uint64_t hash_of_scripts(const GrpoSection& config) {
+  constexpr std::size_t kLongestName = 255;  // a longer word is a program's text, as after -c
+  const std::filesystem::path folder = config.reward_directory;
   std::string text;
-  std::istringstream words(config.reward_command);
-  for (std::string word; words >> std::quoted(word, '\'');) {
-    const std::filesystem::path path = std::filesystem::path(config.reward_directory) / word;
-    const bool is_script = word.ends_with(".py") || word.ends_with(".sh") || word.ends_with(".js");
-    if (is_script && file_type_of(path) == std::filesystem::file_type::regular) {
-      text += read_file(path);
+  bool is_module = false;
+  for (std::string word : words_of_command(config.reward_command)) {
+    if (std::exchange(is_module, word == "-m")) {
+      std::ranges::replace(word, '.', '/');
+      text += text_of_script(folder / (word + ".py")) + text_of_script(folder / word / "__main__.py");
+    } else if (std::filesystem::path(word).filename().native().size() <= kLongestName) {
+      text += text_of_script(folder / word);
     }
   }
   return xxh64(text);

@@ -10,6 +10,7 @@
 #include "rhea/config/spec/run_spec.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
+#include "rhea/core/hash.h"
 #include "rhea/core/json_text.h"
 #include "rhea/core/log.h"
 #include "rhea/core/process/nothing_to_do.h"
@@ -338,10 +339,14 @@ std::string RunFolder::changes_since_end(const fs::path& checkpoint, bool lacks_
     return describe_changed_data(identity_, checkpoint);
   }
   const ChangedSettings changes = training_changes(checkpoint, config_, lacks_results || compares_inputs(checkpoint));
-  const RunIdentity::Check reward = identity_.check(RunIdentity::Part::kReward, RunIdentity::of_results(folder_));
+  const RunIdentity saved = RunIdentity::of_results(folder_);
+  const RunIdentity::Check reward = identity_.check(RunIdentity::Part::kReward, saved);
+  RunIdentity no_script;  // earlier releases recognized fewer scripts
+  no_script.set(RunIdentity::Part::kReward, xxh64(""));
+  const bool knew_script = no_script.check(RunIdentity::Part::kReward, saved) == RunIdentity::Check::kFailed;
   const bool is_scored = !lacks_results || (read_result_step(folder_) == step_of(checkpoint.filename().string()) &&
                                             fs::exists(folder_ / "eval/results.json"));
-  if (changes.empty() && is_scored && reward == RunIdentity::Check::kFailed) {
+  if (changes.empty() && is_scored && knew_script && reward == RunIdentity::Check::kFailed) {
     return "the reward program has changed";
   }
   return describe(changes);
