@@ -2,6 +2,7 @@
 
 import pathlib
 import re
+import shutil
 
 import pytest
 from grpo_setup import curve
@@ -132,3 +133,16 @@ def test_other_examples_with_the_same_indices_are_validated():
     train("validation.share=0")
     child = train("checkpoint.initial_load_path=run", "job.dump_folder=child", "test.slope=-3", "test.wrong_from=30")
     assert len(curve("child", "validation_loss")) == 6 and restored_weights(child)
+
+
+def test_a_stop_in_the_last_validation_does_not_lose_the_last_steps():
+    train("training.steps=10")
+    shutil.copytree("run/best", "earlier")
+    train("training.steps=20")
+    expected = curve("run", "validation_loss")
+    shutil.rmtree("run/best")
+    shutil.move("earlier", "run/best")
+    metrics = pathlib.Path("run/metrics.jsonl")
+    metrics.write_text("".join(metrics.read_text().splitlines(keepends=True)[:-1]))
+    assert not restored_weights(train("training.steps=20"))
+    assert curve("run", "validation_loss") == expected

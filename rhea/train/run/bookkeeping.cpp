@@ -8,6 +8,7 @@
 #include "rhea/core/stop_signal.h"
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/data/loader/leaked_examples.h"
+#include "rhea/metrics/validation_history.h"
 #include "rhea/ops/cpu/prepare_cpu.h"
 #include "rhea/ops/random/generator.h"
 #include "rhea/train/build.h"
@@ -15,6 +16,7 @@
 #include "rhea/train/objectives/step_counts.h"
 #include "rhea/train/pretraining/best_module.h"
 #include "rhea/train/pretraining/pretraining_report.h"
+#include "rhea/train/run/first_rank.h"
 #include "rhea/train/run/held_out.h"
 #include "rhea/train/run/released_evaluator.h"
 #include "rhea/train/run_folder.h"
@@ -93,6 +95,17 @@ void run_validation(RunContext& run) {
   if (result) {
     run.log.log(progress, *result);
   }
+}
+
+// A stop may have cut the last step's validation short. That step could then never be the best. A collective.
+bool lacks_last_validation(const RunContext& run) {
+  if (!is_indexed(run.config) || run.validation == nullptr || run.state.progress.stopped) {
+    return false;
+  }
+  return is_true_on_first_rank(run.world, [&run] {
+    const std::vector<ValidationPoint> history = read_validations(run.config.job.dump_folder);
+    return history.empty() || history.back().step != run.state.progress.step;
+  });
 }
 
 // If the stream fails on any rank, all ranks stop before this step, so that they can save.
@@ -177,7 +190,7 @@ void end_step(RunContext& run, const StepLosses& losses, const StepTotals& total
 void end_run(RunContext& run, bool saves) {
   const Progress& progress = run.state.progress;
   const std::string last_checkpoint = saves ? run.checkpointer.finish(run.state, /*run_is_complete=*/!progress.stopped) : "";
-  if (!is_validation_step(run)) {
+  if (!is_validation_step(run) || lacks_last_validation(run)) {
     run_validation(run);
   }
   run.log.finish(progress, run.budget, last_checkpoint);
