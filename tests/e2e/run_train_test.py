@@ -53,7 +53,7 @@ def the_config_names_the_recipe(folder):
         require('--nproc: expected an integer from 1 to 4096, got "wrong"' in run("--help", **variables).stderr, variables)
     for arguments in (["pretrain", "--config", replica], ["finetune", "--fault_tolerance.enable"]):
         result = rhea(*arguments, check=False)
-        require(result.returncode == 2 and "rhea run pretrain_fault_tolerant" in result.stderr, result.stderr)
+        require(result.returncode == 2 and f"rhea run {arguments[0]}_fault_tolerant" in result.stderr, result.stderr)
 
 
 def torchtitans_command_trains_two_replicas(folder):
