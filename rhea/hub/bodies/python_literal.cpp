@@ -16,7 +16,9 @@ bool respell_long_escape(std::string_view& rest, std::string& json) {
   constexpr std::size_t kDigits = 8;
   constexpr std::uint32_t kFirstPair = 0x10000;
   std::uint32_t code = 0;
-  if (rest.size() < kDigits || std::from_chars(rest.data(), rest.data() + kDigits, code, 16).ptr != rest.data() + kDigits) {
+  const std::string digits(rest.substr(0, kDigits));
+  const char* const end = digits.data() + digits.size();
+  if (digits.size() < kDigits || std::from_chars(digits.data(), end, code, 16).ptr != end) {
     return false;
   }
   rest.remove_prefix(kDigits);
