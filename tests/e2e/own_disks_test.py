@@ -55,7 +55,8 @@ def test_ranks_that_differ_are_rejected(machines, difference):
     statuses, said = train(
         machines, "checkpoint.enable=false", second=["optimizer.lr=0.05"] if difference == "optimizer.lr" else []
     )
-    assert 2 in statuses and 0 not in statuses and f"rank 1 has different settings or inputs: {difference} = " in said
+    name = "dataset tokens" if difference == "data" else difference
+    assert 2 in statuses and 0 not in statuses and f"rank 1 has different settings or inputs: {name} = " in said
 
 
 def test_a_resume_with_saved_settings_other_data_and_a_lost_disk(machines):
