@@ -437,14 +437,6 @@ bool is_taken_apart(const JsonView& record, const ChatSchema& schema, std::strin
                                       [&](std::string_view path) { return !path.empty() && root_field(record, path) == *field; });
 }
 
-bool maps_response_into_error(const JsonView& record, const ColumnMap& columns) {
-  return std::ranges::any_of(columns.entries(), [&record](const auto& entry) {
-    const std::string_view root = root_field(record, entry.second);
-    return is_one_of_fields(entry.first, kResponseNames) && !root.empty() &&
-           read_api_reply(record[root]).ending == ReplyEnding::kError;
-  });
-}
-
 // One malformed call does not stop a log.
 ChatRecord read_messages_of(const JsonView& record, const ChatSchema& schema, const ColumnMap& columns, bool reads_prompts) {
   try {

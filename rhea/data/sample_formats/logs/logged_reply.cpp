@@ -8,8 +8,10 @@
 #include "rhea/core/text.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/sample_formats/checks/raw_bodies.h"
+#include "rhea/data/sample_formats/column_map.h"
 #include "rhea/data/sample_formats/logs/api_bodies.h"
 #include "rhea/data/sample_formats/logs/logged_request.h"
+#include "rhea/data/sample_formats/record_fields.h"
 #include "rhea/hub/api_reply.h"
 #include "rhea/hub/bodies/members.h"
 
@@ -97,6 +99,14 @@ std::string_view find_reply_field(const JsonView& record, std::string_view promp
     }
   }
   return found.size() == 1 ? found.front() : "";
+}
+
+bool maps_response_into_error(const JsonView& record, const ColumnMap& columns) {
+  return std::ranges::any_of(columns.entries(), [&record](const auto& entry) {
+    const std::string_view root = root_field(record, entry.second);
+    return is_one_of_fields(entry.first, kResponseNames) && !root.empty() &&
+           read_api_reply(record[root]).ending == ReplyEnding::kError;
+  });
 }
 
 std::string enclosing_reply_defect(const JsonView& record, std::string_view path) {

@@ -5,6 +5,8 @@
 
 namespace rhea {
 
+class ColumnMap;
+
 // Returns one message, or a defect if the model did not finish it. Returns neither for any other value, also for an error, which
 // may be a task's answer (checks/raw_bodies.h). A bare list of content parts is a reply only if `may_be_parts`.
 ChatRecord read_logged_reply(const JsonView& field, ReaderVersion version, bool may_be_parts);
@@ -17,6 +19,9 @@ std::string_view find_reply_field(const JsonView& record, std::string_view promp
 
 // Returns a defect if the record's own fields say that its call failed or did not end normally.
 std::string failed_call_defect(const JsonView& record);
+
+// Tells whether the map's path to the response begins in a field that holds an error.
+bool maps_response_into_error(const JsonView& record, const ColumnMap& columns);
 
 // A path such as response.choices.0.message.content passes the objects that tell how the reply ended. Returns why the response
 // at its end is not whole; empty if it is.
