@@ -526,11 +526,19 @@ std::vector<Microbatch> Replicas::share(std::span<const Batch> batches) const {
 std::optional<StepTotals> Replicas::attempt(std::span<const Batch> batches) {
   const std::int64_t checksum = batches.empty() ? 0 : batch_checksum(batches.first(1));
   require_same_batch(world_.group(), checksum, state_.progress.step + 1);
-  const auto forget = c10::make_scope_exit([this] { own_batches_.clear(); });
-  for (std::int64_t i = 0; i < std::ssize(batches); ++i) {
-    own_batches_.push_back(is_own(i) ? batches[static_cast<std::size_t>(i)] : Batch());
-  }
+  attempted_ = batches;
+  const auto forget = c10::make_scope_exit([this] { attempted_ = {}; });
   return add_up(share(batches), Wish::kNothing, checksum);
+}
+
+std::vector<Batch> Replicas::own_batches() const {
+  std::vector<Batch> own(attempted_.size());
+  for (std::size_t i = 0; i < own.size(); ++i) {
+    if (is_own(static_cast<std::int64_t>(i))) {
+      own[i] = attempted_[i];
+    }
+  }
+  return own;
 }
 
 std::optional<StepTotals> Replicas::add_up(std::span<const Microbatch> microbatches, Wish wish, std::int64_t batch) {

@@ -112,7 +112,7 @@ class Replicas {
 
   // For a `compute` that needs the loader's batches instead of microbatches, as GRPO's does. Returns those of the current
   // attempt, each in its place in the step; the other ranks' have no sequences. A replica that heals gets none.
-  std::span<const Batch> own_batches() const { return own_batches_; }
+  std::vector<Batch> own_batches() const;
   // Returns the loader's position before those batches.
   const DataPosition& step_position() const { return step_position_; }
 
@@ -207,7 +207,7 @@ class Replicas {
   std::optional<Source> source_ = {};  // this group listens, and gets the state of those
   Wish agreed_ = Wish::kNothing;
   bool is_leaving_ = false;
-  std::vector<Batch> own_batches_;
+  std::span<const Batch> attempted_;  // the step's batches, during attempt()
   DataPosition step_position_;
 };
 
