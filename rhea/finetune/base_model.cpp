@@ -158,9 +158,8 @@ void require_same_data(const FinetuneConfig& config, const Provenance& recorded,
   if (!restarts_data && !recorded.data_fingerprint.empty() && recorded.data_fingerprint != now.data_fingerprint) {
     fail_usage(
         "the data or its template has changed since the run in {0} was trained. For a new run, choose another job.dump_folder, "
-        "and "
-        "with model.path={0} it starts from this one and is compared with it; to "
-        "continue this one on the new data, add checkpoint.exclude_from_loading=data{1}",
+        "and with model.path={0} it starts from this one and is compared with it; to continue this one on the new data, add "
+        "checkpoint.exclude_from_loading=data{1}",
         config.job.dump_folder, earlier_pairs_advice(config.dataset.format));
   }
 }

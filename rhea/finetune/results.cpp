@@ -65,8 +65,7 @@ std::unique_ptr<Model> gather_master_weights(const FinetuneConfig& config, const
 // Gives rank 0 the full model, so that it saves and generates without collectives. Returns null if that is the trained model
 // itself.
 std::unique_ptr<Model> gather_for_saving(const FinetuneConfig& config, const Pretrained& base, const FinetuneParts& parts,
-                                         bool evaluates) {
-  const bool has_added_parameters = !added_parameters(config, parts.state.model).empty();
+                                         bool evaluates, bool has_added_parameters) {
   if (config.adapter.is_none() && (parts.layout.is_sharded() || has_added_parameters)) {
     return gather_master_weights(config, base, parts);
   }
@@ -125,7 +124,7 @@ void write_results(const FinetuneConfig& config, const Pretrained& base, const F
   const bool evaluates = evaluator.task().has_value();
   const ModelProbe probe = probe_before_saving(config, parts);
   const std::vector<std::string> added_files = save_added_parameters(config, parts);
-  const auto gathered = gather_for_saving(config, base, parts, evaluates);
+  const auto gathered = gather_for_saving(config, base, parts, evaluates, /*has_added_parameters=*/!added_files.empty());
   Model& model = gathered ? *gathered : parts.state.model;
   if (parts.world.rank() == 0) {
     const Progress& progress = parts.state.progress;

@@ -1,5 +1,6 @@
 #include "rhea/eval/verdict/blind_answers.h"
 
+#include "rhea/chat/tool_calls.h"
 #include "rhea/config/table_schema.h"
 #include "rhea/data/table/table_example.h"
 #include "rhea/eval/matching/reference.h"
@@ -11,6 +12,7 @@
 #include <algorithm>
 #include <map>
 #include <ranges>
+#include <set>
 
 namespace rhea {
 namespace {
@@ -154,6 +156,26 @@ std::optional<Metric> copied_column_metric(const Scoreboard& board, std::span<co
 
 Metric commonest_fields_metric(const Scoreboard& board, std::span<const Outcome> outcomes, const Metric& own) {
   return blind_fields_metric(board, outcomes, own, /*sources=*/{});
+}
+
+Metric commonest_tools_metric(const Scoreboard& board, std::span<const Outcome> outcomes, const Metric& own) {
+  const auto tools_of = [](const Outcome& outcome) {
+    std::multiset<std::string> names;
+    if (const std::optional<ToolCallResponse> parsed = read_tool_calls(outcome.reference)) {
+      for (const ToolCall& call : parsed->calls) {
+        names.insert(call.name);
+      }
+    }
+    return names;
+  };
+  std::map<std::multiset<std::string>, std::int64_t> counts;
+  for (const Outcome& outcome : outcomes) {
+    ++counts[tools_of(outcome)];
+  }
+  const std::multiset<std::string> commonest = commonest_of(counts).first;
+  Metric metric = share_metric(own.name, outcomes, [&](const Outcome& outcome) { return tools_of(outcome) == commonest; });
+  count_by_input({&metric, 1}, board.inputs);
+  return metric;
 }
 
 // Worked solutions differ, though their numbers may not. A common one is among any few of them.

@@ -1,6 +1,5 @@
 #include "rhea/eval/verdict/trivial_baselines.h"
 
-#include "rhea/chat/tool_calls.h"
 #include "rhea/eval/scores/column_scores.h"
 #include "rhea/eval/scores/distinct_inputs.h"
 #include "rhea/eval/scores/label_metrics.h"
@@ -11,8 +10,6 @@
 
 #include <algorithm>
 #include <array>
-#include <map>
-#include <set>
 
 namespace rhea {
 namespace {
@@ -26,26 +23,6 @@ TrivialBaseline tested_baseline(TrivialKind kind, const Metric& metric, const Me
 Metric majority_metric(const Scoreboard& board, std::span<const Outcome> outcomes, const Metric& own) {
   const std::string label = majority_baseline(outcomes).label;
   Metric metric = share_metric(own.name, outcomes, [&label](const Outcome& outcome) { return outcome.reference == label; });
-  count_by_input({&metric, 1}, board.inputs);
-  return metric;
-}
-
-Metric commonest_tools_metric(const Scoreboard& board, std::span<const Outcome> outcomes, const Metric& own) {
-  const auto tools_of = [](const Outcome& outcome) {
-    std::multiset<std::string> names;
-    if (const std::optional<ToolCallResponse> parsed = read_tool_calls(outcome.reference)) {
-      for (const ToolCall& call : parsed->calls) {
-        names.insert(call.name);
-      }
-    }
-    return names;
-  };
-  std::map<std::multiset<std::string>, std::int64_t> counts;
-  for (const Outcome& outcome : outcomes) {
-    ++counts[tools_of(outcome)];
-  }
-  const auto commonest = std::ranges::max_element(counts, {}, [](const auto& entry) { return entry.second; });
-  Metric metric = share_metric(own.name, outcomes, [&](const Outcome& outcome) { return tools_of(outcome) == commonest->first; });
   count_by_input({&metric, 1}, board.inputs);
   return metric;
 }

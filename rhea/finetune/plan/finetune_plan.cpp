@@ -36,8 +36,10 @@ std::vector<std::string> words_of_command(std::string_view command) {
   std::vector<std::string> words(1);
   char quote = 0;
   for (const char c : command) {
-    if (quote != 0 ? c == quote : (c == '\'' || c == '"')) {
-      quote = quote != 0 ? '\0' : c;
+    if (quote != 0 && c == quote) {
+      quote = 0;
+    } else if (quote == 0 && (c == '\'' || c == '"')) {
+      quote = c;
     } else if (quote != 0 || (c != ' ' && c != '\t' && c != '\n')) {
       words.back() += c;
     } else if (!words.back().empty()) {

@@ -158,14 +158,13 @@ bool has_memorized_rows(const HeldOutScorer& scorer, const Results& results) {
 // The length search ends such a run before it has memorized anything.
 bool may_be_facts(const HeldOutScorer& scorer, const Results& results) {
   constexpr double kPredictable = 0.5;  // a lower held-out loss shows that the rows say much about each other
-  if (held_out_loss_of(results.models().back()) < kPredictable) {
+  const Scoreboard board = results.scoreboard();
+  const bool learns_replies = scorer.trains_on_loss() && scorer.task()->kind == TaskKind::kGeneration && board.table == nullptr;
+  if (!learns_replies || !holds_out_examples(scorer.training().validation) ||
+      held_out_loss_of(results.models().back()) < kPredictable) {
     return false;
   }
-  const Scoreboard board = results.scoreboard();
-  const Verdict verdict = verdict_of(board);
-  const bool beats_trivial = std::ranges::all_of(verdict.trivial, &TrivialBaseline::is_passed);
-  return scorer.trains_on_loss() && scorer.task()->kind == TaskKind::kGeneration && board.table == nullptr &&
-         holds_out_examples(scorer.training().validation) && !beats_trivial;
+  return !std::ranges::all_of(verdict_of(board).trivial, &TrivialBaseline::is_passed);
 }
 
 // The screen has room for one.

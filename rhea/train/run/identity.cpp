@@ -23,6 +23,11 @@ const char* name_of_part(RunIdentity::Part part) {
 
 constexpr std::string_view kInputPrefix = "identity.input.";
 
+// Tells whether the objective reads this part beside the tokens.
+bool is_input_part(const std::string& name) {
+  return name.starts_with(kInputPrefix) || name == name_of_part(RunIdentity::Part::kColumns);
+}
+
 std::string label_of_part(const std::string& name) {
   const std::map<std::string, std::string> labels = {{"identity.data", "dataset tokens"},
                                                      {"identity.targets", "dataset targets"},
@@ -83,8 +88,7 @@ void RunIdentity::add_input(const std::string& name, std::uint64_t hash) {
 
 std::string RunIdentity::changed_input(const RunIdentity& saved) const {
   for (const auto& [name, hash] : parts_) {
-    const bool is_input = name.starts_with(kInputPrefix) || name == name_of_part(Part::kColumns);
-    if (is_input && saved.parts_.contains(name) && saved.parts_.at(name) != hash) {
+    if (is_input_part(name) && saved.parts_.contains(name) && saved.parts_.at(name) != hash) {
       return label_of_part(name);
     }
   }
@@ -92,8 +96,7 @@ std::string RunIdentity::changed_input(const RunIdentity& saved) const {
 }
 
 bool RunIdentity::has_inputs() const {
-  const auto is_input = [](const auto& part) { return part.first.starts_with(kInputPrefix); };
-  return parts_.contains(name_of_part(Part::kColumns)) || std::ranges::any_of(parts_, is_input);
+  return std::ranges::any_of(parts_, [](const auto& part) { return is_input_part(part.first); });
 }
 
 std::string RunIdentity::describe() const {

@@ -10,6 +10,7 @@
 #include "rhea/core/storage.h"
 #include "rhea/pretrained/result_checksums.h"
 #include "rhea/pretrained/result_step.h"
+#include "rhea/pretrained/run_checkpoint.h"
 #include "rhea/train/pretraining/best_module.h"
 #include "rhea/train/run/protect_inputs.h"
 #include "rhea/train/run_folder.h"
@@ -21,10 +22,10 @@ namespace fs = std::filesystem;
 namespace {
 
 void set_aside_best(const fs::path& run, std::int64_t step, const fs::path& aside) {
-  for (const std::int64_t best : list_steps(run / "best")) {
+  for (const std::int64_t best : list_steps(run / kBestFolderName)) {
     if (best > step) {
-      make_folder(aside / "best");
-      rename_path(run / "best" / step_folder_name(best), aside / "best" / step_folder_name(best));
+      make_folder(aside / kBestFolderName);
+      rename_path(run / kBestFolderName / step_folder_name(best), aside / kBestFolderName / step_folder_name(best));
     }
   }
 }
