@@ -121,15 +121,20 @@ def random_histories_give_the_same_quorums(histories):
 
 
 def who_hangs_up_is_left_out():
-    with Lighthouse(min_replicas=2, join_timeout_ms=1) as lighthouse, concurrent.futures.ThreadPoolExecutor(2) as pool:
+    policy = dict(min_replicas=2, join_timeout_ms=1, heartbeat_timeout_ms=HOUR)
+    with Lighthouse(**policy) as lighthouse, concurrent.futures.ThreadPoolExecutor(2) as pool:
         def ask(name, seconds):
             return LighthouseClient(lighthouse.address, timedelta(seconds=10)).quorum(name, timedelta(seconds=seconds))
 
-        try:
-            ask("ghost", 0.2)
-            sys.exit("one of two groups got a quorum")
-        except TimeoutError:
-            pass
+        # The client's deadline passes before the lighthouse learns of it, and on a busy machine even before the request arrives.
+        deadline = time.monotonic() + 30
+        while not lighthouse.status()["groups"]:
+            require(time.monotonic() < deadline, "no request has arrived")
+            with pytest.raises(TimeoutError):
+                ask("ghost", 0.2)
+        while lighthouse.status()["groups"][0]["is_asking"]:
+            require(time.monotonic() < deadline, "the lighthouse still counts the request")
+            time.sleep(0.01)
         members = [future.result().participants for future in [pool.submit(ask, "a", 20), pool.submit(ask, "b", 20)]]
         require([member.replica_id for member in members[0]] == ["a", "b"], f"the quorum is {[member.replica_id for member in members[0]]}")
 
