@@ -60,6 +60,20 @@ std::vector<bool> find_trained_rows(const Candidate& candidate) {
   return find_documents(candidate.task, trained);
 }
 
+// A folder may hold a test split beside the files that the run read.
+bool names_training_file(const DatasetConfig& scored, const DatasetConfig& trained) {
+  const std::string& named = scored.path.front();
+  const auto is_named = [&named](const SourceFile& file) { return lies_within(file.path, named); };
+  const auto has_named_file = [&](const std::string& path) {
+    bool has_it = lies_within(named, path);
+    if (has_it) {
+      failure_of([&] { has_it = std::ranges::any_of(dataset_files(trained, {path}), is_named); });
+    }
+    return has_it;
+  };
+  return scored.split == trained.split && std::ranges::any_of(trained.path, has_named_file);
+}
+
 void mark_trained_examples(Candidate& candidate, const EvalConfig& config) {
   TaskOrigin origin = *candidate.task.matching.origin;
   std::vector<bool>& marks = origin.is_trained = find_trained_rows(candidate);
@@ -67,11 +81,10 @@ void mark_trained_examples(Candidate& candidate, const EvalConfig& config) {
     std::transform(marks.begin(), marks.end(), same->begin(), marks.begin(), std::logical_or<>());
   }
   const DatasetConfig& trained = origin.model->description.dataset;
-  const auto is_evaluated = [&config](const std::string& path) { return lies_within(config.dataset.path.front(), path); };
   if (const auto count = std::ranges::count(marks, true); count > 0) {
     warn_about("overlap", "{} was trained on {} of these {} examples, so its scores are too optimistic", candidate.name, count,
                marks.size());
-  } else if (std::ranges::any_of(trained.path, is_evaluated) && config.dataset.split == trained.split) {
+  } else if (names_training_file(config.dataset, trained)) {
     warn_about("overlap", "{} was trained on {}, so its scores there are too optimistic", candidate.name,
                config.dataset.path.front());
     marks.flip();

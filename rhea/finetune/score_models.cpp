@@ -131,14 +131,16 @@ bool evaluates_in_integers(const std::string& dtype, const Model& model, const D
   return infers_in_integers(dtype, model, trained.dataset);
 }
 
-// A file may have been edited since the training, but not replaced. The record of a large corpus has no hashes.
+// A file may have been edited since the training, but not replaced. The rows that it has gained do not count. The record of a
+// large corpus has no hashes.
 Task sample_as_trained(const RunExamples& training, const TrainedExamples& record) {
   Task sample = training.trained(/*sample=*/0);
-  const std::vector<bool> is_trained = find_documents(sample, {record.hashes.begin(), record.hashes.end()});
-  if (!record.hashes.empty() && std::ranges::count(is_trained, true) == 0) {
+  std::vector<bool> is_new = find_documents(sample, {record.hashes.begin(), record.hashes.end()});
+  is_new.flip();
+  if (!record.hashes.empty() && std::ranges::count(is_new, false) == 0) {
     fail("{} no longer holds it", sample.dataset);
   }
-  return sample;
+  return record.hashes.empty() ? sample : without_examples(sample, is_new);
 }
 
 // The weights still know the copies that were deleted from the files afterwards.

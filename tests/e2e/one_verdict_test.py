@@ -539,6 +539,75 @@ def test_the_order_of_rivals_on_pairs_does_not_matter():
     assert first["headline"] == second["headline"] == "teacher-abc is better than teacher-a"
 
 
+def test_a_test_split_beside_the_training_file_is_not_trained():
+    pathlib.Path("splits").mkdir()
+    shutil.copy(write_data("labels", "abc"), "splits/train.jsonl")
+    shutil.copy(unseen("labels"), "splits/test.jsonl")
+    train("split", "base", "splits", f"{FULL} validation.path=splits/test.jsonl")
+    assert one_verdict("split", "splits/test.jsonl") == ("better", set())
+    assert evaluate("split", "dataset.path=splits/train.jsonl")["summary"]["standing"] == "unproven"
+
+
+def test_rows_that_were_added_after_the_run_are_not_trained():
+    test = unseen("labels")
+    shutil.copy(write_data("labels", "abc"), "growing.jsonl")
+    train("grown", "base", "growing.jsonl", f"{FULL} validation.path={test}")
+    with open("growing.jsonl", "a") as file:
+        file.write(test.read_text())
+    assert one_verdict("grown", test) == ("better", set())
+
+
+def objections_by_reward(run, test, reward):
+    pathlib.Path("paying.py").write_text(ENVIRONMENT.replace('float(r["response"] == r["reference"])', reward))
+    summary = evaluate(run, f"dataset.path={test}", f"eval.reward_command={sys.executable} paying.py")["summary"]
+    return facts_of(summary)[2]
+
+
+def test_a_reward_of_any_scale_must_beat_the_commonest_answer():
+    reward = '1 if r["response"] == r["reference"] else -1'
+    test = write_answers("mostly-a.jsonl", range(504, 684), lambda i: "a" if i // 3 % 3 else "abc"[i % 3])
+    assert objections_by_reward("teacher-abc", test, reward) == [("doubt", "trivial_baseline")]
+    assert objections_by_reward("teacher-abc", unseen("labels"), reward) == []
+
+
+def test_an_echo_does_not_win_by_a_reward():
+    words = [x + y + z for x in "bcdefgh" for y in "bcdefgh" for z in "bcdefgh"]
+    random.Random(0).shuffle(words)
+    write_records("same.jsonl", [chat(x, x) for x in words[:280]])
+    write_records("fixes.jsonl", [chat(x, x if i % 3 else x + "s") for i, x in enumerate(words[280:])])
+    train("echo", "base", "same.jsonl", f"{FULL} optimizer.lr=3e-3 training.steps=500 validation.path=fixes.jsonl")
+    reward = 'float(r["response"] == r["reference"])'
+    assert objections_by_reward("echo", "fixes.jsonl", reward) == [("doubt", "trivial_baseline")]
+
+
+def test_free_text_must_beat_its_stock_reply():
+    def reply(i):
+        return "Ask our staff." if i % 17 < 8 else f"{'abc'[i % 3]} {'abc'[i % 3] * 2} {free_text(i)[:4]}."
+
+    test = write_answers("stock.jsonl", range(500, 680), reply)
+    train("stockless", "base", write_data("prose", "abc"), f"{FULL} validation.path={test}")
+    assert one_verdict("stockless", test) == ("unproven", {"trivial_baseline"})
+
+
+def test_the_pairs_of_one_prompt_count_once():
+    pairs = [RECORDS["pairs"](f"{501 + i % 3} {WORDS[i % 3]}", "abc"[i % 3]) | {"rejected": free_text(i)} for i in range(45)]
+    write_records("ranked.jsonl", pairs)
+    settings = f"{FULL} training.global_batch_size=1 validation.path=ranked.jsonl"
+    train("ranked", "base", write_data("pairs", "abc"), settings, "dpo")
+    assert read_json("ranked/eval/results.json")["distinct_inputs"] == 3
+    assert one_verdict("ranked", "ranked.jsonl")[0] != "better"
+
+
+def test_the_chats_of_a_mixture_do_not_hide_its_worse_texts():
+    for path, numbers in ("books.jsonl", range(1000, 1400)), ("pages.jsonl", range(2000, 2060)):
+        write_records(path, [{"text": f"{i} {free_text(i)}{free_text(-i - 1)}"} for i in numbers])
+    train("reader", "base", "books.jsonl", f"{FULL} training.steps=60 validation.enable=false")
+    mixture = f"{write_data('labels', 'abc', range(100, 400))},pages.jsonl"
+    train("chatty", "reader", mixture, f"{FULL} dataset.weights=1000,0.001 training.steps=200 validation.share=0.3")
+    for summary in rhea_llm.Run("chatty").summary, evaluate("chatty")["summary"]:
+        assert ("harm", "mixed_in_texts") in facts_of(summary)[2]
+
+
 def test_evaluations_never_share_a_folder():
     pathlib.Path("outputs/eval-1").mkdir(parents=True)  # as one that is still running has left it
     rhea("eval", "base", f"dataset.path={unseen('labels')}", CACHE)

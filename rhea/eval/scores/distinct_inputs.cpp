@@ -28,16 +28,18 @@ std::vector<std::int64_t> cluster_by_chat(std::vector<std::int64_t> inputs, cons
 std::vector<std::int64_t> number_inputs(const Task& task) {
   std::map<std::uint64_t, std::int64_t> numbers;
   std::vector<std::int64_t> inputs;
+  const bool goes_by_prompt = task.matching.table != nullptr || task.kind == TaskKind::kPreference;
   for (std::int64_t i = 0; i < task.size; ++i) {
     const Example example = task.example(i, kUnlimitedContext);
-    const std::string input = fmt::format("{} {}", example.prompt, task.matching.table != nullptr ? "" : example.reference);
+    const std::string input = fmt::format("{} {}", example.prompt, goes_by_prompt ? "" : example.reference);
     inputs.push_back(numbers.try_emplace(xxh64(input), std::ssize(numbers)).first->second);
   }
   return inputs;
 }
 
 std::vector<std::int64_t> repeated_inputs(const Task& task) {
-  if (!has_responses(task) || !task.example || task.size == 0) {
+  const bool has_inputs = has_responses(task) || task.kind == TaskKind::kPreference;
+  if (!has_inputs || !task.example || task.size == 0) {
     return {};
   }
   const std::vector<std::int64_t> inputs = cluster_by_chat(number_inputs(task), find_continued_examples(task));

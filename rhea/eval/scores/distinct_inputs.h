@@ -6,6 +6,7 @@
 namespace rhea {
 
 // Numbers the distinct inputs in their order. Chats must also have the same reference, since one prompt may ask for many poems.
+// Pairs need not, since those of one prompt usually rank the same few responses.
 std::vector<std::int64_t> number_inputs(const Task& task);
 
 // Does the same with one number for all responses of a chat, but returns none unless repeats cost a tenth of the evidence.

@@ -5,6 +5,7 @@
 #include "rhea/eval/scores/distinct_inputs.h"
 #include "rhea/eval/scores/echo.h"
 #include "rhea/eval/scores/judge.h"
+#include "rhea/eval/scores/label_metrics.h"
 #include "rhea/eval/scores/ratio_metric.h"
 #include "rhea/eval/scores/structured_scores.h"
 #include "rhea/eval/tasks/document_task.h"
@@ -174,6 +175,19 @@ std::vector<Metric> control_metrics(const Task& task, std::span<const Outcome> o
   return means;
 }
 
+// Returns none unless a tenth of the references are the same.
+std::vector<Metric> stock_reply_metrics(const Task& task, std::span<const Outcome> outcomes,
+                                        std::span<const std::int64_t> inputs) {
+  const MajorityBaseline majority = majority_baseline(outcomes);
+  if (majority.count < 2 || 10 * majority.count < std::ssize(outcomes)) {
+    return {};
+  }
+  const BorrowResponse stock = [&majority](const Outcome& /*own*/, const Outcome& /*other*/) { return majority.label; };
+  std::vector<Metric> metrics = shifted_metrics(task, outcomes, /*groups=*/{}, /*shift=*/0, stock);
+  count_by_input(metrics, inputs);
+  return metrics;
+}
+
 }  // namespace
 
 const Metric* ResponseChecks::control(std::string_view metric) const {
@@ -209,6 +223,7 @@ std::optional<ResponseChecks> check_responses(const Task& task, std::span<const 
     checks.echo = shifted_metrics(task, outcomes, /*groups=*/{}, /*shift=*/0,
                                   [&](const Outcome& own, const Outcome& /*other*/) { return echoed[&own - outcomes.data()]; });
     count_by_input(checks.echo, inputs);
+    checks.stock_reply = stock_reply_metrics(task, outcomes, inputs);
     checks.shuffled_with_prompt = *find_metric(control_metrics(task, outcomes, inputs, adapt), "token_f1");
   }
   return checks;

@@ -19,7 +19,8 @@ struct ResponseChecks {
   // The token_f1 of the same, after each response has exchanged the words of its own prompt for those of the other example's.
   // A fixed pattern around the prompt's words scores as much here as it does in its own place.
   std::optional<Metric> shuffled_with_prompt = {};
-  std::vector<Metric> echo = {};  // of answering with echoed_inputs()
+  std::vector<Metric> echo = {};         // of answering with echoed_inputs()
+  std::vector<Metric> stock_reply = {};  // of always answering with the commonest reference, if it is common
 
   // Returns the better of these controls for a metric; null if it has none.
   [[nodiscard]] const Metric* control(std::string_view metric) const;

@@ -27,7 +27,9 @@ struct ResultDetails {
   std::vector<Finding> findings = {};          // of the checks that need more than the scores
   std::vector<bool> overlap = {};              // whether each example repeats its training data
   std::vector<Outcome> borrowed = {};          // the rewards of its responses to other examples
+  std::vector<Outcome> constant = {};          // the rewards of one response to all examples
   std::shared_ptr<const Results> parent = {};  // on the held-out examples of the run that it started from
+  std::shared_ptr<const Results> texts = {};   // on the held-out texts of a mixture, which only its run scores
 };
 
 }  // namespace rhea

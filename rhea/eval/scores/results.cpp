@@ -246,6 +246,7 @@ void Results::add(std::string name, const Task& task, std::vector<Outcome> outco
     add_reward_accuracy(outcomes, baseline.outcomes);
     add_reward_accuracy(baseline.outcomes, baseline.outcomes);
     baseline.metrics = compute_metrics(task, baseline.outcomes);
+    count_by_input(baseline.metrics, inputs_);
   }
   std::vector<Metric> metrics = compute_metrics(task, outcomes);
   count_by_input(metrics, inputs_);

@@ -14,7 +14,7 @@ namespace {
 
 using Ids = std::vector<std::int32_t>;
 
-std::vector<CorpusDocument> documents_of(const Corpora& corpora, const DataLoaderOptions& options) {
+std::vector<CorpusDocument> chats_and_texts_of(const Corpora& corpora, const DataLoaderOptions& options) {
   std::vector<CorpusDocument> documents;
   for (const auto& corpus : corpora) {
     const CorpusSplit part(corpus, options);
@@ -24,6 +24,11 @@ std::vector<CorpusDocument> documents_of(const Corpora& corpora, const DataLoade
       }
     }
   }
+  return documents;
+}
+
+std::vector<CorpusDocument> documents_of(const Corpora& corpora, const DataLoaderOptions& options) {
+  std::vector<CorpusDocument> documents = chats_and_texts_of(corpora, options);
   if (!options.pairs && !std::ranges::all_of(documents, &CorpusDocument::is_text)) {
     std::erase_if(documents, std::mem_fn(&CorpusDocument::is_text));  // of chats and texts, only the chats have responses
   }
@@ -231,6 +236,14 @@ Task document_task(const Corpora& corpora, const DataLoaderOptions& options, con
   }
   set_chat_examples(task, split, documents_of(corpora, DataLoaderOptions()), chats, config, scoring.responses);
   return task;
+}
+
+Task mixed_in_texts_task(const Corpora& corpora, const DataLoaderOptions& options, const Tokenizer& tokenizer,
+                         const ScoringConfig& config) {
+  std::vector<CorpusDocument> texts = chats_and_texts_of(corpora, options);
+  std::erase_if(texts, [](const CorpusDocument& document) { return !document.is_text(); });
+  return with_text_examples({.dataset = corpora.front()->name()}, sample_of_items(texts, config.max_examples), options, tokenizer,
+                            TextFraming::kLoader);
 }
 
 std::vector<bool> find_continued_examples(const Task& task) {

@@ -22,6 +22,10 @@ struct DocumentScoring {
 Task document_task(const Corpora& corpora, const DataLoaderOptions& options, const Tokenizer& tokenizer,
                    const ScoringConfig& config, std::vector<std::int32_t> end_tokens, DocumentScoring scoring);
 
+// Has the plain texts that document_task() leaves out of a mixture.
+Task mixed_in_texts_task(const Corpora& corpora, const DataLoaderOptions& options, const Tokenizer& tokenizer,
+                         const ScoringConfig& config);
+
 // Tells for each example whether the next one is a later response of the same chat.
 std::vector<bool> find_continued_examples(const Task& task);
 

@@ -2,6 +2,7 @@
 
 #include "rhea/eval/scores/column_scores.h"
 #include "rhea/eval/scores/distinct_inputs.h"
+#include "rhea/eval/scores/echo.h"
 #include "rhea/eval/scores/label_metrics.h"
 #include "rhea/eval/scores/ratio_metric.h"
 #include "rhea/eval/scores/response_checks.h"
@@ -68,6 +69,32 @@ bool responses_depend_on_prompts(const Scoreboard& board, std::size_t model) {
          });
 }
 
+bool mostly_echoes(std::span<const Outcome> outcomes, TaskKind kind) {
+  const std::vector<std::string> echoed = echoed_inputs(outcomes);
+  std::size_t echoes = 0;
+  for (std::size_t i = 0; i < outcomes.size(); ++i) {
+    const std::string& response = response_of(outcomes[i], kind);
+    echoes += response == outcomes[i].question || response == echoed[i] ? 1 : 0;
+  }
+  return 2 * echoes >= outcomes.size();
+}
+
+void add_echo(const Scoreboard& board, std::size_t model, const Metric& own, bool claims_gain,
+              std::vector<TrivialBaseline>& baselines) {
+  const Metric* echo = board.checks[model] == nullptr ? nullptr : find_metric(board.checks[model]->echo, own.name);
+  if (echo != nullptr && echo->value > 0) {
+    TrivialBaseline& repeated = baselines.emplace_back(tested_baseline(TrivialKind::kEcho, *echo, own));
+    repeated.is_passed = repeated.is_passed || (!claims_gain && !mostly_echoes(board.models[model].outcomes, board.kind));
+  }
+}
+
+// Word overlap also pays for a part of the reply, so its share of the references is not its score.
+void add_stock_reply(const ResponseChecks* checks, const Metric& own, std::vector<TrivialBaseline>& baselines) {
+  if (const Metric* stock = checks == nullptr ? nullptr : find_metric(checks->stock_reply, own.name)) {
+    baselines.push_back(tested_baseline(TrivialKind::kMajority, *stock, own));
+  }
+}
+
 // A score that claims a gain must beat its own control. Otherwise any score of the responses can show that they are not blind.
 std::vector<TrivialBaseline> baselines_of_responses(const Scoreboard& board, std::size_t model, const Metric& own,
                                                     bool claims_gain) {
@@ -75,6 +102,8 @@ std::vector<TrivialBaseline> baselines_of_responses(const Scoreboard& board, std
   std::vector<TrivialBaseline> baselines;
   if (board.kind == TaskKind::kLabels || (claims_gain && own.is_binary && majority_baseline(outcomes).count > 1)) {
     baselines.push_back(tested_baseline(TrivialKind::kMajority, majority_metric(board, outcomes, own), own));
+  } else if (claims_gain && own.name.ends_with("token_f1")) {
+    add_stock_reply(board.checks[model].get(), own, baselines);
   }
   if (claims_gain) {
     add_baselines_of_parts(board, outcomes, own, baselines);
@@ -90,12 +119,7 @@ std::vector<TrivialBaseline> baselines_of_responses(const Scoreboard& board, std
   if (checks == nullptr) {
     return baselines;
   }
-  if (const Metric* echo = find_metric(checks->echo, own.name); echo != nullptr && echo->value > 0) {
-    TrivialBaseline& repeated = baselines.emplace_back(tested_baseline(TrivialKind::kEcho, *echo, own));
-    const auto is_echo = [&board](const Outcome& outcome) { return response_of(outcome, board.kind) == outcome.question; };
-    repeated.is_passed =
-        repeated.is_passed || (!claims_gain && 2 * std::ranges::count_if(outcomes, is_echo) < std::ssize(outcomes));
-  }
+  add_echo(board, model, own, claims_gain, baselines);
   if (const Metric* control = checks->control(own.name)) {
     TrivialBaseline& form = baselines.emplace_back(tested_baseline(TrivialKind::kForm, *control, own));
     form.is_passed = form.is_passed || (!claims_gain && responses_depend_on_prompts(board, model));
@@ -113,20 +137,36 @@ void add_medians(const ModelResults& model, std::vector<TrivialBaseline>& baseli
   }
 }
 
-// A reward of 0 or 1 is taken to pay for the reference, so that the commonest one earns its share.
-std::vector<TrivialBaseline> baselines_of_reward(const Scoreboard& board, std::size_t model, const Metric& borrowed) {
-  const auto& [name, outcomes, metrics] = board.models[model];
-  const Metric& own = metrics.front();
-  std::vector<TrivialBaseline> baselines;
-  const MajorityBaseline majority = majority_baseline(outcomes);
-  if (own.is_binary && !majority.label.empty() && majority.count < std::ssize(outcomes)) {
-    Metric metric = majority_metric(board, outcomes, own);
-    metric.is_fraction = own.is_fraction;
-    baselines.push_back(tested_baseline(TrivialKind::kMajority, metric, own));
+// A reward of 0 or 1 is taken to pay for the reference, so that the commonest one earns its share. Any other was asked what it
+// pays for a constant, which tells nothing if it pays only for the form.
+std::optional<Metric> constant_reward(const Scoreboard& board, const ModelResults& model, bool pays_for_form) {
+  const Metric& own = model.metrics.front();
+  const MajorityBaseline majority = majority_baseline(model.outcomes);
+  if (majority.label.empty() || majority.count == std::ssize(model.outcomes)) {
+    return std::nullopt;
   }
-  TrivialBaseline& form = baselines.emplace_back(tested_baseline(TrivialKind::kForm, borrowed, own));
+  if (!own.is_binary) {
+    return pays_for_form ? std::nullopt : board.metric_of(board.details.constant, own.name);
+  }
+  Metric metric = majority_metric(board, model.outcomes, own);
+  metric.is_fraction = own.is_fraction;
+  return metric;
+}
+
+std::vector<TrivialBaseline> baselines_of_reward(const Scoreboard& board, std::size_t model, const Metric& borrowed) {
+  const ModelResults& results = board.models[model];
+  const Metric& own = results.metrics.front();
+  TrivialBaseline form = tested_baseline(TrivialKind::kForm, borrowed, own);
   const bool pays_for_form = std::abs(form.margin()) < kNoSpread;
   form.is_passed = form.is_passed || (pays_for_form && responses_depend_on_prompts(board, model));
+  std::vector<TrivialBaseline> baselines;
+  if (const std::optional<Metric> constant = constant_reward(board, results, pays_for_form)) {
+    baselines.push_back(tested_baseline(TrivialKind::kMajority, *constant, own));
+  }
+  baselines.push_back(std::move(form));
+  if (const Metric* written = response_metric(results, board.kind)) {
+    add_echo(board, model, *written, /*claims_gain=*/false, baselines);
+  }
   return baselines;
 }
 

@@ -21,7 +21,7 @@ struct TrivialBaseline {
   [[nodiscard]] double margin() const;
 };
 
-// Returns those that apply to the model, in the order of their kinds. `has_gain`: its main score is better than its baseline's.
+// Returns those that apply to the model, with those of its main score first. `has_gain`: that is better than its baseline's.
 std::vector<TrivialBaseline> trivial_baselines(const Scoreboard& board, std::size_t model, bool has_gain);
 
 }  // namespace rhea

@@ -108,6 +108,9 @@ class ComparisonChecks {
     const auto score = [&](Model* model, const RunTaskOptions& options) {
       const std::vector<Outcome>& outcomes = board_.models[board_.judged_model()].outcomes;
       details_.borrowed = score_borrowed_responses(*reward, judged_->task, *judged_->tokenizer, outcomes, model, options);
+      if (!board_.models[board_.judged_model()].metrics.front().is_binary) {
+        details_.constant = score_constant_response(*reward, judged_->task, *judged_->tokenizer, outcomes, model == nullptr);
+      }
     };
     if (is_model_address(judged_->name)) {
       score(nullptr, {});

@@ -12,6 +12,7 @@
 #include "rhea/eval/example_records.h"
 #include "rhea/eval/run_data.h"
 #include "rhea/eval/table_lines.h"
+#include "rhea/eval/tasks/document_task.h"
 #include "rhea/finetune/advice/next_run.h"
 #include "rhea/finetune/comparison/checks.h"
 #include "rhea/finetune/grpo/reward_control.h"
@@ -185,6 +186,24 @@ void add_details_of_run(const ComparedModel& tuned, const ScoredWeights& scores,
   }
 }
 
+// Both models have the run's tokens.
+void add_mixed_in_texts(const HeldOutScorer& scorer, std::span<const ComparedModel> models, ModelHost& host, Results& results) {
+  const DataLoader& validation = *scorer.parts().validation;
+  const Tokenizer& tokenizer = scorer.parts().tokenizer;
+  ResultDetails details = results.details();
+  attempt_check(details, "The loss of its plain texts", [&] {
+    const Task task = mixed_in_texts_task(validation.corpora(), validation.options(), tokenizer, scorer.config());
+    const auto texts = std::make_shared<Results>();
+    for (const ComparedModel& compared : models) {
+      host.use_weights(compared, [&](Model& model, const RunTaskOptions& options) {
+        texts->add(compared.name, task, run_on_this_rank(model, tokenizer, task, options));
+      });
+    }
+    details.texts = texts;
+  });
+  results.set_details(std::move(details));
+}
+
 // Tells whether a signal has cut the work short on any rank.
 bool is_stopped_during(ProcessGroup& ranks, const std::function<bool()>& work) {
   std::int64_t is_stopped = 0;
@@ -230,6 +249,9 @@ Results compare_run(HeldOutScorer& scorer, const ShippedAnswers& answers, const 
   const auto execute = [&] {
     details.compares_with_base = true;
     results = execute_comparison(std::array{start, tuned}, host, details, {.runs_checks = world.rank() == 0});
+    if (world.rank() == 0 && models != nullptr && !results.models().empty() && scorer.omitted().texts > 0) {
+      add_mixed_in_texts(scorer, std::array{start, tuned}, host, results);
+    }
     return !results.models().empty();
   };
   return is_stopped_during(world.group(), prepare) || is_stopped_during(world.group(), execute) ? Results() : results;

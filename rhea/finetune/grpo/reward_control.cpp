@@ -4,6 +4,7 @@
 #include "rhea/core/random.h"
 #include "rhea/data/loader/shuffle.h"
 #include "rhea/eval/run_data.h"
+#include "rhea/eval/scores/label_metrics.h"
 #include "rhea/finetune/grpo/episodes/episode_outcomes.h"
 #include "rhea/finetune/grpo/reward_inputs.h"
 #include "rhea/finetune/grpo/reward_sum.h"
@@ -25,9 +26,10 @@ std::vector<std::int64_t> choose_lenders(std::int64_t size) {
 }
 
 std::vector<Outcome> score_borrowed_completions(const Reward& reward, const Task& task, const Tokenizer& tokenizer,
-                                                std::span<const Outcome> outcomes, bool is_hosted) {
+                                                std::span<const Outcome> outcomes, std::span<const std::int64_t> lenders,
+                                                bool is_hosted) {
   std::vector<Outcome> borrowed;
-  for (const std::int64_t lender : choose_lenders(std::ssize(outcomes))) {
+  for (const std::int64_t lender : lenders) {
     const Outcome& own = outcomes[borrowed.size()];
     const Outcome& other = outcomes[lender];
     borrowed.push_back({.index = own.index,
@@ -75,9 +77,26 @@ std::vector<Outcome> score_borrowed_episodes(const Reward& reward, const Task& t
 
 std::vector<Outcome> score_borrowed_responses(const Reward& reward, const Task& task, const Tokenizer& tokenizer,
                                               std::span<const Outcome> outcomes, Model* model, const RunTaskOptions& options) {
+  const std::vector<std::int64_t> lenders = choose_lenders(std::ssize(outcomes));
   std::vector<Outcome> control = plays_episodes(reward)
                                      ? score_borrowed_episodes(reward, task, tokenizer, model, options)
-                                     : score_borrowed_completions(reward, task, tokenizer, outcomes, model == nullptr);
+                                     : score_borrowed_completions(reward, task, tokenizer, outcomes, lenders, model == nullptr);
+  apply_reward_floor(control, std::min(reward_floor(control), reward_floor(outcomes)));
+  return control;
+}
+
+std::vector<Outcome> score_constant_response(const Reward& reward, const Task& task, const Tokenizer& tokenizer,
+                                             std::span<const Outcome> outcomes, bool is_hosted) {
+  const MajorityBaseline majority = majority_baseline(outcomes);
+  if (plays_episodes(reward) || majority.label.empty() || majority.count < 2) {
+    return {};
+  }
+  const auto merit = [&majority](const Outcome& outcome) {
+    return std::pair(outcome.reference == majority.label, outcome.scores.at("reward"));
+  };
+  const std::int64_t best = std::ranges::max_element(outcomes, {}, merit) - outcomes.begin();
+  const std::vector<std::int64_t> lenders(outcomes.size(), best);
+  std::vector<Outcome> control = score_borrowed_completions(reward, task, tokenizer, outcomes, lenders, is_hosted);
   apply_reward_floor(control, std::min(reward_floor(control), reward_floor(outcomes)));
   return control;
 }

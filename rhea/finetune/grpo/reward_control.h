@@ -18,4 +18,9 @@ const Reward* reward_of(const RecipeMetric& metric);
 std::vector<Outcome> score_borrowed_responses(const Reward& reward, const Task& task, const Tokenizer& tokenizer,
                                               std::span<const Outcome> outcomes, Model* model, const RunTaskOptions& options);
 
+// Does the same with one response for all: the best that the model wrote for the commonest reference. Returns none for episodes,
+// or if no reference recurs.
+std::vector<Outcome> score_constant_response(const Reward& reward, const Task& task, const Tokenizer& tokenizer,
+                                             std::span<const Outcome> outcomes, bool is_hosted);
+
 }  // namespace rhea

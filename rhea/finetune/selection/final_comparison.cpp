@@ -129,8 +129,15 @@ std::string preface_of_mixture(const HeldOutScorer& scorer) {
                      scorer.omitted().texts, scorer.base().validation_loss, scorer.latest().validation_loss, scorer.task()->size);
 }
 
-// Validation gives only the mean, so there is no test, and any rise is harm.
-Finding finding_of_mixture(const HeldOutScorer& scorer) {
+// The gain on the chats can hide a loss on the texts, so these are tested alone. Of all data together, validation gives only the
+// mean, so any rise of that is harm.
+Finding finding_of_mixture(const HeldOutScorer& scorer, const Results* texts) {
+  if (const MetricChange change = texts != nullptr ? texts->scoreboard().main_change(0, 1) : MetricChange();
+      change.trend == Trend::kWorse) {
+    return {FindingKind::kMixedInTexts, FindingLevel::kHarm,
+            fmt::format("On the run's held-out plain texts, its loss in bits per byte is worse: {:.4f} instead of {:.4f}",
+                        change.after->value, change.before->value)};
+  }
   const double before = scorer.base().validation_loss;
   const double after = scorer.latest().validation_loss;
   return {
@@ -247,7 +254,7 @@ std::string conclude_run(Results& results, const HeldOutScorer& scorer, BestWeig
   details.preface = preface_of_mixture(scorer);
   std::erase_if(details.findings, [](const Finding& earlier) { return earlier.kind == FindingKind::kMixedInTexts; });
   if (scorer.omitted().texts > 0) {
-    details.findings.push_back(finding_of_mixture(scorer));
+    details.findings.push_back(finding_of_mixture(scorer, details.texts.get()));
   }
   details.advice = final_advice(scorer, results, best, has_searched, "RUN");  // the folder may move
   results.set_details(std::move(details));
