@@ -3,9 +3,7 @@
 #include "rhea/core/random.h"
 #include "rhea/data/loader/shuffle.h"
 #include "rhea/eval/scores/distinct_inputs.h"
-#include "rhea/eval/scores/echo.h"
 #include "rhea/eval/scores/judge.h"
-#include "rhea/eval/scores/label_metrics.h"
 #include "rhea/eval/scores/ratio_metric.h"
 #include "rhea/eval/scores/structured_scores.h"
 #include "rhea/eval/tasks/document_task.h"
@@ -175,17 +173,18 @@ std::vector<Metric> control_metrics(const Task& task, std::span<const Outcome> o
   return means;
 }
 
-// Returns none unless a tenth of the references are the same.
-std::vector<Metric> stock_reply_metrics(const Task& task, std::span<const Outcome> outcomes,
-                                        std::span<const std::int64_t> inputs) {
-  const MajorityBaseline majority = majority_baseline(outcomes);
-  if (majority.count < 2 || 10 * majority.count < std::ssize(outcomes)) {
-    return {};
-  }
-  const BorrowResponse stock = [&majority](const Outcome& /*own*/, const Outcome& /*other*/) { return majority.label; };
-  std::vector<Metric> metrics = shifted_metrics(task, outcomes, /*groups=*/{}, /*shift=*/0, stock);
-  count_by_input(metrics, inputs);
-  return metrics;
+BlindScores score_blind(const Task& task, std::span<const Outcome> outcomes, std::span<const std::int64_t> inputs,
+                        const BlindResponses& blind) {
+  const BorrowResponse text = [&](const Outcome& own, const Outcome& /*other*/) { return blind.texts[&own - outcomes.data()]; };
+  const auto is_given = [&](const Outcome& own) {
+    const std::string& response = response_of(own, task.kind);
+    return response == text(own, own) || (blind.kind == BlindKind::kEcho && response == own.question);
+  };
+  BlindScores scores{.kind = blind.kind,
+                     .metrics = shifted_metrics(task, outcomes, /*groups=*/{}, /*shift=*/0, text),
+                     .is_usual_response = 2 * std::ranges::count_if(outcomes, is_given) >= std::ssize(outcomes)};
+  count_by_input(scores.metrics, inputs);
+  return scores;
 }
 
 }  // namespace
@@ -215,15 +214,13 @@ std::optional<ResponseChecks> check_responses(const Task& task, std::span<const 
   }
   checks.shuffled =
       control_metrics(task, outcomes, inputs, [&](const Outcome& /*own*/, const Outcome& other) { return response(other); });
+  for (const BlindResponses& blind : blind_responses(outcomes)) {
+    checks.blind.push_back(score_blind(task, outcomes, inputs, blind));
+  }
   if (scores.contains("token_f1") && !scores.contains("json_match")) {
     const BorrowResponse adapt = [&](const Outcome& own, const Outcome& other) {
       return with_other_prompt(response(other), other.question, own.question);
     };
-    const std::vector<std::string> echoed = echoed_inputs(outcomes);
-    checks.echo = shifted_metrics(task, outcomes, /*groups=*/{}, /*shift=*/0,
-                                  [&](const Outcome& own, const Outcome& /*other*/) { return echoed[&own - outcomes.data()]; });
-    count_by_input(checks.echo, inputs);
-    checks.stock_reply = stock_reply_metrics(task, outcomes, inputs);
     checks.shuffled_with_prompt = *find_metric(control_metrics(task, outcomes, inputs, adapt), "token_f1");
   }
   return checks;

@@ -1,6 +1,7 @@
 // What is measured of a model's responses beside their scores: their style, and what their form alone would earn.
 #pragma once
 
+#include "rhea/eval/scores/blind_responses.h"
 #include "rhea/eval/scores/statistics.h"
 
 namespace rhea {
@@ -11,6 +12,12 @@ struct ResponseStyle {
   Metric cut_off;
 };
 
+struct BlindScores {
+  BlindKind kind = BlindKind::kConstant;
+  std::vector<Metric> metrics = {};
+  bool is_usual_response = false;  // the model gives it for at least half of the examples
+};
+
 struct ResponseChecks {
   ResponseStyle style;
   ResponseStyle style_of_references;
@@ -19,8 +26,7 @@ struct ResponseChecks {
   // The token_f1 of the same, after each response has exchanged the words of its own prompt for those of the other example's.
   // A fixed pattern around the prompt's words scores as much here as it does in its own place.
   std::optional<Metric> shuffled_with_prompt = {};
-  std::vector<Metric> echo = {};         // of answering with echoed_inputs()
-  std::vector<Metric> stock_reply = {};  // of always answering with the commonest reference, if it is common
+  std::vector<BlindScores> blind = {};
 
   // Returns the better of these controls for a metric; null if it has none.
   [[nodiscard]] const Metric* control(std::string_view metric) const;

@@ -2,7 +2,6 @@
 
 #include "rhea/eval/scores/column_scores.h"
 #include "rhea/eval/scores/distinct_inputs.h"
-#include "rhea/eval/scores/echo.h"
 #include "rhea/eval/scores/label_metrics.h"
 #include "rhea/eval/scores/ratio_metric.h"
 #include "rhea/eval/scores/response_checks.h"
@@ -69,29 +68,19 @@ bool responses_depend_on_prompts(const Scoreboard& board, std::size_t model) {
          });
 }
 
-bool mostly_echoes(std::span<const Outcome> outcomes, TaskKind kind) {
-  const std::vector<std::string> echoed = echoed_inputs(outcomes);
-  std::size_t echoes = 0;
-  for (std::size_t i = 0; i < outcomes.size(); ++i) {
-    const std::string& response = response_of(outcomes[i], kind);
-    echoes += response == outcomes[i].question || response == echoed[i] ? 1 : 0;
+// A score that claims a gain must beat every blind response. Any other counts against the model only if the model gives them.
+void add_blind_baselines(const ResponseChecks* checks, const Metric& own, bool claims_gain,
+                         std::vector<TrivialBaseline>& baselines) {
+  if (checks == nullptr || !own.is_fraction) {
+    return;
   }
-  return 2 * echoes >= outcomes.size();
-}
-
-void add_echo(const Scoreboard& board, std::size_t model, const Metric& own, bool claims_gain,
-              std::vector<TrivialBaseline>& baselines) {
-  const Metric* echo = board.checks[model] == nullptr ? nullptr : find_metric(board.checks[model]->echo, own.name);
-  if (echo != nullptr && echo->value > 0) {
-    TrivialBaseline& repeated = baselines.emplace_back(tested_baseline(TrivialKind::kEcho, *echo, own));
-    repeated.is_passed = repeated.is_passed || (!claims_gain && !mostly_echoes(board.models[model].outcomes, board.kind));
-  }
-}
-
-// Word overlap also pays for a part of the reply, so its share of the references is not its score.
-void add_stock_reply(const ResponseChecks* checks, const Metric& own, std::vector<TrivialBaseline>& baselines) {
-  if (const Metric* stock = checks == nullptr ? nullptr : find_metric(checks->stock_reply, own.name)) {
-    baselines.push_back(tested_baseline(TrivialKind::kMajority, *stock, own));
+  for (const BlindScores& blind : checks->blind) {
+    const TrivialKind kind = blind.kind == BlindKind::kEcho ? TrivialKind::kEcho : TrivialKind::kMajority;
+    const Metric* metric = find_metric(blind.metrics, own.name);
+    if (metric != nullptr && metric->value > 0 && std::ranges::count(baselines, kind, &TrivialBaseline::kind) == 0) {
+      TrivialBaseline& baseline = baselines.emplace_back(tested_baseline(kind, *metric, own));
+      baseline.is_passed = baseline.is_passed || (!claims_gain && !blind.is_usual_response);
+    }
   }
 }
 
@@ -102,8 +91,6 @@ std::vector<TrivialBaseline> baselines_of_responses(const Scoreboard& board, std
   std::vector<TrivialBaseline> baselines;
   if (board.kind == TaskKind::kLabels || (claims_gain && own.is_binary && majority_baseline(outcomes).count > 1)) {
     baselines.push_back(tested_baseline(TrivialKind::kMajority, majority_metric(board, outcomes, own), own));
-  } else if (claims_gain && own.name.ends_with("token_f1")) {
-    add_stock_reply(board.checks[model].get(), own, baselines);
   }
   if (claims_gain) {
     add_baselines_of_parts(board, outcomes, own, baselines);
@@ -119,7 +106,7 @@ std::vector<TrivialBaseline> baselines_of_responses(const Scoreboard& board, std
   if (checks == nullptr) {
     return baselines;
   }
-  add_echo(board, model, own, claims_gain, baselines);
+  add_blind_baselines(checks, own, claims_gain, baselines);
   if (const Metric* control = checks->control(own.name)) {
     TrivialBaseline& form = baselines.emplace_back(tested_baseline(TrivialKind::kForm, *control, own));
     form.is_passed = form.is_passed || (!claims_gain && responses_depend_on_prompts(board, model));
@@ -165,7 +152,7 @@ std::vector<TrivialBaseline> baselines_of_reward(const Scoreboard& board, std::s
   }
   baselines.push_back(std::move(form));
   if (const Metric* written = response_metric(results, board.kind)) {
-    add_echo(board, model, *written, /*claims_gain=*/false, baselines);
+    add_blind_baselines(board.checks[model].get(), *written, /*claims_gain=*/false, baselines);
   }
   return baselines;
 }
