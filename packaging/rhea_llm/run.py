@@ -19,6 +19,8 @@ from rhea_llm.saved_replies import kept_replies
 from rhea_llm.settings import flatten, overrides
 
 RESPONSE_COLUMN = "rhea_response"
+# A call may be repeated with other values of these, and still finds its saved replies.
+KEYS_BESIDE_REQUESTS = {"predict.batch_size", "predict.timeout_seconds", "predict.column", "predict.verbose", "verbose"}
 
 
 def predict_with(model: StrPath, data: Data, is_table: bool, dataset: Mapping[str, Any] | None, keys: dict[str, Any]) -> Any:
@@ -35,7 +37,8 @@ def predict_with(model: StrPath, data: Data, is_table: bool, dataset: Mapping[st
         paths = paths_of(data, Path(scratch))
         given = flatten({"predict": keys, "dataset": dataset}, dataset__path=paths, **own)
         is_hosted = str(model).startswith(("http://", "https://"))
-        with kept_replies(output, [str(model), *paths]) if is_hosted else contextlib.nullcontext():
+        asked = sorted(overrides({key: value for key, value in given.items() if key not in KEYS_BESIDE_REQUESTS}))
+        with kept_replies(output, asked) if is_hosted else contextlib.nullcontext():
             rhea("run", "predict", *overrides(given), quiet=True)
         records = run_files.read_lines(output)
     if pandas is None:

@@ -27,6 +27,15 @@ int error_status_of(const JsonView& object) {
   return 0;
 }
 
+// Some gateways write an error with empty members into every reply.
+bool is_blank_error(const JsonView& error) {
+  if (error.is_object()) {
+    return std::ranges::all_of(error.fields(), [](const auto& field) { return is_blank_error(field.second); });
+  }
+  return is_spelling_of(error.to_json(),
+                        {"null", "\"\"", "[]", "false", "0", "\"false\"", "\"0\"", "\"none\"", "\"null\"", "\"nan\"", "\"n/a\""});
+}
+
 // What lies deeper is more exact.
 void collect_error(const JsonView& written, int levels, ApiError& error) {
   JsonParser parser;
@@ -72,7 +81,9 @@ std::string finish_reason_of(const JsonView& object) {
   if (reason.starts_with(kEnum)) {
     return reason.substr(kEnum.size());
   }
-  return scalar_member(object, {"finish_reason", "stop_reason", "done_reason", "completion_reason"});
+  const std::string own = scalar_member(object, {"finish_reason", "stop_reason", "done_reason", "completion_reason"});
+  const auto details = own.empty() ? find_member(object, {"incomplete_details"}) : std::nullopt;
+  return details ? scalar_member(*details, {"reason"}) : own;
 }
 
 ReplyEnding ending_of_reason(std::string_view reason) {
@@ -98,11 +109,10 @@ void end_reply(ReplyEnding ending, std::string reason, ApiReply& reply) {
 // Any level of a reply may tell how it ended.
 void apply_ending(const JsonView& object, ApiReply& reply) {
   std::string reason = finish_reason_of(object);
-  if (const auto details = find_member(object, {"response_metadata", "details"}); details && reason.empty()) {
-    reason = finish_reason_of(*details);
-  }
-  if (const auto details = find_member(object, {"incomplete_details"}); details && reason.empty()) {
-    reason = scalar_member(*details, {"reason"});
+  for (const std::string_view name : object.names()) {
+    if (reason.empty() && is_spelling_of(name, {"response_metadata", "metadata", "meta", "details", "generation_info"})) {
+      reason = finish_reason_of(object[name]);
+    }
   }
   if (reason.empty() && (!list_member(object, {"output"}).empty() || scalar_member(object, {"object"}) == "response" ||
                          scalar_member(object, {"type"}) == "message")) {
@@ -376,9 +386,7 @@ ReplyEnding stated_ending(const JsonView& object) {
 }
 
 bool reports_api_error(const JsonView& object) {
-  const auto error = find_member(object, {"error", "errors"});
-  if (error && !is_spelling_of(error->to_json(), {"\"\"", "{}", "[]", "false", "0", "\"false\"", "\"0\"", "\"none\"", "\"null\"",
-                                                  "\"nan\"", "\"n/a\""})) {
+  if (const auto error = find_member(object, {"error", "errors"}); error && !is_blank_error(*error)) {
     return true;
   }
   return is_spelling_of(scalar_member(object, {"object", "type"}), {"error"}) || error_status_of(object) != 0;

@@ -6,6 +6,7 @@ import json
 
 import pytest
 from record_files import assistant, run, user, write
+from tiny_base import CHATML
 
 ERRORS = [
     '{"error": "Rate limit exceeded", "status": 429}',
@@ -227,3 +228,60 @@ def test_settings_that_name_a_prompt_do_not_replace_the_request(tmp_path):
         {"request": {"metadata": settings, "body": call(1, REPLY)["request"]}, "response": REPLY},
     ]
     assert "template-2" not in inspect(tmp_path, 2, write(tmp_path, "a.jsonl", records)).stdout
+
+
+WHOLE = {"prompt": "Whole?", "response": "Yes."}
+
+
+def test_an_early_end_counts_wherever_it_is_written(tmp_path):
+    cut, incomplete = {"finish_reason": "length"}, {"incomplete_details": {"reason": "max_output_tokens"}}
+    records = [
+        {"messages": [user("A"), assistant("Ye") | {"stop_reason": "max_tokens"}]},
+        {"messages": [user("B"), assistant("Ye") | {"type": "message", "status": "incomplete"}]},
+        {"messages": [user("C")], "response": "Ye", "stop_reason": "refusal"},
+        {"messages": [user("D")], "response": "Ye", "finish_reason": "RECITATION"},
+        {"input": "And?", "response": "Ye", "previous_response_id": "r1"},
+        call(0, assistant("Ye"), metadata=cut),
+        call(1, "Ye", metadata={"finish_reason": "content_filter"}),
+        call(2, {"message": assistant("Ye"), "usage": {}, "meta": cut}),
+        call(3, {"type": "ai", "content": "Ye", "response_metadata": incomplete}),
+    ]
+    for number, record in enumerate(records):
+        inspect(tmp_path, 1, write(tmp_path, f"{number}.jsonl", [record, WHOLE]))
+    inspect(tmp_path, 1, write(tmp_path, "own.jsonl", [WHOLE | {"stop_reason": "speeding"}]))
+
+
+def test_a_picture_from_a_tool_or_among_attachments_is_no_text(tmp_path):
+    def with_result(content):
+        return {"request": {"model": "m", "messages": [user("Look"), {"role": "tool", "content": content}]}, "response": REPLY}
+
+    shot = {"type": "image", "source": {"type": "base64", "media_type": "image/png", "data": "iVBORw0KGg"}}
+    result = user([{"type": "tool_result", "tool_use_id": "a", "content": [shot]}])
+    records = [
+        with_result([{"type": "image", "url": "found.png"}]),
+        with_result([{"type": "image_url", "image_url": {"url": "data:image/png;base64,iVBORw0KGg"}}]),
+        {"request": {"model": "m", "messages": [user("Look"), result]}, "response": REPLY},
+        {"request": {"model": "m", "messages": [user("What?")], "files": [{"url": "a.png"}]}, "response": REPLY},
+    ]
+    assert "found.png" in inspect(tmp_path, 1, write(tmp_path, "a.jsonl", records)).stdout
+
+
+def test_the_bodies_of_a_call_win_over_the_fields_beside_them(tmp_path):
+    records = [{"prompt": "triage-v2", "body": call(0, REPLY)["request"], "response": REPLY}, call(1, REPLY, output={"ok": 1})]
+    assert "triage-v2" not in inspect(tmp_path, 2, write(tmp_path, "a.jsonl", records)).stdout
+    named = write(tmp_path, "b.jsonl", [{"assistant": "support-bot", "request": call(0, REPLY)["request"], "result": REPLY}])
+    advice = "dataset.column_map=response=result"
+    assert advice in inspect(tmp_path, 1, named).stderr
+    assert "support-bot" not in inspect(tmp_path, 1, named, advice).stdout
+
+
+def test_a_request_keeps_its_own_tools(tmp_path):
+    record = call(0, REPLY, tools=[])
+    record["request"]["tools"] = [{"type": "function", "function": {"name": "stock", "parameters": {"type": "object"}}}]
+    (tmp_path / "tools.jinja").write_text("{{ tools[0].function.name if tools }}" + CHATML)
+    assert "stock" in inspect(tmp_path, 1, write(tmp_path, "a.jsonl", [record]), "dataset.chat_template=tools.jinja").stdout
+
+
+def test_a_printed_request_may_have_numbers_as_keys(tmp_path):
+    request = call(0, REPLY)["request"] | {"logit_bias": {15: 100}}
+    inspect(tmp_path, 1, write(tmp_path, "a.jsonl", [{"request": str(request), "response": str(REPLY)}]))

@@ -164,3 +164,29 @@ def test_a_run_scores_under_logged_schemas_too(mock):
     write_records("in.jsonl", map(logged_call, range(24)))
     finetune(prepare("."), "dataset.path=in.jsonl", "validation.share=0.3")
     assert {output["correct"] for line in read_lines("run/eval/examples.jsonl") for output in line["outputs"]} == {True}
+
+
+def test_an_error_with_empty_members_is_none(mock):
+    write_records("in.jsonl", [{"prompt": "Hi"}])
+    mock.answer = lambda _: (200, completion("fine") | {"error": {"message": "", "type": "", "param": "", "code": None}})
+    predict(mock.address)
+    assert responses() == ["fine"] and len(mock.requests) == 1
+
+
+def test_an_evaluation_with_other_settings_leaves_the_replies_of_an_unfinished_one(mock):
+    command = ["eval", mock.address, "dataset.path=in.jsonl", "dataset.cache_folder=cache"]
+    mock.answer = failing_on(["row 7"])
+    rhea(*command, "eval.system=A")
+    mock.answer = lambda _: "fine"
+    rhea(*command, "eval.system=B")
+    rhea(*command, "eval.system=A")
+    assert len(mock.requests) == 81 and not list(pathlib.Path("cache").glob("*replies-*"))
+
+
+def test_a_python_call_with_other_settings_leaves_the_replies_of_an_unfinished_one(mock, tmp_path, monkeypatch):
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "home"))
+    mock.answer = failing_on(["b"])
+    rhea_llm.predict(mock.address, ["a", "b"], system="A")
+    mock.answer = lambda _: "late"
+    rhea_llm.predict(mock.address, ["a", "b"], system="B")
+    assert rhea_llm.predict(mock.address, ["a", "b"], system="A", batch_size=1) == ["fine", "late"]

@@ -529,6 +529,7 @@ std::optional<ChatSchema> ChatRecordReader::find_schema(const JsonView& record) 
     claim(schema.input, {columns_.column_of("input")});
   }
   if (reads_shapes(schema)) {
+    claim(schema.response, {reply_beside_output(record)});
     claim_field(record, schema, schema.response, kResponseNames);
     find_logged_call(record, schema);
   }
@@ -659,6 +660,7 @@ ChatRecord ChatRecordReader::read_unchecked(const JsonView& record) const {
     chat.reference_messages = append_reference(record, schema, chat);
   }
   prepend_system_prompt(record, schema, chat);
+  schema.tools = schema.has_request && chat.tools.truth() ? "" : schema.tools;  // the model has seen those of the request
   if (const auto tools = find_field(record, schema.tools); tools && !tools->is_null()) {
     const bool is_gemini = !schema.messages.empty() && is_gemini_chat(field_at(record, schema.messages));
     chat.tools = is_gemini ? with_gemini_functions(read_tools_cell(*tools)) : read_tools_cell(*tools);

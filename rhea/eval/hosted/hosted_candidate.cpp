@@ -96,6 +96,15 @@ std::filesystem::path saved_replies_of(const EvalConfig& config) {
   return std::filesystem::path(config.dataset.cache_folder) / fmt::format("replies-{:016x}.jsonl", xxh64(command));
 }
 
+// Of the commands that share their saved replies, tells those apart that ask for different ones.
+std::string claimant_of(const EvalConfig& config) {
+  const EvalSection& eval = config.eval;
+  const std::vector<std::string> texts = {eval.system,     eval.schema,          eval.criterion,
+                                          eval.extra_body, config.dataset.split, config.task.prompt};
+  const std::string all = fmt::format("{} {} {} {}", texts, config.dataset.column_map, eval.max_examples, eval.max_new_tokens);
+  return fmt::format("{:016x}", xxh64(all));
+}
+
 void replace_system_prompt(const std::string& system, AskedChat& chat) {
   if (!chat.messages.empty() && string_field(chat.messages.front(), "role") == "system") {
     chat.messages.erase(chat.messages.begin());
@@ -205,6 +214,7 @@ HostedOptions hosted_options_of(const EvalConfig& config, const std::string& add
     log_info("the replies in {} are more than a week old, and are asked for again", saved.string());
     std::filesystem::remove(saved);
   }
+  claim_replies(saved, claimant_of(config));
   return {.address = address,
           .saved_replies = saved,
           .concurrency = config.eval.batch_size,
@@ -217,8 +227,10 @@ void forget_replies(const EvalConfig& config) {
     log_info("the same command asks only for the replies that have failed");
     return;
   }
-  std::error_code ignored;
-  std::filesystem::remove(saved_replies_of(config), ignored);
+  if (release_replies(saved_replies_of(config), claimant_of(config))) {
+    std::error_code ignored;
+    std::filesystem::remove(saved_replies_of(config), ignored);
+  }
 }
 
 HostedOutcomes run_hosted_task(const EvalConfig& config, const Candidate& candidate, const std::string& json_schema) {

@@ -68,7 +68,7 @@ bool respell_word(std::string_view& rest, std::string& json) {
   } else if (word == "False" || word == "false") {
     json += "false";
   } else {
-    json += word;
+    json += rest.starts_with(':') ? fmt::format("\"{}\"", word) : std::string(word);  // a key, as in logit_bias
     return parse_number<double>(word).has_value();
   }
   return true;

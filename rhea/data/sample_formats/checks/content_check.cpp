@@ -41,6 +41,38 @@ bool lists_media(std::string_view text) {
   return !items.empty() && (std::ranges::all_of(items, is_file) || std::ranges::any_of(items, is_part));
 }
 
+// A tool may also list pictures that it has found. A content part hands one to the model.
+bool is_media_part(const JsonView& part) {
+  const std::string type = scalar_member(part, {"type"});
+  const auto source = find_member(part, {"source"});
+  const std::string source_type = source ? scalar_member(*source, {"type"}) : "";
+  return is_spelling_of(type, {"image_url", "input_image", "input_audio"}) || source_type == "base64" ||
+         (names_media(type) && (!source_type.empty() || is_encoded_media(scalar_member(part, {"data"}))));
+}
+
+bool has_media_part(std::string_view text) {
+  JsonParser parser;
+  const std::optional<JsonView> list = text.starts_with('[') ? parse_structure(text, parser) : std::nullopt;
+  return list && std::ranges::any_of(list->items(), is_media_part);
+}
+
+// The data's own "stop_reason" may have any words, so an unknown one counts only as a finish_reason.
+bool states_early_end(const JsonView& object) {
+  const ReplyEnding ending = stated_ending(object);
+  return ending == ReplyEnding::kCutOff || ending == ReplyEnding::kRefused ||
+         (ending == ReplyEnding::kBrokenOff && !scalar_member(object, {"finish_reason"}).empty());
+}
+
+// An application may append the whole reply to its messages.
+bool is_unfinished_message(const jinja::Value& message) {
+  if (first_field(message, {"finish_reason", "stop_reason", "status", "response_metadata"}).is_none()) {
+    return false;
+  }
+  const std::string json = jinja::to_json(message, {});
+  const ReplyEnding ending = read_api_reply(json).ending;
+  return ending == ReplyEnding::kCutOff || ending == ReplyEnding::kRefused || string_field(message, "status") == "incomplete";
+}
+
 class ContentChecker {
  public:
   explicit ContentChecker(const ContentOrigin& origin) : origin_(origin) {}
@@ -48,6 +80,7 @@ class ContentChecker {
   // Later in a chat, a file's name is an answer to a question.
   void check_prompt(const jinja::Value& message) {
     const std::string text = content_text(message);
+    ++prompts_;
     placeholder_ = std::max(placeholder_, find_placeholder(text));
     const bool is_file = !has_response_ && !origin_.has_request && (is_media_reference(text) || lists_media(text));
     if (is_file || is_encoded_media(text) || placeholder_ == Placeholder::kApart || has_attached_media(message)) {
@@ -58,10 +91,16 @@ class ContentChecker {
     if (origin_.has_reply && !origin_.has_request && begins_as_structure(text) && text.ends_with('}')) {
       findings_.warnings.emplace("the prompt of a logged reply is JSON, but no request that Rhea knows, so it is read as text");
     }
-    add_context(text);
+    context_ += text;
   }
 
-  void add_context(const std::string& text) { context_ += text; }
+  void check_context(const jinja::Value& message) {
+    const std::string text = content_text(message);
+    if (has_media_part(text)) {
+      findings_.prompt = unseen_media("a tool's result");
+    }
+    context_ += text;
+  }
 
   void check_response(const jinja::Value& message) {
     has_response_ = true;
@@ -72,6 +111,8 @@ class ContentChecker {
     last_response_ = trimmed(text);
     if (is_encoded_media(text)) {
       findings_.response = unseen_media("the response");
+    } else if (is_unfinished_message(message)) {
+      findings_.response = "a response says that it was cut off or refused";
     }
     note("response", body_in_response(text, context_), origin_.has_request, findings_.response);
   }
@@ -82,6 +123,10 @@ class ContentChecker {
     } else if (is_spelling_of(name, {"finish_reason"}) &&
                is_spelling_of(field_text(record, name), {"content_filter", "safety", "error"})) {
       findings_.response = fmt::format("{:?} says that the response was broken off", name);
+    } else if (is_spelling_of(name, {"finish_reason", "stop_reason", "done_reason", "incomplete_details"})) {
+      check_ending(record, name);
+    } else if (name == "previous_response_id" && prompts_ == 1 && !field_text(record, name).empty()) {
+      findings_.response = "the logged request lacks its earlier turns (previous_response_id)";
     }
     const bool has_failed_status = is_spelling_of(name, {"status", "status_code", "http_status"}) &&
                                    parse_number<double>(field_text(record, name)).value_or(0) >= 400;
@@ -98,19 +143,16 @@ class ContentChecker {
 
   // A log may keep the whole reply beside its text, or beside messages that end with that text or with a prefill.
   void check_reply_field(const JsonView& value, const std::string& name) {
-    if (last_response_.empty() || value.is_array()) {
+    if ((last_response_.empty() && !origin_.has_reply) || value.is_array()) {
       return;
     }
     const ApiReply reply = read_api_reply(value);
-    if (reply.ending == ReplyEnding::kNotAReply && !origin_.has_named_columns) {
+    if (reply.ending == ReplyEnding::kNotAReply) {
       JsonParser parser;
-      const std::optional<JsonView> details = as_structure(value, parser);  // such as LangChain's response_metadata
-      if (details && stated_ending(*details) == ReplyEnding::kCutOff) {
-        findings_.response = fmt::format("{:?} says that the response was cut off", name);
-      }
+      check_ending(as_structure(value, parser).value_or(value), name);  // such as LangChain's response_metadata
     }
     const bool has_failed = reply.ending == ReplyEnding::kError;
-    if (!reply.has_envelope && !has_failed) {
+    if (last_response_.empty() || (!reply.has_envelope && !has_failed)) {
       return;
     }
     const std::string_view text = trimmed(reply.text);
@@ -120,6 +162,9 @@ class ContentChecker {
       findings_.response = fmt::format("{:?} says that the call has failed, or that the response was cut off", name);
     } else if (is_own_reply && !is_same && !text.empty()) {
       findings_.response = fmt::format("the messages end with a prefill, not with the reply in {:?}", name);
+    } else if (origin_.has_request && !origin_.has_named_columns && !is_same && !text.empty()) {
+      findings_.warnings.insert(fmt::format(
+          "the response is not the logged reply in {0:?}. To train on that reply, add dataset.column_map=response={0}", name));
     }
   }
 
@@ -139,6 +184,18 @@ class ContentChecker {
   [[nodiscard]] const ContentFindings& findings() const { return findings_; }
 
  private:
+  // If the user has named the columns, the ending may be that of another response.
+  void check_ending(const JsonView& object, const std::string& name) {
+    if (!states_early_end(object)) {
+      return;
+    }
+    if (origin_.has_named_columns) {
+      findings_.warnings.insert(fmt::format("{:?} may say that the response was cut off or refused, but it is used", name));
+    } else {
+      findings_.response = fmt::format("{:?} says that the response was cut off or refused", name);
+    }
+  }
+
   // The other half of a logged call removes a doubt.
   void note(std::string_view part, const RawBody& body, bool is_logged, std::string& finding) {
     if (body.what.empty()) {
@@ -157,6 +214,7 @@ class ContentChecker {
   std::string last_response_;  // empty if it was taken out of an envelope
   Placeholder placeholder_ = Placeholder::kNone;
   bool has_response_ = false;
+  int prompts_ = 0;
 };
 
 }  // namespace
@@ -179,7 +237,7 @@ ContentFindings check_content(const JsonView& record, std::span<const jinja::Val
     } else if (string_field(message, "role") == "user") {
       checker.check_prompt(message);
     } else {
-      checker.add_context(content_text(message));
+      checker.check_context(message);
     }
   }
   for (const std::string& name : unused_fields) {

@@ -5,6 +5,7 @@
 #include "rhea/data/sample_formats/logs/logged_reply.h"
 #include "rhea/data/sample_formats/logs/logged_request.h"
 #include "rhea/data/sample_formats/record_fields.h"
+#include "rhea/hub/api_reply.h"
 #include "rhea/hub/bodies/members.h"
 
 #include <algorithm>
@@ -49,6 +50,20 @@ std::string_view damaged_request_field(const JsonView& record, const std::option
   return begins_as_structure(text) && !parse_structure(text, parser) ? name : "";
 }
 
+// Beside what was sent and its reply, a field such as "prompt" or "query" is a template's name, or only a part of the request.
+std::string_view sent_request_field(const JsonView& record, std::string_view response) {
+  for (const std::string_view name : record.names()) {
+    JsonParser parser;
+    const std::optional<JsonView> body = name == response ? std::nullopt : as_structure(record[name], parser);
+    if (body && !list_member(*body, {"messages", "contents", "input"}).empty() &&
+        (names_member(*body, {"model"}) || has_generation_setting(*body)) && LoggedRequest(*body).is_certain()) {
+      const std::optional<JsonView> reply = find_field(record, response);
+      return reply && holds_api_output(*reply) ? name : "";
+    }
+  }
+  return {};
+}
+
 std::string_view request_field(const JsonView& record, const ChatSchema& schema) {
   const std::optional<JsonView> response = find_field(record, schema.response);
   const auto is_request = [&](std::string_view path) {
@@ -64,7 +79,7 @@ std::string_view request_field(const JsonView& record, const ChatSchema& schema)
   // A log's "user" is the caller's id.
   const std::string_view usual = usual_prompt_field(record, schema);
   if (!usual.empty() && canonical_field_name(usual) != "user") {
-    return is_request(usual) ? usual : "";
+    return is_request(usual) ? usual : sent_request_field(record, schema.response);
   }
   // An experiment's settings may name a model and a prompt too, but list no messages.
   std::vector<std::string_view> names = record.names();
@@ -87,6 +102,14 @@ void claim_plain_request(const JsonView& record, ChatSchema& schema) {
 }
 
 }  // namespace
+
+std::string_view reply_beside_output(const JsonView& record) {
+  if (!match_field(record, "request") || !(match_field(record, "output") || match_field(record, "completion"))) {
+    return {};
+  }
+  const auto response = match_field(record, "response");
+  return response && read_api_reply(record[*response]).has_envelope ? *response : "";
+}
 
 void find_logged_call(const JsonView& record, ChatSchema& schema) {
   if (schema.response.empty()) {

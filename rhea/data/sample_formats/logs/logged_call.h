@@ -9,4 +9,8 @@ namespace rhea {
 // set already stay. A batch's lone result has a request, but no field for it.
 void find_logged_call(const JsonView& record, ChatSchema& schema);
 
+// Returns the field "response" if it holds the reply to a "request". An "output" or "completion" beside them is what the caller
+// has made of that reply, or a count.
+std::string_view reply_beside_output(const JsonView& record);
+
 }  // namespace rhea

@@ -92,6 +92,15 @@ bool lists_items(const JsonView& value) {
   return value.is_array() && !value.items().empty();
 }
 
+// A list of attachments may have any name.
+bool attaches_media(std::string_view name, const JsonView& value) {
+  if (names_media(name)) {
+    return holds_media(value) || lists_items(value);
+  }
+  return value.is_array() && !is_spelling_of(name, {"messages", "contents", "input", "prompt", "system", "tools", "functions"}) &&
+         holds_media(value);
+}
+
 // Bedrock has a function in "toolSpec", and its parameters in "inputSchema". Rhea does not convert those.
 jinja::Value tools_of_request(const JsonView& body) {
   if (const auto config = find_member(body, {"tool_config"}); config && find_member(*config, {"tools"})) {
@@ -175,7 +184,7 @@ ChatRecord LoggedRequest::read() const {
     return {.defect = std::move(defect)};
   }
   for (const std::string_view name : body_->names()) {
-    if (names_media(name) && (holds_media((*body_)[name]) || lists_items((*body_)[name]))) {
+    if (attaches_media(name, (*body_)[name])) {
       return {.defect = kUnreadableCall};
     }
   }
