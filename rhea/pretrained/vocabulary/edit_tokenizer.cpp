@@ -2,6 +2,7 @@
 
 #include "rhea/core/gguf.h"
 #include "rhea/core/json_text.h"
+#include "rhea/core/json_view.h"
 #include "rhea/pretrained/tokenizer_files.h"
 #include "rhea/tokenizers/tokenizer.h"
 
@@ -15,9 +16,25 @@ namespace {
 using TokenizerJson = nlohmann::ordered_json;
 using TokenizerFiles = std::map<std::string, std::string>;
 
+// nlohmann's parser searches an ordered object for each new key, which takes minutes on a large vocabulary.
+TokenizerJson ordered_copy(const JsonView& value) {
+  if (!value.is_object()) {
+    return parse_ordered_json(value.to_json());
+  }
+  TokenizerJson copy = TokenizerJson::object();
+  auto& members = copy.get_ref<TokenizerJson::object_t&>();
+  const auto fields = value.fields();
+  members.reserve(fields.size());
+  for (const auto& [name, member] : fields) {
+    members.emplace_back(name, ordered_copy(member));
+  }
+  return copy;
+}
+
 void edit_json(TokenizerFiles& files, const std::string& name, const std::function<void(TokenizerJson&)>& edit) {
   if (files.contains(name)) {
-    TokenizerJson json = parse_ordered_json(files[name]);
+    JsonParser parser;
+    TokenizerJson json = ordered_copy(parser.parse(name, files[name]));
     edit(json);
     files[name] = dump_json(json, 2) + "\n";
   }
