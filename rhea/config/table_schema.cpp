@@ -189,6 +189,9 @@ std::string table_spec_json(const TableSpec& schema) {
   if (schema.writes_lines) {
     additions += ",\n\"response_form\": \"lines\"";
   }
+  if (schema.rows_in_template) {
+    additions += fmt::format(",\n\"rows_in_template\": {}", *schema.rows_in_template);
+  }
   if (schema.nulls) {
     additions += ",\n\"nulls\": " + null_slots_json(*schema.nulls);
   }
@@ -218,6 +221,9 @@ TableSpec parse_table_spec(std::string json) {
   schema.writes_lines = top.has("response_form");
   if (schema.writes_lines && (top["response_form"].string() != "lines" || schema.outputs.size() == 1)) {
     top["response_form"].refuse(R"(expected "lines", and several outputs)");
+  }
+  if (top.has("rows_in_template")) {
+    schema.rows_in_template = top["rows_in_template"].integer(0, INT64_MAX);
   }
   if (top.has("nulls")) {
     schema.nulls = parse_null_slots(top["nulls"]);

@@ -2,11 +2,13 @@
 
 #include "rhea/core/error.h"
 #include "rhea/core/lower_case.h"
+#include "rhea/core/text.h"
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/data/table/derive_schema.h"
 #include "rhea/data/table/file_columns.h"
 #include "rhea/data/table/table_dataset.h"
 #include "rhea/data/table/table_format.h"
+#include "rhea/tokenizers/text_stream.h"
 #include "rhea/train/builders/dataset.h"
 
 #include <algorithm>
@@ -64,7 +66,21 @@ std::string_view row_of_prompt(const TableTask& task, std::string_view prompt) {
   return prompt;
 }
 
+// No special token sets a classifier's row off from the rows of its prompt.
+void take_rows_as_questions(Task& task, const Tokenizer& tokenizer) {
+  task.example = [read = std::move(task.example), table = task.matching.table, &tokenizer](std::int64_t i, std::int64_t context) {
+    Example example = read(i, context);
+    const std::string prompt = to_valid_text(tokenizer.decode(example.prompt));
+    example.question = trimmed(row_of_prompt(*table, prompt));
+    return example;
+  };
+}
+
 }  // namespace
+
+bool is_task_of_classifier(const Task& task) {
+  return task.matching.table != nullptr && task.matching.table->table.is_of_classifier();
+}
 
 void set_table_decoding(Task& task, const ScoringConfig& scoring, const DatasetConfig& dataset, const Tokenizer& tokenizer) {
   const std::optional<TableSpec> table = trained_table(dataset);
@@ -72,12 +88,15 @@ void set_table_decoding(Task& task, const ScoringConfig& scoring, const DatasetC
     return;
   }
   TableTask own{.table = *table, .decoder = RowDecoder::of_model(dataset)};
-  if (!own.decoder.copied.empty()) {
+  if (!own.decoder.copied.empty() || table->is_of_classifier()) {
     const auto format = build_format(resolve_format(dataset), tokenizer);
     std::tie(own.text_before_row, own.text_after_row) = dynamic_cast<const TableFormat&>(*format).text_around_prompt();
   }
   task.matching.response_schema = own.decoder.schema;
   task.matching.table = std::make_shared<const TableTask>(std::move(own));
+  if (table->is_of_classifier()) {
+    take_rows_as_questions(task, tokenizer);
+  }
   if (!table->rules.empty() && has_responses(task)) {
     adopt_column_kinds(task, scoring, *table, reader_version(dataset));
   }

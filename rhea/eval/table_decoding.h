@@ -14,6 +14,8 @@ struct TableTask {
   std::string text_after_row = {};
 };
 
+bool is_task_of_classifier(const Task& task);
+
 // Makes the task decode and score as the trained_table() of the dataset says, if it has one and is a table.
 void set_table_decoding(Task& task, const ScoringConfig& scoring, const DatasetConfig& dataset, const Tokenizer& tokenizer);
 

@@ -53,7 +53,7 @@ std::string column_json_schema(const OutputColumn& column, const ColumnRule& rul
   }
 }
 
-std::string single_column_schema(const OutputColumn& column, const ColumnRule& rule) {
+std::string single_column_schema(const OutputColumn& column, const ColumnRule& rule, bool is_of_classifier) {
   if (!rule.labels.empty() && rule.separator.empty()) {
     return column_json_schema(column, rule);
   }
@@ -61,14 +61,15 @@ std::string single_column_schema(const OutputColumn& column, const ColumnRule& r
     return fmt::format(R"({{"x-unquoted": true, "pattern": {}}})", json_string(set_pattern(rule)));
   }
   const auto values = column.type == CellType::kBoolean ? std::vector<std::string>{"false", "true"} : column.values;
-  return values.empty() ? "" : fmt::format(R"({{"x-unquoted": true, "enum": {}}})", json_values(values));
+  const std::string end = is_of_classifier ? R"(, "x-end": )" + json_string(kLabelEnd) : "";
+  return values.empty() ? "" : fmt::format(R"({{"x-unquoted": true, "enum": {}{}}})", json_values(values), end);
 }
 
 }  // namespace
 
 std::string table_spec_response_schema(const TableSpec& schema) {
   if (schema.outputs.size() == 1) {
-    return single_column_schema(schema.outputs.front(), schema.rule(schema.outputs.front().name));
+    return single_column_schema(schema.outputs.front(), schema.rule(schema.outputs.front().name), schema.is_of_classifier());
   }
   std::vector<std::string> properties;
   std::vector<std::string> required;

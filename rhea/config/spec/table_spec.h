@@ -27,6 +27,9 @@ struct RowKey {
   bool covers_history = false;  // all rows that the model was ever trained on are recorded under this text
 };
 
+// A classifier's template removes carriage returns from its inputs, so no input is ever read as a label's token.
+inline constexpr const char* kLabelEnd = "\r\n";
+
 struct TableSpec : TableSchema {
   std::optional<NullSlots> nulls = {};   // none, as in earlier releases: slots follow the prompt's order, and no null is written
   std::vector<std::string> copied = {};  // the outputs whose values the training rows take from their inputs
@@ -34,7 +37,11 @@ struct TableSpec : TableSchema {
   std::map<std::string, ColumnRule> rules = {};  // by output; none in earlier releases, which score all by equality
 
   bool writes_lines = false;  // of "name: value", instead of a JSON object; only with several outputs
+  // Only a classifier has this: the number of training rows in its chat template. It writes each label and kLabelEnd as one
+  // token.
+  std::optional<std::int64_t> rows_in_template = {};
 
+  [[nodiscard]] bool is_of_classifier() const { return rows_in_template.has_value(); }
   [[nodiscard]] const TableSchema& schema() const { return *this; }
   // Returns null if there is no such output.
   [[nodiscard]] const OutputColumn* find_output(std::string_view name) const;

@@ -117,6 +117,9 @@ bool give_own_task(Candidate& candidate, const DescribedModel& start, const Tune
     }
     return false;
   }
+  if (is_task_of_classifier(tuned.task) && bare_template("", start.source.tokenizer).empty()) {
+    return false;  // a model that cannot chat does best with the classifier's few-shot prompt
+  }
   const bool has_own_prompts = start.description.is_finetune() && tuned.task.kind != TaskKind::kText;
   const bool has_own_template = has_own_prompts && tokenizer != nullptr && adopt_chat_template_of(start, tuned.tokenizer, scored);
   const bool has_own_tokenizer = lacks_tokens || has_own_template;

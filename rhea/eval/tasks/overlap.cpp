@@ -1,5 +1,6 @@
 #include "rhea/eval/tasks/overlap.h"
 
+#include "rhea/eval/table_decoding.h"
 #include "rhea/eval/tasks/answers.h"
 #include "rhea/eval/tasks/rendered_prompt.h"
 #include "rhea/tokenizers/overlap/near_copies.h"
@@ -21,7 +22,7 @@ std::string trained_response(const Task& task, const Example& example, const Tok
 ExchangeText exchange_of_example(const Task& task, std::int64_t i, const Tokenizer& tokenizer) {
   const Example example = task.example(i, kUnlimitedContext);
   ExchangeText exchange{.turns = example.question, .response = trained_response(task, example, tokenizer)};
-  if (example.document_hash != 0) {  // else the prompt may hold few-shot examples
+  if (example.document_hash != 0 && !is_task_of_classifier(task)) {  // else the prompt may hold few-shot examples
     const std::string prompt = to_valid_text(tokenizer.decode(example.prompt));
     const std::size_t turns = find_first_user_message(prompt).value_or(0);
     exchange.system = prompt.substr(0, turns);

@@ -189,7 +189,7 @@ Format text_or_calls(const ResponseShape& shape) {
 }
 
 // A schema {"x-unquoted": true, "enum": [...]} stands for one of these strings as plain text, and one with a "pattern" for
-// a whole match.
+// a whole match. The text of "x-end" may follow such a string.
 Format content_of_schema(const std::string& json_schema) {
   if (!json_schema.starts_with(R"({"x-unquoted": true,)")) {
     return json_value(enforceable_schema(json_schema));
@@ -207,6 +207,9 @@ Format content_of_schema(const std::string& json_schema) {
   std::vector<Format> choices;
   for (const JsonView& value : schema["enum"].items()) {
     choices.push_back(literal(std::string(value.string())));
+  }
+  if (schema.has("x-end")) {
+    return sequence({either(choices), maybe(literal(std::string(schema["x-end"].string())))});
   }
   return either(choices);
 }

@@ -57,7 +57,7 @@ void add_row_sequence(ApiRequest& request, const ChatFormat& chat, const JsonVie
 }  // namespace
 
 bool RowOutput::rewrites_content() const {
-  return client || task->table.writes_lines;
+  return client || task->table.writes_lines || task->table.is_of_classifier();
 }
 
 std::shared_ptr<const RowOutput> read_row_output(const JsonView& body, const ServedModel& model, const OutputOptions& output) {
@@ -121,7 +121,7 @@ Json finish_row(const RowOutput& output, const Tokenizer& tokenizer, const Compl
   const auto cells = cells_of_response(task.table, response);
   if (cells && output.client) {
     content = serialize(output.client->fill(task.table, *cells, confidence.response));
-  } else if (task.table.writes_lines) {
+  } else if (task.table.writes_lines || task.table.is_of_classifier()) {
     content = response;
   }
   const std::vector<std::string> none(task.table.outputs.size());
