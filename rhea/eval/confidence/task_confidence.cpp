@@ -53,6 +53,16 @@ std::vector<GradedConfidence> grade_confidences(std::span<const Outcome> outcome
   return responses;
 }
 
+std::vector<GradedConfidence> first_of_each_input(std::span<const GradedConfidence> all, std::span<const std::int64_t> inputs) {
+  std::vector<GradedConfidence> distinct;
+  for (std::size_t i = 0; i < all.size(); ++i) {
+    if (inputs.empty() || inputs[i] == std::ssize(distinct)) {
+      distinct.push_back(all[i]);
+    }
+  }
+  return distinct;
+}
+
 ReportedConfidence report_confidence(const Calibration& calibration, const TaskResponses& responses,
                                      const std::function<bool(std::uint64_t)>& may_have_fitted) {
   ReportedConfidence reported{.calibration = calibration};

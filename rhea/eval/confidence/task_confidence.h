@@ -23,6 +23,9 @@ std::uint64_t example_hash(std::string_view question, std::string_view reference
 
 std::vector<GradedConfidence> grade_confidences(std::span<const Outcome> outcomes, std::span<const Confidence> confidences);
 
+// Leaves out the repeats of an input, which are no further evidence. `inputs` are those of distinct_inputs.h, and may be none.
+std::vector<GradedConfidence> first_of_each_input(std::span<const GradedConfidence> all, std::span<const std::int64_t> inputs);
+
 // The confidences of one model, as they are reported.
 struct ReportedConfidence {
   std::vector<Confidence> confidences = {};  // for each outcome

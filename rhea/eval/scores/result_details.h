@@ -30,6 +30,8 @@ struct ResultDetails {
   std::vector<Outcome> constant = {};          // the rewards of one response to all examples
   std::shared_ptr<const Results> parent = {};  // on the held-out examples of the run that it started from
   std::shared_ptr<const Results> texts = {};   // on the held-out texts of a mixture, which only its run scores
+  // For a model that was cross-validated alone: its start and the model on a random sample of the examples.
+  std::shared_ptr<const Results> beside_start = {};
 };
 
 }  // namespace rhea

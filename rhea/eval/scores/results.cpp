@@ -320,7 +320,7 @@ std::optional<Metric> Results::nearest_metric() const {
 nlohmann::ordered_json Results::details_json() const {
   const Scoreboard board = scoreboard();
   ResultJson json = {{"summary", summary_json(board)}};
-  if (details().compares_with_base || details().are_rivals) {
+  if (details().compares_with_base || details().are_rivals || details().beside_start != nullptr) {
     json["verdict"] = verdict();
     json["advice"] = details().advice;
   }

@@ -66,7 +66,7 @@ void add_group(const Scoreboard& board, FindingKind kind, const ExampleMarks& ma
   }
   Finding finding{kind, FindingLevel::kNote, fmt::format("{} of the {} examples {}", count, marks.size(), what)};
   const bool has_gain = verdict.main.trend == Trend::kBetter;
-  if (has_gain && !gain_holds_without(board, verdict, marks)) {
+  if (has_gain && board.models.size() > 1 && !gain_holds_without(board, verdict, marks)) {
     finding.level = FindingLevel::kDoubt;
     finding.text += ". The others show no clear gain";
   } else if (are_many(marks) && (kind == FindingKind::kOverlap || !has_gain)) {

@@ -115,6 +115,11 @@ bool Scoreboard::judges_responses(const Metric& metric) const {
 }
 
 MetricChange Scoreboard::main_change(std::size_t from, std::size_t to) const {
+  if (details.beside_start != nullptr) {
+    MetricChange change = details.beside_start->scoreboard().main_change(0, 1);
+    change.after = &models[to].metrics.at(0);
+    return change;
+  }
   return MetricChange::between(models[from].metrics.at(0), models[to].metrics.at(0));
 }
 

@@ -53,6 +53,10 @@ std::vector<ShownScore> shown_scores(const Scoreboard& board, const Verdict& ver
       scores.push_back({board.details.are_rivals ? "rival" : "start", other.name, &other.metrics.front()});
     }
   }
+  if (const Results* sample = board.details.beside_start.get()) {
+    const ModelResults& start = sample->models().front();
+    scores.push_back({"start", fmt::format("{}, on {} of them", start.name, start.outcomes.size()), verdict.main.before});
+  }
   if (const TrivialBaseline* trivial = verdict.best_trivial()) {
     scores.push_back({"trivial", std::string(trivial->name()), &trivial->metric});
   }
@@ -80,7 +84,7 @@ nlohmann::ordered_json summary_json(const Scoreboard& board) {
                                  {"metric", verdict.main.after->name},
                                  {"label", traits_of(verdict.main.after->name, board.kind).label},
                                  {"findings", nlohmann::ordered_json::array()}};
-  if (verdict.standing != Standing::kScored) {
+  if (board.models.size() > 1) {
     json["baseline"] = verdict.baseline;
   }
   for (const auto& [role, name, metric] : shown_scores(board, verdict)) {

@@ -105,7 +105,7 @@ void add_guessed_kind(const Scoreboard& board, Verdict& verdict) {
 }
 
 Standing standing_of(const Scoreboard& board, const Verdict& verdict) {
-  if (board.models.size() == 1) {
+  if (board.models.size() == 1 && board.details.beside_start == nullptr) {
     return Standing::kScored;
   }
   const bool has_gain = verdict.main.trend == Trend::kBetter;

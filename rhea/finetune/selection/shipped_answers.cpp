@@ -43,13 +43,8 @@ Calibration fit_on_held_out(const Task& task, const ScoredWeights& scores, const
   graded.add("tuned", task, scores.outcomes);
   const std::vector<GradedConfidence> all = grade_confidences(graded.models().front().outcomes, scores.confidences);
   const std::vector<std::int64_t> inputs = spec.describes_columns ? number_inputs(task) : repeated_inputs(task);
-  std::vector<GradedConfidence> distinct;
-  for (std::size_t i = 0; i < all.size(); ++i) {
-    if (inputs.empty() || inputs.at(i) == std::ssize(distinct)) {
-      distinct.push_back(all[i]);
-    }
-  }
-  return Calibration::fit(distinct, spec.has_robust_confidence ? PlattMethod::kRobust : PlattMethod::kPlain);
+  return Calibration::fit(first_of_each_input(all, inputs),
+                          spec.has_robust_confidence ? PlattMethod::kRobust : PlattMethod::kPlain);
 }
 
 }  // namespace
