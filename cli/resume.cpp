@@ -3,6 +3,7 @@
 #include "cli/installation.h"
 #include "cli/own_recipe/own_recipe.h"
 #include "rhea/config/finetune_recipes.h"
+#include "rhea/config/recipe_name.h"
 #include "rhea/config/run_config.h"
 #include "rhea/config/spec/run_spec.h"
 #include "rhea/core/error.h"
@@ -78,6 +79,12 @@ std::string available_recipe(const std::string& recipe, const fs::path& run) {
   return copy.string();
 }
 
+int run_again(Arguments command, const fs::path& folder, const Arguments& arguments) {
+  command.insert(command.end(), {"--config", (folder / "config.toml").string(), "job.dump_folder=" + folder.string()});
+  command.insert(command.end(), arguments.begin() + 1, arguments.end());  // of an option given twice, the last counts
+  return run(command);
+}
+
 int resume(Arguments& arguments) {
   require_run(arguments[0]);
   const fs::path folder = run_folder(arguments[0]), file = folder / "config.toml";
@@ -91,6 +98,9 @@ int resume(Arguments& arguments) {
   const RunSpec saved = read_run_spec(file);
   Arguments command = started_with(saved.config);
   command.front() = available_recipe(command.front(), folder);
+  if (declared_recipe(saved.config) == "classifier") {  // which keeps its states in the cache, and has no checkpoints
+    return run_again(command, folder, arguments);
+  }
   CheckpointConfig checkpoint;
   read_saved_config(checkpoint, saved);
   if (!holds_checkpoint(folder / checkpoint.folder)) {
@@ -98,9 +108,8 @@ int resume(Arguments& arguments) {
     fail_usage("{}: the run has no checkpoint to resume from; start it again: rhea {}{} --config {}", folder.string(),
                has_command ? "" : "run ", fmt::join(command, " "), file.string());
   }
-  command.insert(command.end(), {"--config", file.string(), "job.dump_folder=" + folder.string(), "checkpoint.enable=true"});
-  command.insert(command.end(), arguments.begin() + 1, arguments.end());  // of an option given twice, the last counts
-  return run(command);
+  command.emplace_back("checkpoint.enable=true");
+  return run_again(command, folder, arguments);
 }
 
 }  // namespace

@@ -1,6 +1,7 @@
 #include "cli/report/runs.h"
 
 #include "rhea/config/file_readers.h"
+#include "rhea/config/recipe_name.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
@@ -56,7 +57,7 @@ std::string distinct_name(const fs::path& folder, const std::vector<fs::path>& a
 }
 
 RunHistory read_curves(const fs::path& folder) {
-  if (!fs::exists(folder / kMetricsFile)) {
+  if (!fs::exists(folder / kMetricsFile) || declared_recipe(folder / "config.toml") == "classifier") {
     return {};
   }
   try {

@@ -23,6 +23,8 @@
 #include <filesystem>
 #include <optional>
 
+#include "rhea/finetune/classifier/label_prompt.h"
+
 using namespace rhea;
 
 namespace {
@@ -203,6 +205,7 @@ void export_model(const std::string& name, const fs::path& destination, const Ex
   if (table_of_lines(original.description.dataset) != nullptr) {
     log_info("{}", kHowToReadLines);
   }
+  warn_of_rows_in_template(trained_table(original.description.dataset).value_or(TableSpec()), destination.string());
 }
 
 }  // namespace

@@ -97,6 +97,9 @@ void print_pairs(const Data& data, std::int64_t count, const ShowOptions& option
 
 template <class Config>
 void inspect(Config& config, std::int64_t count, const ShowOptions& options) {
+  if (config.job.recipe == "classifier") {
+    fail_usage("a classifier packs no sequences. To check its table and see its prompt: rhea validate job.recipe=classifier ...");
+  }
   // One row at a time through one epoch, or those given. Batches and ranks do not change the rows.
   config.training.local_batch_size = 1;
   config.training.global_batch_size = -1;

@@ -3,6 +3,7 @@
 #include "cli/torch/dry_run.h"
 #include "cli/torch/duration.h"
 #include "cli/training_config.h"
+#include "rhea/finetune/classifier/classifier_plan.h"
 
 #include <rhea/core/error.h>
 #include <rhea/core/log.h>
@@ -223,6 +224,10 @@ std::unique_ptr<Model> build_shapes(const Pretrained& source, const TrainConfig&
 }
 
 void validate(FinetuneConfig& config, const World& world, const RunPlace& place, const DryRun& dry_run) {
+  if (const auto* classifier = dynamic_cast<const ClassifierConfig*>(&config)) {
+    fmt::print("{}", describe_classifier(*classifier, place.ranks));
+    return;
+  }
   const FinetunePlan plan(config, world, &dry_run);
   std::unique_ptr<Model> teacher;
   if (!config.teacher().empty()) {

@@ -5,7 +5,8 @@ import os
 # The installation prefix. Pass it as CMAKE_PREFIX_PATH for find_package(Rhea).
 PREFIX: str = os.path.join(os.path.dirname(os.path.abspath(__file__)), "native")
 
-__all__ = ["PREFIX", "ConfigError", "RheaError", "Run", "distill", "dpo", "evaluate", "finetune", "grpo", "predict", "pretrain"]
+__all__ = ["PREFIX", "ConfigError", "RheaError", "Run"]
+__all__ += ["classifier", "distill", "dpo", "evaluate", "finetune", "grpo", "predict", "pretrain"]
 
 
 class RheaError(RuntimeError):
@@ -23,7 +24,7 @@ class ConfigError(RheaError, ValueError):
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
-    from rhea_llm.api import distill, dpo, evaluate, finetune, grpo, predict, pretrain
+    from rhea_llm.api import classifier, distill, dpo, evaluate, finetune, grpo, predict, pretrain
     from rhea_llm.run import Run
 else:
 

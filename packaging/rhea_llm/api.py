@@ -61,6 +61,11 @@ def finetune(model: Model, data: Data, output: StrPath, **sections: Any) -> Run:
     return train("finetune", data, output, sections | {"model": model})
 
 
+def classifier(model: Model, data: Data, output: StrPath, **sections: Any) -> Run:
+    """Fits a classifier on a frozen model, for a table with one column of labels. Two columns need no inputs= and outputs=."""
+    return train("classifier", data, output, sections | {"model": model})
+
+
 def dpo(model: Model, data: Data, output: StrPath, **sections: Any) -> Run:
     """Trains on preference pairs: records with prompt, chosen and rejected."""
     return train("dpo", data, output, sections | {"model": model})

@@ -2,6 +2,7 @@
 
 #include "rhea/config/file_readers.h"
 #include "rhea/config/recipe_name.h"
+#include "rhea/config/recipes/classifier_config.h"
 #include "rhea/config/recipes/distill_config.h"
 #include "rhea/config/recipes/dpo_config.h"
 #include "rhea/config/recipes/grpo_config.h"
@@ -30,6 +31,7 @@ std::span<const FinetuneRecipe> finetune_recipes() {
       recipe_row("dpo", "train a model on preference pairs (DPO, IPO, SimPO or ORPO)", make_config<TunedDpoConfig>),
       recipe_row("distill", "train a model to imitate a teacher model (knowledge distillation)", make_config<DistillConfig>),
       recipe_row("grpo", "train a model on rewards for its own completions (GRPO)", make_config<TunedGrpoConfig>),
+      recipe_row("classifier", "fit a classifier on a frozen model, for one column of labels", make_config<ClassifierConfig>),
   };
   return recipes;
 }

@@ -71,6 +71,17 @@ std::map<std::string, std::string> tokenizer_files(const fs::path& tokenizer, co
   return files;
 }
 
+std::map<std::string, std::string> with_chat_template(std::map<std::string, std::string> files, const std::string& source) {
+  files.erase("chat_template.json");
+  files["chat_template.jinja"] = source;
+  if (const auto text = files.find("tokenizer_config.json"); text != files.end()) {
+    auto config = parse_ordered_json(text->second);
+    config.erase("chat_template");
+    text->second = dump_json(config, 2) + "\n";
+  }
+  return files;
+}
+
 fs::path store_tokenizer_files(const std::map<std::string, std::string>& files, const fs::path& cache_folder) {
   Xxh64 hash;
   for (const auto& [name, text] : files) {

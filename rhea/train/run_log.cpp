@@ -27,6 +27,7 @@
 #include "rhea/train/mixed_precision.h"
 #include "rhea/train/plan/step_time.h"
 #include "rhea/train/pretraining/held_out_text.h"
+#include "rhea/train/run/log_into_folder.h"
 #include "rhea/train/run/run_tokenizer.h"
 #include "rhea/train/step.h"
 #include "rhea/train/validate.h"
@@ -106,11 +107,6 @@ fs::path log_file_of(const TrainConfig& config) {
   return fs::path(config.job.dump_folder) / "rhea.log";
 }
 
-void log_into_folder(const TrainConfig& config) {
-  set_log_file(log_file_of(config));
-  save_outcome_in(config.job.dump_folder);
-}
-
 ValueOrigin origin_in(const TrainConfig& config, const std::string& key) {
   return config.job.origins.contains(key) ? config.job.origins.at(key) : ValueOrigin::kDefault;
 }
@@ -150,6 +146,11 @@ void print_final_plot(const TrainConfig& config) {
 }
 
 }  // namespace
+
+void log_into_folder(const TrainConfig& config) {
+  set_log_file(log_file_of(config));
+  save_outcome_in(config.job.dump_folder);
+}
 
 class RunLog::ConfigRollback {
  public:

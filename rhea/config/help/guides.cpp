@@ -4,6 +4,7 @@
 #include "rhea/config/generate_config.h"
 #include "rhea/config/parse.h"
 #include "rhea/config/pretrain_config.h"
+#include "rhea/config/recipes/classifier_config.h"
 #include "rhea/config/recipes/distill_config.h"
 #include "rhea/config/recipes/dpo_config.h"
 #include "rhea/config/recipes/grpo_config.h"
@@ -175,6 +176,23 @@ RecipeGuide grpo_guide() {
   return guide;
 }
 
+RecipeGuide classifier_guide() {
+  RecipeGuide guide = guide_of<ClassifierConfig>("classifier");
+  guide.examples = {"model.path=HuggingFaceTB/SmolLM2-135M-Instruct dataset.path=tickets.csv job.dump_folder=outputs/tickets"};
+  guide.main_settings = {{"model.path", "required: a name on the hub, a folder or a GGUF file"},
+                         {"dataset.path", "required: a table (.csv, .xlsx, .jsonl, .parquet, ...)"},
+                         {"dataset.inputs", "the columns that the model reads"},
+                         {"dataset.outputs", "the column of labels; two columns need neither key"},
+                         kFolderNote,
+                         {"classifier.prompt_file", "rows for the prompt, in place of training rows"}};
+  guide.meanings = {{"model.path", "required: a name on the Hugging Face hub, a Hugging Face folder or a GGUF file"},
+                    {"dataset.outputs", "the column of labels; of two columns, by default the one with fewer values"},
+                    {"dataset.output_kinds", "COLUMN=label makes each value a label, also where the values look like lists"},
+                    {"dataset.cache_folder", "folder for tokenized data and hidden states, shared by all runs"},
+                    {"debug.seed", "draws the prompt's rows and the folds"}};
+  return guide;
+}
+
 RecipeGuide eval_guide() {
   RecipeGuide guide = guide_of<EvalConfig>("eval");
   guide.examples = {"eval.models=outputs/mine dataset.path=test.jsonl"};
@@ -240,8 +258,8 @@ RecipeGuide serve_guide() {
 }  // namespace
 
 RecipeGuide guide_for(const KeyTable& keys) {
-  for (const auto make : {grpo_guide, dpo_guide, distill_guide, sft_guide, pretrain_guide, eval_guide, predict_guide, chat_guide,
-                          generate_guide, serve_guide}) {
+  for (const auto make : {grpo_guide, dpo_guide, distill_guide, sft_guide, classifier_guide, pretrain_guide, eval_guide,
+                          predict_guide, chat_guide, generate_guide, serve_guide}) {
     RecipeGuide guide = make();
     if (std::ranges::all_of(guide.keys, [&keys](const std::string& name) { return keys.has_key(name); })) {
       return guide;

@@ -43,6 +43,15 @@ SavedSettings derived_settings(const JobConfig& job) {
   return derived;
 }
 
+// Whoever reads a classifier's run as any other fine-tune's would take other defaults for these.
+SavedSettings settings_without_classifier_keys() {
+  return {{"adapter.kind", R"("none")"},
+          {"validation.enable", "false"},
+          {"dataset.format", R"("auto")"},
+          {"dataset.packing", R"("greedy")"},
+          {"dataset.overlong", R"("auto")"}};
+}
+
 }  // namespace
 
 std::string RunSpec::setting(const std::string& name) const {
@@ -61,7 +70,9 @@ RunSpec read_run_spec(const std::filesystem::path& config_toml) {
     }
     read_spec_file(file, spec);
   }
-  if (needs_upgrade(spec)) {
+  if (spec.settings.contains("classifier.prompt_rows")) {
+    spec.implied = settings_without_classifier_keys();
+  } else if (needs_upgrade(spec)) {
     upgrade_run(spec);
   }
   return spec;

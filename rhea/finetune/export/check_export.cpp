@@ -120,7 +120,7 @@ void describe_table_export(const DescribedModel& original, const std::filesystem
     print_unwrapped(
         fmt::format("Give this as Ollama's format or llama.cpp's json_schema:\n{}\n", table_spec_response_schema(*table)));
   }
-  if (!evaluates || trained.run.empty() || !is_table(trained.dataset)) {
+  if (!evaluates || trained.run.empty() || !is_table(trained.dataset) || table->is_of_classifier()) {
     return;
   }
   try {

@@ -226,7 +226,7 @@ std::string card_text(const Card& card, const LoadingCode& loading, bool is_adap
   const bool is_merged = !is_adapter && !card.method.empty();
   const std::string base =
       card.repository.empty() ? "a local base model" : fmt::format("[{0}](https://huggingface.co/{0})", card.repository);
-  std::string what = "A full fine-tune of";
+  std::string what = card.recipe == "classifier" ? "A classifier on the frozen layers of" : "A full fine-tune of";
   if (!card.method.empty()) {
     what = fmt::format(fmt::runtime(is_adapter ? "A {} adapter for" : "A {} adapter merged into"), card.method);
   }
@@ -258,6 +258,20 @@ void remove_model_card(const std::filesystem::path& folder) {
   const std::string kept = fmt::format("{}.README.{:08x}.md", folder.string(), static_cast<std::uint32_t>(xxh64(text)));
   rename_path(path, kept);
   log_warning("{} gets a new model card. Your edited one is now {}", folder.string(), kept);
+}
+
+void write_classifier_card(const FinetuneConfig& config, const Pretrained& model, const std::string& remarks) {
+  const std::filesystem::path folder = std::filesystem::path(config.job.dump_folder) / kModelName;
+  Card card{.repository = base_repository(config),
+            .method = {},
+            .recipe = "classifier",
+            .hub_datasets = hub_datasets_of(config.dataset),
+            .chats = true,
+            .training = fmt::format("\n{}\n", remarks)};
+  if (const std::string layout = table_prompt_layout(config.dataset); !layout.empty()) {
+    card.message = layout;
+  }
+  write_file_atomically(folder / "README.md", with_checksum(card_text(card, loading_code(folder, model), /*is_adapter=*/false)));
 }
 
 void write_model_cards(const FinetuneConfig& config, const Pretrained& base, const FinetuneParts& parts) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <filesystem>
+#include <string>
 
 namespace rhea {
 
@@ -12,6 +13,8 @@ struct Pretrained;
 // Writes it into the folders that result.json lists, with the scores of eval/results.json if those are of this step. A card holds
 // no training text and no local path, so it has no setting whose value is free text.
 void write_model_cards(const FinetuneConfig& config, const Pretrained& base, const FinetuneParts& parts);
+
+void write_classifier_card(const FinetuneConfig& config, const Pretrained& model, const std::string& remarks);
 
 // Takes the card out of a folder that is about to be replaced. One that was edited is kept beside the folder.
 void remove_model_card(const std::filesystem::path& folder);

@@ -2,6 +2,7 @@
 
 #include "rhea/config/child_keys.h"
 #include "rhea/config/pretrain_config.h"
+#include "rhea/config/recipes/classifier_config.h"
 #include "rhea/config/recipes/indexed_config.h"
 #include "rhea/config/run_config.h"
 #include "rhea/config/spec/earlier_runs.h"
@@ -9,6 +10,7 @@
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/data/survey.h"
 #include "rhea/distributed/launched_ranks.h"
+#include "rhea/finetune/classifier/label_table.h"
 #include "rhea/finetune/plan/length_facts.h"
 #include "rhea/finetune/plan/own_splits.h"
 #include "rhea/finetune/plan/parent_model.h"
@@ -80,11 +82,19 @@ void inherit_history(FinetuneConfig& config, const ParentModel& parent) {
   set_spec(config.dataset, std::move(spec));
 }
 
+void reject_classifier(std::string_view key, const std::optional<ParentModel>& model) {
+  if (model && trained_table(model->dataset).value_or(TableSpec()).is_of_classifier()) {
+    fail_usage("{} is a classifier, which can write only its labels. Name the model that it was made from", key);
+  }
+}
+
 void resolve_new_finetune(FinetuneConfig& config, const KeyTable& keys, const EarlierRuns& earlier) {
   const std::string& initial = config.checkpoint.initial_load_path;
   const std::optional<ParentModel> parent =
       read_parent_model(std::filesystem::exists(initial) ? initial : config.model.path, config.job);
   const std::optional<ParentModel> teacher = read_parent_model(config.teacher(), config.job);
+  reject_classifier("model.path", parent);
+  reject_classifier("distill.teacher", teacher);
   // A student learns the table of its teacher.
   const std::optional<ParentModel>& task = teacher && trained_table(teacher->dataset) ? teacher : parent;
   if (task) {
@@ -165,7 +175,9 @@ void provide_model_facts(FinetuneConfig& config) {
 
 void resolve_run(KeyTable& keys, const RunPlace* place) {
   TrainConfig* config = keys.train_config();
-  if (auto* finetune = dynamic_cast<FinetuneConfig*>(config)) {
+  if (auto* classifier = dynamic_cast<ClassifierConfig*>(config)) {
+    resolve_label_table(*classifier, keys);
+  } else if (auto* finetune = dynamic_cast<FinetuneConfig*>(config)) {
     resolve_finetune(*finetune, keys, place);
   } else if (config != nullptr) {
     survey_dataset(config->dataset);

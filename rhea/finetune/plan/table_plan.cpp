@@ -191,6 +191,13 @@ void advise_on_response_form(const FinetuneConfig& config, const TableSpec& tabl
   }
 }
 
+void mention_classifier(const FinetuneConfig& config, const TableSpec& table) {
+  const bool is_first_round = spec_of(config.dataset).earlier.table.outputs.empty() && config.teacher().empty();
+  if (is_first_round && table.outputs.size() == 1 && !table.outputs_of_kind(ColumnKind::kLabel).empty()) {
+    log_info("for one column of labels, rhea classifier takes a fraction of the time, and is often as accurate");
+  }
+}
+
 void check_labels(const DatasetConfig& dataset, const TableSpec& table) {
   const auto rows = table_records(dataset);
   if (!table.skips_empty_rows && dataset.empty_rows == "auto" && !table.rules.empty()) {
@@ -235,6 +242,7 @@ void plan_table(const FinetuneConfig& config, const RunFolder& folder, const Dat
   }
   if (!folder.start().resumes) {
     advise_on_response_form(config, table);
+    mention_classifier(config, table);
   }
   folder.spec().data.table = table;
   const std::filesystem::path file = std::filesystem::path(config.job.dump_folder) / kTableSchemaName;

@@ -1,0 +1,125 @@
+#include "rhea/finetune/classifier/label_prompt.h"
+
+#include "rhea/config/spec/table_spec.h"
+#include "rhea/core/files.h"
+#include "rhea/core/process/outcome.h"
+#include "rhea/core/random.h"
+#include "rhea/pretrained/pretrained.h"
+#include "rhea/pretrained/tokenizer_files.h"
+#include "rhea/pretrained/vocabulary/edit_tokenizer.h"
+#include "rhea/tokenizers/text_stream.h"
+#include "rhea/tokenizers/tokenizer.h"
+
+#include <algorithm>
+
+namespace rhea {
+namespace {
+
+// Earlier turns and system messages are left out: the head holds only for this very prompt. Each content is read all the same, or
+// llama.cpp would put a system message into the user's.
+constexpr std::string_view kLastExchange = R"({%- set last = namespace(text='', label='') -%}
+{%- for message in messages -%}
+  {%- set content = (message.content or '') | trim -%}
+  {%- if message.role == 'user' -%}
+    {%- set last.text = content | replace('\r', '') -%}
+    {%- set last.label = '' -%}
+  {%- elif message.role == 'assistant' and content -%}
+    {%- set last.label = content + '\r\n' + eos_token -%}
+  {%- endif -%}
+{%- endfor -%}
+{{- 'Text: ' + last.text + '\nLabel:' + last.label -}}
+)";
+
+std::string beginning_of_row(const std::string& text) {
+  constexpr std::size_t kMostBytes = 600;
+  std::size_t end = std::min(text.size(), kMostBytes);
+  while (end < text.size() && (static_cast<unsigned char>(text[end]) & 0xC0) == 0x80) {
+    --end;
+  }
+  return text.substr(0, end);
+}
+
+// Programs guess a template's features from marks such as <tool_call> in its source, so no mark stays in one piece.
+std::string as_jinja_output(std::string_view text) {
+  std::string source = "{{- '";
+  for (const char c : text) {
+    if (c == '\n') {
+      source += "\\n' -}}\n{{- '";
+    } else if (c == '\'' || c == '\\') {
+      source += {'\\', c};
+    } else if (c == '<' || c == '[' || c == '{') {
+      source += fmt::format("{}' + '", c);
+    } else if (c != '\r') {
+      source += static_cast<unsigned char>(c) < ' ' ? ' ' : c;
+    }
+  }
+  return source + "' -}}\n";
+}
+
+}  // namespace
+
+std::vector<LabelledRow> draw_prompt_rows(std::span<const LabelledRow> rows, std::int64_t most, std::uint64_t seed) {
+  constexpr std::int64_t kRowsPerDraw = 4;  // of a label, so that a rare one is drawn last and stays scored
+  std::map<double, const LabelledRow*> shuffled;
+  for (const LabelledRow& row : rows) {
+    shuffled.emplace(uniform(stream_key(seed, "prompt rows"), hash_of_words(row.text)), &row);
+  }
+  std::map<std::string, std::int64_t> counts;
+  for (const auto& [place, row] : shuffled) {
+    ++counts[row->label];
+  }
+  std::map<std::string, std::int64_t> drawn;
+  std::map<std::tuple<bool, std::int64_t, double>, const LabelledRow*> by_turn;
+  for (const auto& [place, row] : shuffled) {
+    const std::int64_t turn = ++drawn[row->label];
+    by_turn.emplace(std::tuple(kRowsPerDraw * turn > counts[row->label], turn, place), row);
+  }
+  std::map<std::uint64_t, LabelledRow> chosen;  // in an order that says nothing about the labels
+  for (const auto& [turn, row] : by_turn) {
+    if (std::ssize(chosen) < most) {
+      chosen.emplace(stream_key(seed, row->text), *row);
+    }
+  }
+  std::vector<LabelledRow> prompt;
+  std::ranges::transform(chosen, std::back_inserter(prompt), [](const auto& entry) { return entry.second; });
+  return prompt;
+}
+
+std::string prompt_of_rows(std::span<const LabelledRow> rows) {
+  std::string prompt;
+  for (const LabelledRow& row : rows) {
+    prompt += fmt::format("Text: {}\nLabel: {}\n\n", beginning_of_row(row.text), label_in_words(row.label));
+  }
+  return to_valid_text(prompt);
+}
+
+std::string label_in_words(std::string label) {
+  std::ranges::replace(label, '_', ' ');
+  return label;
+}
+
+std::int64_t adopt_label_prompt(Pretrained& source, const std::string& prompt, std::span<const std::string> labels,
+                                const std::filesystem::path& cache_folder) {
+  const auto tokenizer = load_tokenizer(source.tokenizer);
+  source.adds_bos = begins_with_bos(source, *tokenizer);
+  source.end_tokens = {tokenizer->eos_id().value()};
+  std::vector<std::string> tokens;
+  std::ranges::transform(labels, std::back_inserter(tokens), [](const std::string& label) { return label + kLabelEnd; });
+  add_to_tokenizer(source, tokens, cache_folder);
+  const std::string bos = *source.adds_bos ? "{{- bos_token -}}\n" : "";
+  source.tokenizer = store_tokenizer_files(
+      with_chat_template(tokenizer_files(source.tokenizer, ""), bos + as_jinja_output(prompt) + std::string(kLastExchange)),
+      cache_folder);
+  return tokenizer->vocab_size();
+}
+
+void warn_of_rows_in_template(const TableSpec& table, const std::string& model) {
+  if (table.rows_in_template.value_or(0) > 0) {
+    warn_about("privacy",
+               "the chat template of {} holds {} of the training rows, which anyone who has the model can read. To use other "
+               "rows, give rhea classifier a classifier.prompt_file",
+               model, *table.rows_in_template);
+  }
+}
+
+}  // namespace rhea
