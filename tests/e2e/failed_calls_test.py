@@ -285,3 +285,46 @@ def test_a_request_keeps_its_own_tools(tmp_path):
 def test_a_printed_request_may_have_numbers_as_keys(tmp_path):
     request = call(0, REPLY)["request"] | {"logit_bias": {15: 100}}
     inspect(tmp_path, 1, write(tmp_path, "a.jsonl", [{"request": str(request), "response": str(REPLY)}]))
+
+
+def test_a_text_with_its_model_and_its_cost_is_a_reply(tmp_path):
+    replies = [
+        {"content": "Ye", "stop": True, "stop_type": "limit", "model": "m", "tokens_predicted": 2},
+        {"text": "Yes.", "model": "m", "prompt_tokens": 3, "completion_tokens": 2},
+        {"content": "Yes.", "model": "m", "usage": {"prompt": 3, "completion": 2}},
+    ]
+    answers = [{"text": "For sale", "model": "A4", "usage": "daily"}, {"text": "Hi", "model": "m", "max_tokens": 9}]
+    records = [{"prompt": f"Q{i}", "response": body} for i, body in enumerate(replies + answers)]
+    assert "an API's reply" in inspect(tmp_path, 2, write(tmp_path, "a.jsonl", records)).stderr
+
+
+def test_the_groups_of_a_request_are_not_dropped_unnoticed(tmp_path):
+    members = [{"config": {"cached_content": "cachedContents/a"}}, {"kwargs": {"system": "Be a pirate."}}]
+    calls = [{"request": {"model": "m", "messages": [user("Q")], **more}, "response": REPLY} for more in members]
+    warnings = inspect(tmp_path, 1, write(tmp_path, "a.jsonl", calls)).stderr
+    assert "(cached_content)" in warnings and 'text in "kwargs"' in warnings
+
+
+def test_a_new_prediction_does_not_inherit_the_end_of_the_old_call(tmp_path):
+    cut = {"messages": [user("A")], "completion": "Ye", "finish_reason": "length"}
+    failed = {"request": call(0, REPLY)["request"], "error": "timeout"}
+    records = [record | {"again": "Yes.", "prediction_note": None} for record in (cut, failed)]
+    inspect(tmp_path, 2, write(tmp_path, "a.jsonl", records), "dataset.column_map=response=again")
+    inspect(tmp_path, 1, write(tmp_path, "b.jsonl", [records[0], WHOLE]))
+
+
+def test_the_text_before_a_lost_call_is_no_response(tmp_path):
+    calls = [{"id": "a", "type": "function", "function": {"name": "stock", "arguments": "{}"}}]
+    flat = call(0, "Wait.", tool_calls=calls, finish_reason="tool_calls")
+    inspect(tmp_path, 1, write(tmp_path, "a.jsonl", [flat, call(1, "Yes.", tool_calls=[], finish_reason="stop")]))
+    inspect(tmp_path, 1, write(tmp_path, "b.jsonl", [call(0, reply("Wait.", "tool_calls")), call(1, REPLY)]))
+
+
+def test_a_picture_inside_a_prompt_gets_a_warning(tmp_path):
+    records = [{"prompt": "![](data:image/png;base64,iVBORw0KGg) What is it?", "response": "A cat"}]
+    assert "cannot see" in inspect(tmp_path, 1, write(tmp_path, "a.jsonl", records)).stderr
+
+
+def test_a_message_beside_the_messages_is_their_reply(tmp_path):
+    records = [{"messages": [user("A"), assistant("Old"), user("B")], "output": assistant("Newest")}]
+    assert "Newest" in inspect(tmp_path, 1, write(tmp_path, "a.jsonl", records)).stdout

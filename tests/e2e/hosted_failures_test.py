@@ -44,7 +44,7 @@ def test_only_what_is_rejected_is_dropped_and_only_once(mock):
     said = predict(mock.address, "predict.temperature=0.5", 'predict.extra_body={"reasoning_effort": "low"}').stderr
     assert responses() == ["fine"] * 40 and {mock.asked[prompt] for prompt in PROMPTS[1:]} == {1}
     assert mock.requests[-1][2].keys() == {"messages", "model", "temperature", "max_completion_tokens", "reasoning_effort"}
-    assert said.count("rejects the seed") == 1
+    assert said.count("rejects the seed") == said.count("rejects max_tokens") == 1
 
 
 def test_a_rejected_member_of_the_user_stops_the_command(mock):
@@ -190,3 +190,17 @@ def test_a_python_call_with_other_settings_leaves_the_replies_of_an_unfinished_o
     mock.answer = lambda _: "late"
     rhea_llm.predict(mock.address, ["a", "b"], system="B")
     assert rhea_llm.predict(mock.address, ["a", "b"], system="A", batch_size=1) == ["fine", "late"]
+
+
+def test_rows_keep_their_replies_when_the_failed_one_is_removed(mock):
+    def answer(request):
+        prompt = request["messages"][-1]["content"]
+        return REJECTED if prompt == "row 2" else f"Re: {prompt}"
+
+    mock.answer = answer
+    predict(mock.address)
+    kept = [prompt for prompt in PROMPTS if prompt != "row 2"]
+    write_records("in.jsonl", [{"prompt": prompt} for prompt in kept])
+    os.remove("out.jsonl")
+    predict(mock.address)
+    assert responses() == [f"Re: {prompt}" for prompt in kept] and {mock.asked[prompt] for prompt in kept} == {1}

@@ -163,7 +163,7 @@ void mask_prompt(std::span<jinja::Value> messages) {
 void append_separate_response(const JsonView& record, const ColumnMap& columns, ChatSchema& schema, ChatRecord& chat) {
   claim_field(record, schema, schema.response, std::to_array<std::string_view>({columns.column_of("response"), "completion"}));
   if (schema.response.empty() && reads_shapes(schema)) {
-    schema.response = find_reply_field(record, schema.messages);
+    schema.response = find_reply_to_messages(record, schema.messages);
   }
   if (field_text(record, schema.response).empty()) {
     schema.response = {};
@@ -609,7 +609,9 @@ ChatRecord ChatRecordReader::read_with_findings(const JsonView& record) const {
   if (version_ <= ReaderVersion::kVersion4 || !chat.defect.empty()) {
     return chat;
   }
-  const bool is_call = (chat.origin.has_request || chat.origin.has_reply) && !has_predicted_response(record);
+  const bool is_predicted =
+      has_predicted_response(record) || (!chat.messages.empty() && is_predicted_text(record, content_text(chat.messages.back())));
+  const bool is_call = (chat.origin.has_request || chat.origin.has_reply) && !is_predicted;
   if (std::string defect = is_call && !reads_prompts_ ? failed_call_defect(record) : ""; !defect.empty()) {
     return {.defect = std::move(defect)};
   }

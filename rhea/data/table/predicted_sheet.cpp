@@ -1,5 +1,6 @@
 #include "rhea/data/table/predicted_sheet.h"
 
+#include "rhea/core/text.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/readers/tables/csv_text.h"
 #include "rhea/data/table/table_example.h"
@@ -26,18 +27,25 @@ bool is_column_of_response(const JsonView& record, const std::string& column) {
 }
 
 // Each prediction adds its own note after its response. Users may add further columns after that.
-bool is_cut_off_column(const JsonView& record, const std::string& column) {
-  if (!is_predicted_row(record)) {
-    return false;
-  }
+std::string_view note_of_column(const JsonView& record, std::string_view column) {
   std::string_view previous;
   for (const std::string_view name : record.names()) {
     if (previous == column && name.ends_with("prediction_note")) {
-      return table_cell(record, name) == "cut off";
+      return name;
     }
     if (!name.ends_with("confidence") && !name.ends_with("confidence_kind")) {
       previous = name;
     }
+  }
+  return {};
+}
+
+bool is_cut_off_column(const JsonView& record, const std::string& column) {
+  if (!is_predicted_row(record)) {
+    return false;
+  }
+  if (const std::string_view note = note_of_column(record, column); !note.empty()) {
+    return table_cell(record, note) == "cut off";
   }
   return is_cut_off_prediction(record) && is_column_of_response(record, column);
 }
@@ -57,6 +65,16 @@ std::vector<std::string> prediction_columns(const JsonView& record) {
 
 bool is_cut_off_prediction(const JsonView& record) {
   return is_predicted_row(record) && table_cell(record, "prediction_note") == "cut off";
+}
+
+bool is_predicted_text(const JsonView& record, std::string_view text) {
+  if (!is_predicted_row(record) || trimmed(text).empty()) {
+    return false;
+  }
+  return std::ranges::any_of(record.fields(), [&](const auto& field) {
+    return field.second.is_string() && trimmed(field.second.string()) == trimmed(text) &&
+           !note_of_column(record, field.first).empty();
+  });
 }
 
 bool has_predicted_column(const JsonView& record, const std::string& output) {

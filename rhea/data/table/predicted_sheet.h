@@ -17,6 +17,8 @@ std::vector<std::string> labelled_columns(const JsonView& record, const std::vec
                                           bool fills_empty_rows = true);
 
 bool is_cut_off_prediction(const JsonView& record);
+// Tells whether `rhea predict` has written this response. What else the record says of a call is then about an earlier one.
+bool is_predicted_text(const JsonView& record, std::string_view text);
 
 bool has_predicted_column(const JsonView& record, const std::string& output);
 

@@ -3,6 +3,7 @@
 #include "rhea/chat/messages.h"
 #include "rhea/chat/normalize/message_fields.h"
 #include "rhea/core/hash.h"
+#include "rhea/core/printable.h"
 #include "rhea/core/process/outcome.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/core/text.h"
@@ -36,6 +37,31 @@ std::pair<std::int64_t, std::int64_t> usage_of_reply(std::string body) {
 std::string kind_of_chat(const AskedChat& chat) {
   const bool has_system = !chat.instruction.empty() || string_field(chat.messages.front(), "role") == "system";
   return fmt::format("{} {} {:x}", has_system, chat.tools.truth(), xxh64(chat.json_schema));
+}
+
+std::string without_row_number(const std::string& key) {
+  return key.substr(key.find('-') + 1);
+}
+
+// A row keeps its reply when the rows before it change. Samples of one prompt differ in their seeds, and so in their keys.
+void add_keys_without_rows(std::map<std::string, std::string>& replies) {
+  std::map<std::string, std::string> by_request;
+  for (const auto& [key, body] : replies) {
+    by_request.try_emplace(without_row_number(key), body);
+  }
+  replies.merge(by_request);
+}
+
+ApiReply reply_saved_under(const std::string& key, const std::map<std::string, std::string>& replies) {
+  const auto found = replies.find(replies.contains(key) ? key : without_row_number(key));
+  return found != replies.end() ? read_api_reply(found->second) : ApiReply();
+}
+
+// Such samples have no seed.
+bool samples_by_extra_body(const RequestSettings& settings) {
+  const jinja::Dictionary* extra = settings.extra_body.dictionary();
+  const jinja::Value* temperature = extra != nullptr ? extra->find("temperature") : nullptr;
+  return temperature != nullptr && temperature->truth();
 }
 
 int tries_after(HostedFailure failure, bool is_probe) {
@@ -83,7 +109,11 @@ std::string HostedClient::request_of(const AskedChat& chat, RequestForm form) co
 }
 
 void HostedClient::load_saved_replies() {
-  saved_ = read_saved_replies(options_.saved_replies);
+  std::map<std::string, std::string> replies = read_saved_replies(options_.saved_replies);
+  if (!samples_by_extra_body(options_.request)) {
+    add_keys_without_rows(replies);
+  }
+  saved_ = std::move(replies);
   options_.warns_of_reuse = options_.warns_of_reuse || are_replies_older(options_.saved_replies, std::chrono::days(1));
 }
 
@@ -95,8 +125,7 @@ std::string HostedClient::key_of(const AskedChat& chat) const {
 // An earlier release sent no instruction and no logged schema. Its reply counts if it is seen to fit the task all the same.
 std::optional<ChatReply> HostedClient::saved_reply(const AskedChat& chat) const {
   const auto reply_to = [&](const AskedChat& sent) {
-    const std::string key = key_of(sent);
-    return read_chat_reply(chat, saved_ && saved_->contains(key) ? read_api_reply(saved_->at(key)) : ApiReply());
+    return read_chat_reply(chat, saved_ ? reply_saved_under(key_of(sent), *saved_) : ApiReply());
   };
   if (ChatReply reply = reply_to(chat); !reply.is_worth_repeating) {
     return reply;
@@ -201,6 +230,9 @@ void HostedClient::settle(const AskedChat& chat, const RequestForm& form) {
       warn_about("hosted_request", "{} {}", options_.address, what);
     }
   };
+  if (form.has_new_limit_name && warnings_.insert("max_tokens").second) {
+    log_info("{} rejects max_tokens, which is sent as max_completion_tokens instead", options_.address);
+  }
   warn_once(form.drops_temperature,
             "rejects the temperature, which is left out. It may sample, and answer differently each time");
   warn_once(form.drops_seed, "rejects the seed, which is left out");

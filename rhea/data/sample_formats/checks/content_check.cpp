@@ -8,6 +8,7 @@
 #include "rhea/data/sample_formats/checks/raw_bodies.h"
 #include "rhea/data/sample_formats/logs/logged_reply.h"
 #include "rhea/data/sample_formats/record_fields.h"
+#include "rhea/data/table/predicted_sheet.h"
 #include "rhea/data/table/table_example.h"
 #include "rhea/hub/api_reply.h"
 #include "rhea/hub/bodies/members.h"
@@ -88,6 +89,9 @@ class ContentChecker {
     } else if (!origin_.has_request) {
       note("prompt", body_in_prompt(text), origin_.has_reply, findings_.prompt);
     }
+    if (text.find("](data:image/") != std::string::npos) {
+      findings_.warnings.insert(unseen_media("the prompt") + ". Leave out the records whose response depends on it");
+    }
     if (origin_.has_reply && !origin_.has_request && begins_as_structure(text) && text.ends_with('}')) {
       findings_.warnings.emplace("the prompt of a logged reply is JSON, but no request that Rhea knows, so it is read as text");
     }
@@ -109,6 +113,7 @@ class ContentChecker {
     }
     const std::string text = content_text(message);
     last_response_ = trimmed(text);
+    has_calls_ = get_field(message, "tool_calls").truth();
     if (is_encoded_media(text)) {
       findings_.response = unseen_media("the response");
     } else if (is_unfinished_message(message)) {
@@ -168,6 +173,14 @@ class ContentChecker {
     }
   }
 
+  // The text before a call is only half of its turn.
+  void check_calls_field(const JsonView& record, const std::string& name) {
+    if (is_spelling_of(name, {"tool_calls"}) && !last_response_.empty() && !has_calls_ && !origin_.has_named_columns &&
+        is_spelling_of(scalar_member(record, {"finish_reason", "stop_reason"}), {"tool_calls", "tool_use"})) {
+      findings_.response = fmt::format("the response lacks its tool calls, which are in {:?}", name);
+    }
+  }
+
   void check_media_field(const JsonView& value, const std::string& name) {
     const bool has_placeholder = placeholder_ != Placeholder::kNone;
     if (!holds_media(value) && !(has_placeholder && names_media(name) && !value.is_null() && value.to_json() != "false")) {
@@ -214,6 +227,7 @@ class ContentChecker {
   std::string last_response_;  // empty if it was taken out of an envelope
   Placeholder placeholder_ = Placeholder::kNone;
   bool has_response_ = false;
+  bool has_calls_ = false;  // in the last response
   int prompts_ = 0;
 };
 
@@ -240,9 +254,13 @@ ContentFindings check_content(const JsonView& record, std::span<const jinja::Val
       checker.check_context(message);
     }
   }
+  const bool is_predicted = !messages.empty() && is_predicted_text(record, content_text(messages.back()));
   for (const std::string& name : unused_fields) {
-    checker.check_outcome_field(record, name);
-    checker.check_reply_field(record[name], name);
+    if (!is_predicted) {
+      checker.check_outcome_field(record, name);
+      checker.check_reply_field(record[name], name);
+      checker.check_calls_field(record, name);
+    }
     checker.check_media_field(record[name], name);
   }
   return checker.findings();

@@ -208,6 +208,22 @@ bool has_body_after_words(std::string_view text) {
   return keys.describe_generation() || keys.begin_envelope();
 }
 
+bool is_count_of_tokens(std::string_view name, const JsonView& value) {
+  const std::string lower = lower_case(std::string(name));
+  return lower.find("tokens") != std::string::npos && !lower.starts_with("max") &&
+         parse_number<double>(value.to_json()).has_value();
+}
+
+// A server or an application may keep a text with its model and its cost, and no finish reason.
+bool accounts_for_text(const JsonView& body) {
+  if (!names_member(body, {"model"}) || !find_member(body, {"content", "text", "response", "completion", "output"})) {
+    return false;
+  }
+  const auto usage = find_member(body, {"usage"});
+  return (usage && usage->is_object()) ||
+         std::ranges::any_of(body.fields(), [](const auto& field) { return is_count_of_tokens(field.first, field.second); });
+}
+
 RawBody unparsed_body(std::string_view text, std::string_view what) {
   const bool is_cut = is_cut_structure(text);
   const bool is_structure = is_cut || is_damaged_structure(text) || is_event_stream(text);
@@ -250,7 +266,7 @@ RawBody body_in_response(std::string_view text, std::string_view prompt) {
   }
   const ApiReply reply = read_api_reply(*body);
   const bool is_message = body->is_object() && reply.ending != ReplyEnding::kNotAReply && reply.ending != ReplyEnding::kError;
-  if (reply.has_envelope || is_message || WrittenKeys(text).describe_generation()) {
+  if (reply.has_envelope || is_message || accounts_for_text(*body) || WrittenKeys(text).describe_generation()) {
     return {.what = kRawReply, .is_certain = true};
   }
   if (WrittenKeys(text).begin_envelope() && has_words(text, "assistant")) {

@@ -29,6 +29,9 @@ std::string defect_of_reply(const ApiReply& reply) {
   if (!std::ranges::all_of(reply.tool_calls, is_valid_json, &ApiToolCall::arguments)) {
     return "the logged response has a tool call whose arguments are not valid JSON";
   }
+  if (reply.tool_calls.empty() && is_spelling_of(reply.reason, {"tool_calls", "tool_use"})) {
+    return "the logged response has ended for a tool call, but has none";
+  }
   return trimmed(reply.text).empty() && reply.tool_calls.empty() ? "the logged response is empty" : "";
 }
 
@@ -99,6 +102,20 @@ std::string_view find_reply_field(const JsonView& record, std::string_view promp
     }
   }
   return found.size() == 1 ? found.front() : "";
+}
+
+// Unlike a text, an assistant's message is no mere reference.
+std::string_view find_reply_to_messages(const JsonView& record, std::string_view messages) {
+  if (const std::string_view reply = find_reply_field(record, messages); !reply.empty()) {
+    return reply;
+  }
+  for (const std::string_view name : kResponseNames) {
+    const auto field = match_field(record, name);
+    if (field && record[*field].is_object() && read_api_reply(record[*field]).ending == ReplyEnding::kNormal) {
+      return *field;
+    }
+  }
+  return {};
 }
 
 bool maps_response_into_error(const JsonView& record, const ColumnMap& columns) {

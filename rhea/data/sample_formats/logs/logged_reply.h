@@ -16,6 +16,8 @@ bool holds_api_output(const JsonView& field);
 
 // Returns the one field other than `prompt` with an envelope or a provider's error; empty if there are none or several.
 std::string_view find_reply_field(const JsonView& record, std::string_view prompt);
+// Also finds a bare message in a field that is named as a response.
+std::string_view find_reply_to_messages(const JsonView& record, std::string_view messages);
 
 // Returns a defect if the record's own fields say that its call failed or did not end normally.
 std::string failed_call_defect(const JsonView& record);

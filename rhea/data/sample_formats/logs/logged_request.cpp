@@ -66,8 +66,17 @@ bool holds_prose(const JsonView& value) {
   return value.is_string() && value.string().find(' ') != std::string_view::npos && !begins_as_structure(value.string());
 }
 
+// Of the groups of settings, only "config" is read.
+bool groups_system_prompt(std::string_view name, const JsonView& value) {
+  const std::optional<JsonView> system = system_of_request(value);
+  return system && holds_prose(*system) && !input_of_request(value) && !is_spelling_of(name, {"config", "metadata"});
+}
+
 // Such as retrieved documents, or earlier turns.
 bool lists_prose(std::string_view name, const JsonView& value) {
+  if (groups_system_prompt(name, value)) {
+    return true;
+  }
   if (is_spelling_of(name, {"extra_body"}) && value.is_object()) {
     return std::ranges::any_of(value.fields(), [](const auto& field) { return lists_prose(field.first, field.second); });
   }
@@ -229,6 +238,12 @@ std::string stored_context_defect(const JsonView& request) {
     const auto stored = find_member(request, {name});
     if (stored && (stored->is_object() || (stored->is_string() && !stored->string().empty()))) {
       return fmt::format("the logged request lacks its earlier turns ({})", name);
+    }
+  }
+  for (const std::string_view name : {"config", "extra_body"}) {  // a client's further members of the request
+    const auto group = find_member(request, {name});
+    if (std::string defect = group ? stored_context_defect(*group) : ""; !defect.empty()) {
+      return defect;
     }
   }
   if (!list_member(request, {"context"}).empty()) {
