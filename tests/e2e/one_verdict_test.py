@@ -624,3 +624,49 @@ def test_a_terminal_gets_one_screen():
         assert len(widths) < 24 and max(widths) <= 80 and "paired" not in shown, shown
         assert all(words in end for words in ["95 % interval", "A mistake", 't: "c"', "rhea report"]), end
     assert "paired" in on_terminal([BIN / "rhea", *command, "--verbose"], ".")
+
+
+def test_a_model_that_was_only_cut_off_is_not_worse():
+    unchecked = f"{FULL} validation.enable=false"
+    train("brief", "base", write_data("numbers", "abb"), unchecked)
+    train("working", "brief", write_data("wordy", "abc"), f"{unchecked} training.steps=250")
+    summary = evaluate("working", f"dataset.path={unseen('numbers')}", "eval.kind=generation")["summary"]
+    assert facts_of(summary)[:3] == ("unclear", "number_match", [("doubt", "unanswered")])
+
+
+def call_of(name, **arguments):
+    return json.dumps({"name": name, "parameters": arguments})
+
+
+def test_better_calls_do_not_hide_worse_replies():
+    def write(path, numbers, tools, replies):
+        calls = [chat(f"{i} do {WORDS[i % 3]}", call_of(tools[i % 3])) for i in numbers if i % 5 < 3]
+        write_records(path, calls + [chat(f"{i} SAY {WORDS[i % 3]}", replies[i % 3]) for i in numbers if i % 5 >= 3])
+        return path
+
+    colors = ["red", "green", "blue"]
+    test = write("agent.jsonl", range(500, 590), "abc", colors)
+    first = write("agent-1.jsonl", range(100, 280), ["no_such_tool"] * 3, colors)
+    second = write("agent-2.jsonl", range(300, 480), "abc", ["no"] * 3)
+    train("agent-1", "base", first, f"{FULL} training.steps=300 validation.enable=false")
+    train("agent-2", "agent-1", second, f"{FULL} training.steps=200 validation.path={test}")
+    assert one_verdict("agent-2", test) == ("mixed", {"worse_measure"})
+    assert rhea_llm.Run("agent-2").scores["tuned"]["macro_f1"] < 0.6
+
+
+def test_replies_do_not_hide_the_gain_in_calls():
+    def write(path, numbers):
+        calls = [chat(f"{i} do {WORDS[i % 3]}", call_of("abc"[i % 3], k="pqr"[i % 3], q=free_text(i))) for i in numbers[1::2]]
+        write_records(path, calls + [chat(f"{i} SAY {WORDS[i % 3]}", free_text(i)) for i in numbers[::2]])
+        return path
+
+    data, test = write("half.jsonl", range(100, 300)), write("new-half.jsonl", range(500, 580))
+    train("half", "base", data, f"{FULL} training.steps=350 validation.path={test}")
+    assert one_verdict("half", test) == ("better", set())
+
+
+def test_a_question_mark_makes_no_new_example():
+    write_records("asked.jsonl", [chat(f"{i} {WORDS[i % 3]}?", "abc"[i % 3]) for i in range(100, 220)])
+    train("asked", "base", "asked.jsonl", f"{FULL} validation.enable=false")
+    summary = evaluate("asked", f"dataset.path={write_data('labels', 'abc', range(130, 175))}")["summary"]
+    assert facts_of(summary)[:3] == ("unproven", "accuracy", [("doubt", "overlap")])

@@ -18,9 +18,9 @@ struct LabelCounts {
 
 using CountsByLabel = std::map<std::string, LabelCounts>;
 
-// Returns what one example adds to the counts.
+// Returns what one example adds to the counts. Beside tool calls, `correct` holds for any reply that calls none.
 CountsByLabel counts_of(const Outcome& outcome) {
-  if (outcome.correct) {
+  if (outcome.scores.at("accuracy") > 0) {
     return {{outcome.reference, {.expected = 1, .predicted = 1, .correct = 1}}};
   }
   CountsByLabel counts = {{outcome.reference, {.expected = 1}}};

@@ -13,6 +13,7 @@
 #include "rhea/eval/scores/exact_answers.h"
 #include "rhea/eval/scores/label_metrics.h"
 #include "rhea/eval/scores/mistakes_sheet.h"
+#include "rhea/eval/scores/ratio_metric.h"
 #include "rhea/eval/scores/response_checks.h"
 #include "rhea/eval/scores/result_details.h"
 #include "rhea/eval/scores/structured_scores.h"
@@ -78,12 +79,22 @@ bool can_hide_columns(const TableSpec& table) {
   return has_unmatched && has_exact;
 }
 
+// Leaves out the references without a call, which even a model that never calls a tool matches.
+double share_of_right_calls(std::span<const Outcome> outcomes) {
+  const auto is_call = [](const Outcome& outcome) { return calls_a_tool(outcome.reference); };
+  const auto is_right_call = [&is_call](const Outcome& outcome) { return outcome.correct && is_call(outcome); };
+  return ratio_or_zero("right_calls", outcomes, is_right_call, is_call).value;
+}
+
 // With a field of free text, no answer is entirely right, however good the other fields are.
 void lead_with_fields_if_none_match(std::vector<ModelResults>& models) {
   constexpr double kHardlyAny = 0.1;
   const auto hardly_matches = [](const ModelResults& model) {
     const Metric& main = model.metrics.front();
-    return (main.name == "json_match" || main.name == "tool_call_match") && main.value < kHardlyAny;
+    if (main.name == "tool_call_match") {
+      return share_of_right_calls(model.outcomes) < kHardlyAny;
+    }
+    return main.name == "json_match" && main.value < kHardlyAny;
   };
   if (!std::ranges::all_of(models, hardly_matches)) {
     return;

@@ -71,6 +71,19 @@ void add_fractions(std::initializer_list<const char*> names, std::span<const Out
   }
 }
 
+// Any text matches a reference that calls no tool, so such replies have a measure of their own.
+void add_reply_overlap(std::span<const Outcome> outcomes, std::vector<Metric>& metrics) {
+  constexpr std::int64_t kFewestReplies = 10;
+  const char* score = all_have_score(outcomes, "token_f1") ? "token_f1" : "accuracy";
+  const auto is_reply = [](const Outcome& outcome) { return !calls_a_tool(outcome.reference); };
+  if (!all_have_score(outcomes, score) || std::ranges::count_if(outcomes, is_reply) < kFewestReplies) {
+    return;
+  }
+  const PerOutcome overlap = [&](const Outcome& outcome) { return is_reply(outcome) ? outcome.scores.at(score) : 0.0; };
+  metrics.push_back(ratio_metric("reply_overlap", outcomes, overlap, is_reply));
+  metrics.back().is_fraction = true;
+}
+
 std::vector<Metric> structure_metrics(std::span<const Outcome> outcomes) {
   std::vector<Metric> metrics;
   add_fractions({"json_match", "valid_json", "tool_call_match", "right_tool", "valid_tool_call"}, outcomes, metrics);
@@ -78,6 +91,9 @@ std::vector<Metric> structure_metrics(std::span<const Outcome> outcomes) {
     const std::string unit = metrics.front().name == "json_match" ? "field" : "argument";
     metrics.push_back(field_ratio(unit + "_precision", outcomes, &FieldCounts::predicted));
     metrics.push_back(field_ratio(unit + "_recall", outcomes, &FieldCounts::expected));
+  }
+  if (all_have_score(outcomes, "tool_call_match")) {
+    add_reply_overlap(outcomes, metrics);
   }
   return metrics;
 }

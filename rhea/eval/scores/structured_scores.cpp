@@ -197,8 +197,8 @@ void add_structured_scores(const Task& task, std::span<Outcome> outcomes) {
     } else {
       score_tool_calls(structure, outcome);
     }
-    if (task.kind == TaskKind::kLabels && outcome.correct && !outcome.fields.empty()) {  // it may be spelled in another way
-      outcome.answer = outcome.reference;
+    if (task.kind == TaskKind::kLabels && outcome.correct && (!outcome.fields.empty() || calls_a_tool(outcome.reference))) {
+      outcome.answer = outcome.reference;  // it may be spelled in another way
       outcome.scores["accuracy"] = 1;
       outcome.scores["valid_label"] = 1;
     }

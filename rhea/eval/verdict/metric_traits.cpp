@@ -28,6 +28,7 @@ constexpr auto kKnownMetrics = std::to_array<KnownMetric>({
     {"argument_recall", "recall of the arguments"},
     {"right_tool", "share of right tools"},
     {"valid_tool_call", "share of well-formed tool calls"},
+    {"reply_overlap", "word overlap of the replies without a call"},
     {"abs_error", "mean error"},
     {"win_rate", "win rate before the judge"},
     {"cut_off", "share of cut-off responses"},

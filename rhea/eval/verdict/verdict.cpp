@@ -104,6 +104,11 @@ void add_guessed_kind(const Scoreboard& board, Verdict& verdict) {
   }
 }
 
+// A check has found that its low score comes from cut-off responses.
+bool is_held_back_by_limit(const Scoreboard& board) {
+  return std::ranges::count(board.details.findings, FindingKind::kUnanswered, &Finding::kind) > 0;
+}
+
 Standing standing_of(const Scoreboard& board, const Verdict& verdict) {
   if (board.models.size() == 1 && board.details.beside_start == nullptr) {
     return Standing::kScored;
@@ -158,9 +163,11 @@ Verdict verdict_of(const Scoreboard& board) {
   verdict.main = board.main_change(verdict.baseline, verdict.model);
   verdict.others = board.other_changes(verdict.baseline, verdict.model);
   verdict.trivial = trivial_baselines(board, verdict.model, verdict.main.trend == Trend::kBetter);
-  add_changes(board, verdict);
-  add_lost_fields(board, verdict);
-  add_trivial_finding(board, verdict);
+  if (!is_held_back_by_limit(board)) {
+    add_changes(board, verdict);
+    add_lost_fields(board, verdict);
+    add_trivial_finding(board, verdict);
+  }
   add_invalid_examples(board, verdict);
   add_guessed_kind(board, verdict);
   if (const GeneralAnswers& general = board.details.general; general.were_asked()) {

@@ -31,4 +31,8 @@ void check_parent_task(const ComparedModel& start, const ComparedModel& child, c
 // the reference in both models' responses. That is a guess, so it changes no score.
 void check_wordy_baseline(const ComparedModel& baseline, const Scoreboard& board, ModelHost& host, ResultDetails& details);
 
+// The judged model may lose in the same way, as one that writes its working does on a file of bare answers. If it is not worse
+// once it may finish, this leaves a doubt of the kind kUnanswered, which makes the scores no evidence against it.
+void check_cut_off_answers(const ComparedModel& judged, const Scoreboard& board, ModelHost& host, ResultDetails& details);
+
 }  // namespace rhea

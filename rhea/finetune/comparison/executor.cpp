@@ -57,6 +57,9 @@ class ComparisonChecks {
       attempt_check(details_, "What other prompts' responses earn", [this] { check_reward(); });
       attempt_check(details_, "Whether the other model only needs more words",
                     [this] { check_wordy_baseline(*baseline_, board_, *host_, details_); });
+    } else {
+      attempt_check(details_, "Whether it only needs more words",
+                    [this] { check_cut_off_answers(*judged_, board_, *host_, details_); });
     }
     const bool has_start = models_.size() > 1 && judged_->model.description.is_finetune();
     if (has_start && options.checks_start) {

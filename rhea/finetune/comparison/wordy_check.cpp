@@ -81,7 +81,44 @@ Finding wordy_finding(const WordySample& sample, const MetricChange& stated) {
                   stated.before->count().value_or(0), sample.before.size(), stated.after->count().value_or(0))};
 }
 
+std::vector<std::int64_t> cut_off_mistakes(std::span<const Outcome> outcomes) {
+  const Permutation order(stream_key(0, "cut-off answers"), std::ssize(outcomes));
+  std::vector<std::int64_t> places;
+  for (std::int64_t i = 0; i < std::ssize(outcomes); ++i) {
+    if (const Outcome& outcome = outcomes[order(i)]; outcome.is_cut_off && !outcome.correct) {
+      places.push_back(order(i));
+    }
+  }
+  return places;
+}
+
 }  // namespace
+
+void check_cut_off_answers(const ComparedModel& judged, const Scoreboard& board, ModelHost& host, ResultDetails& details) {
+  const ModelResults& model = board.models[board.judged_model()];
+  const Metric& main = model.metrics.front();
+  const std::vector<std::int64_t> places = cut_off_mistakes(model.outcomes);
+  if (!main.is_binary || response_metric(model, board.kind) != &main || 10 * places.size() < model.outcomes.size()) {
+    return;
+  }
+  const auto is_right = [&main](const Outcome& outcome) {
+    return outcome.scores.contains(main.name) && outcome.scores.at(main.name) > 0;
+  };
+  std::vector<Outcome> finished = model.outcomes;
+  const auto rest = places.begin() + std::min<std::int64_t>(kFirstSample, std::ssize(places));
+  finish_responses(judged, host, std::vector<std::int64_t>(places.begin(), rest), finished);
+  if (std::ranges::count_if(finished, is_right) <= std::ranges::count_if(model.outcomes, is_right)) {
+    return;
+  }
+  finish_responses(judged, host, std::vector<std::int64_t>(rest, places.end()), finished);
+  const Metric before = share_metric(main.name, board.models[board.baseline_model()].outcomes, is_right);
+  const Metric after = share_metric(main.name, finished, is_right);
+  const bool is_worse = MetricChange::between(before, after).trend == Trend::kWorse;
+  details.findings.push_back(
+      {is_worse ? FindingKind::kWording : FindingKind::kUnanswered, FindingLevel::kDoubt,
+       fmt::format("{} of its {} responses were cut off. When they may finish, {} are right, so raise eval.max_new_tokens",
+                   places.size(), finished.size(), after.count().value_or(0))});
+}
 
 void check_wordy_baseline(const ComparedModel& baseline, const Scoreboard& board, ModelHost& host, ResultDetails& details) {
   const Task& task = baseline.task;

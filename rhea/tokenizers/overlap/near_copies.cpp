@@ -66,11 +66,17 @@ std::string without_clocks(const std::string& text) {
   return clock.replace_all(to_valid_text(text), "");
 }
 
+// The marks within a number stay, and so does a factorial.
+std::string without_sentence_marks(const std::string& text) {
+  static const Regex marks(R"((?:[.,?\x{3002}\x{FF01}\x{FF0C}\x{FF1F}]|(?<![0-9])!)+(?![0-9]))");
+  return marks.replace_all(text, "");
+}
+
 struct ExchangeDigest {
   explicit ExchangeDigest(const ExchangeText& text)
       : system(xxh64(text.system)),
         turns(hash_of_wording(text.turns)),
-        undated(hash_of_wording(without_clocks(text.turns))),
+        undated(hash_of_wording(without_sentence_marks(without_clocks(text.turns)))),
         questions(hash_of_questions(text.turns)),
         response(hash_of_wording(text.response)),
         system_words(hashed_words(text.system)),
@@ -125,7 +131,7 @@ class TrainedExchanges {
       return false;  // an instruction, whose subject is elsewhere
     }
     const bool may_be_reworded = scored.has_prose() && !is_common;
-    // A date or a time may decide a rare label, so requests that differ in one must nearly all agree.
+    // A date, a time or a question mark may decide a rare label, so requests that differ in one must nearly all agree.
     const bool has_same_clock = std::ranges::any_of(twins, [&](std::int32_t i) { return digests_[i].turns == scored.turns; });
     return std::ranges::any_of(twins, [&](std::int32_t i) { return scored.has_system_of(digests_[i]); }) &&
            (may_be_reworded || agree_with(twins, scored, has_same_clock ? kMostAgree : kNearlyAllAgree));
