@@ -10,7 +10,7 @@ ChatDecoder::ChatDecoder(const ChatConfig& config, const std::string& schema, co
       rows_(std::make_shared<const RowDecoder>(RowDecoder::of_model(trained.dataset).with_schema(schema))),
       grammars_(tokenizer, end_tokens),
       fills_table_(!trained.dataset.table_schema.empty()) {
-  warn_if_schema_replaces_lines(trained.dataset, schema, "chat.schema");
+  check_schema_fits_table(trained.dataset, schema, "chat.schema");
 }
 
 void ChatDecoder::prepare(const std::string& message, const Conversation::Prompt& prompt, const ChatTemplate& chat,

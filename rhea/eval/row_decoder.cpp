@@ -2,6 +2,7 @@
 
 #include "rhea/chat/thought_marks.h"
 #include "rhea/chat/tool_calls.h"
+#include "rhea/core/error.h"
 #include "rhea/core/json_string.h"
 #include "rhea/core/log.h"
 #include "rhea/core/text.h"
@@ -121,8 +122,11 @@ Confidence RowDecoder::confidence(const Tokenizer& tokenizer, const Completion& 
                         lines != nullptr ? ResponseForm::kLines : ResponseForm::kJson);
 }
 
-void warn_if_schema_replaces_lines(const DatasetConfig& trained, const std::string& schema, std::string_view key) {
+void check_schema_fits_table(const DatasetConfig& trained, const std::string& schema, std::string_view key) {
   const std::optional<TableSpec> table = trained_table(trained);
+  if (table && table->is_of_classifier() && !schema.empty()) {  // it would spell the same label for every row
+    fail_usage("a classifier can write only its labels, and no JSON: leave out {}", key);
+  }
   if (table && table->writes_lines && !schema.empty()) {
     log_warning("{} makes the model write JSON, but it has learned lines, so it may answer much worse", key);
   }

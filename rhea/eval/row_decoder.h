@@ -60,8 +60,9 @@ struct RowDecoder {
   [[nodiscard]] Confidence confidence(const Tokenizer& tokenizer, const Completion& completion, bool is_greedy = true) const;
 };
 
-// Warns if the schema that the user gave as `key` forces JSON on a model that has learned lines. `trained` is a Description's.
-void warn_if_schema_replaces_lines(const DatasetConfig& trained, const std::string& schema, std::string_view key);
+// Warns if the schema that the user gave as `key` forces JSON on a model that has learned lines, and throws UsageError for a
+// classifier. `trained` is a Description's.
+void check_schema_fits_table(const DatasetConfig& trained, const std::string& schema, std::string_view key);
 
 // Tells whether the text of an unconstrained response leaves the token out: it is special, and no mark that is parsed.
 bool is_hidden_token(const Tokenizer& tokenizer, std::int32_t id, bool parses_thoughts, bool parses_calls);

@@ -316,7 +316,7 @@ class LoadingHost : public ModelHost {
     const bool is_base = index + config_->eval.models.size() < candidates_.size();
     details.precisions[index] = precision_;
     log_info("{}: the precision is {}", name, details.precisions[index]);
-    warn_if_schema_replaces_lines(trained.dataset, schema_, "eval.schema");
+    check_schema_fits_table(trained.dataset, schema_, "eval.schema");
     options.teacher = teacher_.get();
     options.json_schema = schema_;
     if (has_episodes_ && reward_) {

@@ -94,7 +94,8 @@ def test_the_run_eval_python_and_the_report_agree(first_log):
     assert warnings_of(first_log, f"holds {in_prompt} of the training rows")
     assert [score["role"] for score in results["summary"]["scores"]] == ["model", "start", "trivial"]
     rhea("eval", "run", "dataset.path=test.csv", "eval.output=scores", CACHE)
-    assert summary_of("scores")["standing"] == results["summary"]["standing"] == rhea_llm.Run("run").summary["standing"] == "better"
+    summaries = [summary_of("scores"), results["summary"], rhea_llm.Run("run").summary]
+    assert [summary["standing"] for summary in summaries] == ["better"] * 3
     assert read_lines("scores/examples.jsonl")[0]["prompt"] == read_table("test.csv")[0]["text"]
     assert not warnings_of(rhea("report", "run", "--output", "run.html"), "")
     assert results["summary"]["headline"] in pathlib.Path("run.html").read_text()
@@ -185,13 +186,15 @@ def other_data(kind):
     return path
 
 
-@pytest.mark.parametrize(("kind", "recipe"), [("chats", "finetune"), ("pairs", "dpo"), ("prose", "finetune"), ("wide", "classifier")])
+@pytest.mark.parametrize(
+    ("kind", "recipe"), [("chats", "finetune"), ("pairs", "dpo"), ("prose", "finetune"), ("wide", "classifier")]
+)
 def test_other_data_gets_a_command_that_works(kind, recipe):
     result = classifier(kind, other_data(kind), check=False)
     assert result.returncode == 2 and not pathlib.Path(kind).exists()
     advice = shlex.split(result.stderr[result.stderr.rindex(f"rhea {recipe} model.path") :].splitlines()[0])
-    length = [] if recipe == "classifier" else ["training.steps=1", "training.seq_len=128", "eval.enable=false", "result.answers=0"]
-    rhea(*advice[1:], f"job.dump_folder={kind}", CACHE, *length)
+    short = ["training.steps=1", "training.seq_len=128", "eval.enable=false", "result.answers=0"]
+    rhea(*advice[1:], f"job.dump_folder={kind}", CACHE, *([] if recipe == "classifier" else short))
 
 
 def test_what_cannot_be_combined_is_rejected_at_the_start():
@@ -219,3 +222,63 @@ def test_python_takes_records_with_booleans():
     run = rhea_llm.classifier("base", rows, "from-python", dataset={"cache_folder": "cache"})
     assert run.summary["standing"] == "better" and run.scores["tuned"]["accuracy"] == 1 and not run.errors
     assert list(run.predict([{"body": "y" * 40 + " xx 1"}, {"body": "x" * 40 + " xx 1"}])["spam"]) == [False, True]
+
+
+def test_a_renamed_label_or_column_is_another_run():
+    def fit(rare, header):
+        rows = [*labelled_rows(60, labels={"x": "a", "y": "b"}), ["z" * 40, rare]]  # too rare for the prompt
+        return classifier("renamed", write_table("renamed.csv", rows, header))
+
+    fit("refnud", ("text", "label"))
+    assert "nothing to do" not in fit("refund", ("text", "label")).stderr
+    assert "nothing to do" not in fit("refund", ("body", "topic")).stderr
+    assert predicted("renamed", "renamed.csv")[-1]["predicted_topic"] == "refund"
+
+
+def test_other_constraints_are_rejected():
+    schema = {"type": "object", "properties": {"topic": {"enum": list(LABELS.values())}, "why": {"type": "string"}}}
+    tool = {"type": "function", "function": {"name": "classify", "parameters": schema}}
+    with serve("run") as server:
+        for options in (
+            {"guided_choice": list(LABELS.values())},
+            {"response_format": {"type": "json_object"}},
+            {"response_format": {"type": "json_schema", "json_schema": {"name": "row", "schema": schema}}},
+            {"tools": [tool], "tool_choice": "required"},
+        ):
+            assert "only its labels" in server.error(400, CHAT, {"messages": user("y" * 40), **options})
+    pathlib.Path("schema.json").write_text(json.dumps(schema))
+    command = ["predict", "run", "dataset.path=test.csv", "--output", "forced.csv", "predict.schema=schema.json"]
+    require_error(rhea(*command, check=False), "only its labels")
+
+
+def test_one_token_or_a_stop_at_the_line_break_keeps_the_confidence():
+    with serve("run") as server:
+        for options in ({"max_tokens": 1}, {"stop": ["\n"]}):
+            row = server.call(CHAT, {"messages": user("y" * 40 + " xx 1"), **options})["choices"][0]["row"]
+            assert row["cells"] == {"label": "xx y"} and row["confidence"] > 0.5 and not row["cut_off"]
+
+
+def test_an_input_may_be_named_like_metadata():
+    classifier("urls", write_table("urls.csv", labelled_rows(40), header=("url", "label")))
+    assert read_json("urls/table_schema.json")["inputs"] == ["url"]
+
+
+def test_a_table_with_a_list_gets_the_classifiers_command():
+    records = [{"text": text, "label": label, "tags": ["a"]} for text, label in labelled_rows(40)]
+    pathlib.Path("tags.jsonl").write_text("".join(json.dumps(record) + "\n" for record in records))
+    require_error(classifier("tags", "tags.jsonl", check=False), "dataset.inputs=text dataset.outputs=label")
+
+
+def test_rows_marked_as_test_are_not_learned():
+    rows = [[*row, "train"] for row in labelled_rows(60)] + [[*row, "test"] for row in labelled_rows(20, seed=1)]
+    log = classifier("splits", write_table("splits.csv", rows, header=("text", "label", "split")))
+    assert "60 rows with 4 labels" in log.stderr
+
+
+def test_a_label_that_the_prompt_turns_into_another_is_rejected():
+    table = write_table("smiles.csv", labelled_rows(60, labels={"x": ":)", "y": ")", "z": ":("}))
+    require_error(classifier("smiles", table, check=False), "Rename the label")
+
+
+def test_an_export_without_a_modelfile_gives_no_advice_for_ollama():
+    assert "In llama.cpp, send" in rhea("export", "run", "advice.gguf").stdout

@@ -81,7 +81,8 @@ def test_other_programs_write_the_label_and_stop(tmp_path, name):
 
     rhea("export", "run", "run.gguf", "--type", "Q8_0", cwd=tmp_path)
     choices = ask_llama_cpp(tmp_path / "run.gguf", ask, exact=False)
-    assert [(choice["message"]["content"].strip(), choice["finish_reason"]) for choice in choices] == [(x, "stop") for _, x in rows]
+    replies = [(choice["message"]["content"].strip(), choice["finish_reason"]) for choice in choices]
+    assert replies == [(label, "stop") for _, label in rows]
 
 
 @pytest.mark.parametrize("name", ["gpt2", "olmo2", "gemma4"])

@@ -27,6 +27,7 @@
 
 #include <ATen/TensorOperators.h>
 #include <ATen/ops/tensor.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 
@@ -39,15 +40,20 @@ void reject_trained_run(const TrainConfig& /*before*/, const std::string& folder
   fail_usage("{} holds the run of another recipe: {}", folder, advice);
 }
 
+// The tokens include the prompt. A label is only an id in them, and the columns' names are absent.
+std::uint64_t hash_of_data(const ClassifierPlan& plan) {
+  const std::string table = table_spec_json(spec_of(plan.labelled.description.dataset).table.value());
+  return xxh64(fmt::format("{} {} {}", hash_of_tokens(plan.task.matching.origin->corpora), table, plan.labels));
+}
+
 Provenance provenance_of(const ClassifierConfig& config, const ClassifierPlan& plan) {
   const std::string& name = config.model.path;
   return {.base = fs::exists(name) ? fs::canonical(name).string() : name,
           .pinned_base = plan.base.source.pinned_base,
           .base_fingerprint = plan.base_fingerprint,
-          .data_fingerprint = fmt::format("{:016x}", hash_of_tokens(plan.task.matching.origin->corpora))};
+          .data_fingerprint = fmt::format("{:016x}", hash_of_data(plan))};
 }
 
-// The tokens include the prompt and the labels.
 bool holds_finished_run(const ClassifierConfig& config, const Provenance& provenance) {
   const fs::path run = config.job.dump_folder;
   const std::optional<ResultRecord> record = read_result_record(run);

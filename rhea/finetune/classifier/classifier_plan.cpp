@@ -121,6 +121,20 @@ void plan_prompt(const ClassifierConfig& config, ClassifierPlan& plan) {
                                .has_exact_answers = true};
 }
 
+[[noreturn]] void reject_label(const ClassifierPlan& plan, const std::string& label) {
+  fail_usage("the tokenizer of {} cannot write the label {:?} as one token. Rename the label", plan.base.source.name, label);
+}
+
+// Behind the prompt's colon, the label ")" would be read as the label ":)".
+void require_own_tokens(const ClassifierPlan& plan) {
+  for (std::int64_t i = 0; i < std::ssize(plan.labels); ++i) {
+    const std::string text = "\nLabel:" + plan.labels[i] + kLabelEnd;
+    if (plan.tokenizer->encode_with_special_tokens(text).back() != plan.first_label_token + i) {
+      reject_label(plan, plan.labels[i]);
+    }
+  }
+}
+
 void plan_rows(ClassifierPlan& plan) {
   EvalConfig reading;
   reading.dataset = plan.labelled.description.dataset;
@@ -132,8 +146,7 @@ void plan_rows(ClassifierPlan& plan) {
     const auto& [tokens, score_from] = example.scored.front();
     const std::int64_t label = tokens.at(score_from) - plan.first_label_token;
     if (label < 0 || label >= std::ssize(plan.labels) || plan.labels[label] != example.reference) {
-      fail_usage("the tokenizer of {} cannot write the label {:?} as one token. Rename the label", plan.base.source.name,
-                 example.reference);
+      reject_label(plan, example.reference);
     }
     if (score_from + kResponseTokens <= context) {
       kept.push_back(i);
@@ -214,6 +227,7 @@ ClassifierPlan::ClassifierPlan(const ClassifierConfig& config, int ranks) {
   grow_vocabulary(base.source, tokenizer->vocab_size());
   grow_vocabulary(labelled.source, tokenizer->vocab_size());
   depths = candidate_depths(base.source);
+  require_own_tokens(*this);
   plan_rows(*this);
   plan_folds(*this, config.debug.seed);
   add_label_names(*this);

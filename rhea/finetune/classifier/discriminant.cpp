@@ -103,14 +103,14 @@ struct Temperature {
 };
 
 // The loss is convex in the sharpness. Where the folds make no mistake it falls forever, but n rows cannot vouch for less than
-// 1/n.
+// 1/n. The scores shrink as the scatter matrix grows, so the best sharpness is about the number of rows.
 Temperature fit_temperature(const at::Tensor& scores, const at::Tensor& priors, const at::Tensor& labels) {
-  constexpr int kSteps = 60;
-  constexpr double kDecades = 4.5;
+  constexpr int kSteps = 120;
+  constexpr double kDecadesPerStep = 4.5 / 59;
   const double least_loss = 1 / static_cast<double>(labels.size(0));
   Temperature best;
   for (int step = 0; step < kSteps; ++step) {
-    const double sharpness = std::pow(10, kDecades * step / (kSteps - 1));
+    const double sharpness = std::pow(10, kDecadesPerStep * step);
     const at::Tensor log_probabilities = ((sharpness * scores) + priors).log_softmax(1);
     const double loss = std::max(least_loss, -log_probabilities.gather(1, labels.unsqueeze(1)).mean().item<double>());
     if (loss >= best.loss) {

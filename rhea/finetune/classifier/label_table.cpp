@@ -59,7 +59,7 @@ void count_cell(const JsonView& record, ColumnValues& column) {
   }
 }
 
-// Leaves out ids, dates and what `rhea predict` has added.
+// Leaves out what `rhea predict` has added.
 std::vector<ColumnValues> survey_columns(const DatasetConfig& dataset) {
   constexpr std::size_t kMostColumns = 512;
   std::vector<ColumnValues> columns;
@@ -67,9 +67,6 @@ std::vector<ColumnValues> survey_columns(const DatasetConfig& dataset) {
     std::vector<std::string> unused = prediction_columns(record);
     unused.emplace_back(kSplitColumn);
     for (const std::string& name : other_columns(record, unused)) {
-      if (is_metadata_field(name)) {
-        continue;
-      }
       const auto known = std::ranges::find(columns, name, &ColumnValues::name);
       ColumnValues& column = known != columns.end() ? *known : columns.emplace_back(ColumnValues{.name = name});
       const std::optional<JsonView> field = record.find(name);
@@ -80,6 +77,18 @@ std::vector<ColumnValues> survey_columns(const DatasetConfig& dataset) {
   });
   std::erase_if(columns, [](const ColumnValues& column) { return column.filled == 0; });
   return columns;
+}
+
+// Leaves out ids and dates. Where only the labels would remain, a column such as "url" is the input.
+std::vector<ColumnValues> without_metadata(std::vector<ColumnValues> all) {
+  std::vector<ColumnValues> others = all;
+  std::erase_if(others, [](const ColumnValues& column) { return is_metadata_field(column.name); });
+  const bool lacks_input = others.size() == 1 && !others.front().is_nested && others.front().may_be_labels();
+  return lacks_input ? all : others;
+}
+
+bool is_named_label(const ColumnValues& column) {
+  return canonical_field_name(column.name) == "label";
 }
 
 [[noreturn]] void reject_other_data(const ClassifierConfig& config) {
@@ -95,17 +104,18 @@ void choose_columns(ClassifierConfig& config) {
   if (!std::ranges::all_of(dataset_files(dataset, dataset.path), is_table_file) || has_preference_pairs(dataset)) {
     reject_other_data(config);
   }
-  std::vector<ColumnValues> columns = survey_columns(dataset);
-  if (columns.size() < 2 || std::ranges::any_of(columns, &ColumnValues::is_nested)) {
+  std::vector<ColumnValues> columns = without_metadata(survey_columns(dataset));
+  const bool has_nested = std::erase_if(columns, [](const ColumnValues& column) { return column.is_nested; }) > 0;
+  if (columns.size() < 2 || (has_nested && std::ranges::none_of(columns, is_named_label))) {
     reject_other_data(config);
   }
   const auto rank = [](const ColumnValues& column) {
-    return std::tuple(column.values.size() < 2, canonical_field_name(column.name) != "label", column.values.size());
+    return std::tuple(column.values.size() < 2, !is_named_label(column), column.values.size());
   };
   std::ranges::stable_sort(columns, {}, rank);
   const std::vector<std::string> outputs = {columns.front().name};
   const std::vector<std::string> inputs = {columns.back().values.size() > 1 ? columns.back().name : columns[1].name};
-  if (columns.size() > 2) {
+  if (columns.size() > 2 || has_nested) {
     fail_usage("the table has more than two columns, so name the inputs and the labels, as in: {}",
                command_for("classifier", config, inputs, outputs));
   }

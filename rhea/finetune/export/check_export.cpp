@@ -111,16 +111,17 @@ void describe_table_export(const DescribedModel& original, const std::filesystem
     return;
   }
   const std::string layout = table_prompt_layout(trained.dataset);
-  print_wrapped(
-      fmt::format("In Ollama and llama.cpp, send each row as the only message of a new chat, at temperature 0: {}. They give no "
-                  "confidence.\n",
-                  layout.empty() ? fmt::format("the text of its column {:?}", table->inputs.front())
-                                 : fmt::format("{:?}, without empty cells", layout)));
+  const bool is_classifier = table->is_of_classifier();  // gets no Modelfile, so Ollama may lack its prompt
+  print_wrapped(fmt::format("In {}, send each row as the only message of a new chat, at temperature 0: {}. {} no confidence.\n",
+                            is_classifier ? "llama.cpp" : "Ollama and llama.cpp",
+                            layout.empty() ? fmt::format("the text of its column {:?}", table->inputs.front())
+                                           : fmt::format("{:?}, without empty cells", layout),
+                            is_classifier ? "It gives" : "They give"));
   if (table->outputs.size() > 1 && !table->writes_lines) {
     print_unwrapped(
         fmt::format("Give this as Ollama's format or llama.cpp's json_schema:\n{}\n", table_spec_response_schema(*table)));
   }
-  if (!evaluates || trained.run.empty() || !is_table(trained.dataset) || table->is_of_classifier()) {
+  if (!evaluates || trained.run.empty() || !is_table(trained.dataset) || is_classifier) {
     return;
   }
   try {

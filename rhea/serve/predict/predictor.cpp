@@ -137,7 +137,7 @@ Predictor::Predictor(const PredictConfig& config, std::string json_schema, c10::
   if (task_->has_confidence) {
     log_info("confidence: {}", task_->calibration.text());
   }
-  warn_if_schema_replaces_lines(task_->description.dataset, json_schema_, "predict.schema");
+  check_schema_fits_table(task_->description.dataset, json_schema_, "predict.schema");
   ServeConfig served;
   served.dtype = config.dtype;
   served.max_batch = config.batch_size;

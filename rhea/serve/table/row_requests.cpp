@@ -3,6 +3,7 @@
 #include "rhea/chat/messages.h"
 #include "rhea/chat/thought_marks.h"
 #include "rhea/core/log.h"
+#include "rhea/core/text.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/table/table_example.h"
 #include "rhea/eval/model_use.h"
@@ -54,6 +55,26 @@ void add_row_sequence(ApiRequest& request, const ChatFormat& chat, const JsonVie
   request.sequences.push_back(std::move(sequence));
 }
 
+// All tokens but its labels' have one logit, so any other constraint spells the same text for every row.
+void reject_for_classifier(const TrainedTask& task, std::string_view parameter) {
+  if (task.table.is_of_classifier()) {
+    reject_parameter(parameter, fmt::format("this classifier can write only its labels. Leave it out, or give a response_format "
+                                            "whose JSON schema has the property {:?} with all labels",
+                                            task.table.outputs.front().name));
+  }
+}
+
+// A classifier's first token is its whole label, so max_tokens=1 or a stop at the line break cuts nothing off.
+Completion with_whole_label(const TrainedTask& task, const Tokenizer& tokenizer, Completion completion, std::string_view text) {
+  if (task.table.is_of_classifier() && !completion.tokens.empty()) {
+    const std::string first = tokenizer.decode(std::vector<std::int32_t>{completion.tokens.front().id});
+    if (first.ends_with(kLabelEnd) && trimmed(first) == trimmed(text)) {
+      completion.reason = FinishReason::kEndToken;
+    }
+  }
+  return completion;
+}
+
 }  // namespace
 
 bool RowOutput::rewrites_content() const {
@@ -62,7 +83,11 @@ bool RowOutput::rewrites_content() const {
 
 std::shared_ptr<const RowOutput> read_row_output(const JsonView& body, const ServedModel& model, const OutputOptions& output) {
   const TrainedTask* task = table_of_model(model);
-  if (task == nullptr || !output.tool_names.empty() || body.has("guided_choice") || body.boolean("ignore_eos", false)) {
+  if (task != nullptr && (!output.tool_names.empty() || body.has("guided_choice"))) {
+    reject_for_classifier(*task, output.tool_names.empty() ? "guided_choice" : "tools");
+    return nullptr;
+  }
+  if (task == nullptr || body.boolean("ignore_eos", false)) {
     return nullptr;
   }
   const bool changes_prompt = body.has("chat_template_kwargs") || body.has("reasoning_effort");
@@ -78,6 +103,7 @@ std::shared_ptr<const RowOutput> read_row_output(const JsonView& body, const Ser
     row.client = ClientClass::of_table(task->table);
   }
   if (type != "text" && !row.client) {
+    reject_for_classifier(*task, "response_format");
     log_warning(
         "{}: the response_format has other properties, types or limits than the model's columns, so it may answer much worse",
         model.name);
@@ -111,9 +137,10 @@ ApiRequest parse_rows_request(const JsonView& body, std::span<const ServedModel>
   return request;
 }
 
-Json finish_row(const RowOutput& output, const Tokenizer& tokenizer, const Completion& completion, bool is_greedy,
+Json finish_row(const RowOutput& output, const Tokenizer& tokenizer, const Completion& generated, bool is_greedy,
                 std::string& content) {
   const TrainedTask& task = *output.task;
+  const Completion completion = with_whole_label(task, tokenizer, generated, content);
   const ModelUse use{.has_other_inputs = !output.is_as_trained, .is_greedy = is_greedy};
   const Calibration calibration = calibration_holds(task.description.dataset, use) ? task.calibration : Calibration();
   const Confidence confidence = calibration.apply(task.decoder.confidence(tokenizer, completion, is_greedy));

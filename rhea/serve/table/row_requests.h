@@ -23,7 +23,7 @@ std::shared_ptr<const RowOutput> read_row_output(const JsonView& body, const Ser
 ApiRequest parse_rows_request(const JsonView& body, std::span<const ServedModel> models);
 
 // Returns the cells and the confidence of a finished response, and puts `content` into the client's form.
-Json finish_row(const RowOutput& output, const Tokenizer& tokenizer, const Completion& completion, bool is_greedy,
+Json finish_row(const RowOutput& output, const Tokenizer& tokenizer, const Completion& generated, bool is_greedy,
                 std::string& content);
 
 // Returns the columns for /v1/models; null for another model.

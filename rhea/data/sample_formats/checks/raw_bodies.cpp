@@ -199,9 +199,11 @@ RawBody error_in_text(std::string_view text, std::string_view prompt) {
   return is_page && tells_of_outage(head, prompt) ? RawBody{.what = kRawError, .is_certain = true} : RawBody();
 }
 
-// A logger may write a status or a time before a body, but a question about that body looks the same.
+// A logger may write a status or a time before a body, or markup around it. A question about that body looks the same.
 bool has_body_after_words(std::string_view text) {
-  if (!text.ends_with('}') || text.find('{') > kLongestPrefix) {
+  constexpr std::size_t kLongestSuffix = 32;
+  const std::size_t end = text.rfind('}');
+  if (end == std::string_view::npos || text.size() - end > kLongestSuffix || text.find('{') > kLongestPrefix) {
     return false;
   }
   const WrittenKeys keys(text);
