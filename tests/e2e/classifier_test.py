@@ -63,6 +63,7 @@ def first_log(tmp_path_factory):
     with contextlib.chdir(tmp_path_factory.mktemp("classifier")):
         make_base("base")
         edit_json(pathlib.Path("base/config.json"), max_position_embeddings=512)
+        edit_json(pathlib.Path("base/tokenizer_config.json"), model_max_length=int(1e30))  # as transformers writes it
         write_table("test.csv", labelled_rows(40, seed=1))
         yield classifier("run", write_table("train.csv", labelled_rows(120)))
 

@@ -31,12 +31,14 @@ TokenizerJson ordered_copy(const JsonView& value) {
   return copy;
 }
 
+// A config is small, and its model_max_length often exceeds the 64 bits that JsonParser allows.
 void edit_json(TokenizerFiles& files, const std::string& name, const std::function<void(TokenizerJson&)>& edit) {
   if (files.contains(name)) {
     JsonParser parser;
-    TokenizerJson json = ordered_copy(parser.parse(name, files[name]));
+    std::string& text = files[name];
+    TokenizerJson json = name == "tokenizer.json" ? ordered_copy(parser.parse(name, text)) : parse_ordered_json(text);
     edit(json);
-    files[name] = dump_json(json, 2) + "\n";
+    text = dump_json(json, 2) + "\n";
   }
 }
 
