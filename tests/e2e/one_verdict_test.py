@@ -670,3 +670,53 @@ def test_a_question_mark_makes_no_new_example():
     train("asked", "base", "asked.jsonl", f"{FULL} validation.enable=false")
     summary = evaluate("asked", f"dataset.path={write_data('labels', 'abc', range(130, 175))}")["summary"]
     assert facts_of(summary)[:3] == ("unproven", "accuracy", [("doubt", "overlap")])
+
+
+def write_rows(path, header, rows):
+    with open(path, "w") as file:
+        csv.writer(file).writerows([header, *rows])
+    return path
+
+
+def five_letters(i):
+    return "".join(random.Random(i).choices("defghijklmnop", k=5))
+
+
+def test_a_single_amount_must_beat_a_copy_of_an_input():
+    def write(path, numbers, rise):
+        rows = [[five_letters(i), 10 + 20 * (i % 5), 10 + 20 * (i % 5) + rise * (i % 3 == 0)] for i in numbers]
+        return write_rows(path, ["item", "old", "price"], rows)
+
+    data, test = write("same-prices.csv", range(200), 0), write("raised-prices.csv", range(500, 560), 7)
+    columns = "dataset.inputs=item,old dataset.outputs=price dataset.output_kinds=price=amount"
+    train("copied-price", "base", data, f"{FULL} {columns} training.steps=150 validation.path={test}")
+    assert one_verdict("copied-price", test) == ("unproven", {"trivial_baseline"})
+
+
+def test_line_breaks_do_not_hide_a_copied_column():
+    teams = ["red", "blue", "green"]
+
+    def write(path, numbers, move):
+        def body(i):
+            return "\n".join(five_letters(i + 1000 * k)[:3] for k in range(1 + i // 3 % 4)) + five_letters(-i - 7000)[:2]
+
+        rows = [[body(i), teams[i % 3], teams[(i + move * (i % 5 == 0)) % 3]] for i in numbers]
+        return write_rows(path, ["body", "old", "team"], rows)
+
+    data, test = write("same-teams.csv", range(200), 0), write("moved-teams.csv", range(500, 590), 1)
+    columns = "dataset.inputs=body,old dataset.outputs=team"
+    train("copied-team", "base", data, f"{FULL} {columns} training.steps=150 validation.path={test}")
+    assert one_verdict("copied-team", test) == ("unproven", {"trivial_baseline"})
+
+
+def test_the_screen_shows_where_a_long_answer_is_wrong():
+    def write(path, numbers, letters):
+        sql = "SELECT name, city, country, postcode FROM customers WHERE customers.region = "
+        return write_rows(path, ["body", "sql"], [[f"{i} {WORDS[i % 3]}", sql + letters[i % 3]] for i in numbers])
+
+    data, test = write("queries.csv", range(100, 220), "bcd"), write("new-queries.csv", range(500, 530), "bce")
+    settings = "dataset.inputs=body dataset.outputs=sql training.steps=250 training.local_batch_size=2"
+    train("queries", "base", data, f"{FULL} {settings} validation.path={test}")
+    lines = screen_of(on_terminal([BIN / "rhea", "eval", "queries", CACHE, "eval.output=scores"], ".")).splitlines()
+    expected, written = (line[11:] for line in lines if line.startswith(("  expected", "  it wrote")))
+    assert expected != written

@@ -6,6 +6,8 @@
 #include "rhea/eval/scores/judge.h"
 #include "rhea/eval/scores/ratio_metric.h"
 #include "rhea/eval/scores/structured_scores.h"
+#include "rhea/eval/table_decoding.h"
+#include "rhea/eval/tasks/answers.h"
 #include "rhea/eval/tasks/document_task.h"
 
 #include <fmt/ranges.h>
@@ -173,6 +175,47 @@ std::vector<Metric> control_metrics(const Task& task, std::span<const Outcome> o
   return means;
 }
 
+// Returns a cell of a table_prompt(), with all its lines.
+std::string named_cell_of_prompt(const std::string& prompt, std::span<const std::string> columns, const std::string& column) {
+  const std::string text = "\n" + prompt;
+  const std::string title = "\n" + column + ": ";
+  const std::size_t found = text.find(title);
+  if (found == std::string::npos) {
+    return {};
+  }
+  const std::size_t begin = found + title.size();
+  std::size_t end = text.size();
+  for (const std::string& other : columns) {
+    end = std::min(end, text.find("\n" + other + ": ", begin));
+  }
+  return text.substr(begin, end - begin);
+}
+
+// A column has no fixed line in the prompt, since cells may be empty or have several lines.
+void prefer_echo_of_column(const TableSpec& table, std::span<const Outcome> outcomes, std::vector<std::string>& echo) {
+  if (table.outputs.size() != 1 || table.inputs.size() < 2) {
+    return;
+  }
+  const auto overlap_of = [outcomes](const std::vector<std::string>& texts) {
+    double sum = 0;
+    for (std::size_t i = 0; i < outcomes.size(); ++i) {
+      sum += token_f1(texts[i], outcomes[i].reference);
+    }
+    return sum;
+  };
+  double best = overlap_of(echo);
+  for (const std::string& column : table.inputs) {
+    std::vector<std::string> cells;
+    for (const Outcome& outcome : outcomes) {
+      cells.push_back(named_cell_of_prompt(outcome.question, table.inputs, column));
+    }
+    if (const double overlap = overlap_of(cells); overlap > best) {
+      best = overlap;
+      echo = std::move(cells);
+    }
+  }
+}
+
 BlindScores score_blind(const Task& task, std::span<const Outcome> outcomes, std::span<const std::int64_t> inputs,
                         const BlindResponses& blind) {
   const BorrowResponse text = [&](const Outcome& own, const Outcome& /*other*/) { return blind.texts[&own - outcomes.data()]; };
@@ -214,7 +257,10 @@ std::optional<ResponseChecks> check_responses(const Task& task, std::span<const 
   }
   checks.shuffled =
       control_metrics(task, outcomes, inputs, [&](const Outcome& /*own*/, const Outcome& other) { return response(other); });
-  for (const BlindResponses& blind : blind_responses(outcomes)) {
+  for (BlindResponses& blind : blind_responses(outcomes)) {
+    if (blind.kind == BlindKind::kEcho && task.matching.table != nullptr) {
+      prefer_echo_of_column(task.matching.table->table, outcomes, blind.texts);
+    }
     checks.blind.push_back(score_blind(task, outcomes, inputs, blind));
   }
   if (scores.contains("token_f1") && !scores.contains("json_match")) {

@@ -195,8 +195,9 @@ Metric commonest_number_metric(const Scoreboard& board, std::span<const Outcome>
 
 std::optional<Metric> copied_cells_metric(const Scoreboard& board, std::span<const Outcome> outcomes, const Metric& own) {
   if (is_column_score(own.name)) {
-    const bool has_columns = board.table != nullptr && board.table->table.outputs.size() > 1;  // one has the plain echo
-    return has_columns ? copied_column_metric(board, outcomes, own) : std::nullopt;
+    // A single output has the plain echo, unless it is an amount.
+    const bool lacks_echo = board.table != nullptr && (board.table->table.outputs.size() > 1 || !own.is_fraction);
+    return lacks_echo ? copied_column_metric(board, outcomes, own) : std::nullopt;
   }
   const std::map<std::string, std::string> sources = copied_inputs(outcomes);
   // To sort several parts of a chat's prompt into fields, or to pass one to a tool, is a task.

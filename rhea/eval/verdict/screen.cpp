@@ -121,6 +121,19 @@ std::string example_row(std::string_view title, const std::string& text) {
                      clipped_line(text.empty() ? "(empty)" : text, kScreenColumns - kTitleColumns));
 }
 
+// Leaves out a long beginning that both share, so that the difference is on the screen.
+std::string differing_rows(const std::string& expected, const std::string& written) {
+  constexpr std::size_t kMostShared = 50;
+  constexpr std::size_t kKeptShared = 30;
+  const auto shared = static_cast<std::size_t>(std::ranges::mismatch(expected, written).in1 - expected.begin());
+  std::size_t from = shared > kMostShared ? shared - kKeptShared : 0;
+  while (from > 0 && (static_cast<unsigned char>(expected[from]) & 0xC0) == 0x80) {
+    --from;
+  }
+  const std::string mark = from > 0 ? "…" : "";
+  return example_row("  expected", mark + expected.substr(from)) + example_row("  it wrote", mark + written.substr(from));
+}
+
 // Shows the first mistake, or where answers are not right or wrong, the first response.
 std::string example_block(const Scoreboard& board, const Verdict& verdict) {
   if (board.kind == TaskKind::kText || board.kind == TaskKind::kCompletion) {
@@ -136,7 +149,10 @@ std::string example_block(const Scoreboard& board, const Verdict& verdict) {
   const auto has_value = [](const FieldOutcome& field) { return !field.predicted.empty(); };
   const std::string expected = wrong_cells(outcome, &FieldOutcome::expected);
   if (is_mistake && !expected.empty() && std::ranges::any_of(outcome.fields, has_value)) {
-    return text + example_row("  expected", expected) + example_row("  it wrote", wrong_cells(outcome, &FieldOutcome::predicted));
+    return text + differing_rows(expected, wrong_cells(outcome, &FieldOutcome::predicted));
+  }
+  if (is_mistake && !outcome.reference.empty()) {
+    return text + differing_rows(outcome.reference, response_of(outcome, board.kind));
   }
   if (!outcome.reference.empty()) {
     text += example_row("  expected", outcome.reference);
