@@ -55,7 +55,7 @@ std::optional<std::uintmax_t> bytes_of_pattern(const DatasetConfig& dataset, con
 
 EvalConfig on_validation_set(EvalConfig config, const Description& data) {
   if (data.recipe == "classifier") {
-    fail_usage("{0} has learned all of its rows. Name others with dataset.path, or see its cross-validation: rhea report {0}",
+    fail_usage("{0} has no held-out examples. Name some with dataset.path, or see its cross-validation: rhea report {0}",
                data.run.string());
   }
   if (!data.validation.enable) {

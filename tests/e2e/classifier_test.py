@@ -283,3 +283,33 @@ def test_a_label_that_the_prompt_turns_into_another_is_rejected():
 
 def test_an_export_without_a_modelfile_gives_no_advice_for_ollama():
     assert "In llama.cpp, send" in rhea("export", "run", "advice.gguf").stdout
+
+
+def test_correcting_a_misspelt_label_needs_no_forward_pass():
+    rows = labelled_rows(60, labels={"x": "a", "y": "b"})
+    write_table("fixed-prompt.csv", [["invented", "a"]])
+    for last in ("aa", "a"):
+        log = classifier("typo", write_table("typo.csv", [*rows, ["x" * 40, last]]), "classifier.prompt_file=fixed-prompt.csv")
+    assert "63 of 63 hidden states are in the cache" in log.stderr
+
+
+def test_the_labels_may_be_named_like_an_id():
+    rows = labelled_rows(40, labels={"x": "1", "y": "2"})
+    assert 'column "topic_id"' in classifier("codes", write_table("codes.csv", rows, header=("text", "topic_id"))).stderr
+    wide = [[*row, "en" if i % 3 else "de"] for i, row in enumerate(rows)]
+    table = write_table("wide-codes.csv", wide, header=("text", "topic_id", "language"))
+    require_error(classifier("wide-codes", table, check=False), "more than two columns")
+
+
+def test_a_prompt_that_holds_every_row_is_rejected():
+    table = write_table("few.csv", [[f"{'xy'[i % 2]}{i}", "ab"[i % 2]] for i in range(12)])
+    require_error(classifier("few", table, "classifier.prompt_file=few.csv", check=False), "none can be scored")
+
+
+def test_prompt_rows_that_do_not_fit_get_a_warning():
+    write_table("wordy.csv", [["invented " * 50, "xx"]])
+    assert warnings_of(classifier("wordy", "train.csv", "classifier.prompt_file=wordy.csv"), "only 0 of 1 rows")
+
+
+def test_eval_does_not_claim_that_all_rows_were_learned():
+    require_error(rhea("eval", "run", check=False), "has no held-out examples")

@@ -118,9 +118,11 @@ ClassifierRun::~ClassifierRun() = default;
 at::Tensor compute_states(ClassifierRun& run) {
   const ClassifierRun::Parts& parts = run.parts();
   const ClassifierPlan& plan = parts.plan;
+  ModelArgs args = plan.base.source.args;
+  std::get<DecoderArgs>(args).vocab_size = plan.first_label_token;  // no prompt has a label's token, so their number is free
   const std::string identity =
-      fmt::format("{} {} {} {}", plan.base_fingerprint, write_config(plan.base.source.args, "", {}, plan.base.source.family),
-                  parts.precision, prompt_of_rows(plan.prompt_rows));
+      fmt::format("{} {} {} {}", plan.base_fingerprint, write_config(args, "", {}, plan.base.source.family), parts.precision,
+                  prompt_of_rows(plan.prompt_rows));
   const fs::path folder = fs::path(parts.config->dataset.cache_folder) / fmt::format("states-{:016x}", xxh64(identity));
   return cached_last_states(*parts.model, plan.prompts, plan.depths, folder);
 }

@@ -105,7 +105,12 @@ void plan_prompt(const ClassifierConfig& config, ClassifierPlan& plan) {
   plan.prompt_rows = config.classifier.prompt_file.empty()
                          ? draw_prompt_rows(rows, std::min(most, std::ssize(trained) / 4), config.debug.seed)
                          : draw_prompt_rows(read_prompt_file(config, dataset, *tokenizer, plan.labels), most, config.debug.seed);
+  const std::size_t drawn = plan.prompt_rows.size();
   fit_prompt_to_context(plan.prompt_rows, *tokenizer, context_of(plan.base.source));
+  if (!config.classifier.prompt_file.empty() && plan.prompt_rows.size() < drawn) {
+    log_warning("only {} of {} rows from classifier.prompt_file fit in half of the model's context. Shorten them",
+                plan.prompt_rows.size(), drawn);
+  }
   table.rows_in_template =
       std::ranges::count_if(hashes_of_rows(plan.prompt_rows), [&trained](std::uint64_t hash) { return trained.contains(hash); });
 
@@ -179,6 +184,9 @@ void plan_folds(ClassifierPlan& plan, std::uint64_t seed) {
     folds.try_emplace(text, std::ssize(folds) % kFolds);
   }
   std::ranges::transform(texts, std::back_inserter(plan.folds), [&folds](std::uint64_t text) { return folds.at(text); });
+  if (std::ranges::all_of(plan.folds, [](std::int64_t fold) { return fold == kNoFold; })) {
+    fail_usage("the prompt holds every row, so none can be scored. Lower classifier.prompt_rows, or add rows to dataset.path");
+  }
 }
 
 // A name stands in for the rows of a rare label while they are held out.

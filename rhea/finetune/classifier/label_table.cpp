@@ -24,6 +24,7 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <array>
 
 namespace rhea {
 namespace {
@@ -79,16 +80,26 @@ std::vector<ColumnValues> survey_columns(const DatasetConfig& dataset) {
   return columns;
 }
 
-// Leaves out ids and dates. Where only the labels would remain, a column such as "url" is the input.
-std::vector<ColumnValues> without_metadata(std::vector<ColumnValues> all) {
-  std::vector<ColumnValues> others = all;
-  std::erase_if(others, [](const ColumnValues& column) { return is_metadata_field(column.name); });
-  const bool lacks_input = others.size() == 1 && !others.front().is_nested && others.front().may_be_labels();
-  return lacks_input ? all : others;
-}
-
 bool is_named_label(const ColumnValues& column) {
   return canonical_field_name(column.name) == "label";
+}
+
+// Such as "topic_id".
+bool may_be_label_codes(const ColumnValues& column) {
+  constexpr auto kEndings = std::to_array<std::string_view>({"id", "idx", "index", "no", "nr"});
+  const std::vector<std::string> words = singular_words(column.name);
+  return words.size() > 1 && is_one_of_fields(words.back(), kEndings) && column.may_be_labels();
+}
+
+// Leaves out dates, and ids that are not the labels. Where only the labels would remain, a column such as "url" is the input.
+std::vector<ColumnValues> without_metadata(std::vector<ColumnValues> all) {
+  std::vector<ColumnValues> others = all;
+  const bool has_label = std::ranges::any_of(all, is_named_label);
+  std::erase_if(others, [has_label](const ColumnValues& column) {
+    return is_metadata_field(column.name) && (has_label || !may_be_label_codes(column));
+  });
+  const bool lacks_input = others.size() == 1 && !others.front().is_nested && others.front().may_be_labels();
+  return lacks_input ? all : others;
 }
 
 [[noreturn]] void reject_other_data(const ClassifierConfig& config) {
