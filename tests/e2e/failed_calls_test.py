@@ -328,3 +328,25 @@ def test_a_picture_inside_a_prompt_gets_a_warning(tmp_path):
 def test_a_message_beside_the_messages_is_their_reply(tmp_path):
     records = [{"messages": [user("A"), assistant("Old"), user("B")], "output": assistant("Newest")}]
     assert "Newest" in inspect(tmp_path, 1, write(tmp_path, "a.jsonl", records)).stdout
+
+
+def test_the_history_of_a_failed_call_is_no_response(tmp_path):
+    history = [user("A"), assistant("Old"), user("B")]
+    ends = [{"response": "Yes."}, {"response": None}, {"response": ""}, {"error": "timeout"}]
+    records = [{"messages": history, **end} for end in ends]
+    assert "has no response" in inspect(tmp_path, 1, write(tmp_path, "a.jsonl", records)).stderr
+
+
+def test_gemini_contents_may_be_a_list_of_texts(tmp_path):
+    lists = [["Summarize: ", "The text"], ["Hello"], ["<PIL.Image.Image image mode=RGB size=8x8 at 0x7F>", "What is it?"]]
+    calls = [{"request": {"model": "m", "contents": contents}, "response": REPLY} for contents in lists]
+    assert "Summarize: The text" in inspect(tmp_path, 2, write(tmp_path, "a.jsonl", calls)).stdout
+
+
+def test_a_reply_that_ends_in_its_reasoning_has_no_answer(tmp_path):
+    inspect(tmp_path, 1, write(tmp_path, "a.jsonl", [call(0, reply("<think>Let me")), call(1, REPLY)]))
+
+
+def test_the_choices_of_a_reply_may_be_copied_into_the_record(tmp_path):
+    records = [{"prompt": why, "response": "Ye", **reply("Ye", why)} for why in ["stop", "length"]]
+    inspect(tmp_path, 1, write(tmp_path, "a.jsonl", records))

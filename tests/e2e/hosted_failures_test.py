@@ -204,3 +204,13 @@ def test_rows_keep_their_replies_when_the_failed_one_is_removed(mock):
     os.remove("out.jsonl")
     predict(mock.address)
     assert responses() == [f"Re: {prompt}" for prompt in kept] and {mock.asked[prompt] for prompt in kept} == {1}
+
+
+def test_samples_without_a_seed_do_not_share_a_reply(mock):
+    write_records("in.jsonl", [{"prompt": "a"}, {"prompt": "a"}])
+    settings = ["predict.temperature=1", 'predict.extra_body={"seed": null}']
+    answers = iter(["first", (403, REJECTED[1]), "second"])
+    mock.answer = lambda _: next(answers)
+    predict(mock.address, *settings, check=False)
+    predict(mock.address, *settings)
+    assert responses() == ["first", "second"]

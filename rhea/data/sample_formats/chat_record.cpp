@@ -22,6 +22,7 @@
 #include "rhea/data/sample_formats/values/tool_datasets.h"
 #include "rhea/data/table/predicted_sheet.h"
 #include "rhea/hub/api_reply.h"
+#include "rhea/hub/bodies/members.h"
 
 #include <algorithm>
 
@@ -167,6 +168,9 @@ void append_separate_response(const JsonView& record, const ColumnMap& columns, 
   }
   if (field_text(record, schema.response).empty()) {
     schema.response = {};
+    if (reads_shapes(schema) && (names_member(record, {"response", "completion"}) || reports_api_error(record))) {
+      chat = {.defect = "the logged call has no response"};
+    }
     return;
   }
   const std::string response = response_cell(record, schema, columns, chat.warnings);
@@ -223,12 +227,10 @@ ChatRecord read_exchange(const JsonView& record, const ChatSchema& schema, const
     append_prompt(record, schema, columns, prompt, chat.messages);
   }
   mask_prompt(std::span(chat.messages).subspan(history));
-  if (reads_prompts) {
-    if (is_assistant(chat.messages.back())) {
-      return {.defect = "the prompt ends with an assistant message, and prefilled responses are not supported"};
-    }
-  } else {
+  if (!reads_prompts) {
     append_response(record, schema, response, chat);
+  } else if (is_assistant(chat.messages.back())) {
+    return {.defect = "the prompt ends with an assistant message, and prefilled responses are not supported"};
   }
   const bool is_raw = !reads_prompts && !chat.messages.empty() && content_text(chat.messages.back()) == response;
   if (request && is_raw && (resembles_api_output(response) || has_error_status(record))) {
@@ -678,23 +680,6 @@ ChatRecord ChatRecordReader::read_unchecked(const JsonView& record) const {
   chat.unused_fields = fields_outside(record, schema);
   check_meaning(record, schema, columns_, reads_prompts_, chat);
   return chat;
-}
-
-std::string describe_schema(const ChatSchema& schema) {
-  if (!schema.messages.empty()) {
-    if (canonical_field_name(schema.messages) == "contents") {
-      return fmt::format("Gemini (field {:?})", schema.messages);
-    }
-    if (schema.messages == "chat") {
-      return R"(conversations (field "chat"))";
-    }
-    const bool is_sharegpt = canonical_field_name(schema.messages) == "conversations";
-    return fmt::format("{} (field {:?})", is_sharegpt ? "ShareGPT" : "OpenAI messages", schema.messages);
-  }
-  const std::string prompt = canonical_field_name(schema.prompt);
-  const char* name = prompt == "instruction" ? "Alpaca" : prompt == "question" ? "question/answer" : "prompt/completion";
-  return fmt::format("{} (prompt: {:?}{}, response: {:?})", name, schema.prompt,
-                     schema.input.empty() ? "" : fmt::format(" + {:?}", schema.input), schema.response);
 }
 
 }  // namespace rhea

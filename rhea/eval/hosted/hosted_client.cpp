@@ -61,7 +61,8 @@ ApiReply reply_saved_under(const std::string& key, const std::map<std::string, s
 bool samples_by_extra_body(const RequestSettings& settings) {
   const jinja::Dictionary* extra = settings.extra_body.dictionary();
   const jinja::Value* temperature = extra != nullptr ? extra->find("temperature") : nullptr;
-  return temperature != nullptr && temperature->truth();
+  const jinja::Value* seed = extra != nullptr ? extra->find("seed") : nullptr;
+  return (temperature != nullptr && temperature->truth()) || (settings.temperature > 0 && seed != nullptr && seed->is_none());
 }
 
 int tries_after(HostedFailure failure, bool is_probe) {

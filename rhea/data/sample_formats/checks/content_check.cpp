@@ -130,6 +130,10 @@ class ContentChecker {
       findings_.response = fmt::format("{:?} says that the response was broken off", name);
     } else if (is_spelling_of(name, {"finish_reason", "stop_reason", "done_reason", "incomplete_details"})) {
       check_ending(record, name);
+    } else if (is_spelling_of(name, {"choices", "candidates"})) {  // the members of a reply, copied into the record
+      if (const std::vector<JsonView> choices = list_member(record, {"choices", "candidates"}); !choices.empty()) {
+        check_ending(choices.front(), name);
+      }
     } else if (name == "previous_response_id" && prompts_ == 1 && !field_text(record, name).empty()) {
       findings_.response = "the logged request lacks its earlier turns (previous_response_id)";
     }

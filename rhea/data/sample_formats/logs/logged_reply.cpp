@@ -3,6 +3,7 @@
 #include "rhea/chat/messages.h"
 #include "rhea/chat/normalize/message_fields.h"
 #include "rhea/chat/normalize/normalize_message.h"
+#include "rhea/chat/thought_marks.h"
 #include "rhea/core/json_text.h"
 #include "rhea/core/printable.h"
 #include "rhea/core/text.h"
@@ -31,6 +32,9 @@ std::string defect_of_reply(const ApiReply& reply) {
   }
   if (reply.tool_calls.empty() && is_spelling_of(reply.reason, {"tool_calls", "tool_use"})) {
     return "the logged response has ended for a tool call, but has none";
+  }
+  if (reply.has_envelope && reply.tool_calls.empty() && has_unfinished_reasoning(reply.text)) {
+    return "the logged response was cut off before its answer";
   }
   return trimmed(reply.text).empty() && reply.tool_calls.empty() ? "the logged response is empty" : "";
 }

@@ -4,6 +4,7 @@
 #include "rhea/chat/normalize/normalize_message.h"
 #include "rhea/chat/normalize/response_items.h"
 #include "rhea/core/lower_case.h"
+#include "rhea/core/text.h"
 #include "rhea/data/sample_formats/checks/media_references.h"
 #include "rhea/data/sample_formats/gemini_record.h"
 #include "rhea/data/sample_formats/logs/api_bodies.h"
@@ -130,13 +131,38 @@ std::vector<jinja::Value> read_sent_messages(const JsonView& list) {
   return join_split_turns(without_commentary(read_messages(list)));
 }
 
+// A logger writes a picture or an uploaded file among the parts as its name, or as Python prints it.
+bool is_plain_text_part(const JsonView& part) {
+  if (!part.is_string()) {
+    return false;
+  }
+  const std::string_view text = trimmed(part.string());
+  const bool is_printed = (text.starts_with('<') && text.find(" at 0x") != std::string_view::npos) || text.starts_with("b'") ||
+                          text.find("mime_type") != std::string_view::npos;
+  return !is_printed && !is_media_reference(text);
+}
+
+// Google's clients take a list of texts as the parts of one message. Returns an empty text for any other contents.
+std::string text_of_listed_parts(const JsonView& body) {
+  const std::vector<JsonView> parts = list_member(body, {"contents"});
+  std::string text;
+  if (std::ranges::all_of(parts, is_plain_text_part)) {
+    for (const JsonView& part : parts) {
+      text += part.string();
+    }
+  }
+  return text;
+}
+
 ChatRecord read_request_body(const JsonView& body) {
   const std::optional<JsonView> input = input_of_request(body);
   if (!input) {
     return {.messages = is_gemini_message(body) ? read_gemini_message(body) : std::vector{read_message(body)}};
   }
   ChatRecord request{.tools = tools_of_request(body)};
-  if (!input->is_string() || names_member(body, {"messages"})) {
+  if (const std::string text = text_of_listed_parts(body); !text.empty() && !names_member(body, {"messages"})) {
+    request.messages = {make_message("user", text)};
+  } else if (!input->is_string() || names_member(body, {"messages"})) {
     request.messages = read_sent_messages(*input);
   } else if (std::string defect = cell_defect("prompt", input->string()); !defect.empty()) {
     return {.defect = std::move(defect)};
