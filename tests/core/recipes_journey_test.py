@@ -91,6 +91,15 @@ def test_a_finetune_answers_in_a_chat():
     assert "Yes." in rhea("generate", "run", prompt, "generate.temperature=0", "generate.max_new_tokens=4").stdout
 
 
+def test_a_classifier_labels_new_rows():
+    rows = [{"text": f"{'xy'[i % 2] * 20} {i}", "label": "ab"[i % 2]} for i in range(44)]
+    grpo_setup.write_records("labels.jsonl", rows[:40])
+    grpo_setup.write_records("new.jsonl", rows[40:])
+    rhea("classifier", "model.path=base", "dataset.path=labels.jsonl", "classifier.prompt_rows=2", "job.dump_folder=run")
+    rhea("predict", "run", "dataset.path=new.jsonl", "--output", "labelled.jsonl")
+    assert [row["predicted_label"] for row in tiny_base.read_lines("labelled.jsonl")] == list("abab")
+
+
 def test_a_copied_config_validates_trains_and_plots():
     assert "llama3/small" in rhea("ls").stdout
     rhea("cp", "llama3/small", "mine.toml")

@@ -7,7 +7,7 @@
 namespace rhea {
 namespace {
 
-std::string_view layout_of_messages(const std::string& field) {
+std::string_view layout_of_messages(std::string_view field) {
   const std::string name = canonical_field_name(field);
   if (name == "contents") {
     return "Gemini";
@@ -18,7 +18,7 @@ std::string_view layout_of_messages(const std::string& field) {
   return name == "conversations" ? "ShareGPT" : "OpenAI messages";
 }
 
-std::string_view layout_of_prompt(const std::string& field) {
+std::string_view layout_of_prompt(std::string_view field) {
   const std::string name = canonical_field_name(field);
   if (name == "instruction") {
     return "Alpaca";
