@@ -98,6 +98,8 @@ def test_advice_on_logs_and_media(tmp_path):
     log = write(tmp_path, "b.jsonl", [{"sent": request, "got": {"choices": [{"message": CHAT[1]}]}}])
     assert TRAINED in run(tmp_path, "data inspect", log).stdout
     follow(tmp_path, [log, "dataset.inputs=sent", "dataset.outputs=got"], {"the text as it is": '"choices"'})
+    both = write(tmp_path, "e.jsonl", [{"request": request, "response": "No.", "raw": {"choices": [{"message": CHAT[1]}]}}])
+    follow(tmp_path, [both], {"train on that reply": TRAINED})
     pictures = write(tmp_path, "c.jsonl", [EXCHANGE | {"image": "a.png"}])
     follow(tmp_path, [pictures], {"the text as it is": TRAINED})
     for task in [], ["task.prompt={{ question }}", "task.answer={{ answer }}"]:
