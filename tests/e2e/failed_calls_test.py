@@ -350,3 +350,9 @@ def test_a_reply_that_ends_in_its_reasoning_has_no_answer(tmp_path):
 def test_the_choices_of_a_reply_may_be_copied_into_the_record(tmp_path):
     records = [{"prompt": why, "response": "Ye", **reply("Ye", why)} for why in ["stop", "length"]]
     inspect(tmp_path, 1, write(tmp_path, "a.jsonl", records))
+
+
+def test_a_request_in_markup_is_no_prompt(tmp_path):
+    request = json.dumps(call(0, REPLY)["request"])
+    records = [{"request": text, "response": REPLY} for text in (request, f"<p>{request}</p>", f"**{request}**")]
+    assert "an API's request" in inspect(tmp_path, 1, write(tmp_path, "a.jsonl", records)).stderr
