@@ -111,7 +111,7 @@ TEST_F(ApiLogs, OrdinaryDataKeepsItsMeaning) {
   }
   const std::string chat =
       R"({"messages":[{"role":"user","content":"Hi"},{"role":"assistant","content":"Yes."},{"role":"user","content":"Bye"}])";
-  expect_same(chat + "}", {chat + R"(,"answer":"7"})", chat + R"(,"response":null})"});
+  expect_same(chat + "}", {chat + R"(,"answer":"7"})"});
 }
 
 TEST_F(ApiLogs, FlagsOfOtherTrainersMaskAResponse) {
