@@ -85,6 +85,7 @@ phase() {
 # build_and_install TARGET SETUP_OPTION
 build_and_install() {
   mkdir -p build
+  : >build/setup.log # tail may start before the installer has opened it
   tools/setup.sh "$2" >build/setup.log 2>&1 & # its lines would break the build's progress line
   local installer=$! status=0
   tools/build.sh release "$1" || status=$?
