@@ -2,14 +2,9 @@
 
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
-#include "rhea/core/system_calls.h"
 #include "rhea/ops/quantize.h"
 
-#include <sys/mman.h>
-#include <unistd.h>
-
 #include <algorithm>
-#include <bit>
 
 namespace rhea {
 
@@ -50,15 +45,6 @@ void request_quantization(Pretrained& source, const std::string& name) {
   }
   log_info("QLoRA: {} of {} linear layers are quantized to {} on load", count, shapes->linears().size(), name);
   source.quantization = name;
-}
-
-void release_pages(const at::Tensor& tensor) {
-  if (tensor.storage().resizable() || !tensor.is_contiguous()) {
-    return;  // ordinary memory, which is freed with the tensor
-  }
-  const auto page = static_cast<std::uintptr_t>(sysconf(_SC_PAGESIZE));
-  const auto begin = std::bit_cast<std::uintptr_t>(tensor.const_data_ptr());
-  madvise(std::bit_cast<void*>(begin / page * page), tensor.nbytes() + (begin % page), kMadvisePageOut);  // only a hint
 }
 
 }  // namespace rhea

@@ -1,6 +1,7 @@
 // QLoRA from any base: quantizes the linear layers to GGUF blocks while they load. Embeddings and the head stay as stored.
 #pragma once
 
+#include "rhea/checkpoint/release_pages.h"
 #include "rhea/pretrained/pretrained.h"
 
 #include <cstdint>
@@ -20,8 +21,5 @@ ops::Weight load_weight(const Pretrained& source, const Model& model, const Para
 
 // Sets source.quantization. Throws UsageError if that would quantize no layer.
 void request_quantization(Pretrained& source, const std::string& name);
-
-// Lets the kernel reclaim the pages of a mapped tensor that has been read. Its values stay readable.
-void release_pages(const at::Tensor& tensor);
 
 }  // namespace rhea

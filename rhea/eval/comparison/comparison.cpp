@@ -196,16 +196,4 @@ void adopt_scoring(std::vector<EvalConfig>& configs, std::span<const DescribedMo
   }
 }
 
-std::optional<std::string> failure_of(const std::function<void()>& work) {
-  try {
-    work();
-    return std::nullopt;
-  } catch (const StorageError&) {
-    throw;
-  } catch (const Error& error) {
-    throw_if_stop_requested();
-    return error.what();
-  }
-}
-
 }  // namespace rhea

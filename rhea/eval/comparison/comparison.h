@@ -3,6 +3,7 @@
 #pragma once
 
 #include "rhea/config/eval_config.h"
+#include "rhea/core/failure.h"
 #include "rhea/eval/verdict/finding.h"
 #include "rhea/pretrained/described_model.h"
 
@@ -34,8 +35,5 @@ std::optional<Finding> finding_of_run(const Description& trained, FindingKind ki
 
 // Gives all models the scoring of the fine-tunes whose kind of data this is, wherever the user has set none.
 void adopt_scoring(std::vector<EvalConfig>& configs, std::span<const DescribedModel> models);
-
-// Runs `work`, and returns why it could not be done. A storage fault and a stop are thrown on.
-std::optional<std::string> failure_of(const std::function<void()>& work);
 
 }  // namespace rhea

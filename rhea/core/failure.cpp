@@ -1,0 +1,20 @@
+#include "rhea/core/failure.h"
+
+#include "rhea/core/stop_signal.h"
+#include "rhea/core/storage.h"
+
+namespace rhea {
+
+std::optional<std::string> failure_of(const std::function<void()>& work) {
+  try {
+    work();
+    return std::nullopt;
+  } catch (const StorageError&) {
+    throw;
+  } catch (const Error& error) {
+    throw_if_stop_requested();
+    return error.what();
+  }
+}
+
+}  // namespace rhea
