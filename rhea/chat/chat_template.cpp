@@ -2,6 +2,7 @@
 
 #include "rhea/chat/jinja/parser.h"
 #include "rhea/chat/normalize/message_fields.h"
+#include "rhea/chat/normalize/picture_parts.h"
 #include "rhea/chat/prompt_settings.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
@@ -168,7 +169,7 @@ void ChatTemplate::set_tool_use(ChatTemplate tool_use) {
 
 RenderedChat ChatTemplate::render(const ChatInput& input) const {
   jinja::Run run(input.now);
-  jinja::NamedValues variables = {{"messages", prepared_messages(input.messages)},
+  jinja::NamedValues variables = {{"messages", with_picture_parts(prepared_messages(input.messages), source_)},
                                   {"tools", input.tools},
                                   {"documents", input.documents},
                                   {"add_generation_prompt", input.add_generation_prompt}};

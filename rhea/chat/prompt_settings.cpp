@@ -3,6 +3,7 @@
 #include "rhea/chat/assistant_spans.h"
 #include "rhea/chat/messages.h"
 #include "rhea/chat/normalize/message_fields.h"
+#include "rhea/chat/normalize/picture_parts.h"
 #include "rhea/chat/thinking.h"
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
@@ -69,12 +70,14 @@ std::string default_statement(const std::string& name, const jinja::Value& value
   return "{% if " + name + " is not defined %}{% set " + name + " = " + jinja_literal(value) + " %}{% endif %}";
 }
 
-std::string system_statement(const std::string& system) {
+std::string system_statement(const std::string& system, const ChatTemplate& chat) {
   if (system.empty()) {
     return {};
   }
+  const jinja::Value content =
+      takes_only_parts(chat.source()) ? jinja::Value::list({make_text_part(system)}) : jinja::Value(system);
   return "{% if messages and messages[0]['role'] != 'system' %}{% set messages = [{'role': 'system', 'content': " +
-         jinja_string_literal(system) + "}] + messages %}{% endif %}";
+         jinja_literal(content) + "}] + messages %}{% endif %}";
 }
 
 // Hides strftime_now behind a macro that knows the date in each of the template's formats.
@@ -251,7 +254,7 @@ std::string default_tools_statement(const std::string& json) {
 std::string source_with_settings(const ChatTemplate& chat, const PromptSettings& settings,
                                  const std::filesystem::path& tokenizer_path, TemplateEngine engine) {
   std::string statements =
-      system_statement(settings.system_prompt) + default_tools_statement(settings.tools) + tools_statement(chat, engine);
+      system_statement(settings.system_prompt, chat) + default_tools_statement(settings.tools) + tools_statement(chat, engine);
   if (!settings.chat_date.empty()) {
     statements += date_statements(chat, parse_chat_date(settings.chat_date), engine);
   }

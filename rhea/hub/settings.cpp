@@ -54,9 +54,13 @@ void read_token(const fs::path& hub_home, HubSettings& settings) {
 
 }  // namespace
 
+fs::path user_cache_folder() {
+  return folder_of({"XDG_CACHE_HOME"}, home() / ".cache");
+}
+
 HubSettings read_hub_settings() {
   HubSettings settings;
-  const fs::path hub_home = folder_of({"HF_HOME"}, folder_of({"XDG_CACHE_HOME"}, home() / ".cache") / "huggingface");
+  const fs::path hub_home = folder_of({"HF_HOME"}, user_cache_folder() / "huggingface");
   settings.cache = folder_of({"HF_HUB_CACHE", "HUGGINGFACE_HUB_CACHE"}, hub_home / "hub");
   settings.endpoint = variable({"HF_ENDPOINT"});
   if (settings.endpoint.empty()) {

@@ -17,4 +17,7 @@ struct HubSettings {
 
 HubSettings read_hub_settings();
 
+// Returns $XDG_CACHE_HOME, or ~/.cache.
+std::filesystem::path user_cache_folder();
+
 }  // namespace rhea

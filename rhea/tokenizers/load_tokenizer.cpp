@@ -1,5 +1,6 @@
 // From a file or folder to a Tokenizer: finds the file, and sees from its contents which reader it needs.
 #include "rhea/core/error.h"
+#include "rhea/core/failure.h"
 #include "rhea/core/files.h"
 #include "rhea/core/gguf.h"
 #include "rhea/core/random.h"
@@ -124,6 +125,15 @@ void find_bos_and_eos(TokenizerPipeline& pipeline, const std::string& config_fil
   }
 }
 
+// Text needs no processor, so a broken one is reported only when a picture comes.
+void find_image_processor(TokenizerPipeline& pipeline, const fs::path& file) {
+  std::shared_ptr<const ImageProcessor> processor;
+  failure_of([&] { processor = read_image_processor(file.parent_path()); });
+  if (processor != nullptr && !is_gguf(file) && pipeline.id_of(processor->pad_token())) {
+    pipeline.image_processor = std::move(processor);
+  }
+}
+
 }  // namespace
 
 fs::path tokenizer_file_in(const fs::path& folder) {
@@ -171,6 +181,7 @@ std::unique_ptr<Tokenizer> load_tokenizer(const fs::path& path) {
   pipeline->hash = hash;
   pipeline->file = file;
   find_bos_and_eos(*pipeline, config_path.string(), std::move(config));
+  find_image_processor(*pipeline, found);
   return std::make_unique<Tokenizer>(std::move(pipeline));
 }
 

@@ -4,6 +4,7 @@
 
 #include "rhea/core/json_view.h"
 #include "rhea/tokenizers/added_tokens.h"
+#include "rhea/tokenizers/pictures/image_processor.h"
 #include "rhea/tokenizers/subword/subword_model.h"
 #include "rhea/tokenizers/tokenizer.h"
 
@@ -78,6 +79,7 @@ struct TokenizerPipeline {
   std::unique_ptr<const SubwordModel> model;  // 5. for each piece
   PostProcessor post_processor;               // 6. around all ids
   Decoder decoder;
+  std::shared_ptr<const ImageProcessor> image_processor;
 
   std::optional<std::int32_t> bos_id, eos_id;
   std::optional<bool> adds_bos;  // what tokenizer_config.json says

@@ -1,6 +1,7 @@
 #include "rhea/tokenizers/tokenizer.h"
 
 #include "rhea/core/error.h"
+#include "rhea/tokenizers/pictures/picture_tokens.h"
 #include "rhea/tokenizers/pipeline.h"
 #include "rhea/tokenizers/stages/byte_level.h"
 
@@ -98,6 +99,9 @@ void Tokenizer::encode(std::string_view text, std::vector<std::int32_t>& ids) co
 }
 
 std::vector<LocatedToken> Tokenizer::encode_located(std::string_view text) const {
+  if (has_picture(text)) {
+    return encode_with_pictures(*this, text);
+  }
   std::vector<LocatedToken> located;
   with_encoder([&](Encoder& encoder) { located = encoder.encode_located(text); });
   return located;
@@ -117,6 +121,9 @@ std::vector<std::int32_t> Tokenizer::encode_with_special_tokens(std::string_view
 }
 
 std::string Tokenizer::decode(std::span<const std::int32_t> ids, bool skip_special_tokens) const {
+  if (image_processor() != nullptr && std::ranges::any_of(ids, is_picture_token)) {
+    return decode_with_pictures(*this, ids, skip_special_tokens);
+  }
   std::string bytes;
   Decoder::Tokens tokens;
   const bool only_unspells = pipeline_->decoder.only_unspells_bytes;
@@ -169,6 +176,10 @@ std::optional<std::int32_t> Tokenizer::unknown_id() const {
 }
 const std::string& Tokenizer::file() const {
   return pipeline_->file;
+}
+
+const ImageProcessor* Tokenizer::image_processor() const {
+  return pipeline_->image_processor.get();
 }
 
 std::uint64_t Tokenizer::hash() const {

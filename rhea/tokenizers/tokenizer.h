@@ -26,6 +26,7 @@
 
 namespace rhea {
 
+struct ImageProcessor;     // pictures/image_processor.h
 struct TokenizerPipeline;  // pipeline.h
 
 // A token and the bytes of the text that it stands for: whole characters where the tokenizer changed them.
@@ -69,6 +70,9 @@ class Tokenizer {
   std::string_view token(std::int32_t id) const;                    // empty for an id that no token has
   const std::string& file() const;                                  // that it was loaded from
   std::uint64_t hash() const;                                       // of everything that encode depends on
+
+  // Internal. With one, encode_located() and decode() also convert pictures. Null: the model reads only text.
+  [[nodiscard]] const ImageProcessor* image_processor() const;
 
  private:
   class Encoder;
