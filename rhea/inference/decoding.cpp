@@ -1,6 +1,7 @@
 #include "rhea/inference/decoding.h"
 
 #include "rhea/core/error.h"
+#include "rhea/core/pictures/picture.h"
 #include "rhea/ops/cpu/task_queue.h"
 
 #include <algorithm>
@@ -14,6 +15,11 @@ using TokenIds = std::vector<std::int32_t>;
 
 bool has_prefix(std::span<const std::int32_t> tokens, std::span<const std::int32_t> prefix) {
   return tokens.size() >= prefix.size() && std::ranges::equal(tokens.first(prefix.size()), prefix);
+}
+
+TokenIds without_pictures(TokenIds ids) {
+  std::erase_if(ids, is_picture_token);
+  return ids;
 }
 
 void check_ids(std::span<const std::int32_t> ids, std::int64_t vocab_size) {
@@ -47,7 +53,7 @@ void check_draft(const Request& request, std::int64_t context, std::int64_t voca
 
 void apply_penalties(const Request& request, std::span<const std::int32_t> output, std::span<float> logits) {
   if (request.repetition_penalty != 1) {
-    TokenIds seen = request.prompt;
+    TokenIds seen = without_pictures(request.prompt);
     seen.insert(seen.end(), output.begin(), output.end());
     apply_repetition_penalty(logits, std::move(seen), request.repetition_penalty);
   }
@@ -137,7 +143,10 @@ void check_request(const Request& request, std::int64_t context, std::int64_t vo
         "max_new_tokens, score_from, top_logprobs, temperature and top_p must not be negative; repetition_penalty must be "
         "positive");
   }
-  check_ids(request.prompt, vocab_size);
+  check_ids(without_pictures(request.prompt), vocab_size);
+  if (request.score_from > 0 && request.score_from < std::ssize(request.prompt)) {
+    check_ids(std::span(request.prompt).subspan(request.score_from), vocab_size);  // a picture has no probability
+  }
   check_choices(request.choices, vocab_size);
   if (request.grammar && (!request.choices.empty() || !request.draft.empty() || request.end_tokens.empty())) {
     fail_usage("a grammar needs end_tokens, and cannot be used with choices or a draft");

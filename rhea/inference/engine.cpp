@@ -6,6 +6,7 @@
 #include "rhea/inference/drafter.h"
 #include "rhea/inference/prefix_cache.h"
 #include "rhea/models/model.h"
+#include "rhea/models/pictures/picture_inputs.h"
 #include "rhea/ops/cpu/prepare_cpu.h"
 #include "rhea/ops/cpu/task_queue.h"
 #include "rhea/ops/device/host_copy.h"
@@ -42,6 +43,7 @@ class Engine::Scheduler {
     bool has_draft = false;  // in `tokens`
     std::unique_ptr<GrammarState> grammar_state = nullptr;
     std::vector<std::int32_t> proposed = {};  // to follow `tokens`; they have slots until the step ends
+    SequencePictures pictures = {};
 
     [[nodiscard]] bool only_scores() const { return has_draft || request.max_new_tokens == 0; }
     [[nodiscard]] std::size_t tokens_to_compute() const { return tokens.size() - (only_scores() ? 1 : 0); }
@@ -51,6 +53,7 @@ class Engine::Scheduler {
 
   struct ForwardPass {
     std::vector<std::int32_t> tokens, positions, sequence_ids;
+    std::shared_ptr<PassPictures> pictures = std::make_shared<PassPictures>();
   };
 
  public:
@@ -71,7 +74,12 @@ class Engine::Scheduler {
     }
     std::vector<std::int32_t> tokens = request.prompt;
     tokens.insert(tokens.end(), request.draft.begin(), request.draft.end());
-    waiting_.push_back({.id = ++last_id_, .request = std::move(request), .tokens = std::move(tokens), .has_draft = has_draft});
+    SequencePictures pictures(request.prompt, model_.image_encoder(), model_.device());
+    waiting_.push_back({.id = ++last_id_,
+                        .request = std::move(request),
+                        .tokens = std::move(tokens),
+                        .has_draft = has_draft,
+                        .pictures = std::move(pictures)});
     return last_id_;
   }
 
@@ -149,8 +157,7 @@ class Engine::Scheduler {
     while (!sequence.is_computed()) {
       const std::size_t position = sequence.slots.size();
       const std::int32_t token = sequence.tokens[position];
-      // A recurrent state cannot be rebuilt from cached slots, so each path begins with a key that no other has.
-      const std::int32_t key = position == 0 && model_.shape().is_recurrent ? unshared_key() : token;
+      const std::int32_t key = cache_key(sequence, std::ssize(sequence.slots));
       if (prefixes_.reuse(sequence.slots, key)) {
         sequence.completion.cached_tokens += !sequence.was_preempted && position < sequence.request.prompt.size() ? 1 : 0;
         continue;
@@ -162,9 +169,26 @@ class Engine::Scheduler {
     }
   }
 
+  // A recurrent state cannot be rebuilt from cached slots, so each path begins with a key that no other has. So does a picture,
+  // whose first id has only a part of its hash.
+  std::int32_t cache_key(const Sequence& sequence, std::int64_t position) {
+    constexpr std::size_t kMostPictureKeys = 1 << 16;
+    if (position == 0 && model_.shape().is_recurrent) {
+      return unshared_key();
+    }
+    const TiledPicture* picture = sequence.pictures.picture_beginning_at(position);
+    if (picture == nullptr) {
+      return sequence.tokens[position];
+    }
+    if (picture_keys_.size() == kMostPictureKeys) {
+      picture_keys_.clear();
+    }
+    return picture_keys_.try_emplace(*picture, unshared_key()).first->second;
+  }
+
   void add_to_pass(std::int32_t index, std::int32_t token, std::int32_t key, ForwardPass& pass) {
     PrefixCache::Path& slots = running_[index].slots;
-    pass.tokens.push_back(token);
+    pass.tokens.push_back(pass.pictures->add(token, running_[index].pictures, std::ssize(slots)));
     pass.positions.push_back(static_cast<std::int32_t>(slots.size()));
     pass.sequence_ids.push_back(index);
     prefixes_.insert(slots, key);
@@ -220,7 +244,8 @@ class Engine::Scheduler {
                              .document_starts = {},
                              .positions = row(pass.positions, at::kInt),
                              .sequence_ids = row(pass.sequence_ids, at::kInt)};
-    kv_cache_.store(hidden_states_, model_.hidden_states_cached(inputs, kv_cache_, slots)[0]);
+    kv_cache_.store(hidden_states_,
+                    model_.hidden_states_with(pass.pictures->is_empty() ? nullptr : pass.pictures, inputs, kv_cache_, slots)[0]);
     computed_tokens_ += std::ssize(pass.tokens);
   }
 
@@ -361,6 +386,7 @@ class Engine::Scheduler {
   EngineOptions options_;
   std::int64_t capacity_, vocab_size_;
   PrefixCache prefixes_;
+  std::map<TiledPicture, std::int32_t> picture_keys_;
   Drafter drafter_;
   PagedKvCache kv_cache_;
   at::Tensor hidden_states_;  // [slots, dim], so that a cached token never runs through the model again for its logits

@@ -2,6 +2,7 @@
 
 #include "rhea/core/error.h"
 #include "rhea/inference/decoding.h"
+#include "rhea/models/pictures/picture_inputs.h"
 #include "rhea/ops/device/host_copy.h"
 
 #include <ATen/core/LegacyTypeDispatch.h>
@@ -37,15 +38,23 @@ void check(std::span<const std::int32_t> prompt, std::int64_t positions) {
 void keep_common_prefix(TokenCache& cache, std::span<const std::int32_t> prompt, bool is_recurrent) {
   const auto limit = std::min(cache.tokens.size(), prompt.size() - 1);
   const auto differs = std::mismatch(prompt.begin(), prompt.begin() + static_cast<std::ptrdiff_t>(limit), cache.tokens.begin());
-  const auto common = static_cast<std::size_t>(differs.first - prompt.begin());
+  auto common = static_cast<std::size_t>(differs.first - prompt.begin());
+  while (common > 0 && is_picture_token(prompt[common - 1])) {  // two pictures may share their first id
+    --common;
+  }
   cache.tokens.resize(is_recurrent && common < cache.tokens.size() ? 0 : common);
   cache.values.length = static_cast<std::int64_t>(cache.tokens.size());
 }
 
 // Returns the hidden state [1, 1, dim] of the last token.
-at::Tensor read(Model& model, std::span<const std::int32_t> tokens, TokenCache& cache) {
-  const at::Tensor ids = at::tensor(at::ArrayRef<std::int32_t>(tokens.data(), tokens.size()), at::kLong);
-  const at::Tensor hidden = model.hidden_states_cached(ops::to_device(ids.unsqueeze(0), model.device()), cache.values);
+at::Tensor read(Model& model, std::span<const std::int32_t> tokens, const SequencePictures& pictures, TokenCache& cache) {
+  const auto pass = std::make_shared<PassPictures>();
+  std::vector<std::int32_t> numbered;
+  for (const std::int32_t token : tokens) {
+    numbered.push_back(pass->add(token, pictures, std::ssize(cache.tokens) + std::ssize(numbered)));
+  }
+  const at::Tensor ids = ops::to_device(at::tensor(numbered, at::kLong).unsqueeze(0), model.device());
+  const at::Tensor hidden = model.hidden_states_with(pass->is_empty() ? nullptr : pass, ids, cache.values);
   cache.tokens.insert(cache.tokens.end(), tokens.begin(), tokens.end());
   return hidden.narrow(1, hidden.size(1) - 1, 1);
 }
@@ -59,6 +68,7 @@ std::vector<std::int32_t> generate(Model& model, std::span<const std::int32_t> p
   const at::AutoDispatchBelowADInplaceOrView below_autograd;
   const std::int64_t positions = model.shape().max_seq_len, step = tokens_per_step(model);
   check(prompt, positions);
+  const SequencePictures pictures(prompt, model.image_encoder(), model.device());
   TokenCache own_cache;
   TokenCache& seen = cache != nullptr ? *cache : own_cache;
   keep_common_prefix(seen, prompt, model.shape().is_recurrent);
@@ -72,7 +82,7 @@ std::vector<std::int32_t> generate(Model& model, std::span<const std::int32_t> p
   while (static_cast<std::int64_t>(generated.size()) < options.max_new_tokens && seen.values.length < positions &&
          !options.should_stop()) {
     const auto count = std::min(next.size(), static_cast<std::size_t>(step));
-    const at::Tensor hidden = read(model, next.first(count), seen);
+    const at::Tensor hidden = read(model, next.first(count), pictures, seen);
     next = next.subspan(count);
     if (!next.empty()) {
       continue;

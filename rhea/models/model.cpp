@@ -2,7 +2,9 @@
 
 #include "rhea/core/error.h"
 #include "rhea/models/blocks/handover.h"
+#include "rhea/models/pictures/picture_inputs.h"
 #include "rhea/ops/attention.h"
+#include "rhea/ops/device/host_copy.h"
 #include "rhea/ops/fp32_linear.h"
 #include "rhea/ops/linear.h"
 
@@ -48,7 +50,7 @@ Model::Model(ModelShape shape) : shape_(shape) {
   shape_.kv_width = shape_.kv_width.value_or(shape_.layers * shape_.kv_heads * shape_.head_dim);
 }
 
-Model::Outputs Model::run(at::Tensor tokens, Context context) {
+Model::Outputs Model::run(at::Tensor tokens, Context context, std::shared_ptr<const PassPictures> pictures) {
   const std::int64_t length = context.positions.defined() ? context.num_positions : context.first_position() + tokens.size(1);
   if (length > shape_.max_seq_len) {
     fail("a sequence of {} tokens is longer than the model's {} positions (training.seq_len)", length, shape_.max_seq_len);
@@ -60,14 +62,18 @@ Model::Outputs Model::run(at::Tensor tokens, Context context) {
   }
   context.batch = tokens.size(0);
   context.seq = tokens.size(1);
+  const at::Tensor with_pictures = tokens;
+  if (pictures != nullptr) {
+    tokens = ops::with_host_copy(tokens.masked_fill(tokens.ge(kPictureToken), 0));
+  }
   context.tokens = tokens;
-  context.handover = std::make_shared<Handover>();
+  context.handover = std::make_shared<Handover>(pictures);
   begin_forward(context);
   ops::Weight head;
   const auto embedding = [&](const at::Tensor& ids) {
     auto [rows, weight] = embed(ids, context);
     head = std::move(weight);
-    return rows;
+    return pictures != nullptr ? pictures->insert_features(rows, with_pictures) : rows;
   };
   at::Tensor x = run_part(0, embedding, tokens, context);
   for (std::int64_t i = 0; i < shape_.layers; ++i) {
@@ -89,6 +95,11 @@ Model::Outputs Model::forward(const ModelInputs& inputs) {
 }
 
 at::Tensor Model::hidden_states_cached(const at::Tensor& tokens, KeyValueCache& cache) {
+  return hidden_states_with(nullptr, tokens, cache);
+}
+
+at::Tensor Model::hidden_states_with(std::shared_ptr<const PassPictures> pictures, const at::Tensor& tokens,
+                                     KeyValueCache& cache) {
   const c10::NoGradGuard no_grad;
   cache.keys.resize(shape_.layers);
   cache.values.resize(shape_.layers);
@@ -99,7 +110,7 @@ at::Tensor Model::hidden_states_cached(const at::Tensor& tokens, KeyValueCache& 
     context.recurrent.push_back(
         {.first = std::ssize(context.recurrent) * tokens.size(1), .tokens = tokens.size(1), .state = &state});
   }
-  const at::Tensor hidden = run(tokens, context).hidden_states;
+  const at::Tensor hidden = run(tokens, context, std::move(pictures)).hidden_states;
   cache.length += tokens.size(1);
   return hidden;
 }

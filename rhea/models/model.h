@@ -76,6 +76,8 @@ struct AuxiliaryLoss {
 };
 
 class Handover;
+class PassPictures;
+class PictureFeatures;
 
 enum class Parallelism { kTensor, kPipeline, kContext };
 
@@ -100,6 +102,13 @@ class Model {
   // Returns the hidden states [1, tokens, dim] of a ragged batch: prefill chunks and decode steps of many sequences in one row,
   // with positions and sequence_ids. No gradients.
   at::Tensor hidden_states_cached(const ModelInputs& inputs, PagedKvCache& cache, PagedKvCache::Sequences sequences);
+
+  // Internal: the frozen image encoder, which may be null, and the same two passes on ids that `pictures` has numbered.
+  PictureFeatures* image_encoder() const { return image_encoder_.get(); }
+  void set_image_encoder(std::shared_ptr<PictureFeatures> encoder) { image_encoder_ = std::move(encoder); }
+  at::Tensor hidden_states_with(std::shared_ptr<const PassPictures> pictures, const at::Tensor& tokens, KeyValueCache& cache);
+  at::Tensor hidden_states_with(std::shared_ptr<const PassPictures> pictures, const ModelInputs& inputs, PagedKvCache& cache,
+                                PagedKvCache::Sequences sequences);
 
   // Returns whether the model follows Context::positions and mixes tokens only in attend() or along Context::recurrent. Ragged
   // batches and prefix sharing need both.
@@ -253,7 +262,7 @@ class Model {
   std::shared_ptr<AuxiliaryLoss> take_auxiliary_loss(const at::Tensor& tokens);
   Context context_of(const ModelInputs& inputs) const;
   bool can_share_prefixes(const ModelInputs& inputs) const;
-  Outputs run(at::Tensor tokens, Context context);
+  Outputs run(at::Tensor tokens, Context context, std::shared_ptr<const PassPictures> pictures);
   at::Tensor run_part(std::int64_t part, const Body& body, const at::Tensor& x, const Context& context) const;
   at::Tensor run_head(const ModelInputs& inputs, const at::Tensor& labels, bool is_per_token);
   ops::Weight full_head(ops::Weight head) const;
@@ -272,6 +281,7 @@ class Model {
   bool has_taken_auxiliary_loss_ = false;
   std::set<std::string> trainable_;
   std::map<std::string, std::pair<const void*, std::int64_t>> frozen_versions_;
+  std::shared_ptr<PictureFeatures> image_encoder_;
 };
 
 }  // namespace rhea

@@ -1,6 +1,7 @@
 // How ModelInputs become the Context of a forward pass: as they are, as a prefix tree, or as a ragged batch.
 #include "rhea/core/error.h"
 #include "rhea/models/model.h"
+#include "rhea/models/pictures/picture_inputs.h"
 #include "rhea/models/prefix_tree.h"
 #include "rhea/ops/device/attention/batches.h"
 #include "rhea/ops/device/host_copy.h"
@@ -70,14 +71,16 @@ Model::Outputs Model::forward_where(const ModelInputs& inputs, const at::Tensor&
                                     std::shared_ptr<AuxiliaryLoss> auxiliary_loss) {
   Context plain = context_of(inputs);
   plain.auxiliary_loss = auxiliary_loss ? std::move(auxiliary_loss) : take_auxiliary_loss(inputs.tokens);
-  if (plain.auxiliary_loss || !can_share_prefixes(inputs)) {
-    return run(inputs.tokens, plain);
+  at::Tensor tokens = inputs.tokens;
+  const auto pictures = gather_pictures(tokens, plain.document_starts, image_encoder());
+  if (plain.auxiliary_loss || !can_share_prefixes(inputs) || (pictures != nullptr && pictures->changes_positions())) {
+    return run(tokens, plain, pictures);
   }
   check_per_token("document_starts", plain.document_starts, inputs.tokens);
   const auto tree = std::make_shared<const PrefixTree>(
-      build_prefix_tree(inputs.tokens, plain.document_starts, wanted.defined() ? wanted.reshape(inputs.tokens.sizes()) : wanted));
+      build_prefix_tree(tokens, plain.document_starts, wanted.defined() ? wanted.reshape(inputs.tokens.sizes()) : wanted));
   if (!saves_work(*tree, inputs.tokens.numel())) {
-    return run(inputs.tokens, plain);
+    return run(tokens, plain, pictures);
   }
   const at::Device device = inputs.tokens.device();
   Context context{.document_starts = {}};
@@ -89,7 +92,7 @@ Model::Outputs Model::forward_where(const ModelInputs& inputs, const at::Tensor&
                                      const at::Tensor& value, std::int64_t window) {
     return ops::tree_attention(query, key, value, tree->parents, window, layout);
   };
-  auto [hidden, head] = run(ops::to_device(at::tensor(tree->tokens, at::kLong).unsqueeze(0), device), context);
+  auto [hidden, head] = run(ops::to_device(at::tensor(tree->tokens, at::kLong).unsqueeze(0), device), context, pictures);
   if (!hidden.defined()) {
     return {};  // on an earlier pipeline stage
   }
@@ -105,6 +108,11 @@ at::Tensor Model::needed_tokens(std::int64_t layer, const at::Tensor& x, const C
 }
 
 at::Tensor Model::hidden_states_cached(const ModelInputs& inputs, PagedKvCache& cache, PagedKvCache::Sequences sequences) {
+  return hidden_states_with(nullptr, inputs, cache, sequences);
+}
+
+at::Tensor Model::hidden_states_with(std::shared_ptr<const PassPictures> pictures, const ModelInputs& inputs, PagedKvCache& cache,
+                                     PagedKvCache::Sequences sequences) {
   if (!inputs.positions.defined() || !inputs.sequence_ids.defined() || inputs.tokens.size(0) != 1) {
     fail("hidden_states_cached: expected tokens, positions and sequence_ids, each [1, tokens]");
   }
@@ -116,7 +124,7 @@ at::Tensor Model::hidden_states_cached(const ModelInputs& inputs, PagedKvCache& 
   }
   context.attention = [&cache](std::int64_t layer, const at::Tensor& query, const at::Tensor& key, const at::Tensor& value,
                                std::int64_t window) { return cache.attend(layer, query, key, value, window); };
-  return run(inputs.tokens, context).hidden_states;
+  return run(inputs.tokens, context, std::move(pictures)).hidden_states;
 }
 
 }  // namespace rhea

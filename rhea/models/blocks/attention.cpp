@@ -1,6 +1,7 @@
 // Grouped-query attention with rotary positions.
 #include "rhea/models/blocks/block.h"
 #include "rhea/models/blocks/handover.h"
+#include "rhea/models/pictures/picture_inputs.h"
 #include "rhea/ops/norm.h"
 
 #include <ATen/TensorOperators.h>
@@ -76,6 +77,12 @@ class AttentionBlock {
     at::Tensor normed = args_->qk_norm == QkNorm::kWhole ? in_heads(norm(all)) : norm(in_heads(all)).tensor;
     if (!kind_->rope) {
       return normed;
+    }
+    const PassPictures* pictures = context.handover ? context.handover->pictures() : nullptr;
+    if (pictures != nullptr && pictures->changes_positions()) {
+      const at::Tensor rows = at::arange(context.batch * context.seq, all.options().dtype(at::kInt)).view({context.batch, -1});
+      return ops::rotary_embedding_at(normed, pictures->gather_rope(rope_->cos), pictures->gather_rope(rope_->sin), rows,
+                                      args_->rope_layout);
     }
     at::Tensor* gathered = context.handover ? context.handover->gathered_rope(rope_) : nullptr;
     if (context.positions.defined()) {

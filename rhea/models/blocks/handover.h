@@ -8,17 +8,23 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <utility>
 #include <vector>
 
 namespace rhea {
 
+class PassPictures;
 struct RopeTables;
 
 class Handover {
  public:
   enum class Kind { kKeysAndValues, kLayerInputs };
   using Key = std::pair<Kind, std::int64_t>;  // with the producing layer
+
+  explicit Handover(std::shared_ptr<const PassPictures> pictures = nullptr) : pictures_(std::move(pictures)) {}
+
+  [[nodiscard]] const PassPictures* pictures() const { return pictures_.get(); }
 
   // Offers tensors during a layer. When the layer is recomputed, later layers keep what they read the first time.
   void offer(Key key, std::vector<at::Tensor> tensors) { offered_[key] = std::move(tensors); }
@@ -32,6 +38,7 @@ class Handover {
   at::Tensor* gathered_rope(const RopeTables* tables) { return &gathered_rope_[tables]; }
 
  private:
+  std::shared_ptr<const PassPictures> pictures_;
   std::map<const RopeTables*, at::Tensor> gathered_rope_;
   std::map<Key, std::vector<at::Tensor>> offered_, leaves_;
 };
