@@ -2,6 +2,7 @@
 #include "rhea/arrow/append_json.h"
 #include "rhea/arrow/class_labels.h"
 #include "rhea/arrow/open_batches.h"
+#include "rhea/arrow/picture_cells.h"
 #include "rhea/core/error.h"
 #include "rhea/core/json_string.h"
 #include "rhea/core/storage.h"
@@ -39,8 +40,10 @@ class ArrowReader : public ArrowRecordReader {
   ArrowReader(const std::string& path, SourceKind kind, const std::string& column, const ParquetInput* input,
               ReaderVersion version)
       : path_(path), converts_(version != ReaderVersion::kVersion1) {
+    const bool with_pictures = version == ReaderVersion::kWithPictures;
     try {
-      batches_ = kind == SourceKind::kParquet ? open_parquet(path, column, input) : open_ipc(path, column);
+      batches_ =
+          kind == SourceKind::kParquet ? open_parquet(path, column, with_pictures, input) : open_ipc(path, column, with_pictures);
     } catch (const Error&) {
       throw;
     } catch (const std::exception& error) {
@@ -57,7 +60,7 @@ class ArrowReader : public ArrowRecordReader {
       key += ':';
     }
     for (const auto& field : batches_.full_schema->fields()) {
-      if (!has_json_form(*field->type())) {
+      if (!has_json_form(*field->type()) && !(with_pictures && is_picture_type(*field->type()))) {
         binary_columns_.push_back(field->name());
         warnings_.push_back(
             fmt::format("{}: the binary column {:?} is left out. A text model cannot see pictures or other media; text must be "
@@ -94,7 +97,12 @@ class ArrowReader : public ArrowRecordReader {
       const std::string& name = batch_->column_name(static_cast<int>(i));
       json += keys_[i];
       try {
-        append_json(*batch_->column(static_cast<int>(i)), row_in_batch_ - 1, json,
+        const auto column = batch_->column(static_cast<int>(i));
+        if (is_picture_type(*column->type())) {
+          append_picture_cell(*column, row_in_batch_ - 1, json);
+          continue;
+        }
+        append_json(*column, row_in_batch_ - 1, json,
                     {.labels = labels.find(name), .nulls = nulls, .converts_extensions = converts_});
       } catch (const std::exception& error) {
         fail("{}: column \"{}\": {}", place(), name, error.what());

@@ -1,4 +1,5 @@
 #include "rhea/arrow/open_batches.h"
+#include "rhea/arrow/picture_cells.h"
 
 #include "rhea/arrow/append_json.h"
 #include "rhea/core/error.h"
@@ -21,11 +22,12 @@ std::string list_of(const arrow::Schema& schema) {
 
 }  // namespace
 
-std::vector<int> choose_columns(const std::string& path, const arrow::Schema& schema, const std::string& wanted) {
+std::vector<int> choose_columns(const std::string& path, const arrow::Schema& schema, const std::string& wanted,
+                                bool with_pictures) {
   std::vector<int> chosen;
   for (int i = 0; i < schema.num_fields(); ++i) {
     const arrow::Field& field = *schema.field(i);
-    const bool has_form = has_json_form(*field.type());
+    const bool has_form = has_json_form(*field.type()) || (with_pictures && is_picture_type(*field.type()));
     if (wanted.empty() ? !has_form : field.name() != wanted) {
       continue;
     }

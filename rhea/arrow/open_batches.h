@@ -28,13 +28,15 @@ struct Batches {
 //
 // Parquet: some MiB of rows at a time, through small buffers. IPC, in both its forms: the file's own batches, mapped (or in
 // memory where they are compressed).
-Batches open_parquet(const std::string& path, const std::string& column, const ParquetInput* input);  // null: from the disk
-Batches open_ipc(const std::string& path, const std::string& column);
+Batches open_parquet(const std::string& path, const std::string& column, bool with_pictures,
+                     const ParquetInput* input);  // null: from the disk
+Batches open_ipc(const std::string& path, const std::string& column, bool with_pictures);
 
 // The number of the wanted column; if none is named, of all that have a form in JSON (append_json.h): pictures beside a text are
 // left out. Throws Error naming the file's columns if it is missing, has no form in JSON, or shares its name with another, and if
 // none is left.
-std::vector<int> choose_columns(const std::string& path, const arrow::Schema& schema, const std::string& wanted);
+std::vector<int> choose_columns(const std::string& path, const arrow::Schema& schema, const std::string& wanted,
+                                bool with_pictures);
 
 // Whether all offsets, lengths and codes of the columns are inside their buffers, so that cells can be read without checks. Text
 // is not checked for UTF-8: whoever reads a cell can say in which row it is wrong.

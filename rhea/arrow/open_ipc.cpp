@@ -43,14 +43,14 @@ Batches streamed_batches(const MappedFile& file, const arrow::ipc::IpcReadOption
 }  // namespace
 
 // The form with an index begins with ARROW1, the other one with its schema.
-Batches open_ipc(const std::string& path, const std::string& column) {
+Batches open_ipc(const std::string& path, const std::string& column, bool with_pictures) {
   const MappedFile file = require(arrow::io::MemoryMappedFile::Open(path, arrow::io::FileMode::READ));
   const auto open = require(file->ReadAt(0, 6))->ToString() == "ARROW1" ? indexed_batches : streamed_batches;
   auto options = arrow::ipc::IpcReadOptions::Defaults();
   options.memory_pool = bounded_pool();
   options.use_threads = false;
   const auto all = open(file, options).schema;
-  options.included_fields = choose_columns(path, *all, column);
+  options.included_fields = choose_columns(path, *all, column, with_pictures);
   if (const auto status = file->Seek(0); !status.ok()) {
     throw std::runtime_error(status.message());
   }

@@ -116,7 +116,7 @@ std::int64_t rows_of_batch(const parquet::FileMetaData& metadata, const std::vec
 
 }  // namespace
 
-Batches open_parquet(const std::string& path, const std::string& column, const ParquetInput* input) {
+Batches open_parquet(const std::string& path, const std::string& column, bool with_pictures, const ParquetInput* input) {
   parquet::ReaderProperties properties(bounded_pool());
   properties.enable_buffered_stream();  // else whole column chunks are read at once
   parquet::ArrowReaderProperties arrow_properties;
@@ -131,7 +131,7 @@ Batches open_parquet(const std::string& path, const std::string& column, const P
   if (const auto status = file->GetSchema(&all); !status.ok()) {
     throw std::runtime_error(status.message());
   }
-  const auto leaves = leaves_of(*metadata->schema(), choose_columns(path, *all, column));
+  const auto leaves = leaves_of(*metadata->schema(), choose_columns(path, *all, column, with_pictures));
   file->set_batch_size(rows_of_batch(*metadata, leaves));
   const std::int64_t first_row = input == nullptr ? 0 : input->first_row(std::max<std::int64_t>(metadata->num_rows(), 0));
   const RowGroups groups = row_groups_from(*metadata, first_row);

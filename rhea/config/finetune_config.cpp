@@ -29,6 +29,10 @@ void BaseModelConfig::declare(KeyTable& keys) {
   keys.add(
       kMustMatch, "add_tokens", &add_tokens,
       "texts that become tokens of their own, as in '<item>,</item>'; the model gets embeddings for them, which are trained");
+  keys.add(kOwn, "image_tokens", &image_tokens,
+           "most tokens per picture: more show finer detail and take longer. SmolVLM-256M has steps at 64, 320, 640 and 1088. 0: "
+           "as in the fine-tune that this run starts from, or else one tile for SmolVLM and 256 for Qwen3.5",
+           between(0, 16384));
 }
 
 void LoraConfig::declare(KeyTable& keys) {

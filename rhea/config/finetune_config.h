@@ -19,6 +19,7 @@ struct BaseModelConfig {
   std::string quantize = "none";
   std::string qat = "none";
   std::vector<std::string> add_tokens = {};
+  std::int64_t image_tokens = 0;
   void declare(KeyTable& keys);
 };
 

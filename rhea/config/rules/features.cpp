@@ -2,6 +2,7 @@
 
 #include "rhea/config/finetune_config.h"
 #include "rhea/config/run_config.h"
+#include "rhea/config/spec/dataset_spec.h"
 
 #include <algorithm>
 
@@ -49,6 +50,7 @@ void RunFeatures::add_compute(const TrainConfig& config) {
 void RunFeatures::add_data_and_length(const TrainConfig& config) {
   using enum RunFeature;
   const DatasetConfig& dataset = config.dataset;
+  add(kPictures, "pictures", reads_pictures(config.dataset));
   add(kStreaming, "dataset.streaming", dataset.streaming);
   add(kColumns, "dataset.columns", !dataset.columns.empty());
   add(kExampleWeights, "dataset.weight_column", !dataset.weight_column.empty());

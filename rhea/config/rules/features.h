@@ -66,6 +66,7 @@ enum class RunFeature : std::uint8_t {
   // Appended, so that the others keep their values
   kInt8,
   kReplay,
+  kPictures,
 };
 
 class RunFeatures {

@@ -77,6 +77,7 @@ struct DatasetSpec {
   bool checks_prompt_columns = true;   // in the files that the model predicts
   bool scores_in_int16 = false;        // where that gains: see pretrained/integer_inference.h
   RowLengths longest = {};
+  std::vector<std::string> picture_columns = {};  // among the inputs of the table
 
   // The rest is not saved.
   bool is_resumed = false;    // all of the above is what the run saved
@@ -99,5 +100,11 @@ std::optional<TableSpec> trained_table(const DatasetConfig& dataset);
 
 // Tells whether the data holds pairs or prompts, which refine a model's task instead of giving it one.
 bool refines_task(const DatasetConfig& dataset);
+
+inline constexpr std::int64_t kReaderWithPictures = 6;
+
+inline bool reads_pictures(const DatasetConfig& dataset) {
+  return dataset.reader_version == kReaderWithPictures;
+}
 
 }  // namespace rhea

@@ -23,6 +23,7 @@ void visit_shared_members(auto& data, const auto& visit) {
   visit("scores_in_int16", data.scores_in_int16);
   visit("longest_prompt", data.longest.prompt);
   visit("longest_response", data.longest.response);
+  visit("picture_columns", data.picture_columns);
 }
 
 void visit_members(DatasetSpec& data, const auto& visit) {

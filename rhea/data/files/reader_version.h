@@ -15,7 +15,15 @@ class RecordReader;
 // (sample_formats/logs/). It scores only the last response of a pair, and templates a prompt that has the template already.
 // kVersion4 knows a logged call by lists of keys, joins no batch files, and takes envelopes and references to media for text
 // (sample_formats/checks/). It finds splits in the titles of notes, and validates on responses that were trained on.
-enum class ReaderVersion : std::uint8_t { kVersion1 = 1, kVersion2 = 2, kVersion3 = 3, kVersion4 = 4, kCurrent = 5 };
+// kWithPictures is the current version for a model that sees pictures (pictures/picture_records.h).
+enum class ReaderVersion : std::uint8_t {
+  kVersion1 = 1,
+  kVersion2 = 2,
+  kVersion3 = 3,
+  kVersion4 = 4,
+  kCurrent = 5,
+  kWithPictures = 6
+};
 
 // The public functions of these names use the current version.
 std::vector<SourceFile> find_sources(const SourceOptions& options, ReaderVersion version, bool names_stray_files = true);

@@ -89,6 +89,10 @@ bool is_media_file(const fs::path& file) {
   return contains(kMedia, file.extension().string());
 }
 
+bool is_image_folder_metadata(const fs::path& file) {
+  return file.stem() == "metadata";
+}
+
 bool is_tooling_file(const fs::path& file) {
   return is_job_marker(file) || is_stray_file(file, /*is_beside_records=*/true);
 }
@@ -102,7 +106,7 @@ void skip_media_files(const DatasetRoot& root, std::vector<fs::path>& files) {
     }
     return is_media;
   });
-  if (skipped > 0) {
+  if (skipped > 0 && std::ranges::none_of(files, is_image_folder_metadata)) {
     warn_about("data", "{}: skipping {} file{} without text ({})", root.name, skipped, skipped == 1 ? "" : "s",
                fmt::join(media, ", "));
   }

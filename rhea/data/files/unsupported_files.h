@@ -21,6 +21,8 @@ void reject_unsupported_files(const DatasetRoot& root, const std::vector<std::fi
 bool is_unsupported_suffix(const std::string& suffix);
 
 bool is_media_file(const std::filesystem::path& file);
+// Tells whether it is the metadata.csv, .jsonl or .parquet that lists the pictures beside it.
+bool is_image_folder_metadata(const std::filesystem::path& file);
 
 // Tells whether it is a script, a log or settings, which a dataset may have beside its records.
 bool is_tooling_file(const std::filesystem::path& file);

@@ -2,6 +2,7 @@
 
 #include "rhea/core/hash.h"
 #include "rhea/data/loader/shared_exchanges.h"
+#include "rhea/data/pictures/picture_datasets.h"
 #include "rhea/data/sample_formats/prompt_hashes.h"
 
 #include <algorithm>
@@ -119,6 +120,26 @@ void replace_by_conversation_hashes(const TokenCorpus& corpus, std::int64_t item
   }
 }
 
+// Returns the first picture of each item, by which all questions about it stay together. One that most items show is part of the
+// instruction.
+std::unordered_map<std::int64_t, std::uint64_t> picture_hashes_of(const TokenCorpus& corpus, std::int64_t item_size) {
+  const std::int64_t items = is_picture_token(corpus.vocab_size()) ? corpus.num_documents() / item_size : 0;
+  ItemsByHash shown;
+  std::unordered_map<std::uint64_t, std::int64_t> counts;
+  for (std::int64_t item = 0; item < items; ++item) {
+    for (const PictureInTokens& found : pictures_of_document(corpus, item * item_size)) {
+      ++counts[shown.emplace_back(xxh64(found.tiled.picture.tag()), item).first];
+    }
+  }
+  std::unordered_map<std::int64_t, std::uint64_t> hashes;
+  for (const auto& [hash, item] : shown) {
+    if (2 * counts[hash] <= items) {
+      hashes.try_emplace(item, hash);
+    }
+  }
+  return hashes;
+}
+
 }  // namespace
 
 PromptTexts::PromptTexts(const Tokenizer& tokenizer, bool lacks_mask, bool splits_by_hash)
@@ -136,10 +157,10 @@ void PromptTexts::split_by_row(std::vector<std::vector<std::uint64_t>> rare_labe
 
 std::int64_t PromptTexts::tokens_before_last_text(std::span<const std::int64_t> ids) const {
   std::int64_t length = std::ssize(ids);
-  while (length > 0 && visible_.at(ids[length - 1]).empty()) {
+  while (length > 0 && !is_picture_token(ids[length - 1]) && visible_.at(ids[length - 1]).empty()) {
     --length;
   }
-  while (length > 0 && !is_special_.at(ids[length - 1])) {
+  while (length > 0 && !is_picture_token(ids[length - 1]) && !is_special_.at(ids[length - 1])) {
     --length;
   }
   return length;
@@ -184,7 +205,7 @@ std::uint64_t PromptTexts::hash_of_text(const TokenCorpus& corpus, std::int64_t 
 std::optional<std::uint64_t> PromptTexts::hash_of_ids(std::span<const std::int64_t> ids) const {
   std::string text;
   for (const std::int64_t id : ids) {
-    text += visible_.at(id);
+    text += is_picture_token(id) ? std::to_string(id) : visible_.at(id);
   }
   return text.empty() ? std::nullopt : std::optional(xxh64(text));
 }
@@ -241,6 +262,9 @@ std::vector<std::uint64_t> split_hashes_of(const TokenCorpus& corpus, const Data
   }
   if (options.prompt_texts->splits_by_conversation()) {
     replace_by_conversation_hashes(corpus, item_size, hashes);
+  }
+  for (const auto& [item, hash] : picture_hashes_of(corpus, item_size)) {
+    hashes[item] = hash;
   }
   return hashes;
 }

@@ -1,5 +1,6 @@
 #include "rhea/data/readers/document_reader.h"
 
+#include "rhea/data/pictures/picture_records.h"
 #include "rhea/data/readers/passages.h"
 #include "rhea/data/readers/record_input.h"
 #include "rhea/data/sample_formats/logs/batch_files.h"
@@ -41,7 +42,8 @@ class FilesReader : public DocumentReader {
       return open_text_field(file, options_, version_);
     }
     return open_text_field(file, options_, version_, [&](const std::string& column) {
-      return batches_.joined(file, open_records(file, column, version_, {.names = options_.format->named_columns()}));
+      auto records = open_records(file, column, version_, {.names = options_.format->named_columns()});
+      return with_pictures(batches_.joined(file, std::move(records)), version_);
     });
   }
 

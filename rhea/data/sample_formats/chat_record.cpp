@@ -4,6 +4,7 @@
 #include "rhea/chat/normalize/content_checks.h"
 #include "rhea/chat/normalize/message_fields.h"
 #include "rhea/core/text.h"
+#include "rhea/data/pictures/picture_examples.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/readers/tables/csv_text.h"
 #include "rhea/data/sample_formats/blank_record.h"
@@ -616,6 +617,9 @@ ChatRecord ChatRecordReader::read_with_findings(const JsonView& record) const {
   const bool is_call = (chat.origin.has_request || chat.origin.has_reply) && !is_predicted;
   if (std::string defect = is_call && !reads_prompts_ ? failed_call_defect(record) : ""; !defect.empty()) {
     return {.defect = std::move(defect)};
+  }
+  if (version_ == ReaderVersion::kWithPictures) {
+    place_pictures(record, chat);
   }
   chat.origin.has_named_columns = !columns_.entries().empty();
   chat.findings = check_content(record, chat.messages, chat.unused_fields, chat.origin);

@@ -5,6 +5,7 @@
 #include "rhea/core/process/outcome.h"
 #include "rhea/data/files/input_buffer.h"
 #include "rhea/data/files/text_encoding.h"
+#include "rhea/data/pictures/picture_records.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/readers/kept_columns.h"
 #include "rhea/data/readers/record_reader.h"
@@ -111,9 +112,11 @@ void visit_each_record(std::span<const SourceFile> files, const std::vector<std:
   JsonParser parser;
   BatchJoin batches(files, version);
   for (const SourceFile& file : files) {
-    const auto records =
-        is_records(file.kind) ? batches.joined(file, open_records(file, "", version, {.names = columns})) : nullptr;
-    for (std::string json; records != nullptr && records->next(json);) {
+    if (!is_records(file.kind)) {
+      continue;
+    }
+    const auto records = with_pictures(batches.joined(file, open_records(file, "", version, {.names = columns})), version);
+    for (std::string json; records->next(json);) {
       if (as_stored) {
         json = stored_record(*records, json);
       }

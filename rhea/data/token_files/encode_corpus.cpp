@@ -2,6 +2,7 @@
 
 #include "rhea/core/error.h"
 #include "rhea/core/hash.h"
+#include "rhea/core/pictures/picture.h"
 #include "rhea/core/printable.h"
 #include "rhea/core/process/outcome.h"
 #include "rhea/core/stop_signal.h"
@@ -301,7 +302,7 @@ class Encoding {
       note(with_replacements_, place);
     }
     // The first bundle shows what a tokenizer does. To decode all would take as long as to encode.
-    if (turn == 0 && tokenizer_.decode(ids) != text) {
+    if (turn == 0 && !has_picture(text) && tokenizer_.decode(ids) != text) {
       note(changed_, std::string(text.substr(0, valid_utf8_prefix(text.substr(0, 80)))));
     }
   }

@@ -7,6 +7,7 @@
 #include "rhea/core/process/outcome.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/core/storage.h"
+#include "rhea/data/pictures/picture_datasets.h"
 #include "rhea/data/readers/kept_columns.h"
 #include "rhea/data/token_files/cache_files.h"
 #include "rhea/data/token_files/encode_corpus.h"
@@ -14,6 +15,8 @@
 #include "rhea/data/token_files/megatron.h"
 #include "rhea/data/token_files/mixed_corpus.h"
 #include "rhea/data/token_files/shard_record.h"
+#include "rhea/tokenizers/pictures/image_processor.h"
+#include "rhea/tokenizers/pictures/picture_tokens.h"
 
 #include <fmt/ranges.h>
 
@@ -57,6 +60,18 @@ std::string describe(std::span<const SourceFile> files, const SourceOptions& opt
                         options.weight_column);
   }
   return text;
+}
+
+std::string describe_pictures(std::span<const SourceFile> files, const SourceOptions& options, const Tokenizer& tokenizer,
+                              ReaderVersion version) {
+  const ImageProcessor* processor = tokenizer.image_processor();
+  if (processor == nullptr) {
+    return {};
+  }
+  const bool has_pictures = version == ReaderVersion::kWithPictures && options.format != nullptr;
+  return fmt::format(" pictures={} in {} {} {} {} {}",
+                     has_pictures ? hash_with_pictures(files, options.format->named_columns()) : 0, processor->cell_pixels,
+                     processor->cell_tokens, processor->tiles_per_edge, processor->fewest_pixels, processor->most_pixels);
 }
 
 // The warnings from when the tokens were made lie beside them, a line each.
@@ -125,7 +140,7 @@ struct TokenCounts {
 TokenCounts write_cache(const fs::path& path, std::uint64_t key, DocumentReader& documents, const SourceOptions& options,
                         const Tokenizer& tokenizer, int threads, bool stores_framing) {
   const fs::path unfinished = fs::path(path) += kUnfinishedSuffix;
-  TokenFileWriter writer(unfinished, tokenizer.vocab_size(), key);
+  TokenFileWriter writer(unfinished, end_of_ids(tokenizer), key);
   const auto columns = has_columns_file(options) ? std::make_unique<DocumentColumnsWriter>(columns_of(path)) : nullptr;
   std::vector<std::string> kept_fields = options.columns;
   kept_fields.push_back(options.weight_column);
@@ -228,7 +243,7 @@ std::shared_ptr<const TokenCorpus> corpus_of(std::string name, const Tokenizer& 
   for (CorpusFile& file : files) {
     tokens.push_back(std::move(file.tokens));
   }
-  return std::make_shared<TokenCorpus>(std::move(name), tokenizer.vocab_size(), std::move(tokens), cache);
+  return std::make_shared<TokenCorpus>(std::move(name), end_of_ids(tokenizer), std::move(tokens), cache);
 }
 
 fs::path find_or_train_tokenizer(const BpeTrainOptions& train, const SourceOptions& sources, const fs::path& cache_folder,
@@ -255,8 +270,8 @@ fs::path find_or_train_tokenizer(const BpeTrainOptions& train, const SourceOptio
 
 std::uint64_t tokens_key(std::span<const SourceFile> files, const SourceOptions& options, const Tokenizer& tokenizer,
                          ReaderVersion version, bool stores_framing) {
-  return hash_name(
-      fmt::format("{}tokenizer={:x}{}", describe(files, options, version), tokenizer.hash(), stores_framing ? " framed" : ""));
+  return hash_name(fmt::format("{}tokenizer={:x}{}{}", describe(files, options, version), tokenizer.hash(),
+                               stores_framing ? " framed" : "", describe_pictures(files, options, tokenizer, version)));
 }
 
 std::unique_ptr<const TokenFile> find_tokens(const fs::path& path, std::uint64_t key, const SourceOptions& options) {

@@ -161,6 +161,7 @@ const FeatureRules& replica_rules() {
        "they must compute bitwise identical updates, but Muon's matmuls depend on the CPU and the number of threads. Use AdamW, "
        "or the pretrain_diloco recipe"},
       {"pretrain_diloco", {kBf16Weights}, "it would round DiLoCo's outer updates away"},
+      {"fine-tuning on replicas", {kPictures}, "use rhea finetune, which resumes after a failure"},
       {"fine-tuning on replicas", {kNoCheckpoints}, "a replica that rejoins needs a checkpoint of the state that it receives"},
       {"fine-tuning on replicas",
        {kTensorParallelism, kPipelineParallelism, kContextParallelism, kExpertParallelism},

@@ -8,6 +8,7 @@
 #include "rhea/core/process/outcome.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/core/storage.h"
+#include "rhea/data/pictures/picture_datasets.h"
 #include "rhea/data/sample_formats/chat_record.h"
 #include "rhea/data/sample_formats/mixed_layouts.h"
 #include "rhea/data/sample_formats/sample_format.h"
@@ -223,6 +224,9 @@ Dataset build_dataset(const DatasetConfig& config, const Tokenizer& tokenizer) {
                "dataset.add_bos and dataset.add_eos have no effect with chats: the chat template places these tokens");
   }
   const auto format = build_format(config, tokenizer);
+  if (reads_pictures(config) && is_table(config)) {
+    checked_picture_columns(config);
+  }
   if (config.format.starts_with("preference")) {
     reject_unpaired_preferences(dataset_files(config, config.path), config.column_map);
   }
@@ -264,10 +268,12 @@ void require_embeddings(const Dataset& dataset, const Tokenizer& tokenizer, cons
   if (tokenizer.vocab_size() <= entries) {
     return;
   }
+  const auto largest_of_text = [](const auto& ids) -> std::int64_t {
+    return std::ranges::max(ids, {}, [](std::int64_t id) { return is_picture_token(id) ? -1 : id; });
+  };
   for (const auto& corpus : dataset.corpora) {
     for (std::int64_t document = 0; document < corpus->num_documents(); ++document) {
-      const std::int64_t largest = std::visit([](const auto& ids) -> std::int64_t { return *std::ranges::max_element(ids); },
-                                              corpus->tokens(document).ids());
+      const std::int64_t largest = std::visit(largest_of_text, corpus->tokens(document).ids());
       if (largest >= entries) {
         fail_usage(
             "{}: document {} has the token {:?}, for which the model has no embedding: its vocabulary size is {}, the "

@@ -1,0 +1,22 @@
+// What is asked of all pictures of a dataset.
+#pragma once
+
+#include "rhea/config/dataset_config.h"
+#include "rhea/core/pictures/picture.h"
+#include "rhea/data/files/find_sources.h"
+#include "rhea/data/token_files/token_corpus.h"
+
+namespace rhea {
+
+// Tells whether a table's inputs, or other records anywhere, refer to a picture. It need not exist.
+bool refers_to_pictures(const DatasetConfig& dataset);
+
+// Returns the inputs of a table that hold pictures. Throws Error if one cannot be read, or if an output is one.
+std::vector<std::string> checked_picture_columns(const DatasetConfig& dataset);
+
+// Returns a hash of the records with their pictures, which are in the store afterwards. `columns` tell a table's header.
+std::uint64_t hash_with_pictures(std::span<const SourceFile> files, const std::vector<std::string>& columns);
+
+std::vector<PictureInTokens> pictures_of_document(const TokenCorpus& corpus, std::int64_t document);
+
+}  // namespace rhea

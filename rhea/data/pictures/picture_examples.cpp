@@ -1,0 +1,105 @@
+#include "rhea/data/pictures/picture_examples.h"
+
+#include "rhea/chat/messages.h"
+#include "rhea/chat/normalize/message_fields.h"
+#include "rhea/data/pictures/picture_records.h"
+#include "rhea/data/readers/field_names.h"
+
+#include <algorithm>
+
+namespace rhea {
+namespace {
+
+bool is_user_message(const jinja::Value& message) {
+  return string_field(message, "role") == "user";
+}
+
+// Beside the picture itself, a field such as "image_url" only says where it came from.
+void require_picture_fields(const JsonView& record) {
+  constexpr auto kOfOrigin = std::to_array<std::string_view>(
+      {"image_url", "image_path", "image_name", "image_id", "image_source", "image_file", "image_filename", "file_name"});
+  constexpr auto kOfPictures = std::to_array<std::string_view>({"image", "images", "image_path", "image_file", "file_name"});
+  const bool has_one = has_picture(record.to_json());
+  for (const auto& [name, field] : record.fields()) {
+    if (!is_picture_field(field) || (has_one && is_one_of_fields(name, kOfOrigin))) {
+      continue;
+    }
+    require_tagged(field);
+    if (is_one_of_fields(name, kOfPictures)) {
+      require_picture_cell(record, std::string(name));
+    }
+  }
+}
+
+std::vector<Picture> take_attached_pictures(const JsonView& record, ChatRecord& chat) {
+  std::vector<Picture> pictures;
+  for (const std::string& name : std::exchange(chat.unused_fields, {})) {
+    const JsonView field = record[name];
+    const std::vector<Picture> own = pictures_in(field.is_string() ? field.string() : "");
+    if (is_picture_field(field) && !own.empty()) {
+      if (own != pictures) {  // "image" and "image_path" may be the same
+        pictures.insert(pictures.end(), own.begin(), own.end());
+      }
+      continue;
+    }
+    if (!is_picture_field(field) || picture_references(field).empty()) {  // else it names the origin
+      chat.unused_fields.push_back(name);
+    }
+    if (!own.empty()) {
+      chat.warnings.insert(
+          fmt::format(R"(the model does not see the picture in {:?}. To show it, call that field "image")", name));
+    }
+  }
+  return pictures;
+}
+
+// Returns the number of placeholders.
+std::size_t fill_placeholders(std::span<jinja::Value> messages, std::span<const Picture> pictures) {
+  std::size_t count = 0;
+  for (jinja::Value& message : messages) {
+    std::string text = is_assistant(message) ? "" : content_text(message);
+    for (std::size_t at = text.find(kPicturePlaceholder); at != std::string::npos; at = text.find(kPicturePlaceholder, at + 1)) {
+      if (count < pictures.size()) {
+        message = with_field(message, "content", text.replace(at, kPicturePlaceholder.size(), pictures[count].tag()));
+      }
+      ++count;
+    }
+  }
+  return count;
+}
+
+void prepend_pictures(const JsonView& record, std::span<jinja::Value> messages, std::span<const Picture> pictures) {
+  const auto user = std::ranges::find_if(messages, is_user_message);
+  if (user == messages.end()) {
+    record.refuse("it has a picture, but no user message");
+  }
+  std::string tags;
+  for (const Picture& picture : pictures) {
+    const auto shows_it = [&](const jinja::Value& message) {
+      return content_text(message).find(picture.tag()) != std::string::npos;
+    };
+    tags += std::ranges::any_of(messages, shows_it) ? "" : picture.tag();
+  }
+  *user = with_field(*user, "content", tags + content_text(*user));
+}
+
+}  // namespace
+
+void place_pictures(const JsonView& record, ChatRecord& chat) {
+  require_picture_fields(record);
+  const std::vector<Picture> pictures = take_attached_pictures(record, chat);
+  const std::size_t placeholders = fill_placeholders(chat.messages, pictures);
+  if (placeholders == 0 && !pictures.empty()) {
+    prepend_pictures(record, chat.messages, pictures);
+  } else if (placeholders != pictures.size()) {
+    record.refuse(R"(its messages have {} times {}, but its field "images" or "image" has {} pictures)", placeholders,
+                  kPicturePlaceholder, pictures.size());
+  }
+  for (const jinja::Value& message : chat.messages) {
+    if (is_assistant(message) && has_picture(content_text(message))) {
+      record.refuse("a response has a picture, which a model cannot write");
+    }
+  }
+}
+
+}  // namespace rhea

@@ -1,0 +1,12 @@
+// Puts the pictures of a tagged record (picture_records.h) into its chat.
+#pragma once
+
+#include "rhea/data/sample_formats/chat_record.h"
+
+namespace rhea {
+
+// The pictures of a field such as "images" replace the placeholders in turn. Without any, they begin the first user message.
+// Throws Error that names the record.
+void place_pictures(const JsonView& record, ChatRecord& chat);
+
+}  // namespace rhea

@@ -1,0 +1,197 @@
+#include "rhea/data/pictures/picture_records.h"
+
+#include "rhea/core/failure.h"
+#include "rhea/core/json_string.h"
+#include "rhea/core/lower_case.h"
+#include "rhea/core/text.h"
+#include "rhea/data/files/unsupported_files.h"
+#include "rhea/data/pictures/picture_store.h"
+#include "rhea/data/readers/field_names.h"
+#include "rhea/data/readers/stored_records.h"
+#include "rhea/data/sample_formats/checks/media_references.h"
+#include "rhea/data/sample_formats/record_fields.h"
+#include "rhea/hub/bodies/members.h"
+
+#include <fmt/ranges.h>
+
+namespace rhea {
+namespace {
+
+std::filesystem::path folder_of_record(const JsonView& value) {
+  return std::filesystem::path(value.file()).parent_path();
+}
+
+// Returns the path or data in a text, or in an object that wraps one; empty if there is none.
+std::string source_of_picture(const JsonView& value) {
+  if (value.is_string()) {
+    return std::string(trimmed(value.string()));
+  }
+  for (const char* name : {"bytes", "image_url", "image", "source", "data", "base64", "url", "path"}) {
+    if (value.is_object() && value.has(name)) {
+      return source_of_picture(value[name]);
+    }
+  }
+  return {};
+}
+
+bool is_picture_part(const JsonView& value) {
+  const std::string type = value.is_object() ? scalar_member(value, {"type"}) : "";
+  return type == "image" || type == "image_url" || type == "input_image";
+}
+
+std::string tagged_part(const JsonView& part, const FindPicture& find) {
+  const std::string source = source_of_picture(part);
+  std::string text;
+  if (const auto failure = failure_of([&] { text = find(source); })) {
+    part.refuse("{}", *failure);
+  }
+  return fmt::format(R"({{"type":"text","text":{}}})", json_string(text));
+}
+
+// A sentence may end in a file's name, and a file's name may have spaces, or no suffix.
+bool names_picture(const JsonView& field, const std::string& text) {
+  constexpr std::size_t kLongestPath = 1024;
+  if (is_media_reference(text)) {
+    return true;
+  }
+  if (text.empty() || text.size() > kLongestPath) {
+    return false;
+  }
+  const std::string suffix = lower_case(std::filesystem::path(text).extension().string());
+  const bool has_suffix = is_media_file(text) || suffix == ".jfif" || suffix == ".avif" || suffix == ".pdf";
+  const bool is_named = is_picture_field(field);
+  if (is_named && (has_suffix || text.starts_with("http://") || text.starts_with("https://"))) {
+    return true;
+  }
+  std::error_code ignored;
+  return (has_suffix || names_media(field.key())) && std::filesystem::is_regular_file(folder_of_record(field) / text, ignored);
+}
+
+std::string tags_of_field(const JsonView& field) {
+  std::string tags;
+  for (const std::string& reference : picture_references(field)) {
+    tags += store_picture(reference, folder_of_record(field)).tag();
+  }
+  return tags;
+}
+
+class PictureRecords : public ArrowRecordReader {
+ public:
+  explicit PictureRecords(std::unique_ptr<RecordReader> records) : records_(std::move(records)) {}
+
+  bool next(std::string& json) override {
+    if (!records_->next(untagged_)) {
+      return false;
+    }
+    const std::string where = place();
+    json = with_tagged_pictures(parser_.parse(where, untagged_));
+    return true;
+  }
+
+  [[nodiscard]] std::string place() const override { return records_->place(); }
+  [[nodiscard]] std::vector<std::string> warnings() const override { return records_->warnings(); }
+
+  [[nodiscard]] std::string stored() const override {
+    const std::string where = place();
+    std::string json = stored_record(*records_, untagged_);
+    return with_tagged_pictures(JsonParser().parse(where, json));
+  }
+
+  [[nodiscard]] std::vector<std::string> binary_columns() const override {
+    const auto* arrow = dynamic_cast<const ArrowRecordReader*>(records_.get());
+    return arrow != nullptr ? arrow->binary_columns() : std::vector<std::string>();
+  }
+
+ private:
+  std::unique_ptr<RecordReader> records_;
+  JsonParser parser_;
+  std::string untagged_;
+};
+
+}  // namespace
+
+bool is_picture_field(const JsonView& field) {
+  constexpr auto kKinds = std::to_array<std::string_view>({"image", "img", "picture", "photo", "screenshot"});
+  constexpr auto kOthers = std::to_array<std::string_view>({"caption", "description", "text", "title", "prompt"});
+  if (field.key().find("file_name") != std::string::npos && is_image_folder_metadata(field.file())) {
+    return true;
+  }
+  const std::vector<std::string> words = singular_words(field.key());
+  return std::ranges::find_first_of(words, kKinds) != words.end() && std::ranges::find_first_of(words, kOthers) == words.end();
+}
+
+std::string with_tagged_parts(const JsonView& value, const FindPicture& find) {
+  std::vector<std::string> items;
+  if (value.is_array()) {
+    const bool has_parts = value.key().ends_with("content");
+    for (const JsonView& item : value.items()) {
+      items.push_back(has_parts && is_picture_part(item) ? tagged_part(item, find) : with_tagged_parts(item, find));
+    }
+    return fmt::format("[{}]", fmt::join(items, ","));
+  }
+  if (!value.is_object()) {
+    return value.to_json();
+  }
+  for (const auto& [name, member] : value.fields()) {
+    items.push_back(json_string(name) + ":" + with_tagged_parts(member, find));
+  }
+  return fmt::format("{{{}}}", fmt::join(items, ","));
+}
+
+std::vector<std::string> picture_references(const JsonView& field) {
+  JsonParser parser;
+  const JsonView value = as_structure(field, parser).value_or(field);  // a cell may spell a list
+  std::vector<std::string> references;
+  for (const JsonView& item : value.is_array() ? value.items() : std::vector{value}) {
+    const bool is_wrapper = item.is_object() && (item.find("bytes") || is_picture_field(field));
+    references.push_back(item.is_string() || is_wrapper ? source_of_picture(item) : "");
+    if (!names_picture(field, references.back())) {
+      return {};
+    }
+  }
+  return references;
+}
+
+std::string with_tagged_pictures(const JsonView& record) {
+  if (!record.is_object()) {
+    return record.to_json();
+  }
+  const FindPicture find = [&record](std::string_view reference) {
+    return reference.empty() ? std::string(kPicturePlaceholder) : store_picture(reference, folder_of_record(record)).tag();
+  };
+  std::vector<std::string> members;
+  for (const auto& field : record.fields()) {
+    std::string tags;
+    failure_of([&] { tags = tags_of_field(field.second); });
+    members.push_back(json_string(field.first) + ":" +
+                      (tags.empty() ? with_tagged_parts(field.second, find) : json_string(tags)));
+  }
+  return fmt::format("{{{}}}", fmt::join(members, ","));
+}
+
+void require_tagged(const JsonView& field) {
+  if (!picture_references(field).empty()) {
+    field.refuse("{}. To train on such names as text, add dataset.reader_version=5",
+                 failure_of([&] { tags_of_field(field); }).value_or("a picture needs a column of its own"));
+  }
+}
+
+void require_picture_cell(const JsonView& record, const std::string& column) {
+  const std::string text(trimmed(field_text(record, column)));
+  if (text.empty() || text == "[]" || has_picture(text)) {
+    return;
+  }
+  const JsonView cell = field_at(record, column);
+  require_tagged(cell);
+  const auto failure = failure_of([&] { store_picture(text, folder_of_record(record)); });
+  cell.refuse("{}", failure.value_or("the name of a picture must end in .jpg, .png or .webp"));
+}
+
+std::unique_ptr<RecordReader> with_pictures(std::unique_ptr<RecordReader> records, ReaderVersion version) {
+  if (version != ReaderVersion::kWithPictures) {
+    return records;
+  }
+  return std::make_unique<PictureRecords>(std::move(records));
+}
+
+}  // namespace rhea

@@ -1,0 +1,37 @@
+// Replaces a record's references to pictures by their tags, so that all later steps read text, and know pictures by content.
+#pragma once
+
+#include "rhea/core/json_view.h"
+#include "rhea/core/pictures/picture.h"
+#include "rhea/data/files/reader_version.h"
+
+namespace rhea {
+
+// LLaVA's and LLaMA-Factory's placeholder for the next of a record's pictures.
+inline constexpr std::string_view kPicturePlaceholder = "<image>";
+
+// Returns the text for a path or a data URL, which is empty if a part has none. Throws Error.
+using FindPicture = std::function<std::string(std::string_view reference)>;
+
+// Returns the JSON with a text part in place of each content part of a picture.
+// Knows the parts of OpenAI, Anthropic and transformers.
+std::string with_tagged_parts(const JsonView& value, const FindPicture& find);
+
+// Tells whether the field is named for a record's pictures, as "images", "front_photo", or "file_name" in an image folder.
+bool is_picture_field(const JsonView& field);
+
+// Returns the paths and data URLs of a field that holds only such: a text, a list, or the {bytes, path} of datasets' Image.
+std::vector<std::string> picture_references(const JsonView& field);
+
+// Replaces the content parts, and the fields with picture_references(). The view's file must begin with the path of the data. A
+// field that cannot be read stays, since it may be unused: whoever uses it calls require_tagged().
+std::string with_tagged_pictures(const JsonView& record);
+// Throws Error with the reason if the field has stayed.
+void require_tagged(const JsonView& field);
+// Does the same for a cell in a column of pictures, which may hold no other text either.
+void require_picture_cell(const JsonView& record, const std::string& column);
+
+// Applies with_tagged_pictures() if the version reads pictures.
+std::unique_ptr<RecordReader> with_pictures(std::unique_ptr<RecordReader> records, ReaderVersion version);
+
+}  // namespace rhea
