@@ -13,6 +13,7 @@ target_link_libraries(rhea-cli PRIVATE rhea_cli rhea_commit)
 add_dependencies(programs rhea-cli)
 
 add_dependencies(programs rhea_wire_module)
+add_dependencies(rhea-cli rhea_pictures)
 if(TARGET rhea_arrow)
   add_dependencies(rhea-cli rhea_arrow)
 endif()

@@ -14,7 +14,7 @@ LAYERS = [
     ["ops", "tokenizers", "hub", "metrics"],
     ["chat"],
     ["models", "data", "optim", "distributed"],
-    ["arrow", "checkpoint", "peft", "parallel", "inference"],
+    ["arrow", "checkpoint", "peft", "parallel", "inference", "vision"],
     ["pretrained"],
     ["train", "eval"],
     ["finetune"],

@@ -28,7 +28,6 @@ constexpr std::string_view kConfigName = "adapter_config.json", kWeightsName = "
 constexpr std::string_view kPrefix = "base_model.model.", kDownWeight = ".lora_A.weight", kUpWeight = ".lora_B.weight";
 constexpr std::string_view kMagnitudeTensor = ".lora_magnitude_vector";
 constexpr std::string_view kTokenTensor = ".token_adapter.trainable_tokens_delta";  // holds the rows, despite its name
-constexpr std::string_view kTextPart = "language_model.";  // "model.language_model.layers.0": the class also sees images
 
 // What does not change the result, given the tensors, or is read below.
 constexpr std::array<std::string_view, 26> kKnownSettings = {"alpha_pattern",
@@ -236,9 +235,12 @@ void write_setting(ordered_json& json, const char* name, const char* pattern_nam
   }
 }
 
+// A class that also sees images has names such as "model.language_model.layers.0".
 std::string without_text_part(std::string module) {
-  if (const std::size_t at = module.find(kTextPart); at != std::string::npos) {
-    module.erase(at, kTextPart.size());
+  for (const std::string_view part : {"language_model.", "text_model."}) {
+    if (const std::size_t at = module.find(part); at != std::string::npos) {
+      module.erase(at, part.size());
+    }
   }
   return module;
 }

@@ -129,7 +129,13 @@ void load_adapter(Model& model, const Pretrained& source, bool verifies_base) {
   }
   const Family& family = family_of_adapter(model, source);
   load_adapter(model, source.adapter, module_names(model, source, family), [&](std::string_view module) {
-    return is_skipped(common_name(fmt::format("{}{}", module, kWeight), family.hf), family.hf, source.args);
+    const bool is_of_encoder = is_skipped(common_name(fmt::format("{}{}", module, kWeight), family.hf), family.hf, source.args);
+    if (is_of_encoder && model.image_encoder() != nullptr) {
+      log_warning("{} also adapts the image encoder, so Rhea shows it no pictures. Merge it with PEFT first",
+                  source.adapter.string());
+      model.set_image_encoder(nullptr);
+    }
+    return is_of_encoder;
   });
 }
 
@@ -140,19 +146,17 @@ void save_adapter(const fs::path& folder, const Model& model, const Pretrained& 
 void save_adapter(const fs::path& folder, const Model& model, const Pretrained& source, double dropout,
                   const std::string& description) {
   ModuleNames names = transformers_names(model, source);
+  const HfFormat& format = hf_family(source).hf;
   if (source.sees_images) {  // there, the part that reads text is one of several
-    names = [names = std::move(names)](const std::string& layer) {
+    names = [names = std::move(names), &format](const std::string& layer) {
       ModulePart part = names(layer);
-      if (part.module.starts_with("model.")) {
-        part.module.insert(std::string_view("model.").size(), "language_model.");
-      }
+      part.module = multimodal_name(part.module, format);
       return part;
     };
   }
-  const HfFormat& format = hf_family(source).hf;
   AdapterConfig config{
       .dropout = dropout, .has_transposed_weights = format.transposes_linears, .has_other_layers = source.sees_images};
-  if (source.sees_images && format.multimodal_loads_as_text) {
+  if (source.sees_images && (format.multimodal_loads_as_text || format.has_image_encoder)) {
     config.base_class = "AutoModelForImageTextToText";
   }
   const bool is_pinned_on_hub = !source.pinned_base.empty() && !fs::exists(source.pinned_base);

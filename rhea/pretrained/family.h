@@ -42,6 +42,8 @@ struct HfFormat {
   std::string_view body_prefix = "model.";  // which names lack in a file that was saved without the head
   bool transposes_linears = false;          // the matrices of the layers are [in, out]
   bool multimodal_loads_as_text = false;    // AutoModelForCausalLM gives the text-only class for a multimodal checkpoint
+  std::string_view decoder_module = "language_model.";  // within the multimodal class
+  bool has_image_encoder = false;                       // in rhea/vision
 };
 
 // The family in a GGUF file.

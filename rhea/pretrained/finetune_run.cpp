@@ -47,7 +47,7 @@ Pretrained open_finetune_checkpoint(const fs::path& checkpoint, SavedRuns& runs)
   if (config.adapter.kind == "none") {
     require_starting_model(checkpoint, source);  // the architecture comes from it
     source.adapter.clear();
-    source.weights = checkpoint_weights(checkpoint);
+    source.weights = checkpoint_weights(checkpoint, source.weights->encoder_folder());
     source.base = source.pinned_base = fs::canonical(checkpoint).string();
   } else {
     source.adapter = checkpoint;

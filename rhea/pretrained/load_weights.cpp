@@ -1,6 +1,7 @@
 #include "rhea/core/error.h"
 #include "rhea/ops/stochastic_rounding.h"
 #include "rhea/pretrained/long_rope.h"
+#include "rhea/pretrained/pictures/model_encoder.h"
 #include "rhea/pretrained/pretrained.h"
 #include "rhea/pretrained/provenance.h"
 #include "rhea/pretrained/quantize_on_load.h"
@@ -102,7 +103,9 @@ std::unique_ptr<Model> build_model(const Pretrained& source, std::int64_t max_se
   if (auto* decoder = std::get_if<DecoderArgs>(&args)) {
     decoder->max_seq_len = max_seq_len > 0 ? max_seq_len : usual_length(source, longest);
   }
-  return build_model(args);
+  auto model = build_model(args);
+  model->set_image_encoder(open_image_encoder(source));
+  return model;
 }
 
 void load_weights(Model& model, const Pretrained& source, at::Device device) {

@@ -184,7 +184,8 @@ Pretrained open_path(const fs::path& path, SavedRuns& runs) {
 }  // namespace
 
 bool begins_with_bos(const Pretrained& source, const Tokenizer& tokenizer) {
-  const bool usually = source.config.empty() ? tokenizer.adds_bos() : tokenizer.published_adds_bos();
+  const bool is_published = !source.config.empty() || tokenizer.image_processor() != nullptr;
+  const bool usually = is_published ? tokenizer.published_adds_bos() : tokenizer.adds_bos();
   return tokenizer.bos_id() && source.adds_bos.value_or(usually);
 }
 

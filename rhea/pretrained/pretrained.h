@@ -29,6 +29,8 @@ class WeightSource {
   virtual ops::Weight load(const std::string& name) const = 0;
   // For messages.
   virtual std::string name_in_file(const std::string& name) const { return name; }
+  // Returns the Hugging Face folder with the model's image encoder; empty if Rhea can run none.
+  virtual std::filesystem::path encoder_folder() const { return {}; }
 };
 
 // How the model's authors recommend to choose tokens (generation_config.json).
@@ -45,7 +47,7 @@ struct Pretrained {
   std::string name = {};  // as it was asked for
   std::string base = {};  // the same without the adapter
   ModelArgs args = {};
-  bool sees_images = false;                   // as published; Rhea has the part that reads text
+  bool sees_images = false;                   // as published; `args` and `weights` are those of its decoder
   std::filesystem::path config = {};          // the published config.json; empty: there is none that says just this
   std::filesystem::path tokenizer = {};       // what load_tokenizer() and load_chat_template() take
   std::vector<std::int32_t> end_tokens = {};  // any of them ends an answer

@@ -24,7 +24,8 @@ namespace fs = std::filesystem;
 
 class CheckpointWeights : public WeightSource {
  public:
-  explicit CheckpointWeights(fs::path checkpoint) : checkpoint_(std::move(checkpoint)) {
+  CheckpointWeights(fs::path checkpoint, fs::path encoder_folder)
+      : checkpoint_(std::move(checkpoint)), encoder_folder_(std::move(encoder_folder)) {
     for (const auto& [name, record] : read_complete_index(checkpoint_).model) {
       names_.push_back(name);
     }
@@ -35,6 +36,7 @@ class CheckpointWeights : public WeightSource {
   }
 
   std::vector<std::string> names() const override { return names_; }
+  fs::path encoder_folder() const override { return encoder_folder_; }
 
   // All are read at the first call, with their checksums. Each is handed out once, so that memory holds no second copy.
   ops::Weight load(const std::string& name) const override {
@@ -48,6 +50,7 @@ class CheckpointWeights : public WeightSource {
 
  private:
   fs::path checkpoint_;
+  fs::path encoder_folder_;
   std::vector<std::string> names_;
   mutable TensorMap tensors_;
 };
@@ -90,8 +93,8 @@ fs::path tokenizer_of_checkpoint(const fs::path& checkpoint) {
   fail("{}: the model's tokenizer is missing, both here and in the run's folder", checkpoint.string());
 }
 
-std::shared_ptr<const WeightSource> checkpoint_weights(const fs::path& checkpoint) {
-  return std::make_shared<CheckpointWeights>(checkpoint);
+std::shared_ptr<const WeightSource> checkpoint_weights(const fs::path& checkpoint, const fs::path& encoder_folder) {
+  return std::make_shared<CheckpointWeights>(checkpoint, encoder_folder);
 }
 
 // A run that was killed may have validated beyond its newest checkpoint.

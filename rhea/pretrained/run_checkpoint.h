@@ -22,7 +22,8 @@ ModelOptions model_options(const PretrainConfig& config);
 std::filesystem::path tokenizer_of_checkpoint(const std::filesystem::path& checkpoint);
 
 // Returns the model tensors of a checkpoint, which are read on first use.
-std::shared_ptr<const WeightSource> checkpoint_weights(const std::filesystem::path& checkpoint);
+std::shared_ptr<const WeightSource> checkpoint_weights(const std::filesystem::path& checkpoint,
+                                                       const std::filesystem::path& encoder_folder = {});
 
 // Returns the weights in a pre-training run's best/ if its later validations were worse, and else `newest`, its last checkpoint.
 std::filesystem::path best_or_newest(const std::filesystem::path& run, const std::filesystem::path& newest);

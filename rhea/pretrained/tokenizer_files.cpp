@@ -10,6 +10,7 @@
 #include "rhea/core/storage.h"
 #include "rhea/data/cache/cache_folder.h"
 #include "rhea/tokenizers/gguf/gguf_tokenizer.h"
+#include "rhea/tokenizers/pictures/image_processor.h"
 #include "rhea/tokenizers/tokenizer.h"
 
 #include <nlohmann/json.hpp>
@@ -49,7 +50,8 @@ std::map<std::string, std::string> files_of_tokenizer(const fs::path& file) {
   }
   std::map<std::string, std::string> files;
   files[name_in_run(file)] = read_file(file);
-  for (const char* name : {"tokenizer_config.json", "chat_template.jinja", "chat_template.json"}) {
+  for (const char* name :
+       {"tokenizer_config.json", "chat_template.jinja", "chat_template.json", kImageProcessorName, kProcessorName}) {
     if (fs::exists(file.parent_path() / name)) {
       files[name] = read_file(file.parent_path() / name);
     }

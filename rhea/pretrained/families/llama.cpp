@@ -1,4 +1,4 @@
-// Llama 2 to 3.2, and the many models that are published as one, such as SmolLM2.
+// Llama 2 to 3.2, and the many models that are published as one, such as SmolLM2 and the decoder of SmolVLM.
 #include "rhea/pretrained/gguf/gguf_decoder.h"
 #include "rhea/pretrained/hf/decoder_config.h"
 
@@ -10,7 +10,18 @@ namespace {
 constexpr DecoderDefaults kLlamaDefaults = {
     .vocab_size = 32000, .dim = 4096, .hidden_dim = 11008, .layers = 32, .heads = 32, .positions = 2048};
 
+// SmolVLM's config has leftovers of its training code, and of earlier versions of transformers.
+void skip_stale_keys(ConfigKeys& keys) {
+  for (const char* name : {"add_cross_attention", "is_encoder_decoder", "qk_layer_norms", "use_resampler"}) {
+    keys.expect(name, "false");
+  }
+  keys.expect("pruned_heads", "{}");
+  keys.ignore({"encoder_no_repeat_ngram_size", "neftune_noise_alpha", "num_beam_groups", "perceiver_config",
+               "pixel_shuffle_factor", "remove_invalid_values", "tf_legacy_loss", "tie_encoder_decoder"});
+}
+
 void read_llama(DecoderConfig& config) {
+  skip_stale_keys(config.keys);
   config.read_attention_bias();
   config.args.feed_forward_bias = config.keys.boolean("mlp_bias", false);
   config.keys.expect("rope_interleaved", "false");
@@ -23,13 +34,21 @@ void write_llama(const DecoderArgs& args, nlohmann::ordered_json& config) {
   write_rope(args, config);
 }
 
+bool is_smolvlm_encoder(std::string_view name, const ModelArgs& /*args*/) {
+  return name.starts_with("model.vision_model.") || name.starts_with("model.connector.");
+}
+
 }  // namespace
 
 Family llama_family() {
   return {.model_type = "llama",
           .hf = {.class_name = "LlamaForCausalLM",
                  .read = decoder_from_config(read_llama, kLlamaDefaults),
-                 .write = decoder_to_config(write_llama)},
+                 .write = decoder_to_config(write_llama),
+                 .is_unused = is_smolvlm_encoder,
+                 .multimodal_type = "idefics3",
+                 .decoder_module = "text_model.",
+                 .has_image_encoder = true},
           .gguf = {.architecture = "llama",
                    .read = decoder_from_gguf(read_gguf_llama),
                    .write = decoder_to_gguf(),

@@ -101,7 +101,8 @@ std::vector<std::string> names_for(const TensorRule& rule, const TensorFiles& fi
 
 class HfWeights : public WeightSource {
  public:
-  HfWeights(TensorFiles files, const Model& model, const HfFormat& format) : files_(std::move(files)) {
+  HfWeights(TensorFiles files, const Model& model, const HfFormat& format, fs::path encoder_folder)
+      : files_(std::move(files)), encoder_folder_(std::move(encoder_folder)) {
     for (const TensorRule& rule : tensor_rules(model, format)) {
       rules_.emplace(rule.ours, rule);
     }
@@ -135,6 +136,8 @@ class HfWeights : public WeightSource {
     return found == rules_.end() ? name : names_for(found->second, files_).back();
   }
 
+  fs::path encoder_folder() const override { return encoder_folder_; }
+
  private:
   // Models that load the same stack share its mapping.
   at::Tensor stacked_experts(const TensorRule& rule) const {
@@ -158,6 +161,7 @@ class HfWeights : public WeightSource {
   }
 
   TensorFiles files_;
+  fs::path encoder_folder_;
   std::map<std::string, TensorRule> rules_;  // by our name
   mutable std::map<std::string, std::weak_ptr<const std::byte>> stacks_;
 };
@@ -190,9 +194,18 @@ Pretrained open_hf_folder(const fs::path& folder) {
   source.family = family.model_type;
   TensorFiles files(folder, family.hf, source.args);
   settle_head(source.args, files);
-  source.weights = std::make_shared<HfWeights>(std::move(files), *build_model(source.args), family.hf);
+  const fs::path encoder = source.sees_images && family.hf.has_image_encoder ? folder : "";
+  source.weights = std::make_shared<HfWeights>(std::move(files), *build_model(source.args), family.hf, encoder);
   read_end_tokens(folder, source);
   return source;
+}
+
+std::vector<fs::path> weight_files_in(const fs::path& folder) {
+  std::vector<fs::path> paths;
+  for (const std::string& name : file_names(folder)) {
+    paths.push_back(folder / name);
+  }
+  return paths;
 }
 
 const Family& hf_family(const Pretrained& source) {

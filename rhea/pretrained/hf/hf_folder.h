@@ -17,4 +17,6 @@ void write_tokenizer(const std::filesystem::path& folder, const Pretrained& sour
 // Returns the family that a Hugging Face folder of this model has, and whose names its PEFT adapters use.
 const Family& hf_family(const Pretrained& source);
 
+std::vector<std::filesystem::path> weight_files_in(const std::filesystem::path& folder);
+
 }  // namespace rhea

@@ -10,6 +10,7 @@
 #include "rhea/pretrained/hf/hf_folder.h"
 #include "rhea/pretrained/hf/tensor_names.h"
 #include "rhea/pretrained/long_rope.h"
+#include "rhea/pretrained/pictures/model_encoder.h"
 #include "rhea/pretrained/vocabulary/grow_vocabulary.h"
 #include "rhea/tokenizers/gguf/gguf_tokenizer.h"
 #include "rhea/tokenizers/tokenizer.h"
@@ -90,12 +91,26 @@ std::string config_text(const Pretrained& source, std::string_view dtype) {
   return dump_json(config, 2) + "\n";
 }
 
+std::string multimodal_config_text(const Pretrained& source, std::string_view dtype) {
+  Json config = parse_ordered_json(read_file(source.weights->encoder_folder() / "config.json", kMaxTextBytes));
+  const auto set_for_decoder = [&](Json& part) {
+    part[part.contains("dtype") ? "dtype" : "torch_dtype"] = dtype;
+    part["vocab_size"] = vocab_size_of(source);
+    part["tie_word_embeddings"] = decoder_args(source.args).tied;
+    part.erase("_name_or_path");
+  };
+  set_for_decoder(config["text_config"]);
+  set_for_decoder(config);
+  return dump_json(config, 2) + "\n";
+}
+
 // A tensor of the folder: the parameters whose rows it holds, one below the other.
 struct Target {
   std::string name;
   std::vector<std::pair<const Parameter*, TensorRule>> parts = {};
   std::uint64_t bytes = 0;
   std::optional<std::int64_t> expert = {};  // it is this slice of a stacked parameter
+  at::Tensor unchanged = {};                // of the image encoder
 };
 
 std::vector<Target> targets_of(const Model& model, const HfFormat& format, std::int64_t element_bytes) {
@@ -126,6 +141,15 @@ std::vector<Target> targets_of(const Model& model, const HfFormat& format, std::
   return targets;
 }
 
+void add_encoder_targets(const EncoderWeights& encoder, const HfFormat& format, std::vector<Target>& targets) {
+  for (Target& target : targets) {
+    target.name = multimodal_name(target.name, format);
+  }
+  for (const NamedTensor& stored : encoder.published()) {
+    targets.push_back({.name = stored.name, .bytes = stored.tensor.nbytes(), .unchanged = stored.tensor});
+  }
+}
+
 at::Tensor published(const Parameter& parameter, const TensorRule& rule, const Pretrained& source, const HfFormat& format,
                      at::ScalarType dtype) {
   const auto* decoder = std::get_if<DecoderArgs>(&source.args);
@@ -146,6 +170,9 @@ at::Tensor published(const Parameter& parameter, const TensorRule& rule, const P
 }
 
 at::Tensor published(const Target& target, const Pretrained& source, const HfFormat& format, at::ScalarType dtype) {
+  if (target.unchanged.defined()) {
+    return target.unchanged;
+  }
   if (target.expert) {
     const Parameter& stacked = *target.parts.front().first;
     return ops::Weight(stacked.tensor.detach()[*target.expert], stacked.blocks).unpacked(dtype).to(dtype);
@@ -253,9 +280,13 @@ void save_pretrained(const fs::path& folder, const Model& model, const Pretraine
 void save_pretrained(const fs::path& folder, const Model& model, const Pretrained& source, at::ScalarType dtype,
                      const std::string& description) {
   refuse_other_files(folder);
-  const std::string config = config_text(source, dtype_name(dtype));
+  const std::optional<EncoderWeights> encoder = exported_encoder(source);
+  const std::string config = encoder ? multimodal_config_text(source, dtype_name(dtype)) : config_text(source, dtype_name(dtype));
   const HfFormat& format = hf_family(source).hf;
-  const std::vector<Target> targets = targets_of(model, format, static_cast<std::int64_t>(c10::elementSize(dtype)));
+  std::vector<Target> targets = targets_of(model, format, static_cast<std::int64_t>(c10::elementSize(dtype)));
+  if (encoder) {
+    add_encoder_targets(*encoder, format, targets);
+  }
   write_folder(folder, [&](const fs::path& unfinished) {
     write_file(unfinished / "config.json", config);
     write_tokenizer(unfinished, source);

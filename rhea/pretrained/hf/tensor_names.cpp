@@ -57,8 +57,9 @@ at::Tensor part_of(const at::Tensor& theirs, const TensorRule& rule) {
 }
 
 std::string common_name(std::string_view in_file, const HfFormat& format) {
-  constexpr std::array<std::pair<std::string_view, std::string_view>, 4> kPrefixes = {{
+  constexpr std::array<std::pair<std::string_view, std::string_view>, 5> kPrefixes = {{
       {"model.language_model.", "model."},
+      {"model.text_model.", "model."},
       {"language_model.model.", "model."},
       {"language_model.", ""},
       {"model.vision_tower.", "vision_tower."},
@@ -73,6 +74,13 @@ std::string common_name(std::string_view in_file, const HfFormat& format) {
     return in_body;
   }
   return std::string(in_file);
+}
+
+std::string multimodal_name(std::string name, const HfFormat& format) {
+  if (name.starts_with(format.body_prefix)) {
+    name.insert(format.body_prefix.size(), format.decoder_module);
+  }
+  return name;
 }
 
 bool is_skipped(std::string_view name, const HfFormat& format, const ModelArgs& args) {

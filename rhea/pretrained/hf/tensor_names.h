@@ -46,4 +46,7 @@ bool is_skipped(std::string_view common_name, const HfFormat& format, const Mode
 // Rows [heads * head_dim, ...] of heads whose first `rotated` numbers are paired one way, reordered for the other.
 at::Tensor change_rope_layout(const at::Tensor& rows, std::int64_t head_dim, std::int64_t rotated, ops::RopeLayout to);
 
+// Returns the name that a tensor or module of the decoder has in the multimodal class.
+std::string multimodal_name(std::string name, const HfFormat& format);
+
 }  // namespace rhea

@@ -20,6 +20,7 @@ class GrownWeights : public WeightSource {
 
   [[nodiscard]] std::vector<std::string> names() const override { return stored_->names(); }
   [[nodiscard]] std::string name_in_file(const std::string& name) const override { return stored_->name_in_file(name); }
+  [[nodiscard]] std::filesystem::path encoder_folder() const override { return stored_->encoder_folder(); }
 
   [[nodiscard]] ops::Weight load(const std::string& name) const override {
     ops::Weight weight = stored_->load(name);
