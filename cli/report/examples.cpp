@@ -1,8 +1,12 @@
 // Each model's output for the examples, the worst first.
 #include "cli/report/html.h"
 #include "cli/report/sections.h"
+#include "rhea/core/failure.h"
+#include "rhea/core/pictures/data_url.h"
 #include "rhea/core/printable.h"
 #include "rhea/core/utf8.h"
+#include "rhea/data/pictures/picture_codec.h"
+#include "rhea/data/pictures/picture_store.h"
 
 #include <fmt/format.h>
 
@@ -70,8 +74,29 @@ std::string content(const std::string& raw) {
   return raw.empty() ? element("i", "muted", "(empty)") : text(shortened(raw, kLongestText));
 }
 
+// A picture whose file is gone keeps only its name in the prompt.
+std::string thumbnails_html(const std::string& prompt) {
+  constexpr double kLongestSide = 384;
+  std::string html;
+  for (const Picture& picture : pictures_in(prompt)) {
+    const double scale = std::min(1.0, kLongestSide / std::max(picture.width, picture.height));
+    const auto scaled = [scale](int side) { return std::max(1, static_cast<int>(side * scale)); };
+    failure_of([&] {
+      const PictureCodec& codec = picture_codec();
+      const Pixels whole = codec.decode(stored_picture_bytes(picture));
+      const Pixels small = codec.resize(whole, scaled(whole.width), scaled(whole.height), ResizeFilter::kBicubic);
+      html += fmt::format(R"(<img alt="the picture" style="display:block;max-width:100%" src="{}">)",
+                          data_url_of("image/webp", codec.encode_webp(small)));
+    });
+  }
+  return html;
+}
+
 // The end of a prompt is what differs between examples; a system prompt or few-shot examples precede it.
 std::string prompt_html(const std::string& prompt) {
+  if (has_picture(prompt)) {
+    return thumbnails_html(prompt) + prompt_html(with_picture_names(prompt));
+  }
   if (prompt.size() <= 2 * kVisiblePrompt) {
     return content(prompt);
   }

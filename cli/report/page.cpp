@@ -13,7 +13,7 @@ constexpr std::string_view kSignature = "<!DOCTYPE html>\n<!-- Written by rhea r
 constexpr std::string_view kHead = R"(<html lang="en">
 <head>
 <meta charset="utf-8">
-<meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'unsafe-inline'">
+<meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'unsafe-inline'; img-src data:">
 <meta name="viewport" content="width=device-width, initial-scale=1">
 <style>
 :root { --ink: #1c2430; --muted: #5f6b7a; --line: #e1e5ea; --good: #0b6b43; --bad: #b3261e; color-scheme: only light; }

@@ -8,6 +8,7 @@
 #include "rhea/core/process/outcome.h"
 #include "rhea/data/loader/leaked_examples.h"
 #include "rhea/data/loader/trained_examples.h"
+#include "rhea/data/pictures/picture_datasets.h"
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/data/table/table_dataset.h"
 #include "rhea/eval/common_examples.h"
@@ -20,7 +21,9 @@
 #include "rhea/eval/table_decoding.h"
 #include "rhea/eval/table_lines.h"
 #include "rhea/pretrained/adapter.h"
+#include "rhea/pretrained/pictures/model_encoder.h"
 #include "rhea/pretrained/vocabulary/grow_vocabulary.h"
+#include "rhea/tokenizers/pictures/picture_tokens.h"
 #include "rhea/train/build_dataset.h"
 #include "rhea/train/builders/dataset.h"
 #include "rhea/train/run/held_out.h"
@@ -140,9 +143,24 @@ void warn_of_unscored_texts(const EvalConfig& config, const Task& task) {
   }
 }
 
+void require_scoring_of_pictures(const EvalConfig& config, const Candidate& candidate) {
+  if (!reads_pictures(config.dataset) || has_task_templates(config) || !refers_to_pictures(config.dataset)) {
+    return;
+  }
+  if (open_image_encoder(candidate.source) == nullptr) {
+    fail_usage("{}: {}", candidate.name, kSeesNoPictures);
+  }
+  if (resolve_format(config.dataset).format != "chat" || !config.eval.judge.empty() || !config.eval.teacher.empty()) {
+    fail_usage(
+        "pictures are scored only in chats and in tables with dataset.inputs and dataset.outputs, and without a judge or a "
+        "teacher");
+  }
+}
+
 Candidate build_candidate(const std::string& name, const DescribedModel& model, const EvalConfig& config) {
   const Pretrained& source = model.source;
   Candidate candidate{.name = name, .source = source};
+  require_scoring_of_pictures(config, candidate);
   candidate.tokenizer = load_tokenizer(source.tokenizer);
   candidate.task = build_task(config, source, *candidate.tokenizer);
   if (!config.dataset.output_kinds.empty()) {
@@ -171,6 +189,18 @@ void add_start(std::vector<Candidate>& candidates, EvalConfig config, const Data
     candidates.insert(candidates.begin(),
                       start_candidate(*start, {model_of(tuned), *tuned.tokenizer, tuned.task, config, has_teacher}));
   }
+}
+
+// All models must see the pictures if one does.
+EvalConfig with_picture_reader(EvalConfig config, std::span<const DescribedModel> models) {
+  const auto wants_pictures = [&config](const DescribedModel& model) {
+    return reads_pictures(model.description.dataset) ||
+           (open_image_encoder(model.source) != nullptr && refers_to_pictures(config.dataset));
+  };
+  if (config.dataset.reader_version == DatasetConfig().reader_version && std::ranges::any_of(models, wants_pictures)) {
+    config.dataset.reader_version = kReaderWithPictures;
+  }
+  return config;
 }
 
 // Where a table has no limit of its own, only the models that were trained on it get predict's. Others would use all of it.
@@ -287,8 +317,9 @@ std::vector<Candidate> build_candidates(const EvalConfig& config, std::vector<De
     sources.push_back(model.source);
     descriptions.push_back(model.description);
   }
-  std::vector<EvalConfig> configs =
-      config.dataset.path.empty() ? on_validation_sets(config, descriptions) : config_of_each_model(config, descriptions);
+  std::vector<EvalConfig> configs = config.dataset.path.empty()
+                                        ? on_validation_sets(config, descriptions)
+                                        : config_of_each_model(with_picture_reader(config, models), descriptions);
   adopt_scoring(configs, models);
   const bool matches_examples = have_own_splits(configs);
   std::vector<Candidate> candidates;

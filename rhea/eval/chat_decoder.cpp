@@ -1,5 +1,7 @@
 #include "rhea/eval/chat_decoder.h"
 
+#include "rhea/core/text.h"
+#include "rhea/data/pictures/picture_store.h"
 #include "rhea/eval/row_decoder.h"
 
 namespace rhea {
@@ -25,6 +27,19 @@ void ChatDecoder::prepare(const std::string& message, const Conversation::Prompt
     options.sampling.temperature = 0;
     options.repetition_penalty = config_->repetition_penalty < 0 ? 1 : config_->repetition_penalty;
   }
+}
+
+std::string with_attached_picture(std::string_view message) {
+  constexpr std::string_view kCommand = "/image ";
+  if (!message.starts_with(kCommand)) {
+    return std::string(message);
+  }
+  std::string_view rest = trimmed(message.substr(kCommand.size()));
+  const char separator = rest.starts_with('"') || rest.starts_with('\'') ? rest.front() : ' ';
+  rest.remove_prefix(separator == ' ' ? 0 : 1);
+  const std::string_view file = rest.substr(0, rest.find(separator));
+  rest.remove_prefix(std::min(rest.size(), file.size() + 1));
+  return store_picture(file, /*folder=*/"").tag() + with_attached_picture(trimmed(rest));
 }
 
 }  // namespace rhea

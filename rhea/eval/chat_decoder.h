@@ -30,4 +30,7 @@ class ChatDecoder {
   bool fills_table_;
 };
 
+// Turns "/image FILE TEXT" into a message with that picture, and returns others unchanged. A name with spaces needs quotes.
+std::string with_attached_picture(std::string_view message);
+
 }  // namespace rhea

@@ -17,6 +17,7 @@
 #include "rhea/eval/matching/json_answer.h"
 #include "rhea/eval/matching/reference.h"
 #include "rhea/eval/table_decoding.h"
+#include "rhea/tokenizers/pictures/picture_tokens.h"
 #include "rhea/train/build_dataset.h"
 #include "rhea/train/builders/dataset.h"
 #include "rhea/train/run/held_out.h"
@@ -181,7 +182,7 @@ bool has_framed_text(const TrainedExamples& record, const Example& text, const T
   const std::span<const std::int32_t> all = framed;
   const std::array framings = {all, all.subspan(1), all.first(all.size() - 1)};
   return std::ranges::any_of(framings, [&](std::span<const std::int32_t> ids) {
-    return std::ranges::binary_search(record.hashes, hash_of_ids(ids, tokenizer.vocab_size()));
+    return std::ranges::binary_search(record.hashes, hash_of_ids(ids, end_of_ids(tokenizer)));
   });
 }
 
@@ -329,7 +330,7 @@ std::optional<std::vector<bool>> find_trained_examples(const DescribedModel& mod
   if (record && record->hashes.empty()) {
     record.reset();
   }
-  const auto texts = data != nullptr ? trained_texts(*data, record, tokenizer.vocab_size()) : std::nullopt;
+  const auto texts = data != nullptr ? trained_texts(*data, record, end_of_ids(tokenizer)) : std::nullopt;
   if (!record && !texts) {
     return std::nullopt;
   }

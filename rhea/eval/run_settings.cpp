@@ -164,7 +164,9 @@ std::optional<EvalConfig> config_of_run(const std::string& run, const Descriptio
   if (!trained.is_finetune()) {
     return std::nullopt;
   }
-  config.dataset.reader_version = std::min(config.dataset.reader_version, trained.dataset.reader_version);
+  if (!reads_pictures(config.dataset)) {
+    config.dataset.reader_version = std::min(config.dataset.reader_version, trained.dataset.reader_version);
+  }
   DatasetSpec spec = spec_of(trained.dataset);  // which holds if this is its data
   spec.table = trained_table(trained.dataset);  // an export has it only there, and chats are scored in its form
   spec.passage_bytes = 0;                       // all models are scored on the same documents

@@ -4,6 +4,7 @@
 #include "rhea/config/finetune_config.h"
 #include "rhea/core/log.h"
 #include "rhea/data/loader/data_loader.h"
+#include "rhea/data/pictures/picture_store.h"
 #include "rhea/distributed/process_group.h"
 #include "rhea/eval/table_lines.h"
 #include "rhea/eval/tasks/answers.h"
@@ -122,7 +123,8 @@ void print_answers(const ResultConfig& config, const Task& task, const Tokenizer
   const std::vector<Tokens> old_responses = responses_of(before, task, prompts, tokenizer, config.answer_tokens);
   const std::vector<Tokens> new_responses = responses_of(now, task, prompts, tokenizer, config.answer_tokens);
   for (std::size_t i = 0; i < std::min(old_responses.size(), new_responses.size()); ++i) {
-    print_wrapped(fmt::format("\n{}\n  before  {}\n  now     {}\n", terminal_text(last_user_message(tokenizer, prompts[i])),
+    print_wrapped(fmt::format("\n{}\n  before  {}\n  now     {}\n",
+                              terminal_text(with_picture_names(last_user_message(tokenizer, prompts[i]))),
                               one_line(task, tokenizer, old_responses[i], config.answer_tokens),
                               one_line(task, tokenizer, new_responses[i], config.answer_tokens)));
   }

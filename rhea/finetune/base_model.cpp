@@ -10,10 +10,13 @@
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/log_details.h"
+#include "rhea/core/log_filter.h"
 #include "rhea/core/storage.h"
 #include "rhea/data/loader/token_hash.h"
+#include "rhea/data/pictures/picture_datasets.h"
 #include "rhea/data/table/table_dataset.h"
 #include "rhea/finetune/chat_tokens.h"
+#include "rhea/finetune/pictures/picture_plan.h"
 #include "rhea/finetune/plan/parent_model.h"
 #include "rhea/finetune/plan/table_plan.h"
 #include "rhea/finetune/stop_tokens.h"
@@ -26,6 +29,7 @@
 #include "rhea/pretrained/finetune_run.h"
 #include "rhea/pretrained/gguf/export_check.h"
 #include "rhea/pretrained/long_rope.h"
+#include "rhea/pretrained/pictures/model_encoder.h"
 #include "rhea/pretrained/quantize_on_load.h"
 #include "rhea/pretrained/recorded_prompt.h"
 #include "rhea/pretrained/result_step.h"
@@ -153,6 +157,12 @@ void record_prompt_settings(const DatasetConfig& config, const Dataset& dataset,
   }
 }
 
+// The features of pictures are data, too.
+std::uint64_t hash_of_encoder(const FinetuneConfig& config, const Pretrained& base) {
+  const auto encoder = reads_pictures(config.dataset) ? open_image_encoder(base) : nullptr;
+  return encoder != nullptr ? encoder->encoder_hash() : 0;
+}
+
 void require_same_data(const FinetuneConfig& config, const Provenance& recorded, const Provenance& now) {
   const bool restarts_data = std::ranges::count(config.checkpoint.exclude_from_loading, "data") > 0;
   if (!restarts_data && !recorded.data_fingerprint.empty() && recorded.data_fingerprint != now.data_fingerprint) {
@@ -239,6 +249,7 @@ Pretrained open_base_model(const FinetuneConfig& config, const RunFolder& folder
   restore_portable_name(base, config.model.path, *runs);
   require_input_survives(config, "the base of model.path", base.pinned_base);
   add_configured_tokens(config, base);
+  apply_image_tokens(config, base);
   if (config.model.quantize != "none" && base.weights != nullptr) {
     request_quantization(base, config.model.quantize);
   }
@@ -263,7 +274,7 @@ Provenance plan_finetune(const FinetuneConfig& config, const RunFolder& folder, 
   }
   Provenance provenance = identify_base(config.model.path, base);
   provenance.base_fingerprint = fingerprint;
-  provenance.data_fingerprint = fmt::format("{:016x}", hash_of_tokens(dataset.corpora));
+  provenance.data_fingerprint = fmt::format("{:016x}", hash_of_tokens(dataset.corpora) ^ hash_of_encoder(config, base));
   provenance.quantization = config.adapter.is_none() ? "" : base.quantization;
   choose_qat_type(config, base);
   provenance.qat_type = base.qat_type;
@@ -286,6 +297,10 @@ Provenance plan_finetune(const FinetuneConfig& config, const RunFolder& folder, 
     keep_base_checkpoint(provenance.pinned_base, config.job.dump_folder);
   }
   log_learning_rate(config, base);
+  if (is_table(config.dataset) && reads_pictures(config.dataset)) {
+    const LogFilter said_with_the_dataset(LogFilter::Drops::kAll);
+    folder.spec().data.picture_columns = checked_picture_columns(config.dataset);
+  }
   if (is_table(config.dataset)) {
     plan_table(config, folder, dataset, tokenizer);
   } else {

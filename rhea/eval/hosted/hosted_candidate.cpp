@@ -12,6 +12,7 @@
 #include "rhea/eval/hosted/hosted_client.h"
 #include "rhea/eval/hosted/saved_replies.h"
 #include "rhea/eval/hosted/task_briefing.h"
+#include "rhea/eval/pictures/picture_task.h"
 #include "rhea/eval/run_data.h"
 #include "rhea/eval/scores/judge.h"
 #include "rhea/eval/scores/structured_scores.h"
@@ -73,6 +74,9 @@ void add_trained_labels(Task& task) {
 
 // A hosted model writes JSON also where the local one has learned lines.
 Candidate hosted_candidate(const std::string& address, const Candidate& local) {
+  if (has_pictures(local.task, *local.tokenizer)) {
+    fail_usage("Rhea sends no pictures to a hosted model, so it cannot score {} on this data", address);
+  }
   if (!has_responses(local.task)) {
     fail_usage("a hosted model only gives responses, but this task is of kind {}, which needs probabilities. Evaluate on chats",
                name_of(local.task.kind));

@@ -1,5 +1,6 @@
 #include "rhea/eval/scores/metric_text.h"
 
+#include "rhea/eval/pictures/character_errors.h"
 #include "rhea/eval/scores/results.h"
 
 #include <fmt/format.h>
@@ -13,9 +14,16 @@ std::string with_uncertainty(const std::string& value, const std::string& uncert
   return uncertainty.empty() ? value : value + " " + uncertainty;
 }
 
+bool is_shown_in_percent(const Metric& metric) {
+  return metric.is_fraction || metric.name == kCharacterErrorRate;
+}
+
 }  // namespace
 
 std::string uncertainty_text(const std::optional<Interval>& interval, double error, bool is_fraction) {
+  if (!interval && is_fraction && !std::isnan(error)) {
+    return fmt::format("± {:.1f}", 100 * error);
+  }
   if (!interval) {
     return std::isnan(error) ? "" : fmt::format("± {:.2g}", error);
   }
@@ -24,11 +32,11 @@ std::string uncertainty_text(const std::optional<Interval>& interval, double err
 }
 
 std::string uncertainty_text(const Metric& metric) {
-  return uncertainty_text(metric.interval(), metric.standard_error(), metric.is_fraction);
+  return uncertainty_text(metric.interval(), metric.standard_error(), is_shown_in_percent(metric));
 }
 
 std::string number_text(const Metric& metric) {
-  return metric.is_fraction ? fmt::format("{:.1f} %", 100 * metric.value) : fmt::format("{:#.5g}", metric.value);
+  return is_shown_in_percent(metric) ? fmt::format("{:.1f} %", 100 * metric.value) : fmt::format("{:#.5g}", metric.value);
 }
 
 std::string value_text(const Metric& metric) {
@@ -38,9 +46,9 @@ std::string value_text(const Metric& metric) {
 }
 
 std::string difference_text(const Metric& metric, const Difference& difference) {
-  const std::string value =
-      metric.is_fraction ? fmt::format("{:+.1f} points", 100 * difference.value) : fmt::format("{:+.4g}", difference.value);
-  return with_uncertainty(value, uncertainty_text(difference.interval, difference.standard_error, metric.is_fraction));
+  const std::string value = is_shown_in_percent(metric) ? fmt::format("{:+.1f} points", 100 * difference.value)
+                                                        : fmt::format("{:+.4g}", difference.value);
+  return with_uncertainty(value, uncertainty_text(difference.interval, difference.standard_error, is_shown_in_percent(metric)));
 }
 
 std::string metric_text(const Metric& metric) {

@@ -3,6 +3,7 @@
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
 #include "rhea/core/storage.h"
+#include "rhea/data/pictures/picture_store.h"
 #include "rhea/data/readers/tables/csv_text.h"
 #include "rhea/data/table/predicted_sheet.h"
 #include "rhea/data/table/table_example.h"
@@ -75,7 +76,8 @@ void write_mistakes(const std::filesystem::path& folder, const TableSpec& table,
       continue;
     }
     SheetRow row = {record.file, std::to_string(record.row)};
-    std::ranges::move(table_cells(parser.parse(record.file, record.json), columns), std::back_inserter(row));
+    std::ranges::transform(table_cells(parser.parse(record.file, record.json), columns), std::back_inserter(row),
+                           with_picture_paths);
     std::ranges::move(cells_of_response(table, outcomes[i].text).value_or(SheetRow(table.outputs.size())),
                       std::back_inserter(row));
     row.push_back(confidences.empty() ? "" : fmt::format("{:.4f}", confidences[i].response));

@@ -28,6 +28,7 @@ struct ResultDetails {
   std::vector<bool> overlap = {};              // whether each example repeats its training data
   std::vector<Outcome> borrowed = {};          // the rewards of its responses to other examples
   std::vector<Outcome> constant = {};          // the rewards of one response to all examples
+  std::vector<Outcome> shuffled = {};          // its responses with the pictures of other examples
   std::shared_ptr<const Results> parent = {};  // on the held-out examples of the run that it started from
   std::shared_ptr<const Results> texts = {};   // on the held-out texts of a mixture, which only its run scores
   // For a model that was cross-validated alone: its start and the model on a random sample of the examples.

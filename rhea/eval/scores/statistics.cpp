@@ -1,6 +1,7 @@
 #include "rhea/eval/scores/statistics.h"
 
 #include "rhea/eval/judging/judgement.h"
+#include "rhea/eval/pictures/character_errors.h"
 #include "rhea/eval/scores/column_scores.h"
 #include "rhea/eval/scores/label_metrics.h"
 #include "rhea/eval/scores/ratio_metric.h"
@@ -149,6 +150,9 @@ std::vector<Metric> compute_metrics(TaskKind kind, std::span<const Outcome> outc
   add_fractions({"reward_accuracy", "accuracy", "accuracy_norm", "acc", "acc_norm", "number_match", "token_f1", "exact_match",
                  "exact_match_last", "valid_label"},
                 outcomes, metrics);
+  if (all_have_score(outcomes, kCharacterErrorRate)) {
+    metrics.insert(std::ranges::find(metrics, "token_f1", &Metric::name), character_error_rate(outcomes));
+  }
   if (kind == TaskKind::kLabels && all_have_score(outcomes, "valid_label")) {
     metrics.insert(metrics.begin() + 1, macro_f1(outcomes));
   }

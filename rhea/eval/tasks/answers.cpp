@@ -1,6 +1,7 @@
 #include "rhea/eval/tasks/answers.h"
 
 #include "rhea/chat/thought_marks.h"
+#include "rhea/core/pictures/picture.h"
 #include "rhea/core/text.h"
 #include "rhea/eval/matching/reference.h"
 #include "rhea/tokenizers/text/unicode.h"
@@ -49,6 +50,12 @@ std::string_view without_role(std::string_view piece) {
   return is_role ? piece.substr(line.size()) : piece;
 }
 
+// SmolVLM's template writes a role before a colon.
+std::string_view without_speaker(std::string_view piece) {
+  piece = trimmed(piece);
+  return piece.starts_with("User:") || piece.starts_with("Assistant:") ? piece.substr(piece.find(':') + 1) : piece;
+}
+
 bool has_only_think_tags(std::string_view text) {
   for (const std::string_view tag : {"<think>", "</think>"}) {
     text = text.starts_with(tag) ? trimmed(text.substr(tag.size())) : text;
@@ -61,6 +68,10 @@ bool has_only_think_tags(std::string_view text) {
 // Templates set off each turn by special tokens: "<|im_start|>user\n...<|im_end|>\n<|im_start|>assistant\n". The last piece that
 // is more than a role is the question.
 std::string last_user_message(const Tokenizer& tokenizer, std::span<const std::int32_t> prompt) {
+  if (const std::vector<PictureInTokens> pictures = pictures_in(prompt); !pictures.empty()) {
+    const std::string message = last_user_message(tokenizer, tokenizer.encode(tokenizer.decode(prompt)));  // with tags as text
+    return has_picture(message) ? message : pictures.back().tiled.picture.tag() + message;
+  }
   std::vector<std::vector<std::int32_t>> pieces(1);
   for (const std::int32_t id : prompt) {
     if (tokenizer.is_special(id)) {
@@ -71,7 +82,8 @@ std::string last_user_message(const Tokenizer& tokenizer, std::span<const std::i
   }
   for (auto piece = pieces.rbegin(); piece != pieces.rend(); ++piece) {
     const std::string decoded = to_valid_text(tokenizer.decode(*piece));
-    if (const std::string_view text = trimmed(without_role(decoded)); !has_only_think_tags(text)) {
+    const std::string_view message = without_role(tokenizer.image_processor() != nullptr ? without_speaker(decoded) : decoded);
+    if (const std::string_view text = trimmed(message); !has_only_think_tags(text)) {
       return std::string(text);
     }
   }

@@ -1,5 +1,6 @@
 #include "rhea/eval/tasks/overlap.h"
 
+#include "rhea/eval/pictures/picture_task.h"
 #include "rhea/eval/table_decoding.h"
 #include "rhea/eval/tasks/answers.h"
 #include "rhea/eval/tasks/rendered_prompt.h"
@@ -66,8 +67,12 @@ std::vector<bool> find_near_copies(const Task& training, const Task& scored, con
     return find_copied_texts(items_of_task(training, tokenizer, whole_text_of_example),
                              items_of_task(scored, tokenizer, whole_text_of_example));
   }
-  return find_copied_exchanges(items_of_task(training, tokenizer, exchange_of_example),
-                               items_of_task(scored, tokenizer, exchange_of_example), scored.size);
+  std::vector<bool> copies = find_copied_exchanges(items_of_task(training, tokenizer, exchange_of_example),
+                                                   items_of_task(scored, tokenizer, exchange_of_example), scored.size);
+  if (has_pictures(scored, tokenizer)) {
+    mark_trained_pictures(training, scored, copies);
+  }
+  return copies;
 }
 
 }  // namespace rhea

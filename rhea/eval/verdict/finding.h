@@ -18,6 +18,7 @@ enum class FindingKind : std::uint8_t {
   kMixedInTexts,
   kWorseMeasure,
   kOverlap,
+  kPictures,
   kTrivialBaseline,
   kUnanswered,
   kWording,

@@ -32,6 +32,7 @@ constexpr auto kKnownMetrics = std::to_array<KnownMetric>({
     {"abs_error", "mean error"},
     {"win_rate", "win rate before the judge"},
     {"cut_off", "share of cut-off responses"},
+    {"cer", "character error rate", MetricBasis::kSpelling},
     {"exact_match", "share of exact matches", MetricBasis::kSpelling},
     {"token_f1", "word overlap", MetricBasis::kSpelling},
     {"acc", "accuracy", MetricBasis::kLikelihood},

@@ -1,5 +1,6 @@
 #include "rhea/eval/verdict/scoreboard.h"
 
+#include "rhea/eval/pictures/character_errors.h"
 #include "rhea/eval/scores/column_scores.h"
 #include "rhea/eval/scores/distinct_inputs.h"
 #include "rhea/eval/scores/response_checks.h"
@@ -77,7 +78,8 @@ bool is_comparable(std::string_view metric, const ModelResults& a, const ModelRe
 const Metric* response_metric(const ModelResults& model, TaskKind kind) {
   const auto is_of_responses = [kind](const Metric& metric) {
     const bool is_label_accuracy = kind == TaskKind::kLabels && metric.name == "accuracy";
-    const bool is_overlap = metric.name.ends_with("_match") || metric.name == "token_f1" || metric.name == "field_recall";
+    const bool is_overlap = metric.name.ends_with("_match") || metric.name == "token_f1" || metric.name == "field_recall" ||
+                            metric.name == kCharacterErrorRate;
     const bool is_of_calls = metric.name == "argument_recall" || metric.name == "right_tool";
     return !metric.direction && (is_label_accuracy || is_overlap || is_of_calls || is_column_score(metric.name));
   };

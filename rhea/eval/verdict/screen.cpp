@@ -1,6 +1,7 @@
 // The end of a run or an evaluation on a terminal.
 #include "rhea/core/log.h"
 #include "rhea/core/printable.h"
+#include "rhea/data/pictures/picture_store.h"
 #include "rhea/eval/scores/metric_text.h"
 #include "rhea/eval/scores/response_checks.h"
 #include "rhea/eval/verdict/metric_traits.h"
@@ -145,7 +146,7 @@ std::string example_block(const Scoreboard& board, const Verdict& verdict) {
   const auto mistake = std::ranges::find(model.outcomes, false, &Outcome::correct);
   const bool is_mistake = is_graded && mistake != model.outcomes.end();
   const Outcome& outcome = is_mistake ? *mistake : model.outcomes.front();
-  std::string text = "\n" + example_row(is_mistake ? "A mistake:" : "A prompt:", outcome.question);
+  std::string text = "\n" + example_row(is_mistake ? "A mistake:" : "A prompt:", with_picture_names(outcome.question));
   const auto has_value = [](const FieldOutcome& field) { return !field.predicted.empty(); };
   const std::string expected = wrong_cells(outcome, &FieldOutcome::expected);
   if (is_mistake && !expected.empty() && std::ranges::any_of(outcome.fields, has_value)) {

@@ -79,6 +79,7 @@ std::string baseline_clause(const Verdict& verdict) {
       case TrivialKind::kChance: return fmt::format(", but not clearly above chance ({})", score);
       case TrivialKind::kNearest: return fmt::format(", but not above copying the nearest training example ({})", score);
       case TrivialKind::kEcho: return fmt::format(", but not clearly better than repeating the prompt ({})", score);
+      case TrivialKind::kShuffled: return fmt::format(", but not clearly better than with shuffled pictures ({})", score);
       case TrivialKind::kForm: break;
     }
   }

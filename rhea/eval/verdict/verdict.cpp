@@ -89,6 +89,18 @@ void add_trivial_finding(const Scoreboard& board, Verdict& verdict) {
   }
 }
 
+void add_shuffled_pictures(TaskKind kind, Verdict& verdict) {
+  const auto control = std::ranges::find(verdict.trivial, TrivialKind::kShuffled, &TrivialBaseline::kind);
+  if (control == verdict.trivial.end()) {
+    return;
+  }
+  verdict.findings.push_back(
+      {FindingKind::kPictures, control->is_passed ? FindingLevel::kNote : FindingLevel::kDoubt,
+       fmt::format("It {} the pictures: with shuffled ones, its {} is {} instead of {}",
+                   control->is_passed ? "looks at" : "may ignore", traits_of(control->own->name, kind).label,
+                   number_text(control->metric), number_text(*control->own))});
+}
+
 void add_guessed_kind(const Scoreboard& board, Verdict& verdict) {
   if (board.table == nullptr || verdict.main.trend == Trend::kBetter) {
     return;
@@ -136,7 +148,7 @@ std::string_view name_of(FindingLevel level) {
 }
 
 std::string_view name_of(FindingKind kind) {
-  constexpr std::array kNames = {"forgetting",       "parent_task", "mixed_in_texts", "worse_measure",  "overlap",
+  constexpr std::array kNames = {"forgetting",       "parent_task", "mixed_in_texts", "worse_measure",  "overlap",     "pictures",
                                  "trivial_baseline", "unanswered",  "wording",        "better_measure", "not_measured"};
   return kNames.at(static_cast<std::size_t>(kind));
 }
@@ -168,6 +180,7 @@ Verdict verdict_of(const Scoreboard& board) {
     add_lost_fields(board, verdict);
     add_trivial_finding(board, verdict);
   }
+  add_shuffled_pictures(board.kind, verdict);
   add_invalid_examples(board, verdict);
   add_guessed_kind(board, verdict);
   if (const GeneralAnswers& general = board.details.general; general.were_asked()) {

@@ -1,6 +1,7 @@
 #include "rhea/finetune/advice/memorized_rows.h"
 
 #include "rhea/core/printable.h"
+#include "rhea/data/pictures/picture_store.h"
 
 #include <fmt/ranges.h>
 
@@ -20,7 +21,7 @@ std::vector<std::string> advice_on_facts(std::span<const Outcome> held_out) {
   constexpr std::size_t kShownCharacters = 36;
   std::vector<std::string> prompts;
   for (const Outcome& outcome : held_out.first(std::min(kNamedRows, held_out.size()))) {
-    prompts.push_back(fmt::format("{:?}", elide_middle(outcome.question, kShownCharacters)));
+    prompts.push_back(fmt::format("{:?}", elide_middle(with_picture_names(outcome.question), kShownCharacters)));
   }
   if (held_out.size() > kNamedRows) {
     prompts.push_back(fmt::format("and {} more in the report", held_out.size() - kNamedRows));

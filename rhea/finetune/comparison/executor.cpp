@@ -4,6 +4,8 @@
 #include "rhea/core/stop_signal.h"
 #include "rhea/distributed/process_group.h"
 #include "rhea/eval/judging/judgement.h"
+#include "rhea/eval/pictures/character_errors.h"
+#include "rhea/eval/pictures/picture_task.h"
 #include "rhea/eval/run_data.h"
 #include "rhea/eval/tasks/overlap.h"
 #include "rhea/finetune/comparison/checks.h"
@@ -29,6 +31,9 @@ void share_reward_floor(std::span<ModelResults> models) {
 Results results_of(std::span<const ComparedModel> models, std::vector<ModelResults> scored) {
   const Comparison& comparison = models.back().comparison;
   Results results;
+  if (has_pictures(models.back().task, *models.back().tokenizer) && are_transcriptions(scored)) {
+    std::ranges::for_each(scored, add_character_errors, &ModelResults::outcomes);
+  }
   for (std::size_t i = 0; i < models.size(); ++i) {
     Task task = models[i].task;
     if (scored[i].outcomes.front().scores.contains(kWinRate)) {
@@ -53,6 +58,9 @@ class ComparisonChecks {
 
   ResultDetails run(const ExecutionOptions& options) {
     attempt_check(details_, "The overlap with the training data", [this] { check_training_data(); });
+    if (has_pictures(judged_->task, *judged_->tokenizer)) {
+      attempt_check(details_, "Whether it looks at the pictures", [this] { check_pictures(); });
+    }
     if (board_.main_change(board_.baseline_model(), board_.judged_model()).trend == Trend::kBetter) {
       attempt_check(details_, "What other prompts' responses earn", [this] { check_reward(); });
       attempt_check(details_, "Whether the other model only needs more words",
@@ -100,6 +108,17 @@ class ComparisonChecks {
       if (details_.are_rivals && &rival != judged_ && details_.nearest.outcomes.empty()) {
         failure_of([&] { add_nearest(rival, host_->training_sample(rival).value_or(Task())); });
       }
+    }
+  }
+
+  void check_pictures() {
+    const Task shuffled = with_shuffled_pictures(judged_->task, *judged_->tokenizer);
+    host_->use_weights(*judged_, [&](Model& model, RunTaskOptions options) {
+      options.title = "with shuffled pictures";
+      details_.shuffled = run_on_this_rank(model, *judged_->tokenizer, shuffled, options);
+    });
+    if (find_metric(board_.models.back().metrics, kCharacterErrorRate) != nullptr) {
+      add_character_errors(details_.shuffled);
     }
   }
 

@@ -9,6 +9,7 @@
 #include "rhea/core/storage.h"
 #include "rhea/finetune/base_model.h"
 #include "rhea/finetune/distill/teacher.h"
+#include "rhea/finetune/pictures/picture_plan.h"
 #include "rhea/finetune/plan/folder_rules.h"
 #include "rhea/finetune/prepare_model.h"
 #include "rhea/finetune/replay/replay_plan.h"
@@ -101,6 +102,9 @@ FinetunePlan::FinetunePlan(const FinetuneConfig& config, const World& world, con
   }
   if (dry_run == nullptr || dry_run->reads_data) {
     plan_examples(*shapes);
+    if (has(RunFeature::kPictures)) {
+      prepare_pictures(*this, /*encodes=*/dry_run == nullptr);
+    }
   }
 }
 
@@ -114,6 +118,7 @@ void FinetunePlan::plan_teacher(bool needs_weights) {
 }
 
 void FinetunePlan::plan_examples(const Model& shapes) {
+  check_picture_settings(config());
   dataset_ = build_dataset(config().dataset, *tokenizer_);
   const std::filesystem::path tokenizer_of_data = base_.tokenizer;
   const bool needs_hash = folder_->access() == RunFolder::Access::kWrite || !folder_->start().checkpoints.empty();

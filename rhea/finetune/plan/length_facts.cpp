@@ -3,6 +3,7 @@
 #include "rhea/config/recipes/grpo_config.h"
 #include "rhea/config/run_config.h"
 #include "rhea/core/log_filter.h"
+#include "rhea/core/pictures/picture.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/core/storage.h"
 #include "rhea/data/sample_formats/column_map.h"
@@ -13,6 +14,7 @@
 #include "rhea/distributed/launched_ranks.h"
 #include "rhea/eval/run_data.h"
 #include "rhea/finetune/base_model.h"
+#include "rhea/finetune/pictures/picture_plan.h"
 #include "rhea/finetune/plan/parent_model.h"
 #include "rhea/train/build.h"
 #include "rhea/train/builders/dataset.h"
@@ -48,10 +50,11 @@ ExampleLengths measure_records(const DatasetConfig& dataset, std::int64_t most_t
   if (is_table(dataset)) {
     table_records(dataset)->visit(add);
   } else {
-    visit_records(dataset_files(dataset, dataset.path), mapped_columns(dataset.column_map), add);
+    visit_records(dataset_files(dataset, dataset.path), mapped_columns(dataset.column_map), add,
+                  std::max(reader_version(dataset), ReaderVersion::kCurrent));
   }
   std::ranges::sort(sizes, std::greater());
-  lengths.usual_maximum = sizes[sizes.size() / 100];
+  lengths.usual_maximum = sizes[reads_pictures(dataset) ? 0 : sizes.size() / 100];  // a picture is never cut
   return lengths;
 }
 
@@ -80,23 +83,28 @@ std::string_view text_before_reference(const Sample& sample) {
   return std::string_view(sample.text).substr(0, has_reference ? sample.targets->back().begin : 0);
 }
 
+std::int64_t count_sample_tokens(const Tokenizer& tokenizer, std::string_view text) {
+  return has_picture(text) ? std::ssize(tokenizer.encode_located(text)) : std::ssize(tokenizer.encode_with_special_tokens(text));
+}
+
 ExampleLengths measure_examples(const FinetuneConfig& config) {
   const LogFilter said_by_the_plan(LogFilter::Drops::kAll);
   const DatasetConfig dataset = resolve_format(config.dataset);
   const bool has_small_steps = is_table(dataset) || counts_pairs(config);
   const std::int64_t room = completion_room(config);
-  if (!has_small_steps && !may_exceed(dataset, config.training.seq_len - room)) {
+  if (!has_small_steps && !reads_pictures(dataset) && !may_exceed(dataset, config.training.seq_len - room)) {
     return {};
   }
-  const auto tokenizer = build_tokenizer(
-      config.tokenizer, open_model_header(config.model.path, /*needs_tokenizer=*/true, *saved_runs_of(config.job)).tokenizer);
+  Pretrained header = open_model_header(config.model.path, /*needs_tokenizer=*/true, *saved_runs_of(config.job));
+  apply_image_tokens(config, header);
+  const auto tokenizer = build_tokenizer(config.tokenizer, header.tokenizer);
   const auto format = build_format(dataset, *tokenizer);
   const auto tokens_of = [&](const JsonView& record) {
     std::vector<Sample> samples;
     format->add_samples(record, samples);
     std::int64_t tokens = 0;
     for (const Sample& sample : samples) {  // a pair shares one sequence
-      tokens += room + std::ssize(tokenizer->encode_with_special_tokens(room > 0 ? text_before_reference(sample) : sample.text));
+      tokens += room + count_sample_tokens(*tokenizer, room > 0 ? text_before_reference(sample) : sample.text);
     }
     return std::pair(tokens, std::ssize(samples));
   };

@@ -11,6 +11,7 @@
 #include "rhea/data/survey.h"
 #include "rhea/distributed/launched_ranks.h"
 #include "rhea/finetune/classifier/label_table.h"
+#include "rhea/finetune/pictures/picture_plan.h"
 #include "rhea/finetune/plan/length_facts.h"
 #include "rhea/finetune/plan/own_splits.h"
 #include "rhea/finetune/plan/parent_model.h"
@@ -100,6 +101,7 @@ void resolve_new_finetune(FinetuneConfig& config, const KeyTable& keys, const Ea
   if (task) {
     inherit_columns(config.dataset, keys, *task);
   }
+  choose_picture_reader(config, keys);
   resolve_settings(config, keys, earlier);
   for (const std::optional<ParentModel>& model : {teacher, parent}) {
     if (model) {
@@ -119,8 +121,10 @@ void resolve_new_finetune(FinetuneConfig& config, const KeyTable& keys, const Ea
   }
 }
 
+// The oldest exchange may have the picture that all later ones are about.
 bool shortens_chats(const DatasetConfig& dataset) {
-  return dataset.overlong == "auto" && dataset.packing != "concat" && reader_version(dataset) > ReaderVersion::kVersion3;
+  return !reads_pictures(dataset) && dataset.overlong == "auto" && dataset.packing != "concat" &&
+         reader_version(dataset) > ReaderVersion::kVersion3;
 }
 
 void limit_chats(DatasetConfig& dataset, std::int64_t tokens) {

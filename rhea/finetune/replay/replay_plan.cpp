@@ -118,7 +118,8 @@ std::optional<double> saved_replay_weight(const FinetunePlan& plan) {
 std::shared_ptr<const ReplayPlan> plan_replay(const FinetunePlan& plan) {
   const double asked = plan.config().adapter.replay;
   const bool is_automatic = asked < 0;
-  const bool can_replay = plan.has(RunFeature::kAdapter) && !plan.config().unsharded_models().generates;
+  const bool can_replay =
+      plan.has(RunFeature::kAdapter) && !plan.has(RunFeature::kPictures) && !plan.config().unsharded_models().generates;
   if (asked == 0 || !can_replay || (is_automatic && !trains_assistant(plan))) {
     return nullptr;
   }

@@ -1,0 +1,169 @@
+#include "rhea/finetune/pictures/picture_plan.h"
+
+#include "rhea/config/recipes/dpo_config.h"
+#include "rhea/config/rules/rules.h"
+#include "rhea/core/failure.h"
+#include "rhea/core/log_filter.h"
+#include "rhea/core/process/outcome.h"
+#include "rhea/core/stop_signal.h"
+#include "rhea/data/pictures/picture_datasets.h"
+#include "rhea/data/pictures/picture_store.h"
+#include "rhea/data/table/table_dataset.h"
+#include "rhea/eval/scores/task_progress.h"
+#include "rhea/hub/hub.h"
+#include "rhea/pretrained/described_model.h"
+#include "rhea/pretrained/gguf/gguf_model.h"
+#include "rhea/pretrained/pictures/model_encoder.h"
+#include "rhea/train/build_dataset.h"
+#include "rhea/train/builders/dataset.h"
+
+#include <set>
+
+namespace rhea {
+namespace {
+
+// Of a model on the hub, it needs only the config.
+bool base_sees_pictures(const FinetuneConfig& config) {
+  const std::string& name = config.model.path;
+  if (looks_like_hub_name(name)) {
+    const std::filesystem::path file = find_or_download_model_config(name, open_gguf) / "config.json";
+    if (std::filesystem::exists(file)) {
+      return has_image_encoder(file);
+    }
+  }
+  return open_image_encoder(open_pretrained(name, *saved_runs_of(config.job))) != nullptr;
+}
+
+std::string_view recipe_in_rules(const FinetuneConfig& config) {
+  if (config.unsharded_models().generates) {
+    return "rhea grpo";
+  }
+  if (!config.teacher().empty()) {
+    return "rhea distill";
+  }
+  return dynamic_cast<const DpoConfig*>(&config) != nullptr ? "rhea dpo" : "";
+}
+
+void collect_pictures(const Corpora& corpora, const FinetuneConfig& config, std::set<TiledPicture>& pictures) {
+  for (const auto& corpus : corpora) {
+    for (std::int64_t document = 0; document < corpus->num_documents(); ++document) {
+      for (const auto& [tiled, positions] : pictures_of_document(*corpus, document)) {
+        if (positions.back() >= config.training.seq_len) {
+          fail_usage(
+              "{}: the example with {} has {} tokens, and training.seq_len={} would cut its picture. Raise that, or lower "
+              "model.image_tokens",
+              corpus->name(), with_picture_names(tiled.picture.tag()), corpus->length(document), config.training.seq_len);
+        }
+        pictures.insert(tiled);
+      }
+    }
+  }
+}
+
+void warn_of_shrunken_pictures(const std::set<TiledPicture>& pictures, const ImageProcessor& processor) {
+  constexpr int kMostShrinkage = 3;
+  const auto count = std::ranges::count_if(pictures, [limit = kMostShrinkage * processor.cell_pixels](const TiledPicture& tiled) {
+    return tiled.picture.width > limit * tiled.columns || tiled.picture.height > limit * tiled.rows;
+  });
+  if (count > 0) {
+    warn_about(
+        "data",
+        "{} of {} pictures shrink to less than a third of a side. If small details matter, raise model.image_tokens from {}",
+        count, pictures.size(), processor.trained_tokens);
+  }
+}
+
+// Encodes every `step`-th picture from `first` on, unless it is cached.
+void encode_missing(const std::set<TiledPicture>& pictures, int first, int step, FeatureCache& cache, at::Device device) {
+  std::vector<TiledPicture> missing;
+  std::int64_t index = 0;
+  for (const TiledPicture& picture : pictures) {
+    if (index++ % step == first && !cache.has_file(picture, device)) {
+      missing.push_back(picture);
+    }
+  }
+  if (missing.empty()) {
+    return;
+  }
+  log_info("encoding {} of {} pictures into {}", missing.size(), pictures.size(), picture_cache_folder().string());
+  TaskProgress progress("encoding pictures");
+  for (std::size_t i = 0; i < missing.size(); ++i) {
+    throw_if_stop_requested();
+    progress.show(static_cast<double>(i) / static_cast<double>(missing.size()));
+    cache.features(missing[i], device);
+  }
+}
+
+}  // namespace
+
+void choose_picture_reader(FinetuneConfig& config, const KeyTable& keys) {
+  if (keys.is_given("dataset.reader_version") || config.model.path.empty()) {
+    return;
+  }
+  const LogFilter said_by_the_plan(LogFilter::Drops::kAll);
+  failure_of([&config] {
+    if (base_sees_pictures(config) && refers_to_pictures(config.dataset)) {
+      config.dataset.reader_version = kReaderWithPictures;
+    }
+  });
+  if (reads_pictures(config.dataset)) {
+    check_rules(RunFeatures(config), recipe_in_rules(config));
+  }
+}
+
+void apply_image_tokens(const FinetuneConfig& config, Pretrained& base) {
+  if (reads_pictures(config.dataset) && !base.tokenizer.empty()) {
+    set_image_tokens(base, config.model.image_tokens, config.dataset.cache_folder);
+  }
+}
+
+void check_picture_settings(const FinetuneConfig& config) {
+  const DatasetConfig& dataset = config.dataset;
+  if (!reads_pictures(dataset)) {
+    if (config.model.image_tokens > 0) {
+      fail_usage("model.image_tokens would have no effect: it needs data with pictures, and a SmolVLM or Qwen3.5 model");
+    }
+    return;
+  }
+  if (resolve_format(dataset).format != "chat") {
+    fail_usage(
+        "{} has pictures, which only chats and tables show to the model. Name the columns, as in dataset.inputs=file_name "
+        "dataset.outputs=text. To train without the pictures, add dataset.reader_version=5",
+        dataset.path.front());
+  }
+  if (dataset.packing == "concat" || dataset.overlong == "split" || !dataset.document_mask) {
+    fail_usage(
+        "dataset.packing=concat, dataset.overlong=split and model.document_mask=false would cut or mix up pictures: leave them "
+        "out");
+  }
+  if (dataset.train_on == "all" || dataset.swap_values > 0) {
+    fail_usage("dataset.train_on=all and dataset.swap_values cannot be used with pictures: leave them out");
+  }
+}
+
+void prepare_pictures(const FinetunePlan& plan, bool encodes) {
+  const FinetuneConfig& config = plan.config();
+  std::set<TiledPicture> pictures;
+  collect_pictures(plan.dataset().corpora, config, pictures);
+  if (config.validation.enable && !holds_out_examples(config.validation)) {
+    const LogFilter said_by_the_loader(LogFilter::Drops::kAll);
+    collect_pictures(build_dataset(validation_dataset(config.dataset, config.validation), plan.tokenizer()).corpora, config,
+                     pictures);
+  }
+  const ImageProcessor& processor = *plan.tokenizer().image_processor();
+  log_info("{} pictures of at most {} tokens each (model.image_tokens)", pictures.size(), processor.trained_tokens);
+  if (config.model.image_tokens == 0) {
+    warn_of_shrunken_pictures(pictures, processor);
+  }
+  if (!encodes) {
+    return;
+  }
+  const World& world = plan.world();
+  const auto cache = open_image_encoder(plan.base());  // frees the encoder before the decoder is loaded
+  encode_missing(pictures, world.rank(), world.size(), *cache, world.device());
+  world.wait_for_all();
+  encode_missing(pictures, 0, 1, *cache, world.device());  // those of machines with another cache
+  world.wait_for_all();
+}
+
+}  // namespace rhea

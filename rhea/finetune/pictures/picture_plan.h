@@ -1,0 +1,21 @@
+// What a fine-tune does about pictures before its first step.
+#pragma once
+
+#include "rhea/finetune/plan/finetune_plan.h"
+
+namespace rhea {
+
+// Chooses the reader of pictures for a new run, if the model sees pictures and the data has some.
+void choose_picture_reader(FinetuneConfig& config, const KeyTable& keys);
+
+// Applies model.image_tokens to the base's tokenizer.
+void apply_image_tokens(const FinetuneConfig& config, Pretrained& base);
+
+// Throws UsageError for settings that would cut a picture, or leave it unseen.
+void check_picture_settings(const FinetuneConfig& config);
+
+// Checks that the pictures of the training and validation data fit their sequences, and with `encodes` caches their features. A
+// collective.
+void prepare_pictures(const FinetunePlan& plan, bool encodes);
+
+}  // namespace rhea
