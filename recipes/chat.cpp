@@ -29,6 +29,7 @@ using namespace rhea;
 namespace {
 
 constexpr const char* kHelp =
+    "/image FILE    send a picture; a question may follow the name\n"
     "/reset         clear the history\n"
     "/system TEXT   set the system prompt and clear the history\n"
     "/exit          end (or Ctrl-D)\n"
@@ -77,7 +78,7 @@ void chat(const ChatConfig& config) {
                            static_cast<double>(model->num_parameters()) / 1e6, context));
   TokenCache cache;
   while (const auto message = terminal.read_message()) {
-    if (message->starts_with('/')) {
+    if (message->starts_with('/') && !message->starts_with("/image ")) {
       if (!obey(*message, conversation, terminal)) {
         break;
       }
@@ -85,8 +86,8 @@ void chat(const ChatConfig& config) {
     }
     Conversation::Prompt prompt;
     try {
-      prompt = conversation.ask(*message);
-    } catch (const Error& error) {  // too long, or the template refuses it
+      prompt = conversation.ask(with_attached_picture(*message));
+    } catch (const Error& error) {  // too long, no readable picture, or the template refuses it
       terminal.say(error.what());
       continue;
     }

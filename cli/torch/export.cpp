@@ -24,6 +24,8 @@
 #include <optional>
 
 #include "rhea/finetune/classifier/label_prompt.h"
+#include "rhea/pretrained/pictures/model_encoder.h"
+#include "rhea/vision/save_mmproj.h"
 
 using namespace rhea;
 
@@ -150,6 +152,30 @@ void export_folder(const DescribedModel& original, const fs::path& destination, 
   log_info("written: {}, a Hugging Face folder", destination.string());
 }
 
+// llama.cpp takes the limits of Qwen's pictures from its command line.
+std::string picture_options(const fs::path& mmproj, const ImageProcessor& trained) {
+  std::string options = fmt::format("--mmproj {}", mmproj.string());
+  if (trained.kind == ImageProcessor::Kind::kPatches) {
+    const auto fewest = static_cast<int>(trained.fewest_pixels / trained.cell_pixels / trained.cell_pixels);
+    options += fmt::format(" --image-min-tokens {} --image-max-tokens {}", fewest, trained.trained_tokens);
+  }
+  return options;
+}
+
+void export_with_mmproj(const DescribedModel& original, const EncoderWeights& encoder, const fs::path& destination,
+                        const std::function<void(const fs::path&)>& write_decoder) {
+  const fs::path mmproj = destination.parent_path() / ("mmproj-" + destination.filename().string());
+  require_new_path(mmproj);
+  const auto trained = read_image_processor(original.source.tokenizer);
+  write_gguf_files(destination, std::nullopt, [&](const fs::path& staged) {
+    write_decoder(staged);
+    write_gguf_files(mmproj, std::nullopt, [&](const fs::path& path) { save_mmproj(path, encoder, *trained); });
+  });
+  log_info("written: {0} and its image encoder. To run them: llama-server -m {0} {1}", destination.string(),
+           picture_options(mmproj, *trained));
+  log_info("the export was not scored. llama.cpp prepares pictures in its own way, so try it on your test data");
+}
+
 void export_gguf(DescribedModel original, const fs::path& destination, const ExportOptions& options) {
   const LogFilter once_for_calibration_and_checks(LogFilter::Drops::kRepeatedWarnings);
   if (options.evaluates) {
@@ -168,9 +194,13 @@ void export_gguf(DescribedModel original, const fs::path& destination, const Exp
   } else {
     merge_lora(*model, type == GgmlType::kF32 ? at::kFloat : at::kHalf);
   }
+  const auto write_decoder = [&](const fs::path& staged) { save_gguf(staged, *model, source, type, original.description); };
+  if (const std::optional<EncoderWeights> encoder = exported_encoder(source)) {
+    export_with_mmproj(original, *encoder, destination, write_decoder);
+    return;
+  }
   const std::optional<Modelfile> modelfile = plan_modelfile(destination, source, prompt);
-  write_gguf_files(destination, modelfile,
-                   [&](const fs::path& staged) { save_gguf(staged, *model, source, type, original.description); });
+  write_gguf_files(destination, modelfile, write_decoder);
   model.reset();
   log_info("written: {0}. To run it: rhea chat {0}, or llama-cli -m {0}", destination.string());
   if (modelfile) {
@@ -194,7 +224,7 @@ void export_model(const std::string& name, const fs::path& destination, const Ex
   require_new_path(destination);
   const DescribedModel original = open_described_model(name);
   warn_of_prompt_template(original.description.dataset);
-  if (original.source.sees_images) {
+  if (original.source.sees_images && !exported_encoder(original.source)) {
     log_warning("{} has an image encoder, which is not exported: the result is a text-only model", name);
   }
   if (destination.extension() == ".gguf") {

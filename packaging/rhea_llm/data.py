@@ -1,7 +1,9 @@
 """Turns data in memory into files for the native programs."""
+import base64
 import dataclasses
 import enum
 import hashlib
+import io
 import json
 import math
 import os
@@ -17,8 +19,22 @@ Data: TypeAlias = StrPath | Iterable[Any]
 TEXT_TYPES = {"date", "time", "timedelta", "Decimal", "Fraction", "UUID", "PurePath", "Interval", "Period"}  # str() is exact
 
 
+def picture_url(value: Any) -> str | None:
+    """Returns the data URL of a Pillow image, or of the bytes of a JPEG, PNG or WebP file."""
+    if hasattr(value, "getexif"):
+        file = io.BytesIO()
+        storable = value if value.mode in ("L", "RGB", "I;16") else value.convert("RGBA")
+        storable.save(file, "PNG", exif=value.getexif(), compress_level=1)
+        value = file.getvalue()
+    if isinstance(value, bytes) and (value.startswith((b"\xff\xd8\xff", b"\x89PNG\r\n")) or value[8:12] == b"WEBP"):
+        return "data:image/*;base64," + base64.b64encode(value).decode()
+    return None
+
+
 def plain(value: Any) -> Any:
-    """Returns the value in JSON's types. Missing values and binary data become None."""
+    """Returns the value in JSON's types. Missing values, and binary data other than pictures, become None."""
+    if url := picture_url(value):
+        return url
     if isinstance(value, bytes):
         warnings.warn("Rhea reads bytes as missing values. If they hold text, decode them first", stacklevel=1)
     if isinstance(value, bytes) or type(value).__name__ in ("NAType", "NaTType"):

@@ -6,8 +6,10 @@
 #include "rhea/chat/thought_marks.h"
 #include "rhea/core/log.h"
 #include "rhea/core/text.h"
+#include "rhea/data/pictures/picture_records.h"
 #include "rhea/serve/model_resources.h"
 #include "rhea/serve/parameters.h"
+#include "rhea/serve/pictures/uploads.h"
 #include "rhea/serve/predict/trained_task.h"
 #include "rhea/serve/structured/request_shape.h"
 #include "rhea/serve/table/row_requests.h"
@@ -154,6 +156,16 @@ std::vector<jinja::Value> read_request_messages(const JsonView& list, std::strin
   return read_messages(list);
 }
 
+std::vector<jinja::Value> read_messages_with_pictures(const JsonView& body, const ServedModel& model, Uploads& uploads) {
+  if (!sees_pictures(model)) {
+    return read_request_messages(body["messages"], model.chat->source());
+  }
+  std::string json =
+      fmt::format(R"({{"messages":{}}})", with_tagged_parts(body["messages"], std::bind_front(&Uploads::add, &uploads)));
+  JsonParser parser;
+  return read_request_messages(parser.parse(body.file(), json)["messages"], model.chat->source());
+}
+
 ChatPrompt read_chat_prompt(const JsonView& body, const ServedModel& model, OutputOptions& output) {
   if (!model.chat) {
     reject_parameter("model", fmt::format("{} serves /v1/completions only: {}", model.name, model.no_chat_reason));
@@ -165,7 +177,7 @@ ChatPrompt read_chat_prompt(const JsonView& body, const ServedModel& model, Outp
     tools = parser.parse(model.name, default_tools);
   }
   read_tool_options(body, tools, output);
-  std::vector<jinja::Value> messages = read_request_messages(body["messages"], model.chat->source());
+  std::vector<jinja::Value> messages = read_messages_with_pictures(body, model, *output.uploads);
   if (model.chat->table() != nullptr && messages.size() == 1) {  // as a cell is read
     messages = {make_message("user", trimmed(content_text(messages.front())))};
   }
@@ -330,6 +342,7 @@ ApiRequest parse_request(Endpoint endpoint, const JsonView& body, std::span<cons
   ApiRequest request{.model = &model,
                      .output = read_output_options(endpoint, body),
                      .samples = body.has("n") ? body["n"].integer(1, kMaxSequences) : 1};
+  request.output.uploads = std::make_shared<Uploads>(model);
   const ChatPrompt chat = is_chat ? read_chat_prompt(body, model, request.output) : ChatPrompt();
   std::vector<Tokens> prompts = is_chat ? std::vector<Tokens>{chat.tokens} : read_text_prompts(body["prompt"], model);
   limit_sequences(std::ssize(prompts) * request.samples);
@@ -342,6 +355,7 @@ ApiRequest parse_request(Endpoint endpoint, const JsonView& body, std::span<cons
     add_sequences(request, common, std::move(prompt));
   }
   limit_logprobs(request);
+  request.output.uploads->encode(request.sequences);
   return request;
 }
 

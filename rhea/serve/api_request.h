@@ -12,6 +12,7 @@
 
 namespace rhea::serve {
 
+class Uploads;
 enum class Endpoint : std::uint8_t { kChat, kText };
 
 struct RowOutput;
@@ -29,11 +30,12 @@ struct OutputOptions {
   std::vector<std::string> tool_names = {};  // empty: tool calls are not parsed
   bool parallel_tool_calls = true;
   TextParameters text_parameters = {};
-  bool is_arguments_only = false;             // of the only tool in tool_names
-  bool is_constrained = false;                // by a grammar, which counts the special tokens that it allows as text
-  bool reads_bare_json = true;                // as a tool call
-  std::string responses_echo = {};            // of a request to /v1/responses (structured/responses_request.h); else empty
-  std::shared_ptr<const RowOutput> row = {};  // null: the response is not the row of a table
+  bool is_arguments_only = false;              // of the only tool in tool_names
+  bool is_constrained = false;                 // by a grammar, which counts the special tokens that it allows as text
+  bool reads_bare_json = true;                 // as a tool call
+  std::string responses_echo = {};             // of a request to /v1/responses (structured/responses_request.h); else empty
+  std::shared_ptr<const RowOutput> row = {};   // null: the response is not the row of a table
+  std::shared_ptr<Uploads> uploads = nullptr;  // which must live until the response ends
 };
 
 struct ApiRequest {

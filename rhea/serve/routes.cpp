@@ -6,6 +6,7 @@
 #include "rhea/serve/json.h"
 #include "rhea/serve/parameters.h"
 #include "rhea/serve/peer_socket.h"
+#include "rhea/serve/pictures/uploads.h"
 #include "rhea/serve/reply.h"
 #include "rhea/serve/structured/responses_request.h"
 #include "rhea/serve/table/row_requests.h"
@@ -53,6 +54,11 @@ constexpr std::array kPageFiles = {
         "/response.js",
         "text/javascript; charset=utf-8",
 #include "page/response.js.inc"
+    },
+    PageFile{
+        "/pictures.js",
+        "text/javascript; charset=utf-8",
+#include "page/pictures.js.inc"
     },
     PageFile{
         "/markdown-it.js",
@@ -113,6 +119,7 @@ Json model_json(const ServedModel& model, std::int64_t created) {
           {"parent", model.base_name.empty() ? Json() : Json(model.base_name)},
           {"max_model_len", model.context},
           {"has_chat_template", model.chat.has_value()},
+          {"sees_pictures", sees_pictures(model)},
           {"table", describe_served_table(model)},
           {"system_prompt", model.system_prompt},
           {"tools", model.tools.empty() ? Json::array() : parse_ordered_json(model.tools)}};
@@ -299,7 +306,8 @@ std::unique_lock<std::mutex> Routes::wait_for_turn() const {
 }
 
 ApiRequest Routes::parse_completion(std::string_view path, std::string text) const {
-  auto turn = text.size() > MemoryLease::kSmallBytes ? wait_for_turn() : std::unique_lock<std::mutex>();
+  const bool is_large = text.size() > MemoryLease::kSmallBytes || text.find(";base64,") != std::string::npos;  // once decoded
+  auto turn = is_large ? wait_for_turn() : std::unique_lock<std::mutex>();
   JsonParser parser;
   if (path == "/v1/predict") {
     return parse_rows_request(parse_body(parser, text), models_);

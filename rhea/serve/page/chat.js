@@ -1,13 +1,14 @@
 // Sends each message to one or two models and streams their responses side by side. Text from the user and the server enters
 // the page through textContent only; response.js shows the models' text.
 
+import {pictureInput, readPictures, thumbnail} from "./pictures.js";
 import {addDelta, copyMessage, messageText, showMessage} from "./response.js";
 
 const element = (id) => document.getElementById(id);
 const instantiate = (id) => element(id).content.firstElementChild.cloneNode(true);
 
 let models = [];
-let turns = [];  // {text, section, replies}, with a {model, message} for each column
+let turns = [];  // {text, section, replies}; text may be content parts, and replies has a {model, message} for each column
 let running = null;  // the AbortController of the turn in progress
 
 async function request(path, options = {}) {
@@ -59,6 +60,7 @@ function selectedModels() {
 
 // Shows what the selected fine-tunes are prompted with unless the request says otherwise.
 function showDefaults() {
+  element("pictures").hidden = !models.some((model) => model.sees_pictures);
   const lines = [];
   for (const model of selectedModels()) {
     if (model.system_prompt) lines.push(`System prompt of ${model.id}: ${model.system_prompt}`);
@@ -177,11 +179,14 @@ async function answerLastTurn() {
 
 async function send() {
   const text = element("message").value;
-  if (running || !models.length || !text.trim()) return;
-  element("message").value = "";
+  if (running || !models.length || !(text.trim() || element("pictures").files.length)) return;
+  const reading = readPictures(element("pictures"));
+  element("message").value = element("pictures").value = "";
+  const urls = await reading;
   const section = element("turns").appendChild(instantiate("turn"));
-  section.querySelector(".user").textContent = text;
-  turns.push({text, section, replies: []});
+  section.querySelector(".user").append(...urls.map(thumbnail), text);
+  const parts = [...urls.map((url) => ({type: "image_url", image_url: {url}})), {type: "text", text}];
+  turns.push({text: urls.length ? parts : text, section, replies: []});
   await answerLastTurn();
 }
 
@@ -204,6 +209,7 @@ element("message").addEventListener("keydown", (event) => {
     send();
   }
 });
+element("send").before(Object.assign(pictureInput(), {id: "pictures", ariaLabel: "Pictures", hidden: true}));
 element("stop").addEventListener("click", () => running?.abort());
 element("regenerate").addEventListener("click", answerLastTurn);
 element("reset").addEventListener("click", reset);

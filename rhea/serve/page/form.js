@@ -1,5 +1,7 @@
 // The page of a table model: a field for each input column, and the predicted cells. Text enters it through textContent only.
 
+import {pictureInput, readPictures, thumbnail} from "./pictures.js";
+
 const element = (id) => document.getElementById(id);
 const percent = (value) => (value === undefined ? "" : `${Math.round(100 * value)}%`);
 
@@ -21,17 +23,21 @@ async function request(path, options = {}) {
   }
 }
 
-function inputField(name) {
+function inputField(name, isPicture) {
   const label = Object.assign(document.createElement("label"), {textContent: name});
-  const field = Object.assign(document.createElement("textarea"), {rows: 2});
+  const field = isPicture ? pictureInput() : Object.assign(document.createElement("textarea"), {rows: 2});
   field.dataset.column = name;
   label.append(field);
+  if (isPicture) {
+    field.addEventListener("change", async () => label.replaceChildren(name, field, ...(await readPictures(field)).map(thumbnail)));
+  }
   return label;
 }
 
 function showInputs() {
   const model = models[element("model").selectedIndex];
-  element("inputs").replaceChildren(...(model?.table.inputs ?? []).map(inputField));
+  const {inputs = [], pictures = []} = model?.table ?? {};
+  element("inputs").replaceChildren(...inputs.map((name) => inputField(name, pictures.includes(name))));
   element("row").hidden = !model;
   element("result").hidden = true;
 }
@@ -62,8 +68,10 @@ function showRow(outputs, row) {
 async function predict(event) {
   event.preventDefault();
   const model = models[element("model").selectedIndex];
-  const fields = [...element("inputs").querySelectorAll("textarea")];
-  const row = Object.fromEntries(fields.map((field) => [field.dataset.column, field.value]));
+  const row = {};
+  for (const field of element("inputs").querySelectorAll("[data-column]")) {
+    row[field.dataset.column] = field.type === "file" ? await readPictures(field) : field.value;
+  }
   element("predict").disabled = true;
   element("result").hidden = true;
   const predicted = await request("v1/predict", {method: "POST", body: JSON.stringify({model: model.id, row})});

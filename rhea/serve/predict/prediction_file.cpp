@@ -1,11 +1,13 @@
 #include "rhea/serve/predict/prediction_file.h"
 
+#include "rhea/chat/normalize/message_fields.h"
 #include "rhea/core/files.h"
 #include "rhea/core/hash.h"
 #include "rhea/core/json_string.h"
 #include "rhea/core/json_view.h"
 #include "rhea/core/log.h"
 #include "rhea/core/model_address.h"
+#include "rhea/core/pictures/picture.h"
 #include "rhea/core/process/outcome.h"
 #include "rhea/core/storage.h"
 #include "rhea/core/text.h"
@@ -59,10 +61,22 @@ std::vector<std::string> input_versions(const PromptRows& rows) {
   return versions;
 }
 
+void add_picture_versions(const PromptRows& rows, std::vector<std::string>& versions) {
+  rows.for_each_batch(0, 1, [&versions](const std::vector<PromptRow>& batch) {
+    for (const jinja::Value& message : batch.front().messages) {
+      std::ranges::transform(pictures_in(content_text(message)), std::back_inserter(versions), &Picture::tag);
+    }
+    return true;
+  });
+}
+
 std::string fingerprint_of(const PredictConfig& config, const std::string& json_schema, const PromptRows& rows,
                            const TrainedTask& task) {
   std::vector<std::string> versions = model_version(config.model);
   std::ranges::copy(input_versions(rows), std::back_inserter(versions));
+  if (task.takes_pictures()) {
+    add_picture_versions(rows, versions);
+  }
   std::vector<std::string> texts = {config.column, json_schema, config.system, config.dtype};
   if (!config.inputs.empty() || config.per_file || task.has_confidence) {  // else as in the releases without these keys
     texts.push_back(fmt::format("{} {} {} {}", config.inputs, config.per_file, task.has_confidence, task.calibration.json()));

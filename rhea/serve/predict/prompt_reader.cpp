@@ -4,6 +4,7 @@
 #include "rhea/core/json_string.h"
 #include "rhea/core/log.h"
 #include "rhea/core/text.h"
+#include "rhea/data/pictures/picture_records.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/data/sample_formats/chat_record.h"
@@ -225,7 +226,24 @@ void PromptReader::choose_chat(const PredictConfig& config, const JsonView& firs
 }
 
 ChatRecord PromptReader::read_chat(const JsonView& record) const {
-  const bool checks_content = reader_version(task_.description.dataset) > ReaderVersion::kVersion4;
+  if (!task_.takes_pictures()) {
+    return read_tagged_chat(record, reader_version(task_.description.dataset));
+  }
+  JsonParser parser;
+  std::string json = with_tagged_pictures(record);
+  const JsonView tagged = parser.parse(record.file(), json);
+  for (std::size_t i = 0; i < inputs_.size(); ++i) {
+    if (task_.is_picture_column(input_names_[i])) {
+      require_picture_cell(tagged, inputs_[i]);
+    } else if (const auto cell = find_field(tagged, inputs_[i]); cell && !task_.is_table()) {
+      require_tagged(*cell);
+    }
+  }
+  return read_tagged_chat(tagged, ReaderVersion::kWithPictures);
+}
+
+ChatRecord PromptReader::read_tagged_chat(const JsonView& record, ReaderVersion version) const {
+  const bool checks_content = version > ReaderVersion::kVersion4;
   if (template_) {
     ChatRecord chat = apply_prompt_template(*template_, record);
     if (checks_content && chat.defect.empty()) {
@@ -243,7 +261,7 @@ ChatRecord PromptReader::read_chat(const JsonView& record) const {
     return {.messages = {make_message("user", prompt)},
             .findings = checks_content ? check_cells(record, inputs_, {}) : ContentFindings()};
   }
-  const ChatRecordReader reader = reader_for(record, column_map_, reader_version(task_.description.dataset));
+  const ChatRecordReader reader = reader_for(record, column_map_, version);
   return has_prompt_columns(reader, record) ? reader.read_with_findings(record) : ChatRecord();
 }
 

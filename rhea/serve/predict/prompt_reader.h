@@ -32,6 +32,7 @@ class PromptReader {
   void choose_inputs(const PredictConfig& config, const JsonView& header);
   void choose_chat(const PredictConfig& config, const JsonView& first, const JsonView& header);
   [[nodiscard]] ChatRecord read_chat(const JsonView& record) const;
+  [[nodiscard]] ChatRecord read_tagged_chat(const JsonView& record, ReaderVersion version) const;
 
   TrainedTask task_;
   std::string system_;

@@ -182,6 +182,7 @@ PromptRows::PromptRows(const PredictConfig& config) : per_file_(config.per_file)
       task.description.is_finetune() && reader_version(task.description.dataset) == ReaderVersion::kVersion1;
   keeps_earlier_output_ = has_first_reader || was_begun_by_earlier_release(config.output);
   named_columns_ = columns_named_for(config, task);
+  takes_pictures_ = task.takes_pictures();
   files_ = find_sources({.paths = config.paths, .split = config.split, .subset = config.subset},
                         version_of_rows(keeps_earlier_output_));
   check_text_files(files_, per_file_);
@@ -225,7 +226,8 @@ std::unique_ptr<RecordReader> PromptRows::open(const SourceFile& file,
     fail_usage("{}: token shards hold no prompts. Name the files that they were made from", file.path.string());
   }
   if (is_records(file.kind)) {
-    return open_records(file, "", version_of_rows(keeps_earlier_output_), {.names = named_columns_, .on_row = on_row});
+    const ReaderVersion version = takes_pictures_ ? ReaderVersion::kWithPictures : version_of_rows(keeps_earlier_output_);
+    return open_records(file, "", version, {.names = named_columns_, .on_row = on_row});
   }
   if (per_file_) {
     return with_windows_1252_fallback(std::make_unique<FileRecord>(file));

@@ -58,6 +58,7 @@ class PromptRows {
   void add_columns(const std::vector<std::string_view>& names);
 
   bool per_file_ = false;
+  bool takes_pictures_ = false;
   bool keeps_earlier_output_ = false;  // for a run or an unfinished output of an earlier release
   bool copies_sheet_ = false;          // with its title and blank rows
   std::vector<std::string> named_columns_;

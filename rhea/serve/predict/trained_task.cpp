@@ -5,6 +5,7 @@
 #include "rhea/data/table/table_dataset.h"
 #include "rhea/eval/model_use.h"
 #include "rhea/hub/hosted_model.h"
+#include "rhea/pretrained/pictures/model_encoder.h"
 
 namespace rhea {
 
@@ -32,6 +33,17 @@ TrainedTask::TrainedTask(const PredictConfig& config, DescribedModel model, cons
   if (has_confidence && calibration_holds(dataset, use)) {
     calibration = Calibration::from_json(description.calibration, source.name);
   }
+}
+
+// A table of text may have a column of file names, which the model has learned as text.
+bool TrainedTask::takes_pictures() const {
+  return reads_pictures(description.dataset) ||
+         (!is_table() && !description.has_text_prompts() && open_image_encoder(source) != nullptr);
+}
+
+bool TrainedTask::is_picture_column(const std::string& input) const {
+  const DatasetSpec* spec = description.dataset.spec.get();
+  return spec != nullptr && std::ranges::count(spec->picture_columns, input) > 0;
 }
 
 bool TrainedTask::checks_columns() const {

@@ -14,6 +14,8 @@ struct TrainedTask : DescribedModel {
 
   [[nodiscard]] bool is_table() const { return !table.outputs.empty(); }
   [[nodiscard]] bool checks_columns() const;
+  [[nodiscard]] bool takes_pictures() const;
+  [[nodiscard]] bool is_picture_column(const std::string& input) const;
 
   TableSpec table;
   RowDecoder decoder;

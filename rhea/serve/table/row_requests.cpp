@@ -2,6 +2,7 @@
 
 #include "rhea/chat/messages.h"
 #include "rhea/chat/thought_marks.h"
+#include "rhea/core/failure.h"
 #include "rhea/core/log.h"
 #include "rhea/core/text.h"
 #include "rhea/data/readers/field_names.h"
@@ -9,6 +10,7 @@
 #include "rhea/eval/model_use.h"
 #include "rhea/serve/model_resources.h"
 #include "rhea/serve/parameters.h"
+#include "rhea/serve/pictures/uploads.h"
 #include "rhea/serve/predict/trained_task.h"
 
 #include <fmt/ranges.h>
@@ -20,14 +22,31 @@ const TrainedTask* table_of_model(const ServedModel& model) {
   return model.chat ? model.chat->table() : nullptr;
 }
 
-std::string prompt_of_row(const JsonView& row, const TableSpec& table) {
+std::string upload_cell(const JsonView& cell, Uploads& uploads) {
+  std::string tags;
+  for (const JsonView& url : cell.is_array() ? cell.items() : std::vector{cell}) {
+    if (const auto failure = failure_of([&] { tags += uploads.add(url.string()); })) {
+      reject_parameter(cell.key(), *failure);
+    }
+  }
+  return tags;
+}
+
+std::string prompt_of_row(const JsonView& row, const TrainedTask& task, Uploads& uploads) {
+  const TableSpec& table = task.table;
   for (const std::string& input : table.inputs) {
     if (!row.is_object() || !find_field(row, input)) {
       reject_parameter(row.key(), fmt::format("expected an object with the columns {:?}; an empty one may be null",
                                               fmt::join(table.inputs, ", ")));
     }
   }
-  std::string prompt = table_prompt(table.inputs, table_cells(row, table.inputs));
+  std::vector<std::string> cells = table_cells(row, table.inputs);
+  for (std::size_t i = 0; i < cells.size(); ++i) {
+    if (task.is_picture_column(table.inputs[i]) && !cells[i].empty()) {
+      cells[i] = upload_cell(*find_field(row, table.inputs[i]), uploads);
+    }
+  }
+  std::string prompt = table_prompt(table.inputs, cells);
   if (prompt.empty()) {
     reject_parameter(row.key(), "all inputs are empty");
   }
@@ -37,7 +56,7 @@ std::string prompt_of_row(const JsonView& row, const TableSpec& table) {
 void add_row_sequence(ApiRequest& request, const ChatFormat& chat, const JsonView& row) {
   const ServedModel& model = *request.model;
   const TrainedTask& task = *chat.table();
-  const std::string message = prompt_of_row(row, task.table);
+  const std::string message = prompt_of_row(row, task, *request.output.uploads);
   const std::string text = chat.render({make_message("user", message)}, jinja::Value(), {});
   RowPrompt prompt{.text = text, .row = message, .template_text = chat.source()};
   if (!exceeds_context(model, text)) {
@@ -130,10 +149,12 @@ ApiRequest parse_rows_request(const JsonView& body, std::span<const ServedModel>
   ApiRequest request{.model = &model,
                      .output = {.endpoint = Endpoint::kChat,
                                 .is_constrained = output.task->decoder.is_constrained(),
-                                .row = std::make_shared<const RowOutput>(output)}};
+                                .row = std::make_shared<const RowOutput>(output),
+                                .uploads = std::make_shared<Uploads>(model)}};
   for (const JsonView& row : rows) {
     add_row_sequence(request, *model.chat, row);
   }
+  request.output.uploads->encode(request.sequences);
   return request;
 }
 
@@ -166,7 +187,14 @@ Json finish_row(const RowOutput& output, const Tokenizer& tokenizer, const Compl
 
 Json describe_served_table(const ServedModel& model) {
   const TrainedTask* task = table_of_model(model);
-  return task == nullptr ? Json() : Json{{"inputs", task->table.inputs}, {"outputs", task->table.output_names()}};
+  if (task == nullptr) {
+    return {};
+  }
+  Json table{{"inputs", task->table.inputs}, {"outputs", task->table.output_names()}};
+  if (task->takes_pictures()) {
+    table["pictures"] = spec_of(task->description.dataset).picture_columns;
+  }
+  return table;
 }
 
 }  // namespace rhea::serve
