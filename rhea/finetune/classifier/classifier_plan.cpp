@@ -4,6 +4,7 @@
 #include "rhea/chat/messages.h"
 #include "rhea/chat/prompt.h"
 #include "rhea/chat/prompt_settings.h"
+#include "rhea/chat/thought_marks.h"
 #include "rhea/config/spec/dataset_spec.h"
 #include "rhea/config/spec/run_spec.h"
 #include "rhea/core/log.h"
@@ -48,6 +49,9 @@ std::vector<std::string> labels_of_rows(std::span<const LabelledRow> rows, const
   std::set<std::string> labels;
   std::set<std::uint64_t> texts;
   for (const LabelledRow& row : rows) {
+    if (has_unfinished_reasoning(row.label) || reasoning_length(row.label) > 0) {
+      fail_usage("the label {:?} would be taken for a model's reasoning. Rename the label", row.label);
+    }
     labels.insert(row.label);
     texts.insert(hash_of_words(row.text));
   }
