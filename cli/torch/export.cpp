@@ -75,9 +75,7 @@ std::optional<Modelfile> plan_modelfile(const fs::path& gguf, const Pretrained& 
   std::string text;
   try {
     text = export_modelfile(source, prompt, "./" + gguf.filename().string());
-  } catch (const StorageError&) {
-    throw;
-  } catch (const Error& error) {
+  } catch (const InputError& error) {
     log_warning("no .Modelfile for Ollama was written: {}", error.what());
     return std::nullopt;
   }

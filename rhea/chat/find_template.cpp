@@ -6,7 +6,6 @@
 #include "rhea/core/files.h"
 #include "rhea/core/gguf.h"
 #include "rhea/core/json_view.h"
-#include "rhea/core/storage.h"
 
 #include <map>
 
@@ -41,9 +40,7 @@ ChatTemplate find_chat_template(const std::string& asked, const fs::path& tokeni
   }
   try {
     return load_chat_template(folder_of(tokenizer_path), asked);
-  } catch (const StorageError&) {
-    throw;
-  } catch (const Error& error) {
+  } catch (const InputError& error) {
     if (const KnownTemplate* known = find_known_template(asked)) {
       return {asked, known->source};
     }

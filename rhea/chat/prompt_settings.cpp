@@ -7,7 +7,6 @@
 #include "rhea/chat/thinking.h"
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
-#include "rhea/core/storage.h"
 #include "rhea/core/text.h"
 #include "rhea/core/utf8.h"
 #include "rhea/tokenizers/text/pattern.h"
@@ -158,9 +157,7 @@ PromptEnding verbatim_ending(const ChatTemplate& chat, bool with_reasoning, cons
     const std::vector<TextSpan> spans = assistant_spans(chat, turn->input, turn->finished);
     const std::size_t begin = spans.empty() ? turn->answer : spans.front().begin;
     return ending_until(*turn, thought, token_border(turn->finished.text, begin, tokenizer_path));
-  } catch (const StorageError&) {
-    throw;
-  } catch (const Error&) {
+  } catch (const InputError&) {
     return ending_until(*turn, thought, thought);  // such a run was trained on whole chats
   }
 }

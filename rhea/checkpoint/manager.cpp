@@ -88,7 +88,7 @@ void write(const CheckpointOptions& options, std::int64_t step, Snapshot snapsho
     if (const int code = storage_fault_of(error); code != 0) {
       throw PersistentStorageError(message, code);
     }
-    throw Error(message);
+    throw InputError(message);
   }
   if (is_first) {
     remove_old_checkpoints(options.folder, step, options.keep_latest_k);

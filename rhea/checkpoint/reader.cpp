@@ -185,9 +185,7 @@ std::string why_incomplete(const fs::path& step_folder) {
   try {
     read_complete_index(step_folder);
     return "";
-  } catch (const StorageError&) {
-    throw;
-  } catch (const Error& error) {
+  } catch (const InputError& error) {
     return error.what();
   }
 }

@@ -3,7 +3,6 @@
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/lower_case.h"
-#include "rhea/core/storage.h"
 #include "rhea/core/utf8.h"
 
 #include <algorithm>
@@ -15,9 +14,7 @@ std::string read_text(const std::filesystem::path& path) {
   std::string text;
   try {
     text = read_file(path, /*max_bytes=*/1 << 20);
-  } catch (const StorageError&) {
-    throw;
-  } catch (const Error& error) {
+  } catch (const InputError& error) {
     throw UsageError(std::string("configuration: ") + error.what());  // exit 2: the user chose the file
   }
   if (text.starts_with("\xFF\xFE") || text.starts_with("\xFE\xFF")) {

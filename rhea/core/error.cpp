@@ -19,7 +19,7 @@ Error::Error(const std::string& message, ExitStatus status)
 }
 
 void vfail(fmt::string_view format, fmt::format_args args) {
-  throw Error(fmt::vformat(format, args));
+  throw InputError(fmt::vformat(format, args));
 }
 
 void vfail_usage(fmt::string_view format, fmt::format_args args) {

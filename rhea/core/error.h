@@ -30,17 +30,24 @@ class Error : public std::runtime_error {
   std::array<void*, 48> stack_ = {};
 };
 
-// Wrong usage or configuration (exit 2): the user can fix it by changing what they typed or wrote.
-class UsageError : public Error {
+// An input is wrong or missing. Code that falls back to something else catches only this, so that a failing disk, a lost peer and
+// a request to stop get through.
+class InputError : public Error {
  public:
-  explicit UsageError(const std::string& message) : Error(message, kExitUsage) {}
+  using Error::Error;
+};
+
+// Wrong usage or configuration (exit 2): the user can fix it by changing what they typed or wrote.
+class UsageError : public InputError {
+ public:
+  explicit UsageError(const std::string& message) : InputError(message, kExitUsage) {}
 };
 
 // Implement fail() and fail_usage() out of line, so that each of their many calls compiles to little code.
 [[noreturn]] void vfail(fmt::string_view format, fmt::format_args args);
 [[noreturn]] void vfail_usage(fmt::string_view format, fmt::format_args args);
 
-// Throws an Error (exit 1) with a formatted message: fail("{}: no such file", path).
+// Throws an InputError (exit 1) with a formatted message: fail("{}: no such file", path).
 template <class... Args>
 [[noreturn]] void fail(fmt::format_string<Args...> format, Args&&... args) {
   vfail(format.get(), fmt::make_format_args(args...));

@@ -1,7 +1,7 @@
 #include "rhea/core/failure.h"
 
+#include "rhea/core/error.h"
 #include "rhea/core/stop_signal.h"
-#include "rhea/core/storage.h"
 
 namespace rhea {
 
@@ -9,9 +9,7 @@ std::optional<std::string> failure_of(const std::function<void()>& work) {
   try {
     work();
     return std::nullopt;
-  } catch (const StorageError&) {
-    throw;
-  } catch (const Error& error) {
+  } catch (const InputError& error) {
     throw_if_stop_requested();
     return error.what();
   }

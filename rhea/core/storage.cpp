@@ -74,7 +74,7 @@ void fail_io(int code, const std::string& message) {
   if (is_storage_fault(code)) {
     throw StorageError(message, code);
   }
-  throw Error(message);
+  throw InputError(message);
 }
 
 void retry_storage(const std::function<void()>& work) {

@@ -1,7 +1,7 @@
 #include "rhea/data/survey.h"
 
+#include "rhea/core/error.h"
 #include "rhea/core/stop_signal.h"
-#include "rhea/core/storage.h"
 #include "rhea/data/readers/passages.h"
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/data/table/derive_schema.h"
@@ -79,11 +79,7 @@ void survey_if_readable(DatasetConfig& dataset, bool with_table) {
       decide_table(surveyed);
     }
     dataset = std::move(surveyed);
-  } catch (const Stopped&) {
-    throw;
-  } catch (const StorageError&) {
-    throw;
-  } catch (const Error&) {
+  } catch (const InputError&) {
     return;
   }
 }

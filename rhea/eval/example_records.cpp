@@ -1,9 +1,9 @@
 #include "rhea/eval/example_records.h"
 
+#include "rhea/core/error.h"
 #include "rhea/core/hash.h"
 #include "rhea/core/log.h"
 #include "rhea/core/log_filter.h"
-#include "rhea/core/storage.h"
 #include "rhea/core/text.h"
 #include "rhea/data/loader/split.h"
 #include "rhea/data/readers/document_reader.h"
@@ -144,9 +144,7 @@ std::vector<SourceRecord> records_of_examples(const Task& task, const DatasetCon
   }
   try {
     return require_records(task, dataset, tokenizer, open);
-  } catch (const StorageError&) {
-    throw;
-  } catch (const Error& error) {
+  } catch (const InputError& error) {
     log_info("examples.jsonl gets no columns of the records: {}", error.what());
     return {};
   }

@@ -6,7 +6,6 @@
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
-#include "rhea/core/storage.h"
 #include "rhea/core/text.h"
 #include "rhea/data/loader/split.h"
 #include "rhea/data/loader/token_hash.h"
@@ -137,9 +136,7 @@ std::optional<TrainedTexts> trained_texts(const RunExamples& data, const std::op
         texts.add(example);
       }
     }
-  } catch (const StorageError&) {
-    throw;
-  } catch (const Error&) {
+  } catch (const InputError&) {
     return std::nullopt;  // an example has no response
   }
   return texts;
@@ -269,9 +266,7 @@ void keep_table_rows(DatasetConfig& trained) {
     if (const DatasetSpec* spec = current_spec(trained); spec != nullptr && spec->rows == nullptr) {
       survey_dataset(trained);
     }
-  } catch (const StorageError&) {
-    throw;
-  } catch (const Error&) {
+  } catch (const InputError&) {
     return;  // whoever needs the files reports it
   }
 }
@@ -310,9 +305,7 @@ std::shared_ptr<const RunExamples> find_training_data(const DescribedModel& mode
   }
   try {
     return std::make_shared<const RunExamples>(read_training_data(model, tokenizer, cache_folder));
-  } catch (const StorageError&) {
-    throw;
-  } catch (const Error&) {
+  } catch (const InputError&) {
     return nullptr;
   }
 }

@@ -2,7 +2,6 @@
 
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
-#include "rhea/core/storage.h"
 #include "rhea/data/survey.h"
 #include "rhea/data/table/file_columns.h"
 #include "rhea/data/table/table_dataset.h"
@@ -25,9 +24,7 @@ void detect_preference_pairs(EvalConfig& config) {
   }
   try {
     resolve_format(config.dataset);
-  } catch (const StorageError&) {
-    throw;
-  } catch (const Error&) {
+  } catch (const InputError&) {
     if (!has_preference_pairs(config.dataset)) {
       throw;
     }
@@ -38,9 +35,7 @@ void detect_preference_pairs(EvalConfig& config) {
 bool holds_plain_text(const DatasetConfig& dataset) {
   try {
     return resolve_format(dataset).format == "text";
-  } catch (const StorageError&) {
-    throw;
-  } catch (const Error&) {
+  } catch (const InputError&) {
     return false;  // prompts have layouts that only their own format knows
   }
 }
@@ -122,9 +117,7 @@ void adopt_run_settings(const std::string& run, const DatasetConfig& trained, Ev
     adopted.prompt_template = trained.prompt_template;
     config.dataset = resolve_format(adopted);
     log_info("reading the data with the format, column_map and prompt_template of {}", run);
-  } catch (const StorageError&) {
-    throw;
-  } catch (const Error&) {
+  } catch (const InputError&) {
     return;  // these are other columns, which are detected as usual
   }
 }
@@ -182,9 +175,7 @@ std::optional<EvalConfig> config_of_run(const std::string& run, const Descriptio
     if (!has_task_templates(config)) {
       is_chat = uses_chat_template(resolve_format(config.dataset));
     }
-  } catch (const StorageError&) {
-    throw;
-  } catch (const Error&) {
+  } catch (const InputError&) {
     return std::nullopt;
   }
   if (is_chat && config.dataset.chat_date == DatasetConfig().chat_date) {

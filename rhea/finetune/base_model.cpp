@@ -52,9 +52,7 @@ void keep_base_checkpoint(const fs::path& base, const std::string& run) {
     write_file(keep_marker(base),
                fmt::format("The base model of {}. Delete this file to let checkpoint.keep_latest_k remove it.\n",
                            fs::absolute(run).string()));
-  } catch (const StorageError&) {
-    throw;
-  } catch (const Error& error) {
+  } catch (const InputError& error) {
     log_warning("{}. The fine-tune needs {}, so do not let its run delete it", error.what(), base.string());
   }
 }

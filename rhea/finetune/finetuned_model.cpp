@@ -41,11 +41,9 @@ bool write_gguf_adapter(const std::filesystem::path& path, const Model& model, c
   }
   try {
     save_gguf_adapter(path, model, base);
-  } catch (const StorageError&) {
-    throw;
   } catch (const WriteError& error) {
     fail("{}. To write the results again: rhea resume {}", error.what(), path.parent_path().string());
-  } catch (const Error& error) {
+  } catch (const InputError& error) {
     log_warning("no adapter for llama.cpp was written: {}", error.what());
     return false;
   }

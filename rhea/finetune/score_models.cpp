@@ -4,7 +4,6 @@
 #include "rhea/core/log.h"
 #include "rhea/core/log_details.h"
 #include "rhea/core/process/outcome.h"
-#include "rhea/core/storage.h"
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/data/table/file_columns.h"
 #include "rhea/data/table/table_dataset.h"
@@ -48,9 +47,7 @@ std::set<std::uint64_t> calibration_examples(const Description& trained) {
       };
       read_json_lines(trained.run / kEvalExamplesName, add, [](std::size_t /*number*/, const Error& error) { throw error; });
     }
-  } catch (const StorageError&) {
-    throw;
-  } catch (const Error&) {
+  } catch (const InputError&) {
     examples.clear();
   }
   return examples;

@@ -7,7 +7,6 @@
 #include "rhea/core/json_view.h"
 #include "rhea/core/log.h"
 #include "rhea/core/lower_case.h"
-#include "rhea/core/storage.h"
 #include "rhea/hub/checksum.h"
 #include "rhea/hub/hub_name.h"
 
@@ -54,9 +53,7 @@ std::vector<std::string> ollama_stores() {
 std::vector<std::string> names_in_store(const fs::path& folder) {
   try {
     return names_in(folder);
-  } catch (const StorageError&) {
-    throw;
-  } catch (const Error&) {
+  } catch (const InputError&) {
     return {};
   }
 }

@@ -131,7 +131,7 @@ void preview_gguf(HubApi& api, const std::string& commit, const std::string& nam
     if (!message.starts_with(folder.path().string())) {
       throw;
     }
-    throw Error(message.replace(0, folder.path().string().size(), name), error.status());
+    throw InputError(message.replace(0, folder.path().string().size(), name), error.status());
   }
 }
 

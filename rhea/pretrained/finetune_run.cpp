@@ -5,9 +5,9 @@
 #include "rhea/config/finetune_config.h"
 #include "rhea/config/recipe_name.h"
 #include "rhea/config/run_config.h"
+#include "rhea/core/error.h"
 #include "rhea/core/json_view.h"
 #include "rhea/core/log.h"
-#include "rhea/core/storage.h"
 #include "rhea/data/table/table_dataset.h"
 #include "rhea/peft/lora.h"
 #include "rhea/peft/trainable_tokens.h"
@@ -72,9 +72,7 @@ Pretrained open_master_weights(const fs::path& checkpoint, Pretrained rounded, S
     master.generation = rounded.generation;
     master.base = rounded.base;  // which other programs can open
     return master;
-  } catch (const StorageError&) {
-    throw;
-  } catch (const Error& error) {
+  } catch (const InputError& error) {
     log_warning("using the weights of {}, because the fp32 checkpoint does not open: {}", rounded.name, error.what());
     return rounded;
   }

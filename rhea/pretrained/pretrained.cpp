@@ -10,7 +10,6 @@
 #include "rhea/core/json_view.h"
 #include "rhea/core/log.h"
 #include "rhea/core/process/outcome.h"
-#include "rhea/core/storage.h"
 #include "rhea/hub/hub.h"
 #include "rhea/pretrained/described_model.h"
 #include "rhea/pretrained/end_tokens.h"
@@ -45,12 +44,8 @@ constexpr const char* kAdapterConfig = "adapter_config.json";
 Pretrained open_adapter_base(const fs::path& folder, const std::string& base) {
   try {
     return open_pretrained(base_to_open(read_provenance(folder).value_or(Provenance()), base));
-  } catch (const Stopped&) {
-    throw;
-  } catch (const StorageError&) {
-    throw;
-  } catch (const Error& error) {
-    throw Error(
+  } catch (const InputError& error) {
+    throw InputError(
         fmt::format("{}\nThis is the base model of the adapter. To name another copy of it, edit base_model_name_or_path in {}",
                     error.what(), (folder / kAdapterConfig).string()),
         error.status());

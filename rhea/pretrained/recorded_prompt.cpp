@@ -8,7 +8,6 @@
 #include "rhea/core/files.h"
 #include "rhea/core/gguf.h"
 #include "rhea/core/json_text.h"
-#include "rhea/core/storage.h"
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/data/sample_formats/detect_format.h"
 #include "rhea/data/sample_formats/sample_format.h"
@@ -36,9 +35,7 @@ fs::path template_place(const fs::path& tokenizer) {
 TemplateSources readable_templates(const fs::path& tokenizer) {
   try {
     return read_chat_templates(template_place(tokenizer));
-  } catch (const StorageError&) {
-    throw;
-  } catch (const Error&) {
+  } catch (const InputError&) {
     return {};
   }
 }
@@ -68,9 +65,7 @@ bool has_reasoning_traces(const DatasetConfig& dataset, const Tokenizer& tokeniz
                               .chat_template_kwargs = dataset.chat_template_kwargs};
   try {
     return begins_with_reasoning(files_of(dataset), *build_sample_format(options, tokenizer, tokenizer.file()));
-  } catch (const StorageError&) {
-    throw;
-  } catch (const Error&) {
+  } catch (const InputError&) {
     return false;
   }
 }
@@ -87,9 +82,7 @@ bool was_trained_on_chats(const DatasetConfig& dataset) {
   }
   try {
     return is_table(dataset) || detect_format(files_of(dataset), dataset.column_map).name == "chat";
-  } catch (const StorageError&) {
-    throw;
-  } catch (const Error&) {
+  } catch (const InputError&) {
     return true;
   }
 }
@@ -99,9 +92,7 @@ ThinkingChoice saved_thinking(const DatasetConfig& dataset) {
   const ThinkingChoice saved = spec_of(dataset).thinking;
   try {
     return saved != ThinkingChoice::kOpen && current_spec(dataset) != nullptr ? saved : ThinkingChoice::kOpen;
-  } catch (const StorageError&) {
-    throw;
-  } catch (const Error&) {
+  } catch (const InputError&) {
     return saved;
   }
 }
@@ -110,9 +101,7 @@ bool has_thinking_template(const fs::path& tokenizer) {
   try {
     const std::optional<ChatTemplate> chat = find_chat_template(template_place(tokenizer));
     return chat && thinking_support(*chat) != ThinkingSupport::kNone;
-  } catch (const StorageError&) {
-    throw;
-  } catch (const Error&) {
+  } catch (const InputError&) {
     return false;
   }
 }
@@ -135,9 +124,7 @@ TemplateSources with_settings_of(const Pretrained& source, const TemplateSources
     text = without_prompt_settings(text);
     try {
       text = with_prompt_settings(template_to_set(stored, name, settings), settings, source.tokenizer).source();
-    } catch (const StorageError&) {
-      throw;
-    } catch (const Error&) {
+    } catch (const InputError&) {
       continue;  // Rhea cannot render this template, so it was not trained with it
     }
   }

@@ -36,9 +36,7 @@ bool parses_as_result(const std::function<void()>& parse) {
   try {
     parse();
     return true;
-  } catch (const StorageError&) {
-    throw;
-  } catch (const Error&) {
+  } catch (const InputError&) {
     return false;
   }
 }

@@ -13,10 +13,10 @@ namespace rhea::serve {
 inline constexpr std::string_view kRequestSource = "request";
 
 // A failed request, with the HTTP status and the fields of OpenAI's error object.
-class ApiError : public Error {
+class ApiError : public InputError {
  public:
   ApiError(int http_status, const std::string& message, std::string code = {}, std::string parameter = {})
-      : Error(message), http_status_(http_status), code_(std::move(code)), parameter_(std::move(parameter)) {}
+      : InputError(message), http_status_(http_status), code_(std::move(code)), parameter_(std::move(parameter)) {}
 
   [[nodiscard]] int http_status() const { return http_status_; }
   [[nodiscard]] std::string json() const;

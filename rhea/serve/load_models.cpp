@@ -4,7 +4,6 @@
 #include "rhea/core/error.h"
 #include "rhea/core/json_text.h"
 #include "rhea/core/log.h"
-#include "rhea/core/storage.h"
 #include "rhea/inference/cache_size.h"
 #include "rhea/pretrained/adapter.h"
 #include "rhea/pretrained/described_model.h"
@@ -30,9 +29,7 @@ struct NamedSource {
 std::optional<Pretrained> try_open_base(const Pretrained& source, SavedRuns& runs) {
   try {
     return open_base_model(source, runs);
-  } catch (const StorageError&) {
-    throw;
-  } catch (const Error& error) {
+  } catch (const InputError& error) {
     log_warning("serving {} without its base model: {}", source.name, error.what());
     return std::nullopt;
   }
@@ -75,9 +72,7 @@ void load_chat_format(const ServeConfig& config, const Pretrained& source, std::
   try {
     served.chat.emplace(with_training_defaults(find_chat_template(config.chat_template, source.tokenizer, template_key), source),
                         *served.tokenizer, special_token_variables(*served.tokenizer, source.tokenizer));
-  } catch (const StorageError&) {
-    throw;
-  } catch (const Error& error) {
+  } catch (const InputError& error) {
     if (!config.chat_template.empty()) {
       throw;
     }

@@ -3,7 +3,6 @@
 #include "rhea/config/run_config.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
-#include "rhea/core/storage.h"
 
 #include <algorithm>
 
@@ -20,9 +19,7 @@ std::shared_ptr<const RunSpec> newest_spec_in(const JobConfig& job, const fs::pa
   for (const std::string& name : names) {
     try {
       return saved_run(job, folder / name / "config.toml");
-    } catch (const StorageError&) {
-      throw;
-    } catch (const Error&) {
+    } catch (const InputError&) {
       continue;  // the RunFolder reports it
     }
   }

@@ -14,9 +14,7 @@ namespace {
 void read_spec_file(const std::filesystem::path& path, RunSpec& spec) {
   try {
     parse_run_spec(JsonFile(path).top(), spec);
-  } catch (const StorageError&) {
-    throw;
-  } catch (const Error& error) {
+  } catch (const InputError& error) {
     fail("{}. Each of the run's checkpoints has a copy of {}", error.what(), kRunSpecName);
   }
   if (spec.version > kRunSpecVersion) {

@@ -149,9 +149,7 @@ std::shared_ptr<const HubDataset> list_subset(const std::string& path, const std
 void download_card(const HubDataset& dataset) {
   try {
     dataset.download({dataset.folder() / "README.md"});
-  } catch (const StorageError&) {
-    throw;
-  } catch (const Error& error) {
+  } catch (const InputError& error) {
     throw_if_stop_requested();
     if (std::ranges::none_of(dataset.files(), [](const fs::path& file) { return fs::exists(file); })) {
       throw;

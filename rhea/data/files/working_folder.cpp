@@ -3,7 +3,6 @@
 #include "rhea/core/error.h"
 #include "rhea/core/process/outcome.h"
 #include "rhea/core/stop_signal.h"
-#include "rhea/core/storage.h"
 #include "rhea/data/files/byte_stream.h"
 #include "rhea/data/files/data_formats.h"
 #include "rhea/data/files/text_encoding.h"
@@ -26,11 +25,7 @@ using FolderFiles = std::vector<fs::path>;
 bool passes_if_readable(const std::function<bool()>& test) {
   try {
     return test();
-  } catch (const Stopped&) {
-    throw;
-  } catch (const StorageError&) {
-    throw;
-  } catch (const Error&) {
+  } catch (const InputError&) {
     return false;
   }
 }

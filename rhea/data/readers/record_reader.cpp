@@ -1,6 +1,6 @@
 #include "rhea/data/readers/record_reader.h"
 
-#include "rhea/core/storage.h"
+#include "rhea/core/error.h"
 #include "rhea/data/files/decode_stream.h"
 #include "rhea/data/readers/record_formats.h"
 #include "rhea/data/readers/record_input.h"
@@ -28,9 +28,7 @@ bool has_split_column(const SourceFile& file, ReaderVersion version, const Table
   std::string json;
   try {
     return open_sheet(file, "", version, {.names = options.names})->next(json) && split_of_record(JsonParser().parse(path, json));
-  } catch (const StorageError&) {
-    throw;
-  } catch (const Error&) {
+  } catch (const InputError&) {
     return false;
   }
 }

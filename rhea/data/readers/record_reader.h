@@ -18,9 +18,10 @@
 namespace rhea {
 
 // A Parquet or Arrow file lacks the column that is wanted.
-class MissingColumn : public Error {
+class MissingColumn : public InputError {
  public:
-  MissingColumn(const std::string& message, std::vector<std::string> columns) : Error(message), columns_(std::move(columns)) {}
+  MissingColumn(const std::string& message, std::vector<std::string> columns)
+      : InputError(message), columns_(std::move(columns)) {}
   const std::vector<std::string>& columns() const { return columns_; }  // of the file
 
  private:

@@ -6,10 +6,10 @@
 namespace rhea {
 
 // A prompt template has failed on a record. The message adds the record's fields to the problem.
-class PromptTemplateError : public Error {
+class PromptTemplateError : public InputError {
  public:
   PromptTemplateError(const JsonView& record, const Error& cause)
-      : Error(fmt::format("{}: {}; the record has {}", record.file(), cause.what(), list_fields(record))),
+      : InputError(fmt::format("{}: {}; the record has {}", record.file(), cause.what(), list_fields(record))),
         problem_(fmt::format("{}: {}", printable(record.file()), cause.what())) {}
 
   [[nodiscard]] const char* problem() const { return problem_.what(); }

@@ -1,6 +1,6 @@
 #include "rhea/data/table/file_columns.h"
 
-#include "rhea/core/storage.h"
+#include "rhea/core/error.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/data/sample_formats/column_map.h"
@@ -18,9 +18,7 @@ bool has_known_layout(const DatasetConfig& dataset) {
   try {
     resolve_dataset(dataset);
     return true;
-  } catch (const StorageError&) {
-    throw;
-  } catch (const Error&) {
+  } catch (const InputError&) {
     return has_preference_fields(dataset_files(dataset, dataset.path), dataset.column_map);
   }
 }

@@ -72,9 +72,7 @@ void BlockVerifier::verify_all() const {
 void BlockVerifier::verify(const void* first, std::size_t bytes) const {
   try {
     verify_blocks(static_cast<const std::byte*>(first) - contents_.data(), bytes);
-  } catch (const StorageError&) {
-    throw;
-  } catch (const Error& error) {
+  } catch (const InputError& error) {
     reject(error.what());
   }
 }

@@ -114,9 +114,7 @@ FoundTokens look_for_tokens(const fs::path& path, std::uint64_t key, const Sourc
       warn_about("data", "{}", line);
     }
     return {.file = std::move(file)};
-  } catch (const StorageError&) {
-    throw;
-  } catch (const Error& error) {
+  } catch (const InputError& error) {
     return {.corruption = error.what()};
   }
 }

@@ -1,7 +1,7 @@
 #include "rhea/eval/tasks/logged_schemas.h"
 
+#include "rhea/core/error.h"
 #include "rhea/core/process/outcome.h"
-#include "rhea/core/storage.h"
 #include "rhea/data/readers/record_reader.h"
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/data/table/table_dataset.h"
@@ -77,9 +77,7 @@ LoggedSchemas::Schemas LoggedSchemas::read() const {
       const Example example = task_.example(chat.index, kUnlimitedContext);
       schemas[{example.index, example.document_hash, example.reference}] = chat.tools.truth() ? "" : chat.json_schema;
     }
-  } catch (const StorageError&) {
-    throw;
-  } catch (const Error& error) {
+  } catch (const InputError& error) {
     warn_about("logged_schema", "if the records have a response_format, it is not applied: {}", error.what());
   }
   return schemas;

@@ -2,7 +2,6 @@
 
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
-#include "rhea/core/storage.h"
 #include "rhea/eval/candidates.h"
 #include "rhea/eval/run_data.h"
 #include "rhea/eval/run_settings.h"
@@ -106,9 +105,7 @@ Task task_of_file(const std::string& path, const DescribedModel& model, const To
   try {
     config = config_of_each_model(config, {model.description}).front();
     return build_task(with_prompt_of_finetune(config, model.source, {model.source}), model.source, tokenizer);
-  } catch (const StorageError&) {
-    throw;
-  } catch (const Error& error) {
+  } catch (const InputError& error) {
     fail_usage("{}\n--calibration takes no dataset settings, only chats, the columns prompt and response, or text", error.what());
   }
 }

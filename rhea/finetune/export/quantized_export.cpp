@@ -2,7 +2,6 @@
 
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
-#include "rhea/core/storage.h"
 #include "rhea/eval/scores/task_progress.h"
 #include "rhea/finetune/export/calibration_data.h"
 #include "rhea/peft/lora.h"
@@ -50,9 +49,7 @@ std::optional<ModelInputs> find_calibration_batch(const Model& model, const Desc
       log_warning("that is too little to calibrate well: use a few thousand tokens");
     }
     return batch;
-  } catch (const StorageError&) {
-    throw;
-  } catch (const Error& error) {
+  } catch (const InputError& error) {
     if (!data_path.empty()) {
       throw;
     }

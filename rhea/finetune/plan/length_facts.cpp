@@ -2,10 +2,10 @@
 
 #include "rhea/config/recipes/grpo_config.h"
 #include "rhea/config/run_config.h"
+#include "rhea/core/error.h"
 #include "rhea/core/log_filter.h"
 #include "rhea/core/pictures/picture.h"
 #include "rhea/core/stop_signal.h"
-#include "rhea/core/storage.h"
 #include "rhea/data/sample_formats/column_map.h"
 #include "rhea/data/sample_formats/sample_format.h"
 #include "rhea/data/table/table_dataset.h"
@@ -149,11 +149,7 @@ template <class Read>
 std::invoke_result_t<Read> nothing_on_error(const Read& read) {
   try {
     return read();
-  } catch (const Stopped&) {
-    throw;
-  } catch (const StorageError&) {
-    throw;
-  } catch (const Error&) {
+  } catch (const InputError&) {
     return {};
   }
 }

@@ -2,10 +2,10 @@
 
 #include "rhea/checkpoint/index.h"
 #include "rhea/config/run_config.h"
+#include "rhea/core/error.h"
 #include "rhea/core/log.h"
 #include "rhea/core/log_filter.h"
 #include "rhea/core/stop_signal.h"
-#include "rhea/core/storage.h"
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/data/table/file_columns.h"
 #include "rhea/data/table/table_dataset.h"
@@ -47,11 +47,7 @@ bool can_read_as(const DatasetConfig& inherited, const DatasetConfig& given, con
     resolve_dataset(inherited);  // rejects settings that do not go with these columns
     const std::optional<TableSpec> table = trained_table(parent.dataset);
     return table && is_table(inherited) ? has_table_columns(given, *table) : has_mapped_columns(inherited);
-  } catch (const Stopped&) {
-    throw;
-  } catch (const StorageError&) {
-    throw;
-  } catch (const Error&) {
+  } catch (const InputError&) {
     return false;
   }
 }
@@ -69,11 +65,7 @@ std::optional<ParentModel> read_parent_model(const std::string& name, const JobC
   try {
     const LogFilter said_by_the_plan(LogFilter::Drops::kAll);
     return parent_of_source(open_pretrained(name, *runs), runs);
-  } catch (const Stopped&) {
-    throw;
-  } catch (const StorageError&) {
-    throw;
-  } catch (const Error&) {
+  } catch (const InputError&) {
     return std::nullopt;
   }
 }

@@ -4,7 +4,6 @@
 #include "rhea/config/spec/run_spec.h"
 #include "rhea/core/error.h"
 #include "rhea/core/log_filter.h"
-#include "rhea/core/storage.h"
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/eval/run_data.h"
 #include "rhea/eval/scores/distinct_inputs.h"
@@ -65,9 +64,7 @@ Task sample_of_training(const HeldOutScorer& scorer, const std::vector<std::int3
   for (std::int64_t i = 0; has_responses(task) && i < task.size; ++i) {
     try {
       task.example(i, kUnlimitedContext);
-    } catch (const StorageError&) {
-      throw;
-    } catch (const Error&) {
+    } catch (const InputError&) {
       lacks_response[i] = true;
     }
   }

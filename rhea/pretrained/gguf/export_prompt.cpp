@@ -4,10 +4,10 @@
 #include "rhea/chat/find_template.h"
 #include "rhea/chat/messages.h"
 #include "rhea/chat/ollama_modelfile.h"
+#include "rhea/core/error.h"
 #include "rhea/core/gguf.h"
 #include "rhea/core/gguf_writer.h"
 #include "rhea/core/log.h"
-#include "rhea/core/storage.h"
 #include "rhea/pretrained/inference_defaults.h"
 
 #include <array>
@@ -46,9 +46,7 @@ void match_chat_template(const Pretrained& source, const Tokenizer& tokenizer, E
     if (is_chat_model && !is_gguf(source.tokenizer)) {  // the tokenizer of a GGUF file is copied as it is
       match_start_of_chats(tokenizer, prompt);
     }
-  } catch (const StorageError&) {
-    throw;
-  } catch (const Error& error) {
+  } catch (const InputError& error) {
     log_warning("BOS and stop tokens could not be checked against the chat template: {}", error.what());
   }
 }

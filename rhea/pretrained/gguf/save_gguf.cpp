@@ -2,7 +2,6 @@
 #include "rhea/checkpoint/write_folder.h"
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
-#include "rhea/core/storage.h"
 #include "rhea/ops/quantize.h"
 #include "rhea/pretrained/description.h"
 #include "rhea/pretrained/gguf/export_prompt.h"
@@ -183,9 +182,7 @@ bool holds(const fs::path& path, const ModelArgs& args) {
   try {
     const GgufFile file(path);
     return is_same_model(args, read_gguf_args(file, family_of_gguf(file), GgufOrigin::kJustWritten));
-  } catch (const StorageError&) {
-    throw;
-  } catch (const Error&) {  // a setting that this architecture does not have
+  } catch (const InputError&) {  // a setting that this architecture does not have
     return false;
   }
 }

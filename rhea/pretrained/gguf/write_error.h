@@ -6,9 +6,9 @@
 namespace rhea {
 
 // Trying again may help, as after a full disk.
-class WriteError : public Error {
+class WriteError : public InputError {
  public:
-  using Error::Error;
+  using InputError::InputError;
 };
 
 }  // namespace rhea

@@ -7,7 +7,6 @@
 #include "rhea/core/printable.h"
 #include "rhea/core/process/outcome.h"
 #include "rhea/core/stop_signal.h"
-#include "rhea/core/storage.h"
 #include "rhea/data/pictures/picture_datasets.h"
 #include "rhea/data/sample_formats/chat_record.h"
 #include "rhea/data/sample_formats/mixed_layouts.h"
@@ -74,11 +73,7 @@ Corpora open_or_explain(const DatasetConfig& dataset,
                         const std::function<Corpora::value_type(const std::vector<std::string>&)>& open) {
   try {
     return open_corpora(dataset, open);
-  } catch (const Stopped&) {
-    throw;
-  } catch (const StorageError&) {
-    throw;
-  } catch (const Error&) {
+  } catch (const InputError&) {
     if ((dataset.format == "chat" && !is_table(dataset)) || dataset.format == "text") {
       reject_chats_among_texts(dataset_files(dataset, dataset.path), dataset.column_map, dataset.text_key);
     } else if (dataset.format == "auto") {  // a mixture, whose paths may differ

@@ -8,7 +8,6 @@
 #include "rhea/config/train_config.h"
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
-#include "rhea/core/storage.h"
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/data/loader/split.h"
 #include "rhea/data/loader/trained_examples.h"
@@ -49,9 +48,7 @@ Corpora reopen_dataset(const DatasetConfig& dataset, const Tokenizer& tokenizer)
   };
   try {
     return std::ranges::all_of(dataset.path, is_small_file) ? build_dataset(dataset, tokenizer).corpora : Corpora();
-  } catch (const StorageError&) {
-    throw;
-  } catch (const Error&) {
+  } catch (const InputError&) {
     return {};
   }
 }

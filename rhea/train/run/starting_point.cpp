@@ -16,7 +16,6 @@
 #include "rhea/core/process/nothing_to_do.h"
 #include "rhea/core/process/outcome.h"
 #include "rhea/core/stop_signal.h"
-#include "rhea/core/storage.h"
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/pretrained/provenance.h"
 #include "rhea/pretrained/result_step.h"
@@ -395,9 +394,7 @@ std::vector<std::string> RunFolder::seek(DataLoader& loader) const {
     loader.seek(data_position_from_json(dump_json(values.at("data"))));
   } catch (const UsageError&) {
     throw;
-  } catch (const StorageError&) {
-    throw;
-  } catch (const Error&) {
+  } catch (const InputError&) {
     // A repeated command does not reset the data position again, unless the data has changed again.
     if (!start_.exclude.empty() || !contains(config_.checkpoint.exclude_from_loading, "data")) {
       throw;

@@ -5,7 +5,6 @@
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/process/outcome.h"
-#include "rhea/core/storage.h"
 #include "rhea/distributed/world.h"
 #include "rhea/train/run/first_rank.h"
 
@@ -25,9 +24,7 @@ VerifiedCheckpoint broadcast_index(const fs::path& checkpoint, const World& worl
     try {
       found.index = std::make_shared<const CompactIndex>(read_complete_index(checkpoint));
       return to_text(*found.index);  // compact, even if the file is of version 1
-    } catch (const StorageError&) {
-      throw;
-    } catch (const Error& error) {
+    } catch (const InputError& error) {
       found.problem = error.what();
       return std::string();
     }
@@ -45,9 +42,7 @@ std::string find_wrong_checksum(const fs::path& checkpoint, CompactIndex index, 
   try {
     check_files(checkpoint, index, world.rank(), world.size());
     return "";
-  } catch (const StorageError&) {
-    throw;
-  } catch (const Error& error) {
+  } catch (const InputError& error) {
     return error.what();
   }
 }
