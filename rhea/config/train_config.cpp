@@ -193,7 +193,7 @@ void TrainingConfig::declare(KeyTable& keys) {
            "frozen weights, for LoRA on CPUs; int8: faster and coarser; auto: the fastest other one on this device",
            one_of({"float32", "bfloat16", "float16", "int16", "int8", "auto"}));
   keys.add("accumulate_unsharded", &accumulate_unsharded,
-           "with sharded weights and several microbatches a step: sum the gradients over the ranks once a step instead of after "
+           "with FSDP and gradient accumulation: reduce-scatter the gradients once per step instead of after "
            "each microbatch; less traffic, but each rank holds all gradients");
   keys.add(
       "merge_microbatches", &merge_microbatches,

@@ -86,7 +86,8 @@ void DilocoConfig::declare(KeyTable& keys) {
   keys.add("outer_lr", &outer_lr, "learning rate of the outer optimizer; 1 with outer_momentum=0: Local SGD", greater_than(0));
   keys.add("outer_momentum", &outer_momentum, "Nesterov momentum of the outer optimizer",
            {.least = 0, .most = 1, .below_most = true});
-  keys.add("fragment_by", &fragment_by, "what the fragments have equally much of. A tensor is never split",
+  keys.add("fragment_by", &fragment_by,
+           "whether fragments are balanced by bytes or by number of tensors. A tensor is never split",
            one_of({"bytes", "tensors"}));
   keys.add("fragment_sync_delay", &fragment_sync_delay,
            "inner steps at the end of a round that overlap its all-reduce. Their changes are averaged in a later round, so a "
@@ -172,7 +173,7 @@ const FeatureRules& replica_rules() {
       {"pretrain_torchft",
        {kAdamW8bit, kMuon, kSgd, kBf16Weights, kMatrixDecay, kEmbeddingLr, kOutlierGuard, kFloat16, kBudget, kTargetLoss,
         kStreaming, kEpochs, kHoldOut, kValidationFile},
-       "groups of torchft's would not do the same"},
+       "torchft's Python replicas must apply the same updates, and its protocol does not coordinate this setting"},
   };
   return rules;
 }
