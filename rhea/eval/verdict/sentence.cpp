@@ -79,7 +79,6 @@ std::string baseline_clause(const Verdict& verdict) {
       case TrivialKind::kChance: return fmt::format(", but not clearly above chance ({})", score);
       case TrivialKind::kNearest: return fmt::format(", but not above copying the nearest training example ({})", score);
       case TrivialKind::kEcho: return fmt::format(", but not clearly better than repeating the prompt ({})", score);
-      case TrivialKind::kShuffled: return fmt::format(", but not clearly better than with shuffled pictures ({})", score);
       case TrivialKind::kForm: break;
     }
   }
@@ -107,6 +106,8 @@ std::string further_sentences(const Scoreboard& board, const Verdict& verdict) {
     if (level != FindingLevel::kNote && !is_said) {
       text +=
           fmt::format(". But {}{}", static_cast<char>(std::tolower(static_cast<unsigned char>(words.front()))), words.substr(1));
+    } else if (kind == FindingKind::kPictures) {
+      text += ". " + words;
     }
   }
   text += form_sentence(verdict);

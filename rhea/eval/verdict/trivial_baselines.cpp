@@ -102,10 +102,6 @@ std::vector<TrivialBaseline> baselines_of_responses(const Scoreboard& board, std
   if (const std::optional<Metric> nearest = board.metric_of(board.details.nearest.outcomes, own.name)) {
     baselines.push_back(tested_baseline(TrivialKind::kNearest, *nearest, own));
   }
-  const std::optional<Metric> shuffled = board.metric_of(board.details.shuffled, own.name);
-  if (shuffled && model == board.judged_model()) {
-    baselines.push_back(tested_baseline(TrivialKind::kShuffled, *shuffled, own));
-  }
   const ResponseChecks* checks = board.checks[model].get();
   if (checks == nullptr) {
     return baselines;
@@ -164,9 +160,8 @@ std::vector<TrivialBaseline> baselines_of_reward(const Scoreboard& board, std::s
 }  // namespace
 
 std::string_view TrivialBaseline::name() const {
-  constexpr std::array kNames = {"always the commonest answer",  "always the median",    "guessing",
-                                 "copying the nearest example",  "repeating the prompt", "its answers to other prompts",
-                                 "itself with shuffled pictures"};
+  constexpr std::array kNames = {"always the commonest answer", "always the median",    "guessing",
+                                 "copying the nearest example", "repeating the prompt", "its answers to other prompts"};
   return kNames.at(static_cast<std::size_t>(kind));
 }
 

@@ -5,7 +5,7 @@
 
 namespace rhea {
 
-enum class TrivialKind : std::uint8_t { kMajority, kConstant, kChance, kNearest, kEcho, kForm, kShuffled };
+enum class TrivialKind : std::uint8_t { kMajority, kConstant, kChance, kNearest, kEcho, kForm };
 
 struct TrivialBaseline {
   TrivialKind kind = TrivialKind::kForm;

@@ -89,16 +89,29 @@ void add_trivial_finding(const Scoreboard& board, Verdict& verdict) {
   }
 }
 
-void add_shuffled_pictures(TaskKind kind, Verdict& verdict) {
-  const auto control = std::ranges::find(verdict.trivial, TrivialKind::kShuffled, &TrivialBaseline::kind);
-  if (control == verdict.trivial.end()) {
-    return;
+// A model that looks may still match no caption or row exactly, so partial credit counts too.
+void add_shuffled_pictures(const Scoreboard& board, Verdict& verdict) {
+  const ModelResults& model = board.models[verdict.model];
+  std::optional<Finding> finding;
+  for (const Metric* own :
+       {response_metric(model, board.kind), find_metric(model.metrics, "field_recall"), find_metric(model.metrics, "token_f1")}) {
+    const std::optional<Metric> control = own != nullptr ? board.metric_of(board.details.shuffled, own->name) : std::nullopt;
+    if (!control) {
+      continue;
+    }
+    const std::string scores = fmt::format("with shuffled ones, its {} is {} instead of {}",
+                                           traits_of(own->name, board.kind).label, number_text(*control), number_text(*own));
+    if (MetricChange::between(*control, *own).trend == Trend::kBetter) {
+      finding = {FindingKind::kPictures, FindingLevel::kNote, "It looks at the pictures: " + scores};
+      break;
+    }
+    if (!finding) {
+      finding = {FindingKind::kPictures, FindingLevel::kDoubt, "It does not clearly depend on the pictures: " + scores};
+    }
   }
-  verdict.findings.push_back(
-      {FindingKind::kPictures, control->is_passed ? FindingLevel::kNote : FindingLevel::kDoubt,
-       fmt::format("It {} the pictures: with shuffled ones, its {} is {} instead of {}",
-                   control->is_passed ? "looks at" : "may ignore", traits_of(control->own->name, kind).label,
-                   number_text(control->metric), number_text(*control->own))});
+  if (finding) {
+    verdict.findings.push_back(*finding);
+  }
 }
 
 void add_guessed_kind(const Scoreboard& board, Verdict& verdict) {
@@ -180,7 +193,7 @@ Verdict verdict_of(const Scoreboard& board) {
     add_lost_fields(board, verdict);
     add_trivial_finding(board, verdict);
   }
-  add_shuffled_pictures(board.kind, verdict);
+  add_shuffled_pictures(board, verdict);
   add_invalid_examples(board, verdict);
   add_guessed_kind(board, verdict);
   if (const GeneralAnswers& general = board.details.general; general.were_asked()) {
