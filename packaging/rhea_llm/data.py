@@ -103,4 +103,5 @@ def paths_of(data: Data, folder: Path) -> list[str]:
             path = folder / (hashlib.file_digest(file, "sha256").hexdigest()[:16] + written.suffix)
         if not path.exists():
             written.rename(path)
+    (folder / ".picture_root").write_bytes(os.getcwdb())  # where the records' paths of pictures start from
     return [os.fspath(path)]

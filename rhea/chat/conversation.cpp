@@ -5,6 +5,8 @@
 #include "rhea/chat/thinking.h"
 #include "rhea/chat/thought_marks.h"
 #include "rhea/core/error.h"
+#include "rhea/core/log.h"
+#include "rhea/tokenizers/pictures/picture_tokens.h"
 
 #include <algorithm>
 #include <ctime>
@@ -88,6 +90,9 @@ Conversation::Prompt Conversation::make_prompt() {
   }
   if (std::ssize(prompt.tokens) > most) {
     fail("this message has {} tokens, but the model can read only {}", prompt.tokens.size(), most);
+  }
+  if (lacks_picture(tokenizer_, prompt.tokens)) {
+    log_warning("{}. To send one: /image FILE", kLacksPicture);
   }
   return prompt;
 }

@@ -1,8 +1,9 @@
 #include "rhea/data/loader/prompts.h"
 
 #include "rhea/core/hash.h"
+#include "rhea/core/pictures/picture.h"
 #include "rhea/data/loader/shared_exchanges.h"
-#include "rhea/data/pictures/picture_datasets.h"
+#include "rhea/data/pictures/picture_groups.h"
 #include "rhea/data/sample_formats/prompt_hashes.h"
 
 #include <algorithm>
@@ -118,26 +119,6 @@ void replace_by_conversation_hashes(const TokenCorpus& corpus, std::int64_t item
     std::ranges::transform(items, std::back_inserter(records), record_of);
     join_conversations(records, hashes);
   }
-}
-
-// Returns the first picture of each item, by which all questions about it stay together. One that most items show is part of the
-// instruction.
-std::unordered_map<std::int64_t, std::uint64_t> picture_hashes_of(const TokenCorpus& corpus, std::int64_t item_size) {
-  const std::int64_t items = is_picture_token(corpus.vocab_size()) ? corpus.num_documents() / item_size : 0;
-  ItemsByHash shown;
-  std::unordered_map<std::uint64_t, std::int64_t> counts;
-  for (std::int64_t item = 0; item < items; ++item) {
-    for (const PictureInTokens& found : pictures_of_document(corpus, item * item_size)) {
-      ++counts[shown.emplace_back(xxh64(found.tiled.picture.tag()), item).first];
-    }
-  }
-  std::unordered_map<std::int64_t, std::uint64_t> hashes;
-  for (const auto& [hash, item] : shown) {
-    if (2 * counts[hash] <= items) {
-      hashes.try_emplace(item, hash);
-    }
-  }
-  return hashes;
 }
 
 }  // namespace

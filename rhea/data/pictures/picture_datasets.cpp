@@ -3,11 +3,11 @@
 #include "rhea/core/hash.h"
 #include "rhea/core/process/outcome.h"
 #include "rhea/core/text.h"
+#include "rhea/data/files/unsupported_files.h"
 #include "rhea/data/pictures/picture_records.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/readers/record_input.h"
 #include "rhea/data/resolved_dataset.h"
-#include "rhea/data/sample_formats/column_map.h"
 #include "rhea/data/sample_formats/detect_format.h"
 #include "rhea/data/sample_formats/record_fields.h"
 #include "rhea/data/table/derive_schema.h"
@@ -15,32 +15,45 @@
 #include "rhea/data/table/table_records.h"
 
 #include <algorithm>
+#include <map>
 
 namespace rhea {
 namespace {
 
-bool holds_picture(const JsonView& record, const std::string& column) {
+// kNamed may also be a text that ends in a file's name.
+enum class PictureEvidence : std::uint8_t { kNone, kNamed, kAvailable };
+
+PictureEvidence evidence_in_cell(const JsonView& record, const std::string& column) {
   const auto cell = find_field(record, column);
-  return cell && (!picture_references(*cell).empty() || has_picture(cell->to_json()));
+  if (!cell) {
+    return PictureEvidence::kNone;
+  }
+  const std::vector<std::string> references = picture_references(*cell);
+  const std::string_view text = cell->is_string() ? trimmed(cell->string()) : "";
+  if (has_picture(text) || (!references.empty() && is_available_picture(references.front(), record))) {
+    return PictureEvidence::kAvailable;
+  }
+  return !references.empty() || is_media_file(text) ? PictureEvidence::kNamed : PictureEvidence::kNone;
 }
 
-// A column of texts may have a file's name now and then.
 bool is_picture_column(const TableRecords& rows, const std::string& column) {
-  std::int64_t balance = 0;
+  std::map<PictureEvidence, std::int64_t> counts;
   rows.visit([&](const JsonView& record) {
     if (const std::string text = field_text(record, column); !trimmed(text).empty() && text != "[]") {
-      balance += holds_picture(record, column) ? 9 : -1;
+      ++counts[evidence_in_cell(record, column)];
     }
     return true;
   });
-  return balance > 0;
+  constexpr std::int64_t kTextsPerPicture = 9;
+  return (kTextsPerPicture * counts[PictureEvidence::kAvailable]) + counts[PictureEvidence::kNamed] >
+         counts[PictureEvidence::kNone];
 }
 
 void check_picture_column(const TableRecords& rows, const std::string& column) {
   std::vector<std::string> empty;
   rows.visit([&](const JsonView& record) {
     require_picture_cell(record, column);
-    if (!holds_picture(record, column)) {
+    if (!has_picture(field_text(record, column))) {
       empty.push_back(record.file());
     }
     return true;
@@ -50,29 +63,35 @@ void check_picture_column(const TableRecords& rows, const std::string& column) {
   }
 }
 
-bool record_refers_to_pictures(const JsonView& record, const DatasetConfig& dataset) {
-  const auto is_picture = std::bind_front(holds_picture, record);
-  if (!dataset.inputs.empty()) {
-    return std::ranges::any_of(dataset.inputs, is_picture);
-  }
-  std::vector<std::string> columns = mapped_columns(dataset.column_map);
-  for (const auto& [name, field] : record.fields()) {
-    if (is_picture_field(field)) {
-      columns.emplace_back(name);
+PictureEvidence evidence_in_record(const JsonView& record, const DatasetConfig& dataset) {
+  PictureEvidence evidence = PictureEvidence::kNone;
+  std::vector<std::string> columns = dataset.inputs;
+  if (columns.empty()) {
+    for (const auto& [name, field] : record.fields()) {
+      if (is_picture_field(field) || std::ranges::count(dataset.column_map, fmt::format("prompt={}", name)) > 0) {
+        columns.emplace_back(name);
+      }
     }
+    with_tagged_parts(record, [&](std::string_view reference) {
+      evidence =
+          std::max(evidence, is_available_picture(reference, record) ? PictureEvidence::kAvailable : PictureEvidence::kNamed);
+      return std::string();
+    });
   }
-  bool has_part = false;
-  with_tagged_parts(record, [&has_part](std::string_view /*reference*/) {
-    has_part = true;
-    return std::string();
-  });
-  return has_part || std::ranges::any_of(columns, is_picture);
+  for (const std::string& column : columns) {
+    evidence = std::max(evidence, evidence_in_cell(record, column));
+  }
+  return evidence;
 }
 
 }  // namespace
 
 bool refers_to_pictures(const DatasetConfig& dataset) {
+  if (dataset.format == "text") {
+    return false;
+  }
   JsonParser parser;
+  std::int64_t surplus_of_names = 0;
   for (const SourceFile& file : dataset_files(dataset, dataset.path)) {
     if (!is_records(file.kind)) {
       continue;
@@ -80,12 +99,14 @@ bool refers_to_pictures(const DatasetConfig& dataset) {
     const auto records = open_records(file, "", ReaderVersion::kWithPictures, {.names = dataset.inputs});
     for (std::string json; records->next(json);) {
       const std::string place = records->place();
-      if (record_refers_to_pictures(parser.parse(place, json), dataset)) {
+      const PictureEvidence evidence = evidence_in_record(parser.parse(place, json), dataset);
+      if (evidence == PictureEvidence::kAvailable) {
         return true;
       }
+      surplus_of_names += evidence == PictureEvidence::kNamed ? 1 : -1;
     }
   }
-  return false;
+  return surplus_of_names > 0;
 }
 
 std::vector<std::string> checked_picture_columns(const DatasetConfig& dataset) {

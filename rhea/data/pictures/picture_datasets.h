@@ -8,7 +8,8 @@
 
 namespace rhea {
 
-// Tells whether a table's inputs, or other records anywhere, refer to a picture. It need not exist.
+// Decides for training, evaluation and prediction whether the data is about pictures: a table's inputs, or other records, have
+// one, or most of them name one that is missing. dataset.format=text never is.
 bool refers_to_pictures(const DatasetConfig& dataset);
 
 // Returns the inputs of a table that hold pictures. Throws Error if one cannot be read, or if an output is one.

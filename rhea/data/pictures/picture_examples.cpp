@@ -4,6 +4,8 @@
 #include "rhea/chat/normalize/message_fields.h"
 #include "rhea/data/pictures/picture_records.h"
 #include "rhea/data/readers/field_names.h"
+#include "rhea/data/sample_formats/checks/media_references.h"
+#include "rhea/data/sample_formats/record_fields.h"
 
 #include <algorithm>
 
@@ -12,6 +14,11 @@ namespace {
 
 bool is_user_message(const jinja::Value& message) {
   return string_field(message, "role") == "user";
+}
+
+// Within a sentence, the placeholder may be the subject of a question.
+bool awaits_picture(const jinja::Value& message) {
+  return is_user_message(message) && find_placeholder(content_text(message)) == Placeholder::kApart;
 }
 
 // Beside the picture itself, a field such as "image_url" only says where it came from.
@@ -31,23 +38,27 @@ void require_picture_fields(const JsonView& record) {
   }
 }
 
+// Beside the usual field, another such as "mask_image" may give the answer away.
 std::vector<Picture> take_attached_pictures(const JsonView& record, ChatRecord& chat) {
+  constexpr auto kUsual = std::to_array<std::string_view>({"image", "images"});
+  const bool has_usual = has_picture(field_text(record, "image") + field_text(record, "images"));
   std::vector<Picture> pictures;
   for (const std::string& name : std::exchange(chat.unused_fields, {})) {
     const JsonView field = record[name];
     const std::vector<Picture> own = pictures_in(field.is_string() ? field.string() : "");
-    if (is_picture_field(field) && !own.empty()) {
-      if (own != pictures) {  // "image" and "image_path" may be the same
-        pictures.insert(pictures.end(), own.begin(), own.end());
-      }
+    if (!own.empty() && own == pictures) {  // as in "image" and "image_path"
+      continue;
+    }
+    if (!own.empty() && (has_usual ? is_one_of_fields(name, kUsual) : is_picture_field(field))) {
+      pictures.insert(pictures.end(), own.begin(), own.end());
       continue;
     }
     if (!is_picture_field(field) || picture_references(field).empty()) {  // else it names the origin
       chat.unused_fields.push_back(name);
     }
     if (!own.empty()) {
-      chat.warnings.insert(
-          fmt::format(R"(the model does not see the picture in {:?}. To show it, call that field "image")", name));
+      chat.findings.warnings.insert(
+          fmt::format(R"(the model does not see the picture in {:?}. To show it, list it in "images")", name));
     }
   }
   return pictures;
@@ -91,7 +102,7 @@ void place_pictures(const JsonView& record, ChatRecord& chat) {
   const std::size_t placeholders = fill_placeholders(chat.messages, pictures);
   if (placeholders == 0 && !pictures.empty()) {
     prepend_pictures(record, chat.messages, pictures);
-  } else if (placeholders != pictures.size()) {
+  } else if (placeholders != pictures.size() && (!pictures.empty() || std::ranges::any_of(chat.messages, awaits_picture))) {
     record.refuse(R"(its messages have {} times {}, but its field "images" or "image" has {} pictures)", placeholders,
                   kPicturePlaceholder, pictures.size());
   }

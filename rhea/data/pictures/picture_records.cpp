@@ -63,8 +63,7 @@ bool names_picture(const JsonView& field, const std::string& text) {
   if (is_named && (has_suffix || text.starts_with("http://") || text.starts_with("https://"))) {
     return true;
   }
-  std::error_code ignored;
-  return (has_suffix || names_media(field.key())) && std::filesystem::is_regular_file(folder_of_record(field) / text, ignored);
+  return (has_suffix || names_media(field.key())) && is_available_picture(text, field);
 }
 
 std::string tags_of_field(const JsonView& field) {
@@ -109,6 +108,10 @@ class PictureRecords : public ArrowRecordReader {
 };
 
 }  // namespace
+
+bool is_available_picture(std::string_view reference, const JsonView& place) {
+  return is_encoded_media(reference) || !failure_of([&] { find_picture_file(std::string(reference), folder_of_record(place)); });
+}
 
 bool is_picture_field(const JsonView& field) {
   constexpr auto kKinds = std::to_array<std::string_view>({"image", "img", "picture", "photo", "screenshot"});

@@ -17,6 +17,9 @@ using FindPicture = std::function<std::string(std::string_view reference)>;
 // Knows the parts of OpenAI, Anthropic and transformers.
 std::string with_tagged_parts(const JsonView& value, const FindPicture& find);
 
+// Tells whether the reference, which stands at `place`, is a data URL or a file that exists.
+bool is_available_picture(std::string_view reference, const JsonView& place);
+
 // Tells whether the field is named for a record's pictures, as "images", "front_photo", or "file_name" in an image folder.
 bool is_picture_field(const JsonView& field);
 

@@ -113,21 +113,13 @@ Picture store_picture_file(const fs::path& path) {
   return picture;
 }
 
-fs::path find_picture_file(std::string name, const fs::path& folder) {
-  constexpr std::string_view kScheme = "file://";
-  if (name.starts_with(kScheme)) {
-    name.erase(0, kScheme.size());
-  } else if (name.find("://") != std::string::npos) {
-    fail("Rhea fetches no URL. Download the picture, and name its file");
+// The Python package writes records into a folder of its own, and there names the directory that their paths start from.
+fs::path root_of_pictures(const fs::path& folder) {
+  const std::string named = read_cached_text(folder / ".picture_root");
+  if (!named.empty()) {
+    return named;
   }
-  std::string from_windows = name;
-  std::ranges::replace(from_windows, '\\', '/');
-  for (const fs::path& path : {folder / name, folder / from_windows, fs::path(name)}) {
-    if (!stamp_of_picture(path).text.empty()) {
-      return fs::canonical(path);
-    }
-  }
-  fail("there is no file {}", shortened(fs::absolute(folder / name).string(), 300));
+  return folder.empty() ? fs::current_path() : fs::absolute(folder);
 }
 
 std::string path_of_picture(const Picture& picture) {
@@ -139,6 +131,23 @@ std::string path_of_picture(const Picture& picture) {
 
 fs::path picture_cache_folder() {
   return user_cache_folder() / "rhea/pictures";
+}
+
+fs::path find_picture_file(std::string name, const fs::path& folder) {
+  constexpr std::string_view kScheme = "file://";
+  if (name.starts_with(kScheme)) {
+    name.erase(0, kScheme.size());
+  } else if (name.find("://") != std::string::npos) {
+    fail("Rhea fetches no URL. Download the picture, and name its file");
+  }
+  std::ranges::replace(name, '\\', '/');
+  const fs::path root = root_of_pictures(folder);
+  const bool repeats_folder = name.starts_with(root.filename().string() + "/") && !path_exists(root / root.filename());
+  const fs::path path = (repeats_folder ? root.parent_path() : root) / name;
+  if (stamp_of_picture(path).text.empty()) {
+    fail("there is no file {}", shortened(path.string(), 300));
+  }
+  return fs::canonical(path);
 }
 
 std::optional<std::string> inline_picture_bytes(std::string_view reference) {

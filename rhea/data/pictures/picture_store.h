@@ -21,7 +21,10 @@ std::optional<std::string> inline_picture_bytes(std::string_view reference);
 // Decodes all of the picture. Throws Error if that fails.
 Picture identify_picture(std::string_view bytes);
 
-// `reference` is a data URL, or a path from `folder` or else from the working directory. Throws Error that names it.
+// A relative name starts from `folder`, whose own name it may repeat. Throws Error if there is no such file.
+std::filesystem::path find_picture_file(std::string name, const std::filesystem::path& folder);
+
+// `reference` is a data URL, or such a name. Throws Error that names it.
 Picture store_picture(std::string_view reference, const std::filesystem::path& folder);
 
 // Throws Error if the file has changed or gone since it was stored.

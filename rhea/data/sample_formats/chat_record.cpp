@@ -622,7 +622,9 @@ ChatRecord ChatRecordReader::read_with_findings(const JsonView& record) const {
     place_pictures(record, chat);
   }
   chat.origin.has_named_columns = !columns_.entries().empty();
-  chat.findings = check_content(record, chat.messages, chat.unused_fields, chat.origin);
+  ContentFindings findings = check_content(record, chat.messages, chat.unused_fields, chat.origin);
+  findings.warnings.merge(chat.findings.warnings);
+  chat.findings = std::move(findings);
   return chat;
 }
 

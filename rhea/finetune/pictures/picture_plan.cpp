@@ -8,6 +8,7 @@
 #include "rhea/core/stop_signal.h"
 #include "rhea/data/pictures/picture_datasets.h"
 #include "rhea/data/pictures/picture_store.h"
+#include "rhea/data/sample_formats/checks/media_references.h"
 #include "rhea/data/table/table_dataset.h"
 #include "rhea/eval/scores/task_progress.h"
 #include "rhea/hub/hub.h"
@@ -100,14 +101,19 @@ void choose_picture_reader(FinetuneConfig& config, const KeyTable& keys) {
   if (keys.is_given("dataset.reader_version") || config.model.path.empty()) {
     return;
   }
-  const LogFilter said_by_the_plan(LogFilter::Drops::kAll);
-  failure_of([&config] {
-    if (base_sees_pictures(config) && refers_to_pictures(config.dataset)) {
+  bool sees_pictures = false;
+  failure_of([&] {
+    const LogFilter said_by_the_plan(LogFilter::Drops::kAll);
+    sees_pictures = base_sees_pictures(config);
+    if (sees_pictures && refers_to_pictures(config.dataset)) {
       config.dataset.reader_version = kReaderWithPictures;
     }
   });
   if (reads_pictures(config.dataset)) {
     check_rules(RunFeatures(config), recipe_in_rules(config));
+  } else if (const auto column = std::ranges::find_if(config.dataset.inputs, names_media);
+             sees_pictures && column != config.dataset.inputs.end()) {
+    warn_about("data", "the column {:?} names no picture files, so the model reads it as text", *column);
   }
 }
 

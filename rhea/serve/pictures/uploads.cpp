@@ -1,6 +1,7 @@
 #include "rhea/serve/pictures/uploads.h"
 
 #include "rhea/core/error.h"
+#include "rhea/core/log.h"
 #include "rhea/data/pictures/picture_store.h"
 #include "rhea/models/model.h"
 #include "rhea/models/pictures/picture_inputs.h"
@@ -27,6 +28,9 @@ std::string Uploads::add(std::string_view url) {
 
 void Uploads::encode(std::span<const Request> sequences) {
   for (const Request& sequence : sequences) {
+    if (lacks_picture(*model_->tokenizer, sequence.prompt)) {
+      log_warning("{}: {}", model_->name, kLacksPicture);
+    }
     for (const PictureInTokens& found : pictures_in(sequence.prompt)) {
       if (!files_.contains(found.tiled.picture)) {
         fail("the prompt names a picture that the request does not have. Send it as a content part");

@@ -74,7 +74,7 @@ std::string fingerprint_of(const PredictConfig& config, const std::string& json_
                            const TrainedTask& task) {
   std::vector<std::string> versions = model_version(config.model);
   std::ranges::copy(input_versions(rows), std::back_inserter(versions));
-  if (task.takes_pictures()) {
+  if (task.takes_pictures) {
     add_picture_versions(rows, versions);
   }
   std::vector<std::string> texts = {config.column, json_schema, config.system, config.dtype};

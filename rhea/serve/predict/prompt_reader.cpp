@@ -1,6 +1,7 @@
 #include "rhea/serve/predict/prompt_reader.h"
 
 #include "rhea/chat/messages.h"
+#include "rhea/chat/normalize/message_fields.h"
 #include "rhea/core/json_string.h"
 #include "rhea/core/log.h"
 #include "rhea/core/text.h"
@@ -14,6 +15,7 @@
 #include "rhea/data/table/file_columns.h"
 #include "rhea/data/table/table_example.h"
 #include "rhea/serve/predict/column_checks.h"
+#include "rhea/tokenizers/pictures/picture_tokens.h"
 
 #include <fmt/ranges.h>
 
@@ -226,7 +228,7 @@ void PromptReader::choose_chat(const PredictConfig& config, const JsonView& firs
 }
 
 ChatRecord PromptReader::read_chat(const JsonView& record) const {
-  if (!task_.takes_pictures()) {
+  if (!task_.takes_pictures) {
     return read_tagged_chat(record, reader_version(task_.description.dataset));
   }
   JsonParser parser;
@@ -239,7 +241,12 @@ ChatRecord PromptReader::read_chat(const JsonView& record) const {
       require_tagged(*cell);
     }
   }
-  return read_tagged_chat(tagged, ReaderVersion::kWithPictures);
+  ChatRecord chat = read_tagged_chat(tagged, ReaderVersion::kWithPictures);
+  if (reads_pictures(task_.description.dataset) && chat.defect.empty() &&
+      std::ranges::none_of(chat.messages, has_picture, content_text)) {
+    chat.findings.warnings.emplace(kLacksPicture);
+  }
+  return chat;
 }
 
 ChatRecord PromptReader::read_tagged_chat(const JsonView& record, ReaderVersion version) const {

@@ -182,7 +182,7 @@ PromptRows::PromptRows(const PredictConfig& config) : per_file_(config.per_file)
       task.description.is_finetune() && reader_version(task.description.dataset) == ReaderVersion::kVersion1;
   keeps_earlier_output_ = has_first_reader || was_begun_by_earlier_release(config.output);
   named_columns_ = columns_named_for(config, task);
-  takes_pictures_ = task.takes_pictures();
+  takes_pictures_ = task.takes_pictures;
   files_ = find_sources({.paths = config.paths, .split = config.split, .subset = config.subset},
                         version_of_rows(keeps_earlier_output_));
   check_text_files(files_, per_file_);

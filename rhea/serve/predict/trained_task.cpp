@@ -1,5 +1,7 @@
 #include "rhea/serve/predict/trained_task.h"
 
+#include "rhea/core/failure.h"
+#include "rhea/data/pictures/picture_datasets.h"
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/data/table/derive_schema.h"
 #include "rhea/data/table/table_dataset.h"
@@ -8,6 +10,26 @@
 #include "rhea/pretrained/pictures/model_encoder.h"
 
 namespace rhea {
+namespace {
+
+// A table of text may have a column of file names, which the model has learned as text.
+bool can_see_rows_pictures(const TrainedTask& task, const PredictConfig& config) {
+  if (task.is_table() || task.description.has_text_prompts() || open_image_encoder(task.source) == nullptr) {
+    return false;
+  }
+  DatasetConfig rows;
+  rows.format = "auto";
+  rows.path = config.paths;
+  rows.split = config.split;
+  rows.subset = config.subset;
+  rows.inputs = config.inputs;
+  rows.column_map = config.column_map;
+  bool has_pictures = false;
+  failure_of([&] { has_pictures = refers_to_pictures(rows); });  // reading the rows reports it
+  return has_pictures;
+}
+
+}  // namespace
 
 TrainedTask::TrainedTask(const PredictConfig& config, DescribedModel model, const std::string& chat_template)
     : DescribedModel(std::move(model)), limit(TokenLimit::of(config)) {
@@ -23,6 +45,7 @@ TrainedTask::TrainedTask(const PredictConfig& config, DescribedModel model, cons
   if (is_table()) {
     decoder = RowDecoder::of_table(table, config.constrain_copies && !constrained_copies(dataset).empty(), spec_of(dataset));
   }
+  takes_pictures = reads_pictures(dataset) || can_see_rows_pictures(*this, config);
   has_confidence = config.confidence == "auto" ? is_table() : config.confidence == "true";
   const ModelUse use{.system_prompt = config.system,
                      .chat_template = chat_template,
@@ -33,12 +56,6 @@ TrainedTask::TrainedTask(const PredictConfig& config, DescribedModel model, cons
   if (has_confidence && calibration_holds(dataset, use)) {
     calibration = Calibration::from_json(description.calibration, source.name);
   }
-}
-
-// A table of text may have a column of file names, which the model has learned as text.
-bool TrainedTask::takes_pictures() const {
-  return reads_pictures(description.dataset) ||
-         (!is_table() && !description.has_text_prompts() && open_image_encoder(source) != nullptr);
 }
 
 bool TrainedTask::is_picture_column(const std::string& input) const {

@@ -14,12 +14,12 @@ struct TrainedTask : DescribedModel {
 
   [[nodiscard]] bool is_table() const { return !table.outputs.empty(); }
   [[nodiscard]] bool checks_columns() const;
-  [[nodiscard]] bool takes_pictures() const;
   [[nodiscard]] bool is_picture_column(const std::string& input) const;
 
   TableSpec table;
   RowDecoder decoder;
   TokenLimit limit;
+  bool takes_pictures = false;
   bool has_confidence = false;
   Calibration calibration;  // raw if the settings change what the run's own responses were
 };

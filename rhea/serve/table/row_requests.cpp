@@ -191,7 +191,7 @@ Json describe_served_table(const ServedModel& model) {
     return {};
   }
   Json table{{"inputs", task->table.inputs}, {"outputs", task->table.output_names()}};
-  if (task->takes_pictures()) {
+  if (task->takes_pictures) {
     table["pictures"] = spec_of(task->description.dataset).picture_columns;
   }
   return table;

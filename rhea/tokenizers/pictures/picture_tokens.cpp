@@ -89,4 +89,9 @@ std::int64_t end_of_ids(const Tokenizer& tokenizer) {
   return tokenizer.image_processor() != nullptr ? std::int64_t{INT32_MAX} + 1 : tokenizer.vocab_size();
 }
 
+bool lacks_picture(const Tokenizer& tokenizer, std::span<const std::int32_t> prompt) {
+  const ImageProcessor* processor = tokenizer.image_processor();
+  return processor != nullptr && processor->trained_tokens > 0 && std::ranges::none_of(prompt, is_picture_token);
+}
+
 }  // namespace rhea

@@ -9,6 +9,10 @@ inline constexpr const char* kSeesNoPictures =
     "this model cannot see pictures. Rhea has the image encoders of SmolVLM and Qwen3.5, in Hugging Face folders with their "
     "preprocessor_config.json";
 
+inline constexpr const char* kLacksPicture = "the prompt has no picture, though the model was fine-tuned on pictures";
+// Tells whether that holds.
+bool lacks_picture(const Tokenizer& tokenizer, std::span<const std::int32_t> prompt);
+
 // All tokens of a picture have the span of its tag. Throws UsageError if the tokenizer has no image processor.
 std::vector<LocatedToken> encode_with_pictures(const Tokenizer& tokenizer, std::string_view text);
 
