@@ -42,6 +42,7 @@ EXCEPTIONS = {
     r"rhea doctor --gpu": "needs a GPU; tests/e2e/gpu_test.py runs it on a stand-in",
     r"--config eval/": "needs the published data set; tests/parity/lm_eval_test.py runs the tasks on local files",
     r"my_flow\.cpp": "needs Fashion-MNIST; tests/e2e/flow_test.py runs the recipe and the guide's edit",
+    r"outputs/reader": "needs the reader's pictures; tests/e2e/pictures_test.py has these commands",
     r"python benchmarks/": "a measurement, which takes up to hours",
 }
 
