@@ -131,6 +131,15 @@ def test_pairs_of_prose_do_not_open_a_set_of_labels(tmp_path):
     assert warnings_of(train(tmp_path / "run", "parent", tmp_path / "p.jsonl", recipe="dpo"), "another task")
 
 
+def test_a_chosen_response_that_is_no_row_is_counted(tmp_path):
+    write_records(tmp_path / "rows.jsonl", [{"q": f"Hi {i}", "a": "xy"[i % 2], "b": "uv"[i % 2]} for i in range(40)])
+    train(tmp_path / "table", "base", tmp_path / "rows.jsonl", "dataset.inputs=q", "dataset.outputs=a,b")
+    row = '{"a": "x", "b": "u"}'
+    chosen = [f"```json {row}```", f"Here:\n```\n{row}\n```", *[row] * 18]
+    write_records(tmp_path / "p.jsonl", [{"prompt": f"Ho {i}", "chosen": text, "rejected": "No"} for i, text in enumerate(chosen)])
+    assert warnings_of(train(tmp_path / "run", tmp_path / "table", tmp_path / "p.jsonl", recipe="dpo"), "2 of 20 responses")
+
+
 def test_numbers_that_are_saved_again_are_the_same_rows(tmp_path):
     for name, zero in ("a.csv", "0"), ("b.csv", ""):
         pathlib.Path(name).write_text("x,y,team\n" + "".join(f"{i}.5{zero},{i % 7}.1{zero},t{i % 2}\n" for i in range(100)))

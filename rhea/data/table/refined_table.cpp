@@ -89,6 +89,10 @@ std::optional<TableSpec> refined_table(const DatasetConfig& dataset, const Table
     warn_about("data", "the model fills in a table ({}), but these prompts are not laid out like its rows: {:?}", task,
                table_prompt(earlier.inputs, std::vector<std::string>(earlier.inputs.size(), "...")));
   }
+  if (counts.other_responses > 0 && dataset.format != "prompt") {
+    warn_about("data", "{} of {} responses are not rows of the model's table ({}), and are trained as they are",
+               counts.other_responses, counts.all, task);
+  }
   log_info("the model keeps its table: {}", task);
   table->writes_lines = earlier.writes_lines;
   table->key = earlier.key;
