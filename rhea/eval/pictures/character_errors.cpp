@@ -56,9 +56,7 @@ bool are_transcriptions(std::span<const ModelResults> models) {
   const auto comes_close = [](const ModelResults& model) {
     return character_error_rate(model.outcomes).value < kRateOfOtherWording;
   };
-  const bool are_numbers =
-      std::ranges::all_of(outcomes, [](const Outcome& outcome) { return is_numeric_reference(outcome.reference); });
-  return !are_numbers && std::ranges::all_of(outcomes, is_plain_text_outcome) &&
+  return std::ranges::all_of(outcomes, is_plain_text_outcome) &&
          (2 * std::ranges::count_if(outcomes, is_short) > std::ssize(outcomes) || std::ranges::any_of(models, comes_close));
 }
 

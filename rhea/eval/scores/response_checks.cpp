@@ -2,6 +2,7 @@
 
 #include "rhea/core/random.h"
 #include "rhea/data/loader/shuffle.h"
+#include "rhea/eval/pictures/character_errors.h"
 #include "rhea/eval/scores/distinct_inputs.h"
 #include "rhea/eval/scores/judge.h"
 #include "rhea/eval/scores/ratio_metric.h"
@@ -144,6 +145,9 @@ std::vector<Metric> shifted_metrics(const Task& task, std::span<const Outcome> o
     judge.judge_text(shifted.back());
   }
   add_structured_scores(task, shifted);
+  if (outcomes.front().scores.contains(kCharacterErrorRate)) {
+    add_character_errors(shifted);
+  }
   return compute_metrics(task.kind, shifted);
 }
 

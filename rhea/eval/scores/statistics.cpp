@@ -1,6 +1,7 @@
 #include "rhea/eval/scores/statistics.h"
 
 #include "rhea/eval/judging/judgement.h"
+#include "rhea/eval/matching/reference.h"
 #include "rhea/eval/pictures/character_errors.h"
 #include "rhea/eval/scores/column_scores.h"
 #include "rhea/eval/scores/label_metrics.h"
@@ -151,7 +152,10 @@ std::vector<Metric> compute_metrics(TaskKind kind, std::span<const Outcome> outc
                  "exact_match_last", "valid_label"},
                 outcomes, metrics);
   if (all_have_score(outcomes, kCharacterErrorRate)) {
-    metrics.insert(std::ranges::find(metrics, "token_f1", &Metric::name), character_error_rate(outcomes));
+    // An amount with one wrong digit is wrong.
+    const bool are_numbers = std::ranges::all_of(outcomes, is_numeric_reference, &Outcome::reference);
+    const auto place = are_numbers ? metrics.end() : std::ranges::find(metrics, "token_f1", &Metric::name);
+    metrics.insert(place, character_error_rate(outcomes));
   }
   if (kind == TaskKind::kLabels && all_have_score(outcomes, "valid_label")) {
     metrics.insert(metrics.begin() + 1, macro_f1(outcomes));

@@ -1,5 +1,6 @@
 #include "rhea/eval/verdict/trivial_baselines.h"
 
+#include "rhea/eval/pictures/character_errors.h"
 #include "rhea/eval/scores/column_scores.h"
 #include "rhea/eval/scores/distinct_inputs.h"
 #include "rhea/eval/scores/label_metrics.h"
@@ -71,7 +72,7 @@ bool responses_depend_on_prompts(const Scoreboard& board, std::size_t model) {
 // A score that claims a gain must beat every blind response. Any other counts against the model only if the model gives them.
 void add_blind_baselines(const ResponseChecks* checks, const Metric& own, bool claims_gain,
                          std::vector<TrivialBaseline>& baselines) {
-  if (checks == nullptr || !own.is_fraction) {
+  if (checks == nullptr || (!own.is_fraction && own.name != kCharacterErrorRate)) {
     return;
   }
   for (const BlindScores& blind : checks->blind) {

@@ -1,5 +1,6 @@
 #include "rhea/eval/verdict/verdict.h"
 
+#include "rhea/eval/pictures/character_errors.h"
 #include "rhea/eval/scores/column_scores.h"
 #include "rhea/eval/scores/distinct_inputs.h"
 #include "rhea/eval/scores/metric_text.h"
@@ -93,8 +94,8 @@ void add_trivial_finding(const Scoreboard& board, Verdict& verdict) {
 void add_shuffled_pictures(const Scoreboard& board, Verdict& verdict) {
   const ModelResults& model = board.models[verdict.model];
   std::optional<Finding> finding;
-  for (const Metric* own :
-       {response_metric(model, board.kind), find_metric(model.metrics, "field_recall"), find_metric(model.metrics, "token_f1")}) {
+  for (const Metric* own : {response_metric(model, board.kind), find_metric(model.metrics, kCharacterErrorRate),
+                            find_metric(model.metrics, "field_recall"), find_metric(model.metrics, "token_f1")}) {
     const std::optional<Metric> control = own != nullptr ? board.metric_of(board.details.shuffled, own->name) : std::nullopt;
     if (!control) {
       continue;
