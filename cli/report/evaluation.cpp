@@ -187,6 +187,11 @@ Example read_example(const JsonView& line, const Evaluation& evaluation) {
   for (const JsonView& choice : optional_items(line, "choices")) {
     example.choices.emplace_back(choice.string());
   }
+  if (line.has("pictures")) {
+    for (const auto& [tag, path] : line["pictures"].fields()) {
+      example.picture_files.emplace(tag, path.string());
+    }
+  }
   for (const JsonView& output : line["outputs"].items()) {
     example.outputs.push_back(read_output(output, evaluation));
   }

@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <filesystem>
+#include <map>
 #include <optional>
 #include <span>
 #include <string>
@@ -96,9 +97,10 @@ struct Example {
   std::string prompt;
   std::optional<std::string> reference;
   std::vector<std::string> choices;
-  std::vector<Output> outputs;             // one per model
-  std::int64_t row = 0;                    // in its table; 0: unknown
-  std::optional<std::int64_t> input = {};  // its number, where inputs repeat
+  std::vector<Output> outputs;                            // one per model
+  std::int64_t row = 0;                                   // in its table; 0: unknown
+  std::optional<std::int64_t> input = {};                 // its number, where inputs repeat
+  std::map<std::string, std::string> picture_files = {};  // by tag
 };
 
 // What always answering with the commonest label would score.

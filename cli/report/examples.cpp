@@ -74,29 +74,8 @@ std::string content(const std::string& raw) {
   return raw.empty() ? element("i", "muted", "(empty)") : text(shortened(raw, kLongestText));
 }
 
-// A picture whose file is gone keeps only its name in the prompt.
-std::string thumbnails_html(const std::string& prompt) {
-  constexpr double kLongestSide = 384;
-  std::string html;
-  for (const Picture& picture : pictures_in(prompt)) {
-    const double scale = std::min(1.0, kLongestSide / std::max(picture.width, picture.height));
-    const auto scaled = [scale](int side) { return std::max(1, static_cast<int>(side * scale)); };
-    failure_of([&] {
-      const PictureCodec& codec = picture_codec();
-      const Pixels whole = codec.decode(stored_picture_bytes(picture));
-      const Pixels small = codec.resize(whole, scaled(whole.width), scaled(whole.height), ResizeFilter::kBicubic);
-      html += fmt::format(R"(<img alt="the picture" style="display:block;max-width:100%" src="{}">)",
-                          data_url_of("image/webp", codec.encode_webp(small)));
-    });
-  }
-  return html;
-}
-
 // The end of a prompt is what differs between examples; a system prompt or few-shot examples precede it.
 std::string prompt_html(const std::string& prompt) {
-  if (has_picture(prompt)) {
-    return thumbnails_html(prompt) + prompt_html(with_picture_names(prompt));
-  }
   if (prompt.size() <= 2 * kVisiblePrompt) {
     return content(prompt);
   }
@@ -105,6 +84,30 @@ std::string prompt_html(const std::string& prompt) {
     --cut;
   }
   return collapsed("earlier text", content(prompt.substr(0, cut))) + content(prompt.substr(cut));
+}
+
+std::string thumbnail_html(const Picture& picture) {
+  constexpr double kLongestSide = 384;
+  const double scale = std::min(1.0, kLongestSide / std::max(picture.width, picture.height));
+  const auto scaled = [scale](int side) { return std::max(1, static_cast<int>(side * scale)); };
+  const PictureCodec& codec = picture_codec();
+  const Pixels whole = codec.decode(stored_picture_bytes(picture));
+  const Pixels small = codec.resize(whole, scaled(whole.width), scaled(whole.height), ResizeFilter::kBicubic);
+  return fmt::format(R"(<img alt="the picture" style="display:block;max-width:100%" src="{}">)",
+                     data_url_of("image/webp", codec.encode_webp(small)));
+}
+
+std::string illustrated_prompt_html(const Example& example) {
+  for (const auto& file : example.picture_files) {
+    failure_of([&file] { store_picture(file.second, {}); });  // if it has moved, the cache may know its new place
+  }
+  std::string html;
+  for (const Picture& picture : pictures_in(example.prompt)) {
+    if (failure_of([&] { html += thumbnail_html(picture); })) {
+      html += element("p", "muted", "This picture has moved, changed or left the cache. To show it, run rhea eval on its data.");
+    }
+  }
+  return html + prompt_html(with_picture_names(example.prompt));
 }
 
 std::string field(std::string_view label, std::string_view classes, std::string_view html) {
@@ -137,7 +140,7 @@ std::string example_html(const Example& example, const Evaluation& evaluation) {
   const std::vector<ModelScores>& models = evaluation.models;
   const std::string cells = cells_html(example, evaluation);
   std::string fields =
-      example.reference ? field("prompt", "", prompt_html(example.prompt)) : field("text", "", content(example.prompt));
+      example.reference ? field("prompt", "", illustrated_prompt_html(example)) : field("text", "", content(example.prompt));
   if (!example.choices.empty()) {
     std::string choices;
     for (const std::string& choice : example.choices) {

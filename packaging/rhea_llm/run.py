@@ -103,6 +103,8 @@ class Run(os.PathLike[str]):
         for example in run_files.read_lines(folder / "examples.jsonl"):
             if (output := example["outputs"][best]).get("correct") is False:
                 own = example.get("columns", {"prompt": example["prompt"]})
+                for tag, path in example.get("pictures", {}).items():
+                    own = {name: cell.replace(tag, path) if isinstance(cell, str) else cell for name, cell in own.items()}
                 added = {"expected": example["reference"], "predicted": output["text"]}
                 added |= {name: output[name] for name in ("confidence", "wrong_fields") if name in output}
                 rows.append(own | {f"rhea_{name}" if name in own else name: value for name, value in added.items()})

@@ -6,6 +6,7 @@
 #include "rhea/core/json_text.h"
 #include "rhea/core/model_address.h"
 #include "rhea/core/storage.h"
+#include "rhea/data/pictures/picture_store.h"
 #include "rhea/eval/confidence/coverage.h"
 #include "rhea/eval/judging/judgement.h"
 #include "rhea/eval/scores/column_scores.h"
@@ -365,6 +366,11 @@ nlohmann::ordered_json Results::details_json() const {
 std::string Results::example_line(std::size_t example) const {
   const Outcome& first = models_.front().outcomes[example];
   ResultJson json = {{"index", first.index}, {"prompt", first.question}};
+  for (const Picture& picture : pictures_in(first.question)) {
+    if (const std::string path = with_picture_paths(picture.tag()); path != picture.tag()) {
+      json["pictures"][picture.tag()] = path;
+    }
+  }
   if (kind_ != TaskKind::kText) {
     json["reference"] = first.reference;
   }
