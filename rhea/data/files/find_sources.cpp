@@ -206,7 +206,7 @@ std::vector<fs::path> expand(const std::string& path, FolderSelection& selection
     files.insert(files.end(), inside.begin(), inside.end());
   }
   if (files.empty()) {
-    fail_usage("{}: the folder has no files", path);
+    fail_usage("{}: the folder has no files of text or records. For pictures, name a table with a column of their paths", path);
   }
   return files;
 }

@@ -12,6 +12,7 @@
 #include "rhea/core/storage.h"
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/data/loader/token_hash.h"
+#include "rhea/data/pictures/picture_datasets.h"
 #include "rhea/data/table/response_lines.h"
 #include "rhea/data/table/table_dataset.h"
 #include "rhea/finetune/finetune_parts.h"
@@ -21,6 +22,7 @@
 #include "rhea/hub/hub_name.h"
 #include "rhea/pretrained/pretrained.h"
 #include "rhea/pretrained/result_step.h"
+#include "rhea/tokenizers/text/pattern.h"
 #include "rhea/train/build.h"
 #include "rhea/train/progress.h"
 #include "rhea/train/training_state.h"
@@ -40,6 +42,7 @@ struct Card {
   std::string training;  // the sections after the usage example
   bool is_greedy = false;
   std::string message = "Hello!";
+  bool sees_pictures = false;
 };
 
 // A base that is a run or an adapter has other weights than the repository below it.
@@ -59,7 +62,8 @@ std::vector<std::string> hub_datasets_of(const DatasetConfig& dataset) {
 }
 
 std::string card_metadata(const Card& card, bool is_adapter, bool is_merged) {
-  std::string text = fmt::format("---\nlibrary_name: {}\npipeline_tag: text-generation\n", is_adapter ? "peft" : "transformers");
+  std::string text = fmt::format("---\nlibrary_name: {}\npipeline_tag: {}\n", is_adapter ? "peft" : "transformers",
+                                 card.sees_pictures ? "image-text-to-text" : "text-generation");
   if (!card.repository.empty()) {
     text += fmt::format("base_model: {}\nbase_model_relation: {}\n", json_string(card.repository),
                         is_adapter ? "adapter" : "finetune");
@@ -127,12 +131,23 @@ LoadingCode loading_code(const std::filesystem::path& folder, const Pretrained& 
               "    model = AutoModelForCausalLM.from_pretrained(f\"{scratch}/model\")\n"};
 }
 
+constexpr const char* kPictureInputs =
+    R"(content = [{"type": "image", "path": "picture.png"}]  # add the text of your prompts as {"type": "text", "text": ...}
+inputs = AutoProcessor.from_pretrained(path).apply_chat_template(
+    [{"role": "user", "content": content}], add_generation_prompt=True, tokenize=True, return_tensors="pt", return_dict=True
+)
+)";
+
 std::string usage_example(const Card& card, const LoadingCode& loading) {
   std::string code = loading.imports +
                      "\npath = \".\"  # this folder, or its name on the hub\n"
                      "tokenizer = AutoTokenizer.from_pretrained(path)\n" +
                      loading.statements;
-  if (card.chats) {
+  if (card.sees_pictures) {
+    replace_all(code, "AutoModelForCausalLM", "AutoModelForImageTextToText");
+    replace_all(code, " AutoTokenizer\n", " AutoProcessor, AutoTokenizer\n");
+    code += kPictureInputs;
+  } else if (card.chats) {
     code += R"(messages = [{"role": "user", "content": )" + json_string(card.message) + "}]\n";
     code +=
         "inputs = tokenizer.apply_chat_template(messages, add_generation_prompt=True, return_tensors=\"pt\", return_dict=True)\n";
@@ -292,6 +307,7 @@ void write_model_cards(const FinetuneConfig& config, const Pretrained& base, con
   if (table_of_lines(config.dataset) != nullptr) {
     card.training.insert(0, fmt::format("\n{}\n", kHowToReadLines));
   }
+  card.sees_pictures = reads_pictures(config.dataset);
   card.is_greedy = record->settings.contains(kExactAnswersSetting) && record->settings.at(kExactAnswersSetting) == "true";
   if (config.adapter.kind == "none") {
     card.method.clear();

@@ -221,7 +221,13 @@ void PromptReader::choose_chat(const PredictConfig& config, const JsonView& firs
           .setting_with({{has_messages ? "messages" : "prompt", std::string(has_messages ? schema.messages : schema.prompt)}});
   const std::string doubt = std::ranges::all_of(column_map_, maps_response) ? doubt_about_prompt(first, schema, may_reject) : "";
   log_info("reading the rows as {}", describe_schema(schema));
-  log_prompt_columns(header, columns_of_prompt(schema));
+  std::vector<std::string> used = columns_of_prompt(schema);
+  for (const auto& [name, field] : header.fields()) {
+    if (task_.takes_pictures && is_picture_field(field)) {
+      used.emplace_back(name);
+    }
+  }
+  log_prompt_columns(header, used);
   if (!doubt.empty()) {
     log_warning("{}", doubt);
   }
