@@ -26,7 +26,7 @@ def write_f32_copy(source, target, more={}):
     writer.close()
 
 
-def start(path, threads=2, parallel=1, context=8192, adapter=None, exact=True):
+def start(path, threads=2, parallel=1, context=8192, adapter=None, exact=True, mmproj=None):
     """exact: keys and values as they are, not rounded to F16."""
     params = xllamacpp.CommonParams()
     params.model.path = str(path)
@@ -40,6 +40,8 @@ def start(path, threads=2, parallel=1, context=8192, adapter=None, exact=True):
         params.flash_attn_type = xllamacpp.llama_flash_attn_type.LLAMA_FLASH_ATTN_TYPE_DISABLED
     if adapter is not None:
         params.lora_adapters = [xllamacpp.CommonAdapterLoraInfo(str(adapter))]
+    if mmproj is not None:
+        params.mmproj.path = str(mmproj)
     return xllamacpp.Server(params)
 
 
