@@ -21,14 +21,21 @@ bool awaits_picture(const jinja::Value& message) {
   return is_user_message(message) && find_placeholder(content_text(message)) == Placeholder::kApart;
 }
 
+// Beside the usual field, another such as "mask_image" may give the answer away.
+bool is_shown_field(const JsonView& record, const JsonView& field) {
+  constexpr auto kUsual = std::to_array<std::string_view>({"image", "images"});
+  const bool has_usual = has_picture(field_text(record, "image") + field_text(record, "images"));
+  return has_usual ? is_one_of_fields(field.key(), kUsual) : is_picture_field(field);
+}
+
 // Beside the picture itself, a field such as "image_url" only says where it came from.
 void require_picture_fields(const JsonView& record) {
-  constexpr auto kOfOrigin = std::to_array<std::string_view>(
-      {"image_url", "image_path", "image_name", "image_id", "image_source", "image_file", "image_filename", "file_name"});
+  constexpr auto kOfOrigin = std::to_array<std::string_view>({"image_url", "img_url", "image_path", "image_name", "image_id",
+                                                              "image_source", "image_file", "image_filename", "file_name"});
   constexpr auto kOfPictures = std::to_array<std::string_view>({"image", "images", "image_path", "image_file", "file_name"});
   const bool has_one = has_picture(record.to_json());
   for (const auto& [name, field] : record.fields()) {
-    if (!is_picture_field(field) || (has_one && is_one_of_fields(name, kOfOrigin))) {
+    if (!is_shown_field(record, field) || (has_one && is_one_of_fields(name, kOfOrigin))) {
       continue;
     }
     require_tagged(field);
@@ -38,10 +45,7 @@ void require_picture_fields(const JsonView& record) {
   }
 }
 
-// Beside the usual field, another such as "mask_image" may give the answer away.
 std::vector<Picture> take_attached_pictures(const JsonView& record, ChatRecord& chat) {
-  constexpr auto kUsual = std::to_array<std::string_view>({"image", "images"});
-  const bool has_usual = has_picture(field_text(record, "image") + field_text(record, "images"));
   std::vector<Picture> pictures;
   for (const std::string& name : std::exchange(chat.unused_fields, {})) {
     const JsonView field = record[name];
@@ -49,7 +53,7 @@ std::vector<Picture> take_attached_pictures(const JsonView& record, ChatRecord& 
     if (!own.empty() && own == pictures) {  // as in "image" and "image_path"
       continue;
     }
-    if (!own.empty() && (has_usual ? is_one_of_fields(name, kUsual) : is_picture_field(field))) {
+    if (!own.empty() && is_shown_field(record, field)) {
       pictures.insert(pictures.end(), own.begin(), own.end());
       continue;
     }

@@ -11,6 +11,7 @@
 #include "rhea/data/sample_formats/checks/media_references.h"
 #include "rhea/data/sample_formats/record_fields.h"
 #include "rhea/hub/bodies/members.h"
+#include "rhea/tokenizers/text/pattern.h"
 
 #include <fmt/ranges.h>
 
@@ -166,15 +167,29 @@ std::string with_tagged_pictures(const JsonView& record) {
   for (const auto& field : record.fields()) {
     std::string tags;
     failure_of([&] { tags = tags_of_field(field.second); });
-    members.push_back(json_string(field.first) + ":" +
-                      (tags.empty() ? with_tagged_parts(field.second, find) : json_string(tags)));
+    std::string value = json_string(tags);
+    if (tags.empty()) {
+      value = field.second.is_object() ? with_tagged_pictures(field.second) : with_tagged_parts(field.second, find);
+    }
+    members.push_back(json_string(field.first) + ":" + value);
   }
   return fmt::format("{{{}}}", fmt::join(members, ","));
 }
 
+std::vector<std::string> without_placeholders(std::span<const std::string> inputs) {
+  std::vector<std::string> cells(inputs.begin(), inputs.end());
+  for (std::string& cell : cells) {
+    if (cell.find(kPicturePlaceholder) != std::string::npos && std::ranges::any_of(inputs, has_picture)) {
+      replace_all(cell, kPicturePlaceholder, "");
+      cell = std::string(trimmed(cell));
+    }
+  }
+  return cells;
+}
+
 void require_tagged(const JsonView& field) {
   if (!picture_references(field).empty()) {
-    field.refuse("{}. To train on such names as text, add dataset.reader_version=5",
+    field.refuse("{}. A fine-tune reads such names as text with dataset.reader_version=5",
                  failure_of([&] { tags_of_field(field); }).value_or("a picture needs a column of its own"));
   }
 }

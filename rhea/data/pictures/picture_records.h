@@ -34,6 +34,9 @@ void require_tagged(const JsonView& field);
 // Does the same for a cell in a column of pictures, which may hold no other text either.
 void require_picture_cell(const JsonView& record, const std::string& column);
 
+// In a table, a picture has the place of its column. Returns the inputs of a row as they are if none is a picture.
+std::vector<std::string> without_placeholders(std::span<const std::string> inputs);
+
 // Applies with_tagged_pictures() if the version reads pictures.
 std::unique_ptr<RecordReader> with_pictures(std::unique_ptr<RecordReader> records, ReaderVersion version);
 

@@ -8,6 +8,7 @@
 #include "rhea/data/sample_formats/record_fields.h"
 #include "rhea/data/sample_formats/values/list_values.h"
 #include "rhea/data/table/predicted_sheet.h"
+#include "rhea/hub/bodies/members.h"
 
 #include <fmt/ranges.h>
 
@@ -23,6 +24,9 @@ int response_score(std::string_view name) {
                                                  "agent",     "bot",    "ner",      "entitie", "span"};
   constexpr std::string_view kPromptHints[] = {"q",      "text",    "sentence",  "source",   "src",     "article", "document",
                                                "review", "request", "utterance", "customer", "context", "user",    "human"};
+  if (is_spelling_of(name, {"image", "images", "image_path", "img", "picture", "photo", "scan"})) {
+    return -2;
+  }
   int score = 0;
   for (const std::string& word : singular_words(name)) {
     if (is_one_of_fields(word, kResponseNames)) {

@@ -3,6 +3,7 @@
 #include "rhea/core/json_string.h"
 #include "rhea/core/lower_case.h"
 #include "rhea/core/text.h"
+#include "rhea/data/pictures/picture_records.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/sample_formats/record_fields.h"
 #include "rhea/data/table/response_lines.h"
@@ -78,11 +79,12 @@ std::string table_prompt(std::span<const std::string> names, std::span<const std
   if (names.size() == 1) {
     return cells.front();
   }
+  const std::vector<std::string> texts = without_placeholders(cells);
   std::vector<std::string> lines;
   for (std::size_t i = 0; i < names.size(); ++i) {
-    if (!cells[i].empty()) {
-      const bool is_boolean = type_of_text(cells[i]) == CellType::kBoolean;  // which each kind of file spells differently
-      lines.push_back(names[i] + ": " + (is_boolean ? lower_case(cells[i]) : cells[i]));
+    if (!texts[i].empty()) {
+      const bool is_boolean = type_of_text(texts[i]) == CellType::kBoolean;  // which each kind of file spells differently
+      lines.push_back(names[i] + ": " + (is_boolean ? lower_case(texts[i]) : texts[i]));
     }
   }
   return fmt::to_string(fmt::join(lines, "\n"));

@@ -3,6 +3,7 @@
 #include "rhea/chat/messages.h"
 #include "rhea/chat/normalize/message_fields.h"
 #include "rhea/core/text.h"
+#include "rhea/data/pictures/picture_records.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/sample_formats/checks/media_references.h"
 #include "rhea/data/sample_formats/checks/raw_bodies.h"
@@ -274,10 +275,13 @@ ContentFindings check_cells(const JsonView& record, std::span<const std::string>
                             bool has_named_columns) {
   std::vector<jinja::Value> messages;
   std::vector<std::string> file_columns;  // beside other inputs, a file's name may be all that the model needs of it
-  for (const std::string& column : inputs) {
-    const std::string text = field_text(record, column);
+  std::vector<std::string> texts(inputs.size());
+  std::ranges::transform(inputs, texts.begin(), [&record](const std::string& column) { return field_text(record, column); });
+  texts = without_placeholders(texts);
+  for (std::size_t i = 0; i < inputs.size(); ++i) {
+    const std::string& text = texts[i];
     if (inputs.size() > 1 && is_media_reference(text) && !is_encoded_media(text)) {
-      file_columns.push_back(column);
+      file_columns.push_back(inputs[i]);
     } else {
       messages.push_back(make_message("user", text));
     }
