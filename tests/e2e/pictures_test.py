@@ -145,6 +145,22 @@ def test_what_would_lose_a_picture_is_rejected(settings, words, tmp_path):
         require_error(rhea(command, *arguments, check=False), words)
 
 
+@pytest.mark.parametrize("inputs", ["image,prompt", "data.image", None])
+def test_placeholders_nesting_and_origins_change_nothing(rows, inputs, tmp_path):
+    plain = [{"image": row["image"], "prompt": "Color?", "response": row["color"]} for row in rows]
+    origins = {"thumbnail_image": "gone.png", "photo_url": "https://example.com/a.png"}
+    messy = [row | origins | {"prompt": "<image>Color?", "data": {"image": row["image"]}} for row in plain]
+    columns = [f"dataset.inputs={inputs}", "dataset.outputs=response"] if inputs else []
+    train("smolvlm", write_rows("messy.jsonl", messy), tmp_path / "messy", *columns)
+    train("smolvlm", write_rows("plain.jsonl", plain), tmp_path / "plain", *(each.replace("data.", "") for each in columns))
+    assert losses(tmp_path / "messy") == losses(tmp_path / "plain")
+
+
+def test_the_advised_input_is_the_picture(rows, tmp_path):
+    data = write_rows("texts.csv", [{"image": row["image"], "text": row["color"]} for row in rows])
+    require_error(train("smolvlm", data, tmp_path, check=False), "dataset.inputs=image dataset.outputs=text")
+
+
 def test_placeholders_and_pictures_must_match(rows, tmp_path):
     record = {"messages": exchange("<image><image>", "two"), "images": [rows[0]["image"]]}
     require_error(train("smolvlm", write_rows("two.jsonl", [record]), tmp_path, check=False), "2 times <image>")
@@ -208,7 +224,7 @@ def test_the_verdict_tells_whether_the_model_looks(rows, unseen, tmp_path):
     rhea("eval", "tuned", "dataset.path=test.csv", f"eval.output={tmp_path}/new")
     for folder in ("tuned/eval", tmp_path / "new"):
         assert (summary(folder)["standing"], findings(folder)["pictures"]) == ("better", "note")
-        assert "overlap" not in findings(folder)
+        assert "overlap" not in findings(folder) and "resolution" in findings(folder)
     told = [{"image": write_picture(f"same/{i}.png", seed=i), "hint": row["color"], "color": row["color"]} for i, row in enumerate(rows)]
     train("smolvlm", write_rows("told.csv", told), tmp_path / "blind", *COLUMNS, "dataset.inputs=image,hint", *LEARN)
     assert summary(tmp_path / "blind/eval")["standing"] != "better" and findings(tmp_path / "blind/eval")["pictures"] == "doubt"

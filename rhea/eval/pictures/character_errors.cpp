@@ -37,7 +37,7 @@ double character_edits(const Outcome& outcome) {
 
 bool is_plain_text_outcome(const Outcome& outcome) {
   return outcome.scores.contains("token_f1") && !outcome.scores.contains("json_match") &&
-         !outcome.scores.contains("tool_call_match") && accepted_answers(outcome.reference) == std::vector{outcome.reference};
+         !outcome.scores.contains("tool_call_match");
 }
 
 }  // namespace
@@ -56,7 +56,8 @@ bool are_transcriptions(std::span<const ModelResults> models) {
   const auto comes_close = [](const ModelResults& model) {
     return character_error_rate(model.outcomes).value < kRateOfOtherWording;
   };
-  return std::ranges::all_of(outcomes, is_plain_text_outcome) &&
+  const auto lists_answers = [](const Outcome& outcome) { return accepted_answers(outcome.reference).size() > 1; };
+  return std::ranges::all_of(outcomes, is_plain_text_outcome) && std::ranges::none_of(outcomes, lists_answers) &&
          (2 * std::ranges::count_if(outcomes, is_short) > std::ssize(outcomes) || std::ranges::any_of(models, comes_close));
 }
 

@@ -19,6 +19,7 @@ enum class FindingKind : std::uint8_t {
   kWorseMeasure,
   kOverlap,
   kPictures,
+  kResolution,
   kTrivialBaseline,
   kUnanswered,
   kWording,

@@ -106,7 +106,7 @@ std::string further_sentences(const Scoreboard& board, const Verdict& verdict) {
     if (level != FindingLevel::kNote && !is_said) {
       text +=
           fmt::format(". But {}{}", static_cast<char>(std::tolower(static_cast<unsigned char>(words.front()))), words.substr(1));
-    } else if (kind == FindingKind::kPictures) {
+    } else if (kind == FindingKind::kPictures || kind == FindingKind::kResolution) {
       text += ". " + words;
     }
   }

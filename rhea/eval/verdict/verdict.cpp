@@ -162,8 +162,9 @@ std::string_view name_of(FindingLevel level) {
 }
 
 std::string_view name_of(FindingKind kind) {
-  constexpr std::array kNames = {"forgetting",       "parent_task", "mixed_in_texts", "worse_measure",  "overlap",     "pictures",
-                                 "trivial_baseline", "unanswered",  "wording",        "better_measure", "not_measured"};
+  constexpr std::array kNames = {"forgetting", "parent_task", "mixed_in_texts", "worse_measure",
+                                 "overlap",    "pictures",    "resolution",     "trivial_baseline",
+                                 "unanswered", "wording",     "better_measure", "not_measured"};
   return kNames.at(static_cast<std::size_t>(kind));
 }
 

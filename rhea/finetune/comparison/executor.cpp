@@ -11,6 +11,7 @@
 #include "rhea/finetune/comparison/checks.h"
 #include "rhea/finetune/grpo/reward_control.h"
 #include "rhea/finetune/selection/reward_floor.h"
+#include "rhea/tokenizers/pictures/image_processor.h"
 
 #include <algorithm>
 
@@ -60,6 +61,7 @@ class ComparisonChecks {
     attempt_check(details_, "The overlap with the training data", [this] { check_training_data(); });
     if (has_pictures(judged_->task, *judged_->tokenizer)) {
       attempt_check(details_, "Whether it looks at the pictures", [this] { check_pictures(); });
+      note_resolution();
     }
     if (board_.main_change(board_.baseline_model(), board_.judged_model()).trend == Trend::kBetter) {
       attempt_check(details_, "What other prompts' responses earn", [this] { check_reward(); });
@@ -119,6 +121,18 @@ class ComparisonChecks {
     });
     if (find_metric(board_.models.back().metrics, kCharacterErrorRate) != nullptr) {
       add_character_errors(details_.shuffled);
+    }
+  }
+
+  // A start is scored with its fine-tune's processor. Its own may take 17 times as long.
+  void note_resolution() {
+    if (details_.are_rivals || baseline_ == judged_ || !has_pictures(baseline_->task, *baseline_->tokenizer)) {
+      return;
+    }
+    if (const std::int64_t tokens = baseline_->tokenizer->image_processor()->trained_tokens; tokens > 0) {
+      details_.findings.push_back(
+          {FindingKind::kResolution, FindingLevel::kNote,
+           fmt::format("The base also got at most {} tokens per picture. For its own resolution: rhea eval BASE RUN", tokens)});
     }
   }
 
