@@ -1,5 +1,6 @@
 #include "rhea/finetune/comparison/executor.h"
 
+#include "rhea/config/spec/dataset_spec.h"
 #include "rhea/core/model_address.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/distributed/process_group.h"
@@ -126,7 +127,8 @@ class ComparisonChecks {
 
   // A start is scored with its fine-tune's processor. Its own may take 17 times as long.
   void note_resolution() {
-    if (details_.are_rivals || baseline_ == judged_ || !has_pictures(baseline_->task, *baseline_->tokenizer)) {
+    if (details_.are_rivals || baseline_ == judged_ || reads_pictures(baseline_->model.description.dataset) ||
+        !has_pictures(baseline_->task, *baseline_->tokenizer)) {
       return;
     }
     if (const std::int64_t tokens = baseline_->tokenizer->image_processor()->trained_tokens; tokens > 0) {

@@ -118,9 +118,18 @@ void choose_picture_reader(FinetuneConfig& config, const KeyTable& keys) {
 }
 
 void apply_image_tokens(const FinetuneConfig& config, Pretrained& base) {
-  if (reads_pictures(config.dataset) && !base.tokenizer.empty()) {
-    set_image_tokens(base, config.model.image_tokens, config.dataset.cache_folder);
+  if (!reads_pictures(config.dataset) || base.tokenizer.empty()) {
+    return;
   }
+  const auto processor = read_image_processor(base.tokenizer);
+  const std::int64_t trained = processor != nullptr ? processor->trained_tokens : 0;
+  if (trained > 0 && config.model.image_tokens > 0 && config.model.image_tokens != trained) {
+    fail_usage(
+        "{} was fine-tuned with model.image_tokens={}, and would be compared at a resolution that it never saw. Leave that key "
+        "out, or start from its base",
+        base.name, trained);
+  }
+  set_image_tokens(base, config.model.image_tokens, config.dataset.cache_folder);
 }
 
 void check_picture_settings(const FinetuneConfig& config) {

@@ -193,7 +193,8 @@ void advise_on_response_form(const FinetuneConfig& config, const TableSpec& tabl
 
 void mention_classifier(const FinetuneConfig& config, const TableSpec& table) {
   const bool is_first_round = spec_of(config.dataset).earlier.table.outputs.empty() && config.teacher().empty();
-  if (is_first_round && table.outputs.size() == 1 && !table.outputs_of_kind(ColumnKind::kLabel).empty()) {
+  if (is_first_round && !reads_pictures(config.dataset) && table.outputs.size() == 1 &&
+      !table.outputs_of_kind(ColumnKind::kLabel).empty()) {
     log_info("for one column of labels, rhea classifier takes a fraction of the time, but may be less accurate");
   }
 }
