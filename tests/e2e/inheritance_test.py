@@ -136,7 +136,9 @@ def test_a_chosen_response_that_is_no_row_is_counted(tmp_path):
     train(tmp_path / "table", "base", tmp_path / "rows.jsonl", "dataset.inputs=q", "dataset.outputs=a,b")
     row = '{"a": "x", "b": "u"}'
     chosen = [f"```json {row}```", f"Here:\n```\n{row}\n```", *[row] * 18]
-    write_records(tmp_path / "p.jsonl", [{"prompt": f"Ho {i}", "chosen": text, "rejected": "No"} for i, text in enumerate(chosen)])
+    write_records(
+        tmp_path / "p.jsonl", [{"prompt": f"Ho {i}", "chosen": text, "rejected": "No"} for i, text in enumerate(chosen)]
+    )
     assert warnings_of(train(tmp_path / "run", tmp_path / "table", tmp_path / "p.jsonl", recipe="dpo"), "2 of 20 responses")
 
 

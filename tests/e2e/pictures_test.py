@@ -76,7 +76,11 @@ LAYOUTS = {
     "openai": lambda file, color: {"messages": exchange([picture_part(file)], color)},
     "transformers": lambda file, color: {"messages": exchange([{"type": "image", "image": file}], color)},
     "trl": lambda file, color: {"messages": exchange([{"type": "image", "text": None}], color), "images": [file]},
-    "with_origin": lambda file, color: {"messages": exchange("<image>", color), "image": file, "image_url": "https://a.test/b.png"},
+    "with_origin": lambda file, color: {
+        "messages": exchange("<image>", color),
+        "image": file,
+        "image_url": "https://a.test/b.png",
+    },
     "no_placeholder": lambda file, color: {"messages": exchange("", color), "image": file.replace("/", "\\")},
 }
 
@@ -87,7 +91,12 @@ def test_every_format_trains_the_same(rows, tmp_path):
     pq.write_table(pa.Table.from_pylist([LAYOUTS["llama_factory"](*row.values()) for row in stored]), "chats.parquet")
     shutil.copytree("pictures", "folder/train")
     write_rows("folder/train/metadata.csv", [{"file_name": Path(row["image"]).name, "color": row["color"]} for row in rows])
-    files = {"train.csv": COLUMNS, "table.parquet": COLUMNS, "chats.parquet": [], "folder": [*COLUMNS, "dataset.inputs=file_name"]}
+    files = {
+        "train.csv": COLUMNS,
+        "table.parquet": COLUMNS,
+        "chats.parquet": [],
+        "folder": [*COLUMNS, "dataset.inputs=file_name"],
+    }
     files |= {write_rows(f"{name}.jsonl", [layout(*row.values()) for row in rows]): [] for name, layout in LAYOUTS.items()}
     for name, columns in files.items():
         result = train("smolvlm", name, tmp_path / name, *columns, "optimizer.lr=1e-3", "training.global_batch_size=1")
@@ -156,6 +165,26 @@ def test_placeholders_nesting_and_origins_change_nothing(rows, inputs, tmp_path)
     assert losses(tmp_path / "messy") == losses(tmp_path / "plain")
 
 
+def test_a_picture_and_a_question_make_the_prompt_of_a_chat(rows, tmp_path):
+    table = write_rows("asked.csv", [row | {"q": "Color?"} for row in rows])
+    chats = [exchange("Color?", row["color"]) for row in rows]
+    for (question, _), row in zip(chats, rows, strict=True):
+        question["images"] = [row["image"]]  # as for Ollama
+    train("smolvlm", table, tmp_path / "table", *COLUMNS, "dataset.inputs=q,image")
+    train("smolvlm", write_rows("asked.jsonl", [{"messages": chat} for chat in chats]), tmp_path / "chat")
+    assert losses(tmp_path / "table")[1] == losses(tmp_path / "chat")[1]
+
+
+def test_parts_out_of_order_are_rejected(rows, tmp_path):
+    parts = [{"type": "image", "index": index} for index in (1, 0)]
+    data = write_rows("swapped.jsonl", [{"messages": exchange(parts, "Two."), "images": [row["image"] for row in rows[:2]]}])
+    require_error(train("smolvlm", data, tmp_path, check=False), "out of order")
+
+
+def test_a_child_keeps_the_resolution(unseen, tmp_path):
+    require_error(train("tuned", "test.csv", tmp_path, "model.image_tokens=40", check=False), "never saw")
+
+
 def test_the_advised_input_is_the_picture(rows, tmp_path):
     data = write_rows("texts.csv", [{"image": row["image"], "text": row["color"]} for row in rows])
     require_error(train("smolvlm", data, tmp_path, check=False), "dataset.inputs=image dataset.outputs=text")
@@ -169,7 +198,12 @@ def test_placeholders_and_pictures_must_match(rows, tmp_path):
 @pytest.mark.parametrize("family", FAMILIES)
 def test_the_loss_does_not_depend_on_the_layout(rows, family, tmp_path):
     chats = [{"messages": exchange(f"<image>{ask}", row["color"]), "image": row["image"]} for row in rows[:4] for ask in "?!"]
-    one_epoch = [write_rows("eight.jsonl", chats), "dataset.epochs=1", "training.global_batch_size=8", "training.local_batch_size=1"]
+    one_epoch = [
+        write_rows("eight.jsonl", chats),
+        "dataset.epochs=1",
+        "training.global_batch_size=8",
+        "training.local_batch_size=1",
+    ]
     layouts = [
         "training.seq_len=1024",
         "training.seq_len=1024 training.share_prefixes=false",
@@ -225,13 +259,16 @@ def test_the_verdict_tells_whether_the_model_looks(rows, unseen, tmp_path):
     for folder in ("tuned/eval", tmp_path / "new"):
         assert (summary(folder)["standing"], findings(folder)["pictures"]) == ("better", "note")
         assert "overlap" not in findings(folder) and "resolution" in findings(folder)
-    told = [{"image": write_picture(f"same/{i}.png", seed=i), "hint": row["color"], "color": row["color"]} for i, row in enumerate(rows)]
+    told = [
+        {"image": write_picture(f"same/{i}.png", seed=i), "hint": row["color"], "color": row["color"]}
+        for i, row in enumerate(rows)
+    ]
     train("smolvlm", write_rows("told.csv", told), tmp_path / "blind", *COLUMNS, "dataset.inputs=image,hint", *LEARN)
     assert summary(tmp_path / "blind/eval")["standing"] != "better" and findings(tmp_path / "blind/eval")["pictures"] == "doubt"
 
 
 def test_captions_that_never_match_can_show_that_the_model_looks(rows, tmp_path):
-    captions = [row | {"color": f"{row['color']} is it, {' '.join(str(7**(i + 20))[:14])} a."} for i, row in enumerate(rows)]
+    captions = [row | {"color": f"{row['color']} is it, {' '.join(str(7 ** (i + 20))[:14])} a."} for i, row in enumerate(rows)]
     train("smolvlm", write_rows("captions.csv", captions), tmp_path, *COLUMNS, *LEARN, "eval.max_new_tokens=8")
     assert findings(tmp_path / "eval")["pictures"] == "note"
 
@@ -247,7 +284,15 @@ def test_text_that_mentions_pictures_stays_text(tmp_path):
     data = write_rows("tickets.jsonl", [{"prompt": text, "response": "Yes."} for text in texts])
     train("qwen", data, tmp_path, "dataset.inputs=prompt", "dataset.outputs=response")
     assert "reader_version = 5" in (tmp_path / "config.toml").read_text()
-    rhea("predict", "qwen", f"dataset.path={data}", "predict.max_new_tokens=1", "predict.column=new", "--output", "tickets_out.jsonl")
+    rhea(
+        "predict",
+        "qwen",
+        f"dataset.path={data}",
+        "predict.max_new_tokens=1",
+        "predict.column=new",
+        "--output",
+        "tickets_out.jsonl",
+    )
     assert read_lines("tickets_out.jsonl")[0]["new"] is not None
 
 
@@ -299,7 +344,9 @@ def test_numbers_that_are_partly_right_show_that_the_model_looks(rows, tmp_path)
 def test_predict_chat_and_python_agree(unseen, monkeypatch):
     colors = [row["color"] for row in unseen]
     rhea("predict", "tuned", "dataset.path=test.csv", "--output", "predicted.jsonl")
-    assert [(row["image"], row["predicted_color"]) for row in read_lines("predicted.jsonl")] == [(*row.values(),) for row in unseen]
+    assert [(row["image"], row["predicted_color"]) for row in read_lines("predicted.jsonl")] == [
+        (*row.values(),) for row in unseen
+    ]
     assert rhea("chat", "tuned", input="".join(f"/image {row['image']}\n" for row in unseen)).stdout.split() == colors
     monkeypatch.setenv("RHEA_BIN", str(BIN))
     given = [unseen[0]["image"], Image.open(unseen[1]["image"]), {"bytes": Path(unseen[2]["image"]).read_bytes()}]

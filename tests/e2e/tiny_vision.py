@@ -14,7 +14,15 @@ FAMILIES = ["smolvlm", "qwen"]
 TEMPLATES = ROOT / ".venv/templates/trl/chat_templates"
 COLORS = {"red": (220, 30, 30), "green": (30, 200, 30), "blue": (30, 30, 220)}
 SPECIAL = [
-    *["<|endoftext|>", "<|im_start|>", "<|im_end|>", "<end_of_utterance>", "<image>", "<fake_token_around_image>", "<global-img>"],
+    *[
+        "<|endoftext|>",
+        "<|im_start|>",
+        "<|im_end|>",
+        "<end_of_utterance>",
+        "<image>",
+        "<fake_token_around_image>",
+        "<global-img>",
+    ],
     *["<|vision_start|>", "<|vision_end|>", "<|image_pad|>", "<|video_pad|>"],
     *(f"<row_{row}_col_{column}>" for row in range(1, 7) for column in range(1, 7)),
 ]
@@ -34,7 +42,9 @@ def write_vision_tokenizer(folder, template, **config):
     tokenizer.pre_tokenizer = pre_tokenizers.ByteLevel(add_prefix_space=False)
     if template.startswith("qwen"):
         split = pre_tokenizers.Split(Regex(QWEN_WORDS), "isolated")
-        tokenizer.pre_tokenizer = pre_tokenizers.Sequence([split, pre_tokenizers.ByteLevel(add_prefix_space=False, use_regex=False)])
+        tokenizer.pre_tokenizer = pre_tokenizers.Sequence(
+            [split, pre_tokenizers.ByteLevel(add_prefix_space=False, use_regex=False)]
+        )
     tokenizer.decoder = decoders.ByteLevel()
     tokenizer.add_special_tokens(SPECIAL)
     tokenizer.save(str(folder / "tokenizer.json"))

@@ -40,13 +40,46 @@ bool is_picture_part(const JsonView& value) {
   return type == "image" || type == "image_url" || type == "input_image";
 }
 
-std::string tagged_part(const JsonView& part, const FindPicture& find) {
+std::string tag_of_part(const JsonView& part, const FindPicture& find) {
   const std::string source = source_of_picture(part);
   std::string text;
   if (const auto failure = failure_of([&] { text = find(source); })) {
     part.refuse("{}", *failure);
   }
-  return fmt::format(R"({{"type":"text","text":{}}})", json_string(text));
+  return text;
+}
+
+std::string tagged_part(const JsonView& part, const FindPicture& find) {
+  return fmt::format(R"({{"type":"text","text":{}}})", json_string(tag_of_part(part, find)));
+}
+
+bool is_message_with_images(const JsonView& object) {
+  return scalar_member(object, {"role"}) == "user" && !list_member(object, {"images"}).empty() && object.has("content") &&
+         object["content"].is_string();
+}
+
+std::string tagged_message(const JsonView& message, const FindPicture& find) {
+  std::string content;
+  for (const JsonView& image : list_member(message, {"images"})) {
+    content += tag_of_part(image, find);
+  }
+  content += message["content"].string();
+  return fmt::format(R"({{"role":"user","content":{}}})", json_string(content));
+}
+
+// Placeholders are filled in turn.
+void require_rising_indices(const JsonView& value, double& last) {
+  if (const auto index = is_picture_part(value) ? parse_number<double>(field_text(value, "index")) : std::nullopt) {
+    if (*index < std::exchange(last, *index)) {
+      value.refuse(R"(its "index" is out of order. List the record's pictures in the order of their parts)");
+    }
+  } else if (value.is_array()) {
+    for (const JsonView& item : value.items()) {
+      require_rising_indices(item, last);
+    }
+  } else if (value.is_object() && value.has("content")) {
+    require_rising_indices(value["content"], last);
+  }
 }
 
 // A sentence may end in a file's name, and a file's name may have spaces, or no suffix.
@@ -136,6 +169,9 @@ std::string with_tagged_parts(const JsonView& value, const FindPicture& find) {
   if (!value.is_object()) {
     return value.to_json();
   }
+  if (is_message_with_images(value)) {
+    return tagged_message(value, find);
+  }
   for (const auto& [name, member] : value.fields()) {
     items.push_back(json_string(name) + ":" + with_tagged_parts(member, find));
   }
@@ -165,6 +201,8 @@ std::string with_tagged_pictures(const JsonView& record) {
   };
   std::vector<std::string> members;
   for (const auto& field : record.fields()) {
+    double last_index = 0;
+    require_rising_indices(field.second, last_index);
     std::string tags;
     failure_of([&] { tags = tags_of_field(field.second); });
     std::string value = json_string(tags);

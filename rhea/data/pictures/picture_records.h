@@ -14,7 +14,7 @@ inline constexpr std::string_view kPicturePlaceholder = "<image>";
 using FindPicture = std::function<std::string(std::string_view reference)>;
 
 // Returns the JSON with a text part in place of each content part of a picture.
-// Knows the parts of OpenAI, Anthropic and transformers.
+// Knows the parts of OpenAI, Anthropic and transformers, and Ollama's "images" of a message.
 std::string with_tagged_parts(const JsonView& value, const FindPicture& find);
 
 // Tells whether the reference, which stands at `place`, is a data URL or a file that exists.

@@ -59,7 +59,8 @@ std::string response_schema_of(const std::string& table_schema) {
 std::string table_prompt_layout(const DatasetConfig& dataset) {
   const std::optional<TableSpec> table = trained_table(dataset);
   const std::vector<std::string>& inputs = table ? table->inputs : dataset.inputs;
-  return inputs.size() < 2 ? "" : table_prompt(inputs, std::vector<std::string>(inputs.size(), "..."));
+  const bool asks_about_picture = inputs.size() == 2 && spec_of(dataset).picture_columns.size() == 1;
+  return inputs.size() < 2 || asks_about_picture ? "" : table_prompt(inputs, std::vector<std::string>(inputs.size(), "..."));
 }
 
 }  // namespace rhea

@@ -80,6 +80,9 @@ std::string table_prompt(std::span<const std::string> names, std::span<const std
     return cells.front();
   }
   const std::vector<std::string> texts = without_placeholders(cells);
+  if (names.size() == 2 && std::ranges::count_if(texts, has_picture) == 1 && std::ranges::count(texts, "") == 0) {
+    return has_picture(texts[0]) ? texts[0] + texts[1] : texts[1] + texts[0];  // a picture and a question, as in a chat
+  }
   std::vector<std::string> lines;
   for (std::size_t i = 0; i < names.size(); ++i) {
     if (!texts[i].empty()) {
