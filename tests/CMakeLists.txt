@@ -37,6 +37,7 @@ rhea_program_group(light_runners LINK rhea_data rhea_config)
 rhea_runners(light_runners
   e2e/line_editor_runner.cpp fuzz/fuzz_runner.cpp parity/chat_template_runner.cpp parity/hub_runner.cpp parity/record_runner.cpp
   parity/token_runner.cpp parity/tokenizer_runner.cpp)
+add_dependencies(fuzz_runner rhea_pictures)
 if(TARGET rhea_arrow)
   add_dependencies(record_runner rhea_arrow)
 endif()

@@ -3,6 +3,7 @@
 import contextlib
 import json
 import math
+import os
 import pathlib
 import re
 
@@ -11,6 +12,7 @@ import pytest
 from program import BIN, metrics, rhea, tensors
 from replica_job import start_lighthouse
 from tiny_base import make_base
+from tiny_vision import color_rows, make_vision_base, write_rows
 
 pytestmark = pytest.mark.timing
 
@@ -39,6 +41,11 @@ def workshop(tmp_path_factory):
         make_base("narrow")
         make_base("wide", dim=128, tied=False)
         make_base("widest", dim=256, tied=False)  # infers in int16
+        os.environ["XDG_CACHE_HOME"] = os.path.abspath("pictures_cache")
+        make_vision_base("seeing", dim=128)
+        write_rows(
+            "pictures.jsonl", [{"prompt": "?", "completion": row.pop("color"), "w": 2} | row for row in color_rows(range(48))]
+        )
         fields = {"texts": ["text"], "chats": ["prompt", "completion"], "pairs": ["prompt", "chosen", "rejected"]}
         for name, keys in fields.items():
             text = "the quick brown fox " if name == "texts" else ""
@@ -58,7 +65,8 @@ def model_settings(names):
     has_experts = table.EXPERT in names
     if "fine-tuning" in table.implied(names):
         tokens = "<|im_end|>" if "optimizer.embedding_lr_ratio" in names else "none"
-        return f"model.path={'exported_experts' if has_experts else 'wide'} adapter.train_tokens={tokens} result.answers=0"
+        dense = "seeing" if "pictures" in names else "wide"
+        return f"model.path={'exported_experts' if has_experts else dense} adapter.train_tokens={tokens} result.answers=0"
     family = "qwen3_moe" if has_experts else "llama3"
     flavor = "debugmodel" if {table.TENSOR, "optimizer.name=AdamW8bit"} <= names else "debugmodel_tiny"
     return f"model.name={family} model.flavor={flavor} model.vocab_size=272 tokenizer.path=narrow"
@@ -76,7 +84,7 @@ def command_of(names, folder):
     if plain == "grpo" and len(names) % 2 and names.isdisjoint({"dataset.columns", "dataset.streaming"}):
         words += EPISODES
     words += ["fault_tolerance.group_size=1"] * has_replicas(recipe)
-    data = {"dpo": "pairs", "pretrain": "texts"}.get(recipe.partition("_")[0], "chats")
+    data = {"dpo": "pairs", "pretrain": "texts"}.get(recipe.partition("_")[0], "pictures" if "pictures" in names else "chats")
     return recipe, [word.replace("DATA", f"{data}.jsonl") for word in words] + [f"job.dump_folder={folder}"]
 
 
@@ -134,7 +142,7 @@ def problem_of(names, folder, number):
     """Some rows also read a table, start from a fine-tune, infer in int16, or run a recipe with its own key."""
     recipe, settings = command_of(names, folder)
     settings += ["checkpoint.interval=1", "checkpoint.keep_latest_k=0"]
-    prefers_table = number % 2 == 1
+    prefers_table = number % 2 == 1 and "pictures" not in names
     if number % 3 == 0:
         settings = [setting.replace("model.path=wide", "model.path=parent") for setting in settings]
     if number % 3 == 1:

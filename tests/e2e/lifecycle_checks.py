@@ -10,6 +10,7 @@ from safetensors.numpy import load_file
 from server import CHAT, serve, user
 from table_paths import check_every_path
 from tiny_base import read_lines
+from tiny_vision import picture_part
 
 LOSS_TOLERANCE = 1e-4  # all is fp32, but merging an adapter and batching change the order of sums
 INT16_LOSS_TOLERANCE = 1e-3  # another order of sums flips some roundings
@@ -70,7 +71,7 @@ def responds_as_scored(project, run, model, records, *settings):
 def check_score(project, run, model):
     """The published scores are those of `model`. The loss also shows any difference in the prompt's tokens."""
     examples = scored_examples(run)
-    records = [{"prompt": prompt, "response": reference} for prompt, reference, _ in examples]
+    records = [{"prompt": prompt, "response": reference} | project.picture_field(prompt) for prompt, reference, _ in examples]
     columns = "dataset.column_map=prompt=prompt,response=response"
     if project.recipe == "grpo":
         assert responds_as_scored(project, run, model, records, columns), f"{model} lacks the rewarded responses"
@@ -110,7 +111,9 @@ def check_served_responses(project, run):
     greedy = {"temperature": 0, "max_tokens": NEW_TOKENS}
     with serve(run, cwd=project.folder) as server:
         for prompt, _, response in scored_examples(run):
-            served = server.call(CHAT, {"messages": user(prompt), **greedy})["choices"][0]["message"]["content"]
+            pictures = [picture_part(path) for path in project.picture_field(prompt).values()]
+            content = [*pictures, {"type": "text", "text": prompt}] if pictures else prompt
+            served = server.call(CHAT, {"messages": user(content), **greedy})["choices"][0]["message"]["content"]
             assert comparable(served) == comparable(response), f"{run} is served with another prompt than it was scored with"
 
 

@@ -190,9 +190,9 @@ class History:
 
     def export(self):
         if self.has_scores():
-            gguf = self.project.new_name("export", ".gguf")
-            self.project.rhea("export", self.run, gguf, "--type=F32")
-            self.check_form(gguf)
+            exported = self.project.new_name("export", "" if self.project.has_pictures else ".gguf")
+            self.project.rhea("export", self.run, exported, "--type=F32")
+            self.check_form(exported)
 
     def predict(self):
         if self.has_scores():

@@ -15,9 +15,11 @@ import threading
 from grpo_setup import write_records
 from program import BIN, with_fork_server
 from tiny_base import DIM, make_base
+from tiny_vision import FAMILIES, make_vision_base, write_picture
 
 FAULT_TOLERANT = "finetune_fault_tolerant"
 HANG_SECONDS = 60
+FIRST_SEED_WITH_PICTURES = 1000
 NEW_TOKENS = 6
 STEP_LINE = re.compile(r"step: +\d+ +loss.*grad_norm")
 # A column that must not reach the prompt holds this, which exceeds the model's context.
@@ -55,10 +57,11 @@ class Project:
         self.random = random.Random(seed)
         self.log = [f"cd {folder}"]
         self.numbers = itertools.count(1)
-        self.recipe = self.random.choice(["finetune", "finetune", "finetune", "grpo", FAULT_TOLERANT])
+        self.has_pictures = seed >= FIRST_SEED_WITH_PICTURES
+        self.recipe = self.random.choice(["finetune"] * 3 + ([] if self.has_pictures else ["grpo", FAULT_TOLERANT]))
         self.columns = self.random.choice(COLUMNS)
         self.settings = COMMON | self.choose_data_settings() | self.choose_training_settings()
-        self.is_table = seed % 4 == 3 and self.recipe != "grpo"
+        self.is_table = seed % 4 == 3 and self.recipe != "grpo" and not self.has_pictures
         if self.is_table:
             self.use_table_settings("lines" if seed % 8 == 3 else "json")
         if self.recipe == "grpo" and seed % 2:
@@ -79,7 +82,10 @@ class Project:
         if self.is_wide:
             has_int8 = self.recipe != "grpo" and "adapter.kind" not in self.settings and platform.machine() == "x86_64"
             self.settings["training.mixed_precision_param"] = "int8" if has_int8 else "auto"
-        make_base(folder / "base", tied=False, dim=256 if self.is_wide else DIM)
+        if self.has_pictures:
+            self.use_pictures(FAMILIES[seed % 2])
+        else:
+            make_base(folder / "base", tied=False, dim=256 if self.is_wide else DIM)
         self.write_examples("train.jsonl", self.new_examples(range(40), "abcd"))
         self.write_examples("valid.jsonl", self.new_examples(range(900, 910), "abcd"))
 
@@ -108,6 +114,19 @@ class Project:
         if "dataset.epochs" in self.settings:
             self.settings["dataset.epochs"] = 2  # the second swaps values
 
+    def use_pictures(self, family):
+        self.settings.pop("adapter.replay", None)
+        self.settings["training.seq_len"] = 128
+        self.child_recipe = "finetune"
+        make_vision_base(self.folder / "base", family, dim=256 if self.is_wide else DIM)
+
+    def picture_field(self, prompt):
+        """Each prompt has its own picture."""
+        if not self.has_pictures:
+            return {}
+        number = int(re.search(r"\d+", prompt)[0])
+        return {"image": write_picture(self.folder / f"pictures/{number}.png", seed=number)}
+
     def new_examples(self, numbers, alphabet):
         """Returns {prompt: response}. Responses are random, so that the held-out loss has a minimum."""
         if self.is_table:
@@ -118,7 +137,7 @@ class Project:
         if self.is_table:
             return {"q": prompt} | ({"k": response} if response == TOO_LONG else json.loads(response))
         decoy = {"question": TOO_LONG} if "body" in self.columns else {}
-        return decoy | dict(zip(self.columns, (prompt, response), strict=True))
+        return decoy | dict(zip(self.columns, (prompt, response), strict=True)) | self.picture_field(prompt)
 
     def write_examples(self, name, examples):
         self.examples[name] = examples

@@ -6,10 +6,12 @@ the events, but a kill may land some steps later. To spread the histories over t
 
 import pytest
 from lifecycle_history import History
-from lifecycle_project import FAULT_TOLERANT, Project
+from lifecycle_project import FAULT_TOLERANT, FIRST_SEED_WITH_PICTURES, Project
 from program import repeats
 
 pytestmark = [pytest.mark.scalable, pytest.mark.timing]
+
+WITH_PICTURES = [FIRST_SEED_WITH_PICTURES + i for i in range(repeats(4, 24))]
 
 
 def choose_events(history):
@@ -31,14 +33,15 @@ def choose_events(history):
 
 
 @pytest.fixture
-def history(tmp_path, seed):
+def history(tmp_path, seed, monkeypatch):
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "home"))
     project = Project(tmp_path, seed)
     yield History(project)
     print(f"seed {seed}:", *project.log, sep="\n")  # pytest shows it if the case fails
 
 
 # History 47 trains in int8. In history 167, a resume of a table run is rejected after its schema has widened.
-@pytest.mark.parametrize("seed", sorted({*range(repeats(24, 300)), 47, 167}))
+@pytest.mark.parametrize("seed", sorted({*range(repeats(24, 300)), 47, 167, *WITH_PICTURES}))
 def test_history(history):
     for event in choose_events(history):
         history.project.log.append(f"# {event.__name__}")

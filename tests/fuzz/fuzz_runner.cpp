@@ -4,13 +4,14 @@
 //   fuzz_runner write_cache "" FILE     writes a good cache of tokens
 //
 // KIND: text, rows, chat, instruct, preference, tokens, cache, mended_cache (whose hashes are made right
-// before), tokenizer, template, config. TOKENIZER is a good one, for those
+// before), tokenizer, template, config, picture. TOKENIZER is a good one, for those
 // that need one. A line is "ok", or "error: " and the message; whatever else happens is a bug.
 #include "rhea/chat/chat_template.h"
 #include "rhea/config/file_readers.h"
 #include "rhea/config/parse.h"
 #include "rhea/config/pretrain_config.h"
 #include "rhea/core/files.h"
+#include "rhea/data/pictures/picture_store.h"
 #include "rhea/data/readers/document_reader.h"
 #include "rhea/data/readers/record_reader.h"
 #include "rhea/data/token_files/encode_corpus.h"
@@ -162,6 +163,8 @@ void read(const std::string& kind, const fs::path& path, const fs::path& tokeniz
     read_tokenizer(path);
   } else if (kind == "template") {
     read_template(path);
+  } else if (kind == "picture") {
+    (void)store_picture(path.string(), {});
   } else if (kind == "config") {
     read_config(path);
   } else {

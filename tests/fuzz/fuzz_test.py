@@ -27,6 +27,7 @@ import pytest
 import sentencepiece
 import tokenizers
 import torch
+from PIL import ExifTags, Image
 from torch.distributed._serialization import _streaming_save
 from tokenizers import decoders, models, normalizers, pre_tokenizers, trainers
 from program import BIN
@@ -126,6 +127,16 @@ def state():
     return file.getvalue()
 
 
+def pictures():
+    image = Image.radial_gradient("L").resize((20, 12)).convert("RGB")
+    exif = Image.Exif()
+    exif[ExifTags.Base.Orientation] = 6
+    for kind in ("jpeg", "png", "webp"):
+        file = io.BytesIO()
+        image.save(file, kind, exif=exif)
+        yield "picture", f"a.{kind}", file.getvalue(), {}
+
+
 def kinds(runner, checkpoint_runner, folder, packages):
     """(kind, file name, good bytes, files beside it)."""
     text, rows = TEXT.encode(), "".join(json.dumps({"text": line, "n": 1}) + "\n" for line in TEXT.splitlines()).encode()
@@ -162,6 +173,7 @@ def kinds(runner, checkpoint_runner, folder, packages):
     index = files.pop("index.json")
     yield "checkpoint", "index.json", index, files
     yield "mended_checkpoint", "index.json", index, files
+    yield from pictures()
     yield "state", "full", state(), {}
     yield "config", "run.toml", b'[training]\nsteps = 10\nseq_len = 64\n[dataset]\npath = ["a", "b"]\nweights = [0.5, 1]\n[optimizer]\nlr = 1e-3\n', {}
     yield "config", "run.yaml", b"training:\n  steps: 10\n  seq_len: 64\ndataset:\n  path: [a, b]\noptimizer:\n  lr: 1.0e-3\n", {}
@@ -390,7 +402,8 @@ def write(folder, kind, file_name, content, beside):
     return path if kind != "index" else path.with_suffix(".bin")
 
 
-def test_mutated_files_do_no_harm(packages):
+def test_mutated_files_do_no_harm(packages, tmp_path, monkeypatch):
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
     runner, checkpoint_runner, state_runner = (str(BIN / f"{name}_runner") for name in ("fuzz", "fuzz_checkpoint", "fuzz_state"))
     runners = dict.fromkeys(["safetensors", "checkpoint", "mended_checkpoint"], checkpoint_runner) | {"state": state_runner}
     readers = {"index": "tokens", "published": "chat"}
