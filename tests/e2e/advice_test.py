@@ -16,6 +16,7 @@ from record_files import assistant, run, scores, user, write
 from stand_ins import conversation, published, write_stand_in
 from ticket_runs import train
 from tiny_base import CHATML, make_base, prepare, read_lines, require_error
+from tiny_vision import make_vision_base
 from user_data_test import write_workbook
 
 CHAT = [user("Tea?"), assistant("Yes.")]
@@ -424,6 +425,14 @@ def test_advice_on_a_lost_starting_adapter(tmp_path):
     shutil.rmtree(root / "borrowed")
     advice = advised(rhea("eval", "second", cwd=root, check=False), "To score it alone")
     assert "exact_match" in rhea("eval", "second", *advice, cwd=root).stdout
+
+
+def test_advice_on_names_of_missing_pictures(tmp_path):
+    data = write(tmp_path, "names.csv", "file,note,kind\n" + "".join(f"gone{i}.png,Hi {i},k{i % 2}\n" for i in range(20)))
+    settings = [f"model.path={make_vision_base(tmp_path / 'seeing')}", data, "dataset.inputs=file,note", "dataset.outputs=kind"]
+    settings += ["training.steps=1", "training.seq_len=128", "job.dump_folder=run"]
+    advice = advised(rhea("finetune", *settings, cwd=tmp_path, check=False), "such names as text")
+    assert "file: gone" in rhea("finetune", *settings, *advice, cwd=tmp_path).stderr
 
 
 def test_all_advice_is_followed(whole_file):

@@ -12,7 +12,7 @@ import tokenizers
 from tokenizers import decoders, models, normalizers, pre_tokenizers, trainers
 from transformers import PreTrainedTokenizerFast
 
-from chat_template_test import CONVERSATIONS, SPECIAL, Runner, assistant, require, user
+from chat_template_test import CONVERSATIONS, SPECIAL, Runner, assistant, in_parts_if_needed, require, user
 from program import BIN
 
 # What templates of the tested families write out as single tokens.
@@ -63,6 +63,7 @@ def save(tokenizer, folder):
 
 
 def expected(tokenizer, source, messages):
+    messages = in_parts_if_needed(source, messages)
     encoded = tokenizer.apply_chat_template(messages, chat_template=source, tokenize=True, return_dict=True, return_assistant_tokens_mask=True)
     return {"ids": encoded["input_ids"], "targets": encoded["assistant_masks"]}
 

@@ -85,8 +85,18 @@ def requests(source):
     yield {"template": source, "messages": CONVERSATIONS["system"], "tools": None, "documents": documents, "add_generation_prompt": True, "variables": SPECIAL}
 
 
+def in_parts_if_needed(source, messages):
+    """Idefics3's template drops a content that is a string, so Rhea gives it a text part, as the model's processor expects."""
+    if "<end_of_utterance>" not in source:
+        return messages
+    (probe,), _ = chat_template_utils.render_jinja_template(conversations=[[user("Hello")]], chat_template=source)
+    if "Hello" in probe:
+        return messages
+    return [each | {"content": [{"type": "text", "text": each["content"]}]} if isinstance(each["content"], str) else each for each in messages]
+
+
 def expected(request):
-    messages = chat_template_utils._normalize_chat_messages(request["messages"])
+    messages = in_parts_if_needed(request["template"], chat_template_utils._normalize_chat_messages(request["messages"]))
     rendered, spans = chat_template_utils.render_jinja_template(
         conversations=[messages], tools=request["tools"], documents=request["documents"], chat_template=request["template"],
         return_assistant_tokens_mask=True, add_generation_prompt=request["add_generation_prompt"], **request["variables"])
