@@ -105,7 +105,7 @@ EncoderWeights::EncoderWeights(const std::filesystem::path& folder, const std::v
          kProcessorName);
   }
   const JsonFile file(folder / "config.json");
-  const JsonView config = file.top();
+  const JsonView& config = file.top();
   if (config["vision_config"].string("hidden_act", "gelu_pytorch_tanh") != "gelu_pytorch_tanh") {
     config["vision_config"]["hidden_act"].refuse("only gelu_pytorch_tanh is supported");
   }

@@ -115,7 +115,7 @@ Picture store_picture_file(const fs::path& path) {
 
 // The Python package writes records into a folder of its own, and there names the directory that their paths start from.
 fs::path root_of_pictures(const fs::path& folder) {
-  const std::string named = read_cached_text(folder / ".picture_root");
+  std::string named = read_cached_text(folder / ".picture_root");
   if (!named.empty()) {
     return named;
   }

@@ -12,7 +12,8 @@ namespace {
 
 std::u32string code_points_of(const std::string& text) {
   std::u32string codes;
-  for_each_character(to_normal_form(NormalForm::kNfc, text), [&codes](const Character& character) { codes += character.code; });
+  for_each_character(to_normal_form(NormalForm::kNfc, text),
+                     [&codes](const Character& character) { codes += static_cast<char32_t>(character.code); });
   return codes;
 }
 
