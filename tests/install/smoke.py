@@ -62,6 +62,10 @@ def use_the_python_package():
     assert "seven" in rhea_llm.Run("tuned").chat("12", max_new_tokens=8)
 
 
+def load_the_decoders_of_pictures():
+    run(sys.executable, "-c", f"import ctypes; ctypes.CDLL('{rhea_llm.PREFIX}/lib/librhea_pictures.so').rhea_picture_codec()")
+
+
 def serve_a_fine_tune():
     with subprocess.Popen(["rhea", "serve", "tuned", "serve.port=0"], stderr=subprocess.PIPE, text=True) as server:
         try:
@@ -109,7 +113,7 @@ def main():
         os.chdir(folder)
         os.environ.update(XDG_CACHE_HOME=folder, HF_HOME=folder, HF_TOKEN="", OMP_NUM_THREADS="1", no_proxy="127.0.0.1")
         for step in (pretrain_on_two_ranks, finetune_a_hub_model_on_parquet, export_and_chat, use_the_python_package,
-                     serve_a_fine_tune, train_with_a_lighthouse, run_a_copied_recipe):
+                     load_the_decoders_of_pictures, serve_a_fine_tune, train_with_a_lighthouse, run_a_copied_recipe):
             start = time.monotonic()
             step()
             print(f"{step.__name__}: passed ({time.monotonic() - start:.1f} s)", flush=True)

@@ -38,7 +38,7 @@ def check_contents(wheel):
         assert not re.search(r"/lib(torch|c10|gomp|arrow|parquet|cud)", names), "a dependency's library is bundled"
         assert "native/lib/librhea_nccl.so" in names and "rhea_llm/py.typed" in names
         assert "share/rhea/licenses/libxlsxwriter/License.txt" in names
-        for license_name in ("libgrpc", "cpp-httplib", "libcurl", "libedit", "libstdcxx", "libgcc"):
+        for license_name in ("libgrpc", "cpp-httplib", "libcurl", "libedit", "libstdcxx", "libgcc", "libpng"):
             assert f"licenses/third_party/{license_name}/" in names, license_name
         for name in re.findall(r"^rhea_llm/native/(?:bin/.+|lib/.+\.so)$", names, re.MULTILINE):
             for paths in re.findall(r"path: \[(.*)\]", run("readelf", "-d", archive.extract(name, folder))):
