@@ -333,6 +333,7 @@ def test_transcriptions_get_an_error_rate_and_their_pictures(rows, tmp_path):
     with open_page("report.html") as page:
         assert page.locator("article.card img").first.evaluate("image => image.naturalWidth") > 0
         assert "<|picture" not in page.inner_text("body")
+        assert "interval: 0." not in page.inner_text("body")
 
 
 def test_numbers_that_are_partly_right_show_that_the_model_looks(rows, tmp_path):

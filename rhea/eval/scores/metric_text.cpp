@@ -14,11 +14,11 @@ std::string with_uncertainty(const std::string& value, const std::string& uncert
   return uncertainty.empty() ? value : value + " " + uncertainty;
 }
 
+}  // namespace
+
 bool is_shown_in_percent(const Metric& metric) {
   return metric.is_fraction || metric.name == kCharacterErrorRate;
 }
-
-}  // namespace
 
 std::string uncertainty_text(const std::optional<Interval>& interval, double error, bool is_fraction) {
   if (!interval && is_fraction && !std::isnan(error)) {

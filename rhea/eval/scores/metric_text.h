@@ -5,6 +5,8 @@
 
 namespace rhea {
 
+bool is_shown_in_percent(const Metric& metric);
+
 // Returns "42.0 %" or "1.2345".
 std::string number_text(const Metric& metric);
 

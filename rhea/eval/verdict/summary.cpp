@@ -69,7 +69,7 @@ std::string interval_in_words(const Metric& metric) {
   }
   const double half = t_quantile(std::ssize(metric.deviations) - 1) * metric.standard_error();
   const Interval interval = metric.interval().value_or(Interval{.low = metric.value - half, .high = metric.value + half});
-  if (metric.is_fraction) {
+  if (is_shown_in_percent(metric)) {
     return fmt::format("{:.1f} to {:.1f}", 100 * interval.low, 100 * interval.high);
   }
   return fmt::format("{:.4g} to {:.4g}", interval.low, interval.high);
