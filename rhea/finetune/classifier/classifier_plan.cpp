@@ -230,6 +230,9 @@ ClassifierPlan::ClassifierPlan(const ClassifierConfig& config, int ranks) {
   if (ranks > 1) {
     fail_usage("rhea classifier runs in one process, which uses all cores: leave out --nproc");
   }
+  if (reads_pictures(config.dataset)) {
+    fail_usage("rhea classifier reads only text. To label pictures, use rhea finetune");
+  }
   check_dataset(config.dataset);
   base = open_frozen_base(config);
   base_fingerprint = weights_fingerprint(base.source, /*with_adapter=*/true);
