@@ -442,7 +442,8 @@ def check_configs():
     for path in sorted(ROOT.glob("configs/**/*.toml")) + sorted(ROOT.glob("configs/**/*.yaml")):
         if path.parent.name == "eval":
             continue  # tests/parity/lm_eval_test.py runs the tasks
-        result = program.rhea("validate", path, "training.check_memory=false", check=False)
+        with program.scratch() as folder:  # the checkout's own may hold the README's run
+            result = program.rhea("validate", path, "training.check_memory=false", f"job.dump_folder={folder}", check=False)
         if result.returncode != 0:
             problems.append(f"rhea validate {path.relative_to(ROOT)}: ended with {result.returncode}\n{result.stdout}{result.stderr}")
     return problems
