@@ -1,12 +1,12 @@
 #include "rhea/data/loader/shared_exchanges.h"
 
 #include "rhea/core/hash.h"
+#include "rhea/data/loader/record_groups.h"
 
 #include <algorithm>
 #include <array>
 #include <functional>
 #include <map>
-#include <numeric>
 #include <unordered_set>
 
 namespace rhea {
@@ -63,33 +63,6 @@ bool have_one_continuation(ExchangePlaces places) {
     return std::equal(place.position(), place.record->exchanges.end(), longest.position());
   });
 }
-
-// A union-find structure.
-class RecordGroups {
- public:
-  explicit RecordGroups(std::size_t records) : parents_(records) { std::iota(parents_.begin(), parents_.end(), 0); }
-
-  void join(std::size_t a, std::size_t b) { parents_[root(a)] = root(b); }
-
-  std::vector<std::vector<std::size_t>> members_by_root() {
-    std::vector<std::vector<std::size_t>> members(parents_.size());
-    for (std::size_t record = 0; record < parents_.size(); ++record) {
-      members[root(record)].push_back(record);
-    }
-    return members;
-  }
-
- private:
-  std::size_t root(std::size_t record) {
-    while (parents_[record] != record) {
-      parents_[record] = parents_[parents_[record]];
-      record = parents_[record];
-    }
-    return record;
-  }
-
-  std::vector<std::size_t> parents_;
-};
 
 // Identifies each exchange of the record. An ambiguous one is known only together with what came before it.
 std::vector<std::uint64_t> exchanges_in_context(const PromptHashes& record, const std::unordered_set<std::uint64_t>& ambiguous) {

@@ -1,34 +1,12 @@
 #include "rhea/data/pictures/picture_groups.h"
 
 #include "rhea/core/hash.h"
+#include "rhea/data/loader/record_groups.h"
 #include "rhea/data/pictures/picture_datasets.h"
 
 #include <algorithm>
 
 namespace rhea {
-namespace {
-
-class HashGroups {
- public:
-  std::uint64_t smallest_of(std::uint64_t hash) {
-    while (parent_of(hash) != hash) {
-      hash = parents_[hash] = parent_of(parent_of(hash));
-    }
-    return hash;
-  }
-
-  void join(std::uint64_t a, std::uint64_t b) {
-    const auto [smaller, larger] = std::minmax({smallest_of(a), smallest_of(b)});
-    parents_[larger] = smaller;
-  }
-
- private:
-  std::uint64_t parent_of(std::uint64_t hash) { return parents_.try_emplace(hash, hash).first->second; }
-
-  std::unordered_map<std::uint64_t, std::uint64_t> parents_;
-};
-
-}  // namespace
 
 std::unordered_map<std::int64_t, std::uint64_t> picture_hashes_of(const TokenCorpus& corpus, std::int64_t item_size) {
   const std::int64_t items = is_picture_token(corpus.vocab_size()) ? corpus.num_documents() / item_size : 0;
@@ -42,17 +20,21 @@ std::unordered_map<std::int64_t, std::uint64_t> picture_hashes_of(const TokenCor
   std::erase_if(shown, [&](const auto& entry) { return 2 * counts[entry.first] > items; });
   std::ranges::sort(shown);
   std::unordered_map<std::int64_t, std::uint64_t> smallest;
-  HashGroups groups;
-  for (const auto& [hash, item] : shown) {
-    groups.join(hash, smallest.try_emplace(item, hash).first->second);
+  RecordGroups groups(items);
+  for (std::size_t i = 0; i < shown.size(); ++i) {
+    const auto [hash, item] = shown[i];
+    smallest.try_emplace(item, hash);
+    if (i > 0 && shown[i - 1].first == hash) {
+      groups.join(shown[i - 1].second, item);
+    }
   }
-  std::unordered_map<std::uint64_t, std::int64_t> sizes;
-  for (const auto& [item, hash] : smallest) {
-    ++sizes[groups.smallest_of(hash)];
-  }
-  for (auto& [item, hash] : smallest) {
-    if (2 * sizes[groups.smallest_of(hash)] <= items) {
-      hash = groups.smallest_of(hash);
+  const auto hash_of = [&smallest](std::size_t item) -> std::uint64_t& { return smallest.at(static_cast<std::int64_t>(item)); };
+  for (const std::vector<std::size_t>& members : groups.members_by_root()) {
+    if (members.size() > 1 && 2 * std::ssize(members) <= items) {
+      const std::uint64_t of_group = hash_of(std::ranges::min(members, {}, hash_of));
+      for (const std::size_t item : members) {
+        hash_of(item) = of_group;
+      }
     }
   }
   return smallest;
