@@ -9,6 +9,7 @@
 #include "rhea/core/stop_signal.h"
 #include "rhea/core/storage.h"
 #include "rhea/data/cache/cache_folder.h"
+#include "rhea/pretrained/vocabulary/edit_json.h"
 #include "rhea/tokenizers/gguf/gguf_tokenizer.h"
 #include "rhea/tokenizers/pictures/image_processor.h"
 #include "rhea/tokenizers/tokenizer.h"
@@ -76,11 +77,7 @@ std::map<std::string, std::string> tokenizer_files(const fs::path& tokenizer, co
 std::map<std::string, std::string> with_chat_template(std::map<std::string, std::string> files, const std::string& source) {
   files.erase("chat_template.json");
   files["chat_template.jinja"] = source;
-  if (const auto text = files.find("tokenizer_config.json"); text != files.end()) {
-    auto config = parse_ordered_json(text->second);
-    config.erase("chat_template");
-    text->second = dump_json(config, 2) + "\n";
-  }
+  edit_json(files, "tokenizer_config.json", [](TokenizerJson& config) { config.erase("chat_template"); });
   return files;
 }
 

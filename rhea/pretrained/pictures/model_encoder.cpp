@@ -1,9 +1,9 @@
 #include "rhea/pretrained/pictures/model_encoder.h"
 
-#include "rhea/core/json_text.h"
 #include "rhea/pretrained/hf/config_json.h"
 #include "rhea/pretrained/hf/hf_folder.h"
 #include "rhea/pretrained/tokenizer_files.h"
+#include "rhea/pretrained/vocabulary/edit_json.h"
 #include "rhea/tokenizers/pictures/picture_tokens.h"
 
 #include <nlohmann/json.hpp>
@@ -94,18 +94,12 @@ void set_image_tokens(Pretrained& source, std::int64_t tokens, const std::filesy
     return;
   }
   std::map<std::string, std::string> files = tokenizer_files(source.tokenizer, /*chat_template=*/"");
-  for (auto& [name, text] : files) {
-    if (name != kImageProcessorName && name != kProcessorName) {
-      continue;
-    }
-    auto json = parse_ordered_json(text);
-    if (name == kImageProcessorName) {
-      limit_image_tokens(*processor, tokens, json);
-    } else if (json.contains("image_processor")) {
+  edit_json(files, kImageProcessorName, [&](TokenizerJson& json) { limit_image_tokens(*processor, tokens, json); });
+  edit_json(files, kProcessorName, [&](TokenizerJson& json) {
+    if (json.contains("image_processor")) {
       limit_image_tokens(*processor, tokens, json["image_processor"]);
     }
-    text = dump_json(json, 2) + "\n";
-  }
+  });
   source.tokenizer = store_tokenizer_files(files, cache_folder);
 }
 

@@ -4,6 +4,7 @@
 #include "rhea/core/json_text.h"
 #include "rhea/core/json_view.h"
 #include "rhea/pretrained/tokenizer_files.h"
+#include "rhea/pretrained/vocabulary/edit_json.h"
 #include "rhea/tokenizers/tokenizer.h"
 
 #include <nlohmann/json.hpp>
@@ -12,35 +13,6 @@
 
 namespace rhea {
 namespace {
-
-using TokenizerJson = nlohmann::ordered_json;
-using TokenizerFiles = std::map<std::string, std::string>;
-
-// nlohmann's parser searches an ordered object for each new key, which takes minutes on a large vocabulary.
-TokenizerJson ordered_copy(const JsonView& value) {
-  if (!value.is_object()) {
-    return parse_ordered_json(value.to_json());
-  }
-  TokenizerJson copy = TokenizerJson::object();
-  auto& members = copy.get_ref<TokenizerJson::object_t&>();
-  const auto fields = value.fields();
-  members.reserve(fields.size());
-  for (const auto& [name, member] : fields) {
-    members.emplace_back(name, ordered_copy(member));
-  }
-  return copy;
-}
-
-// A config is small, and its model_max_length often exceeds the 64 bits that JsonParser allows.
-void edit_json(TokenizerFiles& files, const std::string& name, const std::function<void(TokenizerJson&)>& edit) {
-  if (files.contains(name)) {
-    JsonParser parser;
-    std::string& text = files[name];
-    TokenizerJson json = name == "tokenizer.json" ? ordered_copy(parser.parse(name, text)) : parse_ordered_json(text);
-    edit(json);
-    text = dump_json(json, 2) + "\n";
-  }
-}
 
 // A token is its text, or an object with that as "content".
 bool is_among_tokens(const TokenizerJson& token, std::span<const std::string> tokens) {
