@@ -173,6 +173,16 @@ std::vector<Metric> column_metrics(std::span<const Outcome> outcomes) {
   return metrics;
 }
 
+bool column_metric_skips(std::string_view metric, const Outcome& outcome) {
+  return std::ranges::any_of(kColumnRatios, [&](const ColumnRatio& ratio) {
+    if (ratio.denominator == nullptr || !metric.ends_with(ratio.metric)) {
+      return false;
+    }
+    const auto weight = outcome.scores.find(std::string(metric.substr(0, metric.rfind('.'))) + ratio.denominator);
+    return weight != outcome.scores.end() && weight->second == 0;
+  });
+}
+
 std::vector<std::string> judging_column_metrics(const TableSpec& table) {
   std::vector<std::string> names;
   for (const std::string& column : table.output_names()) {

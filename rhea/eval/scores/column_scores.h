@@ -38,6 +38,9 @@ bool is_column_score(std::string_view name);
 
 std::vector<Metric> column_metrics(std::span<const Outcome> outcomes);
 
+// Tells whether this is a column's metric that leaves the row out, as an error does a row without an amount.
+bool column_metric_skips(std::string_view metric, const Outcome& outcome);
+
 // Returns the metrics by which the columns are judged, in their order.
 std::vector<std::string> judging_column_metrics(const TableSpec& table);
 

@@ -1,5 +1,7 @@
 #include "rhea/eval/scores/label_metrics.h"
 
+#include "rhea/metrics/clusters.h"
+
 #include <algorithm>
 #include <cmath>
 #include <map>
@@ -13,7 +15,13 @@ struct LabelCounts {
   double correct = 0;
 
   [[nodiscard]] double total() const { return expected + predicted; }
-  [[nodiscard]] double f1() const { return 2 * correct / total(); }
+  [[nodiscard]] double f1() const { return total() > 0 ? 2 * correct / total() : 0; }
+
+  void add(const LabelCounts& other, double times) {
+    expected += times * other.expected;
+    predicted += times * other.predicted;
+    correct += times * other.correct;
+  }
 };
 
 using CountsByLabel = std::map<std::string, LabelCounts>;
@@ -28,6 +36,31 @@ CountsByLabel counts_of(const Outcome& outcome) {
     counts[outcome.answer].predicted = 1;
   }
   return counts;
+}
+
+CountsByLabel counts_of_all(std::span<const Outcome> outcomes) {
+  CountsByLabel labels;
+  for (const Outcome& outcome : outcomes) {
+    for (const auto& [label, own] : counts_of(outcome)) {
+      labels[label].add(own, 1);
+    }
+  }
+  return labels;
+}
+
+// Returns what a model's macro F1 would gain with the other answer in place of its own.
+double gain_of_other_answer(const CountsByLabel& labels, const Outcome& own, const Outcome& other) {
+  CountsByLabel changes = counts_of(other);
+  for (const auto& [label, counts] : counts_of(own)) {
+    changes[label].add(counts, -1);
+  }
+  double gain = 0;
+  for (auto& [label, counts] : changes) {
+    const LabelCounts before = labels.contains(label) ? labels.at(label) : LabelCounts();
+    counts.add(before, 1);
+    gain += counts.f1() - before.f1();
+  }
+  return gain / static_cast<double>(labels.size());
 }
 
 // A label's F1 is 2J / (1 + J) for the proportion J = TP / (TP + FP + FN). The Wilson intervals of the labels are added in
@@ -51,14 +84,7 @@ Interval macro_f1_interval(const Metric& metric, const CountsByLabel& labels) {
 }  // namespace
 
 Metric macro_f1(std::span<const Outcome> outcomes) {
-  CountsByLabel labels;
-  for (const Outcome& outcome : outcomes) {
-    for (const auto& [label, own] : counts_of(outcome)) {
-      labels[label].expected += own.expected;
-      labels[label].predicted += own.predicted;
-      labels[label].correct += own.correct;
-    }
-  }
+  const CountsByLabel labels = counts_of_all(outcomes);
   const auto size = static_cast<double>(labels.size());
   Metric metric{.name = "macro_f1", .is_fraction = true};
   for (const auto& [label, counts] : labels) {
@@ -75,6 +101,16 @@ Metric macro_f1(std::span<const Outcome> outcomes) {
   }
   metric.own_interval = macro_f1_interval(metric, labels);
   return metric;
+}
+
+bool is_macro_f1_within_noise(std::span<const Outcome> before, std::span<const Outcome> after) {
+  const CountsByLabel of_before = counts_of_all(before);
+  const CountsByLabel of_after = counts_of_all(after);
+  std::vector<double> gains;
+  for (std::size_t i = 0; i < before.size(); ++i) {
+    gains.push_back(gain_of_other_answer(of_before, before[i], after[i]) - gain_of_other_answer(of_after, after[i], before[i]));
+  }
+  return are_clusters_within_noise(gains);
 }
 
 MajorityBaseline majority_baseline(std::span<const Outcome> outcomes) {

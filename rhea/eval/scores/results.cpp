@@ -429,7 +429,7 @@ void Results::write(const std::filesystem::path& folder, std::optional<std::int6
     }
     for (std::size_t metric = 0; model > 0 && metric < baseline.metrics.size(); ++metric) {
       if (is_comparable(baseline.metrics[metric].name, baseline, models_[model])) {
-        const MetricChange change = MetricChange::between(baseline.metrics[metric], models_[model].metrics.at(metric));
+        const MetricChange change = MetricChange::between(baseline, models_[model], metric);
         json["comparisons"].push_back(change_json({{"baseline", 0}, {"model", model}}, change));
       }
     }

@@ -273,7 +273,7 @@ std::string Results::comparison_lines(std::size_t model) const {
       rows.push_back({metric.name, "", "not comparable: the tokens differ"});
       continue;
     }
-    const MetricChange change = MetricChange::between(metric, models_[model].metrics.at(i));
+    const MetricChange change = MetricChange::between(models_.front(), models_[model], i);
     const std::string_view trend = metric.deviations.size() == 1 ? "one example: no test" : name_of(change.trend);
     rows.push_back({metric.name, difference_text(metric, change.difference), std::string(trend)});
   }

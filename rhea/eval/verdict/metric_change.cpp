@@ -1,14 +1,50 @@
 #include "rhea/eval/verdict/metric_change.h"
 
+#include "rhea/eval/scores/column_scores.h"
+#include "rhea/eval/scores/label_metrics.h"
 #include "rhea/eval/scores/metric_text.h"
 #include "rhea/eval/scores/ratio_metric.h"
+#include "rhea/eval/scores/results.h"
+#include "rhea/eval/scores/structured_scores.h"
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <array>
 #include <cmath>
 
 namespace rhea {
+namespace {
+
+bool counts_towards(std::string_view metric, const Outcome& outcome) {
+  if (metric == "field_precision" || metric == "argument_precision") {
+    return count_fields(outcome).predicted > 0;
+  }
+  if (metric == "field_recall" || metric == "argument_recall") {
+    return count_fields(outcome).expected > 0;
+  }
+  return !column_metric_skips(metric, outcome);
+}
+
+std::int64_t examples_behind(const ModelResults& model, std::size_t metric) {
+  const std::string_view name = model.metrics.at(metric).name;
+  return std::ranges::count_if(model.outcomes, [name](const Outcome& outcome) { return counts_towards(name, outcome); });
+}
+
+// The t-test would take a ratio without a spread for certain: one over a few examples, or the perfect precision of a model that
+// seldom answers.
+bool rests_on_few_examples(const ModelResults& model, const ModelResults& other, std::size_t metric) {
+  constexpr std::int64_t kFewestExamples = 6;  // with which a sign test can be significant
+  const std::int64_t count = examples_behind(model, metric);
+  if (count == 0 || count == std::ssize(model.outcomes)) {
+    return false;
+  }
+  const Interval of_perfect = wilson_interval(static_cast<double>(count), static_cast<double>(count));
+  const bool may_be_luck = model.metrics[metric].value == 1 && other.metrics.at(metric).value > of_perfect.low;
+  return count < kFewestExamples || (may_be_luck && 2 * count <= examples_behind(other, metric));
+}
+
+}  // namespace
 
 std::string_view name_of(Trend trend) {
   constexpr std::array kNames = {"not tested", "within noise", "better", "worse"};
@@ -23,6 +59,22 @@ MetricChange MetricChange::between(const Metric& before, const Metric& after) {
     change.trend = Trend::kWithinNoise;
   } else {
     change.trend = (change.difference.value > 0) == after.higher_is_better() ? Trend::kBetter : Trend::kWorse;
+  }
+  return change;
+}
+
+MetricChange MetricChange::between(const ModelResults& before, const ModelResults& after, std::size_t metric) {
+  MetricChange change = between(before.metrics.at(metric), after.metrics.at(metric));
+  if (!change.is_significant()) {
+    return change;
+  }
+  if (rests_on_few_examples(before, after, metric) || rests_on_few_examples(after, before, metric) ||
+      (change.after->name == "macro_f1" && is_macro_f1_within_noise(before.outcomes, after.outcomes))) {
+    change.trend = Trend::kWithinNoise;
+    change.difference.is_within_noise = true;
+    if (std::optional<Interval>& interval = change.difference.interval) {
+      interval = Interval{.low = std::min(interval->low, 0.0), .high = std::max(interval->high, 0.0)};
+    }
   }
   return change;
 }

@@ -5,6 +5,8 @@
 
 namespace rhea {
 
+struct ModelResults;
+
 enum class Trend : std::uint8_t { kUntested, kWithinNoise, kBetter, kWorse };
 
 // Returns "better", "within noise" and so on.
@@ -18,6 +20,8 @@ struct MetricChange {
   Trend trend = Trend::kUntested;
 
   static MetricChange between(const Metric& before, const Metric& after);
+  // Does the same for the models' metric at this place, and also sees when only a few examples decide it.
+  static MetricChange between(const ModelResults& before, const ModelResults& after, std::size_t metric);
   [[nodiscard]] bool is_significant() const { return trend == Trend::kBetter || trend == Trend::kWorse; }
   // Returns "accuracy is better (71.0 % against 2.0 %)".
   [[nodiscard]] std::string text() const;

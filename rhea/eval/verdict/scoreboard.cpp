@@ -62,7 +62,7 @@ MetricChanges changes_beside_main(const ModelResults& before, const ModelResults
   MetricChanges changes;
   for (std::size_t i = 1; i < after.metrics.size(); ++i) {
     if (counts(after.metrics[i]) && is_comparable(after.metrics[i].name, before, after)) {
-      changes.push_back(MetricChange::between(before.metrics.at(i), after.metrics[i]));
+      changes.push_back(MetricChange::between(before, after, i));
     }
   }
   return changes;
@@ -122,7 +122,7 @@ MetricChange Scoreboard::main_change(std::size_t from, std::size_t to) const {
     change.after = &models[to].metrics.at(0);
     return change;
   }
-  return MetricChange::between(models[from].metrics.at(0), models[to].metrics.at(0));
+  return MetricChange::between(models[from], models[to], /*metric=*/0);
 }
 
 MetricChanges Scoreboard::other_changes(std::size_t from, std::size_t to) const {

@@ -87,7 +87,7 @@ Finding unscored_parent(FindingLevel level, const std::string& reason) {
 Finding parent_finding(const Scoreboard& board, const std::string& parent) {
   MetricChange change = board.main_change(0, 1);
   if (const Metric* written = response_metric(board.models.back(), board.kind)) {
-    change = MetricChange::between(*find_metric(board.models.front().metrics, written->name), *written);
+    change = MetricChange::between(board.models.front(), board.models.back(), written - board.models.back().metrics.data());
   }
   for (const MetricChange& other : with_trend(board.other_changes(0, 1), Trend::kWorse)) {
     if (change.trend != Trend::kWorse && board.judges_responses(*other.after)) {
