@@ -22,6 +22,7 @@
 #include "rhea/eval/table_lines.h"
 #include "rhea/pretrained/adapter.h"
 #include "rhea/pretrained/pictures/model_encoder.h"
+#include "rhea/pretrained/result_step.h"
 #include "rhea/pretrained/vocabulary/grow_vocabulary.h"
 #include "rhea/tokenizers/pictures/picture_tokens.h"
 #include "rhea/train/build_dataset.h"
@@ -281,6 +282,17 @@ void require_same_answers(const Candidate& a, const Candidate& b, const DatasetC
   }
 }
 
+// The report, Python and later comparisons would take these results for the run's.
+void require_no_results_of_run(const fs::path& folder) {
+  const fs::path place = fs::weakly_canonical(folder / "results.json").parent_path();
+  const bool is_eval_folder = place.filename() == "eval";
+  const fs::path run = is_eval_folder ? place.parent_path() : place;
+  const std::optional<ResultRecord> record = run_of_model(run) == run ? read_result_record(run) : std::nullopt;
+  if (record && (!is_eval_folder || std::ranges::count(record->files, "eval/results.json") > 0)) {
+    fail_usage("eval.output = {}: that would replace the run's own scores. Choose another folder", folder.string());
+  }
+}
+
 // Creating a folder is atomic, so two evaluations never get the same one. The caller reports why one cannot be created.
 fs::path claim_numbered_folder() {
   std::error_code error;
@@ -393,6 +405,7 @@ std::unique_ptr<Model> load_eval_teacher(const EvalConfig& config, std::span<con
 
 fs::path make_results_folder(const EvalConfig& config) {
   const fs::path folder = config.eval.output.empty() ? claim_numbered_folder() : fs::path(config.eval.output);
+  require_no_results_of_run(folder);
   const bool has_results = fs::exists(folder / "results.json") && fs::exists(folder / "examples.jsonl");
   const auto is_input = [&](const std::string& path) { return lies_within(path, folder / "examples.jsonl"); };
   if (std::ranges::any_of(config.dataset.path, is_input) ||
