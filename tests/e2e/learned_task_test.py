@@ -85,6 +85,8 @@ def test_a_file_of_facts_gets_the_command_that_trains_on_all(tmp_path, selection
     screen = screen_of(on_terminal(command + selection, tmp_path, 0)).partition("Verdict")[2]
     assert "It memorized its rows" in screen and 'It never saw "Who is' in screen and "fewer epochs" not in screen
     assert len(screen.splitlines()) < 23 and max(map(len, screen.splitlines())) <= 80
+    rhea("report", "my run", "--examples", "0")
+    assert "Who is" not in (tmp_path / "report.html").read_text()
     printed = re.search(r"To train on all rows: +rhea (.*)", screen.replace("\\\n", ""))[1]
     assert "kept for validation" not in rhea(*shlex.split(printed)).stderr
     assert logged_step("my run-all-2") >= logged_step("my run")

@@ -257,6 +257,9 @@ std::string conclude_run(Results& results, const HeldOutScorer& scorer, BestWeig
     details.findings.push_back(finding_of_mixture(scorer, details.texts.get()));
   }
   details.advice = final_advice(scorer, results, best, has_searched, "RUN");  // the folder may move
+  if (has_memorized_rows(scorer, results)) {
+    details.advice.resize(1);  // the rest quotes rows, which a report shows only among its examples
+  }
   results.set_details(std::move(details));
   const Scoreboard board = results.scoreboard();
   if (scorer.parts().world.rank() == 0) {
