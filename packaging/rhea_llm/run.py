@@ -4,6 +4,7 @@ import importlib
 import os
 import tempfile
 import tomllib
+import warnings
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any, Self
@@ -99,6 +100,8 @@ class Run(os.PathLike[str]):
             raise FileNotFoundError(f"{self.folder} has no scores of its last weights: resume() or evaluate() it")
         results = run_files.read_results(self.folder)
         best = (results.get("summary") or results.get("best", {"model": -1}))["model"]
+        if "reward" in results["models"][best]["metrics"]:
+            warnings.warn("errors is empty, because a reward marks no response as wrong. See the report instead", stacklevel=2)
         rows = []
         for example in run_files.read_lines(folder / "examples.jsonl"):
             if (output := example["outputs"][best]).get("correct") is False:
