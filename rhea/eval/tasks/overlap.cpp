@@ -60,6 +60,16 @@ ItemSource<Item> items_of_task(const Task& task, const Tokenizer& tokenizer,
   };
 }
 
+// The rows of a classifier's prompt need not be training rows, but the model sees their labels too.
+void mark_rows_of_prompt(const Task& scored, std::vector<bool>& copies) {
+  const std::string& prompt = scored.matching.table->text_before_row;
+  for (std::int64_t i = 0; i < scored.size; ++i) {
+    if (prompt.find("Text: " + scored.example(i, kUnlimitedContext).question + "\nLabel:") != std::string::npos) {
+      copies[i] = true;
+    }
+  }
+}
+
 }  // namespace
 
 std::vector<bool> find_near_copies(const Task& training, const Task& scored, const Tokenizer& tokenizer) {
@@ -71,6 +81,9 @@ std::vector<bool> find_near_copies(const Task& training, const Task& scored, con
                                                    items_of_task(scored, tokenizer, exchange_of_example), scored.size);
   if (has_pictures(scored, tokenizer)) {
     mark_trained_pictures(training, scored, copies);
+  }
+  if (is_task_of_classifier(scored)) {
+    mark_rows_of_prompt(scored, copies);
   }
   return copies;
 }
