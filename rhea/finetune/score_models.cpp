@@ -20,6 +20,7 @@
 #include "rhea/eval/table_decoding.h"
 #include "rhea/eval/verdict/summary.h"
 #include "rhea/finetune/advice/next_run.h"
+#include "rhea/finetune/comparison/checks.h"
 #include "rhea/finetune/comparison/executor.h"
 #include "rhea/finetune/grpo/reward_sum.h"
 #include "rhea/finetune/grpo/run_reward.h"
@@ -107,6 +108,9 @@ ComparedModel compared_model(const EvalConfig& config, const Candidate& candidat
     compared.model.description = {};  // it has borrowed a local model's
   }
   compared.comparison = load_comparison(compared.model);
+  if (config.eval.kind == "labels") {
+    compared.comparison.scoring.kind = config.eval.kind;  // declares a classifier, as in a run
+  }
   if (compared.task.matching.origin == nullptr) {
     compared.task.matching.origin = std::make_shared<const TaskOrigin>(TaskOrigin{.dataset = config.dataset});
   }
@@ -126,18 +130,6 @@ bool evaluates_in_integers(const std::string& dtype, const Model& model, const D
     return model.compute_dtype() == at::kFloat && gains_from_int16(model);
   }
   return infers_in_integers(dtype, model, trained.dataset);
-}
-
-// A file may have been edited since the training, but not replaced. The rows that it has gained do not count. The record of a
-// large corpus has no hashes.
-Task sample_as_trained(const RunExamples& training, const TrainedExamples& record) {
-  Task sample = training.trained(/*sample=*/0);
-  std::vector<bool> is_new = find_documents(sample, {record.hashes.begin(), record.hashes.end()});
-  is_new.flip();
-  if (!record.hashes.empty() && std::ranges::count(is_new, false) == 0) {
-    fail("{} no longer holds it", sample.dataset);
-  }
-  return record.hashes.empty() ? sample : without_examples(sample, is_new);
 }
 
 // The weights still know the copies that were deleted from the files afterwards.

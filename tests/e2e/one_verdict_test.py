@@ -255,6 +255,7 @@ def test_forgetting_counts_on_every_route():
     test = unseen("labels")
     train("forgot", "known", write_data("labels", "abc"), f"{FULL} validation.path={test}")
     assert one_verdict("forgot", test) == ("mixed", {"forgetting"})
+    assert evaluate("forgot", f"dataset.path={test}", "eval.kind=labels")["summary"]["standing"] == "better"
     assert evaluate("teacher-a", "forgot/model", f"dataset.path={test}")["summary"]["standing"] == "mixed"
     train("again", "forgot", write_data("labels", "abc"), "training.steps=1 validation.enable=false")
     assert ("harm", "forgetting") in facts_of(evaluate("known/model", "teacher-a", "again", f"dataset.path={test}")["summary"])[2]
@@ -567,6 +568,8 @@ def test_a_reward_of_any_scale_must_beat_the_commonest_answer():
     reward = '1 if r["response"] == r["reference"] else -1'
     test = write_answers("mostly-a.jsonl", range(504, 684), lambda i: "a" if i // 3 % 3 else "abc"[i % 3])
     assert objections_by_reward("teacher-abc", test, reward) == [("doubt", "trivial_baseline")]
+    with pytest.warns(UserWarning, match="reward"):
+        assert rhea_llm.Run("scores").errors == []
     assert objections_by_reward("teacher-abc", unseen("labels"), reward) == []
 
 
@@ -720,3 +723,70 @@ def test_the_screen_shows_where_a_long_answer_is_wrong():
     lines = screen_of(on_terminal([BIN / "rhea", "eval", "queries", CACHE, "eval.output=scores"], ".")).splitlines()
     expected, written = (line[11:] for line in lines if line.startswith(("  expected", "  it wrote")))
     assert expected != written
+
+
+def rare_chats(numbers, answer):
+    return [chat(f"{i} WWW", answer) for i in numbers]
+
+
+@pytest.mark.parametrize(
+    ("name", "right", "wrong"), [("label", "r", "a"), ("call", call_of("w", k="p"), call_of("w", k="q"))], ids=["label", "call"]
+)
+def test_it_takes_several_rare_examples_to_show_harm(name, right, wrong):
+    def write(path, numbers, rare, answer):
+        write_records(path, [chat(f"{i} {WORDS[i % 3]}", "abc"[i % 3]) for i in numbers] + rare_chats(rare, answer))
+        return path
+
+    first, second = (write(f"rare-{name}-{i}.jsonl", range(100, 160), range(220, 280), x) for i, x in enumerate([right, wrong]))
+    kind = "labels" if name == "label" else "generation"
+    test = write(f"once-{name}.jsonl", range(500, 560), [600], right)
+    train(f"rare-{name}-1", "base", first, f"{FULL} training.steps=200 validation.enable=false")
+    train(f"rare-{name}-2", f"rare-{name}-1", second, f"{FULL} eval.kind={kind} validation.path={test}")
+    assert one_verdict(f"rare-{name}-2", test) == ("unclear", set())
+    assert all(each["within_noise"] for each in read_json(f"rare-{name}-2/eval/results.json")["comparisons"])
+    often = write(f"often-{name}.jsonl", range(500, 560), range(600, 608), right)
+    changes = evaluate(f"rare-{name}-2", f"dataset.path={often}")["comparisons"]
+    assert [each["within_noise"] for each in changes if each["metric"] in ("macro_f1", "argument_recall")] == [False]
+
+
+def test_a_few_right_calls_are_no_better_precision():
+    def write(path, numbers, answer, rare):
+        write_records(path, [chat(f"{i} {WORDS[i % 3]}", answer(i)) for i in numbers] + rare_chats(rare, call_of("w", k="w")))
+        return path
+
+    first = write("seldom.jsonl", range(100, 160), lambda i: "no", range(160, 220))
+    second = write("always.jsonl", range(300, 420), lambda i: call_of("abc"[i % 3], k="pqr"[i % 3]), range(420, 450))
+    test = write("odd.jsonl", range(500, 560), lambda i: call_of("abc"[i % 3], k="pqr"[i % 3] if i % 5 else "s"), range(600, 608))
+    train("seldom", "base", first, f"{FULL} training.steps=200 validation.enable=false")
+    train("always", "seldom", second, f"{FULL} training.steps=250 validation.path={test}")
+    assert one_verdict("always", test) == ("better", set())
+
+
+def test_an_export_forgets_nothing_of_a_model_of_another_size():
+    make_base("wide", dim=48)
+    write_records("facts.jsonl", [chat(*pair) for pair in KNOWN.items()])
+    train("wise", "wide", "facts.jsonl", f"{FULL} training.steps=250 training.local_batch_size=2 validation.enable=false")
+    shutil.copytree("wise/model", "stranger", ignore=shutil.ignore_patterns("rhea.json"))
+    shutil.copytree("teacher-abc/model", "shipped")
+    assert evaluate("stranger", "shipped", f"dataset.path={unseen('labels')}")["summary"]["standing"] == "unproven"
+
+
+@pytest.mark.parametrize("output", ["", "eval", "eval/"])
+def test_an_evaluation_does_not_replace_the_scores_of_a_run(output):
+    train("scored", "base", write_data("labels", "abc"), "training.steps=1")
+    failed = rhea("eval", "scored", CACHE, f"eval.output=scored/{output}", check=False)
+    assert failed.returncode == 2 and "the run's own scores" in failed.stderr
+
+
+def test_near_copies_are_found_in_the_data_of_earlier_rounds():
+    path = pathlib.Path("early.jsonl")
+    write_records(path, [chat(f"{i} {WORDS[i % 3]}?", "abc"[i % 3]) for i in range(100, 220)])
+    train("early-1", "base", path, f"{FULL} validation.enable=false")
+    path.write_text(path.read_text() + unseen("labels").read_text())  # which it was not trained on
+    for number in 2, 3:
+        later = write_data("labels", "abc", range(300, 420))
+        train(f"early-{number}", f"early-{number - 1}", later, "training.steps=1 validation.enable=false")
+        copies = evaluate(f"early-{number}", f"dataset.path={write_data('labels', 'abc', range(130, 175))}")
+        assert ("doubt", "overlap") in facts_of(copies["summary"])[2]
+    for models in ["early-3"], ["base", "early-3"]:
+        assert facts_of(evaluate(*models, f"dataset.path={unseen('labels')}")["summary"])[2] == []

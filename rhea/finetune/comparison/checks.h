@@ -6,10 +6,15 @@
 
 namespace rhea {
 
+struct RunExamples;
+
 std::vector<Outcome> run_on_this_rank(Model& model, const Tokenizer& tokenizer, const Task& task, const RunTaskOptions& options);
 
 // A check that fails leaves a doubt, which says that `what` was not measured.
 void attempt_check(ResultDetails& details, std::string_view what, const std::function<void()>& check);
+
+// Returns the examples of a run's files that its record has. Throws Error if the files were replaced.
+Task sample_as_trained(const RunExamples& training, const TrainedExamples& record);
 
 // Marks the examples of `tuned` that are near copies of these.
 void add_near_copies(const Task& training, const ComparedModel& tuned, ResultDetails& details);

@@ -179,6 +179,17 @@ void attempt_check(ResultDetails& details, std::string_view what, const std::fun
   }
 }
 
+// The rows that a file has gained since the training do not count. The record of a large corpus has no hashes.
+Task sample_as_trained(const RunExamples& training, const TrainedExamples& record) {
+  Task sample = training.trained(/*sample=*/0);
+  std::vector<bool> is_new = find_documents(sample, {record.hashes.begin(), record.hashes.end()});
+  is_new.flip();
+  if (!record.hashes.empty() && std::ranges::count(is_new, false) == 0) {
+    fail("{} no longer holds it", sample.dataset);
+  }
+  return record.hashes.empty() ? sample : without_examples(sample, is_new);
+}
+
 void add_near_copies(const Task& training, const ComparedModel& tuned, ResultDetails& details) {
   const std::vector<bool> copies = find_near_copies(training, tuned.task, *tuned.tokenizer);
   std::transform(copies.begin(), copies.end(), details.overlap.begin(), details.overlap.begin(), std::logical_or<>());

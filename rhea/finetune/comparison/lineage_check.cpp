@@ -4,6 +4,8 @@
 #include "rhea/eval/comparison/start_model.h"
 #include "rhea/eval/run_data.h"
 #include "rhea/finetune/comparison/checks.h"
+#include "rhea/models/model.h"
+#include "rhea/train/run/held_out.h"
 
 #include <algorithm>
 
@@ -50,22 +52,42 @@ void check_answers_of(const ComparedModel& ancestor, const ComparedModel& tuned,
   });
 }
 
-void check_data_of(const ComparedModel& ancestor, const ComparedModel& tuned, ResultDetails& details) {
+// Reads the data with the round's own tokenizer, since its record has hashes of tokens.
+void add_copies_of_round(const DescribedModel& round, const ComparedModel& tuned, ResultDetails& details) {
   const LogFilter said_by_its_run(LogFilter::Drops::kAll);
-  attempt_check(details, "The overlap with the training data of " + ancestor.name, [&] {
-    const auto data = find_training_data(ancestor.model, *tuned.tokenizer, tuned.task.matching.origin->dataset.cache_folder);
-    if (data == nullptr) {
-      fail("it is too large or not at hand");
-    }
-    add_near_copies(data->trained(/*sample=*/0), tuned, details);
-  });
+  const std::filesystem::path& run = round.description.run;
+  const auto tokenizer = load_tokenizer(round.source.tokenizer.empty() ? run / "tokenizer" : round.source.tokenizer);
+  const auto data = find_training_data(round, *tokenizer, tuned.task.matching.origin->dataset.cache_folder);
+  if (data == nullptr) {
+    fail("it is too large or not at hand");
+  }
+  const std::filesystem::path checkpoint = checkpoint_behind(run, *tuned.model.runs);
+  const auto record = checkpoint.empty() ? std::nullopt : read_trained_examples(checkpoint);
+  add_near_copies(sample_as_trained(*data, record.value_or(TrainedExamples())), tuned, details);
 }
 
-// An untuned rival stands in for the start of an export.
+void check_data_of(const ComparedModel& ancestor, const ComparedModel& tuned, ResultDetails& details) {
+  attempt_check(details, "The overlap with the training data of " + ancestor.name,
+                [&] { add_copies_of_round(ancestor.model, tuned, details); });
+}
+
+// What the baseline has seen too makes no gain, so a failure is no doubt. It still inflates both scores.
+void check_shared_data(const ComparedModel& round, const ComparedModel& tuned, ResultDetails& details) {
+  failure_of([&] { add_copies_of_round(round.model, tuned, details); });
+}
+
+bool has_same_size(const Pretrained& a, const Pretrained& b) {
+  const ModelShape of_a = build_model(a)->shape();
+  const ModelShape of_b = build_model(b)->shape();
+  return of_a.dim == of_b.dim && of_a.layers == of_b.layers;
+}
+
+// An untuned rival stands in for the start of an export, unless its size shows that it is another model.
 void check_unknown_start(const ComparedModel& round, const ComparedModel& tuned, const ComparedModel& baseline, ModelHost& host,
                          ResultDetails& details) {
   const bool is_untuned = !is_model_address(baseline.name) && !baseline.model.description.is_finetune();
-  if (!is_untuned && tuned.comparison.asks_general_questions) {
+  const bool may_be_start = is_untuned && has_same_size(baseline.model.source, tuned.model.source);
+  if (!may_be_start && tuned.comparison.asks_general_questions) {
     fail("{} does not name the model that it started from, as its run does", round.name);
   }
   check_answers_of(baseline, tuned, host, details);
@@ -84,6 +106,7 @@ void check_earlier_tasks(const ComparedModel& start, const ComparedModel& tuned,
     if (!earlier.model.description.is_finetune()) {
       return;
     }
+    check_shared_data(earlier, tuned, details);
     ResultDetails own;
     check_parent_task(start, round, tuned, host, own);
     std::ranges::copy_if(own.findings, std::back_inserter(details.findings),
@@ -112,6 +135,7 @@ void check_lineage(const ComparedModel& tuned, const ComparedModel& baseline, Mo
     check_parent_task(*ancestor, round, tuned, host, details);
     if (is_same_model(ancestor->name, baseline.name) || !ancestor->model.description.is_finetune()) {
       if (ancestor->model.description.is_finetune() && count == 0) {
+        check_shared_data(*ancestor, tuned, details);
         check_earlier_tasks(*ancestor, tuned, host, details);
       }
       return;
