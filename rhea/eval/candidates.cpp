@@ -15,6 +15,7 @@
 #include "rhea/eval/comparison/start_model.h"
 #include "rhea/eval/constraints/forbidden_answers.h"
 #include "rhea/eval/hosted/hosted_candidate.h"
+#include "rhea/eval/pictures/picture_choice.h"
 #include "rhea/eval/run_data.h"
 #include "rhea/eval/run_settings.h"
 #include "rhea/eval/scores/teacher_kl.h"
@@ -192,13 +193,8 @@ void add_start(std::vector<Candidate>& candidates, EvalConfig config, const Data
   }
 }
 
-// All models must see the pictures if one does.
 EvalConfig with_picture_reader(EvalConfig config, std::span<const DescribedModel> models) {
-  const auto wants_pictures = [&config](const DescribedModel& model) {
-    return reads_pictures(model.description.dataset) ||
-           (open_image_encoder(model.source) != nullptr && refers_to_pictures(config.dataset));
-  };
-  if (config.dataset.reader_version == DatasetConfig().reader_version && std::ranges::any_of(models, wants_pictures)) {
+  if (config.dataset.reader_version == DatasetConfig().reader_version && shows_pictures_to(models, config.dataset)) {
     config.dataset.reader_version = kReaderWithPictures;
   }
   return config;

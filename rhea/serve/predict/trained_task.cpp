@@ -1,22 +1,17 @@
 #include "rhea/serve/predict/trained_task.h"
 
 #include "rhea/core/failure.h"
-#include "rhea/data/pictures/picture_datasets.h"
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/data/table/derive_schema.h"
 #include "rhea/data/table/table_dataset.h"
 #include "rhea/eval/model_use.h"
+#include "rhea/eval/pictures/picture_choice.h"
 #include "rhea/hub/hosted_model.h"
-#include "rhea/pretrained/pictures/model_encoder.h"
 
 namespace rhea {
 namespace {
 
-// A table of text may have a column of file names, which the model has learned as text.
-bool can_see_rows_pictures(const TrainedTask& task, const PredictConfig& config) {
-  if (task.is_table() || task.description.has_text_prompts() || open_image_encoder(task.source) == nullptr) {
-    return false;
-  }
+bool can_see_rows_pictures(const DescribedModel& model, const PredictConfig& config) {
   DatasetConfig rows;
   rows.format = "auto";
   rows.path = config.paths;
@@ -25,7 +20,7 @@ bool can_see_rows_pictures(const TrainedTask& task, const PredictConfig& config)
   rows.inputs = config.inputs;
   rows.column_map = config.column_map;
   bool has_pictures = false;
-  failure_of([&] { has_pictures = refers_to_pictures(rows); });  // reading the rows reports it
+  failure_of([&] { has_pictures = shows_pictures_to(std::span(&model, 1), rows); });  // reading the rows reports it
   return has_pictures;
 }
 
@@ -45,7 +40,7 @@ TrainedTask::TrainedTask(const PredictConfig& config, DescribedModel model, cons
   if (is_table()) {
     decoder = RowDecoder::of_table(table, config.constrain_copies && !constrained_copies(dataset).empty(), spec_of(dataset));
   }
-  takes_pictures = reads_pictures(dataset) || can_see_rows_pictures(*this, config);
+  takes_pictures = can_see_rows_pictures(*this, config);
   has_confidence = config.confidence == "auto" ? is_table() : config.confidence == "true";
   const ModelUse use{.system_prompt = config.system,
                      .chat_template = chat_template,
