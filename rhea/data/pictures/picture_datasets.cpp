@@ -63,9 +63,25 @@ void check_picture_column(const TableRecords& rows, const std::string& column) {
   }
 }
 
+// A text may name a file too, so only a picture that exists counts here.
+bool has_picture_in_prompt(const JsonView& record, const DatasetConfig& dataset) {
+  const auto holds_picture = [&record](std::string_view column) {
+    return evidence_in_cell(record, std::string(column)) == PictureEvidence::kAvailable;
+  };
+  const auto maps_picture = [&](std::string_view entry) {
+    const std::size_t mark = entry.find('=');
+    return is_one_of_fields(entry.substr(0, mark), kPromptNames) && holds_picture(entry.substr(mark + 1));
+  };
+  return std::ranges::any_of(std::array{"prompt", "input", "context"}, holds_picture) ||
+         std::ranges::any_of(dataset.column_map, maps_picture);
+}
+
 PictureEvidence evidence_in_record(const JsonView& record, const DatasetConfig& dataset) {
   PictureEvidence evidence = PictureEvidence::kNone;
   std::vector<std::string> columns = dataset.inputs;
+  if (columns.empty() && has_picture_in_prompt(record, dataset)) {
+    return PictureEvidence::kAvailable;
+  }
   if (columns.empty()) {
     for (const auto& [name, field] : record.fields()) {
       if (is_picture_field(field) || std::ranges::count(dataset.column_map, fmt::format("prompt={}", name)) > 0) {

@@ -5,9 +5,11 @@
 #include "rhea/chat/normalize/message_fields.h"
 #include "rhea/core/text.h"
 #include "rhea/data/pictures/picture_examples.h"
+#include "rhea/data/pictures/picture_records.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/readers/tables/csv_text.h"
 #include "rhea/data/sample_formats/blank_record.h"
+#include "rhea/data/sample_formats/checks/media_references.h"
 #include "rhea/data/sample_formats/checks/raw_bodies.h"
 #include "rhea/data/sample_formats/column_advice.h"
 #include "rhea/data/sample_formats/gemini_record.h"
@@ -190,10 +192,18 @@ bool has_error_status(const JsonView& record) {
   });
 }
 
+// A picture precedes its question, as in a chat.
+std::string with_text_or_picture(const std::string& prompt, const std::string& input) {
+  if (!has_picture(input) || has_picture(prompt)) {
+    return with_input(prompt, input);
+  }
+  return input + without_placeholders(std::array{prompt, input}).front();
+}
+
 ChatRecord read_exchange(const JsonView& record, const ChatSchema& schema, const ColumnMap& columns, bool reads_prompts) {
   ChatRecord chat;
   const std::string input = field_text(record, schema.input);
-  const std::string prompt = with_input(field_text(record, schema.prompt), input);
+  const std::string prompt = with_text_or_picture(field_text(record, schema.prompt), input);
   const std::string response = reads_prompts ? "" : response_cell(record, schema, columns, chat.warnings);
   if (!reads_prompts && response.empty() && field_text(record, schema.response) == "[]") {
     return {.defect = "the response is empty. To train on [], add " +
@@ -205,6 +215,10 @@ ChatRecord read_exchange(const JsonView& record, const ChatSchema& schema, const
     }
   }
   check_input(input, chat.warnings);
+  if (reads_shapes(schema) && is_media_reference(input)) {
+    chat.findings.warnings.insert(
+        fmt::format("{:?} names a picture or other media, but the model sees only that name", schema.input));
+  }
   if (is_one_of_fields(prompt, kTotalRowNames)) {
     chat.warnings.emplace("the record looks like the total row of a spreadsheet, but is read as an example. Remove it");
   }

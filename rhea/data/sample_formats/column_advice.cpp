@@ -24,7 +24,7 @@ int response_score(std::string_view name) {
                                                  "agent",     "bot",    "ner",      "entitie", "span"};
   constexpr std::string_view kPromptHints[] = {"q",      "text",    "sentence",  "source",   "src",     "article", "document",
                                                "review", "request", "utterance", "customer", "context", "user",    "human"};
-  if (is_spelling_of(name, {"image", "images", "image_path", "img", "picture", "photo", "scan"})) {
+  if (is_spelling_of(name, {"image", "images", "image_path", "file_name", "img", "picture", "photo", "scan"})) {
     return -2;
   }
   int score = 0;
