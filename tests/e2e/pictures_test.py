@@ -175,6 +175,40 @@ def test_a_picture_and_a_question_make_the_prompt_of_a_chat(rows, tmp_path):
     assert losses(tmp_path / "table")[1] == losses(tmp_path / "chat")[1]
 
 
+def test_an_input_may_be_the_picture(rows, tmp_path):
+    alpaca = write_rows("input.jsonl", [{"instruction": "Color?", "input": row["image"], "output": row["color"]} for row in rows])
+    table = write_rows("mapped.csv", [{"file": row["image"], "question": "Color?", "answer": row["color"]} for row in rows])
+    chats = write_rows("asks.jsonl", [{"messages": exchange("Color?", row["color"]), "image": row["image"]} for row in rows])
+    for data, *columns in ([chats], [alpaca], [table, "dataset.column_map=input=file"]):
+        train("smolvlm", data, tmp_path / data, *columns)
+        assert losses(tmp_path / data) == losses(tmp_path / chats), data
+    assert "sees only that name" in train(make_base(tmp_path / "text"), alpaca, tmp_path / "blind").stderr
+
+
+def test_an_absent_picture_is_noticed(rows, tmp_path):
+    part, text = {"type": "image"}, {"type": "text", "text": "Color?"}
+    for content in ([text, part, text], "Color?<image>", "<image> Color?"):
+        records = [{"messages": exchange(content, "red"), "images": images} for images in ([rows[0]["image"]], None)]
+        require_error(train("qwen", write_rows("null.jsonl", records), tmp_path, check=False), "has 0 pictures")
+    cells = [{"image": image, "question": "Color?", "answer": "red"} for image in (rows[0]["image"], "")]
+    log = train("smolvlm", write_rows("gap.csv", cells), tmp_path).stderr
+    assert '1 of 2 examples: there is no picture in "image"' in log and "unused fields" not in log
+
+
+@pytest.mark.parametrize(
+    "columns",
+    [[*COLUMNS, "dataset.reader_version=4"], ["dataset.column_map=prompt=title,response=color", "dataset.reader_version=5"]],
+)
+def test_a_text_run_reads_its_columns_as_in_training(rows, columns, tmp_path):
+    data = write_rows("shop.csv", [row | {"title": f"item {i}"} for i, row in enumerate(rows[:4])])
+    train("qwen", data, tmp_path / "run", *columns)
+    for models in ([tmp_path / "run"], ["qwen", tmp_path / "run"]):
+        rhea("eval", *models, f"dataset.path={data}", "eval.max_new_tokens=1", f"eval.output={tmp_path}/eval")
+        assert "<|picture" not in (tmp_path / "eval/examples.jsonl").read_text()
+    log = rhea("predict", tmp_path / "run", f"dataset.path={data}", "predict.max_new_tokens=1", "--output", tmp_path / "out.csv")
+    assert "the prompt of" in log.stderr and "<|picture" not in log.stderr
+
+
 def test_parts_out_of_order_are_rejected(rows, tmp_path):
     parts = [{"type": "image", "index": index} for index in (1, 0)]
     data = write_rows("swapped.jsonl", [{"messages": exchange(parts, "Two."), "images": [row["image"] for row in rows[:2]]}])
@@ -188,6 +222,8 @@ def test_a_child_keeps_the_resolution(unseen, tmp_path):
 def test_the_advised_input_is_the_picture(rows, tmp_path):
     data = write_rows("texts.csv", [{"image": row["image"], "text": row["color"]} for row in rows])
     require_error(train("smolvlm", data, tmp_path, check=False), "dataset.inputs=image dataset.outputs=text")
+    data = write_rows("metadata.csv", [{"file_name": row["image"], "text": row["color"]} for row in rows])
+    require_error(train("smolvlm", data, tmp_path, check=False), "dataset.inputs=file_name dataset.outputs=text")
 
 
 def test_placeholders_and_pictures_must_match(rows, tmp_path):

@@ -2,6 +2,7 @@
 
 #include "rhea/chat/messages.h"
 #include "rhea/chat/normalize/message_fields.h"
+#include "rhea/core/text.h"
 #include "rhea/data/pictures/picture_records.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/sample_formats/checks/media_references.h"
@@ -16,9 +17,30 @@ bool is_user_message(const jinja::Value& message) {
   return string_field(message, "role") == "user";
 }
 
+bool is_placeholder_part(const jinja::Value& part) {
+  return string_field(part, "text") == kPicturePlaceholder;
+}
+
 // Within a sentence, the placeholder may be the subject of a question.
 bool awaits_picture(const jinja::Value& message) {
-  return is_user_message(message) && find_placeholder(content_text(message)) == Placeholder::kApart;
+  if (!is_user_message(message)) {
+    return false;
+  }
+  const std::string text = content_text(message);
+  const bool is_at_edge = trimmed(text).starts_with(kPicturePlaceholder) || trimmed(text).ends_with(kPicturePlaceholder);
+  return find_placeholder(text) == Placeholder::kApart || (is_at_edge && !has_picture(text)) ||
+         std::ranges::any_of(list_field(message, "content"), is_placeholder_part);
+}
+
+// Such a record may be meant as plain chat, or may have lost its picture.
+void warn_of_empty_picture_field(const JsonView& record, ChatRecord& chat) {
+  for (const auto& [name, field] : record.fields()) {
+    const std::string text = field_text(record, name);
+    if (is_picture_field(field) && (trimmed(text).empty() || text == "[]")) {
+      chat.findings.warnings.insert(fmt::format("there is no picture in {:?}, so the model gets only the text", name));
+      std::erase(chat.unused_fields, name);
+    }
+  }
 }
 
 // Beside the usual field, another such as "mask_image" may give the answer away.
@@ -109,6 +131,9 @@ void place_pictures(const JsonView& record, ChatRecord& chat) {
   } else if (placeholders != pictures.size() && (!pictures.empty() || std::ranges::any_of(chat.messages, awaits_picture))) {
     record.refuse(R"(its messages have {} times {}, but its field "images" or "image" has {} pictures)", placeholders,
                   kPicturePlaceholder, pictures.size());
+  }
+  if (std::ranges::none_of(chat.messages, has_picture, content_text)) {
+    warn_of_empty_picture_field(record, chat);
   }
   for (const jinja::Value& message : chat.messages) {
     if (is_assistant(message) && has_picture(content_text(message))) {
