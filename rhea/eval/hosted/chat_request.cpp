@@ -52,6 +52,18 @@ jinja::Value messages_for_api(const std::vector<jinja::Value>& messages) {
   return jinja::Value::list(std::move(converted));
 }
 
+// Datasets and the former API list bare functions, which servers reject.
+jinja::Value tools_for_api(const jinja::Value& tools) {
+  std::vector<jinja::Value> items = jinja::iterate(tools);
+  for (jinja::Value& tool : items) {
+    const jinja::Value function = get_field(tool, "function");
+    if (get_field(tool, "type").is_none()) {
+      tool = jinja::Value::dictionary({{"type", "function"}, {"function", function.is_none() ? tool : function}});
+    }
+  }
+  return jinja::Value::list(std::move(items));
+}
+
 std::string instruction_of(const AskedChat& chat, RequestForm form) {
   if (chat.json_schema.empty() || chat.is_schema_a_hint || (chat.instruction.empty() && !form.tells_schema())) {
     return chat.instruction;
@@ -140,7 +152,7 @@ std::string chat_request(const std::string& model, const RequestSettings& settin
       {"temperature", form.drops_temperature ? "" : fmt::format("{}", settings.temperature)},
       {"model", model.empty() ? "" : json_string(model)},
       {"seed", settings.temperature > 0 && !form.drops_seed ? std::to_string(seed) : ""},
-      {"tools", chat.tools.truth() ? jinja::to_json(chat.tools, {}) : ""},
+      {"tools", chat.tools.truth() ? jinja::to_json(tools_for_api(chat.tools), {}) : ""},
       {"response_format", response_format_of(chat.json_schema, form.schema)}};
   if (const jinja::Dictionary* extra = settings.extra_body.dictionary()) {
     apply_extra_body(*extra, members);
