@@ -83,6 +83,31 @@ def test_a_hosted_model_writes_the_json_of_a_table_in_lines(mock):
     assert '"size"' in mock.requests[-1][2]["messages"][0]["content"]
 
 
+def test_bare_functions_are_sent_as_tools(mock):
+    function = {"name": "stock", "parameters": {"type": "object"}}
+    write_records("calls.jsonl", [{"prompt": "Rope?", "response": "Yes.", "tools": [function]}])
+    evaluate(mock.address, "dataset.path=calls.jsonl")
+    assert mock.requests[0][2]["tools"] == [{"type": "function", "function": function}]
+
+
+def test_a_hosted_row_is_scored_by_its_cells(mock):
+    rows = {f"Ann{i} has {3 * i}": {"name": f"Ann{i}" if i % 4 else "", "count": 3 * i} for i in range(24)}
+    write_records("table.jsonl", [{"text": text} | row for text, row in rows.items()])
+    replies = {text: row | {"count": str(row["count"] or 1)} for text, row in rows.items()}  # the first is wrong
+    mock.answer = lambda request: json.dumps(replies[request["messages"][-1]["content"]])
+    _, scores = evaluate(mock.address, "dataset.path=table.jsonl", "dataset.inputs=text", "dataset.outputs=name,count")
+    assert scores["models"][0]["metrics"]["json_match"]["count"] == 23
+
+
+@pytest.mark.parametrize("form", ['{"item": "%s"}', "SELECT * FROM %s"])
+def test_a_code_fence_is_no_proof_of_a_mistake(mock, form):
+    write_records("test.jsonl", [{"prompt": item, "response": form % item} for item in ITEMS])
+    replies = {item: f"```\n{form % item}\n```" for item in ITEMS} | {"net": form % "other"}
+    mock.answer = lambda request: replies[request["messages"][-1]["content"]]
+    result, _ = evaluate(mock.address, "dataset.path=test.jsonl")
+    assert "7 of 8 requests got no response that could be used" in " ".join(result.stdout.split())
+
+
 def test_failed_requests_are_counted_and_a_kill_loses_no_reply(mock):
     prompts = ["fine", "refuse", "400", "429", "late", "last"]
     write_records("test.jsonl", [{"prompt": prompt, "response": f"Re: {prompt}"} for prompt in prompts])

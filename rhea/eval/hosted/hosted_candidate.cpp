@@ -1,17 +1,20 @@
 #include "rhea/eval/hosted/hosted_candidate.h"
 
 #include "rhea/chat/messages.h"
+#include "rhea/chat/normalize/code_fence.h"
 #include "rhea/chat/normalize/message_fields.h"
 #include "rhea/config/recipes/predict_config.h"
 #include "rhea/core/error.h"
 #include "rhea/core/hash.h"
 #include "rhea/core/log.h"
 #include "rhea/core/printable.h"
+#include "rhea/core/text.h"
 #include "rhea/data/cache/cache_folder.h"
 #include "rhea/eval/hosted/example_chats.h"
 #include "rhea/eval/hosted/hosted_client.h"
 #include "rhea/eval/hosted/saved_replies.h"
 #include "rhea/eval/hosted/task_briefing.h"
+#include "rhea/eval/matching/json_answer.h"
 #include "rhea/eval/pictures/picture_task.h"
 #include "rhea/eval/run_data.h"
 #include "rhea/eval/scores/judge.h"
@@ -169,14 +172,38 @@ Outcome outcome_of_reply(const Candidate& candidate, const Judge& judge, std::in
   return outcome;
 }
 
+// Unlike a fine-tuned model, a hosted one has seen no example of the form.
+bool has_other_form(const Outcome& outcome) {
+  const bool lacks_json = outcome.scores.contains("valid_json") && outcome.scores.at("valid_json") == 0;
+  if (lacks_json && read_json_answer(without_code_fence(outcome.reference))) {
+    return true;
+  }
+  return outcome.text != outcome.reference && trimmed(without_code_fence(outcome.text)) == outcome.reference;
+}
+
+// Returns an empty text if the reply can be scored.
+std::string why_unusable(const ChatReply& reply, const Outcome& outcome) {
+  if (outcome.correct && !reply.response.empty()) {
+    return {};
+  }
+  if (!reply.problem.empty()) {
+    return reply.problem;
+  }
+  if (reply.is_cut_off) {
+    return "cut off at eval.max_new_tokens";
+  }
+  if (reply.tool_calls.empty() && has_other_form(outcome)) {
+    return "the reply has a code fence or other text, unlike its reference. Ask for the form with eval.system or eval.schema";
+  }
+  return {};
+}
+
 // Returns their problems. A response in the wrong form, or a part of one, does not show that the model lacks the answer.
 std::vector<std::string> mark_unusable(std::span<const ChatReply> replies, std::span<Outcome> outcomes) {
   std::vector<std::string> problems;
   for (std::size_t i = 0; i < replies.size(); ++i) {
-    const ChatReply& reply = replies[i];
-    const bool is_right = outcomes[i].correct && !reply.response.empty();
-    if (!is_right && (reply.is_cut_off || !reply.problem.empty())) {
-      problems.push_back(reply.problem.empty() ? "cut off at eval.max_new_tokens" : reply.problem);
+    if (std::string problem = why_unusable(replies[i], outcomes[i]); !problem.empty()) {
+      problems.push_back(std::move(problem));
       outcomes[i].scores[kUnscored] = 1;
     }
   }
@@ -238,9 +265,12 @@ void forget_replies(const EvalConfig& config) {
 }
 
 HostedOutcomes run_hosted_task(const EvalConfig& config, const Candidate& candidate, const std::string& json_schema) {
-  const std::vector<ChatReply> replies = ask_for_responses(config, candidate, json_schema);
+  std::vector<ChatReply> replies = ask_for_responses(config, candidate, json_schema);
   if (std::ranges::all_of(replies, [](const ChatReply& reply) { return reply.response.empty() && reply.tool_calls.empty(); })) {
     fail("{} gave no response: {}", candidate.name, replies.front().problem);
+  }
+  if (config.eval.schema.empty()) {
+    respell_table_rows(candidate.task, replies);
   }
   const Judge judge(candidate.task);
   HostedOutcomes result;

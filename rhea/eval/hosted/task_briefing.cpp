@@ -109,4 +109,16 @@ void add_task_briefing(const Task& task, std::span<AskedChat> chats) {
   }
 }
 
+void respell_table_rows(const Task& task, std::span<ChatReply> replies) {
+  const std::optional<TableSpec> table = briefed_table(task);
+  if (!table || table->outputs.size() < 2) {
+    return;
+  }
+  for (ChatReply& reply : replies) {
+    if (const auto cells = cells_of_response(*table, reply.response); cells && reply.problem.empty()) {
+      reply.response = table_response(*table, /*prompt=*/"", *cells);
+    }
+  }
+}
+
 }  // namespace rhea

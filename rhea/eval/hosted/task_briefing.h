@@ -15,4 +15,7 @@ std::string schema_of_table_rows(const Task& task);
 // of templates.
 void add_task_briefing(const Task& task, std::span<AskedChat> chats);
 
+// The schema of a table also allows "" for an empty cell and "7" for 7. Writes the same cells as the references spell them.
+void respell_table_rows(const Task& task, std::span<ChatReply> replies);
+
 }  // namespace rhea
