@@ -138,3 +138,27 @@ def test_libreoffice_opens_the_workbook(workbook):
     profile = f"-env:UserInstallation={workbook.with_name('profile').as_uri()}"
     subprocess.run(["soffice", profile, "--headless", "--convert-to", "csv", workbook], check=True, timeout=300)
     assert ",1.25,=pay,3," in workbook.with_suffix(".csv").read_text()
+
+
+def inspect_next_round(model, table):
+    settings = [f"model.path={model}", f"dataset.path={table}", "dataset.cache_folder=cache", "validation.enable=false"]
+    return rhea("data", "inspect", *settings)
+
+
+@pytest.mark.parametrize(("value", "guard"), [("-5,00", ""), ("-1,299.00", ""), ("-1,5+2", "'")])
+def test_a_negative_amount_stays_a_number(tmp_path, value, guard):
+    table, filled = tmp_path / "t.csv", tmp_path / "filled.csv"
+    table.write_text("memo;sum\n" + "".join(f"m{i};{value}\n" for i in range(12)))
+    columns = ["dataset.inputs=memo", "dataset.outputs=sum", "dataset.output_kinds=sum=label"]
+    train(tmp_path / "run", "base", table, *columns, "eval.enable=false")
+    rhea("predict", tmp_path / "run", f"dataset.path={table}", "--output", filled)
+    assert f'm0;{value};"{guard}{value}";' in filled.read_text()
+    filled.write_text(f"memo;sum;prediction_note\nm0;'{value};\n")  # as earlier releases wrote it
+    assert f"›{value}" in inspect_next_round(tmp_path / "run", filled).stdout
+
+
+def test_predicted_labels_are_not_missed():
+    header = "subject,body,team,count,predicted_team,predicted_count,prediction_note"
+    pathlib.Path("checked.csv").write_text(f"{header}\nm1,aaaaaa,,,'=pay,3,\nm2,aaaaaa,,,'=pay,3,\n")
+    (warning,) = tiny_base.warnings_of(inspect_next_round("run", "checked.csv"), "lack labels")
+    assert '(team: "<b>post")' in warning

@@ -163,14 +163,16 @@ void require_table_columns(const TableRecords& rows, const TableSchema& schema) 
 std::vector<OutputColumn> unseen_labels(const TableRecords& rows, const TableSchema& schema) {
   std::vector<OutputColumn> columns = schema.outputs;
   const auto has_none = [](const OutputColumn& column) { return column.values.empty(); };
+  const ColumnNames outputs = schema.output_names();
   rows.visit([&](const JsonView& record) {
-    for (OutputColumn& column : columns) {
-      const std::string cell = lower_case(table_cell(record, column.name));
-      std::erase_if(column.values, [&cell](const std::string& label) { return lower_case(label) == cell; });
+    const std::vector<std::string> cells = labelled_cells(record, labelled_columns(record, outputs));
+    for (std::size_t i = 0; i < columns.size(); ++i) {
+      const std::string cell = lower_case(cells[i]);
+      std::erase_if(columns[i].values, [&cell](const std::string& label) { return lower_case(label) == cell; });
     }
-    std::erase_if(columns, has_none);
-    return !columns.empty();
+    return !std::ranges::all_of(columns, has_none);
   });
+  std::erase_if(columns, has_none);
   return columns;
 }
 
