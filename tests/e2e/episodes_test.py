@@ -140,6 +140,18 @@ def test_a_null_reward_is_left_out_of_its_group(root):
     assert "count as failures" in said.stderr
 
 
+def test_nulls_stop_only_a_run_that_has_never_learned(root):
+    def with_rewards(*rewards):
+        program = f"i=0; while read -r _; do i=$((i + 1)); set -- {' '.join(rewards)}; shift $((i % 4)); echo $1; done"
+        (root / "reward.sh").write_text(program)
+        return ["grpo.rewards=program", f"grpo.reward_command=sh {root}/reward.sh"]
+
+    grpo(root, *with_rewards("null", "0", "1", "1"), "training.steps=1")
+    learned = [*with_rewards("null", "1", "1", "1"), "training.steps=11"]
+    assert "nothing to learn from" in grpo(root, *learned).stderr and logged_step(root / "run") == 11
+    require_error(grpo(root, *learned, run="new", check=False), "for 10 steps there was nothing to learn from")
+
+
 def test_a_resume_scores_again_where_an_earlier_release_took_the_mean_for_nulls(root):
     """That mean is within the tolerance of a resume."""
     program = "i=0; while read -r _; do i=$((i + 1)); case $((i % 4)) in 0) echo null;; 1) echo -101;; *) echo -100;; esac; done"

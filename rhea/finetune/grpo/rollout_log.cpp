@@ -1,7 +1,6 @@
 // Rewards are means over the prompts, so that those with more completions do not count more. They leave out nulls, whose fraction
 // is logged as unscored. The entropy is estimated by the mean negative log-probability of the sampled tokens.
 #include "rhea/chat/thought_marks.h"
-#include "rhea/checkpoint/step_folders.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/json_string.h"
@@ -13,7 +12,6 @@
 #include "rhea/finetune/grpo/reward_program.h"
 #include "rhea/finetune/grpo/rollout_steps.h"
 #include "rhea/metrics/run_estimate.h"
-#include "rhea/train/run_folder.h"
 
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
@@ -146,13 +144,6 @@ std::string null_reward_advice(std::int64_t steps, const RolloutMeans& means) {
       steps, 100 * means.of("unscored"));
 }
 
-// Counts the step that is being logged.
-std::int64_t steps_of_this_command(const RunContext& run) {
-  const StartingPoint& start = run.checkpointer.start();
-  const std::int64_t before = start.resumes ? step_of(start.checkpoints.front().filename().string()).value_or(0) : 0;
-  return run.state.progress.step + 1 - before;
-}
-
 void report_first_step(const RolloutMeans& means, const RunContext& run) {
   const std::int64_t planned = run.state.progress.planned_steps;
   const std::int64_t steps = planned > 0 ? planned : run.budget.steps;
@@ -221,7 +212,8 @@ void RolloutLog::add(const EpisodeBatch& batch, StepTotals& totals) {
     warn_of_unclosed_thoughts(means);
   }
   const bool blames_nulls = steps_without_signal_ > 0 && (means.of("unscored") == 1 || means.of(kHiddenSignal) > 0);
-  const bool has_never_learned = steps_without_signal_ == steps_of_this_command(*run_);
+  // A run that has resumed or healed may have learned its task before, which leaves equal rewards too.
+  const bool has_never_learned = steps_without_signal_ == run_->state.progress.step + 1;
   if (blames_nulls && has_never_learned && steps_without_signal_ >= kMostNullSteps) {
     fail_usage("{}", null_reward_advice(steps_without_signal_, means));
   }
