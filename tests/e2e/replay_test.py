@@ -43,7 +43,8 @@ def test_no_replayed_question_is_reported():
     assert len(replayed) > 40 and len(reported) > 40 and replayed.keys().isdisjoint(reported)
 
 
-def test_the_gradient_is_that_of_pytorch(root, tmp_path):
+@pytest.mark.parametrize("tokens", ["none", "<|im_end|>,e"])
+def test_the_gradient_is_that_of_pytorch(root, tmp_path, tokens):
     """The term has no gradient at the start, so with SGD the second step differs by exactly its update."""
     import peft
     import torch
@@ -52,6 +53,7 @@ def test_the_gradient_is_that_of_pytorch(root, tmp_path):
     base = tiny_base.make_base(tmp_path / "base")
     (base / "config.json").write_text((base / "config.json").read_text().replace(": 256", ": 512"))
     sgd = [f"model.path={base}", "optimizer.name=SGD", "optimizer.lr=0.1", "training.max_norm=0", "training.seq_len=512"]
+    sgd.append(f"adapter.train_tokens={tokens}")
     for name, steps, weight in [("first", 1, 0), ("plain", 2, 0), ("replayed", 2, 3)]:
         train(root, tmp_path / name, *sgd, "lr_scheduler.total_steps=9", f"training.steps={steps}", f"adapter.replay={weight}")
 
@@ -62,15 +64,16 @@ def test_the_gradient_is_that_of_pytorch(root, tmp_path):
     for question, response in chats_in("finetune/replay/general_chats.cpp")[3:6]:
         messages = [{"role": "system", "content": "Hi."}, {"role": "user", "content": question}]
         prompt = tokenizer.apply_chat_template(messages, tokenize=False, add_generation_prompt=True)
-        tokens, first = torch.tensor([tokenizer.encode(prompt + response)]), len(tokenizer.encode(prompt)) - 1
+        ids, first = torch.tensor([tokenizer.encode(prompt + response)]), len(tokenizer.encode(prompt)) - 1
         with torch.no_grad(), model.disable_adapter():
-            start = model(tokens).logits[0, first:].log_softmax(-1)
-        divergences.append((start.exp() * (start - model(tokens).logits[0, first:].log_softmax(-1))).sum(-1))
+            start = model(ids).logits[0, first:].log_softmax(-1)
+        divergences.append((start.exp() * (start - model(ids).logits[0, first:].log_softmax(-1))).sum(-1))
     (3 * torch.cat(divergences).mean()).backward()
 
     plain, rate = adapter_of(tmp_path / "plain"), losses(tmp_path / "plain")[2][2]
     for name, replayed in adapter_of(tmp_path / "replayed").items():
-        expected = model.get_parameter(name.replace(".weight", ".default.weight")).grad
+        own_name = name.replace(".weight", ".default.weight") if name.endswith(".weight") else f"{name}.default"
+        expected = model.get_parameter(own_name).grad
         np.testing.assert_allclose((plain[name] - replayed) / rate, expected, rtol=1e-3, atol=1e-5)  # a difference in fp32
     assert losses(tmp_path / "replayed")[2][0] == pytest.approx(losses(tmp_path / "plain")[2][0], rel=1e-6)
 
@@ -81,7 +84,7 @@ def test_the_layout_does_not_matter(root, tmp_path, layout):
     np.testing.assert_allclose(list(losses(tmp_path).values()), list(losses(root / "run").values()), rtol=1e-4)
 
 
-@pytest.mark.parametrize("setting", ["model.quantize=q8_0", "adapter.kind=dora", "model.path={}/run"])
+@pytest.mark.parametrize("setting", ["model.quantize=q8_0", "adapter.kind=dora", "model.path={}/run", "model.add_tokens=Yes"])
 def test_a_resume_is_bitwise(root, tmp_path, setting):
     settings = [setting.format(root), "lr_scheduler.total_steps=4"]
     train(root, tmp_path / "whole", *settings)

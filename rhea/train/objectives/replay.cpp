@@ -40,6 +40,14 @@ std::vector<EncodedChats> encode_chats(Model& start, std::span<const Batch> batc
   return encoded;
 }
 
+std::shared_ptr<const ops::TokenRows> copy_head_rows(const Model& model) {
+  const auto& rows = model.output_weight().token_rows;
+  if (rows == nullptr) {
+    return nullptr;
+  }
+  return std::make_shared<const ops::TokenRows>(ops::TokenRows{.ids = rows->ids, .values = rows->values.detach().clone()});
+}
+
 double variance_after_prompts(std::span<const EncodedChats> rows) {
   std::vector<at::Tensor> directions;
   for (const EncodedChats& row : rows) {
@@ -66,7 +74,8 @@ bool has_general_prompts(Model& start, const ReplayPlan& plan, const Replay& rep
 
 }  // namespace
 
-Replay::Replay(const ReplayPlan& plan, Model& start) : steps_(encode_chats(start, plan.batches)), weight_(plan.weight) {}
+Replay::Replay(const ReplayPlan& plan, Model& start)
+    : steps_(encode_chats(start, plan.batches)), start_rows_(copy_head_rows(start)), weight_(plan.weight) {}
 
 double Replay::prompt_variance() const {
   return variance_after_prompts(steps_);
@@ -77,7 +86,8 @@ at::Tensor Replay::loss(Model& model, std::int64_t step) const {
   const std::int64_t targets = chats.positions.numel();
   const auto [hidden, head] = model.forward(chats.inputs);
   const ops::LazyLogits now{.hidden = hidden.squeeze(0).index_select(0, chats.positions), .head = head};
-  const ops::LazyLogits start{.hidden = chats.start_hidden, .head = head};  // an adapter leaves the head frozen
+  ops::LazyLogits start{.hidden = chats.start_hidden, .head = head};
+  start.head.token_rows = start_rows_;
   const at::Tensor all = ops::to_device(at::ones({targets}, at::kBool), model.device());
   return ops::linear_kl_divergence(now, start, all, {}).loss.mul(weight_ / static_cast<double>(targets));
 }

@@ -7,6 +7,7 @@
 #pragma once
 
 #include "rhea/data/loader/batch.h"
+#include "rhea/ops/weight.h"
 #include "rhea/train/gradients.h"
 
 #include <memory>
@@ -42,6 +43,7 @@ class Replay {
 
  private:
   std::vector<EncodedChats> steps_;
+  std::shared_ptr<const ops::TokenRows> start_rows_;  // the only part of the head that an adapter trains; null: none
   double weight_;
 };
 
