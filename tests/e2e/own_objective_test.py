@@ -44,6 +44,16 @@ def test_an_added_head_is_in_the_result(settings):
     assert warnings_of(rhea("run", RUNNER, *child, env={"PART": "head"}), "is not loaded")
 
 
+def test_an_added_head_is_set_aside_with_its_adapter():
+    tiny_base.prepare(".")
+    write_labelled()
+    settings = tiny_base.settings(".", "dataset.columns=label", "checkpoint.enable=false")
+    rhea("run", RUNNER, *settings, env={"PART": "head"})
+    head = load_file("run/recipe_parameters.safetensors")
+    rhea("run", RUNNER, *settings, "optimizer.lr=1e-2", env={"PART": "head"})
+    assert tiny_base.same_weights(load_file("run/earlier-1/recipe_parameters.safetensors"), head)
+
+
 def test_a_tensor_outside_the_model_is_rejected_unless_it_is_registered():
     require_error(pretrain("outside", check=False), "my_tensor")
     assert "last gradient: 1.000" in pretrain("registered").stderr

@@ -8,6 +8,7 @@
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
 #include "rhea/core/storage.h"
+#include "rhea/pretrained/added_parameters.h"
 #include "rhea/pretrained/provenance.h"
 #include "rhea/pretrained/result_checksums.h"
 #include "rhea/pretrained/result_step.h"
@@ -90,8 +91,8 @@ void RunFolder::set_aside_run() const {
        {std::string("config.toml"), std::string(kRunSpecName), std::string("metrics.jsonl"), std::string("tokenizer"),
         std::string("adapter"), std::string("adapter.gguf"), std::string("model"), std::string(kResultName),
         std::string(kChecksumsName), std::string(kProvenanceName), std::string("eval"), std::string("best"),
-        std::string("completions"), std::string(kRecipeSourceName), config_.metrics.save_tb_folder,
-        config_.profiling.save_traces_folder}) {
+        std::string("completions"), std::string(kRecipeSourceName), std::string(kAddedParametersName),
+        config_.metrics.save_tb_folder, config_.profiling.save_traces_folder}) {
     if (name.empty() || !fs::exists(folder_ / name)) {
       continue;
     }
