@@ -51,7 +51,7 @@ ReachedLimit reached_limit(const Progress& progress, const Budget& budget) {
     return limit_at("training.target_loss", budget.target_loss);
   }
   if (budget.finds_length && progress.found_last_step > 0 && progress.step >= progress.found_last_step) {
-    return {.key = "eval.find_length", .text = "the length that Rhea chose (eval.find_length)"};
+    return {.key = "dataset.epochs", .text = "the length that Rhea chose (eval.find_length)"};
   }
   if (progress.stopped_early) {
     return {.key = "eval.patience", .text = "eval.patience (the held-out score no longer improves)"};

@@ -84,6 +84,7 @@ def the_rate_decays_from_the_plateau(folder):
         require("nothing to do" in rhea("resume", root / "run", setting).stderr, f"{setting} is more than a further limit")
     for settings in (["eval.enable=false"], ["eval.freq=10", "eval.keep_best=true"], ["eval.find_length=false"]):
         require_error(rhea("resume", root / "run", *settings, check=False), "also give dataset.epochs")
+    require_error(rhea("resume", root / "run", "optimizer.lr=1e-3", check=False), "raise dataset.epochs")
     rhea("resume", root / "run", "dataset.epochs=7", "eval.freq=10", "eval.keep_best=true")
     require(len(rates(root / "run")) > 150 > len(lr), "explicit epochs do not continue the run")
 
