@@ -122,6 +122,13 @@ void prepend_pictures(const JsonView& record, std::span<jinja::Value> messages, 
 
 }  // namespace
 
+std::string with_text_or_picture(const std::string& prompt, const std::string& input) {
+  if (!has_picture(input) || has_picture(prompt)) {
+    return with_input(prompt, input);
+  }
+  return input + without_placeholders(std::array{prompt, input}).front();
+}
+
 void place_pictures(const JsonView& record, ChatRecord& chat) {
   require_picture_fields(record);
   const std::vector<Picture> pictures = take_attached_pictures(record, chat);

@@ -9,4 +9,7 @@ namespace rhea {
 // Throws Error that names the record.
 void place_pictures(const JsonView& record, ChatRecord& chat);
 
+// As with_input(), but a picture precedes its question, as in a chat.
+std::string with_text_or_picture(const std::string& prompt, const std::string& input);
+
 }  // namespace rhea

@@ -5,7 +5,6 @@
 #include "rhea/chat/normalize/message_fields.h"
 #include "rhea/core/text.h"
 #include "rhea/data/pictures/picture_examples.h"
-#include "rhea/data/pictures/picture_records.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/readers/tables/csv_text.h"
 #include "rhea/data/sample_formats/blank_record.h"
@@ -190,14 +189,6 @@ bool has_error_status(const JsonView& record) {
     const int status = parse_number<int>(field_text(record, name)).value_or(0);
     return status >= 400 && status < 600;
   });
-}
-
-// A picture precedes its question, as in a chat.
-std::string with_text_or_picture(const std::string& prompt, const std::string& input) {
-  if (!has_picture(input) || has_picture(prompt)) {
-    return with_input(prompt, input);
-  }
-  return input + without_placeholders(std::array{prompt, input}).front();
 }
 
 ChatRecord read_exchange(const JsonView& record, const ChatSchema& schema, const ColumnMap& columns, bool reads_prompts) {
