@@ -99,7 +99,7 @@ ExportCheck check_export(const DescribedModel& original, const std::filesystem::
   try {
     const Results results = score_export(original, gguf);
     return compare_with_export(results.models().front(), results.models().back());
-  } catch (const Error& error) {
+  } catch (const InputError& error) {
     return {.status = ExportCheck::Status::kNotChecked, .reason = error.what()};
   }
 }
@@ -129,7 +129,7 @@ void describe_table_export(const DescribedModel& original, const std::filesystem
     const Metric& own = results.models().front().metrics.front();
     print_wrapped(fmt::format("On the held-out rows, {} is {} in Rhea, and {} for {} without any constraint.\n", own.name,
                               metric_text(own), metric_text(results.models().back().metrics.front()), gguf.string()));
-  } catch (const Error& error) {
+  } catch (const InputError& error) {
     log_info("{} was not scored without constraints: {}", gguf.string(), error.what());
   }
 }

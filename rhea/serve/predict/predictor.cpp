@@ -278,7 +278,7 @@ std::optional<std::vector<ScoredPrediction>> Predictor::predict_scored(const std
         on_row();
       };
       engine.submit(std::move(request));
-    } catch (const Error& error) {
+    } catch (const InputError& error) {
       predictions[i] = ScoredPrediction({.response = "", .problem = error.what()});
       on_row();
     }

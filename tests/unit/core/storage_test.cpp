@@ -1,6 +1,8 @@
 #include "rhea/core/storage.h"
 
+#include "rhea/core/failure.h"
 #include "rhea/core/files.h"
+#include "rhea/core/stop_signal.h"
 #include "temporary_folder.h"
 
 #include <gtest/gtest.h>
@@ -30,6 +32,13 @@ TEST(RetryStorage, RetriesOnlyFaultsThatMayPass) {
   EXPECT_EQ(attempts_after(filesystem_error("stat", std::make_error_code(std::errc::no_such_file_or_directory))), 1);
   EXPECT_EQ(attempts_after(PersistentStorageError("already retried", EIO)), 1);
   EXPECT_EQ(attempts_after(Error("not JSON")), 1);
+}
+
+TEST(Storage, AFallbackLetsAFaultAndAStopThrough) {
+  EXPECT_EQ(failure_of([] { fail("not JSON"); }), "not JSON");
+  EXPECT_EQ(failure_of([] { fail_usage("no such key"); }), "no such key");
+  EXPECT_THROW(failure_of([] { throw StorageError("cannot read", EIO); }), StorageError);
+  EXPECT_THROW(failure_of([] { throw Stopped("stopped"); }), Stopped);
 }
 
 TEST(Storage, AWrongPathIsAbsent) {
