@@ -72,6 +72,7 @@ std::vector<Score> read_scores(const JsonView& metrics, std::int64_t examples) {
                       .is_fraction = metric.boolean("is_fraction", false),
                       .examples = examples});
     read_interval(metric, scores.back());
+    scores.back().is_fraction |= metric.boolean("in_percent", false);  // an error rate may exceed 1, so it has no such interval
   }
   return scores;
 }

@@ -370,6 +370,7 @@ def test_transcriptions_get_an_error_rate_and_their_pictures(rows, tmp_path):
         assert page.locator("article.card img").first.evaluate("image => image.naturalWidth") > 0
         assert "<|picture" not in page.inner_text("body")
         assert "interval: 0." not in page.inner_text("body")
+        assert f"{100 * expected:.1f}%" in page.locator("tr", has_text="cer").first.inner_text()
 
 
 def test_numbers_that_are_partly_right_show_that_the_model_looks(rows, tmp_path):

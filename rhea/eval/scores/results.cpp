@@ -13,6 +13,7 @@
 #include "rhea/eval/scores/distinct_inputs.h"
 #include "rhea/eval/scores/exact_answers.h"
 #include "rhea/eval/scores/label_metrics.h"
+#include "rhea/eval/scores/metric_text.h"
 #include "rhea/eval/scores/mistakes_sheet.h"
 #include "rhea/eval/scores/ratio_metric.h"
 #include "rhea/eval/scores/response_checks.h"
@@ -239,6 +240,9 @@ nlohmann::ordered_json metrics_json(std::span<const Metric> metrics) {
                          {"interval", interval_json(metric.interval())}};
     if (const std::optional<std::int64_t> count = metric.count()) {
       json[metric.name]["count"] = *count;
+    }
+    if (!metric.is_fraction && is_shown_in_percent(metric)) {
+      json[metric.name]["in_percent"] = true;
     }
   }
   return json;

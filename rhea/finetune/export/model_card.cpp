@@ -167,7 +167,7 @@ std::string score_cell(const JsonView& metric) {
   if (!metric.has("value")) {
     return "n/a";
   }
-  const bool is_fraction = metric.boolean("is_fraction", false);
+  const bool is_fraction = metric.boolean("is_fraction", false) || metric.boolean("in_percent", false);
   const auto number = [&](const char* name) {
     return is_fraction ? fmt::format("{:.1f}", 100 * metric[name].number()) : fmt::format("{:.4g}", metric[name].number());
   };
