@@ -17,6 +17,7 @@
 #include "rhea/data/table/table_format.h"
 #include "rhea/eval/constraints/fit_constraints.h"
 #include "rhea/eval/run_data.h"
+#include "rhea/eval/scores/column_scores.h"
 #include "rhea/train/builders/dataset.h"
 #include "rhea/train/run_folder.h"
 
@@ -160,7 +161,7 @@ void log_guessed_kinds(const DatasetConfig& dataset, const TableSpec& table) {
       continue;
     }
     guessed.push_back(name);
-    if (rule.kind == ColumnKind::kSet || rule.kind == ColumnKind::kAmount || rule.kind == ColumnKind::kProse) {
+    if (can_forgive(rule.kind)) {
       setting.push_back(fmt::format("{}={}", name, name_of(rule.kind)));
     }
   }
