@@ -26,7 +26,9 @@ struct SeenLabels {
   std::int64_t numbers = 0;
   std::pair<std::string, std::string> first_text;     // its place and the cell
   std::pair<std::string, std::string> first_missing;  // likewise
-  std::string first_end_of_reasoning;                 // the place of a cell with such a mark
+  std::int64_t amounts = 0;                           // also with a unit or a decimal comma
+  std::pair<std::string, std::string> first_without_amount;
+  std::string first_end_of_reasoning;  // the place of a cell with such a mark
 
   [[nodiscard]] bool is_full() const { return counts.size() >= 2000; }
   [[nodiscard]] bool are_labels() const { return !is_full() && cells >= 5 * std::ssize(counts); }
@@ -34,7 +36,13 @@ struct SeenLabels {
   bool has_decimal_points = false;
 
   void add(const std::string& label, const std::string& place, std::uint64_t prompt) {
-    const char mark = parse_amount(label) ? decimal_mark_of(label).value_or(' ') : ' ';
+    const bool is_amount = parse_amount(label).has_value();
+    if (is_amount) {
+      ++amounts;
+    } else if (first_without_amount.first.empty() && !is_missing_value(label)) {
+      first_without_amount = {place, label};
+    }
+    const char mark = is_amount ? decimal_mark_of(label).value_or(' ') : ' ';
     has_decimal_points = has_decimal_points || mark == '.';
     if (mark == ',' && first_decimal_comma.first.empty()) {
       first_decimal_comma = {place, label};
@@ -116,6 +124,23 @@ void warn_of_opened_set(const std::string& column, const SeenLabels& seen) {
   }
 }
 
+void warn_of_text_among_numbers(const std::string& column, ColumnKind kind, const SeenLabels& seen) {
+  const auto are_most = [&seen](std::int64_t count) { return 10 * count >= 8 * seen.cells; };
+  if (kind == ColumnKind::kCopy) {
+    return;
+  }
+  if (!seen.first_text.first.empty() && are_most(seen.numbers)) {
+    const auto& [place, cell] = seen.first_text;
+    warn_about("data", "{}: the column {:?} has {:?} among numbers, which makes them all text", place, column, cell);
+  } else if (!seen.first_without_amount.first.empty() && are_most(seen.amounts) && kind == ColumnKind::kAmount) {
+    const auto& [place, cell] = seen.first_without_amount;
+    warn_about(
+        "data",
+        "{}: the column {:?} has {:?} among amounts, which the model learns as text. If the value is missing, empty the cell",
+        place, column, cell);
+  }
+}
+
 // A predicted CSV file with semicolons has commas, whatever the earlier data has.
 void warn_of_decimal_marks(const std::string& column, const SeenLabels& seen) {
   if (const auto& [place, cell] = seen.first_decimal_comma; !place.empty() && seen.has_decimal_points) {
@@ -154,10 +179,7 @@ void warn_of_dirty_cells(const TableRecords& rows, const TableSpec& table) {
       warn_about("data", "{}: the column {:?} has {:?}, which the model learns as text. If the value is missing, empty the cell",
                  place, name, cell);
     }
-    if (const auto& [place, cell] = seen.first_text;
-        !place.empty() && 10 * seen.numbers >= 8 * seen.cells && table.rule(name).kind != ColumnKind::kCopy) {
-      warn_about("data", "{}: the column {:?} has {:?} among numbers, which makes them all text", place, name, cell);
-    }
+    warn_of_text_among_numbers(name, table.rule(name).kind, seen);
     if (holds_labels(table, name, seen) && table.find_output(name)->type != CellType::kBoolean) {
       warn_of_spellings(name, seen);
     }

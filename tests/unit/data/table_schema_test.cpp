@@ -142,6 +142,8 @@ TEST_F(DerivedTable, DirtyCellsAreNamedWithTheirRow) {
   }
   const std::string amounts = "q;sum\n" + numbered("a#;#.5\n", 30);
   expect_has(checked(warn_of_dirty_cells, amounts + "b;ask\n"), R"(t.csv:32*"ask" among numbers)");
+  expect_has(checked(warn_of_dirty_cells, "q;sum\n" + numbered("a#;#.50 EUR\n", 30) + "b;n/a\n"),
+             R"(t.csv:32*"n/a" among amounts)");
   expect_has(checked(warn_of_dirty_cells, amounts + "b;2,5\n"), "t.csv:32*beside numbers with a decimal point");
   expect_has(checked(warn_of_dirty_cells, "q,a,b\nc,x,y\n" + numbered("d#,x,\n", 40)), R"("b" is empty in its last 40 rows)");
 }
