@@ -44,6 +44,8 @@ def plain(value: Any) -> Any:
     if dataclasses.is_dataclass(value) or isinstance(value, enum.Enum):
         return plain(value.value if isinstance(value, enum.Enum) else dataclasses.asdict(value))  # type: ignore[arg-type]
     dtype = str(getattr(value, "dtype", ""))
+    if dtype.endswith("uint8") and getattr(value, "ndim", 0) > 1:
+        warnings.warn("Rhea reads an array as numbers. If it is a picture, pass PIL.Image.fromarray(array)", stacklevel=1)
     if dtype in ("float16", "float32") and hasattr(value, "tolist"):  # whose 0.7 would be written as 0.699999988
         if value.ndim:  # a Series would widen its entries, and a matrix's row is a matrix
             return [plain(entry) for entry in getattr(value, "values", getattr(value, "A", value))]

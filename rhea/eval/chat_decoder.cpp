@@ -1,5 +1,7 @@
 #include "rhea/eval/chat_decoder.h"
 
+#include "rhea/core/error.h"
+#include "rhea/core/failure.h"
 #include "rhea/core/text.h"
 #include "rhea/data/pictures/picture_store.h"
 #include "rhea/eval/row_decoder.h"
@@ -39,7 +41,11 @@ std::string with_attached_picture(std::string_view message) {
   rest.remove_prefix(separator == ' ' ? 0 : 1);
   const std::string_view file = rest.substr(0, rest.find(separator));
   rest.remove_prefix(std::min(rest.size(), file.size() + 1));
-  return store_picture(file, /*folder=*/"").tag() + with_attached_picture(trimmed(rest));
+  std::string tag;
+  if (const auto failure = failure_of([&] { tag = store_picture(file, /*folder=*/"").tag(); })) {
+    fail("{}{}", *failure, separator == ' ' && !rest.empty() ? ". Put a name with spaces in quotes" : "");
+  }
+  return tag + with_attached_picture(trimmed(rest));
 }
 
 }  // namespace rhea

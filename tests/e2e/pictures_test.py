@@ -8,6 +8,7 @@ import shutil
 import signal
 from pathlib import Path
 
+import numpy as np
 import openai
 import pyarrow as pa
 import pyarrow.parquet as pq
@@ -17,6 +18,7 @@ from nltk import edit_distance
 from PIL import Image
 from program import BIN, losses, rhea, signal_after_step, tensors
 from rhea_llm import Run
+from rhea_llm.data import plain
 from server import serve
 from tiny_base import make_base, read_lines, require_error
 from tiny_vision import (
@@ -330,6 +332,20 @@ def test_text_that_mentions_pictures_stays_text(tmp_path):
         "tickets_out.jsonl",
     )
     assert read_lines("tickets_out.jsonl")[0]["new"] is not None
+
+
+def test_pictures_in_a_field_that_is_not_shown_get_advice(rows, tmp_path):
+    data = write_rows("named.jsonl", [{"messages": exchange("Color?", row["color"]), "filename": row["image"]} for row in rows])
+    assert 'pictures in "filename". To show them, rename' in train("smolvlm", data, tmp_path).stderr
+
+
+def test_common_slips_get_advice(rows, unseen, tmp_path):
+    require_error(train("smolvlm", rows[0]["image"], tmp_path / "one", check=False), "list them in a table")
+    Path("header.csv").write_text("image,color\n")
+    require_error(train("smolvlm", "header.csv", tmp_path / "none", *COLUMNS, "dataset.outputs=*", check=False), "has no rows")
+    assert "in quotes" in rhea("chat", "tuned", input="/image my scan.png", check=False).stderr
+    with pytest.warns(match="fromarray"):
+        plain(np.zeros((4, 4, 3), np.uint8))
 
 
 def test_names_of_missing_pictures_are_not_trained_as_text(tmp_path):

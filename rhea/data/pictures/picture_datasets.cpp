@@ -125,6 +125,20 @@ bool refers_to_pictures(const DatasetConfig& dataset) {
   return surplus_of_names > 0;
 }
 
+std::string field_with_picture(const DatasetConfig& dataset) {
+  std::string found;
+  const auto search = [&found](const JsonView& record) {
+    for (const auto& [name, field] : record.fields()) {
+      if (evidence_in_cell(record, std::string(name)) == PictureEvidence::kAvailable) {
+        found = name;
+      }
+    }
+    return false;
+  };
+  visit_records(dataset_files(dataset, dataset.path), dataset.inputs, search, reader_version(dataset));
+  return found;
+}
+
 std::vector<std::string> checked_picture_columns(const DatasetConfig& dataset) {
   const TableSpec table = table_spec_of(dataset);
   const TableSchema in_file = with_file_columns(table, dataset);

@@ -5,6 +5,7 @@
 #include "rhea/core/error.h"
 #include "rhea/core/utf8.h"
 #include "rhea/data/files/text_encoding.h"
+#include "rhea/data/files/unsupported_files.h"
 #include "rhea/data/readers/document_reader.h"
 #include "rhea/tokenizers/text/regex.h"
 
@@ -33,6 +34,9 @@ void replace_invalid(std::string_view text, std::string& readable) {
 void check_is_text(std::string_view beginning, const std::string& path) {
   constexpr std::size_t kLooked = 8000;
   if (const std::size_t zero = beginning.substr(0, kLooked).find('\0'); zero != std::string_view::npos) {
+    if (is_media_file(path)) {
+      fail_usage("{}: not text. To fine-tune on pictures, list them in a table with their responses (docs/pictures.md)", path);
+    }
     const std::string suffix = std::filesystem::path(path).extension().string();
     fail_usage(
         "{}: not text: byte {} is zero. {}. If it is UTF-16 text, convert it first (iconv -f utf-16 -t utf-8). To leave this "

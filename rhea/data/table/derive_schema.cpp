@@ -184,12 +184,17 @@ ColumnNames expand_outputs(const TableRecords& rows, const DatasetConfig& datase
   if (std::erase(outputs, "*") > 0) {
     const ColumnNames excluded =
         joined_names(inputs, {rows.files().front().weight_column, dataset.split.empty() ? "" : kSplitColumn});
+    bool has_rows = false;
     rows.visit([&](const JsonView& record) {
+      has_rows = true;
       outputs =
           joined_names(outputs, other_columns(record, joined_names(joined_names(excluded, outputs),
                                                                    describes ? prediction_columns(record) : ColumnNames())));
       return outputs.size() <= kMostOutputs;
     });
+    if (!has_rows) {
+      fail_usage("{}: the table has no rows", fmt::join(dataset.path, ", "));
+    }
   }
   if (outputs.empty() || outputs.size() > kMostOutputs) {
     fail_usage("dataset.outputs: expected 1 to {} columns beside the inputs, but found {}", kMostOutputs, outputs.size());

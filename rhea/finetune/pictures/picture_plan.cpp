@@ -102,15 +102,21 @@ void choose_picture_reader(FinetuneConfig& config, const KeyTable& keys) {
     return;
   }
   bool sees_pictures = false;
+  std::string unseen_field;
   failure_of([&] {
     const LogFilter said_by_the_plan(LogFilter::Drops::kAll);
     sees_pictures = base_sees_pictures(config);
     if (sees_pictures && refers_to_pictures(config.dataset)) {
       config.dataset.reader_version = kReaderWithPictures;
+    } else if (sees_pictures) {
+      unseen_field = field_with_picture(config.dataset);
     }
   });
   if (reads_pictures(config.dataset)) {
     check_rules(RunFeatures(config), recipe_in_rules(config));
+  } else if (!unseen_field.empty()) {
+    warn_about("data", "the model does not see the pictures in {:?}. To show them, {}", unseen_field,
+               config.dataset.inputs.empty() ? R"(rename that field to "image")" : "add that column to dataset.inputs");
   } else if (const auto column = std::ranges::find_if(config.dataset.inputs, names_media);
              sees_pictures && column != config.dataset.inputs.end()) {
     warn_about("data", "the column {:?} names no picture files, so the model reads it as text", *column);
