@@ -2,8 +2,8 @@
 // FLOPs. A family adds its parameters in its constructor and implements embed(), run_layer() and final_norm().
 //
 // A model knows nothing of ranks or optimizers. It is built on the meta device (shapes only, no memory), then materialized on a
-// device. Weights are fp32; compute_dtype is the precision of activations and matrix products, which is all there is to mixed
-// precision here.
+// device. Weights are fp32 by default; they may also be stored in 16 bits, or quantized if they are frozen. compute_dtype is the
+// precision of activations and matmuls.
 #pragma once
 
 #include "rhea/models/linear.h"
@@ -154,7 +154,7 @@ class Model {
   // 6 (parameters - embedding table) + 12 layers dim seq: torchtitan's formula, attention counted in full. A frozen parameter
   // counts 4: it has no gradient.
   std::int64_t flops_per_token(std::int64_t seq_len) const;
-  // The same with attention counted causally, 6 layers dim seq: the work that is needed. MFU uses this one.
+  // The same with attention counted causally, 6 layers dim seq. FLOP budgets and time estimates use this count.
   std::int64_t causal_flops_per_token(std::int64_t seq_len) const;
 
   // A new parameter on the meta device. The reference stays valid as long as the model.
