@@ -187,6 +187,19 @@ def test_an_input_may_be_the_picture(rows, tmp_path):
     assert "sees only that name" in train(make_base(tmp_path / "text"), alpaca, tmp_path / "blind").stderr
 
 
+@pytest.mark.parametrize(("column", "others"), [("input", {"instruction": "Color?"}), ("prompt", {})])
+def test_a_bad_picture_in_a_prompt_is_named(rows, column, others, tmp_path):
+    def run(name):
+        records = [others | {column: file, "output": "red"} for file in (rows[0]["image"], name)]
+        return train("smolvlm", write_rows("gaps.jsonl", records), tmp_path, check=False)
+
+    Path("cut scan.png").write_bytes(Path(rows[0]["image"]).read_bytes()[:-300])
+    require_error(run("cut scan.png"), "truncated")
+    require_error(run("gone.png"), "there is no file")
+    unclear = run("my scan.png")
+    assert unclear.returncode == 0 and f'1 of 2 examples: "{column}" names a picture' in unclear.stderr
+
+
 def test_an_absent_picture_is_noticed(rows, tmp_path):
     part, text = {"type": "image"}, {"type": "text", "text": "Color?"}
     for content in ([text, part, text], "Color?<image>", "<image> Color?"):

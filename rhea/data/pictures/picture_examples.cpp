@@ -3,6 +3,7 @@
 #include "rhea/chat/messages.h"
 #include "rhea/chat/normalize/message_fields.h"
 #include "rhea/core/text.h"
+#include "rhea/data/files/unsupported_files.h"
 #include "rhea/data/pictures/picture_records.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/sample_formats/checks/media_references.h"
@@ -120,7 +121,28 @@ void prepend_pictures(const JsonView& record, std::span<jinja::Value> messages, 
   *user = with_field(*user, "content", tags + content_text(*user));
 }
 
+// A name with spaces may also be a sentence that ends in one, so it gets only a warning.
+void warn_of_media_name(const JsonView& record, std::string_view column, ChatRecord& chat) {
+  const std::string text(trimmed(field_text(record, column)));
+  if (is_media_reference(text) || (text.find('\n') == std::string::npos && is_media_file(text))) {
+    chat.findings.warnings.insert(fmt::format("{:?} names a picture or other media, but the model sees only that name", column));
+  }
+}
+
 }  // namespace
+
+void check_media_names(const JsonView& record, const ChatSchema& schema, ChatRecord& chat) {
+  warn_of_media_name(record, schema.input, chat);
+  if (schema.version != ReaderVersion::kWithPictures || has_picture(record.to_json())) {
+    return;
+  }
+  warn_of_media_name(record, schema.prompt, chat);
+  for (const std::string_view column : {schema.prompt, schema.input}) {
+    if (const auto cell = find_field(record, column)) {
+      require_tagged(*cell);
+    }
+  }
+}
 
 std::string with_text_or_picture(const std::string& prompt, const std::string& input) {
   if (!has_picture(input) || has_picture(prompt)) {

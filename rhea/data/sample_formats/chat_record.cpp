@@ -8,7 +8,6 @@
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/readers/tables/csv_text.h"
 #include "rhea/data/sample_formats/blank_record.h"
-#include "rhea/data/sample_formats/checks/media_references.h"
 #include "rhea/data/sample_formats/checks/raw_bodies.h"
 #include "rhea/data/sample_formats/column_advice.h"
 #include "rhea/data/sample_formats/gemini_record.h"
@@ -206,9 +205,8 @@ ChatRecord read_exchange(const JsonView& record, const ChatSchema& schema, const
     }
   }
   check_input(input, chat.warnings);
-  if (reads_shapes(schema) && is_media_reference(input)) {
-    chat.findings.warnings.insert(
-        fmt::format("{:?} names a picture or other media, but the model sees only that name", schema.input));
+  if (reads_shapes(schema)) {
+    check_media_names(record, schema, chat);
   }
   if (is_one_of_fields(prompt, kTotalRowNames)) {
     chat.warnings.emplace("the record looks like the total row of a spreadsheet, but is read as an example. Remove it");
