@@ -9,6 +9,7 @@
 #include <numbers>
 #include <numeric>
 #include <span>
+#include <vector>
 
 namespace rhea {
 
@@ -66,6 +67,31 @@ inline bool is_within_noise(std::span<const double> differences, bool is_binary,
   const double mean = std::reduce(differences.begin(), differences.end()) / static_cast<double>(differences.size());
   const double rounding = 1e-5 * std::abs(baseline);  // equal models may differ by their summation order
   return !(std::abs(mean) > rounding + (t_quantile(differences.size() - 1) * standard_error));
+}
+
+// One wild value of an unbounded score gives t = 1, whatever the other examples show. This repeats the t-test with the largest
+// differences capped, but only those that favor the leader, so that its lead can only shrink.
+inline bool is_clear_without_outliers(std::vector<double> differences, double baseline) {
+  constexpr std::size_t kFewestChanged = 6;  // with which a sign test can be significant
+  constexpr double kQuartiles = 3;           // which normal differences hardly ever exceed
+  const double lead = std::reduce(differences.begin(), differences.end());
+  std::vector<double> sizes;
+  for (const double each : differences) {
+    if (std::abs(each) > kNoSpread * std::abs(lead)) {
+      sizes.push_back(std::abs(each));
+    }
+  }
+  if (sizes.size() < kFewestChanged) {
+    return false;
+  }
+  std::ranges::sort(sizes);
+  const double cap = kQuartiles * sizes[3 * (sizes.size() - 1) / 4];
+  for (double& each : differences) {
+    each = std::min(lead > 0 ? each : -each, cap);
+  }
+  const double capped_lead = std::reduce(differences.begin(), differences.end());
+  const double capped_baseline = baseline * capped_lead / lead;  // an outlier also inflates the allowance for rounding
+  return capped_lead > 0 && !is_within_noise(differences, /*is_binary=*/false, capped_baseline);
 }
 
 }  // namespace rhea

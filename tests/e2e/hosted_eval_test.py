@@ -176,6 +176,29 @@ def test_a_label_is_not_asked_for_as_json(mock):
     assert not any("response_format" in body for _, _, body in mock.requests)
 
 
+def compare_on_prices(mock, prices, errors):
+    """`errors` has for each model what it adds to each price."""
+    write_records("prices.jsonl", [{"text": f"item {i}", "price": price} for i, price in enumerate(prices)])
+
+    def answer(request):
+        i = int(request["messages"][-1]["content"].split()[-1])
+        return str(prices[i] + errors[request["model"]][i])
+
+    mock.answer = answer
+    models = [mock.address.replace("teacher", name) for name in errors]
+    table = ["dataset.inputs=text", "dataset.outputs=price", "dataset.output_kinds=price=amount", "dataset.cache_folder=cache"]
+    _, scores = evaluate(*models, "dataset.path=prices.jsonl", *table)
+    return next(entry for entry in scores["comparisons"] if entry["metric"] == "price.abs_error")
+
+
+def test_one_wild_number_hides_no_difference(mock):
+    prices = [100 + 13 * i for i in range(30)]
+    close, wild = [1 + i % 3 for i in range(30)], [10**9] + [50 + i for i in range(29)]
+    assert compare_on_prices(mock, prices, {"wild": wild, "close": close})["within_noise"] is False
+    assert compare_on_prices(mock, prices, {"close": close, "wild": wild})["within_noise"] is False
+    assert compare_on_prices(mock, prices, {"close": close, "once": [10**9, *close[:-1]]})["within_noise"]
+
+
 def test_what_a_hosted_model_cannot_do_is_rejected(mock):
     pathlib.Path("notes.txt").write_text("Plain text.")
     require_error(rhea("eval", mock.address, "dataset.path=notes.txt", check=False), "needs probabilities")
