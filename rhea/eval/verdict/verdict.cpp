@@ -82,6 +82,8 @@ void add_trivial_finding(const Scoreboard& board, Verdict& verdict) {
   std::vector<TrivialBaseline> unbeaten = verdict.trivial;
   std::erase_if(unbeaten, std::mem_fn(&TrivialBaseline::is_passed));
   if (!unbeaten.empty()) {
+    // The margins of different metrics are in different units, and the main one comes first.
+    std::erase_if(unbeaten, [own = unbeaten.front().own](const TrivialBaseline& each) { return each.own != own; });
     verdict.findings.push_back(unbeaten_finding(*std::ranges::min_element(unbeaten, {}, &TrivialBaseline::margin), board.kind));
   }
   const bool needs_one = board.kind != TaskKind::kText && board.kind != TaskKind::kCompletion;
