@@ -249,7 +249,7 @@ TEST(Verdict, ComparesWithTheBaseAndTheMajority) {
   EXPECT_EQ(label_results("aaaaabbbbb", "abbbbaaaaa").verdict(),
             "accuracy is worse (10.0 % against 100.0 %), but not above the majority baseline");
   expect_has(label_results("bbbbbaaaaa", "aaaaaaaaaa", 2).verdict(),
-             "within noise*not above the majority baseline*but loss is worse");
+             "within noise*not above the majority baseline, and loss is worse");
   expect_has(label_results("aaaaabbbba", "aaaaabbbbb", 0.5).verdict(),
              "within noise (100.0 % against 90.0 %)*and loss is better");
 }
