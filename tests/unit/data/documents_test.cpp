@@ -69,7 +69,7 @@ TEST(Documents, APlainFileIsOne) {
 TEST(Documents, WhatIsNoTextIsRefused) {
   const Folder folder;
   const std::string picture("\x89PNG\r\n\x1a\n\0\0\0\rIHDR", 16);
-  EXPECT_THAT_SAYS(test::message_of([&] { documents_of(folder.write("a.png", picture)); }), "a.png: not text: byte 8 is zero");
+  EXPECT_THAT_SAYS(test::message_of([&] { documents_of(folder.write("a.dat", picture)); }), "a.dat: not text: byte 8 is zero");
   EXPECT_THAT_SAYS(test::message_of([&] { documents_of(folder.write("a.txt", "text"), {.document_start = "("}); }),
                    "dataset.document_start: ");
 }
@@ -252,7 +252,8 @@ TEST(Documents, BinaryFilesAreNamedWithWhatReadsThem) {
   const auto read = [&](const std::string& name) {
     return test::message_of([&] { documents_of(folder.write(name, std::string("ab\0", 3))); });
   };
-  EXPECT_THAT_SAYS(read("a.png"), "a.png: not text: byte 2 is zero. Files ending in .png are read as text. If it is UTF-16 text");
+  EXPECT_THAT_SAYS(read("a.dat"), "a.dat: not text: byte 2 is zero. Files ending in .dat are read as text. If it is UTF-16 text");
+  EXPECT_THAT_SAYS(read("a.png"), "a.png: not text. To fine-tune on pictures, list them in a table");
   EXPECT_THAT_SAYS(read("a"), "To leave this file out, name the other files or a pattern like folder/*.txt");
 }
 
