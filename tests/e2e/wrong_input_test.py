@@ -173,7 +173,7 @@ def texts(folder, tokenizer):
         ("cut gzip", "i.jsonl.gz", packed[:-20], r"i\.jsonl\.gz: .*gzip"),
         ("broken gzip", "j.jsonl.gz", bytes(flipped), r"j\.jsonl\.gz: .*gzip|j\.jsonl\.gz:\d"),
         ("cut Zstandard", "l.jsonl.zst", zstandard[:-7], r"l\.jsonl\.zst: .*Zstandard"),
-        ("a picture", "n.png", b"\x89PNG\r\n\x1a\n\0\0\0\rIHDR", r"n\.png: not text: byte 8 is zero"),
+        ("a picture", "n.png", b"\x89PNG\r\n\x1a\n\0\0\0\rIHDR", r"n\.png: not text. .* in a table"),
         ("UTF-16 without a byte order mark", "n.txt", "the quick brown fox".encode("utf-16-le"), r"n\.txt: not text: byte \d is zero.*UTF-16"),
         ("a row of CSV with too few fields", "q.csv", "id,text\n1,the quick\n2\n", r"q\.csv:3: the row has 1 fields, but the header has 2"),
         ("a table", "n.parquet", b"PAR1", r"n\.parquet: not a valid Parquet file|n\.parquet: this build of Rhea cannot read"),
