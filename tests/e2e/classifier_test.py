@@ -150,8 +150,8 @@ def test_the_prompt_can_hold_other_rows():
     template = pathlib.Path("private/model/chat_template.jinja").read_text()
     assert "invented" in template and "x" * 40 not in template
     assert not warnings_of(rhea("export", "private", "private.gguf"), "training rows")
-    rhea("eval", "private", "dataset.path=shown.csv", "eval.output=shown", CACHE)
-    assert any(each["kind"] == "overlap" and "2 of the 2" in each["text"] for each in summary_of("shown")["findings"])
+    rhea("eval", "private", "dataset.path=shown.csv", "eval.output=in-prompt", CACHE)
+    assert any(each["kind"] == "overlap" and "2 of the 2" in each["text"] for each in summary_of("in-prompt")["findings"])
     write_table("unknown.csv", [["invented", "other"]])
     require_error(classifier("unknown", "train.csv", "classifier.prompt_file=unknown.csv", check=False), '"other"')
 
