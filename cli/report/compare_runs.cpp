@@ -65,8 +65,7 @@ Comparison compare_pair(std::span<const Run> runs, std::size_t first, std::size_
   comparison.within_noise = is_binary && model.examples.front().input
                                 ? are_clusters_within_noise(differences)
                                 : is_within_noise(differences, is_binary, *primary_score(baseline)->value);
-  const bool may_be_wild = model.primary == "reward" || model.primary.ends_with(".abs_error");
-  if (comparison.within_noise && !is_binary && may_be_wild) {
+  if (comparison.within_noise && !is_binary && may_have_outliers(model.primary)) {
     comparison.within_noise = !is_clear_without_outliers(differences, *primary_score(baseline)->value);
   }
   add_difference_interval(comparison, *primary_score(baseline), *primary_score(model));

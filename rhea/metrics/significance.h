@@ -9,6 +9,7 @@
 #include <numbers>
 #include <numeric>
 #include <span>
+#include <string_view>
 #include <vector>
 
 namespace rhea {
@@ -67,6 +68,11 @@ inline bool is_within_noise(std::span<const double> differences, bool is_binary,
   const double mean = std::reduce(differences.begin(), differences.end()) / static_cast<double>(differences.size());
   const double rounding = 1e-5 * std::abs(baseline);  // equal models may differ by their summation order
   return !(std::abs(mean) > rounding + (t_quantile(differences.size() - 1) * standard_error));
+}
+
+// A loss is left out: there, one rare example would then count as harm.
+inline bool may_have_outliers(std::string_view metric) {
+  return metric == "reward" || metric.ends_with(".abs_error");
 }
 
 // One wild value of an unbounded score gives t = 1, whatever the other examples show. This repeats the t-test with the largest

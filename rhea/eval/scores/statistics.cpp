@@ -265,8 +265,7 @@ Difference paired_difference(const Metric& baseline, const Metric& model) {
       (baseline.is_binary && model.is_binary) || (model.own_interval && difference.standard_error < kNoSpread);
   difference.is_within_noise =
       counts_clusters ? are_clusters_within_noise(deviations) : is_within_noise(deviations, counts_signs, baseline.value);
-  const bool may_be_wild = model.name == "reward" || model.name.ends_with(".abs_error");
-  if (difference.is_within_noise && !counts_signs && may_be_wild) {
+  if (difference.is_within_noise && !counts_signs && may_have_outliers(model.name)) {
     difference.is_within_noise = !is_clear_without_outliers(differences_of_counted(baseline, model), baseline.value);
   }
   if (is_constant(baseline) || is_constant(model)) {
