@@ -73,6 +73,7 @@ def run_rhea(model: str, data: Path, folder: Path, precision: str, steps_only: b
             f"job.dump_folder={folder}/run",
             f"training.mixed_precision_param={precision}",
             "dataset.epochs=1",
+            "adapter.replay=0",  # TRL replays nothing either
             "validation.enable=false",
             "metrics.log_freq=1",
             *(["result.answers=0"] if steps_only else []),
