@@ -1,5 +1,7 @@
 #include "rhea/metrics/clusters.h"
 
+#include "rhea/metrics/significance.h"
+
 #include <algorithm>
 #include <cmath>
 #include <map>
@@ -33,12 +35,11 @@ Interval cluster_interval(double proportion, std::span<const std::int64_t> input
 }
 
 bool are_clusters_within_noise(std::span<const double> differences) {
-  constexpr int kFewestChanged = 6;  // below it, no pattern of signs has p < 0.05
   constexpr double kChiSquare = 3.8415;
   constexpr double kRounding = 1e-9;
   const auto changed = std::ranges::count_if(differences, [](double difference) { return std::abs(difference) > kRounding; });
   const double sum = std::reduce(differences.begin(), differences.end());
-  return changed < kFewestChanged ||
+  return changed < kFewestForSignTest ||
          sum * sum < kChiSquare * std::inner_product(differences.begin(), differences.end(), differences.begin(), 0.0);
 }
 

@@ -17,6 +17,9 @@ namespace rhea {
 // A standard error below this is 0 but for rounding.
 inline constexpr double kNoSpread = 1e-12;
 
+// With fewer wins and losses, no sign test has p < 0.05.
+inline constexpr int kFewestForSignTest = 6;
+
 // Returns the two-sided p-value of so uneven a split of wins and losses under a fair coin.
 inline double sign_test(std::int64_t wins, std::int64_t losses) {
   const auto flips = static_cast<double>(wins + losses);
@@ -78,8 +81,7 @@ inline bool may_have_outliers(std::string_view metric) {
 // One wild value of an unbounded score gives t = 1, whatever the other examples show. This repeats the t-test with the largest
 // differences capped, but only those that favor the leader, so that its lead can only shrink.
 inline bool is_clear_without_outliers(std::vector<double> differences, double baseline) {
-  constexpr std::size_t kFewestChanged = 6;  // with which a sign test can be significant
-  constexpr double kQuartiles = 3;           // which normal differences hardly ever exceed
+  constexpr double kQuartiles = 3;  // which normal differences hardly ever exceed
   const double lead = std::reduce(differences.begin(), differences.end());
   std::vector<double> sizes;
   for (const double each : differences) {
@@ -87,7 +89,7 @@ inline bool is_clear_without_outliers(std::vector<double> differences, double ba
       sizes.push_back(std::abs(each));
     }
   }
-  if (sizes.size() < kFewestChanged) {
+  if (std::ssize(sizes) < kFewestForSignTest) {
     return false;
   }
   std::ranges::sort(sizes);

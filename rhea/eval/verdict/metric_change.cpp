@@ -6,6 +6,7 @@
 #include "rhea/eval/scores/ratio_metric.h"
 #include "rhea/eval/scores/results.h"
 #include "rhea/eval/scores/structured_scores.h"
+#include "rhea/metrics/significance.h"
 
 #include <fmt/format.h>
 
@@ -34,14 +35,13 @@ std::int64_t examples_behind(const ModelResults& model, std::size_t metric) {
 // The t-test would take a ratio without a spread for certain: one over a few examples, or the perfect precision of a model that
 // seldom answers.
 bool rests_on_few_examples(const ModelResults& model, const ModelResults& other, std::size_t metric) {
-  constexpr std::int64_t kFewestExamples = 6;  // with which a sign test can be significant
   const std::int64_t count = examples_behind(model, metric);
   if (count == 0 || count == std::ssize(model.outcomes)) {
     return false;
   }
   const Interval of_perfect = wilson_interval(static_cast<double>(count), static_cast<double>(count));
   const bool may_be_luck = model.metrics[metric].value == 1 && other.metrics.at(metric).value > of_perfect.low;
-  return count < kFewestExamples || (may_be_luck && 2 * count <= examples_behind(other, metric));
+  return count < kFewestForSignTest || (may_be_luck && 2 * count <= examples_behind(other, metric));
 }
 
 }  // namespace

@@ -17,6 +17,7 @@
 #include "rhea/finetune/export/calibration_data.h"
 #include "rhea/finetune/export/quantized_export.h"
 #include "rhea/finetune/score_models.h"
+#include "rhea/metrics/significance.h"
 #include "rhea/pretrained/gguf/gguf_model.h"
 
 #include <algorithm>
@@ -59,7 +60,6 @@ std::vector<std::size_t> telling_metrics(const std::vector<Metric>& metrics) {
 }
 
 ExportCheck compare_metric(const Metric& before, const Metric& after) {
-  constexpr std::size_t kFewestExamples = 6;  // with which a sign test can be significant
   const Difference difference = paired_difference(before, after);
   const double worsening = before.higher_is_better() ? -difference.value : difference.value;
   // A paired test detects even a loss that is a thousandth higher, which nobody would notice.
@@ -70,7 +70,7 @@ ExportCheck compare_metric(const Metric& before, const Metric& after) {
   if (!difference.is_within_noise && worsening > negligible) {
     return {.status = ExportCheck::Status::kFailed, .reason = change};
   }
-  if (before.deviations.size() < kFewestExamples || worsening > large) {
+  if (std::ssize(before.deviations) < kFewestForSignTest || worsening > large) {
     return {.status = ExportCheck::Status::kNotChecked, .reason = change + ", but there are too few examples to tell"};
   }
   return {};
