@@ -3,6 +3,7 @@
 #include "rhea/core/error.h"
 #include "rhea/core/lower_case.h"
 #include "rhea/core/text.h"
+#include "rhea/core/utf8.h"
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/data/table/derive_schema.h"
 #include "rhea/data/table/file_columns.h"
@@ -80,6 +81,15 @@ void take_rows_as_questions(Task& task, const Tokenizer& tokenizer) {
 
 bool is_task_of_classifier(const Task& task) {
   return task.matching.table != nullptr && task.matching.table->table.is_of_classifier();
+}
+
+std::string row_of_classifier_prompt(std::string_view text) {
+  constexpr std::size_t kMostBytes = 600;
+  std::size_t end = std::min(text.size(), kMostBytes);
+  while (end < text.size() && continues_character(text[end])) {
+    --end;
+  }
+  return fmt::format("Text: {}\nLabel:", text.substr(0, end));
 }
 
 void set_table_decoding(Task& task, const ScoringConfig& scoring, const DatasetConfig& dataset, const Tokenizer& tokenizer) {

@@ -16,6 +16,9 @@ struct TableTask {
 
 bool is_task_of_classifier(const Task& task);
 
+// Returns a labelled row of a classifier's prompt, up to its label. A long text is shortened.
+std::string row_of_classifier_prompt(std::string_view text);
+
 // Makes the task decode and score as the trained_table() of the dataset says, if it has one and is a table.
 void set_table_decoding(Task& task, const ScoringConfig& scoring, const DatasetConfig& dataset, const Tokenizer& tokenizer);
 

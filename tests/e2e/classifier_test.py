@@ -156,6 +156,15 @@ def test_the_prompt_can_hold_other_rows():
     require_error(classifier("unknown", "train.csv", "classifier.prompt_file=unknown.csv", check=False), '"other"')
 
 
+def test_a_row_that_the_prompt_shortens_counts_as_seen():
+    edit_json(make_base("roomy") / "config.json", max_position_embeddings=2048)
+    write_table("long.csv", [["w" + "é" * 301, "xx"]])
+    classifier("shortened", "train.csv", "model.path=roomy", "classifier.prompt_file=long.csv")
+    write_table("long-test.csv", [["w" + "é" * 301, "xx"], ["invented", "xx y"]])
+    rhea("eval", "shortened", "dataset.path=long-test.csv", "eval.output=long-scores", "eval.with_base=false", CACHE)
+    assert any(each["kind"] == "overlap" and "1 of the 2" in each["text"] for each in summary_of("long-scores")["findings"])
+
+
 def test_a_stopped_run_keeps_its_states_and_ends_as_an_unstopped_one():
     table = write_table("many.csv", [[f"{i} {text}", label] for i, (text, label) in enumerate(labelled_rows(3000))])
     process = subprocess.Popen([BIN / "rhea", *command_of("stopped", table)], stderr=subprocess.PIPE, text=True)

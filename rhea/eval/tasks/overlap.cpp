@@ -64,7 +64,7 @@ ItemSource<Item> items_of_task(const Task& task, const Tokenizer& tokenizer,
 void mark_rows_of_prompt(const Task& scored, std::vector<bool>& copies) {
   const std::string& prompt = scored.matching.table->text_before_row;
   for (std::int64_t i = 0; i < scored.size; ++i) {
-    if (prompt.find("Text: " + scored.example(i, kUnlimitedContext).question + "\nLabel:") != std::string::npos) {
+    if (prompt.find(row_of_classifier_prompt(scored.example(i, kUnlimitedContext).question)) != std::string::npos) {
       copies[i] = true;
     }
   }

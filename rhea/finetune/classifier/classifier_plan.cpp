@@ -13,6 +13,7 @@
 #include "rhea/data/table/derive_schema.h"
 #include "rhea/data/table/label_checks.h"
 #include "rhea/eval/run_data.h"
+#include "rhea/eval/table_decoding.h"
 #include "rhea/finetune/classifier/chat_model.h"
 #include "rhea/finetune/classifier/label_prompt.h"
 #include "rhea/pretrained/recorded_prompt.h"
@@ -260,7 +261,7 @@ std::string describe_classifier(const ClassifierConfig& config, int ranks) {
       "layers      the folds choose among {}\nprompt      {:?}\n",
       config.model.path, with_thousands(shapes->num_parameters()), with_thousands(plan.task.size), plan.labels.size(),
       with_thousands(count_new_tokens(plan.prompts, !shapes->shape().is_recurrent)), fmt::join(plan.depths, ", "),
-      prompt_of_rows(plan.prompt_rows) + "Text: ...\nLabel:");
+      prompt_of_rows(plan.prompt_rows) + row_of_classifier_prompt("..."));
 }
 
 }  // namespace rhea

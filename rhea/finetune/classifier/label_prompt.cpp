@@ -4,6 +4,7 @@
 #include "rhea/core/files.h"
 #include "rhea/core/process/outcome.h"
 #include "rhea/core/random.h"
+#include "rhea/eval/table_decoding.h"
 #include "rhea/pretrained/pretrained.h"
 #include "rhea/pretrained/tokenizer_files.h"
 #include "rhea/pretrained/vocabulary/edit_tokenizer.h"
@@ -29,15 +30,6 @@ constexpr std::string_view kLastExchange = R"({%- set last = namespace(text='', 
 {%- endfor -%}
 {{- 'Text: ' + last.text + '\nLabel:' + last.label -}}
 )";
-
-std::string beginning_of_row(const std::string& text) {
-  constexpr std::size_t kMostBytes = 600;
-  std::size_t end = std::min(text.size(), kMostBytes);
-  while (end < text.size() && (static_cast<unsigned char>(text[end]) & 0xC0) == 0x80) {
-    --end;
-  }
-  return text.substr(0, end);
-}
 
 // Programs guess a template's features from marks such as <tool_call> in its source, so no mark stays in one piece.
 std::string as_jinja_output(std::string_view text) {
@@ -88,7 +80,7 @@ std::vector<LabelledRow> draw_prompt_rows(std::span<const LabelledRow> rows, std
 std::string prompt_of_rows(std::span<const LabelledRow> rows) {
   std::string prompt;
   for (const LabelledRow& row : rows) {
-    prompt += fmt::format("Text: {}\nLabel: {}\n\n", beginning_of_row(row.text), label_in_words(row.label));
+    prompt += fmt::format("{} {}\n\n", row_of_classifier_prompt(row.text), label_in_words(row.label));
   }
   return to_valid_text(prompt);
 }
