@@ -96,7 +96,7 @@ void add_invalid_examples(const Scoreboard& board, Verdict& verdict) {
     truncated.push_back(before[i].is_truncated || after[i].is_truncated);
   }
   constexpr FindingKind kKind = FindingKind::kUnanswered;
-  add_group(board, kKind, unscored, "lack a score, because a request failed or a reward was null", verdict);
+  add_group(board, kKind, unscored, "lack a score, because a request got no usable reply or a reward was null", verdict);
   add_group(board, kKind, unfinished, "have a response that was cut off while reasoning (eval.max_new_tokens)", verdict);
   add_group(board, kKind, judged_in_part, "showed the judge a cut-off response of the other model (eval.max_new_tokens)",
             verdict);
