@@ -198,6 +198,22 @@ def markup_is_text(folder, page):
     page.set_viewport_size({"width": 1200, "height": 900})
 
 
+def write_rewards(folder, rewards):
+    write_evaluation(folder, {"tuned": "0" * len(rewards)}, "reward")
+    metric = score(*mean_and_error(rewards)) | {"is_fraction": False}
+    add_results(folder, models=[{"name": "tuned", "metrics": {"reward": metric}}])
+    examples = [{"index": i, "prompt": f"Say {i}", "outputs": [{"scores": {"reward": own}}]} for i, own in enumerate(rewards)]
+    write_lines(folder / "examples.jsonl", examples)
+
+
+def test_one_wild_reward_hides_no_difference_between_runs(tmp_path, page):
+    write_rewards(tmp_path / "wild", [-1e6] + [0.1 * (i % 3) for i in range(11)])
+    write_rewards(tmp_path / "higher", [2 + 0.1 * (i % 4) for i in range(12)])
+    write_rewards(tmp_path / "alike", [0.1 * (i % 3) for i in range(12)])
+    page.goto(report(tmp_path, "wild", "higher", "alike")[0])
+    assert [badge == "within noise" for badge in texts(page, ".between .badge")] == [False, True]
+
+
 def evaluation_folders(folder, page):
     scores = pathlib.Path(folder, "scores")
     write_evaluation(scores, {"only": "0111"})

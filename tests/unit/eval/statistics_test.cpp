@@ -108,6 +108,15 @@ TEST(PairedDifference, WithoutASpreadNeedsSixExamples) {
   EXPECT_FALSE(paired_difference(six, mean_score("token_f1", {0.3, 0.3, 0.3, 0.3, 0.3, 0.3})).is_within_noise);
 }
 
+TEST(PairedDifference, OfRewardsIsNotHiddenByOneWildValue) {
+  const auto hides_gain = [](const std::string& name) {
+    const Metric base = mean_score(name, {-1e6, 0.1, 0.2, 0.3, 0.1, 0.2, 0.3, 0.1, 0.2, 0.3});
+    return paired_difference(base, mean_score(name, {2.1, 2.4, 2.2, 2.7, 2.3, 2.1, 2.6, 2.2, 2.4, 2.3})).is_within_noise;
+  };
+  EXPECT_FALSE(hides_gain("reward"));
+  EXPECT_TRUE(hides_gain("loss"));
+}
+
 TEST(Metrics, OfTextsAreRatiosOfSums) {
   const std::vector<Outcome> texts = {{.bytes = 10, .words = 1, .logprob = -2, .tokens = 2},
                                       {.bytes = 14, .words = 2, .logprob = -10, .tokens = 4}};
