@@ -9,6 +9,7 @@ import re
 
 import pytest
 import stand_ins
+from chat_template_test import in_parts_if_needed
 from common import ONE_THREAD, chat, export, finetune, require, require_equal, rhea
 from program import LONG
 from server import serve
@@ -78,10 +79,11 @@ def check_template(name, folder):
             return "rejected or warned of"
         tokens = cached_prompt(f"{run}-cache")
         text = tokenizer.decode(tokens, skip_special_tokens=False)
-        check_against_jinja(template, messages, text)
+        check_against_jinja(template, in_parts_if_needed(template, messages), text)
         require_equal(tokens, tokenizer.encode(text, add_special_tokens=False).ids, "the tokens of the prompt alone")
         exported = (run / "adapter/chat_template.jinja").read_text()
-        require_equal(jinja_text(exported, chat(QUESTION), date="2040-01-01"), text, "the template for transformers")
+        asked = in_parts_if_needed(template, chat(QUESTION))
+        require_equal(jinja_text(exported, asked, date="2040-01-01"), text, "the template for transformers")
         check_eval(run, tokens)
         require_equal(stand_ins.chat_prompt_length(run), len(tokens), "prompt tokens of rhea chat")
         export(run, run.with_suffix(".gguf"))
