@@ -2,6 +2,9 @@
 # conda toolchain and in the wheel. Optional, because conda-forge lacks it: without it, predict writes no new workbooks.
 pkg_check_modules(xlsxwriter QUIET IMPORTED_TARGET GLOBAL xlsxwriter)
 if(xlsxwriter_FOUND)
+  # On Debian 13 it also lists the folder of minizip, whose zip.h would hide libzip's.
+  list(FILTER xlsxwriter_INCLUDE_DIRS EXCLUDE REGEX "/minizip$")
+  set_target_properties(PkgConfig::xlsxwriter PROPERTIES INTERFACE_INCLUDE_DIRECTORIES "${xlsxwriter_INCLUDE_DIRS}")
   add_library(xlsxwriter::xlsxwriter ALIAS PkgConfig::xlsxwriter)
   return()
 endif()
