@@ -38,6 +38,10 @@ def root(tmp_path_factory):
     return folder
 
 
+def test_the_wait_for_the_targets_is_announced(root):
+    assert "predictions on the general chats" in (root / "run/rhea.log").read_text().partition(REPLAYS)[0]
+
+
 def test_no_replayed_question_is_reported():
     replayed, reported = dict(chats_in("finetune/replay/general_chats.cpp")), dict(chats_in("eval/general/questions.cpp"))
     assert len(replayed) > 40 and len(reported) > 40 and replayed.keys().isdisjoint(reported)

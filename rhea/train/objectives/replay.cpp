@@ -96,6 +96,7 @@ std::shared_ptr<const Replay> build_replay(const ReplayPlan* plan, Model& start,
   if (plan == nullptr || plan->weight == 0) {
     return nullptr;
   }
+  log_info("computing the model's predictions on the general chats of adapter.replay, which takes minutes for a large model");
   if (plan->is_undecided && !ends_its_turns(start, *plan, ranks)) {
     log_info("no general chats are replayed, because the model is no assistant yet (adapter.replay)");
     return nullptr;
