@@ -39,7 +39,7 @@ def root(tmp_path_factory):
 
 
 def test_the_wait_for_the_targets_is_announced(root):
-    assert "predictions on the general chats" in (root / "run/rhea.log").read_text().partition(REPLAYS)[0]
+    assert "reads the general chats" in (root / "run/rhea.log").read_text().partition(REPLAYS)[0]
 
 
 def test_no_replayed_question_is_reported():

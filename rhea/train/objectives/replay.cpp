@@ -96,7 +96,7 @@ std::shared_ptr<const Replay> build_replay(const ReplayPlan* plan, Model& start,
   if (plan == nullptr || plan->weight == 0) {
     return nullptr;
   }
-  log_info("computing the model's predictions on the general chats of adapter.replay, which takes minutes for a large model");
+  log_info("the model reads the general chats of adapter.replay, which can take minutes");
   if (plan->is_undecided && !ends_its_turns(start, *plan, ranks)) {
     log_info("no general chats are replayed, because the model is no assistant yet (adapter.replay)");
     return nullptr;
@@ -106,8 +106,7 @@ std::shared_ptr<const Replay> build_replay(const ReplayPlan* plan, Model& start,
     log_info("no general chats are replayed, because the data's own prompts are of all kinds (adapter.replay)");
     return nullptr;
   }
-  log_info("replaying general chats with weight {}, so that the model stays an assistant (adapter.replay; 0 turns it off)",
-           plan->weight);
+  log_info("replaying general chats to stay an assistant (adapter.replay={}; 0 turns it off)", plan->weight);
   return replay;
 }
 
