@@ -131,6 +131,7 @@ def planned_runs(folder):
     teacher = f"distill.teacher={model('8B')}"
     compact = ["training.dtype=bfloat16", "optimizer.name=AdamW8bit"]
     pretrain = ["model.flavor=134M", f"tokenizer.path={model('135M')}", "training.global_batch_size=16"]
+    expert_reads = layers_of("experts") + 1  # each layer's group sizes, and the routers' statistics after backward
     runs = {
         "8B": (finetuning(folder, "8B", RECOMPUTE), 1, {}),
         "8B, 8,192 tokens": (finetuning(folder, "8B", RECOMPUTE, "training.seq_len=8192"), 1, {"capability": 90}),
@@ -145,7 +146,7 @@ def planned_runs(folder):
         "fp32": (finetuning(folder, "1B", "training.mixed_precision_param=float32"), 1, {}),
         "Gemma": (finetuning(folder, "gemma"), 1, {}),
         "Gemma on 75": (finetuning(folder, "gemma"), 1, {"capability": 75}),
-        "experts": (finetuning(folder, "experts", "training.local_batch_size=4"), 1 + layers_of("experts"), {}),
+        "experts": (finetuning(folder, "experts", "training.local_batch_size=4"), 1 + expert_reads, {}),
         "convolutions": (finetuning(folder, "conv", "training.local_batch_size=4"), 1, {}),
         "delta rule": (finetuning(folder, "delta", "training.local_batch_size=4"), 1, {}),
         "dpo": (finetuning(folder, "1B", "dpo.loss=orpo", recipe="dpo", records="pairs"), 2, {}),
