@@ -366,6 +366,12 @@ def test_names_of_missing_pictures_are_not_trained_as_text(tmp_path):
     require_error(train("smolvlm", data, tmp_path, *COLUMNS, "dataset.inputs=scan", check=False), "there is no file")
 
 
+def test_a_missing_picture_is_named_where_a_text_may_stand(tmp_path):
+    data = write_rows("gone.jsonl", [{"prompt": f"gone/{i}.png", "response": "red"} for i in range(9)])
+    result = train("smolvlm", data, tmp_path, check=False)
+    assert result.returncode != 0 and f"there is no file {Path('gone/0.png').resolve()}" in result.stderr
+
+
 def test_no_response_is_blind_or_about_another_picture_without_a_word(unseen, tmp_path):
     moved = shutil.copy("test.csv", tmp_path)
     require_error(rhea("predict", "tuned", f"dataset.path={moved}", "--output", "moved.csv", check=False), "there is no file")

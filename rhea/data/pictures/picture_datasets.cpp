@@ -125,12 +125,14 @@ bool refers_to_pictures(const DatasetConfig& dataset) {
   return surplus_of_names > 0;
 }
 
-std::string field_with_picture(const DatasetConfig& dataset) {
-  std::string found;
+std::optional<PictureField> field_with_picture(const DatasetConfig& dataset) {
+  std::optional<PictureField> found;
   const auto search = [&found](const JsonView& record) {
     for (const auto& [name, field] : record.fields()) {
       if (evidence_in_cell(record, std::string(name)) == PictureEvidence::kAvailable) {
-        found = name;
+        found = PictureField{.name = std::string(name), .failure = std::nullopt};
+      } else if (const std::vector<std::string> references = picture_references(field); !found && !references.empty()) {
+        found = PictureField{.name = std::string(name), .failure = picture_failure(references.front(), record)};
       }
     }
     return false;

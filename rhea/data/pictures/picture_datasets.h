@@ -12,8 +12,13 @@ namespace rhea {
 // one, or most of them name one that is missing. dataset.format=text never is.
 bool refers_to_pictures(const DatasetConfig& dataset);
 
-// Returns a field of the first record that names an existing picture, or nothing.
-std::string field_with_picture(const DatasetConfig& dataset);
+struct PictureField {
+  std::string name;
+  std::optional<std::string> failure;  // why its picture is not available
+};
+
+// Returns a field of the first record that names a picture, if possible one that exists.
+std::optional<PictureField> field_with_picture(const DatasetConfig& dataset);
 
 // Returns the inputs of a table that hold pictures. Throws Error if one cannot be read, or if an output is one.
 std::vector<std::string> checked_picture_columns(const DatasetConfig& dataset);

@@ -144,7 +144,14 @@ class PictureRecords : public ArrowRecordReader {
 }  // namespace
 
 bool is_available_picture(std::string_view reference, const JsonView& place) {
-  return is_encoded_media(reference) || !failure_of([&] { find_picture_file(std::string(reference), folder_of_record(place)); });
+  return !picture_failure(reference, place);
+}
+
+std::optional<std::string> picture_failure(std::string_view reference, const JsonView& place) {
+  if (is_encoded_media(reference)) {
+    return std::nullopt;
+  }
+  return failure_of([&] { find_picture_file(std::string(reference), folder_of_record(place)); });
 }
 
 bool is_picture_field(const JsonView& field) {

@@ -19,6 +19,8 @@ std::string with_tagged_parts(const JsonView& value, const FindPicture& find);
 
 // Tells whether the reference, which stands at `place`, is a data URL or a file that exists.
 bool is_available_picture(std::string_view reference, const JsonView& place);
+// Returns why it is neither.
+std::optional<std::string> picture_failure(std::string_view reference, const JsonView& place);
 
 // Tells whether the field is named for a record's pictures, as "images", "front_photo", or "file_name" in an image folder.
 bool is_picture_field(const JsonView& field);

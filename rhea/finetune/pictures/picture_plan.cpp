@@ -2,6 +2,7 @@
 
 #include "rhea/config/recipes/dpo_config.h"
 #include "rhea/config/rules/rules.h"
+#include "rhea/config/run_config.h"
 #include "rhea/core/failure.h"
 #include "rhea/core/log_filter.h"
 #include "rhea/core/process/outcome.h"
@@ -10,6 +11,7 @@
 #include "rhea/data/pictures/picture_store.h"
 #include "rhea/data/sample_formats/checks/media_references.h"
 #include "rhea/data/table/table_dataset.h"
+#include "rhea/eval/run_data.h"
 #include "rhea/eval/scores/task_progress.h"
 #include "rhea/hub/hub.h"
 #include "rhea/pretrained/described_model.h"
@@ -102,20 +104,22 @@ void choose_picture_reader(FinetuneConfig& config, const KeyTable& keys) {
     return;
   }
   bool sees_pictures = false;
-  std::string unseen_field;
+  std::optional<PictureField> unseen;
   failure_of([&] {
     const LogFilter said_by_the_plan(LogFilter::Drops::kAll);
     sees_pictures = base_sees_pictures(config);
     if (sees_pictures && refers_to_pictures(config.dataset)) {
       config.dataset.reader_version = kReaderWithPictures;
     } else if (sees_pictures) {
-      unseen_field = field_with_picture(config.dataset);
+      unseen = field_with_picture(config.dataset);
     }
   });
   if (reads_pictures(config.dataset)) {
     check_rules(RunFeatures(config), recipe_in_rules(config));
-  } else if (!unseen_field.empty()) {
-    warn_about("data", "the model does not see the pictures in {:?}. To show them, {}", unseen_field,
+  } else if (unseen && unseen->failure) {
+    warn_about("data", "the model does not see the pictures in {:?}: {}", unseen->name, *unseen->failure);
+  } else if (unseen) {
+    warn_about("data", "the model does not see the pictures in {:?}. To show them, {}", unseen->name,
                config.dataset.inputs.empty() ? R"(rename that field to "image")" : "add that column to dataset.inputs");
   } else if (const auto column = std::ranges::find_if(config.dataset.inputs, names_media);
              sees_pictures && column != config.dataset.inputs.end()) {
