@@ -110,6 +110,9 @@ std::string further_sentences(const Scoreboard& board, const Verdict& verdict) {
       text += ". " + words;
     }
   }
+  if (const Results* sample = board.details.beside_start.get()) {
+    text += fmt::format(". The base was scored on {} of the examples", sample->models().front().outcomes.size());
+  }
   text += form_sentence(verdict);
   if (board.is_prose()) {
     text += ". Word overlap does not check facts";
