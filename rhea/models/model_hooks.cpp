@@ -5,6 +5,7 @@
 #include "rhea/ops/cross_entropy.h"
 #include "rhea/ops/device/host_copy.h"
 
+#include <ATen/TensorOperators.h>
 #include <c10/core/GradMode.h>
 
 #include <algorithm>

@@ -4,6 +4,8 @@
 #include "rhea/data/cache/index_cache.h"
 #include "rhea/data/loader/inspect.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <bit>
 #include <unordered_set>

@@ -4,6 +4,8 @@
 #include "rhea/data/loader/row_source.h"
 #include "rhea/data/streaming/file_stream.h"
 
+#include <stop_token>
+
 namespace rhea {
 
 // Seeking reads no file. Reading a sequence waits for its window, and throws if that cannot be prepared or `stop` is requested.

@@ -3,6 +3,7 @@
 
 #include "rhea/config/finetune_config.h"
 #include "rhea/config/run_config.h"
+#include "rhea/config/spec/dataset_spec.h"
 #include "rhea/core/files.h"
 #include "rhea/core/hash.h"
 #include "rhea/core/json_string.h"

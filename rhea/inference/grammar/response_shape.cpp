@@ -5,6 +5,8 @@
 #include "rhea/core/files.h"
 #include "rhea/inference/grammar/json_schema.h"
 
+#include <nlohmann/json.hpp>
+
 namespace rhea {
 
 ThoughtShape thought_shape(std::string_view prompt, std::string_view template_source) {
