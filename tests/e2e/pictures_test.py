@@ -372,6 +372,12 @@ def test_a_missing_picture_is_named_where_a_text_may_stand(tmp_path):
     assert result.returncode != 0 and f"there is no file {Path('gone/0.png').resolve()}" in result.stderr
 
 
+def test_a_missing_picture_with_a_rare_suffix_is_not_read_as_text_without_a_word(rows, tmp_path):
+    names = ["gone.jfif", *(row["image"] for row in rows[:8])]
+    data = write_rows("rare.jsonl", [{"instruction": "Color?", "input": name, "output": "red"} for name in names])
+    assert "sees only that name" in train("smolvlm", data, tmp_path).stderr
+
+
 def test_no_response_is_blind_or_about_another_picture_without_a_word(unseen, tmp_path):
     moved = shutil.copy("test.csv", tmp_path)
     require_error(rhea("predict", "tuned", f"dataset.path={moved}", "--output", "moved.csv", check=False), "there is no file")

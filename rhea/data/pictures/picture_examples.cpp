@@ -3,7 +3,6 @@
 #include "rhea/chat/messages.h"
 #include "rhea/chat/normalize/message_fields.h"
 #include "rhea/core/text.h"
-#include "rhea/data/files/unsupported_files.h"
 #include "rhea/data/pictures/picture_records.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/sample_formats/checks/media_references.h"
@@ -124,7 +123,7 @@ void prepend_pictures(const JsonView& record, std::span<jinja::Value> messages, 
 // A name with spaces may also be a sentence that ends in one, so it gets only a warning.
 void warn_of_media_name(const JsonView& record, std::string_view column, ChatRecord& chat) {
   const std::string text(trimmed(field_text(record, column)));
-  if (is_media_reference(text) || (text.find('\n') == std::string::npos && is_media_file(text))) {
+  if (is_media_reference(text) || (text.find('\n') == std::string::npos && ends_like_picture(text))) {
     chat.findings.warnings.insert(fmt::format("{:?} names a picture or other media, but the model sees only that name", column));
   }
 }

@@ -91,8 +91,7 @@ bool names_picture(const JsonView& field, const std::string& text) {
   if (text.empty() || text.size() > kLongestPath) {
     return false;
   }
-  const std::string suffix = lower_case(std::filesystem::path(text).extension().string());
-  const bool has_suffix = is_media_file(text) || suffix == ".jfif" || suffix == ".avif" || suffix == ".pdf";
+  const bool has_suffix = ends_like_picture(text);
   const bool is_named = is_picture_field(field);
   if (is_named && (has_suffix || text.starts_with("http://") || text.starts_with("https://"))) {
     return true;
@@ -142,6 +141,11 @@ class PictureRecords : public ArrowRecordReader {
 };
 
 }  // namespace
+
+bool ends_like_picture(std::string_view name) {
+  const std::string suffix = lower_case(std::filesystem::path(name).extension().string());
+  return is_media_file(name) || suffix == ".jfif" || suffix == ".avif" || suffix == ".pdf";
+}
 
 bool is_available_picture(std::string_view reference, const JsonView& place) {
   return !picture_failure(reference, place);

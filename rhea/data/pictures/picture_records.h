@@ -17,6 +17,9 @@ using FindPicture = std::function<std::string(std::string_view reference)>;
 // Knows the parts of OpenAI, Anthropic and transformers, and Ollama's "images" of a message.
 std::string with_tagged_parts(const JsonView& value, const FindPicture& find);
 
+// Tells whether the name has the suffix of a picture, or of other media that could be taken for one.
+bool ends_like_picture(std::string_view name);
+
 // Tells whether the reference, which stands at `place`, is a data URL or a file that exists.
 bool is_available_picture(std::string_view reference, const JsonView& place);
 // Returns why it is neither.
