@@ -140,14 +140,24 @@ def test_a_null_reward_is_left_out_of_its_group(root):
     assert "count as failures" in said.stderr
 
 
-def test_nulls_stop_only_a_run_that_has_never_learned(root):
-    def with_rewards(*rewards):
-        program = f"i=0; while read -r _; do i=$((i + 1)); set -- {' '.join(rewards)}; shift $((i % 4)); echo $1; done"
-        (root / "reward.sh").write_text(program)
-        return ["grpo.rewards=program", f"grpo.reward_command=sh {root}/reward.sh"]
+def with_rewards(root, *rewards):
+    program = f"i=0; while read -r _; do i=$((i + 1)); set -- {' '.join(rewards)}; shift $((i % 4)); echo $1; done"
+    (root / "reward.sh").write_text(program)
+    return ["grpo.rewards=program", f"grpo.reward_command=sh {root}/reward.sh"]
 
-    grpo(root, *with_rewards("null", "0", "1", "1"), "training.steps=1")
-    learned = [*with_rewards("null", "1", "1", "1"), "training.steps=11"]
+
+@pytest.mark.parametrize("option", ["grpo.beta=0", "grpo.beta=0.1", "--nproc=2"])
+def test_a_resume_does_not_escape_the_stop_for_nulls(root, option):
+    nulls = [option, *with_rewards(root, "null", "1", "1", "1")]
+    grpo(root, *nulls, "training.steps=4")
+    for _ in range(2):  # the second time from a checkpoint of the run that failed
+        result = grpo(root, *nulls, "training.steps=12", "checkpoint.interval=3", check=False)
+        require_error(result, "for 10 steps there was nothing to learn from")
+
+
+def test_nulls_stop_only_a_run_that_has_never_learned(root):
+    grpo(root, *with_rewards(root, "null", "0", "1", "1"), "training.steps=1")
+    learned = [*with_rewards(root, "null", "1", "1", "1"), "training.steps=11"]
     assert "nothing to learn from" in grpo(root, *learned).stderr and logged_step(root / "run") == 11
     require_error(grpo(root, *learned, run="new", check=False), "for 10 steps there was nothing to learn from")
 

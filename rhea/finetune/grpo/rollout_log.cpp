@@ -7,11 +7,13 @@
 #include "rhea/core/json_text.h"
 #include "rhea/core/log.h"
 #include "rhea/core/process/outcome.h"
+#include "rhea/core/storage.h"
 #include "rhea/distributed/world.h"
 #include "rhea/finetune/grpo/episodes.h"
 #include "rhea/finetune/grpo/reward_program.h"
 #include "rhea/finetune/grpo/rollout_steps.h"
 #include "rhea/metrics/run_estimate.h"
+#include "rhea/train/run_folder.h"
 
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
@@ -72,6 +74,9 @@ class RolloutMeans {
 // on what a rank has seen before.
 constexpr const char* kUnclosedThoughts = "unclosed thoughts";
 constexpr const char* kHiddenSignal = "hidden signal";
+
+// A file of the checkpoints of a run whose first steps gave no signal. It has their number.
+constexpr const char* kIdleStepsName = "first_steps_without_signal.txt";
 
 std::string metric_of_reward(std::string name) {
   std::ranges::replace_if(name, [](unsigned char c) { return c < 0x80 && std::isalnum(c) == 0; }, '_');
@@ -177,6 +182,18 @@ std::string saved_line(const Rollout& rollout, const EpisodeDetails& details) {
 
 }  // namespace
 
+RolloutLog::RolloutLog(const GrpoSection& config, RunContext& run) : save_freq_(config.save_completions_freq), run_(&run) {
+  const StartingPoint& start = run.checkpointer.start();
+  if (!start.resumes || !path_exists(start.checkpoints.front() / kIdleStepsName)) {
+    return;
+  }
+  const std::string steps = read_file(start.checkpoints.front() / kIdleStepsName);
+  run.checkpointer.add_file(kIdleStepsName, steps);
+  if (steps == std::to_string(run.state.progress.step)) {
+    steps_without_signal_ = run.state.progress.step;
+  }
+}
+
 void RolloutLog::add(std::span<const Rollout> rollouts, StepTotals& totals) {
   add(batch_of(rollouts), totals);
 }
@@ -212,8 +229,11 @@ void RolloutLog::add(const EpisodeBatch& batch, StepTotals& totals) {
     warn_of_unclosed_thoughts(means);
   }
   const bool blames_nulls = steps_without_signal_ > 0 && (means.of("unscored") == 1 || means.of(kHiddenSignal) > 0);
-  // A run that has resumed or healed may have learned its task before, which leaves equal rewards too.
+  // A run that has learned its task has equal rewards too.
   const bool has_never_learned = steps_without_signal_ == run_->state.progress.step + 1;
+  if (has_never_learned) {
+    run_->checkpointer.add_file(kIdleStepsName, std::to_string(steps_without_signal_));
+  }
   if (blames_nulls && has_never_learned && steps_without_signal_ >= kMostNullSteps) {
     fail_usage("{}", null_reward_advice(steps_without_signal_, means));
   }

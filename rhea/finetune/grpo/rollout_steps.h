@@ -43,7 +43,7 @@ void end_run(RunContext& run, HeldOutEvaluator& evaluator);
 // Summarizes rollouts, saves them if that is due, and warns when no group gives a signal.
 class RolloutLog {
  public:
-  RolloutLog(const GrpoSection& config, RunContext& run) : save_freq_(config.save_completions_freq), run_(&run) {}
+  RolloutLog(const GrpoSection& config, RunContext& run);
 
   // Puts the step's mean reward, fraction of groups without a signal, completion length and truncated fraction before its
   // metrics.
