@@ -166,6 +166,17 @@ def test_a_row_that_the_prompt_shortens_counts_as_seen():
     assert any(each["kind"] == "overlap" and "1 of the 2" in each["text"] for each in summary_of("long-scores")["findings"])
 
 
+def test_a_beginning_that_rows_share_is_no_overlap():
+    edit_json(make_base("spacious") / "config.json", max_position_embeddings=4096)
+    rows = [["Returns are accepted. " * 30 + f"{i} " * 9 + text, label] for i, (text, label) in enumerate(labelled_rows(30))]
+    write_table("policy.csv", rows)
+    overlaps = []
+    for count in 0, 3:
+        classifier(f"policy-{count}", "policy.csv", "model.path=spacious", f"classifier.prompt_rows={count}")
+        overlaps.append([each for each in summary_of(f"policy-{count}/eval")["findings"] if each["kind"] == "overlap"])
+    assert overlaps == [[], []]
+
+
 def test_a_stopped_run_keeps_its_states_and_ends_as_an_unstopped_one():
     table = write_table("many.csv", [[f"{i} {text}", label] for i, (text, label) in enumerate(labelled_rows(3000))])
     process = subprocess.Popen([BIN / "rhea", *command_of("stopped", table)], stderr=subprocess.PIPE, text=True)

@@ -7,6 +7,9 @@
 #include "rhea/tokenizers/overlap/near_copies.h"
 #include "rhea/tokenizers/text_stream.h"
 
+#include <map>
+#include <set>
+
 namespace rhea {
 namespace {
 
@@ -60,11 +63,21 @@ ItemSource<Item> items_of_task(const Task& task, const Tokenizer& tokenizer,
   };
 }
 
-// The rows of a classifier's prompt need not be training rows, but the model sees their labels too.
-void mark_rows_of_prompt(const Task& scored, std::vector<bool>& copies) {
+// The rows of a classifier's prompt need not be training rows, but the model sees their labels too. It holds only the beginning
+// of a long row, which gives nothing away if different texts share it.
+void mark_rows_of_prompt(const Task& training, const Task& scored, std::vector<bool>& copies) {
   const std::string& prompt = scored.matching.table->text_before_row;
+  std::map<std::string, std::set<std::string>> texts_by_row;
+  for (const Task* task : {&training, &scored}) {
+    for (std::int64_t i = 0; i < task->size; ++i) {
+      const std::string text = task->example(i, kUnlimitedContext).question;
+      if (const std::string row = row_of_classifier_prompt(text); prompt.find(row) != std::string::npos) {
+        texts_by_row[row].insert(text);
+      }
+    }
+  }
   for (std::int64_t i = 0; i < scored.size; ++i) {
-    if (prompt.find(row_of_classifier_prompt(scored.example(i, kUnlimitedContext).question)) != std::string::npos) {
+    if (texts_by_row[row_of_classifier_prompt(scored.example(i, kUnlimitedContext).question)].size() == 1) {
       copies[i] = true;
     }
   }
@@ -83,7 +96,7 @@ std::vector<bool> find_near_copies(const Task& training, const Task& scored, con
     mark_trained_pictures(training, scored, copies);
   }
   if (is_task_of_classifier(scored)) {
-    mark_rows_of_prompt(scored, copies);
+    mark_rows_of_prompt(training, scored, copies);
   }
   return copies;
 }

@@ -110,7 +110,8 @@ std::string further_sentences(const Scoreboard& board, const Verdict& verdict) {
       text += ". " + words;
     }
   }
-  if (const Results* sample = board.details.beside_start.get()) {
+  const Results* sample = board.details.beside_start.get();
+  if (sample != nullptr && sample->models().front().outcomes.size() < board.models[verdict.model].outcomes.size()) {
     text += fmt::format(". The base was scored on {} of the examples", sample->models().front().outcomes.size());
   }
   text += form_sentence(verdict);
