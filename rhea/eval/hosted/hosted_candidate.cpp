@@ -17,6 +17,7 @@
 #include "rhea/eval/matching/json_answer.h"
 #include "rhea/eval/pictures/picture_task.h"
 #include "rhea/eval/run_data.h"
+#include "rhea/eval/scores/column_scores.h"
 #include "rhea/eval/scores/judge.h"
 #include "rhea/eval/scores/structured_scores.h"
 #include "rhea/eval/scores/task_progress.h"
@@ -173,7 +174,10 @@ Outcome outcome_of_reply(const Candidate& candidate, const Judge& judge, std::in
 }
 
 // Unlike a fine-tuned model, a hosted one has seen no example of the form.
-bool has_other_form(const Outcome& outcome) {
+bool has_other_form(const Task& task, const Outcome& outcome) {
+  if (task.matching.table != nullptr && has_unreadable_amount(task.matching.table->table, outcome)) {
+    return true;
+  }
   const bool lacks_json = outcome.scores.contains("valid_json") && outcome.scores.at("valid_json") == 0;
   if (lacks_json && read_json_answer(without_code_fence(outcome.reference))) {
     return true;
@@ -182,7 +186,7 @@ bool has_other_form(const Outcome& outcome) {
 }
 
 // Returns an empty text if the reply can be scored.
-std::string why_unusable(const ChatReply& reply, const Outcome& outcome) {
+std::string why_unusable(const Task& task, const ChatReply& reply, const Outcome& outcome) {
   if (outcome.correct && !reply.response.empty()) {
     return {};
   }
@@ -192,17 +196,17 @@ std::string why_unusable(const ChatReply& reply, const Outcome& outcome) {
   if (reply.is_cut_off) {
     return "cut off at eval.max_new_tokens";
   }
-  if (reply.tool_calls.empty() && has_other_form(outcome)) {
+  if (reply.tool_calls.empty() && has_other_form(task, outcome)) {
     return "the reply has a code fence or other text, unlike its reference. Ask for the form with eval.system or eval.schema";
   }
   return {};
 }
 
 // Returns their problems. A response in the wrong form, or a part of one, does not show that the model lacks the answer.
-std::vector<std::string> mark_unusable(std::span<const ChatReply> replies, std::span<Outcome> outcomes) {
+std::vector<std::string> mark_unusable(const Task& task, std::span<const ChatReply> replies, std::span<Outcome> outcomes) {
   std::vector<std::string> problems;
   for (std::size_t i = 0; i < replies.size(); ++i) {
-    if (std::string problem = why_unusable(replies[i], outcomes[i]); !problem.empty()) {
+    if (std::string problem = why_unusable(task, replies[i], outcomes[i]); !problem.empty()) {
       problems.push_back(std::move(problem));
       outcomes[i].scores[kUnscored] = 1;
     }
@@ -278,7 +282,7 @@ HostedOutcomes run_hosted_task(const EvalConfig& config, const Candidate& candid
     result.outcomes.push_back(outcome_of_reply(candidate, judge, std::ssize(result.outcomes), reply));
   }
   add_structured_scores(candidate.task, result.outcomes);
-  if (const std::vector<std::string> problems = mark_unusable(replies, result.outcomes); !problems.empty()) {
+  if (const std::vector<std::string> problems = mark_unusable(candidate.task, replies, result.outcomes); !problems.empty()) {
     result.caveat = fmt::format("{}: {} of {} requests got no response that could be used. The first: {}", candidate.name,
                                 problems.size(), replies.size(), problems.front());
   }

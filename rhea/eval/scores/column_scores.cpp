@@ -34,13 +34,17 @@ constexpr auto kColumnRatios = std::to_array<ColumnRatio>({
 
 using CellScores = std::map<std::string, double>;
 
+std::optional<double> value_in_unit(const ColumnRule& rule, std::string_view cell, const Amount& reference) {
+  const std::optional<Amount> given = parse_amount(cell, rule.has_decimal_comma);
+  return given && given->unit == reference.unit ? std::optional(given->value) : std::nullopt;
+}
+
 CellScores amount_scores(const ColumnRule& rule, std::string_view expected, std::string_view predicted) {
   const std::optional<Amount> right = parse_amount(expected, rule.has_decimal_comma);
   if (!right) {
     return {{"has_amount", 0}, {"abs_error", 0}, {"constant_error", 0}};
   }
-  const std::optional<Amount> given = parse_amount(predicted, rule.has_decimal_comma);
-  const double value = given && given->unit == right->unit ? given->value : 0;
+  const double value = value_in_unit(rule, predicted, *right).value_or(0);
   return {
       {"has_amount", 1}, {"abs_error", std::abs(value - right->value)}, {"constant_error", std::abs(rule.median - right->value)}};
 }
@@ -153,6 +157,20 @@ void add_column_scores(const TableSpec& table, Outcome& outcome) {
       outcome.scores[column.name + kLiteralMatch] = parsed && is_same_cell(column, expected[i], predicted[i]) ? 1 : 0;
     }
   }
+}
+
+bool has_unreadable_amount(const TableSpec& table, const Outcome& outcome) {
+  const auto expected = cells_of_response(table, outcome.reference);
+  const auto predicted = cells_of_response(table, outcome.text);
+  for (std::size_t i = 0; expected && predicted && i < table.outputs.size(); ++i) {
+    const ColumnRule& rule = table.rule(table.outputs[i].name);
+    const std::optional<Amount> right = parse_amount((*expected)[i], rule.has_decimal_comma);
+    const bool has_digits = (*predicted)[i].find_first_of("0123456789") != std::string::npos;
+    if (rule.kind == ColumnKind::kAmount && right && has_digits && !value_in_unit(rule, (*predicted)[i], *right)) {
+      return true;
+    }
+  }
+  return false;
 }
 
 bool is_column_score(std::string_view name) {

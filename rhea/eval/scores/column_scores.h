@@ -33,6 +33,9 @@ bool is_same_cell(const OutputColumn& column, const std::string& a, const std::s
 
 void add_column_scores(const TableSpec& table, Outcome& outcome);
 
+// Tells whether the response has digits where an amount belongs, but counts as 0 because of other text or another unit.
+bool has_unreadable_amount(const TableSpec& table, const Outcome& outcome);
+
 // Tells whether add_column_scores() writes a score of this name.
 bool is_column_score(std::string_view name);
 
