@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <functional>
 #include <numeric>
 
 namespace rhea::cli::report {
@@ -44,17 +45,22 @@ std::vector<double> by_input(std::vector<double> differences, double mean, const
   return differences;
 }
 
+std::vector<double> scores_of_examples(const Evaluation& evaluation) {
+  std::vector<double> scores;
+  for (const Example& example : evaluation.examples) {
+    scores.push_back(example.outputs[evaluation.judged].score.value());
+  }
+  return scores;
+}
+
 Comparison compare_pair(std::span<const Run> runs, std::size_t first, std::size_t second) {
   const Evaluation& baseline = *runs[first].evaluation;
   const Evaluation& model = *runs[second].evaluation;
-  std::vector<double> differences;
-  bool is_binary = true;
-  for (std::size_t i = 0; i < model.examples.size(); ++i) {
-    const double before = *baseline.examples[i].outputs[baseline.judged].score;
-    const double after = *model.examples[i].outputs[model.judged].score;
-    differences.push_back(after - before);
-    is_binary = is_binary && is_binary_score(before) && is_binary_score(after);
-  }
+  const std::vector<double> before = scores_of_examples(baseline);
+  const std::vector<double> after = scores_of_examples(model);
+  std::vector<double> differences(after.size());
+  std::ranges::transform(after, before, differences.begin(), std::minus<>());
+  const bool is_binary = std::ranges::all_of(before, is_binary_score) && std::ranges::all_of(after, is_binary_score);
   Comparison comparison{.baseline = first, .model = second, .difference = *primary_score(model)};
   *comparison.difference.value -= *primary_score(baseline)->value;
   if (model.examples.front().input) {
@@ -65,8 +71,8 @@ Comparison compare_pair(std::span<const Run> runs, std::size_t first, std::size_
   comparison.within_noise = is_binary && model.examples.front().input
                                 ? are_clusters_within_noise(differences)
                                 : is_within_noise(differences, is_binary, *primary_score(baseline)->value);
-  if (comparison.within_noise && !is_binary && may_have_outliers(model.primary)) {
-    comparison.within_noise = !is_clear_without_outliers(differences, *primary_score(baseline)->value);
+  if (comparison.within_noise && !is_binary && !model.examples.front().input && may_have_outliers(model.primary)) {
+    comparison.within_noise = !is_clear_without_outliers(before, after);
   }
   add_difference_interval(comparison, *primary_score(baseline), *primary_score(model));
   return comparison;

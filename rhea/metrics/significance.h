@@ -17,6 +17,9 @@ namespace rhea {
 // A standard error below this is 0 but for rounding.
 inline constexpr double kNoSpread = 1e-12;
 
+// Equal models may differ by this share of a score, because of their summation order.
+inline constexpr double kRelativeRounding = 1e-5;
+
 // With fewer wins and losses, no sign test has p < 0.05.
 inline constexpr int kFewestForSignTest = 6;
 
@@ -69,7 +72,7 @@ inline bool is_within_noise(std::span<const double> differences, bool is_binary,
     return true;  // the t-test would take equal differences for certain, however few
   }
   const double mean = std::reduce(differences.begin(), differences.end()) / static_cast<double>(differences.size());
-  const double rounding = 1e-5 * std::abs(baseline);  // equal models may differ by their summation order
+  const double rounding = kRelativeRounding * std::abs(baseline);
   return !(std::abs(mean) > rounding + (t_quantile(differences.size() - 1) * standard_error));
 }
 
@@ -78,15 +81,20 @@ inline bool may_have_outliers(std::string_view metric) {
   return metric == "reward" || metric.ends_with(".abs_error");
 }
 
-// One wild value of an unbounded score gives t = 1, whatever the other examples show. This repeats the t-test with the largest
-// differences capped, but only those that favor the leader, so that its lead can only shrink.
-inline bool is_clear_without_outliers(std::vector<double> differences, double baseline) {
+// One wild value of an unbounded score gives t = 1, whatever the other examples show, or inflates the allowance for rounding.
+// This repeats the t-test with the largest differences capped and those within an example's own rounding dropped, but only where
+// they favor the leader, so that its lead can only shrink. It takes the scores of independent examples, not of clusters.
+inline bool is_clear_without_outliers(std::span<const double> before, std::span<const double> after) {
   constexpr double kQuartiles = 3;  // which normal differences hardly ever exceed
-  const double lead = std::reduce(differences.begin(), differences.end());
+  const double sign = std::reduce(after.begin(), after.end()) > std::reduce(before.begin(), before.end()) ? 1 : -1;
+  std::vector<double> gains;
   std::vector<double> sizes;
-  for (const double each : differences) {
-    if (std::abs(each) > kNoSpread * std::abs(lead)) {
-      sizes.push_back(std::abs(each));
+  for (std::size_t i = 0; i < before.size(); ++i) {
+    const double gain = sign * (after[i] - before[i]);
+    const bool has_changed = std::abs(gain) > kRelativeRounding * std::abs(before[i]);
+    gains.push_back(has_changed ? gain : std::min(gain, 0.0));
+    if (has_changed) {
+      sizes.push_back(std::abs(gain));
     }
   }
   if (std::ssize(sizes) < kFewestForSignTest) {
@@ -94,12 +102,10 @@ inline bool is_clear_without_outliers(std::vector<double> differences, double ba
   }
   std::ranges::sort(sizes);
   const double cap = kQuartiles * sizes[3 * (sizes.size() - 1) / 4];
-  for (double& each : differences) {
-    each = std::min(lead > 0 ? each : -each, cap);
+  for (double& gain : gains) {
+    gain = std::min(gain, cap);
   }
-  const double capped_lead = std::reduce(differences.begin(), differences.end());
-  const double capped_baseline = baseline * capped_lead / lead;  // an outlier also inflates the allowance for rounding
-  return capped_lead > 0 && !is_within_noise(differences, /*is_binary=*/false, capped_baseline);
+  return std::reduce(gains.begin(), gains.end()) > 0 && !is_within_noise(gains, /*is_binary=*/false, /*baseline=*/0);
 }
 
 }  // namespace rhea

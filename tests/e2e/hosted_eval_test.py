@@ -176,19 +176,23 @@ def test_a_label_is_not_asked_for_as_json(mock):
     assert not any("response_format" in body for _, _, body in mock.requests)
 
 
-def compare_on_prices(mock, prices, errors):
-    """`errors` has for each model what it adds to each price."""
-    write_records("prices.jsonl", [{"text": f"item {i}", "price": price} for i, price in enumerate(prices)])
+def score_on_prices(mock, prices, errors, repeats=0, forms=None):
+    """`errors` has for each model what it adds to each price. The first row is repeated."""
+    rows = [{"text": f"item {i}", "price": price} for i, price in enumerate(prices)]
+    write_records("prices.jsonl", rows + rows[:1] * repeats)
 
     def answer(request):
         i = int(request["messages"][-1]["content"].split()[-1])
-        return str(prices[i] + errors[request["model"]][i])
+        return (forms or {}).get(request["model"], "{}").format(prices[i] + errors[request["model"]][i])
 
     mock.answer = answer
     models = [mock.address.replace("teacher", name) for name in errors]
     table = ["dataset.inputs=text", "dataset.outputs=price", "dataset.output_kinds=price=amount", "dataset.cache_folder=cache"]
-    _, scores = evaluate(*models, "dataset.path=prices.jsonl", *table)
-    return next(entry for entry in scores["comparisons"] if entry["metric"] == "price.abs_error")
+    return evaluate(*models, "dataset.path=prices.jsonl", *table)[1]
+
+
+def compare_on_prices(*arguments, **options):
+    return next(entry for entry in score_on_prices(*arguments, **options)["comparisons"] if entry["metric"] == "price.abs_error")
 
 
 def test_one_wild_number_hides_no_difference(mock):
@@ -197,6 +201,27 @@ def test_one_wild_number_hides_no_difference(mock):
     assert compare_on_prices(mock, prices, {"wild": wild, "close": close})["within_noise"] is False
     assert compare_on_prices(mock, prices, {"close": close, "wild": wild})["within_noise"] is False
     assert compare_on_prices(mock, prices, {"close": close, "once": [10**9, *close[:-1]]})["within_noise"]
+
+
+def test_a_wild_reference_hides_no_difference(mock):
+    prices, barcode = [100 + 13 * i for i in range(30)], 4006381333931
+    far, close = [-barcode] + [200] * 29, [-barcode] + [1 + i % 3 for i in range(29)]
+    assert compare_on_prices(mock, [barcode, *prices[1:]], {"far": far, "close": close})["within_noise"] is False
+
+
+@pytest.mark.parametrize("gap, others", [(5, 0), (10**5, 20)])
+def test_one_repeated_input_is_no_difference(mock, gap, others):
+    prices, errors = [100 + 13 * i for i in range(60)], [1 + i % 7 for i in range(60)]
+    models = {"a": [errors[0] + gap, *errors[1:]], "b": [errors[0], *(error + others for error in errors[1:])]}
+    assert compare_on_prices(mock, prices, models, repeats=3)["within_noise"]
+
+
+@pytest.mark.parametrize("form", ["${}", "**{}**", "The price is {}.", "```\n{}\n```", "I cannot tell."])
+def test_an_estimate_in_another_form_gives_its_rival_no_gain(mock, form):
+    prices = [1000 + 37 * i for i in range(30)]
+    errors = {"close": [1 + i % 2 for i in range(30)], "far": [50 + i % 3 for i in range(30)]}
+    summary = score_on_prices(mock, prices, errors, forms={"close": form})["summary"]
+    assert summary["standing"] == ("unproven" if "{}" in form else "better")
 
 
 def test_what_a_hosted_model_cannot_do_is_rejected(mock):

@@ -198,11 +198,13 @@ def markup_is_text(folder, page):
     page.set_viewport_size({"width": 1200, "height": 900})
 
 
-def write_rewards(folder, rewards):
+def write_rewards(folder, rewards, inputs=()):
     write_evaluation(folder, {"tuned": "0" * len(rewards)}, "reward")
     metric = score(*mean_and_error(rewards)) | {"is_fraction": False}
     add_results(folder, models=[{"name": "tuned", "metrics": {"reward": metric}}])
     examples = [{"index": i, "prompt": f"Say {i}", "outputs": [{"scores": {"reward": own}}]} for i, own in enumerate(rewards)]
+    for example, number in zip(examples, inputs, strict=False):
+        example["input"] = number
     write_lines(folder / "examples.jsonl", examples)
 
 
@@ -212,6 +214,14 @@ def test_one_wild_reward_hides_no_difference_between_runs(tmp_path, page):
     write_rewards(tmp_path / "alike", [0.1 * (i % 3) for i in range(12)])
     page.goto(report(tmp_path, "wild", "higher", "alike")[0])
     assert [badge == "within noise" for badge in texts(page, ".between .badge")] == [False, True]
+
+
+def test_one_repeated_input_is_no_difference_between_runs(tmp_path, page):
+    inputs = [0, 0, 0, *range(60)]
+    write_rewards(tmp_path / "before", [0.1 * (number % 7) for number in inputs], inputs)
+    write_rewards(tmp_path / "after", [0.1 * (number % 7) + 5 * (number == 0) for number in inputs], inputs)
+    page.goto(report(tmp_path, "before", "after")[0])
+    assert texts(page, ".between .badge") == ["within noise"]
 
 
 def evaluation_folders(folder, page):

@@ -104,21 +104,6 @@ bool is_constant(const Metric& metric) {
   return metric.own_interval && metric.own_interval->low == metric.own_interval->high;
 }
 
-// Leaves out the examples that neither metric counts, such as rows without an amount.
-std::vector<double> differences_of_counted(const Metric& baseline, const Metric& model) {
-  std::vector<double> differences;
-  for (std::size_t i = 0; i < model.deviations.size(); ++i) {
-    if (model.deviations[i] != 0 || baseline.deviations[i] != 0) {
-      differences.push_back(model.deviations[i] - baseline.deviations[i]);
-    }
-  }
-  const double share = static_cast<double>(differences.size()) / static_cast<double>(model.deviations.size());
-  for (double& difference : differences) {
-    difference = (share * difference) + model.value - baseline.value;
-  }
-  return differences;
-}
-
 // All uncertainty of the difference is then that of the other metric.
 std::optional<Interval> interval_beside_constant(const Metric& baseline, const Metric& model, bool is_within_noise) {
   const std::optional<Interval> before = baseline.interval();
@@ -265,9 +250,6 @@ Difference paired_difference(const Metric& baseline, const Metric& model) {
       (baseline.is_binary && model.is_binary) || (model.own_interval && difference.standard_error < kNoSpread);
   difference.is_within_noise =
       counts_clusters ? are_clusters_within_noise(deviations) : is_within_noise(deviations, counts_signs, baseline.value);
-  if (difference.is_within_noise && !counts_signs && may_have_outliers(model.name)) {
-    difference.is_within_noise = !is_clear_without_outliers(differences_of_counted(baseline, model), baseline.value);
-  }
   if (is_constant(baseline) || is_constant(model)) {
     difference.interval = interval_beside_constant(baseline, model, difference.is_within_noise);
   } else if (baseline.interval() && model.interval()) {

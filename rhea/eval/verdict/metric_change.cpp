@@ -44,6 +44,31 @@ bool rests_on_few_examples(const ModelResults& model, const ModelResults& other,
   return count < kFewestForSignTest || (may_be_luck && 2 * count <= examples_behind(other, metric));
 }
 
+std::vector<double> counted_scores(const ModelResults& model, const std::string& metric) {
+  std::vector<double> scores;
+  for (const Outcome& outcome : model.outcomes) {
+    if (const auto score = outcome.scores.find(metric); score != outcome.scores.end() && counts_towards(metric, outcome)) {
+      scores.push_back(score->second);
+    }
+  }
+  return scores;
+}
+
+bool is_hidden_by_outliers(const ModelResults& before, const ModelResults& after, const MetricChange& change) {
+  const std::string& name = change.after->name;
+  const bool has_clusters = change.after->deviations.size() != after.outcomes.size();
+  if (!may_have_outliers(name) || has_clusters || (change.before->is_binary && change.after->is_binary)) {
+    return false;
+  }
+  const std::vector<double> first = counted_scores(before, name);
+  const std::vector<double> second = counted_scores(after, name);
+  return first.size() == second.size() && is_clear_without_outliers(first, second);
+}
+
+Trend trend_of_clear_change(const MetricChange& change) {
+  return (change.difference.value > 0) == change.after->higher_is_better() ? Trend::kBetter : Trend::kWorse;
+}
+
 }  // namespace
 
 std::string_view name_of(Trend trend) {
@@ -58,13 +83,17 @@ MetricChange MetricChange::between(const Metric& before, const Metric& after) {
   } else if (change.difference.is_within_noise) {
     change.trend = Trend::kWithinNoise;
   } else {
-    change.trend = (change.difference.value > 0) == after.higher_is_better() ? Trend::kBetter : Trend::kWorse;
+    change.trend = trend_of_clear_change(change);
   }
   return change;
 }
 
 MetricChange MetricChange::between(const ModelResults& before, const ModelResults& after, std::size_t metric) {
   MetricChange change = between(before.metrics.at(metric), after.metrics.at(metric));
+  if (change.trend == Trend::kWithinNoise && is_hidden_by_outliers(before, after, change)) {
+    change.trend = trend_of_clear_change(change);
+    change.difference.is_within_noise = false;
+  }
   if (!change.is_significant()) {
     return change;
   }

@@ -20,7 +20,7 @@ struct MetricChange {
   Trend trend = Trend::kUntested;
 
   static MetricChange between(const Metric& before, const Metric& after);
-  // Does the same for the models' metric at this place, and also sees when only a few examples decide it.
+  // Does the same for the models' metric at this place, and also sees when a few examples decide or hide it.
   static MetricChange between(const ModelResults& before, const ModelResults& after, std::size_t metric);
   [[nodiscard]] bool is_significant() const { return trend == Trend::kBetter || trend == Trend::kWorse; }
   // Returns "accuracy is better (71.0 % against 2.0 %)".

@@ -32,12 +32,16 @@ std::vector<Outcome> label_outcomes(std::string_view expected, std::string_view 
   return outcomes;
 }
 
-Metric mean_score(const std::string& name, std::initializer_list<double> scores) {
+ModelResults scored_model(const std::string& name, std::initializer_list<double> scores) {
   std::vector<Outcome> outcomes;
   for (const double score : scores) {
     outcomes.push_back({.scores = {{name, score}}});
   }
-  return compute_metrics(TaskKind::kGeneration, outcomes).at(0);
+  return {.name = "model", .outcomes = outcomes, .metrics = compute_metrics(TaskKind::kGeneration, outcomes)};
+}
+
+Metric mean_score(const std::string& name, std::initializer_list<double> scores) {
+  return scored_model(name, scores).metrics.at(0);
 }
 
 void expect_metrics(const std::vector<Metric>& metrics, std::initializer_list<std::pair<const char*, double>> expected) {
@@ -110,8 +114,9 @@ TEST(PairedDifference, WithoutASpreadNeedsSixExamples) {
 
 TEST(PairedDifference, OfRewardsIsNotHiddenByOneWildValue) {
   const auto hides_gain = [](const std::string& name) {
-    const Metric base = mean_score(name, {-1e6, 0.1, 0.2, 0.3, 0.1, 0.2, 0.3, 0.1, 0.2, 0.3});
-    return paired_difference(base, mean_score(name, {2.1, 2.4, 2.2, 2.7, 2.3, 2.1, 2.6, 2.2, 2.4, 2.3})).is_within_noise;
+    const ModelResults base = scored_model(name, {-1e6, 0.1, 0.2, 0.3, 0.1, 0.2, 0.3, 0.1, 0.2, 0.3});
+    const ModelResults tuned = scored_model(name, {2.1, 2.4, 2.2, 2.7, 2.3, 2.1, 2.6, 2.2, 2.4, 2.3});
+    return !MetricChange::between(base, tuned, /*metric=*/0).is_significant();
   };
   EXPECT_FALSE(hides_gain("reward"));
   EXPECT_TRUE(hides_gain("loss"));
