@@ -229,7 +229,7 @@ void RolloutLog::add(const EpisodeBatch& batch, StepTotals& totals) {
     warn_of_unclosed_thoughts(means);
   }
   const bool blames_nulls = steps_without_signal_ > 0 && (means.of("unscored") == 1 || means.of(kHiddenSignal) > 0);
-  // A run that has learned its task has equal rewards too.
+  // A run that has learned its task has equal rewards too, and a replica that has healed cannot tell.
   const bool has_never_learned = steps_without_signal_ == run_->state.progress.step + 1;
   if (has_never_learned) {
     run_->checkpointer.add_file(kIdleStepsName, std::to_string(steps_without_signal_));
