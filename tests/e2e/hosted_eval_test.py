@@ -177,13 +177,15 @@ def test_a_label_is_not_asked_for_as_json(mock):
 
 
 def score_on_prices(mock, prices, errors, repeats=0, forms=None):
-    """`errors` has for each model what it adds to each price. The first row is repeated."""
+    """`errors` has for each model what it adds to each price. The first row is repeated. `forms` are those of the first replies."""
     rows = [{"text": f"item {i}", "price": price} for i, price in enumerate(prices)]
     write_records("prices.jsonl", rows + rows[:1] * repeats)
 
     def answer(request):
         i = int(request["messages"][-1]["content"].split()[-1])
-        return (forms or {}).get(request["model"], "{}").format(prices[i] + errors[request["model"]][i])
+        own_forms = (forms or {}).get(request["model"], [])
+        form = own_forms[i] if i < len(own_forms) else "{}"
+        return form.format(prices[i] + errors[request["model"]][i])
 
     mock.answer = answer
     models = [mock.address.replace("teacher", name) for name in errors]
@@ -220,8 +222,43 @@ def test_one_repeated_input_is_no_difference(mock, gap, others):
 def test_an_estimate_in_another_form_gives_its_rival_no_gain(mock, form):
     prices = [1000 + 37 * i for i in range(30)]
     errors = {"close": [1 + i % 2 for i in range(30)], "far": [50 + i % 3 for i in range(30)]}
-    summary = score_on_prices(mock, prices, errors, forms={"close": form})["summary"]
+    summary = score_on_prices(mock, prices, errors, forms={"close": [form] * 30})["summary"]
     assert summary["standing"] == ("unproven" if "{}" in form else "better")
+
+
+@pytest.mark.parametrize("close, standing", [(1, "unproven"), (300, "better")])
+def test_a_third_model_with_unusable_replies_is_named(mock, close, standing):
+    """Its place is in doubt only if its usable replies leave it open."""
+    prices, rows = [1000 + 37 * i for i in range(30)], range(30)
+    errors = {"close": [close] * 30, "far": [50 + i % 3 for i in rows], "farther": [150 + i % 3 for i in rows]}
+    unusable = 30 if standing == "unproven" else 2
+    summary = score_on_prices(mock, prices, errors, forms={"close": ["${}"] * unusable})["summary"]
+    assert summary["standing"] == standing
+    assert any("#close" in each["text"] and f"{unusable} of the 30" in each["text"] for each in summary["findings"])
+
+
+def test_one_wild_number_and_one_unusable_reply_hide_no_difference(mock):
+    prices = [1000 + 37 * i for i in range(30)]
+    errors = {"close": [1 + i % 3 for i in range(30)], "far": [200 + i for i in range(29)] + [10**9]}
+    assert score_on_prices(mock, prices, errors, forms={"far": ["${}"]})["summary"]["standing"] == "better"
+
+
+@pytest.mark.parametrize("form", ["{}", '{{"id": 1, "kind": "{}"}}'])
+def test_failed_requests_are_no_harm(mock, form):
+    def reply(i, shift=0):
+        return form.format("abc"[(i + shift) % 3])
+
+    def answer(request):
+        i = int(request["messages"][-1]["content"].split()[-1])
+        if request["model"] == "weak":
+            return reply(i, i % 10 < 4)
+        return (400, {"error": {"message": "filtered"}}) if i % 25 == 4 else reply(i)
+
+    mock.answer = answer
+    write_records("kinds.jsonl", [{"prompt": f"item {i}", "response": reply(i)} for i in range(200)])
+    models = [mock.address.replace("teacher", name) for name in ("right", "weak")]
+    summary = evaluate(*models, "dataset.path=kinds.jsonl", "dataset.cache_folder=cache")[1]["summary"]
+    assert summary["standing"] == "better", summary
 
 
 def test_what_a_hosted_model_cannot_do_is_rejected(mock):

@@ -12,22 +12,14 @@
 namespace rhea {
 namespace {
 
-using ExampleMarks = std::vector<bool>;
+constexpr std::string_view kLacksScore = "lack a score, because a request got no usable reply or a reward was null";
 
 bool are_many(const ExampleMarks& marks) {
   return 5 * std::ranges::count(marks, true) > std::ssize(marks);
 }
 
-// Counts the marked examples as ties, which keeps the clusters of repeated inputs.
-bool gain_holds_without(const Scoreboard& board, const Verdict& verdict, const ExampleMarks& marks) {
-  std::vector<Outcome> before = board.models[verdict.baseline].outcomes;
-  for (std::size_t i = 0; i < marks.size(); ++i) {
-    if (marks[i]) {
-      before[i] = board.models[verdict.model].outcomes[i];
-    }
-  }
-  const std::optional<Metric> metric = board.metric_of(before, verdict.main.after->name);
-  return metric && MetricChange::between(*metric, *verdict.main.after).trend == Trend::kBetter;
+bool gain_holds_without(const Scoreboard& board, const Verdict& verdict, std::size_t rival, const ExampleMarks& marks) {
+  return board.trend_with_ties(rival, verdict.model, verdict.main.after->name, marks) == Trend::kBetter;
 }
 
 // Returns the baseline's metric with the model's own scores on the marked examples, or on their clusters.
@@ -66,7 +58,7 @@ void add_group(const Scoreboard& board, FindingKind kind, const ExampleMarks& ma
   }
   Finding finding{kind, FindingLevel::kNote, fmt::format("{} of the {} examples {}", count, marks.size(), what)};
   const bool has_gain = verdict.main.trend == Trend::kBetter;
-  if (has_gain && board.models.size() > 1 && !gain_holds_without(board, verdict, marks)) {
+  if (has_gain && board.models.size() > 1 && !gain_holds_without(board, verdict, verdict.baseline, marks)) {
     finding.level = FindingLevel::kDoubt;
     finding.text += ". The others show no clear gain";
   } else if (are_many(marks) && (kind == FindingKind::kOverlap || !has_gain)) {
@@ -74,6 +66,27 @@ void add_group(const Scoreboard& board, FindingKind kind, const ExampleMarks& ma
   } else if (has_gain && kind == FindingKind::kOverlap && !beats_trivial_without(board, verdict, marks)) {
     finding.level = FindingLevel::kDoubt;
     finding.text += ". On the others, it does not clearly beat a trivial baseline";
+  }
+  verdict.findings.push_back(std::move(finding));
+}
+
+// The ranking goes by placeholders too, which may have pushed the best model out of the first two.
+void add_unscored_rival(const Scoreboard& board, std::size_t rival, Verdict& verdict) {
+  const ModelResults& model = board.models[rival];
+  ExampleMarks marks;
+  for (const Outcome& outcome : model.outcomes) {
+    marks.push_back(outcome.scores.contains(kUnscored));
+  }
+  const auto count = std::ranges::count(marks, true);
+  if (count == 0) {
+    return;
+  }
+  Finding finding{.kind = FindingKind::kUnanswered,
+                  .level = FindingLevel::kNote,
+                  .text = fmt::format("{} of the {} examples of {} {}", count, marks.size(), model.name, kLacksScore)};
+  if (!gain_holds_without(board, verdict, rival, marks)) {
+    finding.level = FindingLevel::kDoubt;
+    finding.text += ". The others do not show that it is worse";
   }
   verdict.findings.push_back(std::move(finding));
 }
@@ -96,11 +109,16 @@ void add_invalid_examples(const Scoreboard& board, Verdict& verdict) {
     truncated.push_back(before[i].is_truncated || after[i].is_truncated);
   }
   constexpr FindingKind kKind = FindingKind::kUnanswered;
-  add_group(board, kKind, unscored, "lack a score, because a request got no usable reply or a reward was null", verdict);
+  add_group(board, kKind, unscored, kLacksScore, verdict);
   add_group(board, kKind, unfinished, "have a response that was cut off while reasoning (eval.max_new_tokens)", verdict);
   add_group(board, kKind, judged_in_part, "showed the judge a cut-off response of the other model (eval.max_new_tokens)",
             verdict);
   add_group(board, kKind, truncated, "lost their beginning to fit the context", verdict);
+  for (std::size_t rival = 0; rival < board.models.size(); ++rival) {
+    if (rival != verdict.model && rival != verdict.baseline) {
+      add_unscored_rival(board, rival, verdict);
+    }
+  }
 }
 
 }  // namespace rhea

@@ -1,9 +1,11 @@
 #include "rhea/eval/verdict/scoreboard.h"
 
+#include "rhea/core/model_address.h"
 #include "rhea/eval/pictures/character_errors.h"
 #include "rhea/eval/scores/column_scores.h"
 #include "rhea/eval/scores/distinct_inputs.h"
 #include "rhea/eval/scores/response_checks.h"
+#include "rhea/eval/scores/unscored.h"
 #include "rhea/eval/table_decoding.h"
 #include "rhea/eval/verdict/metric_traits.h"
 
@@ -57,18 +59,47 @@ bool metric_judges(const Scoreboard& board, const Metric& metric) {
   }
 }
 
-MetricChanges changes_beside_main(const ModelResults& before, const ModelResults& after,
+bool rests_on_missing_replies(const Scoreboard& board, std::size_t from, std::size_t to, const MetricChange& change) {
+  const ExampleMarks missing = missing_replies(board.models[change.trend == Trend::kWorse ? to : from]);
+  return std::ranges::count(missing, true) > 0 && board.trend_with_ties(from, to, change.after->name, missing) != change.trend;
+}
+
+MetricChanges changes_beside_main(const Scoreboard& board, std::size_t from, std::size_t to,
                                   const std::function<bool(const Metric&)>& counts) {
+  const ModelResults& before = board.models[from];
+  const ModelResults& after = board.models[to];
   MetricChanges changes;
   for (std::size_t i = 1; i < after.metrics.size(); ++i) {
-    if (counts(after.metrics[i]) && is_comparable(after.metrics[i].name, before, after)) {
-      changes.push_back(MetricChange::between(before, after, i));
+    if (!counts(after.metrics[i]) || !is_comparable(after.metrics[i].name, before, after)) {
+      continue;
+    }
+    const MetricChange change = MetricChange::between(before, after, i);
+    if (!change.is_significant() || !rests_on_missing_replies(board, from, to, change)) {
+      changes.push_back(change);
     }
   }
   return changes;
 }
 
 }  // namespace
+
+std::vector<Outcome> tied_outcomes(const ModelResults& from, const ModelResults& to, const ExampleMarks& ties) {
+  std::vector<Outcome> outcomes = from.outcomes;
+  for (std::size_t i = 0; i < ties.size(); ++i) {
+    if (ties[i]) {
+      outcomes[i] = to.outcomes[i];
+    }
+  }
+  return outcomes;
+}
+
+ExampleMarks missing_replies(const ModelResults& model) {
+  ExampleMarks marks;
+  for (const Outcome& outcome : model.outcomes) {
+    marks.push_back(is_model_address(model.name) && outcome.scores.contains(kUnscored));
+  }
+  return marks;
+}
 
 bool is_comparable(std::string_view metric, const ModelResults& a, const ModelResults& b) {
   const bool is_per_token = traits_of(metric, TaskKind::kText).basis == MetricBasis::kTokenLoss;
@@ -126,24 +157,36 @@ MetricChange Scoreboard::main_change(std::size_t from, std::size_t to) const {
 }
 
 MetricChanges Scoreboard::other_changes(std::size_t from, std::size_t to) const {
-  MetricChanges changes = changes_beside_main(models[from], models[to], std::bind_front(metric_judges, std::cref(*this)));
+  MetricChanges changes = changes_beside_main(*this, from, to, std::bind_front(metric_judges, std::cref(*this)));
   if (checks[from] != nullptr && checks[to] != nullptr) {
     std::ranges::move(new_style_faults(*checks[from], *checks[to]), std::back_inserter(changes));
   }
   return changes;
 }
 
+Trend Scoreboard::trend_with_ties(std::size_t from, std::size_t to, std::string_view metric, const ExampleMarks& ties) const {
+  ModelResults before{.name = models[from].name, .outcomes = tied_outcomes(models[from], models[to], ties)};
+  const std::optional<Metric> tied = metric_of(before.outcomes, metric);
+  const Metric* own = find_metric(models[to].metrics, metric);
+  if (!tied || own == nullptr) {
+    return Trend::kUntested;
+  }
+  before.metrics = {*tied};
+  const ModelResults after{.name = models[to].name, .outcomes = models[to].outcomes, .metrics = {*own}};
+  return MetricChange::between(before, after, /*metric=*/0).trend;
+}
+
 // The measures of the responses decide, if they agree, where the main metric cannot tell or only compares likelihoods. A tie is
 // broken by any measure.
 MetricChange Scoreboard::deciding_change(std::size_t from, std::size_t to) const {
   const MetricChange lead = main_change(from, to);
-  MetricChanges changes = changes_beside_main(models[from], models[to], std::bind_front(&Scoreboard::judges_responses, this));
+  MetricChanges changes = changes_beside_main(*this, from, to, std::bind_front(&Scoreboard::judges_responses, this));
   if (lead.is_significant()) {
     if (judges_responses(*lead.after) || !disagree(lead, changes)) {
       return lead;
     }
   } else if (lead.difference.value == 0 && std::ranges::none_of(changes, &MetricChange::is_significant)) {
-    changes = changes_beside_main(models[from], models[to], [](const Metric& metric) { return !is_column_score(metric.name); });
+    changes = changes_beside_main(*this, from, to, [](const Metric& metric) { return !is_column_score(metric.name); });
   }
   const auto first = std::ranges::find_if(changes, &MetricChange::is_significant);
   return first != changes.end() && !disagree(*first, changes) ? *first : lead;

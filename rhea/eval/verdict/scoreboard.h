@@ -10,6 +10,8 @@
 
 namespace rhea {
 
+using ExampleMarks = std::vector<bool>;
+
 // A view of Results, which lasts until they change.
 struct Scoreboard {
   TaskKind kind;
@@ -30,6 +32,8 @@ struct Scoreboard {
   [[nodiscard]] MetricChange main_change(std::size_t from, std::size_t to) const;
   // Returns the changes of all other measures that judge.
   [[nodiscard]] MetricChanges other_changes(std::size_t from, std::size_t to) const;
+  // Tests a metric again with the marked examples as ties, which keeps the clusters of repeated inputs.
+  [[nodiscard]] Trend trend_with_ties(std::size_t from, std::size_t to, std::string_view metric, const ExampleMarks& ties) const;
   // Returns the change that ranks two rivals.
   [[nodiscard]] MetricChange deciding_change(std::size_t from, std::size_t to) const;
 
@@ -39,6 +43,12 @@ struct Scoreboard {
   [[nodiscard]] std::size_t judged_model() const;
   [[nodiscard]] std::size_t baseline_model() const;
 };
+
+// Returns the outcomes of `from`, but those of `to` where they are marked.
+std::vector<Outcome> tied_outcomes(const ModelResults& from, const ModelResults& to, const ExampleMarks& ties);
+
+// Marks where a hosted model has no usable reply, so that all its scores are placeholders. A null reward leaves the others real.
+ExampleMarks missing_replies(const ModelResults& model);
 
 // Tells whether the metric means the same for both. One per token does not if their tokens differ.
 bool is_comparable(std::string_view metric, const ModelResults& a, const ModelResults& b);

@@ -37,29 +37,31 @@ void add_changes(const Scoreboard& board, Verdict& verdict) {
   }
 }
 
+Metric share_with_right_field(const Scoreboard& board, const std::string& name, std::span<const Outcome> outcomes) {
+  const auto is_asked = [&name](const FieldOutcome& field) { return field.name == name && !field.expected.empty(); };
+  const auto is_wrong = [&](const FieldOutcome& field) { return is_asked(field) && field.expected != field.predicted; };
+  Metric metric = share_metric(name, outcomes, [&](const Outcome& outcome) {
+    return std::ranges::any_of(outcome.fields, is_asked) && std::ranges::none_of(outcome.fields, is_wrong);
+  });
+  count_by_input({&metric, 1}, board.inputs);
+  return metric;
+}
+
 // The columns of a table have metrics of their own. The fields of other answers are judged here.
 void add_lost_fields(const Scoreboard& board, Verdict& verdict) {
   if (board.table != nullptr || verdict.has(FindingLevel::kHarm)) {
     return;
   }
-  for (const FieldCounts& counts : counts_by_field(board.models[verdict.baseline].outcomes)) {
-    const auto share_of = [&](std::size_t model) {
-      Metric metric = share_metric(counts.name, board.models[model].outcomes, [&counts](const Outcome& outcome) {
-        const auto is_asked = [&counts](const FieldOutcome& field) {
-          return field.name == counts.name && !field.expected.empty();
-        };
-        const auto is_wrong = [&](const FieldOutcome& field) { return is_asked(field) && field.expected != field.predicted; };
-        return std::ranges::any_of(outcome.fields, is_asked) && std::ranges::none_of(outcome.fields, is_wrong);
-      });
-      count_by_input({&metric, 1}, board.inputs);
-      return metric;
-    };
+  const ModelResults& baseline = board.models[verdict.baseline];
+  const ModelResults& model = board.models[verdict.model];
+  const std::vector<Outcome> tied = tied_outcomes(baseline, model, missing_replies(model));
+  for (const FieldCounts& counts : counts_by_field(baseline.outcomes)) {
     if (counts.correct == 0) {
       continue;
     }
-    const Metric before = share_of(verdict.baseline);
-    const Metric after = share_of(verdict.model);
-    if (MetricChange::between(before, after).trend == Trend::kWorse) {
+    const Metric after = share_with_right_field(board, counts.name, model.outcomes);
+    if (MetricChange::between(share_with_right_field(board, counts.name, tied), after).trend == Trend::kWorse) {
+      const Metric before = share_with_right_field(board, counts.name, baseline.outcomes);
       verdict.findings.push_back({FindingKind::kWorseMeasure, FindingLevel::kHarm,
                                   fmt::format("Its share of answers with the right {:?} is worse: {} instead of {}", counts.name,
                                               number_text(after), number_text(before))});
