@@ -127,7 +127,9 @@ def check_gradients(folder):
     for way, tolerance in GRADIENT_TOLERANCES.items():
         found = load_file(folder / way / "model.safetensors")
         errors = {name: distance(found[name], wanted) for name, wanted in expected.items()}
-        yield from [f"{way}: {name} is {error:.1e} apart" for name, error in errors.items() if not error <= tolerance][:3]
+        # The next norms nearly cancel a layer's scalar, which magnifies the rounding of fp32. The run in fp64 checks it closely.
+        limits = {name: 10 * tolerance if name.endswith("layer_scalar") and way != "fp64" else tolerance for name in errors}
+        yield from [f"{way}: {name} is {error:.1e} apart" for name, error in errors.items() if not error <= limits[name]][:3]
     # bf16 changes which experts some tokens choose, so only the direction is compared.
     found = load_file(folder / "bf16/model.safetensors")
     vectors = [torch.cat([tensors[name].flatten() for name in expected]) for tensors in (found, expected)]
