@@ -177,7 +177,7 @@ def test_a_label_is_not_asked_for_as_json(mock):
 
 
 def score_on_prices(mock, prices, errors, repeats=0, forms=None):
-    """`errors` has for each model what it adds to each price. The first row is repeated. `forms` are those of the first replies."""
+    """`errors` has for each model what it adds to each price, and `forms` those of its first replies. The first row repeats."""
     rows = [{"text": f"item {i}", "price": price} for i, price in enumerate(prices)]
     write_records("prices.jsonl", rows + rows[:1] * repeats)
 
@@ -259,6 +259,52 @@ def test_failed_requests_are_no_harm(mock, form):
     models = [mock.address.replace("teacher", name) for name in ("right", "weak")]
     summary = evaluate(*models, "dataset.path=kinds.jsonl", "dataset.cache_folder=cache")[1]["summary"]
     assert summary["standing"] == "better", summary
+
+
+NULL_FOR_EUROS = """while read -r line; do case $line in *'999 EUR'*) echo null;; *other*) echo 0;; *) echo 1;; esac; done"""
+
+
+@pytest.mark.parametrize(
+    "wrong_price, failures, settings",
+    [("999 USD", 10, []), ("999 EUR", 0, []), ("999 EUR", 0, ["eval.reward_command=sh reward.sh"])],
+    ids=["failures_of_the_rival", "another_currency", "a_null_reward"],
+)
+def test_real_harm_stays_beside_unscored_examples(mock, wrong_price, failures, settings):
+    """The winner has the right kind more often, and the wrong price in every tenth row."""
+    rows = [{"text": f"item {i}", "kind": "abc"[i % 3], "price": f"{1000 + 7 * i} USD"} for i in range(200)]
+
+    def answer(request):
+        i = int(request["messages"][-1]["content"].split()[-1])
+        if request["model"] == "winner":
+            return json.dumps({"kind": rows[i]["kind"], "price": rows[i]["price"] if i % 10 else wrong_price})
+        if i % 10 == 5 and i < 10 * failures:
+            return 400, {"error": {"message": "filtered"}}
+        return json.dumps({"kind": rows[i]["kind"] if i % 2 else "other", "price": rows[i]["price"]})
+
+    mock.answer = answer
+    write_records("goods.jsonl", [*rows, {"text": "item 0", "kind": "other", "price": "5 EUR"}])
+    pathlib.Path("reward.sh").write_text(NULL_FOR_EUROS)
+    models = [mock.address.replace("teacher", name) for name in ("winner", "rival")]
+    table = ["dataset.inputs=text", "dataset.outputs=kind,price", "dataset.output_kinds=price=amount"]
+    summary = evaluate(*models, "dataset.path=goods.jsonl", "dataset.cache_folder=cache", *table, *settings)[1]["summary"]
+    assert (summary["model"], summary["standing"]) == (0, "mixed")
+    assert any(each["level"] == "harm" and "price" in each["text"] for each in summary["findings"])
+
+
+def test_cut_off_replies_are_no_harm(mock):
+    rows = [{"prompt": f"question {i}", "response": f"You find item {7 * i} in aisle {i} today."} for i in range(120)]
+
+    def answer(request):
+        i = int(request["messages"][-1]["content"].split()[-1])
+        if request["model"] == "weak":
+            return f"Ask in aisle {i}."
+        cut_off = {"message": {"role": "assistant", "content": "You find"}, "finish_reason": "length"}
+        return (200, {"choices": [cut_off]}) if i % 10 == 5 else rows[i]["response"]
+
+    mock.answer = answer
+    write_records("aisles.jsonl", rows)
+    models = [mock.address.replace("teacher", name) for name in ("right", "weak")]
+    assert evaluate(*models, "dataset.path=aisles.jsonl", "dataset.cache_folder=cache")[1]["summary"]["standing"] == "better"
 
 
 def test_what_a_hosted_model_cannot_do_is_rejected(mock):

@@ -19,7 +19,8 @@ bool are_many(const ExampleMarks& marks) {
 }
 
 bool gain_holds_without(const Scoreboard& board, const Verdict& verdict, std::size_t rival, const ExampleMarks& marks) {
-  return board.trend_with_ties(rival, verdict.model, verdict.main.after->name, marks) == Trend::kBetter;
+  const ModelResults tied = board.with_ties(rival, verdict.model, marks);
+  return MetricChange::between(tied, board.models[verdict.model], /*metric=*/0).trend == Trend::kBetter;
 }
 
 // Returns the baseline's metric with the model's own scores on the marked examples, or on their clusters.

@@ -18,6 +18,7 @@ struct MetricChange {
   const Metric* after = nullptr;
   Difference difference = {};
   Trend trend = Trend::kUntested;
+  std::shared_ptr<const ModelResults> tied = {};  // owns `before`, if that counts some examples as ties
 
   static MetricChange between(const Metric& before, const Metric& after);
   // Does the same for the models' metric at this place, and also sees when a few examples decide or hide it.

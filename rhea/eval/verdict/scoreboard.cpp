@@ -59,23 +59,24 @@ bool metric_judges(const Scoreboard& board, const Metric& metric) {
   }
 }
 
-bool rests_on_missing_replies(const Scoreboard& board, std::size_t from, std::size_t to, const MetricChange& change) {
-  const ExampleMarks missing = missing_replies(board.models[change.trend == Trend::kWorse ? to : from]);
-  return std::ranges::count(missing, true) > 0 && board.trend_with_ties(from, to, change.after->name, missing) != change.trend;
+bool lacks_reply(const ModelResults& model, std::size_t example) {
+  const Outcome& outcome = model.outcomes.at(example);
+  return is_model_address(model.name) && outcome.scores.contains(kUnscored) && (outcome.is_cut_off || outcome.text.empty());
 }
 
 MetricChanges changes_beside_main(const Scoreboard& board, std::size_t from, std::size_t to,
                                   const std::function<bool(const Metric&)>& counts) {
-  const ModelResults& before = board.models[from];
   const ModelResults& after = board.models[to];
+  std::shared_ptr<const ModelResults> tied;
+  if (const ExampleMarks missing = missing_replies(board.models[from], after); std::ranges::count(missing, true) > 0) {
+    tied = std::make_shared<const ModelResults>(board.with_ties(from, to, missing));
+  }
+  const ModelResults& before = tied != nullptr ? *tied : board.models[from];
   MetricChanges changes;
   for (std::size_t i = 1; i < after.metrics.size(); ++i) {
-    if (!counts(after.metrics[i]) || !is_comparable(after.metrics[i].name, before, after)) {
-      continue;
-    }
-    const MetricChange change = MetricChange::between(before, after, i);
-    if (!change.is_significant() || !rests_on_missing_replies(board, from, to, change)) {
-      changes.push_back(change);
+    if (counts(after.metrics[i]) && is_comparable(after.metrics[i].name, before, after)) {
+      changes.push_back(MetricChange::between(before, after, i));
+      changes.back().tied = tied;
     }
   }
   return changes;
@@ -83,20 +84,10 @@ MetricChanges changes_beside_main(const Scoreboard& board, std::size_t from, std
 
 }  // namespace
 
-std::vector<Outcome> tied_outcomes(const ModelResults& from, const ModelResults& to, const ExampleMarks& ties) {
-  std::vector<Outcome> outcomes = from.outcomes;
-  for (std::size_t i = 0; i < ties.size(); ++i) {
-    if (ties[i]) {
-      outcomes[i] = to.outcomes[i];
-    }
-  }
-  return outcomes;
-}
-
-ExampleMarks missing_replies(const ModelResults& model) {
+ExampleMarks missing_replies(const ModelResults& a, const ModelResults& b) {
   ExampleMarks marks;
-  for (const Outcome& outcome : model.outcomes) {
-    marks.push_back(is_model_address(model.name) && outcome.scores.contains(kUnscored));
+  for (std::size_t i = 0; i < a.outcomes.size(); ++i) {
+    marks.push_back(lacks_reply(a, i) || lacks_reply(b, i));
   }
   return marks;
 }
@@ -159,21 +150,29 @@ MetricChange Scoreboard::main_change(std::size_t from, std::size_t to) const {
 MetricChanges Scoreboard::other_changes(std::size_t from, std::size_t to) const {
   MetricChanges changes = changes_beside_main(*this, from, to, std::bind_front(metric_judges, std::cref(*this)));
   if (checks[from] != nullptr && checks[to] != nullptr) {
-    std::ranges::move(new_style_faults(*checks[from], *checks[to]), std::back_inserter(changes));
+    MetricChanges faults = new_style_faults(*checks[from], *checks[to]);
+    if (is_model_address(models[to].name)) {
+      std::erase_if(faults, [&](const MetricChange& fault) { return fault.after == &checks[to]->style.cut_off; });
+    }
+    std::ranges::move(faults, std::back_inserter(changes));
   }
   return changes;
 }
 
-Trend Scoreboard::trend_with_ties(std::size_t from, std::size_t to, std::string_view metric, const ExampleMarks& ties) const {
-  ModelResults before{.name = models[from].name, .outcomes = tied_outcomes(models[from], models[to], ties)};
-  const std::optional<Metric> tied = metric_of(before.outcomes, metric);
-  const Metric* own = find_metric(models[to].metrics, metric);
-  if (!tied || own == nullptr) {
-    return Trend::kUntested;
+ModelResults Scoreboard::with_ties(std::size_t from, std::size_t to, const ExampleMarks& ties) const {
+  ModelResults tied = models[from];
+  for (std::size_t i = 0; i < ties.size(); ++i) {
+    if (ties[i]) {
+      tied.outcomes[i] = models[to].outcomes[i];
+    }
   }
-  before.metrics = {*tied};
-  const ModelResults after{.name = models[to].name, .outcomes = models[to].outcomes, .metrics = {*own}};
-  return MetricChange::between(before, after, /*metric=*/0).trend;
+  std::vector<Metric> metrics = compute_metrics(kind, tied.outcomes);
+  count_by_input(metrics, inputs);
+  for (std::size_t i = 0; i < tied.metrics.size(); ++i) {
+    const Metric* found = find_metric(metrics, tied.metrics[i].name);
+    tied.metrics[i] = found != nullptr ? *found : models[to].metrics.at(i);
+  }
+  return tied;
 }
 
 // The measures of the responses decide, if they agree, where the main metric cannot tell or only compares likelihoods. A tie is

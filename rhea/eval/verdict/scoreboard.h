@@ -30,10 +30,11 @@ struct Scoreboard {
   [[nodiscard]] bool judges_responses(const Metric& metric) const;
 
   [[nodiscard]] MetricChange main_change(std::size_t from, std::size_t to) const;
-  // Returns the changes of all other measures that judge.
+  // Returns the changes of all other measures that judge. Missing replies are ties in them.
   [[nodiscard]] MetricChanges other_changes(std::size_t from, std::size_t to) const;
-  // Tests a metric again with the marked examples as ties, which keeps the clusters of repeated inputs.
-  [[nodiscard]] Trend trend_with_ties(std::size_t from, std::size_t to, std::string_view metric, const ExampleMarks& ties) const;
+  // Returns the results of `from` with the outcomes of `to` at the marked examples. These then count as ties, which keeps the
+  // clusters of repeated inputs.
+  [[nodiscard]] ModelResults with_ties(std::size_t from, std::size_t to, const ExampleMarks& ties) const;
   // Returns the change that ranks two rivals.
   [[nodiscard]] MetricChange deciding_change(std::size_t from, std::size_t to) const;
 
@@ -44,11 +45,9 @@ struct Scoreboard {
   [[nodiscard]] std::size_t baseline_model() const;
 };
 
-// Returns the outcomes of `from`, but those of `to` where they are marked.
-std::vector<Outcome> tied_outcomes(const ModelResults& from, const ModelResults& to, const ExampleMarks& ties);
-
-// Marks where a hosted model has no usable reply, so that all its scores are placeholders. A null reward leaves the others real.
-ExampleMarks missing_replies(const ModelResults& model);
+// Marks where a hosted model's request has failed or was cut off, so that all its scores are placeholders. A reply in another
+// form, or one with a null reward, still shows what the model gets wrong.
+ExampleMarks missing_replies(const ModelResults& a, const ModelResults& b);
 
 // Tells whether the metric means the same for both. One per token does not if their tokens differ.
 bool is_comparable(std::string_view metric, const ModelResults& a, const ModelResults& b);

@@ -49,19 +49,20 @@ Metric share_with_right_field(const Scoreboard& board, const std::string& name, 
 
 // The columns of a table have metrics of their own. The fields of other answers are judged here.
 void add_lost_fields(const Scoreboard& board, Verdict& verdict) {
-  if (board.table != nullptr || verdict.has(FindingLevel::kHarm)) {
-    return;
-  }
   const ModelResults& baseline = board.models[verdict.baseline];
   const ModelResults& model = board.models[verdict.model];
-  const std::vector<Outcome> tied = tied_outcomes(baseline, model, missing_replies(model));
-  for (const FieldCounts& counts : counts_by_field(baseline.outcomes)) {
+  const std::vector<FieldCounts> fields = counts_by_field(baseline.outcomes);
+  if (fields.empty() || board.table != nullptr || verdict.has(FindingLevel::kHarm)) {
+    return;
+  }
+  const ModelResults tied = board.with_ties(verdict.baseline, verdict.model, missing_replies(baseline, model));
+  for (const FieldCounts& counts : fields) {
     if (counts.correct == 0) {
       continue;
     }
+    const Metric before = share_with_right_field(board, counts.name, tied.outcomes);
     const Metric after = share_with_right_field(board, counts.name, model.outcomes);
-    if (MetricChange::between(share_with_right_field(board, counts.name, tied), after).trend == Trend::kWorse) {
-      const Metric before = share_with_right_field(board, counts.name, baseline.outcomes);
+    if (MetricChange::between(before, after).trend == Trend::kWorse) {
       verdict.findings.push_back({FindingKind::kWorseMeasure, FindingLevel::kHarm,
                                   fmt::format("Its share of answers with the right {:?} is worse: {} instead of {}", counts.name,
                                               number_text(after), number_text(before))});
