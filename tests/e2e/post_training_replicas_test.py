@@ -9,8 +9,8 @@ import pytest
 import tiny_base
 from episode_setup import with_environment
 from finetune_replicas_test import FinetuneJob
-from grpo_setup import curve, write_records
-from program import losses, rhea
+from grpo_setup import write_records
+from program import losses, metrics, rhea
 from replica_job import Job
 from safetensors.numpy import load_file
 from tiny_base import read_lines
@@ -55,6 +55,10 @@ def start_job(recipe, root, *settings):
     return job
 
 
+def validation_losses(run):
+    return {line["step"]: line["validation_loss"] for line in metrics(run) if "validation_loss" in line}
+
+
 def require_result_of_plain_recipe(recipe, root, job):
     rhea(recipe, *settings_of(recipe, root), "job.dump_folder=plain")
     expected = losses("plain")
@@ -67,7 +71,9 @@ def require_result_of_plain_recipe(recipe, root, job):
         assert [path.name for path in run.glob("best/*")] == [path.name for path in pathlib.Path("plain").glob("best/*")]
         history, of_plain = (read_lines(pathlib.Path(each, "eval/history.jsonl")) for each in (run, "plain"))
         assert [entry["step"] for entry in history] == [entry["step"] for entry in of_plain]
-    assert np.allclose(curve(job.run(0), "validation_loss"), curve("plain", "validation_loss"), rtol=1e-3, equal_nan=True)
+        validated, all_validated = validation_losses(run), validation_losses("plain")
+        assert max(validated) == max(all_validated)  # a replica that starts late or heals lacks the steps that it has missed
+        assert np.allclose(list(validated.values()), [all_validated[step] for step in validated], rtol=1e-3, equal_nan=True)
 
 
 @pytest.mark.parametrize("recipe", STEPS)
