@@ -288,7 +288,8 @@ def test_real_harm_stays_beside_unscored_examples(mock, wrong_price, failures, s
     table = ["dataset.inputs=text", "dataset.outputs=kind,price", "dataset.output_kinds=price=amount"]
     summary = evaluate(*models, "dataset.path=goods.jsonl", "dataset.cache_folder=cache", *table, *settings)[1]["summary"]
     assert (summary["model"], summary["standing"]) == (0, "mixed")
-    assert any(each["level"] == "harm" and "price" in each["text"] for each in summary["findings"])
+    (harm,) = (each["text"] for each in summary["findings"] if each["level"] == "harm" and "price" in each["text"])
+    assert ("missing replies as ties" in harm) == (failures > 0)
 
 
 def test_cut_off_replies_are_no_harm(mock):
@@ -305,6 +306,41 @@ def test_cut_off_replies_are_no_harm(mock):
     write_records("aisles.jsonl", rows)
     models = [mock.address.replace("teacher", name) for name in ("right", "weak")]
     assert evaluate(*models, "dataset.path=aisles.jsonl", "dataset.cache_folder=cache")[1]["summary"]["standing"] == "better"
+
+
+def test_the_ranking_counts_failed_requests_as_errors(mock):
+    """The rewards are within noise, so word overlap decides. It is higher for "fails" only where that has answered."""
+
+    def answer(request):
+        i = int(request["messages"][-1]["content"].split()[-1])
+        if request["model"] == "steady":
+            return f"You find item {7 * i} in aisle {'none' if i % 14 == 3 else i} now."
+        return (400, {"error": {"message": "filtered"}}) if i % 7 == 1 else f"You find item {7 * i} in aisle {i} today, friend."
+
+    mock.answer = answer
+    rows = [{"prompt": f"item {i}", "response": f"You find item {7 * i} in aisle {i} today."} for i in range(100)]
+    write_records("aisles.jsonl", rows)
+    pathlib.Path("reward.sh").write_text("while read -r line; do case $line in *none*) echo 0;; *) echo 1;; esac; done")
+    models = [mock.address.replace("teacher", name) for name in ("steady", "fails")]
+    _, scores = evaluate(*models, "dataset.path=aisles.jsonl", "dataset.cache_folder=cache", "eval.reward_command=sh reward.sh")
+    assert scores["summary"]["model"] == 0
+
+
+def test_a_failed_request_is_wrong_also_where_no_call_is_expected(mock):
+    def reply(i):
+        call = {"id": "c", "type": "function", "function": {"name": "stock", "arguments": json.dumps({"id": i})}}
+        return {"content": None, "tool_calls": [call]} if i % 2 else {"content": f"We never had {i}."}
+
+    def answer(request):
+        i = int(request["messages"][-1]["content"].split()[-1])
+        return (400, {"error": {"message": "filtered"}}) if i % 4 == 0 else reply(i)["content"] or reply(i)["tool_calls"]
+
+    mock.answer = answer
+    tools = [{"type": "function", "function": {"name": "stock", "parameters": {"type": "object"}}}]
+    chats = [[{"role": "user", "content": f"item {i}"}, {"role": "assistant", **reply(i)}] for i in range(40)]
+    write_records("calls.jsonl", [{"tools": tools, "messages": messages} for messages in chats])
+    metrics = evaluate(mock.address, "dataset.path=calls.jsonl", "dataset.cache_folder=cache")[1]["models"][0]["metrics"]
+    assert [metrics[name]["value"] for name in ("tool_call_match", "right_tool", "valid_tool_call")] == [0.75] * 3
 
 
 def test_what_a_hosted_model_cannot_do_is_rejected(mock):

@@ -202,6 +202,19 @@ std::string why_unusable(const Task& task, const ChatReply& reply, const Outcome
   return {};
 }
 
+// Silence makes no tool call, which would match a reference that makes none.
+void count_silence_as_wrong(Outcome& outcome) {
+  if (!outcome.text.empty() || outcome.reference.empty()) {
+    return;
+  }
+  outcome.correct = false;
+  for (const char* name : {"tool_call_match", "right_tool", "valid_tool_call"}) {
+    if (const auto score = outcome.scores.find(name); score != outcome.scores.end()) {
+      score->second = 0;
+    }
+  }
+}
+
 // Returns their problems. A response in the wrong form, or a part of one, does not show that the model lacks the answer.
 std::vector<std::string> mark_unusable(const Task& task, std::span<const ChatReply> replies, std::span<Outcome> outcomes) {
   std::vector<std::string> problems;
@@ -209,6 +222,7 @@ std::vector<std::string> mark_unusable(const Task& task, std::span<const ChatRep
     if (std::string problem = why_unusable(task, replies[i], outcomes[i]); !problem.empty()) {
       problems.push_back(std::move(problem));
       outcomes[i].scores[kUnscored] = 1;
+      count_silence_as_wrong(outcomes[i]);
     }
   }
   return problems;

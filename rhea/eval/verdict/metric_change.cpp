@@ -109,7 +109,8 @@ MetricChange MetricChange::between(const ModelResults& before, const ModelResult
 }
 
 std::string MetricChange::text() const {
-  return fmt::format("{} is {} ({} against {})", after->name, name_of(trend), number_text(*after), number_text(*before));
+  return fmt::format("{} is {} ({} against {}{})", after->name, name_of(trend), number_text(*after), number_text(*before),
+                     remark());
 }
 
 MetricChanges with_trend(MetricChanges changes, Trend trend) {

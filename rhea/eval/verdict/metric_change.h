@@ -26,6 +26,8 @@ struct MetricChange {
   [[nodiscard]] bool is_significant() const { return trend == Trend::kBetter || trend == Trend::kWorse; }
   // Returns "accuracy is better (71.0 % against 2.0 %)".
   [[nodiscard]] std::string text() const;
+  // Returns the words that follow the score `before`. With ties, that is no model's own.
+  [[nodiscard]] std::string_view remark() const { return tied != nullptr ? ", with missing replies as ties" : ""; }
 };
 
 using MetricChanges = std::vector<MetricChange>;

@@ -64,33 +64,18 @@ bool lacks_reply(const ModelResults& model, std::size_t example) {
   return is_model_address(model.name) && outcome.scores.contains(kUnscored) && (outcome.is_cut_off || outcome.text.empty());
 }
 
-MetricChanges changes_beside_main(const Scoreboard& board, std::size_t from, std::size_t to,
+MetricChanges changes_beside_main(const ModelResults& before, const ModelResults& after,
                                   const std::function<bool(const Metric&)>& counts) {
-  const ModelResults& after = board.models[to];
-  std::shared_ptr<const ModelResults> tied;
-  if (const ExampleMarks missing = missing_replies(board.models[from], after); std::ranges::count(missing, true) > 0) {
-    tied = std::make_shared<const ModelResults>(board.with_ties(from, to, missing));
-  }
-  const ModelResults& before = tied != nullptr ? *tied : board.models[from];
   MetricChanges changes;
   for (std::size_t i = 1; i < after.metrics.size(); ++i) {
     if (counts(after.metrics[i]) && is_comparable(after.metrics[i].name, before, after)) {
       changes.push_back(MetricChange::between(before, after, i));
-      changes.back().tied = tied;
     }
   }
   return changes;
 }
 
 }  // namespace
-
-ExampleMarks missing_replies(const ModelResults& a, const ModelResults& b) {
-  ExampleMarks marks;
-  for (std::size_t i = 0; i < a.outcomes.size(); ++i) {
-    marks.push_back(lacks_reply(a, i) || lacks_reply(b, i));
-  }
-  return marks;
-}
 
 bool is_comparable(std::string_view metric, const ModelResults& a, const ModelResults& b) {
   const bool is_per_token = traits_of(metric, TaskKind::kText).basis == MetricBasis::kTokenLoss;
@@ -148,7 +133,12 @@ MetricChange Scoreboard::main_change(std::size_t from, std::size_t to) const {
 }
 
 MetricChanges Scoreboard::other_changes(std::size_t from, std::size_t to) const {
-  MetricChanges changes = changes_beside_main(*this, from, to, std::bind_front(metric_judges, std::cref(*this)));
+  const std::shared_ptr<const ModelResults> tied = with_missing_replies_tied(from, to);
+  const ModelResults& before = tied != nullptr ? *tied : models[from];
+  MetricChanges changes = changes_beside_main(before, models[to], std::bind_front(metric_judges, std::cref(*this)));
+  for (MetricChange& change : changes) {
+    change.tied = tied;
+  }
   if (checks[from] != nullptr && checks[to] != nullptr) {
     MetricChanges faults = new_style_faults(*checks[from], *checks[to]);
     if (is_model_address(models[to].name)) {
@@ -175,17 +165,25 @@ ModelResults Scoreboard::with_ties(std::size_t from, std::size_t to, const Examp
   return tied;
 }
 
+std::shared_ptr<const ModelResults> Scoreboard::with_missing_replies_tied(std::size_t from, std::size_t to) const {
+  ExampleMarks missing;
+  for (std::size_t i = 0; i < models[to].outcomes.size(); ++i) {
+    missing.push_back(lacks_reply(models[from], i) || lacks_reply(models[to], i));
+  }
+  return std::ranges::count(missing, true) > 0 ? std::make_shared<const ModelResults>(with_ties(from, to, missing)) : nullptr;
+}
+
 // The measures of the responses decide, if they agree, where the main metric cannot tell or only compares likelihoods. A tie is
 // broken by any measure.
 MetricChange Scoreboard::deciding_change(std::size_t from, std::size_t to) const {
-  const MetricChange lead = main_change(from, to);
-  MetricChanges changes = changes_beside_main(*this, from, to, std::bind_front(&Scoreboard::judges_responses, this));
+  MetricChange lead = main_change(from, to);
+  MetricChanges changes = changes_beside_main(models[from], models[to], std::bind_front(&Scoreboard::judges_responses, this));
   if (lead.is_significant()) {
     if (judges_responses(*lead.after) || !disagree(lead, changes)) {
       return lead;
     }
   } else if (lead.difference.value == 0 && std::ranges::none_of(changes, &MetricChange::is_significant)) {
-    changes = changes_beside_main(*this, from, to, [](const Metric& metric) { return !is_column_score(metric.name); });
+    changes = changes_beside_main(models[from], models[to], [](const Metric& metric) { return !is_column_score(metric.name); });
   }
   const auto first = std::ranges::find_if(changes, &MetricChange::is_significant);
   return first != changes.end() && !disagree(*first, changes) ? *first : lead;

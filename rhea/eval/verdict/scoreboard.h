@@ -35,6 +35,9 @@ struct Scoreboard {
   // Returns the results of `from` with the outcomes of `to` at the marked examples. These then count as ties, which keeps the
   // clusters of repeated inputs.
   [[nodiscard]] ModelResults with_ties(std::size_t from, std::size_t to, const ExampleMarks& ties) const;
+  // Does so where a hosted model's reply is missing or cut off, so that all its scores are placeholders; null if none is. A reply
+  // in another form, or one with a null reward, still shows what the model gets wrong.
+  [[nodiscard]] std::shared_ptr<const ModelResults> with_missing_replies_tied(std::size_t from, std::size_t to) const;
   // Returns the change that ranks two rivals.
   [[nodiscard]] MetricChange deciding_change(std::size_t from, std::size_t to) const;
 
@@ -44,10 +47,6 @@ struct Scoreboard {
   [[nodiscard]] std::size_t judged_model() const;
   [[nodiscard]] std::size_t baseline_model() const;
 };
-
-// Marks where a hosted model's request has failed or was cut off, so that all its scores are placeholders. A reply in another
-// form, or one with a null reward, still shows what the model gets wrong.
-ExampleMarks missing_replies(const ModelResults& a, const ModelResults& b);
 
 // Tells whether the metric means the same for both. One per token does not if their tokens differ.
 bool is_comparable(std::string_view metric, const ModelResults& a, const ModelResults& b);

@@ -18,8 +18,8 @@ namespace rhea {
 namespace {
 
 std::string change_in_words(const MetricChange& change, TaskKind kind) {
-  return fmt::format("Its {} is {}: {} instead of {}", traits_of(change.after->name, kind).label, name_of(change.trend),
-                     number_text(*change.after), number_text(*change.before));
+  return fmt::format("Its {} is {}: {} instead of {}{}", traits_of(change.after->name, kind).label, name_of(change.trend),
+                     number_text(*change.after), number_text(*change.before), change.remark());
 }
 
 // What merely follows the main score is no news.
@@ -49,23 +49,23 @@ Metric share_with_right_field(const Scoreboard& board, const std::string& name, 
 
 // The columns of a table have metrics of their own. The fields of other answers are judged here.
 void add_lost_fields(const Scoreboard& board, Verdict& verdict) {
-  const ModelResults& baseline = board.models[verdict.baseline];
-  const ModelResults& model = board.models[verdict.model];
-  const std::vector<FieldCounts> fields = counts_by_field(baseline.outcomes);
-  if (fields.empty() || board.table != nullptr || verdict.has(FindingLevel::kHarm)) {
+  if (board.table != nullptr || verdict.has(FindingLevel::kHarm)) {
     return;
   }
-  const ModelResults tied = board.with_ties(verdict.baseline, verdict.model, missing_replies(baseline, model));
-  for (const FieldCounts& counts : fields) {
+  const std::shared_ptr<const ModelResults> tied = board.with_missing_replies_tied(verdict.baseline, verdict.model);
+  const ModelResults& baseline = tied != nullptr ? *tied : board.models[verdict.baseline];
+  for (const FieldCounts& counts : counts_by_field(baseline.outcomes)) {
     if (counts.correct == 0) {
       continue;
     }
-    const Metric before = share_with_right_field(board, counts.name, tied.outcomes);
-    const Metric after = share_with_right_field(board, counts.name, model.outcomes);
-    if (MetricChange::between(before, after).trend == Trend::kWorse) {
+    const Metric before = share_with_right_field(board, counts.name, baseline.outcomes);
+    const Metric after = share_with_right_field(board, counts.name, board.models[verdict.model].outcomes);
+    MetricChange change = MetricChange::between(before, after);
+    change.tied = tied;
+    if (change.trend == Trend::kWorse) {
       verdict.findings.push_back({FindingKind::kWorseMeasure, FindingLevel::kHarm,
-                                  fmt::format("Its share of answers with the right {:?} is worse: {} instead of {}", counts.name,
-                                              number_text(after), number_text(before))});
+                                  fmt::format("Its share of answers with the right {:?} is worse: {} instead of {}{}",
+                                              counts.name, number_text(after), number_text(before), change.remark())});
     }
   }
 }
