@@ -59,6 +59,12 @@ bool metric_judges(const Scoreboard& board, const Metric& metric) {
   }
 }
 
+std::vector<Metric> metrics_by_input(const Scoreboard& board, std::span<const Outcome> outcomes) {
+  std::vector<Metric> metrics = compute_metrics(board.kind, outcomes);
+  count_by_input(metrics, board.inputs);
+  return metrics;
+}
+
 bool lacks_reply(const ModelResults& model, std::size_t example) {
   const Outcome& outcome = model.outcomes.at(example);
   return is_model_address(model.name) && outcome.scores.contains(kUnscored) && (outcome.is_cut_off || outcome.text.empty());
@@ -112,8 +118,7 @@ std::optional<Metric> Scoreboard::metric_of(std::span<const Outcome> outcomes, s
   if (outcomes.empty()) {
     return std::nullopt;
   }
-  std::vector<Metric> metrics = compute_metrics(kind, outcomes);
-  count_by_input(metrics, inputs);
+  const std::vector<Metric> metrics = metrics_by_input(*this, outcomes);
   const Metric* metric = find_metric(metrics, name);
   return metric == nullptr ? std::nullopt : std::optional(*metric);
 }
@@ -156,8 +161,7 @@ ModelResults Scoreboard::with_ties(std::size_t from, std::size_t to, const Examp
       tied.outcomes[i] = models[to].outcomes[i];
     }
   }
-  std::vector<Metric> metrics = compute_metrics(kind, tied.outcomes);
-  count_by_input(metrics, inputs);
+  const std::vector<Metric> metrics = metrics_by_input(*this, tied.outcomes);
   for (std::size_t i = 0; i < tied.metrics.size(); ++i) {
     const Metric* found = find_metric(metrics, tied.metrics[i].name);
     tied.metrics[i] = found != nullptr ? *found : models[to].metrics.at(i);
