@@ -7,7 +7,12 @@ HEADER is a public header, such as core/log.h. The checkout must be built, and t
 The program has one section per header. It names what the header declares, and the types of internal headers that those
 declarations mention, such as the sections of a config. Private members are left out, and templates are checked only by name.
 A section that another release beside COMMIT already has becomes a comment, so that it is compiled once.
+
+Declarations that are marked internal are left out too. The marker is a `//` comment on lines of its own whose first word is
+"Internal". It covers every declaration that begins below it, up to the next blank line, and all members of a covered type.
+A pure virtual function stays, because derived classes must define it.
 """
+import functools
 import pathlib
 import re
 import shlex
@@ -68,12 +73,32 @@ def header_of(cursor):
     return header_name(cursor.location.file)
 
 
+@functools.cache
+def internal_lines(path):
+    """Returns the numbers of the lines that the markers of a header cover."""
+    covered, is_covered, previous = set(), False, ""
+    for number, line in enumerate(map(str.strip, pathlib.Path(path).read_text().split("\n")), 1):
+        is_marker = bool(re.match(r"// *Internal\b", line)) and not previous.startswith("//")
+        is_covered = bool(line) and (is_covered or is_marker)
+        if is_covered:
+            covered.add(number)
+        previous = line
+    return covered
+
+
+def is_internal(cursor):
+    if not header_of(cursor) or cursor.is_pure_virtual_method():
+        return False
+    return cursor.extent.start.line in internal_lines(cursor.location.file.name)
+
+
 def top_level(parent):
     for cursor in parent.get_children():
         if cursor.kind == CursorKind.NAMESPACE and header_of(cursor) and cursor.spelling != "detail":
             yield from top_level(cursor)
         elif parent.kind == CursorKind.NAMESPACE and (cursor.kind not in TYPES or cursor.is_definition()):
-            yield cursor
+            if not is_internal(cursor):
+                yield cursor
 
 
 def qualified(cursor):
@@ -82,7 +107,7 @@ def qualified(cursor):
 
 
 def members(record):
-    return [each for each in record.get_children() if each.access_specifier != AccessSpecifier.PRIVATE]
+    return [each for each in record.get_children() if each.access_specifier != AccessSpecifier.PRIVATE and not is_internal(each)]
 
 
 def mentioned_types(cursor):
@@ -91,7 +116,7 @@ def mentioned_types(cursor):
         if child.kind == CursorKind.TYPE_REF and (target := child.referenced.get_definition()):
             while target.semantic_parent.kind in RECORDS:
                 target = target.semantic_parent
-            if target.kind in TYPES and header_of(target):
+            if target.kind in TYPES and header_of(target) and not is_internal(target):
                 yield target
         elif child.kind != CursorKind.COMPOUND_STMT:
             yield from mentioned_types(child)
@@ -162,6 +187,7 @@ def check_field_order(record):
     is_aggregate = all(each.access_specifier == AccessSpecifier.PUBLIC for each in fields) and not any(
         each.kind in (CursorKind.CONSTRUCTOR, CursorKind.CXX_BASE_SPECIFIER) or each.is_virtual_method() for each in children
     )
+    fields = [each for each in fields if not is_internal(each)]
     if fields and is_aggregate and all(each.type.kind != TypeKind.CONSTANTARRAY for each in fields):
         initializers = ", ".join(f".{each.spelling} = value<{spell(each.type, each)}>()" for each in fields)
         yield f"VALID({qualified(record)}{{{initializers}}});"
@@ -219,7 +245,7 @@ def check(cursor, owner=None):
     elif kind in ALIASES:
         yield f"SAME({name}, {spell(cursor.underlying_typedef_type, cursor)});"
     elif kind == CursorKind.ENUM_DECL:
-        yield from (f"VALID({name}::{each.spelling});" for each in cursor.get_children() if each.kind.is_declaration())
+        yield from (f"VALID({name}::{each.spelling});" for each in members(cursor) if each.kind.is_declaration())
     elif kind in TEMPLATES and owner:
         yield f"struct UNIQUE(__COUNTER__) : {owner} {{ using {name}; }};"
     elif kind in TEMPLATES:
