@@ -38,7 +38,7 @@ def first_error(command, text):
 
 def in_its_suite(recipe):
     """The recipes since 3d9d9048 include the same headers as today's, which the short suite compiles."""
-    is_recent = any(f"/{release}/" in recipe for release in ("3d9d9048", "51d3e38b", "dbd1301c"))
+    is_recent = any(f"/{release}/" in recipe for release in ("3d9d9048", "51d3e38b", "dbd1301c", "12c692da"))
     return pytest.param(recipe, marks=[pytest.mark.long] if is_recent else [])
 
 

@@ -4,7 +4,13 @@ rhea_program_group(released_recipes LEVEL 0 PRECOMPILED torch_tests LINK rhea GT
 file(GLOB recipes CONFIGURE_DEPENDS */*.cpp)
 foreach(source ${recipes})
   string(REGEX REPLACE ".*/([^/]+)/([^/]+)\\.cpp$" "\\1-\\2" name ${source})
-  rhea_grouped_program(released_recipes ${name} ${source})
+  string(REGEX REPLACE "\\.cpp$" "" own_headers ${source})
+  if(IS_DIRECTORY ${own_headers}) # the group's unit would not find them
+    add_executable(${name} ${source})
+    rhea_test_target(${name} torch_tests rhea)
+  else()
+    rhea_grouped_program(released_recipes ${name} ${source})
+  endif()
 endforeach()
 
 # Building these programs is the test: each names the declarations of a release's public headers.

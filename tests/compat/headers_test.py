@@ -14,7 +14,7 @@ from program import BIN, ROOT, require
 LIBRARY_HEADERS = ["ATen/core/Tensor.h", "filesystem", "fmt/format.h", "functional", "map", "span", "variant"]
 
 
-@pytest.fixture(params=["35987b3", "ead3562", "3d9d9048", "51d3e38b", "dbd1301c"])
+@pytest.fixture(params=["35987b3", "ead3562", "3d9d9048", "51d3e38b", "dbd1301c", "12c692da"])
 def api(request):
     return ROOT / "tests/compat" / request.param / "api"
 

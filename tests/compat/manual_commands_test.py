@@ -18,7 +18,7 @@ pytestmark = pytest.mark.long
 
 PAGES = {
     f"{release}/{name}": page
-    for release in ("3d9d9048", "51d3e38b", "dbd1301c")
+    for release in ("3d9d9048", "51d3e38b", "dbd1301c", "12c692da")
     for name, page in json.loads((program.ROOT / "tests/compat" / release / "commands.json").read_text(encoding="utf-8")).items()
 }
 

@@ -8,7 +8,7 @@ import pytest
 import tiny_base
 from program import BIN, ROOT, write_texts
 
-LATER_RELEASES = ["3d9d9048", "51d3e38b", "dbd1301c"]
+LATER_RELEASES = ["3d9d9048", "51d3e38b", "dbd1301c", "12c692da"]
 
 
 @pytest.mark.parametrize("release", ["ead3562", *(pytest.param(each, marks=pytest.mark.long) for each in LATER_RELEASES)])

@@ -13,10 +13,11 @@ from recipes_test import VALIDATION, compare, keys, lighthouse, run, tiny
 
 import grpo_setup
 import tiny_base
+from flow_setup import flow_settings, write_images
 from program import BIN, ROOT, losses, require, rhea, tensors
 from server import CHAT, Server, user
 
-LATER_RELEASES = ["ead3562", "3d9d9048", "51d3e38b", "dbd1301c"]
+LATER_RELEASES = ["ead3562", "3d9d9048", "51d3e38b", "dbd1301c", "12c692da"]
 SELECTION = ["validation.enable=true", "eval.freq=2", "eval.keep_best=true", "eval.patience=2", "training.steps=12"]
 
 
@@ -226,3 +227,39 @@ def test_the_one_file_llama_of_51d3e38b_matches(folder):
 def test_library_tutorial_of_51d3e38b_trains(folder):
     run_documented(folder, "51d3e38b", "my_llama", *tiny(folder))
     require_falling_loss("my_llama", f"{folder}/run")
+
+
+@pytest.mark.parametrize("name", ["dpo", "distill", "grpo"])
+def test_post_training_on_replicas_of_12c692da_matches(tmp_path, name):
+    recipe, root = f"{name}_fault_tolerant", tiny_base.prepare(tmp_path)
+    pairs = [{"prompt": f"Is {i} fine?", "chosen": "Yes.", "rejected": "No."} for i in range(8)]
+    grpo_setup.write_records(root / "pairs.jsonl", pairs)
+    own = {
+        "dpo": [f"dataset.path={root}/pairs.jsonl", "adapter.replay=0"],
+        "distill": [f"distill.teacher={tiny_base.make_base(root / 'teacher', seed=1)}"],
+        "grpo": ["grpo.rewards=regex", "grpo.regex=^[^a-m]*$", "grpo.max_new_tokens=4", "grpo.temperature=4"],
+    }
+    settings = [*keys("12c692da", recipe), *tiny_base.settings(root, "eval.general_questions=false", *own[name])]
+    for program, dump in ((frozen("12c692da", recipe), root / "frozen"), (recipe, root / "current")):
+        with lighthouse(dump) as job:
+            run(program, *settings, *job, f"job.dump_folder={dump}")
+    assert any(norm > 0 for _, norm, _ in losses(root / "frozen").values())
+    assert losses(root / "current") == losses(root / "frozen")
+    assert tensors(root / "current/adapter") == tensors(root / "frozen/adapter") != {}
+
+
+def test_the_classifier_of_12c692da_matches(tmp_path):
+    tiny_base.make_base(tmp_path / "base")
+    (tmp_path / "labels.csv").write_text("text,label\n" + "".join(f"{'xy'[i % 2] * 3} {i},{'ab'[i % 2]}\n" for i in range(40)))
+    settings = [*keys("12c692da", "classifier"), "model.path=base", "dataset.path=labels.csv", "classifier.prompt_rows=2"]
+    for program, dump in ((frozen("12c692da", "classifier"), "frozen"), ("classifier", "current")):
+        run(program, *settings, f"job.dump_folder={dump}", cwd=tmp_path)
+    assert tensors(tmp_path / "current/model") == tensors(tmp_path / "frozen/model") != {}
+
+
+def test_the_flow_of_12c692da_matches(tmp_path):
+    write_images(tmp_path / "images")
+    settings = [*keys("12c692da", "flow"), *flow_settings(tmp_path)]
+    for program, dump in ((frozen("12c692da", "flow"), "frozen"), (BIN / "flow_runner", "current")):
+        run(program, *settings, f"job.dump_folder={dump}", cwd=tmp_path)
+    assert tensors(tmp_path / "current/checkpoint/step-6") == tensors(tmp_path / "frozen/checkpoint/step-6") != {}

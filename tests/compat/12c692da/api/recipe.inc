@@ -1,0 +1,1 @@
+// rhea/recipe.h: as in ead3562
