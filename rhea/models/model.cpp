@@ -177,6 +177,9 @@ std::int64_t Model::causal_flops_per_token(std::int64_t seq_len) const {
 void Model::materialize(at::Device device, std::uint64_t seed) {
   for (Parameter& parameter : parameters_) {
     rhea::materialize(parameter, device, seed);
+    if (!parameter.is_trained()) {
+      trainable_.insert(parameter.name);  // no other file has its values
+    }
   }
 }
 
@@ -204,7 +207,44 @@ void Model::note_trainable() {
 }
 
 bool Model::is_checkpointed(const Parameter& parameter) const {
-  return parameter.is_trained() || parameter.is_sharded() || trainable_.contains(parameter.name);
+  const bool was_added_since = !trainable_.empty() && !frozen_versions_.contains(parameter.name);
+  return parameter.is_trained() || parameter.is_sharded() || trainable_.contains(parameter.name) || was_added_since;
+}
+
+void Model::begin_loop() {
+  if (!trained_before_loop_.empty()) {
+    return;
+  }
+  for (const Parameter& parameter : parameters_) {
+    trained_before_loop_[parameter.name] = parameter.is_trained();
+  }
+  restore_freezing(restored_freezing_);
+}
+
+Model::FreezingChanges Model::freezing_changes() const {
+  FreezingChanges changes = restored_freezing_;
+  for (const Parameter& parameter : parameters_) {
+    const auto before = trained_before_loop_.find(parameter.name);
+    if (before != trained_before_loop_.end() && (before->second != parameter.is_trained() || changes.contains(parameter.name))) {
+      changes[parameter.name] = parameter.is_trained();
+    }
+  }
+  return changes;
+}
+
+void Model::restore_freezing(FreezingChanges changes) {
+  restored_freezing_ = std::move(changes);
+  for (const Parameter& parameter : parameters_) {
+    const auto before = trained_before_loop_.find(parameter.name);
+    if (before == trained_before_loop_.end()) {
+      continue;
+    }
+    const auto changed = restored_freezing_.find(parameter.name);
+    const bool is_trained = changed != restored_freezing_.end() ? changed->second : before->second;
+    if (is_trained != parameter.is_trained()) {
+      parameter.tensor.set_requires_grad(is_trained);
+    }
+  }
 }
 
 bool Model::was_edited(const Parameter& parameter) const {

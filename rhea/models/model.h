@@ -132,6 +132,10 @@ class Model {
   bool is_training() const { return is_training_; }
   void set_training(bool is_training) { is_training_ = is_training; }
 
+  // Internal: true only within validate().
+  bool is_validating() const { return is_validating_; }
+  void set_validating(bool is_validating) { is_validating_ = is_validating; }
+
   // Returns loss(). Unless its first pass with gradients is loss_sum(), that pass gets the auxiliary loss of these labels, times
   // `weight`. compute_gradients() wraps each loss in it; one that wants none calls skip_auxiliary_loss() first.
   at::Tensor with_auxiliary_loss(const at::Tensor& labels, double weight, const std::function<at::Tensor()>& loss);
@@ -142,6 +146,13 @@ class Model {
   bool is_checkpointed(const Parameter& parameter) const;
   // Tells whether a parameter that was frozen then has been replaced or written to since.
   bool was_edited(const Parameter& parameter) const;
+
+  // Internal: what a training loop freezes or unfreezes is state of its run, by parameter name. The code before the loop runs
+  // again when the run resumes, so restored changes take effect only at begin_loop(), of which only the first call counts.
+  using FreezingChanges = std::map<std::string, bool>;
+  void begin_loop();
+  FreezingChanges freezing_changes() const;
+  void restore_freezing(FreezingChanges changes);
 
   const ModelShape& shape() const { return shape_; }
   std::deque<Parameter>& parameters() { return parameters_; }
@@ -277,6 +288,9 @@ class Model {
   std::function<at::Tensor(const at::Tensor&)> head_matmul_;
   std::optional<std::int64_t> unit_;
   bool is_training_ = false;
+  bool is_validating_ = false;
+  FreezingChanges trained_before_loop_;
+  FreezingChanges restored_freezing_;
   std::shared_ptr<AuxiliaryLoss> offered_auxiliary_loss_;
   bool has_taken_auxiliary_loss_ = false;
   std::set<std::string> trainable_;

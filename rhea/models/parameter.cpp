@@ -1,9 +1,11 @@
 #include "rhea/models/parameter.h"
 
+#include "rhea/core/error.h"
 #include "rhea/core/random.h"
 #include "rhea/ops/cpu/task_queue.h"
 
 #include <ATen/ops/empty.h>
+#include <fmt/ranges.h>
 
 #include <functional>
 #include <numeric>
@@ -67,7 +69,42 @@ void write_first_values(const Parameter& parameter, const at::Tensor& to, std::u
   }
 }
 
+// A sharded parameter has two tensors with a requires_grad each. Their last common value shows which of them a recipe has
+// changed.
+struct SharedRequiresGrad : c10::BackendMeta {
+  bool value = true;
+};
+
+bool& shared_requires_grad(const at::Tensor& shard) {
+  c10::TensorImpl* owner = shard.unsafeGetTensorImpl();
+  if (dynamic_cast<SharedRequiresGrad*>(owner->get_backend_meta()) == nullptr) {
+    owner->set_backend_meta(c10::make_intrusive<SharedRequiresGrad>());
+  }
+  return static_cast<SharedRequiresGrad*>(owner->get_backend_meta())->value;
+}
+
 }  // namespace
+
+bool Parameter::is_trained() const {
+  if (!has_master_shard() || tensor.is_same(shard)) {
+    return tensor.requires_grad();
+  }
+  bool& trained = shared_requires_grad(shard);
+  if (tensor.requires_grad() != trained || shard.requires_grad() != trained) {
+    trained = !trained;
+    tensor.set_requires_grad(trained);
+    shard.set_requires_grad(trained);
+  }
+  return trained;
+}
+
+const at::Tensor& Parameter::kept() const {
+  if (!is_sharded()) {
+    return tensor;
+  }
+  is_trained();  // updates the shard's requires_grad, which the caller may read or set
+  return shard;
+}
 
 std::int64_t Parameter::numel() const {
   return std::accumulate(shape.begin(), shape.end(), std::int64_t{1}, std::multiplies<>());
@@ -93,12 +130,28 @@ at::Tensor Parameter::shard_of(const at::Tensor& full) const {
 }
 
 void materialize(Parameter& parameter, at::Device device, std::uint64_t seed) {
+  const bool is_frozen = parameter.tensor.is_meta() && !parameter.tensor.requires_grad();
   at::Tensor& kept = parameter.shard.defined() ? parameter.shard : parameter.tensor;
   kept = at::empty(kept.sizes(), at::TensorOptions(parameter.trained_dtype).device(device));
   if (!device.is_meta()) {
     write_first_values(parameter, kept, seed);
   }
-  kept.set_requires_grad(true);
+  kept.set_requires_grad(!is_frozen);
+}
+
+void load_parameter(Parameter& parameter, const at::Tensor& values) {
+  if (values.sizes() != at::IntArrayRef(parameter.shape)) {
+    fail_usage("load_parameter: {} has the shape {}, but the values have {}", parameter.name, parameter.shape,
+               values.sizes().vec());
+  }
+  if (parameter.kept().is_meta()) {
+    fail_usage("load_parameter: {} has no memory yet. Call this after build_model(), or after materialize()", parameter.name);
+  }
+  if (parameter.blocks || parameter.host.tensor.defined() || !parameter.kept().storage().resizable()) {
+    fail_usage("load_parameter: {} is a frozen weight of the base model, which cannot change. Use adapter.kind=none",
+               parameter.name);
+  }
+  parameter.kept().detach().copy_(parameter.is_sharded() ? parameter.shard_of(values.detach()) : values.detach());
 }
 
 }  // namespace rhea

@@ -67,12 +67,12 @@ struct Parameter {
   at::Tensor first_stored = {};  // of a frozen matrix that was converted on load: its first values as stored, for fingerprints
   at::ScalarType trained_dtype = at::kFloat;  // of the values and the gradient while it is trained: fp32 or bf16
 
-  // set_requires_grad(false) on `tensor` or on kept() freezes a parameter. Its shard stays in place.
-  bool is_trained() const { return tensor.requires_grad() && (!has_master_shard() || shard.requires_grad()); }
+  // set_requires_grad() on `tensor` or on kept() freezes or unfreezes a parameter. Its shard stays in place.
+  bool is_trained() const;
   bool is_sharded() const { return has_master_shard() || (tensor.requires_grad() && shard.defined()); }
   bool has_master_shard() const { return shard.defined() && !shard.is_meta() && !host.tensor.defined(); }
   // What lasts from step to step: the optimizer updates it, and checkpoints hold it.
-  const at::Tensor& kept() const { return is_sharded() ? shard : tensor; }
+  const at::Tensor& kept() const;
   std::int64_t numel() const;                      // of the shape
   std::vector<std::int64_t> local_shape() const;   // of the placement's slice
   std::vector<std::int64_t> shard_offset() const;  // where `shard` begins in the full matrix
@@ -84,8 +84,12 @@ struct Parameter {
   ops::Weight weight() const { return parametrization ? parametrization(stored_weight()) : stored_weight(); }
 };
 
-// Allocates what is kept of the parameter on the device with its first values, as one that is trained. On the meta device it has
-// none.
+// Allocates what is kept of the parameter on the device with its first values. On the meta device it has none. It is trained,
+// unless it was frozen while it was on the meta device.
 void materialize(Parameter& parameter, at::Device device, std::uint64_t seed);
+
+// Gives a materialized parameter these values, which have its full shape, in any layout. Every rank passes the same. Call it
+// before making the TrainingRun, which restores a run that resumes.
+void load_parameter(Parameter& parameter, const at::Tensor& values);
 
 }  // namespace rhea

@@ -91,6 +91,7 @@ void restore_values(const TrainingState& state, const json& values, const std::v
     const json& scale = values.at("loss_scale");
     state.precision.load_state({scale.at("scale").get<double>(), scale.at("steps_since_change").get<std::int64_t>()});
   }
+  state.model.restore_freezing(values.value("requires_grad", Model::FreezingChanges()));
   if (state.guard != nullptr && values.contains("outlier_guard")) {
     state.guard->load_state(values.at("outlier_guard").get<std::vector<double>>());
   }
@@ -133,6 +134,20 @@ Snapshot destination_for(const TrainingState& state, const CompactIndex& index, 
     }
   }
   return snapshot;
+}
+
+// Earlier releases trained a parameter that was frozen before it was materialized.
+void drop_state_of_frozen(const TrainingState& state, CompactIndex& index) {
+  const TensorMap own = state.optimizer.state();
+  for (const Parameter& parameter : state.model.parameters()) {
+    const auto is_unwanted = [&](const auto& entry) {
+      const std::string& name = entry.first;
+      return name.substr(0, name.rfind('.')) == parameter.name && !own.contains(name) && name.find(kRecipeStateMark) == name.npos;
+    };
+    if (!parameter.is_trained() && index.model.contains(parameter.name) && state.outer_optimizer == nullptr) {
+      std::erase_if(index.optimizer, is_unwanted);
+    }
+  }
 }
 
 }  // namespace
@@ -181,6 +196,9 @@ Snapshot gather(const TrainingState& state, const std::string& request, bool mod
   }
   if (state.guard != nullptr) {
     values["outlier_guard"] = state.guard->state();
+  }
+  if (const Model::FreezingChanges changes = state.model.freezing_changes(); !changes.empty()) {
+    values["requires_grad"] = changes;
   }
   if (!request.empty()) {
     values["request"] = request;
@@ -237,6 +255,7 @@ void restore(const TrainingState& state, const std::filesystem::path& checkpoint
         "checkpoint.exclude_from_loading=optimizer",
         checkpoint.string());
   }
+  drop_state_of_frozen(state, wanted);
   require_same_base(state, index.values_json, checkpoint.string());
   copy_tensors(checkpoint, wanted, destination_for(state, index, /*model_only=*/keeps_optimizer));
   with_values(index.values_json, [&](const json& values) { restore_values(state, values, exclude); });
