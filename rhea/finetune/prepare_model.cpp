@@ -6,6 +6,7 @@
 #include "rhea/distributed/world.h"
 #include "rhea/finetune/chat_tokens.h"
 #include "rhea/finetune/finetuned_model.h"
+#include "rhea/parallel/exchange.h"
 #include "rhea/parallel/frozen_weights.h"
 #include "rhea/pretrained/finetune_run.h"
 #include "rhea/pretrained/provenance.h"
@@ -69,6 +70,9 @@ PreparedModel prepare_model(Model& model, const FinetuneConfig& config, const Wo
   }
   if (keeps_shards) {
     move_shards(model, world.device());
+  }
+  if (is_full) {
+    close_sharded_matrices(prepared.layout);
   }
   return prepared;
 }

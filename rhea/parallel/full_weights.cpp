@@ -15,6 +15,7 @@ at::Tensor gather_parameter(const Model& model, const Parameter& parameter, cons
   if (!parameter.is_sharded()) {
     return values;
   }
+  layout.exchange->keep_writes();
   const Placement& placement = parameter.placement;
   const bool is_expert = layout.experts != nullptr && is_expert_stack(parameter);
   if (placement.is_present && layout.shards != nullptr) {
@@ -47,7 +48,7 @@ void FullWeights::suspend_hooks() {
 // A second call refreshes only what is trained: an adapter may have been merged into the frozen weights since.
 void FullWeights::gather(const Layout& layout, at::Device device) {
   if (!std::exchange(is_gathered_, true)) {
-    layout.exchange->begin(/*is_last=*/true);  // builds its units, and reshards them
+    layout.exchange->reshard();
     suspend_hooks();
     for (Parameter& parameter : model_.parameters()) {
       if (parameter.is_sharded() || is_frozen_shard(parameter)) {
@@ -70,7 +71,8 @@ void FullWeights::release() {
     return;
   }
   for (const auto& [parameter, tensor] : std::exchange(local_tensors_, {})) {
-    parameter->tensor = tensor;
+    const bool is_trained = parameter->is_trained();
+    parameter->tensor = parameter->has_master_shard() ? tensor.set_requires_grad(is_trained) : tensor;
   }
   model_.hooks() = std::exchange(hooks_, {});
   for (std::size_t i = 0; i < slices_.size(); ++i) {

@@ -9,9 +9,6 @@
 
 namespace rhea {
 
-// Returns all of a trained parameter, in fp32. All ranks call it.
-at::Tensor gather_parameter(const Model& model, const Parameter& parameter, const Layout& layout);
-
 // Between gather() and release() the model runs as in one process, without its hooks.
 class FullWeights {
  public:

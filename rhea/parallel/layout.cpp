@@ -10,9 +10,11 @@
 #include "rhea/parallel/expert_parallel.h"
 #include "rhea/parallel/full_weights.h"
 #include "rhea/parallel/pipeline.h"
+#include "rhea/parallel/step_gradients.h"
 #include "rhea/parallel/tensor_parallel.h"
 
 #include <ATen/ops/empty.h>
+#include <c10/core/GradMode.h>
 
 #include <vector>
 
@@ -135,7 +137,9 @@ Layout parallelize(Model& model, const ParallelGroups& groups, const ParallelOpt
 
 void begin_microbatch(const Layout& layout, bool is_last) {
   layout.ranks->require_all();  // a step may have many microbatches, and the ranks send each other nothing before the last
-  release_weights(layout);
+  if (layout.full_weights) {
+    layout.full_weights->release();
+  }
   if (layout.exchange) {
     layout.exchange->begin(is_last);
   }
@@ -150,19 +154,18 @@ void end_microbatch(const Layout& layout, Model& model, bool is_last) {
   if (layout.exchange) {
     layout.exchange->finish();
   }
-  if (!is_last || layout.ranks->size() == 1) {
-    return;
+  if (is_last) {
+    complete_gradients(model, layout);
   }
-  if (layout.pipeline) {
-    layout.pipeline->sum_tied_gradients();
+}
+
+void run_without_gradients(const Layout& layout, const std::function<void()>& passes) {
+  const c10::NoGradGuard no_grad;
+  if (layout.exchange) {
+    layout.exchange->without_gradients(passes);
+  } else {
+    passes();
   }
-  std::vector<at::Tensor> others;
-  for (const Parameter& parameter : model.parameters()) {
-    if (parameter.is_trained() && !(layout.exchange && layout.exchange->sums(parameter))) {
-      others.push_back(gradient_or_zeros(parameter.tensor));
-    }
-  }
-  all_reduce_sum(*layout.ranks, others);
 }
 
 void abandon_microbatch(const Layout& layout) {
@@ -187,6 +190,9 @@ void gather_weights(const Layout& layout) {
 void release_weights(const Layout& layout) {
   if (layout.full_weights) {
     layout.full_weights->release();
+  }
+  if (layout.exchange) {
+    layout.exchange->refresh();
   }
 }
 

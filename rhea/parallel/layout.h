@@ -12,6 +12,7 @@
 #include "rhea/distributed/process_group.h"
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -90,7 +91,7 @@ ParallelGroups parallel_groups(ProcessGroup& ranks, const Mesh& mesh);
 Layout parallelize(Model& model, const ParallelGroups& groups, const ParallelOptions& options);
 
 // Around the forward and backward pass of a microbatch, on all ranks. After the last of a step, the parameters' kept() have the
-// gradients of all ranks.
+// gradients of all ranks. A parameter that no rank has used has none.
 void begin_microbatch(const Layout& layout, bool is_last);
 void end_microbatch(const Layout& layout, Model& model, bool is_last);
 
@@ -98,11 +99,17 @@ void end_microbatch(const Layout& layout, Model& model, bool is_last);
 // weights and gradients stay unsharded in between.
 void begin_pipelined_step(const Layout& layout);
 
+// Internal: runs a microbatch without a backward pass, on all ranks.
+void run_without_gradients(const Layout& layout, const std::function<void()>& passes);
+
 // Forgets a microbatch in which another rank was lost, whose messages will not come. For callers that go on without it.
 void abandon_microbatch(const Layout& layout);
 
 // Whether ranks that share a model have parts of this parameter. Vectors are small: each has them whole.
 bool is_split(const Parameter& parameter);
+
+// Returns a parameter's values in its full shape, in any layout. All ranks call it. load_parameter() does the reverse.
+at::Tensor gather_parameter(const Model& model, const Parameter& parameter, const Layout& layout);
 
 // Until the next microbatch, every rank has the whole model, in the precision that it computes in.
 void gather_weights(const Layout& layout);

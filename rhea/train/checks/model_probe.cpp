@@ -30,10 +30,10 @@ ModelProbe::ModelProbe(Model& trained, const Layout& layout, std::int64_t length
     tokens[i] = static_cast<std::int64_t>(uniform_below(stream_key(0, "probe"), i, trained.shape().vocab_size));
   }
   const c10::NoGradGuard no_grad;
-  release_weights(layout);
   if (layout.exchange) {
-    layout.exchange->begin(/*is_last=*/true);  // reshards, since the weights may have changed after the last pass
+    layout.exchange->reshard();
   }
+  release_weights(layout);
   if (!layout.pipeline) {
     logprobs_ = run(trained);
     return;

@@ -1,6 +1,7 @@
 #include "rhea/train/run/prepare_model.h"
 
 #include "rhea/distributed/world.h"
+#include "rhea/parallel/exchange.h"
 #include "rhea/train/build.h"
 
 namespace rhea {
@@ -28,6 +29,7 @@ PreparedModel configure_model(Model& model, const TrainConfig& config, const Wor
 PreparedModel prepare_model(Model& model, const TrainConfig& config, const World& world, const Mesh& mesh) {
   PreparedModel prepared = configure_model(model, config, world, mesh);
   model.materialize(world.device(), static_cast<std::uint64_t>(config.debug.seed));
+  close_sharded_matrices(prepared.layout);
   return prepared;
 }
 
@@ -38,6 +40,7 @@ PreparedModel prepare_model(Model& model, const TrainConfig& config, const World
 PreparedModel prepare_model(Model& model, const TrainConfig& config, at::Device device, const ParallelGroups& groups) {
   PreparedModel prepared = configure_over(model, config, device, groups);
   model.materialize(device, static_cast<std::uint64_t>(config.debug.seed));
+  close_sharded_matrices(prepared.layout);
   return prepared;
 }
 

@@ -1,0 +1,232 @@
+// How an Exchange gives a unit's matrices memory and values, and takes them away again.
+#include "rhea/parallel/exchange.h"
+
+#include "rhea/core/error.h"
+#include "rhea/parallel/expert_parallel.h"
+#include "rhea/parallel/frozen_weights.h"
+
+#include <ATen/ops/empty.h>
+#include <ATen/ops/where.h>
+#include <c10/core/GradMode.h>
+#include <c10/core/StorageImpl.h>
+
+#include <memory>
+#include <utility>
+
+namespace rhea {
+namespace {
+
+// The size of its storage stays, so that views of a closed matrix can be made. Reading one throws.
+void free_memory(const c10::Storage& whole) {
+  c10::StorageImpl* storage = whole.unsafeGetStorageImpl();
+  storage->set_data_ptr_noswap(c10::DataPtr(nullptr, storage->device()));
+  storage->release_data_and_set_meta_custom_data_ptr_error_msg_(
+      "a sharded parameter was accessed outside its FSDP unit: it is unsharded only while its layer computes. Set its values "
+      "with "
+      "load_parameter(), and read them with gather_parameter(). A Module's layer may use only its own matrices. In a language "
+      "model, a tensor that passes between layers beside the hidden states needs DDP and activation_checkpoint.mode=none");
+}
+
+// A matrix gets its memory only once it has arrived, so that an early read throws too.
+void lend_memory(const at::Tensor& buffer, const c10::Storage& whole) {
+  const auto release = [](void* owner) { std::default_delete<c10::Storage>()(static_cast<c10::Storage*>(owner)); };
+  auto owner = std::make_unique<c10::Storage>(buffer.storage());
+  c10::StorageImpl* storage = whole.unsafeGetStorageImpl();
+  storage->clear_data_ptr_access_error_msg_();
+  storage->set_data_ptr_noswap(c10::DataPtr(buffer.mutable_data_ptr(), owner.release(), release, buffer.device()));
+}
+
+// What the model computes with. The gradient has the shard's dtype.
+at::Tensor closed_leaf(const Parameter& parameter, at::ScalarType dtype) {
+  std::vector<std::int64_t> shape = parameter.shard.sizes().vec();
+  shape.front() = parameter.local_shape().front();
+  const auto options = parameter.shard.options().requires_grad(false);
+  at::Tensor whole = at::empty(shape, parameter.is_sharded() ? options.dtype(dtype) : options);
+  free_memory(whole.storage());
+  if (!parameter.is_sharded()) {
+    return whole;
+  }
+  whole.set_requires_grad(true);
+  if (dtype != parameter.trained_dtype) {
+    whole.set_grad_dtype(parameter.trained_dtype);
+  }
+  return whole.set_requires_grad(parameter.is_trained());
+}
+
+// Each rank would add such a term for its own rows and examples only.
+void reject_losses_on_shard(const Parameter& parameter, const bool& is_in_microbatch) {
+  const bool is_trained = parameter.is_trained();
+  parameter.shard.set_requires_grad(true).register_hook([&is_in_microbatch,
+                                                         name = parameter.name](const at::Tensor& /*gradient*/) {
+    if (is_in_microbatch) {
+      fail_usage(
+          "the objective computes with kept() of {}, which under FSDP is only this rank's shard. Use the matrix in its layer, or "
+          "add the term's gradient to the shard's grad() after compute_gradients()",
+          name);
+    }
+  });
+  parameter.shard.set_requires_grad(is_trained);
+}
+
+}  // namespace
+
+bool Exchange::belongs_to_unit(const Parameter& parameter) const {
+  constexpr std::int64_t kWorthAMessage = 1 << 16;  // elements; smaller ones are better sent together
+  if (parameter.name.ends_with(kTokenRowsSuffix)) {
+    return false;  // their gradient is complete only at the end of backward
+  }
+  if (has_shards_) {
+    return parameter.is_sharded() || is_frozen_shard(parameter);
+  }
+  return parameter.numel() >= kWorthAMessage;  // also if it is frozen, since a recipe may unfreeze it
+}
+
+void Exchange::build_units() {
+  if (!units_.empty()) {
+    return;
+  }
+  units_.resize(static_cast<std::size_t>(model_.shape().layers) + 2);
+  next_unit_ = units_.size();
+  for (Parameter& parameter : model_.parameters()) {
+    const std::size_t unit =
+        parameter.placement.is_copy ? units_.size() - 1 : static_cast<std::size_t>(model_.unit_of(parameter));
+    const bool is_head = &parameter == &model_.output_weight();
+    head_unit_ = is_head ? unit : head_unit_;
+    if (!belongs_to_unit(parameter)) {
+      continue;
+    }
+    Member& member = members_[&parameter];
+    if (is_sharded() && parameter.placement.is_present) {
+      // The gradient of a tied table passes through a tensor of the table's dtype.
+      const bool is_tied = is_head && (unit == 0 || parameter.placement.is_copy);
+      const bool keeps_dtype = is_tied || parameter.trained_dtype != at::kFloat;
+      parameter.tensor = closed_leaf(parameter, keeps_dtype ? parameter.trained_dtype : model_.compute_dtype());
+      member.storage = parameter.tensor.storage();
+      if (parameter.is_sharded()) {
+        reject_losses_on_shard(parameter, is_in_microbatch_);
+      }
+    } else if (has_shards_) {
+      parameter.tensor = parameter.shard.set_requires_grad(parameter.is_trained());
+    }
+    if (parameter.placement.is_present) {
+      units_[unit].parameters.push_back(&parameter);
+    }
+  }
+}
+
+Pending Exchange::over_shards(Collective collective, const std::vector<Parameter*>& parameters,
+                              const std::vector<at::Tensor>& tensors) {
+  std::vector<at::Tensor> dense;
+  std::vector<at::Tensor> experts;
+  for (std::size_t i = 0; i < parameters.size(); ++i) {
+    const bool is_expert = expert_shards_ != nullptr && is_expert_stack(*parameters[i]);
+    (is_expert ? experts : dense).push_back(tensors[i]);
+  }
+  Pending first = (shards_.*collective)(std::move(dense));
+  Pending second = experts.empty() ? Pending() : (expert_shards_->*collective)(std::move(experts));
+  return Pending([first, second]() mutable {
+    first.wait();
+    second.wait();
+  });
+}
+
+void Exchange::start_gather(std::size_t unit) {
+  if (!is_sharded() || unit >= units_.size() || units_[unit].state != Unit::State::kClosed) {
+    return;
+  }
+  const c10::NoGradGuard no_grad;
+  std::vector<at::Tensor> buffers;
+  for (const Parameter* parameter : units_[unit].parameters) {
+    Member& member = members_.at(parameter);
+    const bool is_unfrozen_base = parameter->host.tensor.defined() && parameter->is_trained();
+    if (!parameter->tensor.storage().is_alias_of(member.storage) || is_unfrozen_base) {
+      fail_usage(
+          "the recipe has replaced the tensor of {}, or unfrozen it under an adapter, which FSDP cannot follow. Set a "
+          "parameter's "
+          "values with load_parameter(), and train a base model's weights with adapter.kind=none",
+          parameter->name);
+    }
+    member.shard_version = parameter->shard._version();
+    buffers.push_back(at::empty(parameter->tensor.sizes(), parameter->tensor.options().requires_grad(false)));
+    buffers.back().narrow(0, parameter->first_row, parameter->shard.size(0)).copy_(parameter->shard);
+  }
+  units_[unit].arriving = over_shards(&ProcessGroup::all_gather, units_[unit].parameters, buffers);
+  units_[unit].buffers = std::move(buffers);
+  units_[unit].state = Unit::State::kArriving;
+}
+
+void Exchange::open(std::size_t unit, std::size_t next) {
+  start_gather(unit);
+  Unit& opened = units_[unit];
+  if (opened.state == Unit::State::kArriving) {
+    opened.arriving.wait();
+    for (std::size_t i = 0; i < opened.parameters.size(); ++i) {
+      Member& member = members_.at(opened.parameters[i]);
+      lend_memory(opened.buffers[i], member.storage);
+      member.tensor_version = opened.parameters[i]->tensor._version();
+    }
+    opened.buffers.clear();
+    opened.state = Unit::State::kOpen;
+  }
+  start_gather(next);
+}
+
+void Exchange::close(std::size_t unit) {
+  Unit& closed = units_[unit];
+  const bool is_read = unit == head_unit_ && head_readers_ > 0;
+  if (stays_open_ || keeps_for_next_ || is_read || closed.state == Unit::State::kClosed) {
+    return;
+  }
+  closed.arriving.wait();
+  closed.buffers.clear();
+  for (const Parameter* parameter : closed.parameters) {
+    if (closed.state == Unit::State::kOpen) {
+      keep_write(*parameter);
+    }
+    free_memory(members_.at(parameter).storage);
+  }
+  closed.state = Unit::State::kClosed;
+}
+
+void Exchange::close_all() {
+  for (std::size_t unit = 0; unit < units_.size(); ++unit) {
+    close(unit);
+  }
+}
+
+void Exchange::keep_writes() {
+  for (const Unit& unit : units_) {
+    for (std::size_t i = 0; unit.state == Unit::State::kOpen && i < unit.parameters.size(); ++i) {
+      keep_write(*unit.parameters[i]);
+    }
+  }
+}
+
+// The matrix may have fewer bits than its shard, whose elements therefore change only where they were written.
+void Exchange::keep_write(const Parameter& parameter) {
+  Member& member = members_.at(&parameter);
+  if (!parameter.has_master_shard() || parameter.tensor._version() == member.tensor_version) {
+    return;
+  }
+  if (parameter.shard._version() != member.shard_version) {
+    fail_usage("the recipe has changed both `tensor` and kept() of {}, which are copies under FSDP. Use load_parameter()",
+               parameter.name);
+  }
+  const at::Tensor shard = parameter.shard.detach();
+  const at::Tensor written = parameter.tensor.detach().narrow(0, parameter.first_row, shard.size(0));
+  shard.copy_(at::where(written.eq(shard.to(written.scalar_type())), shard, written));
+  member.tensor_version = parameter.tensor._version();
+  member.shard_version = parameter.shard._version();
+}
+
+// One rank may run a gathered model alone, so it cannot gather again by itself.
+void Exchange::require_current_units() const {
+  for (const auto& [parameter, member] : members_) {
+    if (member.storage && parameter->has_master_shard() && parameter->shard._version() != member.shard_version) {
+      fail_usage("{} has changed since gather_weights(), whose copy this pass would use. Call gather_weights() again",
+                 parameter->name);
+    }
+  }
+}
+
+}  // namespace rhea
