@@ -2,8 +2,11 @@
 
 #include "rhea/core/error.h"
 #include "rhea/core/flops/flop_counter.h"
+#include "rhea/core/hash.h"
+#include "rhea/core/process/outcome.h"
 #include "rhea/core/random.h"
 #include "rhea/distributed/process_group.h"
+#include "rhea/distributed/torch_error.h"
 #include "rhea/models/blocks/router_statistics.h"
 #include "rhea/models/decoder.h"
 #include "rhea/models/model.h"
@@ -11,8 +14,10 @@
 #include "rhea/ops/random/generator.h"
 #include "rhea/optim/clip.h"
 #include "rhea/parallel/pipeline.h"
+#include "rhea/parallel/step_gradients.h"
 #include "rhea/train/memory/device_memory.h"
 #include "rhea/train/mixed_precision.h"
+#include "rhea/train/objectives/batch_loss.h"
 #include "rhea/train/objectives/label_weights.h"
 #include "rhea/train/objectives/replay.h"
 #include "rhea/train/objectives/step_counts.h"
@@ -21,6 +26,7 @@
 #include <ATen/ops/zeros.h>
 
 #include <algorithm>
+#include <cmath>
 #include <iterator>
 #include <limits>
 #include <numeric>
@@ -65,6 +71,20 @@ std::string name_of_noise(const Microbatch& microbatch, const Layout& layout) {
   return fmt::format("{} {}", rank, ops::draw_seed());
 }
 
+std::uint16_t hash_of_trained_set(const Model& model) {
+  std::string flags;
+  for (const Parameter& parameter : model.parameters()) {
+    flags += parameter.is_trained() ? '1' : '0';
+  }
+  return static_cast<std::uint16_t>(xxh64(flags));
+}
+
+void require_graph(bool has_graph, ProcessGroup& ranks) {
+  if (all_reduce(ranks, static_cast<std::int64_t>(has_graph), ReduceOp::kMax) == 0) {
+    fail_usage("compute_gradients: the loss depends on no trained parameter. Is it detached, or computed under a NoGradGuard?");
+  }
+}
+
 RouterStatistics* router_statistics_of(const Model& model) {
   const auto* decoder = dynamic_cast<const Decoder*>(&model);
   return decoder != nullptr ? decoder->router_statistics() : nullptr;
@@ -91,9 +111,7 @@ struct Accumulation {
   double gradient_normalization;
   double auxiliary_weight;
   std::uint64_t seed;
-
-  // FSDP's collectives need a rank even if its own microbatch has nothing to learn from.
-  bool computes(const Microbatch& microbatch) const { return layout.shards != nullptr || objective.normalizer(microbatch) > 0; }
+  bool& has_graph;  // any of this rank's losses
 
   // Adds the sums to the step's, and returns this microbatch's share of the step's loss.
   at::Tensor record(const ObjectiveSums& sums) const {
@@ -123,18 +141,46 @@ struct Accumulation {
     return sums;
   }
 
+  // A rank without items runs the objective only for the sake of its collectives. One that has none may therefore fail here.
+  std::optional<ObjectiveSums> evaluate_idly(const Microbatch& microbatch) const {
+    try {
+      ObjectiveSums sums = evaluate(microbatch);
+      sums.loss = sums.loss.nan_to_num(0, INFINITY, -INFINITY);  // a mean over nothing
+      for (at::Tensor& metric : sums.metrics) {
+        metric = metric.nan_to_num(0, INFINITY, -INFINITY);
+      }
+      return sums;
+    } catch (const std::exception& error) {
+      const auto* own = dynamic_cast<const Error*>(&error);
+      if (layout.is_sharded() || batch_loss_of(objective) != nullptr || (own != nullptr && own->status() == kExitPeerLost)) {
+        throw;
+      }
+      warn_about("recipe",
+                 "the objective fails on a microbatch without examples, so this rank skips it, and any collectives in it: {}",
+                 reason_of(error));
+      return std::nullopt;
+    }
+  }
+
   void forward_backward(const Microbatch& microbatch) const {
     const std::int64_t allocated = allocated_device_memory(model.device());
-    const ObjectiveSums sums = evaluate(microbatch);
+    const auto sums = objective.normalizer(microbatch) > 0 ? evaluate(microbatch) : evaluate_idly(microbatch);
+    if (!sums) {
+      return;
+    }
     if (!layout.is_sharded() && microbatch.left_out == 0) {  // else matrices come and go, or it is a short one
       losses.activation_bytes =
           std::max(losses.activation_bytes, allocated_device_memory(model.device()) - allocated - head_gradient_bytes(model));
     }
-    record(sums).backward();
+    // Whether a microbatch's loss uses a trained parameter may depend on its examples, and so on the split.
+    if (const at::Tensor loss = record(*sums); loss.requires_grad()) {
+      has_graph = true;
+      loss.backward();
+    }
   }
 
-  // A rank contributes by its share of the step's items, so a replica that is still catching up adds nothing from its old
-  // weights. The gradients of all ranks are summed after the last microbatch, which must follow.
+  // A rank contributes by its share of the step's items. The gradients of all ranks are summed after the last microbatch, which
+  // must follow.
   void regularize(const Regularizer& regularizer) const {
     if (losses.valid_labels == 0 && layout.shards == nullptr) {
       return;
@@ -150,26 +196,38 @@ struct Accumulation {
   void run(const std::vector<const Microbatch*>& microbatches) const {
     const auto leave = c10::make_scope_exit([this, was_training = model.is_training()] { model.set_training(was_training); });
     model.set_training(true);
+    BatchLoss* batch_loss = batch_loss_of(objective);
+    const BatchLoss::Pass pass(batch_loss, layout, seed);
+    if (batch_loss != nullptr && !microbatches.empty()) {
+      encode_ahead(*batch_loss, microbatches);
+    }
     layout.pipeline ? run_pipelined(microbatches) : run_in_turn(microbatches);
     ops::seed_generators(model.device(), seed);
+  }
+
+  // The first microbatch's own pass completes the step's features.
+  void encode_ahead(BatchLoss& batch_loss, std::span<const Microbatch* const> microbatches) const {
+    release_weights(layout);
+    for (const Microbatch* microbatch : microbatches.subspan(1)) {
+      seed_microbatch(*microbatch);
+      run_without_gradients(layout, [&] { objective.evaluate(model, *microbatch); });
+    }
+    batch_loss.begin_backward();
   }
 
   void run_in_turn(const std::vector<const Microbatch*>& microbatches) const {
     for (const Microbatch* microbatch : microbatches) {
       const bool is_last = microbatch == microbatches.back();
       begin_microbatch(layout, is_last);
-      if (computes(*microbatch)) {
-        forward_backward(*microbatch);
-      }
+      forward_backward(*microbatch);
       end_microbatch(layout, model, is_last);
     }
   }
 
-  void run_pipelined(std::vector<const Microbatch*> microbatches) const {
+  void run_pipelined(const std::vector<const Microbatch*>& microbatches) const {
     if (microbatches.empty()) {
       return;
     }
-    std::erase_if(microbatches, [this](const Microbatch* microbatch) { return !computes(*microbatch); });
     begin_pipelined_step(layout);
     layout.pipeline->run(static_cast<int>(microbatches.size()), [&](int i, bool is_last_stage) {
       const ObjectiveSums sums = evaluate(*microbatches[i]);
@@ -254,7 +312,11 @@ StepLosses compute_regularized_gradients(Model& model, std::span<const Microbatc
   }
   const auto counter = std::make_shared<FlopCounter>();
   const FlopCounting counting(counter);
-  const auto [items, weight] = count_globally(objective, microbatches, *layout.ranks);
+  const auto [items, weight, are_frozen_alike] =
+      count_globally(objective, microbatches, *layout.ranks, hash_of_trained_set(model));
+  if (!are_frozen_alike) {
+    fail_usage("compute_gradients: the ranks train different parameters. Freeze and unfreeze the same ones on every rank");
+  }
   StepLosses losses = count_step(objective, microbatches, model.device());
   losses.global_valid_labels = std::accumulate(items.begin(), items.end(), std::int64_t{0}) / layout.model_parallel_size();
   std::vector<ObjectiveSums> metrics;
@@ -262,6 +324,7 @@ StepLosses compute_regularized_gradients(Model& model, std::span<const Microbatc
   const double normalization = weight > 0 ? static_cast<double>(losses.global_valid_labels) / step_weight : 1;
   const std::optional<double> mean = dataset_mean_weight(microbatches);
   losses.weighted_labels = sum_of_weights(microbatches) * normalization;
+  bool has_graph = false;
   const Accumulation accumulation{model,
                                   layout,
                                   precision,
@@ -271,12 +334,17 @@ StepLosses compute_regularized_gradients(Model& model, std::span<const Microbatc
                                   normalization,
                                   mean ? 1 / *mean : normalization,
                                   auxiliary_weight(model, microbatches, layout, losses),
-                                  ops::draw_seed()};
+                                  ops::draw_seed(),
+                                  has_graph};
   if (regularizer && losses.global_valid_labels > 0) {
     accumulation.regularize(regularizer);
   }
   accumulation.run(with_items(microbatches, items));
-  precision.unscale(gradients_of(trained_parameters(model)), *layout.ranks);
+  const std::vector<at::Tensor> gradients = gradients_of(trained_parameters(model));
+  if (losses.global_valid_labels > 0 && gradients.empty() && !layout.pipeline) {
+    require_graph(has_graph, *layout.ranks);
+  }
+  precision.unscale(gradients, *layout.ranks);
   for (const ObjectiveSums& sums : metrics) {
     add_metrics(losses.metrics, sums);
   }
@@ -325,6 +393,7 @@ std::vector<NamedTensor> trained_parameters(const Model& model) {
 }
 
 at::Tensor gradient_norm(const Model& model, const Layout& layout, double norm_type) {
+  require_reduced_gradients(model);
   return norm_over_ranks(model, layout, norm_type, [](const Parameter& parameter) { return parameter.kept().grad(); });
 }
 

@@ -7,10 +7,12 @@
 #include "rhea/parallel/layout.h"
 #include "rhea/parallel/pipeline.h"
 #include "rhea/train/microbatch.h"
+#include "rhea/train/objectives/batch_loss.h"
 #include "rhea/train/objectives/step_counts.h"
 #include "rhea/train/step.h"
 
 #include <c10/core/GradMode.h>
+#include <c10/util/ScopeExit.h>
 
 #include <algorithm>
 #include <chrono>
@@ -37,7 +39,7 @@ StepLosses evaluate_step(Model& model, std::span<const Microbatch> microbatches,
     layout.pipeline->run(count, forward);
   }
   for (int i = 0; i < count && !layout.pipeline; ++i) {
-    forward(i, /*has_loss=*/true);
+    run_without_gradients(layout, [&] { forward(i, /*has_loss=*/true); });
   }
   report_once(losses, layout);
   return losses;
@@ -66,6 +68,11 @@ std::optional<ValidationResult> validate(Model& model, DataLoader& loader, std::
   std::int64_t targets = 0, tokens = 0;
   NamedMetrics metrics = zero_metrics(objective);
   release_weights(layout);
+  const auto leave =
+      c10::make_scope_exit([&model, was_validating = model.is_validating()] { model.set_validating(was_validating); });
+  model.set_validating(true);
+  BatchLoss* batch_loss = batch_loss_of(objective);
+  const BatchLoss::Pass pass(batch_loss, layout, /*seed=*/0);
   const std::int64_t steps = std::max<std::int64_t>(1, validation_steps(loader, max_steps));
   for (std::int64_t step = 0; max_steps < 0 || step < max_steps; ++step) {
     if (on_progress) {
@@ -90,6 +97,9 @@ std::optional<ValidationResult> validate(Model& model, DataLoader& loader, std::
   result.targets = all_reduce(ranks, targets, ReduceOp::kSum);
   if (result.targets == 0) {
     fail("validation: the validation set has no targets; use a larger validation.share or another validation.path");
+  }
+  if (batch_loss != nullptr) {
+    loss_sum = batch_loss->score_groups(metrics);
   }
   result.loss = all_reduce(ranks, loss_sum, ReduceOp::kSum) / static_cast<double>(result.targets);
   result.metrics = mean_metrics(metrics, result.targets, ranks);

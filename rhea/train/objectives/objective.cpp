@@ -46,14 +46,20 @@ std::vector<std::int64_t> count_items(const Objective& objective, std::span<cons
   return count_globally(objective, microbatches, ranks).items;
 }
 
-GlobalCounts count_globally(const Objective& objective, std::span<const Microbatch> microbatches, ProcessGroup& ranks) {
+GlobalCounts count_globally(const Objective& objective, std::span<const Microbatch> microbatches, ProcessGroup& ranks,
+                            std::uint16_t tag) {
   std::vector<double> counts(microbatches.size());
   std::ranges::transform(microbatches, counts.begin(), objective.normalizer);
-  counts.push_back(sum_of_weights(microbatches));
+  const auto own = static_cast<double>(tag);
+  counts.insert(counts.end(), {sum_of_weights(microbatches), 1, own, own * own});
   at::Tensor sums = at::tensor(counts, at::kDouble);
   ranks.all_reduce(sums, ReduceOp::kSum);
   const std::span totals(sums.const_data_ptr<double>(), counts.size());
-  return {.items = std::vector<std::int64_t>(totals.begin(), totals.end() - 1), .weight = totals.back()};
+  const std::span items = totals.first(microbatches.size());
+  const std::span rest = totals.subspan(items.size());
+  return {.items = std::vector<std::int64_t>(items.begin(), items.end()),
+          .weight = rest[0],
+          .are_tags_equal = rest[2] == rest[1] * own && rest[3] == rest[1] * own * own};
 }
 
 StepLosses count_step(const Objective& objective, std::span<const Microbatch> microbatches, at::Device device) {

@@ -36,6 +36,18 @@ struct Objective {
   };
 };
 
+// Returns an objective whose loss couples all examples of a step, as a contrastive loss does. Its items are examples, and its
+// result does not depend on how they are split into microbatches, ranks and replicas (Gao et al. 2021).
+//
+// `encode` returns a microbatch's features, [examples, ...], also if it has no examples. It runs twice on all microbatches of a
+// rank but the first. `loss` gets the features of the whole step in fp32, with the examples' indices (ExampleRecord::document) in
+// ascending order. It returns sums over them, and may use parameters that are not sharded. Validation gives it the held-out
+// examples in groups of `validation_batch_size`.
+using FeatureFunction = std::function<at::Tensor(Model&, const Microbatch&)>;
+using BatchLossFunction = std::function<ObjectiveSums(const at::Tensor& features, const at::Tensor& indices)>;
+Objective batch_objective(FeatureFunction encode, BatchLossFunction loss, std::int64_t validation_batch_size,
+                          std::vector<std::string> metric_names = {});
+
 // Applies adapter.dropout (peft/dropout.h).
 // The dropout ends with the last copy of the result, so pass it to compute_gradients() as a temporary.
 inline Objective with_dropout(Objective objective, Model& model, double probability, std::uint64_t seed, std::int64_t step) {

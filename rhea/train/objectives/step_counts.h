@@ -11,10 +11,12 @@ namespace rhea {
 struct GlobalCounts {
   std::vector<std::int64_t> items;  // of each microbatch
   double weight = 0;                // of all labels; 0 without weights
+  bool are_tags_equal = true;
 };
 
-// Sums over the ranks in one all-reduce, which is the same whatever the microbatches hold.
-GlobalCounts count_globally(const Objective& objective, std::span<const Microbatch> microbatches, ProcessGroup& ranks);
+// Sums over the ranks in one all-reduce, which is the same whatever the microbatches hold. It also compares the ranks' tags.
+GlobalCounts count_globally(const Objective& objective, std::span<const Microbatch> microbatches, ProcessGroup& ranks,
+                            std::uint16_t tag = 0);
 
 // Returns this rank's tokens and items, with a loss and metrics of zero.
 StepLosses count_step(const Objective& objective, std::span<const Microbatch> microbatches, at::Device device);
