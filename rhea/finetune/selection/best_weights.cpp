@@ -25,16 +25,21 @@ BestWeights::BestWeights(HeldOutScorer& scorer, bool searches_length)
   }
   const EvaluatorConfig& config = scorer.config();
   keeps_best_ = config.keep_best || config.patience > 0;  // the last weights of a run that stopped early are not its best
-  rule_ = selection_rule(config.metric, *scorer.task(), scorer.metric(), training_->training.seq_len);
+  task_rule_ = selection_rule(config.metric, *scorer.task(), scorer.metric(), training_->training.seq_len);
   // Training further must not lose the best weights that a search has found.
   ranks_as_search_ = searches_length || (!training_->training.find_length && !keeps_best_ && has_best_of_search());
   if (ranks_as_search_) {
-    rule_ = length_search_rule();
+    task_rule_ = length_search_rule();
     keeps_best_ = training_->checkpoint.enable;
   }
-  if (scorer.omitted().any() && config.metric == "auto" && rule_.metric.name == "loss") {
-    rule_ = {.metric = {.name = kValidationLossMetric, .higher_is_better = false}};
+  if (scorer.omitted().any() && config.metric == "auto" && task_rule_.metric.name == "loss") {
+    task_rule_ = {.metric = {.name = kValidationLossMetric, .higher_is_better = false}};
   }
+}
+
+SelectionRule BestWeights::rule() const {
+  const Criterion objective{.name = kObjectiveMetric, .higher_is_better = false};
+  return scorer_->selects_by_objective() ? SelectionRule{.metric = objective, .tie_break = objective} : task_rule_;
 }
 
 bool BestWeights::starts_new_data() const {
@@ -60,6 +65,9 @@ EvalEntry BestWeights::entry_of(const ScoredWeights& evaluation) const {
   if (scorer_->omitted().any()) {
     metrics.push_back({.name = kValidationLossMetric, .value = evaluation.validation_loss});
   }
+  if (evaluation.objective) {
+    metrics.push_back({.name = kObjectiveMetric, .value = *evaluation.objective});
+  }
   std::string line = fmt::format("eval step: {:2}", evaluation.step);
   for (const Metric& metric : metrics) {
     line += fmt::format("  {}: {}", metric.name, metric_text(metric));
@@ -70,7 +78,7 @@ EvalEntry BestWeights::entry_of(const ScoredWeights& evaluation) const {
 
 void BestWeights::record(const ScoredWeights& evaluation) {
   const EvalEntry entry = entry_of(evaluation);
-  if (keeps_best_ && (!best_ || is_better(entry, *best_, rule_))) {
+  if (keeps_best_ && (!best_ || is_better(entry, *best_, rule()))) {
     keep_as_best(entry);
   }
   add_to_history(entry);
@@ -112,12 +120,12 @@ bool BestWeights::is_out_of_patience() const {
   if (config.patience == 0 || config.freq == 0 || step % config.freq != 0 || find_entry(history_, step) == nullptr) {
     return false;
   }
-  return evaluations_since_best(history_, scorer_->id().examples, rule_, config.freq) >= config.patience;
+  return evaluations_since_best(history_, scorer_->id().examples, rule(), config.freq) >= config.patience;
 }
 
 void BestWeights::warn_of_lost_best() const {
-  SelectionRule without_tie_break = rule_;
-  without_tie_break.tie_break = rule_.metric;
+  SelectionRule without_tie_break = rule();
+  without_tie_break.tie_break = rule().metric;
   const EvalEntry* best = &*best_;
   for (const EvalEntry& entry : history_) {
     const bool compares = entry.step > 0 && entry.step != best_->step && entry.examples == scorer_->id().examples;
@@ -126,7 +134,7 @@ void BestWeights::warn_of_lost_best() const {
     }
   }
   if (best != &*best_) {
-    log_warning("step {} had a better {} than step {}, but its weights are no longer on disk", best->step, rule_.metric.name,
+    log_warning("step {} had a better {} than step {}, but its weights are no longer on disk", best->step, rule().metric.name,
                 best_->step);
   }
 }
@@ -142,12 +150,14 @@ bool BestWeights::restore() {
     return false;
   }
   const std::int64_t examples = scorer_->task()->size;
-  const bool has_few_examples = ranks_as_search_ && !scorer_->omitted().any() && examples < scorer_->config().reliable_examples;
+  const bool ranks_by_references = ranks_as_search_ && !scorer_->selects_by_objective();
+  const bool has_few_examples =
+      ranks_by_references && !scorer_->omitted().any() && examples < scorer_->config().reliable_examples;
   if (last != nullptr && has_few_examples && is_within_noise_of_best(*last, *best_, examples)) {
     return false;
   }
   log_info("step {} had the best {}: the results are written from its weights", best_->step,
-           ranks_as_search_ ? "held-out scores" : rule_.metric.name);
+           ranks_by_references ? "held-out scores" : rule().metric.name);
   load_weights(folder_ / kBestName / step_folder_name(best_->step));
   selected_step_ = best_->step;
   return true;

@@ -28,6 +28,7 @@ class BestWeights {
   [[nodiscard]] std::int64_t selected_step() const { return selected_step_; }
 
  private:
+  [[nodiscard]] SelectionRule rule() const;
   [[nodiscard]] EvalEntry entry_of(const ScoredWeights& evaluation) const;
   [[nodiscard]] bool has_best_of_search() const;
   void keep_as_best(const EvalEntry& entry);
@@ -49,7 +50,7 @@ class BestWeights {
   const TrainConfig* training_;
   FinetuneParts parts_;
   std::filesystem::path folder_;  // of the run
-  SelectionRule rule_;
+  SelectionRule task_rule_;
   bool keeps_best_ = false;
   bool ranks_as_search_ = false;  // by length_search_rule()
   std::vector<EvalEntry> history_;

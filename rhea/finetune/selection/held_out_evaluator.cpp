@@ -24,6 +24,10 @@ HeldOutEvaluator::HeldOutEvaluator(const TrainConfig& training, EvaluatorSetup s
       best_(std::make_shared<BestWeights>(*scorer_, length_->searches())),
       answers_(std::make_shared<ShippedAnswers>()) {}
 
+void HeldOutEvaluator::follow_objective(const Objective& objective) {
+  scorer_->follow_objective(objective);
+}
+
 void HeldOutEvaluator::resume() {
   Progress& progress = parts_.state.progress;
   if (!task() || progress.stopped || std::exchange(has_resumed_, true)) {

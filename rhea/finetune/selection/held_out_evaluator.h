@@ -28,6 +28,7 @@ class HeldOutScorer;
 class LengthFinder;
 struct FinetuneConfig;
 struct GeneralAnswers;
+struct Objective;
 struct Pretrained;
 struct RunModels;
 struct ScoringCost;
@@ -52,6 +53,10 @@ class HeldOutEvaluator {
  public:
   // `training` must outlive the evaluator. Throws UsageError if neither the task nor the recipe has the metric that is asked for.
   HeldOutEvaluator(const TrainConfig& training, EvaluatorSetup setup, const FinetuneParts& parts);
+
+  // Internal: lets the objective of the run's validation decide, whenever that is not cross entropy. It must outlive the
+  // evaluator.
+  void follow_objective(const Objective& objective);
 
   // Takes up the history and the best weights of a run that resumes, and makes up for an evaluation that a kill prevented. If the
   // scorer has changed, the saved weights are scored again. The model is as before afterwards. A second call does nothing.

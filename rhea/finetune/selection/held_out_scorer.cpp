@@ -18,6 +18,7 @@
 #include "rhea/pretrained/pretrained.h"
 #include "rhea/train/checkpointer.h"
 #include "rhea/train/mixed_precision.h"
+#include "rhea/train/objectives/step_counts.h"
 #include "rhea/train/run_folder.h"
 #include "rhea/train/run_log.h"
 #include "rhea/train/validate.h"
@@ -212,9 +213,32 @@ bool HeldOutScorer::add_validation_loss(ScoredWeights& scores, Model& model, con
   return result.has_value();
 }
 
+// The task's own metrics judge a language model, which such a recipe does not train.
+bool HeldOutScorer::selects_by_objective() const {
+  const bool has_other_metric = config().metric != "auto" || (!metric().name.empty() && !training_->training.find_length);
+  return objective_ != nullptr && !is_default_objective(*objective_) && parts_.validation != nullptr && !has_other_metric;
+}
+
+bool HeldOutScorer::trains_on_loss() const {
+  return metric().name.empty() && task()->kind != TaskKind::kPreference && !selects_by_objective();
+}
+
+// Returns false if a signal came.
+bool HeldOutScorer::add_objective(ScoredWeights& scores) {
+  const auto result = validate(parts_.state.model, *parts_.validation, training_->validation.steps, parts_.layout,
+                               parts_.world.device(), *objective_, /*on_progress=*/{});
+  if (result) {
+    scores.objective = result->loss;
+  }
+  return result.has_value();
+}
+
 ScoredWeights HeldOutScorer::score(std::int64_t step, bool generates) {
   Model& model = parts_.state.model;
   ScoredWeights scores{.step = step, .checksum = weight_checksum(model)};
+  if (selects_by_objective() && !add_objective(scores)) {
+    return scores;
+  }
   if (!omitted_.any() || add_validation_loss(scores, model, parts_.layout)) {
     TaskResponses responses = run(model, *task(), fmt::format("step {}", step), generates);
     scores.outcomes = std::move(responses.outcomes);

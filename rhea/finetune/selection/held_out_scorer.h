@@ -23,6 +23,7 @@ struct ScoredWeights {
   std::vector<Outcome> outcomes = {};        // none: a signal came
   double validation_loss = 0;                // where the task omits targets
   std::vector<Confidence> confidences = {};  // raw, for each outcome; none without responses, or from a recipe's own scoring
+  std::optional<double> objective = {};      // if it selects
 };
 
 // The targets of a validation set that its task does not score, or not all of them.
@@ -38,6 +39,10 @@ struct OmittedTargets {
 class HeldOutScorer {
  public:
   HeldOutScorer(const TrainConfig& training, EvaluatorSetup setup, const FinetuneParts& parts);
+
+  void follow_objective(const Objective& objective) { objective_ = &objective; }
+  // A recipe may assign its objective after it has built the evaluator, so the answer can change until training begins.
+  [[nodiscard]] bool selects_by_objective() const;
 
   // Scores the trained model as the weights of `step`.
   ScoredWeights score(std::int64_t step, bool generates = true);
@@ -65,7 +70,7 @@ class HeldOutScorer {
   [[nodiscard]] const ScoredWeights& latest() const { return latest_; }
   [[nodiscard]] const ScoredWeights& base() const { return base_; }
   [[nodiscard]] const std::string& precision() const { return precision_; }  // of the last scoring
-  [[nodiscard]] bool trains_on_loss() const { return metric().name.empty() && task()->kind != TaskKind::kPreference; }
+  [[nodiscard]] bool trains_on_loss() const;
   // Counts the held-out texts and chats, whose responses are not independent evidence.
   [[nodiscard]] std::int64_t num_documents() const;
   // Returns the tokens of one pass without generation.
@@ -76,11 +81,13 @@ class HeldOutScorer {
   Scoring prepare_scoring(Model& model, const Task& task, const std::string& title, bool generates);
   TaskResponses run(Model& model, const Task& task, const std::string& title, bool generates = true);
   bool add_validation_loss(ScoredWeights& scores, Model& model, const Layout& layout);
+  bool add_objective(ScoredWeights& scores);
   [[nodiscard]] bool resumes_on_task_loss() const;
 
   const TrainConfig* training_;
   EvaluatorSetup setup_;
   FinetuneParts parts_;
+  const Objective* objective_ = nullptr;
   ScorerId id_;
   OmittedTargets omitted_;
   std::vector<bool> is_continued_;  // of each example

@@ -129,7 +129,7 @@ bool LengthFinder::has_learned_task(const EvalEntry& check) {
   if (enough == 0 || scorer_->omitted().texts > 0 || held_out == check.values.end() || held_out->second < enough) {
     return false;
   }
-  if (std::ranges::any_of(parts_.state.loader.corpora(), has_plain_text)) {
+  if (scorer_->selects_by_objective() || std::ranges::any_of(parts_.state.loader.corpora(), has_plain_text)) {
     return false;
   }
   const double start = monotonic_seconds();

@@ -37,6 +37,9 @@ struct CheckScores {
 
 CheckScores scores_of(const EvalEntry& entry) {
   const auto value = [&entry](const char* name) { return entry.values.contains(name) ? entry.values.at(name) : NAN; };
+  if (entry.values.contains(kObjectiveMetric)) {
+    return {.step = entry.step, .loss = value(kObjectiveMetric)};
+  }
   const char* loss = entry.values.contains(kValidationLossMetric) ? kValidationLossMetric : "loss";
   return {.step = entry.step, .loss = value(loss), .probability = value(kReferenceProbability)};
 }

@@ -191,7 +191,7 @@ bool BestWeights::verify_scores(FoundSelection& found) {
   if (!scorer_->metric().score || scorer_->metric().is_fixed_by_keys || found.step == 0) {
     return true;
   }
-  for (const SavedWeights& weights : favorites(found, scorer_->id(), rule_)) {
+  for (const SavedWeights& weights : favorites(found, scorer_->id(), rule())) {
     const auto scores = score_saved(weights);
     if (!scores) {
       return false;
@@ -214,7 +214,7 @@ bool BestWeights::score_candidates(SelectionPlan& plan, const FoundSelection& fo
     if (!scores) {
       return false;
     }
-    add_new_scores(plan, candidate, *scores, found, rule_);
+    add_new_scores(plan, candidate, *scores, found, rule());
   }
   return true;
 }
@@ -231,12 +231,12 @@ void BestWeights::require_copy_of_results(const SelectionPlan& plan) const {
   if (written == nullptr || std::ranges::count(plan.candidates, step, &SavedWeights::step) > 0) {
     return;
   }
-  const SavedWeights* winner = best_of(plan.candidates, rule_);
-  if (winner == nullptr || is_better(*written, winner->scores.value(), rule_)) {
+  const SavedWeights* winner = best_of(plan.candidates, rule());
+  if (winner == nullptr || is_better(*written, winner->scores.value(), rule())) {
     fail_usage(
         "{} holds step {}, the best by {}, but {} is missing or damaged. Move {} elsewhere before you resume, or it would be "
         "replaced by worse weights",
-        result.string(), step, rule_.metric.name, (folder_ / kBestName / step_folder_name(step)).string(), result.string());
+        result.string(), step, rule().metric.name, (folder_ / kBestName / step_folder_name(step)).string(), result.string());
   }
 }
 
@@ -254,7 +254,7 @@ void BestWeights::adopt_history(const SelectionPlan& plan) {
 
 // Leaves the winner alone in best/.
 void BestWeights::adopt_best(const SelectionPlan& plan) {
-  const SavedWeights* winner = best_of(plan.candidates, rule_);
+  const SavedWeights* winner = best_of(plan.candidates, rule());
   for (const SavedWeights& candidate : plan.candidates) {
     if (candidate.place == SavedWeights::Place::kBest && &candidate != winner) {
       set_aside(candidate, kFormerSuffix);
@@ -304,7 +304,7 @@ bool BestWeights::resume_selection() {
   if (!verify_scores(found)) {
     return false;
   }
-  SelectionPlan plan = plan_selection(found, scorer_->id(), rule_);
+  SelectionPlan plan = plan_selection(found, scorer_->id(), rule());
   if (!score_candidates(plan, found)) {
     return false;
   }
