@@ -254,15 +254,8 @@ Pretrained open_base_model(const FinetuneConfig& config, const RunFolder& folder
   return base;
 }
 
-Provenance plan_finetune(const FinetuneConfig& config, const RunFolder& folder, Pretrained& base, const Dataset& dataset,
-                         const Tokenizer& tokenizer, const std::string& fingerprint) {
-  learn_answer_end(base, config.dataset, dataset, tokenizer);
-  const UsedTokens used = find_added_tokens(dataset, tokenizer);
-  keep_response_tokens(config, used, tokenizer, base);
-  record_prompt_settings(config.dataset, dataset, tokenizer, base);
-  if (config.dataset.thinking == "auto" && (base.thinking == kThinkingOn || base.thinking == kThinkingOff)) {
-    folder.spec().data.thinking = base.thinking == kThinkingOn ? ThinkingChoice::kOn : ThinkingChoice::kOff;
-  }
+Provenance plan_finetune_without_text(const FinetuneConfig& config, const RunFolder& folder, Pretrained& base,
+                                      const std::string& fingerprint, const std::string& data_fingerprint) {
   if (!folder.start().checkpoints.empty()) {
     adopt_rope_factors(folder.start().checkpoints.front(), base);
   }
@@ -272,12 +265,11 @@ Provenance plan_finetune(const FinetuneConfig& config, const RunFolder& folder, 
   }
   Provenance provenance = identify_base(config.model.path, base);
   provenance.base_fingerprint = fingerprint;
-  provenance.data_fingerprint = fmt::format("{:016x}", hash_of_tokens(dataset.corpora) ^ hash_of_encoder(config, base));
+  provenance.data_fingerprint = data_fingerprint;
   provenance.quantization = config.adapter.is_none() ? "" : base.quantization;
   choose_qat_type(config, base);
   provenance.qat_type = base.qat_type;
   if (folder.start().checkpoints.empty()) {
-    provenance.trained_tokens = choose_trained_tokens(config, base, dataset, used, tokenizer);
     if (!base.adapter.empty()) {
       provenance.pinned_base = keep_base_adapter(provenance.pinned_base, config.job.dump_folder, folder.is_writer());
     }
@@ -295,6 +287,27 @@ Provenance plan_finetune(const FinetuneConfig& config, const RunFolder& folder, 
     keep_base_checkpoint(provenance.pinned_base, config.job.dump_folder);
   }
   log_learning_rate(config, base);
+  return provenance;
+}
+
+Provenance plan_finetune(const FinetuneConfig& config, const RunFolder& folder, Pretrained& base, const Dataset& dataset,
+                         const Tokenizer& tokenizer, const std::string& fingerprint) {
+  learn_answer_end(base, config.dataset, dataset, tokenizer);
+  const UsedTokens used = find_added_tokens(dataset, tokenizer);
+  keep_response_tokens(config, used, tokenizer, base);
+  record_prompt_settings(config.dataset, dataset, tokenizer, base);
+  if (config.dataset.thinking == "auto" && (base.thinking == kThinkingOn || base.thinking == kThinkingOff)) {
+    folder.spec().data.thinking = base.thinking == kThinkingOn ? ThinkingChoice::kOn : ThinkingChoice::kOff;
+  }
+  const std::string data = fmt::format("{:016x}", hash_of_tokens(dataset.corpora) ^ hash_of_encoder(config, base));
+  std::vector<std::int32_t> trained_tokens;
+  if (folder.start().checkpoints.empty()) {
+    trained_tokens = choose_trained_tokens(config, base, dataset, used, tokenizer);  // may reject the run before it writes
+  }
+  Provenance provenance = plan_finetune_without_text(config, folder, base, fingerprint, data);
+  if (folder.start().checkpoints.empty()) {
+    provenance.trained_tokens = std::move(trained_tokens);
+  }
   if (is_table(config.dataset) && reads_pictures(config.dataset)) {
     const LogFilter said_with_the_dataset(LogFilter::Drops::kAll);
     folder.spec().data.picture_columns = checked_picture_columns(config.dataset);

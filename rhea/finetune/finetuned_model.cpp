@@ -3,6 +3,7 @@
 #include "rhea/checkpoint/step_folders.h"
 #include "rhea/config/finetune_config.h"
 #include "rhea/config/finetune_recipes.h"
+#include "rhea/config/recipes/indexed_config.h"
 #include "rhea/config/run_config.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
@@ -220,6 +221,9 @@ void save_results(const FinetuneConfig& config, Model& model, const Pretrained& 
   if (!tuned.qat_type.empty()) {
     const DetailScope shown(/*is_detail=*/false);
     log_info("other programs need the quantized weights that were evaluated: rhea export {} model.gguf", folder.string());
+  }
+  if (is_indexed(config)) {
+    return;  // only the recipe knows what the model is for
   }
   if (!config.dataset.outputs.empty()) {
     log_info("to fill in a table: rhea predict {} dataset.path=FILE --output predicted.xlsx", folder.string());

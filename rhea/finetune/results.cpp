@@ -1,8 +1,9 @@
 #include "rhea/finetune/results.h"
 
 #include "rhea/checkpoint/safetensors.h"
-#include "rhea/config/finetune_config.h"
+#include "rhea/config/recipes/indexed_config.h"
 #include "rhea/config/spec/run_spec.h"
+#include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/log_details.h"
 #include "rhea/core/storage.h"
@@ -105,7 +106,46 @@ void show_without_scores(const FinetuneConfig& config, const Pretrained& base, c
   }
 }
 
+// The model that was saved. `gathered` owns it, unless it is the trained one.
+struct SavedModel {
+  std::unique_ptr<Model> gathered;
+  Model* model;
+};
+
+// Writes the weights, checks them, and adds the model cards. `record` lists the files of scores, if they are to follow.
+SavedModel save_model(const FinetuneConfig& config, const Pretrained& base, const FinetuneParts& parts, ResultRecord record,
+                      const ShippedAnswers& answers) {
+  parts.state.optimizer.zero_grad();  // makes room for the base model
+  ops::cpu::trim_large_blocks();
+  const bool evaluates = !record.files.empty();
+  const ModelProbe probe = probe_before_saving(config, parts);
+  const std::vector<std::string> added_files = save_added_parameters(config, parts);
+  auto gathered = gather_for_saving(config, base, parts, evaluates, /*has_added_parameters=*/!added_files.empty());
+  Model& model = gathered ? *gathered : parts.state.model;
+  if (parts.world.rank() == 0) {
+    record.step = parts.state.progress.step;
+    record.has_stopped_early = parts.state.progress.stopped_early;
+    record.settings = parts.checkpointer.identity().stamp();
+    record.files.insert(record.files.end(), added_files.begin(), added_files.end());
+    const DetailScope details(evaluates);  // the scores end with the next commands
+    save_results(config, model, base, std::move(record), answers, as_trained(config.dataset, parts.checkpointer.spec().data));
+    check_written_result(config, probe, model);
+    write_model_cards(config, base, parts);
+  }
+  return {.gathered = std::move(gathered), .model = &model};
+}
+
 }  // namespace
+
+void write_unscored_results(const FinetuneConfig& config, const Pretrained& base, const FinetuneParts& parts,
+                            std::int64_t best_step) {
+  save_model(config, base, parts, {.best_step = best_step}, ShippedAnswers());
+  if (parts.world.rank() == 0) {
+    write_result_checksums(config.job.dump_folder);
+  }
+  parts.world.group().barrier();  // saving takes rank 0 long
+  set_exits_as_unfinished(false);
+}
 
 void write_results(const FinetuneConfig& config, const Pretrained& base, const FinetuneParts& parts,
                    HeldOutEvaluator& evaluator) {
@@ -113,34 +153,22 @@ void write_results(const FinetuneConfig& config, const Pretrained& base, const F
   if (parts.state.progress.stopped) {
     return;
   }
+  if (is_indexed(config)) {
+    fail_usage("write_results: a run on indexed examples has no evaluator. Call write_results(plan, run)");
+  }
   evaluator.select_model();
   if (evaluator.was_interrupted() && config.checkpoint.enable) {
     log_info("stopped before the results were written. To finish: rhea resume {}", config.job.dump_folder);
     return;
   }
   const ShippedAnswers& answers = evaluator.measure_answers(base);
-  parts.state.optimizer.zero_grad();  // makes room for the base model
-  ops::cpu::trim_large_blocks();
   const bool evaluates = evaluator.task().has_value();
-  const ModelProbe probe = probe_before_saving(config, parts);
-  const std::vector<std::string> added_files = save_added_parameters(config, parts);
-  const auto gathered = gather_for_saving(config, base, parts, evaluates, /*has_added_parameters=*/!added_files.empty());
-  Model& model = gathered ? *gathered : parts.state.model;
-  if (parts.world.rank() == 0) {
-    const Progress& progress = parts.state.progress;
-    ResultRecord record{.step = progress.step,
-                        .best_step = evaluator.restored_step(),
-                        .has_stopped_early = progress.stopped_early,
-                        .settings = parts.checkpointer.identity().stamp()};
-    if (evaluates) {
-      record.files = {kEvalResultsName, kEvalExamplesName};
-    }
-    record.files.insert(record.files.end(), added_files.begin(), added_files.end());
-    const DetailScope details(evaluates);  // the scores end with the next commands
-    save_results(config, model, base, std::move(record), answers, as_trained(config.dataset, parts.checkpointer.spec().data));
-    check_written_result(config, probe, model);
-    write_model_cards(config, base, parts);
+  ResultRecord record{.best_step = evaluator.restored_step()};
+  if (evaluates) {
+    record.files = {kEvalResultsName, kEvalExamplesName};
   }
+  const SavedModel saved = save_model(config, base, parts, std::move(record), answers);
+  Model& model = *saved.model;
   bool lacks_scores = false;
   if (evaluates) {
     parts.world.group().barrier();  // saving takes rank 0 long

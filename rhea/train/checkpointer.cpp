@@ -218,7 +218,7 @@ Snapshot Checkpointer::snapshot_of(const TrainingState& state, bool model_only) 
 // All ranks call it before they save.
 void Checkpointer::check_model(const TrainingState& state) {
   require_equal_replicas(state.model, world_.group(), state.progress.step);
-  if (is_indexed(config_)) {
+  if (trains_module(config_)) {
     add_file(kCustomModelName, "it is not a language model\n");
     return;
   }

@@ -42,6 +42,10 @@ class Checkpointer {
   // Returns the weight_checksum() of the run's newest checkpoint on this rank.
   std::int64_t saved_weights() const { return saved_weights_; }
 
+  // Internal: the step and the checksum of the weights that end_run() has loaded from best/.
+  void note_best_weights(std::int64_t step, std::int64_t checksum) { best_weights_ = {step, checksum}; }
+  [[nodiscard]] std::pair<std::int64_t, std::int64_t> best_weights() const { return best_weights_; }
+
   // Saves every `interval` steps, and after `interval_minutes` without a save. The loop is held for the copy only. A save that
   // fails (a full disk) does not end the run: it is warned of and tried again a minute later. Throws Error when a weight is not
   // finite: nothing that cannot be trained on replaces what can.
@@ -89,6 +93,7 @@ class Checkpointer {
   std::optional<std::shared_ptr<ProcessGroup>> weight_writers_;  // of save_weights(), once it was called
   std::int64_t saved_step_ = -1;
   std::int64_t saved_weights_ = -1;
+  std::pair<std::int64_t, std::int64_t> best_weights_ = {0, -1};
   double last_due_seconds_ = 0.0;  // of training time
   std::chrono::milliseconds retry_pause_ = std::chrono::minutes(1);
   std::optional<std::chrono::steady_clock::time_point> failed_at_;

@@ -416,7 +416,7 @@ void RunLog::finish(const Progress& progress, const Budget& budget, const std::s
     log_info("validation loss {:.4f}{}", *validation_loss_, has_perplexity_ ? unit : "");
   }
   const fs::path folder = config_.job.dump_folder;
-  log_detail("written to {}: config.toml, metrics.jsonl{}{}", folder.string(), is_indexed(config_) ? "" : ", tokenizer/",
+  log_detail("written to {}: config.toml, metrics.jsonl{}{}", folder.string(), trains_module(config_) ? "" : ", tokenizer/",
              last_checkpoint.empty() ? "" : ", the last checkpoint is " + last_checkpoint);
   if (progress.stopped && !config_.checkpoint.enable) {
     log_warning("nothing was saved, because checkpoint.enable=false");

@@ -3,7 +3,7 @@
 // with_defaults().
 #pragma once
 
-#include "rhea/config/train_config.h"
+#include "rhea/config/finetune_config.h"
 
 namespace rhea {
 
@@ -14,7 +14,20 @@ struct IndexedConfig : TrainConfig {
   [[nodiscard]] std::string model_name() const override { return "of the recipe"; }
 };
 
+// The same for a recipe that fine-tunes a pretrained model on such examples. It adds [model], [adapter], [result] and model
+// parallelism. training.seq_len is the longest sequence that the objective gives the model.
+struct IndexedFinetuneConfig : FinetuneConfig {
+  IndexedFinetuneConfig();
+  void declare(KeyTable& keys) override;
+  [[nodiscard]] std::unique_ptr<TrainConfig> with_defaults() const override { return std::make_unique<IndexedFinetuneConfig>(); }
+};
+
 inline bool is_indexed(const TrainConfig& config) {
+  return dynamic_cast<const IndexedConfig*>(&config) != nullptr || dynamic_cast<const IndexedFinetuneConfig*>(&config) != nullptr;
+}
+
+// Internal: tells whether the run trains a Module, and so has no tokenizer.
+inline bool trains_module(const TrainConfig& config) {
   return dynamic_cast<const IndexedConfig*>(&config) != nullptr;
 }
 

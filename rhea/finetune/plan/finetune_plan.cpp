@@ -7,6 +7,7 @@
 #include "rhea/core/files.h"
 #include "rhea/core/hash.h"
 #include "rhea/core/storage.h"
+#include "rhea/core/unfinished_status.h"
 #include "rhea/finetune/base_model.h"
 #include "rhea/finetune/distill/teacher.h"
 #include "rhea/finetune/pictures/picture_plan.h"
@@ -16,6 +17,7 @@
 #include "rhea/finetune/results.h"
 #include "rhea/train/checks/same_job.h"
 #include "rhea/train/plan/dry_run.h"
+#include "rhea/train/pretraining/best_module.h"
 #include "rhea/train/run/first_rank.h"
 
 #include <algorithm>
@@ -86,6 +88,9 @@ std::uint64_t hash_of_scripts(const GrpoSection& config) {
 
 FinetunePlan::FinetunePlan(const FinetuneConfig& config, const World& world, const DryRun* dry_run)
     : TrainingPlan(config, world, dry_run) {
+  if (is_indexed(config)) {
+    fail_usage("FinetunePlan: with an IndexedFinetuneConfig, pass the number of examples and their hash too");
+  }
   const RunFolder::Access access = dry_run != nullptr ? dry_run->access : RunFolder::Access::kWrite;
   folder_ = std::make_unique<RunFolder>(config, world, same_adapter_rule(config), result_rules(config), access);
   if (const auto* grpo = dynamic_cast<const GrpoConfig*>(&config)) {
@@ -106,6 +111,19 @@ FinetunePlan::FinetunePlan(const FinetuneConfig& config, const World& world, con
       prepare_pictures(*this, /*encodes=*/dry_run == nullptr);
     }
   }
+}
+
+FinetunePlan::FinetunePlan(const IndexedFinetuneConfig& config, const World& world, std::int64_t examples,
+                           std::uint64_t content_hash)
+    : TrainingPlan(config, world, /*dry_run=*/nullptr) {
+  check_plan(config);
+  folder_ = std::make_unique<RunFolder>(config, world, same_adapter_rule(config), result_rules(config));
+  base_ = open_base_model(config, *folder_);
+  check_model(*build_model(base_, config.training.seq_len));
+  tokenizer_ = build_tokenizer(config.tokenizer, base_.tokenizer);
+  plan_indices(examples, content_hash);
+  provenance_ = plan_finetune_without_text(config, *folder_, base_, agreed_hash("base model", base_, world));
+  checkpoint_files_[kProvenanceName] = provenance_json(provenance_);
 }
 
 void FinetunePlan::plan_teacher(bool needs_weights) {
@@ -150,6 +168,7 @@ FinetuneParts finetune_parts(RunContext& run) {
 
 HeldOutEvaluator build_evaluator(const FinetunePlan& plan, TrainingRun& run, RecipeMetric metric) {
   HeldOutEvaluator evaluator = build_held_out_evaluator(plan.config(), plan.base(), finetune_parts(run), std::move(metric));
+  evaluator.follow_objective(run.context().objective);
   if (plan.config().unsharded_models().generates) {
     run.context().validation = nullptr;  // prompts have no loss, so the evaluator validates by its metric
   }
@@ -167,6 +186,13 @@ void write_results(const FinetunePlan& plan, HeldOutEvaluator& evaluator) {
   evaluator.evaluate_last_step();
   evaluator.restore_best();
   write_results(plan.config(), plan.base(), evaluator.parts(), evaluator);
+}
+
+void write_results(const FinetunePlan& plan, TrainingRun& run) {
+  set_exits_as_unfinished(plan.config().job.fail_if_unfinished);
+  if (!run.progress().stopped) {
+    write_unscored_results(plan.config(), plan.base(), finetune_parts(run), step_of_selected_weights(run));
+  }
 }
 
 }  // namespace rhea

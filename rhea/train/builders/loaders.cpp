@@ -42,7 +42,7 @@ DataLoaderOptions loader_options(const TrainConfig& config, const Dataset& datas
   DataLoaderOptions options;
   options.local_batch_size = config.training.local_batch_size;
   options.microbatches = microbatches_per_step(config.training, batch_dim.size);
-  options.seq_len = config.training.seq_len;
+  options.seq_len = is_indexed(config) ? 1 : config.training.seq_len;
   options.rank = batch_dim.rank;
   options.world = batch_dim.size;
   options.seed = static_cast<std::uint64_t>(config.debug.seed);

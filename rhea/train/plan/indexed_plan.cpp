@@ -7,7 +7,6 @@
 #include "rhea/tokenizers/no_tokenizer.h"
 
 #include <ATen/ops/empty.h>
-#include <c10/core/GradMode.h>
 
 namespace rhea {
 namespace {
@@ -24,10 +23,15 @@ Module& require_layers(const std::unique_ptr<Module>& module) {
   if (module == nullptr || module->shape().layers == 0 || module->parameters().empty()) {
     fail_usage("build_model: the module needs a parameter and a layer: see Module::add_layer()");
   }
+  for (const Parameter& parameter : module->parameters()) {
+    if (!parameter.tensor.is_meta() || parameter.tensor._version() > 0) {
+      fail_usage("build_model: {:?} gets its memory only here, so its values would be lost. Call load_parameter() afterwards",
+                 parameter.name);
+    }
+  }
   return *module;
 }
 
-// FSDP prefetches such a matrix but never waits for it, so an objective would read memory that is still being filled.
 void require_matrices_in_layers(const Module& module) {
   for (const Parameter& parameter : module.parameters()) {
     if (parameter.is_sharded() && module.unit_of(parameter) > module.shape().layers) {
@@ -43,9 +47,13 @@ IndexedPlan::IndexedPlan(const IndexedConfig& config, const World& world, std::i
     : TrainingPlan(config, world, /*dry_run=*/nullptr) {
   check_training(config, /*has_tokenizer=*/false);
   folder_ = std::make_unique<RunFolder>(config, world, accept_any_module, results_of_recipe());
-  folder_->identity().add_input("the examples", content_hash);
   tokenizer_ = no_tokenizer();
-  dataset_.corpora = {open_index_corpus(examples, config.dataset.cache_folder)};
+  plan_indices(examples, content_hash);
+}
+
+void TrainingPlan::plan_indices(std::int64_t examples, std::uint64_t content_hash) {
+  folder_->identity().add_input("the examples", content_hash);
+  dataset_.corpora = {open_index_corpus(examples, config_->dataset.cache_folder)};
 }
 
 TrainableModel build_model(const IndexedPlan& plan, std::unique_ptr<Module> module) {
@@ -67,9 +75,7 @@ at::Tensor example_indices(const Microbatch& microbatch) {
 }
 
 at::Tensor example_randn(const RunContext& run, const Microbatch& microbatch, std::string_view name, at::IntArrayRef shape) {
-  // A normalizer, and the recipe's loop, run outside the model's passes. Validation runs without gradients.
-  const bool is_training = run.state.model.is_training() || c10::GradMode::is_enabled();
-  const std::string when = is_training ? std::to_string(run.state.progress.step) : "validation";
+  const std::string when = run.state.model.is_validating() ? "validation" : std::to_string(run.state.progress.step);
   const auto size = static_cast<std::size_t>(c10::multiply_integers(shape));
   std::vector<std::int64_t> sizes = {std::ssize(microbatch.examples)};
   sizes.insert(sizes.end(), shape.begin(), shape.end());

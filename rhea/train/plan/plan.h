@@ -36,6 +36,9 @@ class TrainingPlan {
   TrainingPlan(const TrainConfig& config, const World& world, const DryRun* dry_run);
   void check_model(const Model& shapes);
 
+  // Internal: makes the dataset these indices.
+  void plan_indices(std::int64_t examples, std::uint64_t content_hash);
+
   const TrainConfig* config_;
   const World* world_;
   RunFeatures features_;

@@ -95,8 +95,7 @@ void announce_added_parameters(const TrainConfig& config, const Model& model) {
   }
   if (log_rank() == 0) {
     warn_about("recipe",
-               "{}/ cannot hold the recipe's {}, so the result has them in {}. Rhea scores, selects and serves the language "
-               "model alone, unless build_evaluator() gets a RecipeMetric",
+               "{}/ cannot hold the recipe's {}, so the result has them in {}. Rhea's commands run the language model alone",
                config.result_name(), fmt::join(names, ", "), kAddedParametersName);
     if (const auto earlier = std::filesystem::path(finetune->model.path) / kAddedParametersName; path_exists(earlier)) {
       warn_about("recipe", "{} is not loaded: {} began with the recipe's initial values, unless the recipe loads that file",
@@ -222,6 +221,7 @@ void TrainingRun::require_replicated_state() {
 }
 
 bool should_continue_training(TrainingRun& run) {
+  run.state_.model.begin_loop();
   run.batches_of_step_ = 0;
   if (run.updated_step_ >= 0 && !std::exchange(run.has_compared_state_, true)) {
     run.require_replicated_state();  // which may have started from zeros

@@ -53,6 +53,9 @@ std::optional<double> comparable_loss(const std::filesystem::path& weights, cons
 
 std::vector<std::filesystem::path> with_replicas(const std::filesystem::path& own, const std::filesystem::path& job) {
   std::vector<std::filesystem::path> folders = {own};
+  if (own != job) {
+    folders.push_back(job);  // a run may go on with replicas, or without them
+  }
   for (const auto& entry : std::filesystem::directory_iterator(job)) {
     if (entry.path().filename().string().starts_with("replica-")) {
       folders.push_back(entry.path());
@@ -97,10 +100,8 @@ void keep_best_of_other_measures(const RunContext& run) {
 
 std::vector<std::filesystem::path> folders_of_job(const TrainConfig& config) {
   const std::filesystem::path own = config.job.dump_folder;
-  if (!config.checkpoint.folder.starts_with("../")) {
-    return {own};
-  }
-  return with_replicas(own, (own / "..").lexically_normal());
+  const bool is_replica = config.checkpoint.folder.starts_with("../");
+  return with_replicas(own, is_replica ? (own / "..").lexically_normal() : own);
 }
 
 void record_validation_measure(RunContext& run) {
@@ -145,6 +146,30 @@ std::optional<ValidationPoint> score_of_best_module(const RunContext& run) {
   return best ? std::optional(best->score) : std::nullopt;
 }
 
+std::int64_t step_of_selected_weights(RunContext& run) {
+  const auto is_everywhere = [&run](bool holds) {
+    return all_reduce(run.world.group(), static_cast<std::int64_t>(holds), ReduceOp::kMin) != 0;
+  };
+  const std::int64_t checksum = weight_checksum(run.state.model);
+  if (!run.config.checkpoint.enable || is_everywhere(checksum == run.checkpointer.saved_weights())) {
+    return 0;
+  }
+  const auto [step, of_best] = run.checkpointer.best_weights();
+  if (is_everywhere(checksum == of_best)) {
+    return step;
+  }
+  const std::filesystem::path folder = std::filesystem::path(run.config.job.dump_folder) / kBestFolderName;
+  const auto keep_all = [&] {
+    for (const std::int64_t kept : run.world.rank() == 0 ? list_complete_steps(folder) : std::vector<std::int64_t>()) {
+      write_file_atomically(keep_marker(folder / step_folder_name(kept)), "");
+    }
+  };
+  keep_all();
+  run.checkpointer.save_weights(run.state, folder, {});
+  keep_all();
+  return run.state.progress.step;
+}
+
 void restore_best_module(RunContext& run) {
   if (!is_indexed(run.config) || !run.config.checkpoint.enable || run.validation == nullptr || run.state.progress.stopped) {
     return;
@@ -155,6 +180,9 @@ void restore_best_module(RunContext& run) {
   });
   if (!weights.empty()) {
     restore_model(run.state, weights);
+    release_weights(run.layout);
+    run.checkpointer.note_best_weights(step_of(std::filesystem::path(weights).filename().string()).value_or(0),
+                                       weight_checksum(run.state.model));
     log_info("the model now has the weights with the lowest validation loss, from {}", weights);
   }
 }

@@ -15,7 +15,7 @@ namespace rhea {
 struct RunContext;
 struct TrainConfig;
 
-// Returns the run's folder, and then those of the job's replicas.
+// Returns the run's folder, and then the others of its job: those of replicas, and that of a run without them.
 std::vector<std::filesystem::path> folders_of_job(const TrainConfig& config);
 
 // Makes the checkpoints of an indexed run record what its validation measures, for best_module_or_newest().
@@ -34,5 +34,9 @@ void save_module_if_best(RunContext& run, double loss);
 // collective.
 std::optional<ValidationPoint> score_of_best_module(const RunContext& run);
 void restore_best_module(RunContext& run);
+
+// Returns the step in best/ whose weights the model has, or 0 for those of the last checkpoint. If the recipe has changed them
+// since end_run(), it saves them there first, beside the best ones. A collective.
+std::int64_t step_of_selected_weights(RunContext& run);
 
 }  // namespace rhea

@@ -74,8 +74,9 @@ void plan_validations(RunContext& run) {
   }});
 }
 
-bool is_pretraining(const RunContext& run) {
-  return run.config.base_model().empty();
+// A fine-tune on text leaves its best weights and its report to its evaluator.
+bool has_no_evaluator(const RunContext& run) {
+  return run.config.base_model().empty() || is_indexed(run.config);
 }
 
 void run_validation(RunContext& run) {
@@ -86,7 +87,7 @@ void run_validation(RunContext& run) {
   const auto result = validate(run.state.model, *run.validation, run.config.validation.steps, run.layout, run.world.device(),
                                run.objective, run.log.show_activity("validating"));
   progress.stopped = !result;
-  if (result && is_pretraining(run)) {
+  if (result && has_no_evaluator(run)) {
     note_pretraining_validation(run, *result);
   }
   if (!is_default_objective(run.objective)) {
@@ -153,6 +154,7 @@ RunContext::RunContext(RunFolder& folder, const RunParts& parts)
 }
 
 std::optional<std::vector<Batch>> begin_step(RunContext& run, LrSchedule& schedule) {
+  run.state.model.begin_loop();
   run.profiler.begin_step(run.state.progress.step + 1);
   ops::seed_generators(run.world.device(), stream_key(run.config.debug.seed, fmt::format("step {}", run.state.progress.step)));
   plan_run_length(run.state.progress, run.budget, run.state.loader.steps_left(), schedule);
@@ -198,7 +200,7 @@ void end_run(RunContext& run, bool saves) {
   if (const std::int64_t tokens = run.config.metrics.final_sample_tokens; tokens > 0 && !progress.stopped) {
     print_sample(run.state.model, run.layout, run.tokenizer, tokens, static_cast<std::uint64_t>(run.config.debug.seed));
   }
-  if (is_pretraining(run)) {
+  if (has_no_evaluator(run)) {
     report_pretraining(run);
     restore_best_module(run);
   }

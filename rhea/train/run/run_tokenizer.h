@@ -7,9 +7,9 @@
 
 namespace rhea {
 
-// Returns the files by name. An indexed run has none.
+// Returns the files by name. A Module has none.
 inline std::map<std::string, std::string> tokenizer_files_of_run(const TrainConfig& config, const Tokenizer& tokenizer) {
-  if (is_indexed(config)) {
+  if (trains_module(config)) {
     return {};
   }
   return tokenizer_files(tokenizer.file(), config.dataset.chat_template);

@@ -65,7 +65,7 @@ std::string describe_changed_data(const RunIdentity& now, const fs::path& checkp
 
 // Returns the tokenizer that the checkpoint's model knows, unless it gets another one or has none.
 fs::path kept_tokenizer(const StartingPoint& start, const TrainConfig& config) {
-  const bool keeps_none = contains(start.exclude, "tokenizer") || is_indexed(config);
+  const bool keeps_none = contains(start.exclude, "tokenizer") || trains_module(config);
   return keeps_none ? fs::path() : tokenizer_of_checkpoint(start.checkpoints.front());
 }
 
