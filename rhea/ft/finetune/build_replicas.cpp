@@ -5,6 +5,7 @@
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/finetune/plan/finetune_plan.h"
 #include "rhea/ft/config/replica_settings.h"
+#include "rhea/ft/finetune/best_copies.h"
 #include "rhea/optim/optimizer.h"
 #include "rhea/pretrained/provenance.h"
 #include "rhea/train/mixed_precision.h"
@@ -74,6 +75,16 @@ void heal_with_evaluator(StepFunctions& functions, ReplicaEvaluator& evaluator) 
   functions.adopt_files = [&evaluator](const std::filesystem::path& state) { evaluator.adopt(state); };
 }
 
+// A fine-tune on indexed examples keeps its best weights as it validates.
+void heal_with_validation(StepFunctions& functions, RunContext& run, ReplicaMesh& mesh) {
+  functions.update = [&run, &mesh, replay = std::move(functions.update)](const StepTotals& totals) {
+    replay(totals);
+    mesh.alone([&run] { validate_if_due(run); });
+  };
+  functions.files = [&run] { return files_of_best_weights(run.config.job.dump_folder); };
+  functions.adopt_files = [&run](const std::filesystem::path& state) { adopt_best_weights(state, run.config.job.dump_folder); };
+}
+
 std::unique_ptr<Replicas> connect_replicas(const ReplicaParts& parts, StepFunctions functions) {
   const RunContext& run = *parts.run;
   const TrainConfig& config = run.config;
@@ -85,6 +96,8 @@ std::unique_ptr<Replicas> connect_replicas(const ReplicaParts& parts, StepFuncti
   options.has_own_checkpoints = finetune != nullptr;
   if (parts.evaluator != nullptr) {
     heal_with_evaluator(functions, *parts.evaluator);
+  } else if (finetune != nullptr && is_indexed(config)) {
+    heal_with_validation(functions, *parts.run, *parts.mesh);
   }
   auto replicas = std::make_unique<Replicas>(options, run.world, *parts.mesh, run.layout, run.state, std::move(functions));
   if (config.checkpoint.enable && !options.has_own_checkpoints) {

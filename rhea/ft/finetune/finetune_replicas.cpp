@@ -3,53 +3,21 @@
 // that rejoins lacks the steps that it missed.
 #include "rhea/ft/finetune/finetune_replicas.h"
 
-#include "rhea/checkpoint/step_folders.h"
-#include "rhea/checkpoint/store.h"
-#include "rhea/checkpoint/write_folder.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/storage.h"
 #include "rhea/finetune/grpo/rollout_steps.h"
 #include "rhea/finetune/plan/finetune_plan.h"
 #include "rhea/finetune/selection/selection_files.h"
+#include "rhea/ft/finetune/best_copies.h"
 #include "rhea/train/run_folder.h"
-
-#include <algorithm>
 
 namespace rhea {
 namespace {
 
 namespace fs = std::filesystem;
 
-// A state has no subfolders, so the best weights travel as "best.NAME.copy". With that suffix, check_files() verifies them.
 constexpr std::string_view kHistoryCopy = "history.copy";
-constexpr std::string_view kBestPrefix = "best.";
-constexpr std::string_view kCopySuffix = ".copy";
-
-std::string best_copy_name(std::string_view name) {
-  return fmt::format("{}{}{}", kBestPrefix, name, kCopySuffix);
-}
-
-void adopt_best_weights(const fs::path& state, const fs::path& best) {
-  const fs::path index_copy = state / best_copy_name(kIndexName);
-  std::int64_t step = -1;
-  if (fs::exists(index_copy)) {
-    const CheckpointIndex index = parse_index(read_file(index_copy), index_copy.string());
-    step = index.step;
-    write_folder(best / step_folder_name(step), [&](const fs::path& unfinished) {
-      for (const auto& [name, record] : index.files) {
-        copy_contents(state / best_copy_name(name), unfinished / name);
-      }
-      copy_contents(index_copy, unfinished / kIndexName);
-    });
-  }
-  for (const std::int64_t other : list_steps(best)) {
-    const fs::path path = best / step_folder_name(other);
-    if (other != step && !fs::exists(keep_marker(path))) {
-      fs::remove_all(path);
-    }
-  }
-}
 
 // Prompts have no loss.
 bool validates_by_metric(const TrainConfig& config) {
@@ -64,7 +32,8 @@ ReplicaEvaluator::ReplicaEvaluator(const FinetunePlan& plan, TrainingRun& run, R
       parts_(finetune_parts(run)),
       folder_(&plan.folder()),
       mesh_(&mesh),
-      metric_(std::move(metric)) {
+      metric_(std::move(metric)),
+      objective_(&run.context().objective) {
   if (validates_by_metric(*config_)) {
     run.context().validation = nullptr;
   }
@@ -80,6 +49,9 @@ ReplicaEvaluator::ReplicaEvaluator(const FinetuneReplicaConfig& config, const Pr
 void ReplicaEvaluator::resume() {
   mesh_->alone([this] {
     evaluator_ = std::make_unique<HeldOutEvaluator>(build_held_out_evaluator(*config_, *base_, parts_, metric_));
+    if (objective_ != nullptr) {
+      evaluator_->follow_objective(*objective_);
+    }
     evaluator_->resume();
   });
   parts_.state.progress.stopped_early = evaluator_->is_out_of_patience();
@@ -97,17 +69,9 @@ void ReplicaEvaluator::evaluate_if_due() {
 
 std::map<std::string, std::string> ReplicaEvaluator::files() const {
   const fs::path run = config_->job.dump_folder;
-  std::map<std::string, std::string> files;
+  std::map<std::string, std::string> files = files_of_best_weights(run);
   if (fs::exists(run / kHistoryName)) {
     files.emplace(kHistoryCopy, read_file(run / kHistoryName));
-  }
-  const std::vector<std::int64_t> steps = list_complete_steps(run / kBestName);
-  if (!steps.empty()) {
-    const fs::path best = run / kBestName / step_folder_name(std::ranges::max(steps));
-    for (const auto& [name, record] : read_checkpoint_index(best).files) {
-      files.emplace(best_copy_name(name), read_file(best / name, record.bytes));
-    }
-    files.emplace(best_copy_name(kIndexName), read_file(best / kIndexName));
   }
   return files;
 }
@@ -115,7 +79,7 @@ std::map<std::string, std::string> ReplicaEvaluator::files() const {
 // Leaves the folder as if this replica had trained up to here, and resumes from it.
 void ReplicaEvaluator::adopt(const fs::path& state) {
   const fs::path run = config_->job.dump_folder;
-  adopt_best_weights(state, run / kBestName);
+  adopt_best_weights(state, run);
   if (fs::exists(state / kHistoryCopy)) {
     write_file_atomically(run / kHistoryName, read_file(state / kHistoryCopy));
   } else {

@@ -40,6 +40,7 @@ class ReplicaEvaluator {
   RunFolder* folder_;
   ReplicaMesh* mesh_;
   RecipeMetric metric_;
+  const Objective* objective_ = nullptr;
   std::unique_ptr<HeldOutEvaluator> evaluator_;
 };
 

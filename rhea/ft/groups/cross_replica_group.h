@@ -17,6 +17,7 @@ class CrossReplicaGroup final : public ProcessGroup {
   CrossReplicaGroup(std::shared_ptr<ProcessGroup> group, const PeerWatch& peers, bool defers_errors);
 
   [[nodiscard]] bool has_failed() const { return has_failed_; }
+  void defer_error() { has_failed_ = true; }  // of another group among the same replicas
   // `activity` must outlive this object.
   void report_waits_to(ft::Activity& activity) { activity_ = &activity; }
 

@@ -55,7 +55,7 @@ const ft::Member* find_majority_member(const std::vector<const ft::Member*>& lea
 
 std::string describe_inputs(const std::filesystem::path& tokenizer, const TrainingState& state, const World& world,
                             const Layout& layout, bool compares_weights) {
-  std::string text = "replica protocol = 5\n";  // of the rendezvous and the checksums
+  std::string text = "replica protocol = 6\n";  // of the rendezvous and the checksums
   if (world.rank() == 0 && std::filesystem::exists(tokenizer)) {
     text += fmt::format("tokenizer = hash {:016x}\n", load_tokenizer(tokenizer)->hash());
   }

@@ -4,8 +4,11 @@
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/distributed/peer_watch.h"
 #include "rhea/distributed/world.h"
+#include "rhea/ft/groups/cross_replica_group.h"
 #include "rhea/ft/lighthouse/activity.h"
+#include "rhea/ft/replicas/compute_writes.h"
 #include "rhea/ft/replicas/network.h"
+#include "rhea/ft/replicas/relayed_step.h"
 #include "rhea/ft/replicas/replicas.h"
 #include "rhea/ft/replicas/state_download.h"
 #include "rhea/train/gradients.h"
@@ -16,6 +19,7 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <array>
 #include <deque>
 #include <exception>
 #include <filesystem>
@@ -25,27 +29,12 @@
 namespace rhea {
 namespace {
 
-std::vector<at::Tensor> take_gradients(const Model& model) {
-  std::vector<at::Tensor> gradients;
-  for (const NamedTensor& parameter : trained_parameters(model)) {
-    gradients.push_back(std::exchange(parameter.tensor.mutable_grad(), at::Tensor()));
-  }
-  return gradients;
-}
-
 double bytes_of_gradients(const Model& model) {
   double bytes = 0;
   for (const NamedTensor& parameter : trained_parameters(model)) {
     bytes += static_cast<double>(parameter.tensor.nbytes());
   }
   return bytes;
-}
-
-void put_gradients(const Model& model, std::vector<at::Tensor> gradients) {
-  std::size_t next = 0;
-  for (const NamedTensor& parameter : trained_parameters(model)) {
-    parameter.tensor.mutable_grad() = std::move(gradients[next++]);
-  }
 }
 
 }  // namespace
@@ -72,7 +61,8 @@ class Replicas::Healing {
       return Wish::kNextQuorum;
     }
     replay(kUpdatesAtOnce);
-    const double bytes = static_cast<double>(heard_.size() + 1) * bytes_of_gradients(state_.model);
+    const double step_bytes = heard_.empty() ? bytes_of_gradients(state_.model) : heard_.back().bytes();
+    const double bytes = static_cast<double>(heard_.size() + 1) * step_bytes;
     const bool is_full = !replicas_.all_say(bytes <= most_bytes_);
     if (!has_data_) {
       if (is_full) {
@@ -88,8 +78,11 @@ class Replicas::Healing {
 
   // Keeps the gradients of the step that the others have just committed.
   void buffer(const StepTotals& totals) {
+    RelayedStep step = std::exchange(*replicas_.relayed_, {});
+    step.totals = totals;
+    step.gradients = take_gradients(state_.model);  // these may be of an earlier attempt: see UndecidedStep
     if (!has_dropped_steps_) {
-      heard_.push_back({totals, take_gradients(state_.model)});
+      heard_.push_back(std::move(step));
     }
   }
 
@@ -109,12 +102,6 @@ class Replicas::Healing {
   }
 
  private:
-  // A step of the others.
-  struct HeardStep {
-    StepTotals totals;
-    std::vector<at::Tensor> gradients;  // summed over the groups, by parameter
-  };
-
   bool needs_state() const { return !has_state_ && problem_.empty() && !has_dropped_steps_; }
 
   void drop_steps() {
@@ -195,7 +182,7 @@ class Replicas::Healing {
         drop_steps();
         return;
       }
-      put_gradients(state_.model, std::move(heard_.front().gradients));
+      apply_step(heard_.front(), state_);
       replicas_.functions_.update(heard_.front().totals);
       heard_.pop_front();
       replicas_.network_->activity().note_progress();
@@ -224,12 +211,44 @@ class Replicas::Healing {
   Source source_;
   double most_bytes_;  // of buffered gradients
   StateDownload download_;
-  std::deque<HeardStep> heard_;
+  std::deque<RelayedStep> heard_;
   std::string problem_;  // why a rank could not fetch or restore the state
   bool has_state_ = false;
   bool has_data_ = true;            // no rank's loader waits for a stream
   bool has_dropped_steps_ = false;  // so the next quorum must send a newer state
 };
+
+// The replicas that heal get the step before the vote, since one that is committed must be on the whole quorum (UndecidedStep).
+StepTotals Replicas::compute_or_receive(std::span<const Microbatch> microbatches) {
+  StepTotals totals;
+  if (!source_) {
+    mesh_.among_workers([&] { totals = functions_.add_up(microbatches); });
+  }
+  std::array<std::vector<int>, 2> ranks_by_work;  // this rank's counterparts in the quorum's group
+  for (std::size_t replica = 0; replica < works_.size(); ++replica) {
+    const int flat_rank = (static_cast<int>(replica) * world_.size()) + world_.rank();
+    ranks_by_work.at(works_[replica] ? 1 : 0).push_back(mesh_.is_hierarchical() ? static_cast<int>(replica) : flat_rank);
+  }
+  const auto& [listeners, workers] = ranks_by_work;
+  if (listeners.empty()) {
+    return totals;
+  }
+  CrossReplicaGroup& quorum = *mesh_.quorum_;
+  for (std::size_t i = 0; i < listeners.size(); ++i) {
+    const int sender = workers[i % workers.size()];
+    if (quorum.rank() == sender) {
+      send_step(describe_step(state_.model, totals, writes_->written()), quorum, listeners[i]);
+    } else if (quorum.rank() == listeners[i]) {
+      *relayed_ = receive_step(state_, quorum, sender);
+      put_gradients(state_.model, relayed_->gradients);
+      totals = relayed_->totals;
+    }
+  }
+  if (workers.size() + listeners.size() > 2) {
+    quorum.barrier();  // which has no timeout, for those that wait while others transfer
+  }
+  return totals;
+}
 
 // Makes the loader open the data at its position, without reading a sequence.
 void Replicas::prefetch_stream() const {
@@ -258,7 +277,7 @@ void Replicas::listen() {
   Healing healing(*this);
   while (mesh_.met() != nullptr && agreed_ == Wish::kNothing) {
     const Wish wish = healing.advance();
-    if (const auto totals = add_up(share({}), wish)) {
+    if (const auto totals = add_up({}, wish)) {
       healing.buffer(*totals);
     }
   }

@@ -24,9 +24,26 @@ Mesh connect_mesh(const Ranks& ranks, const MeetingPlace& place) {
   return mesh;
 }
 
+std::unique_ptr<MetRanks> meet_nobody(const MeetingPlace& place) {
+  const Ranks alone;
+  return std::make_unique<MetRanks>(alone, connect_mesh(alone, place), std::vector{place.address});
+}
+
+// They share the quorum's peer watch, so the loss of any replica ends their waits.
+std::unique_ptr<MetRanks> connect_workers(const MeetingPlace& place, int stride, c10d::Store& store, const GlooOptions& gloo,
+                                          std::chrono::seconds timeout) {
+  if (place.size == stride) {
+    return meet_nobody(place);
+  }
+  const auto own_keys = with_prefix(fmt::format("workers/rank-{}", place.rank % stride), store);
+  Ranks ranks(own_keys, place.rank / stride, place.size / stride, gloo, timeout);
+  Mesh mesh = connect_mesh(ranks, place);
+  return std::make_unique<MetRanks>(std::move(ranks), std::move(mesh));
+}
+
 // Publishes the peer watch as soon as it exists, since the rest may block for a long time.
-std::unique_ptr<MetRanks> connect(const MeetingPlace& place, int stride, std::chrono::seconds timeout,
-                                  std::promise<std::weak_ptr<PeerWatch>>& watch) {
+MetQuorum connect(const MeetingPlace& place, const std::optional<MeetingPlace>& workers, int stride, std::chrono::seconds timeout,
+                  std::promise<std::weak_ptr<PeerWatch>>& watch) {
   const auto store = connect_store(place.store.host, place.store.port, place.prefix, timeout);
   GlooOptions gloo = place.gloo;
   gloo.watch = connect_peer_watch(*store, place.rank, place.size, gloo, timeout);
@@ -47,7 +64,8 @@ std::unique_ptr<MetRanks> connect(const MeetingPlace& place, int stride, std::ch
     said.resize(said.size() - shape.size());
   }
   Mesh mesh = connect_mesh(ranks, place);
-  return std::make_unique<MetRanks>(std::move(ranks), std::move(mesh), std::move(addresses));
+  return {.all = std::make_unique<MetRanks>(std::move(ranks), std::move(mesh), std::move(addresses)),
+          .workers = workers ? connect_workers(*workers, stride, *store, gloo, timeout) : nullptr};
 }
 
 // A process that is stopped or cut off keeps its ports open, and calls to its store have no timeout. Gloo may need long to
@@ -75,9 +93,13 @@ std::unique_ptr<MetRanks> meet_ranks(const MeetingPlace& place, const std::funct
 
 std::unique_ptr<MetRanks> meet_counterparts(const MeetingPlace& place, const std::function<void()>& require_living, int stride,
                                             std::chrono::seconds timeout) {
+  return meet_quorum(place, /*workers=*/std::nullopt, require_living, stride, timeout).all;
+}
+
+MetQuorum meet_quorum(const MeetingPlace& place, const std::optional<MeetingPlace>& workers,
+                      const std::function<void()>& require_living, int stride, std::chrono::seconds timeout) {
   if (place.size == stride) {
-    const Ranks alone;
-    return std::make_unique<MetRanks>(alone, connect_mesh(alone, place), std::vector{place.address});
+    return {.all = meet_nobody(place)};
   }
   std::promise<std::weak_ptr<PeerWatch>> watch;
   const auto published = watch.get_future().share();
@@ -86,7 +108,7 @@ std::unique_ptr<MetRanks> meet_counterparts(const MeetingPlace& place, const std
     require_living();
     require_responsive(published, deadline);
   };
-  auto meet = [=, watch = std::move(watch)]() mutable { return connect(place, stride, timeout, watch); };
+  auto meet = [=, watch = std::move(watch)]() mutable { return connect(place, workers, stride, timeout, watch); };
   return run_while_living(std::move(meet), check_peers);
 }
 

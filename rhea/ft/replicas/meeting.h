@@ -7,6 +7,7 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -39,5 +40,14 @@ std::unique_ptr<MetRanks> meet_ranks(const MeetingPlace& place, const std::funct
 // each replica. The peer watch covers all ranks either way.
 std::unique_ptr<MetRanks> meet_counterparts(const MeetingPlace& place, const std::function<void()>& require_living, int stride,
                                             std::chrono::seconds timeout);
+
+// Internal: the same, but also connects the ranks of `workers` among themselves, if this rank is one of them. They are the
+// replicas that compute while others heal.
+struct MetQuorum {
+  std::unique_ptr<MetRanks> all;
+  std::unique_ptr<MetRanks> workers = {};
+};
+MetQuorum meet_quorum(const MeetingPlace& place, const std::optional<MeetingPlace>& workers,
+                      const std::function<void()>& require_living, int stride, std::chrono::seconds timeout);
 
 }  // namespace rhea

@@ -51,6 +51,9 @@ void Replicas::watch_for_stalls(const ft::Quorum& quorum, const PeerWatch& peers
 // waits of all ranks.
 void Replicas::watch_for_hangs(const ft::Quorum& quorum, const PeerWatch& peers) {
   mesh_.quorum_->report_waits_to(network_->activity());
+  if (mesh_.workers_ != nullptr) {
+    mesh_.workers_->report_waits_to(network_->activity());
+  }
   const auto check = [this, &peers, members = quorum.members](std::chrono::seconds /*waited*/) {
     if (network_->speaks() && network_->lighthouse().has_left_behind(members)) {
       peers.find_hanging();

@@ -5,6 +5,8 @@
 #include "rhea/ft/groups/cross_replica_group.h"
 #include "rhea/ft/groups/hierarchical_group.h"
 
+#include <c10/util/ScopeExit.h>
+
 #include <numeric>
 #include <string>
 #include <utility>
@@ -15,6 +17,18 @@ namespace {
 
 bool has_only_counterparts(const MetRanks& met) {
   return met.mesh.size(kCounterpartDim) > 1;
+}
+
+// Returns null for a single rank.
+std::unique_ptr<CrossReplicaGroup> group_of_all(const MetRanks& met) {
+  const Ranks& ranks = met.ranks;
+  if (ranks.size() == 1) {
+    return nullptr;
+  }
+  std::vector<int> members(static_cast<std::size_t>(ranks.size()));
+  std::iota(members.begin(), members.end(), 0);
+  return std::make_unique<CrossReplicaGroup>(ranks.subgroup("all", members), *ranks.watch(),
+                                             /*defers_errors=*/has_only_counterparts(met));
 }
 
 }  // namespace
@@ -70,22 +84,42 @@ void ReplicaMesh::switch_to_quorum() {
 }
 
 void ReplicaMesh::meet(std::unique_ptr<MetRanks> met) {
+  meet(MetQuorum{.all = std::move(met)});
+}
+
+void ReplicaMesh::meet(MetQuorum met) {
   leave();
-  met_ = std::move(met);
-  const Ranks& ranks = met_->ranks;
-  if (ranks.size() > 1) {
-    std::vector<int> members(static_cast<std::size_t>(ranks.size()));
-    std::iota(members.begin(), members.end(), 0);
-    quorum_ = std::make_unique<CrossReplicaGroup>(ranks.subgroup("all", members), *ranks.watch(),
-                                                  /*defers_errors=*/has_only_counterparts(*met_));
-  }
+  met_ = std::move(met.all);
+  quorum_ = group_of_all(*met_);
+  met_workers_ = std::move(met.workers);
+  workers_ = met_workers_ != nullptr ? group_of_all(*met_workers_) : nullptr;
   switch_to_quorum();
 }
 
 void ReplicaMesh::leave() {
   switch_to(inner_);
+  workers_.reset();
+  met_workers_.reset();
   quorum_.reset();
   met_.reset();
+}
+
+void ReplicaMesh::among_workers(const std::function<void()>& work) {
+  if (met_workers_ == nullptr) {
+    work();
+    return;
+  }
+  const auto swap_groups = [this] {
+    std::swap(met_, met_workers_);
+    std::swap(quorum_, workers_);
+    switch_to_quorum();
+  };
+  swap_groups();
+  const auto swap_back = c10::make_scope_exit(swap_groups);
+  work();
+  if (has_failed()) {
+    workers_->defer_error();  // which is the whole quorum's group now
+  }
 }
 
 bool ReplicaMesh::has_failed() const {

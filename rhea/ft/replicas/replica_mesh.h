@@ -62,6 +62,9 @@ class ReplicaMesh {
 
   void switch_to(const ParallelGroups& groups, ProcessGroup* outer = nullptr);
   void switch_to_quorum();
+  void meet(MetQuorum met);
+  // Runs it with the groups of the replicas that compute, which leave out those that heal.
+  void among_workers(const std::function<void()>& work);
 
   const Mesh& own_;
   ParallelGroups inner_;
@@ -69,6 +72,8 @@ class ReplicaMesh {
   bool is_alone_ = false;  // within alone()
   std::unique_ptr<MetRanks> met_;
   std::unique_ptr<CrossReplicaGroup> quorum_;  // the ranks of met_, if several
+  std::unique_ptr<MetRanks> met_workers_;      // null: no replica heals, or this one does
+  std::unique_ptr<CrossReplicaGroup> workers_;
   std::shared_ptr<ProcessGroup> this_rank_ = single_rank_group();
   std::unique_ptr<HierarchicalGroup> all_, shards_, replicas_, tensor_, context_, pipeline_, experts_, expert_shards_;
 };

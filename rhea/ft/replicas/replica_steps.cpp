@@ -33,6 +33,7 @@ StepFunctions step_functions(RunContext& run, LrSchedule& schedule,
                              std::function<Update(const StepTotals&)> update) {
   StepFunctions functions;
   functions.goes_on = [&run] {
+    run.state.model.begin_loop();
     const DataLoader& loader = run.state.loader;
     const bool has_data = loader.is_streaming() || loader.steps_left() != 0;
     return has_data && should_continue_training(run.state.progress, run.budget);

@@ -12,11 +12,13 @@
 #include "rhea/ft/config/fault_tolerant_config.h"
 #include "rhea/ft/lighthouse/activity.h"
 #include "rhea/ft/replicas/checkpoint_watch.h"
+#include "rhea/ft/replicas/compute_writes.h"
 #include "rhea/ft/replicas/frozen_weights.h"
 #include "rhea/ft/replicas/handshake.h"
 #include "rhea/ft/replicas/link_watch.h"
 #include "rhea/ft/replicas/nan_search.h"
 #include "rhea/ft/replicas/network.h"
+#include "rhea/ft/replicas/relayed_step.h"
 #include "rhea/ft/replicas/undecided_step.h"
 #include "rhea/models/model.h"
 #include "rhea/train/mixed_precision.h"
@@ -51,6 +53,29 @@ std::vector<const Member*> furthest(const Quorum& quorum) {
     }
   }
   return members;
+}
+
+std::vector<bool> which_work(const Quorum& quorum) {
+  const std::int64_t step = furthest(quorum).front()->step;
+  std::vector<bool> works;
+  for (const Member& member : quorum.members) {
+    works.push_back(member.step == step);
+  }
+  return works;
+}
+
+// Returns this rank's place among the replicas that compute, if it is one of them and others heal.
+std::optional<MeetingPlace> among_workers(MeetingPlace place, const std::vector<bool>& works, const ReplicaMesh& mesh) {
+  const int ranks = place.size / static_cast<int>(works.size());
+  const auto own = works.begin() + (place.rank / ranks);
+  const auto workers = static_cast<int>(std::ranges::count(works, true));
+  if (!*own || workers == std::ssize(works)) {
+    return std::nullopt;
+  }
+  place.rank = (static_cast<int>(std::count(works.begin(), own, true)) * ranks) + (place.rank % ranks);
+  place.size = workers * ranks;
+  place.dims = mesh.dims(workers);
+  return place;
 }
 
 // For the other ranks of the group; only the first one speaks to the lighthouse.
@@ -147,7 +172,9 @@ Replicas::Replicas(ReplicaOptions options, const World& world, ReplicaMesh& mesh
       replica_id_(all_gather(world.group(), unique_id(options_.name)).front()),
       undecided_(std::make_unique<UndecidedStep>()),
       nan_search_(std::make_unique<NanSearch>()),
-      frozen_(std::make_unique<FrozenBallot>()) {
+      frozen_(std::make_unique<FrozenBallot>()),
+      writes_(std::make_unique<ComputeWrites>(state)),
+      relayed_(std::make_unique<RelayedStep>()) {
   options_.folder /= fmt::format("rank-{}", world.rank());
   std::filesystem::remove_all(options_.folder);  // of an earlier process
   std::filesystem::create_directories(options_.folder);
@@ -273,7 +300,7 @@ bool Replicas::join(const Quorum& quorum) {
   network_->set_failed_step(-1);  // before a member can ask for a new copy of that step
   *nan_search_ = {};
   bool has_met = true;
-  if (quorum.id != quorum_id_ || mesh_.met() == nullptr) {
+  if (quorum.id != quorum_id_ || mesh_.met() == nullptr || which_work(quorum) != works_) {
     try {
       meet(quorum);
       log_info("{} replica group{} from step {} on: {}", quorum.members.size(), quorum.members.size() == 1 ? "" : "s",
@@ -341,6 +368,7 @@ void Replicas::meet(const Quorum& quorum) {
   const ft::Activity::Wait wait(network_->activity());
   leave();
   quorum_id_ = quorum.id;
+  works_ = which_work(quorum);
   must_poll_ = true;
   const int groups = static_cast<int>(quorum.members.size());
   const int place = static_cast<int>(ft::place_of(quorum.members, replica_id_));
@@ -361,7 +389,7 @@ void Replicas::meet(const Quorum& quorum) {
   const bool listens = state_.progress.step < furthest(quorum).front()->step;
   const std::chrono::seconds timeout = cross_replica_timeout(options_.timeout, mesh_);
   const MeetingPlace meeting{.store = parse_address(furthest(quorum).front()->store_address),
-                             .prefix = fmt::format("torchft/{}/0", quorum.id),
+                             .prefix = fmt::format("torchft/{}/0/{}", quorum.id, std::ranges::count(works_, true)),
                              .rank = place * world_.size() + world_.rank(),
                              .size = groups * world_.size(),
                              .dims = mesh_.dims(groups),
@@ -377,7 +405,8 @@ void Replicas::meet(const Quorum& quorum) {
     }
   };
   const int stride = mesh_.is_hierarchical() ? world_.size() : 1;
-  mesh_.meet(meet_counterparts(meeting, check_peers, stride, rendezvous_timeout(meeting.size, failed_rendezvous_)));
+  mesh_.meet(meet_quorum(meeting, among_workers(meeting, works_, mesh_), check_peers, stride,
+                         rendezvous_timeout(meeting.size, failed_rendezvous_)));
   if (const PeerWatch* watch = mesh_.met()->ranks.watch()) {
     // A group that is stopped, or whose network is cut, would else be waited for until the timeout of a long step.
     watch_for_hangs(quorum, *watch);
@@ -528,7 +557,13 @@ std::optional<StepTotals> Replicas::attempt(std::span<const Batch> batches) {
   require_same_batch(world_.group(), checksum, state_.progress.step + 1);
   attempted_ = batches;
   const auto forget = c10::make_scope_exit([this] { attempted_ = {}; });
-  return add_up(share(batches), Wish::kNothing, checksum);
+  writes_->begin();
+  const std::optional<StepTotals> totals = add_up(share(batches), Wish::kNothing, checksum);
+  if (!totals) {
+    writes_->roll_back();
+  }
+  writes_->end(totals.has_value());
+  return totals;
 }
 
 std::vector<Batch> Replicas::own_batches() const {
@@ -561,7 +596,7 @@ std::optional<StepTotals> Replicas::add_up(std::span<const Microbatch> microbatc
   bool has_gradients = false;
   StepTotals totals;
   const auto compute = [&] {
-    totals = functions_.add_up(microbatches);
+    totals = compute_or_receive(microbatches);
     // After a deferred failure, the ranks of this replica may have gradients of different DiLoCo fragments.
     if (undecided_->is_offered() && (!mesh_.is_hierarchical() || all_say(!mesh_.has_failed()))) {
       undecided_->adopt(mesh_, state_.model, totals);

@@ -15,8 +15,8 @@
 // A replica group may have several ranks, which share a copy of the model or have one each. It counts as alive only while all
 // of them are.
 //
-// Nobody waits for a group that comes back. While it gets a copy of the state, it listens to the sums of gradients, and then
-// makes the same updates with them.
+// Nobody waits for a group that comes back. While it gets a copy of the state, it computes nothing: a peer sends it each step's
+// gradients, and it then makes the same updates with them.
 //
 // Replicas compare settings, tokenizer, dataset and initial weights when they join, and checksums of the first microbatch and of
 // all weights in every attempt. A mismatch discards the attempt: the minority heals or leaves, and without a majority all
@@ -51,6 +51,7 @@ namespace rhea {
 class Pulse;
 class CheckpointManager;
 class CheckpointWatch;
+class ComputeWrites;
 class NanSearch;
 class Network;
 class UndecidedStep;
@@ -58,6 +59,7 @@ class World;
 struct FaultToleranceConfig;
 struct FaultTolerantConfig;
 struct FrozenBallot;
+struct RelayedStep;
 struct TrainConfig;
 
 struct ReplicaOptions {
@@ -74,7 +76,7 @@ struct ReplicaOptions {
 ReplicaOptions replica_options(const FaultTolerantConfig& config);
 ReplicaOptions replica_options(const TrainConfig& config, const FaultToleranceConfig& replica);
 
-// A step of the recipe. A group that comes back makes the others' steps with the same functions.
+// A step of the recipe. A group that comes back replays the others' steps with `read` and `update`.
 struct StepFunctions {
   std::function<bool()> goes_on;                                  // the run, as far as this group knows
   std::function<std::optional<std::vector<Batch>>()> read;        // of the whole step; nothing: the data is over
@@ -111,7 +113,7 @@ class Replicas {
   std::optional<StepTotals> attempt(std::span<const Batch> batches);
 
   // For a `compute` that needs the loader's batches instead of microbatches, as GRPO's does. Returns those of the current
-  // attempt, each in its place in the step; the other ranks' have no sequences. A replica that heals gets none.
+  // attempt, each in its place in the step; the other ranks' have no sequences.
   std::vector<Batch> own_batches() const;
   // Returns the loader's position before those batches.
   const DataPosition& step_position() const { return step_position_; }
@@ -160,6 +162,7 @@ class Replicas {
   void probe_for_nan(std::span<const Microbatch> microbatches, const std::function<void()>& warn_of_loss);
   void resolve(const ChecksumMismatch& mismatch);
   std::optional<StepTotals> add_up(std::span<const Microbatch> microbatches, Wish wish, std::int64_t batch = kNoChecksum);
+  StepTotals compute_or_receive(std::span<const Microbatch> microbatches);
   std::vector<Microbatch> share(std::span<const Batch> batches) const;
   bool all_say(bool yes) const;
 
@@ -179,7 +182,10 @@ class Replicas {
   std::unique_ptr<UndecidedStep> undecided_;
   std::unique_ptr<NanSearch> nan_search_;
   std::unique_ptr<FrozenBallot> frozen_;
-  std::int64_t failed_heals_ = 0;  // in a row
+  std::unique_ptr<ComputeWrites> writes_;
+  std::unique_ptr<RelayedStep> relayed_;  // the last that this replica has received while it heals
+  std::vector<bool> works_;               // of each replica, as of the rendezvous; the others heal
+  std::int64_t failed_heals_ = 0;         // in a row
   ft::Clock::time_point first_failed_heal_;
   bool may_repeat_steps_ = false;
   bool must_poll_ = false;  // for an undecided step: once after each rendezvous

@@ -41,7 +41,7 @@ void UndecidedStep::keep(const Model& model, const StepTotals& totals) {
     return;
   }
   kept_ = {.ballot = ballot_, .after_step = quorum_step_, .totals = totals_as_tensor(totals)};
-  for (const NamedTensor& parameter : trained_parameters(model)) {
+  for (const NamedTensor& parameter : named_parameters(model)) {  // a replica that heals does not know which are trained
     const at::Tensor& gradient = parameter.tensor.grad();
     kept_.gradients.push_back(gradient.defined() ? gradient.to(at::kCPU, /*non_blocking=*/false, /*copy=*/true) : at::zeros({}));
   }
@@ -65,7 +65,7 @@ void UndecidedStep::adopt(ReplicaMesh& mesh, const Model& model, StepTotals& tot
   ProcessGroup& same_shard = mesh.groups().replicas;
   bool sends = false;
   mesh.alone([&] { sends = is_holder_ && same_shard.rank() == 0; });
-  const std::vector<NamedTensor> parameters = trained_parameters(model);
+  const std::vector<NamedTensor> parameters = named_parameters(model);
   std::vector<at::Tensor> gradients;
   for (std::size_t i = 0; i < parameters.size(); ++i) {
     if (const at::Tensor& gradient = parameters[i].tensor.grad(); gradient.defined()) {
