@@ -127,6 +127,8 @@ void draw_objective(Dice& dice, Habits& habits) {
   habits.has_noise = dice.flip("noise", 1, !habits.is_language);
   habits.teacher = dice.pick("teacher", {"none", "objective", "loop", "centered"}, 5);
   habits.penalty = dice.pick("penalty", {"none", "before", "after"}, 7);
+  const bool borrows = habits.penalty != "none" || habits.tie.starts_with("of_") || habits.is_added_early;
+  habits.gathers_shards = dice.flip("gather_shards", 2, borrows);
   habits.collective = dice.pick("collective", {"none", "gather", "reduce", "metric"}, 6);
 }
 

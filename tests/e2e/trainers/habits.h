@@ -45,8 +45,9 @@ struct Habits {
   std::string token_loss;
   std::string towers;
   bool has_noise = false;
-  std::string teacher;  // targets from a pass without gradients
-  std::string penalty;  // the objective reads a layer's matrix
+  std::string teacher;          // targets from a pass without gradients
+  std::string penalty;          // the objective reads a layer's matrix
+  bool gathers_shards = false;  // with their gradients, where FSDP rejects the read of a matrix
   std::string collective;
 
   std::string optimizer;

@@ -7,9 +7,11 @@
 
 #include <ATen/TensorOperators.h>
 #include <ATen/ops/constant_pad_nd.h>
+#include <ATen/ops/zeros.h>
 #include <c10/core/GradMode.h>
 
 #include <algorithm>
+#include <utility>
 
 namespace trainers {
 namespace {
@@ -170,7 +172,31 @@ at::Tensor RheaNetwork::borrowed(const std::string& name) {
   if (is_accepted("reading " + name, parameter.shard.defined(), read)) {
     return parameter.tensor;
   }
-  return all_gather_rows(parameter.kept(), parameter.shape.front(), *model().layout().shards);
+  if (habits_.gathers_shards) {
+    return all_gather_rows(parameter.kept(), parameter.shape.front(), *model().layout().shards);
+  }
+  at::Tensor copy = gather_parameter(*model(), parameter, model().layout()).detach();
+  if (c10::GradMode::is_enabled() && parameter.is_trained()) {
+    copies_[name].push_back(copy.set_requires_grad(true));
+  }
+  return copy;
+}
+
+void RheaNetwork::with_copies(const std::function<void()>& passes) {
+  copies_.clear();  // of an attempt that has failed
+  passes();
+  for (const auto& [name, copies] : std::exchange(copies_, {})) {
+    const Parameter& parameter = find(name);
+    const at::Tensor sum = at::zeros(parameter.shape);
+    for (const at::Tensor& copy : copies) {
+      if (copy.grad().defined()) {
+        sum.add_(copy.grad());
+      }
+    }
+    const at::Tensor own_rows = parameter.shard_of(sum_over_ranks(sum));
+    at::Tensor& gradient = parameter.kept().mutable_grad();
+    gradient = gradient.defined() ? gradient + own_rows : own_rows.clone();
+  }
 }
 
 at::Tensor RheaNetwork::hidden_states(const Examples& examples, const Pass& pass) {

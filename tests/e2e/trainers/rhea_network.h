@@ -8,6 +8,7 @@
 
 #include <rhea/train/plan/indexed_plan.h>
 
+#include <map>
 #include <optional>
 #include <set>
 
@@ -29,6 +30,8 @@ class RheaNetwork final : public Network {
   void freeze_at_start();
   void enter_stage(std::int64_t step);
   rhea::TensorMap full_weights();
+  // Calls `passes`, and then adds the gradients of the copies that borrowed() has made to those of the shards.
+  void with_copies(const std::function<void()>& passes);
 
   at::Tensor own(const std::string& name) override { return find(name).tensor; }
   at::Tensor linear(const std::string& name, const at::Tensor& x) override;
@@ -53,6 +56,7 @@ class RheaNetwork final : public Network {
   std::optional<rhea::TrainableModel> model_;
   Pass pass_;  // for the hooks
   std::set<std::string> rejected_;
+  std::map<std::string, rhea::Tensors> copies_;  // by parameter
 };
 
 }  // namespace trainers

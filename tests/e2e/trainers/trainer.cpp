@@ -87,7 +87,7 @@ void Trainer::compute_gradients_uphill(std::span<const Microbatch> microbatches)
       weight.add_(parameter.tensor.grad(), scale);
     }
   }
-  compute_gradients(*run_, microbatches, objective({.step = step()}, "second_"));
+  network_.with_copies([&] { compute_gradients(*run_, microbatches, objective({.step = step()}, "second_")); });
   for (const auto& [weight, before] : moved) {
     weight.copy_(before);
   }
@@ -121,7 +121,7 @@ rhea::StepTotals Trainer::compute(std::span<const Microbatch> microbatches) {
     examples.push_back(fetch(batch));
   }
   targets_ = compute_targets(habits_, network_, examples, {.step = step()});
-  losses_ = compute_gradients(*run_, microbatches, objective({.step = step()}, ""));
+  network_.with_copies([&] { losses_ = compute_gradients(*run_, microbatches, objective({.step = step()}, "")); });
   reach("between");
   if (habits_.is_sam) {
     compute_gradients_uphill(microbatches);
