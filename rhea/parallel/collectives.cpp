@@ -8,6 +8,8 @@
 namespace rhea {
 namespace {
 
+struct ReduceScattered : c10::BackendMeta {};
+
 at::Tensor own_rows(const at::Tensor& full, const ProcessGroup& group) {
   const RowRange rows = rows_of_part(full.size(0), group.rank(), group.size());
   return full.narrow(0, rows.first, rows.count);
@@ -33,9 +35,15 @@ at::Tensor summed_rows(const at::Tensor& partial, ProcessGroup& group) {
 at::Tensor all_gather_rows(const at::Tensor& own, std::int64_t rows, ProcessGroup& group) {
   // Autograd may pass the same gradient to several nodes, so it is not overwritten.
   auto backward = [&group](at::TensorList grad) {
-    return std::vector{summed_rows(grad[0].clone(at::MemoryFormat::Contiguous), group)};
+    const at::Tensor gradient = summed_rows(grad[0].clone(at::MemoryFormat::Contiguous), group);
+    gradient.unsafeGetTensorImpl()->set_backend_meta(c10::make_intrusive<ReduceScattered>());
+    return std::vector{gradient};
   };
   return ops::with_gradient("all_gather", {own}, {gathered_rows(own, rows, group)}, backward)[0];
+}
+
+bool is_reduce_scattered(const at::Tensor& gradient) {
+  return dynamic_cast<const ReduceScattered*>(gradient.unsafeGetTensorImpl()->get_backend_meta()) != nullptr;
 }
 
 at::Tensor all_gather_along(const at::Tensor& own, std::int64_t dim, std::int64_t extent, ProcessGroup& group) {

@@ -13,6 +13,9 @@ namespace rhea {
 // Returns the tensor of `rows` rows of which each rank passes its own (core/row_range.h). Backward: reduce-scatter.
 at::Tensor all_gather_rows(const at::Tensor& own, std::int64_t rows, ProcessGroup& group);
 
+// Internal: tells whether a gradient is the result of that backward pass.
+bool is_reduce_scattered(const at::Tensor& gradient);
+
 // The same along any dimension, whose full size is `extent`.
 at::Tensor all_gather_along(const at::Tensor& own, std::int64_t dim, std::int64_t extent, ProcessGroup& group);
 

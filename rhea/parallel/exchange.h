@@ -117,7 +117,7 @@ class Exchange {
   std::vector<Unit> units_;  // a part each; empty until build_units()
   std::map<const Parameter*, Member> members_;
   std::list<Reduction> reductions_;
-  std::vector<std::pair<Parameter*, at::Tensor>> taken_;  // DDP's gradients, from the start of their reduction to finish()
+  std::vector<std::pair<Parameter*, at::Tensor>> taken_;  // gradients, while they are summed over the replicas
   std::size_t unreduced_units_ = 0;                       // the first so many
   bool is_in_microbatch_ = false;
   bool is_last_ = true;      // of a step's microbatches

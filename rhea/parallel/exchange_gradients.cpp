@@ -131,11 +131,9 @@ bool Exchange::advance(Reduction& reduction) {
   }
   if (reduction.stage <= Stage::kOverShards && is_last_ && replicas_.size() > 1) {
     for (Parameter* parameter : parameters) {
-      if (is_sharded()) {
-        reduction.tensors.push_back(gradient_or_zeros(parameter->shard));
-      } else {
-        reduction.tensors.push_back(taken_.emplace_back(parameter, take_gradient(*parameter)).second);
-      }
+      const at::Tensor sum = is_sharded() ? std::exchange(parameter->shard.mutable_grad(), {}) : take_gradient(*parameter);
+      taken_.emplace_back(parameter, sum);
+      reduction.tensors.push_back(sum);
     }
     reduction.messages = replicas_.reduce_scatter(reduction.tensors);
     reduction.stage = Stage::kOverReplicas;

@@ -2,11 +2,13 @@
 #include "rhea/parallel/exchange.h"
 
 #include "rhea/core/error.h"
+#include "rhea/parallel/collectives.h"
 #include "rhea/parallel/expert_parallel.h"
 #include "rhea/parallel/frozen_weights.h"
 
 #include <ATen/ops/empty.h>
 #include <ATen/ops/where.h>
+#include <ATen/ops/zeros_like.h>
 #include <c10/core/GradMode.h>
 #include <c10/core/StorageImpl.h>
 
@@ -53,17 +55,24 @@ at::Tensor closed_leaf(const Parameter& parameter, at::ScalarType dtype) {
   return whole.set_requires_grad(parameter.is_trained());
 }
 
-// Each rank would add such a term for its own rows and examples only.
-void reject_losses_on_shard(const Parameter& parameter, const bool& is_in_microbatch) {
+// A recipe that all-gathers a shard by itself gets the full gradient of its rows, which joins those of the matrix. Any other term
+// would have only this rank's rows and examples.
+at::Tensor move_gradient_to_matrix(const Parameter& parameter, const at::Tensor& gradient) {
+  if (!is_reduce_scattered(gradient)) {
+    fail_usage(
+        "the objective computes with kept() of {}, which under FSDP is only this rank's shard. Use the matrix in its layer, or "
+        "add "
+        "the term's gradient to the shard's grad() after compute_gradients()",
+        parameter.name);
+  }
+  gradient_or_zeros(parameter.tensor).narrow(0, parameter.first_row, gradient.size(0)).add_(gradient);
+  return at::zeros_like(gradient);
+}
+
+void watch_gradients_of_shard(const Parameter& parameter, const bool& is_in_microbatch) {
   const bool is_trained = parameter.is_trained();
-  parameter.shard.set_requires_grad(true).register_hook([&is_in_microbatch,
-                                                         name = parameter.name](const at::Tensor& /*gradient*/) {
-    if (is_in_microbatch) {
-      fail_usage(
-          "the objective computes with kept() of {}, which under FSDP is only this rank's shard. Use the matrix in its layer, or "
-          "add the term's gradient to the shard's grad() after compute_gradients()",
-          name);
-    }
+  parameter.shard.set_requires_grad(true).register_hook([&parameter, &is_in_microbatch](const at::Tensor& gradient) {
+    return is_in_microbatch && gradient.defined() ? move_gradient_to_matrix(parameter, gradient) : gradient;
   });
   parameter.shard.set_requires_grad(is_trained);
 }
@@ -103,7 +112,7 @@ void Exchange::build_units() {
       parameter.tensor = closed_leaf(parameter, keeps_dtype ? parameter.trained_dtype : model_.compute_dtype());
       member.storage = parameter.tensor.storage();
       if (parameter.is_sharded()) {
-        reject_losses_on_shard(parameter, is_in_microbatch_);
+        watch_gradients_of_shard(parameter, is_in_microbatch_);
       }
     } else if (has_shards_) {
       parameter.tensor = parameter.shard.set_requires_grad(parameter.is_trained());
@@ -139,7 +148,8 @@ void Exchange::start_gather(std::size_t unit) {
   for (const Parameter* parameter : units_[unit].parameters) {
     Member& member = members_.at(parameter);
     const bool is_unfrozen_base = parameter->host.tensor.defined() && parameter->is_trained();
-    if (!parameter->tensor.storage().is_alias_of(member.storage) || is_unfrozen_base) {
+    const bool is_replaced = parameter->tensor.storage().unsafeGetStorageImpl() != member.storage.unsafeGetStorageImpl();
+    if (is_replaced || is_unfrozen_base) {
       fail_usage(
           "the recipe has replaced the tensor of {}, or unfrozen it under an adapter, which FSDP cannot follow. Set a "
           "parameter's "
