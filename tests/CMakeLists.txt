@@ -30,7 +30,8 @@ rhea_runners(torch_runners
   fuzz/fuzz_checkpoint_runner.cpp fuzz/fuzz_state_runner.cpp parity/families_runner.cpp parity/gguf_runner.cpp parity/lora_runner.cpp
   parity/optimizer_runner.cpp parity/parity_runner.cpp parity/pretrained_runner.cpp parity/quantized_runner.cpp
   parity/sharded_runner.cpp e2e/ema_runner.cpp e2e/habits_runner.cpp e2e/own_key_runner.cpp e2e/replica_mesh_runner.cpp
-  e2e/lost_round_runner.cpp e2e/own_objective_runner.cpp e2e/indexed_runner.cpp e2e/lost_vote_runner.cpp)
+  e2e/lost_round_runner.cpp e2e/own_objective_runner.cpp e2e/indexed_runner.cpp e2e/lost_vote_runner.cpp
+  e2e/compute_writes_runner.cpp)
 
 # Some of these read and write megabytes of JSON, so they are optimized.
 rhea_program_group(light_runners LINK rhea_data rhea_config)

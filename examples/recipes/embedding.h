@@ -83,7 +83,7 @@ struct Encoder {
       tokens[i].narrow(0, 0, std::ssize(ids[i])).copy_(at::tensor(ids[i]));
       mask[i].narrow(0, 0, std::ssize(ids[i])).fill_(1);
     }
-    const at::Tensor hidden = model.hidden_states({.tokens = tokens.to(model.device())}).to(at::kFloat);
+    const at::Tensor hidden = model.hidden_states({.tokens = tokens.to(model.device()), .document_starts = {}}).to(at::kFloat);
     const at::Tensor vectors = (hidden * mask.to(model.device())).sum(1).matmul(projection->tensor.t());
     return vectors / vectors.norm(2, /*dim=*/1, /*keepdim=*/true);
   }

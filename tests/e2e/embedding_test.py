@@ -107,7 +107,7 @@ def own_scores(run, pairs, *overrides):
 def test_every_layout_has_the_loss_of_one_process(kind):
     train("alone", *kind)
     assert len(losses("alone")) > 5 and len(validations("alone")) > 2
-    sharded_base = {} if kind else {"sharded_base": [*LAYOUTS["fsdp"], "parallelism.frozen_weights=sharded"]}
+    sharded_base = {} if kind else {"sharded_base": [*LAYOUTS["fsdp"], "parallelism.frozen_weights=shard"]}
     for name, layout in (LAYOUTS | sharded_base).items():
         train(name, *kind, *layout)
         require_same_training(name, "alone")

@@ -1,6 +1,7 @@
 // A fine-tune or a pre-training whose objective has parts of its own, as the variable PART says.
 //
 //   head        a scalar head beside the model's parameters, on the column `label`
+//   select      trains and validates a regression instead; select_late: and assigns it after it has built the evaluator
 //   outside     a tensor that only the optimizer has; registered: the same, as registered state
 //   noise       writes a random number per microbatch to noise.RANK, and of one made by hand to own_noise.RANK
 //   constant    validates by a constant, which is no cross entropy
@@ -78,6 +79,31 @@ void finetune_with_head(const SftConfig& config) {
   write_results(plan, evaluator);
 }
 
+void finetune_by_regression(const SftConfig& config, bool assigns_late) {
+  const World world = build_world(config);
+  const FinetunePlan plan(config, world);
+  const DataLoaders loaders = build_loaders(plan);
+  TrainableModel model = build_model(plan);
+  const auto optimizer = build_optimizer(config.optimizer, trained_parameters(*model));
+  TrainingRun run(plan, loaders, model, *optimizer);
+  const Objective objective{.evaluate = [](Model& trained, const Microbatch& batch) {
+    return ObjectiveSums{.loss = ((trained.hidden_states(batch.inputs).select(2, 0) - 3).square() * batch.labels.ge(0)).sum()};
+  }};
+  run.context().objective = assigns_late ? Objective() : objective;
+  HeldOutEvaluator evaluator = build_evaluator(plan, run);
+  run.context().objective = objective;
+  while (should_continue_training(run)) {
+    const StepLosses losses = compute_gradients(run, begin_step(run), objective);
+    const StepTotals totals = compute_global_losses(run, losses);
+    const double lr =
+        run.progress().step < 6 ? run.learning_rate() : -run.learning_rate();  // so the last weights are not the best
+    end_step(run, losses, totals, run_optimizer_step(run, lr, totals), lr);
+    evaluate_if_due(run, evaluator);
+  }
+  end_run(run);
+  write_results(plan, evaluator);
+}
+
 LossFunction noting_noise(const std::string& file) {
   return [file](Model& model, const Microbatch& batch) {
     std::ofstream(file, std::ios::app) << at::randn({}).item<double>() << "\n";
@@ -134,6 +160,11 @@ int main(int argc, char** argv) {
     if (SftConfig config; part == "head") {
       parse_finetune_config(config, {"finetune", "with a head"}, argc, argv);
       finetune_with_head(config);
+      return;
+    }
+    if (SftConfig config; part.starts_with("select")) {
+      parse_finetune_config(config, {"finetune", "by a regression"}, argc, argv);
+      finetune_by_regression(config, /*assigns_late=*/part == "select_late");
       return;
     }
     PretrainConfig config;

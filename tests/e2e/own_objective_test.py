@@ -1,6 +1,7 @@
 """What a recipe's own objective trains is reduced and saved, and what it reads is part of the run's identity."""
 
 import contextlib
+import json
 import pathlib
 import re
 
@@ -52,6 +53,17 @@ def test_an_added_head_is_set_aside_with_its_adapter():
     head = load_file("run/recipe_parameters.safetensors")
     rhea("run", RUNNER, *settings, "optimizer.lr=1e-2", env={"PART": "head"})
     assert tiny_base.same_weights(load_file("run/earlier-1/recipe_parameters.safetensors"), head)
+
+
+@pytest.mark.parametrize(("part", "layout"), [("select", []), ("select_late", []), ("select", FSDP)])
+def test_the_objective_that_is_validated_selects_the_weights(part, layout):
+    tiny_base.prepare(".")
+    scoring = "validation.share=0.3 validation.freq=1 eval.freq=1 eval.keep_best=true eval.max_new_tokens=2 optimizer.lr=1e-3"
+    settings = tiny_base.settings(".", *scoring.split(), "lr_scheduler.total_steps=99", *layout)
+    for steps in 7, 9:  # the second resumes
+        rhea("run", RUNNER, *settings, f"training.steps={steps}", env={"PART": part})
+        validated = curve("run", "validation_loss")
+        assert json.loads(pathlib.Path("run/result.json").read_text())["best_step"] == 1 + np.argmin(validated) == 6
 
 
 def test_a_tensor_outside_the_model_is_rejected_unless_it_is_registered():
