@@ -12,7 +12,7 @@
 //   run.context().objective = objective;  // of validation
 //
 // The loss is a sum over a microbatch's examples, and is divided by their number in the step. A microbatch may have none, and the
-// objective must then still run the model, as the other ranks of FSDP do.
+// objective then runs all the same, for the sake of its collectives. docs/layouts.md has the contract.
 //
 // With validation, best/ keeps the weights with the lowest validation loss, and end_run() loads them into the model. Repeating
 // the command of a finished run trains nothing, but reaches the code after end_run() again.
@@ -39,7 +39,7 @@ TrainableModel build_model(const IndexedPlan& plan, std::unique_ptr<Module> modu
 at::Tensor example_indices(const Microbatch& microbatch);
 
 // Returns standard normal noise, [examples, shape...] fp32 on the run's device. An example's noise depends on debug.seed, the
-// step, its index and `name`, but not on how the batch is split. In validation it is the same in every step.
+// step, its index and `name`, but not on how the batch is split. Within validate() it is the same in every step.
 at::Tensor example_randn(const RunContext& run, const Microbatch& microbatch, std::string_view name, at::IntArrayRef shape);
 
 }  // namespace rhea
