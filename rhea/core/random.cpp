@@ -1,10 +1,47 @@
 #include "rhea/core/random.h"
 
+#include "rhea/core/uniform_block.h"
+
+#include <algorithm>
 #include <cmath>
 #include <numbers>
 
 namespace rhea {
 namespace {
+
+// Returns the blocks of consecutive counters, as [word][lane]. The compiler vectorizes the loops over the lanes.
+template <std::size_t Lanes>
+auto philox_lanes(std::uint64_t key, std::uint64_t first, std::uint64_t subsequence) {
+  constexpr std::uint32_t kMultiplier0 = 0xD2511F53, kMultiplier1 = 0xCD9E8D57;
+  constexpr std::uint32_t kWeyl0 = 0x9E3779B9, kWeyl1 = 0xBB67AE85;
+  std::array<std::array<std::uint32_t, Lanes>, 4> x{};
+  for (std::size_t lane = 0; lane < Lanes; ++lane) {
+    x[0][lane] = static_cast<std::uint32_t>(first + lane);
+    x[1][lane] = static_cast<std::uint32_t>((first + lane) >> 32);
+    x[2][lane] = static_cast<std::uint32_t>(subsequence);
+    x[3][lane] = static_cast<std::uint32_t>(subsequence >> 32);
+  }
+  auto key0 = static_cast<std::uint32_t>(key), key1 = static_cast<std::uint32_t>(key >> 32);
+  for (int round = 0; round < 10; ++round) {
+    for (std::size_t lane = 0; lane < Lanes; ++lane) {
+      const std::uint64_t product0 = static_cast<std::uint64_t>(kMultiplier0) * x[0][lane];
+      const std::uint64_t product1 = static_cast<std::uint64_t>(kMultiplier1) * x[2][lane];
+      x[0][lane] = static_cast<std::uint32_t>(product1 >> 32) ^ x[1][lane] ^ key0;
+      x[1][lane] = static_cast<std::uint32_t>(product1);
+      x[2][lane] = static_cast<std::uint32_t>(product0 >> 32) ^ x[3][lane] ^ key1;
+      x[3][lane] = static_cast<std::uint32_t>(product0);
+    }
+    key0 += kWeyl0;
+    key1 += kWeyl1;
+  }
+  return x;
+}
+
+// [0, 1)
+double half_open_unit(std::uint32_t high, std::uint32_t low) {
+  const std::uint64_t bits = (static_cast<std::uint64_t>(high) << 32) | low;
+  return static_cast<double>(bits >> 11) * 0x1p-53;
+}
 
 // (0, 1): never 0, so that log() is finite.
 double open_unit(std::uint32_t high, std::uint32_t low) {
@@ -22,20 +59,8 @@ std::array<double, 2> normal_pair(std::uint64_t key, std::uint64_t counter, std:
 }  // namespace
 
 PhiloxBlock philox(std::uint64_t key, std::uint64_t counter, std::uint64_t subsequence) {
-  constexpr std::uint32_t kMultiplier0 = 0xD2511F53, kMultiplier1 = 0xCD9E8D57;
-  constexpr std::uint32_t kWeyl0 = 0x9E3779B9, kWeyl1 = 0xBB67AE85;
-  PhiloxBlock x = {static_cast<std::uint32_t>(counter), static_cast<std::uint32_t>(counter >> 32),
-                   static_cast<std::uint32_t>(subsequence), static_cast<std::uint32_t>(subsequence >> 32)};
-  auto key0 = static_cast<std::uint32_t>(key), key1 = static_cast<std::uint32_t>(key >> 32);
-  for (int round = 0; round < 10; ++round) {
-    const std::uint64_t product0 = static_cast<std::uint64_t>(kMultiplier0) * x[0];
-    const std::uint64_t product1 = static_cast<std::uint64_t>(kMultiplier1) * x[2];
-    x = {static_cast<std::uint32_t>(product1 >> 32) ^ x[1] ^ key0, static_cast<std::uint32_t>(product1),
-         static_cast<std::uint32_t>(product0 >> 32) ^ x[3] ^ key1, static_cast<std::uint32_t>(product0)};
-    key0 += kWeyl0;
-    key1 += kWeyl1;
-  }
-  return x;
+  const auto x = philox_lanes<1>(key, counter, subsequence);
+  return {x[0][0], x[1][0], x[2][0], x[3][0]};
 }
 
 std::uint64_t stream_key(std::uint64_t seed, std::string_view name) {
@@ -71,8 +96,14 @@ void fill_truncated_normal(std::span<float> out, std::uint64_t key, std::uint64_
 
 double uniform(std::uint64_t key, std::uint64_t i) {
   const PhiloxBlock r = philox(key, i);
-  const std::uint64_t bits = (static_cast<std::uint64_t>(r[0]) << 32) | r[1];
-  return static_cast<double>(bits >> 11) * 0x1p-53;
+  return half_open_unit(r[0], r[1]);
+}
+
+std::array<double, kUniformBlock> uniform_block(std::uint64_t key, std::uint64_t first) {
+  const auto x = philox_lanes<kUniformBlock>(key, first, /*subsequence=*/0);
+  std::array<double, kUniformBlock> draws{};
+  std::ranges::transform(x[0], x[1], draws.begin(), half_open_unit);
+  return draws;
 }
 
 std::uint64_t uniform_below(std::uint64_t key, std::uint64_t i, std::uint64_t n) {

@@ -1,4 +1,5 @@
 #include "rhea/core/random.h"
+#include "rhea/core/uniform_block.h"
 
 #include <gtest/gtest.h>
 
@@ -37,6 +38,14 @@ constexpr std::size_t kCount = 1 << 20;
 const double kLargestGap = 2.2 / std::sqrt(static_cast<double>(kCount));
 
 // The three vectors of the Random123 distribution (kat_vectors, philox4x32 10).
+TEST(Random, ABlockHasTheSameDrawsAsSingleCalls) {
+  const std::uint64_t first = (std::uint64_t{1} << 32) - 5;  // the counter's low word overflows
+  const auto draws = uniform_block(7, first);
+  for (std::size_t j = 0; j < draws.size(); ++j) {
+    EXPECT_EQ(draws[j], uniform(7, first + j));
+  }
+}
+
 TEST(Philox, KnownAnswers) {
   EXPECT_EQ(philox(0, 0, 0), (PhiloxBlock{0x6627e8d5, 0xe169c58d, 0xbc57ac4c, 0x9b00dbd8}));
   EXPECT_EQ(philox(~0ULL, ~0ULL, ~0ULL), (PhiloxBlock{0x408f276d, 0x41c83b0e, 0xa20bc7c6, 0x6d5451fd}));
