@@ -1,19 +1,44 @@
 #include "rhea/core/hash.h"
 
+#include "rhea/core/counting_hash.h"
+
 #define XXH_INLINE_ALL  // the header is the whole library
 #include <xxhash.h>
 
 namespace rhea {
+namespace {
 
-std::uint64_t hash_name(std::string_view name) {
-  std::uint64_t hash = 0xcbf29ce484222325;  // FNV-1a
-  for (const char c : name) {
-    hash = (hash ^ static_cast<unsigned char>(c)) * 0x100000001b3;
-  }
-  // splitmix64's finalizer: FNV alone mixes its high bits badly for short names.
+constexpr std::uint64_t kFnvBasis = 0xcbf29ce484222325;
+constexpr std::uint64_t kFnvPrime = 0x100000001b3;
+
+// splitmix64's finalizer: FNV alone mixes its high bits badly for short names.
+std::uint64_t finalize_fnv(std::uint64_t hash) {
   hash = (hash ^ (hash >> 30)) * 0xbf58476d1ce4e5b9;
   hash = (hash ^ (hash >> 27)) * 0x94d049bb133111eb;
   return hash ^ (hash >> 31);
+}
+
+}  // namespace
+
+std::uint64_t hash_name(std::string_view name) {
+  std::uint64_t hash = kFnvBasis;  // FNV-1a
+  for (const char c : name) {
+    hash = (hash ^ static_cast<unsigned char>(c)) * kFnvPrime;
+  }
+  return finalize_fnv(hash);
+}
+
+// A zero byte only multiplies, so a number's fourth byte and the four zeros after it take one step.
+std::uint64_t hash_name_of_counting(std::uint32_t last) {
+  constexpr std::uint64_t kFivePrimes = kFnvPrime * kFnvPrime * kFnvPrime * kFnvPrime * kFnvPrime;
+  std::uint64_t hash = kFnvBasis;
+  for (std::uint64_t number = 0; number <= last; ++number) {
+    hash = (hash ^ (number & 0xFF)) * kFnvPrime;
+    hash = (hash ^ ((number >> 8) & 0xFF)) * kFnvPrime;
+    hash = (hash ^ ((number >> 16) & 0xFF)) * kFnvPrime;
+    hash = (hash ^ (number >> 24)) * kFivePrimes;
+  }
+  return finalize_fnv(hash);
 }
 
 std::uint64_t xxh64(std::string_view bytes) {

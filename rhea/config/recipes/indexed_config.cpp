@@ -56,7 +56,7 @@ void reword_for_examples(KeyTable& keys) {
   key("dataset", "shuffle").help = "shuffle the examples in each epoch; debug.seed decides the order";
   key("dataset", "epochs").help = "stop after this many passes over the examples; 0: no limit";
   key("dataset", "epochs").limits = at_least(0);
-  key("dataset", "cache_folder").help = "folder for the list of example indices, shared by all runs";
+  key("dataset", "cache_folder").help = "folder for the hashes and counts of many indices, shared by all runs";
   key("training", "local_batch_size").help = "examples per microbatch on each rank; larger is faster until memory runs out";
   key("training", "global_batch_size").help = "examples per step on all ranks together; -1: one microbatch per rank";
   key("validation", "share").help = "fraction of the examples to hold out; 0: train on all, without validation";

@@ -43,10 +43,15 @@ IndexCache IndexCache::with_file(const std::filesystem::path& path) const {
   if (stat(path.c_str(), &status) != 0) {
     return {};
   }
-  IndexCache cache =
-      with(fmt::format("{} {} {}.{} {}.{}", std::filesystem::absolute(path).lexically_normal().string(), status.st_size,
-                       status.st_mtim.tv_sec, status.st_mtim.tv_nsec, status.st_ctim.tv_sec, status.st_ctim.tv_nsec));
-  cache.file_bytes_ += status.st_size;
+  const std::string name =
+      fmt::format("{} {} {}.{} {}.{}", std::filesystem::absolute(path).lexically_normal().string(), status.st_size,
+                  status.st_mtim.tv_sec, status.st_mtim.tv_nsec, status.st_ctim.tv_sec, status.st_ctim.tv_nsec);
+  return with_computed(name, status.st_size);
+}
+
+IndexCache IndexCache::with_computed(std::string_view name, std::int64_t bytes) const {
+  IndexCache cache = with(name);
+  cache.file_bytes_ += bytes;
   return cache;
 }
 

@@ -27,6 +27,8 @@ class IndexCache {
   // Return a copy with more inputs. A file counts by its path, size, mtime and ctime.
   [[nodiscard]] IndexCache with_file(const std::filesystem::path& path) const;
   [[nodiscard]] IndexCache with(std::string_view settings) const;
+  // For an input that is computed instead of read. A pass over it costs as much as one over a file of this size.
+  [[nodiscard]] IndexCache with_computed(std::string_view name, std::int64_t bytes) const;
   [[nodiscard]] IndexCache with(const IndexCache& other) const;
 
   // Joins the inputs that cache_of() returns for each item.

@@ -212,6 +212,10 @@ class PackedRows : public RowSource {
   }
 
   void survey() {
+    if (documents_.split().corpus().holds_indices() && documents_.length(0) == 2) {
+      counts_.targets = documents_.split().num_documents();
+      return;
+    }
     const IndexCache cache =
         documents_.index_cache().with(fmt::format("pieces {} {}", seq_len_, fate_of_overlong(options_.overlong)));
     counts_ = cache.value("packing", [this] { return count_epoch(); });
@@ -262,6 +266,9 @@ class PackedRows : public RowSource {
                                                 : documents_.order_of(window_.epoch);
     window_.end = window_.first;
     while (window_.end < count && window_.targets < enough && window_.pieces.size() < kMostPiecesOfWindow) {
+      if (!options_.shuffle) {
+        window_.end = std::min(documents_.split().skip_others(window_.end), count - 1);
+      }
       const std::int64_t next = order(window_.end++);
       if (window_.in_pieces) {
         const auto [number, piece] = pieces_.find(next);

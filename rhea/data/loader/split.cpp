@@ -6,6 +6,7 @@
 #include "rhea/core/error.h"
 #include "rhea/core/hash.h"
 #include "rhea/core/random.h"
+#include "rhea/core/uniform_block.h"
 #include "rhea/data/cache/index_cache.h"
 #include "rhea/data/loader/prompts.h"
 #include "rhea/data/sample_formats/prompt_hashes.h"
@@ -62,9 +63,42 @@ CorpusSplit::CorpusSplit(std::shared_ptr<const TokenCorpus> corpus, Split split,
     : CorpusSplit(std::move(corpus), split_options(split, held_out_share, pairs)) {}
 
 IndexCache CorpusSplit::index_cache() const {
+  return index_cache_of(split_);
+}
+
+IndexCache CorpusSplit::index_cache_of(Split split) const {
   const std::uint64_t draws = xxh64({reinterpret_cast<const char*>(deciding_.data()), deciding_.size() * sizeof(std::int64_t)});
   return corpus_->index_cache().with(
-      fmt::format("split {} {} {} {:x} {}", static_cast<int>(split_), share_, item_size_, draws, excluded_items_));
+      fmt::format("split {} {} {} {:x} {}", static_cast<int>(split), share_, item_size_, draws, excluded_items_));
+}
+
+// Returns the number of held-out documents and that of their tokens. The items follow if they are few, because finding those
+// would otherwise take a pass over the corpus in each validation.
+std::vector<std::int64_t> CorpusSplit::survey_held_out() const {
+  constexpr std::int64_t kMostListed = std::int64_t{1} << 16;
+  const std::int64_t items = corpus_->num_documents() / item_size_;
+  std::int64_t count = 0;
+  std::int64_t tokens = 0;
+  std::vector<std::int64_t> listed;
+  std::array<double, kUniformBlock> draws{};
+  for (std::int64_t item = 0; item < items; ++item) {
+    if (deciding_.empty() && item % kUniformBlock == 0) {
+      draws = uniform_block(key_, static_cast<std::uint64_t>(item));
+    }
+    const bool is_drawn = deciding_.empty() ? draws[item % kUniformBlock] < share_ || item == only_held_out_ : is_held_out(item);
+    if (!is_drawn) {
+      continue;
+    }
+    for (std::int64_t document = item * item_size_; document < (item + 1) * item_size_; ++document) {
+      tokens += corpus_->length(document);
+    }
+    if (++count <= kMostListed) {
+      listed.push_back(item);
+    }
+  }
+  listed.resize(count <= kMostListed ? count : 0);
+  listed.insert(listed.begin(), {count * item_size_, tokens});
+  return listed;
 }
 
 void CorpusSplit::count_documents() {
@@ -74,22 +108,17 @@ void CorpusSplit::count_documents() {
     return;
   }
   hold_out_one();
-  struct Counts {
-    std::int64_t documents = 0;
-    std::int64_t tokens = 0;
-  };
-  const Counts total = index_cache().value("split", [this] {
-    Counts counts;
-    for (std::int64_t i = 0; i < corpus_->num_documents(); ++i) {
-      if (contains(i)) {
-        ++counts.documents;
-        counts.tokens += corpus_->length(i);
-      }
-    }
-    return counts;
-  });
-  num_documents_ = total.documents;
-  num_tokens_ = total.tokens;
+  const IndexArray survey = index_cache_of(Split::kHeldOut).array("held_out", [this] { return survey_held_out(); });
+  if (split_ == Split::kTraining) {
+    num_documents_ = corpus_->num_documents() - survey[0];
+    num_tokens_ = corpus_->num_tokens() - survey[1];
+    return;
+  }
+  num_documents_ = survey[0];
+  num_tokens_ = survey[1];
+  for (std::int64_t i = 2; i < survey.size(); ++i) {
+    few_items_.push_back(survey[i]);
+  }
 }
 
 void CorpusSplit::divide() {
@@ -194,14 +223,25 @@ void CorpusSplit::hold_out_one() {
   only_held_out_ = count > 1 ? least : -1;
 }
 
+bool CorpusSplit::is_held_out(std::int64_t item) const {
+  const std::int64_t deciding = deciding_item(item);
+  return deciding == only_held_out_ || uniform(key_, static_cast<std::uint64_t>(deciding)) < share_;
+}
+
+std::int64_t CorpusSplit::skip_others(std::int64_t document) const {
+  if (few_items_.empty()) {
+    return document;
+  }
+  const auto next = std::ranges::lower_bound(few_items_, document / item_size_);
+  return next == few_items_.end() ? corpus_->num_documents() : std::max(document, *next * item_size_);
+}
+
 bool CorpusSplit::contains(std::int64_t document) const {
   const std::int64_t item = document / item_size_;
   if (split_ == Split::kAll) {
     return !excluded_items_.contains(item);
   }
-  const std::int64_t deciding = deciding_item(item);
-  const bool is_held_out = deciding == only_held_out_ || uniform(key_, static_cast<std::uint64_t>(deciding)) < share_;
-  return is_held_out == (split_ == Split::kHeldOut) && !excluded_items_.contains(item);
+  return is_held_out(item) == (split_ == Split::kHeldOut) && !excluded_items_.contains(item);
 }
 
 std::int64_t total_of(const Corpora& corpora, std::int64_t (TokenCorpus::*count)() const) {

@@ -20,6 +20,9 @@ class CorpusSplit {
   // every seed, number of ranks and machine.
   bool contains(std::int64_t document) const;
 
+  // Returns `document`, or a later number if the split is known to have nothing before that one. At most the corpus's size.
+  [[nodiscard]] std::int64_t skip_others(std::int64_t document) const;
+
   const TokenCorpus& corpus() const { return *corpus_; }
   std::int64_t num_documents() const { return num_documents_; }  // of this split
   std::int64_t num_tokens() const { return num_tokens_; }
@@ -27,6 +30,9 @@ class CorpusSplit {
 
  private:
   void divide();
+  [[nodiscard]] IndexCache index_cache_of(Split split) const;
+  [[nodiscard]] bool is_held_out(std::int64_t item) const;
+  [[nodiscard]] std::vector<std::int64_t> survey_held_out() const;
   void count_documents();
   void hold_out_one();
   void train_on_every_label(const std::vector<std::vector<std::uint64_t>>& labels);
@@ -41,7 +47,8 @@ class CorpusSplit {
   std::int64_t only_held_out_ = -1;  // where the share is less than a document
   std::int64_t num_documents_ = 0, num_tokens_ = 0;
   std::set<std::int64_t> excluded_items_;
-  std::vector<std::int64_t> deciding_;  // the number or hash that each item draws by; empty: its own number
+  std::vector<std::int64_t> few_items_;  // ascending: those of a held-out split, unless they are many
+  std::vector<std::int64_t> deciding_;   // the number or hash that each item draws by; empty: its own number
 };
 
 // Sums a count, such as &TokenCorpus::num_tokens.

@@ -3,15 +3,38 @@
 #include "rhea/core/hash.h"
 #include "rhea/data/token_files/token_file.h"
 
+#include <algorithm>
+#include <array>
+
 namespace rhea {
 namespace {
+
+// Hashing them in blocks is many times faster than one at a time.
+template <class Id>
+void hash_spaced_indices(std::int64_t count, std::int64_t stride, Xxh64& hash) {
+  constexpr std::int64_t kBlock = 4096;
+  std::array<Id, kBlock> ids{};
+  for (std::int64_t first = 0; first < count; first += kBlock * stride) {
+    for (std::int64_t i = 0; i < kBlock; ++i) {
+      ids[i] = static_cast<Id>(first + (i * stride));
+    }
+    hash.update(ids.data(), sizeof(Id) * std::min(kBlock, (count - first + stride - 1) / stride));
+  }
+}
 
 std::uint64_t hash_spaced_documents(const Corpora& corpora) {
   constexpr std::int64_t kMostTokens = std::int64_t{1} << 28;
   Xxh64 hash;
   const auto add = [&hash](const auto& ids) { hash.update(ids.data(), ids.size_bytes()); };
   for (const auto& corpus : corpora) {
-    for (std::int64_t i = 0; i < corpus->num_documents(); i += 1 + corpus->num_tokens() / kMostTokens) {
+    const std::int64_t stride = 1 + (corpus->num_tokens() / kMostTokens);
+    if (corpus->holds_indices()) {
+      const bool is_narrow = cached_token_bytes(corpus->vocab_size()) == 2;
+      const auto add_all = is_narrow ? hash_spaced_indices<std::uint16_t> : hash_spaced_indices<std::uint32_t>;
+      add_all(corpus->num_documents(), stride, hash);
+      continue;
+    }
+    for (std::int64_t i = 0; i < corpus->num_documents(); i += stride) {
       std::visit(add, corpus->tokens(i).ids());
     }
   }
@@ -34,6 +57,9 @@ std::uint64_t hash_all_columns(const Corpora& corpora) {
 }  // namespace
 
 std::uint64_t hash_of_columns(const Corpora& corpora) {
+  if (std::ranges::all_of(corpora, &TokenCorpus::holds_indices)) {
+    return 0;
+  }
   const IndexCache cache = IndexCache::of_all(corpora, &TokenCorpus::index_cache);
   return cache.value("columns", [&corpora] { return hash_all_columns(corpora); });
 }

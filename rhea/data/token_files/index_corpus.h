@@ -7,7 +7,9 @@
 
 namespace rhea {
 
-// Returns the corpus whose document i is the one token i. Its file takes twelve bytes per example.
+// Returns the corpus whose document i is the one token i. It has no file, and its memory does not depend on `examples`.
+// Checkpoints record the hashes and the split that such a token file would have. These take some nanoseconds per example, so the
+// cache folder keeps them for a large corpus.
 std::shared_ptr<const TokenCorpus> open_index_corpus(std::int64_t examples, const std::filesystem::path& cache_folder);
 
 }  // namespace rhea

@@ -16,6 +16,19 @@ TokenSpan::TokenSpan(const std::byte* first, std::int64_t count, std::size_t byt
   }
 }
 
+TokenSpan::TokenSpan(std::uint32_t id, std::size_t bytes_per_token) {
+  const auto own = [this](auto number) {
+    const auto stored = std::make_shared<const decltype(number)>(number);
+    ids_ = std::span(stored.get(), 1);
+    owned_ = stored;
+  };
+  if (bytes_per_token == 2) {
+    own(static_cast<std::uint16_t>(id));
+  } else {
+    own(id);
+  }
+}
+
 void TokenSpan::copy(std::int64_t first, std::span<std::int64_t> out) const {
   std::visit([&](auto ids) { std::copy_n(ids.begin() + first, out.size(), out.begin()); }, ids_);
 }
@@ -84,6 +97,10 @@ double TokenCorpus::weight(std::int64_t document) const {
 PromptHashes TokenCorpus::prompt_hashes(std::int64_t document) const {
   const std::int64_t file = file_of(document);
   return files_[file]->columns().hashes(document - first_document_[file]);
+}
+
+bool TokenCorpus::holds_indices() const {
+  return files_.size() == 1 && files_.front()->holds_indices();
 }
 
 bool TokenCorpus::is_weighted() const {

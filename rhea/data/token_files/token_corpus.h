@@ -20,6 +20,7 @@ class TokenSpan {
  public:
   using Ids = std::variant<std::span<const std::uint16_t>, std::span<const std::uint32_t>>;
   TokenSpan(const std::byte* first, std::int64_t count, std::size_t bytes_per_token);  // 2 or 4
+  TokenSpan(std::uint32_t id, std::size_t bytes_per_token);  // internal: one id that no file has, which lives as long as the span
   const Ids& ids() const { return ids_; }
   [[deprecated("use TokenCorpus::length()")]]
   std::int64_t size() const;
@@ -28,6 +29,7 @@ class TokenSpan {
 
  private:
   Ids ids_;
+  std::shared_ptr<const void> owned_;
 };
 
 // Which tokens of a document are targets to train on. The others, a user's turn for example, are only read.
@@ -73,6 +75,7 @@ class TokenCorpus {
   std::uint64_t fingerprint() const { return fingerprint_; }       // of lengths and targets: tells whether a position fits
   const EncodingReport& report() const;                            // of text; of shards it is empty
   const IndexCache& index_cache() const { return *index_cache_; }  // internal: for passes over all documents
+  bool holds_indices() const;  // internal: document i is the one token i, so no pass needs to read it (index_corpus.h)
 
  private:
   std::int64_t file_of(std::int64_t document) const;

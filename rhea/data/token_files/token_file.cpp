@@ -1,5 +1,6 @@
 #include "rhea/data/token_files/token_file.h"
 
+#include "rhea/core/counting_hash.h"
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
 #include "rhea/core/stop_signal.h"
@@ -134,8 +135,20 @@ TokenFile::TokenFile(const std::filesystem::path& path, std::unique_ptr<const Ma
   fingerprint_ = static_cast<std::uint64_t>(index_[num_bounds + 1]);
 }
 
+TokenFile::TokenFile(std::int32_t indices, const IndexCache& cache)
+    : verifier_({}, {}, ChecksummedFile::kCached),
+      first_token_(nullptr),
+      bytes_per_token_(cached_token_bytes(indices)),
+      num_documents_(indices),
+      num_tokens_(indices),
+      num_targets_(indices),
+      fingerprint_(cache.value("bounds", [indices] { return hash_name_of_counting(static_cast<std::uint32_t>(indices)); })) {}
+
 // Checks the bounds again, because it may be long since they were verified.
 TokenFile::Extent TokenFile::extent_of(std::int64_t document) const {
+  if (holds_indices()) {
+    return {.first = document, .length = 1};
+  }
   const std::int64_t begin = bounds_.empty() ? index_[2 * document] : bounds_[document];
   const std::int64_t end = bounds_.empty() ? index_[(2 * document) + 1] : bounds_[document + 1];
   if (begin < 0 || begin >= end || end > stored_tokens_) {
@@ -145,6 +158,9 @@ TokenFile::Extent TokenFile::extent_of(std::int64_t document) const {
 }
 
 TokenSpan TokenFile::tokens(std::int64_t document) const {
+  if (holds_indices()) {
+    return {static_cast<std::uint32_t>(document), bytes_per_token_};
+  }
   const Extent extent = extent_of(document);
   const std::byte* first = first_token_ + (static_cast<std::size_t>(extent.first) * bytes_per_token_);
   if (!bounds_.empty()) {

@@ -66,6 +66,10 @@ class TokenFile {
   TokenFile(const std::filesystem::path& path, std::unique_ptr<const MappedFile> file, std::size_t first,
             std::size_t bytes_per_token, const IndexCache& cache, const IndexCache::Build& find_bounds);
 
+  // Acts as the cache's file whose document i is the one token i, with that file's fingerprint, but maps nothing.
+  TokenFile(std::int32_t indices, const IndexCache& cache);
+
+  [[nodiscard]] bool holds_indices() const { return mapped_ == nullptr; }
   std::int64_t num_documents() const { return num_documents_; }
   std::int64_t num_tokens() const { return num_tokens_; }  // in documents
   std::int64_t num_targets() const { return num_targets_; }
