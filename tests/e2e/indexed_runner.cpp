@@ -1,11 +1,14 @@
 // A regression on indexed examples, whose keys bring about what a user's trainer may meet. With AS_REPLICA set, it is a replica.
+// EXAMPLES sets their number, LOG_INDICES logs those that are dealt and announced, and FINAL_WEIGHTS names a file for the result.
 
+#include <rhea/checkpoint/safetensors.h>
 #include <rhea/ft/build_replicas.h>
 #include <rhea/recipe.h>
 #include <rhea/train/plan/indexed_plan.h>
 
 #include <ATen/TensorOperators.h>
 #include <ATen/ops/arange.h>
+#include <fmt/ranges.h>
 #include <torch/csrc/autograd/autograd.h>
 
 #include <cstdlib>
@@ -14,7 +17,10 @@ using namespace rhea;
 
 namespace {
 
-constexpr std::int64_t kRows = 200;
+std::int64_t count_rows() {
+  const char* examples = std::getenv("EXAMPLES");
+  return examples != nullptr ? std::stoll(examples) : 200;
+}
 
 struct RegressionConfig : IndexedConfig {
   double offset = 0;
@@ -77,32 +83,63 @@ void log_noise(const RunContext& run, const Microbatch& batch) {
   log_info("noise outside the objective: {:.5f}", example_randn(run, batch, "noise", {}).sum().item<double>());
 }
 
+void log_indices(RunContext& run, std::span<const Microbatch> dealt) {
+  if (std::getenv("LOG_INDICES") == nullptr) {
+    return;
+  }
+  std::vector<std::int64_t> indices;
+  for (const Microbatch& batch : dealt) {
+    std::ranges::transform(batch.examples, std::back_inserter(indices), &ExampleRecord::document);
+  }
+  const at::Tensor next = next_example_indices(run);
+  // Other ranks than the first show only warnings.
+  log_warning("dealt {} and next {}", indices, std::span(next.const_data_ptr<std::int64_t>(), next.numel()));
+}
+
+void save_final_weights(TrainableModel& model, const World& world) {
+  const char* file = std::getenv("FINAL_WEIGHTS");
+  if (file == nullptr) {
+    return;
+  }
+  gather_weights(model.layout());
+  std::vector<NamedTensor> weights;
+  for (const Parameter& parameter : model->parameters()) {
+    weights.push_back({parameter.name, parameter.tensor});
+  }
+  if (world.rank() == 0) {
+    write_safetensors(file, weights);
+  }
+}
+
 void train_regressor(const RegressionConfig& config) {
   const World world = build_world(config);
-  const IndexedPlan plan(config, world, kRows, config.slope);
+  const IndexedPlan plan(config, world, count_rows(), config.slope);
   const DataLoaders loaders = build_loaders(plan);
   TrainableModel model = build_model(plan, build_regressor(config.misuse));
   const auto optimizer = build_optimizer(config.optimizer, trained_parameters(*model));
   TrainingRun run(plan, loaders, model, *optimizer);
   run.context().objective = regression_objective(config, run);
+  log_indices(run, {});
   while (should_continue_training(run)) {
     const auto microbatches = begin_step(run);
     if (microbatches.empty()) {
       break;
     }
     log_noise(run, microbatches.front());
+    log_indices(run, microbatches);
     const StepLosses losses = compute_gradients(run, microbatches, run.context().objective);
     const StepTotals totals = compute_global_losses(run, losses);
     const double lr = run.learning_rate();
     end_step(run, losses, totals, run_optimizer_step(run, lr, totals), lr);
   }
   end_run(run);
+  save_final_weights(model, world);
 }
 
 void train_regressor_on_replicas(const WithReplicas<RegressionConfig>& given) {
   const World world = build_world(given);
   const auto config = for_this_replica(given, world.size());
-  const IndexedPlan plan(config, world, kRows, config.slope);
+  const IndexedPlan plan(config, world, count_rows(), config.slope);
   ReplicaMesh mesh(world, plan.mesh(), ReplicaTopology::kHierarchical);
   const DataLoaders loaders(plan, BatchDimInfo{}, plan.batch_dim());
   TrainableModel model = build_model(plan, build_regressor(config.misuse), mesh.groups());
@@ -111,6 +148,7 @@ void train_regressor_on_replicas(const WithReplicas<RegressionConfig>& given) {
   run.context().objective = regression_objective(config, run);
   StepLosses losses;
   const auto compute = [&](std::span<const Microbatch> microbatches) {
+    log_indices(run, microbatches);
     losses = compute_gradients(run, microbatches, run.context().objective);
     return compute_global_losses(run, losses);
   };
@@ -121,6 +159,7 @@ void train_regressor_on_replicas(const WithReplicas<RegressionConfig>& given) {
     end_step(run, *replicas, mesh, losses, *totals, outcome, run.learning_rate());
   }
   end_run(run, std::move(replicas));
+  save_final_weights(model, world);
 }
 
 }  // namespace

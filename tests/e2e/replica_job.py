@@ -1,5 +1,6 @@
 """A job of replica groups, for tests that kill, stop and cut off some of them."""
 import atexit
+import contextlib
 import json
 import os
 import pathlib
@@ -27,6 +28,18 @@ def start_lighthouse(log, *options, prefix=()):
         require(process.poll() is None, pathlib.Path(log).read_text())
         time.sleep(0.005)
     return process, found[1]
+
+
+@contextlib.contextmanager
+def lighthouse_for(min_replicas):
+    """Yields the settings of a job of two replicas. The lighthouse logs to the working directory."""
+    options = [f"--min_replicas={min_replicas}", "--bind=127.0.0.1:0", "--join_timeout_ms=100"]
+    process, port = start_lighthouse("lighthouse.log", *options)
+    try:
+        yield [f"fault_tolerance.lighthouse=http://127.0.0.1:{port}", "fault_tolerance.group_size=2"]
+    finally:
+        process.kill()
+        process.wait()
 
 
 def rank_environments(ranks):

@@ -22,6 +22,7 @@
 #include <condition_variable>
 #include <deque>
 #include <exception>
+#include <iterator>
 #include <mutex>
 #include <thread>
 
@@ -80,17 +81,19 @@ class DataLoader::Prefetcher {
   // Waits for the next step. Nothing when the epochs are over.
   std::optional<Step> next() {
     std::unique_lock lock(mutex_);
-    changed_.wait(lock, [&] { return !steps_.empty() || finished_; });
-    if (steps_.empty()) {
-      if (error_) {
-        std::rethrow_exception(error_);
-      }
+    if (!wait_for_step(lock)) {
       return std::nullopt;
     }
     Step step = std::move(steps_.front());
     steps_.pop_front();
     changed_.notify_all();
     return step;
+  }
+
+  // The same without taking it, or null. It is valid until next(), since a deque that grows does not move its elements.
+  const Step* peek() {
+    std::unique_lock lock(mutex_);
+    return wait_for_step(lock) ? &steps_.front() : nullptr;
   }
 
   bool wait_until_idle(std::chrono::milliseconds patience) {
@@ -100,6 +103,14 @@ class DataLoader::Prefetcher {
 
  private:
   [[nodiscard]] bool has_space() const { return std::ssize(steps_) < loader_.options_.prefetch; }
+
+  bool wait_for_step(std::unique_lock<std::mutex>& lock) {
+    changed_.wait(lock, [&] { return !steps_.empty() || finished_; });
+    if (steps_.empty() && error_) {
+      std::rethrow_exception(error_);
+    }
+    return !steps_.empty();
+  }
 
   void work(const std::stop_token& stop) {
     yield_to_math();
@@ -281,20 +292,41 @@ std::optional<std::vector<Batch>> DataLoader::next_step() {
   position_.corpora = std::move(step->next);
   position_.rows += global_batch_size();
   has_ended_ = step->is_last;
+  for (std::size_t m = 0; m < step->batches.size(); ++m) {
+    if (skips(m)) {
+      step->batches[m] = {};
+    }
+  }
   if (position_.revisions.contains(kWeightNormalization)) {
     add_mean_weight(step->batches, mean_weight_);
   }
   return std::move(step->batches);
 }
 
-// Rows of other ranks are skipped.
+std::vector<std::int64_t> DataLoader::next_documents() {
+  prefetch();
+  std::vector<std::int64_t> documents;
+  if (const Step* step = prefetcher_->peek()) {
+    for (const Batch& batch : step->batches) {
+      std::ranges::transform(batch.examples, std::back_inserter(documents), &ExampleRecord::document);
+    }
+  }
+  return documents;
+}
+
+bool DataLoader::skips(std::size_t microbatch) const {
+  return microbatch < skipped_.size() && skipped_[microbatch];
+}
+
+// Rows of other ranks are skipped. Indices cost nothing to read, and next_documents() needs those of skipped microbatches.
 std::optional<DataLoader::Step> DataLoader::read_step() {
   if (rows_->ended()) {
     return std::nullopt;
   }
+  const bool reads_all = std::ranges::any_of(corpora_, &TokenCorpus::holds_indices);
   Step step;
   for (std::int64_t m = 0; m < options_.microbatches; ++m) {
-    const bool is_skipped = m < std::ssize(skipped_) && skipped_[static_cast<std::size_t>(m)];
+    const bool is_skipped = !reads_all && skips(static_cast<std::size_t>(m));
     step.batches.emplace_back();
     for (std::int64_t rank = 0; rank < options_.world; ++rank) {
       if (rank == options_.rank && !is_skipped) {

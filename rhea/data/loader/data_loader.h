@@ -60,6 +60,9 @@ class DataLoader {
 
   // This rank's microbatches, or nothing when the epochs are over.
   std::optional<std::vector<Batch>> next_step();
+  // Internal: returns ExampleRecord::document of each example of that step, and stays where it is. Of a corpus of indices, it
+  // includes the skipped microbatches.
+  std::vector<std::int64_t> next_documents();
 
   // From the next step on, skips microbatch m of this rank where skipped[m] is true: next_step() returns a Batch without
   // sequences in its place. For callers that divide a step unevenly, or only advance the position. An empty vector skips none.
@@ -116,6 +119,7 @@ class DataLoader {
   bool differs_only_in_unread_files(const DataPosition& position) const;
   DataLoaderOptions options_of_source(std::size_t index) const;
   std::vector<RowPlace> places_of(const DataPosition& position) const;
+  [[nodiscard]] bool skips(std::size_t microbatch) const;
   std::optional<Step> read_step();
   Batch read_microbatch();
 

@@ -38,6 +38,14 @@ TrainableModel build_model(const IndexedPlan& plan, std::unique_ptr<Module> modu
 // Returns the index of each example, as [examples] int64 on the CPU.
 at::Tensor example_indices(const Microbatch& microbatch);
 
+// Returns the indices that this rank's next begin_step() deals out, in the order of its microbatches, so that a recipe can fetch
+// them ahead: [examples] int64 on the CPU, and empty when the epochs are over. It does not know whether another limit ends the
+// run first. It changes nothing and is no collective. Call it on the loop's thread, before the loop or in any step.
+//
+// A replica gets the indices of the whole step, of which the next quorum gives it a part. After a failure it may repeat a step or
+// jump ahead, so its objective must also be able to fetch examples that were not announced.
+at::Tensor next_example_indices(RunContext& run);
+
 // Returns standard normal noise, [examples, shape...] fp32 on the run's device. An example's noise depends on debug.seed, the
 // step, its index and `name`, but not on how the batch is split. Within validate() it is the same in every step.
 at::Tensor example_randn(const RunContext& run, const Microbatch& microbatch, std::string_view name, at::IntArrayRef shape);

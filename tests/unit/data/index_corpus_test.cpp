@@ -107,5 +107,32 @@ TEST(IndexCorpus, ValidationSkipsToEachHeldOutExample) {
   }
 }
 
+TEST(IndexCorpus, AnnouncesTheNextStepWithoutMoving) {
+  const Folder folder;
+  DataLoaderOptions options = index_options(Split::kTraining, 0.1);
+  options.world = options.epochs = 2;
+  options.rank = 1;
+  DataLoader loader(open_index_corpus(100, folder.path()), options);
+  DataLoader reference(loader.corpora(), options);
+  while (loader.steps_left() > 0) {
+    const Indices expected = take_indices(reference);
+    EXPECT_EQ(loader.next_documents(), expected);
+    EXPECT_EQ(loader.next_documents(), expected);
+    EXPECT_EQ(take_indices(loader), expected);
+    EXPECT_EQ(loader.position().rows, reference.position().rows);
+  }
+  EXPECT_TRUE(loader.next_documents().empty());
+}
+
+TEST(IndexCorpus, AnnouncesSkippedMicrobatchesToo) {
+  const Folder folder;
+  DataLoader loader(open_index_corpus(100, folder.path()), index_options(Split::kAll, 0));
+  const Indices whole = loader.next_documents();
+  loader.skip_microbatches({true, false, true});
+  ASSERT_EQ(whole.size(), 12U);
+  EXPECT_EQ(loader.next_documents(), whole);
+  EXPECT_EQ(take_indices(loader), Indices(whole.begin() + 4, whole.begin() + 8));
+}
+
 }  // namespace
 }  // namespace rhea::test
