@@ -1,5 +1,6 @@
-// rhea-export, started by `rhea export`: any model as a GGUF file or a Hugging Face folder.
+// rhea-export, started by `rhea export`: any model as a GGUF file or a Hugging Face folder, and a Module as a safetensors file.
 #include <rhea/chat/tool_calls.h>
+#include <rhea/checkpoint/reader.h>
 #include <rhea/checkpoint/write_folder.h>
 #include <rhea/core/error.h>
 #include <rhea/core/files.h>
@@ -25,6 +26,7 @@
 
 #include "rhea/finetune/classifier/label_prompt.h"
 #include "rhea/pretrained/pictures/model_encoder.h"
+#include "rhea/train/pretraining/final_module.h"
 #include "rhea/vision/save_mmproj.h"
 
 using namespace rhea;
@@ -39,13 +41,21 @@ struct ExportOptions {
   bool evaluates = true;
 };
 
-at::ScalarType folder_type(const std::string& name) {
+std::optional<at::ScalarType> float_type(const std::string& name) {
   switch (gguf_file_type(name).type) {
     case GgmlType::kF32: return at::kFloat;
     case GgmlType::kF16: return at::kHalf;
     case GgmlType::kBF16: return at::kBFloat16;
-    default: fail_usage("--type {}: a Hugging Face folder has F32, F16 or BF16; name a .gguf file for quantized weights", name);
+    default: return std::nullopt;
   }
+}
+
+at::ScalarType folder_type(const std::string& name) {
+  const std::optional<at::ScalarType> dtype = float_type(name);
+  if (!dtype) {
+    fail_usage("--type {}: a Hugging Face folder has F32, F16 or BF16; name a .gguf file for quantized weights", name);
+  }
+  return *dtype;
 }
 
 void require_calibrated_type(const ExportOptions& options, GgmlType type) {
@@ -218,8 +228,29 @@ void export_gguf(DescribedModel original, const fs::path& destination, const Exp
   }
 }
 
+void export_module(const std::string& name, const fs::path& checkpoint, const fs::path& destination,
+                   const ExportOptions& options) {
+  if (destination.extension() != ".safetensors") {
+    fail_usage("{0} is not a language model, so it becomes one safetensors file: rhea export {0} NAME.safetensors", name);
+  }
+  if (!options.calibration.empty() || !options.evaluates) {
+    fail_usage("{} is for quantized language models, but {} is not a language model: leave it out",
+               options.evaluates ? "--calibration" : "--no-eval", name);
+  }
+  const std::optional<at::ScalarType> dtype = options.type.empty() ? std::nullopt : float_type(options.type);
+  if (!options.type.empty() && !dtype) {
+    fail_usage("--type {}: {} is not a language model, so it cannot be quantized; choose F32, F16 or BF16", options.type, name);
+  }
+  write_checkpoint_model(checkpoint, destination, dtype);
+  log_info("written: {}, with the weights of {}", destination.string(), checkpoint.string());
+}
+
 void export_model(const std::string& name, const fs::path& destination, const ExportOptions& options) {
   require_new_path(destination);
+  if (const std::optional<fs::path> checkpoint = find_final_module(name)) {
+    export_module(name, *checkpoint, destination, options);
+    return;
+  }
   const DescribedModel original = open_described_model(name);
   warn_of_prompt_template(original.description.dataset);
   if (original.source.sees_images && !exported_encoder(original.source)) {

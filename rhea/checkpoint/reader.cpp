@@ -3,17 +3,21 @@
 #include "rhea/checkpoint/mapped_pages.h"
 #include "rhea/checkpoint/shard_place.h"
 #include "rhea/checkpoint/step_folders.h"
+#include "rhea/checkpoint/streamed_safetensors.h"
+#include "rhea/checkpoint/write_folder.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/storage.h"
 #include "rhea/core/text.h"
 #include "rhea/ops/stochastic_rounding.h"
 
+#include <ATen/ops/aminmax.h>
 #include <ATen/ops/empty.h>
 #include <c10/core/GradMode.h>
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <cmath>
 #include <system_error>
 #include <utility>
 
@@ -91,6 +95,15 @@ class TensorFiles {
     }
   }
 
+  at::Tensor read_whole(const std::string& name, const SavedTensor& record) {
+    for (const Slice& slice : *record.slices) {
+      check(name, record, slice);
+    }
+    at::Tensor whole = at::empty(record.shape, record.dtype);
+    copy(name, record, whole, std::vector<std::int64_t>(record.shape.size()));
+    return whole;
+  }
+
  private:
   const SafetensorsFile& open(const std::string& file) {
     if (const auto found = files_.find(file); found != files_.end()) {
@@ -108,6 +121,22 @@ class TensorFiles {
   bool is_checked_;
   std::map<std::string, SafetensorsFile> files_;
 };
+
+bool has_finite_values(const at::Tensor& tensor) {
+  const auto [least, most] = at::aminmax(tensor);
+  return std::isfinite(least.item<double>()) && std::isfinite(most.item<double>());
+}
+
+at::Tensor converted_weights(const std::string& name, const at::Tensor& saved, at::ScalarType dtype) {
+  if (saved.scalar_type() == dtype) {
+    return saved;
+  }
+  at::Tensor converted = saved.to(dtype);
+  if (saved.numel() > 0 && !has_finite_values(converted) && has_finite_values(saved)) {
+    fail_usage("{} has values that are too large for {}: choose a type with a wider range", name, safetensors_dtype(dtype));
+  }
+  return converted;
+}
 
 // Returns the text files, and the files of the tensors that the index lists.
 std::set<std::string> files_in_use(const CompactIndex& index) {
@@ -195,14 +224,23 @@ TensorMap read_checkpoint_model(const fs::path& step_folder) {
   TensorFiles files(step_folder, index, /*is_checked=*/false);
   TensorMap tensors;
   for (const auto& [name, record] : index.model) {
-    for (const Slice& slice : *record.slices) {
-      files.check(name, record, slice);
-    }
-    const at::Tensor whole = at::empty(record.shape, record.dtype);
-    files.copy(name, record, whole, std::vector<std::int64_t>(record.shape.size()));
-    tensors.emplace(name, whole);
+    tensors.emplace(name, files.read_whole(name, record));
   }
   return tensors;
+}
+
+void write_checkpoint_model(const fs::path& step_folder, const fs::path& file, std::optional<at::ScalarType> dtype) {
+  const CompactIndex index = read_complete_index(step_folder);
+  TensorFiles files(step_folder, index, /*is_checked=*/false);
+  std::vector<NamedTensor> shapes;
+  for (const auto& [name, record] : index.model) {
+    const at::ScalarType written = at::isFloatingType(record.dtype) ? dtype.value_or(record.dtype) : record.dtype;
+    shapes.push_back({name, at::empty(record.shape, at::TensorOptions(written).device(at::kMeta))});
+  }
+  const auto values_of = [&](const NamedTensor& shape) {
+    return converted_weights(shape.name, files.read_whole(shape.name, index.model.at(shape.name)), shape.tensor.scalar_type());
+  };
+  write_whole_file(file, [&](const fs::path& unfinished) { stream_safetensors(unfinished, shapes, values_of); });
 }
 
 void check_files(const fs::path& step_folder, const CompactIndex& index, int reader, int readers) {

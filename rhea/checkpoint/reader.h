@@ -21,4 +21,9 @@ void check_files(const std::filesystem::path& step_folder, const CompactIndex& i
 // Opens only the files that hold an element of `into`.
 void copy_tensors(const std::filesystem::path& step_folder, const CompactIndex& index, const Snapshot& into);
 
+// Writes the model's tensors, with their full shapes, as one safetensors file that is complete or absent. It holds one tensor at
+// a time. With a `dtype`, it converts the floating-point ones, and throws UsageError if a value does not fit.
+void write_checkpoint_model(const std::filesystem::path& step_folder, const std::filesystem::path& file,
+                            std::optional<at::ScalarType> dtype = std::nullopt);
+
 }  // namespace rhea

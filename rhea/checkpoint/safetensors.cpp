@@ -1,6 +1,7 @@
 #include "rhea/checkpoint/safetensors.h"
 
 #include "rhea/checkpoint/mapped_pages.h"
+#include "rhea/checkpoint/streamed_safetensors.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/hash.h"
@@ -130,6 +131,11 @@ std::optional<std::uint64_t> checked_numel(std::span<const std::int64_t> shape) 
 }
 
 FileRecord write_safetensors(const std::filesystem::path& path, std::vector<NamedTensor> tensors) {
+  return stream_safetensors(path, std::move(tensors), &NamedTensor::tensor);
+}
+
+FileRecord stream_safetensors(const std::filesystem::path& path, std::vector<NamedTensor> tensors,
+                              const std::function<at::Tensor(const NamedTensor&)>& values_of) {
   std::sort(tensors.begin(), tensors.end(), [](const NamedTensor& a, const NamedTensor& b) {
     return std::pair(b.tensor.element_size(), std::string_view(a.name)) <
            std::pair(a.tensor.element_size(), std::string_view(b.name));
@@ -155,8 +161,8 @@ FileRecord write_safetensors(const std::filesystem::path& path, std::vector<Name
   }
   write(&length, sizeof length);
   write(header.data(), header.size());
-  for (const auto& [name, tensor] : tensors) {
-    const at::Tensor bytes = tensor.detach().to(at::kCPU).contiguous();
+  for (const NamedTensor& tensor : tensors) {
+    const at::Tensor bytes = values_of(tensor).detach().to(at::kCPU).contiguous();
     write(bytes.const_data_ptr(), bytes.nbytes());
   }
   file.close();
