@@ -5,6 +5,7 @@
 #include "rhea/config/finetune_recipes.h"
 #include "rhea/config/recipe_name.h"
 #include "rhea/config/run_config.h"
+#include "rhea/config/spec/recipe_files.h"
 #include "rhea/config/spec/run_spec.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
@@ -69,12 +70,22 @@ Arguments started_with(const ConfigFile& config) {
   return {line.substr(0, ranks), "--nproc", line.substr(ranks + kRanks.size())};
 }
 
+// Returns a copy of the run's recipe that finds its headers.
+fs::path compilable_copy(const fs::path& run) {
+  RecipeFiles files = read_recipe_files(run);
+  if (files.empty()) {
+    return run / kRecipeSourceName;
+  }
+  files.front().text = read_file(run / kRecipeSourceName);  // the user may have edited it
+  return unpack_recipe_files(files, run / fmt::format("recipe-{:016x}", hash_recipe_files(files)));
+}
+
 // Falls back on the run's copy of a recipe file that is gone.
 std::string available_recipe(const std::string& recipe, const fs::path& run) {
-  const fs::path copy = run / kRecipeSourceName;
-  if (!is_recipe_file(recipe) || is_program_file(recipe) || fs::exists(recipe) || !fs::exists(copy)) {
+  if (!is_recipe_file(recipe) || is_program_file(recipe) || fs::exists(recipe) || !fs::exists(run / kRecipeSourceName)) {
     return recipe;
   }
+  const fs::path copy = compilable_copy(run);
   log_warning("the recipe {} is gone: using the run's copy, {}", recipe, copy.string());
   return copy.string();
 }

@@ -1,6 +1,7 @@
 #include "cli/own_recipe/compile_command.h"
 #include "cli/own_recipe/own_recipe.h"
 #include "cli/own_recipe/program_inputs.h"
+#include "rhea/config/spec/recipe_files.h"
 #include "rhea/core/error.h"
 #include "rhea/core/file_lock.h"
 #include "rhea/core/files.h"
@@ -10,6 +11,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstdlib>
 #include <cstring>
@@ -53,6 +55,21 @@ void warn_of_old_library(const ProgramInputs& inputs) {
   }
 }
 
+// `read` has the source first, and lacks the system's headers.
+RecipeFiles files_outside_rhea(const std::vector<fs::path>& read, const std::vector<fs::path>& include_folders) {
+  RecipeFiles files;
+  for (const fs::path& file : read) {
+    const fs::path path = file.lexically_normal();
+    const bool is_in_rhea = std::ranges::any_of(include_folders, [&path](const fs::path& folder) {
+      return path.string().starts_with((folder / "rhea/").lexically_normal().string());
+    });
+    if (files.empty() || (!is_in_rhea && std::ranges::count(files, path, &RecipeFile::path) == 0)) {
+      files.push_back({.path = path, .text = read_file(file)});
+    }
+  }
+  return files;
+}
+
 // Builds in a temporary folder and renames the result, so that an interrupted build leaves no program behind.
 void build(const fs::path& source, const CompileCommand& command, const BuiltRecipe& built) {
   std::string name = built.folder / "building-XXXXXX";
@@ -65,7 +82,10 @@ void build(const fs::path& source, const CompileCommand& command, const BuiltRec
                                           shell_word(source), shell_word(program), command.after);
   const std::string list_folders =
       fmt::format("LC_ALL=C {} -E -v -x c++ /dev/null -o /dev/null 2>{}", command.before, shell_word(search));
-  if (const int status = std::system(fmt::format("{} && {}", compile, list_folders).c_str()); status != 0) {
+  const fs::path headers = folder / "headers";  // only the compiler knows which are the system's
+  const std::string list_headers =
+      fmt::format("{} -w -MM -MT program -MF {} {}", command.before, shell_word(headers), shell_word(source));
+  if (const int status = std::system(fmt::format("{} && {} && {}", compile, list_folders, list_headers).c_str()); status != 0) {
     fs::remove_all(folder);
     if (WIFSIGNALED(status) || WEXITSTATUS(status) > 128) {
       fail("{}: building was interrupted", source.string());
@@ -82,6 +102,7 @@ void build(const fs::path& source, const CompileCommand& command, const BuiltRec
   if (!command.is_installed) {  // pip does not preserve modification times
     warn_of_old_library(inputs);
   }
+  append_recipe_files(program, files_outside_rhea(read_dependencies(read_file(headers)), inputs.include_folders));
   const std::string list = list_inputs(inputs);
   fs::remove(built.inputs);  // an old list must never describe a new program
   fs::rename(program, built.program);

@@ -25,6 +25,7 @@
 #include <algorithm>
 #include <cmath>
 #include <vector>
+#include "rhea/config/spec/recipe_files.h"
 #include "rhea/config/spec/run_spec.h"
 #include "rhea/config/table_schema.h"
 #include "rhea/core/files.h"
@@ -91,6 +92,9 @@ Checkpointer::Checkpointer(const TrainConfig& config, const World& world, const 
   }
   if (!config.job.invocation.source.empty()) {
     text_.files[kRecipeSourceName] = config.job.invocation.source;
+  }
+  if (const RecipeFiles files = own_recipe_files(); files.size() > 1) {
+    text_.files[kRecipeFilesName] = recipe_files_text(files);
   }
 }
 

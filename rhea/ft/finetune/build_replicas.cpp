@@ -1,7 +1,9 @@
 // Has the overloads of earlier releases too, which differ only in how they get the parts.
 #include "rhea/ft/build_replicas.h"
 
+#include "rhea/config/spec/recipe_files.h"
 #include "rhea/core/error.h"
+#include "rhea/core/process/outcome.h"
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/finetune/plan/finetune_plan.h"
 #include "rhea/ft/config/replica_settings.h"
@@ -66,6 +68,18 @@ std::string describe_training_inputs(const RunContext& run) {
   return identity.describe();
 }
 
+// A program of unknown source agrees only with others of that kind.
+std::string describe_recipe_source(const World& world) {
+  const RecipeFiles files = own_recipe_files();
+  if (!files.empty()) {
+    return fmt::format("the recipe's source and headers = hash {:016x}\n", hash_recipe_files(files));
+  }
+  if (world.rank() == 0) {
+    warn_about("recipe", "rhea run has not built this program, so the replicas cannot compare its source. Give all the same one");
+  }
+  return "the recipe's source and headers = unknown\n";
+}
+
 void heal_with_evaluator(StepFunctions& functions, ReplicaEvaluator& evaluator) {
   functions.update = [&evaluator, replay = std::move(functions.update)](const StepTotals& totals) {
     replay(totals);
@@ -93,6 +107,7 @@ std::unique_ptr<Replicas> connect_replicas(const ReplicaParts& parts, StepFuncti
   ReplicaOptions options = replica_options(config, *parts.config);
   options.settings +=
       finetune != nullptr ? describe_finetune(*finetune, run, parts.base_fingerprint) : describe_training_inputs(run);
+  options.settings += describe_recipe_source(run.world);
   options.has_own_checkpoints = finetune != nullptr;
   if (parts.evaluator != nullptr) {
     heal_with_evaluator(functions, *parts.evaluator);

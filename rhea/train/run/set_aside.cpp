@@ -3,8 +3,10 @@
 #include "rhea/checkpoint/step_folders.h"
 #include "rhea/config/recipes/indexed_config.h"
 #include "rhea/config/run_config.h"
+#include "rhea/config/spec/recipe_files.h"
 #include "rhea/config/spec/run_spec.h"
 #include "rhea/config/train_config.h"
+#include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
 #include "rhea/core/storage.h"
@@ -29,6 +31,38 @@ void set_aside_best(const fs::path& run, std::int64_t step, const fs::path& asid
       make_folder(aside / kBestFolderName);
       rename_path(run / kBestFolderName / step_folder_name(best), aside / kBestFolderName / step_folder_name(best));
     }
+  }
+}
+
+// Renames NAME.EXTENSION, if it exists, to NAME-until-step-N.EXTENSION.
+void retire_recipe_copy(const fs::path& copy, std::int64_t step) {
+  if (!fs::exists(copy)) {
+    return;
+  }
+  fs::path earlier =
+      copy.parent_path() / fmt::format("{}-until-step-{}{}", copy.stem().string(), step, copy.extension().string());
+  while (fs::exists(earlier)) {
+    earlier += ".earlier";
+  }
+  rename_path(copy, earlier);
+}
+
+bool keeps_recipe_files(const fs::path& run, const RecipeFiles& files) {
+  try {
+    return hash_recipe_files(read_recipe_files(run)) == hash_recipe_files(files);
+  } catch (const InputError&) {
+    return false;  // a corrupt copy is replaced
+  }
+}
+
+void keep_recipe_headers(const fs::path& run, std::int64_t step) {
+  const RecipeFiles files = own_recipe_files();
+  if (keeps_recipe_files(run, files)) {
+    return;
+  }
+  retire_recipe_copy(run / kRecipeFilesName, step);
+  if (files.size() > 1) {
+    write_file_atomically(run / kRecipeFilesName, recipe_files_text(files));
   }
 }
 
@@ -91,8 +125,8 @@ void RunFolder::set_aside_run() const {
        {std::string("config.toml"), std::string(kRunSpecName), std::string("metrics.jsonl"), std::string("tokenizer"),
         std::string("adapter"), std::string("adapter.gguf"), std::string("model"), std::string(kResultName),
         std::string(kChecksumsName), std::string(kProvenanceName), std::string("eval"), std::string("best"),
-        std::string("completions"), std::string(kRecipeSourceName), std::string(kAddedParametersName),
-        config_.metrics.save_tb_folder, config_.profiling.save_traces_folder}) {
+        std::string("completions"), std::string(kRecipeSourceName), std::string(kRecipeFilesName),
+        std::string(kAddedParametersName), config_.metrics.save_tb_folder, config_.profiling.save_traces_folder}) {
     if (name.empty() || !fs::exists(folder_ / name)) {
       continue;
     }
@@ -118,17 +152,14 @@ void RunFolder::set_aside_run() const {
 void RunFolder::keep_recipe_source(std::int64_t step) const {
   const std::string& source = config_.job.invocation.source;
   const fs::path copy = folder_ / kRecipeSourceName;
-  if (source.empty() || (fs::exists(copy) && read_file(copy) == source)) {
+  if (source.empty()) {
     return;
   }
-  if (fs::exists(copy)) {
-    fs::path earlier = folder_ / fmt::format("recipe-until-step-{}.cpp", step);
-    while (fs::exists(earlier)) {
-      earlier += ".earlier";
-    }
-    rename_path(copy, earlier);
+  keep_recipe_headers(folder_, step);
+  if (!fs::exists(copy) || read_file(copy) != source) {
+    retire_recipe_copy(copy, step);
+    write_file_atomically(copy, source);
   }
-  write_file_atomically(copy, source);
 }
 
 }  // namespace rhea

@@ -7,6 +7,7 @@
 #include "rhea/config/recipes/indexed_config.h"
 #include "rhea/config/run_config.h"
 #include "rhea/config/scaling/auto_settings.h"
+#include "rhea/config/spec/recipe_files.h"
 #include "rhea/config/spec/run_spec.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
@@ -69,10 +70,29 @@ fs::path kept_tokenizer(const StartingPoint& start, const TrainConfig& config) {
   return keeps_none ? fs::path() : tokenizer_of_checkpoint(start.checkpoints.front());
 }
 
-void warn_of_changed_source(const fs::path& checkpoint, const TrainConfig& config) {
+// Earlier releases kept no headers, and a recipe that has none needs another source to get one.
+void warn_of_changed_headers(const fs::path& checkpoint, const RecipeFiles& now) {
+  const RecipeFiles saved = read_recipe_files(checkpoint);
+  if (saved.empty() || hash_recipe_files(saved) == hash_recipe_files(now)) {
+    return;
+  }
+  const auto changed = std::ranges::mismatch(now, saved, {}, &RecipeFile::text, &RecipeFile::text);
+  const RecipeFile& header = changed.in1 != now.end() ? *changed.in1 : *changed.in2;
+  warn_about("recipe", "the recipe's header {} has changed since this run was last trained, with {}", header.path.string(),
+             (checkpoint / kRecipeFilesName).string());
+}
+
+void warn_of_changed_source(const fs::path& checkpoint) {
   const fs::path saved = checkpoint / kRecipeSourceName;
-  if (fs::exists(saved) && read_file(saved) != config.job.invocation.source) {
+  const RecipeFiles now = own_recipe_files();
+  if (now.empty() && fs::exists(saved)) {
+    warn_about("recipe", "rhea run has not built this program, so its source cannot be compared with {}", saved.string());
+  } else if (now.empty()) {
+    log_info("not checked: whether the recipe is the same as before, because rhea run has not built this program");
+  } else if (fs::exists(saved) && read_file(saved) != now.front().text) {
     warn_about("recipe", "the recipe's source has changed since this run was last trained, with {}", saved.string());
+  } else {
+    warn_of_changed_headers(checkpoint, now);
   }
 }
 
@@ -225,7 +245,7 @@ StartingPoint RunFolder::find_own_start(const std::vector<std::int64_t>& steps) 
   const fs::path newest = path_of(steps.front());
   require_same_model_(*read_config(newest / "config.toml"), folder_.string(), "choose another job.dump_folder");
   require_same_recipe(newest, config_);
-  warn_of_changed_source(newest, config_);
+  warn_of_changed_source(newest);
   warn_of_kept_settings(config_.job);
   const bool is_done = !request_.empty() && request_of(index_of(newest)->values_json) == request_;
   const bool goes_back = config_.checkpoint.load_step >= 0 && !is_done;
