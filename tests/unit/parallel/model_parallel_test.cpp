@@ -108,16 +108,16 @@ at::Tensor z_loss(Model& model, const Microbatch& batch) {
   return cross_entropy(model, batch) + 0.1 * (z.square() * batch.labels.ne(kIgnoredLabel)).sum();
 }
 
-using Tensors = std::map<std::string, at::Tensor>;
+using TensorsByName = std::map<std::string, at::Tensor>;
 
 struct Training {
-  Tensors first_weights = {}, first_gradients = {};
+  TensorsByName first_weights = {}, first_gradients = {};
   std::vector<double> losses = {}, norms = {};
   at::Tensor last_logits = {};  // of the gathered model
 };
 
-Tensors full_tensors(const Model& model, const Layout& layout, bool of_gradients) {
-  Tensors tensors;
+TensorsByName full_tensors(const Model& model, const Layout& layout, bool of_gradients) {
+  TensorsByName tensors;
   for (const Parameter& parameter : model.parameters()) {
     Parameter stand_in = parameter;
     stand_in.unit = model.unit_of(parameter);
