@@ -72,30 +72,31 @@ void write_first_values(const Parameter& parameter, const at::Tensor& to, std::u
 // A sharded parameter has two tensors with a requires_grad each. Their last common value shows which of them a recipe has
 // changed.
 struct SharedRequiresGrad : c10::BackendMeta {
-  bool value = true;
+  explicit SharedRequiresGrad(bool first) : value(first) {}
+  bool value;
 };
-
-bool& shared_requires_grad(const at::Tensor& shard) {
-  c10::TensorImpl* owner = shard.unsafeGetTensorImpl();
-  if (dynamic_cast<SharedRequiresGrad*>(owner->get_backend_meta()) == nullptr) {
-    owner->set_backend_meta(c10::make_intrusive<SharedRequiresGrad>());
-  }
-  return static_cast<SharedRequiresGrad*>(owner->get_backend_meta())->value;
-}
 
 }  // namespace
 
 bool Parameter::is_trained() const {
-  if (!has_master_shard() || tensor.is_same(shard)) {
+  if (!has_master_shard()) {
     return tensor.requires_grad();
   }
-  bool& trained = shared_requires_grad(shard);
-  if (tensor.requires_grad() != trained || shard.requires_grad() != trained) {
-    trained = !trained;
-    tensor.set_requires_grad(trained);
-    shard.set_requires_grad(trained);
+  c10::TensorImpl* owner = shard.unsafeGetTensorImpl();
+  auto* shared = dynamic_cast<SharedRequiresGrad*>(owner->get_backend_meta());
+  if (tensor.requires_grad() != shard.requires_grad()) {
+    if (shared == nullptr) {
+      return false;
+    }
+    tensor.set_requires_grad(!shared->value);
+    shard.set_requires_grad(!shared->value);
   }
-  return trained;
+  if (shared == nullptr) {
+    owner->set_backend_meta(c10::make_intrusive<SharedRequiresGrad>(shard.requires_grad()));
+  } else {
+    shared->value = shard.requires_grad();
+  }
+  return shard.requires_grad();
 }
 
 const at::Tensor& Parameter::kept() const {
