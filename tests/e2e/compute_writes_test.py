@@ -1,4 +1,4 @@
-"""What a recipe changes while it computes a step survives a resume, is undone by a failed attempt, and reaches a healing replica."""
+"""What a recipe changes in `compute` survives a resume, is undone by a failed attempt, and reaches a healing replica."""
 
 import atexit
 import contextlib

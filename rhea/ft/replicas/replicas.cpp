@@ -20,6 +20,7 @@
 #include "rhea/ft/replicas/network.h"
 #include "rhea/ft/replicas/relayed_step.h"
 #include "rhea/ft/replicas/undecided_step.h"
+#include "rhea/ft/replicas/workers.h"
 #include "rhea/models/model.h"
 #include "rhea/train/mixed_precision.h"
 #include "rhea/train/progress.h"
@@ -43,40 +44,6 @@ namespace rhea {
 namespace {
 
 using ft::Clock, ft::Member, ft::Quorum;
-
-std::vector<const Member*> furthest(const Quorum& quorum) {
-  const std::int64_t step = std::ranges::max(quorum.members, {}, &Member::step).step;
-  std::vector<const Member*> members;
-  for (const Member& member : quorum.members) {
-    if (member.step == step) {
-      members.push_back(&member);
-    }
-  }
-  return members;
-}
-
-std::vector<bool> which_work(const Quorum& quorum) {
-  const std::int64_t step = furthest(quorum).front()->step;
-  std::vector<bool> works;
-  for (const Member& member : quorum.members) {
-    works.push_back(member.step == step);
-  }
-  return works;
-}
-
-// Returns this rank's place among the replicas that compute, if it is one of them and others heal.
-std::optional<MeetingPlace> among_workers(MeetingPlace place, const std::vector<bool>& works, const ReplicaMesh& mesh) {
-  const int ranks = place.size / static_cast<int>(works.size());
-  const auto own = works.begin() + (place.rank / ranks);
-  const auto workers = static_cast<int>(std::ranges::count(works, true));
-  if (!*own || workers == std::ssize(works)) {
-    return std::nullopt;
-  }
-  place.rank = (static_cast<int>(std::count(works.begin(), own, true)) * ranks) + (place.rank % ranks);
-  place.size = workers * ranks;
-  place.dims = mesh.dims(workers);
-  return place;
-}
 
 // For the other ranks of the group; only the first one speaks to the lighthouse.
 std::string to_text(const Quorum& quorum) {
@@ -405,7 +372,7 @@ void Replicas::meet(const Quorum& quorum) {
     }
   };
   const int stride = mesh_.is_hierarchical() ? world_.size() : 1;
-  mesh_.meet(meet_quorum(meeting, among_workers(meeting, works_, mesh_), check_peers, stride,
+  mesh_.meet(meet_quorum(meeting, place_among_workers(meeting, works_, mesh_), check_peers, stride,
                          rendezvous_timeout(meeting.size, failed_rendezvous_)));
   if (const PeerWatch* watch = mesh_.met()->ranks.watch()) {
     // A group that is stopped, or whose network is cut, would else be waited for until the timeout of a long step.
