@@ -3,11 +3,11 @@
 #include "rhea/checkpoint/index.h"
 #include "rhea/checkpoint/step_folders.h"
 #include "rhea/config/run_config.h"
-#include "rhea/config/spec/run_spec.h"
 #include "rhea/config/train_config.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/storage.h"
+#include "rhea/pretrained/provenance.h"
 #include "rhea/train/pretraining/best_module.h"
 #include "rhea/train/run/identity.h"
 
@@ -46,10 +46,8 @@ fs::path final_checkpoint(const fs::path& path) {
   return best_module_or_newest(job, resolve_checkpoint(job, checkpoint.folder.substr(kShared.size())));
 }
 
-// The recipe of a Module may have a key model.path of its own, but has no adapter.
 bool has_base_model(const fs::path& checkpoint) {
-  const RunSpec saved = read_run_spec(checkpoint / kConfigName);
-  return saved.settings.contains("model.path") && saved.settings.contains("adapter.kind");
+  return path_exists(checkpoint / kProvenanceName);
 }
 
 bool has_indexed_examples(const fs::path& checkpoint) {
@@ -59,7 +57,7 @@ bool has_indexed_examples(const fs::path& checkpoint) {
 }  // namespace
 
 std::optional<fs::path> find_final_module(const fs::path& path) {
-  if (file_type_of(path) != fs::file_type::directory) {
+  if (file_type_of(path) != fs::file_type::directory || path_exists(path / "tokenizer")) {
     return std::nullopt;
   }
   try {
