@@ -10,9 +10,11 @@
 #include <ATen/TensorOperators.h>
 #include <ATen/ops/arange.h>
 #include <ATen/ops/tensor.h>
+#include <ATen/ops/zeros.h>
 #include <c10/core/GradMode.h>
 
 #include <algorithm>
+#include <array>
 #include <memory>
 
 namespace rhea {
@@ -35,6 +37,15 @@ at::Tensor starts_of_sequences(const at::Tensor& sequence_ids) {
 bool saves_work(const PrefixTree& tree, std::size_t tokens) {
   return !tree.tokens.empty() &&
          (20 * tree.tokens.size() <= 19 * tokens || (tree.tokens.size() <= tokens && 2 * tree.outputs.size() <= tokens));
+}
+
+// Dropout has a key for each sequence of the batch, so none for a stand-in. The next batch sets it again.
+void turn_off_dropout(Linear& linear) {
+  if (linear.addition != nullptr && linear.addition->dropout.probability > 0) {
+    auto addition = std::make_shared<ops::LowRank>(*linear.addition);
+    addition->dropout = {};
+    linear.addition = std::move(addition);
+  }
 }
 
 }  // namespace
@@ -69,8 +80,21 @@ bool Model::can_share_prefixes(const ModelInputs& inputs) const {
 
 Model::Outputs Model::forward_where(const ModelInputs& inputs, const at::Tensor& wanted,
                                     std::shared_ptr<AuxiliaryLoss> auxiliary_loss) {
+  if (auxiliary_loss == nullptr) {
+    auxiliary_loss = take_auxiliary_loss(inputs.tokens);
+  }
+  if (inputs.tokens.dim() == 2 && inputs.tokens.numel() == 0) {  // one token stands in, so no kernel needs to take an empty batch
+    std::ranges::for_each(linears_, turn_off_dropout);
+    const at::Tensor token = ops::to_device(at::zeros({1, 1}, at::kLong), inputs.tokens.device());
+    if (auxiliary_loss != nullptr) {
+      auxiliary_loss->labeled = token.ne(0);
+    }
+    auto [hidden, head] = run(token, {.document_starts = {}, .auxiliary_loss = auxiliary_loss}, /*pictures=*/nullptr);
+    const std::array sizes = {inputs.tokens.size(0), inputs.tokens.size(1), shape_.dim};
+    return {.hidden_states = hidden.defined() ? hidden.expand(sizes) : hidden, .head = head};
+  }
   Context plain = context_of(inputs);
-  plain.auxiliary_loss = auxiliary_loss ? std::move(auxiliary_loss) : take_auxiliary_loss(inputs.tokens);
+  plain.auxiliary_loss = std::move(auxiliary_loss);
   at::Tensor tokens = inputs.tokens;
   const auto pictures = gather_pictures(tokens, plain.document_starts, image_encoder());
   if (plain.auxiliary_loss || !can_share_prefixes(inputs) || (pictures != nullptr && pictures->changes_positions())) {

@@ -12,7 +12,7 @@
 namespace rhea {
 
 void RouterStatistics::record(std::int64_t router, const at::Tensor& probabilities, const at::Tensor& chosen) {
-  if (!is_target_.defined()) {
+  if (!is_target_.defined() || is_target_.numel() == 0) {
     return;
   }
   const c10::NoGradGuard no_grad;

@@ -2,6 +2,8 @@
 // recomputing a layer changes no bit.
 #include "rhea/core/error.h"
 #include "rhea/models/build_model.h"
+#include "rhea/peft/dropout.h"
+#include "rhea/peft/lora.h"
 
 #include <ATen/TensorOperators.h>
 #include <ATen/ops/cat.h>
@@ -47,6 +49,21 @@ TEST_P(BothFamilies, PackedDocumentsAreAsIfAlone) {
   EXPECT_LE(largest_difference(packed.narrow(1, 13, 20), model->hidden_states({second, {}})), 1e-5 * scale);
   const at::Tensor unmasked = model->hidden_states({at::cat({first, second}, 1), {}});
   EXPECT_GT(largest_difference(packed.narrow(1, 13, 20), unmasked.narrow(1, 13, 20)), 1e-2 * scale);
+}
+
+TEST_P(BothFamilies, AnEmptyBatchHasNoLossAndGradientsOfZero) {
+  const auto model = materialized(small(GetParam()));
+  add_lora(*model, {}, /*seed=*/1);
+  AdapterDropout dropout(*model, 0.1, /*seed=*/1, /*step=*/0);
+  dropout.begin_rows({});
+  const at::Tensor none = random_tokens(0, 5);
+  EXPECT_EQ(model->hidden_states({none, {}}).sizes(), (std::vector<std::int64_t>{0, 5, model->shape().dim}));
+  const at::Tensor loss = model->loss_sum({none, {}}, none) + model->token_logprobs({none, {}}, none).sum();
+  loss.backward();
+  EXPECT_EQ(loss.item<double>(), 0);
+  for (const Parameter& parameter : model->parameters()) {
+    EXPECT_TRUE(!parameter.is_trained() || !parameter.tensor.grad().any().item<bool>()) << parameter.name;
+  }
 }
 
 TEST_P(BothFamilies, CacheGivesWhatTheWholeRowGives) {
