@@ -9,13 +9,13 @@ import subprocess
 import numpy as np
 import pytest
 import tiny_base
+from embedding_setup import EXAMPLE, own_scores, reference_scores, validations, write_pairs
 from finetune_replicas_test import FinetuneJob
 from gpu_test import MOCK
-from program import BIN, ROOT, forked, losses, metrics, rhea
+from program import BIN, forked, losses, rhea
 from safetensors.numpy import load_file
 from tiny_base import read_lines, require_error
 
-EXAMPLE = BIN / "example_embedding"
 FSDP = ["--nproc=2", "parallelism.data_parallel_shard_degree=2"]
 FULL = ["adapter.kind=none", "optimizer.lr=3e-4"]
 LAYOUTS = {
@@ -25,10 +25,6 @@ LAYOUTS = {
     "tensor": ["--nproc=2", "parallelism.tensor_parallel_degree=2", "training.local_batch_size=6"],
     "context": ["--nproc=2", "parallelism.context_parallel_degree=2"],
 }
-
-
-def write_pairs(path, pairs):
-    pathlib.Path(path).write_text("".join(json.dumps({"query": query, "document": text}) + "\n" for query, text in pairs))
 
 
 @pytest.fixture(autouse=True)
@@ -54,10 +50,6 @@ def train(name, *overrides, **options):
     return rhea("run", EXAMPLE, *settings(f"job.dump_folder={name}", *overrides), env={"OMP_NUM_THREADS": "1"}, **options)
 
 
-def validations(run):
-    return {line["step"]: line["validation_loss"] for line in metrics(run) if "validation_loss" in line}
-
-
 def weights(run):
     (result,) = [*pathlib.Path(run).glob("adapter/*.safetensors"), *pathlib.Path(run).glob("model/*.safetensors")]
     return load_file(result) | load_file(f"{run}/recipe_parameters.safetensors")
@@ -67,40 +59,6 @@ def require_same_training(found, expected):
     """Sums in another order differ by about 1e-6, and Adam passes that on to the next steps."""
     assert np.allclose(list(losses(found).values()), list(losses(expected).values()), rtol=2e-4)
     assert validations(found) == pytest.approx(validations(expected), rel=2e-4)
-
-
-def reference_scores(base, run, pairs, is_trained=True):
-    """Returns the mean loss and recall@10 among all the pairs, by transformers and PEFT."""
-    import torch
-    from peft import PeftModel
-    from transformers import AutoModelForCausalLM, AutoTokenizer
-
-    tokenizer = AutoTokenizer.from_pretrained(base, padding_side="right")
-    tokenizer.pad_token = tokenizer.eos_token
-    model = AutoModelForCausalLM.from_pretrained(base, dtype=torch.float32)
-    decoder = (PeftModel.from_pretrained(model, f"{run}/adapter").base_model.model if is_trained else model).model
-    head = {name: torch.from_numpy(values) for name, values in load_file(f"{run}/recipe_parameters.safetensors").items()}
-
-    @torch.no_grad()
-    def embed(texts):
-        batch = tokenizer([" " + text for text in texts], padding=True, add_special_tokens=False, return_tensors="pt")
-        pooled = (decoder(batch.input_ids).last_hidden_state * batch.attention_mask[..., None]).sum(1)
-        return torch.nn.functional.normalize(pooled @ head["projection.weight"].T if is_trained else pooled, dim=1)
-
-    logits = embed([query for query, _ in pairs]) @ embed([text for _, text in pairs]).T * head["log_scale"].exp()
-    recall = ((logits > logits.diagonal()[:, None]).sum(1) < 10).float().mean()
-    return torch.nn.functional.cross_entropy(logits, torch.arange(len(pairs))).item(), recall.item()
-
-
-def own_scores(run, pairs, *overrides):
-    """Returns the same by the recipe, from a step without an update that has all the pairs."""
-    write_pairs("scored.jsonl", pairs)
-    steps = [f"training.global_batch_size={len(pairs)}", "dataset.epochs=1", "validation.enable=false", "optimizer.lr=1e-30"]
-    best = f"{run}/best/step-{min(validations(run), key=validations(run).get)}"
-    start = [f"checkpoint.initial_load_path={best}", "checkpoint.exclude_from_loading=data", "embedding.pairs=scored.jsonl"]
-    rhea("run", EXAMPLE, *overrides, *steps, *start, "job.dump_folder=scored", timeout=1200)
-    (line,) = metrics("scored")
-    return line["loss"], line["train_recall_at_10"]
 
 
 @pytest.mark.parametrize("kind", [[], FULL], ids=["lora", "full"])
@@ -167,22 +125,3 @@ def test_replicas_with_a_kill_end_with_the_result_of_one_process():
     alone = losses("alone")
     for number in range(2):  # rounding adds up over 180 steps
         assert all(found[0] == pytest.approx(alone[step][0], rel=2e-3) for step, found in losses(job.run(number)).items())
-
-
-@pytest.mark.long
-@pytest.mark.network
-def test_a_pretrained_model_learns_to_find_the_meanings_of_words():
-    base = "HuggingFaceTB/SmolLM2-135M"
-    chats = subprocess.check_output([ROOT / "tools/dictionary_chats.sh", "2000"], text=True).splitlines()
-    entries = [json.loads(chat)["messages"][1]["content"] for chat in chats]
-    pairs = [(entry.split(" (", 1)[0], entry.split("): ", 1)[1]) for entry in entries]
-    random.Random(0).shuffle(pairs)
-    held_out = pairs[:256]
-    write_pairs("pairs.jsonl", pairs[256:])
-    rhea("run", EXAMPLE, f"model.path={base}", "embedding.pairs=pairs.jsonl", "job.dump_folder=run", timeout=1400)
-    loss, recall = reference_scores(base, "run", held_out)
-    _, recall_of_base = reference_scores(base, "run", held_out, is_trained=False)
-    print(f"recall@10 among {len(held_out)}: {recall:.3f}, and {recall_of_base:.3f} for the base")
-    assert recall > recall_of_base + 0.2
-    own = own_scores("run", held_out, f"model.path={base}", "training.mixed_precision_param=float32")
-    assert own == pytest.approx((loss, recall), rel=1e-3)
