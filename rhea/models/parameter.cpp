@@ -2,6 +2,7 @@
 
 #include "rhea/core/error.h"
 #include "rhea/core/random.h"
+#include "rhea/models/base_weights.h"
 #include "rhea/ops/cpu/task_queue.h"
 
 #include <ATen/ops/empty.h>
@@ -148,7 +149,7 @@ void load_parameter(Parameter& parameter, const at::Tensor& values) {
   if (parameter.kept().is_meta()) {
     fail_usage("load_parameter: {} has no memory yet. Call this after build_model(), or after materialize()", parameter.name);
   }
-  if (parameter.blocks || parameter.host.tensor.defined() || !parameter.kept().storage().resizable()) {
+  if (is_read_only(parameter)) {
     fail_usage("load_parameter: {} is a frozen weight of the base model, which cannot change. Use adapter.kind=none",
                parameter.name);
   }

@@ -24,8 +24,8 @@ void free_memory(const c10::Storage& whole) {
   storage->set_data_ptr_noswap(c10::DataPtr(nullptr, storage->device()));
   storage->release_data_and_set_meta_custom_data_ptr_error_msg_(
       "a sharded parameter was accessed outside its FSDP unit: it is unsharded only while its layer computes. Set its values "
-      "with "
-      "load_parameter(), and read them with gather_parameter(). A Module's layer may use only its own matrices. In a language "
+      "with load_parameter(), and read them with gather_parameter(). A Module's layer may use only its own matrices. In a "
+      "language "
       "model, a tensor that passes between layers beside the hidden states needs DDP and activation_checkpoint.mode=none");
 }
 
@@ -147,14 +147,9 @@ void Exchange::start_gather(std::size_t unit) {
   std::vector<at::Tensor> buffers;
   for (const Parameter* parameter : units_[unit].parameters) {
     Member& member = members_.at(parameter);
-    const bool is_unfrozen_base = parameter->host.tensor.defined() && parameter->is_trained();
-    const bool is_replaced = parameter->tensor.storage().unsafeGetStorageImpl() != member.storage.unsafeGetStorageImpl();
-    if (is_replaced || is_unfrozen_base) {
-      fail_usage(
-          "the recipe has replaced the tensor of {}, or unfrozen it under an adapter, which FSDP cannot follow. Set a "
-          "parameter's "
-          "values with load_parameter(), and train a base model's weights with adapter.kind=none",
-          parameter->name);
+    if (parameter->tensor.storage().unsafeGetStorageImpl() != member.storage.unsafeGetStorageImpl()) {
+      fail_usage("the recipe has replaced the tensor of {}, which FSDP cannot follow. Set its values with load_parameter()",
+                 parameter->name);
     }
     member.shard_version = parameter->shard._version();
     buffers.push_back(at::empty(parameter->tensor.sizes(), parameter->tensor.options().requires_grad(false)));

@@ -3,10 +3,9 @@
 #include "rhea/core/error.h"
 #include "rhea/core/flops/flop_counter.h"
 #include "rhea/core/hash.h"
-#include "rhea/core/process/outcome.h"
 #include "rhea/core/random.h"
 #include "rhea/distributed/process_group.h"
-#include "rhea/distributed/torch_error.h"
+#include "rhea/models/base_weights.h"
 #include "rhea/models/blocks/router_statistics.h"
 #include "rhea/models/decoder.h"
 #include "rhea/models/model.h"
@@ -18,6 +17,7 @@
 #include "rhea/train/memory/device_memory.h"
 #include "rhea/train/mixed_precision.h"
 #include "rhea/train/objectives/batch_loss.h"
+#include "rhea/train/objectives/idle_rank.h"
 #include "rhea/train/objectives/label_weights.h"
 #include "rhea/train/objectives/replay.h"
 #include "rhea/train/objectives/step_counts.h"
@@ -141,30 +141,10 @@ struct Accumulation {
     return sums;
   }
 
-  // A rank without items runs the objective only for the sake of its collectives. One that has none may therefore fail here.
-  std::optional<ObjectiveSums> evaluate_idly(const Microbatch& microbatch) const {
-    try {
-      ObjectiveSums sums = evaluate(microbatch);
-      sums.loss = sums.loss.nan_to_num(0, INFINITY, -INFINITY);  // a mean over nothing
-      for (at::Tensor& metric : sums.metrics) {
-        metric = metric.nan_to_num(0, INFINITY, -INFINITY);
-      }
-      return sums;
-    } catch (const std::exception& error) {
-      const auto* own = dynamic_cast<const Error*>(&error);
-      if (layout.is_sharded() || batch_loss_of(objective) != nullptr || (own != nullptr && own->status() == kExitPeerLost)) {
-        throw;
-      }
-      warn_about("recipe",
-                 "the objective fails on a microbatch without examples, so this rank skips it, and any collectives in it: {}",
-                 reason_of(error));
-      return std::nullopt;
-    }
-  }
-
   void forward_backward(const Microbatch& microbatch) const {
     const std::int64_t allocated = allocated_device_memory(model.device());
-    const auto sums = objective.normalizer(microbatch) > 0 ? evaluate(microbatch) : evaluate_idly(microbatch);
+    const bool is_idle = objective.normalizer(microbatch) == 0;
+    const auto sums = is_idle ? evaluate_idly(objective, layout, [&] { return evaluate(microbatch); }) : evaluate(microbatch);
     if (!sums) {
       return;
     }
@@ -175,7 +155,7 @@ struct Accumulation {
     // Whether a microbatch's loss uses a trained parameter may depend on its examples, and so on the split.
     if (const at::Tensor loss = record(*sums); loss.requires_grad()) {
       has_graph = true;
-      loss.backward();
+      is_idle ? backward_idly(loss, model) : loss.backward();
     }
   }
 
@@ -310,6 +290,7 @@ StepLosses compute_regularized_gradients(Model& model, std::span<const Microbatc
   if (RouterStatistics* statistics = router_statistics_of(model)) {
     statistics->take_sums();  // of a step that has failed
   }
+  require_frozen_base(model);
   const auto counter = std::make_shared<FlopCounter>();
   const FlopCounting counting(counter);
   const auto [items, weight, are_frozen_alike] =

@@ -8,6 +8,7 @@
 #include "rhea/parallel/pipeline.h"
 #include "rhea/train/microbatch.h"
 #include "rhea/train/objectives/batch_loss.h"
+#include "rhea/train/objectives/idle_rank.h"
 #include "rhea/train/objectives/step_counts.h"
 #include "rhea/train/step.h"
 
@@ -27,12 +28,13 @@ StepLosses evaluate_step(Model& model, std::span<const Microbatch> microbatches,
   // Ranks run a sharded model together, also those whose own microbatch has no items.
   const std::vector<const Microbatch*> needed = with_items(microbatches, count_items(objective, microbatches, *layout.ranks));
   const auto forward = [&](int i, bool has_loss) {
-    const ObjectiveSums sums = objective.evaluate(model, *needed[i]);
-    if (has_loss) {
-      losses.loss_sum += sums.loss;
-      add_metrics(losses.metrics, sums);
+    const auto evaluate = [&] { return objective.evaluate(model, *needed[i]); };
+    const auto sums = objective.normalizer(*needed[i]) == 0 ? evaluate_idly(objective, layout, evaluate) : evaluate();
+    if (sums && has_loss) {
+      losses.loss_sum += sums->loss;
+      add_metrics(losses.metrics, *sums);
     }
-    return sums.loss;
+    return sums ? sums->loss : at::Tensor();
   };
   const auto count = static_cast<int>(needed.size());
   if (layout.pipeline) {

@@ -3,6 +3,7 @@
 #include "rhea/checkpoint/step_folders.h"
 #include "rhea/core/error.h"
 #include "rhea/core/log_details.h"
+#include "rhea/core/process/outcome.h"
 #include "rhea/distributed/world.h"
 #include "rhea/eval/scores/results.h"
 #include "rhea/finetune/selection/few_examples.h"
@@ -78,7 +79,10 @@ EvalEntry BestWeights::entry_of(const ScoredWeights& evaluation) const {
 
 void BestWeights::record(const ScoredWeights& evaluation) {
   const EvalEntry entry = entry_of(evaluation);
-  if (keeps_best_ && (!best_ || is_better(entry, *best_, rule()))) {
+  if (keeps_best_ && scorer_->selects_by_objective() && !entry.values.contains(kObjectiveMetric)) {
+    warn_about("training", "{} is not finite at step {}, so these weights are not kept as the best", kObjectiveMetric,
+               entry.step);
+  } else if (keeps_best_ && (!best_ || is_better(entry, *best_, rule()))) {
     keep_as_best(entry);
   }
   add_to_history(entry);

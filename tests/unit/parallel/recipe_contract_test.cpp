@@ -2,6 +2,7 @@
 #include "rhea/distributed/mesh.h"
 #include "rhea/distributed/world.h"
 #include "rhea/models/module.h"
+#include "rhea/optim/optimizer.h"
 #include "rhea/parallel/exchange.h"
 #include "rhea/train/gradients.h"
 #include "rhea/train/mixed_precision.h"
@@ -171,6 +172,14 @@ TEST_P(AnyLayout, DiscardsABackwardPassBeforeTheStep) {
   });
 }
 
+TEST_P(AnyLayout, AParameterMayScaleAMeanOverNothing) {
+  expect_result_of_one_process(GetParam(), [](SmallTrainer& trainer) {
+    trainer.step([&trainer](Model& model, const Microbatch& batch) {
+      return trainer.outputs(batch).square().mean() * model.parameters().front().tensor.sum() * batch.valid_labels;
+    });
+  });
+}
+
 TEST_P(AnyLayout, RejectsRanksThatFreezeDifferently) {
   on_two_ranks(GetParam(), [](SmallTrainer& trainer) {
     trainer.matrix(0).tensor.set_requires_grad(trainer.layout.ranks->rank() == 0);
@@ -238,7 +247,7 @@ TEST(Fsdp, RejectsWhatWouldDifferFromOneProcess) {
     expect_rejected([&] { gradient_norm(trainer.module, trainer.layout); }, "outside compute_gradients()");
 
     gather_weights(trainer.layout);
-    matrix.kept().detach().mul_(2);
+    build_optimizer({}, named_parameters(trainer.module))->step(/*lr=*/0.1);
     expect_rejected([&] { trainer.outputs(microbatch_of({2})); }, "Call gather_weights() again");
 
     const auto penalty = [&](Model& /*model*/, const Microbatch& /*batch*/) { return matrix.kept().square().sum(); };
