@@ -54,6 +54,18 @@ WorkAmount amount_of(const GroupUpdate& update) {
   return {.bytes = bytes};
 }
 
+// Fused kernels leave the version counters alone, by which autograd, FSDP and replicas notice a write.
+void mark_as_written(const GroupUpdate& update) {
+  for (const at::Tensor& parameter : update.parameters) {
+    parameter.unsafeGetTensorImpl()->bump_version();
+  }
+  for (const std::vector<at::Tensor>& tensors : update.state) {
+    for (const at::Tensor& state : tensors) {
+      state.unsafeGetTensorImpl()->bump_version();
+    }
+  }
+}
+
 }  // namespace
 
 std::vector<at::Tensor> UpdateRule::initial_state(const at::Tensor& parameter) const {
@@ -108,6 +120,7 @@ void Optimizer::step(double lr) {
     if (!update.parameters.empty()) {
       const WorkScope scope(Work::kOptimizer, [&] { return amount_of(update); });
       options.rule->apply(update);
+      mark_as_written(update);
     }
   }
 }

@@ -2,6 +2,7 @@
 // learning rate, and step 3 unfreezes a layer once and for all.
 //
 //   AS_REPLICA   trains on replicas: flat or hierarchical
+//   UPHILL       data: moves the weights through data(); optimizer: takes an optimizer step between the passes instead
 //   DIES_AT      this replica is killed in the second pass of that step, once it has a peer
 
 #include <rhea/ft/build_replicas.h>
@@ -37,6 +38,9 @@ at::Tensor sam_loss(Model& model, const Microbatch& batch) {
 class SamStep {
  public:
   SamStep(TrainingRun& run, TrainableModel& model) : run_(&run), model_(&model) {
+    if (const char* uphill = std::getenv("UPHILL")) {
+      uphill_ = uphill;
+    }
     run.register_state("computed", computed_);
     model->parameters().front().tensor.set_requires_grad(false);
   }
@@ -51,15 +55,17 @@ class SamStep {
     std::vector<std::pair<at::Tensor, at::Tensor>> moved;
     for (const NamedTensor& parameter : trained_parameters(model)) {
       moved.emplace_back(parameter.tensor.detach(), parameter.tensor.detach().clone());
-      parameter.tensor.detach().add_(parameter.tensor.grad(), scale);
+      (uphill_ == "data" ? parameter.tensor.data() : parameter.tensor.detach()).add_(parameter.tensor.grad(), scale);
+    }
+    if (uphill_ == "optimizer") {
+      restore(std::exchange(moved, {}));
+      run_->context().state.optimizer.step(run_->learning_rate());
     }
     compute_gradients(*run_, microbatches, [this](Model& of, const Microbatch& batch) {
       die_if_due();
       return sam_loss(of, batch);
     });
-    for (const auto& [weight, before] : moved) {
-      weight.copy_(before);
-    }
+    restore(moved);
     return compute_global_losses(*run_, losses_);
   }
 
@@ -70,6 +76,13 @@ class SamStep {
   [[nodiscard]] const StepLosses& losses() const { return losses_; }
 
  private:
+  void restore(const std::vector<std::pair<at::Tensor, at::Tensor>>& moved) const {
+    for (const auto& [weight, before] : moved) {
+      // A part of a move through data() stays, as that of a codebook would.
+      uphill_ == "data" ? weight.data().lerp_(before, 0.99) : weight.copy_(before);
+    }
+  }
+
   void die_if_due() const {
     const char* step = std::getenv("DIES_AT");
     const bool has_peer = model_->layout().ranks->size() > run_->context().world.size();
@@ -82,6 +95,7 @@ class SamStep {
   TrainableModel* model_;
   std::int64_t computed_ = 0;
   StepLosses losses_;
+  std::string uphill_;
 };
 
 void train_sam(const IndexedConfig& config) {

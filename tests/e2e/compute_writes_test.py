@@ -13,8 +13,9 @@ pytestmark = pytest.mark.timing
 
 RUNNER = BIN / "compute_writes_runner"
 SETTINGS = [
-    *"optimizer.name=SGD optimizer.lr=0.002 optimizer.weight_decay=0 lr_scheduler.warmup_steps=1".split(),
-    *"lr_scheduler.total_steps=1000000 training.local_batch_size=2 training.global_batch_size=8".split(),
+    *"optimizer.name=SGD optimizer.lr=0.002 optimizer.momentum=0.5 optimizer.weight_decay=0".split(),
+    *"lr_scheduler.warmup_steps=1 lr_scheduler.total_steps=1000000".split(),
+    *"training.local_batch_size=2 training.global_batch_size=8".split(),
     *"metrics.log_freq=1 metrics.final_plot=false dataset.cache_folder=cache checkpoint.interval=1000000".split(),
 ]
 
@@ -53,9 +54,18 @@ def test_a_layer_that_the_loop_has_unfrozen_stays_so_after_a_resume():
 
 
 @pytest.mark.parametrize(
-    ("topology", "ranks", "replicas"), [("hierarchical", 1, 2), ("hierarchical", 1, 3), ("hierarchical", 2, 2), ("flat", 2, 2)]
+    ("topology", "ranks", "replicas", "uphill"),
+    [
+        ("hierarchical", 1, 2, "detach"),
+        ("hierarchical", 1, 2, "data"),
+        ("hierarchical", 1, 2, "optimizer"),
+        ("hierarchical", 1, 3, "detach"),
+        ("hierarchical", 2, 2, "detach"),
+        ("flat", 2, 2, "detach"),
+    ],
 )
-def test_sam_with_a_kill_in_its_second_pass_has_the_losses_of_one_process(topology, ranks, replicas):
+def test_sam_with_a_kill_in_its_second_pass_has_the_losses_of_one_process(topology, ranks, replicas, uphill, monkeypatch):
+    monkeypatch.setenv("UPHILL", uphill)
     job = SamJob(topology, ranks, replicas)
     assert job.processes[0].wait(LIMIT) in (-signal.SIGKILL, 128 + signal.SIGKILL, 1), job.tail(0)
     job.heal(0)

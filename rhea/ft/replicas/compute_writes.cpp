@@ -1,6 +1,7 @@
 #include "rhea/ft/replicas/compute_writes.h"
 
 #include "rhea/core/error.h"
+#include "rhea/ft/replicas/frozen_weights.h"
 #include "rhea/models/model.h"
 #include "rhea/optim/optimizer.h"
 #include "rhea/train/progress.h"
@@ -35,14 +36,23 @@ TensorMap tensors_of_run(const TrainingState& state) {
   return tensors;
 }
 
+bool ComputeWrites::needs_copy(const std::string& name) const {
+  if (name.starts_with(kOptimizerPrefix)) {
+    return steps_optimizer_;
+  }
+  return !has_committed_ || moves_weights_ || steps_optimizer_ || written_earlier_.contains(name);
+}
+
 void ComputeWrites::begin() {
   if (state_->outer_optimizer != nullptr) {
     return;  // DiLoCo's local steps are kept through a failure, and stay with their replica
   }
   for (const auto& [name, tensor] : tensors_of_run(*state_)) {
     Before before{.storage = tensor.storage().getWeakStorageImpl(), .version = tensor._version()};
-    const bool may_be_written = !has_committed_ && !name.starts_with(kOptimizerPrefix);
-    if (may_be_written || is_number(tensor) || written_earlier_.contains(name)) {
+    if (!name.starts_with(kOptimizerPrefix) && tensor.numel() > 0) {
+      before.checksum = wrapping_sum(tensor);
+    }
+    if (is_number(tensor) || needs_copy(name)) {
       before.copy = tensor.detach().to(at::kCPU, /*non_blocking=*/false, /*copy=*/true);
     }
     before_.insert_or_assign(name, std::move(before));
@@ -60,7 +70,11 @@ TensorMap ComputeWrites::written() const {
     if (is_number(tensor) && before.copy.defined()) {
       return tensor.equal(before.copy) || (tensor.isnan().all().template item<bool>() && before.copy.isnan().all().item<bool>());
     }
-    return tensor._version() == before.version && tensor.storage().unsafeGetStorageImpl() == before.storage._unsafe_get_target();
+    const bool is_same = tensor.storage().unsafeGetStorageImpl() == before.storage._unsafe_get_target();
+    if (!is_same || tensor._version() != before.version) {
+      return false;
+    }
+    return !before.checksum.defined() || wrapping_sum(tensor).equal(before.checksum);
   });
   return tensors;
 }
@@ -71,8 +85,7 @@ void ComputeWrites::roll_back() const {
     if (!copy.defined()) {
       fail(
           "step {} failed after `compute` had changed {} for the first time, which cannot be undone. Restart this replica to "
-          "heal "
-          "it, or to resume from the last checkpoint",
+          "heal it, or to resume from the last checkpoint",
           state_->progress.step + 1, name);
     }
     tensor.detach().copy_(copy);
@@ -82,6 +95,8 @@ void ComputeWrites::roll_back() const {
 void ComputeWrites::end(bool is_committed) {
   for (const auto& [name, tensor] : written()) {
     written_earlier_.insert(name);
+    moves_weights_ = moves_weights_ || tensor.requires_grad();
+    steps_optimizer_ = steps_optimizer_ || name.starts_with(kOptimizerPrefix);
   }
   before_.clear();
   has_committed_ = has_committed_ || is_committed;

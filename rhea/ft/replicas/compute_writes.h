@@ -1,8 +1,8 @@
 // What a recipe's `compute` writes to the run's tensors, as SAM does to the weights. A failed attempt must leave no trace of it,
 // and a replica that heals must get it.
 //
-// Writes show in the tensors' version counters. Only tensors that an earlier attempt has written are copied beforehand, so a
-// recipe that writes none pays for a copy of its weights and registered state only in its first step.
+// Writes show in the tensors' version counters, or in their checksums if they went through data(). Tensors are copied beforehand
+// only if earlier attempts make a write likely, so a recipe that writes none pays for a copy only in its first step.
 #pragma once
 
 #include "rhea/optim/named_tensor.h"
@@ -32,12 +32,18 @@ class ComputeWrites {
   struct Before {
     c10::weak_intrusive_ptr<c10::StorageImpl> storage;
     std::int64_t version = 0;
+    at::Tensor checksum = {};
     at::Tensor copy = {};  // in host memory
   };
+
+  [[nodiscard]] bool needs_copy(const std::string& name) const;
 
   const TrainingState* state_;
   std::map<std::string, Before> before_;
   std::set<std::string> written_earlier_;
+  // Which parameters have a gradient may change from step to step, so one that was moved or stepped stands for all.
+  bool moves_weights_ = false;
+  bool steps_optimizer_ = false;
   bool has_committed_ = false;  // an attempt that fails may end before its writes
 };
 

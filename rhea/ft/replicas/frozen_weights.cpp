@@ -13,12 +13,6 @@
 namespace rhea {
 namespace {
 
-at::Tensor wrapping_sum(const at::Tensor& values) {
-  const at::Tensor bytes = values.detach().contiguous().view(-1).view(at::kByte);
-  const at::ScalarType word = bytes.numel() % 4 == 0 && bytes.storage_offset() % 4 == 0 ? at::kInt : at::kByte;
-  return bytes.view(word).sum(word).to(at::kInt);
-}
-
 // Takes comparable ballots by replica.
 std::set<std::size_t> outvoted_replicas(const std::map<std::size_t, FrozenBallot>& ballots) {
   std::map<std::int64_t, std::pair<int, std::int64_t>> support;  // votes and age, by checksum
@@ -39,6 +33,12 @@ std::set<std::size_t> outvoted_replicas(const std::map<std::size_t, FrozenBallot
 }
 
 }  // namespace
+
+at::Tensor wrapping_sum(const at::Tensor& values) {
+  const at::Tensor bytes = values.detach().contiguous().view(-1).view(at::kByte);
+  const at::ScalarType word = bytes.numel() % 4 == 0 && bytes.storage_offset() % 4 == 0 ? at::kInt : at::kByte;
+  return bytes.view(word).sum(word).to(at::kInt);
+}
 
 FrozenBallot next_frozen_ballot(const Model& model, const FrozenBallot& previous) {
   std::vector<at::Tensor> sums;

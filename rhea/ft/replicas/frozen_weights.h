@@ -4,6 +4,8 @@
 
 #include "rhea/ft/replicas/checksums.h"
 
+#include <ATen/core/Tensor.h>
+
 namespace rhea {
 
 class Model;
@@ -14,6 +16,9 @@ struct FrozenBallot {
   std::int64_t format = kNoChecksum;  // a hash of how they are stored, which may depend on the device
   std::int64_t age = kNoChecksum;     // steps that this process has committed with this checksum
 };
+
+// Returns a checksum of the bytes as an int32 scalar on their device.
+at::Tensor wrapping_sum(const at::Tensor& values);
 
 // Reads all frozen weights once, on their device.
 FrozenBallot next_frozen_ballot(const Model& model, const FrozenBallot& previous);
