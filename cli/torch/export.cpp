@@ -25,6 +25,7 @@
 #include <optional>
 
 #include "rhea/finetune/classifier/label_prompt.h"
+#include "rhea/pretrained/added_parameters.h"
 #include "rhea/pretrained/pictures/model_encoder.h"
 #include "rhea/train/pretraining/final_module.h"
 #include "rhea/vision/save_mmproj.h"
@@ -255,6 +256,9 @@ void export_model(const std::string& name, const fs::path& destination, const Ex
   warn_of_prompt_template(original.description.dataset);
   if (original.source.sees_images && !exported_encoder(original.source)) {
     log_warning("{} has an image encoder, which is not exported: the result is a text-only model", name);
+  }
+  if (const fs::path added = fs::path(name) / kAddedParametersName; path_exists(added)) {
+    log_warning("the parameters that the recipe has added are not exported: they stay in {}", added.string());
   }
   if (destination.extension() == ".gguf") {
     export_gguf(original, destination, options);

@@ -35,7 +35,7 @@ struct RegressionConfig : IndexedConfig {
     keys.add("offset", &offset, "is added to each example's loss");
     keys.add("wrong_from", &wrong_from, "the step from which training has the opposite targets");
     keys.add("slope", &slope, "of the targets");
-    keys.add("misuse", &misuse, "a matrix is used outside its layer", one_of({"none", "next", "last"}));
+    keys.add("misuse", &misuse, "a matrix outside its layer, or a second model", one_of({"none", "next", "last", "twin"}));
     keys.add("input", &input, "how an earlier pass changes the input", one_of({"plain", "chained", "probed", "second_order"}));
     keys.set_affects(Affects::kNothing, {"slope"});  // it is the content hash
   }
@@ -116,6 +116,9 @@ void train_regressor(const RegressionConfig& config) {
   const IndexedPlan plan(config, world, count_rows(), config.slope);
   const DataLoaders loaders = build_loaders(plan);
   TrainableModel model = build_model(plan, build_regressor(config.misuse));
+  if (config.misuse == "twin") {
+    build_model(plan, build_regressor(config.misuse));
+  }
   const auto optimizer = build_optimizer(config.optimizer, trained_parameters(*model));
   TrainingRun run(plan, loaders, model, *optimizer);
   run.context().objective = regression_objective(config, run);

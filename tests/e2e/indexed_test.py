@@ -61,6 +61,10 @@ def test_noise_outside_the_objective_is_new_in_each_step():
     assert len({round(float(noise), 2) for noise in re.findall(r"outside the objective: (\S+)", log)}) == 3
 
 
+def test_a_second_trained_module_gets_a_warning():
+    assert warnings_of(train("test.misuse=twin", "training.steps=1"), "a run saves one model")
+
+
 def test_fsdp_rejects_a_matrix_outside_its_layer():
     require_error(train(*FSDP, "test.misuse=last", check=False), "after the last layer")
     require_error(train(*FSDP, "test.misuse=next", check=False), "only its own matrices")

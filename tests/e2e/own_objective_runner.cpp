@@ -2,6 +2,9 @@
 //
 //   head        a scalar head beside the model's parameters, on the column `label`
 //   select      trains and validates a regression instead; select_late: and assigns it after it has built the evaluator
+//               select_mean: as a mean times its count; select_view: with a view that needs an example
+//   unfrozen    a head, and the base model's weights under an adapter
+//   partial     a parameter that the optimizer lacks
 //   outside     a tensor that only the optimizer has; registered: the same, as registered state
 //   noise       writes a random number per microbatch to noise.RANK, and of one made by hand to own_noise.RANK
 //   constant    validates by a constant, which is no cross entropy
@@ -62,7 +65,7 @@ void train_to_the_end(TrainingRun& run, const LossFunction& loss) {
   end_run(run);
 }
 
-void finetune_with_head(const SftConfig& config) {
+void finetune_with_head(const SftConfig& config, bool unfreezes_base) {
   const World world = build_world(config);
   const FinetunePlan plan(config, world);
   const DataLoaders loaders = build_loaders(plan);
@@ -72,6 +75,9 @@ void finetune_with_head(const SftConfig& config) {
   const auto optimizer = build_optimizer(config.optimizer, trained_parameters(*model));
   TrainingRun run(plan, loaders, model, *optimizer);
   HeldOutEvaluator evaluator = build_evaluator(plan, run);
+  if (unfreezes_base) {
+    model->output_weight().tensor.set_requires_grad(true);
+  }
   train_to_the_end(run, [&head](Model& trained, const Microbatch& batch) {
     const at::Tensor wanted = per_label(batch, [](const ExampleRecord& example) { return example.number("label"); });
     return ((trained.hidden_states(batch.inputs).matmul(head.tensor) - wanted).square() * batch.labels.ge(0)).sum();
@@ -79,17 +85,21 @@ void finetune_with_head(const SftConfig& config) {
   write_results(plan, evaluator);
 }
 
-void finetune_by_regression(const SftConfig& config, bool assigns_late) {
+void finetune_by_regression(const SftConfig& config, const std::string& part) {
   const World world = build_world(config);
   const FinetunePlan plan(config, world);
   const DataLoaders loaders = build_loaders(plan);
   TrainableModel model = build_model(plan);
   const auto optimizer = build_optimizer(config.optimizer, trained_parameters(*model));
   TrainingRun run(plan, loaders, model, *optimizer);
-  const Objective objective{.evaluate = [](Model& trained, const Microbatch& batch) {
-    return ObjectiveSums{.loss = ((trained.hidden_states(batch.inputs).select(2, 0) - 3).square() * batch.labels.ge(0)).sum()};
+  const Objective objective{.evaluate = [&part](Model& trained, const Microbatch& batch) {
+    const at::Tensor errors = (trained.hidden_states(batch.inputs).select(2, 0) - 3).square().masked_select(batch.labels.ge(0));
+    if (part == "select_mean") {
+      return ObjectiveSums{.loss = errors.mean() * batch.valid_labels};
+    }
+    return ObjectiveSums{.loss = part == "select_view" ? errors.view({batch.valid_labels, -1}).sum() : errors.sum()};
   }};
-  run.context().objective = assigns_late ? Objective() : objective;
+  run.context().objective = part == "select_late" ? Objective() : objective;
   HeldOutEvaluator evaluator = build_evaluator(plan, run);
   run.context().objective = objective;
   while (should_continue_training(run)) {
@@ -128,6 +138,9 @@ void pretrain_with_part(const PretrainConfig& config, const std::string& part) {
       return cross_entropy(of, batch) + (outside.sum() * batch.valid_labels);
     };
   }
+  if (part == "partial") {
+    trained.pop_back();
+  }
   const auto optimizer = build_optimizer(config.optimizer, trained);
   TrainingRun run(plan, loaders, model, *optimizer);
   if (part == "registered") {
@@ -157,14 +170,14 @@ int main(int argc, char** argv) {
   run_program([&] {
     const char* variable = std::getenv("PART");
     const std::string part = variable != nullptr ? variable : "";
-    if (SftConfig config; part == "head") {
+    if (SftConfig config; part == "head" || part == "unfrozen") {
       parse_finetune_config(config, {"finetune", "with a head"}, argc, argv);
-      finetune_with_head(config);
+      finetune_with_head(config, /*unfreezes_base=*/part == "unfrozen");
       return;
     }
     if (SftConfig config; part.starts_with("select")) {
       parse_finetune_config(config, {"finetune", "by a regression"}, argc, argv);
-      finetune_by_regression(config, /*assigns_late=*/part == "select_late");
+      finetune_by_regression(config, part);
       return;
     }
     PretrainConfig config;

@@ -41,6 +41,7 @@ def test_an_added_head_is_in_the_result(settings):
     head = load_file("run/recipe_parameters.safetensors")["score.weight"]
     assert head.any() and head.tobytes() == tensors("run/checkpoint/step-4")["model:score.weight"]
     rhea("generate", "run", "Hi", "generate.max_new_tokens=2")
+    assert warnings_of(rhea("export", "run", "exported"), "recipe_parameters.safetensors")
     child = tiny_base.settings(".", "dataset.columns=label", "model.path=run", "job.dump_folder=child")
     assert warnings_of(rhea("run", RUNNER, *child, env={"PART": "head"}), "is not loaded")
 
@@ -55,7 +56,13 @@ def test_an_added_head_is_set_aside_with_its_adapter():
     assert tiny_base.same_weights(load_file("run/earlier-1/recipe_parameters.safetensors"), head)
 
 
-@pytest.mark.parametrize(("part", "layout"), [("select", []), ("select_late", []), ("select", FSDP)])
+IDLE_RANK = ["--nproc=2", "validation.local_batch_size=64"]  # the first one gets all held-out examples
+
+
+@pytest.mark.parametrize(
+    ("part", "layout"),
+    [("select", []), ("select_late", []), ("select", FSDP), ("select_mean", IDLE_RANK), ("select_view", IDLE_RANK)],
+)
 def test_the_objective_that_is_validated_selects_the_weights(part, layout):
     tiny_base.prepare(".")
     scoring = "validation.share=0.3 validation.freq=1 eval.freq=1 eval.keep_best=true eval.max_new_tokens=2 optimizer.lr=1e-3"
@@ -64,6 +71,17 @@ def test_the_objective_that_is_validated_selects_the_weights(part, layout):
         rhea("run", RUNNER, *settings, f"training.steps={steps}", env={"PART": part})
         validated = curve("run", "validation_loss")
         assert json.loads(pathlib.Path("run/result.json").read_text())["best_step"] == 1 + np.argmin(validated) == 6
+
+
+def test_the_base_under_an_adapter_cannot_be_unfrozen():
+    tiny_base.prepare(".")
+    write_labelled()
+    result = rhea("run", RUNNER, *tiny_base.settings(".", "dataset.columns=label"), env={"PART": "unfrozen"}, check=False)
+    require_error(result, "Use adapter.kind=none")
+
+
+def test_a_parameter_that_the_optimizer_lacks_gets_one_warning():
+    assert pretrain("partial", "metrics.final_plot=false").stderr.count("the run's optimizer lacks it") == 1
 
 
 def test_a_tensor_outside_the_model_is_rejected_unless_it_is_registered():

@@ -1,6 +1,7 @@
 #include "rhea/train/checks/trained_tensors.h"
 
 #include "rhea/core/error.h"
+#include "rhea/core/process/outcome.h"
 #include "rhea/models/model.h"
 #include "rhea/optim/optimizer.h"
 #include "rhea/train/training_state.h"
@@ -34,7 +35,35 @@ bool is_registered(const at::Tensor& tensor, const Optimizer& optimizer) {
   return false;
 }
 
+// The state of an optimizer is named after its parameters.
+bool has_registered_state(const std::string& parameter, const Optimizer& optimizer) {
+  return std::ranges::any_of(optimizer.recipe_state(), [&parameter](const auto& read) {
+    const TensorMap registered = read();
+    return std::ranges::any_of(registered | std::views::keys, [&](const std::string& key) { return key.starts_with(parameter); });
+  });
+}
+
 }  // namespace
+
+bool warn_of_other_optimizers(const TrainingState& state) {
+  std::set<const void*> stepped;
+  for (const NamedTensor& each : state.optimizer.parameters()) {
+    stepped.insert(each.tensor.unsafeGetTensorImpl());
+  }
+  const auto missing = std::ranges::find_if(state.model.parameters(), [&](const Parameter& parameter) {
+    const at::Tensor& kept = parameter.kept();
+    return kept.grad().defined() && !stepped.contains(kept.unsafeGetTensorImpl()) &&
+           !has_registered_state(parameter.name, state.optimizer);
+  });
+  if (missing == state.model.parameters().end()) {
+    return false;
+  }
+  warn_about("recipe",
+             "{} has a gradient, but the run's optimizer lacks it, and a resume would reset any other optimizer. Give the run "
+             "one Optimizer, with a ParameterGroup for each part of the model",
+             missing->name);
+  return true;
+}
 
 void require_saved_tensors(const TrainingState& state, bool is_unreduced) {
   for (const NamedTensor& outside : tensors_outside_model(state)) {

@@ -9,6 +9,9 @@ struct TrainingState;
 // processes train too, and nothing would notice that its values drift apart.
 void require_saved_tensors(const TrainingState& state, bool is_unreduced);
 
+// Warns if a parameter with a gradient is not the optimizer's, and has no registered state. Returns true if it has warned.
+bool warn_of_other_optimizers(const TrainingState& state);
+
 void clear_outside_gradients(const TrainingState& state);
 
 }  // namespace rhea

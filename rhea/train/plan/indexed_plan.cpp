@@ -1,6 +1,7 @@
 #include "rhea/train/plan/indexed_plan.h"
 
 #include "rhea/core/error.h"
+#include "rhea/core/process/outcome.h"
 #include "rhea/core/random.h"
 #include "rhea/data/token_files/index_corpus.h"
 #include "rhea/ops/device/host_copy.h"
@@ -43,6 +44,18 @@ void require_matrices_in_layers(const Module& module) {
 
 }  // namespace
 
+class IndexedModules {
+ public:
+  // A run saves the one model that it is given.
+  static void count(const IndexedPlan& plan, const Module& module) {
+    if (std::ranges::any_of(module.parameters(), &Parameter::is_trained) && ++plan.trained_modules_ == 2) {
+      warn_about("recipe",
+                 "a run saves one model, so a resume would reset a second trained Module. Put both networks into one Module, "
+                 "or freeze the second before build_model() and pass what changes of it to register_state()");
+    }
+  }
+};
+
 IndexedPlan::IndexedPlan(const IndexedConfig& config, const World& world, std::int64_t examples, std::uint64_t content_hash)
     : TrainingPlan(config, world, /*dry_run=*/nullptr) {
   check_training(config, /*has_tokenizer=*/false);
@@ -59,12 +72,14 @@ void TrainingPlan::plan_indices(std::int64_t examples, std::uint64_t content_has
 TrainableModel build_model(const IndexedPlan& plan, std::unique_ptr<Module> module) {
   PreparedModel prepared = prepare_model(require_layers(module), plan.config(), plan.world(), plan.mesh());
   require_matrices_in_layers(*module);
+  IndexedModules::count(plan, *module);
   return {std::move(module), std::move(prepared)};
 }
 
 TrainableModel build_model(const IndexedPlan& plan, std::unique_ptr<Module> module, const ParallelGroups& groups) {
   PreparedModel prepared = prepare_model(require_layers(module), plan.config(), plan.world(), groups);
   require_matrices_in_layers(*module);
+  IndexedModules::count(plan, *module);
   return {std::move(module), std::move(prepared)};
 }
 
