@@ -169,7 +169,9 @@ at::Tensor RheaNetwork::borrowed(const std::string& name) {
   const Parameter& parameter = find(name);
   // A product with no examples reads nothing, so only a read of its own makes all ranks take the same route.
   const auto read = [&parameter] { parameter.tensor.detach().flatten()[0].item<double>(); };
-  if (is_accepted("reading " + name, parameter.shard.defined(), read)) {
+  // The author of a recipe would not try again where FSDP happens to leave the matrix unsharded.
+  const std::string what = "reading " + name;
+  if (!rejected_.contains(what) && is_accepted(what, parameter.shard.defined(), read)) {
     return parameter.tensor;
   }
   if (habits_.gathers_shards) {
