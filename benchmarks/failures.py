@@ -4,6 +4,7 @@
   .venv/bin/python benchmarks/failures.py                     both sides
   .venv/bin/python benchmarks/failures.py --kills 250 rhea    only Rhea's; for a thousand failures
   .venv/bin/python benchmarks/failures.py --gib 4 rhea        processes with so much more memory, which the kernel frees first
+  .venv/bin/python benchmarks/failures.py --heals OTHER/bin   instead, what a replica that heals costs the others, in two builds
 
 A process of a random group is killed at a random moment, and started again when the others compute. Nobody else may end.
 """
@@ -58,7 +59,7 @@ class Group:
 
 
 class Rhea:
-    def __init__(self, folder, groups, ranks, gib):
+    def __init__(self, folder, groups, ranks, gib, programs=BIN, settings=()):
         self.lighthouse, port = start_lighthouse(f"{folder}/lighthouse.log", "--min_replicas=1", "--bind=localhost:0")
         arguments = small(folder, training__steps=10**9, fault_tolerance__group_size=groups, fault_tolerance__lighthouse=f"http://localhost:{port}",
                           training__global_batch_size=24, checkpoint__enable="false", metrics__log_freq=10**9,
@@ -67,7 +68,7 @@ class Rhea:
         if gib:
             environment["LD_PRELOAD"] = str(touch_memory(folder, gib))
         launcher = [f"--nproc={ranks}"] if ranks > 1 else []
-        self.groups = [Group(f"replica-{number}", [BIN / "rhea", "run", "pretrain_fault_tolerant", *launcher, *arguments, f"fault_tolerance.replica_id={number}"], environment, ranks)
+        self.groups = [Group(f"replica-{number}", [programs / "rhea", "run", "pretrain_fault_tolerant", *launcher, *arguments, *settings, f"fault_tolerance.replica_id={number}"], environment, ranks)
                        for number in range(groups)]
 
     @staticmethod
@@ -119,12 +120,12 @@ class Torchft:
 
 
 def wait(job, condition, what):
-    end = time.time() + LIMIT
+    deadline = time.time() + LIMIT
     while not (found := condition()):
         for group in job.groups:
             if group.process.poll() is not None:
                 sys.exit(f"{what}: {group.name} ended with {group.process.returncode}:\n{group.log()}")
-        if time.time() > end:
+        if time.time() > deadline:
             sys.exit(f"{what}: not within {LIMIT} s\n" + "\n".join(f"---- {group.name}\n{group.log()}" for group in job.groups))
         time.sleep(0.005)
     return found
@@ -153,11 +154,53 @@ def measure(job, kills):
             victim.start()
             job.groups.append(victim)
     finally:
-        for group in job.groups:
-            for process in group.processes() if group.process.poll() is None else []:
-                os.kill(process, signal.SIGKILL)
-        job.lighthouse.kill()
+        end(job)
     return sorted(seconds)
+
+
+def end(job: Rhea | Torchft) -> None:
+    for group in job.groups:
+        for process in group.processes() if group.process.poll() is None else []:
+            os.kill(process, signal.SIGKILL)
+    job.lighthouse.kill()
+
+
+def step_times(group: Group, after: float) -> list[float]:
+    return [at for at, text in list(group.lines) if at > after and " step: " in text]
+
+
+def cost_of_a_heal(job: Rhea) -> float:
+    """Returns how much longer a survivor's steps took than without the victim, from its return until it trains again."""
+    survivor, victim = job.groups[0], job.groups.pop()
+    os.kill(victim.processes()[0], signal.SIGKILL)
+    victim.process.wait(LIMIT)
+    killed = time.time()
+    wait(job, lambda: len(step_times(survivor, killed)) > 12, "the steps without the victim")
+    alone = step_times(survivor, killed)[2:]
+    usual = statistics.median(later - earlier for earlier, later in zip(alone, alone[1:]))
+    victim.start()
+    job.groups.append(victim)
+    healed = wait(job, lambda: step_times(victim, 0), "the heal")[0]
+    meetings = [at for at, text in survivor.lines if killed < at < healed and job.is_together(text) and victim.name in text]
+    steps = step_times(survivor, killed)
+    last_before = max(at for at in steps if at < meetings[0])
+    return meetings[-1] - last_before - usual * sum(last_before < at < meetings[-1] for at in steps)
+
+
+def compare_heals(folder: str, other: pathlib.Path, heals: int) -> None:
+    print("| | heals | median seconds | in the other build | ratio |\n|---|---|---|---|---|", flush=True)
+    for groups, ranks in ((2, 1), (3, 1), (2, 2)):
+        costs: dict[pathlib.Path, list[float]] = {BIN: [], other: []}
+        for turn, programs in enumerate((BIN, other, other, BIN)):
+            settings = ["metrics.log_freq=1", "training.global_batch_size=8", f"job.dump_folder={folder}/heals-{groups}-{ranks}-{turn}"]
+            job = Rhea(folder, groups, ranks, 0, programs, settings)
+            try:
+                wait(job, lambda job=job: all(step_times(group, 0) for group in job.groups), "the start")
+                costs[programs] += [cost_of_a_heal(job) for _ in range(heals // 2)]
+            finally:
+                end(job)
+        own, others = (statistics.median(each) for each in costs.values())
+        print(f"| {groups} replicas of {ranks} rank(s) | {heals} | {own:.3f} | {others:.3f} | {own / others:.2f} |", flush=True)
 
 
 def main():
@@ -165,11 +208,15 @@ def main():
     parser.add_argument("sides", nargs="*", default=["rhea", "torchft"], help="rhea, torchft")
     parser.add_argument("--kills", type=int, default=10, help="of each row")
     parser.add_argument("--gib", type=int, default=0, help="memory that each of Rhea's processes takes beside its own")
+    parser.add_argument("--heals", type=pathlib.Path, metavar="BIN", help="the programs of the build to compare heals with")
     args = parser.parse_args()
     random.seed(1)
     rows = []
     with tempfile.TemporaryDirectory(prefix="rhea-benchmark-") as folder:
         write_texts(folder, documents=3000)
+        if args.heals:
+            compare_heals(folder, args.heals.resolve(), args.kills)
+            return
         if "rhea" in args.sides:
             rows += [(f"Rhea, {groups} groups" + (f" of {ranks} ranks" if ranks > 1 else ""), lambda groups=groups, ranks=ranks: Rhea(folder, groups, ranks, args.gib))
                      for groups, ranks in ((2, 1), (3, 1), (4, 1), (2, 2))]
