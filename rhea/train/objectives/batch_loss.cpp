@@ -12,7 +12,9 @@
 #include <c10/util/ScopeExit.h>
 #include <fmt/ranges.h>
 #include <torch/csrc/autograd/autograd.h>
+#include <torch/csrc/autograd/function.h>
 
+#include <set>
 #include <utility>
 
 namespace rhea {
@@ -49,6 +51,25 @@ at::Tensor concatenate_ranks(const at::Tensor& own, std::int64_t first, std::int
 
 at::Tensor on_device(const at::Tensor& values, at::Device device) {
   return device.is_cpu() ? values : ops::to_device(values, device);
+}
+
+// Counts the tensors that a backward pass would give a gradient.
+std::size_t count_leaves(const at::Tensor& loss) {
+  std::set<const torch::autograd::Node*> seen;
+  std::vector<const torch::autograd::Node*> waiting = {loss.grad_fn().get()};
+  std::size_t leaves = 0;
+  while (!waiting.empty()) {
+    const torch::autograd::Node* node = waiting.back();
+    waiting.pop_back();
+    if (node == nullptr || !seen.insert(node).second) {
+      continue;
+    }
+    leaves += node->next_edges().empty() ? 1 : 0;
+    for (const torch::autograd::Edge& edge : node->next_edges()) {
+      waiting.push_back(edge.function.get());
+    }
+  }
+  return leaves;
 }
 
 }  // namespace
@@ -123,17 +144,18 @@ ObjectiveSums BatchLoss::loss_of(const Examples& examples) const {
   return loss_(examples.features, examples.indices);
 }
 
-// Returns this rank's share of the loss, whose graph reaches only the parameters that the loss itself uses.
+// Returns this rank's share of the loss, whose graph reaches the parameters that the loss itself uses, if any.
 ObjectiveSums BatchLoss::differentiate() {
   const Examples all = gather_examples();
   const at::Tensor leaf = all.features.detach().set_requires_grad(true);
-  const at::Tensor loss = loss_of({.features = leaf, .indices = all.indices}).loss;
-  step_.gradient = torch::autograd::grad({loss}, {leaf}).front().index_select(0, step_.own_rows);
+  ObjectiveSums sums = loss_of({.features = leaf, .indices = all.indices});
+  const bool has_parameters = count_leaves(sums.loss) > 1;
+  const at::Tensor gradient = torch::autograd::grad({sums.loss}, {leaf}, {}, /*retain_graph=*/has_parameters).front();
+  step_.gradient = gradient.index_select(0, step_.own_rows);
   const double share = static_cast<double>(step_.indices.size()) / static_cast<double>(leaf.size(0));
-  ObjectiveSums sums = loss_of(all);
-  sums.loss = sums.loss * share;
+  sums.loss = (has_parameters ? sums.loss : sums.loss.detach()) * share;
   for (at::Tensor& metric : sums.metrics) {
-    metric = metric.to(at::kFloat) * share;
+    metric = metric.detach().to(at::kFloat) * share;
   }
   return sums;
 }

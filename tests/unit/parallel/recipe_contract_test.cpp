@@ -204,8 +204,10 @@ TEST_P(AnyLayout, ABatchObjectiveHasTheGradientsOfTheWholeBatch) {
     SmallTrainer alone;
     const at::Tensor expected = info_nce(alone, alone.outputs(microbatch_of({0, 1, 3, 4})), at::tensor({0, 1, 3, 4}, at::kLong));
     (expected / 4).backward();
+    int calls = 0;
     const Objective objective = batch_objective([&](Model& /*model*/, const Microbatch& batch) { return trainer.outputs(batch); },
                                                 [&](const at::Tensor& features, const at::Tensor& indices) {
+                                                  ++calls;
                                                   return ObjectiveSums{.loss = info_nce(trainer, features, indices)};
                                                 },
                                                 /*validation_batch_size=*/4);
@@ -214,6 +216,7 @@ TEST_P(AnyLayout, ABatchObjectiveHasTheGradientsOfTheWholeBatch) {
     EXPECT_NEAR(all_reduce(*trainer.layout.ranks, losses.loss_sum.item<double>(), ReduceOp::kSum) / expected.item<double>(), 1,
                 1e-5);
     expect_gradients_of(alone, trainer);
+    EXPECT_EQ(calls, 1);  // it may update a queue
     expect_rejected([&] { objective.evaluate(trainer.module, trainer.microbatches.front()); }, "needs the whole step");
   });
 }
