@@ -3,7 +3,7 @@
 //   head        a scalar head beside the model's parameters, on the column `label`
 //   select      trains and validates a regression instead; select_late: and assigns it after it has built the evaluator
 //               select_mean: as a mean times its count; select_view: with a view that needs an example
-//   unfrozen    a head, and the base model's weights under an adapter
+//   unfrozen    a head, and the base model's weights under an adapter; written: a write to them instead
 //   partial     a parameter that the optimizer lacks
 //   outside     a tensor that only the optimizer has; registered: the same, as registered state
 //   noise       writes a random number per microbatch to noise.RANK, and of one made by hand to own_noise.RANK
@@ -65,7 +65,7 @@ void train_to_the_end(TrainingRun& run, const LossFunction& loss) {
   end_run(run);
 }
 
-void finetune_with_head(const SftConfig& config, bool unfreezes_base) {
+void finetune_with_head(const SftConfig& config, const std::string& part) {
   const World world = build_world(config);
   const FinetunePlan plan(config, world);
   const DataLoaders loaders = build_loaders(plan);
@@ -75,8 +75,10 @@ void finetune_with_head(const SftConfig& config, bool unfreezes_base) {
   const auto optimizer = build_optimizer(config.optimizer, trained_parameters(*model));
   TrainingRun run(plan, loaders, model, *optimizer);
   HeldOutEvaluator evaluator = build_evaluator(plan, run);
-  if (unfreezes_base) {
+  if (part == "unfrozen") {
     model->output_weight().tensor.set_requires_grad(true);
+  } else if (part == "written") {
+    model->output_weight().tensor.zero_();
   }
   train_to_the_end(run, [&head](Model& trained, const Microbatch& batch) {
     const at::Tensor wanted = per_label(batch, [](const ExampleRecord& example) { return example.number("label"); });
@@ -170,9 +172,9 @@ int main(int argc, char** argv) {
   run_program([&] {
     const char* variable = std::getenv("PART");
     const std::string part = variable != nullptr ? variable : "";
-    if (SftConfig config; part == "head" || part == "unfrozen") {
+    if (SftConfig config; part == "head" || part == "unfrozen" || part == "written") {
       parse_finetune_config(config, {"finetune", "with a head"}, argc, argv);
-      finetune_with_head(config, /*unfreezes_base=*/part == "unfrozen");
+      finetune_with_head(config, part);
       return;
     }
     if (SftConfig config; part.starts_with("select")) {

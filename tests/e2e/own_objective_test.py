@@ -73,11 +73,12 @@ def test_the_objective_that_is_validated_selects_the_weights(part, layout):
         assert json.loads(pathlib.Path("run/result.json").read_text())["best_step"] == 1 + np.argmin(validated) == 6
 
 
-def test_the_base_under_an_adapter_cannot_be_unfrozen():
+@pytest.mark.parametrize("part", ["unfrozen", "written"])
+def test_the_base_under_an_adapter_cannot_change(part):
     tiny_base.prepare(".")
     write_labelled()
-    result = rhea("run", RUNNER, *tiny_base.settings(".", "dataset.columns=label"), env={"PART": "unfrozen"}, check=False)
-    require_error(result, "Use adapter.kind=none")
+    result = rhea("run", RUNNER, *tiny_base.settings(".", "dataset.columns=label"), env={"PART": part}, check=False)
+    assert result.returncode != 0 and "adapter.kind=none" in result.stderr
 
 
 def test_a_parameter_that_the_optimizer_lacks_gets_one_warning():

@@ -23,16 +23,33 @@ void on_bus_error(int number, siginfo_t* cause, void* /*context*/) {
   _exit(kExitFailed);
 }
 
+// The signal still ends the program, so that a core dump shows the write.
+void on_segmentation_fault(int number, siginfo_t* cause, void* /*context*/) {
+  constexpr std::string_view kMessage =
+      "\nERROR the program accessed protected memory. If the recipe writes to weights: under an adapter, those of the base "
+      "model are read-only. Write only to trained_parameters(), or use adapter.kind=none\n";
+  if (cause->si_code == SEGV_ACCERR) {
+    [[maybe_unused]] const ssize_t written = ::write(STDERR_FILENO, kMessage.data(), kMessage.size());
+  }
+  std::signal(number, SIG_DFL);
+  std::raise(number);
+}
+
+void handle_unless_handled(int number, void (*handler)(int, siginfo_t*, void*)) {
+  struct sigaction action{};
+  if (sigaction(number, nullptr, &action) != 0 || action.sa_handler != SIG_DFL) {
+    return;
+  }
+  action.sa_sigaction = handler;
+  action.sa_flags = SA_SIGINFO;
+  sigaction(number, &action, nullptr);
+}
+
 }  // namespace
 
 void explain_bus_errors() {
-  struct sigaction action{};
-  if (sigaction(SIGBUS, nullptr, &action) != 0 || action.sa_handler != SIG_DFL) {
-    return;
-  }
-  action.sa_sigaction = on_bus_error;
-  action.sa_flags = SA_SIGINFO;
-  sigaction(SIGBUS, &action, nullptr);
+  handle_unless_handled(SIGBUS, on_bus_error);
+  handle_unless_handled(SIGSEGV, on_segmentation_fault);
 }
 
 }  // namespace rhea
