@@ -3,6 +3,7 @@
 //
 //   AS_REPLICA   trains on replicas: flat or hierarchical
 //   UPHILL       data: moves the weights through data(); optimizer: takes an optimizer step between the passes instead
+//   LOOP_WRITES  a replica's loop writes a registered tensor outside `update`
 //   DIES_AT      this replica is killed in the second pass of that step, once it has a peer
 
 #include <rhea/ft/build_replicas.h>
@@ -124,10 +125,15 @@ void train_sam_on_replicas(const WithReplicas<IndexedConfig>& given, ReplicaTopo
   const auto optimizer = build_optimizer(config.optimizer, trained_parameters(*model));
   TrainingRun run(plan, loaders, model, *optimizer);
   SamStep step(run, model);
+  at::Tensor sum = at::arange(2);
+  if (std::getenv("LOOP_WRITES") != nullptr) {
+    run.register_state("sum", sum);
+  }
   auto replicas = build_replicas(config.fault_tolerance, plan, run, mesh, std::bind_front(&SamStep::compute, &step),
                                  std::bind_front(&SamStep::update, &step));
   while (const auto totals = compute_with_quorum(run, *replicas, run.schedule())) {
     const Update outcome = step.update(*totals);
+    sum.add_(1);
     end_step(run, *replicas, mesh, step.losses(), *totals, outcome, run.learning_rate());
   }
   end_run(run, std::move(replicas));

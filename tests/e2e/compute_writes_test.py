@@ -37,7 +37,6 @@ class SamJob(Job):
         job = [f"fault_tolerance.lighthouse=http://{self.host}:{self.port}", f"fault_tolerance.group_size={replicas}"]
         run = [f"job.dump_folder={self.folder}", "training.steps=1000000", "parallelism.data_parallel_shard_degree=-1"]
         self.arguments = [*SETTINGS, *job, *run]
-        self.processes = [self.start(0, DIES_AT="6"), *map(self.start, range(1, replicas))]
 
     def start(self, number, **environment):
         return super().start(number, AS_REPLICA=self.topology, **environment)
@@ -67,6 +66,7 @@ def test_a_layer_that_the_loop_has_unfrozen_stays_so_after_a_resume():
 def test_sam_with_a_kill_in_its_second_pass_has_the_losses_of_one_process(topology, ranks, replicas, uphill, monkeypatch):
     monkeypatch.setenv("UPHILL", uphill)
     job = SamJob(topology, ranks, replicas)
+    job.processes = [job.start(0, DIES_AT="6"), *map(job.start, range(1, replicas))]
     assert job.processes[0].wait(LIMIT) in (-signal.SIGKILL, 128 + signal.SIGKILL, 1), job.tail(0)
     job.heal(0)
     job.end()
@@ -75,3 +75,14 @@ def test_sam_with_a_kill_in_its_second_pass_has_the_losses_of_one_process(topolo
     alone = train_alone("alone", max(map(job.step, range(replicas))))
     for number in range(replicas):  # gradients are summed in another order
         assert all(line["loss"] == pytest.approx(alone[step][0], rel=1e-4) for step, line in job.logged(number).items())
+
+
+def test_a_replica_that_has_missed_a_write_of_the_loop_leaves_and_the_other_trains_on(monkeypatch):
+    monkeypatch.setenv("LOOP_WRITES", "1")
+    job = SamJob("hierarchical", 1, 2)
+    job.processes.append(job.start(0))
+    job.wait_for_steps([0])
+    job.processes.append(job.start(1))
+    assert job.processes[1].wait(LIMIT) == 2 and "do so in `update`" in job.log(1), job.tail(1)
+    job.wait_for_steps([0])
+    job.end()

@@ -36,6 +36,21 @@ TensorMap tensors_of_run(const TrainingState& state) {
   return tensors;
 }
 
+std::vector<at::Tensor> shared_recipe_state(const TrainingState& state) {
+  std::vector<at::Tensor> tensors;
+  if (state.outer_optimizer != nullptr) {
+    return tensors;  // DiLoCo's replicas differ between its rounds
+  }
+  for (const auto& read : state.optimizer.recipe_state()) {
+    for (const auto& [name, tensor] : read()) {
+      if (tensor.numel() > 1) {
+        tensors.push_back(tensor);
+      }
+    }
+  }
+  return tensors;
+}
+
 bool ComputeWrites::needs_copy(const std::string& name) const {
   if (name.starts_with(kOptimizerPrefix)) {
     return steps_optimizer_;

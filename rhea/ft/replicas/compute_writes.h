@@ -12,11 +12,15 @@
 #include <map>
 #include <set>
 #include <string>
+#include <vector>
 
 namespace rhea {
 
 // Returns the weights, the optimizer's state and the registered state, by name.
 TensorMap tensors_of_run(const TrainingState& state);
+
+// Returns the registered tensors that all replicas must have alike. A number may be a replica's own measurement.
+std::vector<at::Tensor> shared_recipe_state(const TrainingState& state);
 
 class ComputeWrites {
  public:

@@ -13,6 +13,25 @@
 namespace rhea {
 namespace {
 
+constexpr int kHashBits = 31;  // a checksum has two such hashes: of the base model, and of what the recipe keeps
+
+std::int64_t hash_of_sums(const std::vector<at::Tensor>& sums) {
+  Xxh64 hash;
+  if (!sums.empty()) {
+    const at::Tensor all = at::stack(sums).cpu();
+    hash.update(all.const_data_ptr(), all.nbytes());
+  }
+  return static_cast<std::int64_t>(hash.digest() >> (64 - kHashBits));
+}
+
+// A replica whose recipe has written a tensor still outvotes one that has just joined.
+std::int64_t age_of(std::int64_t checksum, const FrozenBallot& previous) {
+  if (checksum == previous.checksum) {
+    return previous.age;
+  }
+  return checksum >> kHashBits == previous.checksum >> kHashBits ? 1 : 0;
+}
+
 // Takes comparable ballots by replica.
 std::set<std::size_t> outvoted_replicas(const std::map<std::size_t, FrozenBallot>& ballots) {
   std::map<std::int64_t, std::pair<int, std::int64_t>> support;  // votes and age, by checksum
@@ -40,31 +59,30 @@ at::Tensor wrapping_sum(const at::Tensor& values) {
   return bytes.view(word).sum(word).to(at::kInt);
 }
 
-FrozenBallot next_frozen_ballot(const Model& model, const FrozenBallot& previous) {
-  std::vector<at::Tensor> sums;
+FrozenBallot next_frozen_ballot(const Model& model, const FrozenBallot& previous, std::span<const at::Tensor> registered) {
+  std::vector<at::Tensor> of_base;
+  std::vector<at::Tensor> of_recipe;  // which may write them in any step
   std::string format = c10::DeviceTypeName(model.device().type());
   bool is_quantized = false;
   for (const Parameter& parameter : model.parameters()) {
     const at::Tensor& values = parameter.shard.defined() ? parameter.shard : parameter.tensor;
     if (!parameter.is_trained() && !values.is_meta() && values.numel() > 0 && values.storage().nbytes() > 0) {
-      sums.push_back(wrapping_sum(values).to(model.device()));
+      (model.is_checkpointed(parameter) ? of_recipe : of_base).push_back(wrapping_sum(values).to(model.device()));
       format += fmt::format(" {} {}", c10::toString(values.scalar_type()), values.numel());
       is_quantized = is_quantized || parameter.blocks.has_value();
     }
   }
-  if (sums.empty()) {
+  for (const at::Tensor& values : registered) {
+    of_recipe.push_back(wrapping_sum(values).to(model.device()));
+  }
+  if (of_base.empty() && of_recipe.empty()) {
     return {};
   }
   if (is_quantized) {
     format += describe_platform();  // each replica may have rounded them itself
   }
-  const at::Tensor all = at::stack(sums).cpu();
-  Xxh64 hash;
-  hash.update(all.const_data_ptr(), all.nbytes());
-  const auto checksum = static_cast<std::int64_t>(hash.digest() >> 1);
-  return {.checksum = checksum,
-          .format = static_cast<std::int64_t>(xxh64(format) >> 1),
-          .age = checksum == previous.checksum ? previous.age : 0};
+  const std::int64_t checksum = (hash_of_sums(of_base) << kHashBits) | hash_of_sums(of_recipe);
+  return {.checksum = checksum, .format = static_cast<std::int64_t>(xxh64(format) >> 1), .age = age_of(checksum, previous)};
 }
 
 std::optional<ChecksumMismatch> vote_on_frozen_weights(std::span<const FrozenBallot> ballots, std::size_t ranks_per_replica) {

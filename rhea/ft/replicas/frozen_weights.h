@@ -20,8 +20,8 @@ struct FrozenBallot {
 // Returns a checksum of the bytes as an int32 scalar on their device.
 at::Tensor wrapping_sum(const at::Tensor& values);
 
-// Reads all frozen weights once, on their device.
-FrozenBallot next_frozen_ballot(const Model& model, const FrozenBallot& previous);
+// Reads all frozen weights and the registered tensors once, on their device.
+FrozenBallot next_frozen_ballot(const Model& model, const FrozenBallot& previous, std::span<const at::Tensor> registered = {});
 
 // Takes one ballot per rank, replica after replica, and compares those of one format. The checksum with the most votes wins, and
 // of equally many the oldest: the other one has just changed, or just joined.

@@ -51,7 +51,10 @@ void Replicas::resolve(const ChecksumMismatch& mismatch) {
   if (mismatch.subject == ChecksumMismatch::Subject::kFrozenWeights) {
     const std::string problem = fmt::format("step {}: checksum mismatch of the frozen weights on {}", step, outvoted);
     if (is_outvoted) {
-      fail_usage("{}. Check this machine's memory and its copy of the base model", problem);
+      fail_usage(
+          "{}. If the recipe changes those or registered state, do so in `update`, from values that all replicas share: one that "
+          "heals runs nothing else of the loop. Otherwise check this machine's memory and its copy of the base model",
+          problem);
     }
     log_warning("{}; retrying the step with the remaining replicas", problem);
     return;

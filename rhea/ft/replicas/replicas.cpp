@@ -637,7 +637,7 @@ std::optional<ChecksumMismatch> Replicas::agree(Wish wish, std::int64_t batch) {
   const auto row = [&](Row index) { return all.subspan(index * ranks, ranks); };
   all.back() = static_cast<std::int64_t>(wish);
   if (!source_ && (workers_ > 1 || frozen_->checksum == kNoChecksum)) {  // a replica that is alone gains age too
-    *frozen_ = next_frozen_ballot(state_.model, *frozen_);
+    *frozen_ = next_frozen_ballot(state_.model, *frozen_, shared_recipe_state(state_));
   }
   if (!source_ && workers_ > 1) {
     row(kBatch)[rank] = batch;
