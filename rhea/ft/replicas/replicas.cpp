@@ -526,7 +526,7 @@ std::optional<StepTotals> Replicas::attempt(std::span<const Batch> batches) {
   const auto forget = c10::make_scope_exit([this] { attempted_ = {}; });
   writes_->begin();
   const std::optional<StepTotals> totals = add_up(share(batches), Wish::kNothing, checksum);
-  if (!totals) {
+  if (!totals && !has_other_weights_) {  // a flipped bit is no write, and healing replaces it
     writes_->roll_back();
   }
   writes_->end(totals.has_value());
