@@ -142,7 +142,11 @@ void print_final_plot(const TrainConfig& config) {
   const bool is_asked_for = origin == ValueOrigin::kCommandLine || origin == ValueOrigin::kFile;
   const DetailScope details(!is_asked_for && !config.result_name().empty());
   const bool colour = wants_colour(STDOUT_FILENO) && !config.metrics.disable_color_printing;
-  print_unwrapped(terminal_loss_plot(fs::path(config.job.dump_folder) / "metrics.jsonl", colour));
+  try {
+    print_unwrapped(terminal_loss_plot(fs::path(config.job.dump_folder) / "metrics.jsonl", colour));
+  } catch (const Error& error) {
+    log_info("{}", error.what());  // a replica that has replayed all its steps has logged none
+  }
 }
 
 }  // namespace
