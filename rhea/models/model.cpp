@@ -3,6 +3,7 @@
 #include "rhea/core/error.h"
 #include "rhea/models/blocks/handover.h"
 #include "rhea/models/pictures/picture_inputs.h"
+#include "rhea/models/recompute.h"
 #include "rhea/ops/attention.h"
 #include "rhea/ops/device/host_copy.h"
 #include "rhea/ops/fp32_linear.h"
@@ -79,8 +80,8 @@ Model::Outputs Model::run(at::Tensor tokens, Context context, std::shared_ptr<co
   for (std::int64_t i = 0; i < shape_.layers; ++i) {
     const Body layer = [this, i, context](const at::Tensor& input) { return run_layer(i, input, context); };
     const bool recompute = recompute_every_ > 0 && i % recompute_every_ == 0;
-    x = run_part(i + 1, recompute ? [layer](const at::Tensor& input) { return ops::checkpoint(layer, input); } : layer, x,
-                 context);
+    const Body recomputed = [this, layer](const at::Tensor& input) { return checkpoint_layer(*this, layer, input); };
+    x = run_part(i + 1, recompute ? recomputed : layer, x, context);
   }
   x = run_part(shape_.layers + 1, [this](const at::Tensor& input) { return final_norm(input); }, x, context);
   return {x, head.tensor.defined() ? head : output_weight().weight()};

@@ -3,6 +3,7 @@
 #include "rhea/models/module.h"
 
 #include "rhea/core/error.h"
+#include "rhea/models/recompute.h"
 #include "rhea/ops/gradient.h"
 
 #include <ATen/ops/empty.h>
@@ -80,7 +81,7 @@ Tensors Module::run_layers(const Tensors& inputs) const {
     const Body layer = [this, i, bundle, outputs](const at::Tensor& x) {
       return pack_bundle(layers_[i](unpack_bundle(x, *bundle)), x.device(), *outputs);
     };
-    const Body recomputed = [&layer](const at::Tensor& x) { return ops::checkpoint(layer, x); };
+    const Body recomputed = [this, &layer](const at::Tensor& x) { return checkpoint_layer(*this, layer, x); };
     const bool recomputes = recompute_every_ > 0 && i % recompute_every_ == 0;
     scalar = run_part(i + 1, recomputes ? recomputed : layer, scalar, Context());
     bundle = outputs;
