@@ -11,8 +11,11 @@
 #include <ATen/ops/zeros_like.h>
 #include <c10/core/GradMode.h>
 #include <c10/core/StorageImpl.h>
+#include <torch/csrc/autograd/variable.h>
 
+#include <algorithm>
 #include <memory>
+#include <ranges>
 #include <utility>
 
 namespace rhea {
@@ -24,7 +27,8 @@ void free_memory(const c10::Storage& whole) {
   storage->set_data_ptr_noswap(c10::DataPtr(nullptr, storage->device()));
   storage->release_data_and_set_meta_custom_data_ptr_error_msg_(
       "a sharded parameter was accessed outside its FSDP unit: it is unsharded only while its layer computes. Set its values "
-      "with load_parameter(), and read them with gather_parameter(). A Module's layer may use only its own matrices. In a "
+      "with load_parameter(), and read them with gather_parameter(). A Module's layer may use only its own matrices, and returns "
+      "no view of one. In a "
       "language "
       "model, a tensor that passes between layers beside the hidden states needs DDP and activation_checkpoint.mode=none");
 }
@@ -75,6 +79,21 @@ void watch_gradients_of_shard(const Parameter& parameter, const bool& is_in_micr
     return is_in_microbatch && gradient.defined() ? move_gradient_to_matrix(parameter, gradient) : gradient;
   });
   parameter.shard.set_requires_grad(is_trained);
+}
+
+// Reduced gradients are put into the shard, so autograd would never call a recipe's hook there.
+void require_no_hook_on_shard(const Parameter& parameter) {
+  const torch::autograd::AutogradMeta* meta = torch::autograd::impl::get_autograd_meta(parameter.shard);
+  if (meta == nullptr || meta->cpp_hooks_list_ == nullptr) {
+    return;
+  }
+  // The first is that of watch_gradients_of_shard().
+  if (std::ranges::any_of(*meta->cpp_hooks_list_ | std::views::drop(1), [](const auto& hook) { return hook != nullptr; })) {
+    fail_usage(
+        "kept() of {} has a gradient hook, which FSDP cannot call. Register it on the parameter's `tensor`, or change "
+        "kept().grad() after compute_gradients()",
+        parameter.name);
+  }
 }
 
 }  // namespace
@@ -151,6 +170,7 @@ void Exchange::start_gather(std::size_t unit) {
       fail_usage("the recipe has replaced the tensor of {}, which FSDP cannot follow. Set its values with load_parameter()",
                  parameter->name);
     }
+    require_no_hook_on_shard(*parameter);
     member.shard_version = parameter->shard._version();
     buffers.push_back(at::empty(parameter->tensor.sizes(), parameter->tensor.options().requires_grad(false)));
     buffers.back().narrow(0, parameter->first_row, parameter->shard.size(0)).copy_(parameter->shard);

@@ -181,6 +181,18 @@ TEST_P(AnyLayout, AParameterMayScaleAMeanOverNothing) {
   });
 }
 
+TEST_P(AnyLayout, RecomputesALayerAsFrozenAsItWas) {
+  expect_result_of_one_process(GetParam(), [](SmallTrainer& trainer) {
+    trainer.module.set_recompute_every(trainer.layout.ranks->size() == 1 ? 0 : 1);
+    trainer.step([&trainer](Model& /*model*/, const Microbatch& batch) {
+      trainer.matrix(1).tensor.set_requires_grad(false);
+      const at::Tensor adversarial = trainer.outputs(batch).sum();
+      trainer.matrix(1).tensor.set_requires_grad(true);
+      return adversarial + trainer.outputs(batch).square().sum();
+    });
+  });
+}
+
 TEST_P(AnyLayout, RejectsRanksThatFreezeDifferently) {
   on_two_ranks(GetParam(), [](SmallTrainer& trainer) {
     trainer.matrix(0).tensor.set_requires_grad(trainer.layout.ranks->rank() == 0);
@@ -256,6 +268,11 @@ TEST(Fsdp, RejectsWhatWouldDifferFromOneProcess) {
 
     const auto penalty = [&](Model& /*model*/, const Microbatch& /*batch*/) { return matrix.kept().square().sum(); };
     expect_rejected([&] { trainer.step(penalty); }, "only this rank's shard");
+
+    abandon_microbatch(trainer.layout);
+    const unsigned hook = trainer.matrix(0).kept().register_hook([](const at::Tensor& gradient) { return gradient * 2; });
+    expect_rejected([&] { trainer.plain_step(); }, "has a gradient hook");
+    trainer.matrix(0).kept().remove_hook(hook);
 
     abandon_microbatch(trainer.layout);
     trainer.matrix(0).tensor.set_data(at::zeros({kWidth, kWidth}));
