@@ -3,6 +3,7 @@
 #include "rhea/core/error.h"
 #include "rhea/core/random.h"
 #include "rhea/models/base_weights.h"
+#include "rhea/models/write_back.h"
 #include "rhea/ops/cpu/task_queue.h"
 
 #include <ATen/ops/empty.h>
@@ -105,6 +106,7 @@ const at::Tensor& Parameter::kept() const {
     return tensor;
   }
   is_trained();  // updates the shard's requires_grad, which the caller may read or set
+  write_back(*this);
   return shard;
 }
 

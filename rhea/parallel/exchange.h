@@ -62,8 +62,6 @@ class Exchange {
     GradientUse use = GradientUse::kUnused;
     at::Tensor late_gradient = {};
     c10::Storage storage = {};  // of the tensor that the model computes with
-    std::int64_t tensor_version = 0;
-    std::int64_t shard_version = 0;  // both as of the all-gather
   };
   struct Unit {
     std::vector<Parameter*> parameters = {};
@@ -93,7 +91,6 @@ class Exchange {
   void open(std::size_t unit, std::size_t next);
   void close(std::size_t unit);
   void close_all();
-  void keep_write(const Parameter& parameter);
   void require_current_units() const;
 
   // exchange.cpp

@@ -2,12 +2,12 @@
 #include "rhea/parallel/exchange.h"
 
 #include "rhea/core/error.h"
+#include "rhea/models/write_back.h"
 #include "rhea/parallel/collectives.h"
 #include "rhea/parallel/expert_parallel.h"
 #include "rhea/parallel/frozen_weights.h"
 
 #include <ATen/ops/empty.h>
-#include <ATen/ops/where.h>
 #include <ATen/ops/zeros_like.h>
 #include <c10/core/GradMode.h>
 #include <c10/core/StorageImpl.h>
@@ -165,13 +165,13 @@ void Exchange::start_gather(std::size_t unit) {
   const c10::NoGradGuard no_grad;
   std::vector<at::Tensor> buffers;
   for (const Parameter* parameter : units_[unit].parameters) {
-    Member& member = members_.at(parameter);
+    const Member& member = members_.at(parameter);
     if (parameter->tensor.storage().unsafeGetStorageImpl() != member.storage.unsafeGetStorageImpl()) {
       fail_usage("the recipe has replaced the tensor of {}, which FSDP cannot follow. Set its values with load_parameter()",
                  parameter->name);
     }
     require_no_hook_on_shard(*parameter);
-    member.shard_version = parameter->shard._version();
+    note_gather(*parameter);
     buffers.push_back(at::empty(parameter->tensor.sizes(), parameter->tensor.options().requires_grad(false)));
     buffers.back().narrow(0, parameter->first_row, parameter->shard.size(0)).copy_(parameter->shard);
   }
@@ -186,9 +186,8 @@ void Exchange::open(std::size_t unit, std::size_t next) {
   if (opened.state == Unit::State::kArriving) {
     opened.arriving.wait();
     for (std::size_t i = 0; i < opened.parameters.size(); ++i) {
-      Member& member = members_.at(opened.parameters[i]);
-      lend_memory(opened.buffers[i], member.storage);
-      member.tensor_version = opened.parameters[i]->tensor._version();
+      lend_memory(opened.buffers[i], members_.at(opened.parameters[i]).storage);
+      note_unsharded(*opened.parameters[i], true);
     }
     opened.buffers.clear();
     opened.state = Unit::State::kOpen;
@@ -205,9 +204,8 @@ void Exchange::close(std::size_t unit) {
   closed.arriving.wait();
   closed.buffers.clear();
   for (const Parameter* parameter : closed.parameters) {
-    if (closed.state == Unit::State::kOpen) {
-      keep_write(*parameter);
-    }
+    write_back(*parameter);
+    note_unsharded(*parameter, false);
     free_memory(members_.at(parameter).storage);
   }
   closed.state = Unit::State::kClosed;
@@ -222,32 +220,15 @@ void Exchange::close_all() {
 void Exchange::keep_writes() {
   for (const Unit& unit : units_) {
     for (std::size_t i = 0; unit.state == Unit::State::kOpen && i < unit.parameters.size(); ++i) {
-      keep_write(*unit.parameters[i]);
+      write_back(*unit.parameters[i]);
     }
   }
-}
-
-// The matrix may have fewer bits than its shard, whose elements therefore change only where they were written.
-void Exchange::keep_write(const Parameter& parameter) {
-  Member& member = members_.at(&parameter);
-  if (!parameter.has_master_shard() || parameter.tensor._version() == member.tensor_version) {
-    return;
-  }
-  if (parameter.shard._version() != member.shard_version) {
-    fail_usage("the recipe has changed both `tensor` and kept() of {}, which are copies under FSDP. Use load_parameter()",
-               parameter.name);
-  }
-  const at::Tensor shard = parameter.shard.detach();
-  const at::Tensor written = parameter.tensor.detach().narrow(0, parameter.first_row, shard.size(0));
-  shard.copy_(at::where(written.eq(shard.to(written.scalar_type())), shard, written));
-  member.tensor_version = parameter.tensor._version();
-  member.shard_version = parameter.shard._version();
 }
 
 // One rank may run a gathered model alone, so it cannot gather again by itself.
 void Exchange::require_current_units() const {
   for (const auto& [parameter, member] : members_) {
-    if (member.storage && parameter->has_master_shard() && parameter->shard._version() != member.shard_version) {
+    if (member.storage && has_shard_changed_since_gather(*parameter)) {
       fail_usage("{} has changed since gather_weights(), whose copy this pass would use. Call gather_weights() again",
                  parameter->name);
     }

@@ -160,7 +160,9 @@ TEST_P(AnyLayout, LoadsAndFreezesThroughEitherTensor) {
 TEST_P(AnyLayout, KeepsWhatIsWrittenToAGatheredMatrix) {
   expect_result_of_one_process(GetParam(), [](SmallTrainer& trainer) {
     gather_weights(trainer.layout);
+    const at::Tensor before = trainer.matrix(1).kept().detach().clone();
     trainer.matrix(1).tensor.detach().mul_(0.5);
+    EXPECT_TRUE(trainer.matrix(1).kept().equal(before * 0.5));
     trainer.plain_step();
   });
 }
