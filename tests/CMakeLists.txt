@@ -78,6 +78,6 @@ add_executable(sick_replica_runner e2e/sick_replica_runner.cpp)
 rhea_test_target(sick_replica_runner torch_tests rhea ${CMAKE_DL_LIBS})
 
 file(GLOB trainer_sources CONFIGURE_DEPENDS e2e/trainers/*.cpp)
-add_executable(trainers_runner ${trainer_sources})
-set_target_properties(trainers_runner PROPERTIES UNITY_BUILD "${RHEA_UNITY}" UNITY_BUILD_BATCH_SIZE 0)
+rhea_unit(trainers_runner ${trainer_sources})
+add_executable(trainers_runner ${unit})
 rhea_test_target(trainers_runner torch_tests rhea)
