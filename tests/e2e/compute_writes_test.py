@@ -53,20 +53,21 @@ def test_a_layer_that_the_loop_has_unfrozen_stays_so_after_a_resume():
 
 
 @pytest.mark.parametrize(
-    ("topology", "ranks", "replicas", "uphill"),
+    ("topology", "ranks", "replicas", "uphill", "step"),
     [
-        ("hierarchical", 1, 2, "detach"),
-        ("hierarchical", 1, 2, "data"),
-        ("hierarchical", 1, 2, "optimizer"),
-        ("hierarchical", 1, 3, "detach"),
-        ("hierarchical", 2, 2, "detach"),
-        ("flat", 2, 2, "detach"),
+        ("hierarchical", 1, 2, "detach", "6"),
+        ("hierarchical", 1, 2, "data", "6"),
+        ("hierarchical", 1, 2, "optimizer", "6"),
+        ("hierarchical", 1, 2, "optimizer", "1"),  # the first step that the other replica computes
+        ("hierarchical", 1, 3, "detach", "6"),
+        ("hierarchical", 2, 2, "detach", "6"),
+        ("flat", 2, 2, "detach", "6"),
     ],
 )
-def test_sam_with_a_kill_in_its_second_pass_has_the_losses_of_one_process(topology, ranks, replicas, uphill, monkeypatch):
+def test_sam_with_a_kill_in_its_second_pass_has_the_losses_of_one_process(topology, ranks, replicas, uphill, step, monkeypatch):
     monkeypatch.setenv("UPHILL", uphill)
     job = SamJob(topology, ranks, replicas)
-    job.processes = [job.start(0, DIES_AT="6"), *map(job.start, range(1, replicas))]
+    job.processes = [job.start(0, DIES_AT=step), *map(job.start, range(1, replicas))]
     assert job.processes[0].wait(LIMIT) in (-signal.SIGKILL, 128 + signal.SIGKILL, 1), job.tail(0)
     job.heal(0)
     job.end()

@@ -52,10 +52,10 @@ std::vector<at::Tensor> shared_recipe_state(const TrainingState& state) {
 }
 
 bool ComputeWrites::needs_copy(const std::string& name) const {
-  if (name.starts_with(kOptimizerPrefix)) {
-    return steps_optimizer_;
+  if (!has_committed_ || steps_optimizer_) {
+    return true;
   }
-  return !has_committed_ || moves_weights_ || steps_optimizer_ || written_earlier_.contains(name);
+  return !name.starts_with(kOptimizerPrefix) && (moves_weights_ || written_earlier_.contains(name));
 }
 
 void ComputeWrites::begin() {
