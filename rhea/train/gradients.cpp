@@ -293,7 +293,7 @@ StepLosses compute_regularized_gradients(Model& model, std::span<const Microbatc
   require_frozen_base(model);
   const auto counter = std::make_shared<FlopCounter>();
   const FlopCounting counting(counter);
-  const auto [items, weight, are_frozen_alike] =
+  const auto [items, needed, weight, are_frozen_alike] =
       count_globally(objective, microbatches, *layout.ranks, hash_of_trained_set(model));
   if (!are_frozen_alike) {
     fail_usage("compute_gradients: the ranks train different parameters. Freeze and unfreeze the same ones on every rank");
@@ -320,7 +320,7 @@ StepLosses compute_regularized_gradients(Model& model, std::span<const Microbatc
   if (regularizer && losses.global_valid_labels > 0) {
     accumulation.regularize(regularizer);
   }
-  accumulation.run(with_items(microbatches, items));
+  accumulation.run(losses.global_valid_labels > 0 ? needed : std::vector<const Microbatch*>());
   const std::vector<at::Tensor> gradients = gradients_of(trained_parameters(model));
   if (losses.global_valid_labels > 0 && gradients.empty() && !layout.pipeline) {
     require_graph(has_graph, *layout.ranks);

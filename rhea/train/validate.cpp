@@ -26,7 +26,7 @@ StepLosses evaluate_step(Model& model, std::span<const Microbatch> microbatches,
   StepLosses losses = count_step(objective, microbatches, model.device());
   losses.loss_sum = losses.loss_sum.to(at::kDouble);
   // Ranks run a sharded model together, also those whose own microbatch has no items.
-  const std::vector<const Microbatch*> needed = with_items(microbatches, count_items(objective, microbatches, *layout.ranks));
+  const std::vector<const Microbatch*> needed = count_globally(objective, microbatches, *layout.ranks).needed;
   const auto forward = [&](int i, bool has_loss) {
     const auto evaluate = [&] { return objective.evaluate(model, *needed[i]); };
     const auto sums = objective.normalizer(*needed[i]) == 0 ? evaluate_idly(objective, layout, evaluate) : evaluate();

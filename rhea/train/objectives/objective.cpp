@@ -48,16 +48,27 @@ std::vector<std::int64_t> count_items(const Objective& objective, std::span<cons
 
 GlobalCounts count_globally(const Objective& objective, std::span<const Microbatch> microbatches, ProcessGroup& ranks,
                             std::uint16_t tag) {
-  std::vector<double> counts(microbatches.size());
-  std::ranges::transform(microbatches, counts.begin(), objective.normalizer);
+  const std::size_t size = microbatches.size();
+  std::vector<double> counts(2 * size);
+  for (std::size_t i = 0; i < size; ++i) {
+    counts[i] = static_cast<double>(objective.normalizer(microbatches[i]));
+    counts[size + i] = static_cast<double>(microbatches[i].valid_labels);
+  }
   const auto own = static_cast<double>(tag);
   counts.insert(counts.end(), {sum_of_weights(microbatches), 1, own, own * own});
   at::Tensor sums = at::tensor(counts, at::kDouble);
   ranks.all_reduce(sums, ReduceOp::kSum);
   const std::span totals(sums.const_data_ptr<double>(), counts.size());
-  const std::span items = totals.first(microbatches.size());
-  const std::span rest = totals.subspan(items.size());
+  std::vector<const Microbatch*> needed;
+  for (std::size_t i = 0; i < size; ++i) {
+    if (totals[i] > 0 || totals[size + i] > 0) {
+      needed.push_back(&microbatches[i]);
+    }
+  }
+  const std::span items = totals.first(size);
+  const std::span rest = totals.subspan(2 * size);
   return {.items = std::vector<std::int64_t>(items.begin(), items.end()),
+          .needed = std::move(needed),
           .weight = rest[0],
           .are_tags_equal = rest[2] == rest[1] * own && rest[3] == rest[1] * own * own};
 }
@@ -72,16 +83,6 @@ StepLosses count_step(const Objective& objective, std::span<const Microbatch> mi
     losses.valid_labels += objective.normalizer(microbatch);
   }
   return losses;
-}
-
-std::vector<const Microbatch*> with_items(std::span<const Microbatch> microbatches, std::span<const std::int64_t> items) {
-  std::vector<const Microbatch*> found;
-  for (std::size_t i = 0; i < microbatches.size(); ++i) {
-    if (items[i] > 0) {
-      found.push_back(&microbatches[i]);
-    }
-  }
-  return found;
 }
 
 void report_once(StepLosses& losses, const Layout& layout) {

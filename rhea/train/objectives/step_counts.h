@@ -10,7 +10,9 @@ namespace rhea {
 
 struct GlobalCounts {
   std::vector<std::int64_t> items;  // of each microbatch
-  double weight = 0;                // of all labels; 0 without weights
+  // The microbatches that have items or labels on any rank, since an example may add to the loss without being an item.
+  std::vector<const Microbatch*> needed;
+  double weight = 0;  // of all labels; 0 without weights
   bool are_tags_equal = true;
 };
 
@@ -20,9 +22,6 @@ GlobalCounts count_globally(const Objective& objective, std::span<const Microbat
 
 // Returns this rank's tokens and items, with a loss and metrics of zero.
 StepLosses count_step(const Objective& objective, std::span<const Microbatch> microbatches, at::Device device);
-
-// Returns the microbatches that have items on any rank, by count_items(). All ranks skip the others.
-std::vector<const Microbatch*> with_items(std::span<const Microbatch> microbatches, std::span<const std::int64_t> items);
 
 // Of ranks that worked on the same microbatches, leaves the sums and counts with one and zeros with the others, so that they can
 // be added over all ranks. computed_tokens is shared evenly, for throughput per rank.

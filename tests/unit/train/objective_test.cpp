@@ -9,6 +9,7 @@
 #include "tests/unit/models/tiny_models.h"
 
 #include <ATen/TensorOperators.h>
+#include <ATen/ops/arange.h>
 #include <ATen/ops/log_sigmoid.h>
 #include <ATen/ops/randint.h>
 #include <gtest/gtest.h>
@@ -62,6 +63,21 @@ TEST(Objective, IsAMeanOverItsOwnItems) {
   Objective unnamed = pairwise_objective();
   unnamed.metric_names.clear();
   EXPECT_THROW(compute_gradients(*model, split(tokens, labels, {10}), *rank, precision, unnamed), Error);
+}
+
+// As a detector's loss is divided by the number of its positives.
+TEST(Objective, HasTheLossOfExamplesThatAreNoItems) {
+  const auto model = tiny_model("llama");
+  const at::Tensor tokens = at::arange(24, at::kLong).view({4, 6});
+  const Objective objective{.normalizer = [](const Microbatch& batch) { return batch.labels.eq(0).sum().item<std::int64_t>(); }};
+  const double expected = model->loss_sum({tokens, {}}, tokens).item<double>();
+  std::vector<Microbatch> microbatches = split(tokens, tokens, {1, 3});
+  for (Microbatch& microbatch : microbatches) {
+    microbatch.valid_labels = microbatch.labels.numel();
+  }
+  const auto rank = single_rank_group();
+  MixedPrecision precision("float32", *model, at::kCPU);
+  EXPECT_NEAR(compute_gradients(*model, microbatches, *rank, precision, objective).loss_sum.item<double>(), expected, 1e-3);
 }
 
 }  // namespace
