@@ -1,5 +1,4 @@
 #include "rhea/metrics/clusters.h"
-
 #include "rhea/metrics/significance.h"
 
 #include <algorithm>
@@ -34,13 +33,26 @@ Interval cluster_interval(double proportion, std::span<const std::int64_t> input
   return wilson_interval(proportion * examples, examples);
 }
 
-bool are_clusters_within_noise(std::span<const double> differences) {
-  constexpr double kChiSquare = 3.8415;
-  constexpr double kRounding = 1e-9;
-  const auto changed = std::ranges::count_if(differences, [](double difference) { return std::abs(difference) > kRounding; });
-  const double sum = std::reduce(differences.begin(), differences.end());
-  return changed < kFewestForSignTest ||
-         sum * sum < kChiSquare * std::inner_product(differences.begin(), differences.end(), differences.begin(), 0.0);
+bool is_within_noise(const RatioScore& before, const RatioScore& after, std::span<const std::int64_t> inputs) {
+  const auto mean_denominator = [](const RatioScore& score) {
+    return std::reduce(score.denominators.begin(), score.denominators.end()) / static_cast<double>(score.denominators.size());
+  };
+  const auto by_cluster = [inputs](const RatioScore& score) {
+    return inputs.empty() ? score.denominators : cluster_deviations(score.denominators, inputs);
+  };
+  const double mean_before = mean_denominator(before);
+  const double mean_after = mean_denominator(after);
+  const double pooled = ((before.value * mean_before) + (after.value * mean_after)) / (mean_before + mean_after);
+  const std::vector<double> sizes_before = by_cluster(before);
+  const std::vector<double> sizes_after = by_cluster(after);
+  std::vector<double> first;
+  std::vector<double> second;
+  for (std::size_t i = 0; i < sizes_before.size(); ++i) {
+    first.push_back((before.deviations[i] * mean_before) + (before.value * sizes_before[i]));
+    second.push_back((after.deviations[i] * mean_after) + (after.value * sizes_after[i]) -
+                     (pooled * (sizes_after[i] - sizes_before[i])));
+  }
+  return is_within_noise(first, second);
 }
 
 }  // namespace rhea

@@ -18,8 +18,15 @@ double effective_examples(std::span<const std::int64_t> inputs);
 // Returns Wilson's interval for that size.
 Interval cluster_interval(double proportion, std::span<const std::int64_t> inputs);
 
-// Tests the paired differences of clusters by flipping their signs, in the normal approximation. The sign test would ignore their
-// weights, and the t-test trusts a few clusters too much.
-bool are_clusters_within_noise(std::span<const double> differences);
+// A score that is a ratio of two sums over the examples, such as a loss per token. A mean has a denominator of 1 for each.
+struct RatioScore {
+  double value = 0;
+  std::span<const double> deviations;  // one per cluster, or without `inputs` per example
+  std::vector<double> denominators;    // of each example
+};
+
+// Makes the sign-flip test on what each cluster has beyond the score of both models together. A cluster that has not changed then
+// counts for neither, however much the others move the score.
+bool is_within_noise(const RatioScore& before, const RatioScore& after, std::span<const std::int64_t> inputs);
 
 }  // namespace rhea
