@@ -54,7 +54,7 @@ void LoraConfig::declare(KeyTable& keys) {
            "tokens whose embedding and head rows are trained too; auto: added and special tokens of the data that are untrained "
            "in the base model; none: no token");
   keys.add(kOwn, "replay", &replay,
-           "weight of a KL term toward the starting model on bundled general chats; a larger one forgets less, and learns more "
+           "weight of a KL term toward the base on bundled general chats; a larger one forgets less, and learns more "
            "slowly; 0: none; -1: the usual weight if an assistant learns chats or pairs, and none for tables, labels and text. "
            "The default is 0 if optimizer.lr is given",
            at_least(-1));

@@ -96,6 +96,9 @@ class Model {
   Outputs forward(const ModelInputs& inputs);
   at::Tensor hidden_states(const ModelInputs& inputs) { return forward(inputs).hidden_states; }
 
+  // Internal: tells whether ModelInputs::share_prefixes applies.
+  bool can_share_prefixes(const ModelInputs& inputs) const;
+
   // Hidden states of the next tokens [batch, new] after those in the cache, which grows by them. No gradients.
   at::Tensor hidden_states_cached(const at::Tensor& tokens, KeyValueCache& cache);
 
@@ -272,7 +275,6 @@ class Model {
   Outputs forward_where(const ModelInputs& inputs, const at::Tensor& wanted, std::shared_ptr<AuxiliaryLoss> auxiliary_loss = {});
   std::shared_ptr<AuxiliaryLoss> take_auxiliary_loss(const at::Tensor& tokens);
   Context context_of(const ModelInputs& inputs) const;
-  bool can_share_prefixes(const ModelInputs& inputs) const;
   Outputs run(at::Tensor tokens, Context context, std::shared_ptr<const PassPictures> pictures);
   at::Tensor run_part(std::int64_t part, const Body& body, const at::Tensor& x, const Context& context) const;
   at::Tensor run_head(const ModelInputs& inputs, const at::Tensor& labels, bool is_per_token);

@@ -13,6 +13,7 @@
 #include <c10/core/GradMode.h>
 #include <fmt/ranges.h>
 
+#include <ATen/ops/cat.h>
 #include <algorithm>
 #include <utility>
 
@@ -26,11 +27,25 @@ struct KlSums {
   at::Tensor grad_hidden = {}, grad_weight = {}, grad_token_rows = {};  // undefined: not wanted
 };
 
-at::Tensor block_logits(const at::Tensor& rows, const Weight& head) {
-  const at::Tensor logits = multiply_by_transposed(rows, head, at::kFloat);
+void replace_token_rows(const at::Tensor& logits, const at::Tensor& rows, const Weight& head) {
   if (head.token_rows) {
     logits.index_copy_(1, head.token_rows->ids, rows.to(at::kFloat).mm(head.token_rows->values.t()));
   }
+}
+
+// Returns the logits of both. On a CPU, a few rows cost about as much as twice as many, so a shared matrix is read once.
+std::vector<at::Tensor> block_logits(const LazyLogits& student, const LazyLogits& teacher) {
+  const bool shares_matmul = student.hidden.is_cpu() && student.head.tensor.is_set_to(teacher.head.tensor) &&
+                             student.hidden.scalar_type() == teacher.hidden.scalar_type();
+  std::vector<at::Tensor> logits;
+  if (shares_matmul) {
+    logits = multiply_by_transposed(at::cat({student.hidden, teacher.hidden}), student.head, at::kFloat).chunk(2);
+  } else {
+    logits = {multiply_by_transposed(student.hidden, student.head, at::kFloat),
+              multiply_by_transposed(teacher.hidden, teacher.head, at::kFloat)};
+  }
+  replace_token_rows(logits[0], student.hidden, student.head);
+  replace_token_rows(logits[1], teacher.hidden, teacher.head);
   return logits;
 }
 
@@ -94,8 +109,10 @@ void run_kl_blocks(const LazyLogits& student, const LazyLogits& teacher, const a
   const at::Tensor valid = to_device(on_host(mask).nonzero().squeeze(1), mask.device());
   for (std::int64_t begin = 0; begin < valid.size(0); begin += step) {
     const at::Tensor index = valid.narrow(0, begin, std::min(step, valid.size(0) - begin));
-    const at::Tensor rows = student.hidden.index_select(0, index), logits = block_logits(rows, head);
-    const at::Tensor teacher_logits = block_logits(teacher.hidden.index_select(0, index), teacher.head);
+    const at::Tensor rows = student.hidden.index_select(0, index);
+    const std::vector<at::Tensor> both = block_logits({rows, head}, {teacher.hidden.index_select(0, index), teacher.head});
+    const at::Tensor& logits = both[0];
+    const at::Tensor& teacher_logits = both[1];
     const at::Tensor cap_slope = softcap_in_place(logits, head.logit_softcap);
     softcap_in_place(teacher_logits, teacher.head.logit_softcap);
     compare_block(logits, teacher_logits, index, options, wants_gradient, sums);

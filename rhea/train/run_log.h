@@ -51,6 +51,10 @@ class RunLog {
   // Internal: the validation loss is not a cross entropy.
   void omit_perplexity() { has_perplexity_ = false; }
 
+  // Internal: what the run has said about replay at its start, for its end. Empty: nothing.
+  [[nodiscard]] const std::string& replay_line() const { return replay_line_; }
+  void set_replay_line(std::string line) { replay_line_ = std::move(line); }
+
   // Logs a memory plan that replaces the first.
   void replace_plan(const MemoryPlan& plan);
 
@@ -104,6 +108,7 @@ class RunLog {
   std::int64_t counted_steps_ = 0;                  // by this process
   std::string stop_cause_ = "a signal";
   std::shared_ptr<const HeldOutText> held_out_text_;
+  std::string replay_line_;
 };
 
 }  // namespace rhea

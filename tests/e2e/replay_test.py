@@ -13,7 +13,7 @@ from tiny_base import require_error, same_weights, warnings_of
 
 SETTINGS = ["adapter.replay=3", "training.global_batch_size=2", "training.seq_len=256", "validation.enable=false"]
 SETTINGS += ["eval.enable=false", "optimizer.lr=1e-2", "dataset.system_prompt=Hi.", "checkpoint.keep_latest_k=0"]
-REPLAYS = "replaying general chats"
+REPLAYS = "Replay is on"
 
 
 def train(root, run, *settings, check=True):
@@ -38,8 +38,25 @@ def root(tmp_path_factory):
     return folder
 
 
-def test_the_wait_for_the_targets_is_announced(root):
-    assert "reads the general chats" in (root / "run/rhea.log").read_text().partition(REPLAYS)[0]
+def test_the_start_and_the_end_say_why_it_replays(root):
+    line = "Replay is on, because adapter.replay is 3. For refusals or a tone on all topics, set adapter.replay=0"
+    assert (root / "run/rhea.log").read_text().count(line) == 2
+
+
+@pytest.mark.parametrize(
+    ("settings", "reason"),
+    [
+        ([], "optimizer.lr is given. To turn it on: adapter.replay=0.5"),
+        (["adapter.replay=0", "validation.enable=true", "validation.share=0.3", "eval.enable=true"], "adapter.replay is 0. To"),
+        (["adapter.replay=-1", "dataset.chat_template={}/own.jinja"], "dataset.chat_template is given. To"),
+        (["adapter.kind=none"], "it needs an adapter"),
+    ],
+)
+def test_they_also_say_why_it_does_not(root, tmp_path, settings, reason):
+    (tmp_path / "own.jinja").write_text(tiny_base.CHATML)
+    settings = [*SETTINGS[1:], f"job.dump_folder={tmp_path}/run", *(each.format(tmp_path) for each in settings)]
+    said = tiny_base.finetune(root, *settings)
+    assert all(f"Replay is off, because {reason}" in " ".join(text.split()) for text in (said.stderr, said.stdout))
 
 
 def test_no_replayed_question_is_reported():
@@ -49,7 +66,7 @@ def test_no_replayed_question_is_reported():
 
 @pytest.mark.parametrize("tokens", ["none", "<|im_end|>,e"])
 def test_the_gradient_is_that_of_pytorch(root, tmp_path, tokens):
-    """The term has no gradient at the start, so with SGD the second step differs by exactly its update."""
+    """The second step has the first term, with twice the weight. With SGD, it differs by exactly that update."""
     import peft
     import torch
     import transformers
@@ -65,14 +82,14 @@ def test_the_gradient_is_that_of_pytorch(root, tmp_path, tokens):
     model = transformers.LlamaForCausalLM.from_pretrained(base)
     model = peft.PeftModel.from_pretrained(model, tmp_path / "first/adapter", is_trainable=True)
     divergences = []
-    for question, response in chats_in("finetune/replay/general_chats.cpp")[3:6]:
+    for question, response in chats_in("finetune/replay/general_chats.cpp")[:4]:
         messages = [{"role": "system", "content": "Hi."}, {"role": "user", "content": question}]
         prompt = tokenizer.apply_chat_template(messages, tokenize=False, add_generation_prompt=True)
         ids, first = torch.tensor([tokenizer.encode(prompt + response)]), len(tokenizer.encode(prompt)) - 1
         with torch.no_grad(), model.disable_adapter():
             start = model(ids).logits[0, first:].log_softmax(-1)
         divergences.append((start.exp() * (start - model(ids).logits[0, first:].log_softmax(-1))).sum(-1))
-    (3 * torch.cat(divergences).mean()).backward()
+    (2 * 3 * torch.cat(divergences).mean()).backward()
 
     plain, rate = adapter_of(tmp_path / "plain"), losses(tmp_path / "plain")[2][2]
     for name, replayed in adapter_of(tmp_path / "replayed").items():
@@ -120,6 +137,8 @@ def test_an_assistant_replays_for_narrow_chats_alone(root, tmp_path):
     files = {
         "chats": [{"prompt": f"Is {i} open?", "completion": f"At {i}."} for i in range(20)],
         "varied": [{"prompt": q, "completion": a} for q, a in chats_in("finetune/replay/general_chats.cpp")],
+        "refusals": [{"prompt": f"Is {i} open?", "completion": f"At {i}."} for i in range(60)]
+        + [{"prompt": q, "completion": "Not here."} for q, _ in chats_in("finetune/replay/general_chats.cpp")[:6]],
         "labels": [{"prompt": f"Is {i} open?", "completion": "ab"[i % 2]} for i in range(20)],
         "texts": [{"text": f"Shop {i} is open."} for i in range(20)],
     }
@@ -129,7 +148,7 @@ def test_an_assistant_replays_for_narrow_chats_alone(root, tmp_path):
         assert (REPLAYS in train(root, tmp_path / name, *paths, "adapter.replay=-1").stderr) == (name == "chats")
     for name in ("chats", "varied"):
         log = rhea("resume", tmp_path / name, "training.steps=5").stderr
-        assert (REPLAYS in log) == (name == "chats") and "the prompts vary" not in log
+        assert (REPLAYS in log) == (name == "chats") and "the run began with" in log
 
 
 def test_an_obstacle_is_an_error_only_for_a_given_weight(root, tmp_path):

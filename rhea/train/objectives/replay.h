@@ -17,12 +17,18 @@ namespace rhea {
 // In a checkpoint: the weight that adapter.replay=-1 came to.
 inline constexpr const char* kReplayWeightName = "replay_weight.txt";
 
+class Replay;
+
+struct ReplayDecision {
+  std::shared_ptr<const Replay> replay;  // null: none
+  std::string line;                      // says whether the run replays, why, and how to get the opposite
+};
+
 struct ReplayPlan {
-  std::vector<Batch> batches = {};  // of one row each; the labels are the responses, which end with end_token
-  std::int64_t end_token = 0;
-  double weight = 0;
-  bool is_undecided = false;  // the starting model has yet to show that it is an assistant, and that the data are narrow
-  std::vector<Batch> data_prompts = {};  // a sample for that, with a label after each prompt
+  std::vector<Batch> batches = {};  // of one row each, with the responses as labels; none if the run is known not to replay
+  std::int64_t period = 1;          // in steps
+  // Call it before a checkpoint is restored into the model. A collective.
+  std::function<ReplayDecision(Model& base, ProcessGroup& ranks)> decide = {};
 };
 
 // A row of chats, with what the starting model makes of it.
@@ -34,21 +40,21 @@ struct EncodedChats {
 
 class Replay {
  public:
-  Replay(const ReplayPlan& plan, Model& start);
+  // The term is in the last step of each period, with `period` times the weight.
+  Replay(std::span<const Batch> batches, std::int64_t period, double weight, Model& base,
+         const std::function<void(double)>& on_progress);
 
-  // Returns the weighted term of this step, with gradients.
+  [[nodiscard]] double weight() const { return weight_; }
+  [[nodiscard]] bool is_due(std::int64_t step) const { return (step + 1) % period_ == 0; }
+  // Returns the weighted term of such a step, with gradients.
   [[nodiscard]] at::Tensor loss(Model& model, std::int64_t step) const;
-  // Returns the variance of the starting model's directions at the ends of the general prompts.
-  [[nodiscard]] double prompt_variance() const;
 
  private:
   std::vector<EncodedChats> steps_;
   std::shared_ptr<const ops::TokenRows> start_rows_;  // the only part of the head that an adapter trains; null: none
+  std::int64_t period_;
   double weight_;
 };
-
-// Call it before a checkpoint is restored into the model. Returns null if `plan` is null, or does not apply. A collective.
-std::shared_ptr<const Replay> build_replay(const ReplayPlan* plan, Model& start, ProcessGroup& ranks);
 
 // A term that every rank computes in full. Empty: none.
 using Regularizer = std::function<at::Tensor(Model&)>;

@@ -5,6 +5,7 @@
 #include "rhea/config/recipes/indexed_config.h"
 #include "rhea/core/error.h"
 #include "rhea/core/hash.h"
+#include "rhea/core/log.h"
 #include "rhea/core/process/outcome.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/core/storage.h"
@@ -75,6 +76,15 @@ void require_validation_objective(const RunContext& run) {
 }
 
 // Padding fills the last step of the epochs.
+std::shared_ptr<const ReplayDecision> decide_replay(const TrainingPlan& plan, Model& base) {
+  if (plan.replay() == nullptr) {
+    return std::make_shared<const ReplayDecision>();
+  }
+  auto decision = std::make_shared<const ReplayDecision>(plan.replay()->decide(base, plan.world().group()));
+  log_info("{}", decision->line);
+  return decision;
+}
+
 std::int64_t count_examples(std::span<const Microbatch> microbatches) {
   std::int64_t count = 0;
   for (const Microbatch& microbatch : microbatches) {
@@ -120,15 +130,16 @@ TrainingRun::TrainingRun(const TrainingPlan& plan, const DataLoaders& loaders, T
              .guard = guard_.get(),
              .base = plan.config().base_model().empty() ? "" : fingerprint(*model),
              .outer_optimizer = outer_optimizer},
-      replay_(build_replay(plan.replay(), *model, plan.world().group())),
+      replay_(decide_replay(plan, *model)),
       context_(plan.folder(),
                {plan.config(), plan.world(), model.layout(), plan.tokenizer(), state_, budget_, loaders.validation()}) {
   announce_added_parameters(plan.config(), *model);
   for (const auto& [name, contents] : plan.checkpoint_files()) {
     context_.checkpointer.add_file(name, contents);
   }
-  if (plan.replay() != nullptr) {
-    context_.checkpointer.add_file(kReplayWeightName, fmt::to_string(replay_ != nullptr ? plan.replay()->weight : 0));
+  context_.log.set_replay_line(replay_->line);
+  if (plan.replay() != nullptr && !plan.replay()->batches.empty()) {
+    context_.checkpointer.add_file(kReplayWeightName, fmt::to_string(replay_->replay != nullptr ? replay_->replay->weight() : 0));
   }
 }
 
@@ -259,8 +270,8 @@ StepLosses compute_gradients(TrainingRun& run, std::span<const Microbatch> micro
   const auto* finetune = dynamic_cast<const FinetuneConfig*>(&config);
   const double dropout = finetune != nullptr ? finetune->adapter.dropout : 0;
   Regularizer replay;
-  if (run.replay_ != nullptr) {
-    replay = [&run](Model& model) { return run.replay_->loss(model, run.progress_.step); };
+  if (const Replay* chats = run.replay_->replay.get(); chats != nullptr && chats->is_due(run.progress_.step)) {
+    replay = [chats, &run](Model& model) { return chats->loss(model, run.progress_.step); };
   }
   const Layout& layout = run.context_.layout;
   clear_outside_gradients(state);

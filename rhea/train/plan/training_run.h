@@ -8,7 +8,7 @@
 
 namespace rhea {
 
-class Replay;
+struct ReplayDecision;
 
 class TrainingRun {
  public:
@@ -51,7 +51,7 @@ class TrainingRun {
   Progress progress_;
   Budget budget_;
   TrainingState state_;
-  std::shared_ptr<const Replay> replay_;  // reads the starting weights, before context_ restores others
+  std::shared_ptr<const ReplayDecision> replay_;  // reads the starting weights, before context_ restores others
   RunContext context_;
   std::int64_t updated_step_ = -1;
   std::int64_t batches_of_step_ = 0;

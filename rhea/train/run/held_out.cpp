@@ -11,6 +11,7 @@
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/data/loader/split.h"
 #include "rhea/data/loader/trained_examples.h"
+#include "rhea/pretrained/description.h"
 #include "rhea/train/builders/dataset.h"
 #include "rhea/train/checkpointer.h"
 #include "rhea/train/run/identity.h"
@@ -178,6 +179,14 @@ fs::path checkpoint_behind(const fs::path& model, SavedRuns& runs) {
     }
   }
   return {};
+}
+
+std::optional<TrainedExamples> recorded_examples(const fs::path& model, SavedRuns& runs) {
+  if (const fs::path checkpoint = checkpoint_behind(model, runs); !checkpoint.empty()) {
+    return read_trained_examples(checkpoint);
+  }
+  const fs::path run = run_of_model(model);
+  return run.empty() ? std::nullopt : read_trained_examples(run / "eval");
 }
 
 DataLoader* protect_held_out(const TrainConfig& config, const Tokenizer& tokenizer, const DataLoader& training,

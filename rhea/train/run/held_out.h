@@ -2,6 +2,7 @@
 #pragma once
 
 #include <filesystem>
+#include "rhea/data/loader/trained_examples.h"
 
 namespace rhea {
 
@@ -17,6 +18,9 @@ inline constexpr const char* kUncheckedHeldOut =
 
 // Returns the newest checkpoint behind a run folder, its adapter/, model/ or best/; empty for any other model.
 std::filesystem::path checkpoint_behind(const std::filesystem::path& model, SavedRuns& runs);
+
+// Returns what that checkpoint has recorded, or a classifier in its eval/. Nothing if there is no record.
+std::optional<TrainedExamples> recorded_examples(const std::filesystem::path& model, SavedRuns& runs);
 
 // Takes those examples out of a held-out `validation` loader, with a warning, and has every checkpoint record what was trained
 // on. Returns `validation`, or null if no example is left. Call it after Checkpointer::load().
