@@ -92,6 +92,12 @@ void read_shared_keys(const JsonView& json, Description& description) {
   if (description.run.empty() && !description.recipe.empty()) {
     set_spec(description.dataset,
              json.has(kSpecKey) ? parse_dataset_spec(json[kSpecKey]) : upgrade_description(description.dataset));
+  } else if (json.has(kSpecKey)) {  // the run saved its own spec before it chose these
+    const DatasetSpec shipped = parse_dataset_spec(json[kSpecKey]);
+    DatasetSpec spec = spec_of(description.dataset);
+    spec.answer_kind = shipped.answer_kind;
+    spec.main_metric = shipped.main_metric;
+    set_spec(description.dataset, std::move(spec));
   }
 }
 

@@ -6,6 +6,7 @@
 #include "rhea/core/log.h"
 #include "rhea/core/storage.h"
 #include "rhea/core/text.h"
+#include "rhea/metrics/own_scores.h"
 #include "rhea/pretrained/result_step.h"
 
 #include <algorithm>
@@ -85,7 +86,8 @@ bool is_result_file(const fs::path& path) {
 std::vector<std::string> changed_results(const fs::path& run, const ResultChecksums& checksums, std::string_view prefix = "") {
   std::vector<std::string> changed;
   for (const auto& [name, checksum] : checksums.by_name) {
-    if (name.starts_with(prefix) && is_result_file(run / name) && checksum_of_result(run / name) != checksum) {
+    const fs::path file = own_scores_path(run, name);
+    if (name.starts_with(prefix) && is_result_file(file) && checksum_of_result(file) != checksum) {
       changed.push_back(name);
     }
   }

@@ -79,7 +79,7 @@ void GrpoSection::declare(KeyTable& keys) {
   keys.add(
       "max_new_tokens", &max_new_tokens,
       "longest completion, with all turns of an episode; a truncated one is scored as it is. 0: half of training.seq_len, or for "
-      "single turns twice the length of the starting model's usual responses if that is less. A completion that this measured "
+      "single turns twice the length of the base's usual responses if that is less. A completion that this measured "
       "limit "
       "truncates gets the lowest reward of its group",
       at_least(0));
@@ -88,8 +88,7 @@ void GrpoSection::declare(KeyTable& keys) {
   keys.add("turn_timeout_seconds", &turn_timeout_seconds,
            "longest wait for the reply to one turn, after which that episode ends and is scored as it is", between(0.001, 1e6));
   keys.add("temperature", &temperature, "sampling temperature; higher explores more", greater_than(0));
-  keys.add("beta", &beta, "weight of the KL penalty; higher stays closer to the starting model; 0: no reference model",
-           at_least(0));
+  keys.add("beta", &beta, "weight of the KL penalty; higher stays closer to the base; 0: no reference model", at_least(0));
   keys.add("loss", &loss,
            "how token losses are averaged. dapo: over all completion tokens of the step; grpo: within each completion first; "
            "dr_grpo: as if every completion had max_new_tokens",

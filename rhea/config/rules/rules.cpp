@@ -42,7 +42,7 @@ const FeatureRules& training_rules() {
       {"rhea grpo", {kExampleWeights}, "it weights completions by their rewards"},
       {"rhea grpo", {kFindLength, kAutoEpochs, kTargetLoss}, "its loss shows no progress. Use training.steps or eval.patience"},
       {"rhea grpo", {kPictures}, "only rhea finetune trains on them. dataset.reader_version=5 skips their records"},
-      {"rhea grpo", {kReplay}, "grpo.beta keeps its policy near the starting model"},
+      {"rhea grpo", {kReplay}, "grpo.beta keeps its policy near the base"},
       {"rhea grpo", {kDropout, kInt8}, "it must train the same policy that it samples from"},
       {"rhea grpo",
        {kTensorParallelism, kPipelineParallelism, kContextParallelism, kExpertParallelism},

@@ -76,6 +76,10 @@ struct DatasetSpec {
   bool scores_every_response = false;  // finetune/selection/earlier_scoring.h
   bool checks_prompt_columns = true;   // in the files that the model predicts
   bool scores_in_int16 = false;        // where that gains: see pretrained/integer_inference.h
+  bool decides_answers = false;        // by its training data; else each scored file does
+  bool replays_alternately = false;    // in every second step: finetune/replay/replay_plan.cpp
+  std::string answer_kind = "auto";    // as eval.kind. Only the Description of a result has these two
+  std::string main_metric = {};        // of the responses; empty: not chosen
   RowLengths longest = {};
   std::vector<std::string> picture_columns = {};  // among the inputs of the table
 

@@ -109,6 +109,8 @@ void adopt_loaded_run(TrainConfig& config, KeyTable& keys, const LoadedRun& load
     spec.has_robust_confidence = true;
     spec.has_lower_epoch_cap = true;
     spec.scores_every_response = true;
+    spec.decides_answers = true;
+    spec.replays_alternately = true;
     spec.scores_in_int16 = !config.result_name().empty() && config.training.mixed_precision_param != "float32";
   }
   spec.writes_nulls = !config.result_name().empty();

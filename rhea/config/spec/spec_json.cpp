@@ -21,6 +21,9 @@ void visit_shared_members(auto& data, const auto& visit) {
   visit("has_robust_confidence", data.has_robust_confidence);
   visit("checks_prompt_columns", data.checks_prompt_columns);
   visit("scores_in_int16", data.scores_in_int16);
+  visit("decides_answers", data.decides_answers);
+  visit("answer_kind", data.answer_kind);
+  visit("main_metric", data.main_metric);
   visit("longest_prompt", data.longest.prompt);
   visit("longest_response", data.longest.response);
   visit("picture_columns", data.picture_columns);
@@ -29,6 +32,7 @@ void visit_shared_members(auto& data, const auto& visit) {
 void visit_members(DatasetSpec& data, const auto& visit) {
   visit_shared_members(data, visit);
   visit("knows_trained_examples", data.knows_trained_examples);
+  visit("replays_alternately", data.replays_alternately);
   visit("stamp", data.stamp);
   visit("format", data.format);
   visit("format_description", data.format_description);

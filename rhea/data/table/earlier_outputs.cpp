@@ -55,8 +55,7 @@ TableSpec match_earlier_outputs(const DatasetConfig& dataset, TableSpec earlier)
       });
     }
     if (name == names.end()) {
-      warn_about("data", "the starting model writes the column {:?}, but the new one will not: it is not in dataset.outputs",
-                 column.name);
+      warn_about("data", "the base writes the column {:?}, but the new one will not: it is not in dataset.outputs", column.name);
     } else if (*name != column.name) {
       log_info("the column {:?} continues the model's {:?}", *name, column.name);
       rename_output(earlier, column, *name);

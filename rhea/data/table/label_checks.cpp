@@ -1,6 +1,7 @@
 #include "rhea/data/table/label_checks.h"
 
 #include "rhea/chat/thought_marks.h"
+#include "rhea/core/log.h"
 #include "rhea/core/process/outcome.h"
 #include "rhea/core/text.h"
 #include "rhea/data/sample_formats/prompt_hashes.h"
@@ -121,6 +122,11 @@ void warn_of_opened_set(const std::string& column, const SeenLabels& seen) {
                "{0}: the column {1:?} has {2:?} only here, so the model may write new values too. To limit it to the labels, "
                "correct the cell or add dataset.output_kinds={1}=label",
                seen.first_places.at(lone->first), column, lone->first);
+  } else {
+    log_info(
+        "the column {0:?} has few rows for each of its {1} values, so the model may write new ones. To limit it to these, add "
+        "dataset.output_kinds={0}=label",
+        column, seen.counts.size());
   }
 }
 

@@ -81,8 +81,7 @@ std::optional<TableSpec> refined_table(const DatasetConfig& dataset, const Table
   if (!table && dataset.format == "prompt") {
     table = earlier;  // a reward may read any kind of reference
   } else if (!table) {
-    warn_about("data", "the starting model fills in a table ({}), but this data is another task, so the new model will not",
-               task);
+    warn_about("data", "the base fills in a table ({}), but this data is another task, so the new model will not", task);
     return std::nullopt;
   }
   if (2 * counts.other_prompts > counts.all) {

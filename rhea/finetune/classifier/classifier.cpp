@@ -10,6 +10,7 @@
 #include "rhea/core/process/nothing_to_do.h"
 #include "rhea/core/storage.h"
 #include "rhea/data/loader/token_hash.h"
+#include "rhea/data/loader/trained_examples.h"
 #include "rhea/distributed/world.h"
 #include "rhea/eval/run_data.h"
 #include "rhea/finetune/classifier/chat_model.h"
@@ -75,6 +76,9 @@ void write_run_files(const ClassifierConfig& config, const ClassifierPlan& plan,
   write_file_atomically(run / kProvenanceName, provenance_json(provenance));
   write_file_atomically(run / kMetricsFile, "");
   write_file_atomically(run / kHistoryName, "");
+  for (const auto& [name, contents] : trained_examples_files(trained_examples("", plan.task.matching.origin->corpora, {}))) {
+    write_file_atomically(run / "eval" / name, contents);
+  }
   write_table_schema(run, spec.data.table.value());
   log_into_folder(config);
 }

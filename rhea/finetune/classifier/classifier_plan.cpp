@@ -34,7 +34,7 @@ DescribedModel open_frozen_base(const ClassifierConfig& config) {
   DescribedModel base = open_described_model(config.model.path, saved_runs_of(config.job));
   if (base.description.is_finetune() || !base.source.adapter.empty()) {
     fail_usage(
-        "{} is a fine-tune, which may have seen these rows. Set model.path to the model that it started from. To add rows to a "
+        "{} is a fine-tune, which may have seen these rows. Set model.path to its base. To add rows to a "
         "classifier, list all files in dataset.path",
         config.model.path);
   }

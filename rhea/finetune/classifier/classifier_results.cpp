@@ -48,8 +48,9 @@ std::string remarks_on_classifier(const ClassifierPlan& plan, const Results& res
   const ModelResults& folds = results.models().front();
   std::string text = fmt::format(
       "Send each text as one user message. The response is one of {} labels and a line break. Its cross-validated accuracy on {} "
-      "rows is {}.",
-      plan.labels.size(), with_thousands(std::ssize(folds.outcomes)), number_text(folds.metrics.front()));
+      "rows is {}. Verdict: {}.",
+      plan.labels.size(), with_thousands(std::ssize(folds.outcomes)), number_text(folds.metrics.front()),
+      headline_of(results.scoreboard(), verdict_of(results.scoreboard())));
   if (const std::int64_t rows = plan.task.matching.table->table.rows_in_template.value_or(0); rows > 0) {
     text += fmt::format(" The chat template holds {} of the training rows.", rows);
   }
@@ -86,7 +87,7 @@ void print_classifier_verdict(const Results& results, const std::string& run) {
       "To apply it to a file:   rhea predict {0} dataset.path=FILE --output NEW.csv\n",
       run, kMistakesName);
   announce_verdict(results.scoreboard());
-  const std::string all = fmt::format("{}Verdict: {}.\n{}", results.table(), results.verdict(), commands);
+  const std::string all = results.table() + commands;
   if (!shows_one_screen()) {
     print_wrapped(all);
     return;

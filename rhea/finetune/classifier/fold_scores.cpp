@@ -57,7 +57,7 @@ void compare_with_other_folds(const ClassifierPlan& plan, std::span<const std::i
     const Task training = with_examples(plan.task, rows_by_fold(plan, [fold](std::int64_t own) { return own != fold; }));
     const Task sample = with_examples(training, sample_indices(training.size, kMostNearestExamples));
     const std::vector<bool> copies = find_near_copies(training, held_out, *plan.tokenizer);
-    const NearestExamples nearest = copy_nearest_examples(sample, held_out, *plan.tokenizer);
+    const NearestExamples nearest = copy_nearest_examples(sample, held_out);
     details.nearest.training_examples = nearest.training_examples;
     for (std::size_t i = 0; i < rows.size(); ++i) {
       const auto place = std::ranges::lower_bound(scored, rows[i]) - scored.begin();
@@ -107,8 +107,11 @@ Results score_folds(const ClassifierRun::Parts& run, const FittedHead& head) {
   details.precisions[0] = run.precision;
   compare_with_other_folds(plan, rows, details);
   add_sample_of_base(run, scored, responses.outcomes, details);
-  details.findings.push_back({.level = FindingLevel::kNote,
-                              .text = fmt::format("Each row was scored by a head that had not seen it ({} folds)", kFolds)});
+  details.findings.push_back(
+      {.level = FindingLevel::kNote,
+       .text =
+           fmt::format("Each row was scored by a head that had not seen it ({} folds). The base was scored on {} of the examples",
+                       kFolds, details.beside_start->models().front().outcomes.size())});
   Results results;
   results.add("tuned", scored, responses.outcomes);
   results.set_details(std::move(details));

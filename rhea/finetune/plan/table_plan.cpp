@@ -185,7 +185,7 @@ void advise_on_response_form(const FinetuneConfig& config, const TableSpec& tabl
     return;
   }
   if (earlier.outputs.size() > 1 && earlier.writes_lines != table.writes_lines) {
-    log_warning("the starting model has not learned dataset.response_form={}, so it will score lower here than in its own form",
+    log_warning("the base has not learned dataset.response_form={}, so it will score lower here than in its own form",
                 config.dataset.response_form);
   } else if (earlier.outputs.empty() && !table.writes_lines && !is_chosen) {
     log_info("a model usually learns several outputs faster with dataset.response_form=lines, and Rhea still returns JSON");

@@ -5,6 +5,7 @@
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
 #include "rhea/data/loader/data_loader.h"
+#include "rhea/data/table/table_dataset.h"
 #include "rhea/distributed/world.h"
 #include "rhea/eval/answer_lists.h"
 #include "rhea/eval/run_data.h"
@@ -15,6 +16,7 @@
 #include "rhea/finetune/frozen_model.h"
 #include "rhea/finetune/selection/earlier_scoring.h"
 #include "rhea/finetune/selection/held_out_scorer.h"
+#include "rhea/finetune/selection/shipped_answers.h"
 #include "rhea/finetune/stop_tokens.h"
 #include "rhea/parallel/frozen_weights.h"
 #include "rhea/parallel/layout.h"
@@ -81,6 +83,29 @@ EvaluatorConfig validation_scoring(const FinetuneConfig& config, const DataLoade
 
 }  // namespace
 
+// A validation file may be too small to show that its responses are labels, or lack some of them.
+Task task_with_trained_labels(const FinetuneConfig& config, const Pretrained& base, const FinetuneParts& parts,
+                              bool keeps_prompts) {
+  EvaluatorConfig scoring = config.resolved_eval();
+  const auto build = [&] {
+    return held_out_task(scoring, base, *parts.validation, parts.tokenizer, keeps_prompts,
+                         scored_responses_of_run(config, parts));
+  };
+  Task task = build();
+  const bool decides =
+      spec_of(config.dataset).decides_answers && !is_table(config.dataset) && !holds_out_examples(config.validation);
+  if (!has_responses(task) || !(decides || task.constrain) || keeps_earlier_scoring(config, parts)) {
+    return task;
+  }
+  const Task training = task_of_training(config, parts, base.end_tokens);
+  if (scoring.kind == "auto" && training.kind == TaskKind::kLabels && task.kind != TaskKind::kLabels) {
+    scoring.kind = "labels";
+    task = build();
+  }
+  allow_trained_labels(task, training);
+  return task;
+}
+
 EvaluatorSetup evaluator_setup(const FinetuneConfig& config, const Pretrained& base, const FinetuneParts& parts,
                                RecipeMetric metric) {
   const bool keeps_prompts = metric.keeps_prompts;
@@ -89,12 +114,7 @@ EvaluatorSetup evaluator_setup(const FinetuneConfig& config, const Pretrained& b
   const std::string end_text = template_answer_end(config.dataset, parts.tokenizer).text;
   const ScoredResponses responses = scored_responses_of_run(config, parts);
   if (can_evaluate(config, parts)) {
-    Task task = held_out_task(setup.config, base, *parts.validation, parts.tokenizer, keeps_prompts, responses);
-    if (const DataLoader& loader = parts.state.loader;
-        task.constrain && !loader.is_streaming() && !keeps_earlier_scoring(config, parts)) {
-      allow_trained_labels(task, document_task(loader.corpora(), loader.options(), parts.tokenizer, ScoringConfig(),
-                                               base.end_tokens, {.responses = responses}));
-    }
+    Task task = task_with_trained_labels(config, base, parts, keeps_prompts);
     end_responses_with_text(task, end_text);
     setup.task = with_answer_lists(std::move(task), validation_dataset(config.dataset, config.validation));
     score_lines_as_json(*setup.task, setup.config, trained, parts.validation->corpora(), parts.tokenizer);

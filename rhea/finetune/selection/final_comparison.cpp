@@ -8,6 +8,7 @@
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/data/table/table_dataset.h"
 #include "rhea/distributed/world.h"
+#include "rhea/eval/scores/metric_traits.h"
 #include "rhea/eval/scores/result_details.h"
 #include "rhea/eval/scores/results.h"
 #include "rhea/eval/verdict/summary.h"
@@ -17,6 +18,7 @@
 #include "rhea/finetune/answers.h"
 #include "rhea/train/progress.h"
 #include "rhea/train/run/held_out.h"
+#include "rhea/train/run_log.h"
 #include "rhea/train/training_state.h"
 
 #include <fmt/format.h>
@@ -120,19 +122,10 @@ std::string length_advice(const HeldOutScorer& scorer, const Results& results, c
                      how_to_train_further(scorer.parts().state, scorer.training(), folder));
 }
 
-// The scores of a mixture's chats alone would misjudge a run that was mostly about its texts.
-std::string preface_of_mixture(const HeldOutScorer& scorer) {
-  if (scorer.omitted().texts == 0) {
-    return {};
-  }
-  return fmt::format("on all held-out data, with its {} texts, the loss went from {:.3f} to {:.3f}. On its {} chats alone, ",
-                     scorer.omitted().texts, scorer.base().validation_loss, scorer.latest().validation_loss, scorer.task()->size);
-}
-
 // The gain on the chats can hide a loss on the texts, so these are tested alone. Of all data together, validation gives only the
-// mean, so any rise of that is harm.
+// mean, so a rise of that is harm without a test.
 Finding finding_of_mixture(const HeldOutScorer& scorer, const Results* texts) {
-  if (const MetricChange change = texts != nullptr ? texts->scoreboard().main_change(0, 1) : MetricChange();
+  if (const MetricChange change = texts != nullptr ? texts->scoreboard().main_change(0, 1).with_tolerance() : MetricChange();
       change.trend == Trend::kWorse) {
     return {FindingKind::kMixedInTexts, FindingLevel::kHarm,
             fmt::format("On the run's held-out plain texts, its loss in bits per byte is worse: {:.4f} instead of {:.4f}",
@@ -141,7 +134,8 @@ Finding finding_of_mixture(const HeldOutScorer& scorer, const Results* texts) {
   const double before = scorer.base().validation_loss;
   const double after = scorer.latest().validation_loss;
   return {
-      FindingKind::kMixedInTexts, after <= before ? FindingLevel::kNote : FindingLevel::kHarm,
+      FindingKind::kMixedInTexts,
+      after <= before + traits_of("loss").tolerance.around(before) ? FindingLevel::kNote : FindingLevel::kHarm,
       fmt::format("On all held-out data of the run, with its plain texts, the loss went from {:.3f} to {:.3f}", before, after)};
 }
 
@@ -171,7 +165,7 @@ bool may_be_facts(const HeldOutScorer& scorer, const Results& results) {
       held_out_loss_of(results.models().back()) < kPredictable) {
     return false;
   }
-  return !std::ranges::all_of(verdict_of(board).trivial, &TrivialBaseline::is_passed);
+  return !std::ranges::all_of(verdict_of(board).baselines, &BaselineCheck::is_passed);
 }
 
 // The screen has room for one.
@@ -180,7 +174,8 @@ std::string command_of_next_run(const HeldOutScorer& scorer, const Results& resu
     const std::int64_t epochs = epochs_begun(scorer.parts().state) * 3 / 2;  // numbers are memorized last
     return run_on_all_rows(scorer.training(), epochs).lines("To train on all rows:");
   }
-  return results.details().general.is_warning() ? run_that_forgets_less(scorer.training()).lines("To forget less:") : "";
+  const GeneralAnswers& general = results.details().general;
+  return general.is_warning() && general.declined == 0 ? run_that_forgets_less(scorer.training()).lines("To forget less:") : "";
 }
 
 std::vector<std::string> final_advice(const HeldOutScorer& scorer, const Results& results, const BestWeights& best,
@@ -191,6 +186,9 @@ std::vector<std::string> final_advice(const HeldOutScorer& scorer, const Results
   }
   const Task& task = *scorer.task();
   std::vector<std::string> advice;
+  if (const GeneralAnswers& general = results.details().general; general.is_warning() && general.declined > 0) {
+    advice.emplace_back("To decline the other general questions too, add more examples that do.");
+  }
   if (holds_out_examples(scorer.training().validation) && !spec_of(scorer.training().dataset).knows_trained_examples) {
     advice.emplace_back(kUncheckedHeldOut);
   }
@@ -251,7 +249,6 @@ std::string conclude_run(Results& results, const HeldOutScorer& scorer, BestWeig
   best.add_to_history(make_eval_entry(0, scorer.id(), results.models().front().metrics));
   ResultDetails details = results.details();
   details.general.remedy = run_that_forgets_less(scorer.training()).line();
-  details.preface = preface_of_mixture(scorer);
   std::erase_if(details.findings, [](const Finding& earlier) { return earlier.kind == FindingKind::kMixedInTexts; });
   if (scorer.omitted().texts > 0) {
     details.findings.push_back(finding_of_mixture(scorer, details.texts.get()));
@@ -274,12 +271,15 @@ std::string conclude_run(Results& results, const HeldOutScorer& scorer, BestWeig
     text += sentence + "\n";
   }
   const std::string next_run = command_of_next_run(scorer, results);
-  text += next_run + next_commands(run, scorer.training().dataset);
+  const std::string& line = scorer.parts().log.replay_line();
+  const std::string replay = line.empty() ? "" : line + "\n";
+  text += replay + next_run + next_commands(run, scorer.training().dataset);
   if (!shows_one_screen()) {
     return text;
   }
   log_detail("all scores:{}", text);
-  return verdict_screen(board, advice, screen_commands(run, scorer.training().dataset, verdict_of(board).standing, next_run));
+  return verdict_screen(board, advice,
+                        replay + screen_commands(run, scorer.training().dataset, verdict_of(board).standing, next_run));
 }
 
 }  // namespace rhea

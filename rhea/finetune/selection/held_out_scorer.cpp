@@ -9,6 +9,7 @@
 #include "rhea/data/loader/token_hash.h"
 #include "rhea/distributed/world.h"
 #include "rhea/eval/scores/column_scores.h"
+#include "rhea/eval/scores/metric_traits.h"
 #include "rhea/eval/scores/structured_scores.h"
 #include "rhea/eval/table_decoding.h"
 #include "rhea/finetune/selection/few_examples.h"
@@ -128,7 +129,8 @@ SelectionRule selection_rule(const std::string& asked, const Task& task, const R
     fail_usage("eval.metric = {}: this recipe scores the validation set as {}, with {}. Change eval.metric or eval.kind", asked,
                name_of(task.kind), fmt::join(names, ", "));
   }
-  rule.metric = {.name = name, .higher_is_better = name == own.name ? own.higher_is_better : name != "loss"};
+  rule.metric = {.name = name,
+                 .higher_is_better = name == own.name ? own.higher_is_better : traits_of(name).higher_is_better.value()};
   return rule;
 }
 

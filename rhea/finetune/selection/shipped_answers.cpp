@@ -5,12 +5,16 @@
 #include "rhea/core/error.h"
 #include "rhea/core/log_filter.h"
 #include "rhea/data/loader/data_loader.h"
+#include "rhea/data/table/table_dataset.h"
+#include "rhea/eval/pictures/character_errors.h"
+#include "rhea/eval/pictures/picture_task.h"
 #include "rhea/eval/run_data.h"
 #include "rhea/eval/scores/distinct_inputs.h"
-#include "rhea/eval/scores/exact_answers.h"
+#include "rhea/eval/scores/main_metric.h"
 #include "rhea/eval/scores/nearest_example.h"
 #include "rhea/eval/scores/results.h"
 #include "rhea/finetune/selection/earlier_scoring.h"
+#include "rhea/finetune/selection/exact_answers.h"
 #include "rhea/finetune/selection/held_out_scorer.h"
 #include "rhea/pretrained/result_step.h"
 #include "rhea/train/checkpointer.h"
@@ -20,7 +24,7 @@ namespace rhea {
 namespace {
 
 bool run_has_exact_answers(const HeldOutScorer& scorer, const Pretrained& base) {
-  const Task training = sample_of_training(scorer, base.end_tokens, kMostNearestExamples);
+  const Task training = sample_of_training(scorer.training(), scorer.parts(), base.end_tokens, kMostNearestExamples);
   if (!has_responses(training)) {
     return false;
   }
@@ -33,32 +37,64 @@ bool run_has_exact_answers(const HeldOutScorer& scorer, const Pretrained& base) 
          has_exact_references(training, scorer.parts().tokenizer);
 }
 
+// Also lets numbers decide what is correct.
+Results grade_held_out(const HeldOutScorer& scorer, const Task& task, bool are_exact) {
+  std::vector<ModelResults> scored = {{.name = "tuned", .outcomes = scorer.latest().outcomes}};
+  if (has_pictures(task, scorer.parts().tokenizer) && are_transcriptions(task, scored)) {
+    add_character_errors(scored.front().outcomes);
+  }
+  Results graded;
+  graded.add("tuned", task, std::move(scored.front().outcomes));
+  if (are_exact) {
+    graded.lead_with_exact_match();
+  }
+  return graded;
+}
+
 // A run of an earlier release keeps its calibration, unless the repeats are enough to mislead.
-Calibration fit_on_held_out(const Task& task, const ScoredWeights& scores, const DatasetSpec& spec) {
-  if (scores.confidences.empty() || task.constrain) {  // the model is not used under that constraint
+Calibration fit_on_held_out(const Task& task, const Results& graded, std::span<const Confidence> confidences,
+                            const DatasetSpec& spec) {
+  if (confidences.empty() || task.constrain) {  // the model is not used under that constraint
     return {};
   }
-  Results graded;  // which lets numbers decide what is correct
-  graded.add("tuned", task, scores.outcomes);
-  const std::vector<GradedConfidence> all = grade_confidences(graded.models().front().outcomes, scores.confidences);
+  const std::vector<GradedConfidence> all = grade_confidences(graded.models().front().outcomes, confidences);
   const std::vector<std::int64_t> inputs = spec.describes_columns ? number_inputs(task) : repeated_inputs(task);
   return Calibration::fit(first_of_each_input(all, inputs),
                           spec.has_robust_confidence ? PlattMethod::kRobust : PlattMethod::kPlain);
 }
 
-}  // namespace
+// The columns of a table have kinds of their own.
+std::string kind_of_answers(const HeldOutScorer& scorer, const Pretrained& base) {
+  if (refines_task(scorer.training().dataset) || is_table(scorer.training().dataset)) {
+    return "auto";
+  }
+  const Task task = scorer.task() ? *scorer.task() : task_of_training(scorer.training(), scorer.parts(), base.end_tokens);
+  return has_responses(task) ? std::string(name_of(task.kind)) : "auto";
+}
 
-Task sample_of_training(const HeldOutScorer& scorer, const std::vector<std::int32_t>& end_tokens, std::int64_t most) {
-  const DataLoader& loader = scorer.parts().state.loader;
-  if (loader.is_streaming() || loader.options().pairs || scorer.training().dataset.format == "prompt") {
-    return {};  // these runs imitate no response
+Task documents_of_training(const TrainConfig& training, const FinetuneParts& parts, const std::vector<std::int32_t>& end_tokens,
+                           const ScoringConfig& config) {
+  const DataLoader& loader = parts.state.loader;
+  if (loader.is_streaming() || loader.options().pairs || training.dataset.format == "prompt") {
+    return {};
   }
   const LogFilter not_evaluated(LogFilter::Drops::kAll);
+  return document_task(loader.corpora(), loader.options(), parts.tokenizer, config, end_tokens,
+                       {.responses = scored_responses_of_run(training, parts)});
+}
+
+}  // namespace
+
+Task task_of_training(const TrainConfig& training, const FinetuneParts& parts, const std::vector<std::int32_t>& end_tokens) {
+  return documents_of_training(training, parts, end_tokens, ScoringConfig());
+}
+
+Task sample_of_training(const TrainConfig& training, const FinetuneParts& parts, const std::vector<std::int32_t>& end_tokens,
+                        std::int64_t most) {
   ScoringConfig config;
   config.kind = "generation";
   config.max_examples = most;
-  Task task = document_task(loader.corpora(), loader.options(), scorer.parts().tokenizer, config, end_tokens,
-                            {.responses = scored_responses_of_run(scorer.training(), scorer.parts())});
+  Task task = documents_of_training(training, parts, end_tokens, config);
   task.has_literal_references = true;
   std::vector<bool> lacks_response(task.size);
   for (std::int64_t i = 0; has_responses(task) && i < task.size; ++i) {
@@ -72,12 +108,22 @@ Task sample_of_training(const HeldOutScorer& scorer, const std::vector<std::int3
 }
 
 ShippedAnswers measure_answers(HeldOutScorer& scorer, const Pretrained& base) {
-  if (!spec_of(scorer.training().dataset).measures_answers) {
+  const DatasetSpec spec = spec_of(scorer.training().dataset);
+  if (!spec.measures_answers) {
     return {};
   }
   ShippedAnswers answers{.are_measured = true, .are_exact = run_has_exact_answers(scorer, base)};
-  if (const std::optional<Task>& task = scorer.task(); task && answers.are_exact) {
-    answers.calibration = fit_on_held_out(*task, scorer.latest_with_confidence(), spec_of(scorer.training().dataset));
+  if (spec.decides_answers) {
+    answers.kind = kind_of_answers(scorer, base);
+  }
+  if (const std::optional<Task>& task = scorer.task(); task && has_responses(*task) && !scorer.latest().outcomes.empty()) {
+    const Results graded = grade_held_out(scorer, *task, answers.are_exact);
+    if (spec.decides_answers && !refines_task(scorer.training().dataset)) {
+      answers.main_metric = choose_main_metric(graded.scoreboard());
+    }
+    if (answers.are_exact) {
+      answers.calibration = fit_on_held_out(*task, graded, scorer.latest_with_confidence().confidences, spec);
+    }
   }
   const std::optional<ResultRecord> earlier = read_result_record(scorer.training().job.dump_folder);
   return earlier && !earlier->settings.contains(kExactAnswersSetting) ? ShippedAnswers() : answers;

@@ -10,8 +10,10 @@ class HeldOutScorer;
 class Model;
 struct DatasetConfig;
 struct FinetuneConfig;
+struct FinetuneParts;
 struct Pretrained;
 struct ResultRecord;
+struct TrainConfig;
 
 // Among the settings of result.json: "true" or "false". A run whose results lack it is of an earlier release.
 inline constexpr const char* kExactAnswersSetting = "measured.exact_answers";
@@ -19,11 +21,18 @@ inline constexpr const char* kExactAnswersSetting = "measured.exact_answers";
 struct ShippedAnswers {
   bool are_measured = false;  // not in a run of an earlier release, which keeps its headline and decoding
   bool are_exact = false;
+  std::string kind = "auto";  // as eval.kind
+  std::string main_metric = {};
   Calibration calibration = {};
 };
 
 // Returns at most this many of the run's training examples; 0: all.
-Task sample_of_training(const HeldOutScorer& scorer, const std::vector<std::int32_t>& end_tokens, std::int64_t most);
+Task sample_of_training(const TrainConfig& training, const FinetuneParts& parts, const std::vector<std::int32_t>& end_tokens,
+                        std::int64_t most);
+
+// Returns the task of all training examples, whose kind says whether their responses are labels. It has no responses for a
+// stream, pairs and prompts, which imitate none.
+Task task_of_training(const TrainConfig& training, const FinetuneParts& parts, const std::vector<std::int32_t>& end_tokens);
 
 // Measures the scorer's latest weights. A collective, whose result counts on rank 0.
 ShippedAnswers measure_answers(HeldOutScorer& scorer, const Pretrained& base);

@@ -1,4 +1,4 @@
-#include "rhea/eval/scores/exact_answers.h"
+#include "rhea/finetune/selection/exact_answers.h"
 
 #include "rhea/eval/scores/structured_scores.h"
 #include "rhea/eval/tasks/answers.h"
