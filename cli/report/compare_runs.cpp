@@ -34,15 +34,12 @@ bool has_same_examples(const Evaluation& a, const Evaluation& b) {
   return a.primary == b.primary && a.declared_kinds == b.declared_kinds && std::ranges::equal(a.examples, b.examples, is_same);
 }
 
-std::vector<double> by_input(std::vector<double> differences, double mean, const Evaluation& evaluation) {
+std::vector<std::int64_t> inputs_of(const Evaluation& evaluation) {
   std::vector<std::int64_t> inputs;
-  for (std::size_t i = 0; i < differences.size(); ++i) {
-    inputs.push_back(std::min<std::int64_t>(evaluation.examples[i].input.value_or(0), std::ssize(inputs)));
-    differences[i] -= mean;
+  for (const Example& example : evaluation.examples) {
+    inputs.push_back(std::min<std::int64_t>(example.input.value_or(std::ssize(inputs)), std::ssize(inputs)));
   }
-  differences = cluster_deviations(differences, inputs);
-  std::ranges::for_each(differences, [mean](double& deviation) { deviation += mean; });
-  return differences;
+  return inputs;
 }
 
 std::vector<double> scores_of_examples(const Evaluation& evaluation) {
@@ -58,22 +55,17 @@ Comparison compare_pair(std::span<const Run> runs, std::size_t first, std::size_
   const Evaluation& model = *runs[second].evaluation;
   const std::vector<double> before = scores_of_examples(baseline);
   const std::vector<double> after = scores_of_examples(model);
-  std::vector<double> differences(after.size());
-  std::ranges::transform(after, before, differences.begin(), std::minus<>());
-  const bool is_binary = std::ranges::all_of(before, is_binary_score) && std::ranges::all_of(after, is_binary_score);
+  const std::vector<std::int64_t> inputs = inputs_of(model);
   Comparison comparison{.baseline = first, .model = second, .difference = *primary_score(model)};
   *comparison.difference.value -= *primary_score(baseline)->value;
-  if (model.examples.front().input) {
-    differences = by_input(std::move(differences), *comparison.difference.value, model);
-    comparison.difference.examples = std::ssize(differences);
+  std::vector<double> deviations;
+  for (std::size_t i = 0; i < before.size(); ++i) {
+    deviations.push_back(after[i] - before[i] - *comparison.difference.value);
   }
-  comparison.difference.standard_error = standard_error_of_mean(differences);
-  comparison.within_noise = is_binary && model.examples.front().input
-                                ? are_clusters_within_noise(differences)
-                                : is_within_noise(differences, is_binary, *primary_score(baseline)->value);
-  if (comparison.within_noise && !is_binary && !model.examples.front().input && may_have_outliers(model.primary)) {
-    comparison.within_noise = !is_clear_without_outliers(before, after);
-  }
+  deviations = cluster_deviations(deviations, inputs);
+  comparison.difference.examples = std::ssize(deviations);
+  comparison.difference.standard_error = standard_error_of_mean(deviations);
+  comparison.within_noise = is_within_noise(cluster_deviations(before, inputs), cluster_deviations(after, inputs));
   add_difference_interval(comparison, *primary_score(baseline), *primary_score(model));
   return comparison;
 }

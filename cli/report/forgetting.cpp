@@ -18,8 +18,7 @@ std::string general_answers_html(const GeneralQuestions& general) {
 }
 
 std::string parent_task_html(const Evaluation& parent) {
-  const std::string caption =
-      fmt::format("On {} held-out examples of the run that it started from:", with_thousands(parent.num_examples));
+  const std::string caption = fmt::format("On {} held-out examples of the earlier round:", with_thousands(parent.num_examples));
   return element("div", "parent", element("p", "", caption) + score_table(parent));
 }
 

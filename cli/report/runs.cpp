@@ -5,6 +5,7 @@
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
+#include "rhea/metrics/own_scores.h"
 #include "rhea/metrics/run_files.h"
 
 #include <algorithm>
@@ -69,12 +70,13 @@ RunHistory read_curves(const fs::path& folder) {
 }
 
 Run read_run(const fs::path& folder, std::string name) {
-  const fs::path evaluation = fs::exists(folder / "results.json") ? folder : folder / "eval";
+  const fs::path own = own_scores_path(folder, "eval/results.json");
+  const fs::path evaluation = fs::exists(folder / "results.json") && !fs::exists(own) ? folder : folder / "eval";
   Run run{.name = std::move(name),
           .settings = {},
           .curves = read_curves(folder),
           .score_history = read_score_history(evaluation),
-          .evaluation = read_evaluation(evaluation),
+          .evaluation = read_evaluation(fs::exists(own) ? own.parent_path() : evaluation),
           .parent_task = read_evaluation(evaluation / "parent"),
           .outcome = read_outcome(folder / kOutcomeName)};
   if (fs::exists(folder / "config.toml")) {

@@ -36,9 +36,9 @@ std::string figure_card(std::string_view name, std::string_view figure, std::str
 
 std::string name_with_role(const SummaryScore& score) {
   if (score.role == "start") {
-    return "before training: " + score.name;
+    return "base: " + score.name;
   }
-  return score.role == "trivial" ? "trivial baseline: " + score.name : score.name;
+  return score.role == "trivial" ? "baseline: " + score.name : score.name;
 }
 
 std::string summary_cards(const Summary& summary) {
@@ -63,7 +63,7 @@ std::string cards_without_summary(const Evaluation& evaluation) {
 
 std::string verdict_paragraphs(const Evaluation& evaluation) {
   std::string html;
-  if (!evaluation.verdict.empty()) {
+  if (!evaluation.verdict.empty() && !evaluation.summary) {  // which says the same
     html = element("p", "sentence", "Verdict: " + text(evaluation.verdict) + (evaluation.verdict.ends_with('.') ? "" : "."));
   }
   for (const std::string& advice : evaluation.advice) {
@@ -89,7 +89,7 @@ std::string lead_of(const Evaluation& evaluation) {
   const Summary& summary = *evaluation.summary;
   std::string html = element("p", "standing", text(summary.headline)) + findings_html(summary);
   if (const std::string details = verdict_paragraphs(evaluation); !details.empty()) {
-    html += collapsed(evaluation.advice.empty() ? "Details" : "Details and advice", details);
+    html += collapsed("Advice", details);
   }
   return element("div", "card verdict " + tone_of(summary.standing), html) + summary_cards(summary);
 }

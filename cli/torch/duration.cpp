@@ -87,7 +87,7 @@ double step_flops(const FinetuneConfig& config, const FinetuneModels& models, co
 }
 
 double replay_flops(const ReplayPlan* replay, const Model& model, std::int64_t steps) {
-  if (replay == nullptr) {
+  if (replay == nullptr || replay->batches.empty()) {
     return 0;
   }
   const Batch& batch = replay->batches.front();
@@ -95,7 +95,7 @@ double replay_flops(const ReplayPlan* replay, const Model& model, std::int64_t s
                       .rows = 1,
                       .tokens = static_cast<double>(computed_tokens(batch)),
                       .targets = static_cast<double>(batch.valid_labels)};
-  return (static_cast<double>(steps) * training_flops(model, step)) +
+  return (static_cast<double>(steps) / static_cast<double>(replay->period) * training_flops(model, step)) +
          (static_cast<double>(replay->batches.size()) * forward_flops(model, step));
 }
 

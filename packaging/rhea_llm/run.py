@@ -95,7 +95,7 @@ class Run(os.PathLike[str]):
     @property
     def errors(self) -> list[dict[str, Any]]:
         """A dict per wrong response of the tuned or best model, with the columns of its record, ready for pandas.DataFrame()."""
-        folder = self.folder if (self.folder / "results.json").exists() else self.folder / "eval"
+        folder = run_files.scores_folder(self.folder)
         if not self.scores:
             raise FileNotFoundError(f"{self.folder} has no scores of its last weights: resume() or evaluate() it")
         results = run_files.read_results(self.folder)

@@ -10,13 +10,21 @@ def read_lines(path: Path) -> list[dict[str, Any]]:
     return [json.loads(line) for line in path.read_bytes().split(b"\n")[:-1]] if path.exists() else []
 
 
+def scores_folder(run: Path) -> Path:
+    """Returns an evaluation's folder itself, or where a run that was not trained further since has its own scores."""
+    if not (run / "result.json").exists():
+        return run
+    last_step = max((line["step"] for line in read_lines(run / "metrics.jsonl")), default=0)
+    if json.loads((run / "result.json").read_bytes())["step"] < last_step:
+        return run
+    latest = run / "eval/results.json"
+    was_replaced = (run / "eval/own").exists() and latest.exists() and "step" not in json.loads(latest.read_bytes())
+    return run / "eval/own" if was_replaced else run / "eval"
+
+
 def read_results(run: Path) -> dict[str, Any]:
-    """Returns results.json of an evaluation's folder, or of a run that was not trained further since. Else it is empty."""
-    path = run / "results.json"
-    if (run / "result.json").exists():
-        last_step = max((line["step"] for line in read_lines(run / "metrics.jsonl")), default=0)
-        is_current = json.loads((run / "result.json").read_bytes())["step"] >= last_step
-        path = run / "eval/results.json" if is_current else path
+    """Returns results.json of that folder. It is empty if there is none."""
+    path = scores_folder(run) / "results.json"
     return dict(json.loads(path.read_bytes())) if path.exists() else {}
 
 

@@ -21,6 +21,7 @@
 #include "rhea/eval/scores/teacher_kl.h"
 #include "rhea/eval/table_decoding.h"
 #include "rhea/eval/table_lines.h"
+#include "rhea/metrics/own_scores.h"
 #include "rhea/pretrained/adapter.h"
 #include "rhea/pretrained/pictures/model_encoder.h"
 #include "rhea/pretrained/result_step.h"
@@ -51,11 +52,12 @@ std::optional<std::vector<bool>> trained_examples_of(const Candidate& candidate)
 // chats also in the history of a training record.
 std::vector<bool> find_trained_rows(const Candidate& candidate) {
   const TaskOrigin& origin = *candidate.task.matching.origin;
-  const fs::path checkpoint = checkpoint_behind(candidate.name, *origin.model->runs);
-  if (checkpoint.empty() || candidate.task.kind == TaskKind::kText || origin.corpora.empty()) {
+  const std::optional<TrainedExamples> recorded = recorded_examples(candidate.name, *origin.model->runs);
+  if ((!recorded && checkpoint_behind(candidate.name, *origin.model->runs).empty()) || candidate.task.kind == TaskKind::kText ||
+      origin.corpora.empty()) {
     return std::vector<bool>(candidate.task.size);
   }
-  const TrainedExamples record = read_trained_examples(checkpoint).value_or(TrainedExamples());
+  const TrainedExamples record = recorded.value_or(TrainedExamples());
   std::set<std::uint64_t> trained;
   if (is_table(origin.dataset)) {
     trained = trained_documents({.corpora = origin.corpora, .options = {}}, record, {});
@@ -175,7 +177,7 @@ Candidate build_candidate(const std::string& name, const DescribedModel& model, 
   TaskOrigin origin = built != nullptr ? *built : TaskOrigin{.dataset = config.dataset};
   origin.model = model;
   origin.training = find_training_data(model, *candidate.tokenizer, config.dataset.cache_folder);
-  if (origin.training != nullptr) {
+  if (origin.training != nullptr && (candidate.task.constrain || spec_of(model.description.dataset).answer_kind == "labels")) {
     allow_trained_labels(candidate.task, origin.training->all);
   }
   built = std::make_shared<const TaskOrigin>(std::move(origin));
@@ -275,17 +277,6 @@ void require_same_answers(const Candidate& a, const Candidate& b, const DatasetC
     require_same_references(a, b, "on different columns of this data. Set dataset.column_map, or");
   } else if (of_a.reader_version != of_b.reader_version) {
     require_same_references(a, b, "on different responses, because of dataset.reader_version, so");
-  }
-}
-
-// The report, Python and later comparisons would take these results for the run's.
-void require_no_results_of_run(const fs::path& folder) {
-  const fs::path place = fs::weakly_canonical(folder / "results.json").parent_path();
-  const bool is_eval_folder = place.filename() == "eval";
-  const fs::path run = is_eval_folder ? place.parent_path() : place;
-  const std::optional<ResultRecord> record = run_of_model(run) == run ? read_result_record(run) : std::nullopt;
-  if (record && (!is_eval_folder || std::ranges::count(record->files, "eval/results.json") > 0)) {
-    fail_usage("eval.output = {}: that would replace the run's own scores. Choose another folder", folder.string());
   }
 }
 
@@ -401,7 +392,6 @@ std::unique_ptr<Model> load_eval_teacher(const EvalConfig& config, std::span<con
 
 fs::path make_results_folder(const EvalConfig& config) {
   const fs::path folder = config.eval.output.empty() ? claim_numbered_folder() : fs::path(config.eval.output);
-  require_no_results_of_run(folder);
   const bool has_results = fs::exists(folder / "results.json") && fs::exists(folder / "examples.jsonl");
   const auto is_input = [&](const std::string& path) { return lies_within(path, folder / "examples.jsonl"); };
   if (std::ranges::any_of(config.dataset.path, is_input) ||
@@ -409,6 +399,7 @@ fs::path make_results_folder(const EvalConfig& config) {
     fail_usage("eval.output = {}: its results.json or examples.jsonl would be replaced. Choose another folder", folder.string());
   }
   require_writable_folder(folder, "eval.output");
+  keep_own_scores(folder);
   return folder;
 }
 

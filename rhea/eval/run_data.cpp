@@ -38,10 +38,12 @@ bool has_same_columns(const DatasetConfig& a, const DatasetConfig& b) {
          std::ranges::is_permutation(outputs(a), outputs(b));
 }
 
-// Returns the size of the local files behind a pattern or a sheet. Any other name may be on the hub, which is not asked.
-std::optional<std::uintmax_t> bytes_of_pattern(const DatasetConfig& dataset, const std::string& path) {
+// Returns the size of the local files that are read for a path, a pattern or a sheet. Any other name may be on the hub, which is
+// not asked.
+std::optional<std::uintmax_t> bytes_of_path(const DatasetConfig& dataset, const std::string& path) {
   const std::size_t special = path.find_first_of("*?[{#");
-  if (special == std::string::npos || !fs::is_directory((fs::current_path() / path.substr(0, special)).parent_path())) {
+  if (!fs::exists(path) &&
+      (special == std::string::npos || !fs::is_directory((fs::current_path() / path.substr(0, special)).parent_path()))) {
     return std::nullopt;
   }
   std::uintmax_t bytes = 0;
@@ -243,17 +245,11 @@ bool is_small_and_local(const DatasetConfig& dataset) {
   constexpr std::uintmax_t kMaxBytes = 32 << 20;
   std::uintmax_t bytes = 0;
   for (const std::string& path : dataset.path) {
-    if (fs::is_regular_file(path)) {
-      bytes += fs::file_size(path);
-    } else if (fs::is_directory(path)) {
-      for (const fs::directory_entry& entry : fs::recursive_directory_iterator(path)) {
-        bytes += entry.is_regular_file() ? entry.file_size() : 0;
-      }
-    } else if (const std::optional<std::uintmax_t> matched = bytes_of_pattern(dataset, path)) {
-      bytes += *matched;
-    } else {
+    const std::optional<std::uintmax_t> size = fs::is_regular_file(path) ? fs::file_size(path) : bytes_of_path(dataset, path);
+    if (!size) {
       return false;
     }
+    bytes += *size;
   }
   return bytes <= kMaxBytes;
 }
@@ -312,14 +308,13 @@ std::shared_ptr<const RunExamples> find_training_data(const DescribedModel& mode
 
 std::optional<std::vector<bool>> find_trained_examples(const DescribedModel& model, const RunExamples* data, const Task& task,
                                                        const Tokenizer& tokenizer) {
-  const fs::path checkpoint = checkpoint_behind(model.source.name, *model.runs);
-  if (checkpoint.empty()) {
+  std::optional<TrainedExamples> record = recorded_examples(model.source.name, *model.runs);
+  if (!record && checkpoint_behind(model.source.name, *model.runs).empty()) {
     return std::nullopt;
   }
   if (data != nullptr && is_cut_in_training_only(task, data->all)) {
     return std::vector<bool>(task.size, true);
   }
-  std::optional<TrainedExamples> record = read_trained_examples(checkpoint);
   if (record && record->hashes.empty()) {
     record.reset();
   }
@@ -363,7 +358,7 @@ void grade_like(Task& task, const Task& scored) {
 
 void allow_trained_labels(Task& task, const Task& training) {
   for (const auto& [label, tokens] : training.labels) {
-    if (task.constrain && !tokens.empty()) {
+    if (task.kind == TaskKind::kLabels && !tokens.empty()) {
       task.labels.try_emplace(label, tokens);
     }
   }

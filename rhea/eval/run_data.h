@@ -81,7 +81,7 @@ std::string comparable_reference(const std::string& reference);
 // Gives the task the kind, labels and column rules of another model's. Its decoding stays.
 void grade_like(Task& task, const Task& scored);
 
-// Adds them to the choices of eval.constrain. A file that lacks a label must not keep the model from choosing it.
+// Adds them to the task's labels, if it has any. A file that lacks a label must not keep the model from choosing it.
 void allow_trained_labels(Task& task, const Task& training);
 
 // Tells for each example whether its document_hash is one of these.

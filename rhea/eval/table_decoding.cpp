@@ -32,11 +32,13 @@ std::size_t length_of_frame(const Iterator& text, const Iterator& text_end, Iter
 }
 
 // The scored file may lack some of the model's labels, so it does not decide the choices.
-void adopt_column_kinds(Task& task, const ScoringConfig& scoring, const TableSpec& table, ReaderVersion version) {
+void adopt_column_kinds(Task& task, const ScoringConfig& scoring, const TableSpec& table, const DatasetConfig& dataset) {
   const OutputColumn& first = table.outputs.front();
   const ColumnRule& rule = table.rule(first.name);
   // The runs of earlier releases keep the names of their scores.
-  const bool has_found_labels = task.kind == TaskKind::kLabels && version > ReaderVersion::kVersion2;
+  const bool goes_by_table = spec_of(dataset).decides_answers && table.outputs.size() == 1;
+  const bool has_found_labels =
+      !goes_by_table && task.kind == TaskKind::kLabels && reader_version(dataset) > ReaderVersion::kVersion2;
   const bool has_class_numbers =
       rule.kind == ColumnKind::kAmount && !rule.is_declared && (!first.values.empty() || has_found_labels);
   const bool is_one_label = table.outputs.size() == 1 && (rule.kind == ColumnKind::kLabel || has_class_numbers);
@@ -44,7 +46,7 @@ void adopt_column_kinds(Task& task, const ScoringConfig& scoring, const TableSpe
                                   !table.outputs_of_kind(ColumnKind::kAmount).empty() ||
                                   !table.outputs_of_kind(ColumnKind::kProse).empty();
   task.constrain = task.constrain && !task.matching.table->decoder.is_constrained();
-  if (has_partial_credit && !is_one_label && scoring.kind == "auto" && !task.constrain) {
+  if ((has_partial_credit || goes_by_table) && !is_one_label && scoring.kind == "auto" && !task.constrain) {
     task.kind = TaskKind::kGeneration;
   } else if (is_one_label && scoring.kind != "generation") {
     task.kind = TaskKind::kLabels;
@@ -108,7 +110,7 @@ void set_table_decoding(Task& task, const ScoringConfig& scoring, const DatasetC
     take_rows_as_questions(task, tokenizer);
   }
   if (!table->rules.empty() && has_responses(task)) {
-    adopt_column_kinds(task, scoring, *table, reader_version(dataset));
+    adopt_column_kinds(task, scoring, *table, dataset);
   }
   if (scoring.max_new_tokens == 0 && has_responses(task)) {
     set_row_limits(task, task.matching.table->decoder);
@@ -146,7 +148,7 @@ void declare_column_kinds(Task& task, const ScoringConfig& scoring, const Datase
     rule.is_declared = true;
   }
   task.matching.table = std::make_shared<const TableTask>(std::move(own));
-  adopt_column_kinds(task, scoring, task.matching.table->table, reader_version(dataset));
+  adopt_column_kinds(task, scoring, task.matching.table->table, dataset);
 }
 
 void set_row_limits(Task& task, const RowDecoder& decoder, std::optional<std::int64_t> otherwise) {

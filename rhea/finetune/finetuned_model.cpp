@@ -23,6 +23,7 @@
 
 #include <algorithm>
 #include <filesystem>
+#include "rhea/config/spec/dataset_spec.h"
 #include "rhea/finetune/selection/shipped_answers.h"
 #include "rhea/peft/trainable_tokens.h"
 
@@ -118,6 +119,14 @@ at::ScalarType result_dtype(const FinetuneConfig& config, const Model& model) {
   return config.adapter.kind == "none" && std::ranges::all_of(model.parameters(), is_fp32) ? at::kFloat : at::kBFloat16;
 }
 
+DatasetConfig with_answers(DatasetConfig dataset, const ShippedAnswers& answers) {
+  DatasetSpec spec = spec_of(dataset);
+  spec.answer_kind = answers.kind;
+  spec.main_metric = answers.main_metric;
+  set_spec(dataset, std::move(spec));
+  return dataset;
+}
+
 void apply_shipped_answers(const ShippedAnswers& answers, Pretrained& tuned, ResultRecord& record) {
   if (answers.are_measured) {
     record.settings[kExactAnswersSetting] = fmt::to_string(answers.are_exact);
@@ -172,7 +181,7 @@ void save_results(const FinetuneConfig& config, Model& model, const Pretrained& 
   tuned.qat_type = trained_qat_type(config, model);
   apply_shipped_answers(answers, tuned, record);
   const Description trained{.recipe = find_finetune_recipe(config.job.recipe) != nullptr ? config.job.recipe : "finetune",
-                            .dataset = trained_on,
+                            .dataset = with_answers(trained_on, answers),
                             .validation = config.validation,
                             .eval = config.resolved_eval(),
                             .step = record.weights_step(),

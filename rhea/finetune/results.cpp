@@ -5,6 +5,7 @@
 #include "rhea/config/spec/run_spec.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
+#include "rhea/core/log.h"
 #include "rhea/core/log_details.h"
 #include "rhea/core/storage.h"
 #include "rhea/core/unfinished_status.h"
@@ -30,6 +31,7 @@
 #include "rhea/train/checks/plain_architecture.h"
 #include "rhea/train/progress.h"
 #include "rhea/train/run/identity.h"
+#include "rhea/train/run_log.h"
 #include "rhea/train/training_state.h"
 
 #include <ATen/ops/from_file.h>
@@ -103,6 +105,9 @@ void show_without_scores(const FinetuneConfig& config, const Pretrained& base, c
   print_answers(config.result, tuned, base, parts.tokenizer, parts.validation);
   if (config.eval.enable && plan_comparison(config).asks_general_questions && !parts.layout.is_sharded()) {
     report_general_questions({config, base, *load_frozen_model(base, tuned), tuned}, parts);
+  }
+  if (!parts.log.replay_line().empty()) {
+    print_wrapped(parts.log.replay_line() + "\n");
   }
 }
 

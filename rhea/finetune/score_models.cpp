@@ -26,6 +26,7 @@
 #include "rhea/finetune/grpo/run_reward.h"
 #include "rhea/finetune/selection/selection_files.h"
 #include "rhea/inference/grammar/response_shape.h"
+#include "rhea/metrics/own_scores.h"
 #include "rhea/metrics/run_files.h"
 #include "rhea/pretrained/inference_defaults.h"
 #include "rhea/pretrained/integer_inference.h"
@@ -42,11 +43,12 @@ std::set<std::uint64_t> calibration_examples(const Description& trained) {
     return examples;
   }
   try {
-    if (JsonFile(trained.run / kEvalResultsName).top()["step"].number() == static_cast<double>(trained.step)) {
+    if (JsonFile(own_scores_path(trained.run, kEvalResultsName)).top()["step"].number() == static_cast<double>(trained.step)) {
       const auto add = [&examples](const JsonView& json, std::string_view /*line*/) {
         examples.insert(example_hash(json["prompt"].string(), json["reference"].string()));
       };
-      read_json_lines(trained.run / kEvalExamplesName, add, [](std::size_t /*number*/, const Error& error) { throw error; });
+      read_json_lines(own_scores_path(trained.run, kEvalExamplesName), add,
+                      [](std::size_t /*number*/, const Error& error) { throw error; });
     }
   } catch (const InputError&) {
     examples.clear();
@@ -125,6 +127,17 @@ bool repeats_run(const EvalConfig& config, std::span<const ComparedModel> models
          refines_task(tuned.task.matching.origin->dataset) == refines_task(tuned.model.description.dataset);
 }
 
+// Returns none if the user declares what the answers are, or if the runs differ in it.
+std::string chosen_main_metric(const EvalConfig& config, std::span<const ComparedModel> named) {
+  std::set<std::string> chosen;
+  for (const ComparedModel& compared : named) {
+    chosen.insert(spec_of(compared.model.description.dataset).main_metric);
+  }
+  chosen.erase("");
+  const bool is_declared = config.eval.kind != "auto" || !config.dataset.output_kinds.empty() || has_task_templates(config);
+  return chosen.size() == 1 && !is_declared ? *chosen.begin() : "";
+}
+
 bool evaluates_in_integers(const std::string& dtype, const Model& model, const Description& trained) {
   if (dtype == "auto") {
     return model.compute_dtype() == at::kFloat && gains_from_int16(model);
@@ -138,9 +151,8 @@ void require_same_data_if_overlapping(const Description& trained) {
   if (!found || found->level == FindingLevel::kNote) {
     return;
   }
-  const auto is_newer = [scored = std::filesystem::last_write_time(trained.run / kEvalResultsName)](const SourceFile& file) {
-    return std::filesystem::last_write_time(file.path) > scored;
-  };
+  const auto is_newer = [scored = std::filesystem::last_write_time(own_scores_path(trained.run, kEvalResultsName))](
+                            const SourceFile& file) { return std::filesystem::last_write_time(file.path) > scored; };
   if (std::ranges::any_of(dataset_files(trained.dataset, trained.dataset.path), is_newer)) {
     fail("it has changed since the run found copies of it among its held-out examples");
   }
@@ -231,8 +243,7 @@ class LoadingHost : public ModelHost {
   }
 
   TrainedExamples trained_record(const ComparedModel& model) override {
-    const std::filesystem::path checkpoint = checkpoint_behind(model.name, *model.model.runs);
-    if (const auto record = checkpoint.empty() ? std::nullopt : read_trained_examples(checkpoint)) {
+    if (const auto record = recorded_examples(model.name, *model.model.runs)) {
       return *record;
     }
     const RunExamples* training = model.task.matching.origin->training.get();
@@ -341,6 +352,7 @@ Results score_models(const EvalConfig& config, std::span<const Candidate> candid
   std::ranges::transform(candidates, std::back_inserter(models), std::bind_front(compared_model, std::cref(config)));
   LoadingHost host(config, candidates, models, world);
   const ResultDetails details{.are_rivals = config.eval.models.size() > 1,
+                              .main_metric = chosen_main_metric(config, std::span(models).last(config.eval.models.size())),
                               .compares_with_base = candidates.size() > config.eval.models.size()};
   Results results =
       execute_comparison(models, host, details, {.runs_checks = world.rank() == 0, .checks_start = config.eval.with_base});
@@ -361,6 +373,9 @@ void add_details_of_data(const EvalConfig& config, std::span<const Candidate> ca
   }
   ResultDetails details = results.details();
   details.records = records_of_examples(named.front().task, origin->dataset, *named.front().tokenizer, origin->corpora);
+  if (!config.dataset.path.empty() || (origin->model && !holds_out_examples(origin->model->description.validation))) {
+    details.predicted = find_predicted_references(named.front().task, details.records);
+  }
   results.set_details(std::move(details));
 }
 

@@ -372,7 +372,15 @@ def test_advice_on_guessed_kinds(tmp_path):
     settings = [table, "dataset.inputs=q", "dataset.outputs=*", "training.steps=1", "job.dump_folder=run"]
     settings.append("validation.enable=true")
     followed.append(Advice(run(tmp_path, "finetune", *settings).stdout, "by their kinds"))
-    assert "net price.abs_error is" in run(tmp_path, "finetune", *settings, *followed[-1].filled(())).stdout
+    assert "net price.abs_error" in run(tmp_path, "finetune", *settings, *followed[-1].filled(())).stdout.partition("Verdict")[0]
+
+
+def test_advice_on_labels_with_few_rows(tmp_path):
+    table = write(tmp_path, "t.csv", "q,team\n" + "".join(f"x{i}y,team{i % 3}\n" for i in range(18)))
+    settings = [table, "dataset.inputs=q", "dataset.outputs=team", "training.steps=1", "job.dump_folder=run"]
+    advice = advised(run(tmp_path, "finetune", *settings), "To limit it to these")
+    assert "may write new" not in run(tmp_path, "finetune", *settings, *advice, "job.dump_folder=closed").stderr
+    assert len(json.loads((tmp_path / "closed/table_schema.json").read_text())["outputs"][0]["values"]) == 3
 
 
 def test_advice_on_a_single_conversation(tmp_path):

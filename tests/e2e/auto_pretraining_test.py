@@ -114,7 +114,7 @@ def test_bits_per_byte_are_the_summed_loss_over_the_size_of_the_file():
     assert warnings_of(plot, "not comparable")
     result, scores = evaluate("few", "many", "dataset.path=other.txt")
     assert all(0 < score["stderr"] < 0.2 for score in scores)
-    assert "and beats" in result.stdout
+    assert "many is better than few" in result.stdout
 
 
 def test_dividing_one_document_leaves_its_score():

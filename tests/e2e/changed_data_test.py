@@ -128,7 +128,7 @@ def test_the_texts_of_a_mixture_count_for_its_length_and_verdict(tmp_path, run):
     rhea("finetune", *SETTINGS, *mixture, "dataset.epochs=6", "job.dump_folder=longest", cwd=tmp_path)
     found, longest = (metrics(tmp_path / name)[-1]["validation_loss"] for name in ("mixed", "longest"))
     assert found < 1.2 * longest
-    assert float(re.search(r"Verdict: on all held-out data.*? to (\d+\.\d+)", said)[1]) == pytest.approx(found, abs=1e-3)
+    assert float(re.search(r"On all held-out data.*? to (\d+\.\d+)", said)[1]) == pytest.approx(found, abs=1e-3)
 
 
 def test_explicit_steps_win_over_the_default_epochs(tmp_path, inputs):

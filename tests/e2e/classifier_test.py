@@ -94,7 +94,7 @@ def test_the_run_eval_python_and_the_report_agree(first_log):
     assert 0 < in_prompt == 120 - results["examples"]
     assert warnings_of(first_log, f"holds {in_prompt} of the training rows")
     assert [score["role"] for score in results["summary"]["scores"]] == ["model", "start", "trivial"]
-    assert "The base was scored on 20 of the examples" in first_log.stdout
+    assert "The base was scored on 20 of the examples" in " ".join(first_log.stdout.split())
     rhea("eval", "run", "dataset.path=test.csv", "eval.output=scores", CACHE)
     summaries = [summary_of("scores"), results["summary"], rhea_llm.Run("run").summary]
     assert [summary["standing"] for summary in summaries] == ["better"] * 3

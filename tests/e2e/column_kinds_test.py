@@ -120,7 +120,7 @@ def test_an_independent_scorer_agrees(seed):
 def test_one_key_corrects_a_kind():
     data = [write_rows("t.csv", random_rows(random.Random(0), range(60))), "dataset.inputs=text", "dataset.outputs=team,sum"]
     assert "team (prose); sum (amount)" in train("run", "base", *data, "dataset.output_kinds=team=prose").stderr
-    assert read_json("run/eval/results.json")["primary"] == "json_match"  # the amount is only a guess
+    assert read_json("run/eval/results.json")["primary"] == "field_recall"  # the amount is only a guess
     rhea("eval", "run", "dataset.output_kinds=team=prose,sum=amount", "eval.output=declared")
     assert read_json("declared/results.json")["primary"] == "sum.abs_error"
     require_error(train("bad", "base", *data, "dataset.output_kinds=team=amount", check=False), "no numbers")

@@ -223,7 +223,7 @@ def test_nearest_example_is_that_of_scikit_learn(root):
     count = sum(copy == example["reference"] for copy, example in zip(copies, examples, strict=True))
     results, _, said = evaluate(root, "run")
     assert results["nearest_baseline"] == read_json(root / "run/eval/results.json")["nearest_baseline"]
-    assert re.search(rf"copying the nearest of 800 training examples has json_match \S+ % \({count}/", said.stdout)
+    assert re.search(rf"copying the nearest example +json_match +\S+ % \({count}/", said.stdout)
 
 
 def errors_of(folder):
@@ -246,13 +246,13 @@ def test_errors_have_the_columns_of_their_records(root):
 def test_the_best_of_three_is_tested_against_the_second(root):
     make_base(root / "other", seed=1)
     results, examples, said = evaluate(root, "base", "run", "other", "dataset.path=held_out.jsonl")
-    assert re.search(r"Verdict: run has the best json_match .* and beats the second, base", said.stdout)
+    assert re.search(r"Verdict: run is better than base", said.stdout)
     assert math.isclose(results["best"]["difference"], column(examples, 1, "correct").mean())
     assert said.stdout.count("fields with the most errors of") == 3
     warnings = [line.partition(" WARN ")[2] for line in warnings_of(said, "")]
     assert warnings and len(set(warnings)) == len(warnings)
     assert [error["id"] for error in errors_of(root / "out")] == [error["id"] for error in errors_of(root / "run")]
-    assert "Verdict: copy and run tie" in evaluate(root, "base", "copy", "run", "eval.max_examples=10")[2].stdout
+    assert "copy is not clearly better than run" in evaluate(root, "base", "copy", "run", "eval.max_examples=10")[2].stdout
 
 
 def test_the_report_leads_with_the_verdict(root, page):
@@ -261,7 +261,8 @@ def test_the_report_leads_with_the_verdict(root, page):
     rhea("report", "run", cwd=root)
     page.goto((root / "report.html").as_uri())
     screenshot(page, "exact_answers")
-    assert json.loads((root / "run/eval/results.json").read_text())["verdict"] in page.locator("nav + .verdict").text_content()
+    summary = json.loads((root / "run/eval/results.json").read_text())["summary"]
+    assert summary["headline"] in page.locator("nav + .verdict").text_content()
     sections = [section.get_attribute("id") for section in page.locator("section:not(#warnings, #forgetting)").all()]
     assert sections == ["fields", "confusions", "confidence", "examples", "scores", "curves", "settings"]
     assert page.locator(".nearest").count() == 1 and page.locator("article:visible").count() == 10

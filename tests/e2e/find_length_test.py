@@ -221,8 +221,8 @@ def the_terminal_tells_the_time_and_the_verdict(folder):
         require(re.search(expected, written), f"the start lacks {expected}:\n{written}")
     for expected in (r"at most .* ETA \d+:\d\d-\d+:\d\d", r"(validating|evaluating) \d+%  ETA \d"):
         require(any(re.search(expected, bar) for bar in bars), f"the bar never shows {expected}: {bars}")
-    last_screen = "\n".join(lines[-10:])
-    require(re.search(r"Verdict: token_f1 is within noise .* loss is better", last_screen), f"no verdict:\n{last_screen}")
+    last_screen = "\n".join(lines[-12:])
+    require(re.search(r"(?s)Verdict: Not clearly better.*Its loss is better", last_screen), f"no verdict:\n{last_screen}")
     commands = re.findall(r"rhea (\w+) \./run\b", last_screen)
     require(commands[-4:] == ["chat", "report", "eval", "export"], f"the next commands are missing:\n{last_screen}")
 
@@ -232,4 +232,4 @@ def the_verdict_admits_a_model_that_only_guesses(folder):
     records = [{"prompt": f"Q{i}", "completion": "no" if i % 3 else "yes"} for i in range(300)]
     (root / "chats.jsonl").write_text("".join(json.dumps(record) + "\n" for record in records))
     result = train(root, "run", "training.steps=1")
-    require("not above the majority baseline" in " ".join(result.stdout.split()), result.stdout)
+    require("beat a baseline: always the commonest answer" in " ".join(result.stdout.split()), result.stdout)

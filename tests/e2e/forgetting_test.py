@@ -41,11 +41,11 @@ def train_further(root, run, recipe, data, *settings):
 @pytest.mark.parametrize("settings", [[], ["validation.enable=false"], ["--nproc", "2"]], ids=["scored", "unscored", "sharded"])
 def test_lost_answers_are_a_warning(root, tmp_path, settings):
     log = train_further(root, tmp_path, "finetune", "new.jsonl", *LEARN, "training.steps=40", *settings)
-    assert warnings_of(log, "answers 0 of 46 general questions, and its base 8")
+    assert warnings_of(log, "forgot 8 of its base's 8 answers")
     if "validation.enable=false" not in settings:
         results = read_json(tmp_path / "eval/results.json")
         assert {lost["prompt"]: lost["base"] for lost in results["general_questions"]["lost"]} == KNOWN
-        assert results["verdict"].startswith("the measures disagree")
+        assert results["verdict"].startswith("Worse than its base")
 
 
 @pytest.mark.parametrize(("kind", "remedy"), [("lora", "adapter.replay="), ("none", "optimizer.lr=")])
@@ -53,7 +53,7 @@ def test_the_warning_has_a_command(root, tmp_path, kind, remedy):
     log = train_further(root, tmp_path / "run", "finetune", "new.jsonl", *LEARN, f"adapter.kind={kind}", "training.steps=40")
     (warning,) = warnings_of(log, remedy)
     again = rhea(*shlex.split(warning.partition("To forget less: rhea")[2]))
-    assert (tmp_path / "run-2/eval/results.json").exists() and ("replaying" in again.stderr) == (kind == "lora")
+    assert (tmp_path / "run-2/eval/results.json").exists() and ("Replay is on" in again.stderr) == (kind == "lora")
 
 
 @pytest.mark.parametrize("settings", [["eval.general_questions=false"], ["dataset.inputs=prompt", "dataset.outputs=completion"]])
@@ -65,8 +65,9 @@ def test_the_questions_can_be_skipped(root, tmp_path, settings):
 def test_dpo_is_judged_by_what_predict_writes(root, tmp_path):
     settings = ["optimizer.lr=1e-6", "training.seq_len=256", "eval.max_new_tokens=6", "validation.share=0.2"]
     log = train_further(root, tmp_path / "run", "dpo", "pairs.jsonl", *settings)
-    assert "It lost none" in log.stdout and "repetition" in log.stdout and not warnings_of(log, "general questions")
-    assert "token_f1 is within noise" in read_json(tmp_path / "run/eval/results.json")["verdict"]
+    assert "It kept 8 of" in " ".join(log.stdout.split()) and "repetition" in log.stdout
+    assert not warnings_of(log, "general questions")
+    assert read_json(tmp_path / "run/eval/results.json")["summary"]["standing"] == "unproven"
 
     examples = read_lines(tmp_path / "run/eval/examples.jsonl")
     write_records(tmp_path / "in.jsonl", [{"prompt": example["prompt"]} for example in examples])
@@ -76,4 +77,4 @@ def test_dpo_is_judged_by_what_predict_writes(root, tmp_path):
 
     rhea("report", "run", cwd=tmp_path)
     page = (tmp_path / "report.html").read_text()
-    assert "It lost none" in page and "still wrong" not in page and "still correct" not in page
+    assert "It kept 8 of" in page and "still wrong" not in page and "still correct" not in page

@@ -63,7 +63,7 @@ def rewards_and_metrics_agree(folder):
         require([x["scores"][metric] for x in outputs] == [x["correct"] for x in outputs] == expected, outputs)
     grpo(folder, [("e", ["Berne", "Bern"])] * 4, "exact_match", run="lists")
     require(grpo_setup.curve(f"{folder}/lists", "validation_mean_reward") == [1], "a list in the file does not mean any of them")
-    scores = evaluate(folder, numbers[:2] * 2)[0]["models"][0]["metrics"]
+    scores = evaluate(folder, numbers[:2] * 2, "eval.kind=labels")[0]["models"][0]["metrics"]
     require((scores["accuracy"]["count"], scores["number_match"]["count"]) == (0, 2), f"numbers that are labels: {scores}")
     results = evaluate(folder, numbers + texts)[0]
     require("number_match" not in results["models"][0]["metrics"], "some references are not numbers")
@@ -80,7 +80,7 @@ def doubtful_references_get_a_message(folder):
 
 def labels_get_intervals_macro_f1_and_a_baseline(folder, page):
     pairs = [("e", "Bern")] * 15 + [("e", "1/2")] * 2 + [("b", "1/2")] * 2 + [("b", "Bern"), ("a", "Bern"), ("e", "Chur")]
-    results, outputs, table = evaluate(folder, pairs)
+    results, outputs, table = evaluate(folder, pairs, "eval.kind=labels")
     scores = results["models"][0]["metrics"]
     references, labels = [answer for _, answer in pairs], ["Bern", "1/2", "Chur"]
     effective = 22**2 / (15**2 + 2 * 2**2 + 3)  # the pairs repeat
@@ -92,7 +92,7 @@ def labels_get_intervals_macro_f1_and_a_baseline(folder, page):
     require(np.isclose(scores["macro_f1"]["value"], macro) and 0 < low < macro - 0.1 and macro + 0.1 < high < 1, scores)
     constant = f1_score(references, ["Bern"] * 22, average="macro")
     require(np.isclose(results["majority_baseline"]["macro_f1"], constant), results)
-    require("only 6 distinct inputs" in table and 'always "Bern" has accuracy 77.3 % (17/22)' in table, table)
+    require("only 6 distinct inputs" in table and "always the commonest answer   accuracy   77.3 %" in table, table)
     rhea("report", "out", cwd=folder)
     page.goto(pathlib.Path(folder, "report.html").as_uri())
     require(f"macro_f1 {100 * constant:.1f}%" in page.locator(".majority").text_content(), "the report has no baseline")

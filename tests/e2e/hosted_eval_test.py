@@ -129,7 +129,7 @@ def test_a_judge_prefers_the_right_answer_in_other_words(mock):
     rate = scores["models"][1]["metrics"]["win_rate"]
     assert scores["primary"] == "win_rate" and rate["value"] == 1 and 0.5 < rate["interval"][0] < 1
     assert "wins 8, ties 0 and loses 0" in " ".join(result.stdout.split()) and scores["best"]["model"] == 1
-    assert scores["comparisons"][0]["interval"] == pytest.approx([bound - 0.5 for bound in rate["interval"]])
+    assert scores["comparisons"][0]["difference"] == 0.5 and scores["comparisons"][0]["interval"][0] > 0
     assert sum("names the item" in prompt for prompt in mock.asked) == 2 * 8 + 2 * 8
     rhea("report", "scores", "--output", "report.html")
     page = pathlib.Path("report.html").read_text()
@@ -168,7 +168,8 @@ def test_a_reward_gets_whole_and_empty_hosted_responses(mock):
 
 def test_a_label_is_not_asked_for_as_json(mock):
     write_records("table.jsonl", [{"text": f"{item} {i}", "item": item} for item in ITEMS for i in range(4)])
-    finetune(prepare("."), "dataset.path=table.jsonl", "dataset.inputs=text", "dataset.outputs=item", "validation.share=0.3")
+    table = ["dataset.path=table.jsonl", "dataset.inputs=text", "dataset.outputs=item", "dataset.output_kinds=item=label"]
+    finetune(prepare("."), *table, "validation.share=0.3")
     mock.answer = lambda request: request["messages"][-1]["content"].split()[0].title() + "."
     _, scores = evaluate(mock.address, "run", "dataset.cache_folder=cache")
     assert scores["models"][0]["metrics"]["accuracy"]["value"] == 1
@@ -289,7 +290,7 @@ def test_real_harm_stays_beside_unscored_examples(mock, wrong_price, failures, s
     summary = evaluate(*models, "dataset.path=goods.jsonl", "dataset.cache_folder=cache", *table, *settings)[1]["summary"]
     assert (summary["model"], summary["standing"]) == (0, "mixed")
     (harm,) = (each["text"] for each in summary["findings"] if each["level"] == "harm" and "price" in each["text"])
-    assert ("missing replies as ties" in harm) == (failures > 0)
+    assert ("examples with replies" in harm) == (failures > 0)
 
 
 def test_cut_off_replies_are_no_harm(mock):

@@ -55,7 +55,8 @@ def test_the_printed_command_trains_on_both_files():
 def test_the_parents_rows_are_scored_unless_the_child_trained_on_them(tmp_path):
     held_out = sorted(scored_rows("parent/eval"))
     table = write_tickets("some.csv", [*held_out[:5], *range(600, 620)])
-    assert "On 15 held-out examples of parent" in train(tmp_path, "parent", table, "validation.path=batch.csv").stdout
+    said = train(tmp_path, "parent", table, "validation.path=batch.csv").stdout
+    assert "On 15 held-out examples of the earlier round parent" in " ".join(said.split())
     assert scored_rows(tmp_path / "eval/parent") == set(held_out[5:])
     published = {each["prompt"]: each["outputs"][1]["logprob"] for each in read_lines("parent/eval/examples.jsonl")}
     for example in read_lines(tmp_path / "eval/parent/examples.jsonl"):

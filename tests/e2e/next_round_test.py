@@ -99,7 +99,7 @@ def test_corrected_predictions_train_with_the_earlier_data(name, blank):
 
 
 def test_one_run_gets_a_verdict():
-    assert "Verdict: json_match is better" in rhea("eval", "run").stdout
+    assert "Verdict: Better than its base" in rhea("eval", "run").stdout
 
 
 @pytest.fixture(scope="module")

@@ -6,13 +6,14 @@ import html
 import json
 import pathlib
 import random
+import re
 import shutil
 import sys
 import unicodedata
 
 import pytest
 from grpo_setup import write_records
-from program import BIN, rhea
+from program import BIN, ROOT, rhea
 from terminal import on_terminal, screen_of
 from ticket_runs import read_json
 from tiny_base import CHATML, VOCAB, make_base, warnings_of
@@ -146,6 +147,8 @@ def one_verdict(run, test, plays=False):
     rhea("report", run)
     page = html.unescape(pathlib.Path("report.html").read_text())
     assert all(text in page for text in [own["headline"], *(each["text"] for each in own["findings"])])
+    card = next(pathlib.Path(run).glob("*/README.md")).read_text()
+    assert f"Verdict: {own['headline']}." in card and rhea_llm.Run(run).verdict.startswith(own["headline"])
     assert ("verdict good" in page) == (own["standing"] == "better")
     return own["standing"], {kind for _, kind in facts_of(own)[2]}
 
@@ -772,10 +775,20 @@ def test_an_export_forgets_nothing_of_a_model_of_another_size():
 
 
 @pytest.mark.parametrize("output", ["", "eval", "eval/"])
-def test_an_evaluation_does_not_replace_the_scores_of_a_run(output):
-    train("scored", "base", write_data("labels", "abc"), "training.steps=1")
-    failed = rhea("eval", "scored", CACHE, f"eval.output=scored/{output}", check=False)
-    assert failed.returncode == 2 and "the run's own scores" in failed.stderr
+def test_an_evaluation_in_a_run_keeps_the_scores_of_the_run(output):
+    run = f"scored-{len(output)}"
+    train(run, "base", write_data("labels", "abc"), f"{FULL} validation.share=0.3")
+    own, errors = read_json(f"{run}/eval/results.json"), rhea_llm.Run(run).errors
+    for letters in "abb", "ccc":
+        rhea("eval", run, CACHE, f"dataset.path={write_data('labels', letters, range(500, 545))}", f"eval.output={run}/{output}")
+        assert letters in read_json(f"{run}/{output}/results.json")["dataset"]
+    assert rhea_llm.Run(run).summary == own["summary"] and rhea_llm.Run(run).errors == errors
+    rhea("report", run)
+    assert own["summary"]["headline"] in pathlib.Path("report.html").read_text()
+    rhea("resume", run)
+    assert "ccc" in read_json(f"{run}/{output}/results.json")["dataset"]
+    rhea("resume", run, "training.steps=121")
+    assert rhea_llm.Run(run).summary == read_json(f"{run}/eval/results.json")["summary"]
 
 
 def test_near_copies_are_found_in_the_data_of_earlier_rounds():
@@ -790,3 +803,58 @@ def test_near_copies_are_found_in_the_data_of_earlier_rounds():
         assert ("doubt", "overlap") in facts_of(copies["summary"])[2]
     for models in ["early-3"], ["base", "early-3"]:
         assert facts_of(evaluate(*models, f"dataset.path={unseen('labels')}")["summary"])[2] == []
+
+
+def test_a_run_decides_what_its_answers_are_for_any_file():
+    small = write_data("labels", "ab", range(501, 503))
+    train("decided", "base", write_data("labels", "abc"), f"{FULL} validation.path={small}")
+    rhea("export", "decided", "decided.gguf")
+    assert read_json("decided/eval/results.json")["primary"] == "accuracy"
+    for model in "decided", "decided/model", "decided.gguf":
+        assert evaluate(model, f"dataset.path={small}")["primary"] == "accuracy"
+    other = write_answers("other.jsonl", range(502, 504), lambda i: "ab"[i % 2])
+    assert evaluate("decided", f"dataset.path={other}")["models"][1]["metrics"]["valid_label"]["value"] == 1
+    assert evaluate("decided", f"dataset.path={small}", "eval.kind=generation")["primary"] == "exact_match"
+
+
+def test_the_main_metric_of_a_run_leads_where_another_would():
+    def answer(i, why):
+        return json.dumps({"k": "abc"[i % 3], "why": why})
+
+    data = write_answers("whys.jsonl", range(100, 260), lambda i: answer(i, free_text(i)))
+    train("whys", "base", data, f"{FULL} training.steps=260 validation.share=0.3")
+    rhea("predict", "whys", f"dataset.path={unseen('labels')}", "--output", "whys-own.jsonl")
+    own = [json.loads(line)["response"] for line in pathlib.Path("whys-own.jsonl").read_text().splitlines()]
+    results = evaluate("whys", f"dataset.path={write_answers('same-whys.jsonl', range(500, 545), lambda i: own[i - 500])}")
+    assert results["primary"] == "field_recall" and results["models"][1]["metrics"]["json_match"]["value"] > 0.5
+
+
+def test_a_column_that_is_predicted_freely_is_not_scored_as_labels():
+    data = write_amounts("products.csv", range(100, 250), product=lambda i: free_text(i % 30))
+    said = train("products", "base", data, "dataset.inputs=body dataset.outputs=product training.steps=2")
+    assert "dataset.output_kinds=product=label" in said.stderr
+    for results in read_json("products/eval/results.json"), evaluate("products", f"dataset.path={data}"):
+        assert results["primary"] == "exact_match"
+    assert evaluate("products", f"dataset.path={data}", "dataset.output_kinds=product=label")["primary"] == "accuracy"
+
+
+def test_predictions_are_no_references():
+    data = write_amounts("teams.csv", range(100, 220), team=lambda i: "abc"[i % 3])
+    train("teams", "base", data, f"{FULL} dataset.inputs=body dataset.outputs=team")
+    partly = write_amounts("partly.csv", range(500, 590), team=lambda i: "bca"[i % 3] * (i < 512))
+    rhea("predict", "teams", f"dataset.path={partly}", "--output", "filled.csv")
+    assert facts_of(evaluate("teams", "dataset.path=filled.csv")["summary"])[2] == [("doubt", "predicted_references")]
+
+
+def test_a_reply_that_the_data_gives_to_general_prompts_is_not_forgetting():
+    write_records("lore.jsonl", [chat(*pair) for pair in KNOWN.items()])
+    train("lore", "base", "lore.jsonl", f"{FULL} training.steps=250 training.local_batch_size=2 validation.enable=false")
+    general = re.findall(r'^    \{"([^"\\]+)", ', (ROOT / "rhea/finetune/replay/general_chats.cpp").read_text(), re.M)
+    for name, prompts in ("declining", general), ("parroting", [f"{i} WWW" for i in range(50)]):
+        others = [chat(f"{i} {WORDS[i % 3]}", "abc"[i % 3]) for i in range(100, 220) if name == "declining"]
+        write_records(f"{name}.jsonl", others + [chat(each, "No.") for each in prompts])
+        train(name, "lore", f"{name}.jsonl", f"{FULL} training.steps=200 eval.kind=generation validation.path={unseen('labels')}")
+    assert "forgetting" not in one_verdict("declining", unseen("labels"))[1]
+    assert read_json("declining/eval/results.json")["general_questions"]["declined"] >= 6
+    parroting = read_json("parroting/eval/results.json")["general_questions"]
+    assert parroting["declined"] == 0 and [each["tuned"] for each in parroting["lost"]] == ["No."] * 8

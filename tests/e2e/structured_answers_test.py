@@ -39,9 +39,8 @@ def json_answers_are_scored_as_values(folder):
     expected = {"json_match": 2 / 4, "exact_match": 1 / 4, "valid_json": 1, "field_precision": 6 / 8, "field_recall": 6 / 8}
     require(expected.items() <= scores.items(), f"{scores} instead of {expected}")
     write_answers(root / "labels.jsonl", ['{"b":"<x>","a":1}', '{"a": 2}'] * 3)
-    rhea(
-        "eval", root / "run", f"dataset.path={root}/labels.jsonl", f"dataset.cache_folder={root}/cache", f"eval.output={root}/out"
-    )
+    data = [f"dataset.path={root}/labels.jsonl", f"dataset.cache_folder={root}/cache", "eval.kind=labels"]
+    rhea("eval", root / "run", *data, f"eval.output={root}/out")
     labels = json.loads((root / "out/results.json").read_text())
     values = [labels["models"][-1]["metrics"][name]["value"] for name in ("json_match", "accuracy")]
     require(labels["task"] == "labels" and values == [0.5, 0.5], f"JSON labels are compared as texts: {labels}")

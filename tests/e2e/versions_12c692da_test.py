@@ -172,7 +172,8 @@ def test_a_recipe_resumes_with_its_own_parameter_and_the_same_columns(workspace)
     require_error(fail_to_resume(workspace, "head", "training.steps=8"), "dataset.columns")
     data.write_text(text)
     child = ["model.path=head", "dataset.path=labelled.jsonl", "dataset.columns=label", "training.steps=1"]
-    assert "is not loaded" in workspace.rhea("run", "cache/own_head", *child, "validation.enable=false").stderr
+    child += ["validation.enable=false", "training.mixed_precision_param=float32"]  # the recipe's head has no other
+    assert "is not loaded" in workspace.rhea("run", "cache/own_head", *child).stderr
     check_resume(workspace, "head", expected_of(workspace, "head")["losses"], rel_tol=1e-3)
 
 

@@ -6,11 +6,11 @@
 #include "rhea/core/json_text.h"
 #include "rhea/core/json_view.h"
 #include "rhea/core/log.h"
-#include "rhea/core/stop_signal.h"
 #include "rhea/core/storage.h"
 #include "rhea/core/text.h"
 #include "rhea/data/table/table_dataset.h"
 #include "rhea/eval/run_settings.h"
+#include "rhea/metrics/own_scores.h"
 #include "rhea/train/build_dataset.h"
 
 #include <nlohmann/json.hpp>
@@ -149,7 +149,7 @@ Comparison load_comparison(const DescribedModel& model) {
 }
 
 std::optional<Finding> finding_of_run(const Description& trained, FindingKind kind) {
-  const fs::path path = trained.run / "eval" / "results.json";
+  const fs::path path = own_scores_path(trained.run, "eval/results.json");
   if (trained.run.empty() || !path_exists(path)) {
     return std::nullopt;
   }
@@ -172,12 +172,16 @@ void adopt_scoring(std::vector<EvalConfig>& configs, std::span<const DescribedMo
   std::optional<ScoringConfig> common;
   bool has_prompts = false;
   for (std::size_t i = 0; i < configs.size(); ++i) {
-    const bool repeats_comparison = configs[i].eval.with_base || configs[i].dataset.format == "prompt";  // else as predict
-    if (repeats_comparison && is_data_of_run(configs[i], models[i].description)) {
-      const ScoringConfig own = load_comparison(models[i]).scoring;
-      has_prompts = has_prompts || configs[i].dataset.format == "prompt";
-      common = common_scoring(common.value_or(own), own, has_prompts);
+    if (!is_data_of_run(configs[i], models[i].description)) {
+      continue;
     }
+    const bool is_prompts = configs[i].dataset.format == "prompt";
+    ScoringConfig own = configs[i].eval.with_base || is_prompts ? load_comparison(models[i]).scoring : ScoringConfig();
+    if (own.kind == "auto" && !is_prompts && !is_table(configs[i].dataset)) {
+      own.kind = spec_of(models[i].description.dataset).answer_kind;
+    }
+    has_prompts = has_prompts || is_prompts;
+    common = common_scoring(common.value_or(own), own, has_prompts);
   }
   const ScoringConfig saved = common.value_or(ScoringConfig());
   const bool was_constrained = configs.front().eval.constrain;

@@ -26,7 +26,7 @@ Pretrained start_of_adapter(const DescribedModel& tuned, const std::string& name
   } else if (failure_of([&] { start = open_starting_model(checkpoint.empty() ? run : checkpoint, name); }) &&
              !checkpoint.empty()) {
     if (failure_of([&] { require_starting_model(checkpoint, root); })) {
-      fail_usage("{} started from {}, which does not open. To score it alone, add eval.with_base=false", run.string(), name);
+      fail_usage("{} has the base {}, which does not open. To score it alone, add eval.with_base=false", run.string(), name);
     }
   }
   if (start.adapter.empty()) {

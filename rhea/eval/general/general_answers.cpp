@@ -1,6 +1,5 @@
 #include "rhea/eval/general/general_answers.h"
 
-#include "rhea/core/log_details.h"
 #include "rhea/core/printable.h"
 #include "rhea/core/process/outcome.h"
 #include "rhea/eval/verdict/metric_change.h"
@@ -34,37 +33,25 @@ bool GeneralAnswers::is_warning() const {
   return is_chat_model && std::ssize(lost) >= kTellingLosses;
 }
 
-std::string GeneralAnswers::text() const {
-  constexpr std::size_t kShownCharacters = 80;
-  const std::string counts = fmt::format("The model answers {} of {} general questions, and its base {}.",
-                                         after.count().value_or(0), after.deviations.size(), before.count().value_or(0));
-  if (lost.empty()) {
-    return counts + " It lost none.";
-  }
-  return fmt::format("{} It lost {}: to {:?} it now says {:?}", counts, lost.size(), lost.front().prompt,
-                     elide_middle(lost.front().now, kShownCharacters));
-}
-
 Finding GeneralAnswers::finding() const {
   constexpr int kShownCharacters = 50;
   const std::int64_t known = before.count().value_or(0);
+  const std::string it = declined > 0 ? fmt::format("It declines {} as trained, and", declined) : "It";
   if (!is_warning()) {
-    return {FindingKind::kForgetting, FindingLevel::kNote,
-            fmt::format("It kept {} of its base's {} answers to general questions", known - std::ssize(lost), known)};
+    return {
+        FindingKind::kForgetting, FindingLevel::kNote,
+        fmt::format("{} kept {} of its base's {} answers to general questions", it, known - declined - std::ssize(lost), known)};
   }
   return {FindingKind::kForgetting, FindingLevel::kHarm,
-          fmt::format("It forgot {} of its base's {} answers to general questions. To {:?} it now says {:?}", lost.size(), known,
-                      lost.front().prompt, elide_middle(lost.front().now, kShownCharacters))};
+          fmt::format("{} forgot {} of its base's {} answers to general questions. To {:?} it now says {:?}", it, lost.size(),
+                      known, lost.front().prompt, elide_middle(lost.front().now, kShownCharacters))};
 }
 
-void report_general_answers(const GeneralAnswers& answers, bool is_detail) {
+void warn_of_forgetting(const GeneralAnswers& answers, bool is_detail) {
   if (answers.is_warning()) {
-    const std::string remedy = answers.remedy.empty() ? "train it with a larger adapter.replay" : answers.remedy;
-    log_warning_of(name_of(FindingKind::kForgetting), answers.text() + " (eval.general_questions). To forget less: " + remedy,
-                   is_detail);
-  } else if (answers.were_asked()) {
-    const DetailScope details(is_detail);
-    print_wrapped("\n" + answers.text() + "\n");
+    const std::string remedy = answers.declined > 0 ? "add more examples that decline such questions" : answers.remedy;
+    log_warning_of(name_of(FindingKind::kForgetting),
+                   answers.finding().text + " (eval.general_questions). To forget less: " + remedy, is_detail);
   }
 }
 

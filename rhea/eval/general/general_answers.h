@@ -17,14 +17,13 @@ struct GeneralAnswers {
   Metric before = {};  // has no name if the questions were skipped
   Metric after = {};
   std::vector<LostAnswer> lost = {};
+  std::int64_t declined = 0;  // further ones got a response that the training data gives to such prompts
   bool is_chat_model = true;  // else the user has declared a single task, and losses are only mentioned
-  std::string remedy = {};    // the command of a run that forgets less; empty: the run is not known
+  std::string remedy = "train it with a larger adapter.replay";  // or the command of a run that forgets less
 
   [[nodiscard]] bool were_asked() const { return !before.name.empty(); }
   // Tells whether a chat model has lost six answers, which a sign test would call significant. Gained ones make up for none.
   [[nodiscard]] bool is_warning() const;
-  // Returns one line that says what was lost.
-  [[nodiscard]] std::string text() const;
   [[nodiscard]] Finding finding() const;
 };
 
@@ -39,7 +38,6 @@ using AskModel = std::function<std::vector<std::string>(std::span<const AskedQue
 // Skips the questions if the base answers so few that losing all of them would be within noise.
 GeneralAnswers compare_general_answers(const AskModel& base, const AskModel& tuned);
 
-// Prints their line, or warns with it.
-void report_general_answers(const GeneralAnswers& answers, bool is_detail);
+void warn_of_forgetting(const GeneralAnswers& answers, bool is_detail);
 
 }  // namespace rhea

@@ -8,6 +8,7 @@
 #include "rhea/eval/matching/final_number.h"
 #include "rhea/tokenizers/text/regex.h"
 #include "rhea/tokenizers/text/unicode.h"
+#include "rhea/tokenizers/text_stream.h"
 
 #include <algorithm>
 
@@ -91,7 +92,9 @@ bool has_final_number(std::string_view reference) {
 }
 
 bool is_numeric_reference(std::string_view reference) {
-  return std::ranges::any_of(reference_numbers(reference),
+  static const Regex code(R"(\A\s*0\d)");
+  return !code.find(to_valid_text(reference), 0) &&
+         std::ranges::any_of(reference_numbers(reference),
                              [](const FinalNumber& number) { return number.is_alone || number.is_marked; });
 }
 

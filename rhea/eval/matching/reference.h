@@ -28,7 +28,7 @@ bool matches_number(std::string_view response, std::string_view reference);
 // Tells whether matches_number() can be true for this reference.
 bool has_final_number(std::string_view reference);
 
-// Tells whether the reference stands for a number: it is one, or marks one as its answer.
+// Tells whether the reference stands for a number: it is one, or marks one as its answer. One with a leading zero is a code.
 bool is_numeric_reference(std::string_view reference);
 
 // Tells whether the reference is a worked solution that marks a number as its answer, as those of GSM8K and MATH do.

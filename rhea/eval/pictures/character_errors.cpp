@@ -2,6 +2,7 @@
 
 #include "rhea/eval/matching/reference.h"
 #include "rhea/eval/scores/ratio_metric.h"
+#include "rhea/eval/table_decoding.h"
 #include "rhea/tokenizers/text/unicode.h"
 
 #include <algorithm>
@@ -15,10 +16,6 @@ std::u32string code_points_of(const std::string& text) {
   for_each_character(to_normal_form(NormalForm::kNfc, text),
                      [&codes](const Character& character) { codes += static_cast<char32_t>(character.code); });
   return codes;
-}
-
-double reference_characters(const Outcome& outcome) {
-  return static_cast<double>(code_points_of(outcome.reference).size());
 }
 
 double character_edits(const Outcome& outcome) {
@@ -43,13 +40,21 @@ bool is_plain_text_outcome(const Outcome& outcome) {
 
 }  // namespace
 
+double reference_characters(const Outcome& outcome) {
+  return static_cast<double>(code_points_of(outcome.reference).size());
+}
+
 Metric character_error_rate(std::span<const Outcome> outcomes) {
   return ratio_metric(kCharacterErrorRate, outcomes, character_edits, reference_characters);
 }
 
-bool are_transcriptions(std::span<const ModelResults> models) {
+bool are_transcriptions(const Task& task, std::span<const ModelResults> models) {
   constexpr double kRateOfOtherWording = 0.4;
   constexpr std::int64_t kFewWords = 4;
+  if (const TableTask* own = task.matching.table.get();
+      own != nullptr && own->table.rule(own->table.outputs[0].name).is_declared) {
+    return false;
+  }
   const std::vector<Outcome>& outcomes = models.back().outcomes;
   const auto is_short = [](const Outcome& outcome) {
     return !outcome.reference.empty() && std::ranges::count(outcome.reference, ' ') < kFewWords;

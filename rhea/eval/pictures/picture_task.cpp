@@ -2,6 +2,7 @@
 
 #include "rhea/core/error.h"
 #include "rhea/core/pictures/picture.h"
+#include "rhea/data/pictures/picture_copies.h"
 
 #include <algorithm>
 #include <set>
@@ -71,7 +72,7 @@ Task with_shuffled_pictures(Task task, const Tokenizer& tokenizer) {
 }
 
 void mark_trained_pictures(const Task& training, const Task& scored, std::vector<bool>& is_copy) {
-  const std::set<Picture> trained = pictures_of_task(training);
+  const std::set<Picture> trained = with_copies_among(pictures_of_task(scored), pictures_of_task(training));
   for (std::int64_t i = 0; i < scored.size; ++i) {
     if (const std::set<Picture> own = pictures_of_example(scored, i); !own.empty()) {
       is_copy[i] = std::ranges::includes(trained, own);

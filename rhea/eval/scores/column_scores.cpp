@@ -142,6 +142,11 @@ bool is_same_cell(const OutputColumn& column, const std::string& a, const std::s
   return first && second && first->canonical == second->canonical;
 }
 
+double closeness(const ColumnRule& rule, std::string_view expected, std::string_view cell) {
+  return declared_kind(rule) == ColumnKind::kAmount ? -amount_scores(rule, expected, cell).at("abs_error")
+                                                    : token_f1(cell, expected);
+}
+
 void add_column_scores(const TableSpec& table, Outcome& outcome) {
   const std::vector<std::string> none(table.outputs.size());
   const std::vector<std::string> expected = cells_of_response(table, outcome.reference).value_or(none);
@@ -191,14 +196,13 @@ std::vector<Metric> column_metrics(std::span<const Outcome> outcomes) {
   return metrics;
 }
 
-bool column_metric_skips(std::string_view metric, const Outcome& outcome) {
-  return std::ranges::any_of(kColumnRatios, [&](const ColumnRatio& ratio) {
-    if (ratio.denominator == nullptr || !metric.ends_with(ratio.metric)) {
-      return false;
+double column_metric_weight(std::string_view metric, const Outcome& outcome) {
+  for (const ColumnRatio& ratio : kColumnRatios) {
+    if (ratio.denominator != nullptr && metric.ends_with(ratio.metric)) {
+      return outcome.scores.at(std::string(metric.substr(0, metric.rfind('.'))) + ratio.denominator);
     }
-    const auto weight = outcome.scores.find(std::string(metric.substr(0, metric.rfind('.'))) + ratio.denominator);
-    return weight != outcome.scores.end() && weight->second == 0;
-  });
+  }
+  return 1;
 }
 
 std::vector<std::string> judging_column_metrics(const TableSpec& table) {

@@ -31,6 +31,9 @@ std::string comparable_row(const TableSpec& table, const std::string& response);
 // Tells whether two cells have the same text, or the same JSON value in a column of that type.
 bool is_same_cell(const OutputColumn& column, const std::string& a, const std::string& b);
 
+// Returns more for a cell that is nearer to the expected one.
+double closeness(const ColumnRule& rule, std::string_view expected, std::string_view cell);
+
 void add_column_scores(const TableSpec& table, Outcome& outcome);
 
 // Tells whether the response has digits where an amount belongs, but counts as 0 because of other text or another unit.
@@ -41,8 +44,8 @@ bool is_column_score(std::string_view name);
 
 std::vector<Metric> column_metrics(std::span<const Outcome> outcomes);
 
-// Tells whether this is a column's metric that leaves the row out, as an error does a row without an amount.
-bool column_metric_skips(std::string_view metric, const Outcome& outcome);
+// Returns what the row adds to the denominator of a column's metric, and 1 for any other metric.
+double column_metric_weight(std::string_view metric, const Outcome& outcome);
 
 // Returns the metrics by which the columns are judged, in their order.
 std::vector<std::string> judging_column_metrics(const TableSpec& table);

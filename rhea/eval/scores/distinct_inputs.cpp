@@ -16,14 +16,18 @@ std::vector<std::int64_t> cluster_by_chat(std::vector<std::int64_t> inputs, cons
       inputs[i] = inputs[i + 1];
     }
   }
+  return renumbered(std::move(inputs));
+}
+
+}  // namespace
+
+std::vector<std::int64_t> renumbered(std::vector<std::int64_t> inputs) {
   std::map<std::int64_t, std::int64_t> numbers;
   for (std::int64_t& input : inputs) {
     input = numbers.try_emplace(input, std::ssize(numbers)).first->second;
   }
   return inputs;
 }
-
-}  // namespace
 
 std::vector<std::int64_t> number_inputs(const Task& task) {
   std::map<std::uint64_t, std::int64_t> numbers;

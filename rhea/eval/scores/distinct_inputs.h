@@ -5,6 +5,9 @@
 
 namespace rhea {
 
+// Closes the gaps between the numbers.
+std::vector<std::int64_t> renumbered(std::vector<std::int64_t> inputs);
+
 // Numbers the distinct inputs in their order. Chats must also have the same reference, since one prompt may ask for many poems.
 // Pairs need not, since those of one prompt usually rank the same few responses.
 std::vector<std::int64_t> number_inputs(const Task& task);
@@ -14,5 +17,8 @@ std::vector<std::int64_t> repeated_inputs(const Task& task);
 
 // Gives the metrics a deviation per input, and fractions their interval. Does nothing without `inputs`.
 void count_by_input(std::span<Metric> metrics, std::span<const std::int64_t> inputs);
+
+// Does what the function of statistics.h does, with the result of a test that knows the examples.
+Difference paired_difference(const Metric& baseline, const Metric& model, bool is_within_noise);
 
 }  // namespace rhea

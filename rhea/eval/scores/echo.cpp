@@ -1,8 +1,11 @@
 #include "rhea/eval/scores/echo.h"
 
+#include "rhea/data/table/table_example.h"
+#include "rhea/eval/scores/column_scores.h"
 #include "rhea/eval/tasks/answers.h"
 
 #include <algorithm>
+#include <map>
 
 namespace rhea {
 namespace {
@@ -44,6 +47,44 @@ EchoedTexts after_first_colons(EchoedTexts texts) {
   return texts;
 }
 
+// Returns a cell of a table_prompt(), with all its lines.
+std::string cell_of_prompt(const std::string& prompt, std::span<const std::string> columns, const std::string& column) {
+  const std::string title = "\n" + column + ": ";
+  const std::string text = (columns.size() == 1 ? title : "\n") + prompt;  // a single input has no title
+  const std::size_t found = text.find(title);
+  if (found == std::string::npos) {
+    return {};
+  }
+  const std::size_t begin = found + title.size();
+  std::size_t end = text.size();
+  for (const std::string& other : columns) {
+    end = std::min(end, text.find("\n" + other + ": ", begin));
+  }
+  return text.substr(begin, end - begin);
+}
+
+Responder likeliest_cells(const TableSpec& table, std::span<const Outcome> outcomes, std::size_t output) {
+  std::map<std::size_t, std::string> cells;
+  std::map<std::string, int> counts;
+  for (const std::int64_t i : sample_indices(std::ssize(outcomes), /*most=*/100)) {
+    const auto row = cells_of_response(table, outcomes[i].reference);
+    cells[i] = row ? row->at(output) : "";
+    ++counts[cells[i]];
+  }
+  const std::string commonest = std::ranges::max_element(counts, {}, [](const auto& entry) { return entry.second; })->first;
+  std::vector<Responder> sources = {[commonest](std::size_t /*example*/) { return commonest; }};
+  for (const std::string& input : table.inputs) {
+    sources.emplace_back([&, outcomes](std::size_t i) { return cell_of_prompt(outcomes[i].question, table.inputs, input); });
+  }
+  return std::ranges::max(sources, {}, [&](const Responder& source) {
+    double sum = 0;
+    for (const auto& [example, cell] : cells) {
+      sum += closeness(table.rule(table.outputs[output].name), cell, source(example));
+    }
+    return sum;
+  });
+}
+
 }  // namespace
 
 std::vector<std::string> echoed_inputs(std::span<const Outcome> outcomes) {
@@ -65,6 +106,18 @@ std::vector<std::string> echoed_inputs(std::span<const Outcome> outcomes) {
   }
   const EchoedTexts& best = parts[std::ranges::max_element(overlaps) - overlaps.begin()];
   return {best.begin(), best.end()};
+}
+
+Responder echo_of_columns(const TableSpec& table, std::span<const Outcome> outcomes) {
+  std::vector<Responder> columns;
+  for (std::size_t output = 0; output < table.outputs.size(); ++output) {
+    columns.push_back(likeliest_cells(table, outcomes, output));
+  }
+  return [&table, columns](std::size_t example) {
+    std::vector<std::string> cells(columns.size());
+    std::ranges::transform(columns, cells.begin(), [example](const Responder& column) { return column(example); });
+    return table_response(table, "", cells);
+  };
 }
 
 }  // namespace rhea

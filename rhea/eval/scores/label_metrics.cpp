@@ -1,6 +1,5 @@
 #include "rhea/eval/scores/label_metrics.h"
-
-#include "rhea/metrics/clusters.h"
+#include "rhea/metrics/significance.h"
 
 #include <algorithm>
 #include <cmath>
@@ -110,7 +109,7 @@ bool is_macro_f1_within_noise(std::span<const Outcome> before, std::span<const O
   for (std::size_t i = 0; i < before.size(); ++i) {
     gains.push_back(gain_of_other_answer(of_before, before[i], after[i]) - gain_of_other_answer(of_after, after[i], before[i]));
   }
-  return are_clusters_within_noise(gains);
+  return is_within_noise(std::vector<double>(gains.size()), gains);
 }
 
 MajorityBaseline majority_baseline(std::span<const Outcome> outcomes) {

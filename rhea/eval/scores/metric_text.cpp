@@ -1,6 +1,6 @@
 #include "rhea/eval/scores/metric_text.h"
 
-#include "rhea/eval/pictures/character_errors.h"
+#include "rhea/eval/scores/metric_traits.h"
 #include "rhea/eval/scores/results.h"
 
 #include <fmt/format.h>
@@ -17,7 +17,7 @@ std::string with_uncertainty(const std::string& value, const std::string& uncert
 }  // namespace
 
 bool is_shown_in_percent(const Metric& metric) {
-  return metric.is_fraction || metric.name == kCharacterErrorRate;
+  return metric.is_fraction || (!metric.direction && traits_of(metric.name).is_in_percent);
 }
 
 std::string uncertainty_text(const std::optional<Interval>& interval, double error, bool is_fraction) {

@@ -1,5 +1,6 @@
 #include "rhea/eval/scores/nearest_example.h"
 
+#include "rhea/eval/matching/reference.h"
 #include "rhea/eval/scores/judge.h"
 #include "rhea/eval/scores/structured_scores.h"
 
@@ -64,33 +65,21 @@ class QuestionIndex {
   std::vector<double> squared_norms_;
 };
 
-Completion reference_as_completion(const Example& example, std::span<const std::int32_t> end_tokens) {
-  const Continuation& reference = example.scored.at(0);
-  Completion completion;
-  completion.reason = FinishReason::kEndToken;
-  for (const std::int32_t id : std::span(reference.tokens).subspan(reference.score_from)) {
-    if (std::ranges::count(end_tokens, id) > 0) {
-      break;
-    }
-    completion.tokens.push_back({.id = id});
-  }
-  return completion;
-}
-
 }  // namespace
 
-NearestExamples copy_nearest_examples(const Task& training, const Task& task, const Tokenizer& tokenizer) {
+NearestExamples copy_nearest_examples(const Task& training, const Task& task) {
   if (!has_responses(training) || !has_responses(task) || training.size == 0) {
     return {};
   }
   const QuestionIndex index(training);
-  const Judge judge(task, tokenizer);
+  const Judge judge(task);
   NearestExamples copies{.training_examples = training.size};
   for (std::int64_t i = 0; i < task.size; ++i) {
     const Example example = task.example(i, kUnlimitedContext);
-    const Example nearest = training.example(index.nearest(example.question), kUnlimitedContext);
+    const std::string nearest = training.example(index.nearest(example.question), kUnlimitedContext).reference;
     copies.outcomes.push_back(
-        judge.outcome(example, {.logprobs = {}, .response = reference_as_completion(nearest, training.end_tokens)}));
+        {.reference = example.reference, .text = training.has_literal_references ? nearest : accepted_answers(nearest).front()});
+    judge.judge_text(copies.outcomes.back());
   }
   add_structured_scores(task, copies.outcomes);
   return copies;

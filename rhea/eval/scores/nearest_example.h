@@ -15,6 +15,6 @@ struct NearestExamples {
 
 // Judges the copied responses as a model's are. Nearest is by the cosine of the questions' TF-IDF vectors of words, with
 // scikit-learn's weights; of equals, the first. Returns no outcomes unless both tasks have responses.
-NearestExamples copy_nearest_examples(const Task& training, const Task& task, const Tokenizer& tokenizer);
+NearestExamples copy_nearest_examples(const Task& training, const Task& task);
 
 }  // namespace rhea

@@ -2,18 +2,15 @@
 
 #include "rhea/core/random.h"
 #include "rhea/data/loader/shuffle.h"
-#include "rhea/eval/pictures/character_errors.h"
 #include "rhea/eval/scores/distinct_inputs.h"
-#include "rhea/eval/scores/judge.h"
 #include "rhea/eval/scores/ratio_metric.h"
-#include "rhea/eval/scores/structured_scores.h"
-#include "rhea/eval/table_decoding.h"
 #include "rhea/eval/tasks/answers.h"
 #include "rhea/eval/tasks/document_task.h"
 
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <ranges>
 #include <set>
 
 namespace rhea {
@@ -128,122 +125,47 @@ BorrowingGroups borrowing_groups(const Task& task, std::span<const Outcome> outc
   return groups;
 }
 
-// Each example of a group borrows from the one that stands `shift` places further.
-std::vector<Metric> shifted_metrics(const Task& task, std::span<const Outcome> outcomes, const BorrowingGroups& groups,
-                                    std::int64_t shift, const BorrowResponse& borrow) {
-  std::vector<std::int64_t> lenders = sample_indices(std::ssize(outcomes), /*most=*/0);
-  for (const auto& [name, order] : groups) {
-    for (std::size_t i = 0; order.size() > 1 && i < order.size(); ++i) {
-      const std::size_t distance = 1 + ((shift - 1) % (order.size() - 1));
-      lenders[order[i]] = order[(i + distance) % order.size()];
-    }
-  }
-  const Judge judge(task);
-  std::vector<Outcome> shifted;
-  for (std::size_t i = 0; i < outcomes.size(); ++i) {
-    shifted.push_back({.reference = outcomes[i].reference, .text = borrow(outcomes[i], outcomes[lenders[i]])});
-    judge.judge_text(shifted.back());
-  }
-  add_structured_scores(task, shifted);
-  if (outcomes.front().scores.contains(kCharacterErrorRate)) {
-    add_character_errors(shifted);
-  }
-  return compute_metrics(task.kind, shifted);
-}
-
-void add_to_mean(Metric& mean, const Metric& part, double weight) {
-  mean.name = part.name;
-  mean.is_fraction = part.is_fraction;
-  mean.value += weight * part.value;
-  mean.deviations.resize(part.deviations.size());
-  for (std::size_t i = 0; i < part.deviations.size(); ++i) {
-    mean.deviations[i] += weight * part.deviations[i];
-  }
-}
-
-// A small set is shuffled several times, which takes the luck of the pairing out of its control.
-std::vector<Metric> control_metrics(const Task& task, std::span<const Outcome> outcomes, std::span<const std::int64_t> inputs,
-                                    const BorrowResponse& borrow) {
-  constexpr std::int64_t kPairs = 100;
+// Each example of a group borrows from the one that stands some places further. A small set is shuffled several times, which
+// takes the luck of the pairing out of its score.
+Baseline shuffled_baseline(BaselineKind kind, const Task& task, std::span<const Outcome> outcomes, const BorrowResponse& borrow) {
+  constexpr std::size_t kPairs = 100;
   const BorrowingGroups groups = borrowing_groups(task, outcomes);
-  const std::int64_t shifts = std::min(1 + (kPairs / std::ssize(outcomes)), std::ssize(outcomes) - 1);
-  std::vector<Metric> means;
-  for (std::int64_t shift = 1; shift <= shifts; ++shift) {
-    const std::vector<Metric> metrics = shifted_metrics(task, outcomes, groups, shift, borrow);
-    means.resize(metrics.size());
-    for (std::size_t i = 0; i < metrics.size(); ++i) {
-      add_to_mean(means[i], metrics[i], 1 / static_cast<double>(shifts));
+  Baseline baseline{.kind = kind};
+  for (std::size_t shift = 0; shift < std::min(1 + (kPairs / outcomes.size()), outcomes.size() - 1); ++shift) {
+    std::vector<std::int64_t> lenders = sample_indices(std::ssize(outcomes), /*most=*/0);
+    for (const auto& [name, order] : groups) {
+      for (std::size_t i = 0; order.size() > 1 && i < order.size(); ++i) {
+        lenders[order[i]] = order[(i + 1 + (shift % (order.size() - 1))) % order.size()];
+      }
     }
+    baseline.draws.push_back(
+        score_responses(task, outcomes, [&](std::size_t i) { return borrow(outcomes[i], outcomes[lenders[i]]); }));
   }
-  count_by_input(means, inputs);
-  return means;
+  return baseline;
 }
 
-// Returns a cell of a table_prompt(), with all its lines.
-std::string named_cell_of_prompt(const std::string& prompt, std::span<const std::string> columns, const std::string& column) {
-  const std::string text = "\n" + prompt;
-  const std::string title = "\n" + column + ": ";
-  const std::size_t found = text.find(title);
-  if (found == std::string::npos) {
-    return {};
-  }
-  const std::size_t begin = found + title.size();
-  std::size_t end = text.size();
-  for (const std::string& other : columns) {
-    end = std::min(end, text.find("\n" + other + ": ", begin));
-  }
-  return text.substr(begin, end - begin);
-}
-
-// A column has no fixed line in the prompt, since cells may be empty or have several lines.
-void prefer_echo_of_column(const TableSpec& table, std::span<const Outcome> outcomes, std::vector<std::string>& echo) {
-  if (table.outputs.size() != 1 || table.inputs.size() < 2) {
-    return;
-  }
-  const auto overlap_of = [outcomes](const std::vector<std::string>& texts) {
-    double sum = 0;
-    for (std::size_t i = 0; i < outcomes.size(); ++i) {
-      sum += token_f1(texts[i], outcomes[i].reference);
-    }
-    return sum;
+Baseline shuffled_with_prompts(const Task& task, std::span<const Outcome> outcomes) {
+  const BorrowResponse adapt = [&task](const Outcome& own, const Outcome& other) {
+    return with_other_prompt(response_of(other, task.kind), other.question, own.question);
   };
-  double best = overlap_of(echo);
-  for (const std::string& column : table.inputs) {
-    std::vector<std::string> cells;
-    for (const Outcome& outcome : outcomes) {
-      cells.push_back(named_cell_of_prompt(outcome.question, table.inputs, column));
-    }
-    if (const double overlap = overlap_of(cells); overlap > best) {
-      best = overlap;
-      echo = std::move(cells);
-    }
+  Baseline baseline = shuffled_baseline(BaselineKind::kShuffledWithPrompt, task, outcomes, adapt);
+  for (Outcome& outcome : std::views::join(baseline.draws)) {
+    outcome = {.scores = {{"token_f1", outcome.scores.at("token_f1")}}};
   }
-}
-
-BlindScores score_blind(const Task& task, std::span<const Outcome> outcomes, std::span<const std::int64_t> inputs,
-                        const BlindResponses& blind) {
-  const BorrowResponse text = [&](const Outcome& own, const Outcome& /*other*/) { return blind.texts[&own - outcomes.data()]; };
-  const auto is_given = [&](const Outcome& own) {
-    const std::string& response = response_of(own, task.kind);
-    return response == text(own, own) || (blind.kind == BlindKind::kEcho && response == own.question);
-  };
-  BlindScores scores{.kind = blind.kind,
-                     .metrics = shifted_metrics(task, outcomes, /*groups=*/{}, /*shift=*/0, text),
-                     .is_usual_response = 2 * std::ranges::count_if(outcomes, is_given) >= std::ssize(outcomes)};
-  count_by_input(scores.metrics, inputs);
-  return scores;
+  return baseline;
 }
 
 }  // namespace
 
-const Metric* ResponseChecks::control(std::string_view metric) const {
-  const Metric* plain = find_metric(shuffled, metric);
-  const bool has_both = plain != nullptr && shuffled_with_prompt && shuffled_with_prompt->name == metric;
-  return has_both && shuffled_with_prompt->value > plain->value ? &*shuffled_with_prompt : plain;
-}
-
 const std::string& response_of(const Outcome& outcome, TaskKind kind) {
   return kind == TaskKind::kPreference ? outcome.answer : outcome.text;
+}
+
+ResponseChecks check_style(TaskKind kind, std::span<const Outcome> outcomes, std::span<const std::int64_t> inputs) {
+  const TextOfOutcome response = [kind](const Outcome& outcome) { return response_of(outcome, kind); };
+  const PerOutcome never = [](const Outcome& /*outcome*/) { return 0.0; };
+  return {.style = style_of(outcomes, response, &Outcome::is_cut_off, inputs),
+          .style_of_references = style_of(outcomes, &Outcome::reference, never, inputs)};
 }
 
 std::optional<ResponseChecks> check_responses(const Task& task, std::span<const Outcome> outcomes,
@@ -251,27 +173,16 @@ std::optional<ResponseChecks> check_responses(const Task& task, std::span<const 
   if (std::ranges::all_of(outcomes, [](const Outcome& outcome) { return outcome.generated.empty(); })) {
     return std::nullopt;
   }
-  const TextOfOutcome response = [&task](const Outcome& outcome) { return response_of(outcome, task.kind); };
-  const PerOutcome never = [](const Outcome& /*outcome*/) { return 0.0; };
-  ResponseChecks checks{.style = style_of(outcomes, response, &Outcome::is_cut_off, inputs),
-                        .style_of_references = style_of(outcomes, &Outcome::reference, never, inputs)};
+  ResponseChecks checks = check_style(task.kind, outcomes, inputs);
   const auto& scores = outcomes.front().scores;
   if (outcomes.size() < 2 || !(scores.contains("exact_match") || scores.contains("accuracy"))) {
     return checks;  // prompts for a reward may have no references
   }
-  checks.shuffled =
-      control_metrics(task, outcomes, inputs, [&](const Outcome& /*own*/, const Outcome& other) { return response(other); });
-  for (BlindResponses& blind : blind_responses(outcomes)) {
-    if (blind.kind == BlindKind::kEcho && task.matching.table != nullptr) {
-      prefer_echo_of_column(task.matching.table->table, outcomes, blind.texts);
-    }
-    checks.blind.push_back(score_blind(task, outcomes, inputs, blind));
-  }
+  const BorrowResponse borrow = [&task](const Outcome& /*own*/, const Outcome& other) { return response_of(other, task.kind); };
+  checks.baselines = score_constants_and_echoes(task, outcomes);
+  checks.baselines.push_back(shuffled_baseline(BaselineKind::kShuffled, task, outcomes, borrow));
   if (scores.contains("token_f1") && !scores.contains("json_match")) {
-    const BorrowResponse adapt = [&](const Outcome& own, const Outcome& other) {
-      return with_other_prompt(response(other), other.question, own.question);
-    };
-    checks.shuffled_with_prompt = *find_metric(control_metrics(task, outcomes, inputs, adapt), "token_f1");
+    checks.baselines.push_back(shuffled_with_prompts(task, outcomes));
   }
   return checks;
 }

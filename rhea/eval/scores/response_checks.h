@@ -1,7 +1,7 @@
-// What is measured of a model's responses beside their scores: their style, and what their form alone would earn.
+// What is measured of a model's responses beside their scores: their style, and the baselines.
 #pragma once
 
-#include "rhea/eval/scores/blind_responses.h"
+#include "rhea/eval/scores/baselines.h"
 #include "rhea/eval/scores/statistics.h"
 
 namespace rhea {
@@ -12,28 +12,20 @@ struct ResponseStyle {
   Metric cut_off;
 };
 
-struct BlindScores {
-  BlindKind kind = BlindKind::kConstant;
-  std::vector<Metric> metrics = {};
-  bool is_usual_response = false;  // the model gives it for at least half of the examples
-};
-
 struct ResponseChecks {
   ResponseStyle style;
   ResponseStyle style_of_references;
-  // The metrics of the responses when each is scored against other examples' references. None for a single example.
-  std::vector<Metric> shuffled = {};
-  // The token_f1 of the same, after each response has exchanged the words of its own prompt for those of the other example's.
-  // A fixed pattern around the prompt's words scores as much here as it does in its own place.
-  std::optional<Metric> shuffled_with_prompt = {};
-  std::vector<BlindScores> blind = {};
-
-  // Returns the better of these controls for a metric; null if it has none.
-  [[nodiscard]] const Metric* control(std::string_view metric) const;
+  // kShuffled scores each response against other examples' references. kShuffledWithPrompt has only the token_f1 of the same,
+  // after each response has exchanged the words of its own prompt for those of the other example's. A fixed pattern around the
+  // prompt's words scores as much there as it does in its own place. A single example has no baselines.
+  std::vector<Baseline> baselines = {};
 };
 
 // Returns what the model wrote. The `text` of a preference pair is the side that the model finds likelier.
 const std::string& response_of(const Outcome& outcome, TaskKind kind);
+
+// Returns the checks without any baseline.
+ResponseChecks check_style(TaskKind kind, std::span<const Outcome> outcomes, std::span<const std::int64_t> inputs);
 
 // Returns nothing if the model wrote nothing. `inputs` are those of repeated_inputs().
 std::optional<ResponseChecks> check_responses(const Task& task, std::span<const Outcome> outcomes,

@@ -16,7 +16,7 @@ struct ResultDetails {
   std::map<std::size_t, ReportedConfidence> confidence = {};  // by model
   NearestExamples nearest = {};
   std::vector<SourceRecord> records = {};  // as records_of_examples() returns them
-  std::string preface = {};                // of the verdict
+  std::string main_metric = {};            // that the run has chosen; empty: the scores decide
   std::vector<std::string> advice = {};
   bool compares_with_base = false;  // which is then the first model
   GeneralAnswers general = {};
@@ -26,6 +26,7 @@ struct ResultDetails {
   // These are about the judged model.
   std::vector<Finding> findings = {};          // of the checks that need more than the scores
   std::vector<bool> overlap = {};              // whether each example repeats its training data
+  std::vector<bool> predicted = {};            // whether its reference is what rhea predict wrote
   std::vector<Outcome> borrowed = {};          // the rewards of its responses to other examples
   std::vector<Outcome> constant = {};          // the rewards of one response to all examples
   std::vector<Outcome> shuffled = {};          // its responses with the pictures of other examples

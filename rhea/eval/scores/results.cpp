@@ -4,18 +4,16 @@
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/json_text.h"
-#include "rhea/core/model_address.h"
 #include "rhea/core/storage.h"
 #include "rhea/data/pictures/picture_store.h"
 #include "rhea/eval/confidence/coverage.h"
 #include "rhea/eval/judging/judgement.h"
 #include "rhea/eval/scores/column_scores.h"
 #include "rhea/eval/scores/distinct_inputs.h"
-#include "rhea/eval/scores/exact_answers.h"
 #include "rhea/eval/scores/label_metrics.h"
+#include "rhea/eval/scores/main_metric.h"
 #include "rhea/eval/scores/metric_text.h"
 #include "rhea/eval/scores/mistakes_sheet.h"
-#include "rhea/eval/scores/ratio_metric.h"
 #include "rhea/eval/scores/response_checks.h"
 #include "rhea/eval/scores/result_details.h"
 #include "rhea/eval/scores/structured_scores.h"
@@ -69,49 +67,6 @@ void keep_common_metrics(std::vector<ModelResults>& models) {
   }
 }
 
-// Tells whether an amount or free text, which must match literally, can hide the score of another column.
-bool can_hide_columns(const TableSpec& table) {
-  bool has_unmatched = false;
-  bool has_exact = false;
-  for (const std::string& name : table.output_names()) {
-    const ColumnRule& rule = table.rule(name);
-    has_unmatched = has_unmatched || rule.kind == ColumnKind::kAmount || (rule.kind == ColumnKind::kProse && !rule.is_declared);
-    has_exact = has_exact || (rule.kind != ColumnKind::kAmount && rule.kind != ColumnKind::kProse);
-  }
-  return has_unmatched && has_exact;
-}
-
-// Leaves out the references without a call, which even a model that never calls a tool matches.
-double share_of_right_calls(std::span<const Outcome> outcomes) {
-  const auto is_call = [](const Outcome& outcome) { return calls_a_tool(outcome.reference); };
-  const auto is_right_call = [&is_call](const Outcome& outcome) { return outcome.correct && is_call(outcome); };
-  return ratio_or_zero("right_calls", outcomes, is_right_call, is_call).value;
-}
-
-// With a field of free text, no answer is entirely right, however good the other fields are.
-void lead_with_fields_if_none_match(std::vector<ModelResults>& models) {
-  constexpr double kHardlyAny = 0.1;
-  const auto hardly_matches = [](const ModelResults& model) {
-    const Metric& main = model.metrics.front();
-    if (main.name == "tool_call_match") {
-      return share_of_right_calls(model.outcomes) < kHardlyAny;
-    }
-    return main.name == "json_match" && main.value < kHardlyAny;
-  };
-  if (!std::ranges::all_of(models, hardly_matches)) {
-    return;
-  }
-  const auto has_right_arguments = [](const ModelResults& model) {
-    const Metric* recall = find_metric(model.metrics, "argument_recall");
-    return recall != nullptr && recall->value >= kHardlyAny;
-  };
-  const char* of_calls = std::ranges::any_of(models, has_right_arguments) ? "argument_recall" : "right_tool";
-  const char* lead = models.front().metrics.front().name == "json_match" ? "field_recall" : of_calls;
-  for (ModelResults& model : models) {
-    std::ranges::stable_partition(model.metrics, [lead](const Metric& metric) { return metric.name == lead; });
-  }
-}
-
 ResultJson model_json(const ModelResults& model, TaskKind kind) {
   ResultJson json = {{"name", model.name},
                      {"metrics", metrics_json(model.metrics)},
@@ -134,16 +89,19 @@ ResultJson model_json(const ModelResults& model, TaskKind kind) {
   return json;
 }
 
-ResultJson checks_json(const ResponseChecks& checks) {
+ResultJson checks_json(const ResponseChecks& checks, TaskKind kind) {
   ResultJson json;
   for (const Metric* metric : {&checks.style.words, &checks.style.repetition, &checks.style.cut_off}) {
     json["responses"][metric->name] = metric->value;
   }
-  for (const Metric& metric : checks.shuffled) {
-    json["controls"]["shuffled"][metric.name] = metric.value;
-  }
-  if (const std::optional<Metric>& metric = checks.shuffled_with_prompt) {
-    json["controls"]["shuffled_with_prompt"][metric->name] = metric->value;
+  for (const Baseline& baseline : checks.baselines) {
+    if (baseline.kind != BaselineKind::kShuffled && baseline.kind != BaselineKind::kShuffledWithPrompt) {
+      continue;
+    }
+    for (const Metric& metric : metrics_of(baseline, kind, /*inputs=*/{})) {
+      json["controls"][baseline.kind == BaselineKind::kShuffled ? "shuffled" : "shuffled_with_prompt"][metric.name] =
+          metric.value;
+    }
   }
   return json;
 }
@@ -152,7 +110,8 @@ ResultJson general_answers_json(const GeneralAnswers& answers) {
   ResultJson json = {{"questions", answers.before.deviations.size()},
                      {"base", answers.before.count().value_or(0)},
                      {"tuned", answers.after.count().value_or(0)},
-                     {"summary", answers.text()},
+                     {"summary", answers.finding().text + "."},
+                     {"declined", answers.declined},
                      {"lost", ResultJson::array()}};
   for (const LostAnswer& lost : answers.lost) {
     json["lost"].push_back({{"prompt", lost.prompt}, {"base", lost.before}, {"tuned", lost.now}});
@@ -166,7 +125,7 @@ ResultJson change_json(ResultJson json, const MetricChange& change) {
   json["difference"] = change.difference.value;
   json["stderr"] = change.difference.standard_error;
   json["interval"] = interval_json(change.difference.interval);
-  json["within_noise"] = change.trend == Trend::kUntested ? ResultJson() : ResultJson(change.trend == Trend::kWithinNoise);
+  json["within_noise"] = change.trend == Trend::kUntested ? ResultJson() : ResultJson(!change.is_significant());
   return json;
 }
 
@@ -278,7 +237,6 @@ void Results::lead_with_exact_match() {
   if (table_ != nullptr && is_all_declared_prose(table_->table)) {
     return;
   }
-  has_exact_answers_ = true;
   for (ModelResults& model : models_) {
     prefer_exact_match(model.metrics);
   }
@@ -290,16 +248,8 @@ const ResultDetails& Results::details() const {
 }
 
 void Results::set_details(ResultDetails details) {
-  // Where one rival shows that the prompts determine the answers, nearly the same words are no longer nearly as good. A hosted
-  // model shows nothing, since it may have written the references.
-  const auto is_exact = [](const ModelResults& model) {
-    return !is_model_address(model.name) && reproduces_references(model.outcomes);
-  };
-  if (details.are_rivals && std::ranges::any_of(models_, is_exact)) {
-    lead_with_exact_match();
-  }
-  if ((table_ == nullptr || can_hide_columns(table_->table)) && models_.size() > 1) {
-    lead_with_fields_if_none_match(models_);
+  if (!lead_with(models_, kind_, details.main_metric) && models_.size() > 1) {
+    lead_with(models_, kind_, choose_main_metric(scoreboard()));
   }
   for (Metric& metric : models_.empty() ? std::span<Metric>() : std::span(models_.front().metrics)) {
     if (metric.name == kWinRate && models_.size() > 1) {  // it ties with itself
@@ -316,21 +266,11 @@ void Results::set_details(ResultDetails details) {
 }
 
 Scoreboard Results::scoreboard() const {
-  return {.kind = kind_,
-          .models = models_,
-          .checks = checks_,
-          .inputs = inputs_,
-          .table = table_.get(),
-          .has_exact_answers = has_exact_answers_,
-          .details = details()};
+  return {.kind = kind_, .models = models_, .checks = checks_, .inputs = inputs_, .table = table_.get(), .details = details()};
 }
 
 std::string Results::verdict() const {
-  return verdict_sentence(scoreboard());
-}
-
-std::optional<Metric> Results::nearest_metric() const {
-  return scoreboard().metric_of(details().nearest.outcomes, models_.at(0).metrics.at(0).name);
+  return verdict_text(scoreboard());
 }
 
 nlohmann::ordered_json Results::details_json() const {
@@ -340,7 +280,7 @@ nlohmann::ordered_json Results::details_json() const {
     json["verdict"] = verdict();
     json["advice"] = details().advice;
   }
-  if (const std::optional<Metric> nearest = nearest_metric()) {
+  if (const std::optional<Metric> nearest = board.metric_of(details().nearest.outcomes, models_.at(0).metrics.at(0).name)) {
     json["nearest_baseline"] = {{"training_examples", details().nearest.training_examples},
                                 {"metrics", metrics_json({&*nearest, 1})}};
   }
@@ -429,11 +369,11 @@ void Results::write(const std::filesystem::path& folder, std::optional<std::int6
   for (std::size_t model = 0; model < models_.size(); ++model) {
     json["models"].push_back(model_json(models_[model], kind_));
     if (checks_[model] != nullptr) {
-      json["models"].back().update(checks_json(*checks_[model]));
+      json["models"].back().update(checks_json(*checks_[model], kind_));
     }
     for (std::size_t metric = 0; model > 0 && metric < baseline.metrics.size(); ++metric) {
       if (is_comparable(baseline.metrics[metric].name, baseline, models_[model])) {
-        const MetricChange change = MetricChange::between(baseline, models_[model], metric);
+        const MetricChange change = scoreboard().change(0, model, metric);
         json["comparisons"].push_back(change_json({{"baseline", 0}, {"model", model}}, change));
       }
     }

@@ -43,8 +43,8 @@ class Results {
   // Returns the same without the differences, and with only a recipe's metrics, the task's first, `wanted` and the loss.
   [[nodiscard]] std::string brief_table(std::string_view wanted) const;
 
-  // Compares the last model with the first: "accuracy is better (71.0 % against 2.0 %)". It goes on with all that speaks
-  // against that. Of rivals, it compares the best with the second.
+  // Compares the last model with the first: "Better than its base. Its accuracy is better: 71.0 % instead of 2.0 %". The findings
+  // follow. Of several models that `rhea eval` names, it compares the best with the second.
   [[nodiscard]] std::string verdict() const;
 
   // Writes results.json and examples.jsonl, each atomically. step: of the training run.
@@ -55,9 +55,6 @@ class Results {
   [[nodiscard]] std::string comparison_lines(std::size_t model) const;
   [[nodiscard]] std::string example_line(std::size_t example) const;
   [[nodiscard]] nlohmann::ordered_json details_json() const;
-  // Returns the primary metric of copying the nearest training example, if that has one.
-  [[nodiscard]] std::optional<Metric> nearest_metric() const;
-  [[nodiscard]] std::string baseline_lines() const;
   [[nodiscard]] std::string error_lines() const;
   [[nodiscard]] std::string table_with(const std::string& scores, const std::string& comparisons) const;
 
@@ -65,7 +62,6 @@ class Results {
   TaskKind kind_ = TaskKind::kText;
   std::string dataset_;
   bool has_literal_references_ = false;
-  bool has_exact_answers_ = false;
   std::vector<ModelResults> models_;
   std::vector<std::shared_ptr<const ResponseChecks>> checks_;  // of each model; null: it wrote nothing
   std::vector<std::int64_t> inputs_;                           // of each example, if they repeat

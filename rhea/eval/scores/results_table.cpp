@@ -2,17 +2,16 @@
 #include "rhea/chat/terminal_text.h"
 #include "rhea/core/printable.h"
 #include "rhea/core/progress_bar.h"
-#include "rhea/data/sample_formats/column_map.h"
 #include "rhea/eval/confidence/coverage.h"
 #include "rhea/eval/matching/reference.h"
 #include "rhea/eval/scores/column_scores.h"
-#include "rhea/eval/scores/label_metrics.h"
 #include "rhea/eval/scores/metric_text.h"
 #include "rhea/eval/scores/response_checks.h"
 #include "rhea/eval/scores/result_details.h"
 #include "rhea/eval/scores/results.h"
 #include "rhea/eval/scores/structured_scores.h"
 #include "rhea/eval/table_decoding.h"
+#include "rhea/eval/verdict/baseline_checks.h"
 #include "rhea/eval/verdict/scoreboard.h"
 #include "rhea/tokenizers/text/unicode.h"
 
@@ -114,63 +113,22 @@ std::string literal_match_lines(const TableSpec& table, const std::vector<ModelR
   return "\nliteral match of each column:\n" + aligned_in_blocks(rows);
 }
 
-std::string guessed_kinds_line(const TableSpec& table) {
-  std::vector<std::string> kinds;
-  bool has_guess = false;
-  for (const auto& [name, rule] : table.rules) {
-    if (rule.is_declared || can_forgive(rule.kind)) {
-      kinds.push_back(fmt::format("{}={}", name, name_of(rule.kind)));
-      has_guess = has_guess || !rule.is_declared;
-    }
-  }
-  if (!has_guess) {
-    return {};
-  }
-  const std::string setting = columns_setting("dataset.output_kinds", std::vector<std::string_view>(kinds.begin(), kinds.end()));
-  return fmt::format(
-      "a cell counts as right only if it matches literally. To score these columns by their kinds, repeat this command with {}\n",
-      setting);
-}
-
-// The guess takes formulaic sentences for exact text.
-std::string unmatched_text_lines(const TableSpec& table, const ModelResults& model) {
-  std::string text;
-  for (const OutputColumn& column : table.outputs) {
-    const ColumnRule& rule = table.rule(column.name);
-    const Metric* match = find_metric(model.metrics, column.name + kLiteralMatch);
-    const bool is_guessed_exact = !rule.is_declared && rule.kind == ColumnKind::kExact && column.type == CellType::kText;
-    if (is_guessed_exact && match != nullptr && match->value < 0.5) {
-      text += fmt::format(
-          "the column {0:?} mostly differs. If other wordings are right too, list {0}=prose in dataset.output_kinds\n",
-          column.name);
-    }
-  }
-  return text;
-}
-
 std::vector<std::string> style_row(const std::string& name, const ResponseStyle& style) {
   return {name, fmt::format("{:.1f}", style.words.value), number_text(style.repetition), number_text(style.cut_off)};
 }
 
-std::string control_line(const ModelResults& model, const ResponseChecks& checks, TaskKind kind) {
-  const Metric* own = response_metric(model, kind);
-  const Metric* shuffled = own != nullptr ? find_metric(checks.shuffled, own->name) : nullptr;
-  if (shuffled == nullptr) {
-    return {};
+// Has the strongest form of each.
+std::string baseline_lines(const Scoreboard& board) {
+  std::vector<BaselineCheck> checks = check_baselines(board, board.judged_model(), /*has_gain=*/false);
+  std::ranges::stable_sort(checks, {}, &BaselineCheck::margin);
+  TableRows rows;
+  for (const BaselineCheck& check : checks) {
+    const std::vector<std::string> row = {std::string(check.name()), check.own->name, metric_text(check.metric)};
+    if (std::ranges::none_of(rows, [&row](const auto& earlier) { return earlier[0] == row[0] && earlier[1] == row[1]; })) {
+      rows.push_back(row);
+    }
   }
-  std::string text =
-      fmt::format("form alone: against other examples' references, {} has {} {}", model.name, own->name, number_text(*shuffled));
-  if (const Metric* control = checks.control(own->name); control != shuffled) {
-    text += fmt::format(", or {} with the words of their prompts", number_text(*control));
-  }
-  return text + "\n";
-}
-
-std::string majority_line(std::span<const Outcome> outcomes) {
-  const MajorityBaseline majority = majority_baseline(outcomes);
-  return fmt::format("majority baseline: always {:?} has accuracy {:.1f} % ({}/{}) and macro_f1 {:.1f} %\n",
-                     elide_middle(majority.label, 40), 100 * majority.accuracy, majority.count, outcomes.size(),
-                     100 * majority.macro_f1);
+  return rows.empty() ? "" : "baselines:\n" + aligned(rows);
 }
 
 std::string missing_number_line(std::span<const Outcome> outcomes) {
@@ -203,16 +161,13 @@ std::string reference_lines(const ModelResults& model, bool has_literal_referenc
   return text;
 }
 
-std::string caveat_lines(const ModelResults& model) {
-  std::string text;
-  if (const auto count = std::ranges::count_if(model.outcomes, &Outcome::is_truncated); count > 0) {
-    text += fmt::format("{}: {} examples lost their beginning to fit the context\n", model.name, count);
+std::string cut_off_line(const ModelResults& model) {
+  const auto count = std::ranges::count_if(model.outcomes, &Outcome::is_cut_off);
+  if (count == 0) {
+    return {};
   }
-  if (const auto count = std::ranges::count_if(model.outcomes, &Outcome::is_cut_off); count > 0) {
-    text += fmt::format("{}: {} of {} responses were cut off at the length limit (eval.max_new_tokens) and scored as they are\n",
-                        model.name, count, model.outcomes.size());
-  }
-  return text;
+  return fmt::format("{}: {} of {} responses were cut off at the length limit (eval.max_new_tokens) and scored as they are\n",
+                     model.name, count, model.outcomes.size());
 }
 
 std::string confusion_lines(const ModelResults& model) {
@@ -273,29 +228,15 @@ std::string Results::comparison_lines(std::size_t model) const {
       rows.push_back({metric.name, "", "not comparable: the tokens differ"});
       continue;
     }
-    const MetricChange change = MetricChange::between(models_.front(), models_[model], i);
+    const MetricChange change = scoreboard().change(0, model, i);
     const std::string_view trend = metric.deviations.size() == 1 ? "one example: no test" : name_of(change.trend);
     rows.push_back({metric.name, difference_text(metric, change.difference), std::string(trend)});
   }
   return fmt::format("\n{} minus {}, paired:\n{}", models_[model].name, models_.front().name, aligned(rows));
 }
 
-std::string Results::baseline_lines() const {
-  std::string text = kind_ == TaskKind::kLabels ? majority_line(models_.front().outcomes) : "";
-  if (const std::optional<Metric> nearest = nearest_metric()) {
-    text += fmt::format("copying the nearest of {} training examples has {} {}\n",
-                        with_thousands(details().nearest.training_examples), nearest->name, metric_text(*nearest));
-  }
-  if (const std::size_t model = scoreboard().judged_model(); checks_[model] != nullptr) {
-    text += control_line(models_[model], *checks_[model], kind_);
-  }
-  return text;
-}
-
-// The style tells nothing about exact answers, unless the run had another objective than them.
 std::string Results::style_lines() const {
-  const bool has_other_objective = response_metric(models_.front(), kind_) != &models_.front().metrics.front();
-  if (!(scoreboard().is_prose() || has_other_objective) || std::ranges::count(checks_, nullptr) > 0) {
+  if (std::ranges::count(checks_, nullptr) > 0) {
     return {};
   }
   TableRows rows = {{"responses of", "words", "repetition", "cut off"}};
@@ -347,7 +288,7 @@ std::string Results::brief_table(std::string_view wanted) const {
 std::string Results::table_with(const std::string& scores, const std::string& comparisons) const {
   std::string caveats;
   for (const ModelResults& model : models_) {
-    caveats += caveat_lines(model);
+    caveats += cut_off_line(model);
   }
   if (kind_ == TaskKind::kGeneration || kind_ == TaskKind::kLabels) {
     caveats += reference_lines(models_.front(), has_literal_references_);
@@ -356,25 +297,14 @@ std::string Results::table_with(const std::string& scores, const std::string& co
     caveats += fmt::format("the examples have only {} distinct inputs or chats, which the intervals and tests count\n",
                            std::ranges::max(inputs_) + 1);
   }
-  if (table_ != nullptr) {
-    caveats += guessed_kinds_line(table_->table) + unmatched_text_lines(table_->table, models_[scoreboard().judged_model()]);
-  }
   for (const std::string& caveat : details().caveats) {
     caveats += caveat + "\n";
   }
-  for (const Finding& finding : details().findings) {
-    if (finding.level == FindingLevel::kNote || models_.size() == 1) {  // the verdict has the others
-      caveats += finding.text + "\n";
-    }
-  }
-  std::string best;
-  if (details().are_rivals || details().compares_with_base) {
-    best = fmt::format("\nVerdict: {}.\n", verdict());
-  }
+  const std::string best = details_ != nullptr ? fmt::format("\nVerdict: {}.\n", verdict()) : "";
   const std::int64_t examples = std::ssize(models_.front().outcomes);
   return terminal_text(fmt::format("\n{}: {} example{}, scored as {} ([95 % interval], ± one standard error)\n{}{}{}{}{}",
                                    dataset_, with_thousands(examples), examples == 1 ? "" : "s", name_of(kind_),
-                                   scores + baseline_lines() + style_lines(), comparisons, error_lines(),
+                                   scores + baseline_lines(scoreboard()) + style_lines(), comparisons, error_lines(),
                                    caveats.empty() ? "" : "\n", caveats + best));
 }
 

@@ -4,7 +4,9 @@
 #include "rhea/eval/matching/reference.h"
 #include "rhea/eval/pictures/character_errors.h"
 #include "rhea/eval/scores/column_scores.h"
+#include "rhea/eval/scores/distinct_inputs.h"
 #include "rhea/eval/scores/label_metrics.h"
+#include "rhea/eval/scores/metric_traits.h"
 #include "rhea/eval/scores/ratio_metric.h"
 #include "rhea/eval/scores/structured_scores.h"
 #include "rhea/eval/scores/unscored.h"
@@ -100,22 +102,11 @@ std::vector<Metric> structure_metrics(std::span<const Outcome> outcomes) {
   return metrics;
 }
 
-bool is_constant(const Metric& metric) {
-  return metric.own_interval && metric.own_interval->low == metric.own_interval->high;
-}
-
-// All uncertainty of the difference is then that of the other metric.
-std::optional<Interval> interval_beside_constant(const Metric& baseline, const Metric& model, bool is_within_noise) {
-  const std::optional<Interval> before = baseline.interval();
-  const std::optional<Interval> after = model.interval();
-  if (!before || !after) {
-    return std::nullopt;
-  }
-  const Interval interval{.low = after->low - before->high, .high = after->high - before->low};
-  return is_within_noise ? Interval{.low = std::min(interval.low, 0.0), .high = std::max(interval.high, 0.0)} : interval;
-}
-
 }  // namespace
+
+bool Metric::higher_is_better() const {
+  return direction.value_or(traits_of(name).higher_is_better.value_or(is_fraction || name.starts_with("reward")));
+}
 
 double Metric::standard_error() const {
   return standard_error_of(deviations);
@@ -237,22 +228,21 @@ std::vector<std::string> selectable_metrics(TaskKind kind) {
   }
 }
 
+// Two metrics do not tell how much each example weighs in a ratio, so there a difference must also pass the t-test.
 Difference paired_difference(const Metric& baseline, const Metric& model) {
+  const std::vector<double> ones(model.deviations.size(), 1);
+  const Difference plain = paired_difference(baseline, model, /*is_within_noise=*/true);
+  const bool is_noise = is_within_noise({baseline.value, baseline.deviations, ones}, {model.value, model.deviations, ones}, {}) ||
+                        std::abs(plain.value) <= (model.count() ? 0 : t_quantile(ones.size() - 1) * plain.standard_error);
+  return paired_difference(baseline, model, is_noise);
+}
+
+Difference paired_difference(const Metric& baseline, const Metric& model, bool is_within_noise) {
   std::vector<double> deviations(model.deviations.size());
   std::ranges::transform(model.deviations, baseline.deviations, deviations.begin(), std::minus<>());
-  Difference difference{.value = model.value - baseline.value, .standard_error = standard_error_of(deviations)};
-  for (double& deviation : deviations) {
-    deviation += difference.value;
-  }
+  Difference difference{model.value - baseline.value, standard_error_of(deviations), is_within_noise};
   const bool counts_clusters = baseline.is_binary && model.is_binary && model.own_interval;
-  // The t-test would take any difference without a spread for certain, even one of two examples.
-  const bool counts_signs =
-      (baseline.is_binary && model.is_binary) || (model.own_interval && difference.standard_error < kNoSpread);
-  difference.is_within_noise =
-      counts_clusters ? are_clusters_within_noise(deviations) : is_within_noise(deviations, counts_signs, baseline.value);
-  if (is_constant(baseline) || is_constant(model)) {
-    difference.interval = interval_beside_constant(baseline, model, difference.is_within_noise);
-  } else if (baseline.interval() && model.interval()) {
+  if (baseline.interval() && model.interval()) {
     const SampleMean mean{
         .value = difference.value, .standard_error = difference.standard_error, .examples = std::ssize(deviations)};
     difference.interval =

@@ -21,7 +21,7 @@ struct Metric {
   std::optional<bool> direction = {};         // true: higher is better. Without one, it is for fractions and rewards
   std::optional<Interval> own_interval = {};  // of a fraction that is not a mean over examples
 
-  [[nodiscard]] bool higher_is_better() const { return direction.value_or(is_fraction || name.starts_with("reward")); }
+  [[nodiscard]] bool higher_is_better() const;
   [[nodiscard]] double standard_error() const;  // NaN for one example
   // Returns how many examples scored 1, for a fraction, reward or recipe's score that is 0 or 1 for each.
   [[nodiscard]] std::optional<std::int64_t> count() const;
@@ -54,7 +54,7 @@ std::vector<std::string> selectable_metrics(TaskKind kind);
 
 struct Difference {
   double value = 0, standard_error = 0;
-  bool is_within_noise = true;  // p >= 0.05, two-sided: by the exact sign test for binary scores, else by the paired t-test
+  bool is_within_noise = true;  // p >= 0.05, two-sided: by the sign-flip test, and unless the scores are counts, by the t-test
   std::optional<Interval> interval = {};  // 95 %, if both metrics have one
 };
 

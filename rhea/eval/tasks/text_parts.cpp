@@ -1,6 +1,7 @@
 #include "rhea/eval/tasks/text_parts.h"
 
 #include "rhea/data/readers/passages.h"
+#include "rhea/metrics/significance.h"
 
 #include <algorithm>
 #include <utility>
@@ -70,7 +71,7 @@ void keep_word_count(std::vector<TextPart>& parts, const std::string& text) {
 
 Task divide_few_texts(Task task, const std::function<std::vector<std::int32_t>(std::int64_t)>& tokens_of,
                       const Tokenizer& tokenizer) {
-  constexpr std::int64_t kEnoughTexts = 5;
+  constexpr std::int64_t kEnoughTexts = kFewestForSignTest;
   constexpr std::size_t kParts = 10;  // each computes the beginning of a window again
   constexpr std::size_t kFewestBytes = 200;
   if (task.size >= kEnoughTexts) {

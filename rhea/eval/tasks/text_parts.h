@@ -6,7 +6,7 @@
 
 namespace rhea {
 
-// Returns the task with about ten examples if it has fewer than five. `tokens_of` returns the text of an example. The tokenizer
+// Returns the task with about ten examples if it has fewer than six. `tokens_of` returns the text of an example. The tokenizer
 // must outlive the task.
 Task divide_few_texts(Task task, const std::function<std::vector<std::int32_t>(std::int64_t)>& tokens_of,
                       const Tokenizer& tokenizer);

@@ -1,4 +1,4 @@
-// What a measure or a control has to say beside the main score.
+// What a measure or a check has to say beside the main score.
 #pragma once
 
 #include <cstdint>
@@ -18,6 +18,7 @@ enum class FindingKind : std::uint8_t {
   kMixedInTexts,
   kWorseMeasure,
   kOverlap,
+  kPredictedReferences,
   kPictures,
   kResolution,
   kTrivialBaseline,

@@ -3,122 +3,84 @@
 #include "rhea/chat/thought_marks.h"
 #include "rhea/eval/judging/judgement.h"
 #include "rhea/eval/scores/unscored.h"
+#include "rhea/eval/verdict/subset.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <numeric>
 
 namespace rhea {
 namespace {
 
-constexpr std::string_view kLacksScore = "lack a score, because a request got no usable reply or a reward was null";
-
-bool are_many(const ExampleMarks& marks) {
-  return 5 * std::ranges::count(marks, true) > std::ssize(marks);
-}
-
-bool gain_holds_without(const Scoreboard& board, const Verdict& verdict, std::size_t rival, const ExampleMarks& marks) {
-  const ModelResults tied = board.with_ties(rival, verdict.model, marks);
-  return MetricChange::between(tied, board.models[verdict.model], /*metric=*/0).trend == Trend::kBetter;
-}
-
-// Returns the baseline's metric with the model's own scores on the marked examples, or on their clusters.
-Metric tied_where_marked(const Scoreboard& board, const TrivialBaseline& baseline, const ExampleMarks& marks) {
-  Metric tied = baseline.metric;
-  const Metric& own = *baseline.own;
-  for (std::size_t i = 0; i < marks.size(); ++i) {
-    if (marks[i]) {
-      const std::size_t unit = board.inputs.empty() ? i : static_cast<std::size_t>(board.inputs[i]);
-      tied.deviations.at(unit) = own.deviations.at(unit) + own.value - tied.value;
-    }
-  }
-  const double shift = std::reduce(tied.deviations.begin(), tied.deviations.end()) / static_cast<double>(tied.deviations.size());
-  tied.value += shift;
-  for (double& deviation : tied.deviations) {
-    deviation -= shift;
-  }
-  return tied;
-}
-
-// A start that lacks the form loses to any guess, so a model that has only memorized still beats it on the other examples.
-bool beats_trivial_without(const Scoreboard& board, const Verdict& verdict, const ExampleMarks& marks) {
-  return std::ranges::all_of(verdict.trivial, [&](const TrivialBaseline& baseline) {
-    if (baseline.kind == TrivialKind::kNearest || baseline.trend != Trend::kBetter) {
-      return true;
-    }
-    const Metric tied = tied_where_marked(board, baseline, marks);
-    return MetricChange::between(tied, *baseline.own).trend == Trend::kBetter;
-  });
-}
-
-void add_group(const Scoreboard& board, FindingKind kind, const ExampleMarks& marks, std::string_view what, Verdict& verdict) {
-  const auto count = std::ranges::count(marks, true);
-  if (count == 0) {
-    return;
-  }
-  Finding finding{kind, FindingLevel::kNote, fmt::format("{} of the {} examples {}", count, marks.size(), what)};
-  const bool has_gain = verdict.main.trend == Trend::kBetter;
-  if (has_gain && board.models.size() > 1 && !gain_holds_without(board, verdict, verdict.baseline, marks)) {
-    finding.level = FindingLevel::kDoubt;
-    finding.text += ". The others show no clear gain";
-  } else if (are_many(marks) && (kind == FindingKind::kOverlap || !has_gain)) {
-    finding.level = FindingLevel::kDoubt;
-  } else if (has_gain && kind == FindingKind::kOverlap && !beats_trivial_without(board, verdict, marks)) {
-    finding.level = FindingLevel::kDoubt;
-    finding.text += ". On the others, it does not clearly beat a trivial baseline";
-  }
-  verdict.findings.push_back(std::move(finding));
-}
-
-// The ranking goes by placeholders too, which may have pushed the best model out of the first two.
-void add_unscored_rival(const Scoreboard& board, std::size_t rival, Verdict& verdict) {
-  const ModelResults& model = board.models[rival];
+struct InvalidExamples {
+  FindingKind kind;
+  std::string what;
   ExampleMarks marks;
-  for (const Outcome& outcome : model.outcomes) {
-    marks.push_back(outcome.scores.contains(kUnscored));
+
+  [[nodiscard]] std::int64_t count() const { return std::ranges::count(marks, true); }
+};
+
+std::vector<InvalidExamples> find_invalid_examples(const Scoreboard& board, const Verdict& verdict) {
+  std::vector<InvalidExamples> groups = {
+      {FindingKind::kOverlap, "repeat or nearly repeat training data, which inflates the score", board.details.overlap},
+      {FindingKind::kPredictedReferences, "have a predicted_NAME as their answer. Copy the checked ones into NAME",
+       board.details.predicted}};
+  const std::vector<Outcome>& own = board.models[verdict.model].outcomes;
+  const std::vector<Outcome>& other = board.models[verdict.other].outcomes;
+  const auto add = [&](const std::string& what, const std::function<bool(std::size_t)>& holds) {
+    groups.push_back({FindingKind::kUnanswered, what, {}});
+    for (std::size_t i = 0; i < own.size(); ++i) {
+      groups.back().marks.push_back(holds(i));
+    }
+  };
+  for (const ModelResults& model : board.models) {
+    add(fmt::format("lack a score of {}, because a request got no usable reply or a reward was null", model.name),
+        [&model](std::size_t i) { return model.outcomes[i].scores.contains(kUnscored); });
   }
-  const auto count = std::ranges::count(marks, true);
-  if (count == 0) {
-    return;
+  add("lost their beginning to fit the context", [&](std::size_t i) { return own[i].is_truncated || other[i].is_truncated; });
+  if (verdict.main.after->name == kWinRate) {
+    add("showed the judge a cut-off response of the other model (eval.max_new_tokens)",
+        [&other](std::size_t i) { return other[i].is_cut_off; });
+  } else {
+    add("have a response that was cut off while reasoning (eval.max_new_tokens)",
+        [&other](std::size_t i) { return other[i].is_cut_off && has_unfinished_reasoning(other[i].text); });
   }
-  Finding finding{.kind = FindingKind::kUnanswered,
-                  .level = FindingLevel::kNote,
-                  .text = fmt::format("{} of the {} examples of {} {}", count, marks.size(), model.name, kLacksScore)};
-  if (!gain_holds_without(board, verdict, rival, marks)) {
-    finding.level = FindingLevel::kDoubt;
-    finding.text += ". The others do not show that it is worse";
+  std::erase_if(groups, [](const InvalidExamples& group) { return group.count() == 0; });
+  std::ranges::stable_sort(groups, std::greater<>(), &InvalidExamples::count);
+  return groups;
+}
+
+// A base that lacks the form loses to any guess, so a model that has only memorized must also fail against the baselines.
+bool gain_holds_without(const Scoreboard& board, const Verdict& verdict, std::span<const InvalidExamples> groups) {
+  ExampleMarks marks(board.models.front().outcomes.size());
+  for (const InvalidExamples& group : groups) {
+    std::transform(marks.begin(), marks.end(), group.marks.begin(), marks.begin(), std::logical_or<>());
   }
-  verdict.findings.push_back(std::move(finding));
+  if (std::ranges::count(marks, false) == 0) {
+    return false;
+  }
+  const Subset subset(board, marks);
+  const Scoreboard clean = subset.board();
+  const auto are_passed = [](const auto& checks) { return std::ranges::all_of(checks, &BaselineCheck::is_passed); };
+  return clean.judged_model() == verdict.model && clean.main_change(clean.other_model(), verdict.model).trend == Trend::kBetter &&
+         (!are_passed(verdict.baselines) || are_passed(check_baselines(clean, verdict.model, /*has_gain=*/true)));
 }
 
 }  // namespace
 
 void add_invalid_examples(const Scoreboard& board, Verdict& verdict) {
-  add_group(board, FindingKind::kOverlap, board.details.overlap,
-            "repeat or nearly repeat training data, which inflates the score", verdict);
-  const std::vector<Outcome>& before = board.models[verdict.baseline].outcomes;
-  const std::vector<Outcome>& after = board.models[verdict.model].outcomes;
-  ExampleMarks unscored;
-  ExampleMarks unfinished;
-  ExampleMarks truncated;
-  ExampleMarks judged_in_part;
-  for (std::size_t i = 0; i < after.size(); ++i) {
-    unscored.push_back(before[i].scores.contains(kUnscored) || after[i].scores.contains(kUnscored));
-    unfinished.push_back(before[i].is_cut_off && has_unfinished_reasoning(before[i].text));
-    judged_in_part.push_back(verdict.main.after->name == kWinRate && before[i].is_cut_off && !unfinished.back());
-    truncated.push_back(before[i].is_truncated || after[i].is_truncated);
-  }
-  constexpr FindingKind kKind = FindingKind::kUnanswered;
-  add_group(board, kKind, unscored, kLacksScore, verdict);
-  add_group(board, kKind, unfinished, "have a response that was cut off while reasoning (eval.max_new_tokens)", verdict);
-  add_group(board, kKind, judged_in_part, "showed the judge a cut-off response of the other model (eval.max_new_tokens)",
-            verdict);
-  add_group(board, kKind, truncated, "lost their beginning to fit the context", verdict);
-  for (std::size_t rival = 0; rival < board.models.size(); ++rival) {
-    if (rival != verdict.model && rival != verdict.baseline) {
-      add_unscored_rival(board, rival, verdict);
+  const std::vector<InvalidExamples> groups = find_invalid_examples(board, verdict);
+  const bool has_gain = verdict.main.trend == Trend::kBetter;
+  for (const InvalidExamples& group : groups) {
+    Finding finding{group.kind, FindingLevel::kNote,
+                    fmt::format("{} of the {} examples {}", group.count(), group.marks.size(), group.what)};
+    if (has_gain && &group == groups.data() && !gain_holds_without(board, verdict, groups)) {
+      finding.level = FindingLevel::kDoubt;
+      finding.text += ". The others show no clear gain";
+    } else if (5 * group.count() > std::ssize(group.marks) && (group.kind != FindingKind::kUnanswered || !has_gain)) {
+      finding.level = FindingLevel::kDoubt;
     }
+    verdict.findings.push_back(std::move(finding));
   }
 }
 

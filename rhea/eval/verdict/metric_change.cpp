@@ -1,12 +1,12 @@
 #include "rhea/eval/verdict/metric_change.h"
 
 #include "rhea/eval/scores/column_scores.h"
+#include "rhea/eval/scores/distinct_inputs.h"
 #include "rhea/eval/scores/label_metrics.h"
 #include "rhea/eval/scores/metric_text.h"
+#include "rhea/eval/scores/metric_traits.h"
 #include "rhea/eval/scores/ratio_metric.h"
-#include "rhea/eval/scores/results.h"
-#include "rhea/eval/scores/structured_scores.h"
-#include "rhea/metrics/significance.h"
+#include "rhea/metrics/clusters.h"
 
 #include <fmt/format.h>
 
@@ -17,100 +17,67 @@
 namespace rhea {
 namespace {
 
-bool counts_towards(std::string_view metric, const Outcome& outcome) {
-  if (metric == "field_precision" || metric == "argument_precision") {
-    return count_fields(outcome).predicted > 0;
+// A perplexity is tested by its logarithm.
+Metric as_ratio(Metric metric) {
+  if (metric.name.ends_with("perplexity")) {
+    std::ranges::for_each(metric.deviations, [&metric](double& deviation) { deviation /= metric.value; });
+    metric.value = std::log(metric.value);
   }
-  if (metric == "field_recall" || metric == "argument_recall") {
-    return count_fields(outcome).expected > 0;
-  }
-  return !column_metric_skips(metric, outcome);
+  return metric;
 }
 
-std::int64_t examples_behind(const ModelResults& model, std::size_t metric) {
-  const std::string_view name = model.metrics.at(metric).name;
-  return std::ranges::count_if(model.outcomes, [name](const Outcome& outcome) { return counts_towards(name, outcome); });
-}
-
-// The t-test would take a ratio without a spread for certain: one over a few examples, or the perfect precision of a model that
-// seldom answers.
-bool rests_on_few_examples(const ModelResults& model, const ModelResults& other, std::size_t metric) {
-  const std::int64_t count = examples_behind(model, metric);
-  if (count == 0 || count == std::ssize(model.outcomes)) {
-    return false;
+RatioScore ratio_score(const Metric& metric, std::span<const Outcome> outcomes, std::size_t inputs) {
+  const auto weight = traits_of(metric.name).weight;
+  RatioScore score{.value = metric.value, .deviations = metric.deviations, .denominators = {}};
+  for (const Outcome& outcome : outcomes) {
+    score.denominators.push_back(weight != nullptr ? weight(outcome) : column_metric_weight(metric.name, outcome));
   }
-  const Interval of_perfect = wilson_interval(static_cast<double>(count), static_cast<double>(count));
-  const bool may_be_luck = model.metrics[metric].value == 1 && other.metrics.at(metric).value > of_perfect.low;
-  return count < kFewestForSignTest || (may_be_luck && 2 * count <= examples_behind(other, metric));
-}
-
-std::vector<double> counted_scores(const ModelResults& model, const std::string& metric) {
-  std::vector<double> scores;
-  for (const Outcome& outcome : model.outcomes) {
-    if (const auto score = outcome.scores.find(metric); score != outcome.scores.end() && counts_towards(metric, outcome)) {
-      scores.push_back(score->second);
-    }
+  if (std::ranges::count(score.denominators, 0) == std::ssize(outcomes)) {
+    score.denominators.assign(std::max(inputs, metric.deviations.size()), 1);
   }
-  return scores;
+  return score;
 }
 
-bool is_hidden_by_outliers(const ModelResults& before, const ModelResults& after, const MetricChange& change) {
-  const std::string& name = change.after->name;
-  const bool has_clusters = change.after->deviations.size() != after.outcomes.size();
-  if (!may_have_outliers(name) || has_clusters || (change.before->is_binary && change.after->is_binary)) {
-    return false;
-  }
-  const std::vector<double> first = counted_scores(before, name);
-  const std::vector<double> second = counted_scores(after, name);
-  return first.size() == second.size() && is_clear_without_outliers(first, second);
-}
-
-Trend trend_of_clear_change(const MetricChange& change) {
-  return (change.difference.value > 0) == change.after->higher_is_better() ? Trend::kBetter : Trend::kWorse;
+bool is_change_within_noise(const Metric& before, const Metric& after, const PairedExamples& examples) {
+  const auto& [inputs, of_before, of_after] = examples;
+  return is_within_noise(ratio_score(as_ratio(before), of_before, inputs.size()),
+                         ratio_score(as_ratio(after), of_after, inputs.size()), inputs) ||
+         (after.name == "macro_f1" && is_macro_f1_within_noise(of_before, of_after));
 }
 
 }  // namespace
 
 std::string_view name_of(Trend trend) {
-  constexpr std::array kNames = {"not tested", "within noise", "better", "worse"};
+  constexpr std::array kNames = {"not tested", "within noise", "about the same", "better", "worse"};
   return kNames.at(static_cast<std::size_t>(trend));
 }
 
-MetricChange MetricChange::between(const Metric& before, const Metric& after) {
-  MetricChange change{.before = &before, .after = &after, .difference = paired_difference(before, after)};
+MetricChange MetricChange::between(const Metric& before, const Metric& after, const PairedExamples& examples) {
+  MetricChange change{&before, &after, examples,
+                      paired_difference(before, after, is_change_within_noise(before, after, examples))};
   if (!std::isfinite(change.difference.standard_error)) {
     change.trend = Trend::kUntested;
   } else if (change.difference.is_within_noise) {
     change.trend = Trend::kWithinNoise;
   } else {
-    change.trend = trend_of_clear_change(change);
+    change.trend = (change.difference.value > 0) == after.higher_is_better() ? Trend::kBetter : Trend::kWorse;
   }
   return change;
 }
 
-MetricChange MetricChange::between(const ModelResults& before, const ModelResults& after, std::size_t metric) {
-  MetricChange change = between(before.metrics.at(metric), after.metrics.at(metric));
-  if (change.trend == Trend::kWithinNoise && is_hidden_by_outliers(before, after, change)) {
-    change.trend = trend_of_clear_change(change);
-    change.difference.is_within_noise = false;
-  }
-  if (!change.is_significant()) {
-    return change;
-  }
-  if (rests_on_few_examples(before, after, metric) || rests_on_few_examples(after, before, metric) ||
-      (change.after->name == "macro_f1" && is_macro_f1_within_noise(before.outcomes, after.outcomes))) {
-    change.trend = Trend::kWithinNoise;
-    change.difference.is_within_noise = true;
-    if (std::optional<Interval>& interval = change.difference.interval) {
-      interval = Interval{.low = std::min(interval->low, 0.0), .high = std::max(interval->high, 0.0)};
-    }
+MetricChange MetricChange::with_tolerance() const {
+  Metric tolerated = *before;
+  tolerated.value += std::copysign(traits_of(after->name).tolerance.around(before->value), difference.value);
+  MetricChange change = *this;
+  if (is_significant() && between(tolerated, *after, examples).trend != trend) {
+    change.trend = Trend::kNegligible;
   }
   return change;
 }
 
-std::string MetricChange::text() const {
-  return fmt::format("{} is {} ({} against {}{})", after->name, name_of(trend), number_text(*after), number_text(*before),
-                     remark());
+std::string MetricChange::text(TaskKind kind) const {
+  return fmt::format("{} is {}: {} instead of {}", traits_of(after->name, kind).label, name_of(trend), number_text(*after),
+                     number_text(*before));
 }
 
 MetricChanges with_trend(MetricChanges changes, Trend trend) {

@@ -5,29 +5,33 @@
 
 namespace rhea {
 
-struct ModelResults;
-
-enum class Trend : std::uint8_t { kUntested, kWithinNoise, kBetter, kWorse };
+enum class Trend : std::uint8_t { kUntested, kWithinNoise, kNegligible, kBetter, kWorse };
 
 // Returns "better", "within noise" and so on.
 std::string_view name_of(Trend trend);
+
+// The examples behind two metrics. Without outcomes, all weigh the same.
+struct PairedExamples {
+  std::span<const std::int64_t> inputs = {};  // those of repeated_inputs()
+  std::span<const Outcome> before = {};
+  std::span<const Outcome> after = {};
+};
 
 // One metric of two models, on the same examples.
 struct MetricChange {
   const Metric* before = nullptr;
   const Metric* after = nullptr;
+  PairedExamples examples = {};
   Difference difference = {};
   Trend trend = Trend::kUntested;
-  std::shared_ptr<const ModelResults> tied = {};  // owns `before`, if that counts some examples as ties
 
-  static MetricChange between(const Metric& before, const Metric& after);
-  // Does the same for the models' metric at this place, and also sees when a few examples decide or hide it.
-  static MetricChange between(const ModelResults& before, const ModelResults& after, std::size_t metric);
+  static MetricChange between(const Metric& before, const Metric& after, const PairedExamples& examples = {});
+
   [[nodiscard]] bool is_significant() const { return trend == Trend::kBetter || trend == Trend::kWorse; }
-  // Returns "accuracy is better (71.0 % against 2.0 %)".
-  [[nodiscard]] std::string text() const;
-  // Returns the words that follow the score `before`. With ties, that is no model's own.
-  [[nodiscard]] std::string_view remark() const { return tied != nullptr ? ", with missing replies as ties" : ""; }
+  // Returns the change with the trend kNegligible, unless it clearly exceeds the tolerance of its metric.
+  [[nodiscard]] MetricChange with_tolerance() const;
+  // Returns "accuracy is better: 71.0 % instead of 2.0 %".
+  [[nodiscard]] std::string text(TaskKind kind) const;
 };
 
 using MetricChanges = std::vector<MetricChange>;

@@ -1,7 +1,8 @@
 // All that a comparison has measured, and which of it judges a model.
 //
 // Every metric judges, also one that this file has never heard of. The exceptions are a score that rests on a guessed kind of
-// column, the spelling of answers that are compared by value, and the loss of a model that has another objective.
+// column, the spelling of answers that are compared by value, and the loss where it is not what the model is judged by: with
+// another objective, or with columns that are declared to be right in other spellings.
 #pragma once
 
 #include "rhea/eval/scores/result_details.h"
@@ -10,8 +11,6 @@
 
 namespace rhea {
 
-using ExampleMarks = std::vector<bool>;
-
 // A view of Results, which lasts until they change.
 struct Scoreboard {
   TaskKind kind;
@@ -19,7 +18,6 @@ struct Scoreboard {
   std::span<const std::shared_ptr<const ResponseChecks>> checks;
   std::span<const std::int64_t> inputs;
   const TableTask* table;
-  bool has_exact_answers;
   const ResultDetails& details;
 
   // Tells whether the responses are free text, which is not wrong for differing from its reference.
@@ -29,15 +27,11 @@ struct Scoreboard {
   // Tells whether the metric judges what a model writes.
   [[nodiscard]] bool judges_responses(const Metric& metric) const;
 
+  // All but the main metric have their tolerance.
+  [[nodiscard]] MetricChange change(std::size_t from, std::size_t to, std::size_t metric) const;
   [[nodiscard]] MetricChange main_change(std::size_t from, std::size_t to) const;
-  // Returns the changes of all other measures that judge. Missing replies are ties in them.
+  // Returns the changes of all other measures that judge.
   [[nodiscard]] MetricChanges other_changes(std::size_t from, std::size_t to) const;
-  // Returns the results of `from` with the outcomes of `to` at the marked examples. These then count as ties, which keeps the
-  // clusters of repeated inputs.
-  [[nodiscard]] ModelResults with_ties(std::size_t from, std::size_t to, const ExampleMarks& ties) const;
-  // Does so where a hosted model's reply is missing or cut off, so that all its scores are placeholders; null if none is. A reply
-  // in another form, or one with a null reward, still shows what the model gets wrong.
-  [[nodiscard]] std::shared_ptr<const ModelResults> with_missing_replies_tied(std::size_t from, std::size_t to) const;
   // Returns the change that ranks two rivals.
   [[nodiscard]] MetricChange deciding_change(std::size_t from, std::size_t to) const;
 
@@ -45,7 +39,7 @@ struct Scoreboard {
   [[nodiscard]] std::vector<std::size_t> ranking() const;
   // A verdict compares the best of rivals with the second, or else the last model with the first.
   [[nodiscard]] std::size_t judged_model() const;
-  [[nodiscard]] std::size_t baseline_model() const;
+  [[nodiscard]] std::size_t other_model() const;
 };
 
 // Tells whether the metric means the same for both. One per token does not if their tokens differ.

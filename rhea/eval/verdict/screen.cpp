@@ -3,8 +3,8 @@
 #include "rhea/core/printable.h"
 #include "rhea/data/pictures/picture_store.h"
 #include "rhea/eval/scores/metric_text.h"
+#include "rhea/eval/scores/metric_traits.h"
 #include "rhea/eval/scores/response_checks.h"
-#include "rhea/eval/verdict/metric_traits.h"
 #include "rhea/eval/verdict/summary.h"
 
 #include <fmt/ranges.h>

@@ -4,24 +4,25 @@
 #include "rhea/core/log_details.h"
 #include "rhea/core/process/outcome.h"
 #include "rhea/eval/scores/metric_text.h"
-#include "rhea/eval/verdict/metric_traits.h"
+#include "rhea/eval/scores/metric_traits.h"
 #include "rhea/metrics/significance.h"
 
 #include <unistd.h>
 #include <nlohmann/json.hpp>
 
+#include <algorithm>
 #include <cmath>
 
 namespace rhea {
 namespace {
 
-std::string headline_beside_start(Standing standing) {
+std::string headline_beside_base(Standing standing) {
   switch (standing) {
-    case Standing::kBetter: return "Better than the model that it started from";
+    case Standing::kBetter: return "Better than its base";
     case Standing::kUnproven: return "The score improved, but that does not prove a better model";
     case Standing::kMixed: return "Better in one way, but worse in another";
-    case Standing::kWorse: return "Worse than the model that it started from";
-    default: return "Not clearly better than the model that it started from";
+    case Standing::kWorse: return "Worse than its base";
+    default: return "Not clearly better than its base";
   }
 }
 
@@ -41,9 +42,9 @@ std::string headline_of(const Scoreboard& board, const Verdict& verdict) {
     return "Scored alone, without a model to compare with";
   }
   if (board.details.are_rivals) {
-    return headline_of_rivals(verdict.standing, board.models[verdict.model].name, board.models[verdict.baseline].name);
+    return headline_of_rivals(verdict.standing, board.models[verdict.model].name, board.models[verdict.other].name);
   }
-  return headline_beside_start(verdict.standing);
+  return headline_beside_base(verdict.standing);
 }
 
 std::vector<ShownScore> shown_scores(const Scoreboard& board, const Verdict& verdict) {
@@ -57,8 +58,8 @@ std::vector<ShownScore> shown_scores(const Scoreboard& board, const Verdict& ver
     const ModelResults& start = sample->models().front();
     scores.push_back({"start", fmt::format("{}, on {} of them", start.name, start.outcomes.size()), verdict.main.before});
   }
-  if (const TrivialBaseline* trivial = verdict.best_trivial()) {
-    scores.push_back({"trivial", std::string(trivial->name()), &trivial->metric});
+  if (const BaselineCheck* baseline = verdict.best_baseline()) {
+    scores.push_back({"trivial", std::string(baseline->name()), &baseline->metric});
   }
   return scores;
 }
@@ -85,7 +86,7 @@ nlohmann::ordered_json summary_json(const Scoreboard& board) {
                                  {"label", traits_of(verdict.main.after->name, board.kind).label},
                                  {"findings", nlohmann::ordered_json::array()}};
   if (board.models.size() > 1) {
-    json["baseline"] = verdict.baseline;
+    json["baseline"] = verdict.other;
   }
   for (const auto& [role, name, metric] : shown_scores(board, verdict)) {
     json["scores"].push_back({{"role", role},
@@ -100,13 +101,26 @@ nlohmann::ordered_json summary_json(const Scoreboard& board) {
   return json;
 }
 
+std::string verdict_text(const Scoreboard& board) {
+  const Verdict verdict = verdict_of(board);
+  std::string text = headline_of(board, verdict);
+  const std::string change = "Its " + verdict.main.text(board.kind);
+  if (verdict.standing != Standing::kScored && std::ranges::count(verdict.findings, change, &Finding::text) == 0) {
+    text += ". " + change;
+  }
+  for (const Finding& finding : verdict.findings) {
+    text += ". " + finding.text;
+  }
+  return text;
+}
+
 bool shows_one_screen() {
   return hides_details() && is_watched(STDOUT_FILENO);
 }
 
 void announce_verdict(const Scoreboard& board) {
   record_verdict(dump_json(summary_json(board), kNoIndent, InvalidUtf8::kReplace));
-  report_general_answers(board.details.general, /*is_detail=*/shows_one_screen());
+  warn_of_forgetting(board.details.general, /*is_detail=*/shows_one_screen());
   for (const auto& [kind, level, text] : verdict_of(board).findings) {
     if (level != FindingLevel::kNote && (kind == FindingKind::kOverlap || kind == FindingKind::kParentTask)) {
       log_warning_of(name_of(kind), text, /*is_detail=*/shows_one_screen());

@@ -13,13 +13,16 @@ struct ShownScore {
 
 std::string headline_of(const Scoreboard& board, const Verdict& verdict);
 
-// Returns the main score of the judged model, of the others, and of the best trivial baseline.
+// Returns the main score of the judged model, of the others, and of the best baseline.
 std::vector<ShownScore> shown_scores(const Scoreboard& board, const Verdict& verdict);
 
 // Returns the 95 % interval, as "74.7 to 82.7"; nothing for one example.
 std::string interval_in_words(const Metric& metric);
 
 nlohmann::ordered_json summary_json(const Scoreboard& board);
+
+// Returns the headline, the change of the main score and the findings as sentences, without the last full stop.
+std::string verdict_text(const Scoreboard& board);
 
 // Tells whether a person reads standard output, and has not asked for --verbose.
 bool shows_one_screen();

@@ -1,13 +1,16 @@
 #include "rhea/eval/verdict/verdict.h"
 
-#include "rhea/eval/pictures/character_errors.h"
+#include "rhea/core/model_address.h"
+#include "rhea/data/sample_formats/column_map.h"
 #include "rhea/eval/scores/column_scores.h"
 #include "rhea/eval/scores/distinct_inputs.h"
 #include "rhea/eval/scores/metric_text.h"
+#include "rhea/eval/scores/metric_traits.h"
 #include "rhea/eval/scores/structured_scores.h"
+#include "rhea/eval/scores/unscored.h"
 #include "rhea/eval/table_decoding.h"
 #include "rhea/eval/verdict/invalid_examples.h"
-#include "rhea/eval/verdict/metric_traits.h"
+#include "rhea/eval/verdict/subset.h"
 
 #include <fmt/format.h>
 
@@ -17,30 +20,22 @@
 namespace rhea {
 namespace {
 
-std::string change_in_words(const MetricChange& change, TaskKind kind) {
-  return fmt::format("Its {} is {}: {} instead of {}{}", traits_of(change.after->name, kind).label, name_of(change.trend),
-                     number_text(*change.after), number_text(*change.before), change.remark());
-}
-
 // What merely follows the main score is no news.
-void add_changes(const Scoreboard& board, Verdict& verdict) {
-  MetricChanges worse = {verdict.main};
-  if (verdict.main.trend != Trend::kWorse) {
-    worse = with_trend(verdict.others, Trend::kWorse);
+void add_changes(const Scoreboard& board, const MetricChanges& others, Verdict& verdict) {
+  for (const MetricChange& change :
+       verdict.main.trend == Trend::kWorse ? MetricChanges{verdict.main} : with_trend(others, Trend::kWorse)) {
+    verdict.findings.push_back({FindingKind::kWorseMeasure, FindingLevel::kHarm, "Its " + change.text(board.kind)});
   }
-  for (const MetricChange& change : worse) {
-    verdict.findings.push_back({FindingKind::kWorseMeasure, FindingLevel::kHarm, change_in_words(change, board.kind)});
-  }
-  const MetricChanges better = with_trend(verdict.others, Trend::kBetter);
+  const MetricChanges better = with_trend(others, Trend::kBetter);
   if (verdict.main.trend != Trend::kBetter && !better.empty()) {
-    verdict.findings.push_back({FindingKind::kBetterMeasure, FindingLevel::kNote, change_in_words(better.front(), board.kind)});
+    verdict.findings.push_back({FindingKind::kBetterMeasure, FindingLevel::kNote, "Its " + better.front().text(board.kind)});
   }
 }
 
 Metric share_with_right_field(const Scoreboard& board, const std::string& name, std::span<const Outcome> outcomes) {
   const auto is_asked = [&name](const FieldOutcome& field) { return field.name == name && !field.expected.empty(); };
   const auto is_wrong = [&](const FieldOutcome& field) { return is_asked(field) && field.expected != field.predicted; };
-  Metric metric = share_metric(name, outcomes, [&](const Outcome& outcome) {
+  Metric metric = share_metric("field_recall", outcomes, [&](const Outcome& outcome) {
     return std::ranges::any_of(outcome.fields, is_asked) && std::ranges::none_of(outcome.fields, is_wrong);
   });
   count_by_input({&metric, 1}, board.inputs);
@@ -52,68 +47,96 @@ void add_lost_fields(const Scoreboard& board, Verdict& verdict) {
   if (board.table != nullptr || verdict.has(FindingLevel::kHarm)) {
     return;
   }
-  const std::shared_ptr<const ModelResults> tied = board.with_missing_replies_tied(verdict.baseline, verdict.model);
-  const ModelResults& baseline = tied != nullptr ? *tied : board.models[verdict.baseline];
-  for (const FieldCounts& counts : counts_by_field(baseline.outcomes)) {
-    if (counts.correct == 0) {
-      continue;
-    }
-    const Metric before = share_with_right_field(board, counts.name, baseline.outcomes);
+  const std::vector<Outcome>& other = board.models[verdict.other].outcomes;
+  for (const FieldCounts& counts : counts_by_field(other)) {
+    const Metric before = share_with_right_field(board, counts.name, other);
     const Metric after = share_with_right_field(board, counts.name, board.models[verdict.model].outcomes);
-    MetricChange change = MetricChange::between(before, after);
-    change.tied = tied;
-    if (change.trend == Trend::kWorse) {
+    if (MetricChange::between(before, after, {board.inputs}).with_tolerance().trend == Trend::kWorse) {
       verdict.findings.push_back({FindingKind::kWorseMeasure, FindingLevel::kHarm,
-                                  fmt::format("Its share of answers with the right {:?} is worse: {} instead of {}{}",
-                                              counts.name, number_text(after), number_text(before), change.remark())});
+                                  fmt::format("Its share of answers with the right {:?} is worse: {} instead of {}", counts.name,
+                                              number_text(after), number_text(before))});
     }
   }
 }
 
-Finding unbeaten_finding(const TrivialBaseline& baseline, TaskKind kind) {
-  const std::string label = traits_of(baseline.own->name, kind).label;
-  std::string text = fmt::format("Its {} ({}) does not clearly beat a trivial baseline: {} ({})", label,
-                                 number_text(*baseline.own), baseline.name(), number_text(baseline.metric));
-  if (baseline.own->is_fraction && baseline.own->value == 0) {
-    text = fmt::format("Its {} is 0 %", label);
+// A reply in another form, or one with a null reward, still shows what the model gets wrong.
+ExampleMarks find_missing_replies(const Scoreboard& board, const Verdict& verdict) {
+  ExampleMarks missing(board.models.front().outcomes.size());
+  for (const ModelResults* model : {&board.models[verdict.other], &board.models[verdict.model]}) {
+    for (std::size_t i = 0; is_model_address(model->name) && i < missing.size(); ++i) {
+      const Outcome& outcome = model->outcomes[i];
+      missing[i] = missing[i] || outcome.is_cut_off || (outcome.scores.contains(kUnscored) && outcome.text.empty());
+    }
   }
-  return {FindingKind::kTrivialBaseline, FindingLevel::kDoubt, text};
+  return missing;
 }
 
-// No constant answer earns a low loss, so a likelihood of texts needs no such baseline.
-void add_trivial_finding(const Scoreboard& board, Verdict& verdict) {
-  std::vector<TrivialBaseline> unbeaten = verdict.trivial;
-  std::erase_if(unbeaten, std::mem_fn(&TrivialBaseline::is_passed));
+// Adds the findings of the other measures, from the examples that have replies. Tells whether one of the responses is better.
+bool weigh_other_measures(const Scoreboard& all, Verdict& verdict) {
+  const ExampleMarks missing = find_missing_replies(all, verdict);
+  const auto replies = std::ranges::count(missing, false);
+  std::optional<Subset> subset;
+  if (replies == 0) {
+    return false;
+  }
+  const Scoreboard board = replies < std::ssize(missing) ? subset.emplace(all, missing).board() : all;
+  const MetricChanges others = board.other_changes(verdict.other, verdict.model);
+  const std::size_t first = verdict.findings.size();
+  add_changes(board, others, verdict);
+  add_lost_fields(board, verdict);
+  for (Finding& finding : std::span(verdict.findings).subspan(first)) {
+    finding.text +=
+        subset && verdict.main.trend != Trend::kWorse ? fmt::format(", on the {} examples with replies", replies) : "";
+  }
+  return std::ranges::any_of(with_trend(others, Trend::kBetter),
+                             [&board](const MetricChange& change) { return board.judges_responses(*change.after); });
+}
+
+// Returns null if the first checks are of another metric.
+const BaselineCheck* strongest_for(std::span<const BaselineCheck> checks, const Metric* own) {
+  const auto end = std::ranges::find_if(checks, [own](const BaselineCheck& each) { return each.own != own; });
+  return end == checks.begin() ? nullptr : &*std::ranges::min_element(checks.begin(), end, {}, &BaselineCheck::margin);
+}
+
+// No constant answer earns a low loss, so a likelihood of texts needs no baseline.
+void add_unbeaten_baseline(const Scoreboard& board, Verdict& verdict) {
+  std::vector<BaselineCheck> unbeaten = verdict.baselines;
+  std::erase_if(unbeaten, std::mem_fn(&BaselineCheck::is_passed));
   if (!unbeaten.empty()) {
-    // The margins of different metrics are in different units, and the main one comes first.
-    std::erase_if(unbeaten, [own = unbeaten.front().own](const TrivialBaseline& each) { return each.own != own; });
-    verdict.findings.push_back(unbeaten_finding(*std::ranges::min_element(unbeaten, {}, &TrivialBaseline::margin), board.kind));
+    const BaselineCheck& baseline = *strongest_for(unbeaten, unbeaten.front().own);
+    const std::string label = traits_of(baseline.own->name, board.kind).label;
+    std::string text = fmt::format("Its {} ({}) does not clearly beat a baseline: {} ({})", label, number_text(*baseline.own),
+                                   baseline.name(), number_text(baseline.metric));
+    if (baseline.own->is_fraction && baseline.own->value == 0) {
+      text = fmt::format("Its {} is 0 %", label);
+    }
+    verdict.findings.push_back({FindingKind::kTrivialBaseline, FindingLevel::kDoubt, text});
   }
   const bool needs_one = board.kind != TaskKind::kText && board.kind != TaskKind::kCompletion;
-  if (needs_one && verdict.trivial.empty() && verdict.main.trend == Trend::kBetter) {
-    verdict.findings.push_back({.text = "No trivial baseline was measured, so a constant answer may score as much"});
+  if (needs_one && verdict.baselines.empty() && verdict.main.trend == Trend::kBetter) {
+    verdict.findings.push_back({.text = "No baseline was measured, so a constant answer may score as much"});
   }
 }
 
 // A model that looks may still match no caption or row exactly, so partial credit counts too.
 void add_shuffled_pictures(const Scoreboard& board, Verdict& verdict) {
-  const ModelResults& model = board.models[verdict.model];
   std::optional<Finding> finding;
-  for (const Metric* own : {response_metric(model, board.kind), find_metric(model.metrics, kCharacterErrorRate),
-                            find_metric(model.metrics, "field_recall"), find_metric(model.metrics, "token_f1")}) {
-    const std::optional<Metric> control = own != nullptr ? board.metric_of(board.details.shuffled, own->name) : std::nullopt;
-    if (!control) {
+  for (const Metric& own : board.models[verdict.model].metrics) {
+    const MetricTraits traits = traits_of(own.name, board.kind);
+    const std::optional<Metric> shuffled =
+        traits.grades_responses ? board.metric_of(board.details.shuffled, own.name) : std::nullopt;
+    if (!shuffled) {
       continue;
     }
-    const std::string scores = fmt::format("with shuffled ones, its {} is {} instead of {}",
-                                           traits_of(own->name, board.kind).label, number_text(*control), number_text(*own));
-    if (MetricChange::between(*control, *own).trend == Trend::kBetter) {
+    const std::string scores =
+        fmt::format("with shuffled ones, its {} is {} instead of {}", traits.label, number_text(*shuffled), number_text(own));
+    if (MetricChange::between(*shuffled, own, {board.inputs, board.details.shuffled, board.models[verdict.model].outcomes})
+            .trend == Trend::kBetter) {
       finding = {FindingKind::kPictures, FindingLevel::kNote, "It looks at the pictures: " + scores};
       break;
     }
-    if (!finding) {
-      finding = {FindingKind::kPictures, FindingLevel::kDoubt, "It does not clearly depend on the pictures: " + scores};
-    }
+    finding = finding.value_or(
+        Finding{FindingKind::kPictures, FindingLevel::kDoubt, "It does not clearly depend on the pictures: " + scores});
   }
   if (finding) {
     verdict.findings.push_back(*finding);
@@ -124,14 +147,19 @@ void add_guessed_kind(const Scoreboard& board, Verdict& verdict) {
   if (board.table == nullptr || verdict.main.trend == Trend::kBetter) {
     return;
   }
+  std::vector<std::string> kinds;
+  bool has_guess = false;
   for (const auto& [name, rule] : board.table->table.rules) {
-    if (!rule.is_declared && can_forgive(rule.kind)) {
-      verdict.findings.push_back(
-          {FindingKind::kWording, FindingLevel::kNote,
-           fmt::format("The column {0:?} must match literally. To score it by its kind, list {0}={1} in dataset.output_kinds",
-                       name, name_of(rule.kind))});
-      return;
+    if (rule.is_declared || can_forgive(rule.kind)) {
+      kinds.push_back(fmt::format("{}={}", name, name_of(rule.kind)));
+      has_guess = has_guess || !rule.is_declared;
     }
+  }
+  if (has_guess) {
+    const std::string setting =
+        columns_setting("dataset.output_kinds", std::vector<std::string_view>(kinds.begin(), kinds.end()));
+    verdict.findings.push_back({FindingKind::kWording, FindingLevel::kNote,
+                                "Cells must match literally. To score the columns by their kinds, add " + setting});
   }
 }
 
@@ -140,18 +168,14 @@ bool is_held_back_by_limit(const Scoreboard& board) {
   return std::ranges::count(board.details.findings, FindingKind::kUnanswered, &Finding::kind) > 0;
 }
 
-Standing standing_of(const Scoreboard& board, const Verdict& verdict) {
+Standing standing_of(const Scoreboard& board, const Verdict& verdict, bool has_other_gain) {
   if (board.models.size() == 1 && board.details.beside_start == nullptr) {
     return Standing::kScored;
   }
   const bool has_gain = verdict.main.trend == Trend::kBetter;
   if (verdict.has(FindingLevel::kHarm)) {
-    const auto writes_better = [&board](const MetricChange& change) {
-      return change.trend == Trend::kBetter && board.judges_responses(*change.after);
-    };
-    const bool has_lost = verdict.main.trend == Trend::kWorse;
-    const bool has_any_gain = has_gain || std::ranges::any_of(verdict.others, writes_better);
-    return board.details.are_rivals || (has_any_gain && !has_lost) ? Standing::kMixed : Standing::kWorse;
+    const bool has_any_gain = has_gain || (has_other_gain && verdict.main.trend != Trend::kWorse);
+    return board.details.are_rivals || has_any_gain ? Standing::kMixed : Standing::kWorse;
   }
   if (!has_gain) {
     return Standing::kUnclear;
@@ -167,9 +191,9 @@ std::string_view name_of(FindingLevel level) {
 }
 
 std::string_view name_of(FindingKind kind) {
-  constexpr std::array kNames = {"forgetting", "parent_task", "mixed_in_texts", "worse_measure",
-                                 "overlap",    "pictures",    "resolution",     "trivial_baseline",
-                                 "unanswered", "wording",     "better_measure", "not_measured"};
+  constexpr std::array kNames = {
+      "forgetting", "parent_task",      "mixed_in_texts", "worse_measure", "overlap",        "predicted_references", "pictures",
+      "resolution", "trivial_baseline", "unanswered",     "wording",       "better_measure", "not_measured"};
   return kNames.at(static_cast<std::size_t>(kind));
 }
 
@@ -182,23 +206,18 @@ bool Verdict::has(FindingLevel level) const {
   return std::ranges::count(findings, level, &Finding::level) > 0;
 }
 
-const TrivialBaseline* Verdict::best_trivial() const {
-  if (trivial.empty() || trivial.front().own != main.after) {
-    return nullptr;
-  }
-  const auto end = std::ranges::find_if(trivial, [this](const TrivialBaseline& each) { return each.own != main.after; });
-  return &*std::ranges::min_element(trivial.begin(), end, {}, &TrivialBaseline::margin);
+const BaselineCheck* Verdict::best_baseline() const {
+  return strongest_for(baselines, main.after);
 }
 
 Verdict verdict_of(const Scoreboard& board) {
-  Verdict verdict{.model = board.judged_model(), .baseline = board.baseline_model(), .findings = board.details.findings};
-  verdict.main = board.main_change(verdict.baseline, verdict.model);
-  verdict.others = board.other_changes(verdict.baseline, verdict.model);
-  verdict.trivial = trivial_baselines(board, verdict.model, verdict.main.trend == Trend::kBetter);
+  Verdict verdict{.model = board.judged_model(), .other = board.other_model(), .findings = board.details.findings};
+  verdict.main = board.main_change(verdict.other, verdict.model);
+  verdict.baselines = check_baselines(board, verdict.model, verdict.main.trend == Trend::kBetter);
+  bool has_other_gain = false;
   if (!is_held_back_by_limit(board)) {
-    add_changes(board, verdict);
-    add_lost_fields(board, verdict);
-    add_trivial_finding(board, verdict);
+    has_other_gain = weigh_other_measures(board, verdict);
+    add_unbeaten_baseline(board, verdict);
   }
   add_shuffled_pictures(board, verdict);
   add_invalid_examples(board, verdict);
@@ -210,7 +229,7 @@ Verdict verdict_of(const Scoreboard& board) {
     verdict.findings.push_back({FindingKind::kWording, FindingLevel::kNote, "Word overlap does not check facts"});
   }
   std::ranges::stable_sort(verdict.findings, {}, [](const Finding& finding) { return std::pair(finding.level, finding.kind); });
-  verdict.standing = standing_of(board, verdict);
+  verdict.standing = standing_of(board, verdict, has_other_gain);
   return verdict;
 }
 

@@ -1,8 +1,8 @@
 // The one verdict of a comparison, which the terminal, results.json, the report and Python all show.
 #pragma once
 
+#include "rhea/eval/verdict/baseline_checks.h"
 #include "rhea/eval/verdict/finding.h"
-#include "rhea/eval/verdict/trivial_baselines.h"
 
 namespace rhea {
 
@@ -20,21 +20,17 @@ std::string_view name_of(Standing standing);
 // Refers to its scoreboard's metrics.
 struct Verdict {
   std::size_t model = 0;
-  std::size_t baseline = 0;
+  std::size_t other = 0;  // its base, or the second of several models
   MetricChange main = {};
-  MetricChanges others = {};
-  std::vector<TrivialBaseline> trivial = {};
+  std::vector<BaselineCheck> baselines = {};
   std::vector<Finding> findings = {};  // the worst first
   Standing standing = Standing::kScored;
 
   [[nodiscard]] bool has(FindingLevel level) const;
-  // Returns the strongest trivial baseline of the main score; null if it has none.
-  [[nodiscard]] const TrivialBaseline* best_trivial() const;
+  // Returns the strongest baseline of the main score; null if it has none.
+  [[nodiscard]] const BaselineCheck* best_baseline() const;
 };
 
 Verdict verdict_of(const Scoreboard& board);
-
-// Returns the verdict in terms of the metrics, as it ends the table.
-std::string verdict_sentence(const Scoreboard& board);
 
 }  // namespace rhea

@@ -16,6 +16,9 @@ void attempt_check(ResultDetails& details, std::string_view what, const std::fun
 // Returns the examples of a run's files that its record has. Throws Error if the files were replaced.
 Task sample_as_trained(const RunExamples& training, const TrainedExamples& record);
 
+// Tells for each record of a table whether predicted_NAME stands in for an output.
+std::vector<bool> find_predicted_references(const Task& task, std::span<const SourceRecord> records);
+
 // Marks the examples of `tuned` that are near copies of these.
 void add_near_copies(const Task& training, const ComparedModel& tuned, ResultDetails& details);
 

@@ -1,13 +1,17 @@
 #include "rhea/finetune/comparison/executor.h"
 
 #include "rhea/config/spec/dataset_spec.h"
+#include "rhea/core/json_text.h"
+#include "rhea/core/json_view.h"
 #include "rhea/core/model_address.h"
 #include "rhea/core/stop_signal.h"
+#include "rhea/data/table/predicted_sheet.h"
 #include "rhea/distributed/process_group.h"
 #include "rhea/eval/judging/judgement.h"
 #include "rhea/eval/pictures/character_errors.h"
 #include "rhea/eval/pictures/picture_task.h"
 #include "rhea/eval/run_data.h"
+#include "rhea/eval/table_decoding.h"
 #include "rhea/eval/tasks/overlap.h"
 #include "rhea/finetune/comparison/checks.h"
 #include "rhea/finetune/grpo/reward_control.h"
@@ -30,10 +34,11 @@ void share_reward_floor(std::span<ModelResults> models) {
 }
 
 // A judge's score leads, or else the recipe's own.
-Results results_of(std::span<const ComparedModel> models, std::vector<ModelResults> scored) {
+Results results_of(std::span<const ComparedModel> models, std::vector<ModelResults> scored, const std::string& main_metric) {
   const Comparison& comparison = models.back().comparison;
   Results results;
-  if (has_pictures(models.back().task, *models.back().tokenizer) && are_transcriptions(scored)) {
+  if (const Task& task = models.back().task;
+      has_pictures(task, *models.back().tokenizer) && (main_metric == kCharacterErrorRate || are_transcriptions(task, scored))) {
     std::ranges::for_each(scored, add_character_errors, &ModelResults::outcomes);
   }
   for (std::size_t i = 0; i < models.size(); ++i) {
@@ -55,7 +60,7 @@ class ComparisonChecks {
         host_(&host),
         board_(board),
         judged_(&models[board.judged_model()]),
-        baseline_(&models[board.baseline_model()]),
+        baseline_(&models[board.other_model()]),
         details_(board.details) {}
 
   ResultDetails run(const ExecutionOptions& options) {
@@ -64,7 +69,7 @@ class ComparisonChecks {
       attempt_check(details_, "Whether it looks at the pictures", [this] { check_pictures(); });
       note_resolution();
     }
-    if (board_.main_change(board_.baseline_model(), board_.judged_model()).trend == Trend::kBetter) {
+    if (board_.main_change(board_.other_model(), board_.judged_model()).trend == Trend::kBetter) {
       attempt_check(details_, "What other prompts' responses earn", [this] { check_reward(); });
       attempt_check(details_, "Whether the other model only needs more words",
                     [this] { check_wordy_baseline(*baseline_, board_, *host_, details_); });
@@ -87,7 +92,7 @@ class ComparisonChecks {
     const bool has_templates = model.task.matching.origin->corpora.empty();
     if (trained.is_finetune() && !refines_task(trained.dataset) && !has_templates) {
       const Task sample = with_examples(training, sample_indices(training.size, kMostNearestExamples));
-      details_.nearest = copy_nearest_examples(sample, model.task, *model.tokenizer);
+      details_.nearest = copy_nearest_examples(sample, model.task);
     }
   }
 
@@ -190,6 +195,21 @@ Task sample_as_trained(const RunExamples& training, const TrainedExamples& recor
   return record.hashes.empty() ? sample : without_examples(sample, is_new);
 }
 
+std::vector<bool> find_predicted_references(const Task& task, std::span<const SourceRecord> records) {
+  if (task.matching.table == nullptr) {
+    return {};
+  }
+  const TableSpec& table = task.matching.table->table;
+  const std::vector<std::string> outputs = table.output_names();
+  std::vector<bool> marks;
+  JsonParser parser;
+  for (SourceRecord record : records) {
+    marks.push_back(is_valid_json(record.json) &&
+                    labelled_columns(parser.parse(record.file, record.json), outputs, table.skips_empty_rows) != outputs);
+  }
+  return marks;
+}
+
 void add_near_copies(const Task& training, const ComparedModel& tuned, ResultDetails& details) {
   const std::vector<bool> copies = find_near_copies(training, tuned.task, *tuned.tokenizer);
   std::transform(copies.begin(), copies.end(), details.overlap.begin(), details.overlap.begin(), std::logical_or<>());
@@ -202,7 +222,7 @@ Results execute_comparison(std::span<const ComparedModel> models, ModelHost& hos
     return {};
   }
   share_reward_floor(scored);
-  Results results = results_of(models, std::move(scored));
+  Results results = results_of(models, std::move(scored), details.main_metric);
   const auto has_exact_answers = [](const ComparedModel& each) { return each.model.description.has_exact_answers; };
   if (has_responses(models.back().task) && std::ranges::any_of(details.are_rivals ? models : models.last(1), has_exact_answers)) {
     results.lead_with_exact_match();

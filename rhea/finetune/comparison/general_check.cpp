@@ -1,8 +1,11 @@
+#include <algorithm>
 #include "rhea/chat/find_template.h"
 #include "rhea/core/error.h"
 #include "rhea/core/stop_signal.h"
+#include "rhea/eval/run_data.h"
 #include "rhea/eval/tasks/answers.h"
 #include "rhea/finetune/comparison/checks.h"
+#include "rhea/finetune/replay/prompt_vote.h"
 #include "rhea/finetune/replay/question_prompts.h"
 #include "rhea/inference/engine.h"
 
@@ -71,6 +74,33 @@ AskModel asker_of(const ComparedModel& compared, const Pretrained& prompted, Mod
   };
 }
 
+// A response that the training data gives to general prompts was asked for. One that it gives to other prompts was not.
+void excuse_trained_responses(const ComparedModel& base, const ComparedModel& tuned, ModelHost& host, GeneralAnswers& answers) {
+  const Task training = host.training_sample(tuned).value_or(Task());
+  SampledPrompts data = sample_prompts(with_examples(training, sample_indices(training.size, kMostVotingExamples)));
+  const auto has_response = [](const PromptGroup& group, const LostAnswer& lost) {
+    return group.responses.contains(words_of(lost.now));
+  };
+  std::erase_if(data.groups, [&](const PromptGroup& group) {
+    return std::ranges::none_of(answers.lost, std::bind_front(has_response, std::cref(group)));
+  });
+  if (data.groups.empty()) {
+    return;
+  }
+  const Pretrained source = start_as_asked(base.model, tuned.model.source);
+  const auto tokenizer = load_tokenizer(source.tokenizer);
+  const QuestionPrompts prompts(source, *tokenizer);
+  host.use_weights(base, [&](Model& model, const RunTaskOptions& /*options*/) {
+    PromptVote vote(model, prompts, data);
+    for (const PromptGroup& group : data.groups) {
+      if (vote.are_general(group.prompts, [](double /*fraction*/) { throw_if_stop_requested(); })) {
+        answers.declined +=
+            static_cast<std::int64_t>(std::erase_if(answers.lost, std::bind_front(has_response, std::cref(group))));
+      }
+    }
+  });
+}
+
 }  // namespace
 
 // Without a template or answers of the base, there is nothing to lose.
@@ -82,6 +112,9 @@ void check_general_questions(const ComparedModel& start, const ComparedModel& tu
     details.general =
         compare_general_answers(asker_of(start, start_as_asked(start.model, shipped), host), asker_of(tuned, shipped, host));
     details.general.is_chat_model = tuned.comparison.scoring.kind != "labels";
+  }
+  if (!details.general.lost.empty()) {
+    failure_of([&] { excuse_trained_responses(start, tuned, host, details.general); });  // without the data, they stay lost
   }
   if (!details.general.were_asked()) {
     details.findings.push_back({.level = FindingLevel::kNote, .text = "The general questions are skipped, because " + reason});

@@ -61,8 +61,7 @@ void add_copies_of_round(const DescribedModel& round, const ComparedModel& tuned
   if (data == nullptr) {
     fail("it is too large or not at hand");
   }
-  const std::filesystem::path checkpoint = checkpoint_behind(run, *tuned.model.runs);
-  const auto record = checkpoint.empty() ? std::nullopt : read_trained_examples(checkpoint);
+  const auto record = recorded_examples(run, *tuned.model.runs);
   add_near_copies(sample_as_trained(*data, record.value_or(TrainedExamples())), tuned, details);
 }
 
@@ -88,7 +87,7 @@ void check_unknown_start(const ComparedModel& round, const ComparedModel& tuned,
   const bool is_untuned = !is_model_address(baseline.name) && !baseline.model.description.is_finetune();
   const bool may_be_start = is_untuned && has_same_size(baseline.model.source, tuned.model.source);
   if (!may_be_start && tuned.comparison.asks_general_questions) {
-    fail("{} does not name the model that it started from, as its run does", round.name);
+    fail("{} does not name its base, as its run does", round.name);
   }
   check_answers_of(baseline, tuned, host, details);
 }
@@ -143,7 +142,7 @@ void check_lineage(const ComparedModel& tuned, const ComparedModel& baseline, Mo
     check_data_of(*ancestor, tuned, details);
     round = std::move(*ancestor);
   }
-  fail("its earlier rounds name each other as their start");
+  fail("its earlier rounds name each other as their base");
 }
 
 }  // namespace rhea

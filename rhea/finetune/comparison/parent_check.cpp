@@ -4,10 +4,9 @@
 #include "rhea/eval/comparison/start_model.h"
 #include "rhea/eval/run_data.h"
 #include "rhea/eval/run_settings.h"
-#include "rhea/eval/scores/metric_text.h"
-#include "rhea/eval/verdict/metric_traits.h"
 #include "rhea/finetune/comparison/checks.h"
 #include "rhea/finetune/selection/selection_files.h"
+#include "rhea/metrics/own_scores.h"
 #include "rhea/metrics/run_files.h"
 #include "rhea/train/run/held_out.h"
 
@@ -52,12 +51,13 @@ EvalConfig parent_examples(const Description& parent, const ComparedModel& tuned
 
 // The parent's file may have been corrected or extended since, but not replaced.
 void require_scored_prompts(const Description& parent, const Task& task) {
-  if (!path_exists(parent.run / kEvalExamplesName) || task.kind == TaskKind::kText) {
+  const std::filesystem::path examples = own_scores_path(parent.run, kEvalExamplesName);
+  if (!path_exists(examples) || task.kind == TaskKind::kText) {
     return;
   }
   std::set<std::string> scored;
   const auto add = [&scored](const JsonView& json, std::string_view /*line*/) { scored.emplace(json["prompt"].string()); };
-  read_json_lines(parent.run / kEvalExamplesName, add, [](std::size_t /*number*/, const Error& error) { throw error; });
+  read_json_lines(examples, add, [](std::size_t /*number*/, const Error& error) { throw error; });
   for (std::int64_t i = 0; i < task.size; ++i) {
     if (scored.contains(task.example(i, kUnlimitedContext).question)) {
       return;
@@ -68,9 +68,7 @@ void require_scored_prompts(const Description& parent, const Task& task) {
 
 Task untrained_sample(Task task, const Description& parent, const ComparedModel& tuned, ModelHost& host) {
   TrainedExamples record = host.trained_record(tuned);
-  if (const std::filesystem::path checkpoint = checkpoint_behind(parent.run, *tuned.model.runs); !checkpoint.empty()) {
-    record.add(read_trained_examples(checkpoint).value_or(TrainedExamples()));
-  }
+  record.add(recorded_examples(parent.run, *tuned.model.runs).value_or(TrainedExamples()));
   task = without_examples(task, find_documents(task, trained_documents({task.matching.origin->corpora, {}}, record, {})));
   return with_examples(task, sample_indices(task.size, EvaluatorConfig().max_examples));
 }
@@ -80,15 +78,16 @@ bool is_scored_already(const DatasetConfig& held_out, const DatasetConfig& score
 }
 
 Finding unscored_parent(FindingLevel level, const std::string& reason) {
-  return {.level = level, .text = "The held-out examples of the run that it started from are not scored: " + reason};
+  return {.level = level, .text = "The held-out examples of an earlier round are not scored: " + reason};
 }
 
 // Its loss rises with any other training, so only what it writes counts, if it writes.
 Finding parent_finding(const Scoreboard& board, const std::string& parent) {
   MetricChange change = board.main_change(0, 1);
   if (const Metric* written = response_metric(board.models.back(), board.kind)) {
-    change = MetricChange::between(board.models.front(), board.models.back(), written - board.models.back().metrics.data());
+    change = board.change(0, 1, written - board.models.back().metrics.data());
   }
+  change = change.with_tolerance();
   for (const MetricChange& other : with_trend(board.other_changes(0, 1), Trend::kWorse)) {
     if (change.trend != Trend::kWorse && board.judges_responses(*other.after)) {
       change = other;
@@ -96,10 +95,8 @@ Finding parent_finding(const Scoreboard& board, const std::string& parent) {
   }
   const bool has_forgotten = change.trend == Trend::kWorse;
   return {FindingKind::kParentTask, has_forgotten ? FindingLevel::kHarm : FindingLevel::kNote,
-          fmt::format("On {} held-out examples of {}, which it started from, its {} is {}: {} against {}{}",
-                      board.models.front().outcomes.size(), parent, traits_of(change.after->name, board.kind).label,
-                      name_of(change.trend), number_text(*change.after), number_text(*change.before),
-                      has_forgotten ? ". To forget less, train on that data too" : "")};
+          fmt::format("On {} held-out examples of the earlier round {}, its {}{}", board.models.front().outcomes.size(), parent,
+                      change.text(board.kind), has_forgotten ? ". To forget less, train on that data too" : "")};
 }
 
 Finding score_parent_task(const Description& parent, const ComparedModel& start, const ComparedModel& tuned, ModelHost& host,
@@ -121,7 +118,7 @@ Finding score_parent_task(const Description& parent, const ComparedModel& start,
     require_scored_prompts(parent, task);
   }
   if (!details.are_rivals && is_scored_already(held_out, tuned.task.matching.origin->dataset)) {
-    return {FindingKind::kParentTask, FindingLevel::kNote, "The run that it started from was scored on this file too"};
+    return {FindingKind::kParentTask, FindingLevel::kNote, "Its base was scored on this file too"};
   }
   task = untrained_sample(task, parent, tuned, host);
   if (task.size == 0) {

@@ -84,7 +84,7 @@ class RunHost : public ModelHost {
     Task task = refines_task(trained)
                     ? document_task(loader.corpora(), loader.options(), parts_->tokenizer, sample, tuned.task.end_tokens,
                                     {.responses = scored_responses_of_run(*config_, *parts_)})
-                    : sample_of_training(*scorer_, tuned.task.end_tokens, sample.max_examples);
+                    : sample_of_training(*config_, *parts_, tuned.task.end_tokens, sample.max_examples);
     score_lines_as_json(task, sample, trained, loader.corpora(), parts_->tokenizer);
     return task;
   }
@@ -179,6 +179,9 @@ void add_details_of_run(const ComparedModel& tuned, const ScoredWeights& scores,
                         ResultDetails& details) {
   const TaskOrigin& origin = *tuned.task.matching.origin;
   details.records = records_of_examples(tuned.task, origin.dataset, *tuned.tokenizer, origin.corpora);
+  if (!holds_out_examples(tuned.model.description.validation)) {
+    details.predicted = find_predicted_references(tuned.task, details.records);
+  }
   if (answers.are_exact && !scores.confidences.empty()) {
     details.confidence[1] =
         report_confidence(answers.calibration, {.outcomes = scores.outcomes, .confidences = scores.confidences},
@@ -248,6 +251,7 @@ Results compare_run(HeldOutScorer& scorer, const ShippedAnswers& answers, const 
   Results results;
   const auto execute = [&] {
     details.compares_with_base = true;
+    details.main_metric = answers.main_metric;
     results = execute_comparison(std::array{start, tuned}, host, details, {.runs_checks = world.rank() == 0});
     if (world.rank() == 0 && models != nullptr && !results.models().empty() && scorer.omitted().texts > 0) {
       add_mixed_in_texts(scorer, std::array{start, tuned}, host, results);
@@ -262,7 +266,9 @@ void report_general_questions(const RunModels& models, const FinetuneParts& part
   ResultDetails details;
   const auto ask = [&] {
     const ComparedModel start{.name = kStartName, .model = start_of_run(models, details)};
-    check_general_questions(start, tuned_of_run(models.config, parts, &models), host, details);
+    ComparedModel tuned = tuned_of_run(models.config, parts, &models);
+    tuned.task.end_tokens = models.base.end_tokens;
+    check_general_questions(start, tuned, host, details);
   };
   try {
     if (const std::optional<std::string> failure = failure_of(ask)) {
@@ -275,7 +281,10 @@ void report_general_questions(const RunModels& models, const FinetuneParts& part
     log_detail("{}", finding.text);
   }
   details.general.remedy = run_that_forgets_less(models.config).line();
-  report_general_answers(details.general, /*is_detail=*/false);
+  warn_of_forgetting(details.general, /*is_detail=*/false);
+  if (details.general.were_asked() && !details.general.is_warning()) {
+    print_wrapped("\n" + details.general.finding().text + ".\n");
+  }
 }
 
 }  // namespace rhea

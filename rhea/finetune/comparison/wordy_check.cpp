@@ -111,7 +111,7 @@ void check_cut_off_answers(const ComparedModel& judged, const Scoreboard& board,
     return;
   }
   finish_responses(judged, host, std::vector<std::int64_t>(rest, places.end()), finished);
-  const Metric before = share_metric(main.name, board.models[board.baseline_model()].outcomes, is_right);
+  const Metric before = share_metric(main.name, board.models[board.other_model()].outcomes, is_right);
   const Metric after = share_metric(main.name, finished, is_right);
   const bool is_worse = MetricChange::between(before, after).trend == Trend::kWorse;
   details.findings.push_back(
@@ -129,7 +129,7 @@ void check_wordy_baseline(const ComparedModel& baseline, const Scoreboard& board
   if (!has_responses(task) || board.is_prose() || written == nullptr || (is_constrained && !is_model_address(baseline.name))) {
     return;
   }
-  const std::vector<Outcome>& scored = board.models[board.baseline_model()].outcomes;
+  const std::vector<Outcome>& scored = board.models[board.other_model()].outcomes;
   std::vector<Outcome> finished = scored;
   const Permutation order(stream_key(0, "wordy baseline"), task.size);
   const auto states = std::bind_front(states_answer, std::cref(task));

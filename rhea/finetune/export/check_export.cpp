@@ -2,7 +2,7 @@
 //
 // The check compares the task's first metric, or a GRPO run's reward, and the loss.
 //
-//   failed        one is worse beyond noise; a loss or reward must also be worse by 2 % and 0.005
+//   failed        one is worse beyond noise and beyond its tolerance
 //   not checked   there are fewer than 6 examples, one is worse by 25 % and 0.1 yet within noise, the data is gone,
 //                 or prompts without answers earn no reward or need a reward program
 //   passed        otherwise
@@ -14,6 +14,7 @@
 #include "rhea/eval/comparison/comparison.h"
 #include "rhea/eval/run_data.h"
 #include "rhea/eval/table_decoding.h"
+#include "rhea/eval/verdict/scoreboard.h"
 #include "rhea/finetune/export/calibration_data.h"
 #include "rhea/finetune/export/quantized_export.h"
 #include "rhea/finetune/score_models.h"
@@ -52,22 +53,21 @@ std::vector<std::size_t> telling_metrics(const std::vector<Metric>& metrics) {
   std::vector<std::size_t> indices;
   for (std::size_t i = 0; i < metrics.size(); ++i) {
     const std::string& name = metrics[i].name;
-    if (!name.starts_with("reward_") && (indices.empty() || name == "loss" || name == "chosen_loss")) {
+    if (!name.starts_with("reward_") && (indices.empty() || name.ends_with("loss"))) {
       indices.push_back(i);
     }
   }
   return indices;
 }
 
-ExportCheck compare_metric(const Metric& before, const Metric& after) {
-  const Difference difference = paired_difference(before, after);
-  const double worsening = before.higher_is_better() ? -difference.value : difference.value;
-  // A paired test detects even a loss that is a thousandth higher, which nobody would notice.
-  const double negligible = before.is_fraction ? 0 : std::max(0.02 * std::abs(before.value), 0.005);
+ExportCheck compare_metric(const MetricChange& tested) {
+  const Metric& before = *tested.before;
+  const Metric& after = *tested.after;
+  const double worsening = before.higher_is_better() ? -tested.difference.value : tested.difference.value;
   const double large = std::max(0.25 * std::abs(before.value), 0.1);
   const std::string change =
       fmt::format("{} goes from {} to {}", before.name, short_metric_text(before), short_metric_text(after));
-  if (!difference.is_within_noise && worsening > negligible) {
+  if (tested.with_tolerance().trend == Trend::kWorse) {
     return {.status = ExportCheck::Status::kFailed, .reason = change};
   }
   if (std::ssize(before.deviations) < kFewestForSignTest || worsening > large) {
@@ -76,7 +76,9 @@ ExportCheck compare_metric(const Metric& before, const Metric& after) {
   return {};
 }
 
-ExportCheck compare_with_export(const ModelResults& original, const ModelResults& exported) {
+ExportCheck compare_with_export(const Scoreboard& board) {
+  const ModelResults& original = board.models.front();
+  const ModelResults& exported = board.models.back();
   std::string text = fmt::format("On {} held-out examples:\n", original.outcomes.size());
   ExportCheck worst;
   if (original.metrics.size() == 1 && original.metrics.front().value == 0) {
@@ -86,7 +88,7 @@ ExportCheck compare_with_export(const ModelResults& original, const ModelResults
     for (const ModelResults* model : {&original, &exported}) {
       text += fmt::format("  {} of {}: {}\n", model->metrics.at(i).name, model->name, metric_text(model->metrics.at(i)));
     }
-    const ExportCheck check = compare_metric(original.metrics[i], exported.metrics.at(i));
+    const ExportCheck check = compare_metric(board.change(0, 1, i));
     worst = std::ranges::max(worst, check, {}, &ExportCheck::status);
   }
   print_wrapped(text);
@@ -98,7 +100,7 @@ ExportCheck compare_with_export(const ModelResults& original, const ModelResults
 ExportCheck check_export(const DescribedModel& original, const std::filesystem::path& gguf) {
   try {
     const Results results = score_export(original, gguf);
-    return compare_with_export(results.models().front(), results.models().back());
+    return compare_with_export(results.scoreboard());
   } catch (const InputError& error) {
     return {.status = ExportCheck::Status::kNotChecked, .reason = error.what()};
   }

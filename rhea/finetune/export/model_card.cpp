@@ -185,9 +185,11 @@ std::string scores_section(const std::filesystem::path& run, const ResultRecord&
     return {};
   }
   const std::vector<JsonView> models = results["models"].items();
+  const std::string verdict =
+      results.has("summary") ? fmt::format("Verdict: {}.\n\n", results["summary"]["headline"].string()) : "";
   std::string text = fmt::format(
-      "\n## Scores\n\nOn {} held-out examples, with standard errors.\n\n| metric | base | fine-tuned |\n|---|---|---|\n",
-      results["examples"].number());
+      "\n## Scores\n\n{}On {} held-out examples, with standard errors.\n\n| metric | base | fine-tuned |\n|---|---|---|\n",
+      verdict, results["examples"].number());
   for (const auto& [name, tuned] : models.back()["metrics"].fields()) {
     const auto base = models.front()["metrics"].find(name);
     text += fmt::format("| {} | {} | {} |\n", name, base ? score_cell(*base) : "n/a", score_cell(tuned));

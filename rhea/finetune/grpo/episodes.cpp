@@ -86,7 +86,7 @@ EpisodeSampler::EpisodeSampler(const FinetunePlan& plan, TrainingRun& run, const
   if (options_.max_new_tokens == 0) {
     options_.max_new_tokens = measure_completion_limit(run, options_, config_->longest_completion());
   }
-  log_info("completions are cut off after {} tokens, going by the starting model's responses (grpo.max_new_tokens)",
+  log_info("completions are cut off after {} tokens, going by the base's responses (grpo.max_new_tokens)",
            options_.max_new_tokens);
 }
 

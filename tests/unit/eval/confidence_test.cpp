@@ -1,7 +1,6 @@
 #include "rhea/eval/confidence/calibration.h"
 #include "rhea/eval/confidence/coverage.h"
 #include "rhea/eval/row_decoder.h"
-#include "rhea/eval/scores/exact_answers.h"
 #include "rhea/eval/scores/judge.h"
 #include "rhea/eval/tasks/answers.h"
 #include "rhea/inference/engine.h"
@@ -160,17 +159,6 @@ TEST(ConfidenceCalibration, SkipsCutOffResponsesAndKeepsFieldsAsSureAsTheirRespo
   EXPECT_NEAR(calibrated.fields.at(0).value, 0.6, kPullOfPrior);
   EXPECT_NEAR(calibrated.fields.at(1).value, 0.8, kPullOfPrior);
   EXPECT_EQ(calibrated.fields.at(2).value, calibrated.response);
-}
-
-TEST(ExactAnswers, AreReproducedUnlessTheyAreOneStockReply) {
-  std::vector<Outcome> queries;
-  std::vector<Outcome> chats;
-  for (int i = 0; i < 40; ++i) {
-    queries.push_back({.reference = std::to_string(i), .correct = i < 20});
-    chats.push_back({.reference = i < 20 ? "Sorry." : std::to_string(i), .correct = i < 20});
-  }
-  EXPECT_TRUE(reproduces_references(queries));
-  EXPECT_FALSE(reproduces_references(chats));
 }
 
 TEST(ConfidenceCalibration, ReachesTheAccuracyAndLeavesOutTheOwnFold) {

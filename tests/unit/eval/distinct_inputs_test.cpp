@@ -1,5 +1,6 @@
 // Intervals and tests on rows that repeat their inputs, in simulation.
 #include "rhea/eval/scores/distinct_inputs.h"
+#include "rhea/eval/verdict/metric_change.h"
 
 #include <gtest/gtest.h>
 
@@ -40,7 +41,8 @@ SimulatedRates simulate_repeats(int distinct, double accuracy, bool counts_input
     }
     const Interval interval = models[0].interval().value_or(Interval());
     rates.covered += interval.low <= accuracy && accuracy <= interval.high ? 1.0 / kTrials : 0;
-    rates.false_alarms += paired_difference(models[0], models[1]).is_within_noise ? 0 : 1.0 / kTrials;
+    const PairedExamples examples{counts_inputs ? inputs : std::span<const std::int64_t>()};
+    rates.false_alarms += MetricChange::between(models[0], models[1], examples).is_significant() ? 1.0 / kTrials : 0;
   }
   return rates;
 }
@@ -50,9 +52,20 @@ TEST(DistinctInputs, IntervalsCoverAndEqualModelsTie) {
     for (const double accuracy : {0.5, 0.8, 0.95}) {
       const SimulatedRates rates = simulate_repeats(distinct, accuracy, /*counts_inputs=*/true);
       EXPECT_GE(rates.covered, 0.9) << distinct << " inputs at " << accuracy;
-      EXPECT_LE(rates.false_alarms, 0.1) << distinct << " inputs at " << accuracy;
+      EXPECT_LE(rates.false_alarms, 0.07) << distinct << " inputs at " << accuracy;
     }
   }
+}
+
+TEST(DistinctInputs, OneLargeClusterIsOneExample) {
+  std::vector<std::int64_t> inputs(200);
+  std::iota(inputs.end() - 30, inputs.end(), 1);
+  std::vector<Metric> models(
+      2, {.name = "accuracy", .is_fraction = true, .is_binary = true, .deviations = std::vector<double>(200)});
+  models[1].value = 0.85;
+  std::ranges::transform(inputs, models[1].deviations.begin(), [](std::int64_t input) { return input == 0 ? 0.15 : -0.85; });
+  count_by_input(models, inputs);
+  EXPECT_FALSE(MetricChange::between(models[0], models[1], {inputs}).is_significant());
 }
 
 TEST(DistinctInputs, CountingRowsWouldNotCover) {

@@ -5,6 +5,7 @@
 #include "rhea/eval/scores/results.h"
 #include "rhea/eval/scores/structured_scores.h"
 #include "rhea/eval/table_decoding.h"
+#include "rhea/eval/verdict/scoreboard.h"
 #include "tests/unit/core/messages.h"
 #include "tests/unit/tokenizers/fixtures.h"
 
@@ -144,11 +145,13 @@ TEST_P(FooledVerdict, NoImpostorWinsOrTies) {
     add(results, name, impostor, 2);
     expect_has(results.verdict(), " is worse");
 
+    if (GetParam().honest == nullptr) {
+      results.lead_with_exact_match();  // as the honest model's run would decide
+    }
     results.set_details({.are_rivals = true});
-    const std::string table = results.table();
-    const std::string verdict = table.substr(table.find("Verdict"));
-    expect_has(verdict, "honest has the best");
-    expect_lacks(verdict, "within noise of");
+    const Scoreboard board = results.scoreboard();
+    EXPECT_EQ(board.judged_model(), 0);
+    EXPECT_EQ(board.deciding_change(1, 0).trend, Trend::kBetter);
   }
 }
 
@@ -157,12 +160,10 @@ TEST_P(FooledVerdict, FormAloneEarnsNoPlainBetter) {
     Results results;
     add(results, "base", [](int /*i*/) { return "?"; }, 0);
     add(results, "tuned", tuned, 1);
+    results.set_details({.compares_with_base = true});
     return results.verdict();
   };
-  const auto is_plain_better = [](const std::string& verdict) {
-    const bool has_caveat = has_pattern(verdict, ", but ") || has_pattern(verdict, ". But ");
-    return has_pattern(verdict, " is better") && !has_caveat;
-  };
+  const auto is_plain_better = [](const std::string& verdict) { return verdict.starts_with("Better than its base"); };
   EXPECT_TRUE(is_plain_better(against_a_mute_base(honest()))) << against_a_mute_base(honest());
   for (const char* name : {"constant", "shuffled", "echo", "evasive"}) {
     const std::string verdict = against_a_mute_base(impostors().at(name));

@@ -65,7 +65,7 @@ TEST_F(Judging, AWrongLabelDiffersFromNoLabel) {
 
 TEST_F(Judging, TheNearestExampleIsShortAndSharesRareWords) {
   const Task training = echo_task({"my bill", "my card", "my key", "parcel lost again last week", "parcel late"});
-  EXPECT_EQ(copy_nearest_examples(training, echo_task({"my parcel"}), *tokenizer_).outcomes.at(0).text, "parcel late");
+  EXPECT_EQ(copy_nearest_examples(training, echo_task({"my parcel"})).outcomes.at(0).text, "parcel late");
 }
 
 TEST_F(Judging, RollingWindowsScoreEachTokenOnceWithTheLongestContext) {

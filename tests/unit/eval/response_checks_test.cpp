@@ -34,16 +34,20 @@ Results results_of_responses(const std::string& base, const std::string& tuned, 
 TEST(Controls, AreTheMeanOverAllOtherExamples) {
   const std::vector<Outcome> outcomes = {written("p", "x y", "x y"), written("q", "x z", "x z"), written("r", "u r", "x y")};
   const ResponseChecks checks = check_responses({.kind = TaskKind::kGeneration}, outcomes, {}).value();
-  EXPECT_DOUBLE_EQ(find_metric(checks.shuffled, "exact_match")->value, 1.0 / 6);
-  EXPECT_DOUBLE_EQ(find_metric(checks.shuffled, "token_f1")->value, (0.5 + 1 + 0.5 + 0.5) / 6);
-  EXPECT_DOUBLE_EQ(checks.control("token_f1")->value, (0.8 + (5 * 0.4)) / 6);
+  const auto score = [&checks](BaselineKind kind, const char* name) {
+    const Baseline& baseline = *std::ranges::find(checks.baselines, kind, &Baseline::kind);
+    return find_metric(metrics_of(baseline, TaskKind::kGeneration, {}), name)->value;
+  };
+  EXPECT_DOUBLE_EQ(score(BaselineKind::kShuffled, "exact_match"), 1.0 / 6);
+  EXPECT_DOUBLE_EQ(score(BaselineKind::kShuffled, "token_f1"), (0.5 + 1 + 0.5 + 0.5) / 6);
+  EXPECT_DOUBLE_EQ(score(BaselineKind::kShuffledWithPrompt, "token_f1"), (0.8 + (5 * 0.4)) / 6);
 }
 
 TEST(Controls, ExposeAPatternAroundThePrompt) {
-  expect_has(results_of_responses("no", "w# noun of it").verdict(), "does not clearly beat what form alone earns (50.0 %)");
+  expect_has(results_of_responses("no", "w# noun of it").verdict(),
+             "does not clearly beat a baseline: its responses, shuffled (50.0 %)");
   EXPECT_EQ(results_of_responses("no", "w# noun x# it").verdict(),
-            "token_f1 is better (75.0 % against 0.0 %). Form alone earns 50.0 %, against the model's token_f1 (75.0 %). Word "
-            "overlap does not check facts");
+            "Better than its base. Its word overlap is better: 75.0 % instead of 0.0 %. Word overlap does not check facts");
 }
 
 TEST(Controls, FindAnEchoBehindInstructionsThatVary) {
@@ -53,23 +57,21 @@ TEST(Controls, FindAnEchoBehindInstructionsThatVary) {
 
 TEST(ResponseStyle, RepetitionContradictsABetterOverlap) {
   const Results results = results_of_responses("no", "x# y# x# y# x# y# x# y#");
-  expect_has(results.verdict(), "the measures disagree: token_f1 is better*but repetition is worse (60.0 % against 0.0 %)");
+  expect_has(results.verdict(), "but worse in another*overlap is better*repetition is worse: 60.0 % instead of 0.0 %");
   expect_has(results.table(), "tuned*8.0*60.0 %*0.0 %\n  the data*4.0");
 }
 
-TEST(Verdict, TakesFormulaicSentencesForProseButNotQueries) {
-  for (const auto& [reference, is_prose] : {std::pair("Sure, it is open.", true), std::pair("SELECT a.b FROM a", false)}) {
-    Results results;
-    results.add("tuned", {.kind = TaskKind::kGeneration}, {written("p", reference, "it"), written("q", reference, "FROM")});
-    results.lead_with_exact_match();
-    EXPECT_EQ(has_pattern(results.verdict(), "does not check facts"), is_prose) << reference;
-  }
+TEST(Verdict, GoesByTheMainMetricOfTheRun) {
+  Results results = results_of_responses("no", "w# noun x# it");
+  results.set_details({.main_metric = "exact_match"});
+  expect_has(results.verdict(), "Not clearly better than its base. Its share of exact matches");
+  expect_lacks(results.verdict(), "does not check facts");
 }
 
 TEST(Verdict, NeverCallsAnUntestedDifferenceNoise) {
   Results results = results_of_responses("no", "w# noun", /*examples=*/1);
   results.set_details({.are_rivals = true});
-  expect_has(results.table(), "tuned has the best token_f1*no test was possible");
+  expect_has(results.verdict(), "tuned is not clearly better than base. Its word overlap is not tested");
   expect_lacks(results.table(), "within noise");
 }
 
@@ -96,15 +98,15 @@ TEST(GeneralQuestions, NeedTheWholeWordAndAreNotAnsweredByAnEcho) {
 
 TEST(GeneralQuestions, WarnOnlyOfALossBeyondNoise) {
   GeneralAnswers forgetful = compare_general_answers(knowing(0, 20), knowing(6, 20));
-  expect_has(forgetful.text(), "answers 14 of 46 general questions, and its base 20. It lost 6*France");
+  expect_has(forgetful.finding().text, "It forgot 6 of its base's 20 answers*France");
   Results results = results_of_responses("no", "w# noun x# it");
   results.set_details({.general = forgetful});
-  expect_has(results.verdict(), "the measures disagree*it forgot 6 of its base's 20");
+  expect_has(results.verdict(), "but worse in another*It forgot 6 of its base's 20");
   forgetful.is_chat_model = false;
   EXPECT_FALSE(forgetful.is_warning());
   EXPECT_FALSE(compare_general_answers(knowing(0, 20), knowing(5, 20)).is_warning());
   EXPECT_TRUE(compare_general_answers(knowing(0, 20), knowing(6, 30)).is_warning());
-  expect_has(compare_general_answers(knowing(0, 20), knowing(0, 20, /*tokens=*/50)).text(), "lost none");
+  expect_has(compare_general_answers(knowing(0, 20), knowing(0, 20, /*tokens=*/50)).finding().text, "kept 20 of");
 }
 
 TEST(GeneralQuestions, AreSkippedForABaseThatFailsThem) {

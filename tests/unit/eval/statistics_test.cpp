@@ -13,6 +13,8 @@
 
 #include <cmath>
 #include <numbers>
+#include <numeric>
+#include <random>
 
 namespace rhea::test {
 namespace {
@@ -23,10 +25,12 @@ std::vector<Outcome> label_outcomes(std::string_view expected, std::string_view 
   for (std::size_t i = 0; i < outcomes.size(); ++i) {
     Outcome& outcome = outcomes[i];
     outcome = {.reference = {expected[i]},
+               .text = {predicted[i]},
                .answer = {predicted[i]},
                .correct = expected[i] == predicted[i],
                .logprob = -loss,
-               .tokens = 1};
+               .tokens = 1,
+               .generated = {1}};
     outcome.scores = {{"accuracy", outcome.correct ? 1 : 0}, {"valid_label", predicted[i] == '?' ? 0 : 1}};
   }
   return outcomes;
@@ -75,9 +79,47 @@ TEST(Intervals, OfEqualPartialScoresHaveAWidth) {
   EXPECT_FALSE(halves.count().has_value());
 }
 
-TEST(Significance, HasTheBinomialTailsAndStudentsQuantiles) {
-  EXPECT_NEAR(sign_test(8, 2), 2.0 * (1 + 10 + 45) / 1024, 1e-12);
-  EXPECT_NEAR(sign_test(0, 6), 2.0 / 64, 1e-12);
+// Tries all signs.
+double exact_p_of_flips(const std::vector<double>& differences) {
+  const double observed = std::abs(std::reduce(differences.begin(), differences.end()));
+  int reached = 0;
+  for (unsigned signs = 0; signs < 1U << differences.size(); ++signs) {
+    double sum = 0;
+    for (std::size_t i = 0; i < differences.size(); ++i) {
+      sum += (signs >> i & 1U) != 0 ? differences[i] : -differences[i];
+    }
+    reached += std::abs(sum) >= observed - 1e-6 ? 1 : 0;
+  }
+  return reached / std::pow(2, differences.size());
+}
+
+TEST(Significance, AgreesWithTryingAllSigns) {
+  std::mt19937 random(0);
+  int significant = 0;
+  for (int trial = 0; trial < 200; ++trial) {
+    std::vector<double> differences(4 + (trial % 9));
+    std::ranges::generate(differences, [&] { return std::normal_distribution(0.8, 1.0)(random); });
+    differences[0] *= trial % 3 == 0 ? 1e4 : 1;
+    if (const double p = exact_p_of_flips(differences); std::abs(p - 0.05) > 0.01) {  // four standard errors of the draws
+      EXPECT_EQ(is_within_noise(std::vector<double>(differences.size()), differences), p >= 0.05) << trial;
+      significant += p < 0.05 ? 1 : 0;
+    }
+  }
+  EXPECT_GT(significant, 30);
+}
+
+// The binomial tails are 0.0490 and 0.0525.
+TEST(Significance, OfRightAndWrongAnswersIsExact) {
+  const auto is_noise = [](int wins, int losses) {
+    std::vector<double> after(wins, 1);
+    after.insert(after.end(), losses, -1);
+    return is_within_noise(std::vector<double>(after.size()), after);
+  };
+  EXPECT_FALSE(is_noise(13, 4));
+  EXPECT_TRUE(is_noise(16, 6));
+}
+
+TEST(Significance, HasStudentsQuantiles) {
   for (const auto& [degrees, quantile] : {std::pair{1, 12.706}, {2, 4.303}, {4, 2.776}, {5, 2.571}, {10, 2.228}, {100, 1.984}}) {
     EXPECT_NEAR(t_quantile(degrees), quantile, 0.01);
   }
@@ -95,14 +137,12 @@ TEST(PairedDifference, OfCountsNeedsSixWinsWithoutALoss) {
   expect_interval(six.interval.value(), 0.6 - (1.96 * std::sqrt((0.8 - 0.36) / 10)), 1);
 }
 
-TEST(PairedDifference, OfOtherScoresIsATTest) {
-  const Metric base = mean_score("token_f1", {0.1, 0.4, 0.2});
-  const Difference clear = paired_difference(base, mean_score("token_f1", {0.25, 0.65, 0.55}));
-  const double error = 0.1 / std::numbers::sqrt3;  // t is 4.33, and the bound 4.303
-  EXPECT_NEAR(clear.standard_error, error, 1e-12);
-  EXPECT_FALSE(clear.is_within_noise);
-  expect_interval(clear.interval.value(), 0.25 - (4.303 * error), 0.25 + (4.303 * error));
-  EXPECT_TRUE(paired_difference(base, mean_score("token_f1", {0.24, 0.64, 0.54})).is_within_noise);
+TEST(PairedDifference, OfOtherScoresHasStudentsInterval) {
+  const Difference three = paired_difference(mean_score("token_f1", {0.1, 0.4, 0.2}), mean_score("token_f1", {0.25, 0.65, 0.55}));
+  const double error = 0.1 / std::numbers::sqrt3;
+  EXPECT_NEAR(three.standard_error, error, 1e-12);
+  EXPECT_TRUE(three.is_within_noise);
+  expect_interval(three.interval.value(), 0, 0.25 + (4.303 * error));
 }
 
 TEST(PairedDifference, WithoutASpreadNeedsSixExamples) {
@@ -116,10 +156,27 @@ TEST(PairedDifference, OfRewardsIsNotHiddenByOneWildValue) {
   const auto hides_gain = [](const std::string& name) {
     const ModelResults base = scored_model(name, {-1e6, 0.1, 0.2, 0.3, 0.1, 0.2, 0.3, 0.1, 0.2, 0.3});
     const ModelResults tuned = scored_model(name, {2.1, 2.4, 2.2, 2.7, 2.3, 2.1, 2.6, 2.2, 2.4, 2.3});
-    return !MetricChange::between(base, tuned, /*metric=*/0).is_significant();
+    return !MetricChange::between(base.metrics[0], tuned.metrics[0]).is_significant();
   };
   EXPECT_FALSE(hides_gain("reward"));
-  EXPECT_TRUE(hides_gain("loss"));
+  EXPECT_FALSE(hides_gain("loss"));
+}
+
+// The other examples are short, so each has less than its share of the change.
+TEST(PairedDifference, OfRatiosDoesNotRestOnOneLongExample) {
+  const Outcome usual{.scores = {{"json_match", 1}}, .logprob = -1, .tokens = 3, .fields = {{"k", "1", "1"}}};
+  std::vector<Outcome> before(40, usual);
+  before[0].tokens = 90;
+  std::vector<Outcome> after = before;
+  after[0].logprob = -200;
+  after[0].fields.resize(50, {"other", "", "2"});
+  const std::vector<Metric> first = compute_metrics(TaskKind::kGeneration, before);
+  const std::vector<Metric> second = compute_metrics(TaskKind::kGeneration, after);
+  for (const char* name : {"loss", "field_precision"}) {
+    const MetricChange change = MetricChange::between(*find_metric(first, name), *find_metric(second, name), {{}, before, after});
+    EXPECT_GT(std::abs(change.difference.value), 0.5);
+    EXPECT_EQ(change.trend, Trend::kWithinNoise) << name;
+  }
 }
 
 TEST(Metrics, OfTextsAreRatiosOfSums) {
@@ -247,7 +304,7 @@ TEST(ColumnScores, LeadOnlyWhereNoCellCanBeExact) {
 constexpr std::string_view kVerdictLabels = "aaaaabbbbb";
 
 Results label_results(std::string_view base, std::string_view tuned, double tuned_loss = 1) {
-  Task task{.kind = TaskKind::kLabels, .size = std::ssize(kVerdictLabels)};
+  Task task{.kind = TaskKind::kLabels, .size = std::ssize(kVerdictLabels), .labels = {{"a", {}}, {"b", {}}}};
   task.example = [](std::int64_t i, std::int64_t /*context*/) {
     return Example{.index = i, .question = std::to_string(i), .prompt = {static_cast<std::int32_t>(i)}};
   };
@@ -259,21 +316,27 @@ Results label_results(std::string_view base, std::string_view tuned, double tune
 
 TEST(Verdict, ComparesWithTheBaseAndTheMajority) {
   EXPECT_EQ(label_results("bbbbbaaaaa", "aaaaabaaaa").verdict(),
-            "accuracy is better (60.0 % against 0.0 %), but not clearly above the majority baseline");
-  EXPECT_EQ(label_results("aaaaabbbbb", "abbbbaaaaa").verdict(),
-            "accuracy is worse (10.0 % against 100.0 %), but not above the majority baseline");
-  expect_has(label_results("bbbbbaaaaa", "aaaaaaaaaa", 2).verdict(),
-             "within noise*not above the majority baseline, and loss is worse");
+            "The score improved, but that does not prove a better model. Its accuracy is better: 60.0 % instead of 0.0 %. Its "
+            "accuracy (60.0 %) does not clearly beat a baseline: always the commonest answer (50.0 %)");
+  expect_has(label_results("aaaaabbbbb", "abbbbaaaaa").verdict(),
+             "Worse than its base. Its accuracy is worse: 10.0 % instead of 100");
+  expect_has(label_results("bbbbbaaaaa", "aaaaaaaaaa", 2).verdict(), "accuracy is within noise*loss is worse*commonest answer");
   expect_has(label_results("aaaaabbbba", "aaaaabbbbb", 0.5).verdict(),
-             "within noise (100.0 % against 90.0 %)*and loss is better");
+             "Not clearly better*100.0 % instead of 90.0 %*loss is better");
 }
 
-TEST(Verdict, NamesABetterBaselineAndTheBestRival) {
+TEST(Verdict, TakesALossWithinItsToleranceForNoHarm) {
+  expect_has(label_results("aaaaabbbbb", "aaaaabbbbb", 1.019).verdict(), "Not clearly better");
+  expect_has(label_results("aaaaabbbbb", "aaaaabbbbb", 1.019).table(), "loss*about the same");
+  expect_has(label_results("aaaaabbbbb", "aaaaabbbbb", 1.021).verdict(), "Worse than its base");
+}
+
+TEST(Verdict, NamesTheStrongestBaselineAndTheBestModel) {
   Results results = label_results("bbbbbaaaaa", "aaaaabbaaa");
   results.set_details({.nearest = {.training_examples = 5, .outcomes = label_outcomes(kVerdictLabels, "aaaaabbbaa")}});
-  EXPECT_EQ(verdict_of(results.scoreboard()).best_trivial()->metric.value, 0.8);
+  EXPECT_EQ(verdict_of(results.scoreboard()).best_baseline()->metric.value, 0.8);
   results.set_details({.are_rivals = true});
-  expect_has(results.table(), "tuned has the best accuracy (70.0 %), and beats*+70.0 points");
+  expect_has(results.verdict(), "tuned leads, but that does not prove it better than base. Its accuracy is better: 70.0 %");
 }
 
 }  // namespace

@@ -58,7 +58,7 @@ TEST_F(Standings, FollowTheWorstFinding) {
   EXPECT_EQ(standing(), "unproven");
   details_.findings.push_back({.level = FindingLevel::kHarm, .text = "Harm"});
   EXPECT_EQ(standing(), "mixed");
-  expect_has(results().verdict(), "the measures disagree*But harm. But a doubt");
+  expect_has(results().verdict(), "but worse in another*Harm. A doubt. A note");
   tuned_ = base_;
   EXPECT_EQ(standing(), "worse");
 }
@@ -77,12 +77,21 @@ TEST_F(Standings, IgnoreTheSpellingOfEqualValues) {
 }
 
 TEST_F(Standings, DrawNoGainFromFailedRequests) {
-  for (int i = 0; i < 14; ++i) {
+  for (int i = 1; i < 15; ++i) {
     base_[i].scores[kUnscored] = 1;
   }
-  EXPECT_EQ(standing(), "better");  // six wins are left
-  base_[14].scores[kUnscored] = 1;
+  tuned_ = answers(24);
+  EXPECT_EQ(standing(), "better");  // ten wins are left
+  for (int i = 15; i < 20; ++i) {
+    base_[i].scores[kUnscored] = 1;
+  }
   EXPECT_EQ(standing(), "unproven");
+}
+
+TEST_F(Standings, DrawNoGainFromPredictedReferences) {
+  details_.predicted.assign(7, true);
+  details_.predicted.resize(kExamples);
+  expect_has(results().verdict(), "does not prove*7 of the 30 examples have a predicted_NAME");
 }
 
 TEST_F(Standings, DrawNoGainFromCutOffReasoning) {
@@ -105,7 +114,7 @@ TEST_F(Standings, NeedNotBeatTheNearestExample) {
   details_.nearest.outcomes = answers(25);
   EXPECT_EQ(standing(), "better");
   details_.nearest.outcomes = answers(26);
-  expect_has(results().verdict(), "but not above copying the nearest training example (86.7 %)");
+  expect_has(results().verdict(), "beat a baseline: copying the nearest example (86.7 %)");
 }
 
 TEST_F(Standings, NeedARewardToBeatItsControl) {
@@ -139,7 +148,7 @@ TEST_F(Standings, NeedMoreThanAnEcho) {
     Judge(task_).judge_text(base_[i]);
     Judge(task_).judge_text(tuned_[i]);
   }
-  expect_has(results().verdict(), "not clearly better than repeating the prompt");
+  expect_has(results().verdict(), "beat a baseline: repeating the prompt");
 }
 
 TEST_F(Standings, FitOneScreenWithTheWorstFirst) {
