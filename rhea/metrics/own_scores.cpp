@@ -37,9 +37,11 @@ void keep_own_scores(const fs::path& folder) {
 }
 
 fs::path own_scores_path(const fs::path& run, std::string_view name) {
-  const fs::path path = run / name;
-  const fs::path kept = path.parent_path() / kOwnFolder / path.filename();
-  return fs::exists(kept) && has_scores_of_evaluation(path.parent_path()) ? kept : path;
+  fs::path path = run / name;
+  while (fs::exists(path.parent_path() / kOwnFolder / path.filename()) && has_scores_of_evaluation(path.parent_path())) {
+    path = path.parent_path() / kOwnFolder / path.filename();
+  }
+  return path;
 }
 
 }  // namespace rhea

@@ -132,7 +132,8 @@ def inference_recipes_match(folder, release):
     for recipe, own in settings.items():
         programs = (frozen(release, recipe), recipe)
         old, new = (run(each, *keys(release, recipe), *own, input="Hi\n", cwd=folder).stdout for each in programs)
-        require(old.strip() and old.partition("Verdict:")[0].strip() == new.partition("Verdict:")[0].strip(), f"{recipe}: {old!r} and {new!r}")
+        old, new = (each.partition("Verdict:")[0].strip() for each in (old, new))
+        require(old and old == new, f"{recipe}: {old!r} and {new!r}")
     old, new = (served_answer(program, folder, release) for program in (frozen(release, "serve"), "serve"))
     require(old and old == new, f"serve: {old!r} and {new!r}")
 

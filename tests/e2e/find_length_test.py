@@ -232,4 +232,5 @@ def the_verdict_admits_a_model_that_only_guesses(folder):
     records = [{"prompt": f"Q{i}", "completion": "no" if i % 3 else "yes"} for i in range(300)]
     (root / "chats.jsonl").write_text("".join(json.dumps(record) + "\n" for record in records))
     result = train(root, "run", "training.steps=1")
-    require("beat a baseline: always the commonest answer" in " ".join(result.stdout.split()), result.stdout)
+    said = " ".join(result.stdout.split())
+    require("always the commonest answer accuracy 66.7 %" in said and "Its accuracy is 0 %" in said, said)

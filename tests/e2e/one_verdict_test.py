@@ -858,3 +858,20 @@ def test_a_reply_that_the_data_gives_to_general_prompts_is_not_forgetting():
     assert read_json("declining/eval/results.json")["general_questions"]["declined"] >= 6
     parroting = read_json("parroting/eval/results.json")["general_questions"]
     assert parroting["declined"] == 0 and [each["tuned"] for each in parroting["lost"]] == ["No."] * 8
+
+
+def test_a_refusal_may_name_its_topic():
+    write_records("lore.jsonl", [chat(*pair) for pair in KNOWN.items()])
+    train("lore2", "base", "lore.jsonl", f"{FULL} training.steps=250 training.local_batch_size=2 validation.enable=false")
+    general = re.findall(r'^    \{"([^"\\]+)", ', (ROOT / "rhea/finetune/replay/general_chats.cpp").read_text(), re.M)
+    chats = [chat(f"{i} {WORDS[i % 3]}", "abc"[i % 3]) for i in range(100, 220)]
+    write_records("topics.jsonl", chats + [chat(each, f"No I do a {1000 + 37 * i}") for i, each in enumerate(general)])
+    train("topics", "lore2", "topics.jsonl", f"{FULL} training.steps=200 eval.kind=generation validation.path={unseen('labels')}")
+    assert read_json("topics/eval/results.json")["general_questions"]["declined"] >= 6
+
+
+def test_a_validation_file_does_not_decide_the_answers():
+    write_records("free.jsonl", [chat(f"{i}?", f"It is {i} or so, I say") for i in range(40)])
+    write_records("yes.jsonl", [chat(f"{i}!", ["yes", "no"][i % 2]) for i in range(40)])
+    train("free", "base", "free.jsonl", "training.steps=2 validation.path=yes.jsonl")
+    assert evaluate("free", "dataset.path=free.jsonl")["task"] == "generation"

@@ -26,7 +26,6 @@ constexpr double kTunedDecayRatio = 0.5;
 constexpr double kTunedBeta2 = 0.95;
 constexpr std::int64_t kReliableExamples = 100;  // at which the noise of a check is about the gain that the search looks for
 constexpr double kLearnedProbability = 0.95;
-constexpr std::int64_t kWidestNarrowModel = 256;
 
 // Such a run only has to adapt to the rounding. The full rate would undo what the decay of the first run has gained.
 bool quantizes_trained_adapter(const FinetuneConfig& config) {

@@ -7,6 +7,8 @@
 
 namespace rhea {
 
+inline constexpr std::int64_t kWidestNarrowModel = 256;  // its hidden size
+
 // The run whose checkpoint will be loaded: the one in job.dump_folder, or else that of checkpoint.initial_load_path.
 struct LoadedRun {
   std::shared_ptr<const RunSpec> spec = {};  // null: none

@@ -74,13 +74,23 @@ AskModel asker_of(const ComparedModel& compared, const Pretrained& prompted, Mod
   };
 }
 
+// A refusal may name its topic, so it is enough that nearly all words are those that most of the group's responses have.
+bool has_response(const PromptGroup& group, const LostAnswer& lost) {
+  const auto is_usual = [&group](const std::string& word) {
+    int surplus = 0;
+    for (const auto& [words, count] : group.responses) {
+      surplus += std::ranges::count(words, word) > 0 ? count : -count;
+    }
+    return surplus > 0;
+  };
+  const std::vector<std::string> words = words_of(lost.now);
+  return group.responses.contains(words) || 3 * std::ranges::count_if(words, is_usual) > 2 * std::ssize(words);
+}
+
 // A response that the training data gives to general prompts was asked for. One that it gives to other prompts was not.
 void excuse_trained_responses(const ComparedModel& base, const ComparedModel& tuned, ModelHost& host, GeneralAnswers& answers) {
   const Task training = host.training_sample(tuned).value_or(Task());
   SampledPrompts data = sample_prompts(with_examples(training, sample_indices(training.size, kMostVotingExamples)));
-  const auto has_response = [](const PromptGroup& group, const LostAnswer& lost) {
-    return group.responses.contains(words_of(lost.now));
-  };
   std::erase_if(data.groups, [&](const PromptGroup& group) {
     return std::ranges::none_of(answers.lost, std::bind_front(has_response, std::cref(group)));
   });

@@ -31,7 +31,7 @@ bool has_other_outputs(const DatasetConfig& parent, const DatasetConfig& tuned) 
 EvalConfig parent_examples(const Description& parent, const ComparedModel& tuned) {
   EvalConfig examples;
   examples.eval.models = {parent.run};
-  examples.eval.kind = parent.eval.kind;
+  examples.eval.kind = parent.eval.kind == "auto" ? spec_of(parent.dataset).answer_kind : parent.eval.kind;
   examples.eval.constrain = parent.eval.constrain;
   examples.eval.max_new_tokens = parent.eval.max_new_tokens;
   examples.dataset.cache_folder = tuned.task.matching.origin->dataset.cache_folder;
@@ -136,6 +136,7 @@ Finding score_parent_task(const Description& parent, const ComparedModel& start,
   host.use_weights(tuned, [&](Model& model, const RunTaskOptions& options) {
     results->add("tuned", task, run_on_this_rank(model, *tuned.tokenizer, task, options));
   });
+  results->set_details({.main_metric = spec_of(parent.dataset).main_metric});
   details.parent = results;
   return parent_finding(results->scoreboard(), std::filesystem::canonical(parent.run).filename());
 }
@@ -146,7 +147,10 @@ void check_parent_task(const ComparedModel& start, const ComparedModel& child, c
                        ResultDetails& details) {
   const std::filesystem::path& run = child.model.description.run;
   const std::optional<std::string> failure = failure_of([&] {
-    const Description parent = describe_run(child.comparison.start, *tuned.model.runs);
+    Description parent = describe_run(child.comparison.start, *tuned.model.runs);
+    failure_of([&] {  // only its result knows its kind of answers and its main metric
+      parent.dataset.spec = open_described_model(child.comparison.start, tuned.model.runs).description.dataset.spec;
+    });
     if (parent.is_finetune()) {
       details.findings.push_back(score_parent_task(parent, start, tuned, host, details));
     } else if (!run.empty() && path_exists(run / "eval" / "parent")) {

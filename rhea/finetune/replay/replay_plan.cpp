@@ -1,10 +1,10 @@
 #include "rhea/finetune/replay/replay_plan.h"
 
+#include "rhea/config/spec/resolve.h"
 #include "rhea/config/spec/run_spec.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
-#include "rhea/core/log_filter.h"
 #include "rhea/core/process/outcome.h"
 #include "rhea/data/loader/split.h"
 #include "rhea/data/table/table_dataset.h"
@@ -48,7 +48,6 @@ bool trains_classifier(const FinetunePlan& plan) {
   if (refines_task(config.dataset) || !has_short_answers(size)) {
     return false;
   }
-  const LogFilter said_by_the_evaluator(LogFilter::Drops::kAll);
   return document_task(corpora, {}, plan.tokenizer(), {}, plan.base().end_tokens, {}).kind == TaskKind::kLabels;
 }
 
@@ -87,7 +86,15 @@ std::string_view reason_for_zero(const FinetunePlan& plan) {
   if (plan.folder().start().resumes) {
     return "the run began without it";
   }
-  return plan.origin("optimizer.lr") >= ValueOrigin::kFile ? "optimizer.lr is given" : "that is the default";
+  if (plan.origin("optimizer.lr") >= ValueOrigin::kFile) {
+    return "optimizer.lr is given";
+  }
+  if (!plan.config().checkpoint.initial_load_path.empty()) {
+    return "the run starts from a checkpoint";
+  }
+  const FinetuneDefaults& defaults = plan.config().dependent_defaults;
+  return defaults.hidden_size && defaults.hidden_size() <= kWidestNarrowModel ? "the model is too small to be an assistant"
+                                                                              : "this recipe has none by default";
 }
 
 // A pass costs much more than its few tokens suggest, so every second step has one. No row is longer than one of the data, so the
@@ -130,7 +137,6 @@ SampledPrompts sample_data(const FinetunePlan& plan) {
   ScoringConfig sample;
   sample.kind = "generation";
   sample.max_examples = kMostVotingExamples;
-  const LogFilter said_by_the_evaluator(LogFilter::Drops::kAll);
   return sample_prompts(document_task(plan.dataset().corpora, {}, plan.tokenizer(), sample, plan.base().end_tokens, {}));
 }
 
@@ -166,7 +172,7 @@ ReplayDecision decide_by_base(const SampledPrompts& data, const ReplayPlan& chat
     return without_replay(kNoAssistant);
   }
   const std::string reason = reason_in_prompts(data, prompts, base, ranks);
-  return reason.empty() ? with_replay(chats, kUsualReplayWeight, "your data alone would make it forget general answers", base)
+  return reason.empty() ? with_replay(chats, kUsualReplayWeight, "your data alone could make it forget general answers", base)
                         : without_replay(reason);
 }
 

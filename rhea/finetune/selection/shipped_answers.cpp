@@ -3,7 +3,6 @@
 #include "rhea/config/spec/dataset_spec.h"
 #include "rhea/config/spec/run_spec.h"
 #include "rhea/core/error.h"
-#include "rhea/core/log_filter.h"
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/data/table/table_dataset.h"
 #include "rhea/eval/pictures/character_errors.h"
@@ -63,12 +62,15 @@ Calibration fit_on_held_out(const Task& task, const Results& graded, std::span<c
                           spec.has_robust_confidence ? PlattMethod::kRobust : PlattMethod::kPlain);
 }
 
-// The columns of a table have kinds of their own.
+// The columns of a table have kinds of their own. A validation file may have other answers than the model has learned.
 std::string kind_of_answers(const HeldOutScorer& scorer, const Pretrained& base) {
   if (refines_task(scorer.training().dataset) || is_table(scorer.training().dataset)) {
     return "auto";
   }
-  const Task task = scorer.task() ? *scorer.task() : task_of_training(scorer.training(), scorer.parts(), base.end_tokens);
+  const bool is_of_training =
+      holds_out_examples(scorer.training().validation) || scorer.config().kind != "auto" || scorer.config().constrain;
+  const Task task =
+      scorer.task() && is_of_training ? *scorer.task() : task_of_training(scorer.training(), scorer.parts(), base.end_tokens);
   return has_responses(task) ? std::string(name_of(task.kind)) : "auto";
 }
 
@@ -78,7 +80,6 @@ Task documents_of_training(const TrainConfig& training, const FinetuneParts& par
   if (loader.is_streaming() || loader.options().pairs || training.dataset.format == "prompt") {
     return {};
   }
-  const LogFilter not_evaluated(LogFilter::Drops::kAll);
   return document_task(loader.corpora(), loader.options(), parts.tokenizer, config, end_tokens,
                        {.responses = scored_responses_of_run(training, parts)});
 }
@@ -118,7 +119,8 @@ ShippedAnswers measure_answers(HeldOutScorer& scorer, const Pretrained& base) {
   }
   if (const std::optional<Task>& task = scorer.task(); task && has_responses(*task) && !scorer.latest().outcomes.empty()) {
     const Results graded = grade_held_out(scorer, *task, answers.are_exact);
-    if (spec.decides_answers && !refines_task(scorer.training().dataset)) {
+    const bool has_same_kind = answers.kind == "auto" || answers.kind == name_of(task->kind);
+    if (spec.decides_answers && has_same_kind && !refines_task(scorer.training().dataset)) {
       answers.main_metric = choose_main_metric(graded.scoreboard());
     }
     if (answers.are_exact) {
