@@ -19,7 +19,7 @@ pkg_check_modules(utf8proc REQUIRED IMPORTED_TARGET libutf8proc)
 pkg_check_modules(xxhash REQUIRED libxxhash)  # only its header is used
 pkg_check_modules(zstd REQUIRED IMPORTED_TARGET libzstd)
 pkg_check_modules(highway REQUIRED IMPORTED_TARGET libhwy)
-pkg_check_modules(codecs REQUIRED IMPORTED_TARGET libjpeg libpng libwebp libwebpdemux)
+pkg_check_modules(codecs REQUIRED IMPORTED_TARGET libjpeg libpng libtiff-4>=4.5 libwebp libwebpdemux)
 pkg_check_modules(edit REQUIRED libedit)
 pkg_check_modules(curl REQUIRED libcurl)  # only its headers are used: rhea/hub loads it when it is needed
 find_package(yaml-cpp REQUIRED)

@@ -54,7 +54,7 @@ case $(uname -sm) in
       require ninja 1.10 ninja --version
       require protoc 3.0 protoc --version
       require_libraries cpp-httplib grpc++ gtest libcrypto libedit libhwy libpcre2-8 libutf8proc libxxhash libzip libzstd \
-        libjpeg libpng libwebp libwebpdemux nlohmann_json protobuf pugixml simdjson tomlplusplus yaml-cpp zlib
+        libjpeg libpng libtiff-4 libwebp libwebpdemux nlohmann_json protobuf pugixml simdjson tomlplusplus yaml-cpp zlib
     fi
     ;;
   *) problems+=("$(uname -sm) is not supported: Rhea needs Linux on x86_64 or aarch64") ;;

@@ -20,13 +20,14 @@ TEXT_TYPES = {"date", "time", "timedelta", "Decimal", "Fraction", "UUID", "PureP
 
 
 def picture_url(value: Any) -> str | None:
-    """Returns the data URL of a Pillow image, or of the bytes of a JPEG, PNG or WebP file."""
+    """Returns the data URL of a Pillow image, or of the bytes of a JPEG, PNG, WebP or TIFF file."""
     if hasattr(value, "getexif"):
         file = io.BytesIO()
         storable = value if value.mode in ("L", "RGB", "I;16") else value.convert("RGBA")
         storable.save(file, "PNG", exif=value.getexif(), compress_level=1)
         value = file.getvalue()
-    if isinstance(value, bytes) and (value.startswith((b"\xff\xd8\xff", b"\x89PNG\r\n")) or value[8:12] == b"WEBP"):
+    signatures = (b"\xff\xd8\xff", b"\x89PNG\r\n", b"II*\0", b"MM\0*")
+    if isinstance(value, bytes) and (value.startswith(signatures) or value[8:12] == b"WEBP"):
         return "data:image/*;base64," + base64.b64encode(value).decode()
     return None
 

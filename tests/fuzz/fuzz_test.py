@@ -131,7 +131,7 @@ def pictures():
     image = Image.radial_gradient("L").resize((20, 12)).convert("RGB")
     exif = Image.Exif()
     exif[ExifTags.Base.Orientation] = 6
-    for kind in ("jpeg", "png", "webp"):
+    for kind in ("jpeg", "png", "webp", "tiff", "bmp"):
         file = io.BytesIO()
         image.save(file, kind, exif=exif)
         yield "picture", f"a.{kind}", file.getvalue(), {}

@@ -20,7 +20,7 @@ enum class ResizeFilter : std::uint8_t { kLanczos, kBicubic };
 class PictureCodec {
  public:
   virtual ~PictureCodec() = default;
-  // Decodes JPEG, PNG or WebP, turns it upright, and puts it on white where it is transparent.
+  // Decodes JPEG, PNG, WebP, TIFF or BMP, turns it upright, and puts it on white where it is transparent.
   [[nodiscard]] virtual Pixels decode(std::string_view bytes) const = 0;
   [[nodiscard]] virtual Pixels resize(const Pixels& pixels, int width, int height, ResizeFilter filter) const = 0;
   [[nodiscard]] virtual std::string encode_webp(const Pixels& pixels) const = 0;

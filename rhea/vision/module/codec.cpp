@@ -1,4 +1,5 @@
 #include "rhea/core/error.h"
+#include "rhea/core/pictures/picture_format.h"
 #include "rhea/vision/module/decoders.h"
 
 #include <webp/encode.h>
@@ -10,18 +11,18 @@ namespace {
 
 class LibraryCodec : public PictureCodec {
  public:
-  // A file's name often has the wrong suffix.
   [[nodiscard]] Pixels decode(std::string_view bytes) const override {
-    if (bytes.starts_with("\xFF\xD8")) {
-      return turn_upright(decode_jpeg(bytes));
+    switch (picture_format(bytes)) {
+      case PictureFormat::kJpeg: return turn_upright(decode_jpeg(bytes));
+      case PictureFormat::kPng: return turn_upright(decode_png(bytes));
+      case PictureFormat::kWebp: return turn_upright(decode_webp(bytes));
+      case PictureFormat::kTiff: return turn_upright(decode_tiff(bytes));
+      case PictureFormat::kBmp: return decode_bmp(bytes);
+      case PictureFormat::kHeif: fail("it is a HEIC or AVIF file. Convert it with libheif: heif-convert FILE NAME.jpg");
+      case PictureFormat::kPdf:
+        fail("it is a PDF file. Make a picture of each page with Poppler: pdftoppm -png -r 150 FILE NAME");
+      default: fail("it is no JPEG, PNG, WebP, TIFF or BMP file. Convert it to one of these");
     }
-    if (bytes.starts_with("\x89PNG")) {
-      return turn_upright(decode_png(bytes));
-    }
-    if (bytes.starts_with("RIFF") && bytes.substr(0, 12).ends_with("WEBP")) {
-      return turn_upright(decode_webp(bytes));
-    }
-    fail("it is no JPEG, PNG or WebP file. Convert other formats, such as HEIC, TIFF, GIF or PDF, to one of these");
   }
 
   [[nodiscard]] Pixels resize(const Pixels& pixels, int width, int height, ResizeFilter filter) const override {

@@ -20,31 +20,6 @@
 namespace rhea {
 namespace {
 
-Pixels allocate_pixels(std::int64_t width, std::int64_t height, int channels) {
-  constexpr std::int64_t kMostMegapixels = 120;
-  if (width > kLongestPictureSide || height > kLongestPictureSide || width * height > kMostMegapixels * 1'000'000) {
-    fail("it has {} x {} pixels, but the limit is {} per side and {} million in all. Scale it down", width, height,
-         kLongestPictureSide, kMostMegapixels);
-  }
-  return {static_cast<int>(width), static_cast<int>(height), std::vector<std::uint8_t>(width * height * channels)};
-}
-
-// Turns four channels into three, each of which is blend(channel, fourth).
-void blend_fourth_channel(Pixels& pixels, int (*blend)(int, int)) {
-  const std::size_t count = pixels.rgb.size() / 4;
-  for (std::size_t i = 0; i < count; ++i) {
-    const int fourth = pixels.rgb[(4 * i) + 3];
-    for (std::size_t channel = 0; channel < 3; ++channel) {
-      pixels.rgb[(3 * i) + channel] = static_cast<std::uint8_t>(blend(pixels.rgb[(4 * i) + channel], fourth));
-    }
-  }
-  pixels.rgb.resize(3 * count);
-}
-
-int on_white(int color, int alpha) {
-  return ((color * alpha) + (255 * (255 - alpha)) + 127) / 255;
-}
-
 // JPEG stores CMYK inverted.
 int with_black(int color, int black) {
   return ((color * black) + 127) / 255;
@@ -109,6 +84,30 @@ std::string exif_of_webp(const WebPData& data) {
 }
 
 }  // namespace
+
+Pixels allocate_pixels(std::int64_t width, std::int64_t height, int channels) {
+  constexpr std::int64_t kMostMegapixels = 120;
+  if (width > kLongestPictureSide || height > kLongestPictureSide || width * height > kMostMegapixels * 1'000'000) {
+    fail("it has {} x {} pixels, but the limit is {} per side and {} million in all. Scale it down", width, height,
+         kLongestPictureSide, kMostMegapixels);
+  }
+  return {static_cast<int>(width), static_cast<int>(height), std::vector<std::uint8_t>(width * height * channels)};
+}
+
+void blend_fourth_channel(Pixels& pixels, int (*blend)(int, int)) {
+  const std::size_t count = pixels.rgb.size() / 4;
+  for (std::size_t i = 0; i < count; ++i) {
+    const int fourth = pixels.rgb[(4 * i) + 3];
+    for (std::size_t channel = 0; channel < 3; ++channel) {
+      pixels.rgb[(3 * i) + channel] = static_cast<std::uint8_t>(blend(pixels.rgb[(4 * i) + channel], fourth));
+    }
+  }
+  pixels.rgb.resize(3 * count);
+}
+
+int on_white(int color, int alpha) {
+  return ((color * alpha) + (255 * (255 - alpha)) + 127) / 255;
+}
 
 StoredPixels decode_jpeg(std::string_view bytes) {
   jpeg_error_mgr errors{};

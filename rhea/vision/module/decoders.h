@@ -13,6 +13,14 @@ struct StoredPixels {
 StoredPixels decode_jpeg(std::string_view bytes);
 StoredPixels decode_png(std::string_view bytes);
 StoredPixels decode_webp(std::string_view bytes);
+StoredPixels decode_tiff(std::string_view bytes);
+Pixels decode_bmp(std::string_view bytes);
+
+// Throws Error if they are too many.
+Pixels allocate_pixels(std::int64_t width, std::int64_t height, int channels);
+// Turns four channels into three, each of which is blend(channel, fourth).
+void blend_fourth_channel(Pixels& pixels, int (*blend)(int, int));
+int on_white(int color, int alpha);
 
 Pixels turn_upright(StoredPixels stored);
 
