@@ -180,15 +180,16 @@ std::vector<RequestForm> forms_from(RequestForm first) {
   return forms;
 }
 
-void prefer_forms_by_error(const RequestForm& rejected, std::string_view message, std::vector<RequestForm>& forms) {
+bool prefer_forms_by_error(const RequestForm& rejected, std::string_view message, std::vector<RequestForm>& forms) {
   const std::string text = lower_case(std::string(message));
   const auto names = [&text](std::string_view word) { return text.find(word) != std::string::npos; };
-  std::ranges::stable_partition(forms, [&](const RequestForm& form) {
+  const auto others = std::ranges::stable_partition(forms, [&](const RequestForm& form) {
     return (form.drops_seed != rejected.drops_seed && names("seed")) ||
            (form.drops_temperature != rejected.drops_temperature && names("temperature")) ||
            (form.has_new_limit_name != rejected.has_new_limit_name && names("max_completion_tokens")) ||
            (form.schema != rejected.schema && (names("response_format") || names("schema")));
   });
+  return others.begin() != forms.begin();
 }
 
 }  // namespace rhea

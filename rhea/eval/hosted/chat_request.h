@@ -37,7 +37,8 @@ std::string chat_request(const std::string& model, const RequestSettings& settin
 // Returns `first` and the forms that give up more, those with the least loss first.
 std::vector<RequestForm> forms_from(RequestForm first);
 
-// Moves those forms to the front that differ from a rejected one in a member that the server's message names.
-void prefer_forms_by_error(const RequestForm& rejected, std::string_view message, std::vector<RequestForm>& forms);
+// Moves those forms to the front that differ from a rejected one in a member that the server's message names. Tells
+// whether there is one.
+bool prefer_forms_by_error(const RequestForm& rejected, std::string_view message, std::vector<RequestForm>& forms);
 
 }  // namespace rhea

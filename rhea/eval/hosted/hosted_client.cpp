@@ -210,7 +210,9 @@ HostedAnswer HostedClient::send_in_any_form(const AskedChat& chat, Worker& worke
     if (answer.failure != HostedFailure::kRejected) {
       return answer;
     }
-    prefer_forms_by_error(form, answer.problem, forms);
+    if (!prefer_forms_by_error(form, answer.problem, forms) && !forms.empty() && reasons.empty()) {
+      forms.insert(forms.begin(), form);  // only this generation may have failed
+    }
     if (reasons.size() < kMostReasons && std::ranges::count(reasons, answer.problem) == 0) {
       reasons.push_back(answer.problem);
     }
