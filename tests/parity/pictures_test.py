@@ -1,6 +1,7 @@
 """Fine-tuning on pictures against transformers, PEFT, Pillow and llama.cpp."""
 
 import re
+import struct
 from pathlib import Path
 
 import llama_cpp
@@ -163,7 +164,22 @@ def write_kinds_of_files():
         exif = Image.Exif()
         exif[0x0112] = int(name[0])
         rgb.save(name, exif=exif)
-    return [*kinds, *turned]
+    return [*kinds, *turned, *write_scans(rgb, rgba)]
+
+
+def write_scans(rgb, rgba):
+    scans = {f"{mode}.{suffix}": (rgb.convert(mode), {}) for mode in ("1", "L", "P", "RGB") for suffix in ("tif", "bmp")}
+    scans |= {f"{mode}.tif": (rgba.convert(mode), {}) for mode in ("RGBA", "LA", "CMYK")}
+    scans |= {f"{codec}.tif": (rgb, {"compression": codec}) for codec in ("tiff_lzw", "tiff_adobe_deflate", "packbits", "jpeg")}
+    scans |= {f"{turn}.tif": (rgb, {"tiffinfo": {0x0112: turn}}) for turn in range(2, 9)}
+    scans |= {"fax.tif": (rgb.convert("1"), {"compression": "group4"}), "RGBA.bmp": (rgba, {})}
+    for name, (image, options) in scans.items():
+        image.save(name, **options)
+    masked = {"565.bmp": (16, [0xF800, 0x7E0, 0x1F, 0]), "alpha.bmp": (32, [0xFF0000, 0xFF00, 0xFF, 0xFF000000])}
+    for name, (bits, masks) in masked.items():
+        header = struct.pack("<2sI4xIIiiHHI20x4I52x", b"BM", 0, 122, 108, 36, -22, 1, bits, 3, *masks)
+        Path(name).write_bytes(header + np.random.default_rng(0).bytes(36 * 22 * bits // 8))
+    return [*scans, *masked]
 
 
 def test_pictures_are_upright_and_on_white():
@@ -228,6 +244,21 @@ def test_the_code_of_the_model_card_shows_a_picture(capsys):
         code = Path(folder, "README.md").read_text().split("```python")[1].split("```")[0]
         exec(code.replace('path = "."', f"path = {folder!r}"), {})
         assert capsys.readouterr().out.split()[-1] == color
+
+
+def test_the_code_of_the_model_card_gives_the_pixels_of_training():
+    ink = Image.open(write_picture("picture.png", size=(50, 30))).convert("RGBA")
+    ink.putalpha(Image.linear_gradient("L").resize(ink.size))
+    exif = Image.Exif()
+    exif[0x0112] = 6
+    ink.save("picture.png", exif=exif)
+    train(make_vision_base("base"), write_rows("train.csv", [{"image": "picture.png", "color": "red"}]), "run", *COLUMNS)
+    code = Path("run/adapter/README.md").read_text().split("```python")[1].split("```")[0]
+    exec(code.replace('path = "."', 'path = "run/adapter"'), names := {})
+    features = load("base").model.get_image_features(names["inputs"]["pixel_values"]).pooler_output
+    seen = torch.cat(list(features)).detach().flatten().numpy()
+    (trained,) = cached_features("cache")
+    assert np.linalg.norm(seen - trained) < 2e-5 * np.linalg.norm(trained)
 
 
 def ask_llama_cpp(family):

@@ -133,7 +133,9 @@ LoadingCode loading_code(const std::filesystem::path& folder, const Pretrained& 
 }
 
 constexpr const char* kPictureInputs =
-    R"(content = [{"type": "image", "path": "picture.png"}]  # add the text of your prompts as {"type": "text", "text": ...}
+    R"(picture = ImageOps.exif_transpose(Image.open("picture.png")).convert("RGBA")
+picture = Image.alpha_composite(Image.new("RGBA", picture.size, "white"), picture).convert("RGB")  # as in training
+content = [{"type": "image", "image": picture}]  # add the text of your prompts as {"type": "text", "text": ...}
 inputs = AutoProcessor.from_pretrained(path).apply_chat_template(
     [{"role": "user", "content": content}], add_generation_prompt=True, tokenize=True, return_tensors="pt", return_dict=True
 )
@@ -147,6 +149,7 @@ std::string usage_example(const Card& card, const LoadingCode& loading) {
   if (card.sees_pictures) {
     replace_all(code, "AutoModelForCausalLM", "AutoModelForImageTextToText");
     replace_all(code, " AutoTokenizer\n", " AutoProcessor, AutoTokenizer\n");
+    replace_all(code, "from transformers import", "from PIL import Image, ImageOps\nfrom transformers import");
     code += kPictureInputs;
   } else if (card.chats) {
     code += R"(messages = [{"role": "user", "content": )" + json_string(card.message) + "}]\n";
