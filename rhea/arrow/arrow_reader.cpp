@@ -38,9 +38,9 @@ void throw_if_storage_fault(const std::string& path, std::string_view message) {
 class ArrowReader : public ArrowRecordReader {
  public:
   ArrowReader(const std::string& path, SourceKind kind, const std::string& column, const ParquetInput* input,
-              ReaderVersion version)
-      : path_(path), converts_(version != ReaderVersion::kVersion1) {
-    const bool with_pictures = version == ReaderVersion::kWithPictures;
+              const ReaderRules& rules)
+      : path_(path), converts_(rules.has(ReaderRule::kTypedCells)) {
+    const bool with_pictures = rules.has(ReaderRule::kPictures);
     try {
       batches_ =
           kind == SourceKind::kParquet ? open_parquet(path, column, with_pictures, input) : open_ipc(path, column, with_pictures);
@@ -157,6 +157,6 @@ extern "C" __attribute__((visibility("default"))) rhea::RecordReader* rhea_open_
                                                                                              rhea::SourceKind kind,
                                                                                              const std::string& column,
                                                                                              const rhea::ParquetInput* input,
-                                                                                             rhea::ReaderVersion version) {
-  return new rhea::ArrowReader(path, kind, column, input, version);
+                                                                                             const rhea::ReaderRules& rules) {
+  return new rhea::ArrowReader(path, kind, column, input, rules);
 }

@@ -1,5 +1,6 @@
 #include "rhea/config/train_config.h"
 #include "rhea/config/schema_help.h"
+#include "rhea/config/spec/reader_rules.h"
 
 namespace rhea {
 namespace {
@@ -147,15 +148,18 @@ void DatasetConfig::declare(KeyTable& keys) {
            "cache holds the tokens of four",
            between(1, 1 << 20));
   keys.add(kForSameData, "reader_version", &reader_version,
-           "how files and values are read; a run keeps its version. 6: also pictures, which Rhea chooses if the data has some "
-           "and the model sees them; from 5: logs are recognized by their shape, and records with raw "
-           "API bodies or media are skipped; from 4: logged API calls are read as messages, ** matches at "
-           "every depth, and a folder of sources or "
-           "notes is read as text; from 3: an empty split cell means train, and no held-out exchange is trained on; "
-           "from 2: class labels as names, lists as responses, merged cells "
-           "filled, tool calls converted, stray files skipped; 1: none of these, as in runs of earlier releases. "
-           "With dataset.outputs, it is at least 2",
-           between(1, 6));
+           "the rules by which files are read (docs/config.md lists them); a run keeps its version. Rhea chooses 7 if the data "
+           "has pictures and the model sees them. With dataset.outputs, it is at least 2",
+           between(1, kReaderWithPictures));
+  std::vector<std::string> optional_rules;
+  for (const ReaderRule rule : kOptionalReaderRules) {
+    optional_rules.emplace_back(name_of(rule));
+  }
+  keys.add(kForSameData, "disabled_rules", &disabled_rules,
+           "to use data on purpose that would be skipped or read otherwise. body_check: raw API bodies and errors are text; "
+           "media_check: names of pictures and other media are text; pictures: a vision model gets the data of a text model",
+           one_of(optional_rules));
+  keys.add(kForSameData, "picture_folder", &picture_folder, std::string(kPictureFolderHelp), {}, Saved::kAbsolutePath);
   keys.add(kOwn, "prefetch", &prefetch, "steps of data to prepare in advance; a larger number hides a slow disk but takes memory",
            between(1, 1024));
   keys.add(kOwn, "cache_folder", &cache_folder, "folder for trained tokenizers and tokenized data, shared by all runs", {},

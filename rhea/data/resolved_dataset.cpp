@@ -69,7 +69,7 @@ DatasetLayout detect_layout(DatasetConfig dataset) {
   }
   dataset.path = layout.paths;
   require_chats_in_all_paths_or_none(dataset);
-  layout.format = detect_format(dataset_files(dataset, dataset.path), dataset.column_map, reader_version(dataset));
+  layout.format = detect_format(dataset_files(dataset, dataset.path), dataset.column_map, reader_rules(dataset));
   return layout;
 }
 
@@ -105,8 +105,8 @@ std::uint64_t stamp_of(const DatasetConfig& dataset) {
   const bool has_template = dataset.prompt_template != DatasetConfig().prompt_template;
   std::string text = fmt::format("{} {} {} {} {} {:?} {:?} {:?} {}", may_be_detected ? "" : dataset.format, has_template,
                                  dataset.column_map, dataset.inputs, dataset.outputs, dataset.text_key, dataset.document_start,
-                                 dataset.weight_column, dataset.reader_version);
-  text += dataset.empty_rows;
+                                 dataset.weight_column, ReaderRules(dataset).identity());
+  text += dataset.empty_rows + dataset.picture_folder;
   text += dataset.response_form == "json" ? "" : dataset.response_form;
   for (const std::string& path : dataset.path) {
     text += '\n';
@@ -155,9 +155,9 @@ std::vector<AnswerList> answer_lists_of(const DatasetConfig& dataset) {
   if (chats.format != "chat" || is_table(chats)) {
     return {};
   }
-  std::vector<AnswerList> lists = read_answer_lists(dataset_files(chats, chats.path), chats.column_map, reader_version(dataset));
+  std::vector<AnswerList> lists = read_answer_lists(dataset_files(chats, chats.path), chats.column_map, reader_rules(dataset));
   if (!layout.unmapped.empty()) {
-    std::ranges::move(read_answer_lists(dataset_files(dataset, layout.unmapped), {}, reader_version(dataset)),
+    std::ranges::move(read_answer_lists(dataset_files(dataset, layout.unmapped), {}, reader_rules(dataset)),
                       std::back_inserter(lists));
   }
   return lists;
@@ -179,12 +179,12 @@ SourceOptions source_options(const DatasetConfig& dataset, const std::vector<std
 }
 
 std::vector<SourceFile> dataset_files(const DatasetConfig& dataset, const std::vector<std::string>& paths) {
-  return find_sources(source_options(dataset, paths), reader_version(dataset), /*names_stray_files=*/false);
+  return find_sources(source_options(dataset, paths), reader_rules(dataset), /*names_stray_files=*/false);
 }
 
-ReaderVersion reader_version(const DatasetConfig& dataset) {
-  const auto version = static_cast<ReaderVersion>(dataset.reader_version);
-  return is_table(dataset) ? std::max(version, ReaderVersion::kVersion2) : version;  // with which tables came
+ReaderRules reader_rules(const DatasetConfig& dataset) {
+  constexpr int kFirstWithTables = 2;
+  return ReaderRules(dataset).at_least(is_table(dataset) ? kFirstWithTables : 1);
 }
 
 }  // namespace rhea

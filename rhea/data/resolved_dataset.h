@@ -41,6 +41,6 @@ SourceOptions source_options(const DatasetConfig& dataset, const std::vector<std
 
 std::vector<SourceFile> dataset_files(const DatasetConfig& dataset, const std::vector<std::string>& paths);
 
-ReaderVersion reader_version(const DatasetConfig& dataset);
+ReaderRules reader_rules(const DatasetConfig& dataset);
 
 }  // namespace rhea

@@ -1,6 +1,7 @@
 #include "rhea/data/survey.h"
 
 #include "rhea/core/error.h"
+#include "rhea/core/failure.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/data/readers/passages.h"
 #include "rhea/data/resolved_dataset.h"
@@ -117,6 +118,13 @@ void plan_passages(DatasetConfig& dataset, bool cuts_any_large_file) {
 void survey_format(DatasetConfig& dataset) {
   if (dataset.format == "auto" && !is_table(dataset)) {
     survey_if_readable(dataset, /*with_table=*/false);
+  }
+}
+
+void survey_rows(DatasetConfig& dataset) {
+  survey_if_readable(dataset, /*with_table=*/false);
+  if (const DatasetSpec* spec = current_spec(dataset); spec != nullptr && spec->rows == nullptr) {
+    failure_of([&dataset] { read_table_rows(dataset); });
   }
 }
 

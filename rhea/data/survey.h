@@ -9,6 +9,9 @@ namespace rhea {
 
 void survey_format(DatasetConfig& dataset);
 
+// Keeps the rows of a table whose schema is given, so that later passes do not decode its files again.
+void survey_rows(DatasetConfig& dataset);
+
 // Also derives the table from all rows. Its closed sets are narrowed to the training rows once the split is known.
 void survey_dataset(DatasetConfig& dataset);
 

@@ -32,7 +32,7 @@ namespace fs = std::filesystem;
 constexpr auto kSharedKeys = std::to_array<std::string_view>(
     {"result.recipe", "result.step", "dataset.format", "dataset.column_map", "dataset.prompt_template", "dataset.add_bos",
      "validation.share", "validation.split_by", "validation.max_examples", "eval.kind", "eval.max_examples",
-     "eval.max_new_tokens", "eval.constrain", "dataset.reader_version"});
+     "eval.max_new_tokens", "eval.constrain", "dataset.reader_version", "dataset.disabled_rules"});
 
 constexpr const char* kExactAnswersKey = "result.exact_answers";
 constexpr const char* kSpecKey = "result.spec";

@@ -49,7 +49,7 @@ std::string thinking_of_model(const fs::path& tokenizer) {
 
 std::vector<SourceFile> files_of(const DatasetConfig& dataset) {
   return find_sources({.paths = dataset.path, .split = dataset.split, .subset = dataset.subset, .subset_must_apply = false},
-                      reader_version(dataset), /*names_stray_files=*/false);
+                      reader_rules(dataset), /*names_stray_files=*/false);
 }
 
 // Data that cannot be read is reported by whoever trains on it.
@@ -97,15 +97,6 @@ ThinkingChoice saved_thinking(const DatasetConfig& dataset) {
   }
 }
 
-bool has_thinking_template(const fs::path& tokenizer) {
-  try {
-    const std::optional<ChatTemplate> chat = find_chat_template(template_place(tokenizer));
-    return chat && thinking_support(*chat) != ThinkingSupport::kNone;
-  } catch (const InputError&) {
-    return false;
-  }
-}
-
 // With default tools, the default template and "tool_use" become the same one, which is made of both.
 ChatTemplate template_to_set(const TemplateSources& sources, const std::string& name, const PromptSettings& settings) {
   const bool has_both = sources.contains("default") && sources.contains("tool_use");
@@ -149,6 +140,15 @@ void remove_json_templates(const fs::path& folder) {
 }
 
 }  // namespace
+
+bool has_thinking_template(const fs::path& tokenizer) {
+  try {
+    const std::optional<ChatTemplate> chat = find_chat_template(template_place(tokenizer));
+    return chat && thinking_support(*chat) != ThinkingSupport::kNone;
+  } catch (const InputError&) {
+    return false;
+  }
+}
 
 std::string choose_thinking(const DatasetConfig& dataset, const Tokenizer& tokenizer) {
   if (dataset.thinking != "auto") {

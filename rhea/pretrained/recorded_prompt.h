@@ -22,6 +22,8 @@ void copy_prompt_settings(const From& from, To& to) {
   to.tools = from.tools;
 }
 
+bool has_thinking_template(const std::filesystem::path& tokenizer);
+
 // Resolves dataset.thinking=auto for data in a chat format. Thinking is on if the template renders reasoning for one of the first
 // records. Prompts have no responses, so they keep the mode of the fine-tune that `tokenizer` belongs to, else the template's.
 std::string choose_thinking(const DatasetConfig& dataset, const Tokenizer& tokenizer);

@@ -1,6 +1,7 @@
 #include "rhea/config/recipes/predict_config.h"
 
 #include "rhea/config/schema_help.h"
+#include "rhea/config/spec/reader_rules.h"
 #include "rhea/core/error.h"
 #include "rhea/core/model_address.h"
 
@@ -42,10 +43,12 @@ void PredictConfig::declare(KeyTable& keys) {
   keys.add("device", &device, "where to compute; auto uses a GPU if there is one", one_of({"auto", "cpu", "cuda"}));
 
   keys.section("dataset", "The rows to answer");
-  keys.add("path", &paths, "required: files, folders or patterns of any format that finetune reads; a line of text is a prompt");
+  keys.add("path", &paths,
+           "required: files, folders or patterns of any format that finetune reads, or pictures; a line of text is a prompt");
   keys.add("subset", &subset, "the subset of a Hugging Face dataset, or the sheet of an .xlsx file; empty: the default");
   keys.add("split", &split, "the split of a Hugging Face dataset, such as test; empty: train, if the dataset has splits");
   keys.add("inputs", &inputs, "the columns that make the prompt, as in subject,body; empty: those of the model's fine-tuning");
+  keys.add("picture_folder", &picture_folder, std::string(kPictureFolderHelp));
   keys.add("constrain_copies", &constrain_copies, std::string(kConstrainCopiesHelp));
   keys.add("column_map", &column_map,
            "FIELD=COLUMN pairs, as in prompt=text; empty: those of the model's fine-tuning if the rows have them, else detected");

@@ -40,6 +40,8 @@ struct PredictConfig {
   std::int64_t timeout_seconds = 300;  // [predict]
   std::string extra_body = {};
 
+  std::string picture_folder = {};  // [dataset]
+
   void declare(KeyTable& keys);
 };
 

@@ -6,6 +6,7 @@
 #pragma once
 
 #include "rhea/config/dataset_config.h"
+#include "rhea/config/spec/reader_rules.h"
 #include "rhea/config/spec/table_spec.h"
 
 namespace rhea {
@@ -105,10 +106,8 @@ std::optional<TableSpec> trained_table(const DatasetConfig& dataset);
 // Tells whether the data holds pairs or prompts, which refine a model's task instead of giving it one.
 bool refines_task(const DatasetConfig& dataset);
 
-inline constexpr std::int64_t kReaderWithPictures = 6;
-
 inline bool reads_pictures(const DatasetConfig& dataset) {
-  return dataset.reader_version == kReaderWithPictures;
+  return ReaderRules(dataset).has(ReaderRule::kPictures);
 }
 
 }  // namespace rhea

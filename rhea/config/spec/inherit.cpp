@@ -51,6 +51,9 @@ void keep_reading_rules(KeyTable& keys, const DatasetConfig& saved, const std::s
   if (!keys.is_given("dataset.reader_version") && saved.reader_version != DatasetConfig().reader_version) {
     keys.require_key("dataset", "reader_version", origin).set(saved.reader_version, origin);
   }
+  if (!keys.is_given("dataset.disabled_rules") && !saved.disabled_rules.empty()) {
+    keys.require_key("dataset", "disabled_rules", origin).set(saved.disabled_rules, origin);
+  }
 }
 
 void inherit_model(TrainConfig& config, const KeyTable& keys, const RunSpec& loaded) {

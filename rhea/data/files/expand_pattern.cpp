@@ -134,8 +134,8 @@ bool is_written_by_runs(const fs::path& folder) {
          (fs::exists(folder / "config.toml") && fs::exists(folder / "metrics.jsonl"));
 }
 
-std::vector<fs::path> expand_pattern(const std::string& pattern, ReaderVersion version, bool warns) {
-  if (version <= ReaderVersion::kVersion3) {
+std::vector<fs::path> expand_pattern(const std::string& pattern, const ReaderRules& rules, bool warns) {
+  if (!rules.has(ReaderRule::kRecursivePatterns)) {
     return glob_paths(pattern);
   }
   std::vector<fs::path> paths = expand_double_stars(pattern, warns);

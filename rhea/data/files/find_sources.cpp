@@ -29,13 +29,13 @@ namespace {
 
 namespace fs = std::filesystem;
 
-SourceKind kind_in_version(const fs::path& path, ReaderVersion version) {
-  return version == ReaderVersion::kVersion1 && has_numbered_suffix(path) ? SourceKind::kText : kind_of(path);
+SourceKind kind_in_version(const fs::path& path, const ReaderRules& rules) {
+  return !rules.has(ReaderRule::kStrayFiles) && has_numbered_suffix(path) ? SourceKind::kText : kind_of(path);
 }
 
-SourceFile describe(const fs::path& path, ReaderVersion version) {
+SourceFile describe(const fs::path& path, const ReaderRules& rules) {
   std::error_code error;
-  SourceFile file{path, kind_in_version(path, version), fs::file_size(path, error), 0};
+  SourceFile file{path, kind_in_version(path, rules), fs::file_size(path, error), 0};
   if (error) {
     fail_io(error.value(), fmt::format("{}: {}", path.string(), error.message()));
   }
@@ -101,7 +101,7 @@ std::vector<fs::path> files_in(const fs::path& folder) {
 // The subset and split to take from each folder.
 struct FolderSelection {
   std::string subset, split;
-  ReaderVersion version = ReaderVersion::kCurrent;
+  ReaderRules rules = {};
   bool names_stray_files = true;
   bool found_subsets = false;
   bool splits_files = false;  // into sheets, or by their column "split"
@@ -115,20 +115,20 @@ struct FolderSelection {
     }
     const auto declared = choose_files_by_card(root, files, subset, split);
     found_subsets = found_subsets || declared;
-    if (!declared && version > ReaderVersion::kVersion3 && split.empty() && !is_hub_dataset(root.name)) {
+    if (!declared && rules.has(ReaderRule::kWorkingFolders) && split.empty() && !is_hub_dataset(root.name)) {
       if (auto texts = files_of_working_folder(root, files, text_field, names_stray_files && log_rank() == 0)) {
         return std::move(*texts);
       }
     }
     std::vector<fs::path> chosen = declared ? *declared : choose_by_names(root, files);
-    if (!declared && version != ReaderVersion::kVersion1) {
+    if (!declared && rules.has(ReaderRule::kStrayFiles)) {
       skip_stray_files(root, chosen, names_stray_files && log_rank() == 0);
     }
     return chosen;
   }
 
   [[nodiscard]] std::vector<fs::path> choose_by_names(const DatasetRoot& root, std::vector<fs::path> files) const {
-    if (version <= ReaderVersion::kVersion4 || !split.empty() || !are_titled_notes(root, files)) {
+    if (!rules.has(ReaderRule::kTitledNotes) || !split.empty() || !are_titled_notes(root, files)) {
       return choose_data_files(root, files, split);
     }
     log_info("{}: all files are read, because their names are titles. To read a split, set dataset.split", root.name);
@@ -185,7 +185,7 @@ std::vector<fs::path> expand(const std::string& path, FolderSelection& selection
   }
   std::vector<fs::path> found = {path};
   if (!fs::exists(path)) {
-    found = expand_pattern(path, selection.version, selection.names_stray_files && log_rank() == 0);
+    found = expand_pattern(path, selection.rules, selection.names_stray_files && log_rank() == 0);
     std::erase_if(found, skips_unfinished);
   }
   sort_files(found);
@@ -260,24 +260,24 @@ SourceKind kind_of(const fs::path& path) {
 }
 
 std::vector<SourceFile> find_sources(const SourceOptions& options) {
-  return find_sources(options, ReaderVersion::kCurrent);
+  return find_sources(options, ReaderRules());
 }
 
-std::vector<SourceFile> find_sources(const SourceOptions& options, ReaderVersion version, bool names_stray_files) {
+std::vector<SourceFile> find_sources(const SourceOptions& options, const ReaderRules& rules, bool names_stray_files) {
   if (options.paths.empty()) {
     fail_usage("the dataset has no path: name files, folders or patterns");
   }
   std::vector<SourceFile> files;
   FolderSelection selection{.subset = options.subset,
                             .split = options.split,
-                            .version = version,
+                            .rules = rules,
                             .names_stray_files = names_stray_files,
                             .splits_files = true,
                             .text_field = options.text_field};
   std::set<fs::path> folders_of_shards;
   for (const std::string& path : options.paths) {
     for (const fs::path& file : expand(path, selection)) {
-      files.push_back(describe(file, version));
+      files.push_back(describe(file, rules));
       files.back().weight_column = options.weight_column;
       if (selection.split_files.contains(file)) {
         files.back().sheet = options.split;
@@ -315,27 +315,27 @@ std::vector<SourceFile> find_sources(const SourceOptions& options, ReaderVersion
 }
 
 std::vector<ListedFile> list_sources(const SourceOptions& options, const Revisions& pinned) {
-  return list_sources(options, pinned, ReaderVersion::kCurrent);
+  return list_sources(options, pinned, ReaderRules());
 }
 
-std::vector<ListedFile> list_sources(const SourceOptions& options, const Revisions& pinned, ReaderVersion version,
+std::vector<ListedFile> list_sources(const SourceOptions& options, const Revisions& pinned, const ReaderRules& rules,
                                      bool names_stray_files) {
   std::vector<ListedFile> files;
   FolderSelection selection{.subset = options.subset,
                             .split = options.split,
-                            .version = version,
+                            .rules = rules,
                             .names_stray_files = names_stray_files,
                             .text_field = options.text_field};
   for (const std::string& path : options.paths) {
     if (!is_hub_dataset(path)) {
       for (const fs::path& file : expand(path, selection)) {
-        files.push_back({.file = describe(file, version)});
+        files.push_back({.file = describe(file, rules)});
       }
       continue;
     }
     const auto hub = list_subset(path, pinned.contains(path) ? pinned.at(path) : "", options.subset);
     for (const fs::path& file : choose_hub_files(*hub, selection)) {
-      files.push_back({.file = {.path = file, .kind = kind_in_version(file, version), .size = hub->size(file)},
+      files.push_back({.file = {.path = file, .kind = kind_in_version(file, rules), .size = hub->size(file)},
                        .hub = hub,
                        .checksum = hub->checksum(file)});
     }

@@ -5,6 +5,7 @@
 #include "rhea/core/text.h"
 #include "rhea/data/files/unsupported_files.h"
 #include "rhea/data/pictures/picture_records.h"
+#include "rhea/data/pictures/unreadable_pictures.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/readers/record_input.h"
 #include "rhea/data/resolved_dataset.h"
@@ -12,6 +13,7 @@
 #include "rhea/data/sample_formats/record_fields.h"
 #include "rhea/data/table/derive_schema.h"
 #include "rhea/data/table/file_columns.h"
+#include "rhea/data/table/table_dataset.h"
 #include "rhea/data/table/table_records.h"
 
 #include <algorithm>
@@ -23,24 +25,24 @@ namespace {
 // kNamed may also be a text that ends in a file's name.
 enum class PictureEvidence : std::uint8_t { kNone, kNamed, kAvailable };
 
-PictureEvidence evidence_in_cell(const JsonView& record, const std::string& column) {
+PictureEvidence evidence_in_cell(const JsonView& record, const std::string& column, const ReaderRules& rules) {
   const auto cell = find_field(record, column);
   if (!cell) {
     return PictureEvidence::kNone;
   }
-  const std::vector<std::string> references = picture_references(*cell);
+  const std::vector<std::string> references = picture_references(*cell, rules);
   const std::string_view text = cell->is_string() ? trimmed(cell->string()) : "";
-  if (has_picture(text) || (!references.empty() && is_available_picture(references.front(), record))) {
+  if (has_picture(text) || (!references.empty() && is_available_picture(references.front(), record, rules))) {
     return PictureEvidence::kAvailable;
   }
   return !references.empty() || is_media_file(text) ? PictureEvidence::kNamed : PictureEvidence::kNone;
 }
 
-bool is_picture_column(const TableRecords& rows, const std::string& column) {
+bool is_picture_column(const TableRecords& rows, const std::string& column, const ReaderRules& rules) {
   std::map<PictureEvidence, std::int64_t> counts;
   rows.visit([&](const JsonView& record) {
     if (const std::string text = field_text(record, column); !trimmed(text).empty() && text != "[]") {
-      ++counts[evidence_in_cell(record, column)];
+      ++counts[evidence_in_cell(record, column, rules)];
     }
     return true;
   });
@@ -49,10 +51,32 @@ bool is_picture_column(const TableRecords& rows, const std::string& column) {
          counts[PictureEvidence::kNone];
 }
 
-void check_picture_column(const TableRecords& rows, const std::string& column) {
+struct PictureInputs {
+  std::vector<std::string> names;  // as the model knows them
+  std::vector<std::string> in_file;
+};
+
+// Needs no survey of the table, which would take unreadable pictures for text.
+PictureInputs picture_inputs(const DatasetConfig& dataset) {
+  const std::optional<TableSpec> trained = trained_table(dataset);
+  const std::vector<std::string> names = trained ? trained->inputs : dataset.inputs;
+  const std::vector<std::string> in_file = trained ? with_file_columns(*trained, dataset).inputs : names;
+  const std::vector<std::string> known = spec_of(dataset).picture_columns;
+  PictureInputs inputs;
+  for (std::size_t i = 0; i < names.size(); ++i) {
+    if (std::ranges::count(known, names[i]) > 0 ||
+        is_picture_column(*table_records(dataset), in_file[i], reader_rules(dataset))) {
+      inputs.names.push_back(names[i]);
+      inputs.in_file.push_back(in_file[i]);
+    }
+  }
+  return inputs;
+}
+
+void check_picture_column(const TableRecords& rows, const std::string& column, const ReaderRules& rules) {
   std::vector<std::string> empty;
   rows.visit([&](const JsonView& record) {
-    require_picture_cell(record, column);
+    require_picture_cell(record, column, rules);
     if (!has_picture(field_text(record, column))) {
       empty.push_back(record.file());
     }
@@ -63,10 +87,29 @@ void check_picture_column(const TableRecords& rows, const std::string& column) {
   }
 }
 
+// Asking whether data has pictures takes the rules that would read them.
+ReaderRules rules_with_pictures(const DatasetConfig& dataset) {
+  return reads_pictures(dataset) ? reader_rules(dataset) : reader_rules(dataset).at_least(kReaderWithPictures);
+}
+
+void visit_untagged_records(const DatasetConfig& dataset, const std::function<bool(const JsonView&)>& visit) {
+  JsonParser parser;
+  for (const SourceFile& file : dataset_files(dataset, dataset.path)) {
+    const auto records =
+        is_records(file.kind) ? open_records(file, "", rules_with_pictures(dataset), {.names = dataset.inputs}) : nullptr;
+    for (std::string json; records != nullptr && records->next(json);) {
+      const std::string place = records->place();
+      if (!visit(parser.parse(place, json))) {
+        return;
+      }
+    }
+  }
+}
+
 // A text may name a file too, so only a picture that exists counts here.
-bool has_picture_in_prompt(const JsonView& record, const DatasetConfig& dataset) {
-  const auto holds_picture = [&record](std::string_view column) {
-    return evidence_in_cell(record, std::string(column)) == PictureEvidence::kAvailable;
+bool has_picture_in_prompt(const JsonView& record, const DatasetConfig& dataset, const ReaderRules& rules) {
+  const auto holds_picture = [&](std::string_view column) {
+    return evidence_in_cell(record, std::string(column), rules) == PictureEvidence::kAvailable;
   };
   const auto maps_picture = [&](std::string_view entry) {
     const std::size_t mark = entry.find('=');
@@ -76,10 +119,10 @@ bool has_picture_in_prompt(const JsonView& record, const DatasetConfig& dataset)
          std::ranges::any_of(dataset.column_map, maps_picture);
 }
 
-PictureEvidence evidence_in_record(const JsonView& record, const DatasetConfig& dataset) {
+PictureEvidence evidence_in_record(const JsonView& record, const DatasetConfig& dataset, const ReaderRules& rules) {
   PictureEvidence evidence = PictureEvidence::kNone;
   std::vector<std::string> columns = dataset.inputs;
-  if (columns.empty() && has_picture_in_prompt(record, dataset)) {
+  if (columns.empty() && has_picture_in_prompt(record, dataset, rules)) {
     return PictureEvidence::kAvailable;
   }
   if (columns.empty()) {
@@ -89,13 +132,13 @@ PictureEvidence evidence_in_record(const JsonView& record, const DatasetConfig& 
       }
     }
     with_tagged_parts(record, [&](std::string_view reference) {
-      evidence =
-          std::max(evidence, is_available_picture(reference, record) ? PictureEvidence::kAvailable : PictureEvidence::kNamed);
+      evidence = std::max(evidence,
+                          is_available_picture(reference, record, rules) ? PictureEvidence::kAvailable : PictureEvidence::kNamed);
       return std::string();
     });
   }
   for (const std::string& column : columns) {
-    evidence = std::max(evidence, evidence_in_cell(record, column));
+    evidence = std::max(evidence, evidence_in_cell(record, column, rules));
   }
   return evidence;
 }
@@ -103,57 +146,49 @@ PictureEvidence evidence_in_record(const JsonView& record, const DatasetConfig& 
 }  // namespace
 
 bool refers_to_pictures(const DatasetConfig& dataset) {
-  if (dataset.format == "text") {
+  const ReaderRules rules = rules_with_pictures(dataset);
+  if (dataset.format == "text" || !rules.has(ReaderRule::kPictures)) {
     return false;
   }
-  JsonParser parser;
+  PictureEvidence evidence = PictureEvidence::kNone;
   std::int64_t surplus_of_names = 0;
-  for (const SourceFile& file : dataset_files(dataset, dataset.path)) {
-    if (!is_records(file.kind)) {
-      continue;
-    }
-    const auto records = open_records(file, "", ReaderVersion::kWithPictures, {.names = dataset.inputs});
-    for (std::string json; records->next(json);) {
-      const std::string place = records->place();
-      const PictureEvidence evidence = evidence_in_record(parser.parse(place, json), dataset);
-      if (evidence == PictureEvidence::kAvailable) {
-        return true;
-      }
-      surplus_of_names += evidence == PictureEvidence::kNamed ? 1 : -1;
-    }
+  visit_untagged_records(dataset, [&](const JsonView& record) {
+    evidence = evidence_in_record(record, dataset, rules);
+    surplus_of_names += evidence == PictureEvidence::kNamed ? 1 : -1;
+    return evidence != PictureEvidence::kAvailable;
+  });
+  return evidence == PictureEvidence::kAvailable || surplus_of_names > 0;
+}
+
+std::vector<std::string> require_readable_pictures(const DatasetConfig& dataset) {
+  UnreadablePictures unreadable(reader_rules(dataset));
+  PictureInputs inputs;
+  if (is_table(dataset)) {
+    inputs = picture_inputs(dataset);
+    table_records(dataset)->visit([&](const JsonView& record) {
+      unreadable.add_row(record, inputs.in_file);
+      return true;
+    });
+  } else {
+    visit_untagged_records(dataset, [&unreadable](const JsonView& record) {
+      unreadable.add_chat(record);
+      return true;
+    });
   }
-  return surplus_of_names > 0;
+  unreadable.require_none();
+  return inputs.names;
 }
 
-std::optional<PictureField> field_with_picture(const DatasetConfig& dataset) {
-  std::optional<PictureField> found;
-  const auto search = [&found](const JsonView& record) {
-    for (const auto& [name, field] : record.fields()) {
-      if (evidence_in_cell(record, std::string(name)) == PictureEvidence::kAvailable) {
-        found = PictureField{.name = std::string(name), .failure = std::nullopt};
-      } else if (const std::vector<std::string> references = picture_references(field); !found && !references.empty()) {
-        found = PictureField{.name = std::string(name), .failure = picture_failure(references.front(), record)};
-      }
-    }
-    return false;
-  };
-  visit_records(dataset_files(dataset, dataset.path), dataset.inputs, search, reader_version(dataset));
-  return found;
-}
-
-std::vector<std::string> checked_picture_columns(const DatasetConfig& dataset) {
-  const TableSpec table = table_spec_of(dataset);
-  const TableSchema in_file = with_file_columns(table, dataset);
+void check_pictures(const DatasetConfig& dataset) {
+  require_readable_pictures(dataset);
+  if (!is_table(dataset)) {
+    return;
+  }
   const auto rows = table_records(dataset);
-  const std::vector<std::string> trained = spec_of(dataset).picture_columns;
-  std::vector<std::string> columns;
-  for (std::size_t i = 0; i < table.inputs.size(); ++i) {
-    if (std::ranges::count(trained, table.inputs[i]) > 0 || is_picture_column(*rows, in_file.inputs[i])) {
-      check_picture_column(*rows, in_file.inputs[i]);
-      columns.push_back(table.inputs[i]);
-    }
+  for (const std::string& column : picture_inputs(dataset).in_file) {
+    check_picture_column(*rows, column, reader_rules(dataset));
   }
-  rows->visit([outputs = in_file.output_names()](const JsonView& record) {
+  rows->visit([outputs = with_file_columns(table_spec_of(dataset), dataset).output_names()](const JsonView& record) {
     for (const std::string& output : outputs) {
       if (has_picture(field_text(record, output))) {
         record.refuse("the output {:?} is a picture, which a model cannot write", output);
@@ -161,17 +196,17 @@ std::vector<std::string> checked_picture_columns(const DatasetConfig& dataset) {
     }
     return true;
   });
-  return columns;
 }
 
-std::uint64_t hash_with_pictures(std::span<const SourceFile> files, const std::vector<std::string>& columns) {
+std::uint64_t hash_with_pictures(std::span<const SourceFile> files, const std::vector<std::string>& columns,
+                                 const ReaderRules& rules) {
   Xxh64 hash;
   const auto add = [&hash](const JsonView& record) {
     const std::string json = record.to_json();
     hash.update(json.data(), json.size());
     return true;
   };
-  visit_records(files, columns, add, ReaderVersion::kWithPictures);
+  visit_records(files, columns, add, rules);
   return hash.digest();
 }
 

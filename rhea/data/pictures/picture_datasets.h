@@ -2,6 +2,7 @@
 #pragma once
 
 #include "rhea/config/dataset_config.h"
+#include "rhea/config/spec/reader_rules.h"
 #include "rhea/core/pictures/picture.h"
 #include "rhea/data/files/find_sources.h"
 #include "rhea/data/token_files/token_corpus.h"
@@ -12,19 +13,15 @@ namespace rhea {
 // one, or most of them name one that is missing. dataset.format=text never is.
 bool refers_to_pictures(const DatasetConfig& dataset);
 
-struct PictureField {
-  std::string name;
-  std::optional<std::string> failure;  // why its picture is not available
-};
+// Throws Error that counts the pictures which cannot be read. Returns the inputs of a table that hold pictures.
+std::vector<std::string> require_readable_pictures(const DatasetConfig& dataset);
 
-// Returns a field of the first record that names a picture, if possible one that exists.
-std::optional<PictureField> field_with_picture(const DatasetConfig& dataset);
-
-// Returns the inputs of a table that hold pictures. Throws Error if one cannot be read, or if an output is one.
-std::vector<std::string> checked_picture_columns(const DatasetConfig& dataset);
+// Also rejects an output that is a picture, and warns of rows without one.
+void check_pictures(const DatasetConfig& dataset);
 
 // Returns a hash of the records with their pictures, which are in the store afterwards. `columns` tell a table's header.
-std::uint64_t hash_with_pictures(std::span<const SourceFile> files, const std::vector<std::string>& columns);
+std::uint64_t hash_with_pictures(std::span<const SourceFile> files, const std::vector<std::string>& columns,
+                                 const ReaderRules& rules);
 
 std::vector<PictureInTokens> pictures_of_document(const TokenCorpus& corpus, std::int64_t document);
 

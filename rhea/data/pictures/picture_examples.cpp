@@ -50,24 +50,20 @@ bool is_shown_field(const JsonView& record, const JsonView& field) {
   return has_usual ? is_one_of_fields(field.key(), kUsual) : is_picture_field(field);
 }
 
-// Beside the picture itself, a field such as "image_url" only says where it came from.
-void require_picture_fields(const JsonView& record) {
-  constexpr auto kOfOrigin = std::to_array<std::string_view>({"image_url", "img_url", "image_path", "image_name", "image_id",
-                                                              "image_source", "image_file", "image_filename", "file_name"});
+void require_picture_fields(const JsonView& record, const ReaderRules& rules) {
   constexpr auto kOfPictures = std::to_array<std::string_view>({"image", "images", "image_path", "image_file", "file_name"});
-  const bool has_one = has_picture(record.to_json());
   for (const auto& [name, field] : record.fields()) {
-    if (!is_shown_field(record, field) || (has_one && is_one_of_fields(name, kOfOrigin))) {
+    if (!is_needed_picture_field(record, field)) {
       continue;
     }
-    require_tagged(field);
+    require_tagged(field, rules);
     if (is_one_of_fields(name, kOfPictures)) {
-      require_picture_cell(record, std::string(name));
+      require_picture_cell(record, std::string(name), rules);
     }
   }
 }
 
-std::vector<Picture> take_attached_pictures(const JsonView& record, ChatRecord& chat) {
+std::vector<Picture> take_attached_pictures(const JsonView& record, const ReaderRules& rules, ChatRecord& chat) {
   std::vector<Picture> pictures;
   for (const std::string& name : std::exchange(chat.unused_fields, {})) {
     const JsonView field = record[name];
@@ -79,7 +75,7 @@ std::vector<Picture> take_attached_pictures(const JsonView& record, ChatRecord& 
       pictures.insert(pictures.end(), own.begin(), own.end());
       continue;
     }
-    if (!is_picture_field(field) || picture_references(field).empty()) {  // else it names the origin
+    if (!is_picture_field(field) || picture_references(field, rules).empty()) {  // else it names the origin
       chat.unused_fields.push_back(name);
     }
     if (!own.empty()) {
@@ -130,15 +126,22 @@ void warn_of_media_name(const JsonView& record, std::string_view column, ChatRec
 
 }  // namespace
 
+// Beside the picture itself, a field such as "image_url" only says where it came from.
+bool is_needed_picture_field(const JsonView& record, const JsonView& field) {
+  constexpr auto kOfOrigin = std::to_array<std::string_view>({"image_url", "img_url", "image_path", "image_name", "image_id",
+                                                              "image_source", "image_file", "image_filename", "file_name"});
+  return is_shown_field(record, field) && !(is_one_of_fields(field.key(), kOfOrigin) && has_picture(record.to_json()));
+}
+
 void check_media_names(const JsonView& record, const ChatSchema& schema, ChatRecord& chat) {
   warn_of_media_name(record, schema.input, chat);
-  if (schema.version != ReaderVersion::kWithPictures || has_picture(record.to_json())) {
+  if (!schema.rules.has(ReaderRule::kPictures) || has_picture(record.to_json())) {
     return;
   }
   warn_of_media_name(record, schema.prompt, chat);
   for (const std::string_view column : {schema.prompt, schema.input}) {
     if (const auto cell = find_field(record, column)) {
-      require_tagged(*cell);
+      require_tagged(*cell, schema.rules);
     }
   }
 }
@@ -150,9 +153,9 @@ std::string with_text_or_picture(const std::string& prompt, const std::string& i
   return input + without_placeholders(std::array{prompt, input}).front();
 }
 
-void place_pictures(const JsonView& record, ChatRecord& chat) {
-  require_picture_fields(record);
-  const std::vector<Picture> pictures = take_attached_pictures(record, chat);
+void place_pictures(const JsonView& record, const ReaderRules& rules, ChatRecord& chat) {
+  require_picture_fields(record, rules);
+  const std::vector<Picture> pictures = take_attached_pictures(record, rules, chat);
   const std::size_t placeholders = fill_placeholders(chat.messages, pictures);
   if (placeholders == 0 && !pictures.empty()) {
     prepend_pictures(record, chat.messages, pictures);

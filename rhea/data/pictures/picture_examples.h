@@ -7,7 +7,10 @@ namespace rhea {
 
 // The pictures of a field such as "images" replace the placeholders in turn. Without any, they begin the first user message.
 // Throws Error that names the record.
-void place_pictures(const JsonView& record, ChatRecord& chat);
+void place_pictures(const JsonView& record, const ReaderRules& rules, ChatRecord& chat);
+
+// Tells whether a chat needs the pictures that this field of its record names.
+bool is_needed_picture_field(const JsonView& record, const JsonView& field);
 
 // Checks a prompt or an input that names a file and has not become a picture. Throws Error if it is the record's only picture.
 void check_media_names(const JsonView& record, const ChatSchema& schema, ChatRecord& chat);

@@ -3,6 +3,7 @@
 #include "rhea/core/failure.h"
 #include "rhea/core/json_string.h"
 #include "rhea/core/lower_case.h"
+#include "rhea/core/pictures/picture_format.h"
 #include "rhea/core/text.h"
 #include "rhea/data/files/unsupported_files.h"
 #include "rhea/data/pictures/picture_store.h"
@@ -17,10 +18,6 @@
 
 namespace rhea {
 namespace {
-
-std::filesystem::path folder_of_record(const JsonView& value) {
-  return std::filesystem::path(value.file()).parent_path();
-}
 
 // Returns the path or data in a text, or in an object that wraps one; empty if there is none.
 std::string source_of_picture(const JsonView& value) {
@@ -83,7 +80,7 @@ void require_rising_indices(const JsonView& value, double& last) {
 }
 
 // A sentence may end in a file's name, and a file's name may have spaces, or no suffix.
-bool names_picture(const JsonView& field, const std::string& text) {
+bool names_picture(const JsonView& field, const std::string& text, const ReaderRules& rules) {
   constexpr std::size_t kLongestPath = 1024;
   if (is_media_reference(text)) {
     return true;
@@ -91,32 +88,36 @@ bool names_picture(const JsonView& field, const std::string& text) {
   if (text.empty() || text.size() > kLongestPath) {
     return false;
   }
+  if (rules.has(ReaderRule::kPictureFiles) && is_picture_file(picture_path(text, folder_of_pictures(field, rules)))) {
+    return true;
+  }
   const bool has_suffix = ends_like_picture(text);
   const bool is_named = is_picture_field(field);
   if (is_named && (has_suffix || text.starts_with("http://") || text.starts_with("https://"))) {
     return true;
   }
-  return (has_suffix || names_media(field.key())) && is_available_picture(text, field);
+  return (has_suffix || names_media(field.key())) && is_available_picture(text, field, rules);
 }
 
-std::string tags_of_field(const JsonView& field) {
+std::string tags_of_field(const JsonView& field, const ReaderRules& rules) {
   std::string tags;
-  for (const std::string& reference : picture_references(field)) {
-    tags += store_picture(reference, folder_of_record(field)).tag();
+  for (const std::string& reference : picture_references(field, rules)) {
+    tags += store_picture(reference, folder_of_pictures(field, rules)).tag();
   }
   return tags;
 }
 
 class PictureRecords : public ArrowRecordReader {
  public:
-  explicit PictureRecords(std::unique_ptr<RecordReader> records) : records_(std::move(records)) {}
+  PictureRecords(std::unique_ptr<RecordReader> records, ReaderRules rules)
+      : records_(std::move(records)), rules_(std::move(rules)) {}
 
   bool next(std::string& json) override {
     if (!records_->next(untagged_)) {
       return false;
     }
     const std::string where = place();
-    json = with_tagged_pictures(parser_.parse(where, untagged_));
+    json = with_tagged_pictures(parser_.parse(where, untagged_), rules_);
     return true;
   }
 
@@ -126,7 +127,7 @@ class PictureRecords : public ArrowRecordReader {
   [[nodiscard]] std::string stored() const override {
     const std::string where = place();
     std::string json = stored_record(*records_, untagged_);
-    return with_tagged_pictures(JsonParser().parse(where, json));
+    return with_tagged_pictures(JsonParser().parse(where, json), rules_);
   }
 
   [[nodiscard]] std::vector<std::string> binary_columns() const override {
@@ -136,6 +137,7 @@ class PictureRecords : public ArrowRecordReader {
 
  private:
   std::unique_ptr<RecordReader> records_;
+  ReaderRules rules_;
   JsonParser parser_;
   std::string untagged_;
 };
@@ -147,15 +149,13 @@ bool ends_like_picture(std::string_view name) {
   return is_media_file(name) || suffix == ".jfif" || suffix == ".avif" || suffix == ".pdf";
 }
 
-bool is_available_picture(std::string_view reference, const JsonView& place) {
-  return !picture_failure(reference, place);
+std::filesystem::path folder_of_pictures(const JsonView& place, const ReaderRules& rules) {
+  return std::filesystem::path(rules.picture_folder().empty() ? place.file() : rules.picture_folder() + "/").parent_path();
 }
 
-std::optional<std::string> picture_failure(std::string_view reference, const JsonView& place) {
-  if (is_encoded_media(reference)) {
-    return std::nullopt;
-  }
-  return failure_of([&] { find_picture_file(std::string(reference), folder_of_record(place)); });
+bool is_available_picture(std::string_view reference, const JsonView& place, const ReaderRules& rules) {
+  return is_encoded_media(reference) ||
+         !failure_of([&] { find_picture_file(std::string(reference), folder_of_pictures(place, rules)); });
 }
 
 bool is_picture_field(const JsonView& field) {
@@ -189,36 +189,37 @@ std::string with_tagged_parts(const JsonView& value, const FindPicture& find) {
   return fmt::format("{{{}}}", fmt::join(items, ","));
 }
 
-std::vector<std::string> picture_references(const JsonView& field) {
+std::vector<std::string> picture_references(const JsonView& field, const ReaderRules& rules) {
   JsonParser parser;
   const JsonView value = as_structure(field, parser).value_or(field);  // a cell may spell a list
   std::vector<std::string> references;
   for (const JsonView& item : value.is_array() ? value.items() : std::vector{value}) {
     const bool is_wrapper = item.is_object() && (item.find("bytes") || is_picture_field(field));
     references.push_back(item.is_string() || is_wrapper ? source_of_picture(item) : "");
-    if (!names_picture(field, references.back())) {
+    if (!names_picture(field, references.back(), rules)) {
       return {};
     }
   }
   return references;
 }
 
-std::string with_tagged_pictures(const JsonView& record) {
+std::string with_tagged_pictures(const JsonView& record, const ReaderRules& rules) {
   if (!record.is_object()) {
     return record.to_json();
   }
-  const FindPicture find = [&record](std::string_view reference) {
-    return reference.empty() ? std::string(kPicturePlaceholder) : store_picture(reference, folder_of_record(record)).tag();
+  const FindPicture find = [&](std::string_view reference) {
+    return reference.empty() ? std::string(kPicturePlaceholder)
+                             : store_picture(reference, folder_of_pictures(record, rules)).tag();
   };
   std::vector<std::string> members;
   for (const auto& field : record.fields()) {
     double last_index = 0;
     require_rising_indices(field.second, last_index);
     std::string tags;
-    failure_of([&] { tags = tags_of_field(field.second); });
+    failure_of([&] { tags = tags_of_field(field.second, rules); });
     std::string value = json_string(tags);
     if (tags.empty()) {
-      value = field.second.is_object() ? with_tagged_pictures(field.second) : with_tagged_parts(field.second, find);
+      value = field.second.is_object() ? with_tagged_pictures(field.second, rules) : with_tagged_parts(field.second, find);
     }
     members.push_back(json_string(field.first) + ":" + value);
   }
@@ -236,29 +237,28 @@ std::vector<std::string> without_placeholders(std::span<const std::string> input
   return cells;
 }
 
-void require_tagged(const JsonView& field) {
-  if (!picture_references(field).empty()) {
-    field.refuse("{}. A fine-tune reads such names as text with dataset.reader_version=5",
-                 failure_of([&] { tags_of_field(field); }).value_or("a picture needs a column of its own"));
+void require_tagged(const JsonView& field, const ReaderRules& rules) {
+  if (!picture_references(field, rules).empty()) {
+    field.refuse("{}", failure_of([&] { tags_of_field(field, rules); }).value_or("a picture needs a column of its own"));
   }
 }
 
-void require_picture_cell(const JsonView& record, const std::string& column) {
+void require_picture_cell(const JsonView& record, const std::string& column, const ReaderRules& rules) {
   const std::string text(trimmed(field_text(record, column)));
   if (text.empty() || text == "[]" || has_picture(text)) {
     return;
   }
   const JsonView cell = field_at(record, column);
-  require_tagged(cell);
-  const auto failure = failure_of([&] { store_picture(text, folder_of_record(record)); });
+  require_tagged(cell, rules);
+  const auto failure = failure_of([&] { store_picture(text, folder_of_pictures(record, rules)); });
   cell.refuse("{}", failure.value_or("the name of a picture must end in .jpg, .png or .webp"));
 }
 
-std::unique_ptr<RecordReader> with_pictures(std::unique_ptr<RecordReader> records, ReaderVersion version) {
-  if (version != ReaderVersion::kWithPictures) {
+std::unique_ptr<RecordReader> with_pictures(std::unique_ptr<RecordReader> records, const ReaderRules& rules) {
+  if (!rules.has(ReaderRule::kPictures)) {
     return records;
   }
-  return std::make_unique<PictureRecords>(std::move(records));
+  return std::make_unique<PictureRecords>(std::move(records), rules);
 }
 
 }  // namespace rhea

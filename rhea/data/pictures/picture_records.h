@@ -20,29 +20,30 @@ std::string with_tagged_parts(const JsonView& value, const FindPicture& find);
 // Tells whether the name has the suffix of a picture, or of other media that could be taken for one.
 bool ends_like_picture(std::string_view name);
 
+// Returns the folder in which the names at `place` start. The view's file must begin with the path of the data.
+std::filesystem::path folder_of_pictures(const JsonView& place, const ReaderRules& rules);
+
 // Tells whether the reference, which stands at `place`, is a data URL or a file that exists.
-bool is_available_picture(std::string_view reference, const JsonView& place);
-// Returns why it is neither.
-std::optional<std::string> picture_failure(std::string_view reference, const JsonView& place);
+bool is_available_picture(std::string_view reference, const JsonView& place, const ReaderRules& rules);
 
 // Tells whether the field is named for a record's pictures, as "images", "front_photo", or "file_name" in an image folder.
 bool is_picture_field(const JsonView& field);
 
 // Returns the paths and data URLs of a field that holds only such: a text, a list, or the {bytes, path} of datasets' Image.
-std::vector<std::string> picture_references(const JsonView& field);
+std::vector<std::string> picture_references(const JsonView& field, const ReaderRules& rules);
 
-// Replaces the content parts, and the fields with picture_references(). The view's file must begin with the path of the data. A
-// field that cannot be read stays, since it may be unused: whoever uses it calls require_tagged().
-std::string with_tagged_pictures(const JsonView& record);
+// Replaces the content parts, and the fields with picture_references(). A field that cannot be read stays, since it may be
+// unused: whoever uses it calls require_tagged().
+std::string with_tagged_pictures(const JsonView& record, const ReaderRules& rules);
 // Throws Error with the reason if the field has stayed.
-void require_tagged(const JsonView& field);
+void require_tagged(const JsonView& field, const ReaderRules& rules);
 // Does the same for a cell in a column of pictures, which may hold no other text either.
-void require_picture_cell(const JsonView& record, const std::string& column);
+void require_picture_cell(const JsonView& record, const std::string& column, const ReaderRules& rules);
 
 // In a table, a picture has the place of its column. Returns the inputs of a row as they are if none is a picture.
 std::vector<std::string> without_placeholders(std::span<const std::string> inputs);
 
-// Applies with_tagged_pictures() if the version reads pictures.
-std::unique_ptr<RecordReader> with_pictures(std::unique_ptr<RecordReader> records, ReaderVersion version);
+// Applies with_tagged_pictures() if the rules have pictures.
+std::unique_ptr<RecordReader> with_pictures(std::unique_ptr<RecordReader> records, const ReaderRules& rules);
 
 }  // namespace rhea

@@ -22,6 +22,7 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr std::uint64_t kMostPictureBytes = 256 << 20;
+constexpr std::string_view kFileScheme = "file://";
 
 struct FileStamp {
   std::string text = {};    // empty: there is no such file
@@ -114,15 +115,6 @@ Picture store_picture_file(const fs::path& path) {
   return picture;
 }
 
-// The Python package writes records into a folder of its own, and there names the directory that their paths start from.
-fs::path root_of_pictures(const fs::path& folder) {
-  std::string named = read_cached_text(folder / ".picture_root");
-  if (!named.empty()) {
-    return named;
-  }
-  return folder.empty() ? fs::current_path() : fs::absolute(folder);
-}
-
 std::string path_of_picture(const Picture& picture) {
   const auto entry = read_picture_entry(picture.hash);
   return entry && !entry->stamp.empty() ? entry->content : "";
@@ -134,17 +126,28 @@ fs::path picture_cache_folder() {
   return user_cache_folder() / "rhea/pictures";
 }
 
-fs::path find_picture_file(std::string name, const fs::path& folder) {
-  constexpr std::string_view kScheme = "file://";
-  if (name.starts_with(kScheme)) {
-    name.erase(0, kScheme.size());
-  } else if (name.find("://") != std::string::npos) {
-    fail("Rhea fetches no URL. Download the picture, and name its file");
+// The Python package writes records into a folder of its own, and there names the directory that their paths start from.
+fs::path root_of_pictures(const fs::path& folder) {
+  std::string named = read_cached_text(folder / ".picture_root");
+  if (!named.empty()) {
+    return named;
   }
+  return folder.empty() ? fs::current_path() : fs::absolute(folder);
+}
+
+fs::path picture_path(std::string name, const fs::path& folder) {
+  name.erase(0, name.starts_with(kFileScheme) ? kFileScheme.size() : 0);
   std::ranges::replace(name, '\\', '/');
   const fs::path root = root_of_pictures(folder);
   const bool repeats_folder = name.starts_with(root.filename().string() + "/") && !path_exists(root / root.filename());
-  const fs::path path = (repeats_folder ? root.parent_path() : root) / name;
+  return (repeats_folder ? root.parent_path() : root) / name;
+}
+
+fs::path find_picture_file(const std::string& name, const fs::path& folder) {
+  if (!name.starts_with(kFileScheme) && name.find("://") != std::string::npos) {
+    fail("Rhea fetches no URL. Download the picture, and name its file");
+  }
+  const fs::path path = picture_path(name, folder);
   if (stamp_of_picture(path).text.empty()) {
     fail("there is no file {}", shortened(path.string(), 300));
   }

@@ -21,8 +21,12 @@ std::optional<std::string> inline_picture_bytes(std::string_view reference);
 // Decodes all of the picture. Throws Error if that fails.
 Picture identify_picture(std::string_view bytes);
 
-// A relative name starts from `folder`, whose own name it may repeat. Throws Error if there is no such file.
-std::filesystem::path find_picture_file(std::string name, const std::filesystem::path& folder);
+// Returns the folder in which the names in a file of this folder start.
+std::filesystem::path root_of_pictures(const std::filesystem::path& folder);
+// A relative name starts from the root of `folder`, whose own name it may repeat.
+std::filesystem::path picture_path(std::string name, const std::filesystem::path& folder);
+// Throws Error if there is no such file.
+std::filesystem::path find_picture_file(const std::string& name, const std::filesystem::path& folder);
 
 // `reference` is a data URL, or such a name. Throws Error that names it.
 Picture store_picture(std::string_view reference, const std::filesystem::path& folder);

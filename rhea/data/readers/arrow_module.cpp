@@ -9,9 +9,9 @@ namespace rhea {
 namespace {
 
 std::unique_ptr<RecordReader> open_in_arrow_module(const SourceFile& file, const std::string& column, const ParquetInput* input,
-                                                   ReaderVersion version) {
+                                                   const ReaderRules& rules) {
   using Open = RecordReader*(const char* path, SourceKind kind, const std::string& column, const ParquetInput* input,
-                             ReaderVersion version);  // arrow_reader.cpp
+                             const ReaderRules& rules);  // arrow_reader.cpp
   static void* const module = load_module("arrow");
   if (module == nullptr) {
     fail(
@@ -24,22 +24,22 @@ std::unique_ptr<RecordReader> open_in_arrow_module(const SourceFile& file, const
   if (open == nullptr) {
     fail("{}: librhea_arrow.so belongs to another version of Rhea; build Rhea again", file.path.string());
   }
-  return std::unique_ptr<RecordReader>(open(file.path.c_str(), file.kind, column, input, version));
+  return std::unique_ptr<RecordReader>(open(file.path.c_str(), file.kind, column, input, rules));
 }
 
 }  // namespace
 
 std::unique_ptr<RecordReader> open_arrow_records(const SourceFile& file, const std::string& column) {
-  return open_arrow_records(file, column, ReaderVersion::kCurrent);
+  return open_arrow_records(file, column, ReaderRules());
 }
 
-std::unique_ptr<RecordReader> open_arrow_records(const SourceFile& file, const std::string& column, ReaderVersion version) {
-  return open_in_arrow_module(file, column, nullptr, version);
+std::unique_ptr<RecordReader> open_arrow_records(const SourceFile& file, const std::string& column, const ReaderRules& rules) {
+  return open_in_arrow_module(file, column, nullptr, rules);
 }
 
 std::unique_ptr<RecordReader> open_parquet_records(const SourceFile& file, const std::string& column, const ParquetInput& input,
-                                                   ReaderVersion version) {
-  return open_in_arrow_module(file, column, &input, version);
+                                                   const ReaderRules& rules) {
+  return open_in_arrow_module(file, column, &input, rules);
 }
 
 }  // namespace rhea

@@ -14,8 +14,9 @@ namespace {
 
 class FilesReader : public DocumentReader {
  public:
-  FilesReader(std::span<const SourceFile> files, const SourceOptions& options, ReaderVersion version, std::int64_t passage_bytes)
-      : files_(files.begin(), files.end()), options_(options), version_(version), passage_bytes_(passage_bytes) {}
+  FilesReader(std::span<const SourceFile> files, const SourceOptions& options, const ReaderRules& rules,
+              std::int64_t passage_bytes)
+      : files_(files.begin(), files.end()), options_(options), rules_(rules), passage_bytes_(passage_bytes) {}
 
   bool next(DocumentPart& part) override {
     part.columns = "{}";  // readers of text set neither
@@ -39,11 +40,11 @@ class FilesReader : public DocumentReader {
  private:
   std::unique_ptr<DocumentReader> open_rows(const SourceFile& file) {
     if (options_.format == nullptr) {
-      return open_text_field(file, options_, version_);
+      return open_text_field(file, options_, rules_);
     }
-    return open_text_field(file, options_, version_, [&](const std::string& column) {
-      auto records = open_records(file, column, version_, {.names = options_.format->named_columns()});
-      return with_pictures(batches_.joined(file, std::move(records)), version_);
+    return open_text_field(file, options_, rules_, [&](const std::string& column) {
+      auto records = open_records(file, column, rules_, {.names = options_.format->named_columns()});
+      return with_pictures(batches_.joined(file, std::move(records)), rules_);
     });
   }
 
@@ -57,10 +58,10 @@ class FilesReader : public DocumentReader {
   std::vector<std::string> warnings_;
   std::vector<SourceFile> files_;
   SourceOptions options_;
-  ReaderVersion version_;
+  ReaderRules rules_;
   std::int64_t passage_bytes_;
   std::uint64_t corpus_bytes_ = total_bytes(files_);
-  BatchJoin batches_{files_, version_};
+  BatchJoin batches_{files_, rules_};
   std::size_t opened_ = 0;
   std::unique_ptr<DocumentReader> reader_;
 };
@@ -68,8 +69,8 @@ class FilesReader : public DocumentReader {
 }  // namespace
 
 std::unique_ptr<DocumentReader> open_documents(std::span<const SourceFile> files, const SourceOptions& options,
-                                               ReaderVersion version, std::int64_t passage_bytes) {
-  return std::make_unique<FilesReader>(files, options, version, passage_bytes);
+                                               const ReaderRules& rules, std::int64_t passage_bytes) {
+  return std::make_unique<FilesReader>(files, options, rules, passage_bytes);
 }
 
 void skip_documents(DocumentReader& reader, std::int64_t count) {

@@ -36,11 +36,11 @@ class DocumentReader {
 
 // With `passage_bytes`, it cuts large text files as passages.h says.
 std::unique_ptr<DocumentReader> open_documents(std::span<const SourceFile> files, const SourceOptions& options,
-                                               ReaderVersion version = ReaderVersion::kCurrent, std::int64_t passage_bytes = 0);
+                                               const ReaderRules& rules = {}, std::int64_t passage_bytes = 0);
 
 // What that opens for each file: text_reader.cpp and text_field_reader.cpp.
 std::unique_ptr<DocumentReader> open_text(const SourceFile& file, const std::string& document_start);
-std::unique_ptr<DocumentReader> open_text_field(const SourceFile& file, const SourceOptions& options, ReaderVersion version);
+std::unique_ptr<DocumentReader> open_text_field(const SourceFile& file, const SourceOptions& options, const ReaderRules& rules);
 
 // Skips documents, or all if there are fewer.
 void skip_documents(DocumentReader& reader, std::int64_t count);

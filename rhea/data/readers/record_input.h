@@ -22,12 +22,12 @@ struct ParquetInput {
 
 // Reads the footer, and then one column's pages as they are needed, from the row group of the first row on.
 std::unique_ptr<RecordReader> open_parquet_records(const SourceFile& file, const std::string& column, const ParquetInput& input,
-                                                   ReaderVersion version);
+                                                   const ReaderRules& rules);
 
 using OpenRecords = std::function<std::unique_ptr<RecordReader>(const std::string& column)>;
 
 // Calls `open` in place of open_records(), before it returns.
-std::unique_ptr<DocumentReader> open_text_field(const SourceFile& file, const SourceOptions& options, ReaderVersion version,
+std::unique_ptr<DocumentReader> open_text_field(const SourceFile& file, const SourceOptions& options, const ReaderRules& rules,
                                                 const OpenRecords& open);
 
 }  // namespace rhea

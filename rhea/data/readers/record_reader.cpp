@@ -9,25 +9,25 @@
 namespace rhea {
 namespace {
 
-std::unique_ptr<RecordReader> open_sheet(const SourceFile& file, const std::string& column, ReaderVersion version,
+std::unique_ptr<RecordReader> open_sheet(const SourceFile& file, const std::string& column, const ReaderRules& rules,
                                          const TableOptions& options) {
   if (file.kind == SourceKind::kParquet || file.kind == SourceKind::kArrow) {
-    return open_arrow_records(file, column, version);
+    return open_arrow_records(file, column, rules);
   }
   if (file.kind == SourceKind::kXlsx) {
-    return open_xlsx(file.path.string(), file.sheet, version, options);
+    return open_xlsx(file.path.string(), file.sheet, rules, options);
   }
   TableOptions of_version = options;
-  of_version.unguards_mistakes = version > ReaderVersion::kVersion3;
-  of_version.unguards_predictions = version > ReaderVersion::kVersion4;
+  of_version.unguards_mistakes = rules.has(ReaderRule::kUnguardedMistakes);
+  of_version.unguards_predictions = rules.has(ReaderRule::kUnguardedPredictions);
   return open_stored_records(file, open_plain_stream(file.path), of_version);
 }
 
-bool has_split_column(const SourceFile& file, ReaderVersion version, const TableOptions& options) {
+bool has_split_column(const SourceFile& file, const ReaderRules& rules, const TableOptions& options) {
   const std::string path = file.path.string();
   std::string json;
   try {
-    return open_sheet(file, "", version, {.names = options.names})->next(json) && split_of_record(JsonParser().parse(path, json));
+    return open_sheet(file, "", rules, {.names = options.names})->next(json) && split_of_record(JsonParser().parse(path, json));
   } catch (const InputError&) {
     return false;
   }
@@ -36,26 +36,26 @@ bool has_split_column(const SourceFile& file, ReaderVersion version, const Table
 }  // namespace
 
 std::unique_ptr<RecordReader> open_records(const SourceFile& file, const std::string& column) {
-  return open_records(file, column, ReaderVersion::kCurrent);
+  return open_records(file, column, ReaderRules());
 }
 
-std::unique_ptr<RecordReader> open_records(const SourceFile& file, const std::string& column, ReaderVersion version) {
-  return open_records(file, column, version, TableOptions());
+std::unique_ptr<RecordReader> open_records(const SourceFile& file, const std::string& column, const ReaderRules& rules) {
+  return open_records(file, column, rules, TableOptions());
 }
 
-std::unique_ptr<RecordReader> open_records(const SourceFile& file, const std::string& column, ReaderVersion version,
+std::unique_ptr<RecordReader> open_records(const SourceFile& file, const std::string& column, const ReaderRules& rules,
                                            const TableOptions& options) {
   if (file.sheet.empty()) {
-    return open_sheet(file, column, version, options);
+    return open_sheet(file, column, rules, options);
   }
   SourceFile whole = file;
   whole.sheet.clear();
   try {
     if (file.kind == SourceKind::kXlsx) {
-      return open_sheet(file, column, version, options);
+      return open_sheet(file, column, rules, options);
     }
   } catch (const UsageError&) {  // there is no such sheet
-    if (!is_training_split(file.sheet) && !has_split_column(whole, version, options)) {
+    if (!is_training_split(file.sheet) && !has_split_column(whole, rules, options)) {
       throw;
     }
   }
@@ -63,7 +63,7 @@ std::unique_ptr<RecordReader> open_records(const SourceFile& file, const std::st
     fail_usage("{}: this command reads whole sheets, and only folders have splits for it: leave out {:?}", file.path.string(),
                file.sheet);
   }
-  return only_split(file, open_sheet(whole, "", version, options), version);
+  return only_split(file, open_sheet(whole, "", rules, options), rules);
 }
 
 std::unique_ptr<RecordReader> open_stored_records(const SourceFile& file, std::unique_ptr<ByteStream> stored,

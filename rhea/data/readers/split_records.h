@@ -13,11 +13,11 @@ inline constexpr const char* kSplitColumn = "split";
 std::optional<std::string> split_of_record(const JsonView& record);
 
 // A record without a value there is for training.
-bool is_in_split(const JsonView& record, const std::string& split, ReaderVersion version = ReaderVersion::kCurrent);
+bool is_in_split(const JsonView& record, const std::string& split, const ReaderRules& rules = {});
 bool is_training_split(const std::string& split);
 
 // Passes on the records of the split file.sheet. Throws UsageError if there is none.
-std::unique_ptr<RecordReader> only_split(const SourceFile& file, std::unique_ptr<RecordReader> records, ReaderVersion version);
+std::unique_ptr<RecordReader> only_split(const SourceFile& file, std::unique_ptr<RecordReader> records, const ReaderRules& rules);
 
 // Reads all records, and counts by their split those that only_split() passes over. Returns none for any other reader.
 std::map<std::string, std::int64_t> count_other_splits(RecordReader& records);

@@ -55,19 +55,19 @@ void reject_media_columns(const SourceFile& file, const RecordReader& records) {
   for (const std::string& name : arrow != nullptr ? arrow->binary_columns() : std::vector<std::string>()) {
     if (names_media(name)) {
       fail_usage("{}: the column {:?} {}", file.path.string(), name,
-                 with_way_to_keep("holds pictures or other media, which a text model cannot see"));
+                 with_way_to_keep("holds pictures or other media, which the model would not see", ReaderRule::kMediaCheck));
     }
   }
 }
 
 class TextFieldReader : public DocumentReader {
  public:
-  TextFieldReader(const SourceFile& file, const SourceOptions& options, ReaderVersion version, const OpenRecords& open)
+  TextFieldReader(const SourceFile& file, const SourceOptions& options, const ReaderRules& rules, const OpenRecords& open)
       : options_(options),
         field_(options.text_field),
         takes_rows_(options.format != nullptr),
         is_arrow_(file.kind == SourceKind::kParquet || file.kind == SourceKind::kArrow),
-        drops_all_nulls_(is_arrow_ && version == ReaderVersion::kVersion1) {
+        drops_all_nulls_(is_arrow_ && !rules.has(ReaderRule::kTypedCells)) {
     try {
       records_ = open(takes_rows_ || keeps_columns(options) ? "" : field_);
     } catch (const MissingColumn& missing) {
@@ -77,7 +77,7 @@ class TextFieldReader : public DocumentReader {
       }
       records_ = open(*column);
     }
-    if (takes_rows_ && version > ReaderVersion::kVersion4 && options.format->named_columns().empty()) {
+    if (takes_rows_ && rules.has(ReaderRule::kMediaCheck) && options.format->named_columns().empty()) {
       reject_media_columns(file, *records_);
     }
   }
@@ -203,15 +203,15 @@ class TextFieldReader : public DocumentReader {
 
 }  // namespace
 
-std::unique_ptr<DocumentReader> open_text_field(const SourceFile& file, const SourceOptions& options, ReaderVersion version) {
+std::unique_ptr<DocumentReader> open_text_field(const SourceFile& file, const SourceOptions& options, const ReaderRules& rules) {
   const TableOptions table{.names = options.format ? options.format->named_columns() : std::vector<std::string>()};
-  return open_text_field(file, options, version,
-                         [&](const std::string& column) { return open_records(file, column, version, table); });
+  return open_text_field(file, options, rules,
+                         [&](const std::string& column) { return open_records(file, column, rules, table); });
 }
 
-std::unique_ptr<DocumentReader> open_text_field(const SourceFile& file, const SourceOptions& options, ReaderVersion version,
+std::unique_ptr<DocumentReader> open_text_field(const SourceFile& file, const SourceOptions& options, const ReaderRules& rules,
                                                 const OpenRecords& open) {
-  return std::make_unique<TextFieldReader>(file, options, version, open);
+  return std::make_unique<TextFieldReader>(file, options, rules, open);
 }
 
 }  // namespace rhea

@@ -16,17 +16,17 @@ namespace {
 
 class ChatFormat : public LogFormat {
  public:
-  ChatFormat(const FormatOptions& options, ChatRenderer renderer, ReaderVersion version, const ChatLines& lines,
+  ChatFormat(const FormatOptions& options, ChatRenderer renderer, const ReaderRules& rules, const ChatLines& lines,
              const ChatLimit& limit)
       : LogFormat(fmt::format("{}, columns {}, {}", options.name == "prompt" ? "prompts and references" : "chat",
                               fmt::join(options.column_map, " "), renderer.describe() + lines.describe() + limit.describe())),
         columns_(mapped_columns(options.column_map)),
-        reader_(options.column_map, /*reads_prompts=*/options.name == "prompt", version),
+        reader_(options.column_map, /*reads_prompts=*/options.name == "prompt", rules),
         renderer_(std::move(renderer)),
         lines_(lines),
         limit_(limit),
-        checks_prompts_(reader_.reads_prompts() && version > ReaderVersion::kVersion3),
-        version_(version) {}
+        checks_prompts_(reader_.reads_prompts() && rules.has(ReaderRule::kRenderedPrompts)),
+        rules_(rules) {}
 
   void add_samples(const JsonView& row, std::vector<Sample>& samples) const override {
     samples.push_back(std::move(read_samples(row).samples.front()));
@@ -41,12 +41,12 @@ class ChatFormat : public LogFormat {
       reject_rendered_prompt(row);
     }
     RecordSamples read{.hashes = hash_messages(chat.messages)};
-    if (version_ > ReaderVersion::kVersion4 && !is_whole_chat(row, chat)) {
+    if (rules_.has(ReaderRule::kBodyCheck) && !is_whole_chat(row, chat)) {
       const bool lacks_reference = reader_.reads_prompts() && content_text(chat.messages.back()).empty();
       const int envelopes = (chat.origin.has_request ? 1 : 0) + (chat.origin.has_reply ? 1 : 0);
       read.envelopes = lacks_reference ? std::nullopt : std::optional(envelopes);
     }
-    lines_.rewrite_reference(chat.messages, version_);
+    lines_.rewrite_reference(chat.messages, rules_);
     const auto render = [&](std::vector<jinja::Value> messages) {
       return renderer_.render(std::move(messages), chat.tools, row.file());
     };
@@ -93,14 +93,14 @@ class ChatFormat : public LogFormat {
   ChatLines lines_;
   ChatLimit limit_;
   bool checks_prompts_;
-  ReaderVersion version_;
+  ReaderRules rules_;
 };
 
 }  // namespace
 
-std::shared_ptr<const SampleFormat> build_chat_format(const FormatOptions& options, ChatRenderer renderer, ReaderVersion version,
-                                                      const ChatLines& lines, const ChatLimit& limit) {
-  return std::make_shared<ChatFormat>(options, std::move(renderer), version, lines, limit);
+std::shared_ptr<const SampleFormat> build_chat_format(const FormatOptions& options, ChatRenderer renderer,
+                                                      const ReaderRules& rules, const ChatLines& lines, const ChatLimit& limit) {
+  return std::make_shared<ChatFormat>(options, std::move(renderer), rules, lines, limit);
 }
 
 }  // namespace rhea

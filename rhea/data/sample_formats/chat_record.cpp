@@ -85,10 +85,10 @@ std::string response_cell(const JsonView& record, const ChatSchema& schema, cons
                           std::set<std::string>& warnings) {
   const std::string_view field = schema.response;
   const auto value = find_field(record, field);
-  if (schema.version > ReaderVersion::kVersion3 && field == "response" && has_predicted_response(record)) {
+  if (schema.rules.has(ReaderRule::kUnguardedMistakes) && field == "response" && has_predicted_response(record)) {
     return with_formula(field_text(record, field));
   }
-  if (!value || !value->is_array() || is_list_response(record, field, schema.version)) {
+  if (!value || !value->is_array() || is_list_response(record, field, schema.rules)) {
     return field_text(record, field);
   }
   const std::string advice =
@@ -107,11 +107,11 @@ std::string response_cell(const JsonView& record, const ChatSchema& schema, cons
 }
 
 bool reads_logs(const ChatSchema& schema) {
-  return schema.version > ReaderVersion::kVersion3;
+  return schema.rules.has(ReaderRule::kLogs);
 }
 
 bool reads_shapes(const ChatSchema& schema) {
-  return schema.version > ReaderVersion::kVersion4;
+  return schema.rules.has(ReaderRule::kLogShapes);
 }
 
 // After messages, a list of content parts is no task's answer.
@@ -120,8 +120,8 @@ ChatRecord reply_of_record(const JsonView& record, const ChatSchema& schema) {
   if (!field || (reads_shapes(schema) && schema.response.ends_with(kWholeList))) {
     return {};
   }
-  const bool is_no_data = field->is_array() && !is_list_response(record, schema.response, schema.version);
-  return read_logged_reply(*field, schema.version, /*may_be_parts=*/is_no_data || schema.has_request || !schema.messages.empty());
+  const bool is_no_data = field->is_array() && !is_list_response(record, schema.response, schema.rules);
+  return read_logged_reply(*field, schema.rules, /*may_be_parts=*/is_no_data || schema.has_request || !schema.messages.empty());
 }
 
 void append_prompt(const JsonView& record, const ChatSchema& schema, const ColumnMap& columns, const std::string& text,
@@ -130,7 +130,7 @@ void append_prompt(const JsonView& record, const ChatSchema& schema, const Colum
   if (is_list_prompt(record, schema.prompt)) {
     messages.push_back(make_message("user", text));
   } else if (text_list(field).empty()) {
-    append_turn(field, "user", text, messages, schema.version);
+    append_turn(field, "user", text, messages, schema.rules);
   } else {
     field.refuse("expected a text or messages, not a list of texts. If the whole list is the prompt, add {}",
                  whole_list_setting(columns, kMappedPromptNames, "prompt", schema.prompt));
@@ -146,8 +146,8 @@ void append_response(const JsonView& record, const ChatSchema& schema, const std
   } else if (!logged.messages.empty()) {
     chat.messages.insert(chat.messages.end(), logged.messages.begin(), logged.messages.end());
     chat.origin.has_reply = true;
-  } else if (text_list(field).empty() && !is_list_response(record, schema.response, schema.version)) {
-    append_turn(field, "assistant", text, chat.messages, schema.version);
+  } else if (text_list(field).empty() && !is_list_response(record, schema.response, schema.rules)) {
+    append_turn(field, "assistant", text, chat.messages, schema.rules);
   } else {
     chat.messages.push_back(make_message("assistant", text));
   }
@@ -219,7 +219,7 @@ ChatRecord read_exchange(const JsonView& record, const ChatSchema& schema, const
     append_history(field_at(record, schema.history), chat.messages);
   }
   const std::size_t history = chat.messages.size();
-  const bool has_key_lists = schema.version == ReaderVersion::kVersion4;
+  const bool has_key_lists = schema.rules.has(ReaderRule::kLogKeys);
   const auto request = has_key_lists ? read_version4_request(field_at(record, schema.prompt)) : std::nullopt;
   if (request && !request->defect.empty()) {
     return *request;
@@ -310,8 +310,8 @@ std::size_t append_reference(const JsonView& record, const ChatSchema& schema, C
   } else if (!logged.defect.empty()) {
     messages.push_back(make_message("assistant", ""));  // it is no reference
     chat.warnings.insert("there is no reference answer, because " + logged.defect);
-  } else if (has_key_text(reference, "role") && !is_list_response(record, schema.response, schema.version)) {
-    append_turn(field_at(record, schema.response), "assistant", reference, messages, schema.version);
+  } else if (has_key_text(reference, "role") && !is_list_response(record, schema.response, schema.rules)) {
+    append_turn(field_at(record, schema.response), "assistant", reference, messages, schema.rules);
   } else {
     messages.push_back(make_message("assistant", reference));
   }
@@ -339,7 +339,7 @@ std::vector<std::string> fields_outside(const JsonView& record, const ChatSchema
 void check_meaning(const JsonView& record, const ChatSchema& schema, const ColumnMap& columns, bool reads_prompts,
                    ChatRecord& chat) {
   if (const auto response = find_field(record, schema.response);
-      response && resembles_answer_list(*response) && !is_list_response(record, schema.response, schema.version)) {
+      response && resembles_answer_list(*response) && !is_list_response(record, schema.response, schema.rules)) {
     chat.warnings.emplace(kLiteralListWarning);
   }
   if (reads_prompts) {
@@ -361,7 +361,7 @@ void check_meaning(const JsonView& record, const ChatSchema& schema, const Colum
 // OpenAI's former API and BFCL call tools functions.
 void claim_tools(const JsonView& record, const ColumnMap& columns, ChatSchema& schema) {
   claim_field(record, schema, schema.tools, std::array{columns.column_of("tools")});
-  if (schema.version == ReaderVersion::kVersion1 || columns.column_of("tools") != "tools") {
+  if (!schema.rules.has(ReaderRule::kToolConventions) || columns.column_of("tools") != "tools") {
     return;
   }
   for (const std::string_view name : {"functions", "function"}) {
@@ -425,7 +425,7 @@ ChatRecord read_whole_chat(const JsonView& record, const ChatSchema& schema) {
   if (is_glaive_schema(record, schema)) {
     return read_glaive_record(record);
   }
-  return {.messages = read_conversation(field_at(record, schema.messages), schema.version)};
+  return {.messages = read_conversation(field_at(record, schema.messages), schema.rules)};
 }
 
 // Without a response, a request may also be the prompt of a pair, or a whole chat in a wrapper.
@@ -474,8 +474,8 @@ bool ChatSchema::uses(std::string_view field) const {
   return std::ranges::find(fields, field) != fields.end();
 }
 
-ChatRecordReader::ChatRecordReader(const std::vector<std::string>& column_map, bool reads_prompts, ReaderVersion version)
-    : columns_(column_map, kMappableChatFields), reads_prompts_(reads_prompts), version_(version) {}
+ChatRecordReader::ChatRecordReader(const std::vector<std::string>& column_map, bool reads_prompts, const ReaderRules& rules)
+    : columns_(column_map, kMappableChatFields), reads_prompts_(reads_prompts), rules_(rules) {}
 
 std::string_view ChatRecordReader::mapped_field(const JsonView& record, std::span<const std::string_view> names) const {
   for (const auto& [name, column] : columns_.entries()) {
@@ -495,7 +495,7 @@ ChatSchema ChatRecordReader::messages_schema(const JsonView& record, const ChatS
                     .response = reads_prompts_ ? found.response : "",
                     .system = found.system,
                     .tools = found.tools,
-                    .version = version_};
+                    .rules = rules_};
   if (is_gemini_chat(field_at(record, schema.messages))) {
     claim_field(record, schema, schema.system, kGeminiSystemNames);
   }
@@ -506,7 +506,7 @@ std::optional<ChatSchema> ChatRecordReader::find_schema(const JsonView& record) 
   ChatSchema schema{.messages = mapped_field(record, kMessagesNames),
                     .prompt = mapped_field(record, kMappedPromptNames),
                     .response = mapped_field(record, kResponseNames),
-                    .version = version_};
+                    .rules = rules_};
   if (schema.response.empty() && is_plain_response(record, schema.messages)) {
     std::swap(schema.response, schema.messages);
   }
@@ -542,7 +542,7 @@ std::optional<ChatSchema> ChatRecordReader::find_schema(const JsonView& record) 
   if (schema.has_request) {
     return !reads_prompts_ && is_other_than_call(record, schema) ? std::nullopt : std::optional(schema);
   }
-  const bool has_key_lists = version_ == ReaderVersion::kVersion4;
+  const bool has_key_lists = rules_.has(ReaderRule::kLogKeys);
   if (has_key_lists && record.has("request") && read_version4_request(record["request"])) {
     claim(schema.prompt, {"request"});
   }
@@ -612,7 +612,7 @@ ChatRecord ChatRecordReader::read(const JsonView& record) const {
 
 ChatRecord ChatRecordReader::read_with_findings(const JsonView& record) const {
   ChatRecord chat = read_unchecked(record);
-  if (version_ <= ReaderVersion::kVersion4 || !chat.defect.empty()) {
+  if (!rules_.has(ReaderRule::kLogShapes) || !chat.defect.empty()) {
     return chat;
   }
   const bool is_predicted =
@@ -621,11 +621,11 @@ ChatRecord ChatRecordReader::read_with_findings(const JsonView& record) const {
   if (std::string defect = is_call && !reads_prompts_ ? failed_call_defect(record) : ""; !defect.empty()) {
     return {.defect = std::move(defect)};
   }
-  if (version_ == ReaderVersion::kWithPictures) {
-    place_pictures(record, chat);
+  if (rules_.has(ReaderRule::kPictures)) {
+    place_pictures(record, rules_, chat);
   }
   chat.origin.has_named_columns = !columns_.entries().empty();
-  ContentFindings findings = check_content(record, chat.messages, chat.unused_fields, chat.origin);
+  ContentFindings findings = check_content(record, chat.messages, chat.unused_fields, chat.origin, rules_);
   findings.warnings.merge(chat.findings.warnings);
   chat.findings = std::move(findings);
   return chat;
@@ -639,7 +639,7 @@ ChatRecord ChatRecordReader::read_unchecked(const JsonView& record) const {
   try {
     schema = require_schema(record);
   } catch (const Error&) {
-    if (version_ <= ReaderVersion::kVersion4 || reads_prompts_ ||
+    if (!rules_.has(ReaderRule::kLogShapes) || reads_prompts_ ||
         !(reports_api_error(record) || maps_response_into_error(record, columns_))) {
       throw;
     }
@@ -678,13 +678,16 @@ ChatRecord ChatRecordReader::read_unchecked(const JsonView& record) const {
     const bool is_gemini = !schema.messages.empty() && is_gemini_chat(field_at(record, schema.messages));
     chat.tools = is_gemini ? with_gemini_functions(read_tools_cell(*tools)) : read_tools_cell(*tools);
   }
-  if (version_ > ReaderVersion::kVersion3) {
+  if (rules_.has(ReaderRule::kLogs)) {
     chat.tools = with_nested_functions(chat.tools);
     interpret_messages(chat.messages, chat.warnings);
   }
-  if (version_ != ReaderVersion::kVersion1) {
+  if (rules_.has(ReaderRule::kToolConventions)) {
     convert_tool_conventions(chat, /*may_list_calls=*/(schema.messages.empty() || (reads_answers && !schema.response.empty())) &&
                                        !reads_prompts_ && !schema.response.ends_with(kWholeList));
+  }
+  if (std::string reasoning = predicted_reasoning(record, schema.response); reads_answers && !reasoning.empty()) {
+    chat.messages.back() = with_field(chat.messages.back(), "reasoning_content", std::move(reasoning));
   }
   chat.unused_fields = fields_outside(record, schema);
   check_meaning(record, schema, columns_, reads_prompts_, chat);

@@ -139,7 +139,11 @@ std::string ColumnMap::advice(const JsonView& row, std::string_view name) const 
   if (std::string layout = layout_advice(row); !layout.empty()) {
     return layout;
   }
-  return fmt::format(". Name the field with {}", setting_with({{std::string(name), "..."}}));
+  const char* of_pairs =
+      name == "chosen"
+          ? ". If a column says which response is better, first swap the pairs so that the better one always has the same field"
+          : "";
+  return fmt::format("{}. Name the field with {}", of_pairs, setting_with({{std::string(name), "..."}}));
 }
 
 }  // namespace rhea

@@ -84,12 +84,12 @@ bool renders_reasoning(const SampleFormat& format, const JsonView& record) {
 
 // Of a pair, the reader returns the chosen chat.
 std::function<ChatRecord(const JsonView&)> chat_reader(const std::vector<std::string>& column_map, std::string_view format,
-                                                       ReaderVersion version) {
+                                                       const ReaderRules& reading) {
   if (!format.starts_with("preference")) {
-    return std::bind_front(&ChatRecordReader::read, ChatRecordReader(column_map, format == "prompt", version));
+    return std::bind_front(&ChatRecordReader::read, ChatRecordReader(column_map, format == "prompt", reading));
   }
-  return [columns = pair_columns(column_map), rules = pair_rules(format), version](const JsonView& record) {
-    const PairRecord pair = read_pair(record, columns, rules, version);
+  return [columns = pair_columns(column_map), rules = pair_rules(format), reading](const JsonView& record) {
+    const PairRecord pair = read_pair(record, columns, rules, reading);
     return pair.defect.empty() ? ChatRecord{.messages = pair.chats[0], .tools = pair.tools} : ChatRecord();
   };
 }
@@ -107,15 +107,15 @@ void warn_of_transcript(const JsonView& record) {
   }
 }
 
-void visit_each_record(std::span<const SourceFile> files, const std::vector<std::string>& columns, ReaderVersion version,
+void visit_each_record(std::span<const SourceFile> files, const std::vector<std::string>& columns, const ReaderRules& reading,
                        bool as_stored, const std::function<bool(const JsonView&)>& visit) {
   JsonParser parser;
-  BatchJoin batches(files, version);
+  BatchJoin batches(files, reading);
   for (const SourceFile& file : files) {
     if (!is_records(file.kind)) {
       continue;
     }
-    const auto records = with_pictures(batches.joined(file, open_records(file, "", version, {.names = columns})), version);
+    const auto records = with_pictures(batches.joined(file, open_records(file, "", reading, {.names = columns})), reading);
     for (std::string json; records->next(json);) {
       if (as_stored) {
         json = stored_record(*records, json);
@@ -132,30 +132,30 @@ void visit_each_record(std::span<const SourceFile> files, const std::vector<std:
 }  // namespace
 
 void visit_records(std::span<const SourceFile> files, const std::function<bool(const JsonView&)>& visit) {
-  visit_each_record(files, {}, ReaderVersion::kCurrent, /*as_stored=*/false, visit);
+  visit_each_record(files, {}, ReaderRules(), /*as_stored=*/false, visit);
 }
 
 void visit_records(std::span<const SourceFile> files, const std::vector<std::string>& columns,
-                   const std::function<bool(const JsonView&)>& visit, ReaderVersion version) {
-  visit_each_record(files, columns, version, /*as_stored=*/false, visit);
+                   const std::function<bool(const JsonView&)>& visit, const ReaderRules& reading) {
+  visit_each_record(files, columns, reading, /*as_stored=*/false, visit);
 }
 
 void visit_stored_records(std::span<const SourceFile> files, const std::function<bool(const JsonView&)>& visit) {
-  visit_each_record(files, {}, ReaderVersion::kCurrent, /*as_stored=*/true, visit);
+  visit_each_record(files, {}, ReaderRules(), /*as_stored=*/true, visit);
 }
 
 DetectedFormat detect_format(std::span<const SourceFile> files, const std::vector<std::string>& column_map,
-                             ReaderVersion version) {
+                             const ReaderRules& reading) {
   if (!files.empty() && files.front().kind == SourceKind::kText) {
     reject_records_named_as_text(files.front());
-    if (version > ReaderVersion::kVersion3) {
+    if (reading.has(ReaderRule::kLogs)) {
       reject_indented_chat(files.front());
     }
   }
-  const ChatRecordReader reader(column_map, /*reads_prompts=*/false, version);
+  const ChatRecordReader reader(column_map, /*reads_prompts=*/false, reading);
   DetectedFormat detected{"text", "plain text"};
   std::exception_ptr first_failure;  // a log may begin with failed calls, which lack the response's field
-  visit_each_record(files, mapped_columns(column_map), version, /*as_stored=*/false, [&](const JsonView& record) {
+  visit_each_record(files, mapped_columns(column_map), reading, /*as_stored=*/false, [&](const JsonView& record) {
     if (is_blank_record(record)) {
       return true;
     }
@@ -164,7 +164,7 @@ DetectedFormat detect_format(std::span<const SourceFile> files, const std::vecto
         detected = {"chat", describe_schema(reader.require_schema(record)) + ", rendered with the chat template"};
       } catch (const Error&) {
         first_failure = first_failure ? first_failure : std::current_exception();
-        return version > ReaderVersion::kVersion4 && reports_api_error(record);
+        return reading.has(ReaderRule::kLogShapes) && reports_api_error(record);
       }
       first_failure = nullptr;
       return false;
@@ -202,13 +202,13 @@ bool holds_text(std::span<const SourceFile> files, const std::vector<std::string
 }
 
 std::vector<AnswerList> read_answer_lists(std::span<const SourceFile> files, const std::vector<std::string>& column_map,
-                                          ReaderVersion version) {
-  const ChatRecordReader reader(column_map, /*reads_prompts=*/false, version);
+                                          const ReaderRules& reading) {
+  const ChatRecordReader reader(column_map, /*reads_prompts=*/false, reading);
   std::vector<AnswerList> lists;
   std::int64_t number = -1;
-  visit_each_record(files, mapped_columns(column_map), version, /*as_stored=*/false, [&](const JsonView& record) {
+  visit_each_record(files, mapped_columns(column_map), reading, /*as_stored=*/false, [&](const JsonView& record) {
     ++number;
-    if (version > ReaderVersion::kVersion4 && reports_api_error(record) && !reader.read(record).defect.empty()) {
+    if (reading.has(ReaderRule::kLogShapes) && reports_api_error(record) && !reader.read(record).defect.empty()) {
       return true;
     }
     const auto schema = reader.find_schema(record);
@@ -216,7 +216,7 @@ std::vector<AnswerList> read_answer_lists(std::span<const SourceFile> files, con
       return false;  // texts, or chats as messages
     }
     const auto response = find_field(record, schema->response);
-    if (!response || text_list(*response).empty() || is_list_response(record, schema->response, version)) {
+    if (!response || text_list(*response).empty() || is_list_response(record, schema->response, reading)) {
       return true;
     }
     const std::vector<jinja::Value> messages = reader.read(record).messages;
@@ -289,9 +289,9 @@ std::string system_prompt_of_chat(const ChatRecord& chat) {
 }
 
 std::optional<std::string> find_common_text(std::span<const SourceFile> files, const std::vector<std::string>& column_map,
-                                            std::string_view format, const TextOfChat& text_of, ReaderVersion version) {
+                                            std::string_view format, const TextOfChat& text_of, const ReaderRules& reading) {
   std::optional<std::string> common;
-  visit_chats(files, column_map, format, version, [&](const ChatRecord& chat) {
+  visit_chats(files, column_map, format, reading, [&](const ChatRecord& chat) {
     const std::string own = text_of(chat);
     common = !own.empty() && common.value_or(own) == own ? std::optional(own) : std::nullopt;
     return common.has_value();
@@ -300,9 +300,9 @@ std::optional<std::string> find_common_text(std::span<const SourceFile> files, c
 }
 
 void visit_chats(std::span<const SourceFile> files, const std::vector<std::string>& column_map, std::string_view format,
-                 ReaderVersion version, const std::function<bool(const ChatRecord&)>& visit) {
-  const auto read = chat_reader(column_map, format, version);
-  visit_each_record(files, mapped_columns(column_map), version, /*as_stored=*/false, [&](const JsonView& record) {
+                 const ReaderRules& reading, const std::function<bool(const ChatRecord&)>& visit) {
+  const auto read = chat_reader(column_map, format, reading);
+  visit_each_record(files, mapped_columns(column_map), reading, /*as_stored=*/false, [&](const JsonView& record) {
     const ChatRecord chat = read(record);
     return chat.messages.empty() || visit(chat);
   });

@@ -49,14 +49,14 @@ ChatTemplate read_prompt_template(const std::string& asked) {
 
 class InstructFormat : public SampleFormat {
  public:
-  InstructFormat(const FormatOptions& options, ChatTemplate prompt, ReaderVersion version)
+  InstructFormat(const FormatOptions& options, ChatTemplate prompt, const ReaderRules& rules)
       : SampleFormat(fmt::format("instruct, columns {}, train on {}, prompt template {:016x}", fmt::join(options.column_map, " "),
                                  name_of(options.train_on), prompt.hash())),
         train_on_(options.train_on),
         columns_(options.column_map),
         prompt_(std::move(prompt)),
         variables_(names_in_tags(prompt_.source())),
-        checks_content_(version > ReaderVersion::kVersion4) {
+        rules_(rules) {
     for (const std::string& name : variables_) {
       if (name != "output") {
         inputs_.emplace_back(columns_.column_of(name));
@@ -67,10 +67,8 @@ class InstructFormat : public SampleFormat {
 
   void add_samples(const JsonView& row, std::vector<Sample>& samples) const override {
     const std::string_view output = columns_.require(row, "output").string();
-    ContentFindings findings;
-    if (checks_content_) {
-      findings = check_template_cells(row, inputs_, {std::string(columns_.column_of("output"))}, !columns_.entries().empty());
-    }
+    ContentFindings findings =
+        check_template_cells(row, inputs_, {std::string(columns_.column_of("output"))}, rules_, !columns_.entries().empty());
     if (const std::string defect = findings.defect(); !defect.empty()) {
       samples.push_back(skipped_sample(defect));
       return;
@@ -140,13 +138,13 @@ class InstructFormat : public SampleFormat {
   ChatTemplate prompt_;
   std::set<std::string> variables_;
   std::vector<std::string> inputs_;  // their columns
-  bool checks_content_;
+  ReaderRules rules_;
 };
 
 }  // namespace
 
-std::shared_ptr<const SampleFormat> build_instruct_format(const FormatOptions& options, ReaderVersion version) {
-  return std::make_shared<InstructFormat>(options, read_prompt_template(options.prompt_template), version);
+std::shared_ptr<const SampleFormat> build_instruct_format(const FormatOptions& options, const ReaderRules& rules) {
+  return std::make_shared<InstructFormat>(options, read_prompt_template(options.prompt_template), rules);
 }
 
 }  // namespace rhea

@@ -155,20 +155,20 @@ std::string response_defect(const JsonView& record, const PairPaths& paths) {
 }
 
 void append_pair_field(const JsonView& field, std::string_view role, const std::string& text, PairChat& messages,
-                       ReaderVersion version) {
+                       const ReaderRules& reading) {
   if (is_gemini_message(field)) {
     std::ranges::move(read_gemini_message(field), std::back_inserter(messages));
   } else if (field.is_object()) {
     messages.push_back(read_message(field));
   } else {
-    append_turn(field, role, text, messages, version);
+    append_turn(field, role, text, messages, reading);
   }
 }
 
 class PairReader {
  public:
-  PairReader(const JsonView& record, const ColumnMap& columns, PairRules rules, ReaderVersion version)
-      : record_(&record), fields_(record, columns, rules), is_current_(rules == PairRules::kCurrent), version_(version) {}
+  PairReader(const JsonView& record, const ColumnMap& columns, PairRules rules, const ReaderRules& reading)
+      : record_(&record), fields_(record, columns, rules), is_current_(rules == PairRules::kCurrent), reading_(reading) {}
 
   PairRecord read() && {
     const PairPaths paths = fields_.take_responses();
@@ -191,7 +191,7 @@ class PairReader {
       }
     }
     pair_.unused_fields = fields_.unused();
-    if (std::string defect = version_ > ReaderVersion::kVersion4 ? check_chats() : ""; !defect.empty()) {
+    if (std::string defect = check_chats(); !defect.empty()) {
       return {.defect = std::move(defect)};
     }
     return std::move(pair_);
@@ -202,7 +202,7 @@ class PairReader {
     for (std::size_t side = 0; side < pair_.chats.size(); ++side) {
       const ContentOrigin origin{
           .has_request = has_request_, .has_reply = has_reply_.at(side), .has_named_columns = fields_.are_named()};
-      ContentFindings findings = check_content(*record_, pair_.chats.at(side), pair_.unused_fields, origin);
+      ContentFindings findings = check_content(*record_, pair_.chats.at(side), pair_.unused_fields, origin, reading_);
       if (std::string defect = findings.defect(); !defect.empty()) {
         return defect;
       }
@@ -211,12 +211,12 @@ class PairReader {
     return {};
   }
 
-  [[nodiscard]] bool reads_logs() const { return version_ > ReaderVersion::kVersion3; }
+  [[nodiscard]] bool reads_logs() const { return reading_.has(ReaderRule::kLogs); }
 
   void read_chats(const PairPaths& paths) {
     for (std::size_t side = 0; side < paths.size(); ++side) {
       const std::string_view path = paths.at(side);
-      const ChatRecord logged = read_logged_reply(field_at(*record_, path), version_, /*may_be_parts=*/false);
+      const ChatRecord logged = read_logged_reply(field_at(*record_, path), reading_, /*may_be_parts=*/false);
       if (!logged.defect.empty()) {
         pair_.defect = logged.defect;
         return;
@@ -224,7 +224,7 @@ class PairReader {
       pair_.chats.at(side) = logged.messages;
       has_reply_.at(side) = !logged.messages.empty();
       if (logged.messages.empty()) {
-        append_pair_field(field_at(*record_, path), "assistant", field_text(*record_, path), pair_.chats.at(side), version_);
+        append_pair_field(field_at(*record_, path), "assistant", field_text(*record_, path), pair_.chats.at(side), reading_);
       }
     }
     const auto is_response = [](const PairChat& chat) { return is_assistant(chat.front()); };
@@ -255,8 +255,8 @@ class PairReader {
       append_history(field_at(*record_, history), messages);
     }
     const JsonView field = field_at(*record_, path);
-    const auto request = read_logged_request(field, find_field(*record_, chosen), version_);
-    if (request && (request->defect.empty() || version_ > ReaderVersion::kVersion4)) {
+    const auto request = read_logged_request(field, find_field(*record_, chosen), reading_);
+    if (request && (request->defect.empty() || reading_.has(ReaderRule::kLogShapes))) {
       has_request_ = true;
       pair_.defect = request->defect;
       pair_.warnings.insert(request->warnings.begin(), request->warnings.end());
@@ -267,14 +267,14 @@ class PairReader {
     const std::string input = field.is_array() || field.is_object() ? "" : fields_.take_input();
     const std::string text = with_input(field_text(*record_, path), input);
     if (!is_current_) {
-      append_pair_field(field, "user", text, messages, version_);
+      append_pair_field(field, "user", text, messages, reading_);
       return messages;
     }
     pair_.defect = cell_defect("prompt", text);
     check_input(input, pair_.warnings);
     if (!append_transcript(text, messages)) {
       const auto enclosed = field.is_object() ? field.find("messages") : std::nullopt;
-      append_pair_field(enclosed.value_or(field), "user", text, messages, version_);
+      append_pair_field(enclosed.value_or(field), "user", text, messages, reading_);
     }
     drop_repeated_response(messages);
     return messages;
@@ -320,7 +320,7 @@ class PairReader {
   const JsonView* record_;
   PairFields fields_;
   bool is_current_;
-  ReaderVersion version_;
+  ReaderRules reading_;
   PairRecord pair_;
   bool has_request_ = false;
   std::array<bool, 2> has_reply_ = {};
@@ -378,8 +378,8 @@ std::optional<PairPaths> find_pair_fields(const JsonView& record, const ColumnMa
   return is_ranked ? std::optional(PairPaths{"output[0]", "output[1]"}) : find_scored_completions(record);
 }
 
-PairRecord read_pair(const JsonView& record, const ColumnMap& columns, PairRules rules, ReaderVersion version) {
-  return PairReader(record, columns, rules, version).read();
+PairRecord read_pair(const JsonView& record, const ColumnMap& columns, PairRules rules, const ReaderRules& reading) {
+  return PairReader(record, columns, rules, reading).read();
 }
 
 TextPair read_text_pair(const JsonView& record, const ColumnMap& columns, PairRules rules) {

@@ -41,7 +41,7 @@ std::optional<std::array<std::string_view, 2>> find_pair_fields(const JsonView& 
 
 // Both throw Error that begins with the record's place.
 PairRecord read_pair(const JsonView& record, const ColumnMap& columns, PairRules rules = PairRules::kCurrent,
-                     ReaderVersion version = ReaderVersion::kCurrent);
+                     const ReaderRules& reading = {});
 TextPair read_text_pair(const JsonView& record, const ColumnMap& columns, PairRules rules);
 
 }  // namespace rhea

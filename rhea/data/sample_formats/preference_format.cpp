@@ -41,24 +41,24 @@ bool mask_shared_messages(PairRecord& pair) {
 
 class PreferenceFormat : public SampleFormat {
  public:
-  PreferenceFormat(const FormatOptions& options, ChatRenderer renderer, ReaderVersion version, const ChatLines& lines)
+  PreferenceFormat(const FormatOptions& options, ChatRenderer renderer, const ReaderRules& reading, const ChatLines& lines)
       : SampleFormat(fmt::format("{} pairs, columns {}, {}", options.name, fmt::join(options.column_map, " "),
                                  renderer.describe() + lines.describe())),
         columns_(pair_columns(options.column_map)),
         rules_(pair_rules(options.name)),
         renderer_(std::move(renderer)),
-        scores_from_parting_(options.train_on == TrainOn::kLast && version > ReaderVersion::kVersion3),
-        version_(version),
+        scores_from_parting_(options.train_on == TrainOn::kLast && reading.has(ReaderRule::kPartingPairs)),
+        reading_(reading),
         lines_(lines) {}
 
   void add_samples(const JsonView& row, std::vector<Sample>& samples) const override {
-    PairRecord pair = read_pair(row, columns_, rules_, version_);
+    PairRecord pair = read_pair(row, columns_, rules_, reading_);
     if (!pair.defect.empty()) {
       samples.push_back(skipped_sample(pair.defect));
       return;
     }
-    lines_.rewrite_response(pair.chats[0], version_);
-    lines_.rewrite_response(pair.chats[1], version_);
+    lines_.rewrite_response(pair.chats[0], reading_);
+    lines_.rewrite_response(pair.chats[1], reading_);
     const bool has_rounds = scores_from_parting_ && mask_shared_messages(pair);
     const auto render = [&](std::vector<jinja::Value>& chat) {
       return has_rounds ? renderer_.render_all_responses(std::move(chat), pair.tools, row.file())
@@ -75,7 +75,7 @@ class PreferenceFormat : public SampleFormat {
   }
 
   void hash_prompt(const JsonView& row, PromptHashes& hashes) const override {
-    hashes = hash_messages(read_pair(row, columns_, rules_, version_).chats[0]);
+    hashes = hash_messages(read_pair(row, columns_, rules_, reading_).chats[0]);
   }
 
  private:
@@ -83,7 +83,7 @@ class PreferenceFormat : public SampleFormat {
   PairRules rules_;
   ChatRenderer renderer_;
   bool scores_from_parting_;
-  ReaderVersion version_;
+  ReaderRules reading_;
   ChatLines lines_;
 };
 
@@ -108,13 +108,13 @@ std::size_t before_last_word(std::string_view text) {
 
 class PreferenceTextFormat : public SampleFormat {
  public:
-  PreferenceTextFormat(const FormatOptions& options, ReaderVersion version)
+  PreferenceTextFormat(const FormatOptions& options, const ReaderRules& reading)
       : SampleFormat(fmt::format("{}, columns {}, train on {}", options.name, fmt::join(options.column_map, " "),
                                  name_of(options.train_on))),
         columns_(options.column_map, std::vector<std::string>{"prompt", "input", "chosen", "rejected"}),
         rules_(pair_rules(options.name)),
         trains_on_prompt_(options.train_on == TrainOn::kAll),
-        checks_content_(version > ReaderVersion::kVersion4) {}
+        reading_(reading) {}
 
   void add_samples(const JsonView& row, std::vector<Sample>& samples) const override {
     TextPair pair = read_text_pair(row, columns_, rules_);
@@ -148,29 +148,26 @@ class PreferenceTextFormat : public SampleFormat {
 
  private:
   [[nodiscard]] ContentFindings check(const JsonView& row, const TextPair& pair) const {
-    if (!checks_content_) {
-      return {};
-    }
     const std::array messages = {make_message("user", pair.prompt.value_or("")), make_message("assistant", pair.responses[0]),
                                  make_message("assistant", pair.responses[1])};
-    return check_content(row, messages, pair.unused_fields, {.has_named_columns = !columns_.entries().empty()});
+    return check_content(row, messages, pair.unused_fields, {.has_named_columns = !columns_.entries().empty()}, reading_);
   }
 
   ColumnMap columns_;
   PairRules rules_;
   bool trains_on_prompt_;
-  bool checks_content_;
+  ReaderRules reading_;
 };
 
 }  // namespace
 
-std::shared_ptr<const SampleFormat> build_preference_text_format(const FormatOptions& options, ReaderVersion version) {
-  return std::make_shared<PreferenceTextFormat>(options, version);
+std::shared_ptr<const SampleFormat> build_preference_text_format(const FormatOptions& options, const ReaderRules& reading) {
+  return std::make_shared<PreferenceTextFormat>(options, reading);
 }
 
 std::shared_ptr<const SampleFormat> build_preference_format(const FormatOptions& options, ChatRenderer renderer,
-                                                            ReaderVersion version, const ChatLines& lines) {
-  return std::make_shared<PreferenceFormat>(options, std::move(renderer), version, lines);
+                                                            const ReaderRules& reading, const ChatLines& lines) {
+  return std::make_shared<PreferenceFormat>(options, std::move(renderer), reading, lines);
 }
 
 }  // namespace rhea

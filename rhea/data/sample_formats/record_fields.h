@@ -46,7 +46,7 @@ std::string system_text(const JsonView& record, std::string_view path);
 std::string system_text(const JsonView& value);
 
 // Reads a list of messages in the form of OpenAI's APIs, ShareGPT or Gemini, or the JSON text of one.
-std::vector<jinja::Value> read_conversation(const JsonView& field, ReaderVersion version);
+std::vector<jinja::Value> read_conversation(const JsonView& field, const ReaderRules& rules);
 
 // Returns the turns of "Human: ... Assistant: ... Human: ... Assistant:", a prompt of Anthropic's HH-RLHF. Empty for other text.
 std::vector<jinja::Value> transcript_turns(std::string_view prompt);
@@ -59,6 +59,6 @@ bool has_key_text(const std::string& text, std::string_view key);
 
 // Appends `text` as one message of `role`, unless the field is a list of messages, as in TRL's conversational datasets.
 void append_turn(const JsonView& field, std::string_view role, const std::string& text, std::vector<jinja::Value>& messages,
-                 ReaderVersion version);
+                 const ReaderRules& rules);
 
 }  // namespace rhea

@@ -8,50 +8,50 @@
 namespace rhea {
 
 std::shared_ptr<const SampleFormat> build_sample_format(const FormatOptions& options, const Tokenizer& tokenizer,
-                                                        const std::filesystem::path& tokenizer_path, ReaderVersion version,
+                                                        const std::filesystem::path& tokenizer_path, const ReaderRules& rules,
                                                         const ChatLines& lines, const ChatLimit& limit) {
   if (options.name == "text") {
     return nullptr;
   }
   if (options.name == "instruct") {
-    return build_instruct_format(options, version);
+    return build_instruct_format(options, rules);
   }
   if (options.name.starts_with("preference_text")) {
-    return build_preference_text_format(options, version);
+    return build_preference_text_format(options, rules);
   }
   ChatRenderer renderer = build_chat_renderer(options, tokenizer, tokenizer_path);
   if (options.name == "table") {
     const TableSpec table = parse_table_spec(options.prompt_template);
-    return std::make_shared<TableFormat>(table, table, std::move(renderer), version);
+    return std::make_shared<TableFormat>(table, table, std::move(renderer), rules);
   }
   if (options.name == "chat" || options.name == "prompt") {
-    return build_chat_format(options, std::move(renderer), version, lines, options.name == "chat" ? limit : ChatLimit());
+    return build_chat_format(options, std::move(renderer), rules, lines, options.name == "chat" ? limit : ChatLimit());
   }
   if (options.name == "preference" || options.name == "preference_v1") {
-    return build_preference_format(options, std::move(renderer), version, lines);
+    return build_preference_format(options, std::move(renderer), rules, lines);
   }
   fail_usage("dataset.format = \"{}\": expected text, instruct, chat, prompt or preference", options.name);
 }
 
 std::shared_ptr<const SampleFormat> build_sample_format(const FormatOptions& options, const Tokenizer& tokenizer,
                                                         const std::filesystem::path& tokenizer_path) {
-  return build_sample_format(options, tokenizer, tokenizer_path, ReaderVersion::kCurrent);
+  return build_sample_format(options, tokenizer, tokenizer_path, ReaderRules());
 }
 
 std::shared_ptr<const SampleFormat> build_chat_format(const FormatOptions& options, ChatRenderer renderer) {
-  return build_chat_format(options, std::move(renderer), ReaderVersion::kCurrent);
+  return build_chat_format(options, std::move(renderer), ReaderRules());
 }
 
 std::shared_ptr<const SampleFormat> build_preference_format(const FormatOptions& options, ChatRenderer renderer) {
-  return build_preference_format(options, std::move(renderer), ReaderVersion::kCurrent);
+  return build_preference_format(options, std::move(renderer), ReaderRules());
 }
 
 std::shared_ptr<const SampleFormat> build_instruct_format(const FormatOptions& options) {
-  return build_instruct_format(options, ReaderVersion::kCurrent);
+  return build_instruct_format(options, ReaderRules());
 }
 
 std::shared_ptr<const SampleFormat> build_preference_text_format(const FormatOptions& options) {
-  return build_preference_text_format(options, ReaderVersion::kCurrent);
+  return build_preference_text_format(options, ReaderRules());
 }
 
 ChatRenderer build_chat_renderer(const FormatOptions& options, const Tokenizer& tokenizer,

@@ -14,7 +14,7 @@ struct StreamOptions {
   SourceOptions sources;
   std::filesystem::path cache_folder;
   std::uint64_t window_bytes = 0;  // of files as they are stored
-  ReaderVersion version = ReaderVersion::kCurrent;
+  ReaderRules rules = {};
 };
 
 // The records that belong to the stored bytes [begin, end) of a file; slice_reader.h says which these are.

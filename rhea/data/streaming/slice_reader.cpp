@@ -121,7 +121,7 @@ class SequentialSlices final : public RecordReader {
 
 class ParquetSlices final : public RecordReader {
  public:
-  ParquetSlices(SlicedFile& file, const std::string& column, ReaderVersion version) : file_(&file) {
+  ParquetSlices(SlicedFile& file, const std::string& column, const ReaderRules& rules) : file_(&file) {
     const auto read = [&file](std::uint64_t offset, std::span<char> out) { file.read(offset, out); };
     const auto first_row = [this](std::int64_t num_rows) {
       num_rows_ = num_rows;
@@ -129,7 +129,7 @@ class ParquetSlices final : public RecordReader {
       return row_;
     };
     records_ =
-        open_parquet_records(file.source(), column, {.size = file.source().size, .read = read, .first_row = first_row}, version);
+        open_parquet_records(file.source(), column, {.size = file.source().size, .read = read, .first_row = first_row}, rules);
   }
 
   bool next(std::string& json) override {
@@ -168,7 +168,7 @@ class SliceDocuments final : public SliceReader {
   bool next(DocumentPart& part) override {
     try {
       if (documents_ == nullptr) {
-        documents_ = open_text_field(file_.source(), options_->sources, options_->version,
+        documents_ = open_text_field(file_.source(), options_->sources, options_->rules,
                                      [this](const std::string& column) { return open(column); });
       }
       return documents_->next(part);
@@ -187,7 +187,7 @@ class SliceDocuments final : public SliceReader {
 
   std::unique_ptr<RecordReader> open(const std::string& column) {
     if (is_parquet()) {
-      return std::make_unique<ParquetSlices>(file_, column, options_->version);
+      return std::make_unique<ParquetSlices>(file_, column, options_->rules);
     }
     return std::make_unique<SequentialSlices>(file_);
   }

@@ -95,7 +95,7 @@ std::uint64_t WindowCache::key_of(const StreamWindow& window) const {
     ranges += fmt::format("{}-{} ", slice.begin, slice.end);
   }
   return xxh64(ranges +
-               std::to_string(tokens_key(files, stream_->options().sources, stream_->tokenizer(), stream_->options().version)));
+               std::to_string(tokens_key(files, stream_->options().sources, stream_->tokenizer(), stream_->options().rules)));
 }
 
 fs::path WindowCache::path_of(std::uint64_t key, std::string_view extension) const {

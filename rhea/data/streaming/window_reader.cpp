@@ -47,7 +47,7 @@ class WindowDocuments final : public DocumentReader {
         file.path =
             listed.hub->fetch(file.path, downloads_ / std::to_string(index) / file.path.filename(), work_->stop.get_token());
       }
-      whole_ = open_documents({&file, 1}, stream_->options().sources, stream_->options().version);
+      whole_ = open_documents({&file, 1}, stream_->options().sources, stream_->options().rules);
     }
     return *whole_;
   }

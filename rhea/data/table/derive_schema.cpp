@@ -7,6 +7,7 @@
 #include "rhea/data/readers/tables/table_reader.h"
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/data/sample_formats/checks/content_check.h"
+#include "rhea/data/sample_formats/column_map.h"
 #include "rhea/data/sample_formats/detect_format.h"
 #include "rhea/data/sample_formats/record_fields.h"
 #include "rhea/data/table/predicted_sheet.h"
@@ -47,7 +48,11 @@ void require_columns_in(const TableRecords& rows, std::optional<std::size_t> fil
     rows.visit(look);
   }
   if (present.empty()) {
-    fail_usage("{}: {} needs rows with named columns, as in .csv, .xlsx, .jsonl or .parquet", path, key);
+    const auto table = std::ranges::find_if(rows.files(), is_records, &SourceFile::kind);
+    const std::string advice = table == rows.files().end() || table->path == path
+                                   ? ""
+                                   : ". To read only the table, give " + shell_setting("dataset.path", table->path.string());
+    fail_usage("{}: {} needs rows with named columns, as in .csv, .xlsx, .jsonl or .parquet{}", path, key, advice);
   }
   if (!missing.empty()) {
     std::string advice = suggestion(nearest_names(missing.front(), present));
@@ -86,12 +91,12 @@ std::map<std::string, ColumnKind> declared_kinds(const DatasetConfig& dataset, c
 // The cell of a skipped row must not become a label. Throws UsageError if all rows are skipped.
 void visit_understood_rows(const TableRecords& rows, const DatasetConfig& dataset, const ColumnNames& outputs,
                            const std::function<void(const JsonView&, const SourceFile&)>& visit) {
-  const bool checks_content = reader_version(dataset) > ReaderVersion::kVersion4;
+  const ReaderRules rules = reader_rules(dataset);
   std::string first_defect;
   bool has_rows = false;
   for (std::size_t file = 0; file < rows.files().size(); ++file) {
     rows.visit_file(file, [&](const JsonView& record) {
-      const std::string defect = checks_content ? check_cells(record, dataset.inputs, outputs).defect() : "";
+      const std::string defect = check_cells(record, dataset.inputs, outputs, rules).defect();
       if (defect.empty()) {
         has_rows = true;
         visit(record, rows.files()[file]);

@@ -8,6 +8,7 @@
 #include "rhea/data/table/kind_survey.h"
 #include "rhea/data/table/predicted_sheet.h"
 #include "rhea/data/table/table_example.h"
+#include "rhea/tokenizers/text/unicode.h"
 
 #include <algorithm>
 #include <cmath>
@@ -104,11 +105,18 @@ bool holds_labels(const TableSpec& table, const std::string& name, const SeenLab
   return kind == ColumnKind::kLabel || kind == ColumnKind::kSet || has_classes || has_long_tail;
 }
 
+// As 0 and 0.0, or two encodings of an accent. Scoring takes them as equal, but a model learns both.
+std::optional<std::string> equal_plainer_label(const std::string& value, const ValueCounts& counts) {
+  const std::string plain = to_normal_form(NormalForm::kNfc, value.ends_with(".0") ? value.substr(0, value.size() - 2) : value);
+  return plain != value && counts.contains(plain) ? std::optional(plain) : std::nullopt;
+}
+
 void warn_of_spellings(const std::string& column, const SeenLabels& seen) {
   constexpr int kMostWarnings = 5;
   int warnings = 0;
   for (const auto& [label, count] : seen.counts) {
-    if (const auto intended = intended_label(label, seen.counts); intended && ++warnings <= kMostWarnings) {
+    const std::optional<std::string> equal = equal_plainer_label(label, seen.counts);
+    if (const auto intended = equal ? equal : intended_label(label, seen.counts); intended && ++warnings <= kMostWarnings) {
       warn_about("data", "{}: the column {:?} has {:?} in {} of its rows and {:?} in {}. If they are one label, correct the data",
                  seen.first_places.at(label), column, label, count, *intended, seen.counts.at(*intended));
     }

@@ -56,7 +56,7 @@ std::vector<std::string> prediction_columns(const JsonView& record) {
   std::vector<std::string> columns;
   for (const std::string_view name : is_predicted_row(record) ? record.names() : std::vector<std::string_view>()) {
     if (name.starts_with(kPredictedPrefix) || name.ends_with("confidence") || name == "confidence_kind" ||
-        name == "prediction_note") {
+        name == "prediction_note" || name == "prediction_reasoning") {
       columns.emplace_back(name);
     }
   }
@@ -75,6 +75,15 @@ bool is_predicted_text(const JsonView& record, std::string_view text) {
     return field.second.is_string() && trimmed(field.second.string()) == trimmed(text) &&
            !note_of_column(record, field.first).empty();
   });
+}
+
+std::string reasoning_column_beside(std::string_view note) {
+  return std::string(note.substr(0, note.rfind('_'))) + "_reasoning";
+}
+
+std::string predicted_reasoning(const JsonView& record, std::string_view column) {
+  const std::string_view note = is_predicted_row(record) ? note_of_column(record, column) : "";
+  return note.empty() ? "" : with_formula(table_cell(record, reasoning_column_beside(note)));
 }
 
 bool has_predicted_column(const JsonView& record, const std::string& output) {

@@ -20,6 +20,11 @@ bool is_cut_off_prediction(const JsonView& record);
 // Tells whether `rhea predict` has written this response. What else the record says of a call is then about an earlier one.
 bool is_predicted_text(const JsonView& record, std::string_view text);
 
+// Returns the name of the column with the reasoning of the prediction that has this note.
+std::string reasoning_column_beside(std::string_view note);
+// Returns the reasoning that led to the response in this column; empty if there is none.
+std::string predicted_reasoning(const JsonView& record, std::string_view column);
+
 bool has_predicted_column(const JsonView& record, const std::string& output);
 
 // Returns the cells, without the apostrophe that has kept a predicted one from being a formula. A `response` that

@@ -33,14 +33,14 @@ std::string describe_table_layout(TableSpec spec) {
 
 }  // namespace
 
-TableFormat::TableFormat(TableSpec spec, const TableSchema& in_file, ChatRenderer renderer, ReaderVersion version)
+TableFormat::TableFormat(TableSpec spec, const TableSchema& in_file, ChatRenderer renderer, const ReaderRules& rules)
     : SampleFormat(fmt::format("table {} from {} and {}, {}", describe_table_layout(spec), in_file.inputs, in_file.output_names(),
                                renderer.describe())),
       spec_(std::move(spec)),
       inputs_(in_file.inputs),
       outputs_(in_file.output_names()),
       renderer_(std::move(renderer)),
-      version_(version) {}
+      rules_(rules) {}
 
 void TableFormat::add_samples(const JsonView& record, std::vector<Sample>& samples) const {
   const TableExample row = read(record);
@@ -90,9 +90,7 @@ std::vector<std::string> TableFormat::output_columns(const JsonView& record) con
 
 TableExample TableFormat::read(const JsonView& record) const {
   TableExample row = read_cells(record);
-  if (version_ > ReaderVersion::kVersion4) {
-    row.findings = check_cells(record, inputs_, output_columns(record));
-  }
+  row.findings = check_cells(record, inputs_, output_columns(record), rules_);
   return row;
 }
 

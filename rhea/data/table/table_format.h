@@ -23,7 +23,7 @@ using VisitRows = std::function<void(const RowVisitor&)>;  // makes one pass ove
 class TableFormat : public SampleFormat {
  public:
   // `in_file` is the same table under the names that the records have.
-  TableFormat(TableSpec spec, const TableSchema& in_file, ChatRenderer renderer, ReaderVersion version);
+  TableFormat(TableSpec spec, const TableSchema& in_file, ChatRenderer renderer, const ReaderRules& rules);
 
   void add_samples(const JsonView& record, std::vector<Sample>& samples) const override;
   void hash_prompt(const JsonView& record, PromptHashes& hashes) const override;
@@ -48,7 +48,7 @@ class TableFormat : public SampleFormat {
   std::vector<std::string> inputs_;
   std::vector<std::string> outputs_;
   ChatRenderer renderer_;
-  ReaderVersion version_;
+  ReaderRules rules_;
 };
 
 }  // namespace rhea

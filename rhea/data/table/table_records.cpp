@@ -30,7 +30,7 @@ void TableRecords::Close::operator()(std::FILE* file) const {
 }
 
 TableRecords::TableRecords(const DatasetConfig& dataset, Reads reads)
-    : files_(dataset_files(dataset, dataset.path)), header_(dataset.inputs), version_(reader_version(dataset)) {
+    : files_(dataset_files(dataset, dataset.path)), header_(dataset.inputs), rules_(reader_rules(dataset)) {
   header_.insert(header_.end(), dataset.outputs.begin(), dataset.outputs.end());
   std::erase(header_, "*");
   std::int64_t bytes = 0;
@@ -52,7 +52,7 @@ bool TableRecords::write_copy() {
                  offset <= kMostCopiedBytes;
       return is_whole;
     };
-    visit_records(std::span(&files_[i], 1), header_, write, version_);
+    visit_records(std::span(&files_[i], 1), header_, write, rules_);
     offsets_.push_back(offset);
   }
   return is_whole && std::fflush(copy_.get()) == 0;
@@ -70,7 +70,7 @@ void TableRecords::visit(const Visitor& visitor) const {
 
 void TableRecords::visit_file(std::size_t file, const Visitor& visitor) const {
   if (copy_ == nullptr || std::fseek(copy_.get(), offsets_[file], SEEK_SET) != 0) {
-    visit_records(std::span(&files_[file], 1), header_, visitor, version_);
+    visit_records(std::span(&files_[file], 1), header_, visitor, rules_);
     return;
   }
   JsonParser parser;

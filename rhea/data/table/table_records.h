@@ -34,7 +34,7 @@ class TableRecords {
 
   std::vector<SourceFile> files_;
   std::vector<std::string> header_;
-  ReaderVersion version_;
+  ReaderRules rules_;
   std::unique_ptr<std::FILE, Close> copy_;
   std::vector<std::int64_t> offsets_ = {0};  // of each file in the copy, and its end
 };

@@ -109,7 +109,8 @@ void TableSurvey::add_row(const std::string& prompt, std::span<const std::string
       continue;
     }
     const bool is_quoted = find_quotation(prompt, cells[i]) != std::string::npos;
-    columns_[i].types.insert(is_text(i) ? CellType::kText : type_of_text(cells[i]));
+    const CellType spelled = type_of_text(cells[i]);
+    columns_[i].types.insert(is_text(i) && spelled != CellType::kJson ? CellType::kText : spelled);  // JSON may stand in a string
     columns_[i].all.add(is_quoted);
     if (is_evidence) {
       columns_[i].add_trained(cells[i], is_quoted);

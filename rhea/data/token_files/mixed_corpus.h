@@ -10,6 +10,6 @@ namespace rhea {
 // Opens the parts as open_corpus() does, as one corpus. A part without a format is text, and is stored between its bos_id and
 // eos_id. Throws UsageError for shards of tokens.
 std::shared_ptr<const TokenCorpus> open_mixed_corpus(std::span<const SourceOptions> parts, const Tokenizer& tokenizer,
-                                                     const std::filesystem::path& cache_folder, ReaderVersion version);
+                                                     const std::filesystem::path& cache_folder, const ReaderRules& rules);
 
 }  // namespace rhea

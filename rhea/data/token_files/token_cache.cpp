@@ -45,15 +45,14 @@ bool has_columns_file(const SourceOptions& options) {
 }
 
 // Everything that the documents depend on.
-std::string describe(std::span<const SourceFile> files, const SourceOptions& options, ReaderVersion version) {
+std::string describe(std::span<const SourceFile> files, const SourceOptions& options, const ReaderRules& rules) {
   std::string text = fmt::format("text_field={} document_start={} format={} bos={} eos={}\n", options.text_field,
                                  options.document_start, options.format != nullptr ? options.format->description() : "text",
                                  options.bos_id.value_or(-1), options.eos_id.value_or(-1));
   for (const SourceFile& file : files) {
     text += fmt::format("{} {} {}\n", fs::absolute(file.path).lexically_normal().string(), file.size, file.modified);
-    text += is_records(file.kind)
-                ? fmt::format("version={}.{} sheet={}\n", kRecordReadingVersion, static_cast<int>(version), file.sheet)
-                : "";
+    text +=
+        is_records(file.kind) ? fmt::format("version={}.{} sheet={}\n", kRecordReadingVersion, rules.identity(), file.sheet) : "";
   }
   if (has_columns_file(options)) {
     text += fmt::format("columns={} weight_column={} with prompt, cell, record and exchange hashes\n", options.columns,
@@ -63,14 +62,14 @@ std::string describe(std::span<const SourceFile> files, const SourceOptions& opt
 }
 
 std::string describe_pictures(std::span<const SourceFile> files, const SourceOptions& options, const Tokenizer& tokenizer,
-                              ReaderVersion version) {
+                              const ReaderRules& rules) {
   const ImageProcessor* processor = tokenizer.image_processor();
   if (processor == nullptr) {
     return {};
   }
-  const bool has_pictures = version == ReaderVersion::kWithPictures && options.format != nullptr;
+  const bool has_pictures = rules.has(ReaderRule::kPictures) && options.format != nullptr;
   return fmt::format(" pictures={} in {} {} {} {} {}",
-                     has_pictures ? hash_with_pictures(files, options.format->named_columns()) : 0, processor->cell_pixels,
+                     has_pictures ? hash_with_pictures(files, options.format->named_columns(), rules) : 0, processor->cell_pixels,
                      processor->cell_tokens, processor->tiles_per_edge, processor->fewest_pixels, processor->most_pixels);
 }
 
@@ -168,9 +167,9 @@ struct CorpusFile {
 };
 
 CorpusFile open_or_make(std::span<const SourceFile> files, const SourceOptions& options, const Tokenizer& tokenizer,
-                        const fs::path& folder, int threads, ReaderVersion version, bool stores_framing,
+                        const fs::path& folder, int threads, const ReaderRules& rules, bool stores_framing,
                         std::int64_t passage_bytes = 0) {
-  std::uint64_t key = tokens_key(files, options, tokenizer, version, stores_framing);
+  std::uint64_t key = tokens_key(files, options, tokenizer, rules, stores_framing);
   if (passage_bytes > 0) {
     key = hash_name(fmt::format("{} passages={}", key, passage_bytes));
   }
@@ -190,8 +189,8 @@ CorpusFile open_or_make(std::span<const SourceFile> files, const SourceOptions& 
   fs::remove(columns_of(path));
   const auto start = std::chrono::steady_clock::now();
   log_info("tokenizing {} ({} file{}) into {}", name_of(options), files.size(), files.size() == 1 ? "" : "s", path.string());
-  const TokenCounts counts = write_cache(path, key, *open_documents(files, options, version, passage_bytes), options, tokenizer,
-                                         threads, stores_framing);
+  const TokenCounts counts =
+      write_cache(path, key, *open_documents(files, options, rules, passage_bytes), options, tokenizer, threads, stores_framing);
   const std::chrono::duration<double> seconds = std::chrono::steady_clock::now() - start;
   log_info("{} documents, {} tokens in {:.1f} s", counts.documents, counts.tokens, seconds.count());
   return {open_cached(path, key, options, cache), cache.with_file(path)};
@@ -245,8 +244,8 @@ std::shared_ptr<const TokenCorpus> corpus_of(std::string name, const Tokenizer& 
 }
 
 fs::path find_or_train_tokenizer(const BpeTrainOptions& train, const SourceOptions& sources, const fs::path& cache_folder,
-                                 ReaderVersion version) {
-  const std::vector<SourceFile> files = find_sources(sources, version, /*names_stray_files=*/false);
+                                 const ReaderRules& rules) {
+  const std::vector<SourceFile> files = find_sources(sources, rules, /*names_stray_files=*/false);
   if (files.front().kind == SourceKind::kTokenShard) {
     const std::string path = read_shard_record(files.front().folder()).value_or(ShardRecord()).tokenizer.path;
     fail_usage(
@@ -254,12 +253,12 @@ fs::path find_or_train_tokenizer(const BpeTrainOptions& train, const SourceOptio
         "tokenizer.path{}{}",
         name_of(sources), path.empty() ? "" : "=", path);
   }
-  const std::uint64_t key = hash_name(fmt::format("{}{} {} {}", describe(files, sources, version), train.vocab_size,
-                                                  train.pattern, fmt::join(train.special_tokens, " ")));
+  const std::uint64_t key = hash_name(fmt::format("{}{} {} {}", describe(files, sources, rules), train.vocab_size, train.pattern,
+                                                  fmt::join(train.special_tokens, " ")));
   const fs::path path = cache_folder / fmt::format("tokenizer-{:016x}.json", key);
   if (const auto lock = lock_unless_found_or_stopped(path, [&] { return path_exists(path); })) {
     log_info("training a tokenizer with vocabulary size {} on {} into {}", train.vocab_size, name_of(sources), path.string());
-    write_file_atomically(path, train_tokenizer(*open_documents(files, sources, version), train));
+    write_file_atomically(path, train_tokenizer(*open_documents(files, sources, rules), train));
   }
   return path;
 }
@@ -267,9 +266,9 @@ fs::path find_or_train_tokenizer(const BpeTrainOptions& train, const SourceOptio
 }  // namespace
 
 std::uint64_t tokens_key(std::span<const SourceFile> files, const SourceOptions& options, const Tokenizer& tokenizer,
-                         ReaderVersion version, bool stores_framing) {
-  return hash_name(fmt::format("{}tokenizer={:x}{}{}", describe(files, options, version), tokenizer.hash(),
-                               stores_framing ? " framed" : "", describe_pictures(files, options, tokenizer, version)));
+                         const ReaderRules& rules, bool stores_framing) {
+  return hash_name(fmt::format("{}tokenizer={:x}{}{}", describe(files, options, rules), tokenizer.hash(),
+                               stores_framing ? " framed" : "", describe_pictures(files, options, tokenizer, rules)));
 }
 
 std::unique_ptr<const TokenFile> find_tokens(const fs::path& path, std::uint64_t key, const SourceOptions& options) {
@@ -285,31 +284,31 @@ std::unique_ptr<const TokenFile> write_tokens(const fs::path& path, std::uint64_
 }
 
 std::shared_ptr<const TokenCorpus> open_corpus(const SourceOptions& options, const Tokenizer& tokenizer,
-                                               const fs::path& cache_folder, int threads, ReaderVersion version,
+                                               const fs::path& cache_folder, int threads, const ReaderRules& rules,
                                                std::int64_t passage_bytes) {
-  const std::vector<SourceFile> sources = find_sources(options, version);
+  const std::vector<SourceFile> sources = find_sources(options, rules);
   std::vector<CorpusFile> files;
   if (sources.front().kind == SourceKind::kTokenShard) {
     files = open_shards(sources, tokenizer, IndexCache(cache_folder));
   } else {
     files.push_back(
-        open_or_make(sources, options, tokenizer, cache_folder, threads, version, /*stores_framing=*/false, passage_bytes));
+        open_or_make(sources, options, tokenizer, cache_folder, threads, rules, /*stores_framing=*/false, passage_bytes));
   }
   return corpus_of(name_of(options), tokenizer, std::move(files));
 }
 
 std::shared_ptr<const TokenCorpus> open_mixed_corpus(std::span<const SourceOptions> parts, const Tokenizer& tokenizer,
-                                                     const fs::path& cache_folder, ReaderVersion version) {
+                                                     const fs::path& cache_folder, const ReaderRules& rules) {
   std::vector<std::string> names;
   std::vector<CorpusFile> files;
   for (const SourceOptions& part : parts) {
-    const std::vector<SourceFile> sources = find_sources(part, version);
+    const std::vector<SourceFile> sources = find_sources(part, rules);
     if (sources.front().kind == SourceKind::kTokenShard) {
       fail_usage("{}: tokens cannot be mixed with chats. Name the text that they were made of", name_of(part));
     }
     names.push_back(name_of(part));
     files.push_back(
-        open_or_make(sources, part, tokenizer, cache_folder, /*threads=*/0, version, /*stores_framing=*/part.format == nullptr));
+        open_or_make(sources, part, tokenizer, cache_folder, /*threads=*/0, rules, /*stores_framing=*/part.format == nullptr));
   }
   return corpus_of(fmt::to_string(fmt::join(names, ", ")), tokenizer, std::move(files));
 }
@@ -326,15 +325,15 @@ std::string train_tokenizer(DocumentReader& documents, const BpeTrainOptions& op
 }
 
 fs::path find_or_train_tokenizer(std::int64_t vocab_size, const SourceOptions& sources, const fs::path& cache_folder, int threads,
-                                 ReaderVersion version) {
-  return find_or_train_tokenizer({.vocab_size = vocab_size, .threads = threads}, sources, cache_folder, version);
+                                 const ReaderRules& rules) {
+  return find_or_train_tokenizer({.vocab_size = vocab_size, .threads = threads}, sources, cache_folder, rules);
 }
 
 // Documents end with the token that ends a response, so pre-training already teaches it.
 fs::path find_or_train_chat_tokenizer(std::int64_t vocab_size, const SourceOptions& sources, const fs::path& cache_folder,
-                                      ReaderVersion version) {
+                                      const ReaderRules& rules) {
   const BpeTrainOptions train{.vocab_size = vocab_size, .special_tokens = {"<|begin_of_text|>", "<|im_end|>", "<|im_start|>"}};
-  const fs::path trained = find_or_train_tokenizer(train, sources, cache_folder, version);
+  const fs::path trained = find_or_train_tokenizer(train, sources, cache_folder, rules);
   fs::path folder = fs::path(trained).replace_extension();
   const fs::path file = folder / "tokenizer.json";
   if (const auto lock = lock_unless_found_or_stopped(file, [&file] { return path_exists(file); })) {

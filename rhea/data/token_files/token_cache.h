@@ -23,16 +23,16 @@ namespace rhea {
 // are, and indexed once into cache_folder. `passage_bytes` is that of open_documents().
 std::shared_ptr<const TokenCorpus> open_corpus(const SourceOptions& options, const Tokenizer& tokenizer,
                                                const std::filesystem::path& cache_folder, int threads = 0,
-                                               ReaderVersion version = ReaderVersion::kCurrent, std::int64_t passage_bytes = 0);
+                                               const ReaderRules& rules = {}, std::int64_t passage_bytes = 0);
 
 // The path of a data set's own tokenizer: CACHE_FOLDER/tokenizer-HASH.json, which is trained first if it is not there.
 std::filesystem::path find_or_train_tokenizer(std::int64_t vocab_size, const SourceOptions& sources,
                                               const std::filesystem::path& cache_folder, int threads = 0,
-                                              ReaderVersion version = ReaderVersion::kCurrent);
+                                              const ReaderRules& rules = {});
 
 // Does the same for a tokenizer that also has ChatML's tokens and template. Returns its folder.
 std::filesystem::path find_or_train_chat_tokenizer(std::int64_t vocab_size, const SourceOptions& sources,
-                                                   const std::filesystem::path& cache_folder, ReaderVersion version);
+                                                   const std::filesystem::path& cache_folder, const ReaderRules& rules);
 
 // Trains a tokenizer on documents, reading them to their end. Returns the contents of a tokenizer.json. Throws as train_bpe().
 std::string train_tokenizer(DocumentReader& documents, const BpeTrainOptions& options);

@@ -101,9 +101,9 @@ void warn_of_clipped_weights(const TrainConfig& config, const DataLoader& loader
 std::unique_ptr<DataLoader> loader_without_leaks(HeldOutSet set, const DatasetConfig& config, const Dataset& dataset,
                                                  const Tokenizer& tokenizer) {
   if (dataset.format != nullptr) {
-    set = without_leaked_examples(set, dataset.corpora, /*keeps_all=*/reader_version(config) <= ReaderVersion::kVersion2);
+    set = without_leaked_examples(set, dataset.corpora, /*keeps_all=*/!reader_rules(config).has(ReaderRule::kConversations));
   }
-  if (dataset.format != nullptr && reader_version(config) > ReaderVersion::kVersion4) {
+  if (dataset.format != nullptr && reader_rules(config).has(ReaderRule::kUntrainedTurns)) {
     set = without_trained_turns(std::move(set), dataset.corpora);
   }
   warn_of_leakage(config, dataset, set.corpora, tokenizer, set.options);
@@ -154,7 +154,7 @@ DataLoaderOptions with_split(DataLoaderOptions options, Split split, const Datas
     if (by_row && !options.pairs) {
       texts->split_by_row(spec_of(dataset).rare_labels);
     }
-    if (reader_version(dataset) > ReaderVersion::kVersion2) {
+    if (reader_rules(dataset).has(ReaderRule::kConversations)) {
       texts->split_by_conversation();
     }
     options.prompt_texts = texts;
@@ -218,11 +218,11 @@ std::unique_ptr<DataLoader> build_validation_loader(const TrainConfig& config, c
                      tokenizer, dataset.format);
   sources.split = section.split;
   sources.weight_column.clear();  // validation is unweighted
-  const auto own = open_corpus(sources, tokenizer, config.dataset.cache_folder, /*threads=*/0, reader_version(config.dataset));
+  const auto own = open_corpus(sources, tokenizer, config.dataset.cache_folder, /*threads=*/0, reader_rules(config.dataset));
   if (dataset.streams.empty()) {
     return loader_without_leaks({{own}, options}, config.dataset, dataset, tokenizer);
   }
-  warn_of_streamed_files(dataset, find_sources(sources, reader_version(config.dataset), /*names_stray_files=*/false));
+  warn_of_streamed_files(dataset, find_sources(sources, reader_rules(config.dataset), /*names_stray_files=*/false));
   return build_validation_loader({own}, tokenizer, dataset.framing, options);
 }
 

@@ -132,7 +132,7 @@ TEST(ApiLogsOfEarlierRuns, KeepTheirReading) {
   const std::string name = "log";
   std::string text = R"({"prompt":"Hi","response":{"role":"assistant","content":"Yes."}})";
   JsonParser parser;
-  const ChatRecord chat = ChatRecordReader({}, /*reads_prompts=*/false, ReaderVersion::kVersion3).read(parser.parse(name, text));
+  const ChatRecord chat = ChatRecordReader({}, /*reads_prompts=*/false, ReaderRules(3)).read(parser.parse(name, text));
   EXPECT_THAT_SAYS(jinja::to_text(chat.messages.back()), R"({"role": "assistant")");
 }
 

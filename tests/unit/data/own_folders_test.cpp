@@ -18,10 +18,10 @@ class OwnFolder : public ::testing::Test {
     }
   }
 
-  Names found(const std::string& path, ReaderVersion version = ReaderVersion::kCurrent) {
+  Names found(const std::string& path, const ReaderRules& rules = {}) {
     Names names;
     log_ = test::messages_of([&] {
-      for (const SourceFile& file : find_sources({.paths = {(folder_ / path).string()}}, version)) {
+      for (const SourceFile& file : find_sources({.paths = {(folder_ / path).string()}}, rules)) {
         names.push_back(file.path.lexically_relative(folder_.path()).string());
       }
     });
@@ -43,7 +43,7 @@ TEST_F(OwnFolder, DoubleStarMatchesAtEveryDepthOnce) {
   EXPECT_EQ(found("m/**/*.md"), (Names{"m/1.md", "m/link/2.md"}));
   EXPECT_EQ(found("**/a/**/*.md"), (Names{"n/a/2.md", "n/a/b[1]/3.md"}));
   EXPECT_EQ(found("n/a/**"), (Names{"n/a/2.md", "n/a/4.txt", "n/a/b[1]/3.md"}));
-  EXPECT_EQ(found("n/a/**/*.md", ReaderVersion::kVersion3), Names{"n/a/b[1]/3.md"});
+  EXPECT_EQ(found("n/a/**/*.md", ReaderRules(3)), Names{"n/a/b[1]/3.md"});
 }
 
 TEST_F(OwnFolder, ARepositoryTrainsAsItIs) {
@@ -55,7 +55,7 @@ TEST_F(OwnFolder, ARepositoryTrainsAsItIs) {
   for (const char* skipped : {"uv.lock", "a.pyc", "a.out", "paper.pdf", "settings.json", "rows.csv"}) {
     test::expect_has(log_, skipped);
   }
-  EXPECT_NE(found("r", ReaderVersion::kVersion3), found("r"));
+  EXPECT_NE(found("r", ReaderRules(3)), found("r"));
 }
 
 TEST_F(OwnFolder, ADatasetBesideScriptsStaysADataset) {
@@ -65,7 +65,7 @@ TEST_F(OwnFolder, ADatasetBesideScriptsStaysADataset) {
   write_files({"t/train.txt", "t/test.txt", "t/prepare.py", "t/README.md", "j/a.R", "j/b.R", "j/c.R", "j/d.R"});
   write_files({"j/train.jsonl", "j/test.jsonl"}, "{\"text\": \"a\"}\n");
   for (const char* folder : {"d", "c", "s", "t", "j"}) {
-    EXPECT_EQ(found(folder), found(folder, ReaderVersion::kVersion3)) << folder;
+    EXPECT_EQ(found(folder), found(folder, ReaderRules(3))) << folder;
   }
   EXPECT_EQ(found("d"), Names{"d/data/rows.csv"});
 }
@@ -83,7 +83,7 @@ TEST_F(OwnFolder, PassagesKeepEveryByteAndWholeCharacters) {
   for (const std::string unit : {"Line #.\n", "word # ", "\u7ef3\u5b50"}) {
     const std::string text = test::numbered(unit, 900'000);  // more than one part of the reader
     const SourceOptions options{.paths = {folder_.write("book.txt", text)}};
-    const auto reader = open_documents(find_sources(options), options, ReaderVersion::kCurrent, /*passage_bytes=*/4001);
+    const auto reader = open_documents(find_sources(options), options, ReaderRules(), /*passage_bytes=*/4001);
     std::string joined;
     for (DocumentPart part; reader->next(part);) {
       ASSERT_TRUE(part.ends_document && !part.continues && part.offset == joined.size());

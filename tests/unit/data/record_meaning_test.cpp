@@ -42,7 +42,7 @@ std::string outline_of(const std::vector<jinja::Value>& messages) {
 }
 
 ChatRecord chat_in(const std::string& json, bool reads_prompts = false, const std::vector<std::string>& columns = {}) {
-  return ChatRecordReader(columns, reads_prompts, ReaderVersion::kCurrent).read(ParsedJson(with_messages(json)).top());
+  return ChatRecordReader(columns, reads_prompts, ReaderRules()).read(ParsedJson(with_messages(json)).top());
 }
 
 PromptHashes hashes_in(const FormatOptions& options, const std::string& json) {
@@ -160,7 +160,7 @@ TEST(PairRecords, BothResponsesFollowThePrompt) {
            {R"({"messages": [@user(A), @assistant(B)], "chosen": "Y", "rejected": "N"})", "u:A a:B"},
        }) {
     const ParsedJson record(with_messages(json));
-    const PairRecord pair = read_pair(record.top(), pair_columns({}), PairRules::kCurrent, ReaderVersion::kCurrent);
+    const PairRecord pair = read_pair(record.top(), pair_columns({}), PairRules::kCurrent, ReaderRules());
     EXPECT_EQ(outline_of(pair.chats[0]), std::string(prompt) + " a:Y") << json;
     EXPECT_EQ(outline_of(pair.chats[1]), std::string(prompt) + " a:N") << json;
   }

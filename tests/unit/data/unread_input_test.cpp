@@ -128,9 +128,9 @@ class UnreadInput : public test::UserData {
     return targets + text_;
   }
 
-  static ChatRecord chat_of(std::string_view literal, ReaderVersion version = ReaderVersion::kCurrent) {
+  static ChatRecord chat_of(std::string_view literal, const ReaderRules& rules = {}) {
     JsonParser parser;
-    return ChatRecordReader({}, /*reads_prompts=*/false, version).read(parse_structure(literal, parser).value());
+    return ChatRecordReader({}, /*reads_prompts=*/false, rules).read(parse_structure(literal, parser).value());
   }
 };
 
@@ -194,8 +194,8 @@ TEST_F(UnreadInput, ARecordAboutMediaIsSkippedExceptInEarlierRuns) {
         "'prompt': 'Is <|audio_1|> a gull?', 'clip': {'path': 'a.wav'}", "'prompt': 'https://a.example/b.png?size=2'",
         "'prompt': 'data:image/png;base64,AAAA'", "'messages': [{'role': 'user', 'content': 'Which?', 'images': ['AAAA']}]"}) {
     const std::string record = fmt::format("{{{}, 'response': 'Yes.'}}", fields);
-    EXPECT_THAT_SAYS(chat_of(record).defect, "a text model cannot see");
-    EXPECT_EQ(chat_of(record, ReaderVersion::kVersion4).messages.size(), 2) << record;
+    EXPECT_THAT_SAYS(chat_of(record).defect, "the model would not see");
+    EXPECT_EQ(chat_of(record, ReaderRules(4)).messages.size(), 2) << record;
   }
   const ChatRecord beside = chat_of("{'prompt': 'Rope?', 'response': 'Yes.', 'avatar': 'ann.png', 'image': 'debian:12'}");
   EXPECT_EQ(beside.defect, "");
@@ -232,11 +232,10 @@ TEST_F(UnreadInput, BatchFilesAreJoinedByTheirIds) {
   };
   const auto exchanges = [this] {
     std::string all;
-    visit_chats(find_sources({.paths = {folder_ / "batch"}}), {}, "chat", ReaderVersion::kCurrent,
-                [&all](const ChatRecord& chat) {
-                  all += content_text(chat.messages.front()) + content_text(chat.messages.back());
-                  return true;
-                });
+    visit_chats(find_sources({.paths = {folder_ / "batch"}}), {}, "chat", ReaderRules(), [&all](const ChatRecord& chat) {
+      all += content_text(chat.messages.front()) + content_text(chat.messages.back());
+      return true;
+    });
     return all;
   };
   folder_.write("batch/errors.jsonl", R"({"custom_id": "a", "response": null, "error": {"message": "Expired"}})");
@@ -255,7 +254,7 @@ TEST_F(UnreadInput, TitlesOfNotesAreNoSplits) {
     folder_.write(name, "Text.");
   }
   EXPECT_EQ(find_sources({.paths = {folder_ / "notes"}}).size(), 3);
-  EXPECT_EQ(find_sources({.paths = {folder_ / "notes"}}, ReaderVersion::kVersion4).size(), 1);
+  EXPECT_EQ(find_sources({.paths = {folder_ / "notes"}}, ReaderRules(4)).size(), 1);
   EXPECT_EQ(find_sources({.paths = {folder_ / "set"}}).size(), 1);
 }
 
@@ -263,9 +262,9 @@ TEST_F(UnreadInput, FencedJsonBecomesLinesToo) {
   const TableSchema table{.inputs = {"q"}, .outputs = {{.name = "a"}, {.name = "b"}}};
   const ChatLines lines{.table = std::make_shared<TableSpec>(parse_table_spec(table_schema_json(table)))};
   std::vector messages = {make_message("assistant", "```json\n{\"a\": \"x\", \"b\": \"y\"}\n```\n")};
-  lines.rewrite_response(messages, ReaderVersion::kVersion4);
+  lines.rewrite_response(messages, ReaderRules(4));
   EXPECT_THAT_SAYS(content_text(messages.back()), "```");
-  lines.rewrite_response(messages, ReaderVersion::kCurrent);
+  lines.rewrite_response(messages, ReaderRules());
   EXPECT_THAT_SAYS(content_text(messages.back()), "a: x\nb: y");
 }
 

@@ -67,11 +67,11 @@ class TableRows {
 std::unique_ptr<RecordReader> open_table(const std::string& path, std::unique_ptr<TableRows> rows, const TableOptions& options);
 
 // The public functions of these names have no options.
-std::unique_ptr<RecordReader> open_records(const SourceFile& file, const std::string& column, ReaderVersion version,
+std::unique_ptr<RecordReader> open_records(const SourceFile& file, const std::string& column, const ReaderRules& rules,
                                            const TableOptions& options);
 std::unique_ptr<RecordReader> open_csv(std::string path, InputBuffer input, char separator, const TableOptions& options,
                                        std::size_t largest_row = std::size_t{1} << 30);
-std::unique_ptr<RecordReader> open_xlsx(const std::string& path, const std::string& sheet, ReaderVersion version,
+std::unique_ptr<RecordReader> open_xlsx(const std::string& path, const std::string& sheet, const ReaderRules& rules,
                                         const TableOptions& options);
 
 }  // namespace rhea

@@ -249,8 +249,8 @@ struct Worksheet {
 };
 
 struct Workbook {
-  Workbook(const std::string& file, ReaderVersion version)
-      : path(file), archive(file), reads_as_shown(version != ReaderVersion::kVersion1) {
+  Workbook(const std::string& file, const ReaderRules& rules)
+      : path(file), archive(file), reads_as_shown(rules.has(ReaderRule::kTypedCells)) {
     std::map<std::string, std::string> parts;
     const pugi::xml_document links = archive.load("xl/_rels/workbook.xml.rels"), book = archive.load("xl/workbook.xml");
     for (const pugi::xml_node link : links.child("Relationships").children("Relationship")) {
@@ -536,17 +536,17 @@ std::unique_ptr<WorksheetRows> open_default_sheet(const std::shared_ptr<const Wo
 }  // namespace
 
 std::unique_ptr<RecordReader> open_xlsx(const std::string& path, const std::string& sheet) {
-  return open_xlsx(path, sheet, ReaderVersion::kCurrent, TableOptions());
+  return open_xlsx(path, sheet, ReaderRules(), TableOptions());
 }
 
-std::unique_ptr<RecordReader> open_xlsx(const std::string& path, const std::string& sheet, ReaderVersion version,
+std::unique_ptr<RecordReader> open_xlsx(const std::string& path, const std::string& sheet, const ReaderRules& rules,
                                         const TableOptions& options) {
-  const auto book = std::make_shared<const Workbook>(path, version);
+  const auto book = std::make_shared<const Workbook>(path, rules);
   return open_table(path, sheet.empty() ? open_default_sheet(book, options.names) : open_named_sheet(book, sheet), options);
 }
 
 std::optional<WorksheetPart> read_worksheet_part(const std::string& path, const std::string& sheet) {
-  const Workbook book(path, ReaderVersion::kCurrent);
+  const Workbook book(path, ReaderRules());
   const auto found = std::ranges::find(book.sheets, sheet, &Worksheet::name);
   return found == book.sheets.end() ? std::nullopt : std::optional(WorksheetPart{found->part, book.archive.unpack(found->part)});
 }

@@ -20,7 +20,7 @@ namespace rhea {
 namespace {
 
 std::string unseen_media(std::string_view where) {
-  return fmt::format("{} refers to a picture or other media, which a text model cannot see", where);
+  return fmt::format("{} refers to a picture or other media, which the model would not see", where);
 }
 
 bool has_attached_media(const jinja::Value& message) {
@@ -86,12 +86,13 @@ class ContentChecker {
     placeholder_ = std::max(placeholder_, find_placeholder(text));
     const bool is_file = !has_response_ && !origin_.has_request && (is_media_reference(text) || lists_media(text));
     if (is_file || is_encoded_media(text) || placeholder_ == Placeholder::kApart || has_attached_media(message)) {
-      findings_.prompt = unseen_media("the prompt");
-    } else if (!origin_.has_request) {
+      media_.prompt = unseen_media("the prompt");
+    }
+    if (!origin_.has_request) {
       note("prompt", body_in_prompt(text), origin_.has_reply, findings_.prompt);
     }
     if (text.find("](data:image/") != std::string::npos) {
-      findings_.warnings.insert(unseen_media("the prompt") + ". Leave out the records whose response depends on it");
+      media_.warnings.insert(unseen_media("the prompt") + ". Leave out the records whose response depends on it");
     }
     if (origin_.has_reply && !origin_.has_request && begins_as_structure(text) && text.ends_with('}')) {
       findings_.warnings.emplace("the prompt of a logged reply is JSON, but no request that Rhea knows, so it is read as text");
@@ -102,7 +103,7 @@ class ContentChecker {
   void check_context(const jinja::Value& message) {
     const std::string text = content_text(message);
     if (has_media_part(text)) {
-      findings_.prompt = unseen_media("a tool's result");
+      media_.prompt = unseen_media("a tool's result");
     }
     context_ += text;
   }
@@ -116,7 +117,7 @@ class ContentChecker {
     last_response_ = trimmed(text);
     has_calls_ = get_field(message, "tool_calls").truth();
     if (is_encoded_media(text)) {
-      findings_.response = unseen_media("the response");
+      media_.response = unseen_media("the response");
     } else if (is_unfinished_message(message)) {
       findings_.response = "a response says that it was cut off or refused";
     }
@@ -193,13 +194,26 @@ class ContentChecker {
     }
     const std::string finding = unseen_media(fmt::format("the field {:?}", name));
     if (has_placeholder || (names_media(name) && !origin_.has_named_columns && !origin_.has_request)) {
-      findings_.prompt = finding;
+      media_.prompt = finding;
     } else {
-      findings_.warnings.insert(finding + ". Leave out the records whose response depends on it");
+      media_.warnings.insert(finding + ". Leave out the records whose response depends on it");
     }
   }
 
-  [[nodiscard]] const ContentFindings& findings() const { return findings_; }
+  ContentFindings take_findings(const ReaderRules& rules) {
+    ContentFindings found = rules.has(ReaderRule::kBodyCheck) ? std::move(findings_) : ContentFindings();
+    if (!rules.has(ReaderRule::kMediaCheck)) {
+      return found;
+    }
+    found.warnings.merge(media_.warnings);
+    if (media_.prompt.empty() && media_.response.empty()) {
+      return found;
+    }
+    return {.prompt = media_.prompt.empty() ? found.prompt : media_.prompt,
+            .response = media_.response,
+            .warnings = found.warnings,
+            .rule = ReaderRule::kMediaCheck};
+  }
 
  private:
   // If the user has named the columns, the ending may be that of another response.
@@ -227,7 +241,8 @@ class ContentChecker {
   }
 
   ContentOrigin origin_;
-  ContentFindings findings_;
+  ContentFindings findings_;  // of bodies and errors
+  ContentFindings media_;
   std::string context_;
   std::string last_response_;  // empty if it was taken out of an envelope
   Placeholder placeholder_ = Placeholder::kNone;
@@ -238,17 +253,20 @@ class ContentChecker {
 
 }  // namespace
 
-std::string with_way_to_keep(std::string_view finding) {
-  return fmt::format("{}. To use the text as it is, add dataset.reader_version=4", finding);
+std::string with_way_to_keep(std::string_view finding, ReaderRule rule) {
+  return fmt::format("{}. To use the text as it is, add {}", finding, setting_to_disable(rule));
 }
 
 std::string ContentFindings::defect() const {
   const std::string& finding = prompt.empty() ? response : prompt;
-  return finding.empty() ? "" : with_way_to_keep(finding);
+  return finding.empty() ? "" : with_way_to_keep(finding, rule);
 }
 
 ContentFindings check_content(const JsonView& record, std::span<const jinja::Value> messages,
-                              std::span<const std::string> unused_fields, const ContentOrigin& origin) {
+                              std::span<const std::string> unused_fields, const ContentOrigin& origin, const ReaderRules& rules) {
+  if (!rules.has(ReaderRule::kBodyCheck) && !rules.has(ReaderRule::kMediaCheck)) {
+    return {};
+  }
   ContentChecker checker(origin);
   for (const jinja::Value& message : messages) {
     if (is_assistant(message)) {
@@ -268,11 +286,11 @@ ContentFindings check_content(const JsonView& record, std::span<const jinja::Val
     }
     checker.check_media_field(record[name], name);
   }
-  return checker.findings();
+  return checker.take_findings(rules);
 }
 
 ContentFindings check_cells(const JsonView& record, std::span<const std::string> inputs, std::span<const std::string> outputs,
-                            bool has_named_columns) {
+                            const ReaderRules& rules, bool has_named_columns) {
   std::vector<jinja::Value> messages;
   std::vector<std::string> file_columns;  // beside other inputs, a file's name may be all that the model needs of it
   std::vector<std::string> texts(inputs.size());
@@ -292,11 +310,14 @@ ContentFindings check_cells(const JsonView& record, std::span<const std::string>
   std::vector<std::string> used(inputs.begin(), inputs.end());
   used.insert(used.end(), outputs.begin(), outputs.end());
   ContentFindings findings =
-      check_content(record, messages, other_columns(record, used), {.has_named_columns = has_named_columns});
-  for (const std::string& column : outputs) {
+      check_content(record, messages, other_columns(record, used), {.has_named_columns = has_named_columns}, rules);
+  for (const std::string& column : rules.has(ReaderRule::kBodyCheck) ? outputs : outputs.first(0)) {
     if (std::string defect = enclosing_reply_defect(record, column); !defect.empty()) {
       findings.response = std::move(defect);
     }
+  }
+  if (!rules.has(ReaderRule::kMediaCheck)) {
+    return findings;
   }
   for (const std::string& column : file_columns) {
     findings.warnings.insert(unseen_media(fmt::format("the column {:?}", column)) + ". It sees only the file's name");
@@ -304,20 +325,21 @@ ContentFindings check_cells(const JsonView& record, std::span<const std::string>
   for (const std::string& column : inputs) {
     if (const auto cell = find_field(record, column); cell && names_media(column) && holds_media(*cell)) {
       findings.prompt = unseen_media(fmt::format("the column {:?}", column));
+      findings.rule = ReaderRule::kMediaCheck;
     }
   }
   return findings;
 }
 
 ContentFindings check_template_cells(const JsonView& record, std::vector<std::string> inputs, std::vector<std::string> outputs,
-                                     bool has_named_columns) {
+                                     const ReaderRules& rules, bool has_named_columns) {
   const auto lacks_text = [&record](const std::string& column) {
     const auto cell = find_field(record, column);
     return !cell || !cell->is_string();
   };
   std::erase_if(inputs, lacks_text);
   std::erase_if(outputs, lacks_text);
-  return check_cells(record, inputs, outputs, has_named_columns);
+  return check_cells(record, inputs, outputs, rules, has_named_columns);
 }
 
 }  // namespace rhea

@@ -1,8 +1,9 @@
 // The one check after all readers: an envelope, an error or a reference to media must not become text. What is certain skips the
-// record, and what ordinary data may have too gets a warning. Reader versions before 5 have no such check.
+// record, and what ordinary data may have too gets a warning. These are the rules kBodyCheck and kMediaCheck.
 #pragma once
 
 #include "rhea/chat/jinja/value.h"
+#include "rhea/config/spec/reader_rules.h"
 #include "rhea/core/json_view.h"
 
 #include <set>
@@ -15,6 +16,7 @@ struct ContentFindings {
   std::string prompt = {};
   std::string response = {};
   std::set<std::string> warnings = {};
+  ReaderRule rule = ReaderRule::kBodyCheck;  // that has found the defect
 
   // Returns why the record is skipped, with the way to use it on purpose.
   [[nodiscard]] std::string defect() const;
@@ -27,17 +29,17 @@ struct ContentOrigin {
 };
 
 ContentFindings check_content(const JsonView& record, std::span<const jinja::Value> messages,
-                              std::span<const std::string> unused_fields, const ContentOrigin& origin);
+                              std::span<const std::string> unused_fields, const ContentOrigin& origin, const ReaderRules& rules);
 
 // Does the same for the columns that a table reads.
 ContentFindings check_cells(const JsonView& record, std::span<const std::string> inputs, std::span<const std::string> outputs,
-                            bool has_named_columns = true);
+                            const ReaderRules& rules, bool has_named_columns = true);
 
 // A template may take an object or a list apart, so only the columns with text count.
 ContentFindings check_template_cells(const JsonView& record, std::vector<std::string> inputs, std::vector<std::string> outputs,
-                                     bool has_named_columns);
+                                     const ReaderRules& rules, bool has_named_columns);
 
 // Appends the way to use such a record on purpose.
-std::string with_way_to_keep(std::string_view finding);
+std::string with_way_to_keep(std::string_view finding, ReaderRule rule);
 
 }  // namespace rhea

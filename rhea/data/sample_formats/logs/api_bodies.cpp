@@ -144,7 +144,7 @@ std::optional<ChatRecord> read_version4_request(const JsonView& field) {
     request.messages.push_back(make_message("system", system));
   }
   const std::string_view key = is_chat ? "messages" : "input";
-  append_turn((*body)[key], "user", field_text(*body, key), request.messages, ReaderVersion::kVersion4);
+  append_turn((*body)[key], "user", field_text(*body, key), request.messages, ReaderRules(4));
   if (is_assistant(request.messages.back())) {
     return ChatRecord{.defect = "the logged request ends with a prefilled response"};
   }
@@ -164,8 +164,7 @@ ChatRecord read_version4_response(const JsonView& field) {
   if (const std::string reason = unfinished_reason(*body); !reason.empty()) {
     return {.defect = fmt::format("the logged response was cut off or refused ({})", reason)};
   }
-  return {.messages =
-              output->is_object() ? std::vector{read_message(*output)} : read_conversation(*output, ReaderVersion::kVersion4)};
+  return {.messages = output->is_object() ? std::vector{read_message(*output)} : read_conversation(*output, ReaderRules(4))};
 }
 
 bool resembles_api_output(const std::string& text) {

@@ -70,9 +70,9 @@ bool is_list_of_one_reply(const JsonView& list, bool may_be_parts) {
 
 }  // namespace
 
-ChatRecord read_logged_reply(const JsonView& field, ReaderVersion version, bool may_be_parts) {
-  if (version <= ReaderVersion::kVersion4) {
-    return version == ReaderVersion::kVersion4 ? read_version4_response(field) : ChatRecord();
+ChatRecord read_logged_reply(const JsonView& field, const ReaderRules& rules, bool may_be_parts) {
+  if (!rules.has(ReaderRule::kLogShapes)) {
+    return rules.has(ReaderRule::kLogKeys) ? read_version4_response(field) : ChatRecord();
   }
   JsonParser parser;
   const std::optional<JsonView> body = as_structure(field, parser);

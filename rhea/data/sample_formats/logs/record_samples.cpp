@@ -30,7 +30,8 @@ void skip_text_among_envelopes(std::span<RecordSamples> records) {
   for (RecordSamples& record : records) {
     if (record.envelopes.value_or(usual) < usual) {
       record = {.samples = {skipped_sample(with_way_to_keep(
-                    "it has bare text where the other records have an API's request or reply, as a failed call does"))}};
+                    "it has bare text where the other records have an API's request or reply, as a failed call does",
+                    ReaderRule::kBodyCheck))}};
     }
   }
 }

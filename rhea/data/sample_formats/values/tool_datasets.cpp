@@ -203,6 +203,11 @@ bool holds_functions(const JsonView& field) {
 }
 
 void convert_tool_conventions(ChatRecord& chat, bool may_list_calls) {
+  if (may_list_calls && chat.tools.is_none() && get_field(with_listed_calls(chat.messages.back()), "tool_calls").truth() &&
+      !get_field(chat.messages.back(), "tool_calls").truth()) {
+    chat.warnings.emplace(
+        R"(the response lists tool calls, but is trained as text. To train them as calls, give the record a field "tools")");
+  }
   chat.tools = system_defines_tools(chat) ? jinja::Value() : with_parameter_schemas(chat.tools);
   if (may_list_calls && !chat.tools.is_none()) {
     chat.messages.back() = with_listed_calls(chat.messages.back());
