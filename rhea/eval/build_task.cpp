@@ -122,6 +122,7 @@ Task build_corpus_task(const EvalConfig& config, const Pretrained& source, const
   Task task = config.held_out ? held_out_task(dataset, options, tokenizer, config.eval, end_tokens, responses)
                               : document_task(dataset.corpora, options, tokenizer, config.eval, end_tokens,
                                               {.framing = TextFraming::kLmEval, .responses = responses});
+  log_identical_pairs(dataset.corpora, options);
   task.matching = std::move(matching);
   end_responses_with_text(task, end.text);
   task.matching.origin = std::make_shared<const TaskOrigin>(TaskOrigin{.dataset = data, .corpora = dataset.corpora});

@@ -126,9 +126,6 @@ std::vector<CorpusDocument> distinct_pairs(const Corpora& corpora, const DataLoa
   if (chosen.empty()) {
     fail_usage("{}: both responses are identical in every pair to evaluate on", corpora.front()->name());
   }
-  if (const std::size_t identical = all.size() / 2 - chosen.size(); identical > 0) {
-    log_info("{} of {} pairs are not evaluated, because both responses are identical", identical, all.size() / 2);
-  }
   return chosen;
 }
 
@@ -236,6 +233,13 @@ Task document_task(const Corpora& corpora, const DataLoaderOptions& options, con
   }
   set_chat_examples(task, split, documents_of(corpora, DataLoaderOptions()), chats, config, scoring.responses);
   return task;
+}
+
+void log_identical_pairs(const Corpora& corpora, const DataLoaderOptions& options) {
+  const std::size_t pairs = options.pairs ? documents_of(corpora, options).size() / 2 : 0;
+  if (const std::size_t identical = pairs > 0 ? pairs - distinct_pairs(corpora, options).size() : 0; identical > 0) {
+    log_info("{} of {} pairs are not evaluated, because both responses are identical", identical, pairs);
+  }
 }
 
 Task mixed_in_texts_task(const Corpora& corpora, const DataLoaderOptions& options, const Tokenizer& tokenizer,

@@ -154,7 +154,7 @@ bool answers_name_numbered_columns(const ChoiceLayout& layout) {
 std::optional<ChoiceLayout> detect_choice_layout(const DatasetConfig& dataset, const TaskConfig& task) {
   const ColumnMap columns(dataset.column_map);
   const auto files = find_sources({.paths = dataset.path, .split = dataset.split, .subset = dataset.subset},
-                                  reader_version(dataset), /*names_stray_files=*/false);
+                                  reader_rules(dataset), /*names_stray_files=*/false);
   if (!is_records(files.front().kind)) {
     return std::nullopt;
   }

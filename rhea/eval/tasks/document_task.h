@@ -19,8 +19,12 @@ struct DocumentScoring {
   ScoredResponses responses = ScoredResponses::kTrained;
 };
 
+// Logs nothing, so that any step may build one.
 Task document_task(const Corpora& corpora, const DataLoaderOptions& options, const Tokenizer& tokenizer,
                    const ScoringConfig& config, std::vector<std::int32_t> end_tokens, DocumentScoring scoring);
+
+// Says how many pairs document_task() leaves out.
+void log_identical_pairs(const Corpora& corpora, const DataLoaderOptions& options);
 
 // Has the plain texts that document_task() leaves out of a mixture.
 Task mixed_in_texts_task(const Corpora& corpora, const DataLoaderOptions& options, const Tokenizer& tokenizer,

@@ -25,9 +25,9 @@ std::int64_t count_words(std::string_view text) {
   return words;
 }
 
-void warn_of_similar_labels(const std::map<std::string, std::int64_t>& labels) {
+void warn_of_similar_labels(const Task& task) {
   std::map<std::string, std::string> by_letters;
-  for (const auto& [label, example] : labels) {
+  for (const auto& [label, tokens] : task.labels) {
     std::string letters;
     for_each_character(trimmed(label, ". "),
                        [&letters](const Character& character) { append_lower_case(character.code, letters); });
@@ -100,11 +100,11 @@ std::map<std::string, std::int64_t> find_labels(const ScoringConfig& config, std
   if (decides && (labels.size() < 2 || 2 * std::ssize(labels) > size)) {
     return {};
   }
-  warn_of_similar_labels(labels);
   return labels;
 }
 
 void check_generation_settings(const Task& task, const ScoringConfig& config) {
+  warn_of_similar_labels(task);
   if (config.constrain && task.kind != TaskKind::kLabels) {
     fail_usage("eval.constrain needs responses that are labels, but this task is of kind {}", name_of(task.kind));
   }

@@ -103,7 +103,7 @@ class RecordTemplates {
     return defect.empty() ? cells_defect(row, "answer", answer_names_) : defect;
   }
 
-  [[nodiscard]] ContentFindings check(const JsonView& row) const {
+  [[nodiscard]] ContentFindings check(const JsonView& row, const ReaderRules& rules) const {
     const auto columns_of = [this](const std::set<std::string>& names) {
       std::vector<std::string> columns;
       for (const std::string& name : names) {
@@ -111,7 +111,7 @@ class RecordTemplates {
       }
       return columns;
     };
-    return check_template_cells(row, columns_of(prompt_names_), columns_of(answer_names_), !columns_.entries().empty());
+    return check_template_cells(row, columns_of(prompt_names_), columns_of(answer_names_), rules, !columns_.entries().empty());
   }
 
   [[nodiscard]] bool has_literal_list(const JsonView& row) const {
@@ -195,16 +195,16 @@ class TaskRecordReader {
  public:
   TaskRecordReader(const DatasetConfig& dataset, const TaskConfig& task) : templates_(dataset, task) {}
 
-  void read(const SourceFile& file, ReaderVersion version) {
+  void read(const SourceFile& file, const ReaderRules& rules) {
     if (!is_records(file.kind)) {
       fail_usage("{}: the templates of [task] need records with fields, such as JSONL, CSV or Parquet", file.path.string());
     }
-    const auto reader = open_records(file, "", version);
+    const auto reader = open_records(file, "", rules);
     JsonParser parser;
     for (std::string json; reader->next(json);) {
       const std::string place = reader->place();
       json = stored_record(*reader, json);
-      add(parser.parse(place, json), version);
+      add(parser.parse(place, json), rules);
     }
     for (const std::string& warning : reader->warnings()) {
       log_warning("{}", warning);
@@ -223,9 +223,9 @@ class TaskRecordReader {
   }
 
  private:
-  void add(const JsonView& row, ReaderVersion version) {
+  void add(const JsonView& row, const ReaderRules& rules) {
     ++rows_;
-    const ContentFindings content = version > ReaderVersion::kVersion4 ? templates_.check(row) : ContentFindings();
+    const ContentFindings content = templates_.check(row, rules);
     for (const std::string& defect : {templates_.defect(row), content.defect()}) {
       if (!defect.empty()) {
         findings_["skipped, because " + defect].push_back(row.file());
@@ -261,7 +261,7 @@ class TaskRecordReader {
 std::vector<TaskRecord> read_task_records(const DatasetConfig& dataset, const TaskConfig& task) {
   TaskRecordReader reader(dataset, task);
   for (const SourceFile& file : find_sources({.paths = dataset.path, .split = dataset.split, .subset = dataset.subset})) {
-    reader.read(file, reader_version(dataset));
+    reader.read(file, reader_rules(dataset));
   }
   std::vector<TaskRecord> records = std::move(reader).finish(task);
   if (records.empty()) {

@@ -76,7 +76,6 @@ class RunHost : public ModelHost {
     if (loader.is_streaming()) {
       return std::nullopt;
     }
-    const LogFilter not_evaluated(LogFilter::Drops::kAll);
     ScoringConfig sample;
     sample.kind = "generation";
     const DatasetConfig& trained = tuned.model.description.dataset;

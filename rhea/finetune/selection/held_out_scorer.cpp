@@ -107,6 +107,7 @@ Task held_out_task(const EvaluatorConfig& config, const Pretrained& base, const 
                    const Tokenizer& tokenizer, bool keeps_prompts, ScoredResponses responses) {
   const DataLoaderOptions& options = validation.options();
   Task task = document_task(validation.corpora(), options, tokenizer, config, base.end_tokens, {.responses = responses});
+  log_identical_pairs(validation.corpora(), options);
   task.keeps_prompts = keeps_prompts;
   check_generation_settings(task, config);
   if (options.effective_split() == Split::kHeldOut) {

@@ -110,7 +110,7 @@ std::string messages_json(std::span<const jinja::Value> messages) {
 EpisodeChat::EpisodeChat(const DatasetConfig& dataset, const Tokenizer& tokenizer, std::vector<std::int32_t> end_tokens)
     : tokenizer_(&tokenizer),
       end_tokens_(std::move(end_tokens)),
-      reader_(dataset.column_map, /*reads_prompts=*/true, reader_version(dataset)),
+      reader_(dataset.column_map, /*reads_prompts=*/true, reader_rules(dataset)),
       renderer_(build_chat_renderer(format_options(dataset, tokenizer), tokenizer, tokenizer.file())),
       default_tools_(read_default_tools(dataset.tools, "dataset.tools")) {
   if (!dataset.outputs.empty()) {

@@ -18,7 +18,6 @@ namespace {
 // The same on every rank, and in any layout.
 std::vector<std::vector<std::int32_t>> some_prompts(const RunContext& run, const std::vector<std::int32_t>& end_tokens) {
   constexpr std::int64_t kPrompts = 16;
-  const LogFilter said_by_the_check_of_references(LogFilter::Drops::kAll);
   const DataLoader& loader = run.state.loader;
   ScoringConfig scoring;
   scoring.kind = "generation";
