@@ -275,8 +275,8 @@ void require_same_answers(const Candidate& a, const Candidate& b, const DatasetC
     require_same_references(a, b, "on different columns of this data, so");
   } else if (of_a.column_map != of_b.column_map) {
     require_same_references(a, b, "on different columns of this data. Set dataset.column_map, or");
-  } else if (of_a.reader_version != of_b.reader_version) {
-    require_same_references(a, b, "on different responses, because of dataset.reader_version, so");
+  } else if (ReaderRules(of_a).identity() != ReaderRules(of_b).identity()) {
+    require_same_references(a, b, "on different responses, because they read the data by different rules, so");
   }
 }
 

@@ -157,8 +157,11 @@ std::optional<EvalConfig> config_of_run(const std::string& run, const Descriptio
   if (!trained.is_finetune()) {
     return std::nullopt;
   }
-  if (!reads_pictures(config.dataset)) {
+  if (!reads_pictures(config.dataset) || reads_pictures(trained.dataset)) {
     config.dataset.reader_version = std::min(config.dataset.reader_version, trained.dataset.reader_version);
+  }
+  if (config.dataset.disabled_rules.empty()) {
+    config.dataset.disabled_rules = trained.dataset.disabled_rules;
   }
   DatasetSpec spec = spec_of(trained.dataset);  // which holds if this is its data
   spec.table = trained_table(trained.dataset);  // an export has it only there, and chats are scored in its form
@@ -166,7 +169,9 @@ std::optional<EvalConfig> config_of_run(const std::string& run, const Descriptio
   spec.chat_tokens = 0;
   set_spec(config.dataset, std::move(spec));
   adopt_run_settings(run, task_of_data(trained.dataset, config.dataset), config);
-  if (!has_task_templates(config)) {
+  if (!config.dataset.table_schema.empty() && is_table(config.dataset)) {
+    survey_rows(config.dataset);
+  } else if (!has_task_templates(config)) {
     survey_format(config.dataset);
   }
   bool is_chat = config.task.chat;

@@ -38,7 +38,7 @@ void adopt_column_kinds(Task& task, const ScoringConfig& scoring, const TableSpe
   // The runs of earlier releases keep the names of their scores.
   const bool goes_by_table = spec_of(dataset).decides_answers && table.outputs.size() == 1;
   const bool has_found_labels =
-      !goes_by_table && task.kind == TaskKind::kLabels && reader_version(dataset) > ReaderVersion::kVersion2;
+      !goes_by_table && task.kind == TaskKind::kLabels && reader_rules(dataset).has(ReaderRule::kFoundLabels);
   const bool has_class_numbers =
       rule.kind == ColumnKind::kAmount && !rule.is_declared && (!first.values.empty() || has_found_labels);
   const bool is_one_label = table.outputs.size() == 1 && (rule.kind == ColumnKind::kLabel || has_class_numbers);

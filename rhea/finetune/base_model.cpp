@@ -10,7 +10,6 @@
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/log_details.h"
-#include "rhea/core/log_filter.h"
 #include "rhea/core/storage.h"
 #include "rhea/data/loader/token_hash.h"
 #include "rhea/data/pictures/picture_datasets.h"
@@ -309,8 +308,7 @@ Provenance plan_finetune(const FinetuneConfig& config, const RunFolder& folder, 
     provenance.trained_tokens = std::move(trained_tokens);
   }
   if (is_table(config.dataset) && reads_pictures(config.dataset)) {
-    const LogFilter said_with_the_dataset(LogFilter::Drops::kAll);
-    folder.spec().data.picture_columns = checked_picture_columns(config.dataset);
+    folder.spec().data.picture_columns = require_readable_pictures(config.dataset);
   }
   if (is_table(config.dataset)) {
     plan_table(config, folder, dataset, tokenizer);

@@ -6,7 +6,9 @@ import subprocess
 from program import ROOT, require
 
 SOURCES = ["data", "eval", "chat", "train/builders", "finetune/dpo", "finetune/grpo", "finetune/base_model.cpp"]
+SOURCES += ["finetune/pictures/unseen_pictures.cpp"]
 SOURCES += [f"serve/predict/{name}.cpp" for name in ("column_checks", "prompt_reader", "prompt_rows")]
+ABOUT_PICTURES = ("rhea/data/pictures/", "rhea/finetune/pictures/")
 KEY = r"\b(?:dataset|task|eval|validation|training|checkpoint|model|tokenizer|job|grpo|dpo)\.\w+="
 SETTING = rf"(?:'{KEY}[^']*'(?:\\''[^']*')*|{KEY}(?:'[^']*'|[^\s;)]*(?:\.\.\.|[^\s;).,:])))"
 STRING = r'"(?:\\.|[^"\\\n])*"'
@@ -47,7 +49,7 @@ def statements(source):
             literals.append(token["raw"])
         elif token["strings"]:
             joined = "".join(string[1:-1] for string in re.findall(STRING, token["strings"]))
-            literals.append(re.sub(r"\\(.)", r"\1", joined))
+            literals.append(re.sub(r"\\(.)", lambda escape: "\n" if escape[1] == "n" else escape[1], joined))
         elif token[0] == ";":
             yield source[begin : token.start()], literals
             begin, literals = token.end(), []

@@ -1,6 +1,7 @@
 """Pastes each setting that a message about data or evaluation advises into a shell, and checks that it works.
 
-A whole run also fails for any message in the sources that has a setting and that no case has followed.
+A whole run also fails for any message in the sources that has a setting and that no case has followed. Those about pictures
+are in picture_advice_test.py.
 """
 
 import json
@@ -8,7 +9,7 @@ import pathlib
 import shlex
 import shutil
 
-from advice import Advice, messages_with_settings
+from advice import ABOUT_PICTURES, Advice, messages_with_settings
 from common import finetune
 from left_out_test import windows
 from program import logged_step, require, rhea, tiny, write_texts
@@ -16,7 +17,6 @@ from record_files import assistant, run, scores, user, write
 from stand_ins import conversation, published, write_stand_in
 from ticket_runs import train
 from tiny_base import CHATML, make_base, prepare, read_lines, require_error
-from tiny_vision import make_vision_base
 from user_data_test import write_workbook
 
 CHAT = [user("Tea?"), assistant("Yes.")]
@@ -435,16 +435,8 @@ def test_advice_on_a_lost_starting_adapter(tmp_path):
     assert "exact_match" in rhea("eval", "second", *advice, cwd=root).stdout
 
 
-def test_advice_on_names_of_missing_pictures(tmp_path):
-    data = write(tmp_path, "names.csv", "file,note,kind\n" + "".join(f"gone{i}.png,Hi {i},k{i % 2}\n" for i in range(20)))
-    settings = [f"model.path={make_vision_base(tmp_path / 'seeing')}", data, "dataset.inputs=file,note", "dataset.outputs=kind"]
-    settings += ["training.steps=1", "training.seq_len=128", "job.dump_folder=run"]
-    advice = advised(rhea("finetune", *settings, cwd=tmp_path, check=False), "such names as text")
-    assert "file: gone" in rhea("finetune", *settings, *advice, cwd=tmp_path).stderr
-
-
 def test_all_advice_is_followed(whole_file):
-    messages = messages_with_settings()
+    messages = {text: file for text, file in messages_with_settings().items() if not str(file).startswith(ABOUT_PICTURES)}
     stale = [mention for mention in MENTIONS if not any(mention in literal for literal in messages)]
     require(not stale, f"no message has these words any more: {stale}")
     advising = [literal for literal in messages if not any(mention in literal for mention in MENTIONS)]

@@ -322,7 +322,7 @@ def test_the_text_before_a_lost_call_is_no_response(tmp_path):
 
 def test_a_picture_inside_a_prompt_gets_a_warning(tmp_path):
     records = [{"prompt": "![](data:image/png;base64,iVBORw0KGg) What is it?", "response": "A cat"}]
-    assert "cannot see" in inspect(tmp_path, 1, write(tmp_path, "a.jsonl", records)).stderr
+    assert "would not see" in inspect(tmp_path, 1, write(tmp_path, "a.jsonl", records)).stderr
 
 
 def test_a_message_beside_the_messages_is_their_reply(tmp_path):

@@ -48,7 +48,7 @@ SETTINGS = {
     VALIDATION_FILE: "validation.enable=true validation.path=DATA",
     "an adapter": "adapter.kind=lora",
     "adapter.replay": "adapter.replay=1",
-    "pictures": "dataset.reader_version=6",
+    "pictures": "dataset.reader_version=7",
     "adapter.dropout": "adapter.dropout=0.1",
     "adapter.targets or adapter.rank_stabilized": "adapter.rank_stabilized=true",
     "model.quantize": "model.quantize=q8_0",

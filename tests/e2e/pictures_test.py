@@ -103,30 +103,30 @@ def test_every_format_trains_the_same(rows, tmp_path):
     for name, columns in files.items():
         result = train("smolvlm", name, tmp_path / name, *columns, "optimizer.lr=1e-3", "training.global_batch_size=1")
         assert losses(tmp_path / name) == losses(tmp_path / "train.csv"), name
-        assert "text model" not in result.stderr and "WARN" not in result.stderr, result.stderr
+        assert "would not see" not in result.stderr and "WARN" not in result.stderr, result.stderr
 
 
 def write_bad_pictures():
-    for suffix in ("jpg", "png", "webp"):
+    for suffix in ("jpg", "png", "webp", "tif", "bmp"):
         path = Path(write_picture(f"cut.{suffix}", size=(90, 90)))
         path.write_bytes(path.read_bytes()[:-300])
     Image.new("1", (16000, 8000)).save("huge.png")
-    write_picture("scan.tiff")
+    write_picture("scan.gif")
 
 
 @pytest.mark.parametrize(
     ("name", "words"),
     [
-        *((f"cut.{suffix}", "truncated") for suffix in ("jpg", "png", "webp")),
+        *((f"cut.{suffix}", "truncated") for suffix in ("jpg", "png", "webp", "tif", "bmp")),
         ("huge.png", "16000 x 8000"),
-        ("scan.tiff", "no JPEG, PNG or WebP"),
+        ("scan.gif", "no JPEG, PNG, WebP"),
         ("not there.jpg", "there is no file"),
         ("IMG_17", "there is no file"),
         ("http://127.0.0.1:1/a.png", "fetches no URL"),
     ],
 )
 def test_a_bad_picture_is_named_before_training(rows, name, words, tmp_path):
-    if not Path("scan.tiff").exists():
+    if not Path("scan.gif").exists():
         write_bad_pictures()
     table = [*rows[:9], {"image": name, "color": "red"}]
     files = {write_rows("bad.csv", table): COLUMNS}
@@ -349,7 +349,7 @@ def test_text_that_mentions_pictures_stays_text(tmp_path):
 
 def test_pictures_in_a_field_that_is_not_shown_get_advice(rows, tmp_path):
     data = write_rows("named.jsonl", [{"messages": exchange("Color?", row["color"]), "filename": row["image"]} for row in rows])
-    assert 'pictures in "filename". To show them, rename' in train("smolvlm", data, tmp_path).stderr
+    assert 'To show such pictures, rename that field to "image"' in train("smolvlm", data, tmp_path).stderr
 
 
 def test_common_slips_get_advice(rows, unseen, tmp_path):

@@ -68,6 +68,9 @@ def test_the_table_and_the_saved_run_are_read_once(tmp_path):
     settings = ["model.path=base", "dataset.path=t.csv", *COLUMNS, *QUIET, f"dataset.cache_folder={tmp_path}/cache"]
     opened = opened_files(tmp_path / "log", "finetune", *settings, "job.dump_folder=traced", "dataset.epochs=1")
     assert opened["t.csv"] == 2  # the survey and the tokenizer
+    other = write_tickets("other.csv", range(900, 920))
+    opened = opened_files(tmp_path / "log", "eval", "traced", f"dataset.path={other}", f"eval.output={tmp_path}/scores")
+    assert opened["other.csv"] <= 4  # and two looks at its first rows
     opened = opened_files(tmp_path / "log", "resume", "traced", "dataset.epochs=2")
     for name in "config.toml", "run_spec.json":
         assert opened[f"traced/{name}"] == 1

@@ -6,6 +6,7 @@
 #include "rhea/core/stop_signal.h"
 #include "rhea/distributed/process_group.h"
 #include "rhea/eval/confidence/task_confidence.h"
+#include "rhea/eval/pictures/encode_pictures.h"
 #include "rhea/eval/scores/judge.h"
 #include "rhea/eval/scores/structured_scores.h"
 #include "rhea/eval/scores/task_progress.h"
@@ -50,10 +51,19 @@ RowDecoder decoder_of(const Task& task, const TaskRunOptions& options) {
   return decoder.with_schema(options.json_schema);
 }
 
+void encode_pictures_of_task(Model& model, const Task& task, std::int64_t rank, std::int64_t world) {
+  std::set<TiledPicture> pictures;
+  for (std::int64_t i = rank; i < task.size; i += world) {
+    add_pictures_of(task.example(i, kUnlimitedContext).prompt, pictures);
+  }
+  encode_pictures(pictures, *model.image_encoder(), model.device());
+}
+
 class TaskRun {
  public:
   TaskRun(Model& model, const Tokenizer& tokenizer, const Task& task, const TaskRunOptions& options)
-      : task_(&task),
+      : model_(&model),
+        task_(&task),
         options_(options),
         decoder_(decoder_of(task, options)),
         takes_drafts_(!model.shape().is_recurrent && !task.constrain && !decoder_.is_constrained()),
@@ -72,6 +82,9 @@ class TaskRun {
 
   // Runs every world-th example from `rank` on. Examples are built only as the engine needs them, so that memory stays flat.
   std::optional<TaskResponses> run(std::int64_t rank, std::int64_t world) {
+    if (model_->image_encoder() != nullptr && has_responses(*task_)) {
+      encode_pictures_of_task(*model_, *task_, rank, world);
+    }
     std::optional<TaskProgress> own_progress;
     std::function<void(double)> show_progress = options_.on_progress;
     if (!show_progress) {
@@ -234,6 +247,7 @@ class TaskRun {
     }
   }
 
+  Model* model_;
   const Task* task_;
   TaskRunOptions options_;
   RowDecoder decoder_;

@@ -16,6 +16,7 @@
 #include "rhea/eval/table_decoding.h"
 #include "rhea/finetune/classifier/chat_model.h"
 #include "rhea/finetune/classifier/label_prompt.h"
+#include "rhea/finetune/pictures/unseen_pictures.h"
 #include "rhea/pretrained/recorded_prompt.h"
 #include "rhea/pretrained/vocabulary/grow_vocabulary.h"
 #include "rhea/train/run/protect_inputs.h"
@@ -235,6 +236,7 @@ ClassifierPlan::ClassifierPlan(const ClassifierConfig& config, int ranks) {
     fail_usage("rhea classifier reads only text. To label pictures, use rhea finetune");
   }
   check_dataset(config.dataset);
+  warn_of_unseen_pictures(config.dataset, /*model_sees_pictures=*/false);
   base = open_frozen_base(config);
   base_fingerprint = weights_fingerprint(base.source, /*with_adapter=*/true);
   plan_prompt(config, *this);

@@ -1,6 +1,7 @@
 #include "rhea/finetune/classifier/label_table.h"
 
 #include "rhea/config/spec/dataset_spec.h"
+#include "rhea/core/failure.h"
 #include "rhea/core/files.h"
 #include "rhea/core/hash.h"
 #include "rhea/core/log.h"
@@ -102,10 +103,17 @@ std::vector<ColumnValues> without_metadata(std::vector<ColumnValues> all) {
   return lacks_input ? all : others;
 }
 
-[[noreturn]] void reject_other_data(const ClassifierConfig& config) {
+[[noreturn]] void reject_other_data(const ClassifierConfig& config, std::vector<ColumnValues> columns = {}) {
   const bool has_pairs = has_preference_pairs(config.dataset);
+  std::ranges::stable_sort(columns, {}, &ColumnValues::is_nested);
+  std::vector<std::string> inputs;
+  std::vector<std::string> outputs;
+  if (columns.size() > 1 && failure_of([&config] { resolve_format(config.dataset); })) {
+    std::ranges::transform(columns.begin(), columns.end() - 1, std::back_inserter(inputs), &ColumnValues::name);
+    outputs = {columns.back().name};
+  }
   fail_usage("rhea classifier needs a table with a column of labels. To train on this data: {}",
-             command_for(has_pairs ? "dpo" : "finetune", config, {}, {}));
+             command_for(has_pairs ? "dpo" : "finetune", config, inputs, outputs));
 }
 
 // A third column might give the label away, so only the user can make it an input.
@@ -115,10 +123,11 @@ void choose_columns(ClassifierConfig& config) {
   if (!std::ranges::all_of(dataset_files(dataset, dataset.path), is_table_file) || has_preference_pairs(dataset)) {
     reject_other_data(config);
   }
-  std::vector<ColumnValues> columns = without_metadata(survey_columns(dataset));
+  const std::vector<ColumnValues> all = without_metadata(survey_columns(dataset));
+  std::vector<ColumnValues> columns = all;
   const bool has_nested = std::erase_if(columns, [](const ColumnValues& column) { return column.is_nested; }) > 0;
   if (columns.size() < 2 || (has_nested && std::ranges::none_of(columns, is_named_label))) {
-    reject_other_data(config);
+    reject_other_data(config, all);
   }
   const auto rank = [](const ColumnValues& column) {
     return std::tuple(column.values.size() < 2, !is_named_label(column), column.values.size());

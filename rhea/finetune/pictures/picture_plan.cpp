@@ -9,10 +9,12 @@
 #include "rhea/core/stop_signal.h"
 #include "rhea/data/pictures/picture_datasets.h"
 #include "rhea/data/pictures/picture_store.h"
+#include "rhea/data/resolved_dataset.h"
 #include "rhea/data/sample_formats/checks/media_references.h"
 #include "rhea/data/table/table_dataset.h"
+#include "rhea/eval/pictures/encode_pictures.h"
 #include "rhea/eval/run_data.h"
-#include "rhea/eval/scores/task_progress.h"
+#include "rhea/finetune/pictures/unseen_pictures.h"
 #include "rhea/hub/hub.h"
 #include "rhea/pretrained/described_model.h"
 #include "rhea/pretrained/gguf/gguf_model.h"
@@ -76,55 +78,55 @@ void warn_of_shrunken_pictures(const std::set<TiledPicture>& pictures, const Ima
   }
 }
 
-// Encodes every `step`-th picture from `first` on, unless it is cached.
-void encode_missing(const std::set<TiledPicture>& pictures, int first, int step, FeatureCache& cache, at::Device device) {
-  std::vector<TiledPicture> missing;
+// Takes every `step`-th picture from `first` on.
+std::set<TiledPicture> share_of_pictures(const std::set<TiledPicture>& pictures, int first, int step) {
+  std::set<TiledPicture> share;
   std::int64_t index = 0;
-  for (const TiledPicture& picture : pictures) {
-    if (index++ % step == first && !cache.has_file(picture, device)) {
-      missing.push_back(picture);
-    }
-  }
-  if (missing.empty()) {
-    return;
-  }
-  log_info("encoding {} of {} pictures into {}", missing.size(), pictures.size(), picture_cache_folder().string());
-  TaskProgress progress("encoding pictures");
-  for (std::size_t i = 0; i < missing.size(); ++i) {
-    throw_if_stop_requested();
-    progress.show(static_cast<double>(i) / static_cast<double>(missing.size()));
-    cache.features(missing[i], device);
-  }
+  std::ranges::copy_if(pictures, std::inserter(share, share.end()),
+                       [&](const TiledPicture& /*picture*/) { return index++ % step == first; });
+  return share;
+}
+
+void warn_of_no_pictures(const DatasetConfig& dataset) {
+  const auto column = std::ranges::find_if(dataset.inputs, names_media);
+  warn_about(
+      "data", "the model can see pictures, but gets 0 of them{}. If you mean to train on text alone, {} says so",
+      column == dataset.inputs.end() ? "" : fmt::format(": the column {:?} names no picture files, and is read as text", *column),
+      setting_to_disable(ReaderRule::kPictures));
 }
 
 }  // namespace
 
-void choose_picture_reader(FinetuneConfig& config, const KeyTable& keys) {
-  if (keys.is_given("dataset.reader_version") || config.model.path.empty()) {
-    return;
+bool choose_picture_reader(FinetuneConfig& config, bool keeps_reader) {
+  DatasetConfig& dataset = config.dataset;
+  const bool may_read_pictures = reader_rules(dataset).at_least(kReaderWithPictures).has(ReaderRule::kPictures);
+  if (config.model.path.empty() || !may_read_pictures || (keeps_reader && !reads_pictures(dataset))) {
+    return false;
   }
   bool sees_pictures = false;
-  std::optional<PictureField> unseen;
-  failure_of([&] {
+  failure_of([&] {  // loading the model and the data reports it
     const LogFilter said_by_the_plan(LogFilter::Drops::kAll);
     sees_pictures = base_sees_pictures(config);
-    if (sees_pictures && refers_to_pictures(config.dataset)) {
-      config.dataset.reader_version = kReaderWithPictures;
-    } else if (sees_pictures) {
-      unseen = field_with_picture(config.dataset);
+    if (sees_pictures && !keeps_reader && refers_to_pictures(dataset)) {
+      dataset.reader_version = kReaderWithPictures;
     }
   });
-  if (reads_pictures(config.dataset)) {
+  if (reads_pictures(dataset)) {
     check_rules(RunFeatures(config), recipe_in_rules(config));
-  } else if (unseen && unseen->failure) {
-    warn_about("data", "the model does not see the pictures in {:?}: {}", unseen->name, *unseen->failure);
-  } else if (unseen) {
-    warn_about("data", "the model does not see the pictures in {:?}. To show them, {}", unseen->name,
-               config.dataset.inputs.empty() ? R"(rename that field to "image")" : "add that column to dataset.inputs");
-  } else if (const auto column = std::ranges::find_if(config.dataset.inputs, names_media);
-             sees_pictures && column != config.dataset.inputs.end()) {
-    warn_about("data", "the column {:?} names no picture files, so the model reads it as text", *column);
+    require_readable_pictures(dataset);
   }
+  return sees_pictures;
+}
+
+void check_unseen_pictures(const DatasetConfig& dataset, bool model_sees_pictures) {
+  const bool has_warned = !dataset.streaming && warn_of_unseen_pictures(dataset, model_sees_pictures);
+  if (!model_sees_pictures || reads_pictures(dataset) || has_warned) {
+    return;
+  }
+  if (!dataset.streaming) {
+    reject_captions_beside_pictures(dataset);
+  }
+  warn_of_no_pictures(dataset);
 }
 
 void apply_image_tokens(const FinetuneConfig& config, Pretrained& base) {
@@ -153,7 +155,7 @@ void check_picture_settings(const FinetuneConfig& config) {
   if (resolve_format(dataset).format != "chat") {
     fail_usage(
         "{} has pictures, which only chats and tables show to the model. Name the columns, as in dataset.inputs=file_name "
-        "dataset.outputs=text. To train without the pictures, add dataset.reader_version=5",
+        "dataset.outputs=text. To train without the pictures, add dataset.disabled_rules=pictures",
         dataset.path.front());
   }
   if (dataset.packing == "concat" || dataset.overlong == "split" || !dataset.document_mask) {
@@ -175,6 +177,9 @@ void prepare_pictures(const FinetunePlan& plan, bool encodes) {
   }
   const ImageProcessor& processor = *plan.tokenizer().image_processor();
   log_info("{} pictures of at most {} tokens each (model.image_tokens)", pictures.size(), processor.trained_tokens);
+  if (pictures.empty()) {
+    warn_of_no_pictures(config.dataset);
+  }
   if (config.model.image_tokens == 0) {
     warn_of_shrunken_pictures(pictures, processor);
   }
@@ -183,9 +188,10 @@ void prepare_pictures(const FinetunePlan& plan, bool encodes) {
   }
   const World& world = plan.world();
   const auto cache = open_image_encoder(plan.base());  // frees the encoder before the decoder is loaded
-  encode_missing(pictures, world.rank(), world.size(), *cache, world.device());
+  encode_pictures(share_of_pictures(pictures, world.rank(), world.size()), *cache, world.device());
   world.wait_for_all();
-  encode_missing(pictures, 0, 1, *cache, world.device());  // those of machines with another cache
+  encode_pictures(pictures, *cache, world.device());  // those of machines with another cache
+  throw_if_stop_requested();
   world.wait_for_all();
 }
 

@@ -5,8 +5,12 @@
 
 namespace rhea {
 
-// Chooses the reader of pictures for a new run, if the model sees pictures and the data has some.
-void choose_picture_reader(FinetuneConfig& config, const KeyTable& keys);
+// Chooses the reader of pictures for a new run, if the model sees pictures and the data has some. Throws Error if some cannot be
+// read. Returns whether the run could show pictures.
+bool choose_picture_reader(FinetuneConfig& config, bool keeps_reader);
+
+// Warns of pictures that the data names but does not show, and of a vision model that gets none.
+void check_unseen_pictures(const DatasetConfig& dataset, bool model_sees_pictures);
 
 // Applies model.image_tokens to the base's tokenizer.
 void apply_image_tokens(const FinetuneConfig& config, Pretrained& base);

@@ -51,7 +51,7 @@ ExampleLengths measure_records(const DatasetConfig& dataset, std::int64_t most_t
     table_records(dataset)->visit(add);
   } else {
     visit_records(dataset_files(dataset, dataset.path), mapped_columns(dataset.column_map), add,
-                  std::max(reader_version(dataset), ReaderVersion::kCurrent));
+                  reader_rules(dataset).at_least(kReaderOfText));
   }
   std::ranges::sort(sizes, std::greater());
   lengths.usual_maximum = sizes[reads_pictures(dataset) ? 0 : sizes.size() / 100];  // a picture is never cut

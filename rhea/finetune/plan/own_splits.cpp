@@ -66,10 +66,10 @@ std::string value_that_means(const std::set<std::string>& values, std::string_vi
 }
 
 // A file may mark only its validation or test rows.
-std::string training_split(const std::set<std::string>& values, ReaderVersion version) {
+std::string training_split(const std::set<std::string>& values, const ReaderRules& rules) {
   const std::string train = value_that_means(values, "train");
   const bool marks_others = !value_that_means(values, "validation").empty() || !value_that_means(values, "test").empty();
-  return train.empty() && marks_others && values.contains("") && version > ReaderVersion::kVersion2 ? "train" : train;
+  return train.empty() && marks_others && values.contains("") && rules.has(ReaderRule::kEmptySplit) ? "train" : train;
 }
 
 void log_other_splits(const DatasetConfig& dataset) {
@@ -78,7 +78,7 @@ void log_other_splits(const DatasetConfig& dataset) {
     if (file.sheet != dataset.split) {
       continue;
     }
-    for (const auto& [split, rows] : count_other_splits(*open_records(file, "", reader_version(dataset), {.names = header}))) {
+    for (const auto& [split, rows] : count_other_splits(*open_records(file, "", reader_rules(dataset), {.names = header}))) {
       const std::string text = fmt::format("{}: {} rows are not trained on, because their split is {:?} instead of {:?}",
                                            file.path.string(), with_thousands(rows), split, dataset.split);
       if (split_of(split + ".csv").empty() || is_training_split(split)) {
@@ -93,7 +93,7 @@ void log_other_splits(const DatasetConfig& dataset) {
 bool adopt_split_column(FinetuneConfig& config, bool chooses_training, bool chooses_validation) {
   const auto [values, paths] = read_split_column(config.dataset);
   ValidationConfig& validation = config.validation;
-  const std::string train = training_split(values, reader_version(config.dataset));
+  const std::string train = training_split(values, reader_rules(config.dataset));
   const bool is_asked_for = validation.path.empty() && !validation.split.empty();
   const bool has_splits = chooses_training && !train.empty() && values.size() > 1;
   const bool keeps_to_splits = is_asked_for || config.dependent_defaults.finds_length || config.job.recipe == "classifier";

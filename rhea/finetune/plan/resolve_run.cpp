@@ -101,7 +101,11 @@ void resolve_new_finetune(FinetuneConfig& config, const KeyTable& keys, const Ea
   if (task) {
     inherit_columns(config.dataset, keys, *task);
   }
-  choose_picture_reader(config, keys);
+  if (earlier.parent) {
+    inherit_keys(InChild::kForSameData, earlier.parent->dataset, keys, config.dataset);
+  }
+  const bool sees_pictures =
+      choose_picture_reader(config, /*keeps_reader=*/earlier.parent || keys.is_given("dataset.reader_version"));
   resolve_settings(config, keys, earlier);
   for (const std::optional<ParentModel>& model : {teacher, parent}) {
     if (model) {
@@ -112,6 +116,7 @@ void resolve_new_finetune(FinetuneConfig& config, const KeyTable& keys, const Ea
   if (!earlier.position && adopt_own_splits(config, keys)) {
     survey_dataset(config.dataset);
   }
+  check_unseen_pictures(config.dataset, sees_pictures);
   if (teacher) {
     require_form_of_teacher(config.dataset, *teacher);
   }
@@ -124,7 +129,7 @@ void resolve_new_finetune(FinetuneConfig& config, const KeyTable& keys, const Ea
 // The oldest exchange may have the picture that all later ones are about.
 bool shortens_chats(const DatasetConfig& dataset) {
   return !reads_pictures(dataset) && dataset.overlong == "auto" && dataset.packing != "concat" &&
-         reader_version(dataset) > ReaderVersion::kVersion3;
+         reader_rules(dataset).has(ReaderRule::kShortenedChats);
 }
 
 void limit_chats(DatasetConfig& dataset, std::int64_t tokens) {

@@ -97,7 +97,7 @@ void warn_of_unseen_labels(const FinetuneConfig& config, const RunFolder& folder
 
 // A run of an earlier release decodes as it did, also if its files were touched.
 bool keeps_constraints(const FinetuneConfig& config, const RunFolder& folder) {
-  return folder.start().resumes && reader_version(config.dataset) <= ReaderVersion::kVersion2;
+  return folder.start().resumes && !reader_rules(config.dataset).has(ReaderRule::kFoundLabels);
 }
 
 class SplitTable {

@@ -1,0 +1,157 @@
+#include "rhea/finetune/pictures/unseen_pictures.h"
+
+#include "rhea/config/spec/dataset_spec.h"
+#include "rhea/core/failure.h"
+#include "rhea/core/pictures/picture_format.h"
+#include "rhea/core/process/outcome.h"
+#include "rhea/core/text.h"
+#include "rhea/data/pictures/picture_records.h"
+#include "rhea/data/pictures/picture_store.h"
+#include "rhea/data/resolved_dataset.h"
+#include "rhea/data/sample_formats/checks/media_references.h"
+#include "rhea/data/sample_formats/column_map.h"
+#include "rhea/data/sample_formats/detect_format.h"
+#include "rhea/data/table/table_dataset.h"
+#include "rhea/data/table/table_records.h"
+#include "rhea/tokenizers/text/pattern.h"
+
+#include <fmt/ranges.h>
+#include <algorithm>
+
+namespace rhea {
+namespace {
+
+namespace fs = std::filesystem;
+
+// Returns the suffix with which the path is a picture, or an empty text.
+std::string lacking_picture_suffix(const fs::path& path) {
+  for (const char* suffix : {".jpg", ".png", ".jpeg", ".webp", ".tif", ".tiff", ".bmp", ".JPG", ".PNG", ".JPEG"}) {
+    if (is_picture_file(path.string() + suffix)) {
+      return suffix;
+    }
+  }
+  return {};
+}
+
+struct UnseenPicture {
+  std::string name;
+  std::string remedy = {};  // empty: the name is all of its cell
+};
+
+std::optional<UnseenPicture> picture_named_in(const std::string& text, const fs::path& folder) {
+  constexpr std::string_view kSeparators = " \t\r\n<>|\"'()[]=,";
+  if (is_picture_file(picture_path(text, folder))) {
+    return UnseenPicture{text};
+  }
+  if (const std::string suffix = lacking_picture_suffix(picture_path(text, folder)); !suffix.empty() && !text.empty()) {
+    return UnseenPicture{text + suffix, fmt::format("add {} to the names", suffix)};
+  }
+  for (std::size_t begin = 0, end = 0; end != std::string::npos; begin = end + 1) {
+    end = text.find_first_of(kSeparators, begin);
+    const std::string word = text.substr(begin, end - begin);
+    if (ends_like_picture(word) && is_picture_file(picture_path(word, folder))) {
+      return UnseenPicture{word, R"(move each path out of its text, into a field "image")"};
+    }
+  }
+  return std::nullopt;
+}
+
+std::optional<UnseenPicture> picture_named_within(const JsonView& value, const fs::path& folder) {
+  std::vector<JsonView> parts = value.is_array() ? value.items() : std::vector<JsonView>();
+  if (value.is_object()) {
+    std::ranges::transform(value.fields(), std::back_inserter(parts), [](const auto& field) { return field.second; });
+  } else if (!value.is_array() && !value.is_null()) {
+    return picture_named_in(value.is_string() ? std::string(trimmed(value.string())) : value.to_json(), folder);
+  }
+  std::optional<UnseenPicture> found;
+  for (auto part = parts.begin(); !found && part != parts.end(); ++part) {
+    found = picture_named_within(*part, folder);
+  }
+  return found;
+}
+
+std::string way_to_show(const UnseenPicture& picture, const DatasetConfig& dataset, bool is_input) {
+  std::vector<std::string> steps = {picture.remedy};
+  if (!is_input) {
+    steps.emplace_back("add that column to dataset.inputs");
+  } else if (dataset.inputs.empty() && !picture.remedy.starts_with("move")) {
+    steps.emplace_back(R"(rename that field to "image")");
+  } else if (picture.remedy.starts_with("move") && !dataset.inputs.empty()) {
+    steps.emplace_back("add that to dataset.inputs");
+  }
+  std::erase(steps, "");
+  return fmt::to_string(fmt::join(steps, ", and "));
+}
+
+// Returns what the field names; empty if that is no picture, or if the check of the content reports it.
+std::string warning_of_field(const JsonView& field, const DatasetConfig& dataset, bool model_sees_pictures) {
+  const ReaderRules rules = reader_rules(dataset);
+  const fs::path folder = folder_of_pictures(field, rules);
+  const bool is_input = dataset.inputs.empty() || std::ranges::count(dataset.inputs, field.key()) > 0;
+  const bool lacks_pictures = model_sees_pictures && !reads_pictures(dataset);
+  if (!lacks_pictures && (!is_input || holds_media(field))) {
+    return {};
+  }
+  if (const std::optional<UnseenPicture> picture = picture_named_within(field, folder)) {
+    return fmt::format(
+        "the picture {:?}, which the model does not see. To show such pictures, {}", picture->name,
+        model_sees_pictures ? way_to_show(*picture, dataset, is_input) : "fine-tune a vision model (docs/pictures.md)");
+  }
+  const std::vector<std::string> names = lacks_pictures ? picture_references(field, rules) : std::vector<std::string>();
+  return names.empty() ? "" : failure_of([&] { store_picture(names.front(), folder); }).value_or("");
+}
+
+}  // namespace
+
+bool warn_of_unseen_pictures(const DatasetConfig& dataset, bool model_sees_pictures) {
+  constexpr int kMostRecords = 50;
+  int records = 0;
+  bool has_warned = false;
+  const auto search = [&](const JsonView& record) {
+    for (const auto& [name, field] : record.fields()) {
+      const std::string warning = has_warned ? "" : warning_of_field(field, dataset, model_sees_pictures);
+      if (!warning.empty()) {
+        warn_about("data", "{}: {:?} names {}", record.file(), name, warning);
+        has_warned = true;
+      }
+    }
+    return !has_warned && ++records < kMostRecords;
+  };
+  const ReaderRules rules = reader_rules(dataset);
+  if (!rules.has(ReaderRule::kMediaCheck)) {
+    return false;
+  }
+  failure_of([&] {  // building the dataset reports it, with advice
+    if (is_table(dataset)) {
+      table_records(dataset)->visit(search);
+    } else {
+      visit_records(dataset_files(dataset, dataset.path), mapped_columns(dataset.column_map), search, rules);
+    }
+  });
+  return has_warned;
+}
+
+void reject_captions_beside_pictures(const DatasetConfig& dataset) {
+  const std::vector<SourceFile> files = dataset_files(dataset, dataset.path);
+  const auto is_caption = [](const SourceFile& file) {
+    return file.kind == SourceKind::kText && !is_picture_file(file.path) &&
+           !lacking_picture_suffix(fs::path(file.path).replace_extension()).empty();
+  };
+  if (!std::ranges::all_of(files, is_caption)) {
+    return;
+  }
+  const fs::path first = files.front().path;
+  std::string script = fmt::format(
+      R"(import json, pathlib; [print(json.dumps(dict(image=str(p), text=p.with_suffix({:?}).read_text().strip()))) )"
+      R"(for p in sorted(pathlib.Path({:?}).rglob("*{}"))])",
+      first.extension().string(), fs::is_directory(dataset.path.front()) ? dataset.path.front() : files.front().folder().string(),
+      lacking_picture_suffix(fs::path(first).replace_extension()));
+  replace_all(script, "'", R"('\'')");
+  fail_usage(
+      "each of these {} texts lies beside a picture, which the model would not see. Make a table of them:\n  python3 -c '{}' > "
+      "captions.jsonl\n"
+      "Then give dataset.path=captions.jsonl dataset.inputs=image dataset.outputs=text. For the texts alone, add {}",
+      files.size(), script, setting_to_disable(ReaderRule::kPictures));
+}
+
+}  // namespace rhea
