@@ -1,10 +1,12 @@
 #include "rhea/serve/predict/added_columns.h"
 
+#include "rhea/chat/prompt_settings.h"
 #include "rhea/core/model_address.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/table/predicted_sheet.h"
 #include "rhea/data/table/table_example.h"
 #include "rhea/eval/confidence/confidence.h"
+#include "rhea/pretrained/recorded_prompt.h"
 #include "rhea/serve/predict/prompt_reader.h"
 #include "rhea/serve/predict/unfinished_output.h"
 
@@ -76,6 +78,22 @@ AddedColumns::AddedColumns(const PredictConfig& config, const PromptRows& rows) 
   if (has_note_) {
     add("prediction_note", CellType::kText);
   }
+  completes_drafts_ = !was_begun_without(config.output, "completes_drafts");
+  if (completes_drafts_ && !task.is_table() && !is_model_address(config.model)) {
+    add_columns_of_drafts();
+  }
+}
+
+void AddedColumns::add_columns_of_drafts() {
+  const Pretrained& source = rows_->reader().task().source;
+  has_reasoning_ = source.thinking != kThinkingOff && has_thinking_template(source.tokenizer);
+  if (has_reasoning_) {
+    add(reasoning_column_beside(names_.back()), CellType::kText);
+  }
+  has_tools_ = !source.tools.empty() && !is_taken("tools");
+  if (has_tools_) {
+    add("tools", CellType::kJson);
+  }
 }
 
 bool AddedColumns::is_taken(const std::string& name) const {
@@ -127,8 +145,14 @@ std::vector<std::optional<std::string>> AddedColumns::cells(const ScoredPredicti
     }
   }
   if (has_note_) {
-    row.resize(names_.size() - 1);
+    row.resize(names_.size() - 1 - (has_reasoning_ ? 1 : 0) - (has_tools_ ? 1 : 0));
     append(prediction_note(prediction, about_outputs, names_forced_ ? confidence : nullptr));
+  }
+  if (has_reasoning_) {
+    append(scored.reasoning_);
+  }
+  if (has_tools_) {
+    append(scored.default_tools_);
   }
   return row;
 }

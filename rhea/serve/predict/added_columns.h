@@ -1,4 +1,5 @@
-// The columns that `rhea predict` adds to each row: the response or a table's outputs, their confidences, and a note.
+// The columns that `rhea predict` adds to each row: the response or a table's outputs, their confidences, and a note. What
+// training needs to read a draft as it was written comes last: its reasoning, and the tools that the model had.
 #pragma once
 
 #include "rhea/config/table_schema.h"
@@ -17,6 +18,9 @@ class AddedColumns {
   // Only an output that an earlier release has begun may lack prediction_note.
   [[nodiscard]] bool has_note() const { return has_note_; }
 
+  // Such an output may also lack the columns for drafts.
+  [[nodiscard]] bool completes_drafts() const { return completes_drafts_; }
+
   // Returns a cell per column, or nothing where it has no value.
   [[nodiscard]] std::vector<std::optional<std::string>> cells(const ScoredPrediction& scored) const;
 
@@ -24,11 +28,15 @@ class AddedColumns {
   [[nodiscard]] bool is_taken(const std::string& name) const;
   void add(std::string name, CellType type);
   void add_outputs();
+  void add_columns_of_drafts();
 
   const PromptRows* rows_;
   bool has_outputs_ = false;
   bool has_response_ = false;
   bool has_note_ = false;
+  bool completes_drafts_ = false;
+  bool has_reasoning_ = false;
+  bool has_tools_ = false;
   bool names_forced_ = false;  // a run of an earlier release keeps predicting the same file
   std::vector<std::string> names_;
   std::vector<CellType> types_;

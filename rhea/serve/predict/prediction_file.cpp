@@ -286,9 +286,10 @@ void PredictionFile::commit(const std::string& text) {
   progress_.bytes += std::ssize(text);
   write_file_atomically(
       folder_ / kPredictionProgressName,
-      fmt::format(R"({{"fingerprint":"{}","rows":{},"bytes":{},"unanswered":{},"cut_off":{},"keeps_layout":{},"has_notes":{}}})",
-                  fingerprint_, progress_.rows, progress_.bytes, progress_.unanswered, progress_.cut_off,
-                  !rows_->keeps_earlier_output_, added_->has_note()));
+      fmt::format(
+          R"({{"fingerprint":"{}","rows":{},"bytes":{},"unanswered":{},"cut_off":{},"keeps_layout":{},"has_notes":{},"completes_drafts":{}}})",
+          fingerprint_, progress_.rows, progress_.bytes, progress_.unanswered, progress_.cut_off, !rows_->keeps_earlier_output_,
+          added_->has_note(), added_->completes_drafts()));
 }
 
 fs::path PredictionFile::write_table() const {

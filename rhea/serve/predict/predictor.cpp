@@ -11,6 +11,7 @@
 #include "rhea/eval/hosted/chat_reply.h"
 #include "rhea/eval/hosted/hosted_client.h"
 #include "rhea/eval/matching/schema_check.h"
+#include "rhea/eval/pictures/encode_pictures.h"
 #include "rhea/eval/tasks/logged_schemas.h"
 #include "rhea/inference/cache_size.h"
 #include "rhea/serve/choice_decoder.h"
@@ -116,6 +117,7 @@ std::optional<std::vector<ScoredPrediction>> predict_hosted(HostedClient& client
 struct Predictor::OpenRow {
   serve::OutputOptions output = {.endpoint = serve::Endpoint::kChat};
   std::optional<serve::ChoiceDecoder> decoder;
+  bool has_default_tools = false;
   std::string checked_schema;  // a logged one that no grammar enforces
 };
 
@@ -219,6 +221,7 @@ Request Predictor::request_of(const PromptRow& row, OpenRow& open) const {
   }
   open.output.in_reasoning = response_begins_in_thought(text);
   set_tool_options(row, model_.tools, open.output);
+  open.has_default_tools = !row.tools.is_list_or_tuple();
   open.output.is_constrained = request.grammar != nullptr;
   serve::ChoiceDecoder& decoder = open.decoder.emplace(model_, open.output, request);
   request.on_token = [&decoder](const ScoredToken& token) {
@@ -243,10 +246,13 @@ ScoredPrediction Predictor::finish_row(OpenRow& open, const Completion& completi
                                .confidence(*model_.tokenizer, completion, /*is_greedy=*/config_.temperature == 0);
     confidence = std::make_shared<const Confidence>(task_->calibration.apply(raw));
   }
-  return ScoredPrediction({.response = response_text(delta, task_->decoder.with_schema(json_schema_)),
+  ScoredPrediction scored({.response = response_text(delta, task_->decoder.with_schema(json_schema_)),
                            .problem = "",
                            .is_cut_off = delta.finish_reason == "length"},
                           confidence);
+  scored.reasoning_ = trimmed(delta.reasoning);
+  scored.default_tools_ = open.has_default_tools ? task_->source.tools : "";
+  return scored;
 }
 
 std::optional<std::vector<Prediction>> Predictor::predict(const std::vector<PromptRow>& rows,
@@ -270,18 +276,29 @@ std::optional<std::vector<ScoredPrediction>> Predictor::predict_scored(const std
   EngineOptions options{.max_requests = config_.batch_size, .vocab_size = model_.vocab_size};
   options.cache_tokens = std::max(fit_cache_tokens(*model_.model, options), model_.context);  // which was measured at the start
   Engine engine(*model_.model, options);
-  for (std::size_t i = 0; i < rows.size(); ++i) {
+  const auto try_row = [&](std::size_t i, const std::function<void()>& action) {
     try {
-      Request request = request_of(rows[i], open_rows[i]);
-      request.on_finish = [&, i](const Completion& completion) {
-        predictions[i] = finish_row(open_rows[i], completion);
-        on_row();
-      };
-      engine.submit(std::move(request));
+      action();
     } catch (const InputError& error) {
       predictions[i] = ScoredPrediction({.response = "", .problem = error.what()});
       on_row();
     }
+  };
+  std::map<std::size_t, Request> requests;
+  std::set<TiledPicture> pictures;
+  for (std::size_t i = 0; i < rows.size(); ++i) {
+    try_row(i, [&] { add_pictures_of(requests.emplace(i, request_of(rows[i], open_rows[i])).first->second.prompt, pictures); });
+  }
+  if (PictureFeatures* encoder = model_.model->image_encoder()) {
+    encode_pictures(pictures, *encoder, model_.model->device());
+  }
+  for (; !requests.empty() && !stop_requested(); requests.erase(requests.begin())) {
+    auto& [i, request] = *requests.begin();
+    request.on_finish = [&, row = i](const Completion& completion) {
+      predictions[row] = finish_row(open_rows[row], completion);
+      on_row();
+    };
+    try_row(i, [&engine, &submitted = request] { engine.submit(std::move(submitted)); });
   }
   while (!stop_requested()) {
     if (!engine.step()) {

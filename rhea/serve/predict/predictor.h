@@ -30,8 +30,11 @@ class ScoredPrediction {
 
  private:
   friend class AddedColumns;
+  friend class Predictor;
 
   Prediction prediction_;
+  std::string reasoning_;
+  std::string default_tools_;                     // if the prompt has those of the model
   std::shared_ptr<const Confidence> confidence_;  // null without a response, or if no column needs it
 };
 

@@ -41,9 +41,9 @@ bool maps_response(const std::string& entry) {
 }
 
 // A record need not have the response column. If it has, the map keeps that column out of the prompt.
-ChatRecordReader reader_for(const JsonView& record, MapEntries map, ReaderVersion version = ReaderVersion::kCurrent) {
+ChatRecordReader reader_for(const JsonView& record, MapEntries map, const ReaderRules& rules = {}) {
   std::erase_if(map, [&](const std::string& entry) { return maps_response(entry) && !find_field(record, mapped_column(entry)); });
-  return ChatRecordReader(map, /*reads_prompts=*/true, version);
+  return ChatRecordReader(map, /*reads_prompts=*/true, rules);
 }
 
 bool has_prompt_columns(const ChatRecordReader& reader, const JsonView& record) {
@@ -173,9 +173,10 @@ void PromptReader::choose_template(const PredictConfig& config, const JsonView& 
   if (!config.inputs.empty()) {
     fail_usage("dataset.inputs would have no effect: the model's template {:?} makes its prompts", dataset.prompt_template);
   }
+  constexpr int kLastUncheckedReader = 4;
   template_ = build_instruct_format(
       {.prompt_template = dataset.prompt_template, .column_map = template_columns(config.column_map, dataset.column_map)},
-      ReaderVersion::kVersion4);  // read_chat() checks the content
+      ReaderRules(kLastUncheckedReader));  // read_chat() checks the content
   setting_of_columns_ = shell_setting("dataset.column_map", "output=output");
   log_info("prompts are made by the model's template {:?}", dataset.prompt_template);
   if (const ChatRecord chat = apply_prompt_template(*template_, first); chat.defect.empty()) {
@@ -203,7 +204,7 @@ void PromptReader::choose_chat(const PredictConfig& config, const JsonView& firs
   const MapEntries& trained = task_.description.dataset.column_map;
   column_map_ =
       config.column_map.empty() ? choose_chat_columns(first, trained) : with_trained_response(config.column_map, trained);
-  const ChatRecordReader reader = reader_for(first, column_map_, reader_version(task_.description.dataset));
+  const ChatRecordReader reader = reader_for(first, column_map_, reader_rules(task_.description.dataset));
   const ChatSchema schema = reader.require_schema(first);
   const bool may_reject = task_.checks_columns();
   if (may_reject) {
@@ -235,19 +236,19 @@ void PromptReader::choose_chat(const PredictConfig& config, const JsonView& firs
 
 ChatRecord PromptReader::read_chat(const JsonView& record) const {
   if (!task_.takes_pictures) {
-    return read_tagged_chat(record, reader_version(task_.description.dataset));
+    return read_tagged_chat(record);
   }
   JsonParser parser;
-  std::string json = with_tagged_pictures(record);
+  std::string json = with_tagged_pictures(record, task_.rules);
   const JsonView tagged = parser.parse(record.file(), json);
   for (std::size_t i = 0; i < inputs_.size(); ++i) {
     if (task_.is_picture_column(input_names_[i])) {
-      require_picture_cell(tagged, inputs_[i]);
+      require_picture_cell(tagged, inputs_[i], task_.rules);
     } else if (const auto cell = find_field(tagged, inputs_[i]); cell && !task_.is_table()) {
-      require_tagged(*cell);
+      require_tagged(*cell, task_.rules);
     }
   }
-  ChatRecord chat = read_tagged_chat(tagged, ReaderVersion::kWithPictures);
+  ChatRecord chat = read_tagged_chat(tagged);
   if (reads_pictures(task_.description.dataset) && chat.defect.empty() &&
       std::ranges::none_of(chat.messages, has_picture, content_text)) {
     chat.findings.warnings.emplace(kLacksPicture);
@@ -255,13 +256,13 @@ ChatRecord PromptReader::read_chat(const JsonView& record) const {
   return chat;
 }
 
-ChatRecord PromptReader::read_tagged_chat(const JsonView& record, ReaderVersion version) const {
-  const bool checks_content = version > ReaderVersion::kVersion4;
+ChatRecord PromptReader::read_tagged_chat(const JsonView& record) const {
+  const ReaderRules& rules = task_.rules;
   if (template_) {
     ChatRecord chat = apply_prompt_template(*template_, record);
-    if (checks_content && chat.defect.empty()) {
+    if (chat.defect.empty()) {
       const bool was_mapped = !task_.description.dataset.column_map.empty();
-      chat.findings = check_template_cells(record, other_columns(record, chat.unused_fields), {}, was_mapped);
+      chat.findings = check_template_cells(record, other_columns(record, chat.unused_fields), {}, rules, was_mapped);
     }
     return chat;
   }
@@ -271,11 +272,23 @@ ChatRecord PromptReader::read_tagged_chat(const JsonView& record, ReaderVersion 
     if (!defect.empty()) {
       return {.defect = defect};
     }
-    return {.messages = {make_message("user", prompt)},
-            .findings = checks_content ? check_cells(record, inputs_, {}) : ContentFindings()};
+    return {.messages = {make_message("user", prompt)}, .findings = check_cells(record, inputs_, {}, rules)};
   }
-  const ChatRecordReader reader = reader_for(record, column_map_, version);
+  const ChatRecordReader reader = reader_for(record, column_map_, rules);
   return has_prompt_columns(reader, record) ? reader.read_with_findings(record) : ChatRecord();
+}
+
+void PromptReader::add_unreadable_pictures(const JsonView& record, UnreadablePictures& unreadable) const {
+  std::vector<std::string> columns;
+  for (std::size_t i = 0; i < inputs_.size(); ++i) {
+    if (task_.is_picture_column(input_names_[i])) {
+      columns.push_back(inputs_[i]);
+    }
+  }
+  unreadable.add_row(record, columns);
+  if (inputs_.empty()) {
+    unreadable.add_chat(record);
+  }
 }
 
 ContentFindings PromptReader::check(const JsonView& record) const {

@@ -1,6 +1,7 @@
 // Makes a record's prompt from the columns and the template that the model was trained with.
 #pragma once
 
+#include "rhea/data/pictures/unreadable_pictures.h"
 #include "rhea/data/sample_formats/chat_record.h"
 #include "rhea/data/sample_formats/sample_format.h"
 #include "rhea/serve/predict/prompt_rows.h"
@@ -27,12 +28,14 @@ class PromptReader {
   // A table run answers chats with its plain response.
   [[nodiscard]] bool fills_table() const { return task_.is_table() && !inputs_.empty(); }
 
+  void add_unreadable_pictures(const JsonView& record, UnreadablePictures& unreadable) const;
+
  private:
   void choose_template(const PredictConfig& config, const JsonView& first);
   void choose_inputs(const PredictConfig& config, const JsonView& header);
   void choose_chat(const PredictConfig& config, const JsonView& first, const JsonView& header);
   [[nodiscard]] ChatRecord read_chat(const JsonView& record) const;
-  [[nodiscard]] ChatRecord read_tagged_chat(const JsonView& record, ReaderVersion version) const;
+  [[nodiscard]] ChatRecord read_tagged_chat(const JsonView& record) const;
 
   TrainedTask task_;
   std::string system_;

@@ -7,11 +7,13 @@
 #include "rhea/core/text.h"
 #include "rhea/data/files/input_buffer.h"
 #include "rhea/data/files/text_encoding.h"
+#include "rhea/data/pictures/unreadable_pictures.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/readers/record_formats.h"
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/serve/predict/added_columns.h"
 #include "rhea/serve/predict/column_checks.h"
+#include "rhea/serve/predict/picture_rows.h"
 #include "rhea/serve/predict/prompt_reader.h"
 #include "rhea/serve/predict/unfinished_output.h"
 #include "rhea/serve/predict/xlsx_writer.h"
@@ -170,22 +172,15 @@ class FindingCounts {
   std::string first_unanswered_;
 };
 
-ReaderVersion version_of_rows(bool keeps_earlier_output) {
-  return keeps_earlier_output ? ReaderVersion::kVersion1 : ReaderVersion::kCurrent;
-}
-
 }  // namespace
 
 PromptRows::PromptRows(const PredictConfig& config) : per_file_(config.per_file) {
   TrainedTask task = open_trained_task(config);
   const bool has_first_reader =
-      task.description.is_finetune() && reader_version(task.description.dataset) == ReaderVersion::kVersion1;
+      task.description.is_finetune() && !reader_rules(task.description.dataset).has(ReaderRule::kTypedCells);
   keeps_earlier_output_ = has_first_reader || was_begun_by_earlier_release(config.output);
   named_columns_ = columns_named_for(config, task);
-  takes_pictures_ = task.takes_pictures;
-  files_ = find_sources({.paths = config.paths, .split = config.split, .subset = config.subset},
-                        version_of_rows(keeps_earlier_output_));
-  check_text_files(files_, per_file_);
+  choose_files(config, task);
   const bool writes_records = config.output.ends_with(".jsonl") || (keeps_earlier_output_ && config.output.ends_with(".csv"));
   copies_sheet_ = files_.size() == 1 && is_sheet(files_.front().kind) && !writes_records;
 
@@ -204,7 +199,7 @@ PromptRows::PromptRows(const PredictConfig& config) : per_file_(config.per_file)
   if (size_ == 0) {
     fail_usage("{} has no rows", config.paths.front());
   }
-  if (files_.front().kind == SourceKind::kText && !per_file_) {
+  if (files_.front().kind == SourceKind::kText && !per_file_ && picture_column_.empty()) {
     reject_header_as_prompt(JsonParser().parse(place, first), task.table.inputs);
   }
   std::string header = "{}";
@@ -216,8 +211,35 @@ PromptRows::PromptRows(const PredictConfig& config) : per_file_(config.per_file)
   for (std::size_t i = 0; files_.size() > 1 && i < files_.size(); ++i) {
     require_inputs_in(files_[i]);
   }
+  if (reader_->task().takes_pictures) {
+    require_readable_pictures();
+  }
   check_rows(config.system);
   (void)AddedColumns(config, *this);  // rejects a name before the model is loaded
+}
+
+void PromptRows::choose_files(const PredictConfig& config, const TrainedTask& task) {
+  const ReaderRules of_files = keeps_earlier_output_ ? ReaderRules(1) : ReaderRules();
+  rules_ = std::make_shared<const ReaderRules>(task.takes_pictures ? task.rules : of_files);
+  if (!config.picture_folder.empty() && (!task.takes_pictures || !task.picture_files.empty())) {
+    fail_usage("dataset.picture_folder would have no effect: it needs a table that names pictures, and a model that sees them");
+  }
+  if (task.picture_files.empty()) {
+    files_ = find_sources({.paths = config.paths, .split = config.split, .subset = config.subset}, of_files);
+    check_text_files(files_, per_file_);
+  } else {
+    picture_column_ = column_of_picture_files(task);
+    files_ = task.picture_files;
+  }
+}
+
+void PromptRows::require_readable_pictures() const {
+  UnreadablePictures unreadable(*rules_);
+  visit_rows([&](const std::string& /*json*/, const JsonView& record) {
+    reader_->add_unreadable_pictures(record, unreadable);
+    return true;
+  });
+  unreadable.require_none();
 }
 
 std::unique_ptr<RecordReader> PromptRows::open(const SourceFile& file,
@@ -226,8 +248,10 @@ std::unique_ptr<RecordReader> PromptRows::open(const SourceFile& file,
     fail_usage("{}: token shards hold no prompts. Name the files that they were made from", file.path.string());
   }
   if (is_records(file.kind)) {
-    const ReaderVersion version = takes_pictures_ ? ReaderVersion::kWithPictures : version_of_rows(keeps_earlier_output_);
-    return open_records(file, "", version, {.names = named_columns_, .on_row = on_row});
+    return open_records(file, "", *rules_, {.names = named_columns_, .on_row = on_row});
+  }
+  if (!picture_column_.empty()) {
+    return open_picture_row(file, picture_column_);
   }
   if (per_file_) {
     return with_windows_1252_fallback(std::make_unique<FileRecord>(file));

@@ -14,8 +14,10 @@ namespace rhea {
 
 class JsonView;
 class PromptReader;
+class ReaderRules;
 class RecordReader;
 struct TableRow;
+struct TrainedTask;
 enum class RowRole : std::uint8_t;
 
 struct PromptRow {
@@ -53,14 +55,17 @@ class PromptRows {
   [[nodiscard]] std::unique_ptr<RecordReader> open(const SourceFile& file,
                                                    const std::function<void(const TableRow&, RowRole)>& on_row) const;
   void visit_rows(const VisitRow& visit, bool warns = false) const;
+  void choose_files(const PredictConfig& config, const TrainedTask& task);
+  void require_readable_pictures() const;
   void require_inputs_in(const SourceFile& file) const;
   void check_rows(const std::string& system) const;
   void add_columns(const std::vector<std::string_view>& names);
 
   bool per_file_ = false;
-  bool takes_pictures_ = false;
   bool keeps_earlier_output_ = false;  // for a run or an unfinished output of an earlier release
   bool copies_sheet_ = false;          // with its title and blank rows
+  std::shared_ptr<const ReaderRules> rules_;
+  std::string picture_column_;  // empty: the files are no pictures
   std::vector<std::string> named_columns_;
   std::vector<SourceFile> files_;
   std::shared_ptr<const PromptReader> reader_;

@@ -7,11 +7,13 @@
 #include "rhea/eval/model_use.h"
 #include "rhea/eval/pictures/picture_choice.h"
 #include "rhea/hub/hosted_model.h"
+#include "rhea/pretrained/pictures/model_encoder.h"
+#include "rhea/serve/predict/picture_rows.h"
 
 namespace rhea {
 namespace {
 
-bool can_see_rows_pictures(const DescribedModel& model, const PredictConfig& config) {
+DatasetConfig dataset_of_rows(const PredictConfig& config) {
   DatasetConfig rows;
   rows.format = "auto";
   rows.path = config.paths;
@@ -19,9 +21,29 @@ bool can_see_rows_pictures(const DescribedModel& model, const PredictConfig& con
   rows.subset = config.subset;
   rows.inputs = config.inputs;
   rows.column_map = config.column_map;
+  rows.picture_folder = config.picture_folder;
+  return rows;
+}
+
+bool can_see_rows_pictures(const TrainedTask& task, const PredictConfig& config) {
+  if (!task.picture_files.empty()) {
+    return reads_pictures(task.description.dataset) ||
+           (!task.is_table() && !is_model_address(config.model) && open_image_encoder(task.source) != nullptr);
+  }
   bool has_pictures = false;
-  failure_of([&] { has_pictures = shows_pictures_to(std::span(&model, 1), rows); });  // reading the rows reports it
+  const DescribedModel& model = task;
+  failure_of(
+      [&] { has_pictures = shows_pictures_to(std::span(&model, 1), dataset_of_rows(config)); });  // reading the rows reports it
   return has_pictures;
+}
+
+ReaderRules rules_of_prompts(DatasetConfig trained, bool takes_pictures, const PredictConfig& config) {
+  trained.picture_folder = config.picture_folder;
+  if (takes_pictures && !reads_pictures(trained)) {
+    trained.reader_version = kReaderWithPictures;
+    trained.disabled_rules.clear();
+  }
+  return reader_rules(trained);
 }
 
 }  // namespace
@@ -40,7 +62,9 @@ TrainedTask::TrainedTask(const PredictConfig& config, DescribedModel model, cons
   if (is_table()) {
     decoder = RowDecoder::of_table(table, config.constrain_copies && !constrained_copies(dataset).empty(), spec_of(dataset));
   }
+  picture_files = find_picture_files(config.paths);
   takes_pictures = can_see_rows_pictures(*this, config);
+  rules = rules_of_prompts(dataset, takes_pictures, config);
   has_confidence = config.confidence == "auto" ? is_table() : config.confidence == "true";
   const ModelUse use{.system_prompt = config.system,
                      .chat_template = chat_template,

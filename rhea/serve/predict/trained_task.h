@@ -3,6 +3,7 @@
 
 #include "rhea/config/recipes/predict_config.h"
 #include "rhea/config/spec/table_spec.h"
+#include "rhea/data/files/reader_version.h"
 #include "rhea/eval/confidence/calibration.h"
 #include "rhea/eval/row_decoder.h"
 #include "rhea/pretrained/described_model.h"
@@ -19,7 +20,9 @@ struct TrainedTask : DescribedModel {
   TableSpec table;
   RowDecoder decoder;
   TokenLimit limit;
+  std::vector<SourceFile> picture_files;  // if those are the rows
   bool takes_pictures = false;
+  ReaderRules rules;  // by which a row becomes a chat
   bool has_confidence = false;
   Calibration calibration;  // raw if the settings change what the run's own responses were
 };

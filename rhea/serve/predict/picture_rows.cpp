@@ -1,0 +1,106 @@
+#include "rhea/serve/predict/picture_rows.h"
+
+#include "rhea/core/json_string.h"
+#include "rhea/core/log.h"
+#include "rhea/core/pictures/picture_format.h"
+#include "rhea/data/files/expand_pattern.h"
+#include "rhea/data/files/unsupported_files.h"
+#include "rhea/data/pictures/picture_records.h"
+#include "rhea/serve/predict/trained_task.h"
+
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <set>
+
+namespace rhea {
+namespace {
+
+namespace fs = std::filesystem;
+
+class PictureRow : public RecordReader {
+ public:
+  PictureRow(fs::path path, std::string column) : path_(std::move(path)), column_(std::move(column)) {}
+
+  bool next(std::string& json) override {
+    json = fmt::format("{{{}:{}}}", json_string(column_), json_string(path_.string()));
+    return !std::exchange(is_read_, true);
+  }
+
+  // It has no folder, so that the path starts in the working directory.
+  [[nodiscard]] std::string place() const override { return path_.filename().string(); }
+
+ private:
+  fs::path path_;
+  std::string column_;
+  bool is_read_ = false;
+};
+
+void add_files_within(const fs::path& path, std::set<fs::path>& files) {
+  std::error_code error;
+  if (!fs::is_directory(path, error)) {
+    files.insert(path);
+    return;
+  }
+  for (const fs::path& entry : fs::directory_iterator(path, error)) {
+    const bool is_skipped = entry.filename().string().starts_with('.') || is_tooling_file(entry) || is_written_by_runs(entry);
+    if (!is_skipped && !(fs::is_symlink(entry, error) && fs::is_directory(entry, error))) {
+      add_files_within(entry, files);
+    }
+  }
+}
+
+std::set<fs::path> files_named_by(const std::string& path) {
+  std::error_code error;
+  std::set<fs::path> files;
+  for (const fs::path& match :
+       fs::exists(path, error) ? std::vector<fs::path>{path} : expand_pattern(path, {}, /*warns=*/false)) {
+    add_files_within(match, files);
+  }
+  return files;
+}
+
+}  // namespace
+
+// A corrupt picture is known by its suffix, so that its error says what it is.
+std::vector<SourceFile> find_picture_files(const std::vector<std::string>& paths) {
+  std::vector<SourceFile> pictures;
+  for (const std::string& path : paths) {
+    const std::set<fs::path> files = files_named_by(path);
+    if (files.empty() || !std::ranges::all_of(files, [](const fs::path& file) {
+          return ends_like_picture(file.string()) || is_picture_file(file);
+        })) {
+      return {};
+    }
+    for (const fs::path& file : files) {
+      pictures.push_back(
+          {.path = file, .size = fs::file_size(file), .modified = fs::last_write_time(file).time_since_epoch().count()});
+    }
+  }
+  return pictures;
+}
+
+std::string column_of_picture_files(const TrainedTask& task) {
+  const std::string first = task.picture_files.front().path.string();
+  if (!task.takes_pictures) {
+    fail_usage(
+        "{} is a picture or other media, which this model cannot see. Name a file of prompts, or a model that was fine-tuned on "
+        "pictures",
+        first);
+  }
+  if (task.is_table() && task.table.inputs.size() > 1) {
+    fail_usage("{} is a picture, but the model reads {:?}. Name a table with those columns", first,
+               fmt::join(task.table.inputs, ", "));
+  }
+  if (task.is_table()) {
+    return task.table.inputs.front();
+  }
+  log_warning(R"(each prompt is only a picture. To ask a question about it, name a table with the columns "image" and "prompt")");
+  return "image";
+}
+
+std::unique_ptr<RecordReader> open_picture_row(const SourceFile& file, const std::string& column) {
+  return std::make_unique<PictureRow>(file.path, column);
+}
+
+}  // namespace rhea

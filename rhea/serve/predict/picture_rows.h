@@ -1,0 +1,20 @@
+// Picture files as the rows of `rhea predict`.
+#pragma once
+
+#include "rhea/data/files/find_sources.h"
+#include "rhea/data/readers/record_reader.h"
+
+namespace rhea {
+
+struct TrainedTask;
+
+// Returns the files of these paths, folders and patterns, or none unless all are pictures.
+std::vector<SourceFile> find_picture_files(const std::vector<std::string>& paths);
+
+// Returns the column that holds the file's path. Throws UsageError if a picture alone is no prompt for the model.
+std::string column_of_picture_files(const TrainedTask& task);
+
+// Returns one row, with the file's path in that column.
+std::unique_ptr<RecordReader> open_picture_row(const SourceFile& file, const std::string& column);
+
+}  // namespace rhea

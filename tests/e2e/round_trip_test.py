@@ -1,0 +1,133 @@
+"""What `rhea predict` writes, in each format, trains on the tokens of the responses that the model gave."""
+
+import contextlib
+import json
+import random
+import re
+from pathlib import Path
+
+import pytest
+from hosted_mock import completion, hosted_mock
+from program import rhea
+from record_files import assistant, user
+from tiny_base import make_base, warnings_of
+from tiny_vision import write_rows
+
+FORMATS = ["jsonl", "csv", "tsv", "xlsx"]
+TEMPLATE = r"""
+{%- if tools %}{{ '<|im_start|>system\n' }}{{ tools | tojson }}{{ '<|im_end|>\n' }}{% endif -%}
+{%- for m in messages -%}{{ '<|im_start|>' + m.role + '\n' }}
+{%- if m.role == 'assistant' %}{{ '<think>\n' + (m.reasoning_content or '') + '\n</think>\n\n' }}{% endif -%}{{ m.content or '' }}
+{%- for c in (m.tool_calls or []) -%}{{ '<tool_call>\n{"name": "' + c.function.name + '", "arguments": ' }}
+{{- c.function.arguments | tojson }}{{ '}\n</tool_call>' }}{%- endfor -%}{{ '<|im_end|>\n' }}{%- endfor -%}
+{%- if add_generation_prompt %}{{ '<|im_start|>assistant\n' }}
+{%- if enable_thinking is false %}{{ '<think>\n\n</think>\n\n' }}{% endif -%}{% endif -%}
+""".strip()
+TOOLS = [{"type": "function", "function": {"name": "f", "parameters": {"type": "object", "properties": {}}}}]
+PIECES = ["=SUM(A1)", "+1", "-2", "@x", "'", "'=", '"', ",", ";", "\t", "\n", "\r\n", "007", "1e5", "1.50", "TRUE", "null", "N/A"]
+PIECES += ["2026-01-02", "\u00e9", "\u65e5\u672c", "\U0001f600", "\\", "_x000D_", "<b>", "&amp;", "[", "]", "{", "}", " ", "a"]
+COMMON = ["validation.enable=false", "training.seq_len=256", "dataset.cache_folder=cache"]
+LEARN = ["adapter.kind=none", "optimizer.lr=4e-3", "training.steps=300", "result.answers=0", "dataset.epochs=0"]
+
+
+@pytest.fixture(autouse=True)
+def workshop(tmp_path):
+    with contextlib.chdir(tmp_path):
+        make_base("base", dim=64)
+        Path("t.jinja").write_text(TEMPLATE)
+        yield
+
+
+def random_text(generator):
+    text = "".join(generator.choices(PIECES, k=generator.choice([1, 1, 2, 5]))).strip() or "a"
+    return re.sub(r"^'+(?=\s*[-+=@])", "", text)  # which has a test of its own
+
+
+def call(**arguments):
+    return {"id": "call_0", "type": "function", "function": {"name": "f", "arguments": arguments}}
+
+
+def random_response(generator):
+    text = random_text(generator)
+    value = {"k": text, "n": generator.choice([1, 2.5, None, [1, "x"]])}
+    kinds = [{"content": each} for each in (text, text, json.dumps(value), json.dumps([text, "b"]), json.dumps(text))]
+    kinds += [{"tool_calls": [call(**value)]}, {"tool_calls": [call(k=text), call()]}, {"content": text, "tool_calls": [call()]}]
+    return assistant("") | generator.choice(kinds)
+
+
+def trained_tokens(model, data, *settings):
+    """Returns the text of each sequence with its loss mask. The tokenizer has a token for each byte."""
+    shown = ["dataset.packing=none", "dataset.shuffle=false", "--rows", "100", "--tokens", "256"]
+    result = rhea("data", "inspect", f"model.path={model}", f"dataset.path={data}", *COMMON, *settings, *shown)
+    assert not warnings_of(result, "skipped") and not warnings_of(result, "as text")
+    return [row.partition("\n")[2] for row in result.stdout.split("\n-- ")[1:]]
+
+
+def require_round_trips(teacher, student, questions, reference, *settings, predict=()):
+    expected = trained_tokens(student, reference, *settings)
+    assert len(expected) > 1
+    for source in questions:
+        for suffix in FORMATS:
+            drafts = f"drafts-{Path(source).suffix[1:]}.{suffix}"
+            rhea("predict", teacher, f"dataset.path={source}", "--output", drafts, *predict)
+            assert trained_tokens(student, drafts, *settings) == expected, drafts
+
+
+@pytest.mark.parametrize("seed", range(2))
+def test_responses_of_a_hosted_model(seed):
+    generator = random.Random(seed)
+    responses = {f"Q{i}?": random_response(generator) for i in range(80)}
+    chats = [{"messages": [user(prompt), response], "tools": TOOLS} for prompt, response in responses.items()]
+
+    def answer(request):
+        response = responses[request["messages"][-1]["content"]]
+        calls = [
+            call | {"function": {"name": "f", "arguments": json.dumps(call["function"]["arguments"])}}
+            for call in response.get("tool_calls", [])
+        ]
+        return 200, completion(response["content"], "tool_calls" if calls else "stop", tool_calls=calls)
+
+    rows = [{"prompt": prompt, "tools": json.dumps(TOOLS)} for prompt in responses]
+    with hosted_mock() as mock:
+        mock.answer = answer
+        questions = [write_rows("q.jsonl", rows), write_rows("q.csv", rows)]
+        require_round_trips(mock.address, "./base", questions, write_rows("chats.jsonl", chats), "dataset.chat_template=t.jinja")
+
+
+def test_reasoning_and_the_tools_of_a_fine_tune():
+    responses = [{"content": "=1"}, {"tool_calls": [call(k=1)]}, {"content": "Wait.", "tool_calls": [call()]}]
+    thoughts = ["-So,\nsum.", 'Call "f".', "Hm."]
+    turns = [[user(f"{i}?"), assistant("") | each | {"reasoning_content": thoughts[i]}] for i, each in enumerate(responses)]
+    chats = write_rows("chats.jsonl", [{"messages": messages, "tools": TOOLS} for messages in turns])
+    template = "dataset.chat_template=t.jinja"
+    rhea("finetune", "model.path=base", f"dataset.path={chats}", template, *COMMON, *LEARN, "job.dump_folder=teacher")
+    Path("q.txt").write_text("0?\n1?\n2?\n")
+    questions = ["q.txt", write_rows("q.csv", [{"prompt": f"{i}?"} for i in range(3)])]
+    require_round_trips("teacher", "./base", questions, chats, template)
+    assert trained_tokens("teacher", "drafts-txt.csv") == trained_tokens("teacher", chats)
+
+
+def test_an_apostrophe_before_a_formula_is_taken_for_its_guard():
+    """docs/limits.md states this."""
+    data = write_rows("drafts.jsonl", [{"prompt": "Q?", "response": "'=1", "prediction_note": None}])
+    assert "\u203a=1" in trained_tokens("./base", data)[0]
+
+
+def test_listed_calls_without_tools_get_a_warning():
+    data = write_rows("old.jsonl", [{"prompt": "Q?", "response": '[{"name": "f", "arguments": {}}]'}])
+    assert warnings_of(rhea("data", "inspect", "model.path=base", f"dataset.path={data}", *COMMON), 'a field "tools"')
+
+
+@pytest.mark.parametrize(("outputs", "form"), [("team,note,data", "json"), ("team,note", "lines"), ("data", "json")])
+def test_the_cells_of_a_table(outputs, form):
+    cells = [("=a", "x: 1\ny", {"k": ["007", 1.5]}), ("007", '"q", r', {"k": "\u00e9"}), ("-b", "1.50", {"k": None})]
+    rows = [
+        {"q": f"{i}?", "team": team, "note": note, "data": json.dumps(data, ensure_ascii=False)}
+        for i, (team, note, data) in enumerate(cells)
+    ]
+    table = ["dataset.inputs=q", f"dataset.outputs={outputs}", f"dataset.response_form={form}"]
+    data = write_rows("rows.jsonl", rows)
+    log = rhea("finetune", "model.path=base", f"dataset.path={data}", *table, *COMMON, *LEARN, "job.dump_folder=teacher").stderr
+    assert ("data (json" in log) == ("data" in outputs)
+    questions = [write_rows(name, [{"q": row["q"]} for row in rows]) for name in ("q.jsonl", "q.csv")]
+    require_round_trips("teacher", "./base", questions, data, *table)
