@@ -3,6 +3,7 @@
 #include "rhea/core/files.h"
 #include "rhea/core/hash.h"
 #include "rhea/core/log.h"
+#include "rhea/core/stop_signal.h"
 #include "rhea/core/storage.h"
 #include "rhea/data/pictures/picture_store.h"
 
@@ -86,6 +87,19 @@ at::Tensor FeatureCache::features(const TiledPicture& picture, at::Device device
     write_features(path, features);
   }
   return features;
+}
+
+void FeatureCache::prepare(const std::set<TiledPicture>& pictures, at::Device device,
+                           const std::function<void(double)>& on_progress) {
+  std::vector<TiledPicture> missing;
+  std::ranges::copy_if(pictures, std::back_inserter(missing), [&](const TiledPicture& each) { return !has_file(each, device); });
+  if (!missing.empty()) {
+    log_info("encoding {} of {} pictures into {}", missing.size(), pictures.size(), picture_cache_folder().string());
+  }
+  for (std::size_t i = 0; i < missing.size() && !stop_requested(); ++i) {
+    on_progress(static_cast<double>(i) / static_cast<double>(missing.size()));
+    features(missing[i], device);
+  }
 }
 
 std::shared_ptr<const at::Tensor> FeatureCache::find_upload(const TiledPicture& picture) {

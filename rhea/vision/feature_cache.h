@@ -18,10 +18,13 @@ class FeatureCache : public PictureFeatures {
   std::shared_ptr<const at::Tensor> upload(const TiledPicture& picture, std::string_view bytes, at::Device device) override;
   std::optional<RopeSections> rope_sections() override { return weights().decoder_rope(); }
 
-  bool has_file(const TiledPicture& picture, at::Device device);
+  void prepare(const std::set<TiledPicture>& pictures, at::Device device,
+               const std::function<void(double)>& on_progress) override;
+
   std::uint64_t encoder_hash();
 
  private:
+  bool has_file(const TiledPicture& picture, at::Device device);
   const EncoderWeights& weights();
   std::filesystem::path path_of(const TiledPicture& picture, at::Device device);
   std::shared_ptr<const at::Tensor> find_upload(const TiledPicture& picture);

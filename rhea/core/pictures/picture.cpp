@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <charconv>
 #include <optional>
 
@@ -113,6 +114,10 @@ std::vector<PictureInTokens> pictures_in(std::span<const std::int32_t> ids) {
     }
   }
   return pictures;
+}
+
+void add_pictures_of(std::span<const std::int32_t> ids, std::set<TiledPicture>& pictures) {
+  std::ranges::transform(pictures_in(ids), std::inserter(pictures, pictures.end()), &PictureInTokens::tiled);
 }
 
 }  // namespace rhea

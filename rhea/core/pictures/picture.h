@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -56,6 +57,8 @@ struct PictureInTokens {
   TiledPicture tiled;
   std::vector<std::int64_t> positions = {};  // of its ids, which text may separate between tiles
 };
+
+void add_pictures_of(std::span<const std::int32_t> ids, std::set<TiledPicture>& pictures);
 
 // Leaves out a picture whose first ids are cut off.
 std::vector<PictureInTokens> pictures_in(std::span<const std::int32_t> ids);

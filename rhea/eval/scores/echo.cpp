@@ -71,7 +71,7 @@ Responder likeliest_cells(const TableSpec& table, std::span<const Outcome> outco
     cells[i] = row ? row->at(output) : "";
     ++counts[cells[i]];
   }
-  const std::string commonest = std::ranges::max_element(counts, {}, [](const auto& entry) { return entry.second; })->first;
+  std::string commonest = std::ranges::max_element(counts, {}, [](const auto& entry) { return entry.second; })->first;
   std::vector<Responder> sources = {[commonest](std::size_t /*example*/) { return commonest; }};
   for (const std::string& input : table.inputs) {
     sources.emplace_back([&, outcomes](std::size_t i) { return cell_of_prompt(outcomes[i].question, table.inputs, input); });

@@ -6,7 +6,6 @@
 #include "rhea/core/stop_signal.h"
 #include "rhea/distributed/process_group.h"
 #include "rhea/eval/confidence/task_confidence.h"
-#include "rhea/eval/pictures/encode_pictures.h"
 #include "rhea/eval/scores/judge.h"
 #include "rhea/eval/scores/structured_scores.h"
 #include "rhea/eval/scores/task_progress.h"
@@ -17,6 +16,7 @@
 #include "rhea/inference/cache_size.h"
 #include "rhea/inference/grammar/grammar_compiler.h"
 #include "rhea/models/model.h"
+#include "rhea/models/pictures/picture_inputs.h"
 #include "rhea/tokenizers/tokenizer.h"
 
 #include <nlohmann/json.hpp>
@@ -56,7 +56,8 @@ void encode_pictures_of_task(Model& model, const Task& task, std::int64_t rank, 
   for (std::int64_t i = rank; i < task.size; i += world) {
     add_pictures_of(task.example(i, kUnlimitedContext).prompt, pictures);
   }
-  encode_pictures(pictures, *model.image_encoder(), model.device());
+  TaskProgress progress("encoding pictures");
+  model.image_encoder()->prepare(pictures, model.device(), std::bind_front(&TaskProgress::show, &progress));
 }
 
 class TaskRun {

@@ -12,8 +12,8 @@
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/data/sample_formats/checks/media_references.h"
 #include "rhea/data/table/table_dataset.h"
-#include "rhea/eval/pictures/encode_pictures.h"
 #include "rhea/eval/run_data.h"
+#include "rhea/eval/scores/task_progress.h"
 #include "rhea/finetune/pictures/unseen_pictures.h"
 #include "rhea/hub/hub.h"
 #include "rhea/pretrained/described_model.h"
@@ -188,10 +188,14 @@ void prepare_pictures(const FinetunePlan& plan, bool encodes) {
   }
   const World& world = plan.world();
   const auto cache = open_image_encoder(plan.base());  // frees the encoder before the decoder is loaded
-  encode_pictures(share_of_pictures(pictures, world.rank(), world.size()), *cache, world.device());
+  const auto encode = [&](const std::set<TiledPicture>& some) {
+    TaskProgress progress("encoding pictures");
+    cache->prepare(some, world.device(), std::bind_front(&TaskProgress::show, &progress));
+    throw_if_stop_requested();
+  };
+  encode(share_of_pictures(pictures, world.rank(), world.size()));
   world.wait_for_all();
-  encode_pictures(pictures, *cache, world.device());  // those of machines with another cache
-  throw_if_stop_requested();
+  encode(pictures);  // those of machines with another cache
   world.wait_for_all();
 }
 

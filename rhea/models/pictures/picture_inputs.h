@@ -8,6 +8,7 @@
 #include <array>
 #include <map>
 #include <optional>
+#include <set>
 
 namespace rhea {
 
@@ -21,6 +22,9 @@ class PictureFeatures {
   virtual ~PictureFeatures() = default;
   // Returns [tokens, dim] fp32 on the host. `device` computes what is not cached.
   virtual at::Tensor features(const TiledPicture& picture, at::Device device) = 0;
+  // Fills the cache ahead of the model's passes, which show no progress. Returns early if the program is asked to stop.
+  virtual void prepare(const std::set<TiledPicture>& pictures, at::Device device,
+                       const std::function<void(double)>& on_progress) = 0;
   // Encodes a picture without touching the disk. features() finds it as long as the result is held.
   virtual std::shared_ptr<const at::Tensor> upload(const TiledPicture& picture, std::string_view bytes, at::Device device) = 0;
   // Returns nothing if a picture's tokens have the positions of text.

@@ -11,9 +11,10 @@
 #include "rhea/eval/hosted/chat_reply.h"
 #include "rhea/eval/hosted/hosted_client.h"
 #include "rhea/eval/matching/schema_check.h"
-#include "rhea/eval/pictures/encode_pictures.h"
+#include "rhea/eval/scores/task_progress.h"
 #include "rhea/eval/tasks/logged_schemas.h"
 #include "rhea/inference/cache_size.h"
+#include "rhea/models/pictures/picture_inputs.h"
 #include "rhea/serve/choice_decoder.h"
 #include "rhea/serve/model_resources.h"
 #include "rhea/serve/predict/prompt_reader.h"
@@ -289,8 +290,9 @@ std::optional<std::vector<ScoredPrediction>> Predictor::predict_scored(const std
   for (std::size_t i = 0; i < rows.size(); ++i) {
     try_row(i, [&] { add_pictures_of(requests.emplace(i, request_of(rows[i], open_rows[i])).first->second.prompt, pictures); });
   }
-  if (PictureFeatures* encoder = model_.model->image_encoder()) {
-    encode_pictures(pictures, *encoder, model_.model->device());
+  if (PictureFeatures* encoder = model_.model->image_encoder(); encoder != nullptr && !pictures.empty()) {
+    TaskProgress progress("encoding pictures");
+    encoder->prepare(pictures, model_.model->device(), std::bind_front(&TaskProgress::show, &progress));
   }
   for (; !requests.empty() && !stop_requested(); requests.erase(requests.begin())) {
     auto& [i, request] = *requests.begin();

@@ -94,7 +94,7 @@ double exact_p_of_flips(const std::vector<double>& differences) {
 }
 
 TEST(Significance, AgreesWithTryingAllSigns) {
-  std::mt19937 random(0);
+  std::mt19937 random(0);  // NOLINT(*-random-generator-seed): reproducible
   int significant = 0;
   for (int trial = 0; trial < 200; ++trial) {
     std::vector<double> differences(4 + (trial % 9));
