@@ -173,6 +173,7 @@ def write_scans(rgb, rgba):
     scans |= {f"{codec}.tif": (rgb, {"compression": codec}) for codec in ("tiff_lzw", "tiff_adobe_deflate", "packbits", "jpeg")}
     scans |= {f"{turn}.tif": (rgb, {"tiffinfo": {0x0112: turn}}) for turn in range(2, 9)}
     scans |= {"fax.tif": (rgb.convert("1"), {"compression": "group4"}), "RGBA.bmp": (rgba, {})}
+    scans |= {"big.tif": (rgb, {"big_tiff": True}), "padded.tif": (Image.frombytes("RGBX", rgb.size, rgba.tobytes()), {})}
     for name, (image, options) in scans.items():
         image.save(name, **options)
     masked = {"565.bmp": (16, [0xF800, 0x7E0, 0x1F, 0]), "alpha.bmp": (32, [0xFF0000, 0xFF00, 0xFF, 0xFF000000])}

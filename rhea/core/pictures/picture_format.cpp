@@ -19,6 +19,8 @@ constexpr auto kPictureSignatures = std::to_array<PictureSignature>({
     {"RIFF????WEBP", PictureFormat::kWebp},
     {{"II*\0", 4}, PictureFormat::kTiff},
     {{"MM\0*", 4}, PictureFormat::kTiff},
+    {{"II+\0", 4}, PictureFormat::kTiff},  // BigTIFF
+    {{"MM\0+", 4}, PictureFormat::kTiff},
     {{"BM?????????????\0\0\0", 18}, PictureFormat::kBmp},  // the high bytes of its header's size
     {"GIF8?a", PictureFormat::kGif},
     {"????ftyphei", PictureFormat::kHeif},

@@ -16,7 +16,7 @@ class LibraryCodec : public PictureCodec {
       case PictureFormat::kJpeg: return turn_upright(decode_jpeg(bytes));
       case PictureFormat::kPng: return turn_upright(decode_png(bytes));
       case PictureFormat::kWebp: return turn_upright(decode_webp(bytes));
-      case PictureFormat::kTiff: return turn_upright(decode_tiff(bytes));
+      case PictureFormat::kTiff: return decode_tiff(bytes);
       case PictureFormat::kBmp: return decode_bmp(bytes);
       case PictureFormat::kHeif: fail("it is a HEIC or AVIF file. Convert it with libheif: heif-convert FILE NAME.jpg");
       case PictureFormat::kPdf:

@@ -33,16 +33,19 @@ std::size_t orientation_of(std::string_view exif) {
 }  // namespace
 
 Pixels turn_upright(StoredPixels stored) {
-  const std::size_t orientation = orientation_of(stored.exif);
+  return turn_upright(std::move(stored.pixels), orientation_of(stored.exif));
+}
+
+Pixels turn_upright(Pixels stored, std::size_t orientation) {
   if (orientation < 2 || orientation > 8) {
-    return std::move(stored.pixels);
+    return stored;
   }
   const bool transposes = orientation >= 5;
   const bool mirrors_x = orientation == 2 || orientation == 3 || orientation >= 7;
   const bool mirrors_y = orientation == 3 || orientation == 4 || orientation == 6 || orientation == 7;
-  const std::int64_t width = stored.pixels.width;
-  const std::int64_t height = stored.pixels.height;
-  Pixels upright = stored.pixels;
+  const std::int64_t width = stored.width;
+  const std::int64_t height = stored.height;
+  Pixels upright = stored;
   if (transposes) {
     std::swap(upright.width, upright.height);
   }
@@ -51,7 +54,7 @@ Pixels turn_upright(StoredPixels stored) {
       const std::int64_t to_x = mirrors_x ? width - 1 - x : x;
       const std::int64_t to_y = mirrors_y ? height - 1 - y : y;
       const std::int64_t to = transposes ? (to_x * height) + to_y : (to_y * width) + to_x;
-      std::copy_n(&stored.pixels.rgb[3 * ((y * width) + x)], 3, &upright.rgb[3 * to]);
+      std::copy_n(&stored.rgb[3 * ((y * width) + x)], 3, &upright.rgb[3 * to]);
     }
   }
   return upright;

@@ -33,6 +33,13 @@ toff_t seek_tiff(thandle_t handle, toff_t offset, int whence) {
   return input.position;
 }
 
+int map_tiff(thandle_t handle, void** base, toff_t* size) {
+  const std::string_view bytes = static_cast<TiffInput*>(handle)->bytes;
+  *base = const_cast<char*>(bytes.data());  // NOLINT(*-const-cast): libtiff only reads it
+  *size = bytes.size();
+  return 1;
+}
+
 int keep_tiff_error(TIFF* /*tiff*/, void* input, const char* /*module*/, const char* format, va_list arguments) {
   if (std::string& failure = static_cast<TiffInput*>(input)->failure; failure.empty()) {
     std::array<char, 256> message{};
@@ -64,10 +71,10 @@ TiffFile open_tiff(TiffInput& input) {
   TIFFOpenOptionsSetWarningHandlerExtR(options.get(), keep_warning_of_lost_pixels, &input);
   const auto write = [](thandle_t, void*, tmsize_t) { return tmsize_t{-1}; };
   const auto close = [](thandle_t) { return 0; };
+  const auto unmap = [](thandle_t, void*, toff_t) {};
   const auto size = [](thandle_t handle) { return toff_t{static_cast<TiffInput*>(handle)->bytes.size()}; };
-  return {
-      TIFFClientOpenExt("file", "rm", &input, read_tiff_bytes, write, seek_tiff, close, size, nullptr, nullptr, options.get()),
-      TIFFClose};
+  return {TIFFClientOpenExt("file", "r", &input, read_tiff_bytes, write, seek_tiff, close, size, map_tiff, unmap, options.get()),
+          TIFFClose};
 }
 
 template <class T>
@@ -88,26 +95,33 @@ void require_one_page(TIFF* tiff) {
   }
 }
 
-// Returns whether the colors are multiplied by their alpha. libtiff is then told that they are, so that it leaves them alone.
-bool keep_stored_colors(TIFF* tiff) {
-  std::uint16_t count = 0;
-  const std::uint16_t* kinds = nullptr;
-  TIFFGetFieldDefaulted(tiff, TIFFTAG_EXTRASAMPLES, &count, &kinds);
-  if (count != 1 || *kinds != EXTRASAMPLE_UNASSALPHA) {
-    return true;
-  }
-  const std::uint16_t multiplied = EXTRASAMPLE_ASSOCALPHA;
-  TIFFSetField(tiff, TIFFTAG_EXTRASAMPLES, 1, &multiplied);
-  return false;
-}
-
 int multiplied_on_white(int color, int alpha) {
   return std::min(255, color + 255 - alpha);
 }
 
+int without_fourth(int color, int /*fourth*/) {
+  return color;
+}
+
+// Returns how a color is put on white. libtiff is told that colors are multiplied by their alpha, so that it leaves them alone.
+auto keep_stored_colors(TIFF* tiff) {
+  std::uint16_t count = 0;
+  const std::uint16_t* kinds = nullptr;
+  TIFFGetFieldDefaulted(tiff, TIFFTAG_EXTRASAMPLES, &count, &kinds);
+  if (count > 0 && *kinds == EXTRASAMPLE_UNSPECIFIED) {
+    return &without_fourth;
+  }
+  if (count != 1 || *kinds != EXTRASAMPLE_UNASSALPHA) {
+    return &multiplied_on_white;
+  }
+  const std::uint16_t multiplied = EXTRASAMPLE_ASSOCALPHA;
+  TIFFSetField(tiff, TIFFTAG_EXTRASAMPLES, 1, &multiplied);
+  return &on_white;
+}
+
 }  // namespace
 
-StoredPixels decode_tiff(std::string_view bytes) {
+Pixels decode_tiff(std::string_view bytes) {
   TiffInput input{bytes};
   const auto require = [&input](bool holds) {
     if (!holds || !input.failure.empty()) {
@@ -120,14 +134,14 @@ StoredPixels decode_tiff(std::string_view bytes) {
   TIFF* tiff = file.get();
   const auto width = tiff_field<std::uint32_t>(tiff, TIFFTAG_IMAGEWIDTH);
   const auto height = tiff_field<std::uint32_t>(tiff, TIFFTAG_IMAGELENGTH);
-  StoredPixels stored{allocate_pixels(width, height, 4), std::string(bytes)};  // EXIF has the layout of a TIFF file
-  const bool is_multiplied = keep_stored_colors(tiff);
-  auto* rgba = reinterpret_cast<std::uint32_t*>(stored.pixels.rgb.data());
-  const int as_stored = tiff_field<std::uint16_t>(tiff, TIFFTAG_ORIENTATION);
-  require(TIFFReadRGBAImageOriented(tiff, width, height, rgba, as_stored, 1) != 0);
+  const int orientation = tiff_field<std::uint16_t>(tiff, TIFFTAG_ORIENTATION);
+  Pixels pixels = allocate_pixels(width, height, 4);
+  const auto blend = keep_stored_colors(tiff);
+  auto* rgba = reinterpret_cast<std::uint32_t*>(pixels.rgb.data());
+  require(TIFFReadRGBAImageOriented(tiff, width, height, rgba, orientation, 1) != 0);  // as stored, since it cannot transpose
   require_one_page(tiff);
-  blend_fourth_channel(stored.pixels, is_multiplied ? multiplied_on_white : on_white);
-  return stored;
+  blend_fourth_channel(pixels, blend);
+  return turn_upright(std::move(pixels), orientation);
 }
 
 }  // namespace rhea
