@@ -109,8 +109,9 @@ void TableSurvey::add_row(const std::string& prompt, std::span<const std::string
       continue;
     }
     const bool is_quoted = find_quotation(prompt, cells[i]) != std::string::npos;
-    const CellType spelled = type_of_text(cells[i]);
-    columns_[i].types.insert(is_text(i) && spelled != CellType::kJson ? CellType::kText : spelled);  // JSON may stand in a string
+    columns_[i].types.insert(is_text(i) ? CellType::kText : type_of_text(cells[i]));
+    columns_[i].has_only_objects =
+        columns_[i].has_only_objects && cells[i].starts_with('{') && type_of_text(cells[i]) == CellType::kJson;
     columns_[i].all.add(is_quoted);
     if (is_evidence) {
       columns_[i].add_trained(cells[i], is_quoted);
@@ -121,7 +122,9 @@ void TableSurvey::add_row(const std::string& prompt, std::span<const std::string
 
 OutputColumn TableSurvey::new_column(std::size_t output) const {
   const Column& survey = columns_[output];
-  OutputColumn column{.name = outputs_[output], .type = common_cell_type(survey.types)};
+  OutputColumn column{
+      .name = outputs_[output],
+      .type = survey.has_only_objects && !survey.types.empty() ? CellType::kJson : common_cell_type(survey.types)};
   column.is_slot = outputs_.size() > 1 && survey.all.filled < rows_ && survey.all.is_extracted();
   const bool is_always_filled = survey.trained.filled >= std::max(kRowsOfEvidence, std::ssize(trained_rows_));
   column.may_be_empty = outputs_.size() > 1 && (column.is_slot || !is_always_filled);
