@@ -92,8 +92,8 @@ void check_held_out_evaluation(const EvalConfig& config) {
   const KeyTable default_keys = key_table_of(defaults);
   for (std::size_t i = 0; i < keys.keys().size(); ++i) {
     const Key& key = keys.keys()[i];
-    const bool says_how_to_read =
-        key.section != "eval" && key.name != "cache_folder" && key.name != "constrain_copies" && key.name != "output_kinds";
+    constexpr std::array kStillApply = {"cache_folder", "constrain_copies", "output_kinds", "picture_folder"};
+    const bool says_how_to_read = key.section != "eval" && std::ranges::count(kStillApply, key.name) == 0;
     require_no_effect_lost(says_how_to_read && to_toml(key.field) != default_keys.keys()[i].default_value, key.full_name(),
                            "dataset.path");
   }

@@ -64,11 +64,10 @@ EvalConfig on_validation_set(EvalConfig config, const Description& data) {
     fail_usage("{} has no held-out examples, because it was trained with validation.enable=false. Name some with dataset.path",
                data.run.string());
   }
-  const std::string cache_folder = config.dataset.cache_folder;
-  const bool constrains_copies = config.dataset.constrain_copies && data.dataset.constrain_copies;
-  config.dataset = validation_dataset(data.dataset, data.validation);
-  config.dataset.constrain_copies = constrains_copies;
-  config.dataset.cache_folder = cache_folder;
+  const DatasetConfig given = std::exchange(config.dataset, validation_dataset(data.dataset, data.validation));
+  config.dataset.constrain_copies = given.constrain_copies && data.dataset.constrain_copies;
+  config.dataset.cache_folder = given.cache_folder;
+  config.dataset.picture_folder = given.picture_folder.empty() ? data.dataset.picture_folder : given.picture_folder;
   if (holds_out_examples(data.validation)) {
     config.held_out = data.validation;
   }

@@ -159,9 +159,7 @@ std::optional<EvalConfig> config_of_run(const std::string& run, const Descriptio
   }
   if (!reads_pictures(config.dataset) || reads_pictures(trained.dataset)) {
     config.dataset.reader_version = std::min(config.dataset.reader_version, trained.dataset.reader_version);
-  }
-  if (config.dataset.disabled_rules.empty()) {
-    config.dataset.disabled_rules = trained.dataset.disabled_rules;
+    std::ranges::copy(trained.dataset.disabled_rules, std::back_inserter(config.dataset.disabled_rules));
   }
   DatasetSpec spec = spec_of(trained.dataset);  // which holds if this is its data
   spec.table = trained_table(trained.dataset);  // an export has it only there, and chats are scored in its form

@@ -60,6 +60,8 @@ def test_another_folder_is_found_and_named(rows):
         failed = rhea(*command, f"dataset.path={data}", check=False)
         require_error(failed, "6 pictures cannot be read")
         rhea(*command, f"dataset.path={data}", *advised(failed, "If that is the picture"))
+    shutil.move("pictures", "moved")
+    rhea("eval", "run", *advised(rhea("eval", "run", check=False), "If that is the picture"))
 
 
 def test_a_folder_that_is_far_away_is_asked_for(rows):
@@ -125,6 +127,20 @@ def test_names_that_are_not_shown_get_a_warning(rows):
         chats = write_rows("c.jsonl", [{"messages": exchange("See", row["color"]), field: row["image"]} for row in rows])
         assert bool(warnings_of(attempt(chats), 'rename that field to "image"')) == (field == "scan")
     require_seen(chats)
+
+
+def test_a_child_sees_the_column_that_its_parent_left_out(rows):
+    wide = write_rows("wide.csv", [row | {"note": "Hi"} for row in rows])
+    train("base", wide, "blind", *COLUMNS, "dataset.inputs=note")
+    assert " 6 pictures of" in train("blind", wide, "child", *COLUMNS, "dataset.inputs=note,image").stderr
+
+
+def test_a_folder_with_other_files_gets_a_pattern(rows):
+    require_seen(write_rows("t.csv", rows), *COLUMNS)
+    Path("pictures/readme.txt").write_text("Scanned on Monday")
+    command = ["predict", "run", "--output", "out.jsonl", "predict.max_new_tokens=2"]
+    rhea(*command, *advised(rhea(*command, "dataset.path=pictures", check=False), "To answer the pictures"))
+    assert len(read_lines("out.jsonl")) == 6
 
 
 def test_a_text_model_says_that_it_sees_only_names(rows):

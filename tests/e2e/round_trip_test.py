@@ -60,6 +60,7 @@ def trained_tokens(model, data, *settings):
     shown = ["dataset.packing=none", "dataset.shuffle=false", "--rows", "100", "--tokens", "256"]
     result = rhea("data", "inspect", f"model.path={model}", f"dataset.path={data}", *COMMON, *settings, *shown)
     assert not warnings_of(result, "skipped") and not warnings_of(result, "as text")
+    assert not warnings_of(result, "prediction_reasoning")
     return [row.partition("\n")[2] for row in result.stdout.split("\n-- ")[1:]]
 
 
@@ -111,6 +112,25 @@ def test_an_apostrophe_before_a_formula_is_taken_for_its_guard():
     """docs/limits.md states this."""
     data = write_rows("drafts.jsonl", [{"prompt": "Q?", "response": "'=1", "prediction_note": None}])
     assert "\u203a=1" in trained_tokens("./base", data)[0]
+
+
+@pytest.mark.parametrize(
+    "header", ["q,text,checked,prediction_note", "text,q,checked,prediction_note", "checked,q,text,Prediction Note"]
+)
+def test_a_cut_off_draft_is_named_after_its_columns_have_changed(header):
+    cells = {"q": "Q{}?", "text": "A{}", "checked": "y"}
+    lines = [
+        ",".join([*(cells[name].format(i) for name in header.split(",")[:3]), note]) for i, note in enumerate(["", "cut off"])
+    ]
+    Path("drafts.csv").write_text("\n".join([header, *lines]))
+    table = ["dataset.path=drafts.csv", "dataset.inputs=q", "dataset.outputs=text"]
+    assert warnings_of(rhea("data", "inspect", "model.path=base", *table, *COMMON), "cut off")
+
+
+@pytest.mark.parametrize("cells", [["[0]", "[1]"], ["{}", "Some text"]])
+def test_strings_are_json_only_if_all_are_objects(cells):
+    data = write_rows("rows.jsonl", [{"q": f"{i}?", "a": cells[i % 2], "b": "x"} for i in range(6)])
+    assert f'"a": "{cells[0]}"' in trained_tokens("./base", data, "dataset.inputs=q", "dataset.outputs=a,b")[0]
 
 
 def test_listed_calls_without_tools_get_a_warning():

@@ -22,6 +22,7 @@
 #include "rhea/data/sample_formats/values/list_values.h"
 #include "rhea/data/sample_formats/values/tool_datasets.h"
 #include "rhea/data/table/predicted_sheet.h"
+#include "rhea/data/table/table_example.h"
 #include "rhea/hub/api_reply.h"
 #include "rhea/hub/bodies/members.h"
 
@@ -686,10 +687,13 @@ ChatRecord ChatRecordReader::read_unchecked(const JsonView& record) const {
     convert_tool_conventions(chat, /*may_list_calls=*/(schema.messages.empty() || (reads_answers && !schema.response.empty())) &&
                                        !reads_prompts_ && !schema.response.ends_with(kWholeList));
   }
-  if (std::string reasoning = predicted_reasoning(record, schema.response); reads_answers && !reasoning.empty()) {
-    chat.messages.back() = with_field(chat.messages.back(), "reasoning_content", std::move(reasoning));
-  }
   chat.unused_fields = fields_outside(record, schema);
+  if (const std::string column = reasoning_column_of(record, schema.response);
+      reads_answers && std::erase(chat.unused_fields, column) > 0) {
+    const std::string reasoning = with_formula(table_cell(record, column));
+    chat.messages.back() =
+        reasoning.empty() ? chat.messages.back() : with_field(chat.messages.back(), "reasoning_content", reasoning);
+  }
   check_meaning(record, schema, columns_, reads_prompts_, chat);
   return chat;
 }

@@ -105,9 +105,9 @@ bool holds_labels(const TableSpec& table, const std::string& name, const SeenLab
   return kind == ColumnKind::kLabel || kind == ColumnKind::kSet || has_classes || has_long_tail;
 }
 
-// As 0 and 0.0, or two encodings of an accent. Scoring takes them as equal, but a model learns both.
+// As 0 and 0.0, two encodings of an accent, or full-width letters. They look equal, but a model learns both.
 std::optional<std::string> equal_plainer_label(const std::string& value, const ValueCounts& counts) {
-  const std::string plain = to_normal_form(NormalForm::kNfc, value.ends_with(".0") ? value.substr(0, value.size() - 2) : value);
+  const std::string plain = to_normal_form(NormalForm::kNfkc, value.ends_with(".0") ? value.substr(0, value.size() - 2) : value);
   return plain != value && counts.contains(plain) ? std::optional(plain) : std::nullopt;
 }
 

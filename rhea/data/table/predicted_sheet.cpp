@@ -81,9 +81,9 @@ std::string reasoning_column_beside(std::string_view note) {
   return std::string(note.substr(0, note.rfind('_'))) + "_reasoning";
 }
 
-std::string predicted_reasoning(const JsonView& record, std::string_view column) {
+std::string reasoning_column_of(const JsonView& record, std::string_view column) {
   const std::string_view note = is_predicted_row(record) ? note_of_column(record, column) : "";
-  return note.empty() ? "" : with_formula(table_cell(record, reasoning_column_beside(note)));
+  return note.empty() ? "" : reasoning_column_beside(note);
 }
 
 bool has_predicted_column(const JsonView& record, const std::string& output) {

@@ -126,6 +126,10 @@ void choose_columns(ClassifierConfig& config) {
   const std::vector<ColumnValues> all = without_metadata(survey_columns(dataset));
   std::vector<ColumnValues> columns = all;
   const bool has_nested = std::erase_if(columns, [](const ColumnValues& column) { return column.is_nested; }) > 0;
+  if (all.size() < 2 && failure_of([&dataset] { resolve_format(dataset); })) {
+    fail_usage("{} has {}, but a classifier needs a column of texts and one of labels", dataset.path.front(),
+               all.empty() ? "no filled rows" : fmt::format("only the filled column {:?}", all.front().name));
+  }
   if (columns.size() < 2 || (has_nested && std::ranges::none_of(columns, is_named_label))) {
     reject_other_data(config, all);
   }

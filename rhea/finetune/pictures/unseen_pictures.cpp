@@ -80,7 +80,7 @@ std::string way_to_show(const UnseenPicture& picture, const DatasetConfig& datas
     steps.emplace_back("add that to dataset.inputs");
   }
   std::erase(steps, "");
-  return fmt::to_string(fmt::join(steps, ", and "));
+  return steps.empty() ? "give the files their suffix, such as .png" : fmt::to_string(fmt::join(steps, ", and "));
 }
 
 // Returns what the field names; empty if that is no picture, or if the check of the content reports it.

@@ -104,8 +104,8 @@ void resolve_new_finetune(FinetuneConfig& config, const KeyTable& keys, const Ea
   if (earlier.parent) {
     inherit_keys(InChild::kForSameData, earlier.parent->dataset, keys, config.dataset);
   }
-  const bool sees_pictures =
-      choose_picture_reader(config, /*keeps_reader=*/earlier.parent || keys.is_given("dataset.reader_version"));
+  const bool keeps_reader = keys.is_given("dataset.reader_version") || config.dataset.reader_version != kReaderOfText;
+  const bool sees_pictures = choose_picture_reader(config, keeps_reader);
   resolve_settings(config, keys, earlier);
   for (const std::optional<ParentModel>& model : {teacher, parent}) {
     if (model) {

@@ -6,6 +6,7 @@
 #include "rhea/data/files/expand_pattern.h"
 #include "rhea/data/files/unsupported_files.h"
 #include "rhea/data/pictures/picture_records.h"
+#include "rhea/data/sample_formats/column_map.h"
 #include "rhea/serve/predict/trained_task.h"
 
 #include <fmt/ranges.h>
@@ -78,6 +79,19 @@ std::vector<SourceFile> find_picture_files(const std::vector<std::string>& paths
     }
   }
   return pictures;
+}
+
+void warn_of_skipped_pictures(const std::vector<std::string>& paths) {
+  for (const std::string& path : paths) {
+    const std::set<fs::path> files = fs::is_directory(path) ? files_named_by(path) : std::set<fs::path>();
+    const auto picture = std::ranges::find_if(files, is_picture_file);
+    const auto other = std::ranges::find_if_not(files, is_picture_file);
+    if (picture != files.end() && other != files.end() && std::ranges::none_of(files, is_image_folder_metadata)) {
+      const fs::path pattern = picture->parent_path() / ("*" + picture->extension().string());
+      log_warning("{} also has {}, so the rows come from such files, and not from its pictures. To answer the pictures, give {}",
+                  path, other->filename().string(), shell_setting("dataset.path", pattern.string()));
+    }
+  }
 }
 
 std::string column_of_picture_files(const TrainedTask& task) {

@@ -187,6 +187,20 @@ class ContentChecker {
     }
   }
 
+  // A draft that was cut off is skipped only while its note has the name and the place that `rhea predict` gave it.
+  void check_note_field(const JsonView& record, const std::string& name) {
+    if (canonical_field_name(name) != "prediction_note") {
+      return;
+    }
+    if (name != "prediction_note") {
+      findings_.warnings.insert(
+          fmt::format("rename {:?} to \"prediction_note\", or drafts that were cut off are used too", name));
+    } else if (is_cut_off_prediction(record) && !last_response_.empty() && !is_predicted_text(record, last_response_)) {
+      findings_.warnings.emplace(
+          "prediction_note says that a draft was cut off, but not which column has it. If that is the response, delete the row");
+    }
+  }
+
   void check_media_field(const JsonView& value, const std::string& name) {
     const bool has_placeholder = placeholder_ != Placeholder::kNone;
     if (!holds_media(value) && !(has_placeholder && names_media(name) && !value.is_null() && value.to_json() != "false")) {
@@ -285,6 +299,7 @@ ContentFindings check_content(const JsonView& record, std::span<const jinja::Val
       checker.check_calls_field(record, name);
     }
     checker.check_media_field(record[name], name);
+    checker.check_note_field(record, name);
   }
   return checker.take_findings(rules);
 }
