@@ -160,6 +160,19 @@ std::set<std::uint64_t> with_trained_prompts(const RunExamples& data, const Trai
   return without_trained({corpora, options_of_split(data, Split::kHeldOut, tokenizer)}, record, now).options.excluded;
 }
 
+// A picture that was saved again is another one, and may have moved to the other side of the split.
+bool has_changed_pictures(const RunExamples& data, const TrainedExamples& record, const Task& task) {
+  const DatasetConfig& trained = data.all.matching.origin->dataset;
+  if (!reads_pictures(trained) || task.matching.origin == nullptr || task.matching.origin->dataset.path != trained.path) {
+    return false;
+  }
+  std::set<std::uint64_t> missing(record.hashes.begin(), record.hashes.end());
+  for (std::int64_t i = 0; i < data.all.size; ++i) {
+    missing.erase(data.all.example(i, kUnlimitedContext).document_hash);
+  }
+  return !missing.empty();
+}
+
 // The record has the passages of such files, which are no examples of the task.
 bool is_cut_in_training_only(const Task& task, const Task& trained) {
   if (task.matching.origin == nullptr) {
@@ -318,7 +331,7 @@ std::optional<std::vector<bool>> find_trained_examples(const DescribedModel& mod
     record.reset();
   }
   const auto texts = data != nullptr ? trained_texts(*data, record, end_of_ids(tokenizer)) : std::nullopt;
-  if (!record && !texts) {
+  if ((!record && !texts) || (record && texts && has_changed_pictures(*data, *record, task))) {
     return std::nullopt;
   }
   const auto edited = record && texts ? with_trained_prompts(*data, *record, tokenizer) : std::set<std::uint64_t>();

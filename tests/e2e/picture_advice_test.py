@@ -137,10 +137,20 @@ def test_a_child_sees_the_column_that_its_parent_left_out(rows):
 
 def test_a_folder_with_other_files_gets_a_pattern(rows):
     require_seen(write_rows("t.csv", rows), *COLUMNS)
+    write_picture("pictures/more/a.jpg")
     Path("pictures/readme.txt").write_text("Scanned on Monday")
     command = ["predict", "run", "--output", "out.jsonl", "predict.max_new_tokens=2"]
     rhea(*command, *advised(rhea(*command, "dataset.path=pictures", check=False), "To answer the pictures"))
-    assert len(read_lines("out.jsonl")) == 6
+    assert len(read_lines("out.jsonl")) == 7
+
+
+def test_pictures_that_were_saved_again_are_not_taken_for_held_out():
+    data = write_rows("t.csv", color_rows(range(40)))
+    train("base", data, "run", *COLUMNS, "validation.enable=true", "validation.share=0.3")
+    assert "was not measured" not in rhea("eval", "run").stdout
+    for path in Path("pictures").iterdir():
+        Image.open(path).copy().save(path, compress_level=0)
+    assert "was not measured" in rhea("eval", "run").stdout
 
 
 def test_a_text_model_says_that_it_sees_only_names(rows):

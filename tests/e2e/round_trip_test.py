@@ -133,6 +133,20 @@ def test_strings_are_json_only_if_all_are_objects(cells):
     assert f'"a": "{cells[0]}"' in trained_tokens("./base", data, "dataset.inputs=q", "dataset.outputs=a,b")[0]
 
 
+@pytest.mark.parametrize("slip", ['[{"name": "f", "arguments": {"k": A}}]', '{"name": "f", "arguments": {}}', '[{"name": "f"}]'])
+def test_a_slip_in_a_call_gets_a_warning(slip):
+    data = write_rows("drafts.jsonl", [{"prompt": "Q?", "response": slip, "tools": TOOLS}])
+    inspect = ["data", "inspect", "model.path=base", f"dataset.path={data}", "dataset.chat_template=t.jinja", *COMMON]
+    assert warnings_of(rhea(*inspect), "names a tool")
+
+
+def test_reasoning_without_a_column_gets_a_note():
+    data = write_rows("chats.jsonl", [{"prompt": "Q?", "response": "<think>Hm.</think>A"}])
+    rhea("finetune", "model.path=base", f"dataset.path={data}", *COMMON, *LEARN, "training.steps=60", "job.dump_folder=run")
+    rhea("predict", "run", f"dataset.path={write_rows('q.jsonl', [{'prompt': 'Q?'}])}", "--output", "out.jsonl")
+    assert json.loads(Path("out.jsonl").read_text())["prediction_note"] == "its reasoning is left out"
+
+
 def test_listed_calls_without_tools_get_a_warning():
     data = write_rows("old.jsonl", [{"prompt": "Q?", "response": '[{"name": "f", "arguments": {}}]'}])
     assert warnings_of(rhea("data", "inspect", "model.path=base", f"dataset.path={data}", *COMMON), 'a field "tools"')

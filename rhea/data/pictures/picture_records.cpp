@@ -251,7 +251,7 @@ void require_picture_cell(const JsonView& record, const std::string& column, con
   const JsonView cell = field_at(record, column);
   require_tagged(cell, rules);
   const auto failure = failure_of([&] { store_picture(text, folder_of_pictures(record, rules)); });
-  cell.refuse("{}", failure.value_or("the name of a picture must end in .jpg, .png or .webp"));
+  cell.refuse("{}", failure.value_or("the name of a picture must have its suffix, such as .png"));
 }
 
 std::unique_ptr<RecordReader> with_pictures(std::unique_ptr<RecordReader> records, const ReaderRules& rules) {

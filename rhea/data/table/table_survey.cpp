@@ -122,9 +122,10 @@ void TableSurvey::add_row(const std::string& prompt, std::span<const std::string
 
 OutputColumn TableSurvey::new_column(std::size_t output) const {
   const Column& survey = columns_[output];
-  OutputColumn column{
-      .name = outputs_[output],
-      .type = survey.has_only_objects && !survey.types.empty() ? CellType::kJson : common_cell_type(survey.types)};
+  OutputColumn column{.name = outputs_[output],
+                      .type = survey.has_only_objects && !survey.types.empty() && !survey.is_closed()
+                                  ? CellType::kJson
+                                  : common_cell_type(survey.types)};
   column.is_slot = outputs_.size() > 1 && survey.all.filled < rows_ && survey.all.is_extracted();
   const bool is_always_filled = survey.trained.filled >= std::max(kRowsOfEvidence, std::ssize(trained_rows_));
   column.may_be_empty = outputs_.size() > 1 && (column.is_slot || !is_always_filled);

@@ -33,6 +33,8 @@ std::string lacking_picture_suffix(const fs::path& path) {
   return {};
 }
 
+constexpr const char* kMovePicture = R"(move each path out of there, into a field "image" of the record)";
+
 struct UnseenPicture {
   std::string name;
   std::string remedy = {};  // empty: the name is all of its cell
@@ -50,7 +52,7 @@ std::optional<UnseenPicture> picture_named_in(const std::string& text, const fs:
     end = text.find_first_of(kSeparators, begin);
     const std::string word = text.substr(begin, end - begin);
     if (ends_like_picture(word) && is_picture_file(picture_path(word, folder))) {
-      return UnseenPicture{word, R"(move each path out of its text, into a field "image")"};
+      return UnseenPicture{word, kMovePicture};
     }
   }
   return std::nullopt;
@@ -67,6 +69,9 @@ std::optional<UnseenPicture> picture_named_within(const JsonView& value, const f
   for (auto part = parts.begin(); !found && part != parts.end(); ++part) {
     found = picture_named_within(*part, folder);
   }
+  if (found && found->remedy.empty() && value.is_object()) {
+    found->remedy = kMovePicture;
+  }
   return found;
 }
 
@@ -74,9 +79,9 @@ std::string way_to_show(const UnseenPicture& picture, const DatasetConfig& datas
   std::vector<std::string> steps = {picture.remedy};
   if (!is_input) {
     steps.emplace_back("add that column to dataset.inputs");
-  } else if (dataset.inputs.empty() && !picture.remedy.starts_with("move")) {
+  } else if (dataset.inputs.empty() && picture.remedy != kMovePicture) {
     steps.emplace_back(R"(rename that field to "image")");
-  } else if (picture.remedy.starts_with("move") && !dataset.inputs.empty()) {
+  } else if (picture.remedy == kMovePicture && !dataset.inputs.empty()) {
     steps.emplace_back("add that to dataset.inputs");
   }
   std::erase(steps, "");

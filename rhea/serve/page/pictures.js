@@ -1,7 +1,7 @@
 // Pictures go to the server as data URLs.
 
 export function pictureInput() {
-  return Object.assign(document.createElement("input"), {type: "file", accept: "image/jpeg,image/png,image/webp", multiple: true});
+  return Object.assign(document.createElement("input"), {type: "file", accept: "image/jpeg,image/png,image/webp,image/tiff,image/bmp", multiple: true});
 }
 
 export function readPictures(input) {

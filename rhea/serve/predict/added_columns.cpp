@@ -146,6 +146,9 @@ std::vector<std::optional<std::string>> AddedColumns::cells(const ScoredPredicti
   }
   if (has_note_) {
     row.resize(names_.size() - 1 - (has_reasoning_ ? 1 : 0) - (has_tools_ ? 1 : 0));
+    if (about_outputs.empty() && completes_drafts_ && !has_reasoning_ && !scored.reasoning_.empty()) {
+      about_outputs = "its reasoning is left out";
+    }
     append(prediction_note(prediction, about_outputs, names_forced_ ? confidence : nullptr));
   }
   if (has_reasoning_) {

@@ -12,6 +12,7 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <ranges>
 #include <set>
 
 namespace rhea {
@@ -84,12 +85,14 @@ std::vector<SourceFile> find_picture_files(const std::vector<std::string>& paths
 void warn_of_skipped_pictures(const std::vector<std::string>& paths) {
   for (const std::string& path : paths) {
     const std::set<fs::path> files = fs::is_directory(path) ? files_named_by(path) : std::set<fs::path>();
-    const auto picture = std::ranges::find_if(files, is_picture_file);
+    std::set<std::string> patterns;
+    for (const fs::path& picture : files | std::views::filter(is_picture_file)) {
+      patterns.insert((fs::path(path) / "**" / ("*" + picture.extension().string())).string());
+    }
     const auto other = std::ranges::find_if_not(files, is_picture_file);
-    if (picture != files.end() && other != files.end() && std::ranges::none_of(files, is_image_folder_metadata)) {
-      const fs::path pattern = picture->parent_path() / ("*" + picture->extension().string());
+    if (!patterns.empty() && other != files.end() && std::ranges::none_of(files, is_image_folder_metadata)) {
       log_warning("{} also has {}, so the rows come from such files, and not from its pictures. To answer the pictures, give {}",
-                  path, other->filename().string(), shell_setting("dataset.path", pattern.string()));
+                  path, other->filename().string(), shell_setting("dataset.path", fmt::to_string(fmt::join(patterns, ","))));
     }
   }
 }

@@ -165,6 +165,26 @@ jinja::Value with_listed_calls(const jinja::Value& response) {
   return message_with_calls("", std::move(calls));
 }
 
+void warn_of_calls_as_text(ChatRecord& chat) {
+  const jinja::Value& response = chat.messages.back();
+  const std::string text(trimmed(string_field(response, "content")));
+  if (text.find_first_of("[{") != 0) {
+    return;
+  }
+  const auto is_named = [&text](const jinja::Value& tool) {
+    const jinja::Value nested = get_field(tool, "function");
+    return text.find(string_field(nested.is_none() ? tool : nested, "name")) != std::string::npos;
+  };
+  if (chat.tools.is_none() && string_field(with_listed_calls(response), "content").empty()) {
+    chat.warnings.emplace(
+        R"(the response lists tool calls, but is trained as text. To train them as calls, give the record a field "tools")");
+  } else if (!chat.tools.is_none() && text.find("name") != std::string::npos &&
+             std::ranges::any_of(jinja::iterate(chat.tools), is_named)) {
+    chat.warnings.emplace(
+        R"(the response names a tool, but is trained as text. Write calls as valid JSON: [{"name": "f", "arguments": {}}])");
+  }
+}
+
 bool system_defines_tools(const ChatRecord& chat) {
   if (chat.tools.is_none() || string_field(chat.messages.front(), "role") != "system") {
     return false;
@@ -203,14 +223,13 @@ bool holds_functions(const JsonView& field) {
 }
 
 void convert_tool_conventions(ChatRecord& chat, bool may_list_calls) {
-  if (may_list_calls && chat.tools.is_none() && get_field(with_listed_calls(chat.messages.back()), "tool_calls").truth() &&
-      !get_field(chat.messages.back(), "tool_calls").truth()) {
-    chat.warnings.emplace(
-        R"(the response lists tool calls, but is trained as text. To train them as calls, give the record a field "tools")");
-  }
+  const bool has_tools = !chat.tools.is_none();
   chat.tools = system_defines_tools(chat) ? jinja::Value() : with_parameter_schemas(chat.tools);
   if (may_list_calls && !chat.tools.is_none()) {
     chat.messages.back() = with_listed_calls(chat.messages.back());
+  }
+  if (may_list_calls && (!has_tools || !chat.tools.is_none())) {
+    warn_of_calls_as_text(chat);
   }
   for (const jinja::Value& message : std::exchange(chat.messages, {})) {
     std::ranges::move(unwrapped_results(message), std::back_inserter(chat.messages));
