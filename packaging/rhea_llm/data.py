@@ -19,15 +19,19 @@ Data: TypeAlias = StrPath | Iterable[Any]
 TEXT_TYPES = {"date", "time", "timedelta", "Decimal", "Fraction", "UUID", "PurePath", "Interval", "Period"}  # str() is exact
 
 
+def is_bitmap(data: bytes) -> bool:
+    return data.startswith(b"BM") and data[15:18] == bytes(3)
+
+
 def picture_url(value: Any) -> str | None:
-    """Returns the data URL of a Pillow image, or of the bytes of a JPEG, PNG, WebP or TIFF file."""
+    """Returns the data URL of a Pillow image, or of the bytes of a JPEG, PNG, WebP, TIFF or BMP file."""
     if hasattr(value, "getexif"):
         file = io.BytesIO()
         storable = value if value.mode in ("L", "RGB", "I;16") else value.convert("RGBA")
         storable.save(file, "PNG", exif=value.getexif(), compress_level=1)
         value = file.getvalue()
     signatures = (b"\xff\xd8\xff", b"\x89PNG\r\n", b"II*\0", b"MM\0*")
-    if isinstance(value, bytes) and (value.startswith(signatures) or value[8:12] == b"WEBP"):
+    if isinstance(value, bytes) and (value.startswith(signatures) or value[8:12] == b"WEBP" or is_bitmap(value)):
         return "data:image/*;base64," + base64.b64encode(value).decode()
     return None
 

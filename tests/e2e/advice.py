@@ -6,9 +6,9 @@ import subprocess
 from program import ROOT, require
 
 SOURCES = ["data", "eval", "chat", "train/builders", "finetune/dpo", "finetune/grpo", "finetune/base_model.cpp"]
-SOURCES += ["finetune/pictures/unseen_pictures.cpp"]
+SOURCES += ["vision/unseen_pictures.cpp"]
 SOURCES += [f"serve/predict/{name}.cpp" for name in ("column_checks", "prompt_reader", "prompt_rows")]
-ABOUT_PICTURES = ("rhea/data/pictures/", "rhea/finetune/pictures/")
+ABOUT_PICTURES = ("rhea/data/pictures/", "rhea/vision/")
 KEY = r"\b(?:dataset|task|eval|validation|training|checkpoint|model|tokenizer|job|grpo|dpo)\.\w+="
 SETTING = rf"(?:'{KEY}[^']*'(?:\\''[^']*')*|{KEY}(?:'[^']*'|[^\s;)]*(?:\.\.\.|[^\s;).,:])))"
 STRING = r'"(?:\\.|[^"\\\n])*"'

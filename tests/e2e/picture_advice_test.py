@@ -153,6 +153,31 @@ def test_pictures_that_were_saved_again_are_not_taken_for_held_out():
     assert "was not measured" in rhea("eval", "run").stdout
 
 
+def test_a_prediction_says_which_pictures_are_not_shown(rows):
+    name = write_picture("Scan 1.png")
+    cases = [
+        ("./base", {"scan": name, "prompt": "What?"}),
+        ("./base", {"prompt": "pictures/0"}),
+        (make_base("text"), {"prompt": name}),
+    ]
+    for i, (model, row) in enumerate(cases):
+        command = [
+            "predict",
+            model,
+            f"dataset.path={write_rows('t.csv', [row])}",
+            "--output",
+            f"{i}.csv",
+            "predict.max_new_tokens=2",
+        ]
+        assert warnings_of(rhea(*command), "which the model does not see")
+
+
+def test_other_media_as_text_leave_the_pictures(rows):
+    chats = [{"messages": exchange("What?", row["color"]), "image": row["image"]} for row in rows]
+    data = write_rows("t.jsonl", [*chats, {"messages": exchange("What?", "red"), "video": "a.mp4"}])
+    require_seen(data, *advised(attempt(data), "would not see"))
+
+
 def test_a_text_model_says_that_it_sees_only_names(rows):
     names = [write_picture(f"Shot at 9.41.{i}.png", seed=i) for i in range(12)]
     data = write_rows("t.csv", [{"file": name, "color": "ab"[i % 2]} for i, name in enumerate(names)])

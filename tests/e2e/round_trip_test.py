@@ -10,7 +10,7 @@ import pytest
 from hosted_mock import completion, hosted_mock
 from program import rhea
 from record_files import assistant, user
-from tiny_base import make_base, warnings_of
+from tiny_base import make_base, require_error, warnings_of
 from tiny_vision import write_rows
 
 FORMATS = ["jsonl", "csv", "tsv", "xlsx"]
@@ -145,6 +145,20 @@ def test_reasoning_without_a_column_gets_a_note():
     rhea("finetune", "model.path=base", f"dataset.path={data}", *COMMON, *LEARN, "training.steps=60", "job.dump_folder=run")
     rhea("predict", "run", f"dataset.path={write_rows('q.jsonl', [{'prompt': 'Q?'}])}", "--output", "out.jsonl")
     assert json.loads(Path("out.jsonl").read_text())["prediction_note"] == "its reasoning is left out"
+
+
+def test_the_warning_of_calls_in_pairs_has_a_form_that_works():
+    calls = [{"name": "f", "arguments": {}}]
+    for chosen in json.dumps(calls), json.dumps([assistant("") | {"tool_calls": calls}]):
+        data = write_rows("pairs.jsonl", [{"prompt": "Q?", "chosen": chosen, "rejected": "No.", "tools": [{"name": "f"}]}])
+        settings = [f"dataset.path={data}", "dataset.format=preference", "dataset.chat_template=t.jinja", "--tokens", "256"]
+        result = rhea("data", "inspect", "job.recipe=dpo", "model.path=base", *COMMON, *settings)
+        assert bool(warnings_of(result, "In pairs")) == ("<tool_call>" not in result.stdout) == ("role" not in chosen)
+
+
+def test_an_earlier_reasoning_is_not_joined_to_a_new_response():
+    data = write_rows("q.csv", [{"prompt": "Q?", "prediction_reasoning": "Hm."}])
+    require_error(rhea("predict", "./base", f"dataset.path={data}", "--output", "out.csv", check=False), "Delete that column")
 
 
 def test_listed_calls_without_tools_get_a_warning():

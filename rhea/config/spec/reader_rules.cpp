@@ -34,9 +34,6 @@ ReaderRules::ReaderRules(const DatasetConfig& dataset)
   for (const ReaderRule rule : kOptionalReaderRules) {
     disabled_ |= std::ranges::count(dataset.disabled_rules, name_of(rule)) > 0 ? bit_of(rule) : 0;
   }
-  if ((disabled_ & bit_of(ReaderRule::kMediaCheck)) != 0) {
-    disabled_ |= bit_of(ReaderRule::kPictures);
-  }
 }
 
 ReaderRules ReaderRules::at_least(int version) const {

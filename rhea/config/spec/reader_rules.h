@@ -80,7 +80,7 @@ inline constexpr auto kReaderRules = std::to_array<NamedReaderRule>({
      "A cell that names a picture file is that picture, whatever its suffix and its column"},
 });
 
-// Those that dataset.disabled_rules may name. Without kMediaCheck, the names of pictures are text, so kPictures goes too.
+// Those that dataset.disabled_rules may name.
 inline constexpr std::array kOptionalReaderRules = {ReaderRule::kBodyCheck, ReaderRule::kMediaCheck, ReaderRule::kPictures};
 
 constexpr std::string_view name_of(ReaderRule rule) {

@@ -42,7 +42,7 @@ std::string advice_on_missing_picture(const std::string& name, const fs::path& r
     }
   }
   return ". If the pictures are in another folder, add dataset.picture_folder=FOLDER. A fine-tune reads such names as text with "
-         "dataset.disabled_rules=media_check";
+         "dataset.disabled_rules=pictures,media_check";
 }
 
 }  // namespace

@@ -77,10 +77,6 @@ std::string whole_list_setting(const ColumnMap& columns, std::span<const std::st
   return columns.setting_with({{name, fmt::format("{}{}", field, kWholeList)}});
 }
 
-bool has_predicted_response(const JsonView& record) {
-  return record.find("prediction_note").has_value() && record.find("response").has_value();
-}
-
 // Of several right answers, the first is trained on.
 std::string response_cell(const JsonView& record, const ChatSchema& schema, const ColumnMap& columns,
                           std::set<std::string>& warnings) {

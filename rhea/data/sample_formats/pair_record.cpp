@@ -20,6 +20,7 @@
 #include "rhea/data/sample_formats/logs/logged_reply.h"
 #include "rhea/data/sample_formats/logs/logged_request.h"
 #include "rhea/data/sample_formats/record_fields.h"
+#include "rhea/data/sample_formats/values/tool_datasets.h"
 
 #include <algorithm>
 
@@ -189,6 +190,11 @@ class PairReader {
       for (PairChat& chat : pair_.chats) {
         interpret_messages(chat, pair_.warnings);
       }
+    }
+    if (std::ranges::any_of(pair_.chats,
+                            [](const PairChat& chat) { return !chat.empty() && lists_calls_as_text(chat.back()); })) {
+      pair_.warnings.emplace(
+          R"(a response lists tool calls, but is trained as text. In pairs, write [{"role": "assistant", "content": "", "tool_calls": [...]}])");
     }
     pair_.unused_fields = fields_.unused();
     if (std::string defect = check_chats(); !defect.empty()) {

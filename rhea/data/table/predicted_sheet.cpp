@@ -63,6 +63,10 @@ std::vector<std::string> prediction_columns(const JsonView& record) {
   return columns;
 }
 
+bool has_predicted_response(const JsonView& record) {
+  return is_predicted_row(record) && record.find("response").has_value();
+}
+
 bool is_cut_off_prediction(const JsonView& record) {
   return is_predicted_row(record) && table_cell(record, "prediction_note") == "cut off";
 }

@@ -16,6 +16,7 @@ std::vector<std::string> prediction_columns(const JsonView& record);
 std::vector<std::string> labelled_columns(const JsonView& record, const std::vector<std::string>& outputs,
                                           bool fills_empty_rows = true);
 
+bool has_predicted_response(const JsonView& record);
 bool is_cut_off_prediction(const JsonView& record);
 // Tells whether `rhea predict` has written this response. What else the record says of a call is then about an earlier one.
 bool is_predicted_text(const JsonView& record, std::string_view text);

@@ -16,10 +16,10 @@
 #include "rhea/eval/table_decoding.h"
 #include "rhea/finetune/classifier/chat_model.h"
 #include "rhea/finetune/classifier/label_prompt.h"
-#include "rhea/finetune/pictures/unseen_pictures.h"
 #include "rhea/pretrained/recorded_prompt.h"
 #include "rhea/pretrained/vocabulary/grow_vocabulary.h"
 #include "rhea/train/run/protect_inputs.h"
+#include "rhea/vision/unseen_pictures.h"
 
 #include <fmt/ranges.h>
 

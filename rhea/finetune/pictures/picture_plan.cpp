@@ -14,13 +14,13 @@
 #include "rhea/data/table/table_dataset.h"
 #include "rhea/eval/run_data.h"
 #include "rhea/eval/scores/task_progress.h"
-#include "rhea/finetune/pictures/unseen_pictures.h"
 #include "rhea/hub/hub.h"
 #include "rhea/pretrained/described_model.h"
 #include "rhea/pretrained/gguf/gguf_model.h"
 #include "rhea/pretrained/pictures/model_encoder.h"
 #include "rhea/train/build_dataset.h"
 #include "rhea/train/builders/dataset.h"
+#include "rhea/vision/unseen_pictures.h"
 
 #include <set>
 

@@ -87,8 +87,13 @@ AddedColumns::AddedColumns(const PredictConfig& config, const PromptRows& rows) 
 void AddedColumns::add_columns_of_drafts() {
   const Pretrained& source = rows_->reader().task().source;
   has_reasoning_ = source.thinking != kThinkingOff && has_thinking_template(source.tokenizer);
+  const std::string reasoning = reasoning_column_beside(names_.back());
+  if (is_taken(reasoning)) {
+    fail_usage("the rows still have {:?} of an earlier prediction, which would train with the new responses. Delete that column",
+               reasoning);
+  }
   if (has_reasoning_) {
-    add(reasoning_column_beside(names_.back()), CellType::kText);
+    add(reasoning, CellType::kText);
   }
   has_tools_ = !source.tools.empty() && !is_taken("tools");
   if (has_tools_) {

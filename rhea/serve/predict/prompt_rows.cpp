@@ -3,7 +3,6 @@
 #include "rhea/chat/normalize/message_fields.h"
 #include "rhea/core/json_string.h"
 #include "rhea/core/log.h"
-#include "rhea/core/model_address.h"
 #include "rhea/core/process/outcome.h"
 #include "rhea/core/text.h"
 #include "rhea/data/files/input_buffer.h"
@@ -12,7 +11,6 @@
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/readers/record_formats.h"
 #include "rhea/data/resolved_dataset.h"
-#include "rhea/pretrained/pictures/model_encoder.h"
 #include "rhea/serve/predict/added_columns.h"
 #include "rhea/serve/predict/column_checks.h"
 #include "rhea/serve/predict/picture_rows.h"
@@ -213,6 +211,7 @@ PromptRows::PromptRows(const PredictConfig& config) : per_file_(config.per_file)
   for (std::size_t i = 0; files_.size() > 1 && i < files_.size(); ++i) {
     require_inputs_in(files_[i]);
   }
+  warn_of_rows_pictures(config, reader_->task(), reader_->inputs());
   if (reader_->task().takes_pictures) {
     require_readable_pictures();
   }
@@ -227,9 +226,6 @@ void PromptRows::choose_files(const PredictConfig& config, const TrainedTask& ta
     fail_usage("dataset.picture_folder would have no effect: it needs a table that names pictures, and a model that sees them");
   }
   if (task.picture_files.empty()) {
-    if (!is_model_address(config.model) && open_image_encoder(task.source) != nullptr) {
-      warn_of_skipped_pictures(config.paths);
-    }
     files_ = find_sources({.paths = config.paths, .split = config.split, .subset = config.subset}, of_files);
     check_text_files(files_, per_file_);
   } else {

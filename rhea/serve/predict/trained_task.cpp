@@ -9,6 +9,7 @@
 #include "rhea/hub/hosted_model.h"
 #include "rhea/pretrained/pictures/model_encoder.h"
 #include "rhea/serve/predict/picture_rows.h"
+#include "rhea/vision/unseen_pictures.h"
 
 namespace rhea {
 namespace {
@@ -84,6 +85,20 @@ bool TrainedTask::is_picture_column(const std::string& input) const {
 
 bool TrainedTask::checks_columns() const {
   return !description.is_finetune() || spec_of(description.dataset).checks_prompt_columns;
+}
+
+void warn_of_rows_pictures(const PredictConfig& config, const TrainedTask& task, const std::vector<std::string>& inputs) {
+  DatasetConfig rows = dataset_of_rows(config);
+  rows.inputs = inputs;
+  rows.reader_version = task.takes_pictures ? kReaderWithPictures : kReaderOfText;
+  rows.disabled_rules = task.takes_pictures ? rows.disabled_rules : task.description.dataset.disabled_rules;
+  const bool can_see = !is_model_address(config.model) && open_image_encoder(task.source) != nullptr;
+  if (can_see && task.picture_files.empty()) {
+    warn_of_skipped_pictures(config.paths);
+  }
+  if (task.picture_files.empty()) {
+    warn_of_unseen_pictures(rows, can_see);
+  }
 }
 
 TrainedTask open_trained_task(const PredictConfig& config) {

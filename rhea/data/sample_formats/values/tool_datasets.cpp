@@ -175,7 +175,7 @@ void warn_of_calls_as_text(ChatRecord& chat) {
     const jinja::Value nested = get_field(tool, "function");
     return text.find(string_field(nested.is_none() ? tool : nested, "name")) != std::string::npos;
   };
-  if (chat.tools.is_none() && string_field(with_listed_calls(response), "content").empty()) {
+  if (chat.tools.is_none() && lists_calls_as_text(response)) {
     chat.warnings.emplace(
         R"(the response lists tool calls, but is trained as text. To train them as calls, give the record a field "tools")");
   } else if (!chat.tools.is_none() && text.find("name") != std::string::npos &&
@@ -215,6 +215,10 @@ std::vector<jinja::Value> unwrapped_results(const jinja::Value& message) {
 }
 
 }  // namespace
+
+bool lists_calls_as_text(const jinja::Value& response) {
+  return string_field(with_listed_calls(response), "content") != string_field(response, "content");
+}
 
 bool holds_functions(const JsonView& field) {
   const std::vector<jinja::Value> items = items_in_text(field.is_string() ? std::string(field.string()) : field.to_json());

@@ -1,4 +1,4 @@
-#include "rhea/finetune/pictures/unseen_pictures.h"
+#include "rhea/vision/unseen_pictures.h"
 
 #include "rhea/config/spec/dataset_spec.h"
 #include "rhea/core/failure.h"
@@ -97,7 +97,8 @@ std::string warning_of_field(const JsonView& field, const DatasetConfig& dataset
   if (!lacks_pictures && (!is_input || holds_media(field))) {
     return {};
   }
-  if (const std::optional<UnseenPicture> picture = picture_named_within(field, folder)) {
+  const bool may_be_chance = !model_sees_pictures && dataset.inputs.empty();  // as with an id, or code that saves a plot
+  if (const auto picture = picture_named_within(field, folder); picture && (picture->remedy.empty() || !may_be_chance)) {
     return fmt::format(
         "the picture {:?}, which the model does not see. To show such pictures, {}", picture->name,
         model_sees_pictures ? way_to_show(*picture, dataset, is_input) : "fine-tune a vision model (docs/pictures.md)");
@@ -123,14 +124,16 @@ bool warn_of_unseen_pictures(const DatasetConfig& dataset, bool model_sees_pictu
     return !has_warned && ++records < kMostRecords;
   };
   const ReaderRules rules = reader_rules(dataset);
-  if (!rules.has(ReaderRule::kMediaCheck)) {
+  const bool wants_text = !rules.at_least(kReaderWithPictures).has(ReaderRule::kPictures) || !rules.has(ReaderRule::kMediaCheck);
+  if (wants_text && !reads_pictures(dataset)) {
     return false;
   }
   failure_of([&] {  // building the dataset reports it, with advice
     if (is_table(dataset)) {
       table_records(dataset)->visit(search);
     } else {
-      visit_records(dataset_files(dataset, dataset.path), mapped_columns(dataset.column_map), search, rules);
+      visit_records(dataset_files(dataset, dataset.path),
+                    dataset.inputs.empty() ? mapped_columns(dataset.column_map) : dataset.inputs, search, rules);
     }
   });
   return has_warned;
