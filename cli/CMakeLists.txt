@@ -31,5 +31,4 @@ set_property(GLOBAL APPEND PROPERTY RHEA_PROGRAMS rhea-lighthouse)
 
 rhea_write_recipe_command(${CMAKE_BINARY_DIR}/recipe_command.txt
   COMPILER ${CMAKE_CXX_COMPILER} TORCH_DIR ${torch_dir} LIBRARY_DIR ${CMAKE_LIBRARY_OUTPUT_DIRECTORY}
-  LINK_OPTIONS "-Xlinker -rpath-link='${highway_LIBDIR}'"
   INCLUDE_DIRS ${CMAKE_SOURCE_DIR} ${CMAKE_SOURCE_DIR}/include ${CMAKE_SOURCE_DIR}/compat)

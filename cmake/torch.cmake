@@ -51,6 +51,10 @@ target_include_directories(torch::torch SYSTEM INTERFACE ${torch_include} ${torc
 target_compile_definitions(torch::torch INTERFACE USE_DISTRIBUTED USE_C10D_GLOO)
 # The wheel's own OpenMP run-time (libgomp.so.1, next to libtorch) serves our parallel regions too.
 target_compile_options(torch::torch INTERFACE -fopenmp)
+# The linker must not check what shared libraries need from each other, because it finds other ones than the loader: an older NCCL
+# among the system's, an older libstdc++ than the wheel's, or none at all if it has a sysroot.
+set(RHEA_TRUST_LIBRARIES -Wl,--allow-shlib-undefined)
+target_link_options(torch::torch INTERFACE ${RHEA_TRUST_LIBRARIES})
 foreach(name c10 torch_cpu)
   add_library(torch::${name} SHARED IMPORTED GLOBAL)
   set_target_properties(torch::${name} PROPERTIES IMPORTED_LOCATION ${torch_dir}/lib/lib${name}.so)

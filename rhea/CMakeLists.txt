@@ -45,6 +45,4 @@ target_include_directories(rhea PUBLIC $<BUILD_INTERFACE:${CMAKE_SOURCE_DIR}> $<
 # Only programs see the umbrella header and the deprecated API; the modules do not.
 target_include_directories(rhea INTERFACE $<BUILD_INTERFACE:${CMAKE_SOURCE_DIR}/include> $<BUILD_INTERFACE:${CMAKE_SOURCE_DIR}/compat>)
 target_compile_features(rhea PUBLIC cxx_std_20)
-# A linker with a sysroot, such as conda-forge's, does not find the library's dependencies through its RPATH.
-target_link_options(rhea INTERFACE $<BUILD_INTERFACE:LINKER:-rpath-link=${highway_LIBDIR}>)
 add_subdirectory(${CMAKE_SOURCE_DIR}/compat ${CMAKE_BINARY_DIR}/compat)
