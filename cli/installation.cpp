@@ -3,10 +3,13 @@
 #include "rhea/config/shipped_files.h"
 #include "rhea/core/error.h"
 
+#include <fmt/ranges.h>
 #include <unistd.h>
 
 #include <cerrno>
+#include <cstdlib>
 #include <cstring>
+#include <sstream>
 
 namespace rhea::cli {
 
@@ -22,6 +25,24 @@ fs::path sibling_program(std::string_view name) {
     fail("{} is missing: build it with ninja -C build rhea-{} (./run_train.sh builds everything)", program.string(), name);
   }
   return program;
+}
+
+void hide_other_libtorch() {
+  const char* inherited = std::getenv("LD_LIBRARY_PATH");
+  if (inherited == nullptr) {
+    return;
+  }
+  const char* own = std::getenv("RHEA_TORCH_DIR");
+  std::vector<std::string> kept;
+  std::istringstream folders(inherited);
+  for (std::string folder; std::getline(folders, folder, ':');) {
+    std::error_code unreadable;
+    const bool is_own = own != nullptr && fs::equivalent(folder, fs::path(own) / "lib", unreadable);
+    if (is_own || !fs::exists(fs::path(folder) / "libtorch_cpu.so", unreadable)) {
+      kept.push_back(folder);
+    }
+  }
+  setenv("LD_LIBRARY_PATH", fmt::to_string(fmt::join(kept, ":")).c_str(), /*overwrite=*/1);
 }
 
 void exec_program(const fs::path& program, const std::vector<std::string>& arguments) {

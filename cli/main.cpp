@@ -125,6 +125,7 @@ int dispatch(Arguments arguments) {
 
 int main(int argc, char** argv) {
   return rhea::cli::report_errors([&] {
+    rhea::cli::hide_other_libtorch();
     const int status = rhea::cli::dispatch(rhea::cli::Arguments(argv + 1, argv + argc));
     std::fflush(stdout);
     return status;

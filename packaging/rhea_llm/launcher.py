@@ -33,8 +33,7 @@ def native_environment() -> dict[str, str]:
         raise RheaError(f"Rhea needs torch {expected}, but this environment has {found}. {advice}")
     # The relative RPATHs cover SITE. With --user or --system-site-packages, dependencies can be elsewhere.
     folders = [folder for folder in (f"{torch}/lib", package_folder("pyarrow")) if not folder.startswith(SITE + os.sep)]
-    inherited = os.environ.get("LD_LIBRARY_PATH", "").split(":")
-    folders += [folder for folder in inherited if not folder.rstrip("/").endswith("/torch/lib")]  # another torch would win
+    folders.append(os.environ.get("LD_LIBRARY_PATH", ""))  # the program removes another torch from it
     return dict(os.environ, RHEA_TORCH_DIR=torch, LD_LIBRARY_PATH=":".join(filter(None, folders)))
 
 

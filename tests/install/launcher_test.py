@@ -57,7 +57,7 @@ class Launcher(unittest.TestCase):
         self.install_torch("venv", "2.13.0+cpu")
         self.install_torch("system", "2.11.0+cu128")
         paths = {"PYTHONPATH": f"{self.folder}/system:{self.folder}/venv"}
-        paths["LD_LIBRARY_PATH"] = f"{self.folder}/system/torch/lib:/driver"
+        paths["LD_LIBRARY_PATH"] = "/driver"
         result = self.launch("echo $LD_LIBRARY_PATH $RHEA_TORCH_DIR", **paths)
         self.assertEqual(result.stdout, f"/driver {self.folder}/venv/torch\n")
 
