@@ -1,6 +1,7 @@
 #include "rhea/ops/device/capabilities.h"
 
 #include "rhea/ops/device/attention/kernels.h"
+#include "rhea/ops/device/disabled_kernels.h"
 
 #include <ATen/Context.h>
 #include <ATen/detail/CUDAHooksInterface.h>
@@ -34,6 +35,7 @@ int gpu_count() {
 
 std::int64_t available_gpu_bytes(at::Device gpu) {
   constexpr auto kAllPools = static_cast<std::size_t>(c10::CachingAllocator::StatType::AGGREGATE);
+  at::globalContext().lazyInitDevice(gpu.type());  // `rhea validate` has not used the GPU yet
   auto* allocator = c10::getDeviceAllocator(gpu.type());
   const auto stats = allocator->getDeviceStats(gpu.index());
   const std::int64_t cached = stats.reserved_bytes[kAllPools].current - stats.allocated_bytes[kAllPools].current;
@@ -47,6 +49,9 @@ bool passes_trial(const Trial& trial, const std::function<void()>& run,
   const std::scoped_lock lock(mutex);
   if (const auto known = results.find(trial); known != results.end()) {
     return known->second;
+  }
+  if (is_kernel_disabled(trial.kernel)) {
+    return results[trial] = false;
   }
   std::string reason;
   try {

@@ -28,6 +28,7 @@ struct Trial {
 };
 
 // Returns whether `run` ends without an exception, and remembers that. `on_failure` gets the exception's first line. Thread-safe.
+// A kernel that the user has disabled fails without being run.
 bool passes_trial(const Trial& trial, const std::function<void()>& run,
                   const std::function<void(const std::string&)>& on_failure = {});
 
