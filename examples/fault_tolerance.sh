@@ -12,7 +12,7 @@ export OMP_NUM_THREADS=1
 trap '[ $? = 0 ] || echo "The example has failed. Its logs are in $folder." >&2; kill $(jobs -p) 2>/dev/null || true' EXIT
 
 settings=(--config llama3/small "dataset.path=$text" model.vocab_size=512 training.steps=160 training.seq_len=64
-  training.local_batch_size=2 training.global_batch_size=4 metrics.log_freq=1 metrics.final_sample_tokens=0)
+  training.local_batch_size=2 training.global_batch_size=4 metrics.log_freq=1 metrics.final_sample_tokens=0 job.device=cpu)
 
 # Waits until a file has a text, unless the process that writes it ends first.
 wait_for() {
@@ -28,7 +28,7 @@ start_replica() {
     "fault_tolerance.replica_id=$1" "fault_tolerance.lighthouse=http://$address" >>"$folder/replica-$1.log" 2>&1 &
 }
 
-echo "Training without failures."
+echo "Training without failures, on the CPU."
 rhea pretrain "${settings[@]}" "job.dump_folder=$folder/undisturbed" >"$folder/undisturbed.log" 2>&1
 
 echo "Starting a lighthouse and two replicas."

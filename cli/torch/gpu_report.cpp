@@ -12,6 +12,7 @@
 #include "rhea/models/build_model.h"
 #include "rhea/models/gpu_dtype.h"
 #include "rhea/ops/device/capabilities.h"
+#include "rhea/ops/device/disabled_kernels.h"
 #include "rhea/ops/device/fusions/fusion.h"
 #include "rhea/ops/device/self_check.h"
 #include "rhea/ops/gemm.h"
@@ -244,10 +245,18 @@ void check_layers(CheckReport& report, at::Device gpu, at::ScalarType dtype) {
   }
 }
 
+void check_unless_disabled(CheckReport& report, const char* name, const ops::Fusion& fusion, const at::TensorOptions& options) {
+  const std::string label = fmt::format("{}, fused {}", c10::getDtypeNames(options.dtype().toScalarType()).first, name);
+  if (ops::is_kernel_disabled(fusion.name)) {
+    report.print(fmt::format("  {:<6} {}", "off", label));
+    return;
+  }
+  report.check(label, [&] { return ops::check_fusion(fusion, options); });
+}
+
 void check_fusions(CheckReport& report, at::Device gpu, at::ScalarType dtype) {
   for (const ops::Fusion* fusion : {&ops::kSwigluFusion, &ops::kDropoutFusion, &ops::kDequantizeFusion, &ops::kDecodeFusion}) {
-    report.check(fmt::format("{}, fused {}", c10::getDtypeNames(dtype).first, fusion->name),
-                 [&] { return ops::check_fusion(*fusion, at::TensorOptions(dtype).device(gpu)); });
+    check_unless_disabled(report, fusion->name, *fusion, at::TensorOptions(dtype).device(gpu));
   }
 }
 
@@ -266,8 +275,7 @@ void check_caches(CheckReport& report, at::Device gpu, at::ScalarType dtype) {
 void check_optimizer(CheckReport& report, at::Device gpu) {
   report.check("bfloat16, stochastic rounding", [&] { return ops::compare_stochastic_rounding(gpu); });
   for (const at::ScalarType dtype : {at::kFloat, at::kBFloat16}) {
-    report.check(fmt::format("{}, fused AdamW8bit", c10::getDtypeNames(dtype).first),
-                 [&] { return ops::check_fusion(ops::kAdamWFusion, at::TensorOptions(dtype).device(gpu)); });
+    check_unless_disabled(report, "AdamW8bit", ops::kAdamWFusion, at::TensorOptions(dtype).device(gpu));
   }
 }
 
@@ -333,7 +341,8 @@ void report_gpu() {
     fail("libtorch finds no GPU: it needs its CUDA build, an NVIDIA driver, and a GPU that CUDA_VISIBLE_DEVICES does not hide");
   }
   const World world({});
-  const at::Device gpu(at::kCUDA, static_cast<at::DeviceIndex>(world.local_rank() % ops::gpu_count()));
+  const at::Device of_rank(at::kCUDA, static_cast<at::DeviceIndex>(world.local_rank() % ops::gpu_count()));
+  const at::Device gpu = world.device().is_cuda() ? world.device() : of_rank;
   CheckReport report(world.rank());
   describe_gpu(report, gpu);
   report.print("relative differences from the CPU: each fusion, one layer forward and backward, and decoding");
@@ -349,6 +358,8 @@ void report_gpu() {
   if (world.size() > 1 && world.device().is_cuda()) {
     report.print(fmt::format("collectives over {} ranks", world.size()));
     check_collectives(report, world.group(), gpu);
+  } else if (world.size() > 1) {
+    report.check("collectives", []() -> Difference { fail("not checked, because a rank has no working GPU of its own"); });
   }
   const std::int64_t failures = all_reduce(world.group(), std::int64_t{report.failures()}, ReduceOp::kSum);
   if (failures > 0) {

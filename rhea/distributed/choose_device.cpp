@@ -2,9 +2,12 @@
 
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
+#include "rhea/distributed/gpu_claim.h"
+#include "rhea/distributed/launched_ranks.h"
 #include "rhea/distributed/slurm.h"
 #include "rhea/distributed/torch_error.h"
 #include "rhea/ops/device/capabilities.h"
+#include "rhea/ops/device/disabled_kernels.h"
 #include "rhea/ops/device/self_check.h"
 
 #include <ATen/Context.h>
@@ -12,12 +15,16 @@
 #include <c10/core/AllocatorConfig.h>
 #include <c10/core/impl/VirtualGuardImpl.h>
 #include <dlfcn.h>
+#include <fmt/ranges.h>
 
+#include <algorithm>
+#include <array>
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
 #include <future>
 #include <string_view>
+#include <vector>
 
 namespace rhea {
 namespace {
@@ -49,6 +56,35 @@ void use_expandable_segments(at::Device gpu) {
   if (get_attribute != nullptr && get_attribute(&is_supported, kSupportsVirtualMemory, gpu.index()) == 0 && is_supported != 0) {
     c10::CachingAllocator::setAllocatorSettings("expandable_segments:True");
   }
+}
+
+// The index would differ between processes with other CUDA_VISIBLE_DEVICES, and be equal for the GPUs of two Slurm jobs.
+std::string machine_wide_name(int gpu) {
+  using Uuid = std::array<unsigned char, 16>;
+  auto* const get_uuid = driver_function<int(Uuid*, int)>("cuDeviceGetUuid_v2");
+  Uuid uuid{};
+  if (get_uuid == nullptr || get_uuid(&uuid, gpu) != 0) {
+    return std::to_string(gpu);
+  }
+  return fmt::format("{:02x}", fmt::join(uuid, ""));
+}
+
+// A rank among several has the GPU of its local rank, as launchers expect. A single process, such as a replica, takes a free one.
+at::Device take_gpu(int local_rank, int count) {
+  const int first = local_rank % count;
+  const int end = launched_ranks() == 1 && local_rank == 0 ? count : first + 1;
+  std::vector<std::string> names;
+  for (int gpu = first; gpu < end; ++gpu) {
+    names.push_back(machine_wide_name(gpu));
+  }
+  const int skipped = claim_first_free_gpu(names);
+  const at::Device gpu(at::kCUDA, static_cast<at::DeviceIndex>(first + std::max(skipped, 0)));
+  if (skipped < 0) {
+    log_warning("this process shares {} with another Rhea process. CUDA_VISIBLE_DEVICES chooses the GPUs of each", gpu.str());
+  } else if (skipped > 0) {
+    log_info("using {}, because another Rhea process has cuda:0", gpu.str());
+  }
+  return gpu;
 }
 
 std::string problem_of(at::Device gpu) {
@@ -105,18 +141,28 @@ DeviceCandidate try_device(const std::string& wanted, int local_rank) {
     fail_usage("job.device = \"cuda\": libtorch finds no GPU here (see rhea doctor); use \"cpu\" or \"auto\"");
   }
   if (local_rank >= count && !slurm_binds_gpus_to_task()) {
-    fail_usage("local rank {} has no GPU: only {} are visible; start at most {} ranks on this machine", local_rank, count, count);
+    const std::string problem = fmt::format("local rank {} has no GPU, because this machine shows only {}", local_rank, count);
+    if (wanted == "cuda") {
+      fail_usage("{0}. Start at most {1} on it, or use the device \"cpu\"", problem,
+                 count == 1 ? "one rank" : fmt::format("{} ranks", count));
+    }
+    return {.problem = problem};
   }
-  const at::Device gpu(at::kCUDA, static_cast<at::DeviceIndex>(local_rank % count));
+  ops::check_disabled_kernels();
+  static const at::Device gpu = take_gpu(local_rank, count);  // a second claim would find the first in its way
   const std::string problem = problem_of(gpu);
-  return {.device = gpu, .problem = problem.empty() ? "" : fmt::format("{} failed the self-check: {}", gpu.str(), problem)};
+  if (problem.empty()) {
+    return {.device = gpu};
+  }
+  return {.device = gpu,
+          .problem = fmt::format("{} failed the self-check: {} (`rhea doctor --gpu` prints a full report)", gpu.str(), problem)};
 }
 
 at::Device fall_back_to_cpu(const std::string& wanted, const std::string& problem) {
   if (wanted != "auto") {
-    fail("{}. Use the device \"cpu\" or \"auto\"; `rhea doctor --gpu` prints a full report", problem);
+    fail("{}. Use the device \"cpu\" or \"auto\"", problem);
   }
-  log_warning("{}. Using the CPU instead; `rhea doctor --gpu` prints a full report", problem);
+  log_warning("{}. Using the CPU instead", problem);
   return at::kCPU;
 }
 

@@ -9,11 +9,11 @@ namespace rhea {
 
 struct DeviceCandidate {
   at::Device device = at::kCPU;
-  std::string problem = {};  // why this rank's GPU is unusable; empty if it works or there is none
+  std::string problem = {};  // why this rank's GPU is unusable; empty if it works, or if the machine has none
 };
 
 // Returns the CPU if `wanted` is "cpu", or "auto" without a GPU. Else makes the rank's GPU current and runs the self-check on it.
-// Throws UsageError if there is no GPU for this rank.
+// Throws UsageError if "cuda" is wanted, and there is no GPU for this rank.
 DeviceCandidate try_device(const std::string& wanted, int local_rank);
 
 // Returns what to do if the NVIDIA driver is too old for this libtorch; else, also without a driver, "".

@@ -16,6 +16,7 @@
 #include "rhea/distributed/slurm.h"
 #include "rhea/ops/cpu/prepare_cpu.h"
 
+#include <malloc.h>
 #include <unistd.h>
 
 #include <cstdlib>
@@ -101,11 +102,19 @@ int master_port(int size) {
   return port;
 }
 
+// Weights pass through the host on their way to a GPU. From the heap, they would leave holes that no plan can know.
+void return_large_blocks_to_system() {
+#ifdef __GLIBC__
+  mallopt(M_MMAP_THRESHOLD, 512 << 10);
+#endif
+}
+
 void prepare_device(at::Device device, int ranks_on_same_cores) {
   if (device.is_cpu()) {
     ops::cpu::prepare_cpu(ranks_on_same_cores);
   } else {
     ops::cpu::share_cores(ranks_on_same_cores);
+    return_large_blocks_to_system();
   }
 }
 
@@ -117,7 +126,7 @@ at::Device agree_on_device(c10d::Store& store, const World& world, const std::st
   };
   std::string problem = report("gpu_failed", !own_problem.empty(), ": " + own_problem);
   const std::string without_gpu = report("no_gpu", world.device().is_cpu(), " has no GPU");
-  if (world.device().is_cpu()) {
+  if (world.device().is_cpu() && problem.empty()) {
     return world.device();
   }
   problem = problem.empty() ? without_gpu : problem;
