@@ -14,11 +14,9 @@ namespace {
 
 bool can_share_weights(const Model& trained) {
   const auto has_adapter = [](const Linear& linear) { return linear.addition != nullptr; };
-  // gather_weights() makes a shard full until the next step.
-  const auto is_partial = [](const Parameter& parameter) {
-    return is_frozen_shard(parameter) && parameter.tensor.sizes() != parameter.host.tensor.sizes();
-  };
-  return std::ranges::any_of(trained.linears(), has_adapter) && std::ranges::none_of(trained.parameters(), is_partial);
+  // A shard is a full matrix only after gather_weights(), which suspends the hooks that would all-gather and free it.
+  const bool has_shards = trained.has_outer_hooks() && std::ranges::any_of(trained.parameters(), is_frozen_shard);
+  return std::ranges::any_of(trained.linears(), has_adapter) && !has_shards;
 }
 
 }  // namespace

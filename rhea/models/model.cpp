@@ -65,7 +65,8 @@ Model::Outputs Model::run(at::Tensor tokens, Context context, std::shared_ptr<co
   context.seq = tokens.size(1);
   const at::Tensor with_pictures = tokens;
   if (pictures != nullptr) {
-    tokens = ops::with_host_copy(tokens.masked_fill(tokens.ge(kPictureToken), 0));
+    const at::Tensor ids = ops::on_host(tokens);
+    tokens = ops::to_device(ids.masked_fill(ids.ge(kPictureToken), 0), tokens.device());
   }
   context.tokens = tokens;
   context.handover = std::make_shared<Handover>(pictures);

@@ -240,6 +240,8 @@ class Model {
     bool is_innermost = false;  // `part` runs inside all other hooks, and also while FullWeights suspends those
   };
   std::vector<Hooks>& hooks() { return hooks_; }  // each runs inside those before it
+  // Internal: whether hooks are in force that FullWeights suspends.
+  bool has_outer_hooks() const;
 
   // Returns why this parallelism cannot be applied to the model, or "" if it can. kTensor needs run_block() around all linear
   // layers with a TensorSplit; kPipeline needs layers that pass nothing but x to each other; kContext needs supports_positions().

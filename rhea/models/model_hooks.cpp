@@ -135,4 +135,8 @@ std::int64_t Model::unit_of(const Parameter& parameter) const {
   return precedes_layers || &parameter == lookup_table() ? 0 : last;
 }
 
+bool Model::has_outer_hooks() const {
+  return !std::ranges::all_of(hooks_, &Hooks::is_innermost);
+}
+
 }  // namespace rhea
