@@ -14,8 +14,10 @@
 #include <rhea/finetune/finetuned_model.h>
 #include <rhea/finetune/plan/resolve_run.h>
 #include <rhea/ops/cpu/prepare_cpu.h>
+#include <rhea/ops/device/capabilities.h>
 #include <rhea/pretrained/adapter.h>
 #include <rhea/train/builders/dataset.h>
+#include <rhea/train/memory/host_plan.h>
 #include <rhea/train/memory/layout_plans.h>
 #include <rhea/train/memory/memory_check.h>
 #include <rhea/train/memory/memory_plan.h>
@@ -43,12 +45,23 @@ namespace {
 // An accelerator can be planned for where there is none. memory_gib is of each rank; 0: its share of what is free here.
 RunPlace planned_place(const TrainConfig& config, int ranks, int ranks_here, double memory_gib) {
   constexpr double kGiB = 1 << 30;
-  const bool has_gpu = at::globalContext().hasCUDA() || (config.job.device == "cuda" && memory_gib > 0);
+  const bool has_enough = config.job.device == "cuda" || memory_gib > 0 || ranks_here <= ops::gpu_count();
+  const bool has_gpu = (at::globalContext().hasCUDA() && has_enough) || (config.job.device == "cuda" && memory_gib > 0);
   const at::Device device = config.job.device != "cpu" && has_gpu ? at::Device(at::kCUDA, 0) : at::kCPU;
   if (memory_gib > 0) {
     return {.ranks = ranks, .device = device, .free = {.bytes = memory_gib * kGiB, .limit = "--memory"}};
   }
   return run_place_here(ranks, ranks_here, device);
+}
+
+// `on_cpu` is the same run's plan for a CPU.
+void print_host_memory(const TrainConfig& config, const RunPlace& place, const MemoryPlan& on_cpu, const Model& model) {
+  if (place.device.is_cpu()) {
+    return;
+  }
+  const bool is_alone_here = place.ranks == 1 && place.free.limit != "--memory";
+  const auto free = is_alone_here ? std::optional(free_memory(1)) : std::nullopt;
+  fmt::print("host memory of a rank: {}\n", describe_host_plan(plan_host_memory(config, on_cpu, model), free));
 }
 
 void print_derived(const TrainingPlan& plan) {
@@ -194,6 +207,7 @@ void validate(PretrainConfig& config, const World& world, const RunPlace& place,
     return plan_memory(*model, memory_plan_options(candidate, *model, place.ranks, place.device));
   };
   fmt::print("memory      of a rank: {}\n", to_line(memory(config)));
+  print_host_memory(config, place, plan_memory(*model, memory_plan_options(config, *model, place.ranks)), *model);
   print_ranks(config, *model, place, [&](const TrainConfig& candidate) { return memory(candidate).peak; });
   print_data(config, data);
   if (is_corpus) {
@@ -241,6 +255,7 @@ void validate(FinetuneConfig& config, const World& world, const RunPlace& place,
   fmt::print("optimizer   {}, learning rate {:g}\n", config.optimizer.name, config.optimizer.lr);
   print_derived(plan);
   fmt::print("memory      of a rank: {}\n", to_line(plan_finetuning(config, *model, place.ranks, place.device)));
+  print_host_memory(config, place, plan_finetuning(config, *model, place.ranks, at::kCPU), *model);
   DataPlan data = dry_run.reads_data ? plan_data(config) : DataPlan();
   data.tokenizer_entries = model->shape().vocab_size;
   print_data(config, data);

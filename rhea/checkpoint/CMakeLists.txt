@@ -1,1 +1,1 @@
-rhea_module(checkpoint TORCH COLD LINK rhea_optim rhea_distributed)
+rhea_module(checkpoint TORCH COLD LINK rhea_optim rhea_distributed rhea_metrics)

@@ -1,5 +1,6 @@
 #include "rhea/checkpoint/manager.h"
 
+#include "rhea/checkpoint/host_memory.h"
 #include "rhea/checkpoint/step_folders.h"
 #include "rhea/checkpoint/unrenamed.h"
 #include "rhea/checkpoint/write_folder.h"
@@ -27,12 +28,36 @@ TensorMap copy_to_host(const TensorMap& tensors, TensorMap& buffers) {
   for (const auto& [name, tensor] : tensors) {
     at::Tensor& buffer = buffers[name];
     if (!buffer.defined() || buffer.sizes() != tensor.sizes() || buffer.scalar_type() != tensor.scalar_type()) {
-      // A GPU copies into pinned memory at full speed.
-      buffer = at::empty(tensor.sizes(), at::TensorOptions(tensor.scalar_type()).pinned_memory(tensor.is_cuda()));
+      buffer = at::empty(tensor.sizes(), tensor.scalar_type());  // not pinned, which would round it up to a power of two
     }
     buffer.copy_(tensor);
   }
   return buffers;
+}
+
+// Returns what copy_to_host() would allocate for tensors on a GPU. The memory plan of a CPU has reserved its copy.
+double unbuffered_gpu_bytes(const TensorMap& tensors, const TensorMap& buffers) {
+  double bytes = 0;
+  for (const auto& [name, tensor] : tensors) {
+    bytes += tensor.is_cpu() || buffers.contains(name) ? 0 : static_cast<double>(tensor.nbytes());
+  }
+  return bytes;
+}
+
+bool can_copy_to_host(double bytes, std::int64_t step) {
+  constexpr double kGiB = 1 << 30;
+  if (bytes == 0) {
+    return true;
+  }
+  const FreeMemory free = free_host_memory();
+  if (host_has_room_for(bytes, free)) {
+    return true;
+  }
+  log_info(
+      "step {}: training waits while the checkpoint is written piece by piece. Its copy would take {:.2f} GiB of host memory, of "
+      "which {:.2f} GiB are free",
+      step, bytes / kGiB, free.bytes / kGiB);
+  return false;
 }
 
 std::uint64_t bytes_in(const std::filesystem::path& folder) {
@@ -127,6 +152,14 @@ void CheckpointManager::save(std::int64_t step, const Snapshot& snapshot) {
     write(options_, step, snapshot);
     return;
   }
+  const double bytes =
+      unbuffered_gpu_bytes(snapshot.model, staged_model_) + unbuffered_gpu_bytes(snapshot.optimizer, staged_optimizer_);
+  if (!can_copy_to_host(bytes, step)) {
+    // The next wait() throws its error, as on the other writers, which may have room for their copies.
+    pending_ = std::async(std::launch::deferred, [&] { write(options_, step, snapshot); });
+    pending_.wait();
+    return;
+  }
   pending_ =
       std::async(std::launch::async, [options = options_, step, staged = stage(snapshot)] { write(options, step, staged); });
 }
@@ -139,6 +172,11 @@ void CheckpointManager::wait() {
   if (pending_.valid()) {
     pending_.get();
   }
+}
+
+void CheckpointManager::free_copy() {
+  staged_model_.clear();
+  staged_optimizer_.clear();
 }
 
 Snapshot CheckpointManager::stage(const Snapshot& snapshot) {

@@ -42,8 +42,8 @@ class CheckpointManager {
   CheckpointManager& operator=(const CheckpointManager&) = delete;
 
   // Waits for the previous save, throws its error if it had one, then starts this one. Asynchronous saves copy the tensors into
-  // host memory, which is kept for the next save. If the disk has no space for one more checkpoint, the oldest are removed first,
-  // but never the newest.
+  // host memory, which is kept for the next save. If a GPU's tensors do not fit there, they are written before this returns. If
+  // the disk has no space for one more checkpoint, the oldest are removed first, but never the newest.
   void save(std::int64_t step, const Snapshot& snapshot);
 
   // True while an asynchronous save is being written.
@@ -51,6 +51,9 @@ class CheckpointManager {
 
   // Returns once everything is safe on disk; throws Error otherwise.
   void wait();
+
+  // Internal: frees the host memory that is kept for the next save.
+  void free_copy();
 
   [[deprecated("use list_complete_steps()")]]
   std::optional<std::int64_t> latest_step() const;

@@ -1,5 +1,6 @@
 #include "rhea/checkpoint/safetensors.h"
 
+#include "rhea/checkpoint/host_memory.h"
 #include "rhea/checkpoint/mapped_pages.h"
 #include "rhea/checkpoint/streamed_safetensors.h"
 #include "rhea/core/error.h"
@@ -162,8 +163,11 @@ FileRecord stream_safetensors(const std::filesystem::path& path, std::vector<Nam
   write(&length, sizeof length);
   write(header.data(), header.size());
   for (const NamedTensor& tensor : tensors) {
-    const at::Tensor bytes = values_of(tensor).detach().to(at::kCPU).contiguous();
-    write(bytes.const_data_ptr(), bytes.nbytes());
+    const at::Tensor values = values_of(tensor).detach().contiguous().view(-1);
+    for (const at::Tensor& piece : values.split(kWrittenPieceBytes / values.element_size())) {
+      const at::Tensor bytes = piece.cpu();
+      write(bytes.const_data_ptr(), bytes.nbytes());
+    }
   }
   file.close();
   record.xxh64 = hash.digest();

@@ -333,6 +333,7 @@ std::string Checkpointer::finish(const TrainingState& state, bool run_is_complet
       wait_for_save(*manager_, world_, config_);
     }
   }
+  manager_->free_copy();     // the results need the memory
   world_.group().barrier();  // a large model takes rank 0 long
   return path_of(state.progress.step).string();
 }

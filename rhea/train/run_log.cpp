@@ -1,5 +1,6 @@
 #include "rhea/train/run_log.h"
 
+#include "rhea/checkpoint/host_memory.h"
 #include "rhea/config/finetune_config.h"
 #include "rhea/config/parse.h"
 #include "rhea/config/recipes/indexed_config.h"
@@ -24,6 +25,7 @@
 #include "rhea/train/build.h"
 #include "rhea/train/memory/device_memory.h"
 #include "rhea/train/memory/finetune_plan.h"
+#include "rhea/train/memory/host_plan.h"
 #include "rhea/train/mixed_precision.h"
 #include "rhea/train/plan/step_time.h"
 #include "rhea/train/pretraining/held_out_text.h"
@@ -249,6 +251,10 @@ void RunLog::log_head(const Model& model) const {
   log_detail("trainable parameters: {} ({:.2f} %)", with_thousands(trainable), percent(trainable, model.num_parameters()));
   log_detail("batch: {}", describe_batch(config_.training, data_parallel_degrees(config_.parallelism, world_.size()).size()));
   log_detail("planned memory per rank: {}", to_line(plan_));
+  if (world_.device().is_cuda()) {
+    const HostPlan host = plan_host_memory(config_, plan_run_memory(config_, model, world_.size(), at::kCPU), model);
+    log_detail("planned host memory per rank: {}", describe_host_plan(host, free_host_memory()));
+  }
   log_gpu_dtype(world_.device(), model.compute_dtype());
   if (const double peak = peak_flops_.value(); peak > 0) {
     log_detail("device: {}, {} in matmuls", world_.device_name(), describe_flops_per_second(peak));
