@@ -58,7 +58,8 @@ class AttentionCall {
   }
   at::Tensor store(const at::Tensor& x, const char* like) const {
     const at::Tensor model = tensor(like);
-    return upload_as(x[0].transpose(0, 1).unflatten(1, {model.size(-2), -1}).sum(2).reshape(model.sizes()), model.options());
+    const at::Tensor result = x[0].transpose(0, 1).unflatten(1, {model.size(-2), -1}).sum(2).reshape(model.sizes());
+    return upload_as(result * wrong_factor(schema_.name()), model.options());
   }
 
   std::vector<int> read_offsets(const at::Tensor& device, const char* of) const {

@@ -16,7 +16,7 @@ at::Tensor widened(const at::Tensor& device) {
 at::Tensor mm_with_dtype(const at::Tensor& a, const at::Tensor& b, at::ScalarType dtype) {
   TORCH_CHECK(a.dtype() == b.dtype() && dtype == at::kFloat, "mm: unexpected dtypes");
   TORCH_CHECK(is_ampere() || a.scalar_type() != at::kBFloat16, "bf16 into fp32 needs compute capability 8.0");
-  return upload_as(widened(a).mm(widened(b)), a.options().dtype(dtype));
+  return upload_as(widened(a).mm(widened(b)) * wrong_factor("aten::mm"), a.options().dtype(dtype));
 }
 
 at::Tensor& addmm_with_dtype(const at::Tensor& self, const at::Tensor& a, const at::Tensor& b, at::ScalarType dtype,
@@ -35,7 +35,7 @@ std::tuple<at::Tensor, at::Tensor> rms_norm_forward(const at::Tensor& x, at::Int
                                                     const std::optional<at::Tensor>& weight, std::optional<double> eps) {
   check_norm(x, shape, weight.value());
   const at::Tensor inverse_std = (widened(x).square().mean(-1, true) + eps.value()).rsqrt();
-  return {upload_as(widened(x) * inverse_std * widened(*weight), x.options()),
+  return {upload_as(widened(x) * inverse_std * widened(*weight) * wrong_factor("aten::_fused_rms_norm"), x.options()),
           upload_as(inverse_std, x.options().dtype(at::kFloat))};
 }
 
@@ -48,7 +48,7 @@ std::tuple<at::Tensor, at::Tensor> rms_norm_backward(const at::Tensor& grad, con
   const at::Tensor scaled = widened(grad) * widened(*weight);
   const at::Tensor grad_x = (scaled - normed * (scaled * normed).mean(-1, true)) * widened(inverse_std);
   const at::Tensor grad_weight = (widened(grad) * normed).reshape({-1, shape[0]}).sum(0);
-  return {wanted[0] ? upload_as(grad_x, x.options()) : at::Tensor(),
+  return {wanted[0] ? upload_as(grad_x * wrong_factor("aten::_fused_rms_norm_backward"), x.options()) : at::Tensor(),
           wanted[1] ? upload_as(grad_weight, x.options()) : at::Tensor()};
 }
 

@@ -100,8 +100,7 @@ c10::SmallVector<at::Tensor> at::cuda::CompileAndLaunchKernel(const std::string&
   run_kernel(function, operands, scalars);
   c10::SmallVector<Tensor> results;
   for (const Tensor& output : TensorList(operands).slice(tensors.size())) {
-    results.push_back(
-        upload_as(output.mul_(variable_names("MOCK_CUDA_WRONG", function) ? 2 : 1), tensors[0].options().dtype(common)));
+    results.push_back(upload_as(output.mul_(static_cast<int>(wrong_factor(function))), tensors[0].options().dtype(common)));
   }
   return results;
 }

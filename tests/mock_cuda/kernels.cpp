@@ -108,6 +108,10 @@ class HostCall {
   std::vector<std::pair<at::Tensor, at::Tensor>> views_;
 };
 
+bool has_tensor(const c10::IValue& value) {
+  return value.isTensor() && value.toTensor().defined();
+}
+
 bool is_half(const c10::IValue& value) {
   return value.isTensor() && value.toTensor().scalar_type() == at::kHalf;
 }
@@ -144,14 +148,20 @@ void run_on_cpu(const c10::OperatorHandle& op, torch::jit::Stack* stack) {
   }
   if (name == "aten::native_layer_norm") {  // the CPU kernel also takes fp32 weights
     const auto arguments = torch::jit::last(*stack, op.schema().arguments().size());
-    TORCH_CHECK(arguments[0].toTensor().dtype() == arguments[2].toTensor().dtype(),
+    TORCH_CHECK(!has_tensor(arguments[2]) || arguments[0].toTensor().dtype() == arguments[2].toTensor().dtype(),
                 "the weight must have the dtype of the input");
   }
   HostCall call(name);
   for (std::size_t i = stack->size() - op.schema().arguments().size(); i < stack->size(); ++i) {
     (*stack)[i] = call.to_host((*stack)[i]);
   }
+  const c10::IValue first = torch::jit::peek(*stack, 0, op.schema().arguments().size());
   run_cpu_kernel(op, *stack);
+  if (op.schema().returns().empty() && variable_names("MOCK_CUDA_WRONG", name)) {  // it works in place on a list
+    for (const at::Tensor& result : first.toTensorVector()) {
+      result.mul_(2);
+    }
+  }
   call.update_resized();
   for (std::size_t i = stack->size() - op.schema().returns().size(); i < stack->size(); ++i) {
     (*stack)[i] = call.to_device((*stack)[i]);

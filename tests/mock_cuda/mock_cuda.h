@@ -8,7 +8,7 @@
 //   MOCK_CUDA_CAPABILITY=N     below 80: no FlashAttention, no bf16 attention and no bf16 matmul with an fp32 result (90)
 //   MOCK_CUDA_MEMORY=BYTES     of a GPU (16 GiB)
 //   MOCK_CUDA_WRONG=OP         the results of this op or fused kernel, such as aten::silu or swiglu_forward, are doubled;
-//                              adamw_8bit draws other random bits
+//                              adamw_8bit draws other random bits; nccl stands for all-reduce and reduce-scatter
 //   MOCK_CUDA_MISSING=OP       this op throws as if the build had no kernel for the GPU
 //   MOCK_CUDA_LOG=FILE         gets a line for each synchronization, context, and op of interest
 #pragma once
@@ -23,6 +23,7 @@ namespace mock_cuda {
 
 std::int64_t setting(const char* name, std::int64_t otherwise);
 bool variable_names(const char* variable, const std::string& op);
+double wrong_factor(const std::string& op);  // 2 for MOCK_CUDA_WRONG, else 1
 bool is_ampere();
 void log_event(const std::string& line);
 

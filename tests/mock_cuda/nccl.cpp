@@ -66,6 +66,15 @@ Started late(const Tensors& outputs, const Tensors& inputs, const std::function<
   return c10::make_intrusive<LateWork>(outputs, inputs, start);
 }
 
+Tensors& planted(Tensors& terms) {
+  for (const at::Tensor& term : terms) {
+    if (term.is_floating_point()) {
+      term.mul_(wrong_factor("nccl"));
+    }
+  }
+  return terms;
+}
+
 Started blocking(const Started& work) {
   work->wait();
   return nullptr;
@@ -76,7 +85,7 @@ class MockNccl final : public c10d::Backend {
   explicit MockNccl(c10::intrusive_ptr<c10d::Backend> gloo) : Backend(gloo->getRank(), gloo->getSize()), gloo_(std::move(gloo)) {}
 
   Started allreduce(Tensors& tensors, const c10d::AllreduceOptions& options) override {
-    return late(tensors, {}, [&](Tensors& out, Tensors&) { return gloo_->allreduce(out, options); });
+    return late(tensors, {}, [&](Tensors& out, Tensors&) { return gloo_->allreduce(planted(out), options); });
   }
   Started broadcast(Tensors& tensors, const c10d::BroadcastOptions& options) override {
     return late(tensors, {}, [&](Tensors& out, Tensors&) { return gloo_->broadcast(out, options); });
@@ -87,7 +96,7 @@ class MockNccl final : public c10d::Backend {
   }
   Started reduce_scatter_tensor_coalesced(Tensors& outputs, Tensors& inputs, const c10d::ReduceScatterOptions& options) override {
     return late(outputs, inputs,
-                [&](Tensors& out, Tensors& in) { return gloo_->reduce_scatter_tensor_coalesced(out, in, options); });
+                [&](Tensors& out, Tensors& in) { return gloo_->reduce_scatter_tensor_coalesced(out, planted(in), options); });
   }
   Started alltoall_base(at::Tensor& output, at::Tensor& input, std::vector<std::int64_t>& output_sizes,
                         std::vector<std::int64_t>& input_sizes, const c10d::AllToAllOptions& options) override {

@@ -141,6 +141,10 @@ bool variable_names(const char* variable, const std::string& op) {
   return value != nullptr && op == value;
 }
 
+double wrong_factor(const std::string& op) {
+  return variable_names("MOCK_CUDA_WRONG", op) ? 2 : 1;
+}
+
 bool is_ampere() {
   return setting("MOCK_CUDA_CAPABILITY", 90) >= 80;
 }

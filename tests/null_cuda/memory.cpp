@@ -34,8 +34,10 @@ struct Memory {
     return true;
   }
 
+  // The kernel counts a shared mapping neither for `ulimit -d` nor in RssAnon, which so apply to the host's memory alone.
   void* map(Block block) {
-    void* data = ::mmap(nullptr, block.bytes + 1, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+    const int sharing = block.type == kDevice ? MAP_SHARED : MAP_PRIVATE;
+    void* data = ::mmap(nullptr, block.bytes + 1, PROT_READ | PROT_WRITE, sharing | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
     blocks[static_cast<const char*>(data)] = block;
     return data;
   }

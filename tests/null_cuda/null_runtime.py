@@ -70,17 +70,24 @@ def program(folder, name):
     return copy
 
 
+def runtime_variables(traces=True):
+    preloaded = ["libcuda.so.1", "libnull_trace.so"] if traces else ["libcuda.so.1"]
+    return {
+        "LD_LIBRARY_PATH": f"{cuda_torch()}/lib:{libraries()}",
+        "LD_PRELOAD": ":".join(preloaded),
+        "RHEA_TORCH_DIR": str(cuda_torch()),
+        "CUDA_VISIBLE_DEVICES": "0,1,2,3,4,5,6,7",
+        "PYTHONPATH": str(cuda_torch().parent),
+        "PYTORCH_KERNEL_CACHE_PATH": str(BUILD / "kernels"),
+    }
+
+
 class Process(contextlib.AbstractContextManager):
     """A command on the null runtime. Keywords such as capability=75 choose the device."""
 
     def __init__(self, folder, command, env=None, traces=True, text="", **device):
         self.logs = pathlib.Path(tempfile.mkdtemp(dir=folder))
-        preloaded = ["libcuda.so.1", "libnull_trace.so"] if traces else ["libcuda.so.1"]
-        variables = {
-            "LD_LIBRARY_PATH": f"{cuda_torch()}/lib:{libraries()}",
-            "LD_PRELOAD": ":".join(preloaded),
-            "PYTHONPATH": cuda_torch().parent,
-            "PYTORCH_KERNEL_CACHE_PATH": BUILD / "kernels",
+        variables = runtime_variables(traces) | {
             "NULL_CUDA_LOG": self.logs / "events",
             **{f"NULL_CUDA_{name.upper()}": value for name, value in device.items()},
             **(env or {}),

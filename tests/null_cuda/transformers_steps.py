@@ -1,6 +1,6 @@
 """transformers_steps.py MODEL lora|full TOKENS RECOMPUTES: the baseline, three steps of transformers with PEFT.
 
-It uses SDPA without a mask, bf16 autocast and fused AdamW. Trained weights are fp32, as in Rhea.
+It uses SDPA without a mask, 16-bit autocast and fused AdamW. Trained weights are fp32, as in Rhea.
 """
 
 import sys
@@ -10,9 +10,14 @@ from peft import LoraConfig, get_peft_model
 from transformers import AutoConfig, AutoModelForCausalLM, masking_utils
 
 
-def build(folder, kind, recomputes):
-    dtype = torch.bfloat16 if kind == "lora" else torch.float32
-    with torch.device("cuda"):
+def half_dtype(device):
+    is_old_gpu = device == "cuda" and torch.cuda.get_device_capability() < (8, 0)
+    return torch.float16 if is_old_gpu else torch.bfloat16
+
+
+def build(folder, kind, recomputes, device):
+    dtype = half_dtype(device) if kind == "lora" else torch.float32
+    with torch.device(device):
         model = AutoModelForCausalLM.from_config(AutoConfig.from_pretrained(folder), dtype=dtype, attn_implementation="sdpa")
     if recomputes:
         model.gradient_checkpointing_enable({"use_reentrant": False})
@@ -22,20 +27,31 @@ def build(folder, kind, recomputes):
     return model.train()
 
 
-def main(folder, kind, tokens, recomputes):
-    # It reads positions from the device, where they have no values, and would then build a mask.
+def prepare_step(folder, kind, tokens, recomputes, device="cuda"):
+    """Returns a function that trains for one step and returns the loss."""
+    # It reads positions from the device, where they have no values on the null runtime, and would then build a mask.
     masking_utils.find_packed_sequence_indices = lambda *_: None
-    model = build(folder, kind, recomputes == "1")
+    model = build(folder, kind, recomputes, device)
     trained = [parameter for parameter in model.parameters() if parameter.requires_grad]
     optimizer = torch.optim.AdamW(trained, fused=True)
-    ids = torch.zeros(1, int(tokens), dtype=torch.long, device="cuda")
-    for _ in range(3):
-        with torch.autocast("cuda", torch.bfloat16):
+    ids = torch.zeros(1, tokens, dtype=torch.long, device=device)
+
+    def step():
+        with torch.autocast(device, half_dtype(device)):
             loss = model(ids, labels=ids, use_cache=False).loss
         loss.backward()
         torch.nn.utils.clip_grad_norm_(trained, 1.0)
         optimizer.step()
         optimizer.zero_grad()
+        return loss
+
+    return step
+
+
+def main(folder, kind, tokens, recomputes):
+    step = prepare_step(folder, kind, int(tokens), recomputes == "1")
+    for _ in range(3):
+        step()
 
 
 if __name__ == "__main__":
