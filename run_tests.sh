@@ -5,6 +5,7 @@
 #   ./run_tests.sh --full          also the linters, and the tiers "full" and "timing"
 #   ./run_tests.sh --long          all of that, then the long suite: full sizes, more repetitions, the Hugging Face hub
 #   ./run_tests.sh --full --tidy   also clang-tidy, in the CPU time that the tests leave idle
+#   ./run_tests.sh --gpu           the acceptance test of this machine's GPU, instead of the tiers; --gpu --help has its options
 #   ./run_tests.sh -L timing       one tier. "fast" means the core, and "slow" what --full adds to it
 #   ./run_tests.sh -R e2e.resume   the tests of any tier whose name matches. Those of the long suite begin with "long."
 #
@@ -20,6 +21,19 @@ usage_error() {
   echo "run_tests.sh: $*" >&2
   exit 2
 }
+
+if [[ " $* " == *" --gpu "* ]]; then
+  options=()
+  for argument in "$@"; do
+    [ "$argument" = --gpu ] || options+=("$argument")
+  done
+  if [[ " $* " != *" --help "* || ! -e .venv/bin/pytest ]]; then
+    tools/setup.sh --gpu-tests
+    tools/build.sh release gpu_tests
+  fi
+  source tools/toolchain.sh
+  exec .venv/bin/python tests/gpu/acceptance.py "${options[@]}"
+fi
 
 label=
 with_full=

@@ -23,6 +23,7 @@ add_subdirectory(unit)
 add_subdirectory(compat)
 add_subdirectory(docs)
 add_subdirectory(mock_cuda)
+add_subdirectory(gpu)
 add_subdirectory(other_cpu)
 
 rhea_program_group(torch_runners LEVEL 0 PRECOMPILED torch_tests LINK rhea GTest::gtest)

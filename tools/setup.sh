@@ -6,6 +6,7 @@
 #   tools/setup.sh          what building and training need
 #   tools/setup.sh --cuda   the same with torch's CUDA build, even without an NVIDIA driver. It replaces the CPU build.
 #   tools/setup.sh --core-tests  also the few packages of the core tests
+#   tools/setup.sh --gpu-tests   also those, transformers and PEFT
 #   tools/setup.sh --tests  also what all other tests compare with (transformers, Ollama, Chromium, ...)
 #   tools/setup.sh --system [PACKAGE...]  only the Debian packages, which `pip install .` needs, and any further ones
 #
@@ -30,7 +31,7 @@ option=${1:-}
 own_torch=${RHEA_TORCH_DIR:-}${RHEA_PYTHON:-}
 mapfile -t packages <tools/debian-packages.txt
 case $option in
-  "" | --core-tests) ;;
+  "" | --core-tests | --gpu-tests) ;;
   --cuda)
     if [ -n "$own_torch" ]; then
       echo "setup: --cuda installs torch into .venv, but RHEA_TORCH_DIR or RHEA_PYTHON selects another one" >&2
@@ -40,7 +41,7 @@ case $option in
   --tests) packages+=(chromium iproute2 libreoffice-calc-nogui nftables procps strace zstd) ;;
   --system) packages+=("${@:2}") ;;
   *)
-    echo "usage: tools/setup.sh [--cuda | --core-tests | --tests | --system [PACKAGE...]]" >&2
+    echo "usage: tools/setup.sh [--cuda | --core-tests | --gpu-tests | --tests | --system [PACKAGE...]]" >&2
     exit 2
     ;;
 esac
@@ -362,6 +363,9 @@ fi
 install_wordnet
 if [[ $option == *tests ]]; then
   install_for_core_tests | cat
+fi
+if [ "$option" = --gpu-tests ] || [ "$option" = --tests ]; then
+  install_once requirements-gpu-tests.txt .venv "transformers and PEFT" install_wheels | cat
 fi
 if [ "$option" = --tests ]; then
   install_for_tests | cat # on a terminal, pip would list hundreds of packages

@@ -39,7 +39,7 @@ EXCEPTIONS = {
     r"^rhea track ": "needs a tracker; tests/python/trackers_test.py runs them",
     r"outputs/second": "needs the tutorial's run; tests/e2e/next_round_test.py has these commands",
     r"^sbatch ": "needs Slurm; the long suite starts one and submits this script",
-    r"rhea doctor --gpu": "needs a GPU; tests/e2e/gpu_test.py runs it on a stand-in",
+    r"run_tests.sh --gpu": "needs a GPU; tests/gpu/acceptance_test.py runs it on a stand-in",
     r"--config eval/": "needs the published data set; tests/parity/lm_eval_test.py runs the tasks on local files",
     r"my_flow\.cpp": "needs Fashion-MNIST; tests/e2e/flow_test.py runs the recipe and the guide's edit",
     r"outputs/reader": "needs the reader's pictures; tests/e2e/pictures_test.py has these commands",

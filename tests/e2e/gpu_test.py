@@ -70,6 +70,7 @@ def launch(folder, program, *arguments, ranks=1, has_nccl=True, check=True, env=
             "MASTER_ADDR": "127.0.0.1",
             "MASTER_PORT": port,
             "MOCK_CUDA_GPUS": ranks,
+            "TMPDIR": folder,  # where a process claims its GPU
             "MOCK_CUDA_LOG": f"{run}.{rank}.events",
             **{f"MOCK_CUDA_{name.upper()}": value for name, value in mock.items()},
             **env(rank),
@@ -191,20 +192,6 @@ def a_qat_reference_is_the_policy(folder):
     (gpu,) = launch(folder, *dpo_distill_test.arguments("dpo", folder, "unused", *own))
     require("computing on cuda:0 in bfloat16" in gpu.output, gpu.output)
     require(abs(losses(gpu.run)[1][0] - math.log(2)) < 1e-4, losses(gpu.run))
-
-
-@pytest.mark.long
-def model_families_match_the_cpu(folder):
-    import family_models  # noqa: PLC0415 (it takes seconds)
-
-    tiny_base.prepare(folder)
-    for name in family_models.MODELS:
-        base = pathlib.Path(folder, name)
-        family_models.make_model(name, vocab_size=tiny_base.VOCAB).save_pretrained(base)
-        tiny_base.write_tokenizer(base)
-        arguments = finetuning(folder, f"model.path={base}", "training.seq_len=64", "optimizer.name=SGD")
-        (gpu,), (cpu,) = launch(folder, *arguments), launch(folder, *arguments, "job.device=cpu")
-        require_close(gpu, cpu, 10 * TOLERANCE["float32"])  # recurrent layers accumulate rounding
 
 
 def memory_check_counts_frozen_weights_once(folder):

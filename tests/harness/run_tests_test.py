@@ -72,3 +72,10 @@ def test_the_cpu_time_of_an_orphan_counts_against_the_budget(run_tests, tmp_path
     script.write_text(re.sub(r"\[core\]=\d+", "[core]=0", script.read_text()))
     write_script(tmp_path / ".venv/bin/pytest", "( (ulimit -t 1; while :; do :; done) & ) | cat")
     assert "core tests (1 CPU s, OVER its budget of 0)" in run_tests().stdout
+
+
+def test_the_gpu_test_runs_instead_of_the_tiers(run_tests, tmp_path):
+    write_script(tmp_path / ".venv/bin/python", 'echo "called python $*"; exit 1')
+    result = run_tests("--mock", "--gpu")
+    expected = ["setup.sh --gpu-tests", "build.sh release gpu_tests", "python tests/gpu/acceptance.py --mock"]
+    assert result.returncode == 1 and re.findall("called (.*)", result.stdout) == expected
