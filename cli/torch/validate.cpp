@@ -10,6 +10,7 @@
 #include <rhea/core/printable.h>
 #include <rhea/core/stop_signal.h>
 #include <rhea/data/readers/document_reader.h>
+#include <rhea/distributed/choose_device.h>
 #include <rhea/finetune/distill/teacher.h>
 #include <rhea/finetune/finetuned_model.h>
 #include <rhea/finetune/plan/resolve_run.h>
@@ -50,6 +51,11 @@ RunPlace planned_place(const TrainConfig& config, int ranks, int ranks_here, dou
   const at::Device device = config.job.device != "cpu" && has_gpu ? at::Device(at::kCUDA, 0) : at::kCPU;
   if (memory_gib > 0) {
     return {.ranks = ranks, .device = device, .free = {.bytes = memory_gib * kGiB, .limit = "--memory"}};
+  }
+  if (device.is_cuda() && ranks == 1) {  // it may be another than the first, or fail the self-check
+    const DeviceCandidate candidate = try_device(config.job.device, /*local_rank=*/0);
+    const bool works = candidate.problem.empty();
+    return run_place_here(1, 1, works ? candidate.device : fall_back_to_cpu(config.job.device, candidate.problem));
   }
   return run_place_here(ranks, ranks_here, device);
 }

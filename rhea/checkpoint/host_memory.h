@@ -1,7 +1,6 @@
 // What saving a GPU's tensors takes of the host's memory.
 #pragma once
 
-#include "rhea/distributed/launched_ranks.h"
 #include "rhea/metrics/memory.h"
 
 #include <algorithm>
@@ -11,11 +10,6 @@ namespace rhea {
 
 // A tensor is written from a GPU in pieces of this size.
 inline constexpr std::int64_t kWrittenPieceBytes = std::int64_t{16} << 20;
-
-// Returns this rank's share of the machine's free memory.
-inline FreeMemory free_host_memory() {
-  return free_memory(launched_ranks() > 1 ? ranks_on_this_machine(1) : 1);
-}
 
 // Returns whether this process can keep a copy of so many bytes, and leave room for whatever grows later.
 inline bool host_has_room_for(double bytes, const FreeMemory& free) {

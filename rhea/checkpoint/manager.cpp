@@ -9,6 +9,7 @@
 #include "rhea/core/log.h"
 #include "rhea/core/process/outcome.h"
 #include "rhea/core/storage.h"
+#include "rhea/distributed/machine_locks.h"
 #include "rhea/distributed/torch_error.h"
 
 #include <ATen/ops/empty.h>
@@ -49,7 +50,7 @@ bool can_copy_to_host(double bytes, std::int64_t step) {
   if (bytes == 0) {
     return true;
   }
-  const FreeMemory free = free_host_memory();
+  const FreeMemory free = free_memory(/*processes=*/1);
   if (host_has_room_for(bytes, free)) {
     return true;
   }
@@ -154,7 +155,9 @@ void CheckpointManager::save(std::int64_t step, const Snapshot& snapshot) {
   }
   const double bytes =
       unbuffered_gpu_bytes(snapshot.model, staged_model_) + unbuffered_gpu_bytes(snapshot.optimizer, staged_optimizer_);
+  Descriptor memory_lock = bytes > 0 ? lock_host_memory() : Descriptor();
   if (!can_copy_to_host(bytes, step)) {
+    memory_lock = Descriptor();
     // The next wait() throws its error, as on the other writers, which may have room for their copies.
     pending_ = std::async(std::launch::deferred, [&] { write(options_, step, snapshot); });
     pending_.wait();

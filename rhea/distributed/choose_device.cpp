@@ -2,8 +2,8 @@
 
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
-#include "rhea/distributed/gpu_claim.h"
 #include "rhea/distributed/launched_ranks.h"
+#include "rhea/distributed/machine_locks.h"
 #include "rhea/distributed/slurm.h"
 #include "rhea/distributed/torch_error.h"
 #include "rhea/ops/device/capabilities.h"

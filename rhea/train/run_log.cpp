@@ -1,6 +1,5 @@
 #include "rhea/train/run_log.h"
 
-#include "rhea/checkpoint/host_memory.h"
 #include "rhea/config/finetune_config.h"
 #include "rhea/config/parse.h"
 #include "rhea/config/recipes/indexed_config.h"
@@ -253,7 +252,8 @@ void RunLog::log_head(const Model& model) const {
   log_detail("planned memory per rank: {}", to_line(plan_));
   if (world_.device().is_cuda()) {
     const HostPlan host = plan_host_memory(config_, plan_run_memory(config_, model, world_.size(), at::kCPU), model);
-    log_detail("planned host memory per rank: {}", describe_host_plan(host, free_host_memory()));
+    const FreeMemory free = free_memory(std::min(ranks_on_this_machine(1), world_.size()));
+    log_detail("planned host memory per rank: {}", describe_host_plan(host, free));
   }
   log_gpu_dtype(world_.device(), model.compute_dtype());
   if (const double peak = peak_flops_.value(); peak > 0) {
