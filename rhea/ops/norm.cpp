@@ -4,6 +4,7 @@
 #include "rhea/ops/cpu/elements.h"
 #include "rhea/ops/cpu/rowwise_kernels.h"
 #include "rhea/ops/cpu/task_queue.h"
+#include "rhea/ops/device/disabled_kernels.h"
 #include "rhea/ops/device/fused_norm.h"
 #include "rhea/ops/gemm.h"
 #include "rhea/ops/reference.h"
@@ -176,7 +177,7 @@ Recomputable rms_norm(const at::Tensor& x, const at::Tensor& weight, double eps)
   if (x.dim() < 1 || weight.dim() != 1 || x.size(-1) != weight.size(0)) {
     fail("rms_norm: expected x [..., dim] and weight [dim]; got {} and {}", x.sizes(), weight.sizes());
   }
-  if (x.is_cuda() && x.numel() > 0) {
+  if (x.is_cuda() && x.numel() > 0 && !is_kernel_disabled("rms_norm")) {
     return fused_rms_norm(x, weight, eps);
   }
   const std::int64_t dim = weight.size(0);

@@ -20,11 +20,12 @@ struct OptionalKernel {
   std::string_view trial;
 };
 
-constexpr std::array<OptionalKernel, 8> kOptionalKernels = {{
+constexpr std::array<OptionalKernel, 9> kOptionalKernels = {{
     {.name = "flash_attention", .trial = "flash"},
     {.name = "efficient_attention", .trial = "efficient"},
     {.name = "decode_attention", .trial = "decode attention"},
     {.name = "grouped_matmul", .trial = "grouped_mm"},
+    {.name = "rms_norm", .trial = "rms_norm"},
     {.name = "swiglu", .trial = "SwiGLU"},
     {.name = "dropout", .trial = "dropout"},
     {.name = "dequantization", .trial = "dequantization"},
@@ -39,7 +40,10 @@ constexpr std::array<OptionalKernel, 8> kOptionalKernels = {{
 
 std::vector<std::string_view> disabled_trials() {
   const char* variable = std::getenv("RHEA_DISABLE_KERNELS");
-  std::istringstream names(variable != nullptr ? variable : "");
+  if (variable == nullptr) {
+    return {};
+  }
+  std::istringstream names(variable);
   std::vector<std::string_view> trials;
   for (std::string name; std::getline(names, name, ',');) {
     const auto* kernel = std::ranges::find(kOptionalKernels, trimmed(name), &OptionalKernel::name);

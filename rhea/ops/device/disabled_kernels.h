@@ -5,7 +5,7 @@
 
 namespace rhea::ops {
 
-// Takes the name of a Trial or a Fusion.
+// Takes the name of a Trial or a Fusion, or "rms_norm".
 bool is_kernel_disabled(std::string_view kernel);
 
 // Throws UsageError for a name that no kernel has.
