@@ -22,6 +22,13 @@ usage_error() {
   exit 2
 }
 
+# `rhea` hides another libtorch from its programs, but Python and the unit tests start without it.
+IFS=: read -ra library_folders <<<"${LD_LIBRARY_PATH:-}"
+LD_LIBRARY_PATH=
+for folder in "${library_folders[@]}"; do
+  [ -e "$folder/libtorch_cpu.so" ] || LD_LIBRARY_PATH+=${LD_LIBRARY_PATH:+:}$folder
+done
+
 if [[ " $* " == *" --gpu "* ]]; then
   options=()
   for argument in "$@"; do

@@ -21,13 +21,6 @@ os.environ.update(HF_HUB_DISABLE_PROGRESS_BARS="1", HF_DATASETS_DISABLE_PROGRESS
 os.environ.update(OPENAI_AGENTS_DISABLE_TRACING="1", LANGSMITH_TRACING="false", LANGCHAIN_TRACING_V2="false")
 # The tests start more ranks than a machine has GPUs, and expect the CPU's bits. `./run_tests.sh --gpu` tests a GPU.
 os.environ["CUDA_VISIBLE_DEVICES"] = ""
-# Runners and unit tests start without `rhea`, which would hide a container's own torch from them.
-if library_path := os.environ.get("LD_LIBRARY_PATH"):
-    own_torch = os.path.join(os.environ.get("RHEA_TORCH_DIR", ""), "lib")
-    without_torch = [
-        each for each in library_path.split(":") if each == own_torch or not os.path.exists(f"{each}/libtorch_cpu.so")
-    ]
-    os.environ["LD_LIBRARY_PATH"] = ":".join(without_torch)
 # The packages are installed without bytecode, so the first import must write it.
 os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
 sys.dont_write_bytecode = False

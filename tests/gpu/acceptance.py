@@ -5,11 +5,10 @@ It ends with a table, and writes a report without the user's paths and names.
 
 import argparse
 import dataclasses
-import getpass
 import os
 import pathlib
 import re
-import socket
+import signal
 import subprocess
 import sys
 import traceback
@@ -23,35 +22,43 @@ from devices import CPU, GPU, MOCK, mock_device  # noqa: E402
 from diagnosis import Cause, Diagnosis  # noqa: E402
 from inputs import Inputs  # noqa: E402
 from lora_speed import compare_speed  # noqa: E402
-from program import BIN, ROOT, rhea, scratch  # noqa: E402
+from privacy import anonymous  # noqa: E402
+from program import rhea, scratch  # noqa: E402
 from side import CaseError, Side  # noqa: E402
 
 
 class Comparison:
     def __init__(self, case, inputs):
         self.case, self.inputs = case, inputs
-        self.name, self.gpus, self.alternative = case.name, case.gpus, case.alternative
+        self.name, self.gpus, self.alternative, self.device_key = case.name, case.gpus, case.alternative, case.device_key
         self.expected = {}  # by settings
 
-    def attempt(self, device, settings):
+    def on_cpu(self, settings):
         if tuple(settings) not in self.expected:
             self.expected[tuple(settings)] = self.case.run(Side(CPU, self.inputs, settings))
+        return self.expected[tuple(settings)]
+
+    def attempt(self, device, settings):
+        expected = self.on_cpu(settings)
         side = Side(device, self.inputs, settings)
         try:
-            error = cases.compare(self.case, self.case.run(side), self.expected[tuple(settings)])
+            error = cases.compare(self.case, self.case.run(side), expected)
         except CaseError as failure:
             raise CaseError(failure.reason, side.logs()) from None
         return f"differs from the CPU by {error:.0e}, of {self.case.tolerance:.0e} allowed"
 
 
 class Doctor:
-    """Compares each kernel, and with two GPUs each collective."""
+    """Compares each kernel with the CPU."""
 
-    name, gpus, alternative = "rhea doctor --gpu", 1, ""
+    name, gpus, alternative, device_key = "rhea doctor --gpu", 1, "", "job.device"
 
     def __init__(self, inputs):
         self.inputs = inputs
         self.report = ""  # of the first attempt
+
+    def on_cpu(self, _settings):
+        """The doctor does that itself."""
 
     def attempt(self, device, _settings):
         side = Side(device, self.inputs)
@@ -82,6 +89,10 @@ def run_check(check, device, gpus, diagnosis):
     if check.gpus > gpus:
         return Row(check.name, "not run", f"it needs {check.gpus} GPUs")
     try:
+        check.on_cpu([])
+    except CaseError as failure:
+        return Row(check.name, "FAILED", f"on the CPU, so nothing was compared: {failure.reason}", output=failure.output)
+    try:
         return Row(check.name, "ok", check.attempt(device, []))
     except CaseError as failure:
         return Row(check.name, "FAILED", failure.reason, diagnosis.cause_of(check, failure.reason), failure.output)
@@ -106,24 +117,15 @@ def show_progress(done, count, name):
 def conclusion(rows, is_mock):
     failed = [row for row in rows if row.status == "FAILED"]
     lines = []
-    for cause in dict.fromkeys(row.cause for row in failed if row.cause):
-        affected = [row for row in failed if row.cause == cause]
-        lines += [f"What fails is {cause.part}. To avoid it, set {cause.setting}", f"  {affected[0].name}: {affected[0].detail}"]
+    diagnosed = [row for row in failed if row.cause]
+    for part in dict.fromkeys(row.cause.part for row in diagnosed):
+        affected = [row for row in diagnosed if row.cause.part == part]
+        settings = " or ".join(dict.fromkeys(row.cause.setting for row in affected))
+        lines += [f"What fails is {part}. To avoid it, set {settings}", f"  {affected[0].name}: {affected[0].detail}"]
     ran, left = (sum(row.status in statuses for row in rows) for statuses in (("ok", "FAILED"), ("not run",)))
     outcome = f"FAILED: {len(failed)} of {ran} checks" if failed else f"PASSED: all {ran} checks"
     place = "on a MOCK of CUDA, which says nothing about a GPU" if is_mock else "on this machine's GPU"
     return [*lines, f"{outcome} {place}" + (f"; {left} not run without a second GPU" if left else "")]
-
-
-def anonymous(text, folder):
-    """Only this script's own files were read, but messages name folders, the machine and its addresses."""
-    for path, name in (folder, "TMP"), (BIN.parent, "BUILD"), (ROOT, "RHEA"):
-        text = text.replace(str(path), name)
-    text = re.sub(r"(?<![\w.:/)\]])/(?:[\w.+@=-]+/)+", "PATH/", text)
-    text = re.sub(r"\b(?!127\.)\d{1,3}(\.\d{1,3}){3}\b", "ADDRESS", text)
-    for word, name in (socket.gethostname(), "HOST"), (getpass.getuser(), "USER"):
-        text = re.sub(rf"(?<![\w-]){re.escape(word)}(?![\w-])", name, text) if word != "rhea" else text
-    return text
 
 
 def report_of(table, rows, doctor):
@@ -143,16 +145,16 @@ def count_gpus(device):
 
 
 def run_checks(device, inputs, doctor, pattern):
+    """Yields the rows of the table."""
     gpus, diagnosis = count_gpus(device), Diagnosis(device)
-    checks = [*(Comparison(case, inputs) for case in cases.all_cases()), doctor]
+    checks = [doctor, *(Comparison(case, inputs) for case in cases.all_cases())]
     checks = [check for check in checks if re.search(pattern, check.name)]
     if not any(check.gpus <= gpus for check in checks):
         sys.exit(f"no check that can run here has a name that matches {pattern}")
-    rows = []
-    for check in checks:
-        show_progress(len(rows), len(checks) + 1, check.name)
-        rows.append(guarded(check.name, lambda check=check: run_check(check, device, gpus, diagnosis)))
-    return rows
+    checks[:2] = reversed(checks[:2])  # the doctor takes long to repeat, so a short case finds a general fault first
+    for done, check in enumerate(checks):
+        show_progress(done, len(checks), check.name)
+        yield guarded(check.name, lambda check=check: run_check(check, device, gpus, diagnosis))
 
 
 def time_step(device, inputs, doctor, is_mock):
@@ -174,11 +176,16 @@ def main():
         device = mock_device(f"{folder}/mock") if options.mock else GPU
         inputs = Inputs(f"{folder}/inputs", compiles_recipes=True)
         doctor = Doctor(inputs)
-        rows = run_checks(device, inputs, doctor, options.R)
         is_mock = MOCK.name in device.environment().get("LD_PRELOAD", "")
-        if not options.R and all(row.status != "FAILED" for row in rows):
-            show_progress(len(rows), len(rows) + 1, "LoRA step")
-            rows.append(guarded("LoRA step", lambda: time_step(device, inputs, doctor, is_mock)))
+        rows = []
+        signal.signal(signal.SIGTERM, signal.default_int_handler)
+        try:
+            rows.extend(run_checks(device, inputs, doctor, options.R))
+            if not options.R and all(row.status != "FAILED" for row in rows):
+                show_progress(len(rows), len(rows), "timing a LoRA step")
+                rows.append(guarded("LoRA step", lambda: time_step(device, inputs, doctor, is_mock)))
+        except KeyboardInterrupt:
+            rows.append(Row("the other checks", "FAILED", "the test was interrupted"))
         show_progress(0, 0, "")
         table = anonymous("\n".join([*map(str, rows), "", *conclusion(rows, is_mock)]), folder)
         options.report.write_text(anonymous(report_of(table, rows, doctor), folder))

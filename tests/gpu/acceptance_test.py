@@ -7,6 +7,7 @@ import subprocess
 import sys
 
 import pytest
+from privacy import anonymous
 from program import ROOT
 
 pytestmark = pytest.mark.usefixtures("mock_cuda")
@@ -40,6 +41,40 @@ def test_a_failure_names_its_op_and_no_path(tmp_path):
     assert [word for word in private if word in report] == []
 
 
+def test_the_report_hides_hosts_addresses_and_folders(monkeypatch):
+    monkeypatch.setattr(socket, "gethostname", lambda: "gpu07.lab.example.org")
+    monkeypatch.setenv("HOME", "/home/Some One")
+    lines = {
+        "gpu07:4411:4411 [0] NCCL WARN": "HOST:4411:4411 [0] NCCL WARN",
+        "at 10.1.2.3 and 2001:db8::7, not 127.0.0.1": "at ADDRESS and ADDRESS, not 127.0.0.1",
+        "gpu07.lab.example.org has /opt/acme/a.so:/srv/acme/b.so": "HOST has PATH/a.so:PATH/b.so",
+        'File "/home/Some One/acme/x.py" read /scratch/t/in.jsonl': 'File "PATH/x.py" read TMP/in.jsonl',
+        "22:53:07 aten::add of c10::Error on cuda:0, 3 tokens/s": "22:53:07 aten::add of c10::Error on cuda:0, 3 tokens/s",
+    }
+    assert {line: anonymous(line, "/scratch/t") for line in lines} == lines
+
+
+def test_an_interrupted_test_fails_and_leaves_its_report(tmp_path):
+    command = [
+        sys.executable,
+        ROOT / "tests/gpu/acceptance.py",
+        "--mock",
+        "--report",
+        tmp_path / "report.txt",
+        "-R",
+        "^generate|^chat|^predict",
+    ]
+    variables = {"TMPDIR": str(tmp_path), "RHEA_FORK": "0", "WORLD_SIZE": "8"}
+    with subprocess.Popen(
+        command, env=os.environ | variables, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True
+    ) as process:
+        next(line for line in process.stderr if line.startswith("1 of 3"))
+        process.terminate()
+        assert process.wait() == 1
+    report = (tmp_path / "report.txt").read_text()
+    assert "  ok " in report and "the test was interrupted" in report and "PASSED" not in report
+
+
 @pytest.mark.long
 def test_it_passes_and_times_a_step(tmp_path):
     result, report = accept(tmp_path, "--mock")
@@ -61,8 +96,15 @@ def test_it_passes_and_times_a_step(tmp_path):
         ("dequantize_pair", "^QLoRA$", "the kernel dequantization", "RHEA_DISABLE_KERNELS=dequantization"),
         ("decode_scores", "^serve$", "the kernel decode_attention", "RHEA_DISABLE_KERNELS=decode_attention"),
         ("adamw_8bit", "^AdamW8bit$", "the kernel adamw_8bit", "RHEA_DISABLE_KERNELS=adamw_8bit"),
+        ("aten::_fused_rms_norm_backward", "^pretrain$", "the kernel rms_norm", "RHEA_DISABLE_KERNELS=rms_norm"),
+        ("aten::_grouped_mm", "^experts", "the kernel grouped_matmul", "RHEA_DISABLE_KERNELS=grouped_matmul"),
         ("nccl", "^FSDP$|^DDP$", "NCCL", "comm.collectives=ordered"),
-        ("aten::embedding_dense_backward", "^chat$", "libtorch's aten::embedding_dense_backward", "job.device=cpu"),
+        (
+            "aten::embedding_dense_backward",
+            "^chat$",
+            "libtorch's aten::embedding_dense_backward",
+            "chat.device=cpu or job.device=cpu",
+        ),
         ("aten::_fused_adamw_", "^finetune$", "libtorch's aten::_fused_adamw_", "job.device=cpu"),
     ],
 )

@@ -33,6 +33,11 @@ class Case:
     gpus: int = 1
     alternative: str = ""  # a setting with which a run does without what the case tests
 
+    @property
+    def device_key(self):
+        command = self.name.split()[0]
+        return f"{command}.device" if command in ("serve", "eval", "generate", "chat", "predict") else "job.device"
+
 
 def pretraining(inputs):
     model = ["model.flavor=debugmodel_tiny", "model.vocab_size=300", "training.seq_len=32", "training.local_batch_size=2"]

@@ -9,6 +9,10 @@ from program import BIN, ROOT, with_fork_server
 
 MOCK = BIN.parent / "lib/libmock_cuda.so"
 
+# The user's variables that would change a comparison. NVIDIA's containers round fp32 matmuls to TF32.
+UNWANTED = {"TORCH_ALLOW_TF32_CUBLAS_OVERRIDE", "RHEA_API_KEY", "LOG_RANK", "SLURM_STEP_NUM_TASKS"}
+UNWANTED |= {"RANK", "LOCAL_RANK", "WORLD_SIZE", "LOCAL_WORLD_SIZE", "MASTER_ADDR", "MASTER_PORT"}
+
 
 @dataclasses.dataclass(frozen=True)
 class Device:
@@ -17,7 +21,8 @@ class Device:
     variables: dict = dataclasses.field(default_factory=dict)
 
     def environment(self):
-        return with_fork_server(os.environ | self.variables)
+        inherited = {name: value for name, value in os.environ.items() if name not in UNWANTED}
+        return with_fork_server(inherited | {"NVIDIA_TF32_OVERRIDE": "0"} | self.variables)
 
     def with_variables(self, **variables):
         return dataclasses.replace(self, variables=self.variables | variables)

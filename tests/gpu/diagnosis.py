@@ -12,6 +12,7 @@ KERNELS = [
     "efficient_attention",
     "decode_attention",
     "grouped_matmul",
+    "rms_norm",
     "swiglu",
     "dropout",
     "dequantization",
@@ -23,11 +24,11 @@ WITHOUT_NCCL = "comm.collectives=ordered"
 @dataclasses.dataclass(frozen=True)
 class Cause:
     part: str
-    setting: str  # with which the check passes
+    setting: str  # with which the check passes; empty: only the CPU helps
 
 
 class Diagnosis:
-    """A check has a name, a number of `gpus`, an `alternative` setting, and attempt(device, settings), which throws CaseError."""
+    """A check is a Comparison or the Doctor of acceptance.py."""
 
     def __init__(self, device):
         self.device = device
@@ -36,8 +37,9 @@ class Diagnosis:
 
     def cause_of(self, check, reason):
         if reason not in self.causes_by_reason:
-            self.causes_by_reason[reason] = self.kernel_cause(check) or self.nccl_cause(check) or self.other_cause(check)
-        return self.causes_by_reason[reason]
+            self.causes_by_reason[reason] = self.kernel_cause(check) or self.nccl_cause(check) or self.other_cause(check, reason)
+        cause = self.causes_by_reason[reason]
+        return Cause(cause.part, cause.setting or f"{check.device_key}=cpu")
 
     def passes(self, check, disabled=(), setting=""):
         try:
@@ -57,16 +59,20 @@ class Diagnosis:
                 others = [each for each in disabled if each != kernel]
                 disabled = others if self.passes(check, others) else disabled
         if not disabled:
-            return Cause(f"{check.name}, which passed when it was repeated", "job.device=cpu")
+            return Cause(f"{check.name}, which passed when it was repeated", "")
         self.faulty_kernels = disabled
         return Cause(f"the kernel {' and '.join(disabled)}", f"RHEA_DISABLE_KERNELS={','.join(disabled)}")
 
     def nccl_cause(self, check):
         return Cause("NCCL", WITHOUT_NCCL) if check.gpus > 1 and self.passes(check, setting=WITHOUT_NCCL) else None
 
-    def other_cause(self, check):
+    def other_cause(self, check, reason):
         has_alternative = check.alternative and self.passes(check, setting=check.alternative)
-        return Cause(self.differing_op(check) or check.name, check.alternative if has_alternative else "job.device=cpu")
+        return Cause(self.differing_op(check) or self.unknown_part(check, reason), check.alternative if has_alternative else "")
+
+    @staticmethod
+    def unknown_part(check, reason):
+        return "the self-check at the start of every run" if "self-check" in reason else check.name
 
     def differing_op(self, check):
         preloaded = f"{self.device.variables.get('LD_PRELOAD', '')} {BIN.parent}/lib/libop_checker.so"

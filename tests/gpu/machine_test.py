@@ -1,16 +1,18 @@
 """A machine with mock GPUs and its own libraries: which torch and which GPU a command gets, and the README's commands there."""
 
+import fcntl
 import os
 import re
 import shlex
 import subprocess
+import time
 
 import cases
 import pytest
 import tiny_base
 from devices import MOCK, mock_device, programs_with_nccl
 from inputs import Inputs
-from program import BIN, LONG, ROOT, rhea, tensors
+from program import BIN, LONG, ROOT, logged_step, rhea, tensors, wait_until_step
 from server import edit_json
 from side import CaseError, Side
 
@@ -123,6 +125,23 @@ def readme_commands():
         "rhea chat": "chat.max_new_tokens=4",
     }
     return [f"{command} {shorter.get(' '.join(command.split()[:2]), '')}" for command in commands]
+
+
+def test_a_second_process_respects_the_first(inputs, mock):
+    """This test holds the locks of a process that has cuda:0, and is copying a checkpoint."""
+    side, settings = Side(mock, inputs), cases.finetuning(inputs)
+    gpu, memory = (f"{mock.variables['TMPDIR']}/rhea-{os.getuid()}-{name}.lock" for name in ("gpu-0", "host-memory"))
+    with open(gpu, "w") as gpu_lock, open(memory, "w") as memory_lock:
+        fcntl.flock(gpu_lock, fcntl.LOCK_EX)
+        fcntl.flock(memory_lock, fcntl.LOCK_EX)
+        side.rhea("validate", "job.recipe=finetune", *settings)
+        assert "using cuda:1" in side.logs()
+        with side.started(*side.training_command("finetune", "run", [*settings, "checkpoint.interval=1"])) as (process, _):
+            wait_until_step(process, side.folder / "run", 1)
+            time.sleep(1)
+            assert logged_step(side.folder / "run") == 1
+            memory_lock.close()
+    assert "computing on cuda:1" in side.logs()
 
 
 def rhea_before_the_mock(folder, mock):

@@ -74,6 +74,13 @@ def test_the_cpu_time_of_an_orphan_counts_against_the_budget(run_tests, tmp_path
     assert "core tests (1 CPU s, OVER its budget of 0)" in run_tests().stdout
 
 
+def test_another_torch_is_hidden_from_the_tests(run_tests, tmp_path, monkeypatch):
+    write_script(tmp_path / "torch/libtorch_cpu.so", "")
+    write_script(tmp_path / ".venv/bin/pytest", 'echo "path $LD_LIBRARY_PATH."')
+    monkeypatch.setenv("LD_LIBRARY_PATH", f"/driver:{tmp_path}/torch:/other")
+    assert "path /driver:/other." in run_tests().stdout
+
+
 def test_the_gpu_test_runs_instead_of_the_tiers(run_tests, tmp_path):
     write_script(tmp_path / ".venv/bin/python", 'echo "called python $*"; exit 1')
     result = run_tests("--mock", "--gpu")

@@ -12,6 +12,8 @@
 #include <c10/core/DeviceGuard.h>
 #include <torch/library.h>
 
+#include <ATen/TensorOperators.h>
+#include <ATen/ops/_softmax_backward_data.h>
 #include <algorithm>
 #include <cstdlib>
 #include <set>
@@ -168,6 +170,17 @@ void run_on_cpu(const c10::OperatorHandle& op, torch::jit::Stack* stack) {
   }
 }
 
+// Only CUDA's kernels have an input in fp16 with a result in fp32.
+at::Tensor softmax(const at::Tensor& x, std::int64_t dim, bool half_to_float) {
+  const at::Tensor result = host_view(x).softmax(dim, half_to_float ? at::kFloat : x.scalar_type());
+  return upload_as(result * wrong_factor("aten::_softmax"), result.options().device(x.device()));
+}
+
+at::Tensor softmax_backward(const at::Tensor& grad, const at::Tensor& output, std::int64_t dim, at::ScalarType input_dtype) {
+  const at::Tensor result = at::_softmax_backward_data(host_view(grad), host_view(output), dim, output.scalar_type());
+  return upload_as(result * wrong_factor("aten::_softmax_backward_data"), grad.options().dtype(input_dtype));
+}
+
 at::Tensor empty_contiguous(at::IntArrayRef sizes, std::optional<at::ScalarType> dtype, std::optional<at::Layout> /*layout*/,
                             std::optional<at::Device> gpu, std::optional<bool> /*pin*/, std::optional<at::MemoryFormat> format) {
   at::globalContext().lazyInitDevice(at::kCUDA);
@@ -210,6 +223,9 @@ TORCH_LIBRARY_IMPL(aten, CUDA, library) {
   library.impl("empty_strided", empty_with_strides);
   library.impl("copy_", copy_between);
   library.impl("native_layer_norm", torch::CppFunction::makeFromBoxedFunction<run_on_cpu>());
+  library.impl("_grouped_mm", torch::CppFunction::makeFromBoxedFunction<run_on_cpu>());
+  library.impl("_softmax", softmax);
+  library.impl("_softmax_backward_data", softmax_backward);
   library.impl("view", at::native::view);
   library.impl("as_strided", at::native::as_strided_tensorimpl);
   library.impl("_reshape_alias", at::native::_reshape_alias);
