@@ -278,11 +278,19 @@ def difference(found, expected):
     return 0.0 if found == expected else math.inf
 
 
+def overflowed_norms(case, found):
+    """In fp16, steps are skipped until the loss scale fits. At least one gradient must remain to be compared."""
+    norms = {name: value for name, value in found.items() if name.startswith("grad_norm")}
+    skipped = {name for name, value in norms.items() if value is None}
+    return skipped if case.tolerance == HALF and len(skipped) < len(norms) else set()
+
+
 def compare(case, found, expected):
     """Returns the largest difference. Throws CaseError if it is too large."""
     if not expected or found.keys() != expected.keys():
         raise CaseError(f"the GPU's run has {sorted(found)}, and the CPU's {sorted(expected)}")
-    errors = {name: difference(found[name], value) for name, value in expected.items()}
+    skipped = overflowed_norms(case, found)
+    errors = {name: difference(found[name], value) for name, value in expected.items() if name not in skipped}
     for name, error in errors.items():
         if error > case.tolerance:
             raise CaseError(f"the {name} is {found[name]!r}, and on the CPU {expected[name]!r}")
