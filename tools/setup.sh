@@ -141,8 +141,9 @@ make_venv() {
 
 # pip_install VENV ARGUMENT...: on a terminal with pip's progress bars, elsewhere with only its errors.
 # Byte-compiling every module would take longer than the rest of the installation, and few of them are ever imported.
+# NVIDIA's containers pin their own torch with PIP_CONSTRAINT, which must not reach our environments.
 pip_install() {
-  local pip=("$1/bin/python" -m pip install --disable-pip-version-check --no-compile)
+  local pip=(env -u PIP_CONSTRAINT "$1/bin/python" -m pip install --disable-pip-version-check --no-compile)
   # shellcheck disable=SC2206  # a list of words
   pip+=(${RHEA_PIP_ARGS:-} "${@:2}")
   if [ -t 1 ]; then
