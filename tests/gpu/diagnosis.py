@@ -37,7 +37,7 @@ class Diagnosis:
 
     def cause_of(self, check, reason):
         if reason not in self.causes_by_reason:
-            self.causes_by_reason[reason] = self.kernel_cause(check) or self.nccl_cause(check) or self.other_cause(check, reason)
+            self.causes_by_reason[reason] = self.nccl_cause(check) or self.kernel_cause(check) or self.other_cause(check, reason)
         cause = self.causes_by_reason[reason]
         return Cause(cause.part, cause.setting or f"{check.device_key}=cpu")
 

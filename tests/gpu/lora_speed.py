@@ -48,6 +48,9 @@ def compare_speed(side, free_gib, is_mock):
     name, sizes, tokens = ("tiny", TINY, 128) if is_mock else (name, workloads.MODELS[name][1], 2048)
     write_random_llama(side.folder / "llama", sizes)
     ours = speed_of_rhea(side, side.folder / "llama", tokens)
-    theirs = speed_of_peft(side.folder / "llama", tokens, "cpu" if is_mock else "cuda")
+    try:
+        theirs = speed_of_peft(side.folder / "llama", tokens, "cpu" if is_mock else "cuda")
+    except (RuntimeError, AssertionError) as error:  # the torch of .venv need not be the one that Rhea was built with
+        return f"{name} Llama, {tokens} tokens: Rhea {ours:,.0f} tokens/s. PEFT did not run: {str(error).splitlines()[0]}"
     line = f"{name} Llama, {tokens} tokens: Rhea {ours:,.0f} tokens/s, PEFT {theirs:,.0f} without torch.compile"
     return f"{line} (both on the CPU)" if is_mock else f"{line}: {ours / theirs:.2f} times as fast"
