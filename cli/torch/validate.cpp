@@ -46,16 +46,15 @@ namespace {
 // An accelerator can be planned for where there is none. memory_gib is of each rank; 0: its share of what is free here.
 RunPlace planned_place(const TrainConfig& config, int ranks, int ranks_here, double memory_gib) {
   constexpr double kGiB = 1 << 30;
-  const bool has_enough = config.job.device == "cuda" || memory_gib > 0 || ranks_here <= ops::gpu_count();
-  const bool has_gpu = (at::globalContext().hasCUDA() && has_enough) || (config.job.device == "cuda" && memory_gib > 0);
+  const bool has_gpu = at::globalContext().hasCUDA() || (config.job.device == "cuda" && memory_gib > 0);
   const at::Device device = config.job.device != "cpu" && has_gpu ? at::Device(at::kCUDA, 0) : at::kCPU;
   if (memory_gib > 0) {
     return {.ranks = ranks, .device = device, .free = {.bytes = memory_gib * kGiB, .limit = "--memory"}};
   }
-  if (device.is_cuda() && ranks == 1) {  // it may be another than the first, or fail the self-check
-    const DeviceCandidate candidate = try_device(config.job.device, /*local_rank=*/0);
+  if (device.is_cuda() && ranks == ranks_here) {  // the last rank's GPU may be missing, or fail the self-check
+    const DeviceCandidate candidate = try_device(config.job.device, /*local_rank=*/ranks - 1);
     const bool works = candidate.problem.empty();
-    return run_place_here(1, 1, works ? candidate.device : fall_back_to_cpu(config.job.device, candidate.problem));
+    return run_place_here(ranks, ranks, works ? candidate.device : fall_back_to_cpu(config.job.device, candidate.problem));
   }
   return run_place_here(ranks, ranks_here, device);
 }
@@ -65,9 +64,13 @@ void print_host_memory(const TrainConfig& config, const RunPlace& place, const M
   if (place.device.is_cpu()) {
     return;
   }
-  const bool is_alone_here = place.ranks == 1 && place.free.limit != "--memory";
-  const auto free = is_alone_here ? std::optional(free_memory(1)) : std::nullopt;
-  fmt::print("host memory of a rank: {}\n", describe_host_plan(plan_host_memory(config, on_cpu, model), free));
+  const bool is_here = place.ranks <= ops::gpu_count() && place.free.limit != "--memory";
+  const auto free = is_here ? std::optional(free_memory(place.ranks)) : std::nullopt;
+  const HostPlan plan = plan_host_memory(config, on_cpu, model);
+  fmt::print("host memory of a rank: {}\n", describe_host_plan(plan, free));
+  if (const std::string warning = free ? host_memory_warning(plan, *free) : ""; !warning.empty()) {
+    log_warning("{}", warning);
+  }
 }
 
 void print_derived(const TrainingPlan& plan) {

@@ -150,6 +150,18 @@ void print_final_plot(const TrainConfig& config) {
   }
 }
 
+void log_host_memory(const TrainConfig& config, const World& world, const Model& model) {
+  if (world.device().is_cpu()) {
+    return;
+  }
+  const HostPlan plan = plan_host_memory(config, plan_run_memory(config, model, world.size(), at::kCPU), model);
+  const FreeMemory free = free_memory(std::min(ranks_on_this_machine(1), world.size()));
+  log_detail("planned host memory per rank: {}", describe_host_plan(plan, free));
+  if (const std::string warning = host_memory_warning(plan, free); !warning.empty()) {
+    log_warning("{}", warning);
+  }
+}
+
 }  // namespace
 
 void log_into_folder(const TrainConfig& config) {
@@ -250,11 +262,7 @@ void RunLog::log_head(const Model& model) const {
   log_detail("trainable parameters: {} ({:.2f} %)", with_thousands(trainable), percent(trainable, model.num_parameters()));
   log_detail("batch: {}", describe_batch(config_.training, data_parallel_degrees(config_.parallelism, world_.size()).size()));
   log_detail("planned memory per rank: {}", to_line(plan_));
-  if (world_.device().is_cuda()) {
-    const HostPlan host = plan_host_memory(config_, plan_run_memory(config_, model, world_.size(), at::kCPU), model);
-    const FreeMemory free = free_memory(std::min(ranks_on_this_machine(1), world_.size()));
-    log_detail("planned host memory per rank: {}", describe_host_plan(host, free));
-  }
+  log_host_memory(config_, world_, model);
   log_gpu_dtype(world_.device(), model.compute_dtype());
   if (const double peak = peak_flops_.value(); peak > 0) {
     log_detail("device: {}, {} in matmuls", world_.device_name(), describe_flops_per_second(peak));

@@ -70,8 +70,19 @@ def test_more_ranks_than_gpus_use_the_cpu(inputs, mock):
     assert "local rank 1 has no GPU, because this machine shows only 1. Using the CPU instead" in side.logs()
     assert "computing on cuda" not in side.logs()
     assert "host memory" not in side.rhea("validate", *settings) and "host memory" in side.rhea("validate", *settings[:-1])
-    with pytest.raises(CaseError, match="Start at most one rank on it"):
-        Side(one_gpu, inputs).train("pretrain", *settings)
+    assert side.logs().count("Using the CPU instead") == 2
+    for command in "pretrain", "validate":
+        with pytest.raises(CaseError, match="Start at most one rank on it"):
+            Side(one_gpu, inputs).rhea(command, *settings, "job.device=cuda")
+
+
+def test_ranks_that_use_the_cpu_derive_one_length(inputs, mock, tmp_path):
+    """The GPU's memory would allow only shorter sequences than the host's."""
+    edit_json(tiny_base.make_base(tmp_path / "base") / "config.json", max_position_embeddings=8192)
+    tiny_base.write_chats(tmp_path / "long.jsonl", count=4, answer="a" * 3000)
+    side = Side(mock.with_variables(MOCK_CUDA_GPUS="1", MOCK_CUDA_MEMORY=str(600 << 20)), inputs, ["job.device=auto"])
+    quick = ["training.steps=1", "validation.enable=false", "result.answers=0", "adapter.replay=0", "eval.enable=false"]
+    assert side.train("finetune", "--nproc=2", f"model.path={tmp_path}/base", f"dataset.path={tmp_path}/long.jsonl", *quick)
 
 
 @pytest.mark.long
@@ -107,6 +118,7 @@ def test_a_checkpoint_without_room_on_the_host_is_the_same(inputs, mock):
     assert run.returncode == 0 and "step 2: training waits while the checkpoint is written piece by piece" in run.stderr, (
         run.stderr
     )
+    assert re.search("WARN +checkpoints are written piece by piece.*comm.train_timeout_seconds", run.stderr)
     assert "piece by piece" not in free.logs() and "planned host memory per rank: checkpoint copy" in free.logs()
     for step in "step-2", "step-4":
         assert tensors(limited.folder / "run/checkpoint" / step) == tensors(free.folder / "run/checkpoint" / step) != {}

@@ -45,5 +45,5 @@ def test_it_saves_under_a_cap_below_the_plan(folder):
     command = shlex.join(map(str, finetuning(folder, "135M", *FULL, f"job.dump_folder={folder}/run")))
     run = Process(folder, ["sh", "-c", f"ulimit -d {1300 * 1024} && exec {command}"])
     planned, held = planned_and_held(run)
-    assert "Checkpoints are written piece by piece" in run.output() and held <= planned <= 1.2 * held
+    assert "checkpoints are written piece by piece" in run.output() and held <= planned <= 1.2 * held
     assert sum(map(len, tensors(f"{folder}/run/checkpoint/step-3").values())) > 1.5 * GIB

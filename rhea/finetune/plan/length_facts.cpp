@@ -12,10 +12,12 @@
 #include "rhea/data/table/table_records.h"
 #include "rhea/distributed/choose_device.h"
 #include "rhea/distributed/launched_ranks.h"
+#include "rhea/distributed/slurm.h"
 #include "rhea/eval/run_data.h"
 #include "rhea/finetune/base_model.h"
 #include "rhea/finetune/pictures/picture_plan.h"
 #include "rhea/finetune/plan/parent_model.h"
+#include "rhea/ops/device/capabilities.h"
 #include "rhea/train/build.h"
 #include "rhea/train/builders/dataset.h"
 #include "rhea/train/memory/device_memory.h"
@@ -166,10 +168,13 @@ RunPlace place_for_length(int ranks, int ranks_here, at::Device device) {
 }
 
 RunPlace place_of_this_process(const TrainConfig& config) {
-  const DeviceCandidate candidate = try_device(config.job.device, launched_local_rank());
   const int ranks = launched_ranks();
-  return place_for_length(ranks, ranks > 1 ? ranks_on_this_machine(ranks) : 1,
-                          candidate.problem.empty() ? candidate.device : at::Device(at::kCPU));
+  const int ranks_here = ranks > 1 ? ranks_on_this_machine(ranks) : 1;
+  const DeviceCandidate candidate = try_device(config.job.device, launched_local_rank());
+  // If one rank has no GPU, all use the CPU, and they must derive the same length.
+  const bool lacks_gpus = ranks > 1 && ranks_on_this_machine(1) > ops::gpu_count() && !slurm_binds_gpus_to_task();
+  const bool uses_cpu = !candidate.problem.empty() || (lacks_gpus && config.job.device == "auto");
+  return place_for_length(ranks, ranks_here, uses_cpu ? at::Device(at::kCPU) : candidate.device);
 }
 
 LengthFacts length_facts(FinetuneConfig& config, const RunPlace* place) {

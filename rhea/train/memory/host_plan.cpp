@@ -10,6 +10,11 @@
 #include <algorithm>
 
 namespace rhea {
+namespace {
+
+constexpr double kHostGib = 1 << 30;
+
+}  // namespace
 
 HostPlan plan_host_memory(const TrainConfig& config, const MemoryPlan& on_cpu, const Model& model) {
   constexpr std::int64_t kCudaProgram = std::int64_t{224} << 20;  // measured with torch's CUDA build, on the null runtime
@@ -22,20 +27,22 @@ HostPlan plan_host_memory(const TrainConfig& config, const MemoryPlan& on_cpu, c
   return {.checkpoint = on_cpu.checkpoint, .buffers = largest * value_bytes, .program = kCudaProgram};
 }
 
+std::string host_memory_warning(const HostPlan& plan, const FreeMemory& free) {
+  if (plan.checkpoint == 0 || host_has_room_for(static_cast<double>(plan.checkpoint), free)) {
+    return "";
+  }
+  return fmt::format(
+      "checkpoints are written piece by piece while training waits, because a copy of {:.2f} GiB would leave too little of the "
+      "host's free {:.2f} GiB. On replicas, comm.train_timeout_seconds must be longer than that wait",
+      static_cast<double>(plan.checkpoint) / kHostGib, free.bytes / kHostGib);
+}
+
 std::string describe_host_plan(const HostPlan& plan, const std::optional<FreeMemory>& free) {
-  const auto gib = [](auto bytes) { return static_cast<double>(bytes) / (1 << 30); };
-  const std::string others = fmt::format("buffers {:.2f}, program {:.2f}", gib(plan.buffers), gib(plan.program));
-  std::string without_copy = fmt::format("{}; {:.2f} GiB in all", others, gib(plan.program + plan.buffers));
-  if (plan.checkpoint == 0) {
-    return without_copy;
-  }
-  if (free && !host_has_room_for(static_cast<double>(plan.checkpoint), *free)) {
-    return fmt::format(
-        "{}. Checkpoints are written piece by piece, because {:.2f} GiB of free memory are too few for a copy of {:.2f}",
-        without_copy, gib(free->bytes), gib(plan.checkpoint));
-  }
-  return fmt::format("checkpoint copy {:.2f}, {}; {:.2f} GiB in all", gib(plan.checkpoint), others,
-                     gib(plan.program + std::max(plan.checkpoint, plan.buffers)));
+  const auto gib = [](std::int64_t bytes) { return static_cast<double>(bytes) / kHostGib; };
+  const std::int64_t copy = free && !host_memory_warning(plan, *free).empty() ? 0 : plan.checkpoint;
+  return fmt::format("{}buffers {:.2f}, program {:.2f}; {:.2f} GiB in all",
+                     copy > 0 ? fmt::format("checkpoint copy {:.2f}, ", gib(copy)) : "", gib(plan.buffers), gib(plan.program),
+                     gib(plan.program + std::max(copy, plan.buffers)));
 }
 
 }  // namespace rhea

@@ -22,7 +22,10 @@ struct HostPlan {
 // `on_cpu` is the plan of the same run on a CPU, whose checkpoint is as large.
 HostPlan plan_host_memory(const TrainConfig& config, const MemoryPlan& on_cpu, const Model& model);
 
-// "checkpoint copy 1.50, buffers 0.16, program 0.27; 1.77 GiB in all", and what happens if the copy does not fit into `free`.
+// Returns what a user must know if the checkpoint's copy does not fit into `free`, and else "".
+std::string host_memory_warning(const HostPlan& plan, const FreeMemory& free);
+
+// "checkpoint copy 1.50, buffers 0.16, program 0.27; 1.77 GiB in all", without the copy if it does not fit into `free`.
 std::string describe_host_plan(const HostPlan& plan, const std::optional<FreeMemory>& free);
 
 }  // namespace rhea
