@@ -40,6 +40,7 @@ using Clock = std::chrono::steady_clock;
 
 constexpr std::chrono::seconds kForever = std::chrono::hours(24 * 365);
 constexpr int kCollectiveTags = 1 << 24;  // those of send() and recv() follow
+constexpr int kMostMeshRanks = 16;        // for which control messages go straight to every peer
 
 [[noreturn]] void fail_for_loss(std::string_view what, std::string_view group, int size, Loss loss,
                                 std::string_view timeout_key) {
@@ -56,13 +57,13 @@ constexpr int kCollectiveTags = 1 << 24;  // those of send() and recv() follow
 
 // The device's event loop spins while another thread holds a connection's mutex. If its wakeup preempts that thread, it spins for
 // its whole time slice. A SCHED_BATCH thread has the same share of the CPU, but its wakeups preempt nothing.
-auto make_gloo_device(const std::string& address) {
-  const auto create = [&address] {
+auto make_gloo_device(const std::string& address, bool is_lazy) {
+  const auto create = [&address, is_lazy] {
     if (sched_getscheduler(0) == SCHED_OTHER) {
       const sched_param priority{};
       sched_setscheduler(0, SCHED_BATCH, &priority);  // the loop's thread inherits it; a failure only costs speed
     }
-    return c10d::ProcessGroupGloo::createDeviceForHostname(address);
+    return c10d::ProcessGroupGloo::createDeviceForHostname(address, is_lazy);
   };
   return std::async(std::launch::async, create).get();
 }
@@ -95,8 +96,10 @@ class GlooGroup : public ProcessGroup {
     if (!tensor.is_cpu()) {
       return on_host_copy(tensor, [&](at::Tensor& copy) { all_reduce(copy, op); });
     }
-    if (is_small_control(tensor)) {
-      return all_reduce_directly(tensor, op);
+    if (tensor.element_size() == sizeof(double)) {  // counts, losses and texts, but no gradients
+      constexpr std::int64_t kMostElements = 1024;
+      const bool is_small = size() <= kMostMeshRanks && tensor.numel() <= kMostElements;
+      return is_small ? all_reduce_directly(tensor, op) : all_reduce_along_tree(tensor, op);
     }
     std::vector<at::Tensor> tensors = {tensor};
     c10d::AllreduceOptions options;
@@ -176,7 +179,7 @@ class GlooGroup : public ProcessGroup {
   Pending send(const at::Tensor& tensor, int to, int tag) override {
     const at::Tensor on_host = tensor.detach().cpu();
     Messages messages("send");
-    name_losses(messages.what, [&] { send(messages, on_host, to, kCollectiveTags + tag); });
+    name_losses(messages.what, [&] { post(messages, on_host, to, kCollectiveTags + tag); });
     return Pending([this, messages = std::move(messages), on_host] { finish(messages); });
   }
 
@@ -217,10 +220,11 @@ class GlooGroup : public ProcessGroup {
   // A barrier gives up only on a rank that does not answer, which it checks once per step timeout.
   const char* timeout_key() const { return is_in_barrier_ ? "comm.train_timeout_seconds" : watch_->timeout_key(step_timeout_); }
 
-  bool is_small_control(const at::Tensor& tensor) const {
-    constexpr int kMostRanks = 16;
-    constexpr std::int64_t kMostElements = 1024;
-    return size() <= kMostRanks && tensor.numel() <= kMostElements && tensor.element_size() == sizeof(double);
+  static at::Tensor combine(const at::Tensor& a, const at::Tensor& b, ReduceOp op) {
+    if (op == ReduceOp::kSum) {
+      return a.add(b);
+    }
+    return op == ReduceOp::kMax ? a.maximum(b) : a.minimum(b);
   }
 
   // Takes one round trip, where a ring takes 2 (ranks - 1) hops.
@@ -232,13 +236,38 @@ class GlooGroup : public ProcessGroup {
     finish(messages);
     at::Tensor result = all[0];
     for (int other = 1; other < size(); ++other) {
-      switch (op) {
-        case ReduceOp::kSum: result = result.add(all[other]); break;
-        case ReduceOp::kMax: result = result.maximum(all[other]); break;
-        case ReduceOp::kMin: result = result.minimum(all[other]); break;
-      }
+      result = combine(result, all[other], op);
     }
     tensor.detach().copy_(result.view_as(tensor));
+  }
+
+  // Reduces to rank 0 along a binomial tree, and broadcasts along it. A rank talks to at most log2(ranks) others.
+  void all_reduce_along_tree(const at::Tensor& tensor, ReduceOp op) {
+    last_tag_ = (last_tag_ + 1) % kCollectiveTags;
+    const auto transfer = [this](auto start, const at::Tensor& values, int peer) {
+      Messages messages("all-reduce");
+      name_losses(messages.what, [&] { (this->*start)(messages, values, peer, last_tag_); });
+      finish(messages);
+    };
+    at::Tensor total = tensor.detach().flatten().clone(at::MemoryFormat::Contiguous);
+    int distance = 1;
+    for (; distance < size() && rank() % (2 * distance) == 0; distance *= 2) {
+      if (rank() + distance < size()) {
+        const at::Tensor part = at::empty_like(total);
+        transfer(&GlooGroup::receive, part, rank() + distance);
+        total = combine(total, part, op);
+      }
+    }
+    if (rank() > 0) {
+      transfer(&GlooGroup::post, total, rank() - distance);
+      transfer(&GlooGroup::receive, total, rank() - distance);
+    }
+    for (distance /= 2; distance > 0; distance /= 2) {
+      if (rank() + distance < size()) {
+        transfer(&GlooGroup::post, total, rank() + distance);
+      }
+    }
+    tensor.detach().copy_(total.view_as(tensor));
   }
 
   // Gloo sends and receives in host memory only.
@@ -275,7 +304,7 @@ class GlooGroup : public ProcessGroup {
     }
     for (int distance = 1; distance < size(); ++distance) {
       const int to = (rank() + size() - distance) % size();
-      send(messages, outgoing(to), to, last_tag_);
+      post(messages, outgoing(to), to, last_tag_);
     }
   }
 
@@ -302,7 +331,7 @@ class GlooGroup : public ProcessGroup {
     messages.bytes += rows.nbytes();
   }
 
-  void send(Messages& messages, const at::Tensor& rows, int to, int tag) {
+  void post(Messages& messages, const at::Tensor& rows, int to, int tag) {
     for (const at::Tensor& piece : pieces_of(rows)) {
       std::vector<at::Tensor> tensors = {piece};
       messages.works.push_back(backend_->send(tensors, to, tag));
@@ -454,6 +483,23 @@ std::shared_ptr<c10d::Store> join_store(const std::string& address, int port, co
   return store.get();
 }
 
+c10::intrusive_ptr<c10d::Backend> connect_backend(const std::shared_ptr<c10d::Store>& store, const std::string& name, int rank,
+                                                  int size, const GlooOptions& options, bool is_lazy) {
+  reserve_descriptors(size, /*per_rank=*/std::ssize(options.addresses));
+  const auto shared = c10::intrusive_ptr<c10d::Store>::reclaim_copy(store.get());
+  const PeerWatch* watch = options.watch.get();
+  auto backend_options =
+      c10d::ProcessGroupGloo::Options::create(watch != nullptr ? watch->startup_timeout(options.timeout) : options.timeout);
+  for (const std::string& address : options.addresses) {
+    backend_options->devices.push_back(make_gloo_device(address, is_lazy));
+  }
+  backend_options->threads = 2 * static_cast<int>(options.addresses.size());
+  auto prefixed = c10::make_intrusive<c10d::PrefixStore>(name, shared);
+  c10::intrusive_ptr<c10d::Backend> backend = c10::make_intrusive<c10d::ProcessGroupGloo>(prefixed, rank, size, backend_options);
+  backend->setTimeout(watch != nullptr ? watch->current_timeout(options.timeout) : options.timeout);
+  return backend;
+}
+
 }  // namespace
 
 std::shared_ptr<c10d::Store> open_store(const std::string& address, int port, int rank, int size, std::chrono::seconds timeout) {
@@ -487,25 +533,23 @@ std::shared_ptr<c10d::Store> connect_store(const std::string& address, int port,
 
 c10::intrusive_ptr<c10d::Backend> make_gloo_backend(const std::shared_ptr<c10d::Store>& store, const std::string& name, int rank,
                                                     int size, const GlooOptions& options) {
-  reserve_descriptors(size, /*per_rank=*/std::ssize(options.addresses));
-  const auto shared = c10::intrusive_ptr<c10d::Store>::reclaim_copy(store.get());
-  const PeerWatch* watch = options.watch.get();
-  auto backend_options =
-      c10d::ProcessGroupGloo::Options::create(watch != nullptr ? watch->startup_timeout(options.timeout) : options.timeout);
-  for (const std::string& address : options.addresses) {
-    backend_options->devices.push_back(make_gloo_device(address));
-  }
-  backend_options->threads = 2 * static_cast<int>(options.addresses.size());
-  auto prefixed = c10::make_intrusive<c10d::PrefixStore>(name, shared);
-  c10::intrusive_ptr<c10d::Backend> backend = c10::make_intrusive<c10d::ProcessGroupGloo>(prefixed, rank, size, backend_options);
-  backend->setTimeout(watch != nullptr ? watch->current_timeout(options.timeout) : options.timeout);
-  return backend;
+  return connect_backend(store, name, rank, size, options, /*is_lazy=*/false);
 }
 
 std::shared_ptr<ProcessGroup> make_gloo_group(const std::shared_ptr<c10d::Store>& store, const std::string& name, int rank,
                                               int size, const GlooOptions& options) {
+  return make_gloo_group(store, name, rank, size, options, StoreLifetime::kSetup);
+}
+
+std::shared_ptr<ProcessGroup> make_gloo_group(const std::shared_ptr<c10d::Store>& store, const std::string& name, int rank,
+                                              int size, const GlooOptions& options, StoreLifetime lifetime) {
+  const bool is_lazy = lifetime == StoreLifetime::kJob && size > kMostMeshRanks;
   try {
-    return std::make_shared<GlooGroup>(make_gloo_backend(store, name, rank, size, options), name, options);
+    const auto backend = connect_backend(store, name, rank, size, options, is_lazy);
+    if (is_lazy) {
+      backend->barrier()->wait();  // connects the peers of all control collectives, while all are known to live
+    }
+    return std::make_shared<GlooGroup>(backend, name, options);
   } catch (const std::exception&) {
     // A rank that has all its connections goes on, and may end while the others still make theirs.
     if (const auto lost = options.watch->lost(std::chrono::seconds(2))) {

@@ -8,7 +8,7 @@
 #include <ATen/ops/zeros.h>
 
 #include <algorithm>
-#include <cstring>
+#include <span>
 
 namespace rhea {
 namespace {
@@ -27,6 +27,8 @@ class SingleRankGroup : public ProcessGroup {
     return {};
   }
 };
+
+constexpr std::int64_t kWordBytes = sizeof(std::int64_t);
 
 // Large enough to hide latency, small enough to cost little memory.
 constexpr std::int64_t kBucketElements = 8 << 20;
@@ -116,17 +118,26 @@ std::int64_t all_reduce(ProcessGroup& group, std::int64_t value, ReduceOp op) {
   return all_reduce_number(group, value, op, at::kLong);
 }
 
+// Each rank adds its text to zeros. Unlike an all-gather, an all-reduce needs no message between all pairs of ranks.
 std::vector<std::string> all_gather(ProcessGroup& group, std::string_view text) {
-  const auto length = static_cast<std::int64_t>(text.size());
-  const at::Tensor lengths = at::full({group.size()}, length, at::TensorOptions(at::kLong));
-  group.all_gather({lengths}).wait();
-  const std::int64_t longest = std::max<std::int64_t>(1, lengths.max().item<std::int64_t>());
-  const at::Tensor texts = at::zeros({group.size(), longest}, at::TensorOptions(at::kByte));
-  std::memcpy(texts[group.rank()].mutable_data_ptr(), text.data(), text.size());
-  group.all_gather({texts}).wait();
-  std::vector<std::string> all;
-  for (int rank = 0; rank < group.size(); ++rank) {
-    all.emplace_back(static_cast<const char*>(texts[rank].const_data_ptr()), lengths[rank].item<std::int64_t>());
+  at::Tensor lengths = at::zeros({group.size()}, at::kLong);
+  lengths[group.rank()].fill_(std::ssize(text));
+  group.all_reduce(lengths, ReduceOp::kSum);
+  const std::span sizes(lengths.const_data_ptr<std::int64_t>(), static_cast<std::size_t>(group.size()));
+  std::vector<std::int64_t> first_words = {0};
+  for (const std::int64_t size : sizes) {
+    first_words.push_back(first_words.back() + ((size + kWordBytes - 1) / kWordBytes));
+  }
+  at::Tensor words = at::zeros({first_words.back()}, at::kLong);
+  std::vector<std::string> all(sizes.size());
+  if (words.numel() == 0) {
+    return all;
+  }
+  auto* bytes = static_cast<char*>(words.mutable_data_ptr());
+  text.copy(bytes + (first_words[group.rank()] * kWordBytes), text.size());
+  group.all_reduce(words, ReduceOp::kSum);
+  for (std::size_t rank = 0; rank < all.size(); ++rank) {
+    all[rank].assign(bytes + (first_words[rank] * kWordBytes), sizes[rank]);
   }
   return all;
 }

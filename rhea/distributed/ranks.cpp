@@ -24,7 +24,11 @@ Ranks::Ranks() : all_(single_rank_group()) {}
 
 Ranks::Ranks(std::shared_ptr<c10d::Store> store, int rank, int size, GlooOptions gloo, std::chrono::seconds to_meet,
              std::optional<at::Device> native)
-    : store_(std::move(store)), gloo_(std::move(gloo)), native_(native) {
+    : Ranks(std::move(store), StoreLifetime::kSetup, rank, size, std::move(gloo), to_meet, native) {}
+
+Ranks::Ranks(std::shared_ptr<c10d::Store> store, StoreLifetime lifetime, int rank, int size, GlooOptions gloo,
+             std::chrono::seconds to_meet, std::optional<at::Device> native)
+    : store_(std::move(store)), store_lifetime_(lifetime), gloo_(std::move(gloo)), native_(native) {
   if (!gloo_.watch) {
     gloo_.watch = connect_peer_watch(*store_, rank, size, gloo_, to_meet);
   }
@@ -32,7 +36,7 @@ Ranks::Ranks(std::shared_ptr<c10d::Store> store, int rank, int size, GlooOptions
 }
 
 std::shared_ptr<ProcessGroup> Ranks::make_group(const std::string& name, int rank, int size) const {
-  auto group = make_gloo_group(store_, name, rank, size, gloo_);
+  auto group = make_gloo_group(store_, name, rank, size, gloo_, store_lifetime_);
   if (!native_) {
     return group;
   }
@@ -62,7 +66,7 @@ std::shared_ptr<ProcessGroup> Ranks::background_group(const std::string& name) c
   }
   GlooOptions options = gloo_;
   options.waits_for_ever = options.collectives_wait_too = true;
-  return make_gloo_group(store_, name, rank(), size(), options);
+  return make_gloo_group(store_, name, rank(), size(), options, store_lifetime_);
 }
 
 }  // namespace rhea

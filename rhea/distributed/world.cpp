@@ -217,7 +217,7 @@ void World::meet_others(const WorldOptions& options, const std::string& device_p
              own.name.empty() ? "" : " (" + own.name + ")");
     gloo.addresses.push_back(own.address);
   }
-  ranks_ = std::make_unique<Ranks>(store, rank_, size_, std::move(gloo), options.init_timeout, native);
+  ranks_ = std::make_unique<Ranks>(store, StoreLifetime::kJob, rank_, size_, std::move(gloo), options.init_timeout, native);
 }
 
 World::~World() = default;

@@ -171,3 +171,19 @@ def test_64_ranks_resume_with_the_file_operations_of_8(tmp_path):
         in_run = max(sum(str(run) in call for call in calls) for calls in traces[1:])
         print(f"{ranks} ranks: at most {operations[ranks]} file operations, {in_run} in the run folder")
     assert operations[64] <= 1.5 * operations[8]
+
+
+def count_messages(root, ranks, interval):
+    """Returns the writev calls, by which Gloo sends, of all ranks in three steps."""
+    run, summary = root / f"counted-{ranks}-{interval}", root / "calls"
+    arguments = pretrain(root, run, STEPS, FSDP, f"--nproc={ranks}", f"checkpoint.interval={interval}", batch=ranks)
+    strace = ["strace", "-fc", "--seccomp-bpf", "--trace=writev", "-o", summary]
+    subprocess.run([*strace, BIN / "rhea", *arguments], env=os.environ | {"OMP_NUM_THREADS": "1"}, check=True)
+    return int(re.search(r"(\d+) +(\d+ +)?writev", re.sub(r"^ *\S+ +\S+ +\S+", "", summary.read_text(), flags=re.MULTILINE))[1])
+
+
+@pytest.mark.long
+def test_the_messages_of_a_checkpoint_grow_about_as_the_ranks(root):
+    few, many = (count_messages(root, ranks, interval=1) - count_messages(root, ranks, interval=STEPS) for ranks in (8, 32))
+    print(f"two more checkpoints take {few} messages on 8 ranks, and {many} on 32")
+    assert 0 < many <= 6 * few
