@@ -67,7 +67,7 @@ ProcessGroup& Mesh::flattened_group(std::initializer_list<std::string_view> name
 
 BatchDimInfo batch_dim_info(const Mesh& mesh) {
   BatchDimInfo batch;
-  for (const std::string_view dim : {kDataParallelReplicate, kExpertParallel, kDataParallelShard}) {
+  for (const std::string_view dim : {kDataParallelReplicate, kDataParallelShard, kExpertParallel}) {
     batch.size *= mesh.size(dim);
     batch.rank = batch.rank * mesh.size(dim) + mesh.rank(dim);
   }

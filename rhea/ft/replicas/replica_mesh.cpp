@@ -52,7 +52,7 @@ ParallelGroups ReplicaMesh::groups() {
 std::vector<MeshDim> ReplicaMesh::dims(int replicas) const {
   std::vector<MeshDim> dims = {{std::string(kDataParallelReplicate), replicas * own_.size(kDataParallelReplicate)}};
   for (const std::string_view name :
-       {kPipelineParallel, kExpertParallel, kDataParallelShard, kContextParallel, kTensorParallel}) {
+       {kPipelineParallel, kDataParallelShard, kExpertParallel, kContextParallel, kTensorParallel}) {
     if (name == kDataParallelShard || own_.size(name) > 1) {
       dims.push_back({std::string(name), own_.size(name)});
     }

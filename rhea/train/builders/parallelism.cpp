@@ -51,8 +51,8 @@ Mesh build_mesh(const World& world, const ParallelismConfig& config) {
   // The ranks that exchange the most are neighbors, and so on one machine.
   Mesh mesh(world.ranks(), {{std::string(kDataParallelReplicate), degrees.replicate},
                             {std::string(kPipelineParallel), model.pipeline},
-                            {std::string(kExpertParallel), model.expert},
                             {std::string(kDataParallelShard), degrees.shard / model.expert},
+                            {std::string(kExpertParallel), model.expert},
                             {std::string(kContextParallel), model.context},
                             {std::string(kTensorParallel), model.tensor}});
   parallel_groups(world.group(), mesh);  // connects the flattened groups before loading data lets the ranks drift apart
