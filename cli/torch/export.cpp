@@ -155,7 +155,6 @@ void export_folder(const DescribedModel& original, const fs::path& destination, 
   const at::ScalarType dtype = folder_type(options.type.empty() ? "BF16" : options.type);
   require_calibrated_type(options, GgmlType::kBF16);
   const auto model = load_model(source, at::kFloat, at::kCPU);
-  merge_lora(*model, dtype);
   source.qat_type.clear();  // the folder gets the dequantized weights
   save_pretrained(destination, *model, source, dtype, description_json(original.description, source));
   log_info("written: {}, a Hugging Face folder", destination.string());
@@ -199,9 +198,8 @@ void export_gguf(DescribedModel original, const fs::path& destination, const Exp
   auto model = load_model(source, at::kFloat, at::kCPU);
   Rounding rounding = Rounding::kNearest;
   if (is_quantized(type)) {
-    rounding = quantize_for_export(*model, original, {.type = type, .calibration = options.calibration});
-  } else {
-    merge_lora(*model, type == GgmlType::kF32 ? at::kFloat : at::kHalf);
+    rounding =
+        quantize_for_export(*model, original, {.type = type, .calibration = options.calibration, .destination = destination});
   }
   const auto write_decoder = [&](const fs::path& staged) { save_gguf(staged, *model, source, type, original.description); };
   if (const std::optional<EncoderWeights> encoder = exported_encoder(source)) {

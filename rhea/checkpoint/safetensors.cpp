@@ -164,6 +164,9 @@ FileRecord stream_safetensors(const std::filesystem::path& path, std::vector<Nam
   write(header.data(), header.size());
   for (const NamedTensor& tensor : tensors) {
     const at::Tensor values = values_of(tensor).detach().contiguous().view(-1);
+    if (values.nbytes() != tensor.tensor.nbytes()) {
+      fail("{}: {} has {} bytes, but the header says {}", path.string(), tensor.name, values.nbytes(), tensor.tensor.nbytes());
+    }
     for (const at::Tensor& piece : values.split(kWrittenPieceBytes / values.element_size())) {
       const at::Tensor bytes = piece.cpu();
       write(bytes.const_data_ptr(), bytes.nbytes());

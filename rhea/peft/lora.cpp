@@ -8,11 +8,13 @@
 #include <c10/core/GradMode.h>
 
 #include <algorithm>
+#include <array>
 #include <cmath>
 #include <memory>
 #include <utility>
 #include "rhea/ops/dora/magnitude.h"
 #include "rhea/ops/dora/weight_merger.h"
+#include "rhea/peft/merged_weights.h"
 #include "rhea/peft/trainable_tokens.h"
 
 namespace rhea {
@@ -139,6 +141,19 @@ at::Tensor merged_weight(const Linear& linear) {
   return ops::WeightMerger(linear.weight->stored_weight(), linear.addition.get()).whole();
 }
 
+bool is_adapter_parameter(const Parameter& parameter) {
+  const auto is_suffix = [&parameter](std::string_view suffix) { return parameter.name.ends_with(suffix); };
+  return std::ranges::any_of(std::array{kDown, kUp, kMagnitude, kTokenRowsSuffix}, is_suffix);
+}
+
+ops::Weight merged_parameter(const Model& model, const Parameter& parameter, at::ScalarType dtype) {
+  const auto linear = std::ranges::find(model.linears(), &parameter, &Linear::weight);
+  if (linear != model.linears().end() && linear->addition != nullptr) {
+    return {merged_weight(*linear).to(dtype)};
+  }
+  return parameter.token_rows ? ops::Weight(merged_token_rows(parameter, dtype)) : parameter.stored_weight();
+}
+
 void merge_lora(Model& model, at::ScalarType dtype) {
   const c10::NoGradGuard no_grad;
   for (Linear& linear : model.linears()) {
@@ -152,8 +167,7 @@ void merge_lora(Model& model, at::ScalarType dtype) {
   merge_token_rows(model, dtype);
   // They were added last, and the model's own parameters stay where they are: its layers point to them.
   auto& parameters = model.parameters();
-  while (parameters.back().name.ends_with(kDown) || parameters.back().name.ends_with(kUp) ||
-         parameters.back().name.ends_with(kMagnitude) || parameters.back().name.ends_with(kTokenRowsSuffix)) {
+  while (is_adapter_parameter(parameters.back())) {
     parameters.pop_back();
   }
 }

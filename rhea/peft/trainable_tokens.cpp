@@ -116,11 +116,17 @@ bool has_token_rows(const Model& model) {
   return std::ranges::any_of(model.parameters(), [](const Parameter& parameter) { return parameter.token_rows != nullptr; });
 }
 
-void merge_token_rows(Model& model, at::ScalarType dtype) {
+at::Tensor merged_token_rows(const Parameter& matrix, at::ScalarType dtype) {
   const c10::NoGradGuard no_grad;
+  const ops::TokenRows& rows = *matrix.token_rows;
+  return ops::Weight(matrix.tensor, matrix.blocks).unpacked(at::kFloat).to(dtype).index_copy(0, rows.ids, rows.values.to(dtype));
+}
+
+void merge_token_rows(Model& model, at::ScalarType dtype) {
   for (Parameter& matrix : model.parameters()) {
-    if (const auto rows = std::exchange(matrix.token_rows, nullptr)) {
-      matrix.tensor = matrix.stored_weight().unpacked(at::kFloat).to(dtype).index_copy(0, rows->ids, rows->values.to(dtype));
+    if (matrix.token_rows) {
+      matrix.tensor = merged_token_rows(matrix, dtype);
+      matrix.token_rows = nullptr;
       matrix.blocks.reset();
     }
   }

@@ -1,10 +1,11 @@
 #include "rhea/finetune/export/quantized_export.h"
 
+#include "rhea/checkpoint/spill.h"
+#include "rhea/checkpoint/write_folder.h"
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
 #include "rhea/eval/scores/task_progress.h"
 #include "rhea/finetune/export/calibration_data.h"
-#include "rhea/peft/lora.h"
 #include "rhea/pretrained/quantization/quantize_model.h"
 #include "rhea/tokenizers/tokenizer.h"
 
@@ -94,6 +95,18 @@ std::string remedy_for(GgmlType type, Rounding rounding) {
   return fmt::format("Use --type Q8_0, or train for this type: repeat the fine-tuning command with model.qat={}", setting);
 }
 
+void spill_quantized_matrices(Model& model, const fs::path& destination) {
+  const fs::path folder = begin_folder(destination);
+  write_or_remove(folder, [&] {
+    for (Parameter& parameter : model.parameters()) {
+      if (parameter.blocks && parameter.tensor.storage().resizable()) {  // else it is mapped already
+        parameter.tensor = spill_to_file(parameter.tensor, folder / "blocks");
+      }
+    }
+  });
+  fs::remove(folder);
+}
+
 }  // namespace
 
 Rounding quantize_for_export(Model& model, const DescribedModel& original, const QuantizedExport& options) {
@@ -117,10 +130,12 @@ Rounding quantize_for_export(Model& model, const DescribedModel& original, const
   const bool calibrates = options.type != GgmlType::kQ8_0 && options.calibration != "none";
   if (const auto batch = calibrates ? find_calibration_batch(model, original, options.calibration) : std::nullopt) {
     TaskProgress progress("calibrating");
-    calibrate_model(model, types, *batch, [&progress](double fraction) { progress.show(fraction); });
+    calibrate_model(model, types, *batch, [&](double fraction) {
+      progress.show(fraction);
+      spill_quantized_matrices(model, options.destination);
+    });
     return Rounding::kCalibrated;
   }
-  merge_lora(model, at::kHalf);
   return Rounding::kNearest;
 }
 

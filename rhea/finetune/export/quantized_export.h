@@ -11,14 +11,15 @@ namespace rhea {
 
 struct QuantizedExport {
   GgmlType type;
-  std::string calibration = {};  // a data file, "none", or empty for the run's training data
+  std::string calibration = {};            // a data file, "none", or empty for the run's training data
+  std::filesystem::path destination = {};  // calibrated layers wait on its disk
 };
 
 // How the blocks were chosen.
 enum class Rounding : std::uint8_t { kNearest, kCalibrated, kTrained };
 
-// Merges and quantizes the model of `original`, which is on the CPU. Without a usable run, it rounds to nearest and says so.
-// Throws Error for a calibration file that cannot be used.
+// Calibrates the model of `original`, which is on the CPU. Without a usable run, it leaves the rounding to save_gguf(), and says
+// so. Throws Error for a calibration file that cannot be used.
 Rounding quantize_for_export(Model& model, const DescribedModel& original, const QuantizedExport& options);
 
 struct ExportCheck {

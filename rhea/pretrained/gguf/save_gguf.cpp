@@ -3,6 +3,7 @@
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
 #include "rhea/ops/quantize.h"
+#include "rhea/peft/merged_weights.h"
 #include "rhea/pretrained/description.h"
 #include "rhea/pretrained/gguf/export_prompt.h"
 #include "rhea/pretrained/gguf/gguf_family.h"
@@ -41,9 +42,9 @@ struct GgufTarget {
   std::function<at::Tensor()> bytes;
 };
 
-at::Tensor values_of(const Parameter& parameter) {
+at::Tensor values_of(const Parameter& parameter, const ops::Weight& weight) {
   const c10::NoGradGuard no_grad;
-  return parameter.unpacked(at::kFloat).to(at::kCPU, at::kFloat);
+  return (weight.blocks ? weight.unpacked(at::kFloat).view(parameter.shape) : weight.tensor).to(at::kCPU, at::kFloat);
 }
 
 // As llama.cpp wants them: heads in its order, and norms with what is added to them. `values` are the parameter's numbers, or
@@ -88,18 +89,21 @@ std::vector<GgufTarget> fused(std::vector<GgufTarget> targets) {
 }
 
 // Blocks that have the type already are written as they are: they may be calibrated, or trained for.
-at::Tensor bytes_in_file(const Parameter& parameter, const ModelArgs& args, ops::RopeLayout layout, GgmlType type) {
-  const bool keeps_blocks = parameter.blocks == type;
-  at::Tensor values = keeps_blocks ? parameter.tensor.cpu() : values_of(parameter);
+at::Tensor bytes_in_file(const Model& model, const Parameter& parameter, const ModelArgs& args, ops::RopeLayout layout,
+                         GgmlType type) {
+  const ops::Weight weight = merged_parameter(model, parameter, type == GgmlType::kF32 ? at::kFloat : at::kHalf);
+  const bool keeps_blocks = weight.blocks == type;
+  at::Tensor values = keeps_blocks ? weight.tensor.cpu() : values_of(parameter, weight);
   if (const auto* decoder = std::get_if<DecoderArgs>(&args)) {
     values = in_file_order(parameter, values, *decoder, layout);
   }
   return keeps_blocks ? values.contiguous() : ops::quantize(values, type);
 }
 
-GgufTarget target_of(const Parameter& parameter, const ModelArgs& args, const GgufFormat& format, GgmlType type) {
-  const auto bytes = [&parameter, &args, layout = format.rope_layout, type] {
-    return bytes_in_file(parameter, args, layout, type);
+GgufTarget target_of(const Model& model, const Parameter& parameter, const ModelArgs& args, const GgufFormat& format,
+                     GgmlType type) {
+  const auto bytes = [&model, &parameter, &args, layout = format.rope_layout, type] {
+    return bytes_in_file(model, parameter, args, layout, type);
   };
   GgufTarget target{name_in_gguf(parameter.name, format), parameter.shape, type, bytes};
   if (parameter.name.ends_with(".conv.weight")) {
@@ -112,8 +116,11 @@ std::vector<GgufTarget> targets_of(const Model& model, const ModelArgs& args, co
                                    const TensorTypes& types) {
   std::vector<GgufTarget> targets;
   for (const Parameter& parameter : model.parameters()) {
+    if (is_adapter_parameter(parameter)) {
+      continue;
+    }
     const auto type = types.find(parameter.name);
-    targets.push_back(target_of(parameter, args, format, type != types.end() ? type->second : GgmlType::kF32));
+    targets.push_back(target_of(model, parameter, args, format, type != types.end() ? type->second : GgmlType::kF32));
   }
   targets = fused(std::move(targets));
   if (const auto* decoder = std::get_if<DecoderArgs>(&args)) {

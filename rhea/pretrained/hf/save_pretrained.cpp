@@ -17,12 +17,15 @@
 
 #include <ATen/TensorOperators.h>
 #include <ATen/ops/cat.h>
+#include <ATen/ops/empty.h>
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
 #include <array>
 #include <utility>
+#include "rhea/checkpoint/streamed_safetensors.h"
 #include "rhea/core/json_text.h"
+#include "rhea/peft/merged_weights.h"
 #include "rhea/pretrained/recorded_prompt.h"
 
 namespace rhea {
@@ -118,8 +121,11 @@ std::vector<Target> targets_of(const Model& model, const HfFormat& format, std::
   const std::vector<TensorRule> rules = tensor_rules(model, format);
   for (std::size_t i = 0; i < rules.size(); ++i) {
     const Parameter& parameter = model.parameters()[i];
+    if (is_adapter_parameter(parameter)) {
+      continue;
+    }
     if (rules[i].theirs.empty()) {
-      fail("{} has no place in a Hugging Face folder; merge the adapter into the model first", parameter.name);
+      fail("{} has no place in a Hugging Face folder", parameter.name);
     }
     if (rules[i].is_stacked) {
       const std::int64_t experts = parameter.shape.front();
@@ -150,10 +156,11 @@ void add_encoder_targets(const EncoderWeights& encoder, const HfFormat& format, 
   }
 }
 
-at::Tensor published(const Parameter& parameter, const TensorRule& rule, const Pretrained& source, const HfFormat& format,
+at::Tensor published(const Model& model, const Parameter& parameter, const TensorRule& rule, const Pretrained& source,
                      at::ScalarType dtype) {
+  const HfFormat& format = hf_family(source).hf;
   const auto* decoder = std::get_if<DecoderArgs>(&source.args);
-  at::Tensor values = parameter.stored_weight().unpacked(dtype).detach();
+  at::Tensor values = merged_parameter(model, parameter, dtype).unpacked(dtype).detach();
   if (decoder != nullptr && parameter.name.find("norm") != std::string::npos) {
     const double excess = format.norm_offset.value_or(decoder->norm_offset) - decoder->norm_offset;
     values = excess == 0 ? values : values - excess;
@@ -169,7 +176,7 @@ at::Tensor published(const Parameter& parameter, const TensorRule& rule, const P
   return rule.transposed ? values.t() : values;
 }
 
-at::Tensor published(const Target& target, const Pretrained& source, const HfFormat& format, at::ScalarType dtype) {
+at::Tensor published(const Model& model, const Target& target, const Pretrained& source, at::ScalarType dtype) {
   if (target.unchanged.defined()) {
     return target.unchanged;
   }
@@ -179,13 +186,26 @@ at::Tensor published(const Target& target, const Pretrained& source, const HfFor
   }
   std::vector<at::Tensor> parts;
   for (const auto& [parameter, rule] : target.parts) {
-    parts.push_back(published(*parameter, rule, source, format, dtype));
+    parts.push_back(published(model, *parameter, rule, source, dtype));
   }
   return parts.size() == 1 ? parts.front() : at::cat(parts);
 }
 
-// One shard's tensors at a time are in memory in their new form.
-void write_weights(const fs::path& folder, const std::vector<Target>& targets, const Pretrained& source, const HfFormat& format,
+// Returns what published() would, on the meta device.
+at::Tensor published_shape(const Target& target, at::ScalarType dtype) {
+  if (target.unchanged.defined()) {
+    return target.unchanged;
+  }
+  std::vector<at::Tensor> parts;
+  for (const auto& [parameter, rule] : target.parts) {
+    const at::Tensor part = at::empty(parameter->shape, at::TensorOptions(dtype).device(at::kMeta));
+    parts.push_back(rule.transposed ? part.t() : part);
+  }
+  return target.expert ? parts.front()[0] : at::cat(parts);
+}
+
+// One tensor at a time is in memory in its new form.
+void write_weights(const fs::path& folder, const Model& model, const std::vector<Target>& targets, const Pretrained& source,
                    at::ScalarType dtype) {
   std::vector<std::vector<const Target*>> shards(1);
   std::uint64_t bytes = 0, total = 0;
@@ -204,10 +224,12 @@ void write_weights(const fs::path& folder, const std::vector<Target>& targets, c
                                                 : fmt::format("model-{:05}-of-{:05}.safetensors", i + 1, shards.size());
     std::vector<NamedTensor> tensors;
     for (const Target* target : shards[i]) {
-      tensors.push_back({target->name, published(*target, source, format, dtype)});
+      tensors.push_back({target->name, published_shape(*target, dtype)});
       index["weight_map"][target->name] = name;
     }
-    write_safetensors(folder / name, std::move(tensors));
+    stream_safetensors(folder / name, std::move(tensors), [&](const NamedTensor& tensor) {
+      return published(model, *std::ranges::find(targets, tensor.name, &Target::name), source, dtype);
+    });
   }
   if (shards.size() > 1) {
     write_file(folder / "model.safetensors.index.json", dump_json(index, 2) + "\n");
@@ -293,7 +315,7 @@ void save_pretrained(const fs::path& folder, const Model& model, const Pretraine
     if (!(description + source.system_prompt + source.chat_date).empty() || source.rope_factors != RopeFactors::kByContext) {
       write_file(unfinished / kProvenanceName, result_provenance_json({}, source, description));
     }
-    write_weights(unfinished, targets, source, format, dtype);
+    write_weights(unfinished, model, targets, source, dtype);
   });
 }
 
