@@ -78,6 +78,7 @@ struct AuxiliaryLoss {
 class Handover;
 class PassPictures;
 class PictureFeatures;
+struct Sharding;
 
 enum class Parallelism { kTensor, kPipeline, kContext };
 
@@ -243,6 +244,10 @@ class Model {
   // Internal: whether hooks are in force that FullWeights suspends.
   bool has_outer_hooks() const;
 
+  // Internal: how ranks share the model (rhea/parallel/sharding.h). Null: they do not.
+  Sharding* sharding() const { return sharding_.get(); }
+  void set_sharding(std::shared_ptr<Sharding> sharding) { sharding_ = std::move(sharding); }
+
   // Returns why this parallelism cannot be applied to the model, or "" if it can. kTensor needs run_block() around all linear
   // layers with a TensorSplit; kPipeline needs layers that pass nothing but x to each other; kContext needs supports_positions().
   virtual std::string why_unsupported(Parallelism /*kind*/) const { return "its class does not override why_unsupported()"; }
@@ -300,6 +305,7 @@ class Model {
   std::set<std::string> trainable_;
   std::map<std::string, std::pair<const void*, std::int64_t>> frozen_versions_;
   std::shared_ptr<PictureFeatures> image_encoder_;
+  std::shared_ptr<Sharding> sharding_;
 };
 
 }  // namespace rhea

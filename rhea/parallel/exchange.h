@@ -26,6 +26,9 @@ namespace rhea {
 // The gradient of a leaf, which gets zeros if it has none: ranks must agree on what they send.
 at::Tensor gradient_or_zeros(const at::Tensor& leaf);
 
+// Returns a tensor without memory. Reading it throws an error that says where a sharded matrix may be read.
+at::Tensor closed_matrix(at::IntArrayRef shape, const at::TensorOptions& options);
+
 // What a step's backward passes have given a parameter. Of several ranks, the largest value counts.
 enum class GradientUse : std::uint8_t { kUnused, kUsed, kLate };
 
@@ -45,6 +48,7 @@ class Exchange {
   void without_gradients(const std::function<void()>& passes);
 
   void gather_all();
+  bool is_gathered() const { return stays_open_; }
   void refresh();  // repeats gather_all() if that still holds, because the shards may have changed
   void reshard();
   void keep_writes();  // copies into the shards what a recipe has written to unsharded matrices

@@ -47,8 +47,7 @@ at::Tensor closed_leaf(const Parameter& parameter, at::ScalarType dtype) {
   std::vector<std::int64_t> shape = parameter.shard.sizes().vec();
   shape.front() = parameter.local_shape().front();
   const auto options = parameter.shard.options().requires_grad(false);
-  at::Tensor whole = at::empty(shape, parameter.is_sharded() ? options.dtype(dtype) : options);
-  free_memory(whole.storage());
+  at::Tensor whole = closed_matrix(shape, parameter.is_sharded() ? options.dtype(dtype) : options);
   if (!parameter.is_sharded()) {
     return whole;
   }
@@ -97,6 +96,12 @@ void require_no_hook_on_shard(const Parameter& parameter) {
 }
 
 }  // namespace
+
+at::Tensor closed_matrix(at::IntArrayRef shape, const at::TensorOptions& options) {
+  at::Tensor matrix = at::empty(shape, options);
+  free_memory(matrix.storage());
+  return matrix;
+}
 
 bool Exchange::belongs_to_unit(const Parameter& parameter) const {
   constexpr std::int64_t kWorthAMessage = 1 << 16;  // elements; smaller ones are better sent together

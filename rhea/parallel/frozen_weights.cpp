@@ -1,5 +1,6 @@
 #include "rhea/parallel/frozen_weights.h"
 
+#include "rhea/checkpoint/mapped_pages.h"
 #include "rhea/models/model.h"
 #include "rhea/ops/device/host_copy.h"
 
@@ -23,16 +24,21 @@ at::Tensor frozen_shard(const Parameter& parameter) {
 }  // namespace
 
 void move_shards(Model& model, at::Device device) {
+  const ReadOnlyMappings mappings;
   for (Parameter& parameter : model.parameters()) {
     if (parameter.is_sharded()) {
       parameter.shard = parameter.shard.detach().to(device).set_requires_grad(true);
     }
-    if (parameter.is_trained() || !parameter.shard.defined() || parameter.token_rows) {  // their ids are of the full table
+    const bool stays_whole = !parameter.shard.defined() || parameter.token_rows;  // their ids are of the full table
+    if (parameter.is_trained() || stays_whole || is_frozen_shard(parameter)) {
       continue;
     }
     parameter.host = parameter.weight();
     parameter.shard = frozen_shard(parameter).to(device).clone(at::MemoryFormat::Contiguous);
     parameter.tensor = parameter.shard;  // until FSDP makes its unit
+    if (parameter.host.tensor.is_cpu() && mappings.contains(parameter.host.tensor)) {
+      unmap_pages(parameter.host.tensor);
+    }
   }
   move_replicated(model, device);
 }

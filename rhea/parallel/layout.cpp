@@ -10,6 +10,7 @@
 #include "rhea/parallel/expert_parallel.h"
 #include "rhea/parallel/full_weights.h"
 #include "rhea/parallel/pipeline.h"
+#include "rhea/parallel/sharding.h"
 #include "rhea/parallel/step_gradients.h"
 #include "rhea/parallel/tensor_parallel.h"
 
@@ -93,7 +94,7 @@ void check_parallelism(const Model& model, const ModelParallelDegrees& degrees, 
 
 ParallelGroups parallel_groups(ProcessGroup& ranks, const Mesh& mesh) {
   return {.ranks = ranks,
-          .shards = mesh.flattened_group({kExpertParallel, kDataParallelShard, kContextParallel}),
+          .shards = mesh.flattened_group({kDataParallelShard, kExpertParallel, kContextParallel}),
           .replicas = mesh.group(kDataParallelReplicate),
           .tensor = &mesh.group(kTensorParallel),
           .context = &mesh.group(kContextParallel),
@@ -132,6 +133,8 @@ Layout parallelize(Model& model, const ParallelGroups& groups, const ParallelOpt
   }
   apply_data_parallel(model, layout, groups, options);
   layout.full_weights = std::make_shared<FullWeights>(model);
+  model.set_sharding(std::make_shared<Sharding>(
+      Sharding{.layout = layout, .groups = groups, .pipeline = options.pipeline, .peers = &groups.ranks}));
   return layout;
 }
 

@@ -4,6 +4,7 @@
 #include "rhea/models/model.h"
 #include "rhea/ops/cross_entropy.h"
 #include "rhea/ops/device/host_copy.h"
+#include "rhea/ops/fp32_linear.h"
 #include "rhea/parallel/collectives.h"
 
 #include <ATen/TensorOperators.h>
@@ -159,6 +160,14 @@ void apply_tensor_parallel(Model& model, ProcessGroup& group) {
     }
   }
   model.hooks().push_back(tensor_parallel_hooks(model, group));
+}
+
+std::function<at::Tensor(const at::Tensor&)> gathering_head_matmul(const Model& model, ProcessGroup& group) {
+  return [&model, &group](const at::Tensor& hidden) {
+    const std::int64_t vocab = model.shape().vocab_size;
+    const ops::Weight head = own_head(model.output_weight().weight(), vocab, own_vocabulary(model, group));
+    return all_gather_along(ops::fp32_linear(hidden, head), hidden.dim() - 1, vocab, group);
+  };
 }
 
 std::vector<std::int64_t> hidden_shape(std::int64_t batch, std::int64_t seq, std::int64_t dim, int degree) {

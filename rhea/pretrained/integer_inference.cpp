@@ -12,6 +12,7 @@
 #include "rhea/ops/cpu/matmul/packed_weight.h"
 #include "rhea/ops/cpu/prepare_cpu.h"
 #include "rhea/ops/weight_gemm.h"
+#include "rhea/parallel/lockstep.h"
 
 #include <c10/core/GradMode.h>
 
@@ -153,7 +154,7 @@ IntegerInference::IntegerInference(Model& model, std::string_view dtype)
 
 void IntegerInference::replace_matmuls(bool layers_in_int8) {
   const ReadOnlyMappings mappings;
-  const bool keeps_packed = has_memory_to_pack(*model_, layers_in_int8);
+  const bool keeps_packed = !is_in_lockstep(*model_) && has_memory_to_pack(*model_, layers_in_int8);
   const auto matmul_of = [&](const Parameter& matrix, const std::shared_ptr<const ops::LowRank>& adapter, bool is_int8) {
     PackedMatmul matmul(matrix, adapter, is_int8);
     if (keeps_packed) {

@@ -3,6 +3,7 @@
 #include "rhea/checkpoint/step_folders.h"
 #include "rhea/config/finetune_config.h"
 #include "rhea/core/error.h"
+#include "rhea/parallel/frozen_weights.h"
 #include "rhea/pretrained/adapter.h"
 #include "rhea/pretrained/described_model.h"
 #include "rhea/pretrained/finetune_run.h"
@@ -74,7 +75,8 @@ std::unique_ptr<Model> load_model_sharing(const Pretrained& source, const Model&
     if (shared == loaded.parameters().end() || shared->shape != parameter.shape) {
       fail("{}: cannot share the weights of a model with a different {}", source.name, parameter.name);
     }
-    parameter.tensor = shared->tensor;
+    const bool is_shard = is_frozen_shard(*shared) && loaded.has_outer_hooks();
+    parameter.tensor = is_shard ? shared->host.tensor : shared->tensor;
     parameter.blocks = shared->blocks;
     parameter.first_stored = shared->first_stored;
   }

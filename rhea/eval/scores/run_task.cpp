@@ -17,11 +17,13 @@
 #include "rhea/inference/grammar/grammar_compiler.h"
 #include "rhea/models/model.h"
 #include "rhea/models/pictures/picture_inputs.h"
+#include "rhea/parallel/lockstep.h"
 #include "rhea/tokenizers/tokenizer.h"
 
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
+#include <array>
 #include <memory>
 
 namespace rhea {
@@ -313,13 +315,18 @@ std::optional<TaskResponses> run_on_ranks(Model& model, const Tokenizer& tokeniz
     return run_share(model, tokenizer, task, options, 0, 1);
   }
   nlohmann::json own;
-  try {
-    if (const auto responses = run_share(model, tokenizer, task, options, ranks.rank(), ranks.size())) {
-      own = *responses;
+  run_in_lockstep(std::array{&model, options.teacher}, [&] {
+    try {
+      if (const auto responses = run_share(model, tokenizer, task, options, ranks.rank(), ranks.size())) {
+        own = *responses;
+      }
+    } catch (const Error& error) {
+      if (error.status() == kExitPeerLost) {
+        throw;
+      }
+      own = error.what();
     }
-  } catch (const Error& error) {
-    own = error.what();
-  }
+  });
   return gather_responses(own, task.size, ranks);
 }
 
