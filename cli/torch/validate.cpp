@@ -4,6 +4,7 @@
 #include "cli/torch/duration.h"
 #include "cli/training_config.h"
 #include "rhea/finetune/classifier/classifier_plan.h"
+#include "rhea/train/memory/inference_plan.h"
 
 #include <rhea/core/error.h>
 #include <rhea/core/log.h>
@@ -246,6 +247,17 @@ std::unique_ptr<Model> build_shapes(const Pretrained& source, const TrainConfig&
   return model;
 }
 
+// The later plans follow the decision.
+void print_inference(FinetuneConfig& config, const Model& base, const RunPlace& place) {
+  const InferencePlan inference = plan_inference(config, base, place);
+  if (inference.has_shards) {
+    fmt::print("inference   {}\n", describe_inference(inference, config));
+  }
+  if (!inference.gathers_to_sample) {
+    config.parallelism.inference_weights = "shard";
+  }
+}
+
 void validate(FinetuneConfig& config, const World& world, const RunPlace& place, const DryRun& dry_run) {
   if (const auto* classifier = dynamic_cast<const ClassifierConfig*>(&config)) {
     fmt::print("{}", describe_classifier(*classifier, place.ranks));
@@ -255,7 +267,7 @@ void validate(FinetuneConfig& config, const World& world, const RunPlace& place,
   std::unique_ptr<Model> teacher;
   if (!config.teacher().empty()) {
     teacher = build_shapes(plan.teacher(), config, place.device);
-    config.extra_weight_bytes = teacher_bytes(*teacher);
+    plan_teacher_memory(*teacher, config);
     fmt::print("teacher     {}: {} parameters\n", config.teacher(), with_thousands(teacher->num_parameters()));
   }
   const auto model = build_shapes(plan.base(), config, place.device);
@@ -263,6 +275,7 @@ void validate(FinetuneConfig& config, const World& world, const RunPlace& place,
   fmt::print("batch       {}\n", describe_batch(config.training, plan.batch_dim().size));
   fmt::print("optimizer   {}, learning rate {:g}\n", config.optimizer.name, config.optimizer.lr);
   print_derived(plan);
+  print_inference(config, *model, place);
   fmt::print("memory      of a rank: {}\n", to_line(plan_finetuning(config, *model, place.ranks, place.device)));
   print_host_memory(config, place, plan_finetuning(config, *model, place.ranks, at::kCPU), *model);
   DataPlan data = dry_run.reads_data ? plan_data(config) : DataPlan();

@@ -166,6 +166,10 @@ void EvalSection::declare(KeyTable& keys) {
            "default: as rhea predict chooses",
            one_of({"float32", "bfloat16", "int16", "int8", "auto", "default"}));
   keys.add("device", &device, "where to compute; auto uses a GPU if there is one", one_of({"auto", "cpu", "cuda"}));
+  keys.add("weights", &weights,
+           "on several ranks: replicate each model on every rank, or shard it and gather one layer at a time, which is much "
+           "slower; auto: shard if a model does not fit on a GPU",
+           one_of({"auto", "shard", "replicate"}));
 }
 
 void TaskConfig::declare(KeyTable& keys) {

@@ -40,6 +40,7 @@ struct EvalSection : ScoringConfig {
   std::string criterion = {};
   std::string reward_command = {};
   std::string extra_body = {};
+  std::string weights = "auto";
   void declare(KeyTable& keys);
 };
 

@@ -46,7 +46,7 @@ struct ResultConfig {
   void declare(KeyTable& keys);
 };
 
-// When a recipe needs a model unsharded on every rank. For the memory plan.
+// When a recipe runs a model outside its training passes. For the memory plan.
 struct UnshardedModels {
   enum class Reference : std::uint8_t { kNone, kBeforeTraining, kInEveryStep };
   Reference reference = Reference::kNone;  // the frozen starting model
@@ -74,7 +74,8 @@ struct FinetuneConfig : TrainConfig {
   LoraConfig adapter;
   ResultConfig result;
   EvaluatorConfig eval;
-  std::int64_t extra_weight_bytes = 0;  // not a key: of a second model, for the memory plan
+  std::int64_t extra_weight_bytes = 0;    // not a key: of a second model, for the memory plan
+  std::int64_t extra_gathered_bytes = 0;  // not a key: of those, what it needs beside its shards; 0: it is never sharded
   FinetuneDefaults dependent_defaults;
   double learned_probability = 0;  // eval.learned_probability
 

@@ -302,8 +302,12 @@ void ParallelismConfig::declare(KeyTable& keys) {
            "it divides data_parallel_shard_degree, or sets it if that is 1",
            between(1, kMostRanks));
   keys.add("frozen_weights", &frozen_weights,
-           "the base model under an adapter: shard it like trained weights, or replicate it on every rank; auto: shard on GPUs "
-           "and with expert parallelism; CPU ranks share one memory-mapped file",
+           "the base model under an adapter, a reference and a teacher: shard them like trained weights, or replicate them on "
+           "every rank; auto: shard on GPUs and with expert parallelism; CPU ranks share one memory-mapped file",
+           one_of({"auto", "shard", "replicate"}));
+  keys.add("inference_weights", &inference_weights,
+           "a sharded model while it generates or is evaluated: replicate gathers it on every rank; shard gathers one layer at "
+           "a time, which is much slower; auto: replicate if that fits in memory",
            one_of({"auto", "shard", "replicate"}));
   keys.set_affects(Affects::kNothing);
 }

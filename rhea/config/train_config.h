@@ -100,6 +100,7 @@ struct ParallelismConfig {
   std::int64_t context_parallel_degree = 1;
   std::int64_t expert_parallel_degree = 1;
   std::string frozen_weights = "auto";
+  std::string inference_weights = "auto";
   // The ranks that work on one microbatch together.
   std::int64_t model_parallel_size() const { return tensor_parallel_degree * pipeline_parallel_degree * context_parallel_degree; }
   void declare(KeyTable& keys);

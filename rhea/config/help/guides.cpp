@@ -72,7 +72,7 @@ RecipeGuide pretrain_guide() {
                          {"checkpoint.interval", "steps between checkpoints"}};
   guide.meanings = {kFixedEpochsMeaning};
   guide.rule_subjects = {"pre-training"};
-  guide.rejected = {"parallelism.frozen_weights"};
+  guide.rejected = {"parallelism.frozen_weights", "parallelism.inference_weights"};
   reject_pairs_and_prompts(guide);
   return guide;
 }

@@ -1,8 +1,10 @@
 #include "rhea/train/memory/finetune_plan.h"
 
 #include "rhea/models/model.h"
+#include "rhea/parallel/sharding.h"
 #include "rhea/peft/lora.h"
 #include "rhea/pretrained/quantize_on_load.h"
+#include "rhea/train/build.h"
 
 #include <algorithm>
 
@@ -30,6 +32,14 @@ std::int64_t frozen_bytes_of(const Parameter& parameter, const Model& model, con
   return parameter.numel() / block.elements * block.bytes;
 }
 
+std::int64_t stored_bytes(const FinetuneConfig& config, const Model& base) {
+  std::int64_t bytes = 0;
+  for (const Parameter& parameter : base.parameters()) {
+    bytes += frozen_bytes_of(parameter, base, config.model.quantize);
+  }
+  return bytes;
+}
+
 // DoRA keeps the output of each adapted layer for backward, and a copy of the adapter beside its cached norms.
 void add_dora_memory(MemoryPlan& plan, const LoraConfig& adapter, const Model& model, const MemoryPlanOptions& options) {
   std::int64_t outputs = 0;
@@ -51,21 +61,46 @@ void add_weights(MemoryPlan& plan, std::int64_t bytes) {
   plan.peak += bytes;
 }
 
-// A reference costs nothing where it shares a LoRA model's unsharded frozen weights. With QAT, it has blocks of its own.
-void add_unsharded_models(MemoryPlan& plan, const UnshardedModels& unsharded, const Model& model,
-                          const MemoryPlanOptions& options, bool is_qat) {
+// Returns 1 if each rank has them whole.
+std::int64_t shards_of_frozen_models(const MemoryPlanOptions& options) {
+  return std::max(1, options.frozen_shards * options.degrees.tensor * options.degrees.pipeline);
+}
+
+// A reference shares a LoRA model's frozen weights, sharded or not. With QAT, it has blocks of its own. Before training, what
+// FSDP gathers of it takes the place of the trained model's layers.
+std::int64_t reference_bytes(const Model& model, const MemoryPlanOptions& options, bool is_qat, bool runs_in_steps) {
   const bool is_full = options.frozen_parameters == 0;
-  const std::int64_t frozen_copy = options.frozen_shards > 0 ? options.frozen_bytes : 0;
-  const std::int64_t loaded = is_full ? 2 * model.num_parameters() : frozen_copy;  // 16-bit, as most models are published
-  const std::int64_t reference = is_qat ? std::max(loaded, model.num_parameters()) : loaded;
-  if (unsharded.generates) {
-    const bool is_gathered = options.shards > 1 && !options.keeps_whole_weights;
-    const auto value_bytes = static_cast<std::int64_t>(c10::elementSize(options.compute_dtype));
-    add_weights(plan, is_full ? (is_gathered ? model.num_parameters() * value_bytes : 0) : frozen_copy);
+  const std::int64_t whole = is_full ? 2 * model.num_parameters() : options.frozen_bytes;  // 16-bit, as most models are published
+  std::int64_t bytes = is_full ? whole / shards_of_frozen_models(options) : 0;
+  if (runs_in_steps && options.frozen_shards > 1) {
+    bytes += gathered_at_once(model, whole) / options.degrees.tensor;
   }
-  if (unsharded.reference == UnshardedModels::Reference::kInEveryStep) {
+  return is_qat ? std::max(bytes, model.num_parameters()) : bytes;
+}
+
+// What FSDP gathers to sample. Under tensor parallelism, that is the rank's slice.
+std::int64_t gathered_policy_bytes(const Model& model, const MemoryPlanOptions& options) {
+  if (options.frozen_parameters > 0) {
+    return options.frozen_shards > 1 ? options.frozen_bytes / options.degrees.tensor : 0;
+  }
+  const auto value_bytes = static_cast<std::int64_t>(c10::elementSize(options.compute_dtype));
+  return options.shards > 1 && !options.keeps_whole_weights ? model.num_parameters() * value_bytes / options.degrees.tensor : 0;
+}
+
+void add_other_models(MemoryPlan& plan, const FinetuneConfig& config, const UnshardedModels& others, const Model& model,
+                      const MemoryPlanOptions& options) {
+  const std::int64_t teacher_shards = config.extra_gathered_bytes > 0 ? shards_of_frozen_models(options) : 1;
+  add_weights(plan, (config.extra_weight_bytes / teacher_shards) + (teacher_shards > 1 ? config.extra_gathered_bytes : 0));
+  const bool gathers =
+      config.parallelism.inference_weights != "shard" && (model.sharding() == nullptr || model.sharding()->gathers_to_sample);
+  if (others.generates && (gathers || options.degrees.tensor > 1)) {
+    add_weights(plan, gathered_policy_bytes(model, options));
+  }
+  const bool runs_in_steps = others.reference == UnshardedModels::Reference::kInEveryStep;
+  const std::int64_t reference = reference_bytes(model, options, /*is_qat=*/config.model.qat != "none", runs_in_steps);
+  if (runs_in_steps) {
     add_weights(plan, reference);
-  } else if (unsharded.reference == UnshardedModels::Reference::kBeforeTraining) {  // without gradients and activations
+  } else if (others.reference == UnshardedModels::Reference::kBeforeTraining) {  // without gradients and activations
     plan.peak = std::max(plan.peak, plan.program + plan.weights + plan.optimizer + plan.buffers + reference);
   }
 }
@@ -83,14 +118,13 @@ MemoryPlan plan_recipe(const FinetuneConfig& config, const UnshardedModels& unsh
                        MemoryPlanOptions options) {
   options.has_teacher = config.extra_weight_bytes > 0;
   MemoryPlan plan = plan_memory(model, options);
-  add_weights(plan, config.extra_weight_bytes);
   if (config.model.qat != "none") {
     add_weights(plan, qat_bytes(config, model));
   }
   if (config.adapter.is_dora()) {
     add_dora_memory(plan, config.adapter, model, options);
   }
-  add_unsharded_models(plan, unsharded, model, options, /*is_qat=*/config.model.qat != "none");
+  add_other_models(plan, config, unsharded, model, options);
   return plan;
 }
 
@@ -104,11 +138,27 @@ MemoryPlan plan_from_base(const FinetuneConfig& config, const UnshardedModels& u
   if (!config.adapter.is_none()) {
     options.shards = 1;  // adapters are small, and frozen weights the mapped file
     options.frozen_parameters = base.num_parameters() - adapter_parameters(config.adapter, base);
-    for (const Parameter& parameter : base.parameters()) {
-      options.frozen_bytes += frozen_bytes_of(parameter, base, config.model.quantize);
-    }
+    options.frozen_bytes = stored_bytes(config, base);
   }
   return plan_recipe(config, unsharded, base, options);
+}
+
+std::int64_t gathered_at_once(const Model& model, std::int64_t bytes) {
+  const ModelShape& shape = model.shape();
+  const std::int64_t table = shape.vocab_size * shape.dim;
+  const std::int64_t layer = (model.num_parameters() - ((shape.tied ? 1 : 2) * table)) / shape.layers;
+  const auto elements = static_cast<double>(table + std::max(shape.tied ? 0 : table, 2 * layer));
+  return static_cast<std::int64_t>(static_cast<double>(bytes) * elements / static_cast<double>(model.num_parameters()));
+}
+
+std::int64_t bytes_to_gather(const FinetuneConfig& config, const Model& base, int ranks, at::Device device) {
+  const MemoryPlanOptions options = memory_plan_options(config, base, ranks, device);
+  if (!config.adapter.is_none()) {
+    return shards_of_frozen_models(options) > 1 ? stored_bytes(config, base) : 0;
+  }
+  const auto value_bytes = static_cast<std::int64_t>(c10::elementSize(options.compute_dtype));
+  const bool is_sharded = ranks > data_parallel_degrees(config.parallelism, ranks).replicate;
+  return is_sharded ? (base.num_parameters() * value_bytes) + stored_bytes(config, base) : 0;
 }
 
 MemoryPlan plan_run_memory(const TrainConfig& config, const Model& model, int ranks, at::Device device,

@@ -275,12 +275,19 @@ MemoryPlan plan_finetuning(const FinetuneConfig& config, Model& model, int ranks
   return plan_from_base(config, config.unsharded_models(), model, ranks, device);
 }
 
+RunPlace place_of_model(const World& world, const Model& model) {
+  return place_of(world, bytes_on_gpu(model));
+}
+
 void check_memory(const FinetuneConfig& config, Model& model, const World& world) {
-  check_memory(config, model, place_of(world, bytes_on_gpu(model)));
+  check_memory(config, model, place_of_model(world, model));
 }
 
 void check_memory(const FinetuneConfig& config, Model& model, const RunPlace& place) {
-  const Planned<FinetuneConfig> planned = [&](const FinetuneConfig& candidate) {
+  const Planned<FinetuneConfig> planned = [&](FinetuneConfig candidate) {
+    if (candidate.parallelism.inference_weights == "auto") {
+      candidate.parallelism.inference_weights = "shard";  // which a run falls back to
+    }
     // A candidate is a copy, and no longer of the recipe's class.
     return static_cast<double>(plan_from_base(candidate, config.unsharded_models(), model, place.ranks, place.device).peak);
   };

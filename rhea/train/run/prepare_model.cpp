@@ -26,6 +26,10 @@ PreparedModel configure_model(Model& model, const TrainConfig& config, const Wor
   return configure_over(model, config, world.device(), world, mesh);
 }
 
+PreparedModel configure_model(Model& model, const TrainConfig& config, const World& world, const ParallelGroups& groups) {
+  return configure_over(model, config, world.device(), groups);
+}
+
 PreparedModel prepare_model(Model& model, const TrainConfig& config, const World& world, const Mesh& mesh) {
   PreparedModel prepared = configure_model(model, config, world, mesh);
   model.materialize(world.device(), static_cast<std::uint64_t>(config.debug.seed));

@@ -22,6 +22,7 @@ PreparedModel prepare_model(Model& model, const TrainConfig& config, at::Device 
 
 // Applies all that precedes the weights, for a caller that loads them itself.
 PreparedModel configure_model(Model& model, const TrainConfig& config, const World& world, const Mesh& mesh);
+PreparedModel configure_model(Model& model, const TrainConfig& config, const World& world, const ParallelGroups& groups);
 
 }  // namespace rhea
 
