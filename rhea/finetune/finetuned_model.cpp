@@ -210,7 +210,6 @@ void save_results(const FinetuneConfig& config, Model& model, const Pretrained& 
   if (writes_model) {
     warn_of_dependent_adapters(config, record);
     const at::ScalarType dtype = result_dtype(config, model);
-    merge_lora(model, dtype);
     remove_model_card(folder / kModelName);
     save_pretrained(folder / kModelName, model, tuned, dtype, description);
     add_files_of(folder, kModelName, record.files);

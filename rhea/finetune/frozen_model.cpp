@@ -2,6 +2,8 @@
 
 #include "rhea/finetune/chat_tokens.h"
 #include "rhea/parallel/frozen_weights.h"
+#include "rhea/parallel/full_weights.h"
+#include "rhea/parallel/sharding.h"
 #include "rhea/pretrained/adapter.h"
 #include "rhea/pretrained/quantization/quantize_model.h"
 #include "rhea/pretrained/shared_weights.h"
@@ -12,28 +14,63 @@
 namespace rhea {
 namespace {
 
-bool can_share_weights(const Model& trained) {
-  const auto has_adapter = [](const Linear& linear) { return linear.addition != nullptr; };
-  // A shard is a full matrix only after gather_weights(), which suspends the hooks that would all-gather and free it.
-  const bool has_shards = trained.has_outer_hooks() && std::ranges::any_of(trained.parameters(), is_frozen_shard);
-  return std::ranges::any_of(trained.linears(), has_adapter) && !has_shards;
+bool has_adapted_layers(const Model& model) {
+  return std::ranges::any_of(model.linears(), [](const Linear& linear) { return linear.addition != nullptr; });
+}
+
+// A shard is a full matrix only after gather_weights(), which suspends the hooks that would all-gather and free it.
+bool has_whole_frozen_weights(const Model& model) {
+  return !model.has_outer_hooks() || std::ranges::none_of(model.parameters(), is_frozen_shard);
+}
+
+std::unique_ptr<Model> load_beside(const Pretrained& base, const Model& trained, std::span<const std::int32_t> trained_tokens,
+                                   bool shares_weights, at::Device device) {
+  Pretrained unrounded = base;
+  unrounded.qat_type.clear();  // the token rows come first
+  // In a 16-bit compute dtype, a GPU would round the weights that QAT has yet to quantize.
+  const at::ScalarType load_dtype = base.qat_type.empty() ? trained.compute_dtype() : at::kFloat;
+  auto model = shares_weights ? load_model_sharing(unrounded, trained)
+                              : load_model(unrounded, load_dtype, device, trained.shape().max_seq_len);
+  model->set_compute_dtype(trained.compute_dtype());
+  match_int16_matmuls(*model, trained);
+  train_tokens(*model, base, trained_tokens);
+  quantize_as_trained(*model, base);
+  return model;
 }
 
 }  // namespace
 
 std::unique_ptr<Model> load_frozen_model(const Pretrained& base, const Model& trained,
                                          std::span<const std::int32_t> trained_tokens) {
-  Pretrained unrounded = base;
-  unrounded.qat_type.clear();  // the token rows come first
-  // In a 16-bit compute dtype, a GPU would round the weights that QAT has yet to quantize.
-  const at::ScalarType load_dtype = base.qat_type.empty() ? trained.compute_dtype() : at::kFloat;
-  auto model = can_share_weights(trained) ? load_model_sharing(unrounded, trained)
-                                          : load_model(unrounded, load_dtype, trained.device(), trained.shape().max_seq_len);
-  model->set_compute_dtype(trained.compute_dtype());
-  match_int16_matmuls(*model, trained);
-  train_tokens(*model, base, trained_tokens);
-  quantize_as_trained(*model, base);
+  const bool shares_weights = has_adapted_layers(trained) && has_whole_frozen_weights(trained);
+  return load_beside(base, trained, trained_tokens, shares_weights, trained.device());
+}
+
+std::unique_ptr<Model> load_sharded_reference(const Pretrained& base, const Model& trained,
+                                              std::span<const std::int32_t> trained_tokens) {
+  const Sharding* sharding = trained.sharding();
+  if (sharding == nullptr || !sharding->shards_frozen_models) {
+    return load_frozen_model(base, trained, trained_tokens);
+  }
+  sharding->layout.full_weights->release();  // a gathered copy must not be shared
+  auto model = load_beside(base, trained, trained_tokens, /*shares_weights=*/has_adapted_layers(trained), at::kCPU);
+  shard_frozen_model(*model, sharding->groups, trained.device(), &trained);
   return model;
+}
+
+std::unique_ptr<Model> load_base_to_evaluate(const Pretrained& base, const Model& trained,
+                                             std::span<const std::int32_t> trained_tokens) {
+  if (stays_sharded_to_evaluate(trained)) {
+    return load_sharded_reference(base, trained, trained_tokens);
+  }
+  if (std::ranges::any_of(trained.parameters(), is_frozen_shard)) {
+    gather_weights(trained.sharding()->layout);  // so that both have one copy
+  }
+  return load_frozen_model(base, trained, trained_tokens);
+}
+
+std::unique_ptr<Model> load_unshared_model(const Pretrained& source, const Model& trained) {
+  return load_beside(source, trained, {}, /*shares_weights=*/false, trained.device());
 }
 
 }  // namespace rhea

@@ -3,44 +3,52 @@
 #include "rhea/config/finetune_config.h"
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
+#include "rhea/distributed/mesh.h"
 #include "rhea/distributed/world.h"
 #include "rhea/finetune/chat_tokens.h"
 #include "rhea/finetune/finetuned_model.h"
 #include "rhea/parallel/exchange.h"
 #include "rhea/parallel/frozen_weights.h"
+#include "rhea/parallel/sharding.h"
 #include "rhea/pretrained/finetune_run.h"
 #include "rhea/pretrained/provenance.h"
 #include "rhea/pretrained/quantization/fake_quantization.h"
 #include "rhea/train/build.h"
+#include "rhea/train/memory/inference_plan.h"
 #include "rhea/train/memory/memory_check.h"
 
 #include <algorithm>
 
 namespace rhea {
+namespace {
 
-void check_adapter_layout(const Model& model, const FinetuneConfig& config) {
-  const ParallelismConfig& parallelism = config.parallelism;
-  const auto has_dora = [](const Linear& linear) { return linear.addition && linear.addition->magnitude; };
-  if (parallelism.tensor_parallel_degree > 1 && std::ranges::any_of(model.linears(), has_dora)) {
-    fail_usage("DoRA cannot be used with parallelism.tensor_parallel_degree > 1: it needs the norms of full weight rows");
+void check_and_plan_memory(Model& model, const FinetuneConfig& config, const World& world) {
+  const RunPlace place = place_of_model(world, model);
+  check_memory(config, model, place);
+  Sharding* sharding = model.sharding();
+  if (sharding == nullptr) {
+    return;
   }
-  if (config.training.mixed_precision_param == "int8" && std::ranges::any_of(model.linears(), has_dora)) {
-    fail_usage("DoRA cannot be used with the precision int8: such layers have no int8 matmuls. Use auto");
+  const InferencePlan inference = plan_inference(config, model, place);
+  sharding->peers = &world.group();
+  sharding->shards_frozen_models = sharding->layout.is_sharded() && shards_frozen_weights(config, world.device());
+  sharding->gathers_to_sample = inference.gathers_to_sample;
+  sharding->gathers_to_evaluate = inference.gathers_to_evaluate;
+  if (inference.has_shards) {
+    log_info("inference: {} (parallelism.inference_weights)", describe_inference(inference, config));
   }
-  for (const Linear& linear : model.linears()) {
-    if (linear.split == TensorSplit::kRowwise && linear.weight->blocks) {  // throws if a slice cuts a block
-      narrow_columns(linear.weight->weight(), rows_of_part(linear.weight->shape[1], 0, parallelism.tensor_parallel_degree),
-                     linear.weight->name);
-    }
+  const bool samples_slowly = !inference.gathers_to_sample && config.parallelism.tensor_parallel_degree == 1;
+  if (config.unsharded_models().generates && samples_slowly && world.rank() == 0) {
+    log_warning(
+        "each sampled token all-gathers the whole model. With parallelism.tensor_parallel_degree, sampling is much faster");
   }
 }
 
-PreparedModel prepare_model(Model& model, const FinetuneConfig& config, const World& world, const Mesh& mesh,
-                            const Pretrained& base, const Provenance& plan) {
-  PreparedModel prepared = configure_model(model, config, world, mesh);
+void load_for_training(Model& model, const Layout& layout, const FinetuneConfig& config, const World& world,
+                       const Pretrained& base, const Provenance& plan) {
   // Ranks that keep only shards take them from the mapped file, so the full model is never on a device.
   const bool is_full = config.adapter.is_none();
-  const bool keeps_shards = prepared.layout.is_sharded() && (is_full || shards_frozen_weights(config, world.device()));
+  const bool keeps_shards = layout.is_sharded() && (is_full || shards_frozen_weights(config, world.device()));
   const at::Device device = keeps_shards ? at::kCPU : world.device();
   if (is_full || config.result.dtype != "auto") {  // the result is made of the stored values
     load_weights(model, base, device);
@@ -50,7 +58,7 @@ PreparedModel prepare_model(Model& model, const FinetuneConfig& config, const Wo
   load_adapter(model, base, /*verifies_base=*/world.rank() == 0);  // an existing adapter is trained further
   // Reading a large base takes some ranks longer than the timeout of a collective.
   world.wait_for_all();
-  check_memory(config, model, world);
+  check_and_plan_memory(model, config, world);
   const TensorTypes qat_types =
       plan.qat_type.empty() ? TensorTypes() : gguf_tensor_types(base, gguf_file_type(plan.qat_type).type);
   require_finer_weights(model, qat_types);
@@ -72,8 +80,46 @@ PreparedModel prepare_model(Model& model, const FinetuneConfig& config, const Wo
     move_shards(model, world.device());
   }
   if (is_full) {
-    close_sharded_matrices(prepared.layout);
+    close_sharded_matrices(layout);
   }
+}
+
+}  // namespace
+
+void check_adapter_layout(const Model& model, const FinetuneConfig& config) {
+  const ParallelismConfig& parallelism = config.parallelism;
+  const auto has_dora = [](const Linear& linear) { return linear.addition && linear.addition->magnitude; };
+  if (parallelism.tensor_parallel_degree > 1 && std::ranges::any_of(model.linears(), has_dora)) {
+    fail_usage("DoRA cannot be used with parallelism.tensor_parallel_degree > 1: it needs the norms of full weight rows");
+  }
+  if (config.training.mixed_precision_param == "int8" && std::ranges::any_of(model.linears(), has_dora)) {
+    fail_usage("DoRA cannot be used with the precision int8: such layers have no int8 matmuls. Use auto");
+  }
+  for (const Linear& linear : model.linears()) {
+    if (linear.split == TensorSplit::kRowwise && linear.weight->blocks) {  // throws if a slice cuts a block
+      narrow_columns(linear.weight->weight(), rows_of_part(linear.weight->shape[1], 0, parallelism.tensor_parallel_degree),
+                     linear.weight->name);
+    }
+  }
+}
+
+PreparedModel prepare_model(Model& model, const FinetuneConfig& config, const World& world, const Mesh& mesh,
+                            const Pretrained& base, const Provenance& plan) {
+  PreparedModel prepared = configure_model(model, config, world, mesh);
+  load_for_training(model, prepared.layout, config, world, base, plan);
+  return prepared;
+}
+
+// One process has no layers to exchange, and all-reduces its gradients after the backward pass.
+PreparedModel prepare_model(Model& model, const FinetuneConfig& config, const World& world, const ParallelGroups& groups,
+                            const Pretrained& base, const Provenance& plan) {
+  if (world.size() == 1) {
+    PreparedModel prepared = prepare_model(model, config, world, Mesh(world.ranks(), {}), base, plan);
+    prepared.layout = Layout(groups.ranks);
+    return prepared;
+  }
+  PreparedModel prepared = configure_model(model, config, world, groups);
+  load_for_training(model, prepared.layout, config, world, base, plan);
   return prepared;
 }
 

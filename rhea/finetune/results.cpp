@@ -1,6 +1,7 @@
 #include "rhea/finetune/results.h"
 
 #include "rhea/checkpoint/safetensors.h"
+#include "rhea/checkpoint/spill.h"
 #include "rhea/config/recipes/indexed_config.h"
 #include "rhea/config/spec/run_spec.h"
 #include "rhea/core/error.h"
@@ -23,6 +24,7 @@
 #include "rhea/parallel/frozen_weights.h"
 #include "rhea/parallel/full_weights.h"
 #include "rhea/parallel/layout.h"
+#include "rhea/parallel/sharding.h"
 #include "rhea/pretrained/added_parameters.h"
 #include "rhea/pretrained/pretrained.h"
 #include "rhea/pretrained/result_checksums.h"
@@ -34,21 +36,10 @@
 #include "rhea/train/run_log.h"
 #include "rhea/train/training_state.h"
 
-#include <ATen/ops/from_file.h>
-
 #include <algorithm>
 
 namespace rhea {
 namespace {
-
-// Returns a copy whose memory is a file, so that the kernel can page it out.
-at::Tensor spill(const at::Tensor& tensor, const std::filesystem::path& path) {
-  const at::Tensor values = tensor.cpu().contiguous();
-  write_file(path, {static_cast<const char*>(values.const_data_ptr()), values.nbytes()});
-  const at::Tensor mapped = at::from_file(path.string(), /*shared=*/false, values.numel(), values.options());
-  std::filesystem::remove(path);
-  return mapped.view(values.sizes());
-}
 
 // All-gathers one parameter at a time, in fp32, into a file-backed model on rank 0, whose memory it need not fit into.
 // gather_weights() would round to the compute dtype.
@@ -59,7 +50,7 @@ std::unique_ptr<Model> gather_master_weights(const FinetuneConfig& config, const
   for (std::size_t i = 0; i < full->parameters().size(); ++i) {
     const at::Tensor values = gather_parameter(model, model.parameters()[i], parts.layout);
     if (parts.world.rank() == 0) {
-      full->parameters()[i].tensor = values.dim() > 1 ? spill(values, scratch) : values.cpu();
+      full->parameters()[i].tensor = values.dim() > 1 ? spill_to_file(values, scratch) : values.cpu();
     }
   }
   return full;
@@ -72,7 +63,9 @@ std::unique_ptr<Model> gather_for_saving(const FinetuneConfig& config, const Pre
   if (config.adapter.is_none() && (parts.layout.is_sharded() || has_added_parameters)) {
     return gather_master_weights(config, base, parts);
   }
-  if (!evaluates && std::ranges::any_of(parts.state.model.parameters(), is_frozen_shard)) {
+  const bool gathers_to_evaluate = evaluates && !stays_sharded_to_evaluate(parts.state.model);
+  if (!gathers_to_evaluate && std::ranges::any_of(parts.state.model.parameters(), is_frozen_shard)) {
+    parts.layout.full_weights->release();
     parts.layout.full_weights->gather(parts.layout, at::kCPU);  // the base may not fit on one device
   } else {
     gather_weights(parts.layout);
@@ -140,6 +133,19 @@ SavedModel save_model(const FinetuneConfig& config, const Pretrained& base, cons
   return {.gathered = std::move(gathered), .model = &model};
 }
 
+// Returns false if a signal came.
+bool compare_saved_model(const FinetuneConfig& config, const Pretrained& base, const FinetuneParts& parts, Model& saved,
+                         HeldOutEvaluator& evaluator) {
+  parts.world.group().barrier();  // saving takes rank 0 long
+  Model& trained = parts.state.model;
+  if (!stays_sharded_to_evaluate(trained)) {
+    return evaluator.compare_and_print({config, base, *load_frozen_model(base, trained), saved});
+  }
+  release_weights(parts.layout);
+  move_replicated(trained, parts.world.device());  // an adapter was saved from the host
+  return evaluator.compare_and_print({config, base, *load_sharded_reference(base, trained), trained});
+}
+
 }  // namespace
 
 void write_unscored_results(const FinetuneConfig& config, const Pretrained& base, const FinetuneParts& parts,
@@ -176,8 +182,7 @@ void write_results(const FinetuneConfig& config, const Pretrained& base, const F
   Model& model = *saved.model;
   bool lacks_scores = false;
   if (evaluates) {
-    parts.world.group().barrier();  // saving takes rank 0 long
-    lacks_scores = !evaluator.compare_and_print({config, base, *load_frozen_model(base, parts.state.model), model});
+    lacks_scores = !compare_saved_model(config, base, parts, model, evaluator);
   } else if (parts.world.rank() == 0) {
     show_without_scores(config, base, parts, model);
   }

@@ -22,12 +22,14 @@
 #include "rhea/finetune/advice/next_run.h"
 #include "rhea/finetune/comparison/checks.h"
 #include "rhea/finetune/comparison/executor.h"
+#include "rhea/finetune/comparison/sharded_models.h"
 #include "rhea/finetune/grpo/reward_sum.h"
 #include "rhea/finetune/grpo/run_reward.h"
 #include "rhea/finetune/selection/selection_files.h"
 #include "rhea/inference/grammar/response_shape.h"
 #include "rhea/metrics/own_scores.h"
 #include "rhea/metrics/run_files.h"
+#include "rhea/parallel/lockstep.h"
 #include "rhea/pretrained/inference_defaults.h"
 #include "rhea/pretrained/integer_inference.h"
 #include "rhea/train/mixed_precision.h"
@@ -183,7 +185,8 @@ class LoadingHost : public ModelHost {
         models_(models),
         world_(&world),
         schema_(read_schema_setting(config.eval.schema, "eval.schema")),
-        dtype_name_(world.device().is_cuda() ? config.eval.dtype : resolve_precision(config.eval.dtype, at::kCPU)) {
+        dtype_name_(world.device().is_cuda() ? config.eval.dtype : resolve_precision(config.eval.dtype, at::kCPU)),
+        sharded_(config, candidates, world, dtype_name_) {
     load_teacher();
     if (world.rank() == 0) {
       reward_ = build_run_reward(config, candidates.front().task, *models.front().model.runs);
@@ -218,7 +221,12 @@ class LoadingHost : public ModelHost {
 
   void use_weights(const ComparedModel& compared, const Work& work) override {
     const EvalSection& eval = config_->eval;
-    const auto model = load_for_inference(compared.model.source, dtype_name_, world_->device(), eval.context);
+    std::unique_ptr<Model> whole;
+    Model* model = sharded_.find(compared.model.source);
+    if (model == nullptr) {
+      whole = load_for_inference(compared.model.source, dtype_name_, world_->device(), eval.context);
+      model = whole.get();
+    }
     const MixedPrecision precision(eval.dtype, *model, world_->device());
     const ComparedModel& trained = models_.size() > eval.models.size() ? models_.back() : compared;
     std::optional<IntegerInference> integers;
@@ -254,12 +262,18 @@ class LoadingHost : public ModelHost {
   }
 
   [[nodiscard]] const Reward* reward() const override { return reward_ ? &*reward_ : nullptr; }
+  [[nodiscard]] const ShardedModels& sharded() const { return sharded_; }
 
  private:
   void load_teacher() {
     EvalConfig config = *config_;
     const at::ScalarType dtype = inference_dtype(dtype_name_, candidates_.front().source, world_->device());
-    const auto load = [&] { teacher_ = load_eval_teacher(config, candidates_, dtype, world_->device()); };
+    const auto load = [&] {
+      teacher_ = load_eval_teacher(config, candidates_, dtype, sharded_.is_used() ? at::kCPU : world_->device());
+      if (teacher_ && sharded_.is_used()) {
+        sharded_.shard(*teacher_);
+      }
+    };
     if (!config.eval.teacher.empty()) {
       load();
     } else if (repeats_run(config, models_)) {
@@ -338,6 +352,7 @@ class LoadingHost : public ModelHost {
   const World* world_;
   std::string schema_;
   std::string dtype_name_;
+  ShardedModels sharded_;
   std::unique_ptr<Model> teacher_;
   std::optional<std::string> teacher_failure_;
   std::string precision_;  // of the model that was loaded last
@@ -354,8 +369,11 @@ Results score_models(const EvalConfig& config, std::span<const Candidate> candid
   const ResultDetails details{.are_rivals = config.eval.models.size() > 1,
                               .main_metric = chosen_main_metric(config, std::span(models).last(config.eval.models.size())),
                               .compares_with_base = candidates.size() > config.eval.models.size()};
-  Results results =
-      execute_comparison(models, host, details, {.runs_checks = world.rank() == 0, .checks_start = config.eval.with_base});
+  Results results;
+  run_in_lockstep(host.sharded().all(), [&] {
+    results =
+        execute_comparison(models, host, details, {.runs_checks = world.rank() == 0, .checks_start = config.eval.with_base});
+  });
   if (results.models().empty() && world.rank() == 0) {
     fail("the evaluation was interrupted");
   }

@@ -20,6 +20,7 @@
 #include "rhea/finetune/selection/held_out_scorer.h"
 #include "rhea/inference/cache_size.h"
 #include "rhea/parallel/layout.h"
+#include "rhea/parallel/lockstep.h"
 #include "rhea/pretrained/finetune_run.h"
 #include "rhea/pretrained/integer_inference.h"
 #include "rhea/train/checkpointer.h"
@@ -99,7 +100,7 @@ class RunHost : public ModelHost {
  private:
   std::vector<Outcome> score_start(const ComparedModel& start) {
     const bool has_own_tokens = start.task.matching.origin->has_own_tokens;
-    if (models_ != nullptr && (!has_own_tokens || scorer_->omitted().texts > 0)) {
+    if (models_ != nullptr && !has_own_tokens) {
       scorer_->score_base(models_->untuned);
     }
     if (!has_own_tokens) {
@@ -248,13 +249,22 @@ Results compare_run(HeldOutScorer& scorer, const ShippedAnswers& answers, const 
     return true;
   };
   Results results;
-  const auto execute = [&] {
+  const auto compare = [&] {
     details.compares_with_base = true;
     details.main_metric = answers.main_metric;
     results = execute_comparison(std::array{start, tuned}, host, details, {.runs_checks = world.rank() == 0});
     if (world.rank() == 0 && models != nullptr && !results.models().empty() && scorer.omitted().texts > 0) {
       add_mixed_in_texts(scorer, std::array{start, tuned}, host, results);
     }
+  };
+  const auto execute = [&] {
+    if (models != nullptr && scorer.omitted().texts > 0) {
+      scorer.score_base(models->untuned);  // validates it in its layout, so not in lockstep
+      if (scorer.base().outcomes.empty()) {
+        return false;
+      }
+    }
+    run_in_lockstep(models != nullptr ? models->both() : std::vector<Model*>(), compare);
     return !results.models().empty();
   };
   return is_stopped_during(world.group(), prepare) || is_stopped_during(world.group(), execute) ? Results() : results;

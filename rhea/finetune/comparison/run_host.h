@@ -13,6 +13,8 @@ struct RunModels {
   const Pretrained& base;
   Model& untuned;
   Model& tuned;  // only rank 0 runs it
+
+  [[nodiscard]] std::vector<Model*> both() const { return {&untuned, &tuned}; }
 };
 
 Comparison plan_comparison(const FinetuneConfig& config);

@@ -9,16 +9,21 @@
 #include "rhea/core/log.h"
 #include "rhea/core/printable.h"
 #include "rhea/data/loader/batch.h"
+#include "rhea/distributed/mesh.h"
+#include "rhea/distributed/world.h"
 #include "rhea/eval/scores/teacher_kl.h"
 #include "rhea/finetune/base_model.h"
 #include "rhea/finetune/plan/finetune_plan.h"
 #include "rhea/ops/device/host_copy.h"
+#include "rhea/parallel/sharding.h"
 #include "rhea/pretrained/adapter.h"
 #include "rhea/pretrained/described_model.h"
 #include "rhea/pretrained/inference_defaults.h"
 #include "rhea/pretrained/provenance.h"
 #include "rhea/tokenizers/tokenizer.h"
+#include "rhea/train/build.h"
 #include "rhea/train/checkpointer.h"
+#include "rhea/train/memory/finetune_plan.h"
 #include "rhea/train/mixed_precision.h"
 #include "rhea/train/run/protect_inputs.h"
 #include "rhea/train/run_folder.h"
@@ -26,6 +31,20 @@
 #include <algorithm>
 
 namespace rhea {
+namespace {
+
+void set_up_teacher(Model& teacher, const DistillConfig& config, const Pretrained& source, at::Device device) {
+  const MixedPrecision precision(config.training.mixed_precision_param, teacher, device);
+  log_info("teacher {}: {} parameters", source.name, with_thousands(teacher.num_parameters()));
+}
+
+std::unique_ptr<Model> load_teacher_on_host(const DistillConfig& config, const Pretrained& source, at::Device device) {
+  auto teacher = load_model(source, at::kFloat, at::kCPU, config.training.seq_len);
+  set_up_teacher(*teacher, config, source, device);
+  return teacher;
+}
+
+}  // namespace
 
 Pretrained open_teacher(const FinetuneConfig& config, const Tokenizer& tokenizer, bool needs_weights) {
   const std::string name = config.teacher();
@@ -44,16 +63,31 @@ Pretrained open_teacher(const FinetuneConfig& config, const Tokenizer& tokenizer
 
 std::unique_ptr<Model> load_teacher(const DistillConfig& config, const Pretrained& source, at::Device device) {
   auto teacher = load_for_inference(source, config.training.mixed_precision_param, device, config.training.seq_len);
-  const MixedPrecision precision(config.training.mixed_precision_param, *teacher, device);
-  log_info("teacher {}: {} parameters", source.name, with_thousands(teacher->num_parameters()));
+  set_up_teacher(*teacher, config, source, device);
   return teacher;
 }
 
 std::unique_ptr<Model> build_teacher(const FinetunePlan& plan, DistillConfig& config) {
-  auto teacher = load_teacher(config, plan.teacher(), plan.world().device());
+  const World& world = plan.world();
+  const bool is_sharded =
+      world.size() > plan.mesh().size(kDataParallelReplicate) && shards_frozen_weights(config, world.device());
+  auto teacher = is_sharded ? load_teacher_on_host(config, plan.teacher(), world.device())
+                            : load_teacher(config, plan.teacher(), world.device());
   require_embeddings(plan.dataset(), plan.tokenizer(), *teacher);
-  config.extra_weight_bytes = teacher_bytes(*teacher);
+  plan_teacher_memory(*teacher, config);
+  if (is_sharded) {
+    world.wait_for_all();
+    // FSDP over all ranks of a copy of the student suits any family and any number of heads.
+    ProcessGroup& shards = plan.mesh().flattened_group({kDataParallelShard, kExpertParallel, kContextParallel, kTensorParallel});
+    shard_frozen_model(*teacher, {world.group(), shards, plan.mesh().group(kDataParallelReplicate)}, world.device());
+    freeze_adapter(*teacher);
+  }
   return teacher;
+}
+
+void plan_teacher_memory(const Model& teacher, FinetuneConfig& config) {
+  config.extra_weight_bytes = teacher_bytes(teacher);
+  config.extra_gathered_bytes = gathered_at_once(teacher, config.extra_weight_bytes);
 }
 
 std::string checked_fingerprint(const Pretrained& teacher, const RunFolder& folder, std::string fingerprint) {

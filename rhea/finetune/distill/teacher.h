@@ -1,4 +1,4 @@
-// The teacher of a distillation: a frozen model with the student's vocabulary, whole on every rank.
+// The teacher of a distillation: a frozen model with the student's vocabulary.
 #pragma once
 
 #include "rhea/config/recipes/distill_config.h"
@@ -18,7 +18,8 @@ class RunFolder;
 
 inline constexpr const char* kTeacherFingerprintName = "teacher_fingerprint.txt";  // in a checkpoint
 
-// Loads the plan's teacher, and enters its memory into the plan's config. Call it before build_model().
+// Loads the plan's teacher, and enters its memory into the plan's config. Call it before build_model(). If the run shards
+// its frozen weights, the teacher is sharded by FSDP, and all ranks must run it together.
 std::unique_ptr<Model> build_teacher(const FinetunePlan& plan, DistillConfig& config);
 
 // Opens distill.teacher. Throws UsageError if its vocabulary is not that of `tokenizer`, or if the run would overwrite it.
@@ -36,6 +37,9 @@ void pin_teacher(const Pretrained& teacher, const RunFolder& folder, Checkpointe
 // Returns the memory of its weights and of a block of its logits, for FinetuneConfig::extra_weight_bytes. Weights that are not
 // loaded count as 16-bit.
 std::int64_t teacher_bytes(const Model& teacher);
+
+// Internal: enters the memory of a teacher that is not sharded yet into the config.
+void plan_teacher_memory(const Model& teacher, FinetuneConfig& config);
 
 // The KL divergence per target token. Its metrics are both directions. The teacher must outlive the objective.
 Objective distillation_objective(const DistillationConfig& config, Model& teacher);

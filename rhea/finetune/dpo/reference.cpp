@@ -10,14 +10,17 @@
 #include "rhea/distributed/world.h"
 #include "rhea/finetune/dpo/pair_batch.h"
 #include "rhea/finetune/frozen_model.h"
+#include "rhea/parallel/lockstep.h"
 #include "rhea/pretrained/provenance.h"
 #include "rhea/train/run/bookkeeping.h"
+#include "rhea/train/run/first_rank.h"
 
 #include <ATen/ops/arange.h>
 #include <ATen/ops/zeros.h>
 #include <c10/core/GradMode.h>
 
 #include <algorithm>
+#include <array>
 #include <limits>
 #include <unordered_set>
 
@@ -98,7 +101,9 @@ std::filesystem::path reference_cache_file(const DpoConfig& config, const Pretra
   constexpr std::int64_t kProbeTokens = 64, kStride = 257;
   const at::Tensor ids = at::arange(std::min(kProbeTokens, config.training.seq_len), at::kLong).unsqueeze(0).to(model.device());
   const at::Tensor tokens = ids.mul(kStride).remainder(model.shape().vocab_size);
-  const at::Tensor probe = model.token_logprobs({.tokens = tokens, .document_starts = {}}, tokens).cpu().contiguous();
+  at::Tensor probe;
+  run_in_lockstep(std::array{&model},
+                  [&] { probe = model.token_logprobs({.tokens = tokens, .document_starts = {}}, tokens).cpu().contiguous(); });
   std::string identity =
       fmt::format("{} {} {} {} {} {}", plan.base_fingerprint, plan.data_fingerprint, config.training.mixed_precision_param,
                   config.training.seq_len, config.training.share_prefixes, base.config.empty() ? "" : read_file(base.config));
@@ -112,10 +117,13 @@ std::filesystem::path reference_cache_file(const DpoConfig& config, const Pretra
 // Every rank walks the same rows and ends with all values. Rows that the cache lacks are computed in turns.
 class ReferencePass {
  public:
-  ReferencePass(Model& model, ProcessGroup& ranks, std::filesystem::path file, SequenceKeys needed)
-      : model_(&model), ranks_(&ranks), file_(std::move(file)), missing_(std::move(needed)), total_(std::ssize(missing_)) {
-    const bool reads = ranks.rank() == 0 && std::filesystem::exists(file_);
-    cache_ = parse_logprobs(all_gather(ranks, reads ? read_file(file_) : "").front());
+  ReferencePass(Model& model, const World& world, std::filesystem::path file, SequenceKeys needed)
+      : model_(&model),
+        ranks_(&world.group()),
+        file_(std::move(file)),
+        missing_(std::move(needed)),
+        total_(std::ssize(missing_)) {
+    cache_ = parse_logprobs(on_first_rank(world, [this] { return std::filesystem::exists(file_) ? read_file(file_) : ""; }));
   }
 
   // Returns false if a signal came.
@@ -188,12 +196,14 @@ class ReferencePass {
       most = std::max<std::int64_t>(most, std::ssize(wanted.row.sequences));
     }
     at::Tensor sums = at::zeros({std::ssize(pending_), most}, at::kDouble);
-    if (ranks_->rank() < std::ssize(pending_)) {
-      const PairRow& row = pending_[ranks_->rank()].row;
-      const Microbatch batch = to_microbatch(row.batch, model_->device());
-      const at::Tensor own = sum_by_sequence(model_->token_logprobs(batch.inputs, batch.labels), row.sequences);
-      sums[ranks_->rank()].narrow(0, 0, own.size(0)).copy_(own);
-    }
+    run_in_lockstep(std::array{model_}, [&] {
+      if (ranks_->rank() < std::ssize(pending_)) {
+        const PairRow& row = pending_[ranks_->rank()].row;
+        const Microbatch batch = to_microbatch(row.batch, model_->device());
+        const at::Tensor own = sum_by_sequence(model_->token_logprobs(batch.inputs, batch.labels), row.sequences);
+        sums[ranks_->rank()].narrow(0, 0, own.size(0)).copy_(own);
+      }
+    });
     ranks_->all_reduce(sums, ReduceOp::kSum);
     return sums;
   }
@@ -228,13 +238,12 @@ LogprobTable compute_reference_logprobs(const DpoConfig& config, const Pretraine
     log_info("the loss is plain DPO, without the cross entropy of the chosen responses (dpo.loss)");
   }
   const double start = monotonic_seconds();
-  const auto model = load_frozen_model(base, run.state.model, plan.trained_tokens);
+  const auto model = load_sharded_reference(base, run.state.model, plan.trained_tokens);
   const c10::NoGradGuard no_grad;
   SequenceKeys needed = needed_sequences(run);
   log_info("computing the reference log-probs ({} sequences)", with_thousands(std::ssize(needed)));
   std::filesystem::path file = reference_cache_file(config, base, plan, *model);
-  run.world.wait_for_all();
-  ReferencePass pass(*model, run.world.group(), std::move(file), std::move(needed));
+  ReferencePass pass(*model, run.world, std::move(file), std::move(needed));
   const bool is_complete = pass.add_rows(*first_epoch(run.state.loader)) &&
                            (run.validation == nullptr || pass.add_rows(*first_epoch(*run.validation)));
   run.state.progress.stopped = !is_complete;

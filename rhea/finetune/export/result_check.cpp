@@ -51,11 +51,16 @@ void unmap_frozen_weights(const Model& model) {
   }
 }
 
+std::unique_ptr<Model> load_written_model(const std::filesystem::path& folder, const Model& saved) {
+  const Pretrained source = open_pretrained(folder.string());
+  return folder.filename() == kModelName ? load_unshared_model(source, saved) : load_frozen_model(source, saved);
+}
+
 void check_written_folder(const FinetuneConfig& config, const std::string& name, const ModelProbe& probe, const Model& saved) {
   const std::filesystem::path run = config.job.dump_folder;
   const LogFilter said_before(LogFilter::Drops::kAll);
   unmap_frozen_weights(saved);
-  const auto written = load_frozen_model(open_pretrained((run / name).string()), saved);
+  const auto written = load_written_model(run / name, saved);
   const std::string difference = probe.difference(*written, /*is_rounded=*/name == kModelName || config.model.qat != "none");
   if (difference.empty()) {
     return;

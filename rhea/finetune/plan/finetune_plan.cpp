@@ -162,6 +162,12 @@ TrainableModel build_model(const FinetunePlan& plan) {
   return {std::move(model), std::move(prepared)};
 }
 
+TrainableModel build_model(const FinetunePlan& plan, const ParallelGroups& groups) {
+  auto model = build_model(plan.base(), plan.config().training.seq_len);
+  PreparedModel prepared = prepare_model(*model, plan.config(), plan.world(), groups, plan.base(), plan.provenance());
+  return {std::move(model), std::move(prepared)};
+}
+
 FinetuneParts finetune_parts(RunContext& run) {
   return {run.world, run.layout, run.tokenizer, run.state, run.validation, run.checkpointer, run.log};
 }

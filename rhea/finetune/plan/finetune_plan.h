@@ -36,6 +36,8 @@ class FinetunePlan : public TrainingPlan {
 
 // Loads the base, whose frozen weights stay memory-mapped, and adds an adapter or unfreezes all weights.
 TrainableModel build_model(const FinetunePlan& plan);
+// Does the same over process groups that the caller owns, such as those of a ReplicaMesh.
+TrainableModel build_model(const FinetunePlan& plan, const ParallelGroups& groups);
 
 FinetuneParts finetune_parts(RunContext& run);
 

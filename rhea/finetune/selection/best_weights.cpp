@@ -114,7 +114,7 @@ void BestWeights::load_weights(const std::filesystem::path& checkpoint) {
          checkpoint.string(), folder_.string());
   }
   restore_model(parts_.state, checkpoint, *verified.index);
-  gather_weights(parts_.layout);  // no unsharded copy of the former weights may stay
+  release_weights(parts_.layout);  // no unsharded copy of the former weights may stay
   loaded_checksum_ = weight_checksum(parts_.state.model);
 }
 

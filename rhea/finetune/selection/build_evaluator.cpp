@@ -18,35 +18,15 @@
 #include "rhea/finetune/selection/held_out_scorer.h"
 #include "rhea/finetune/selection/shipped_answers.h"
 #include "rhea/finetune/stop_tokens.h"
-#include "rhea/parallel/frozen_weights.h"
 #include "rhea/parallel/layout.h"
 #include "rhea/pretrained/pretrained.h"
 #include "rhea/train/checkpointer.h"
-#include "rhea/train/memory/memory_check.h"
 #include "rhea/train/training_state.h"
 
 #include <algorithm>
 
 namespace rhea {
 namespace {
-
-// A sharded run was planned without the unsharded model and its base, which each rank holds for the comparison.
-bool fits_unsharded(const FinetuneConfig& config, const FinetuneParts& parts) {
-  const Model& model = parts.state.model;
-  const bool is_full = config.adapter.is_none();
-  const bool has_shards = is_full ? parts.layout.is_sharded() : std::ranges::any_of(model.parameters(), is_frozen_shard);
-  if (!has_shards || !config.training.check_memory) {
-    return true;
-  }
-  const auto parameters = static_cast<double>(model.num_parameters());
-  double state_to_come = 0;  // gradients and optimizer moments, at most
-  for (const Parameter& parameter : model.parameters()) {
-    state_to_come += parameter.is_trained() ? 3.0 * static_cast<double>(parameter.kept().nbytes()) : 0;
-  }
-  const double copies = (is_full ? 2 : 1) * parameters * static_cast<double>(at::elementSize(model.compute_dtype()));
-  state_to_come = all_reduce(parts.world.group(), state_to_come, ReduceOp::kMax);  // all ranks must decide alike
-  return state_to_come + copies <= free_bytes_per_rank(parts.world);
-}
 
 bool can_evaluate(const FinetuneConfig& config, const FinetuneParts& parts) {
   if (!config.eval.enable) {
@@ -60,14 +40,7 @@ bool can_evaluate(const FinetuneConfig& config, const FinetuneParts& parts) {
     }
     return false;
   }
-  if (fits_unsharded(config, parts)) {
-    return true;
-  }
-  if (config.eval.freq > 0) {
-    fail_usage("eval.freq: evaluation needs the unsharded model on each rank, which does not fit in memory. Use validation.freq");
-  }
-  log_warning("the run will not be evaluated, because the unsharded model does not fit in memory. Use rhea eval afterwards");
-  return false;
+  return true;
 }
 
 // Validation by the recipe's metric takes the examples of the evaluation, unless validation.steps sets their number.
@@ -130,7 +103,7 @@ EvaluatorSetup evaluator_setup(const FinetuneConfig& config, const Pretrained& b
           "score lower there");
     }
   }
-  setup.load_base = [&base, &model = parts.state.model] { return load_frozen_model(base, model); };
+  setup.load_base = [&base, &model = parts.state.model] { return load_base_to_evaluate(base, model); };
   if (parts.validation != nullptr) {
     setup.validation_task = [scoring = validation_scoring(config, *parts.validation), &base, parts, keeps_prompts, trained,
                              end_text, responses] {

@@ -8,6 +8,7 @@
 #include "rhea/finetune/selection/final_comparison.h"
 #include "rhea/finetune/selection/length_finder.h"
 #include "rhea/finetune/selection/selection_files.h"
+#include "rhea/parallel/lockstep.h"
 #include "rhea/train/checkpointer.h"
 #include "rhea/train/run_folder.h"
 #include "rhea/train/run_log.h"
@@ -141,9 +142,11 @@ std::string HeldOutEvaluator::compare_with_base(const GeneralAnswers& general) {
 
 bool HeldOutEvaluator::compare_and_print(const RunModels& models) {
   Results results = compare_run(*scorer_, *answers_, &models, {});
-  if (parts_.world.rank() == 0) {
-    print_held_out_answers(results, models, *scorer_);
-  }
+  run_in_lockstep(models.both(), [&] {
+    if (parts_.world.rank() == 0) {
+      print_held_out_answers(results, models, *scorer_);
+    }
+  });
   const std::string text = conclude_run(results, *scorer_, *best_, length_->searches());
   if (parts_.world.rank() == 0) {
     write_model_cards(models.config, models.base, parts_);  // now with scores

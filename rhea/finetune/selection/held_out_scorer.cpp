@@ -15,6 +15,8 @@
 #include "rhea/finetune/selection/few_examples.h"
 #include "rhea/finetune/selection/selection_files.h"
 #include "rhea/inference/cache_size.h"
+#include "rhea/parallel/lockstep.h"
+#include "rhea/parallel/sharding.h"
 #include "rhea/pretrained/integer_inference.h"
 #include "rhea/pretrained/pretrained.h"
 #include "rhea/train/checkpointer.h"
@@ -26,6 +28,7 @@
 
 #include <fmt/ranges.h>
 #include <algorithm>
+#include <array>
 
 namespace rhea {
 namespace {
@@ -161,13 +164,15 @@ bool HeldOutScorer::resumes_on_task_loss() const {
          (history.back().scorer == id_.scorer || history.back().scorer.empty());
 }
 
-std::unique_ptr<IntegerInference> HeldOutScorer::prepare_weights(Model& model) {
+void HeldOutScorer::use_weights(Model& model, const std::function<void()>& work) {
   if (&model == &parts_.state.model) {
-    gather_weights(parts_.layout);
+    gather_to_evaluate(model, parts_.layout);
   }
-  auto integers = use_scoring_precision(model, training_->dataset);
-  precision_ = integers ? integer_precision_name("auto") : precision_name(model);
-  return integers;
+  run_in_lockstep(std::array{&model}, [&] {
+    const auto integers = use_scoring_precision(model, training_->dataset);
+    precision_ = integers ? integer_precision_name("auto") : precision_name(model);
+    work();
+  });
 }
 
 Scoring HeldOutScorer::prepare_scoring(Model& model, const Task& task, const std::string& title, bool generates) {
@@ -183,14 +188,15 @@ Scoring HeldOutScorer::prepare_scoring(Model& model, const Task& task, const std
 
 // Returns no outcomes if a signal came.
 TaskResponses HeldOutScorer::run(Model& model, const Task& task, const std::string& title, bool generates) {
-  const auto int16 = prepare_weights(model);
-  const Scoring scoring = prepare_scoring(model, task, title, generates);
   TaskResponses responses;
-  if (setup_.metric.score && generates) {
-    responses.outcomes = setup_.metric.score(model, scoring).value_or(std::vector<Outcome>());
-  } else {
-    responses = responses_with_confidence(model, scoring);
-  }
+  use_weights(model, [&] {
+    const Scoring scoring = prepare_scoring(model, task, title, generates);
+    if (setup_.metric.score && generates) {
+      responses.outcomes = setup_.metric.score(model, scoring).value_or(std::vector<Outcome>());
+    } else {
+      responses = responses_with_confidence(model, scoring);
+    }
+  });
   if (setup_.metric.compare && !responses.outcomes.empty() && responses.outcomes.size() == base_.outcomes.size()) {
     setup_.metric.compare(responses.outcomes, base_.outcomes);
   }
@@ -200,8 +206,10 @@ TaskResponses HeldOutScorer::run(Model& model, const Task& task, const std::stri
 const ScoredWeights& HeldOutScorer::latest_with_confidence() {
   if (latest_.confidences.empty() && !latest_.outcomes.empty() && !latest_.outcomes.front().generated.empty()) {
     Model& model = parts_.state.model;
-    const auto int16 = prepare_weights(model);
-    TaskResponses again = responses_with_confidence(model, prepare_scoring(model, *task(), "the confidence", /*generates=*/true));
+    TaskResponses again;
+    use_weights(model, [&] {
+      again = responses_with_confidence(model, prepare_scoring(model, *task(), "the confidence", /*generates=*/true));
+    });
     if (std::ranges::equal(again.outcomes, latest_.outcomes, {}, &Outcome::generated, &Outcome::generated)) {
       latest_.confidences = std::move(again.confidences);
     }
@@ -282,7 +290,8 @@ void HeldOutScorer::score_base(Model& base) {
   if (!task() || !base_.outcomes.empty()) {
     return;
   }
-  if (omitted_.texts == 0 || add_validation_loss(base_, base, *parts_.layout.ranks)) {
+  const Layout layout = base.sharding() != nullptr ? base.sharding()->layout : Layout(*parts_.layout.ranks);
+  if (omitted_.texts == 0 || add_validation_loss(base_, base, layout)) {
     base_.outcomes = run(base, *task(), "the base model").outcomes;
   }
 }

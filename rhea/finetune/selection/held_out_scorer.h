@@ -8,8 +8,6 @@
 
 namespace rhea {
 
-class IntegerInference;
-
 // Returns the task of a validation set. Throws UsageError for settings that do not fit it.
 Task held_out_task(const EvaluatorConfig& config, const Pretrained& base, const DataLoader& validation,
                    const Tokenizer& tokenizer, bool keeps_prompts = false, ScoredResponses responses = ScoredResponses::kTrained);
@@ -77,7 +75,7 @@ class HeldOutScorer {
   [[nodiscard]] std::int64_t tokens() const;
 
  private:
-  std::unique_ptr<IntegerInference> prepare_weights(Model& model);
+  void use_weights(Model& model, const std::function<void()>& work);
   Scoring prepare_scoring(Model& model, const Task& task, const std::string& title, bool generates);
   TaskResponses run(Model& model, const Task& task, const std::string& title, bool generates = true);
   bool add_validation_loss(ScoredWeights& scores, Model& model, const Layout& layout);

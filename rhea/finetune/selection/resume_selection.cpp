@@ -327,7 +327,7 @@ bool BestWeights::resume() {
   const bool is_complete = resume_selection();
   if (std::exchange(loaded_checksum_, std::nullopt)) {
     put_back(parts_.state, parts_.checkpointer.start(), own_weights);
-    gather_weights(parts_.layout);
+    release_weights(parts_.layout);
   }
   return is_complete;
 }

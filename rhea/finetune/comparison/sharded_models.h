@@ -1,0 +1,37 @@
+// The models of `rhea eval`, if they are sharded over its ranks (eval.weights).
+#pragma once
+
+#include "rhea/config/eval_config.h"
+#include "rhea/distributed/process_group.h"
+#include "rhea/pretrained/pretrained.h"
+
+#include <map>
+#include <memory>
+#include <span>
+#include <string>
+#include <vector>
+
+namespace rhea {
+
+class World;
+struct Candidate;
+
+// Internal: all are loaded at once, because rank 0 alone decides which of them its checks run.
+class ShardedModels {
+ public:
+  // A collective. It loads nothing if each rank can have the largest model whole.
+  ShardedModels(const EvalConfig& config, std::span<const Candidate> candidates, const World& world, std::string_view dtype);
+
+  [[nodiscard]] bool is_used() const { return !models_.empty(); }
+  [[nodiscard]] Model* find(const Pretrained& source) const;  // null: it is not one of them
+  [[nodiscard]] std::vector<Model*> all() const;
+  // Shards a model that is on the host in the same way.
+  void shard(Model& model) const;
+
+ private:
+  const World* world_;
+  std::shared_ptr<ProcessGroup> this_rank_ = single_rank_group();
+  std::map<std::string, std::unique_ptr<Model>> models_;
+};
+
+}  // namespace rhea
