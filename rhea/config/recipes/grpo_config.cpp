@@ -154,6 +154,11 @@ void GrpoConfig::check_recipe() const {
   if (validation.max_overhead > 0) {
     fail_usage("validation.max_overhead counts tokens, which GRPO does not know before it generates. Use validation.freq");
   }
+  if (grpo.max_turns > 1 && parallelism.tensor_parallel_degree > 1) {
+    fail_usage(
+        "grpo.max_turns > 1 does not work with parallelism.tensor_parallel_degree: its ranks would get the replies at different "
+        "times. Use FSDP");
+  }
   const auto reject = [](bool is_set, std::string_view key, std::string_view reason) {
     if (is_set) {
       fail_usage("{} does not work with grpo, which {}: leave it out", key, reason);

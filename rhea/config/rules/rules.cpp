@@ -44,9 +44,7 @@ const FeatureRules& training_rules() {
       {"rhea grpo", {kPictures}, "only rhea finetune trains on them. dataset.disabled_rules=pictures skips their records"},
       {"rhea grpo", {kReplay}, "grpo.beta keeps its policy near the base"},
       {"rhea grpo", {kDropout, kInt8}, "it must train the same policy that it samples from"},
-      {"rhea grpo",
-       {kTensorParallelism, kPipelineParallelism, kContextParallelism, kExpertParallelism},
-       "it supports data parallelism only"},
+      {"rhea grpo", {kPipelineParallelism, kContextParallelism, kExpertParallelism}, "use FSDP or tensor parallelism"},
 
       {kBf16Weights, {kMuon, kSgd}, "it needs stochastic rounding. Use AdamW or AdamW8bit"},
       {kBf16Weights, {kFloat16}, "loss scaling needs fp32 gradients. Set training.mixed_precision_param=auto"},

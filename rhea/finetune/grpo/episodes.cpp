@@ -94,11 +94,13 @@ EpisodeSampler::~EpisodeSampler() = default;
 
 EpisodeBatch EpisodeSampler::play_and_score(Model& model, std::span<const Rollout> prompts, std::uint64_t seed) const {
   const GrpoSection& grpo = config_->grpo;
-  EpisodePlayer player(model, plan_->tokenizer(), options_, environment_.get());
+  RolloutOptions options = options_;
+  options.engine = sampling_engine(*run_, options.engine);
+  EpisodePlayer player(model, plan_->tokenizer(), options, environment_.get());
   const auto play = [&](std::span<const Rollout> chosen, GroupMembers members) {
     EpisodeBatch batch = player.play(chosen, members, seed);
     show_lines_as_json(*run_, batch.rollouts);
-    score_batch(*reward_, batch);
+    score_once_per_group(run_->context().layout, *reward_, batch);
     return batch;
   };
   const auto penalize_cut_offs = [this](EpisodeBatch& batch) {
@@ -136,7 +138,7 @@ Episodes EpisodeSampler::sample(std::span<const Batch> prompts, const DataPositi
     }
   });
   stop_on_problem(*run_, problem, position);
-  if (is_kl_due() && !own.empty()) {
+  if (is_kl_due()) {
     batch->kl_sum = measure_kl_sum(*plan_, run_->context().state.model, *batch, options_.engine);
   }
   return Episodes(batch);

@@ -1,5 +1,7 @@
 #include "rhea/finetune/grpo/policy_gradients.h"
 
+#include "rhea/core/error.h"
+#include "rhea/core/hash.h"
 #include "rhea/data/loader/batch.h"
 #include "rhea/finetune/frozen_model.h"
 #include "rhea/finetune/grpo/episodes.h"
@@ -154,17 +156,32 @@ ObjectiveSums policy_loss(Model& model, Model* reference, const Microbatch& batc
 }
 
 // The KL metric is divided by the loss's items, which only dapo counts in completion tokens.
-void rescale_metrics_per_token(StepLosses& losses, const EpisodeBatch& batch, ProcessGroup& ranks) {
+void rescale_metrics_per_token(StepLosses& losses, const EpisodeBatch& batch, const Layout& layout) {
   std::int64_t tokens = 0;
   for (const EpisodeDetails& details : batch.details) {
     tokens += sampled_tokens(details);
   }
-  tokens = all_reduce(ranks, tokens, ReduceOp::kSum);
+  tokens = all_reduce(*layout.ranks, layout.reports_loss() ? tokens : 0, ReduceOp::kSum);
   losses.metrics.front().second *= static_cast<double>(losses.global_valid_labels) / static_cast<double>(tokens);
+}
+
+void require_same_rollouts(const EpisodeBatch& episodes, ProcessGroup& tensor) {
+  Xxh64 hash;
+  for (const Rollout& rollout : episodes.rollouts) {
+    hash.update(rollout.tokens.data(), std::span(rollout.tokens).size_bytes());
+    hash.update(&rollout.advantage, sizeof(rollout.advantage));
+  }
+  const std::string own = std::to_string(hash.digest());
+  if (std::ranges::count(all_gather(tensor, own), own) != tensor.size()) {
+    fail("the ranks of a tensor-parallel group have different completions or advantages. EpisodeSampler gives them the same");
+  }
 }
 
 StepLosses gradients_of_episodes(Model& model, Model* reference, const EpisodeBatch& episodes, const GrpoConfig& config,
                                  const Layout& layout, MixedPrecision& precision) {
+  if (layout.tensor != nullptr) {
+    require_same_rollouts(episodes, *layout.tensor);
+  }
   std::vector<RolloutPart> parts = split_rollouts(episodes, config, model);
   parts.resize(all_reduce(*layout.ranks, static_cast<std::int64_t>(parts.size()), ReduceOp::kMax));
   std::int64_t skipped_items = 0, tokens = 0;
@@ -186,9 +203,9 @@ StepLosses gradients_of_episodes(Model& model, Model* reference, const EpisodeBa
   };
   StepLosses losses = compute_gradients(model, microbatches, layout, precision, objective);
   if (reference != nullptr) {
-    rescale_metrics_per_token(losses, episodes, *layout.ranks);
+    rescale_metrics_per_token(losses, episodes, layout);
   }
-  losses.tokens = losses.computed_tokens = tokens;
+  losses.tokens = losses.computed_tokens = layout.reports_loss() ? tokens : 0;
   losses.activation_bytes = 0;  // of a microbatch that may be far from full
   return losses;
 }
@@ -200,7 +217,7 @@ std::unique_ptr<Model> load_reference_model(const GrpoSection& config, const Pre
   if (config.beta == 0) {
     return nullptr;
   }
-  return load_frozen_model(base, policy, plan.trained_tokens);
+  return load_sharded_reference(base, policy, plan.trained_tokens);
 }
 
 StepLosses compute_policy_gradients(Model& model, Model* reference, std::span<const Rollout> rollouts, const GrpoConfig& config,

@@ -14,8 +14,10 @@
 #include "rhea/finetune/grpo/reward_sum.h"
 #include "rhea/finetune/grpo/rollout_steps.h"
 #include "rhea/finetune/selection/reward_floor.h"
+#include "rhea/parallel/lockstep.h"
 
 #include <ATen/ops/zeros.h>
+#include <array>
 
 namespace rhea {
 namespace {
@@ -51,7 +53,9 @@ std::vector<Outcome> play_held_out(Model& model, const Scoring& scoring, RunCont
   const auto play = [&] {
     own = play_task(model, scoring.tokenizer, task, reward, *environment, scoring.options, share).outcomes;
   };
-  stop_on_problem(run, problem_of(play), run.state.loader.position());
+  std::string problem;
+  run_in_lockstep(std::array{&model}, [&] { problem = problem_of(play); });
+  stop_on_problem(run, problem, run.state.loader.position());
   return gather_played(own, task, ranks);
 }
 

@@ -38,6 +38,9 @@ class RolloutMeans {
   void add_all_ranks(ProcessGroup& ranks) {
     const std::string own = dump_json(nlohmann::json(std::exchange(sums_, {})), kNoIndent, InvalidUtf8::kReplace);
     for (const std::string& text : all_gather(ranks, own)) {
+      if (!is_valid_json(text)) {
+        continue;  // of a replica that was lost, so the step will be repeated
+      }
       for (const auto& [name, sums] : parse_json(text).get<Sums>()) {
         add(name, sums[0], sums[1]);
       }
@@ -202,10 +205,12 @@ void RolloutLog::add(const Episodes& episodes, StepTotals& totals) {
   add(episodes.batch(), totals);
 }
 
-void RolloutLog::add(const EpisodeBatch& batch, StepTotals& totals) {
+void RolloutLog::add(const EpisodeBatch& of_group, StepTotals& totals) {
   constexpr std::int64_t kFirstWarning = 3;
   constexpr std::int64_t kWarningInterval = 50;
   constexpr std::int64_t kMostNullSteps = 10;
+  const EpisodeBatch none;
+  const EpisodeBatch& batch = run_->layout.reports_loss() ? of_group : none;
   save(batch);
   ProcessGroup& ranks = *run_->layout.ranks;
   const RolloutMeans means = means_of(batch, ranks);

@@ -1,6 +1,6 @@
 // A prompt is prefilled once per group, unless the model is recurrent. The KV cache uses the memory that is planned for a
-// microbatch's activations. Under FSDP, each rank gathers all weights while it samples. The reference for grpo.beta is never
-// sharded, and shares a LoRA run's frozen weights if those are neither sharded nor rounded by model.qat.
+// microbatch's activations. Under FSDP, each rank gathers all weights while it samples, or one layer at a time if they do not
+// fit. The reference for grpo.beta shares a LoRA run's frozen weights, unless model.qat rounds them.
 //
 // The logged tps counts all tokens of the rollouts, and mfu only the update. Budgets of tokens and FLOPs end a run, but do not
 // shorten its schedule.
@@ -82,8 +82,11 @@ RolloutOptions rollout_options(const GrpoSection& config, const Pretrained& base
 std::vector<Rollout> sample_rollouts(RunContext& run, std::span<const Batch> prompts, const RolloutOptions& options) {
   const std::vector<Rollout> own = prompts_of_step(run, prompts, options.end_tokens);
   std::vector<Rollout> rollouts;
-  with_sampling_model(
-      run, [&](Model& model, std::uint64_t seed) { rollouts = complete_prompts(model, run.tokenizer, own, options, seed); });
+  with_sampling_model(run, [&](Model& model, std::uint64_t seed) {
+    RolloutOptions sized = options;
+    sized.engine = sampling_engine(run, options.engine);
+    rollouts = complete_prompts(model, run.tokenizer, own, sized, seed);
+  });
   show_lines_as_json(run, rollouts);
   return rollouts;
 }

@@ -52,7 +52,7 @@ class RolloutLog {
   void add(const Episodes& episodes, StepTotals& totals);
 
  private:
-  void add(const EpisodeBatch& batch, StepTotals& totals);
+  void add(const EpisodeBatch& of_group, StepTotals& totals);
   void save(const EpisodeBatch& batch) const;
 
   std::int64_t save_freq_;

@@ -7,8 +7,10 @@
 #include "rhea/finetune/grpo/episodes/sampling_steps.h"
 #include "rhea/finetune/plan/finetune_plan.h"
 #include "rhea/inference/cache_size.h"
+#include "rhea/parallel/lockstep.h"
 
 #include <algorithm>
+#include <array>
 #include <cmath>
 #include <numeric>
 
@@ -54,27 +56,9 @@ std::int64_t usual_length(Engine& engine, std::vector<std::vector<std::int32_t>>
   return most;
 }
 
-}  // namespace
-
-std::int64_t measure_completion_limit(RunContext& run, const RolloutOptions& options, std::int64_t most) {
-  constexpr std::int64_t kShortest = 32;
-  constexpr std::int64_t kMultiple = 8;
-  std::int64_t usual = 0;
-  with_sampling_model(run, [&](Model& model, std::uint64_t /*seed*/) {
-    EngineOptions sized = options.engine;
-    sized.cache_tokens = training_cache_tokens(model, sized);
-    Engine engine(model, sized);
-    usual = usual_length(engine, some_prompts(run, options.end_tokens), options.end_tokens, (most + 1) / 2);
-  });
-  usual = all_reduce(*run.layout.ranks, usual, ReduceOp::kMax);
-  return std::min(most, std::max(kShortest, ((2 * usual) + kMultiple - 1) / kMultiple * kMultiple));
-}
-
-double measure_kl_sum(const FinetunePlan& plan, const Model& policy, const EpisodeBatch& batch, EngineOptions options) {
-  const LogFilter said_at_the_start(LogFilter::Drops::kAll);
-  const auto reference = load_frozen_model(plan.base(), policy, plan.provenance().trained_tokens);
-  options.cache_tokens = training_cache_tokens(*reference, options);
-  Engine engine(*reference, options);
+double kl_sum_against(Model& reference, const EpisodeBatch& batch, EngineOptions options) {
+  options.cache_tokens = training_cache_tokens(reference, options);
+  Engine engine(reference, options);
   std::vector<double> sums(batch.size());
   for (std::size_t i = 0; i < batch.size(); ++i) {
     const Rollout& rollout = batch.rollouts[i];
@@ -91,6 +75,30 @@ double measure_kl_sum(const FinetunePlan& plan, const Model& policy, const Episo
   while (engine.step()) {
   }
   return std::reduce(sums.begin(), sums.end());
+}
+
+}  // namespace
+
+std::int64_t measure_completion_limit(RunContext& run, const RolloutOptions& options, std::int64_t most) {
+  constexpr std::int64_t kShortest = 32;
+  constexpr std::int64_t kMultiple = 8;
+  std::int64_t usual = 0;
+  with_sampling_model(run, [&](Model& model, std::uint64_t /*seed*/) {
+    EngineOptions sized = sampling_engine(run, options.engine);
+    sized.cache_tokens = sized.cache_tokens > 0 ? sized.cache_tokens : training_cache_tokens(model, sized);
+    Engine engine(model, sized);
+    usual = usual_length(engine, some_prompts(run, options.end_tokens), options.end_tokens, (most + 1) / 2);
+  });
+  usual = all_reduce(*run.layout.ranks, usual, ReduceOp::kMax);
+  return std::min(most, std::max(kShortest, ((2 * usual) + kMultiple - 1) / kMultiple * kMultiple));
+}
+
+double measure_kl_sum(const FinetunePlan& plan, const Model& policy, const EpisodeBatch& batch, EngineOptions options) {
+  const LogFilter said_at_the_start(LogFilter::Drops::kAll);
+  const auto reference = load_base_to_evaluate(plan.base(), policy, plan.provenance().trained_tokens);
+  double sum = 0;
+  run_in_lockstep(std::array{reference.get()}, [&] { sum = kl_sum_against(*reference, batch, options); });
+  return sum;
 }
 
 }  // namespace rhea

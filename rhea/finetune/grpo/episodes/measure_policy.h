@@ -13,7 +13,7 @@ struct RunContext;
 std::int64_t measure_completion_limit(RunContext& run, const RolloutOptions& options, std::int64_t most);
 
 // Returns the sum over the sampled tokens of the estimate of the KL divergence from the starting model that policy_gradients.h
-// uses. Under FSDP, call gather_weights() first.
+// uses. A collective.
 double measure_kl_sum(const FinetunePlan& plan, const Model& policy, const EpisodeBatch& batch, EngineOptions options);
 
 }  // namespace rhea

@@ -10,10 +10,21 @@
 #include "rhea/distributed/world.h"
 #include "rhea/eval/table_lines.h"
 #include "rhea/finetune/grpo/reward_inputs.h"
+#include "rhea/finetune/grpo/reward_sum.h"
+#include "rhea/inference/cache_size.h"
+#include "rhea/parallel/exchange.h"
+#include "rhea/parallel/full_weights.h"
+#include "rhea/parallel/lockstep.h"
+#include "rhea/parallel/sharding.h"
+#include "rhea/parallel/tensor_parallel.h"
 #include "rhea/pretrained/integer_inference.h"
 #include "rhea/train/run/bookkeeping.h"
 
+#include <ATen/ops/empty.h>
+#include <c10/util/ScopeExit.h>
+
 #include <algorithm>
+#include <array>
 
 namespace rhea {
 namespace {
@@ -55,6 +66,16 @@ std::optional<Batch> truncated_document(const DataLoader& loader, const Batch& b
   return std::nullopt;
 }
 
+// Only FSDP's shards are gathered, so the tensor-parallel groups decode without waiting for each other.
+void with_tensor_parallel_decoding(Model& model, const Layout& layout, const std::function<void()>& decode) {
+  layout.full_weights->release();
+  layout.exchange->gather_all();
+  model.replace_head_matmul(gathering_head_matmul(model, *layout.tensor));
+  const auto restore = c10::make_scope_exit([&model] { model.replace_head_matmul(nullptr); });
+  decode();
+  layout.exchange->reshard();
+}
+
 }  // namespace
 
 std::vector<Rollout> prompts_of_step(const RunContext& run, std::span<const Batch> batches,
@@ -84,12 +105,45 @@ std::vector<Rollout> prompts_of_step(const RunContext& run, std::span<const Batc
 }
 
 void with_sampling_model(RunContext& run, const std::function<void(Model&, std::uint64_t seed)>& sample) {
-  gather_weights(run.layout);  // completions of unequal length cannot meet in collectives
   const std::uint64_t seed =
       stream_key(static_cast<std::uint64_t>(run.config.debug.seed), fmt::format("rollouts of step {}", run.state.progress.step));
   Model& model = run.state.model;
-  const auto int16 = model.compute_dtype() == at::kFloat ? use_scoring_precision(model, run.config.dataset) : nullptr;
-  sample(model, seed);
+  if (run.layout.tensor != nullptr) {
+    with_tensor_parallel_decoding(model, run.layout, [&] { sample(model, seed); });
+    return;
+  }
+  if (model.sharding() == nullptr || model.sharding()->gathers_to_sample) {
+    gather_weights(run.layout);
+  }
+  run_in_lockstep(std::array{&model}, [&] {
+    const auto int16 = model.compute_dtype() == at::kFloat ? use_scoring_precision(model, run.config.dataset) : nullptr;
+    sample(model, seed);
+  });
+}
+
+EngineOptions sampling_engine(const RunContext& run, EngineOptions options) {
+  if (run.layout.tensor != nullptr && options.cache_tokens == 0) {
+    options.cache_tokens = all_reduce(*run.layout.tensor, training_cache_tokens(run.state.model, options), ReduceOp::kMin);
+  }
+  return options;
+}
+
+void score_once_per_group(const Layout& layout, const Reward& reward, EpisodeBatch& batch) {
+  if (layout.tensor == nullptr) {
+    score_batch(reward, batch);
+    return;
+  }
+  const std::string own = layout.tensor->rank() == 0 ? problem_of([&] { score_batch(reward, batch); }) : "";
+  if (const std::string problem = all_gather(*layout.tensor, own).front(); !problem.empty()) {
+    fail("{}", problem);
+  }
+  at::Tensor rewards = at::empty({std::ssize(batch.rollouts)}, at::kDouble);
+  const std::span values(rewards.mutable_data_ptr<double>(), batch.size());
+  std::ranges::transform(batch.rollouts, values.begin(), &Rollout::reward);
+  layout.tensor->broadcast(rewards, /*root=*/0);
+  for (std::size_t i = 0; i < batch.size(); ++i) {
+    batch.rollouts[i].reward = values[i];
+  }
 }
 
 void show_lines_as_json(const RunContext& run, std::span<Rollout> rollouts) {
@@ -103,6 +157,9 @@ std::string problem_of(const std::function<void()>& work) {
   try {
     work();
   } catch (const Error& error) {
+    if (error.status() == kExitPeerLost) {
+      throw;
+    }
     return error.what();
   }
   return {};

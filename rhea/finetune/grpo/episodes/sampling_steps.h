@@ -3,6 +3,7 @@
 
 #include "rhea/data/loader/data_position.h"
 #include "rhea/finetune/grpo/episodes/episode_batch.h"
+#include "rhea/finetune/grpo/rewards.h"
 
 #include <functional>
 
@@ -16,7 +17,8 @@ struct RunContext;
 std::vector<Rollout> prompts_of_step(const RunContext& run, std::span<const Batch> batches,
                                      std::span<const std::int32_t> end_tokens);
 
-// Calls `sample` with the unsharded model in its precision for decoding, and the step's seed. A collective.
+// Calls `sample` with a model that decodes, and the step's seed. A collective. Each rank may decode what it likes, but the ranks
+// of a tensor-parallel group must do the same, with the options of sampling_engine().
 void with_sampling_model(RunContext& run, const std::function<void(Model&, std::uint64_t seed)>& sample);
 
 // Gives a reward a table's cells as JSON, also where the model writes lines.
@@ -27,5 +29,11 @@ std::string problem_of(const std::function<void()>& work);
 
 // If any rank has a problem, saves a checkpoint that resumes at `position`, and throws Error. A collective.
 void stop_on_problem(RunContext& run, const std::string& problem, const DataPosition& position);
+
+// Gives the ranks of a tensor-parallel group the same KV cache, on which the engine's batches depend.
+EngineOptions sampling_engine(const RunContext& run, EngineOptions options);
+
+// As score_batch(). Of a tensor-parallel group, the first rank scores for all.
+void score_once_per_group(const Layout& layout, const Reward& reward, EpisodeBatch& batch);
 
 }  // namespace rhea
