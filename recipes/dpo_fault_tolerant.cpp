@@ -17,10 +17,9 @@ void dpo(const WithReplicas<TunedDpoConfig>& given) {
   const World world = build_world(given);
   const auto config = for_this_replica(given, world.size());
   const FinetunePlan plan(config, world);
-  ReplicaMesh replica_mesh(world, plan.mesh());
-  const DataLoaders loaders = build_loaders(plan);
-  TrainableModel model = build_model(plan);
-  model.layout() = Layout(replica_mesh.groups().ranks);
+  ReplicaMesh replica_mesh(world, plan.mesh(), ReplicaTopology::kHierarchical);
+  const DataLoaders loaders(plan, BatchDimInfo{}, plan.batch_dim());
+  TrainableModel model = build_model(plan, replica_mesh.groups());
   const auto optimizer = build_optimizer(config.optimizer, trained_parameters(*model));
   TrainingRun run(plan, loaders, model, *optimizer);
 

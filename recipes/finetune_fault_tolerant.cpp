@@ -18,10 +18,9 @@ void finetune(const FinetuneReplicaConfig& given) {
   const World world = build_world(given);
   const FinetuneReplicaConfig config = for_this_replica(given, world.size());
   const FinetunePlan plan(config, world);
-  ReplicaMesh replica_mesh(world, plan.mesh());     // the ranks of the current quorum
-  const DataLoaders loaders = build_loaders(plan);  // each quorum divides the global batch anew
-  TrainableModel model = build_model(plan);
-  model.layout() = Layout(replica_mesh.groups().ranks);
+  ReplicaMesh replica_mesh(world, plan.mesh(), ReplicaTopology::kHierarchical);  // the ranks of the current quorum
+  const DataLoaders loaders(plan, BatchDimInfo{}, plan.batch_dim());             // each quorum divides the global batch anew
+  TrainableModel model = build_model(plan, replica_mesh.groups());
   const auto optimizer = build_optimizer(config.optimizer, trained_parameters(*model));
   TrainingRun run(plan, loaders, model, *optimizer);  // restores them when the run resumes
   ReplicaEvaluator evaluator(plan, run, replica_mesh);

@@ -24,11 +24,10 @@ void grpo(const WithReplicas<TunedGrpoConfig>& given) {
   const Reward reward = build_reward(config.grpo);
 
   const FinetunePlan plan(config, world);
-  ReplicaMesh replica_mesh(world, plan.mesh());
-  const DataLoaders loaders = build_loaders(plan);
+  ReplicaMesh replica_mesh(world, plan.mesh(), ReplicaTopology::kHierarchical);
+  const DataLoaders loaders(plan, BatchDimInfo{}, plan.batch_dim());
   const bool has_references = check_references(plan, loaders, reward);
-  TrainableModel model = build_model(plan);
-  model.layout() = Layout(replica_mesh.groups().ranks);
+  TrainableModel model = build_model(plan, replica_mesh.groups());
   const auto reference = load_reference_model(config.grpo, plan.base(), plan.provenance(), *model);
   const auto optimizer = build_optimizer(config.optimizer, trained_parameters(*model));
   TrainingRun run(plan, loaders, model, *optimizer);

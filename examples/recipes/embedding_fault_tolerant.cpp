@@ -17,10 +17,9 @@ void train(const WithReplicas<embedding::EmbeddingConfig>& given) {
   const auto config = for_this_replica(given, world.size());
   const embedding::Pairs pairs = embedding::read_pairs(config.pairs);
   const FinetunePlan plan(config, world, std::ssize(pairs.queries), pairs.hash);
-  ReplicaMesh replica_mesh(world, plan.mesh());
-  const DataLoaders loaders = build_loaders(plan);
-  TrainableModel model = build_model(plan);
-  model.layout() = Layout(replica_mesh.groups().ranks);
+  ReplicaMesh replica_mesh(world, plan.mesh(), ReplicaTopology::kHierarchical);
+  const DataLoaders loaders(plan, BatchDimInfo{}, plan.batch_dim());
+  TrainableModel model = build_model(plan, replica_mesh.groups());
   const embedding::Encoder encoder = embedding::add_encoder(plan, *model, config.dim);
   const auto optimizer = build_optimizer(config.optimizer, trained_parameters(*model));
   TrainingRun run(plan, loaders, model, *optimizer);

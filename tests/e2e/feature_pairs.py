@@ -102,7 +102,7 @@ def implied(names):
 
 
 def ranks_of(names):
-    if implied(names) & {"fine-tuning on replicas", "pretrain_torchft"}:
+    if implied(names) & {"pretrain_torchft"}:
         return 1
     return 2 ** len(implied(names) & {FSDP, TENSOR, PIPELINE, CONTEXT})
 

@@ -24,14 +24,14 @@ pytestmark = [pytest.mark.scalable, pytest.mark.timing]
 class FinetuneJob(Job):
     recipe = "finetune_fault_tolerant"
 
-    def __init__(self, folder, name, settings, replicas=3, network=False, min_replicas=1):
+    def __init__(self, folder, name, settings, replicas=3, network=False, min_replicas=1, ranks=1):
         if network:
             self.host, self.prefixes = NetworkJob.host, NetworkJob.prefixes
         self.folder, self.groups, self.processes, self.launcher, self.min_replicas = (
             pathlib.Path(folder, name),
             replicas,
             [],
-            [],
+            [f"--nproc={ranks}"] if ranks > 1 else [],
             min_replicas,
         )
         self.losses_at_kills = []

@@ -166,7 +166,7 @@ const FeatureRules& replica_rules() {
       {"fine-tuning on replicas", {kNoCheckpoints}, "a replica that rejoins needs a checkpoint of the state that it receives"},
       {"fine-tuning on replicas",
        {kTensorParallelism, kPipelineParallelism, kContextParallelism, kExpertParallelism},
-       "a replica has one process"},
+       "a replica shards its model with FSDP"},
       {"pretrain_torchft",
        {kTensorParallelism, kPipelineParallelism, kContextParallelism, kExpertParallelism},
        "a group has one process"},

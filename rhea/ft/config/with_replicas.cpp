@@ -22,11 +22,8 @@ void adapt_to_replica(TrainConfig& config, const FaultToleranceConfig& replica, 
     share_job_folder(config, replica, ranks);
     return;
   }
-  if (ranks > 1) {
-    fail_usage("a replica of a fine-tune has one process, not {}: start a replica for each instead", ranks);
-  }
   if (config.training.global_batch_size < 0) {
-    config.training.global_batch_size = config.training.local_batch_size * replica.group_size;
+    config.training.global_batch_size = config.training.local_batch_size * replica.group_size * ranks;
   }
 }
 

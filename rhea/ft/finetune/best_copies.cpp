@@ -3,9 +3,13 @@
 #include "rhea/checkpoint/step_folders.h"
 #include "rhea/checkpoint/store.h"
 #include "rhea/checkpoint/write_folder.h"
+#include "rhea/core/error.h"
+#include "rhea/core/failure.h"
 #include "rhea/core/files.h"
 #include "rhea/core/storage.h"
+#include "rhea/distributed/world.h"
 #include "rhea/finetune/selection/selection_files.h"
+#include "rhea/train/run/first_rank.h"
 
 #include <fmt/format.h>
 
@@ -24,41 +28,80 @@ std::string best_copy_name(std::string_view name) {
   return fmt::format("{}{}{}", kBestPrefix, name, kCopySuffix);
 }
 
+// A shard is named like "model-rank3-00001-of-00001.safetensors". The run may have had more ranks when it was written.
+int carrier_of(const std::string& name, int ranks) {
+  constexpr std::string_view kRank = "-rank";
+  const std::size_t at = name.find(kRank);
+  return at == std::string::npos ? 0 : std::stoi(name.substr(at + kRank.size())) % ranks;
+}
+
+// If one rank fails, all throw.
+void on_every_rank(const World& world, const std::function<void()>& work) {
+  const std::string own = failure_of(work).value_or("");
+  world.wait_for_all();
+  if (const std::string problem = std::ranges::max(all_gather(world.group(), own)); !problem.empty()) {
+    fail("{}", problem);
+  }
+}
+
+void copy_best_files(const fs::path& state, const fs::path& folder) {
+  for (const std::string& name : names_in(state)) {
+    if (name.starts_with(kBestPrefix) && name.ends_with(kCopySuffix)) {
+      const std::size_t length = name.size() - kBestPrefix.size() - kCopySuffix.size();
+      retry_storage([&] { copy_contents(state / name, folder / name.substr(kBestPrefix.size(), length)); });
+    }
+  }
+}
+
+void remove_other_steps(const fs::path& best, const fs::path& kept) {
+  for (const std::int64_t step : list_steps(best)) {
+    const fs::path path = best / step_folder_name(step);
+    if (path != kept && !fs::exists(keep_marker(path))) {
+      fs::remove_all(path);
+    }
+  }
+}
+
 }  // namespace
 
-std::map<std::string, std::string> files_of_best_weights(const fs::path& run) {
+std::map<std::string, std::string> files_of_best_weights(const fs::path& run, const World& world) {
   std::map<std::string, std::string> files;
   const std::vector<std::int64_t> steps = list_complete_steps(run / kBestName);
-  if (!steps.empty()) {
-    const fs::path best = run / kBestName / step_folder_name(std::ranges::max(steps));
-    for (const auto& [name, record] : read_checkpoint_index(best).files) {
+  if (steps.empty()) {
+    return files;
+  }
+  const fs::path best = run / kBestName / step_folder_name(std::ranges::max(steps));
+  for (const auto& [name, record] : read_checkpoint_index(best).files) {
+    if (carrier_of(name, world.size()) == world.rank()) {
       files.emplace(best_copy_name(name), read_file(best / name, record.bytes));
     }
+  }
+  if (world.rank() == 0) {
     files.emplace(best_copy_name(kIndexName), read_file(best / kIndexName));
   }
   return files;
 }
 
-void adopt_best_weights(const fs::path& state, const fs::path& run) {
-  const fs::path best = run / kBestName;
+void adopt_best_weights(const fs::path& state, const fs::path& run, const World& world) {
   const fs::path index_copy = state / best_copy_name(kIndexName);
-  std::int64_t step = -1;
-  if (fs::exists(index_copy)) {
-    const CheckpointIndex index = parse_index(read_file(index_copy), index_copy.string());
-    step = index.step;
-    write_folder(best / step_folder_name(step), [&](const fs::path& unfinished) {
-      for (const auto& [name, record] : index.files) {
-        copy_contents(state / best_copy_name(name), unfinished / name);
-      }
-      copy_contents(index_copy, unfinished / kIndexName);
-    });
-  }
-  for (const std::int64_t other : list_steps(best)) {
-    const fs::path path = best / step_folder_name(other);
-    if (other != step && !fs::exists(keep_marker(path))) {
-      fs::remove_all(path);
+  fs::path target;  // on rank 0, if the state has best weights
+  fs::path unfinished;
+  on_every_rank(world, [&] {
+    if (fs::exists(index_copy)) {
+      target = run / kBestName / step_folder_name(parse_index(read_file(index_copy), index_copy.string()).step);
+      retry_storage([&] { unfinished = begin_folder(target); });
     }
-  }
+  });
+  unfinished = on_first_rank(world, [&unfinished] { return unfinished.string(); });
+  on_every_rank(world, [&] { copy_best_files(state, unfinished); });
+  on_every_rank(world, [&] {
+    if (!target.empty()) {
+      finish_folder(unfinished, target);
+    }
+    if (world.rank() == 0) {
+      remove_other_steps(run / kBestName, target);
+    }
+  });
 }
 
 }  // namespace rhea

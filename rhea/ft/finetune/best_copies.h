@@ -1,4 +1,4 @@
-// How a fine-tune's best/ travels with the state to a replica that heals. Replicas of a fine-tune share no folder.
+// The best weights of a fine-tune, as files of the state that a replica sends. Each rank carries those that it has written.
 #pragma once
 
 #include <filesystem>
@@ -7,10 +7,11 @@
 
 namespace rhea {
 
-// Returns the run's best weights as files of a state; none if it has none.
-std::map<std::string, std::string> files_of_best_weights(const std::filesystem::path& run);
+class World;
 
-// Replaces the run's best weights by those in a received state.
-void adopt_best_weights(const std::filesystem::path& state, const std::filesystem::path& run);
+std::map<std::string, std::string> files_of_best_weights(const std::filesystem::path& run, const World& world);
+
+// Replaces the run's own by those in a received state. A collective of the replica's ranks.
+void adopt_best_weights(const std::filesystem::path& state, const std::filesystem::path& run, const World& world);
 
 }  // namespace rhea

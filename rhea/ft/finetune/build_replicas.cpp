@@ -9,6 +9,7 @@
 #include "rhea/ft/config/replica_settings.h"
 #include "rhea/ft/finetune/best_copies.h"
 #include "rhea/optim/optimizer.h"
+#include "rhea/parallel/sharding.h"
 #include "rhea/pretrained/provenance.h"
 #include "rhea/train/mixed_precision.h"
 
@@ -39,10 +40,9 @@ void require_parts_of_replica(const RunContext& run, ReplicaMesh& mesh) {
   if (run.config.training.global_batch_size < 0) {
     fail_usage("build_replicas: the plan needs the config that for_this_replica() returns");
   }
-  if (run.layout.ranks != &mesh.groups().ranks) {
-    fail_usage(
-        "build_replicas: the model does not all-reduce over the replicas. Pass replica_mesh.groups() to build_model(), or in a "
-        "fine-tune, set model.layout() = Layout(replica_mesh.groups().ranks)");
+  const Sharding* sharding = run.state.model.sharding();
+  if (run.layout.ranks != &mesh.groups().ranks || (sharding != nullptr && sharding->layout.ranks != run.layout.ranks)) {
+    fail_usage("build_replicas: the model does not all-reduce over the replicas. Pass replica_mesh.groups() to build_model()");
   }
   if (run.state.loader.options().world != 1) {
     fail_usage("build_replicas: each rank must read the whole step, from DataLoaders(plan, BatchDimInfo{{}}, plan.batch_dim())");
@@ -95,8 +95,10 @@ void heal_with_validation(StepFunctions& functions, RunContext& run, ReplicaMesh
     replay(totals);
     mesh.alone([&run] { validate_if_due(run); });
   };
-  functions.files = [&run] { return files_of_best_weights(run.config.job.dump_folder); };
-  functions.adopt_files = [&run](const std::filesystem::path& state) { adopt_best_weights(state, run.config.job.dump_folder); };
+  functions.files = [&run] { return files_of_best_weights(run.config.job.dump_folder, run.world); };
+  functions.adopt_files = [&run](const std::filesystem::path& state) {
+    adopt_best_weights(state, run.config.job.dump_folder, run.world);
+  };
 }
 
 std::unique_ptr<Replicas> connect_replicas(const ReplicaParts& parts, StepFunctions functions) {

@@ -6,6 +6,7 @@
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/storage.h"
+#include "rhea/distributed/world.h"
 #include "rhea/finetune/grpo/rollout_steps.h"
 #include "rhea/finetune/plan/finetune_plan.h"
 #include "rhea/finetune/selection/selection_files.h"
@@ -69,8 +70,8 @@ void ReplicaEvaluator::evaluate_if_due() {
 
 std::map<std::string, std::string> ReplicaEvaluator::files() const {
   const fs::path run = config_->job.dump_folder;
-  std::map<std::string, std::string> files = files_of_best_weights(run);
-  if (fs::exists(run / kHistoryName)) {
+  std::map<std::string, std::string> files = files_of_best_weights(run, parts_.world);
+  if (parts_.world.rank() == 0 && fs::exists(run / kHistoryName)) {
     files.emplace(kHistoryCopy, read_file(run / kHistoryName));
   }
   return files;
@@ -79,12 +80,12 @@ std::map<std::string, std::string> ReplicaEvaluator::files() const {
 // Leaves the folder as if this replica had trained up to here, and resumes from it.
 void ReplicaEvaluator::adopt(const fs::path& state) {
   const fs::path run = config_->job.dump_folder;
-  adopt_best_weights(state, run);
   if (fs::exists(state / kHistoryCopy)) {
     write_file_atomically(run / kHistoryName, read_file(state / kHistoryCopy));
-  } else {
+  } else if (parts_.world.rank() == 0) {
     fs::remove(run / kHistoryName);
   }
+  adopt_best_weights(state, run, parts_.world);
   parts_.checkpointer.finish(parts_.state, /*run_is_complete=*/false);
   folder_->look_again();
   resume();

@@ -157,13 +157,12 @@ class Replicas::Healing {
     if (!succeeds_on_all_ranks([&] { checkpoint = download_.finish(); })) {
       return;
     }
-    const auto restore = [&] {
-      restore_part(state_, checkpoint);
+    const auto adopt_files = [&] {
       if (replicas_.functions_.adopt_files) {
         replicas_.functions_.adopt_files(checkpoint);
       }
     };
-    if (!succeeds_on_all_ranks(restore)) {
+    if (!succeeds_on_all_ranks([&] { restore_part(state_, checkpoint); }) || !succeeds_on_all_ranks(adopt_files)) {
       replicas_.discard_state();  // which is partly its own and partly the donor's
       return;
     }
