@@ -30,7 +30,7 @@ def write_tokenizer(folder):
     (folder / "tokenizer_config.json").write_text(json.dumps(config))
 
 
-def make_base(folder, seed=0, tied=True, untrained=None, dim=DIM):
+def make_base(folder, seed=0, tied=True, untrained=None, dim=DIM, layers=2, group=1):
     """With untrained="zero" or "alike", the rows of the chat tokens look like those of a base model."""
     folder = pathlib.Path(folder)
     folder.mkdir(parents=True, exist_ok=True)
@@ -40,15 +40,18 @@ def make_base(folder, seed=0, tied=True, untrained=None, dim=DIM):
         rows = tensors[f"{name}.weight"] = random.normal(0, 0.4, (VOCAB, dim))
         if untrained:
             rows[1 : len(SPECIAL)] = 0 if untrained == "zero" else rows[1]
-    for layer in range(2):
+    for layer in range(layers):
         for name in [f"self_attn.{x}_proj" for x in "qkvo"] + [f"mlp.{x}_proj" for x in ("gate", "up", "down")]:
-            tensors[f"model.layers.{layer}.{name}.weight"] = random.normal(0, 0.1, (dim, dim))
+            width = dim // group if name.endswith(("k_proj", "v_proj")) else dim
+            tensors[f"model.layers.{layer}.{name}.weight"] = random.normal(0, 0.1, (width, dim))
         for name in ("input", "post_attention"):
             tensors[f"model.layers.{layer}.{name}_layernorm.weight"] = np.ones(dim)
     save_file({name: x.astype(np.float32) for name, x in tensors.items()}, folder / "model.safetensors", {"format": "pt"})
     config = {"model_type": "llama", "architectures": ["LlamaForCausalLM"], "vocab_size": VOCAB, "hidden_size": dim,
-              "intermediate_size": dim, "num_hidden_layers": 2, "num_attention_heads": 2, "max_position_embeddings": 256,
-              "tie_word_embeddings": tied, "bos_token_id": 0, "eos_token_id": 0, "dtype": "float32"}
+              "intermediate_size": dim, "num_hidden_layers": layers, "num_attention_heads": 2 * group,
+              "max_position_embeddings": 256, "tie_word_embeddings": tied, "bos_token_id": 0, "eos_token_id": 0, "dtype": "float32"}
+    if group > 1:  # query heads for each key-value head
+        config["num_key_value_heads"] = 2
     (folder / "config.json").write_text(json.dumps(config))
     write_tokenizer(folder)
     return folder

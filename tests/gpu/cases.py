@@ -247,7 +247,7 @@ def two_gpu_cases():
             f"sharded frozen weights, {name}", recipe, settings, FSDP, *more, alternative="parallelism.frozen_weights=replicate"
         )
 
-    splits = ["tensor", "pipeline", "context"]
+    splits, gathered = ["tensor", "pipeline", "context"], "parallelism.inference_weights=replicate"
     return [
         on_two("DDP", "pretrain", pretraining, ["--nproc=2"]),
         on_two("FSDP", "finetune", finetuning, FSDP, "adapter.kind=none"),
@@ -263,6 +263,8 @@ def two_gpu_cases():
         sharded_frozen("dpo", "dpo", dpo),
         sharded_frozen("distill", "distill", distillation),
         sharded_frozen("grpo", "grpo", grpo),
+        on_two("grpo in lockstep", "grpo", grpo, [*FSDP, "parallelism.inference_weights=shard"], alternative=gathered),
+        on_two("tensor-parallel grpo", "grpo", grpo, ["--nproc=2", "parallelism.tensor_parallel_degree=2"]),
     ]
 
 

@@ -31,6 +31,8 @@ MODELS = {
     "135M": ("llama", sizes(30, 576, 1536, 9, 3, 49152)),
     "1B": ("llama", sizes(16, 2048, 8192, 32, 8, 128256)),
     "8B": ("llama", sizes(32, 4096, 14336, 32, 8, 128256, tied=False)),
+    "70B": ("llama", sizes(80, 8192, 28672, 64, 8, 128256, tied=False)),
+    "70B, 4 layers": ("llama", sizes(4, 8192, 28672, 64, 8, 32000, tied=False)),
     "gemma": ("gemma3_text", sizes(26, 1152, 6912, 4, 1, 262144, head_dim=256, sliding_window=512)),
     "experts": ("olmoe", sizes(4, 2048, 1024, 16, 16, 50304, tied=False, num_experts=64, num_experts_per_tok=8)),
     "16 experts": ("olmoe", sizes(4, 2048, 1024, 16, 16, 50304, tied=False, num_experts=16, num_experts_per_tok=8)),
@@ -109,6 +111,8 @@ RECORDS = {
     "chats": chat,
     "system": lambda r: chat(r, "Be brief. " * 20),
     "pairs": lambda r: {"prompt": letters(r, 5), "chosen": letters(r, 400, 460), "rejected": letters(r, 400, 460)},
+    "long pairs": lambda r: {"prompt": letters(r, 5), "chosen": letters(r, 950, 990), "rejected": letters(r, 950, 990)},
+    "long prompts": lambda r: {"prompt": letters(r, 1950, 2000), "answer": "1"},
     "prompts": lambda r: {"prompt": letters(r, 10, 400), "answer": "1"},
 }
 
