@@ -49,7 +49,8 @@ def make_base(folder, seed=0, tied=True, untrained=None, dim=DIM, layers=2, grou
     save_file({name: x.astype(np.float32) for name, x in tensors.items()}, folder / "model.safetensors", {"format": "pt"})
     config = {"model_type": "llama", "architectures": ["LlamaForCausalLM"], "vocab_size": VOCAB, "hidden_size": dim,
               "intermediate_size": dim, "num_hidden_layers": layers, "num_attention_heads": 2 * group,
-              "max_position_embeddings": 256, "tie_word_embeddings": tied, "bos_token_id": 0, "eos_token_id": 0, "dtype": "float32"}
+              "max_position_embeddings": 256, "tie_word_embeddings": tied, "bos_token_id": 0, "eos_token_id": 0,
+              "dtype": "float32"}
     if group > 1:  # query heads for each key-value head
         config["num_key_value_heads"] = 2
     (folder / "config.json").write_text(json.dumps(config))
