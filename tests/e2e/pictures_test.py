@@ -297,6 +297,10 @@ def test_a_run_is_killed_resumed_and_continued_by_a_child(family, kind, tmp_path
     assert losses(tmp_path / "child")[1][0] < losses(tmp_path / "whole")[1][0]
 
 
+def test_a_quantized_export_calibrates_on_whole_pictures(unseen, tmp_path):
+    assert "calibrating on" in rhea("export", "tuned", tmp_path / "small.gguf", "--type=Q4_K_M").stderr
+
+
 def test_questions_about_one_picture_stay_together(rows, tmp_path):
     asked = [row | {"question": f"{word} {i}?"} for i, row in enumerate(rows[:20]) for word in ("what", "which", "how")]
     columns = ["dataset.inputs=image,question", "dataset.outputs=color", "validation.enable=true", "validation.share=0.3"]

@@ -2,6 +2,7 @@
 
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
+#include "rhea/core/pictures/picture.h"
 #include "rhea/eval/candidates.h"
 #include "rhea/eval/run_data.h"
 #include "rhea/eval/run_settings.h"
@@ -9,6 +10,7 @@
 #include <ATen/ops/tensor.h>
 
 #include <algorithm>
+#include <ranges>
 #include <vector>
 
 namespace rhea {
@@ -20,12 +22,20 @@ constexpr std::int64_t kCalibrationTokens = 8192;
 constexpr std::int64_t kMaxSharedFactor = 16;  // bounds the batch where examples are nearly all prefix
 constexpr std::int64_t kMaxRowLength = 2048;
 
+// A picture cannot be cut, so a document that would lose a part of one keeps only its text.
+Document cut_document(Document tokens, std::int64_t length) {
+  if (std::ranges::any_of(tokens | std::views::drop(length), is_picture_token)) {
+    std::erase_if(tokens, is_picture_token);
+  }
+  tokens.resize(std::min(std::ssize(tokens), length));
+  return tokens;
+}
+
 // A long text gives a document for each of its windows, and a chat one for its first reference.
 void add_documents(const Example& example, bool is_text, std::int64_t max_length, std::vector<Document>& documents) {
   const std::size_t count = is_text ? example.scored.size() : 1;
   for (std::size_t i = 0; i < count; ++i) {
-    Document tokens = example.scored.empty() ? example.prompt : example.scored[i].tokens;
-    tokens.resize(std::min(std::ssize(tokens), max_length));
+    Document tokens = cut_document(example.scored.empty() ? example.prompt : example.scored[i].tokens, max_length);
     if (!tokens.empty()) {
       documents.push_back(std::move(tokens));
     }
@@ -71,11 +81,10 @@ ModelInputs pack_rows(const std::vector<Document>& documents, std::int64_t max_l
   std::vector<std::int64_t> tokens;
   std::vector<std::int32_t> starts;
   for (std::size_t i = 0; i < documents.size() || std::ssize(tokens) % length != 0; ++i) {
-    const Document& document = documents[i % documents.size()];
     const std::int64_t start = std::ssize(tokens) % length;
-    const std::int64_t count = std::min(std::ssize(document), length - start);
-    tokens.insert(tokens.end(), document.begin(), document.begin() + count);
-    starts.insert(starts.end(), count, static_cast<std::int32_t>(start));
+    const Document document = cut_document(documents[i % documents.size()], length - start);
+    tokens.insert(tokens.end(), document.begin(), document.end());
+    starts.insert(starts.end(), document.size(), static_cast<std::int32_t>(start));
   }
   return {.tokens = at::tensor(tokens, at::kLong).view({-1, length}),
           .document_starts = at::tensor(starts, at::kInt).view({-1, length}),
