@@ -88,3 +88,11 @@ def test_gathering_would_not_fit(inputs, gpus):
     with pytest.raises(CaseError, match="out of memory"):
         settings = [f"model.path={inputs.folder}/large", f"dataset.path={inputs.folder}/sums.jsonl", *COMMON, *LORA]
         Side(gpus(1.2), inputs).train("finetune", *settings, *SHARDED, "parallelism.inference_weights=replicate")
+
+
+def test_the_host_accepts_an_adapter_that_was_probed_on_the_gpu(inputs, tmp_path):
+    """Quantized weights round differently on the two devices."""
+    side = Side(mock_device(tmp_path), inputs)
+    side.rhea("export", inputs.base, "base.gguf", "--type=Q8_0")
+    data = ["model.path=base.gguf", f"dataset.path={inputs.folder}/ranked.jsonl", *COMMON, "training.seq_len=128"]
+    assert side.train("dpo", *data, *SHARDED[1:], "--nproc=2")

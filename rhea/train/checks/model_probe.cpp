@@ -24,7 +24,7 @@ double mean_distance(const at::Tensor& a, const at::Tensor& b) {
 }  // namespace
 
 ModelProbe::ModelProbe(Model& trained, const Layout& layout, std::int64_t length)
-    : tokens_(at::empty({1, length}, at::kLong)), is_alone_(!layout.is_sharded()) {
+    : tokens_(at::empty({1, length}, at::kLong)), device_(trained.device()), is_alone_(!layout.is_sharded()) {
   auto* tokens = tokens_.mutable_data_ptr<std::int64_t>();
   for (std::int64_t i = 0; i < length; ++i) {
     tokens[i] = static_cast<std::int64_t>(uniform_below(stream_key(0, "probe"), i, trained.shape().vocab_size));
@@ -61,7 +61,7 @@ std::string ModelProbe::difference(Model& other, bool is_rounded) const {
   for (Parameter& parameter : other.parameters()) {
     parameter.int16_matmuls = false;
   }
-  if (is_rounded) {
+  if (is_rounded || other.device() != device_) {
     other.set_compute_dtype(at::kBFloat16);
     coarse = run(other);
   }

@@ -17,7 +17,7 @@ class ModelProbe {
   ModelProbe(Model& trained, const Layout& layout, std::int64_t length);
 
   // Returns how `other` differs; empty if rounding explains it. That is measured between `other` in its precision and in fp32,
-  // where it stays. With `is_rounded`, its weights may be rounded too.
+  // where it stays. With `is_rounded`, its weights may be rounded too. Another device is allowed as much.
   [[nodiscard]] std::string difference(Model& other, bool is_rounded = false) const;
 
  private:
@@ -25,6 +25,7 @@ class ModelProbe {
 
   at::Tensor tokens_;
   at::Tensor logprobs_;
+  at::Device device_;
   bool is_alone_;  // else `other` may all-gather weights, so all ranks must run it equally often
 };
 
