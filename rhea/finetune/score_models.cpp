@@ -1,5 +1,6 @@
 #include "rhea/finetune/score_models.h"
 
+#include "rhea/config/run_config.h"
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
 #include "rhea/core/log_details.h"
@@ -222,7 +223,8 @@ class LoadingHost : public ModelHost {
   void use_weights(const ComparedModel& compared, const Work& work) override {
     const EvalSection& eval = config_->eval;
     std::unique_ptr<Model> whole;
-    Model* model = sharded_.find(compared.model.source);
+    const auto listed = std::ranges::find(models_, &compared, [](const ComparedModel& each) { return &each; });
+    Model* model = sharded_.of_candidate(listed - models_.begin());
     if (model == nullptr) {
       whole = load_for_inference(compared.model.source, dtype_name_, world_->device(), eval.context);
       model = whole.get();

@@ -53,24 +53,24 @@ ShardedModels::ShardedModels(const EvalConfig& config, std::span<const Candidate
     return;
   }
   log_info("the models are sharded over {} ranks, which gather one layer at a time (eval.weights)", world.size());
-  for (const Candidate& candidate : candidates) {
-    const Pretrained& source = candidate.source;
-    if (!is_hosted(candidate) && find(source) == nullptr) {
-      models_[source.name] = load_model(source, inference_dtype(dtype, source, world.device()), at::kCPU, config.eval.context);
-      shard(*models_[source.name]);
-      freeze_adapter(*models_[source.name]);
+  for (std::size_t i = 0; i < candidates.size(); ++i) {
+    const Pretrained& source = candidates[i].source;
+    if (!is_hosted(candidates[i])) {
+      models_[i] = load_model(source, inference_dtype(dtype, source, world.device()), at::kCPU, config.eval.context);
+      shard(*models_[i]);
+      freeze_adapter(*models_[i]);
     }
   }
 }
 
-Model* ShardedModels::find(const Pretrained& source) const {
-  return models_.contains(source.name) ? models_.at(source.name).get() : nullptr;
+Model* ShardedModels::of_candidate(std::size_t index) const {
+  return models_.contains(index) ? models_.at(index).get() : nullptr;
 }
 
 std::vector<Model*> ShardedModels::all() const {
   std::vector<Model*> all;
   all.reserve(models_.size());
-  for (const auto& [name, model] : models_) {
+  for (const auto& [index, model] : models_) {
     all.push_back(model.get());
   }
   return all;

@@ -8,7 +8,7 @@
 #include <map>
 #include <memory>
 #include <span>
-#include <string>
+#include <string_view>
 #include <vector>
 
 namespace rhea {
@@ -23,7 +23,7 @@ class ShardedModels {
   ShardedModels(const EvalConfig& config, std::span<const Candidate> candidates, const World& world, std::string_view dtype);
 
   [[nodiscard]] bool is_used() const { return !models_.empty(); }
-  [[nodiscard]] Model* find(const Pretrained& source) const;  // null: it is not one of them
+  [[nodiscard]] Model* of_candidate(std::size_t index) const;  // null: it is not sharded
   [[nodiscard]] std::vector<Model*> all() const;
   // Shards a model that is on the host in the same way.
   void shard(Model& model) const;
@@ -31,7 +31,7 @@ class ShardedModels {
  private:
   const World* world_;
   std::shared_ptr<ProcessGroup> this_rank_ = single_rank_group();
-  std::map<std::string, std::unique_ptr<Model>> models_;
+  std::map<std::size_t, std::unique_ptr<Model>> models_;
 };
 
 }  // namespace rhea
