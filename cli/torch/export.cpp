@@ -25,6 +25,7 @@
 #include <optional>
 
 #include "rhea/finetune/classifier/label_prompt.h"
+#include "rhea/finetune/export/load_to_export.h"
 #include "rhea/pretrained/added_parameters.h"
 #include "rhea/pretrained/pictures/model_encoder.h"
 #include "rhea/train/pretraining/final_module.h"
@@ -154,7 +155,7 @@ void export_folder(const DescribedModel& original, const fs::path& destination, 
   Pretrained source = original.source;
   const at::ScalarType dtype = folder_type(options.type.empty() ? "BF16" : options.type);
   require_calibrated_type(options, GgmlType::kBF16);
-  const auto model = load_model(source, at::kFloat, at::kCPU);
+  const auto model = load_to_export(source, destination);
   source.qat_type.clear();  // the folder gets the dequantized weights
   save_pretrained(destination, *model, source, dtype, description_json(original.description, source));
   log_info("written: {}, a Hugging Face folder", destination.string());
@@ -195,7 +196,7 @@ void export_gguf(DescribedModel original, const fs::path& destination, const Exp
   require_calibrated_type(options, type);
   const ExportPrompt prompt = export_prompt(source);
   check_gguf_export(source, prompt);  // before the weights are loaded and merged
-  auto model = load_model(source, at::kFloat, at::kCPU);
+  auto model = load_to_export(source, destination);
   Rounding rounding = Rounding::kNearest;
   if (is_quantized(type)) {
     rounding =

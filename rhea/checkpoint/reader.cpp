@@ -229,6 +229,20 @@ TensorMap read_checkpoint_model(const fs::path& step_folder) {
   return tensors;
 }
 
+std::function<at::Tensor(const std::string&)> open_checkpoint_model(const fs::path& step_folder) {
+  struct Opened {
+    explicit Opened(fs::path path)
+        : folder(std::move(path)), index(read_complete_index(folder)), files(folder, index, /*is_checked=*/false) {}
+
+    fs::path folder;
+    CompactIndex index;
+    TensorFiles files;
+  };
+  return [opened = std::make_shared<Opened>(step_folder)](const std::string& name) {
+    return opened->files.read_whole(name, opened->index.model.at(name));
+  };
+}
+
 void write_checkpoint_model(const fs::path& step_folder, const fs::path& file, std::optional<at::ScalarType> dtype) {
   const CompactIndex index = read_complete_index(step_folder);
   TensorFiles files(step_folder, index, /*is_checked=*/false);

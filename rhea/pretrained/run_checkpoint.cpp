@@ -15,6 +15,7 @@
 #include "rhea/pretrained/recorded_prompt.h"
 #include "rhea/tokenizers/tokenizer.h"
 
+#include <set>
 #include <utility>
 
 namespace rhea {
@@ -38,21 +39,26 @@ class CheckpointWeights : public WeightSource {
   std::vector<std::string> names() const override { return names_; }
   fs::path encoder_folder() const override { return encoder_folder_; }
 
-  // All are read at the first call, with their checksums. Each is handed out once, so that memory holds no second copy.
+  // The files stay open until the last tensor of a model has been read, so that their checksums are computed once.
   ops::Weight load(const std::string& name) const override {
-    auto found = tensors_.extract(name);
-    if (!found) {
-      tensors_ = read_checkpoint_model(checkpoint_);
-      found = tensors_.extract(name);
+    if (!read_tensor_) {
+      read_tensor_ = open_checkpoint_model(checkpoint_);
     }
-    return std::move(found.mapped());
+    at::Tensor tensor = read_tensor_(name);
+    loaded_.insert(name);
+    if (loaded_.size() == names_.size()) {
+      loaded_.clear();
+      read_tensor_ = nullptr;
+    }
+    return tensor;
   }
 
  private:
   fs::path checkpoint_;
   fs::path encoder_folder_;
   std::vector<std::string> names_;
-  mutable TensorMap tensors_;
+  mutable std::function<at::Tensor(const std::string&)> read_tensor_;
+  mutable std::set<std::string> loaded_;
 };
 
 std::string checkpoint_folder_name(const fs::path& run) {

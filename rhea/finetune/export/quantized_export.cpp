@@ -1,7 +1,6 @@
 #include "rhea/finetune/export/quantized_export.h"
 
 #include "rhea/checkpoint/spill.h"
-#include "rhea/checkpoint/write_folder.h"
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
 #include "rhea/eval/scores/task_progress.h"
@@ -96,15 +95,11 @@ std::string remedy_for(GgmlType type, Rounding rounding) {
 }
 
 void spill_quantized_matrices(Model& model, const fs::path& destination) {
-  const fs::path folder = begin_folder(destination);
-  write_or_remove(folder, [&] {
-    for (Parameter& parameter : model.parameters()) {
-      if (parameter.blocks && parameter.tensor.storage().resizable()) {  // else it is mapped already
-        parameter.tensor = spill_to_file(parameter.tensor, folder / "blocks");
-      }
+  for (Parameter& parameter : model.parameters()) {
+    if (parameter.blocks && !is_file_backed(parameter.tensor)) {
+      parameter.tensor = spill_beside(parameter.tensor, destination);
     }
-  });
-  fs::remove(folder);
+  }
 }
 
 }  // namespace
