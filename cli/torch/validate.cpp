@@ -52,6 +52,10 @@ RunPlace planned_place(const TrainConfig& config, int ranks, int ranks_here, dou
   if (memory_gib > 0) {
     return {.ranks = ranks, .device = device, .free = {.bytes = memory_gib * kGiB, .limit = "--memory"}};
   }
+  if (config.job.device == "cuda" && !has_gpu) {
+    log_warning(
+        "job.device=cuda would fail, because there is no GPU here, so this is the CPU's plan. For a GPU's, add --memory GIB");
+  }
   if (device.is_cuda() && ranks == ranks_here) {  // the last rank's GPU may be missing, or fail the self-check
     const DeviceCandidate candidate = try_device(config.job.device, /*local_rank=*/ranks - 1);
     const bool works = candidate.problem.empty();

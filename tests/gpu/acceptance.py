@@ -132,7 +132,8 @@ def report_of(table, rows, doctor):
     outputs = {row.detail: row for row in reversed(rows) if row.output}
     sections = [f"==== {row.name}: {row.detail}\n{row.output[-6000:]}" for row in reversed(outputs.values())]
     machine = [f"==== {doctor.name}\n{doctor.report}"] if doctor.report else []
-    return "\n\n".join([rhea("--version").stdout.strip(), table, *machine, *sections]) + "\n"
+    disabled = [f"{name}={os.environ[name]}" for name in ["RHEA_DISABLE_KERNELS"] if os.environ.get(name)]
+    return "\n\n".join([rhea("--version").stdout.strip(), *disabled, table, *machine, *sections]) + "\n"
 
 
 def count_gpus(device):
@@ -170,6 +171,10 @@ def main():
     options = parser.parse_args()
     if options.mock and not MOCK.exists():
         sys.exit("--mock needs a build with torch's CPU build")
+    try:
+        re.compile(options.R)
+    except re.error as error:
+        parser.error(f"-R: {error}")
     options.report.parent.mkdir(parents=True, exist_ok=True)
     options.report.unlink(missing_ok=True)
     with scratch() as folder:
