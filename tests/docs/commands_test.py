@@ -141,6 +141,9 @@ SHAPES = {
     "meta-llama/Llama-3.1-8B-Instruct": {"model_type": "llama", "hidden_size": 4096, "intermediate_size": 14336,
                                          "num_hidden_layers": 32, "num_attention_heads": 32, "num_key_value_heads": 8,
                                          "vocab_size": 128256},
+    "meta-llama/Llama-3.1-70B-Instruct": {"model_type": "llama", "hidden_size": 8192, "intermediate_size": 28672,
+                                          "num_hidden_layers": 80, "num_attention_heads": 64, "num_key_value_heads": 8,
+                                          "vocab_size": 128256},
 }
 
 FENCE = re.compile(r"^```(\w*)([^\n]*)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
@@ -226,7 +229,7 @@ def start_hub():
         "models/HuggingFaceTB/SmolLM2-360M-Instruct": Repository(smollm2),
     }
     for name, shape in SHAPES.items():
-        repositories["models/" + name] = Repository({"config.json": json.dumps(shape).encode()})
+        repositories["models/" + name] = Repository((smollm2 if "3.1" in name else {}) | {"config.json": json.dumps(shape).encode()})
     return Hub(repositories)
 
 
@@ -443,7 +446,10 @@ def check_configs():
         if path.parent.name == "eval":
             continue  # tests/parity/lm_eval_test.py runs the tasks
         with program.scratch() as folder:  # the checkout's own may hold the README's run
-            result = program.rhea("validate", path, "training.check_memory=false", f"job.dump_folder={folder}", check=False)
+            settings = ["training.check_memory=false", f"job.dump_folder={folder}"]
+            if gpus := re.search(r"for (\d+) GPUs", path.read_text().splitlines()[0]):
+                settings.append(f"--world={gpus[1]}")
+            result = program.rhea("validate", path, *settings, check=False)
         if result.returncode != 0:
             problems.append(f"rhea validate {path.relative_to(ROOT)}: ended with {result.returncode}\n{result.stdout}{result.stderr}")
     return problems

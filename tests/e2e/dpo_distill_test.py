@@ -246,9 +246,13 @@ def the_memory_plan_includes_unsharded_models(folder):
         plan = rhea("validate", f"job.recipe={recipe}", f"model.path={folder}/base", *layout, *small, *overrides).stdout
         return float(re.search(r"([\d.]+) GiB at most", plan)[1])
 
-    require(peak("dpo", "dpo.loss=simpo") < 7 and peak("dpo") > 14.3, "DPO's reference is not planned")
+    full = ["adapter.kind=none", "adapter.targets=", "activation_checkpoint.mode=full"]
+    require(peak("dpo") < 7, "DPO's reference shares the shards")
+    on_gpu = [*full, "job.device=cuda"]
+    require(peak("dpo", *on_gpu) < 7 and peak("dpo", *on_gpu, "parallelism.frozen_weights=replicate") > 14.3, "DPO's reference")
     sampling = "grpo.max_new_tokens=4"
-    require(peak("grpo", sampling) > 14.3 and peak("grpo", sampling, "grpo.beta=0.1") > 28.6, "GRPO's models are not planned")
+    require(14.3 < peak("grpo", sampling) < peak("grpo", sampling, "grpo.beta=0.1") < 28.6, "GRPO's models are not planned")
+    require(peak("grpo", sampling, "parallelism.inference_weights=shard") < 7, "lockstep gathers no model")
 
 
 def int16_references_round_as_the_policy_does(folder):

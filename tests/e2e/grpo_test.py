@@ -230,7 +230,7 @@ def wrong_input_is_rejected(folder):
         ("grpo.max_new_tokens=64", "no room for a prompt"),
         ("adapter.dropout=0.1", "adapter.dropout"),
         ("dataset.packing=best_fit", "one prompt per sequence"),
-        ("parallelism.tensor_parallel_degree=2", "data parallelism"),
+        ("parallelism.context_parallel_degree=2", "use FSDP or tensor parallelism"),
     ):
         require_error(grpo(root, *overrides.split(), check=False), words)
     grpo(root, "grpo.rewards=exact_match", f"dataset.path={root}/unnamed.jsonl", "dataset.column_map=answer=truth")

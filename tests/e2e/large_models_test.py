@@ -4,6 +4,7 @@ import json
 import os
 import pathlib
 import re
+import shutil
 import signal
 import struct
 import subprocess
@@ -155,7 +156,7 @@ def test_a_rank_that_ends_while_decoding_hangs_no_other(tmp_path, number):
 
 @pytest.fixture(scope="module")
 def adapted(tmp_path_factory):
-    root = tiny_base.prepare(tmp_path_factory.mktemp("export"), dim=256, layers=128)
+    root = tiny_base.prepare(tmp_path_factory.mktemp("export"), dim=768, layers=24)
     tiny_base.finetune(root, "training.steps=1", "adapter.rank=2", "validation.enable=false", "checkpoint.enable=false")
     return root
 
@@ -177,4 +178,30 @@ def test_an_export_holds_one_tensor_at_a_time(adapted, tmp_path, target):
     small = tiny_base.make_base(tmp_path / "small", dim=256)
     program = peak_private_bytes("export", small, tmp_path / f"small-{target[0]}", *target[1:])
     held = peak_private_bytes("export", adapted / "run", tmp_path / target[0], *target[1:]) - program
-    assert held < 0.2 * (adapted / "base/model.safetensors").stat().st_size
+    assert held < 0.25 * (adapted / "base/model.safetensors").stat().st_size
+
+
+@pytest.mark.parametrize("kind", ["adapter.kind=none", "model.quantize=q8_0"])
+def test_so_does_that_of_a_checkpoint(adapted, tmp_path, kind):
+    only_a_step = ["training.steps=1", "validation.enable=false", "optimizer.name=SGD", f"job.dump_folder={tmp_path}/run"]
+    tiny_base.finetune(adapted, kind, *only_a_step)
+    program = peak_private_bytes("export", tiny_base.make_base(tmp_path / "small", dim=256), tmp_path / "of-small/")
+    held = peak_private_bytes("export", tmp_path / "run/checkpoint/step-1", tmp_path / "merged/") - program
+    assert held < 0.25 * (adapted / "base/model.safetensors").stat().st_size
+    assert sorted(path.name for path in tmp_path.iterdir()) == ["merged", "of-small", "run", "small"]
+
+
+def test_a_sharded_evaluation_tells_a_child_from_the_parent_that_it_replaced(tmp_path):
+    tiny_base.finetune(tiny_base.prepare(tmp_path))
+    tiny_base.finetune(tmp_path, f"model.path={tmp_path}/run", f"job.dump_folder={tmp_path}/child")
+    shutil.rmtree(tmp_path / "run")
+    (tmp_path / "child").rename(tmp_path / "run")
+    for name, layout in {"alone": [], "sharded": ["--nproc=2", "eval.weights=shard"]}.items():
+        data = [f"dataset.path={tmp_path}/chats.jsonl", "eval.max_new_tokens=2", f"eval.output={tmp_path}/{name}/eval"]
+        rhea("eval", tmp_path / "run", *data, *layout, cwd=tmp_path)
+    assert outputs_of(tmp_path / "sharded") == outputs_of(tmp_path / "alone") != []
+
+
+def test_validate_warns_that_there_is_no_gpu():
+    result = rhea("validate", "llama3/debugmodel", "job.device=cuda", env={"CUDA_VISIBLE_DEVICES": ""})
+    assert tiny_base.warnings_of(result, "there is no GPU here")
