@@ -22,15 +22,21 @@ DecoderBlock build_mixer(const LayerBuilder& builder) {
 }
 
 DecoderBlock build_feed_forward(const LayerBuilder& builder) {
-  return builder.args().moe.experts > 0 ? build_moe(builder) : build_mlp(builder);
+  return builder.args().has_experts(builder.kind()) ? build_moe(builder) : build_mlp(builder);
+}
+
+bool has_norm_before_feed_forward(const LayerBuilder& builder) {
+  const DecoderArgs& args = builder.args();
+  return args.norm_before && !(args.has_experts(builder.kind()) && args.moe.shared == SharedExpert::kOwnNorms);
 }
 
 }  // namespace
 
 // A block with the norms around it.
 struct ResidualBranch {
-  ResidualBranch(const LayerBuilder& builder, const std::string& name, DecoderBlock (*build)(const LayerBuilder&))
-      : norm_before(builder.norm(name + "_norm", builder.args().dim, builder.args().norm_before)),
+  ResidualBranch(const LayerBuilder& builder, const std::string& name, DecoderBlock (*build)(const LayerBuilder&),
+                 bool has_norm_before)
+      : norm_before(builder.norm(name + "_norm", builder.args().dim, has_norm_before)),
         block(build(builder)),
         norm_after(builder.norm(name + "_norm_after", builder.args().dim, builder.args().norm_after)) {}
 
@@ -41,7 +47,8 @@ struct ResidualBranch {
 
 struct Decoder::Layer {
   explicit Layer(const LayerBuilder& builder)
-      : mixer(builder, "attention", build_mixer), feed_forward(builder, "ffn", build_feed_forward) {
+      : mixer(builder, "attention", build_mixer, builder.args().norm_before),
+        feed_forward(builder, "ffn", build_feed_forward, has_norm_before_feed_forward(builder)) {
     if (builder.args().per_layer_dim > 0) {
       per_layer.emplace(builder);
     }

@@ -58,10 +58,17 @@ std::int64_t kept_by_mixer(const DecoderArgs& args, const LayerKind& kind) {
          (args.attention_gate ? 3 * q_dim : 0);
 }
 
+// The hidden units that a token passes in an MLP and in its experts.
+std::int64_t active_hidden_dim(const DecoderArgs& args, const LayerKind& kind) {
+  const bool has_mlp = !args.has_experts(kind) || args.moe.shared != SharedExpert::kNone;
+  return (has_mlp ? args.hidden_dim_of(kind) : 0) + (args.has_experts(kind) ? args.moe.top_k * args.expert_dim_of(kind) : 0);
+}
+
 std::int64_t kept_by_layer(const DecoderArgs& args, const LayerKind& kind) {
-  const std::int64_t hidden = args.hidden_dim_of(kind);
-  const std::int64_t feed_forward = args.moe.experts > 0 ? args.moe.top_k * (2 * hidden + args.dim) + args.moe.experts
-                                                         : (args.gate == Gate::kSilu ? 2 : 4) * hidden;
+  std::int64_t feed_forward = (args.gate == Gate::kSilu ? 2 : 4) * active_hidden_dim(args, kind);
+  if (args.has_experts(kind)) {
+    feed_forward += (args.moe.top_k * args.dim) + args.moe.experts + (args.moe.shared != SharedExpert::kNone ? 2 * args.dim : 0);
+  }
   const std::int64_t inputs = (2 + (args.norm_before && args.norm_after ? 2 : 0) + (args.layer_scale ? 1 : 0)) * args.dim;
   const std::int64_t per_layer = args.per_layer_dim > 0 ? 2 * args.dim + 5 * args.per_layer_dim : 0;
   return inputs + kept_by_mixer(args, kind) + feed_forward + per_layer;
@@ -89,7 +96,7 @@ ModelShape decoder_shape(const DecoderArgs& args) {
   std::int64_t hidden_dim = 0, kept = 0, attention_width = 0, kv_width = 0;
   for (std::int64_t layer = 0; layer < args.layers; ++layer) {
     const LayerKind& kind = args.kind(layer);
-    hidden_dim = std::max(hidden_dim, args.hidden_dim_of(kind) * std::max<std::int64_t>(args.moe.top_k, 1));
+    hidden_dim = std::max(hidden_dim, active_hidden_dim(args, kind));
     kept += kept_by_layer(args, kind);
     if (kind.mixer == Mixer::kAttention) {
       attention_width += args.heads * args.head_dim_of(kind);

@@ -23,6 +23,7 @@ struct LayerKind {
   std::int64_t head_dim = 0, kv_heads = 0, hidden_dim = 0;  // 0: as in DecoderArgs
   bool shares_kv = false;         // reads the keys and values of the last layer with this window that has its own
   bool values_from_keys = false;  // has no value projection
+  bool is_dense = false;          // has an MLP, although the model is a mixture of experts
   bool operator==(const LayerKind&) const = default;
 };
 
@@ -33,12 +34,27 @@ struct QueryTemperature {
   bool operator==(const QueryTemperature&) const = default;
 };
 
-// A mixture of experts in place of each MLP. Every expert has DecoderArgs::hidden_dim.
+enum class RouterScore : std::uint8_t { kSoftmax, kSigmoid };
+
+// The MLP that every token passes beside its experts. It has the layer's hidden_dim.
+enum class SharedExpert : std::uint8_t {
+  kNone,
+  kGated,     // by a sigmoid of its input
+  kOwnNorms,  // it, the experts and the router each normalize the residual stream, and each expert has a learned scale
+};
+
+// A mixture of experts in place of each MLP.
 struct MoeArgs {
   std::int64_t experts = 0;  // 0: the model is dense
   std::int64_t top_k = 0;
   bool normalize = false;          // the probabilities of the chosen experts are rescaled to sum to 1
   double balance_coefficient = 0;  // of the load-balancing loss
+  std::int64_t hidden_dim = 0;     // of an expert; 0: that of the layer
+  RouterScore score = RouterScore::kSoftmax;
+  bool has_choice_bias = false;  // is added to the scores to choose the experts, but not to their weights; it gets no gradient
+  double normalize_eps = 0;      // is added to the sum that `normalize` divides by
+  double scale = 1;              // of the chosen experts' weights
+  SharedExpert shared = SharedExpert::kNone;
   bool operator==(const MoeArgs&) const = default;
 };
 
@@ -91,6 +107,10 @@ struct DecoderArgs {
   [[nodiscard]] std::int64_t kv_heads_of(const LayerKind& kind) const { return kind.kv_heads > 0 ? kind.kv_heads : kv_heads; }
   [[nodiscard]] std::int64_t hidden_dim_of(const LayerKind& kind) const {
     return kind.hidden_dim > 0 ? kind.hidden_dim : hidden_dim;
+  }
+  [[nodiscard]] bool has_experts(const LayerKind& kind) const { return moe.experts > 0 && !kind.is_dense; }
+  [[nodiscard]] std::int64_t expert_dim_of(const LayerKind& kind) const {
+    return moe.hidden_dim > 0 ? moe.hidden_dim : hidden_dim_of(kind);
   }
   [[nodiscard]] bool has_mixer(Mixer mixer) const;
   // Returns the layer whose keys and values this one reads. Throws UsageError if there is none.

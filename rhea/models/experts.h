@@ -1,14 +1,19 @@
 // The experts of one mixture-of-experts layer: gated MLPs whose weights are stacked.
 #pragma once
 
+#include "rhea/models/decoder_args.h"
 #include "rhea/models/parameter.h"
 #include "rhea/ops/gradient.h"
 
 #include <cstdint>
 #include <functional>
 #include <span>
+#include <string_view>
 
 namespace rhea {
+
+// Internal: ends the name of MoeArgs::has_choice_bias. It stays in fp32, since rounding it would change which experts are chosen.
+inline constexpr std::string_view kChoiceBias = "moe.choice.bias";
 
 struct Experts {
   Parameter *w1 = nullptr, *w3 = nullptr;  // [experts, hidden_dim, dim]
@@ -16,11 +21,15 @@ struct Experts {
 
   // tokens [rows, dim] are sorted by expert, and counts has the rows of each. Returns [rows, dim] in the same order. The
   // parameters' tensors may hold only some of the experts, as many as there are counts. An expert without rows gets a zero
-  // gradient.
+  // gradient. The activation is SiLU.
   [[nodiscard]] at::Tensor compute(const ops::Recomputable& tokens, std::span<const std::int64_t> counts) const;
 
   // If set, the layer calls this in place of compute(), with the counts of all experts. For expert parallelism.
   std::function<at::Tensor(const ops::Recomputable& tokens, std::span<const std::int64_t> counts)> dispatch = {};
 };
+
+// Internal: Experts::compute() with any activation.
+at::Tensor compute_experts(const Experts& experts, Gate activation, const ops::Recomputable& tokens,
+                           std::span<const std::int64_t> counts);
 
 }  // namespace rhea

@@ -36,8 +36,8 @@ at::Tensor all_to_all_rows(const at::Tensor& rows, const Counts& sent, const Cou
   return ops::with_gradient("all_to_all", {rows}, {exchange_rows(rows.detach(), sent, received, group)}, std::move(backward))[0];
 }
 
-at::Tensor dispatch_tokens(const Experts& experts, const at::Tensor& tokens, std::span<const std::int64_t> counts,
-                           ProcessGroup& group) {
+at::Tensor dispatch_tokens(const Experts& experts, Gate activation, const at::Tensor& tokens,
+                           std::span<const std::int64_t> counts, ProcessGroup& group) {
   const at::Tensor outgoing = at::tensor(Counts(counts.begin(), counts.end()), at::kLong).view({group.size(), -1});
   const at::Tensor incoming = at::empty_like(outgoing);  // [source rank, own expert]
   group.all_to_all(incoming.unbind(0), outgoing.unbind(0)).wait();
@@ -46,7 +46,7 @@ at::Tensor dispatch_tokens(const Experts& experts, const at::Tensor& tokens, std
   const at::Tensor expert_of = at::arange(incoming.size(1), at::kLong).repeat(group.size()).repeat_interleave(incoming.flatten());
   const at::Tensor order = expert_of.argsort(/*stable=*/true, 0, /*descending=*/false).to(tokens.device());
   const at::Tensor sorted = all_to_all_rows(tokens, sent, received, group).index_select(0, order);
-  const at::Tensor outputs = experts.compute(sorted, counts_of(incoming.sum(0)));
+  const at::Tensor outputs = compute_experts(experts, activation, sorted, counts_of(incoming.sum(0)));
   return all_to_all_rows(outputs.index_select(0, order.argsort()), /*sent=*/received, /*received=*/sent,
                          group);  // NOLINT(*-suspicious-call-argument)
 }
@@ -69,14 +69,17 @@ void check_expert_parallel(const Model& model, int degree) {
 }
 
 void apply_expert_parallel(Model& model, ProcessGroup& group) {
-  for (Experts& experts : dynamic_cast<Decoder&>(model).experts()) {
+  auto& decoder = dynamic_cast<Decoder&>(model);
+  for (Experts& experts : decoder.experts()) {
     for (Parameter* parameter : {experts.w1, experts.w2, experts.w3}) {
       parameter->placement.rank = group.rank();
       parameter->placement.size = group.size();
     }
-    experts.dispatch = [&experts, &group](const ops::Recomputable& tokens, std::span<const std::int64_t> counts) {
+    experts.dispatch = [&experts, &group, activation = decoder.args().gate](const ops::Recomputable& tokens,
+                                                                            std::span<const std::int64_t> counts) {
       const bool has_all = experts.w1->tensor.size(0) >= std::ssize(counts);  // after gather_weights()
-      return has_all ? experts.compute(tokens, counts) : dispatch_tokens(experts, tokens, counts, group);
+      return has_all ? compute_experts(experts, activation, tokens, counts)
+                     : dispatch_tokens(experts, activation, tokens, counts, group);
     };
   }
 }

@@ -57,6 +57,9 @@ DecoderBlock build_attention(const LayerBuilder& builder);
 DecoderBlock build_short_conv(const LayerBuilder& builder);
 DecoderBlock build_delta_net(const LayerBuilder& builder);
 
+// Returns activation(gate) * up.
+ops::Recomputable apply_gate(Gate activation, const at::Tensor& gate, const at::Tensor& up);
+
 // Feed-forward blocks.
 DecoderBlock build_mlp(const LayerBuilder& builder);
 DecoderBlock build_moe(const LayerBuilder& builder);

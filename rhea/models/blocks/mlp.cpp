@@ -6,6 +6,10 @@
 
 namespace rhea {
 
+ops::Recomputable apply_gate(Gate activation, const at::Tensor& gate, const at::Tensor& up) {
+  return activation == Gate::kSilu ? ops::swiglu(gate, up) : ops::Recomputable(ops::gelu_tanh(gate).tensor * up);
+}
+
 DecoderBlock build_mlp(const LayerBuilder& builder) {
   const DecoderArgs& args = builder.args();
   const std::int64_t dim = args.dim, hidden = args.hidden_dim_of(builder.kind());
@@ -16,9 +20,7 @@ DecoderBlock build_mlp(const LayerBuilder& builder) {
   const Linear& w3 = builder.linear("feed_forward.w3", TensorSplit::kColumnwise, hidden, dim, builder.residual_init(), has_bias);
   return [&w1, &w2, &w3, activation = args.gate](const ops::Recomputable& x, const Model::Context& /*context*/) {
     const std::vector<at::Tensor> projected = apply_linears(x, {&w1, &w3});
-    const at::Tensor& gate = projected[0];
-    const at::Tensor& up = projected[1];
-    return w2(activation == Gate::kSilu ? ops::swiglu(gate, up) : ops::Recomputable(ops::gelu_tanh(gate).tensor * up));
+    return w2(apply_gate(activation, projected[0], projected[1]));
   };
 }
 

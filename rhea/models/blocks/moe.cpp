@@ -1,16 +1,19 @@
-// A dropless mixture of experts: each token goes to the top_k experts that a softmax router ranks highest.
+// A dropless mixture of experts: each token goes to the top_k experts that its router ranks highest.
 //
 // The load-balancing loss is per sequence, whereas transformers pools it over the microbatch and the layers. Its coefficient is
 // 0.01 in pre-training. In SFT it is router_aux_loss_coef if config.json sets output_router_logits, and otherwise 0. DPO,
 // distillation and GRPO apply none.
 #include "rhea/models/blocks/block.h"
 #include "rhea/models/blocks/router_statistics.h"
+#include "rhea/ops/norm.h"
 
 #include <ATen/TensorOperators.h>
 #include <ATen/ops/arange.h>
 #include <ATen/ops/bincount.h>
 #include <ATen/ops/empty_like.h>
 #include <ATen/ops/zeros_like.h>
+
+#include <cmath>
 
 namespace rhea {
 namespace {
@@ -42,27 +45,37 @@ class MoeBlock {
         experts_(&builder.experts()),
         statistics_(&builder.router_statistics()),
         number_(statistics_->add_router()) {
-    const std::int64_t experts = args_->moe.experts, dim = args_->dim, hidden = args_->hidden_dim_of(builder.kind());
+    const std::int64_t experts = args_->moe.experts, dim = args_->dim, hidden = args_->expert_dim_of(builder.kind());
     const auto stacked = [&](const char* name, std::int64_t out, std::int64_t in, Initializer init) {
       Parameter& parameter = builder.parameter(name, {experts, out, in}, init);
       parameter.active_fraction = static_cast<double>(args_->moe.top_k) / static_cast<double>(experts);
       return &parameter;
     };
     router_ = &builder.parameter("moe.router.weight", {experts, dim}, LayerBuilder::inner_init());
+    if (args_->moe.has_choice_bias) {
+      choice_bias_ = &builder.parameter(std::string(kChoiceBias), {experts}, Initializer::zeros());
+    }
+    if (args_->moe.shared == SharedExpert::kOwnNorms) {
+      expert_scales_ = &builder.parameter("moe.expert_scale.weight", {experts}, Initializer::ones());
+    }
     experts_->w1 = stacked("moe.experts.w1.weight", hidden, dim, LayerBuilder::inner_init());
     experts_->w2 = stacked("moe.experts.w2.weight", dim, hidden, builder.residual_init());
     experts_->w3 = stacked("moe.experts.w3.weight", hidden, dim, builder.residual_init());
   }
 
-  at::Tensor operator()(const ops::Recomputable& x, const Model::Context& context) const {
+  at::Tensor operator()(const ops::Recomputable& x, const Model::Context& context) const { return run(x, x, context); }
+
+  [[nodiscard]] at::Tensor run(const ops::Recomputable& x, const ops::Recomputable& of_router,
+                               const Model::Context& context) const {
     const std::int64_t top_k = args_->moe.top_k;
-    const auto [weights, chosen] = route(x, context);
+    const auto [weights, chosen] = route(of_router, context);
     const at::Tensor order = chosen.flatten().argsort(/*stable=*/true, 0, /*descending=*/false);
     const at::Tensor counts =
         at::bincount(chosen.flatten().cpu(), {}, args_->moe.experts);  // on a GPU it synchronizes twice more
     const std::span<const std::int64_t> rows(counts.const_data_ptr<std::int64_t>(), counts.numel());
     const ops::Recomputable tokens = gather_tokens(x, order.div(top_k, "floor"));
-    const at::Tensor sorted = experts_->dispatch ? experts_->dispatch(tokens, rows) : experts_->compute(tokens, rows);
+    const at::Tensor sorted =
+        experts_->dispatch ? experts_->dispatch(tokens, rows) : compute_experts(*experts_, args_->gate, tokens, rows);
     const at::Tensor inverse = at::empty_like(order).scatter_(0, order, at::arange(order.size(0), order.options()));
     const at::Tensor outputs = sorted.index_select(0, inverse).unflatten(0, chosen.sizes());
     return (outputs * weights.to(outputs.scalar_type()).unsqueeze(-1)).sum(2);
@@ -74,16 +87,33 @@ class MoeBlock {
     const MoeArgs& moe = args_->moe;
     ops::Weight router = router_->weight();
     router.int16_matmuls = false;  // rounding would change which experts are chosen
-    at::Tensor probabilities = ops::linear(x, router).softmax(-1, at::kFloat);
-    const at::Tensor chosen =
-        probabilities.detach().argsort(/*stable=*/true, -1, /*descending=*/true).narrow(-1, 0, moe.top_k).contiguous();
+    const at::Tensor logits = ops::linear(x, router);
+    const bool is_softmax = moe.score == RouterScore::kSoftmax;
+    at::Tensor scores = is_softmax ? logits.softmax(-1, at::kFloat) : logits.to(at::kFloat).sigmoid();
+    const at::Tensor ranked = choice_bias_ != nullptr ? scores.detach() + choice_bias_->tensor.detach() : scores.detach();
+    const at::Tensor chosen = ranked.argsort(/*stable=*/true, -1, /*descending=*/true).narrow(-1, 0, moe.top_k).contiguous();
+    const at::Tensor total = is_softmax ? at::Tensor() : scores.sum(-1, true);
+    at::Tensor probabilities = is_softmax ? scores : scores / total;
     statistics_->record(number_, probabilities.detach(), chosen);
     if (context.auxiliary_loss && probabilities.requires_grad()) {
       const double coefficient = moe.balance_coefficient * static_cast<double>(moe.experts) / static_cast<double>(args_->layers);
       probabilities = with_load_balancing(probabilities, chosen, coefficient, context.auxiliary_loss);
+      scores = is_softmax ? probabilities : probabilities * total;
     }
-    const at::Tensor weights = probabilities.gather(-1, chosen);
-    return {moe.normalize ? weights / weights.sum(-1, true) : weights, chosen};
+    return {weights_of(scores, chosen), chosen};
+  }
+
+  [[nodiscard]] at::Tensor weights_of(const at::Tensor& scores, const at::Tensor& chosen) const {
+    const MoeArgs& moe = args_->moe;
+    at::Tensor weights = scores.gather(-1, chosen);
+    if (moe.normalize) {
+      const at::Tensor sum = weights.sum(-1, true);
+      weights = weights / (moe.normalize_eps > 0 ? sum + moe.normalize_eps : sum);
+    }
+    if (expert_scales_ != nullptr) {
+      weights = weights * expert_scales_->tensor.expand_as(scores).gather(-1, chosen);
+    }
+    return moe.scale == 1 ? weights : weights * moe.scale;
   }
 
   const DecoderArgs* args_;
@@ -91,12 +121,59 @@ class MoeBlock {
   RouterStatistics* statistics_;
   std::int64_t number_;  // of its router
   const Parameter* router_ = nullptr;
+  const Parameter* choice_bias_ = nullptr;
+  const Parameter* expert_scales_ = nullptr;
+};
+
+DecoderBlock build_with_gated_expert(const LayerBuilder& builder) {
+  MoeBlock routed(builder);
+  DecoderBlock shared = build_mlp(builder);
+  const Parameter& gate = builder.parameter("moe.shared.router.weight", {1, builder.args().dim}, LayerBuilder::inner_init());
+  return [routed, shared = std::move(shared), &gate](const ops::Recomputable& x, const Model::Context& context) {
+    ops::Weight weight = gate.weight();
+    weight.int16_matmuls = false;
+    return routed(x, context) + (ops::linear(x, weight).sigmoid() * shared(x, context));
+  };
+}
+
+// The input is the residual stream itself.
+class MoeWithOwnNorms {
+ public:
+  explicit MoeWithOwnNorms(const LayerBuilder& builder)
+      : args_(&builder.args()),
+        before_mlp_(builder.norm("ffn_norm", args_->dim)),
+        mlp_(build_mlp(builder)),
+        after_mlp_(builder.norm("moe.shared.norm_after", args_->dim)),
+        router_scale_(&builder.parameter("moe.router_scale.weight", {args_->dim}, Initializer::ones())),
+        before_experts_(builder.norm("moe.norm", args_->dim)),
+        routed_(builder),
+        after_experts_(builder.norm("moe.norm_after", args_->dim)) {}
+
+  at::Tensor operator()(const ops::Recomputable& x, const Model::Context& context) const {
+    const at::Tensor scale = router_scale_->tensor / std::sqrt(static_cast<double>(args_->dim));
+    const at::Tensor routed = routed_.run(before_experts_(x.tensor), ops::rms_norm(x.tensor, scale, args_->norm_eps), context);
+    return after_mlp_(mlp_(before_mlp_(x.tensor), context)).tensor + after_experts_(routed).tensor;
+  }
+
+ private:
+  const DecoderArgs* args_;
+  RmsNorm before_mlp_;
+  DecoderBlock mlp_;
+  RmsNorm after_mlp_;
+  const Parameter* router_scale_;
+  RmsNorm before_experts_;
+  MoeBlock routed_;
+  RmsNorm after_experts_;
 };
 
 }  // namespace
 
 DecoderBlock build_moe(const LayerBuilder& builder) {
-  return MoeBlock(builder);
+  switch (builder.args().moe.shared) {
+    case SharedExpert::kGated: return build_with_gated_expert(builder);
+    case SharedExpert::kOwnNorms: return MoeWithOwnNorms(builder);
+    default: return MoeBlock(builder);
+  }
 }
 
 }  // namespace rhea
