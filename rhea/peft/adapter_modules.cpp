@@ -168,6 +168,9 @@ void attach_adapter(Model& model, const std::vector<AdapterModule>& modules, con
   std::vector<std::string> complaints;
   for (const AdapterModule& module : modules) {
     const auto found = std::ranges::find(own, module.name, &Module::name);
+    if (found == own.end() && module.name.find(".experts.") != std::string::npos) {
+      fail("{} adapts experts, such as {}, which Rhea cannot apply. Merge it with PEFT first", source, module.name);
+    }
     places.push_back(found == own.end() ? nullptr : &*found);
     if (std::string text = complaint(module, places.back()); !text.empty()) {
       complaints.push_back(std::move(text));

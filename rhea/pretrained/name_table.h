@@ -23,6 +23,8 @@ struct TensorNames {
   // Both return an empty string for a name that is not in the table.
   [[nodiscard]] std::string theirs(std::string_view ours) const;
   [[nodiscard]] std::string ours(std::string_view theirs) const;
+  // Adds names that take precedence over the others.
+  void prepend(const std::vector<TensorName>& own) { parts.insert(parts.begin(), own.begin(), own.end()); }
 };
 
 // Return the names that most decoders have, with a family's `own` taking precedence. In a Hugging Face name, * stands for the

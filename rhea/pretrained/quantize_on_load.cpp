@@ -44,6 +44,13 @@ void request_quantization(Pretrained& source, const std::string& name) {
                name, source.name);
   }
   log_info("QLoRA: {} of {} linear layers are quantized to {} on load", count, shapes->linears().size(), name);
+  if (const auto* decoder = std::get_if<DecoderArgs>(&source.args); decoder != nullptr && decoder->moe.experts > 0) {
+    log_warning(
+        "model.quantize leaves the experts as they are stored, and they are most of this model. To quantize them, fine-tune a "
+        "GGUF "
+        "file: rhea export {} NAME.gguf --type Q4_K_M",
+        source.name);
+  }
   source.quantization = name;
 }
 

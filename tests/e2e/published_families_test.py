@@ -8,7 +8,11 @@ from program import metrics, rhea
 
 import llama_cpp
 
-MODELS = {"OLMo-2": "allenai/OLMo-2-0425-1B-Instruct", "SmolLM3": "HuggingFaceTB/SmolLM3-3B"}
+MODELS = {
+    "OLMo-2": "allenai/OLMo-2-0425-1B-Instruct",
+    "SmolLM3": "HuggingFaceTB/SmolLM3-3B",
+    "Granite-MoE": "ibm-granite/granite-3.1-1b-a400m-instruct",
+}
 
 pytestmark = [pytest.mark.long, pytest.mark.network, pytest.mark.parametrize("name", MODELS.values(), ids=MODELS)]
 

@@ -21,7 +21,7 @@ CHATS = [chat("Write code.", "def f():\n    return 1"), chat("And now?", "Done."
 TOKENS = [7 + i * 37 % 250 for i in range(45)]
 FULL = ["adapter.kind=none", "optimizer.lr=1e-3", "training.seq_len=128", "training.global_batch_size=2", "metrics.log_freq=1"]
 UNSUPPORTED = dict(lfm2="tensor context", qwen3_5="tensor context", gemma4_large="tensor") | dict.fromkeys(
-    ["gemma4", "mixtral", "qwen3_moe", "olmoe"], "tensor pipeline context"
+    ["gemma4", "mixtral", "olmoe", *(name for name in FAMILIES if name.endswith("_moe"))], "tensor pipeline context"
 )
 # fp32 sums in another order. llama.cpp also reads GELU from a table in fp16.
 TOLERANCE, GELU_TOLERANCE = 2e-4, 2e-2

@@ -264,7 +264,10 @@ FAMILIES |= {
     "mixtral": like("mistral", "llama", "mixtral"),
     "qwen3_moe": like("qwen3", "qwen3moe", "qwen3_moe"),
     "olmoe": like("olmo2", "olmoe", "olmoe"),
+    "granite_moe": like("olmo2", "granitemoe", "granite_moe", **GRANITE),
+    "gemma4_moe": like("gemma3", "gemma4", "gemma4_moe", **GEMMA4),
 }
+FAMILIES |= {"qwen3_5_moe": like("qwen3_5", "qwen35moe", "qwen3_5_moe"), "lfm2_moe": like("lfm2", "lfm2moe", "lfm2_moe")}
 
 
 def gpt2_shapes(vocab_size):

@@ -81,7 +81,7 @@ void save_gradients(const std::filesystem::path& folder, const Pretrained& sourc
     model->loss_sum(batch, labels.narrow(0, row, rows)).div(labels.ne(-100).sum()).backward();
   }
   for (Parameter& parameter : model->parameters()) {
-    parameter.tensor = at::Tensor(parameter.tensor.grad());
+    parameter.tensor = parameter.tensor.grad().defined() ? parameter.tensor.grad() : parameter.tensor.detach().mul(0);
   }
   save_pretrained(folder / how.name, *model, source, at::kFloat);
 }

@@ -19,11 +19,16 @@ SEQ, PROMPT, NEW_TOKENS = 100, 40, 64
 BORDERS = [(0, 1, 3, 35, SEQ), (0, 77, SEQ)]
 # Relative to each tensor's largest value: fp32 sums in another order, and bf16's three digits through all layers.
 GRADIENT_TOLERANCES = dict(gradients=1e-4, recomputed=1e-4, split=1e-4, shared=1e-4, fp64=1e-4)
+# A flipped choice weighs more in these: transformers' own gradients in bf16 have the cosines 0.95 and 0.93.
+LEAST_COSINES = dict(gemma4_moe=0.9, scaled_router=0.9)
 CASES = {name: (name, {}) for name in MODELS} | {
     "qwen3_5_odd_sizes": ("qwen3_5", dict(linear_key_head_dim=20, linear_value_head_dim=83, linear_num_value_heads=2)),
     "balanced": ("qwen3_moe", dict(router_aux_loss_coef=0.5)),
     "idle_experts": ("olmoe", dict(num_experts=128, num_experts_per_tok=1, num_hidden_layers=1, intermediate_size=8)),
+    "scaled_router": ("lfm2_moe", dict(norm_topk_prob=False, routed_scaling_factor=2.5, use_expert_bias=False)),
     "qwen3_5_multimodal": ("qwen3_5", {}),
+    "qwen3_5_moe_multimodal": ("qwen3_5_moe", {}),
+    **{f"{name}_fused": (name, {}) for name in ("mixtral", "granite_moe", "qwen3_5_moe", "lfm2_moe")},
     "gemma4_multimodal": ("gemma4", {}),
     "ministral3_multimodal": ("ministral3", {}),
 }
@@ -76,6 +81,7 @@ def as_multimodal(folder, family):
     """Rewrites the folder as the published ones are: a text_config, other tensor names, and tensors that text does not need."""
     model_type, prefix, others = {
         "qwen3_5": ("qwen3_5", "model.language_model.", ["model.visual.pos_embed.weight", "mtp.fc.weight"]),
+        "qwen3_5_moe": ("qwen3_5_moe", "model.language_model.", ["model.visual.pos_embed.weight", "mtp.fc.weight"]),
         "gemma4": (
             "gemma4",
             "model.language_model.",
@@ -101,6 +107,8 @@ def prepare(folder, case):
     weights = load_file(folder / "model.safetensors")
     weights = {name: tensor.clone() for name, tensor in weights.items()}
     save_file(inputs, folder / "inputs.safetensors")
+    if case.endswith("_fused"):
+        model.save_pretrained(folder, save_original_format=False)
     if case.endswith("_multimodal"):
         as_multimodal(folder, family)
     if case == "balanced":
@@ -124,6 +132,7 @@ def distance(found, expected):
 def check_gradients(folder):
     expected = load_file(folder / "expected/model.safetensors")
     expected.pop("model.layers.3.layer_scalar", None)  # the final norm cancels it, so its gradient is rounding noise
+    expected |= {name: wanted * 0 for name, wanted in expected.items() if name.endswith("expert_bias")}  # it has no gradient
     for way, tolerance in GRADIENT_TOLERANCES.items():
         found = load_file(folder / way / "model.safetensors")
         errors = {name: distance(found[name], wanted) for name, wanted in expected.items()}
@@ -133,7 +142,7 @@ def check_gradients(folder):
     # bf16 changes which experts some tokens choose, so only the direction is compared.
     found = load_file(folder / "bf16/model.safetensors")
     vectors = [torch.cat([tensors[name].flatten() for name in expected]) for tensors in (found, expected)]
-    if not (cosine := torch.cosine_similarity(*vectors, dim=0)) > 0.97:
+    if not (cosine := torch.cosine_similarity(*vectors, dim=0)) > LEAST_COSINES.get(folder.name, 0.97):
         yield f"bf16: the gradient's cosine is {cosine:.3f}"
 
 

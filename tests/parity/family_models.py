@@ -73,6 +73,28 @@ MODELS = {
     "mixtral": ("mixtral", dict(num_local_experts=4, num_experts_per_tok=2)),
     "qwen3_moe": ("qwen3_moe", dict(num_experts=8, num_experts_per_tok=3, moe_intermediate_size=32, norm_topk_prob=True)),
     "olmoe": ("olmoe", dict(num_experts=8, num_experts_per_tok=2, intermediate_size=32, num_key_value_heads=4)),
+    "granite_moe": ("granitemoe", dict(MULTIPLIERS, num_local_experts=6, num_experts_per_tok=2, tie_word_embeddings=True)),
+    "qwen3_5_moe": (
+        "qwen3_5_moe_text",
+        dict(QWEN3_5, num_experts=8, num_experts_per_tok=3, moe_intermediate_size=32, shared_expert_intermediate_size=96),
+    ),
+    "lfm2_moe": (
+        "lfm2_moe",
+        dict(
+            num_hidden_layers=3,
+            layer_types=["conv", "full_attention", "conv"],
+            num_dense_layers=1,
+            num_experts=8,
+            num_experts_per_tok=3,
+            moe_intermediate_size=32,
+        ),
+    ),
+    "gemma4_moe": (
+        "gemma4_text",
+        dict(
+            GEMMA4, hidden_size_per_layer_input=0, enable_moe_block=True, num_experts=8, top_k_experts=3, moe_intermediate_size=32
+        ),
+    ),
 }
 
 

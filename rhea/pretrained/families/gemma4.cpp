@@ -1,4 +1,5 @@
-// Dense Gemma 4: per-layer embeddings, shared keys and values, and larger heads in the layers without a window.
+// Gemma 4: per-layer embeddings, shared keys and values, and larger heads in the layers without a window. Its mixture has experts
+// beside each MLP.
 #include "rhea/core/text.h"
 #include "rhea/pretrained/gguf/gguf_decoder.h"
 #include "rhea/pretrained/hf/decoder_config.h"
@@ -129,7 +130,12 @@ void read_gemma4(DecoderConfig& config) {
   set_gemma4_constants(args);
   config.read_attention_bias();
   if (keys.boolean("enable_moe_block", false)) {
-    keys.required("enable_moe_block").refuse("Gemma 4's mixture of experts is not supported, only its dense models");
+    const auto required_count = [&keys](const char* name) { return keys.count(name, keys.required(name).integer(1, 1 << 30)); };
+    args.moe = {.experts = required_count("num_experts"),
+                .top_k = required_count("top_k_experts"),
+                .normalize = true,
+                .hidden_dim = required_count("moe_intermediate_size"),
+                .shared = SharedExpert::kOwnNorms};
   }
   keys.expect("use_bidirectional_attention", "\"vision\"");  // applies to image tokens
   args.logit_softcap = keys.positive("final_logit_softcapping", 0);
@@ -164,6 +170,12 @@ void write_gemma4(const DecoderArgs& args, nlohmann::ordered_json& config) {
     }
   }
   config["num_kv_shared_layers"] = shared;
+  if (args.moe.experts > 0) {
+    config["enable_moe_block"] = true;
+    config["num_experts"] = args.moe.experts;
+    config["top_k_experts"] = args.moe.top_k;
+    config["moe_intermediate_size"] = args.moe.hidden_dim;
+  }
 }
 
 TensorNames gemma4_names() {
@@ -176,6 +188,15 @@ TensorNames gemma4_names() {
       {"per_layer.projection", "per_layer_projection"},
       {"per_layer.norm", "post_per_layer_input_norm"},
       {"output_scale.weight", "layer_scalar"},
+      {"moe.shared.norm_after", "post_feedforward_layernorm_1"},
+      {"moe.norm", "pre_feedforward_layernorm_2"},
+      {"moe.norm_after", "post_feedforward_layernorm_2"},
+      {"moe.router", "router.proj"},
+      {"moe.router_scale.weight", "router.scale"},
+      {"moe.expert_scale.weight", "router.per_expert_scale"},
+      {"moe.experts.w1.weight", "experts.gate_up_proj"},
+      {"moe.experts.w2.weight", "experts.down_proj"},
+      {"moe.experts.w3.weight", "experts.gate_up_proj"},
   });
 }
 
@@ -201,6 +222,10 @@ void read_gguf_gemma4(GgufKeys& keys, DecoderArgs& args) {
   set_gemma4_constants(args);
   args.logit_softcap = keys.positive("final_logit_softcapping", 0);
   args.per_layer_dim = keys.count("embedding_length_per_layer_input", 0, 0);
+  if (keys.count("expert_count", 0, 0) > 0) {
+    read_gguf_experts_beside_mlps(keys, args);
+    args.moe.shared = SharedExpert::kOwnNorms;
+  }
   const std::int64_t full_head_dim = std::exchange(args.head_dim, keys.count("attention.key_length_swa", args.head_dim));
   keys.expect("attention.value_length_swa", static_cast<double>(args.head_dim));
   keys.expect("rope.dimension_count_swa", static_cast<double>(args.head_dim));
@@ -241,6 +266,9 @@ void add_gemma4(const ArchitectureWriter& out, const DecoderArgs& args) {
   if (args.logit_softcap > 0) {
     out.add("final_logit_softcapping", args.logit_softcap);
   }
+  if (args.moe.experts > 0) {
+    add_experts(out, args);
+  }
 }
 
 TensorNames gguf_gemma4_names() {
@@ -252,6 +280,11 @@ TensorNames gguf_gemma4_names() {
       {"per_layer.projection", "proj"},
       {"per_layer.norm", "post_norm"},
       {"output_scale", "layer_output_scale"},
+      {"moe.shared.norm_after", "post_ffw_norm_1"},
+      {"moe.norm", "pre_ffw_norm_2"},
+      {"moe.norm_after", "post_ffw_norm_2"},
+      {"moe.router_scale.weight", "ffn_gate_inp.scale"},
+      {"moe.expert_scale.weight", "ffn_down_exps.scale"},
   });
 }
 

@@ -1,4 +1,5 @@
-// IBM Granite: Llama with four multipliers. Granite 4 is supported where it has neither Mamba layers nor experts.
+// IBM Granite: Llama with four multipliers, dense or as a mixture of experts. Granite 4 is supported where it has neither Mamba
+// layers nor experts.
 #include "rhea/pretrained/gguf/gguf_decoder.h"
 #include "rhea/pretrained/hf/decoder_config.h"
 
@@ -36,7 +37,7 @@ void read_granite_hybrid(DecoderConfig& config) {
     }
   }
   if (const JsonView experts = keys.required("num_local_experts"); experts.to_json() != "0") {
-    experts.refuse("Granite's mixtures of experts are not supported");
+    experts.refuse("Granite 4's mixtures of experts are not supported");
   }
   if (const JsonView positions = keys.required("position_embedding_type"); positions.to_json() != "\"rope\"") {
     positions.refuse("{} is not supported, only \"rope\"", positions.to_json());
@@ -81,6 +82,26 @@ void add_granite(const ArchitectureWriter& out, const DecoderArgs& args) {
   out.add("logit_scale", args.logits_divisor);
 }
 
+void read_granite_moe(DecoderConfig& config) {
+  read_granite(config);
+  config.args.moe = read_experts(config.keys, {.experts = 8, .top_k = 2, .normalize = true, .balance_coefficient = 0.001});
+}
+
+void write_granite_moe(const DecoderArgs& args, nlohmann::ordered_json& config) {
+  write_granite(args, config);
+  write_experts(args, "num_local_experts", config);
+}
+
+void read_gguf_granite_moe(GgufKeys& keys, DecoderArgs& args) {
+  read_gguf_granite(keys, args);
+  read_gguf_experts(keys, args, /*normalize=*/true);
+}
+
+void add_granite_moe(const ArchitectureWriter& out, const DecoderArgs& args) {
+  add_granite(out, args);
+  add_experts(out, args);
+}
+
 bool has_multipliers(const DecoderArgs& args) {
   const bool is_scaled =
       args.residual_scale != 1 || args.logits_divisor != 1 || args.embedding_scale != 1 || args.attention_scale != 0;
@@ -99,6 +120,22 @@ Family granite_family() {
                    .write = decoder_to_gguf(add_granite),
                    .rope_layout = ops::RopeLayout::kNeighbours},
           .matches = decoder_with(has_multipliers)};
+}
+
+Family granite_moe_family() {
+  return {.model_type = "granitemoe",
+          .hf = {.class_name = "GraniteMoeForCausalLM",
+                 .read = decoder_from_config(read_granite_moe, kGraniteDefaults),
+                 .write = decoder_to_config(write_granite_moe),
+                 .names = hf_decoder_names({{"moe.router", "block_sparse_moe.router.layer"},
+                                            {"moe.experts.w1", "block_sparse_moe.input_linear"},
+                                            {"moe.experts.w2", "block_sparse_moe.output_linear"},
+                                            {"moe.experts.w3", "block_sparse_moe.input_linear"}})},
+          .gguf = {.architecture = "granitemoe",
+                   .read = decoder_from_gguf(read_gguf_granite_moe),
+                   .write = decoder_to_gguf(add_granite_moe),
+                   .rope_layout = ops::RopeLayout::kNeighbours},
+          .matches = decoder_with([](const DecoderArgs& args) { return args.moe.experts > 0 && has_multipliers(args); })};
 }
 
 // Without its config.json, such a model is written and read as "granite".

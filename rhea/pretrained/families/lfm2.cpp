@@ -1,4 +1,4 @@
-// Liquid AI's LFM2 and LFM2.5: gated short convolutions, with attention in some layers.
+// Liquid AI's LFM2 and LFM2.5: gated short convolutions, with attention in some layers. Their mixtures have a sigmoid router.
 #include "rhea/pretrained/gguf/gguf_decoder.h"
 #include "rhea/pretrained/hf/decoder_config.h"
 
@@ -20,6 +20,18 @@ constexpr DecoderDefaults kLfm2Defaults = {.vocab_size = 65536,
                                            .norm_eps = 1e-5,
                                            .theta = 1e6,
                                            .tied = true};
+
+constexpr DecoderDefaults kLfm2MoeDefaults = {.vocab_size = 65536,
+                                              .dim = 2048,
+                                              .hidden_dim = 7168,
+                                              .layers = 32,
+                                              .heads = 32,
+                                              .kv_heads = 8,
+                                              .positions = 128000,
+                                              .norm_eps = 1e-5,
+                                              .theta = 1e6,
+                                              .tied = true};
+constexpr std::int64_t kGgufSigmoidGating = 2;
 
 std::int64_t lfm2_hidden_dim(ConfigKeys& keys, std::int64_t intermediate_size) {
   const std::int64_t size = keys.count("block_ff_dim", intermediate_size), multiple = keys.count("block_multiple_of", 256);
@@ -120,6 +132,64 @@ TensorNames gguf_lfm2_names() {
   });
 }
 
+void set_lfm2_router(DecoderArgs& args, std::int64_t dense_layers) {
+  args.moe.score = RouterScore::kSigmoid;
+  args.moe.normalize_eps = 1e-6;
+  const DecoderArgs before = args;
+  set_layer_kinds(args, [&](std::size_t i) {
+    LayerKind kind = before.kind(static_cast<std::int64_t>(i));
+    kind.is_dense = static_cast<std::int64_t>(i) < dense_layers;
+    return kind;
+  });
+}
+
+std::int64_t count_dense_layers(const DecoderArgs& args) {
+  std::int64_t count = 0;
+  while (count < args.layers && args.kind(count).is_dense) {
+    ++count;
+  }
+  return count;
+}
+
+void read_lfm2_moe(DecoderConfig& config) {
+  DecoderArgs& args = config.args;
+  ConfigKeys& keys = config.keys;
+  const std::int64_t of_mlp = args.hidden_dim;  // which only the dense family adjusts
+  read_lfm2(config);
+  args.hidden_dim = of_mlp;
+  args.moe = read_experts(keys, {.experts = 32, .top_k = 4});
+  args.moe.normalize = keys.boolean("norm_topk_prob", true);
+  args.moe.hidden_dim = keys.count("moe_intermediate_size", 1792);
+  args.moe.has_choice_bias = keys.boolean("use_expert_bias", true);
+  args.moe.scale = keys.positive("routed_scaling_factor", 1);
+  set_lfm2_router(args, keys.count("num_dense_layers", 2, 0));
+}
+
+void write_lfm2_moe(const DecoderArgs& args, nlohmann::ordered_json& config) {
+  write_lfm2(args, config);
+  write_experts(args, "num_experts", config);
+  config["norm_topk_prob"] = args.moe.normalize;
+  config["moe_intermediate_size"] = args.moe.hidden_dim;
+  config["use_expert_bias"] = args.moe.has_choice_bias;
+  config["routed_scaling_factor"] = args.moe.scale;
+  config["num_dense_layers"] = count_dense_layers(args);
+}
+
+void read_gguf_lfm2moe(GgufKeys& keys, DecoderArgs& args) {
+  read_gguf_lfm2(keys, args);
+  read_gguf_experts_beside_mlps(keys, args);
+  keys.expect("expert_gating_func", kGgufSigmoidGating);
+  args.moe.has_choice_bias = true;
+  set_lfm2_router(args, keys.count("leading_dense_block_count", 0, 0));
+}
+
+void add_lfm2moe(const ArchitectureWriter& out, const DecoderArgs& args) {
+  add_lfm2(out, args);
+  add_experts(out, args);
+  out.count("expert_gating_func", kGgufSigmoidGating);
+  out.add("leading_dense_block_count", static_cast<std::uint32_t>(count_dense_layers(args)));
+}
+
 }  // namespace
 
 Family lfm2_family() {
@@ -133,6 +203,26 @@ Family lfm2_family() {
                    .write = decoder_to_gguf(add_lfm2),
                    .names = gguf_lfm2_names()},
           .matches = decoder_with([](const DecoderArgs& args) { return args.conv_taps > 0; })};
+}
+
+Family lfm2_moe_family() {
+  Family family = lfm2_family();
+  family.model_type = "lfm2_moe";
+  family.hf.class_name = "Lfm2MoeForCausalLM";
+  family.hf.read = decoder_from_config(read_lfm2_moe, kLfm2MoeDefaults);
+  family.hf.write = decoder_to_config(write_lfm2_moe);
+  family.hf.names.prepend({{"moe.router", "feed_forward.gate"},
+                           {"moe.choice.bias", "feed_forward.expert_bias"},
+                           {"moe.experts.w1", "feed_forward.experts.*.w1"},
+                           {"moe.experts.w2", "feed_forward.experts.*.w2"},
+                           {"moe.experts.w3", "feed_forward.experts.*.w3"}});
+  family.gguf.architecture = "lfm2moe";
+  family.gguf.read = decoder_from_gguf(read_gguf_lfm2moe, {.has_sizes_per_layer = true});
+  family.gguf.write = decoder_to_gguf(add_lfm2moe);
+  family.gguf.names.prepend({{"moe.choice", "exp_probs_b"}});
+  family.matches =
+      decoder_with([](const DecoderArgs& args) { return args.conv_taps > 0 && args.moe.score == RouterScore::kSigmoid; });
+  return family;
 }
 
 }  // namespace rhea

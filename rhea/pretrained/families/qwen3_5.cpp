@@ -1,4 +1,4 @@
-// Dense Qwen3.5 and Qwen3.6: gated delta nets, with gated attention in some layers.
+// Qwen3.5 and Qwen3.6: gated delta nets, with gated attention in some layers. Their mixtures have a gated shared expert.
 #include "rhea/pretrained/gguf/gguf_decoder.h"
 #include "rhea/pretrained/hf/decoder_config.h"
 
@@ -16,6 +16,16 @@ constexpr DecoderDefaults kQwen35Defaults = {.vocab_size = 248320,
                                              .head_dim = 256,
                                              .positions = 32768,
                                              .rotated_part = 0.25};
+
+constexpr DecoderDefaults kQwen35MoeDefaults = {.vocab_size = 248320,
+                                                .dim = 2048,
+                                                .hidden_dim = 512,
+                                                .layers = 40,
+                                                .heads = 16,
+                                                .kv_heads = 2,
+                                                .head_dim = 256,
+                                                .positions = 32768,
+                                                .rotated_part = 0.25};
 
 void set_qwen3_5_constants(DecoderArgs& args) {
   args.norm_offset = 1;
@@ -140,6 +150,37 @@ TensorNames gguf_qwen35_names() {
   });
 }
 
+void read_qwen3_5_moe(DecoderConfig& config) {
+  read_qwen3_5(config);
+  DecoderArgs& args = config.args;
+  config.keys.expect("norm_topk_prob", "true");
+  args.hidden_dim = config.keys.count("shared_expert_intermediate_size", 512);
+  args.moe = read_experts(config.keys, {.experts = 256, .top_k = 8, .normalize = true, .balance_coefficient = 0.001});
+  args.moe.hidden_dim = config.keys.count("moe_intermediate_size", 512);
+  args.moe.shared = SharedExpert::kGated;
+}
+
+void write_qwen3_5_moe(const DecoderArgs& args, nlohmann::ordered_json& config) {
+  write_qwen3_5(args, config);
+  write_experts(args, "num_experts", config);
+  config.erase("intermediate_size");
+  config["shared_expert_intermediate_size"] = args.hidden_dim;
+  config["moe_intermediate_size"] = args.moe.hidden_dim;
+}
+
+void read_gguf_qwen35moe(GgufKeys& keys, DecoderArgs& args) {
+  read_gguf_qwen35(keys, args);
+  read_gguf_experts_beside_mlps(keys, args);
+  args.hidden_dim = keys.count("expert_shared_feed_forward_length", args.hidden_dim);
+  args.moe.shared = SharedExpert::kGated;
+}
+
+void add_qwen35moe(const ArchitectureWriter& out, const DecoderArgs& args) {
+  add_qwen35(out, args);
+  add_experts(out, args);
+  out.count("expert_shared_feed_forward_length", args.hidden_dim);
+}
+
 bool is_qwen3_5_encoder(std::string_view name, const ModelArgs& /*args*/) {
   return name.starts_with("model.visual.");
 }
@@ -167,6 +208,29 @@ Family qwen3_5_family() {
                    .names = gguf_qwen35_names(),
                    .is_unused = is_after_last_layer},
           .matches = decoder_with([](const DecoderArgs& args) { return args.attention_gate; })};
+}
+
+Family qwen3_5_moe_family() {
+  Family family = qwen3_5_family();
+  family.model_type = "qwen3_5_moe_text";
+  family.hf.class_name = "Qwen3_5MoeForCausalLM";
+  family.hf.read = decoder_from_config(read_qwen3_5_moe, kQwen35MoeDefaults);
+  family.hf.write = decoder_to_config(write_qwen3_5_moe);
+  family.hf.names.prepend({{"feed_forward.w1", "mlp.shared_expert.gate_proj"},
+                           {"feed_forward.w2", "mlp.shared_expert.down_proj"},
+                           {"feed_forward.w3", "mlp.shared_expert.up_proj"},
+                           {"moe.shared.router", "mlp.shared_expert_gate"}});
+  family.hf.multimodal_type = "qwen3_5_moe";
+  family.hf.has_image_encoder = false;
+  family.gguf.architecture = "qwen35moe";
+  family.gguf.read = decoder_from_gguf(read_gguf_qwen35moe, {.has_sizes_per_layer = true});
+  family.gguf.write = decoder_to_gguf(add_qwen35moe);
+  family.gguf.names.prepend({{"feed_forward.w1", "ffn_gate_shexp"},
+                             {"feed_forward.w2", "ffn_down_shexp"},
+                             {"feed_forward.w3", "ffn_up_shexp"},
+                             {"moe.shared.router", "ffn_gate_inp_shexp"}});
+  family.matches = decoder_with([](const DecoderArgs& args) { return args.moe.shared == SharedExpert::kGated; });
+  return family;
 }
 
 }  // namespace rhea

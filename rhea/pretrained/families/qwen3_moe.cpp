@@ -47,7 +47,9 @@ Family qwen3_moe_family() {
              .read = decoder_from_config(read_qwen3_moe, kQwen3MoeDefaults),
              .write = decoder_to_config(write_qwen3_moe)},
       .gguf = {.architecture = "qwen3moe", .read = decoder_from_gguf(read_gguf_qwen3moe), .write = decoder_to_gguf(add_experts)},
-      .matches = decoder_with([](const DecoderArgs& args) { return args.moe.experts > 0 && args.qk_norm == QkNorm::kEachHead; })};
+      .matches = decoder_with([](const DecoderArgs& args) {
+        return args.moe.experts > 0 && args.qk_norm == QkNorm::kEachHead && args.moe.hidden_dim == 0;
+      })};
 }
 
 }  // namespace rhea

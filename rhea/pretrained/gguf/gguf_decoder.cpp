@@ -3,6 +3,7 @@
 #include "rhea/pretrained/gguf/gguf_rope.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace rhea {
 namespace {
@@ -25,7 +26,9 @@ DecoderArgs read_decoder(GgufKeys& keys, const GgufDecoderOptions& options) {
   args.max_seq_len = sizes.max_seq_len;
   if (options.has_sizes_per_layer) {
     args.kv_heads = first_size(keys, "attention.head_count_kv", args.layers);
-    args.hidden_dim = first_size(keys, "feed_forward_length", args.layers);
+    const bool has_only_experts =
+        keys.find("feed_forward_length") == nullptr && keys.find("expert_feed_forward_length") != nullptr;
+    args.hidden_dim = first_size(keys, has_only_experts ? "expert_feed_forward_length" : "feed_forward_length", args.layers);
   } else {
     args.kv_heads = keys.count("attention.head_count_kv", args.heads);
     args.hidden_dim = keys.count("feed_forward_length");
@@ -105,10 +108,16 @@ void read_gguf_experts(GgufKeys& keys, DecoderArgs& args, bool normalize) {
   args.hidden_dim = keys.count("expert_feed_forward_length", args.hidden_dim);
 }
 
+void read_gguf_experts_beside_mlps(GgufKeys& keys, DecoderArgs& args) {
+  const std::int64_t of_mlp = args.hidden_dim;
+  read_gguf_experts(keys, args, /*normalize=*/true);
+  args.moe.hidden_dim = std::exchange(args.hidden_dim, of_mlp);
+}
+
 void add_experts(const ArchitectureWriter& out, const DecoderArgs& args) {
   out.count("expert_count", args.moe.experts);
   out.count("expert_used_count", args.moe.top_k);
-  out.count("expert_feed_forward_length", args.hidden_dim);
+  out.count("expert_feed_forward_length", args.expert_dim_of(args.kinds.front()));
 }
 
 void ignore_encoders(GgufKeys& keys) {

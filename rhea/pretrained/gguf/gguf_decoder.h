@@ -38,6 +38,7 @@ void read_gguf_windows(GgufKeys& keys, DecoderArgs& args, std::int64_t period, c
 
 // Read and write a mixture of experts. `normalize` is MoeArgs::normalize, which files do not store.
 void read_gguf_experts(GgufKeys& keys, DecoderArgs& args, bool normalize);
+void read_gguf_experts_beside_mlps(GgufKeys& keys, DecoderArgs& args);  // normalized, and with a width of their own
 void add_experts(const ArchitectureWriter& out, const DecoderArgs& args);
 
 // Accepts the image and audio encoders that Ollama keeps in the same file.

@@ -64,6 +64,10 @@ class GgufWeights : public WeightSource {
       if (is_other_part(name) || (format.is_unused != nullptr && format.is_unused(name, args))) {
         continue;
       }
+      if (name.ends_with(".ffn_gate_up_exps.weight") && tensor.shape.size() == 3 && tensor.shape[1] % 2 == 0) {
+        add_fused_experts(name, tensor);
+        continue;
+      }
       std::vector<std::pair<std::string, std::int64_t>> parts = {{std::string(name), tensor.shape[0]}};
       if (decoder != nullptr) {
         parts = shares(name, tensor.shape[0], *decoder, names_);
@@ -86,7 +90,7 @@ class GgufWeights : public WeightSource {
   }
 
   ops::Weight load(const std::string& name) const override {
-    const auto& [theirs, tensor, first_row, rows] = parts_.at(name);
+    const auto& [theirs, tensor, first_row, rows, half] = parts_.at(name);
     const at::ScalarType dtype = dtype_of(tensor->type);
     const bool has_blocks = dtype == at::kByte;
     const std::int64_t row_bytes = static_cast<std::int64_t>(tensor->bytes.size()) / tensor->shape[0];
@@ -97,6 +101,8 @@ class GgufWeights : public WeightSource {
       shape = shape.size() == 3 ? std::vector{rows, shape[1], row_bytes / shape[1]} : std::vector{rows, row_bytes};
     } else if (name.ends_with(".conv.weight") && shape.size() == 2) {
       shape = {rows, 1, shape[1]};
+    } else if (name.ends_with(".shared.router.weight") && shape.size() == 1) {
+      shape = {1, rows};
     }
     if (name.ends_with(".log_rate.weight")) {  // the file has -exp() of it
       return view(data, shape, dtype).neg().log();
@@ -104,7 +110,8 @@ class GgufWeights : public WeightSource {
     if (norm_offset_ != 0 && name.find("norm") != std::string::npos) {
       return view(data, shape, dtype) - norm_offset_;
     }
-    return {view(data, shape, dtype), has_blocks ? std::optional(tensor->type) : std::nullopt};
+    const at::Tensor values = view(data, shape, dtype);
+    return {half ? values.chunk(2, 1)[*half].contiguous() : values, has_blocks ? std::optional(tensor->type) : std::nullopt};
   }
 
   std::string name_in_file(const std::string& name) const override {
@@ -117,7 +124,14 @@ class GgufWeights : public WeightSource {
     std::string name;  // in the file
     const GgufTensor* tensor;
     std::int64_t first_row, rows;
+    std::optional<int> half = {};  // of each expert's rows, which are then copied
   };
+
+  void add_fused_experts(const std::string& name, const GgufTensor& tensor) {
+    const std::string layer = name.substr(0, name.find("ffn_gate_up_exps"));
+    parts_.emplace(names_.ours(layer + "ffn_gate_exps.weight"), Part{name, &tensor, 0, tensor.shape[0], 0});
+    parts_.emplace(names_.ours(layer + "ffn_up_exps.weight"), Part{name, &tensor, 0, tensor.shape[0], 1});
+  }
 
   // The mapped file itself, or a copy where it is not aligned.
   at::Tensor view(const std::byte* data, const std::vector<std::int64_t>& shape, at::ScalarType dtype) const {

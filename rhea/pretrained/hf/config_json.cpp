@@ -11,14 +11,10 @@ namespace rhea {
 namespace {
 
 // What Rhea lacks for the models that people ask for most.
-constexpr std::array<std::pair<std::string_view, std::string_view>, 10> kMissing = {{
-    {"qwen3_5_moe", "a shared expert"},
-    {"qwen2_moe", "a shared expert"},
-    {"qwen3_next", "a shared expert"},
-    {"lfm2_moe", "a sigmoid router"},
+constexpr std::array<std::pair<std::string_view, std::string_view>, 6> kMissing = {{
     {"gpt_oss", "attention sinks"},
-    {"llama4", "a shared expert and chunked attention"},
-    {"deepseek", "shared experts and latent attention"},
+    {"llama4", "chunked attention"},
+    {"deepseek", "latent attention"},
     {"gemma2", "a soft cap on attention scores"},
     {"gemma3n", "several residual streams"},
     {"mamba", "state space layers"},

@@ -55,7 +55,10 @@ class TensorFiles {
     for (const std::string& name : file_names(folder)) {
       files_.push_back(std::make_unique<SafetensorsFile>(folder / name));
       const auto& entries = files_.back()->entries();
-      if (std::ranges::any_of(entries, [](const auto& entry) { return entry.first.find(".experts.") != std::string::npos; })) {
+      const auto may_be_experts = [](const auto& entry) {
+        return entry.first.find(".experts.") != std::string::npos || entry.second.shape.size() == 3;
+      };
+      if (std::ranges::any_of(entries, may_be_experts)) {
         descriptors_.emplace(files_.back().get(), open_for_reading(folder / name));
       }
       for (const auto& [tensor, entry] : entries) {
@@ -72,10 +75,11 @@ class TensorFiles {
     const auto& [file, tensor] = places_.at(name);
     return file->view(tensor);
   }
-  // `values`: the view of an expert's matrix.
+  // `values`: the view of an expert's matrix, which may be a part of the tensor.
   FileSlice slice(const std::string& name, const at::Tensor& values) const {
     const auto& [file, tensor] = places_.at(name);
-    return {.descriptor = descriptors_.at(file).get(), .offset = file->offset_of(tensor), .data = values.const_data_ptr()};
+    const std::uint64_t offset = file->offset_of(tensor) + (values.storage_offset() * values.itemsize());
+    return {.descriptor = descriptors_.at(file).get(), .offset = offset, .data = values.const_data_ptr()};
   }
   void forget(const std::string& name) { places_.erase(name); }
   void rename(const std::string& name, const std::string& to) { places_[to] = places_.extract(name).mapped(); }
@@ -99,12 +103,27 @@ std::vector<std::string> names_for(const TensorRule& rule, const TensorFiles& fi
   return names;
 }
 
+// With save_original_format=False, transformers writes a layer's experts as it holds them: fused, and under other names.
+TensorRule as_in_files(TensorRule rule, const HfFormat& format, const TensorFiles& files) {
+  const std::vector<std::string> usual = names_for(rule, files);
+  if (files.has(usual.front())) {
+    return rule;
+  }
+  for (const std::string& name : names_in_memory(rule.ours, format)) {
+    if (files.has(name)) {
+      rule.theirs = name;
+      rule.is_stacked = false;
+    }
+  }
+  return rule;
+}
+
 class HfWeights : public WeightSource {
  public:
   HfWeights(TensorFiles files, const Model& model, const HfFormat& format, fs::path encoder_folder)
       : files_(std::move(files)), encoder_folder_(std::move(encoder_folder)) {
     for (const TensorRule& rule : tensor_rules(model, format)) {
-      rules_.emplace(rule.ours, rule);
+      rules_.emplace(rule.ours, as_in_files(rule, format, files_));
     }
   }
 
@@ -128,7 +147,11 @@ class HfWeights : public WeightSource {
 
   ops::Weight load(const std::string& name) const override {
     const TensorRule& rule = rules_.at(name);
-    return rule.is_stacked ? stacked_experts(rule) : part_of(files_.view(rule.theirs), rule);
+    if (rule.is_stacked) {
+      return stacked_experts(rule);
+    }
+    const std::optional<int> half = half_of_fused_experts(name);
+    return half ? half_of_experts(rule, *half) : part_of(files_.view(rule.theirs), rule);
   }
 
   std::string name_in_file(const std::string& name) const override {
@@ -139,7 +162,6 @@ class HfWeights : public WeightSource {
   fs::path encoder_folder() const override { return encoder_folder_; }
 
  private:
-  // Models that load the same stack share its mapping.
   at::Tensor stacked_experts(const TensorRule& rule) const {
     std::vector<at::Tensor> experts;
     std::vector<FileSlice> slices;
@@ -151,13 +173,32 @@ class HfWeights : public WeightSource {
       }
       slices.push_back(files_.slice(theirs, expert));
     }
-    auto stack = stacks_[rule.ours].lock();
-    if (!stack) {
-      stacks_[rule.ours] = stack = map_stack(slices, experts.front().nbytes(), experts.front().itemsize());
+    return mapped_stack(rule.ours, slices, experts.front());
+  }
+
+  // A tensor of another shape than expected comes back whole.
+  at::Tensor half_of_experts(const TensorRule& rule, int half) const {
+    at::Tensor fused = files_.view(rule.theirs);
+    if (fused.sizes() != at::IntArrayRef{rule.shape[0], 2 * rule.shape[1], rule.shape[2]}) {
+      return fused;
     }
-    std::vector<std::int64_t> shape = experts.front().sizes().vec();
-    shape.insert(shape.begin(), std::ssize(experts));
-    return at::from_blob(const_cast<std::byte*>(stack.get()), shape, [stack](void*) {}, experts.front().scalar_type());
+    const at::Tensor experts = fused.chunk(2, 1)[half];
+    std::vector<FileSlice> slices;
+    for (const at::Tensor& expert : experts.unbind(0)) {
+      slices.push_back(files_.slice(rule.theirs, expert));
+    }
+    return mapped_stack(rule.ours, slices, experts[0]);
+  }
+
+  // Models that load the same stack share its mapping.
+  at::Tensor mapped_stack(const std::string& name, std::span<const FileSlice> slices, const at::Tensor& first) const {
+    auto stack = stacks_[name].lock();
+    if (!stack) {
+      stacks_[name] = stack = map_stack(slices, first.nbytes(), first.itemsize());
+    }
+    std::vector<std::int64_t> shape = first.sizes().vec();
+    shape.insert(shape.begin(), std::ssize(slices));
+    return at::from_blob(const_cast<std::byte*>(stack.get()), shape, [stack](void*) {}, first.scalar_type());
   }
 
   TensorFiles files_;

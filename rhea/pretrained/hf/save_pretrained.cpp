@@ -25,6 +25,7 @@
 #include <utility>
 #include "rhea/checkpoint/streamed_safetensors.h"
 #include "rhea/core/json_text.h"
+#include "rhea/models/experts.h"
 #include "rhea/peft/merged_weights.h"
 #include "rhea/pretrained/recorded_prompt.h"
 
@@ -156,11 +157,20 @@ void add_encoder_targets(const EncoderWeights& encoder, const HfFormat& format, 
   }
 }
 
+at::ScalarType published_dtype(const Parameter& parameter, at::ScalarType dtype) {
+  return parameter.name.ends_with(kChoiceBias) ? at::kFloat : dtype;
+}
+
+// Puts the parts below each other, or those of each expert.
+at::Tensor join_parts(const std::vector<at::Tensor>& parts) {
+  return parts.size() == 1 ? parts.front() : at::cat(parts, parts.front().dim() == 3 ? 1 : 0);
+}
+
 at::Tensor published(const Model& model, const Parameter& parameter, const TensorRule& rule, const Pretrained& source,
                      at::ScalarType dtype) {
   const HfFormat& format = hf_family(source).hf;
   const auto* decoder = std::get_if<DecoderArgs>(&source.args);
-  at::Tensor values = merged_parameter(model, parameter, dtype).unpacked(dtype).detach();
+  at::Tensor values = merged_parameter(model, parameter, dtype).unpacked(dtype).detach().reshape(parameter.shape);
   if (decoder != nullptr && parameter.name.find("norm") != std::string::npos) {
     const double excess = format.norm_offset.value_or(decoder->norm_offset) - decoder->norm_offset;
     values = excess == 0 ? values : values - excess;
@@ -186,9 +196,9 @@ at::Tensor published(const Model& model, const Target& target, const Pretrained&
   }
   std::vector<at::Tensor> parts;
   for (const auto& [parameter, rule] : target.parts) {
-    parts.push_back(published(model, *parameter, rule, source, dtype));
+    parts.push_back(published(model, *parameter, rule, source, published_dtype(*parameter, dtype)));
   }
-  return parts.size() == 1 ? parts.front() : at::cat(parts);
+  return join_parts(parts);
 }
 
 // Returns what published() would, on the meta device.
@@ -198,10 +208,10 @@ at::Tensor published_shape(const Target& target, at::ScalarType dtype) {
   }
   std::vector<at::Tensor> parts;
   for (const auto& [parameter, rule] : target.parts) {
-    const at::Tensor part = at::empty(parameter->shape, at::TensorOptions(dtype).device(at::kMeta));
+    const at::Tensor part = at::empty(parameter->shape, at::TensorOptions(published_dtype(*parameter, dtype)).device(at::kMeta));
     parts.push_back(rule.transposed ? part.t() : part);
   }
-  return target.expert ? parts.front()[0] : at::cat(parts);
+  return target.expert ? parts.front()[0] : join_parts(parts);
 }
 
 // One tensor at a time is in memory in its new form.

@@ -40,6 +40,32 @@ std::vector<TensorRule> tensor_rules(const Model& model, const HfFormat& format)
   return rules;
 }
 
+std::optional<int> half_of_fused_experts(std::string_view parameter) {
+  if (parameter.ends_with(".moe.experts.w1.weight")) {
+    return 0;
+  }
+  return parameter.ends_with(".moe.experts.w3.weight") ? std::optional(1) : std::nullopt;
+}
+
+std::vector<std::string> names_in_memory(std::string_view parameter, const HfFormat& format) {
+  std::vector<std::string_view> tensors;
+  if (half_of_fused_experts(parameter)) {
+    tensors = {"experts.gate_up_proj"};
+  } else if (parameter.ends_with(".moe.experts.w2.weight")) {
+    tensors = {"experts.down_proj"};
+  } else if (parameter.ends_with(".moe.router.weight")) {
+    tensors = {"gate.weight", "router.weight"};
+  }
+  std::vector<std::string> names;
+  for (const std::string_view tensor : tensors) {
+    const std::int64_t layer = layer_in_name(parameter, format.names.layers.ours).value_or(0);
+    for (const char* module : {"mlp", "block_sparse_moe", "feed_forward"}) {
+      names.push_back(fmt::format("{}{}.{}.{}", format.names.layers.theirs, layer, module, tensor));
+    }
+  }
+  return names;
+}
+
 bool is_rotated(std::string_view name) {
   return name.find(".attention.wq.") != std::string_view::npos || name.find(".attention.wk.") != std::string_view::npos ||
          name.find(".attention.q_norm.") != std::string_view::npos || name.find(".attention.k_norm.") != std::string_view::npos;

@@ -26,9 +26,9 @@ struct Wrong {
 TEST(Config, RefusesByNameWhatItDoesNotUnderstand) {
   const Wrong wrongs[] = {
       {R"({"vocab_size": 5})", "config.json: top level: \"model_type\" is missing"},
-      {R"({"model_type": "qwen2_moe"})", "models of type \"qwen2_moe\" are not supported: they need a shared expert"},
+      {R"({"model_type": "llama4"})", "models of type \"llama4\" are not supported: they need chunked attention"},
       {R"({"model_type": "granitemoehybrid", "layer_types": ["mamba"]})", "Granite's Mamba layers are not supported"},
-      {R"({"model_type": "gemma4_text", "enable_moe_block": true})", "Gemma 4's mixture of experts is not supported"},
+      {R"({"model_type": "gemma4_text", "enable_moe_block": true})", "num_experts"},
       {R"({"model_type": "qwen3_moe", "mlp_only_layers": [0]})", "mlp_only_layers: [0] is not supported"},
       {R"({"model_type": "lfm2", "conv_bias": true})", "conv_bias: true is not supported"},
       {R"({"model_type": "falcon"})", "models of type \"falcon\" are not supported; the supported types are gpt2"},
