@@ -19,7 +19,8 @@ void BaseModelConfig::declare(KeyTable& keys) {
       "required: a name on the Hugging Face hub, a Hugging Face folder, a GGUF file, or the folder of a run or of an adapter", {},
       Saved::kPathOrName);
   keys.add(kMustMatch, "quantize", &quantize,
-           "QLoRA: quantize the frozen linear layers on load; q8_0 halves their memory, and q4_0 takes 28 % at some cost in "
+           "QLoRA: quantize the frozen linear layers and experts on load; q8_0 halves their memory, and q4_0 takes 28 % at some "
+           "cost in "
            "quality",
            one_of({"none", "q8_0", "q4_0"}));
   keys.add(kOwn, "qat", &qat,

@@ -248,7 +248,8 @@ Pretrained open_base_model(const FinetuneConfig& config, const RunFolder& folder
   add_configured_tokens(config, base);
   apply_image_tokens(config, base);
   if (config.model.quantize != "none" && base.weights != nullptr) {
-    request_quantization(base, config.model.quantize);
+    const auto resumed = checkpoints.empty() ? std::nullopt : read_provenance(checkpoints.front());
+    request_quantization(base, config.model.quantize, resumed ? resumed->quantization : std::string(base.quantization));
   }
   return base;
 }

@@ -1,4 +1,7 @@
-// QLoRA from any base: quantizes the linear layers to GGUF blocks while they load. Embeddings and the head stay as stored.
+// QLoRA from any base: quantizes the linear layers and the experts to GGUF blocks while they load. Embeddings, routers and the
+// head stay as stored.
+//
+// Results record the scheme by name: "q4_0" and "q8_0" are for the linear layers alone, and with "+experts" for both.
 #pragma once
 
 #include "rhea/checkpoint/release_pages.h"
@@ -10,16 +13,17 @@
 
 namespace rhea {
 
-// Returns the type of "q4_0" or "q8_0", and nothing for "" and "none". Throws Error for other names.
+// Returns the type of a scheme, and nothing for "" and "none". Throws Error for other names.
 std::optional<GgmlType> quantization_type(const std::string& name);
 
-// Returns whether the parameter is the weight of a linear layer whose rows fill whole blocks.
+// Returns whether the parameter is the weight of a linear layer or a stack of experts, whose rows fill whole blocks.
 bool is_quantizable(const Model& model, const Parameter& parameter);
 
 // Returns the parameter's weight from the source, quantized if source.quantization asks for it.
 ops::Weight load_weight(const Pretrained& source, const Model& model, const Parameter& parameter);
 
-// Sets source.quantization. Throws UsageError if that would quantize no layer.
-void request_quantization(Pretrained& source, const std::string& name);
+// Sets source.quantization. Throws UsageError if that would quantize no layer. An adapter that was trained on the scheme
+// `earlier` keeps it, if that has this type.
+void request_quantization(Pretrained& source, const std::string& name, const std::string& earlier = "");
 
 }  // namespace rhea

@@ -228,3 +228,11 @@ def test_a_claim_keeps_the_replies_of_an_evaluation(workspace):
 
 def test_python_finds_its_saved_replies(workspace):
     assert ask_from_python(workspace) == ["empty"]
+
+
+def test_a_qlora_run_of_a_mixture_keeps_its_experts_as_stored(tmp_path):
+    workspace = Workspace(tmp_path)
+    workspace.extract("12c692da/experts.tar.xz")
+    expected = expected_of(workspace, "qlora")
+    assert workspace.generate("qlora") == expected["text"]
+    check_resume(workspace, "qlora", expected["losses"], rel_tol=1e-3)

@@ -69,9 +69,22 @@ def test_the_choice_bias_is_neither_trained_nor_rounded(tmp_path):
     assert after[name].dtype == torch.float32 and torch.equal(after[name], before[name])
 
 
-def test_what_leaves_out_the_experts_says_so(tmp_path):
+@pytest.mark.parametrize("name", ["qwen3_moe", "granite_moe"])
+def test_qlora_quantizes_the_experts(tmp_path, name):
+    """The oracle is PEFT, on weights that llama.cpp's Python package has rounded."""
+    write_model(FAMILIES[name], tmp_path / "base")
+    finetune(tmp_path / "base", CHATS, tmp_path / "run", "model.quantize=q4_0", steps=2)
+    model = load(tmp_path / "base", tmp_path / "run/adapter")
+    unrounded, q4_0 = logprobs(model), gguf.GGMLQuantizationType.Q4_0
+    for path, weight in model.named_parameters():
+        if weight.dim() == 3 or "base_layer.weight" in path and "self_attn" in path:
+            weight.data = torch.from_numpy(gguf.dequantize(gguf.quantize(weight.data.numpy(), q4_0), q4_0))
+    assert (logprobs(model) - unrounded).abs().max() > 0.05
+    require_close(served_logprobs(tmp_path / "run"), of_tokens(logprobs(model)), "the run", 5e-3)  # int16 activations
+
+
+def test_an_adapter_on_experts_names_its_remedy(tmp_path):
     write_model(FAMILIES["qwen3_moe"], tmp_path / "base")
-    assert "leaves the experts" in rhea("validate", f"model.path={tmp_path}/base", "model.quantize=q8_0").stderr
     (tmp_path / "adapter").mkdir()
     module = "base_model.model.model.layers.0.mlp.experts.0.up_proj"
     matrices = {f"{module}.lora_A.weight": torch.ones(2, 64), f"{module}.lora_B.weight": torch.ones(32, 2)}

@@ -341,8 +341,8 @@ def require_no_paths(folder, paths):
         require(not any(os.fsencode(path) in file.read_bytes() for path in paths), f"{file} names a path of this machine")
 
 
-def main(release, train, finish):
-    archive = VERSIONS / release / "runs.tar.xz"
+def main(release, train, finish, file_name="runs.tar.xz"):
+    archive = VERSIONS / release / file_name
     with scratch() as name:
         workspace, saved = Workspace(pathlib.Path(name) / "work"), pathlib.Path(name) / "saved"
         workspace.folder.mkdir()
