@@ -20,8 +20,7 @@ void BaseModelConfig::declare(KeyTable& keys) {
       Saved::kPathOrName);
   keys.add(kMustMatch, "quantize", &quantize,
            "QLoRA: quantize the frozen linear layers and experts on load; q8_0 halves their memory, and q4_0 takes 28 % at some "
-           "cost in "
-           "quality",
+           "cost in quality",
            one_of({"none", "q8_0", "q4_0"}));
   keys.add(kOwn, "qat", &qat,
            "quantization-aware training: compute with the merged weights in the blocks that an export of this type writes, so "

@@ -154,7 +154,7 @@ void log_host_memory(const TrainConfig& config, const World& world, const Model&
   if (world.device().is_cpu()) {
     return;
   }
-  const HostPlan plan = plan_host_memory(config, plan_run_memory(config, model, world.size(), at::kCPU), model);
+  const HostPlan plan = plan_host_memory(config, plan_run_memory(config, model, world.size(), at::kCPU), model, world.size());
   const FreeMemory free = free_memory(std::min(ranks_on_this_machine(1), world.size()));
   log_detail("planned host memory per rank: {}", describe_host_plan(plan, free));
   if (const std::string warning = host_memory_warning(plan, free); !warning.empty()) {
