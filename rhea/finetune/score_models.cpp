@@ -223,13 +223,13 @@ class LoadingHost : public ModelHost {
   void use_weights(const ComparedModel& compared, const Work& work) override {
     const EvalSection& eval = config_->eval;
     std::unique_ptr<Model> whole;
-    const auto listed = std::ranges::find(models_, &compared, [](const ComparedModel& each) { return &each; });
-    Model* model = sharded_.of_candidate(listed - models_.begin());
+    Model* model = sharded_.find(compared.model.source);
+    const at::Device device = model == nullptr && sharded_.is_used() ? at::kCPU : world_->device();  // as an earlier round
     if (model == nullptr) {
-      whole = load_for_inference(compared.model.source, dtype_name_, world_->device(), eval.context);
+      whole = load_for_inference(compared.model.source, dtype_name_, device, eval.context);
       model = whole.get();
     }
-    const MixedPrecision precision(eval.dtype, *model, world_->device());
+    const MixedPrecision precision(eval.dtype, *model, device);
     const ComparedModel& trained = models_.size() > eval.models.size() ? models_.back() : compared;
     std::optional<IntegerInference> integers;
     if (evaluates_in_integers(eval.dtype, *model, trained.model.description)) {

@@ -205,3 +205,31 @@ def test_a_sharded_evaluation_tells_a_child_from_the_parent_that_it_replaced(tmp
 def test_validate_warns_that_there_is_no_gpu():
     result = rhea("validate", "llama3/debugmodel", "job.device=cuda", env={"CUDA_VISIBLE_DEVICES": ""})
     assert tiny_base.warnings_of(result, "there is no GPU here")
+
+
+@pytest.mark.parametrize(("rates", "loads"), [([0.05], 1), ([0.01, 0.05], 2)])
+def test_sharded_adapters_share_their_quantized_base(tmp_path, rates, loads):
+    """The start of rivals is not among the models, so a check loads it."""
+    tiny_base.prepare(tmp_path)
+    runs = [tmp_path / f"run-{lr}" for lr in rates]
+    for run, lr in zip(runs, rates, strict=True):
+        tiny_base.finetune(tmp_path, "model.quantize=q8_0", f"optimizer.lr={lr}", f"job.dump_folder={run}")
+    for name, layout in {"alone": [], "sharded": ["--nproc=2", "eval.weights=shard"]}.items():
+        data = [f"dataset.path={tmp_path}/chats.jsonl", "eval.max_new_tokens=4", f"eval.output={tmp_path}/{name}/eval"]
+        log = rhea("eval", *runs, *data, *layout, cwd=tmp_path).stderr
+    assert log.count("quantizing the base model") == loads
+    assert outputs_of(tmp_path / "sharded") == outputs_of(tmp_path / "alone") != []
+
+
+def test_the_host_plan_counts_a_sharded_base_that_is_quantized_on_load(tmp_path):
+    base = sparse_llama(tmp_path / "base", layers=8, dim=8192, hidden=28672, heads=64)
+    settings = [
+        f"model.path={base}",
+        "model.quantize=q8_0",
+        "training.global_batch_size=16",
+        "parallelism.data_parallel_shard_degree=8",
+    ]
+    weights = 8 * 8192 * (2 * 8192 + 2 * 1024 + 3 * 28672)
+    assert f"quantized base {weights * 34 / 32 / 2**30:.2f}" in validate("finetune/smollm2_135m_lora", 8, *settings).stdout
+    replicated = validate("finetune/smollm2_135m_lora", 8, *settings, "parallelism.frozen_weights=replicate")
+    assert "quantized base" not in replicated.stdout

@@ -23,13 +23,14 @@ class ShardedModels {
   ShardedModels(const EvalConfig& config, std::span<const Candidate> candidates, const World& world, std::string_view dtype);
 
   [[nodiscard]] bool is_used() const { return !models_.empty(); }
-  [[nodiscard]] Model* of_candidate(std::size_t index) const;  // null: it is not sharded
+  [[nodiscard]] Model* find(const Pretrained& source) const;  // null: none has its weights
   [[nodiscard]] std::vector<Model*> all() const;
-  // Shards a model that is on the host in the same way.
-  void shard(Model& model) const;
+  // Shards a model that is on the host in the same way. It keeps no second copy of the shards of `owner`.
+  void shard(Model& model, const Model* owner = nullptr) const;
 
  private:
   const World* world_;
+  std::span<const Candidate> candidates_;
   std::shared_ptr<ProcessGroup> this_rank_ = single_rank_group();
   std::map<std::size_t, std::unique_ptr<Model>> models_;
 };
