@@ -93,6 +93,15 @@ void warn_of_idle_frozen_weights(const std::string& mode, const Model& model) {
   }
 }
 
+void warn_of_idle_inference_weights(const TrainConfig& config, const Model& model) {
+  const auto is_shard = [](const Parameter& parameter) { return parameter.is_sharded() || is_frozen_shard(parameter); };
+  const bool applies =
+      dynamic_cast<const FinetuneConfig*>(&config) != nullptr && std::ranges::any_of(model.parameters(), is_shard);
+  if (config.parallelism.inference_weights != "auto" && !applies) {
+    log_warning("parallelism.inference_weights has no effect: it is for a fine-tune whose model is sharded");
+  }
+}
+
 bool is_printed_step(const Progress& progress, const Budget& budget, std::int64_t log_freq) {
   return progress.step == 1 || progress.step % log_freq == 0 || progress.step == progress.planned_steps ||
          !should_continue_training(progress, budget);
@@ -219,6 +228,7 @@ RunLog::RunLog(const TrainConfig& config, const World& world, const Model& model
     log_head(model);
     log_detail("precision: {}", precision_name(model));
     warn_of_idle_frozen_weights(config.parallelism.frozen_weights, model);
+    warn_of_idle_inference_weights(config, model);
     if (config.training.share_prefixes && (model.shape().is_recurrent || model.shape().has_auxiliary_loss)) {
       log_detail("prefix sharing is off: the model has {}",
                  model.shape().is_recurrent ? "recurrent layers" : "a load-balancing loss");

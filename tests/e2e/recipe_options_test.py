@@ -281,8 +281,11 @@ def check_pipeline(recipe):
     recipe.expect("parallelism.pipeline_parallel_schedule=GPipe", lambda result, _: "have no effect" in result.stderr)
     if recipe.name in FINETUNING:
         recipe.expect(f"{FSDP} {TRACE} adapter.kind=lora parallelism.frozen_weights=shard", traced_operators)
+        in_lockstep = f"{FSDP} adapter.kind=none parallelism.inference_weights=shard"
+        recipe.expect(in_lockstep, lambda result, _: "one layer at a time" in result.stderr)
     else:
-        recipe.expect("parallelism.frozen_weights=shard", lambda result, _: "has no effect" in result.stderr)
+        for key in "frozen_weights", "inference_weights":
+            recipe.expect(f"parallelism.{key}=shard", lambda result, _: "has no effect" in result.stderr)
 
 
 @contextlib.contextmanager
