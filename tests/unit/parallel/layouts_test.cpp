@@ -99,7 +99,7 @@ Result train(const Case& test, const World* world) {
   const Layout layout = world != nullptr ? parallelize(*model, *world, *mesh, options) : Layout(*single);
   model->materialize(at::kCPU, 3);
   model->set_recompute_every(test.recompute_every);
-  const auto optimizer = build_optimizer({}, trained_parameters(*model));
+  const auto optimizer = build_optimizer(OptimizerOptions(), trained_parameters(*model));
   Result result;
   const auto all_of = [&](auto tensor_of) {
     std::map<std::string, at::Tensor> tensors;

@@ -133,7 +133,7 @@ Training train_on(const Row& row, Model& model, const Layout& layout, BatchDimIn
   MixedPrecision precision(row.precision, model, at::kCPU);
   model.materialize(at::kCPU, 3);
   model.set_recompute_every(row.recompute_every);
-  const auto optimizer = build_optimizer({}, trained_parameters(model));
+  const auto optimizer = build_optimizer(OptimizerOptions(), trained_parameters(model));
   const LossFunction loss = row.loss == "two_passes" ? two_passes : row.loss == "z_loss" ? z_loss : cross_entropy;
   Training result{.first_weights = full_tensors(model, layout, /*of_gradients=*/false)};
   for (std::int64_t step = 0; step < row.steps; ++step) {

@@ -265,7 +265,7 @@ TEST(Fsdp, RejectsWhatWouldDifferFromOneProcess) {
     expect_rejected([&] { gradient_norm(trainer.module, trainer.layout); }, "outside compute_gradients()");
 
     gather_weights(trainer.layout);
-    build_optimizer({}, named_parameters(trainer.module))->step(/*lr=*/0.1);
+    build_optimizer(OptimizerOptions(), named_parameters(trainer.module))->step(/*lr=*/0.1);
     expect_rejected([&] { trainer.outputs(microbatch_of({2})); }, "Call gather_weights() again");
 
     const auto penalty = [&](Model& /*model*/, const Microbatch& /*batch*/) { return matrix.kept().square().sum(); };
