@@ -71,7 +71,8 @@ def test_sam_with_a_kill_in_its_second_pass_has_the_losses_of_one_process(topolo
     assert job.processes[0].wait(LIMIT) in (-signal.SIGKILL, 128 + signal.SIGKILL, 1), job.tail(0)
     job.heal(0)
     job.end()
-    assert "was lost; retrying" in job.log(1) and "got the state" in job.log(0)
+    assert any("was lost; retrying" in job.log(number) for number in range(1, replicas))  # one may still have been joining
+    assert "got the state" in job.log(0)
     job.require_equal_weights()
     alone = train_alone("alone", max(map(job.step, range(replicas))))
     for number in range(replicas):  # gradients are summed in another order

@@ -157,5 +157,6 @@ def other_recipes_point_here(folder):
     settings = [*prepare(folder), f"job.dump_folder={folder}/run"]
     for recipe in "finetune", "dpo":
         require_error(rhea(recipe, *settings, "fault_tolerance.replica_id=0", check=False), f"rhea run {recipe}_fault_tolerant")
-    require_error(rhea("run", "finetune_fault_tolerant", "--nproc=2", *settings, check=False), "has one process")
+    split = ["--nproc=2", "parallelism.tensor_parallel_degree=2"]
+    require_error(rhea("run", "finetune_fault_tolerant", *split, *settings, check=False), "shards its model with FSDP")
     require("optimizer" in rhea("validate", *settings, "fault_tolerance.group_size=3").stdout, "not validated")
