@@ -41,7 +41,7 @@ def test_the_plan_bounds_what_is_held(folder, settings):
 
 
 def test_it_saves_under_a_cap_below_the_plan(folder):
-    """With its copy of the checkpoint, the run is planned to hold 1.72 GiB."""
+    """With its copy of the checkpoint, the run is planned to hold 1.8 GiB."""
     command = shlex.join(map(str, finetuning(folder, "135M", *FULL, f"job.dump_folder={folder}/run")))
     run = Process(folder, ["sh", "-c", f"ulimit -d {1300 * 1024} && exec {command}"])
     planned, held = planned_and_held(run)

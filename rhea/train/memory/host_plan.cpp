@@ -43,10 +43,10 @@ std::string host_memory_warning(const HostPlan& plan, const FreeMemory& free) {
 std::string describe_host_plan(const HostPlan& plan, const std::optional<FreeMemory>& free) {
   const auto gib = [](std::int64_t bytes) { return static_cast<double>(bytes) / kHostGib; };
   const std::int64_t copy = free && !host_memory_warning(plan, *free).empty() ? 0 : plan.checkpoint;
-  return fmt::format(
-      "{}{}buffers {:.2f}, program {:.2f}; {:.2f} GiB in all", copy > 0 ? fmt::format("checkpoint copy {:.2f}, ", gib(copy)) : "",
-      plan.quantized_base > 0 ? fmt::format("quantized base {:.2f}, ", gib(plan.quantized_base)) : "", gib(plan.buffers),
-      gib(plan.program), gib(plan.program + plan.quantized_base + std::max(copy, plan.buffers)));
+  return fmt::format("{}{}buffers {:.2f}, program {:.2f}; {:.2f} GiB in all",
+                     copy > 0 ? fmt::format("checkpoint copy {:.2f}, ", gib(copy)) : "",
+                     plan.quantized_base > 0 ? fmt::format("quantized base {:.2f}, ", gib(plan.quantized_base)) : "",
+                     gib(plan.buffers), gib(plan.program), gib(plan.program + plan.quantized_base + copy + plan.buffers));
 }
 
 }  // namespace rhea
