@@ -174,10 +174,10 @@ def runs_fit_their_plans(folder):
 
 @pytest.mark.parametrize("dimension", ["data_parallel_replicate", "data_parallel_shard", "tensor_parallel", "pipeline_parallel"])
 def test_a_dense_step_uses_gloo_only_to_agree_on_its_graph(folder, dimension):
-    """Once on the parameters that have gradients, and under FSDP on the start and the end of a backward pass."""
+    """Once on the parameters that have gradients, and under FSDP on a forward pass, a backward pass, and their end."""
     command = training(folder, "pretrain", *TINY, f"parallelism.{dimension}_degree=2", "metrics.log_freq=10")
     counts = first_steps(folder, command, ranks=2, steps=10)[0].counts()
-    exchanges = 3 if dimension == "data_parallel_shard" else 1
+    exchanges = 4 if dimension == "data_parallel_shard" else 1
     assert sorted(counts.third_step().of("gloo")) == exchanges * [["recv"]] + exchanges * [["send"]]
 
 

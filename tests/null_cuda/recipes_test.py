@@ -12,7 +12,8 @@ from side import CaseError, Side
 pytestmark = [pytest.mark.named("null_cuda.recipes"), pytest.mark.long, pytest.mark.timeout(7200), pytest.mark.network]
 
 # These compute on the host with what the device returns, which is 0, and so end after their work on the device.
-LAST_ERRORS = {"classifier": "linalg.cholesky", "FSDP": "is not the trained model", "FSDP in 16 bits": "is not the trained model"}
+CHECKED_ON_THE_HOST = ["FSDP", "FSDP in 16 bits", "grpo in lockstep"]
+LAST_ERRORS = {"classifier": "linalg.cholesky"} | dict.fromkeys(CHECKED_ON_THE_HOST, "is not the trained model")
 # The null NCCL sums as if all ranks had the same values, but ranks replay different numbers of tokens.
 SETTINGS = {"sharded frozen weights, replay": ["comm.collectives=ordered"]}
 
