@@ -3,6 +3,7 @@
 #include "rhea/eval/scores/label_metrics.h"
 #include "rhea/eval/scores/metric_traits.h"
 #include "rhea/eval/scores/ratio_metric.h"
+#include "rhea/eval/scores/response_checks.h"
 #include "rhea/metrics/significance.h"
 
 #include <algorithm>

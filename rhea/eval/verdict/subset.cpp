@@ -1,6 +1,7 @@
 #include "rhea/eval/verdict/subset.h"
 
 #include "rhea/eval/scores/distinct_inputs.h"
+#include "rhea/eval/scores/response_checks.h"
 
 namespace rhea {
 namespace {

@@ -1,6 +1,7 @@
 // Builds the evaluator of a fine-tune from its config.
 #include "rhea/chat/answer_end.h"
 #include "rhea/config/finetune_config.h"
+#include "rhea/config/run_config.h"
 #include "rhea/config/spec/run_spec.h"
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"

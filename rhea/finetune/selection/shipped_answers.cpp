@@ -1,5 +1,6 @@
 #include "rhea/finetune/selection/shipped_answers.h"
 
+#include "rhea/config/run_config.h"
 #include "rhea/config/spec/dataset_spec.h"
 #include "rhea/config/spec/run_spec.h"
 #include "rhea/core/error.h"

@@ -10,6 +10,7 @@
 namespace rhea {
 
 struct Batch;
+struct Layout;
 struct RunContext;
 
 // Returns this rank's prompts. One whose reference does not fit into its sequence is read again from its corpus, and one that
