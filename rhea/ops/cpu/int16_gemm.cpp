@@ -2,6 +2,7 @@
 
 #include "rhea/core/error.h"
 #include "rhea/ops/cpu/instruction_sets.h"
+#include "rhea/ops/cpu/int16/block_packers.h"
 #include "rhea/ops/cpu/int16_kernels.h"
 #include "rhea/ops/cpu/matmul/integer_tiles.h"
 #include "rhea/ops/cpu/self_check/checked_kernels.h"
@@ -20,7 +21,9 @@ class Int16Tiles final : public TileKernel {
 
   [[nodiscard]] TileShape shape() const override { return {kColumns, int16_kernels(allows_vnni_)->tile_rows, 24}; }
 
-  [[nodiscard]] std::int64_t part_depth(std::int64_t inner) const override { return even_part(inner, kMaxPartDepth, 32); }
+  [[nodiscard]] std::int64_t part_depth(std::int64_t inner) const override {
+    return even_part(inner, kMaxPartDepth, block_multiple(inner));
+  }
 
   [[nodiscard]] std::int64_t row_bytes(const GemmPart& part) const override {
     const InnerRange range = range_of(part);
@@ -45,10 +48,15 @@ class Int16Tiles final : public TileKernel {
   void pack_panel(const GemmPart& part, std::int64_t column, std::int64_t columns, std::byte* out) const override {
     const MatrixView& b = part.operands.b;
     const InnerRange range = range_of(part);
-    const auto pack =
-        b.is_transposed ? int16_kernels(allows_vnni_)->pack_weight_rows : int16_kernels(allows_vnni_)->pack_weight_columns;
     const WeightRows stored{b.data, b.stride, b.is_transposed ? b.rows : b.columns};
-    pack(stored, weight_kernels(b.type), column, columns, range, operand_at(out, kColumns, range));
+    const BlockPackers* packers = block_packers(b.type);
+    if (packers != nullptr && b.rows % 32 == 0 && b.columns % 32 == 0) {
+      (b.is_transposed ? packers->rows : packers->columns)(stored, column, columns, range, operand_at(out, kColumns, range));
+    } else {
+      const Int16Kernels& kernels = *int16_kernels(allows_vnni_);
+      const auto pack = b.is_transposed ? kernels.pack_weight_rows : kernels.pack_weight_columns;
+      pack(stored, weight_kernels(b.type), column, columns, range, operand_at(out, kColumns, range));
+    }
     pack_term(part, column, columns, kColumns, out + (kColumns * row_bytes(part)));
   }
 
@@ -57,15 +65,18 @@ class Int16Tiles final : public TileKernel {
     const InnerRange range = range_of(part);
     const std::int64_t bytes = row_bytes(part);
     const std::int64_t tiles = at::divup(step.tile.rows, kernels.tile_rows);
+    const bool is_packed = step.lookahead.count == 1;
+    const std::int64_t calls = tiles * range.blocks * at::divup(step.tile.columns, kernels.tile_columns);
+    Prefetcher prefetcher(is_packed ? Lookahead() : step.lookahead, calls);
     for (std::int64_t row = 0; row < step.tile.rows; row += kernels.tile_rows) {
       TileTarget target = tile_target(step, row, kernels.tile_rows);
-      if (step.lookahead.count == 1 && tiles > 1) {  // the next panel of a PackedWeight
+      if (is_packed && tiles > 1) {  // the next panel of a PackedWeight
         target.ahead = step.lookahead.first + (row / kernels.tile_rows * step.lookahead.bytes / tiles);
         target.ahead_parts = tiles;
       }
       kernels.multiply(operand_at(step.packed_rows + (row * bytes), kernels.tile_rows, range),
                        operand_at(step.packed_panel, kColumns, range), range, tile_term(part, step, row, kColumns * bytes),
-                       target);
+                       target, prefetcher);
     }
   }
 
@@ -73,8 +84,12 @@ class Int16Tiles final : public TileKernel {
   static constexpr std::int64_t kColumns = Int16Kernels::kChunkColumns;
   static constexpr std::int64_t kMaxPartDepth = 2048;  // a panel then stays in the L2 cache
 
+  static constexpr std::int64_t kSuperBlock = 256;  // of ggml's K types
+
+  static std::int64_t block_multiple(std::int64_t inner) { return inner % kSuperBlock == 0 ? kSuperBlock : 32; }
+
   static InnerRange range_of(const GemmPart& part) {
-    const std::int64_t depth = even_part(part.depth, InnerRange::kMaxDepth, 32);
+    const std::int64_t depth = part.depth % kSuperBlock == 0 ? kSuperBlock : even_part(part.depth, InnerRange::kMaxDepth, 32);
     return {.first = part.first, .size = part.depth, .blocks = at::divup(part.depth, depth), .depth = depth};
   }
 

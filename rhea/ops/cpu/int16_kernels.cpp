@@ -4,8 +4,8 @@
 
 #include <hwy/foreach_target.h>
 
+#include "rhea/ops/cpu/int16/chunk-inl.h"
 #include "rhea/ops/cpu/int16_kernels.h"
-#include "rhea/ops/cpu/int16_pairs-inl.h"
 
 #include <algorithm>
 
@@ -20,9 +20,8 @@ const Int16Kernels* int16_kernels_of(bool /*allows_vnni*/) {
 
 #else
 
-// A tile is stored as [groups of 32, kRows, 32], and a chunk as [blocks, panels, pairs, kPanel, 2].
+// A tile is stored as [groups of 32, kRows, 32].
 constexpr int kRows = HWY_TARGET == HWY_AVX3 ? 12 : 6;
-constexpr std::int64_t kPanel = 2 * kLanes, kChunk = Int16Kernels::kChunkColumns, kMaxDepth = InnerRange::kMaxDepth;
 
 // The largest magnitude and the sum of squares, in each lane.
 struct Magnitudes {
@@ -44,15 +43,6 @@ struct Magnitudes {
     return hn::IfThenElse(hn::IsNaN(squares), squares, hn::Max(by_norm, hn::Mul(largest, hn::Set(d, 1 / 32767.0F))));
   }
 };
-
-// Rounds values that are within int16's range. Highway would spend three more instructions on saturation.
-HWY_INLINE hn::Vec<IntLanes> nearest_step(Floats x) {
-#if HWY_TARGET == HWY_AVX2
-  return {_mm256_cvtps_epi32(x.raw)};
-#else
-  return hn::NearestInt(x);
-#endif
-}
 
 HWY_INLINE void store_steps(Floats low, Floats high, std::int16_t* out) {
 #if HWY_TARGET == HWY_AVX2
@@ -87,10 +77,6 @@ HWY_INLINE float quantize_block(const float* x, std::int64_t depth, std::int16_t
   return hn::GetLane(step);
 }
 
-HWY_INLINE std::int64_t values_in_block(const InnerRange& range, std::int64_t block) {
-  return std::clamp<std::int64_t>(range.size - block * range.depth, 0, range.depth);
-}
-
 // The last block may be short. Its groups of zeros are neither packed nor multiplied.
 HWY_INLINE std::int64_t depth_of_block(const InnerRange& range, std::int64_t block) {
   return (values_in_block(range, block) + kGroup - 1) / kGroup * kGroup;
@@ -111,11 +97,6 @@ void pack_tile(const float* x, std::int64_t stride, std::int64_t count, const In
           quantize_block(from, depth, out.steps + block * range.depth * kRows + row * kGroup, kRows * kGroup);
     }
   }
-}
-
-// Returns where the first pair of a column's block is stored. Its next pairs follow 2 * kPanel apart.
-HWY_INLINE std::int16_t* column_start(Int16Operand chunk, const InnerRange& range, std::int64_t column, std::int64_t block) {
-  return chunk.steps + (block * (kChunk / kPanel) + column / kPanel) * range.depth * kPanel + column % kPanel * 2;
 }
 
 HWY_INLINE std::int64_t in_whole_panels(std::int64_t columns) {
@@ -177,8 +158,7 @@ HWY_INLINE Floats quantize_columns(const float* values, std::int64_t depth, std:
   for (std::int64_t k = 0; k < depth; k += 2) {
     const auto low = nearest_step(hn::Mul(hn::Load(d, values + k * kChunk), factor));
     const auto high = nearest_step(hn::Mul(hn::Load(d, values + (k + 1) * kChunk), factor));
-    const auto both = hn::Or(hn::And(low, hn::Set(IntLanes(), 0xFFFF)), hn::ShiftLeft<16>(high));
-    hn::StoreU(hn::BitCast(PairLanes(), both), PairLanes(), to + k * kPanel);
+    hn::StoreU(as_pairs(low, high), PairLanes(), to + k * kPanel);
   }
   return step;
 }
@@ -255,7 +235,7 @@ HWY_NOINLINE void add_block(Int16Operand tile, Int16Operand panel, std::int64_t 
 
 template <bool vnni>
 void multiply_chunk(Int16Operand tile, Int16Operand chunk, const InnerRange& range, const TileTerm& term,
-                    const TileTarget& target) {
+                    const TileTarget& target, Prefetcher& prefetcher) {
   alignas(64) float sums[kRows][kChunk];
   for (std::int64_t column = 0; column < target.columns; column += kPanel) {
     for (std::int64_t row = 0; row < target.rows; ++row) {
@@ -270,6 +250,7 @@ void multiply_chunk(Int16Operand tile, Int16Operand chunk, const InnerRange& ran
   // A block of the tile stays in the L1 cache for all panels.
   for (std::int64_t block = 0; block < range.blocks; ++block) {
     for (std::int64_t column = 0; column < target.columns; column += kPanel) {
+      prefetcher.advance();
       add_block<vnni>({tile.steps + block * range.depth * kRows, tile.scales + block * kRows},
                       {column_start(chunk, range, column, block), chunk.scales + block * kChunk + column},
                       depth_of_block(range, block), target.rows, ahead, sums[0] + column);
@@ -282,8 +263,9 @@ void multiply_chunk(Int16Operand tile, Int16Operand chunk, const InnerRange& ran
 }
 
 const Int16Kernels* int16_kernels_of(bool allows_vnni) {
-  static constexpr Int16Kernels kPortable{kRows, pack_tile, pack_weight_rows, pack_weight_columns, multiply_chunk<false>};
-  static constexpr Int16Kernels kVnni{kRows, pack_tile, pack_weight_rows, pack_weight_columns, multiply_chunk<kHasVnniForm>};
+  static constexpr Int16Kernels kPortable{kRows, kPanel, pack_tile, pack_weight_rows, pack_weight_columns, multiply_chunk<false>};
+  static constexpr Int16Kernels kVnni{
+      kRows, kPanel, pack_tile, pack_weight_rows, pack_weight_columns, multiply_chunk<kHasVnniForm>};
   return allows_vnni && runs_vnni() ? &kVnni : &kPortable;
 }
 

@@ -3,6 +3,7 @@
 // no int32 accumulator overflows. The blocks are summed in fp32.
 #pragma once
 
+#include "rhea/ops/cpu/matmul/lookahead.h"
 #include "rhea/ops/cpu/weight_kernels.h"
 
 #include <cstdint>
@@ -41,7 +42,7 @@ struct TileTarget {
 
 struct Int16Kernels {
   static constexpr std::int64_t kChunkColumns = 64;
-  std::int64_t tile_rows;
+  std::int64_t tile_rows, tile_columns;  // of the registers
 
   // Quantizes `count` <= tile_rows rows of x, padded with zeros.
   void (*pack_tile)(const float* x, std::int64_t stride, std::int64_t count, const InnerRange& range, Int16Operand out);
@@ -50,9 +51,9 @@ struct Int16Kernels {
   using PackChunk = void (*)(const WeightRows& weight, const WeightKernels& reader, std::int64_t first, std::int64_t count,
                              const InnerRange& range, Int16Operand out);
   PackChunk pack_weight_rows, pack_weight_columns;
-  // Writes or adds tile x chunk + term to the target.
-  void (*multiply)(Int16Operand tile, Int16Operand chunk, const InnerRange& range, const TileTerm& term,
-                   const TileTarget& target);
+  // Writes or adds tile x chunk + term to the target. Advances the prefetcher once per block and tile_columns.
+  void (*multiply)(Int16Operand tile, Int16Operand chunk, const InnerRange& range, const TileTerm& term, const TileTarget& target,
+                   Prefetcher& prefetcher);
 };
 
 // Returns the kernels for this CPU, or null if it has no supported SIMD instructions.

@@ -61,6 +61,19 @@ HWY_INLINE Floats add_scaled(hn::Vec<IntLanes> products, Floats scale, const Act
   return hn::MulAdd(hn::ConvertTo(Lanes(), products), hn::Mul(scale, hn::Set(Lanes(), x.scale)), total);
 }
 
+// With four bits, the odd bytes can stay where they are: 256 times their sum still fits int32.
+template <GgmlType type>
+constexpr bool kShiftsSum = type == GgmlType::kQ4_0 || type == GgmlType::kQ4_1 || type == GgmlType::kQ4_K;
+
+template <GgmlType type>
+HWY_INLINE Pairs pairs_of(const TransposedBlock<type>& block, int group, int quad, int odd) {
+  if constexpr (kShiftsSum<type>) {
+    return hn::BitCast(PairLanes(), hn::And(block.nibbles(group, quad), hn::Set(WordLanes(), 0x000F000FU << (8 * odd))));
+  } else {
+    return widen<type>(block.bytes(group, quad), odd);
+  }
+}
+
 // Multiplies kLanes rows of the weight with a single row of x, entirely in registers.
 template <GgmlType type, bool vnni>
 HWY_NOINLINE Floats multiply_vector(const WeightRows& rows, const ActivationGroup* x) {
@@ -80,11 +93,11 @@ HWY_NOINLINE Floats multiply_vector(const WeightRows& rows, const ActivationGrou
         PairAccumulators<vnni, 2> products;
 #pragma GCC unroll 8
         for (int quad = half * kQuads; quad < (half + 1) * kQuads; ++quad) {
-          const Words bytes = block.bytes(group, quad);
-          products.add(0, widen<type>(bytes, 0), broadcast_pair(&x->steps[std::int64_t{4} * quad]));
-          products.add(1, widen<type>(bytes, 1), broadcast_pair(&x->steps[4 * quad + 2]));
+          products.add(0, pairs_of(block, group, quad, 0), broadcast_pair(&x->steps[std::int64_t{4} * quad]));
+          products.add(1, pairs_of(block, group, quad, 1), broadcast_pair(&x->steps[4 * quad + 2]));
         }
-        total = add_scaled(hn::Add(products.total(0), products.total(1)), block.scale(group, half), *x, total);
+        const auto of_odd = kShiftsSum<type> ? hn::ShiftRight<8>(products.total(1)) : products.total(1);
+        total = add_scaled(hn::Add(products.total(0), of_odd), block.scale(group, half), *x, total);
       }
       if constexpr (!is_signed<type>) {
         total = hn::MulAdd(block.offset(group), hn::Set(Lanes(), x->sum), total);

@@ -42,51 +42,23 @@ constexpr bool is_signed = type == GgmlType::kQ8_0 || type == GgmlType::kQ6_K;
 template <GgmlType type>
 constexpr int kScalesPerGroup = type == GgmlType::kQ6_K ? 2 : 1;
 
-// One block from each of kLanes rows. After inlining, `group` and `quad` are constants and only the needed shuffles remain.
+// The scales of one block from each of kLanes rows.
 template <GgmlType type>
-class TransposedBlock {
+class TransposedScales {
  public:
-  HWY_INLINE TransposedBlock(const std::uint8_t* block, std::int64_t stride) {
+  HWY_INLINE TransposedScales(const std::uint8_t* block, std::int64_t stride) {
     if constexpr (type == GgmlType::kQ6_K) {
       load_transposed(block + kBlock.bytes - 16, stride, header_);  // the fp16 scale is last
+      load_transposed(block + kFactorsOfQ6, stride, factors_);
     } else {
       load_transposed(block, stride, header_);
-    }
-#pragma GCC unroll 16
-    for (int word = 0; word < kBodyWords; word += 4) {
-      load_transposed(block + kHeaderBytes + std::int64_t{4} * word, stride, body_ + word);
-    }
-  }
-
-  // Returns integers [4 quad, 4 quad + 4) of a group, one per byte.
-  HWY_INLINE Words bytes(int group, int quad) const {
-    const WordLanes d;
-    if constexpr (type == GgmlType::kQ8_0) {
-      return body_[quad];
-    } else if constexpr (type == GgmlType::kQ4_K) {
-      return byte_bits(body_[group / 2 * 8 + quad], group % 2 * 4, 4);
-    } else if constexpr (type == GgmlType::kQ5_K) {
-      return hn::Or(byte_bits(body_[8 + group / 2 * 8 + quad], group % 2 * 4, 4),
-                    hn::ShiftLeft<4>(byte_bits(body_[quad], group, 1)));
-    } else if constexpr (type == GgmlType::kQ6_K) {
-      const hn::Repartition<std::uint8_t, WordLanes> d8;
-      const Words low = byte_bits(body_[group / 4 * 16 + group % 2 * 8 + quad], group % 4 / 2 * 4, 4);
-      const Words high = byte_bits(body_[32 + group / 4 * 8 + quad], group % 4 * 2, 2);
-      return hn::BitCast(d, hn::Sub(hn::BitCast(d8, hn::Or(low, hn::ShiftLeft<4>(high))), hn::Set(d8, 32)));
-    } else if constexpr (type == GgmlType::kQ5_0 || type == GgmlType::kQ5_1) {
-      const Words fifth =
-          type == GgmlType::kQ5_1 ? header_[1] : hn::Or(hn::ShiftRight<16>(header_[0]), hn::ShiftLeft<16>(header_[1]));
-      const Words spread = hn::Mul(word_bits(fifth, 4 * quad, 4), hn::Set(d, 0x02040810U));  // bit i to bit 4 of byte i
-      return hn::Or(byte_bits(body_[quad % 4], quad / 4 * 4, 4), hn::And(spread, hn::Set(d, 0x10101010U)));
-    } else {
-      return byte_bits(body_[quad % 4], quad / 4 * 4, 4);
     }
   }
 
   HWY_INLINE Floats scale(int group, int half) const {
     if constexpr (type == GgmlType::kQ6_K) {
       const int index = 2 * group + half;
-      const auto top = hn::BitCast(IntLanes(), hn::ShiftLeftSame(body_[48 + index / 4], 24 - index % 4 * 8));
+      const auto top = hn::BitCast(IntLanes(), hn::ShiftLeftSame(factors_[index / 4], 24 - index % 4 * 8));
       return hn::Mul(low_half(hn::ShiftRight<16>(header_[3])), hn::ConvertTo(Lanes(), hn::ShiftRight<24>(top)));
     } else if constexpr (kBlock.elements > kGroup) {
       return hn::Mul(low_half(header_[0]), six_bits(group, 0));
@@ -106,11 +78,13 @@ class TransposedBlock {
     }
   }
 
- private:
+ protected:
   static constexpr GgmlBlock kBlock = ggml_block(type);
-  static constexpr int kHeaderBytes = type == GgmlType::kQ6_K ? 0 : kBlock.elements > kGroup ? 16 : kBlock.bytes % 16;
-  static constexpr int kBodyWords = (kBlock.bytes - kHeaderBytes) / 16 * 4;
+  static constexpr int kFactorsOfQ6 = 192;  // where they begin in a block
 
+  Words header_[4];
+
+ private:
   // Decodes a 6-bit scale (which = 0) or minimum (which = 1) of Q4_K and Q5_K.
   HWY_INLINE Floats six_bits(int group, int which) const {
     const int first = group % 4 * 8;
@@ -121,7 +95,59 @@ class TransposedBlock {
     return to_floats(hn::Or(word_bits(header_[3], first + 4 * which, 4), high));
   }
 
-  Words header_[4];
+  Words factors_[4];  // of Q6_K
+};
+
+// The whole blocks. After inlining, `group` and `quad` are constants and only the needed shuffles remain.
+template <GgmlType type>
+class TransposedBlock : public TransposedScales<type> {
+ public:
+  HWY_INLINE TransposedBlock(const std::uint8_t* block, std::int64_t stride) : TransposedScales<type>(block, stride) {
+#pragma GCC unroll 16
+    for (int word = 0; word < kBodyWords; word += 4) {
+      load_transposed(block + kHeaderBytes + std::int64_t{4} * word, stride, body_ + word);
+    }
+  }
+
+  // Of a type with four bits: as bytes(), but the upper half of each byte is not cleared.
+  HWY_INLINE Words nibbles(int group, int quad) const {
+    if constexpr (type == GgmlType::kQ4_K) {
+      return hn::ShiftRightSame(body_[group / 2 * 8 + quad], group % 2 * 4);
+    } else {
+      return hn::ShiftRightSame(body_[quad % 4], quad / 4 * 4);
+    }
+  }
+
+  // Returns integers [4 quad, 4 quad + 4) of a group, one per byte.
+  HWY_INLINE Words bytes(int group, int quad) const {
+    const WordLanes d;
+    if constexpr (type == GgmlType::kQ8_0) {
+      return body_[quad];
+    } else if constexpr (type == GgmlType::kQ5_K) {
+      return hn::Or(byte_bits(body_[8 + group / 2 * 8 + quad], group % 2 * 4, 4),
+                    hn::ShiftLeft<4>(byte_bits(body_[quad], group, 1)));
+    } else if constexpr (type == GgmlType::kQ6_K) {
+      const hn::Repartition<std::uint8_t, WordLanes> d8;
+      const Words low = byte_bits(body_[group / 4 * 16 + group % 2 * 8 + quad], group % 4 / 2 * 4, 4);
+      const Words high = byte_bits(body_[32 + group / 4 * 8 + quad], group % 4 * 2, 2);
+      return hn::BitCast(d, hn::Sub(hn::BitCast(d8, hn::Or(low, hn::ShiftLeft<4>(high))), hn::Set(d8, 32)));
+    } else if constexpr (type == GgmlType::kQ5_0 || type == GgmlType::kQ5_1) {
+      const Words fifth =
+          type == GgmlType::kQ5_1 ? header_[1] : hn::Or(hn::ShiftRight<16>(header_[0]), hn::ShiftLeft<16>(header_[1]));
+      const Words spread = hn::Mul(word_bits(fifth, 4 * quad, 4), hn::Set(d, 0x02040810U));  // bit i to bit 4 of byte i
+      return hn::Or(byte_bits(body_[quad % 4], quad / 4 * 4, 4), hn::And(spread, hn::Set(d, 0x10101010U)));
+    } else {
+      return byte_bits(nibbles(group, quad), 0, 4);
+    }
+  }
+
+ private:
+  using TransposedScales<type>::kBlock;
+  using TransposedScales<type>::kFactorsOfQ6;
+  using TransposedScales<type>::header_;
+  static constexpr int kHeaderBytes = type == GgmlType::kQ6_K ? 0 : kBlock.elements > kGroup ? 16 : kBlock.bytes % 16;
+  static constexpr int kBodyWords = (type == GgmlType::kQ6_K ? kFactorsOfQ6 : kBlock.bytes - kHeaderBytes) / 4;
+
   Words body_[kBodyWords];
 };
 

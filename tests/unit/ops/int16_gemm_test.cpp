@@ -5,6 +5,7 @@
 #include "rhea/ops/cross_entropy.h"
 #include "rhea/ops/embedding.h"
 #include "rhea/ops/linear.h"
+#include "rhea/ops/quantize.h"
 #include "rhea/ops/reference.h"
 #include "rhea/ops/weight_gemm.h"
 #include "simulated_team.h"
@@ -77,6 +78,62 @@ TEST(Int16Gemm, MatchesFloat64InBothDirections) {
     on_each_int16_kernel([&] {
       EXPECT_LE(relative_error(int16_gemm(a, b, /*transposed=*/false, &term), expected), kInt16Tolerance);
       EXPECT_LE(relative_error(int16_gemm(a, b.t().contiguous(), /*transposed=*/true, &term), expected), kInt16Tolerance);
+    });
+  }
+}
+
+constexpr std::array kBlockTypes = {GgmlType::kQ4_0, GgmlType::kQ4_1, GgmlType::kQ5_0, GgmlType::kQ5_1,
+                                    GgmlType::kQ8_0, GgmlType::kQ4_K, GgmlType::kQ5_K, GgmlType::kQ6_K};
+
+// Random bytes, with the fp16 scales at the given size. Unlike quantize(), this writes every type.
+Weight blocks_with_scale(GgmlType type, std::int64_t rows, std::int64_t columns, double scale) {
+  const GgmlBlock block = ggml_block(type);
+  const at::Tensor bytes = (random_tensor({rows, columns / block.elements, block.bytes}, 5) * 1000).to(at::kLong).to(at::kByte);
+  const bool has_two = type == GgmlType::kQ4_1 || type == GgmlType::kQ5_1 || type == GgmlType::kQ4_K || type == GgmlType::kQ5_K;
+  const at::Tensor scales = bytes.view(at::kHalf).narrow(2, type == GgmlType::kQ6_K ? -1 : 0, has_two ? 2 : 1);
+  scales.copy_(random_tensor(scales.sizes(), 6) * scale);
+  return {bytes.flatten(1), type, {}, /*int16=*/true};
+}
+
+// Bounding the norm from the scales costs a factor of up to three in the weight's precision.
+void expect_blocks_match(const Weight& weight, const at::Tensor& x, const at::Tensor& grad) {
+  const at::Tensor values = weight.unpacked(at::kFloat);
+  on_each_int16_kernel([&] {
+    EXPECT_LE(relative_error(multiply_by_transposed(x, weight, at::kFloat), exact_product(x, values.t())), 2 * kInt16Tolerance);
+    EXPECT_LE(relative_error(multiply_by(grad, weight, at::kFloat), exact_product(grad, values)), 2 * kInt16Tolerance);
+  });
+}
+
+// 70 rows take the path through floats. The others end in a short panel and a short block, or have several parts.
+TEST(Int16Gemm, PacksQuantizedBlocks) {
+  for (const GgmlType type : kBlockTypes) {
+    SCOPED_TRACE(ggml_block(type).name);
+    const std::int64_t odd_columns = ggml_block(type).elements == 32 ? 416 : 768;
+    for (const auto& [rows, columns] : {std::array<std::int64_t, 2>{70, 256}, {416, odd_columns}, {32, 2560}, {2304, 256}}) {
+      expect_blocks_match(blocks_with_scale(type, rows, columns, 0.01), random_tensor({7, columns}, 1),
+                          random_tensor({7, rows}, 2));
+    }
+  }
+}
+
+// Equal values reach the bound of the norm, and a single large row that of a scale.
+TEST(Int16Gemm, QuantizedBlocksDoNotOverflow) {
+  for (const GgmlType type : {GgmlType::kQ4_0, GgmlType::kQ8_0, GgmlType::kQ4_K, GgmlType::kQ5_K, GgmlType::kQ6_K}) {
+    SCOPED_TRACE(ggml_block(type).name);
+    const at::Tensor lonely = at::zeros({320, 256});
+    lonely[5].narrow(0, 32, 32).copy_(random_tensor({32}, 1));
+    for (const at::Tensor& values : {at::full({320, 256}, -3.0F), at::full({320, 256}, 3.0F), lonely}) {
+      expect_blocks_match({quantize(values, type), type, {}, /*int16=*/true}, at::full({2, 256}, 1.0F), at::full({2, 320}, 1.0F));
+    }
+  }
+}
+
+TEST(Int16Gemm, ANonFiniteScaleStaysSo) {
+  for (const GgmlType type : kBlockTypes) {
+    const Weight weight = blocks_with_scale(type, 32, 256, std::numeric_limits<double>::quiet_NaN());
+    on_each_int16_kernel([&] {
+      EXPECT_FALSE(multiply_by_transposed(random_tensor({2, 256}, 1), weight, at::kFloat).isfinite().any().item<bool>());
+      EXPECT_FALSE(multiply_by(random_tensor({2, 32}, 1), weight, at::kFloat).isfinite().any().item<bool>());
     });
   }
 }

@@ -19,7 +19,12 @@ Lookahead source_of_panel(const GemmPart& part, std::int64_t column, std::int64_
   const MatrixView& b = part.operands.b;
   const MatrixBlock panel{part.first, part.depth, column, std::min(columns, b.columns - column)};
   const MatrixBlock stored = b.is_transposed ? panel.transposed() : panel;
-  return {b.at<char>(panel.row, panel.column), stored.rows, b.bytes(stored.columns), b.stride};
+  // A quantized block may be wider than a panel. The panel that begins it prefetches all of it.
+  const std::int64_t block = ggml_block(b.type).elements;
+  if (stored.column % block != 0) {
+    return {};
+  }
+  return {b.at<char>(panel.row, panel.column), stored.rows, b.bytes(std::max(stored.columns, block)), b.stride};
 }
 
 // Some rows of the result times some parts of the inner dimension: as much as is packed at the same time.
