@@ -5,6 +5,7 @@
 #include "rhea/ops/cpu/rowwise_kernels.h"
 #include "rhea/ops/cpu/task_queue.h"
 #include "rhea/ops/device/fusions/swiglu.h"
+#include "rhea/ops/experts/gated.h"
 
 #include <ATen/TensorOperators.h>
 #include <ATen/ops/empty_like.h>
@@ -79,6 +80,18 @@ std::vector<at::Tensor> backward_swiglu(const at::Tensor& grad, const at::Tensor
 }
 
 }  // namespace
+
+at::Tensor gated_forward(GatedActivation activation, const at::Tensor& gate, const at::Tensor& up) {
+  return activation == GatedActivation::kSilu ? forward_swiglu(gate, up) : forward_gelu(gate).mul_(up);
+}
+
+std::vector<at::Tensor> gated_backward(GatedActivation activation, const at::Tensor& grad, const at::Tensor& gate,
+                                       const at::Tensor& up) {
+  if (activation == GatedActivation::kSilu) {
+    return backward_swiglu(grad, gate, up);
+  }
+  return {backward_gelu(grad * up, gate), forward_gelu(gate).mul_(grad)};
+}
 
 Recomputable gelu_tanh(const at::Tensor& x) {
   const at::Tensor saved = kernel_input(x);

@@ -4,6 +4,7 @@
 #include "rhea/ops/cpu/elements.h"
 #include "rhea/ops/cpu/int16_gemm.h"
 #include "rhea/ops/cpu/int8/int8_gemm.h"
+#include "rhea/ops/cpu/lora/narrow_gemm.h"
 #include "rhea/ops/cpu/lora/skinny_gemm.h"
 #include "rhea/ops/cpu/matmul/tiled_gemm.h"
 #include "rhea/ops/cpu/self_check/checked_kernels.h"
@@ -19,7 +20,7 @@
 namespace rhea::ops {
 namespace {
 
-enum class GemmBackend { kAten, kInt8Tiles, kInt16Tiles, kSkinny, kFloatTiles };
+enum class GemmBackend { kAten, kInt8Tiles, kInt16Tiles, kNarrow, kSkinny, kFloatTiles };
 
 // `is_alone`: nothing else is added to the same result.
 GemmBackend choose_backend(const Matmul& matmul, at::ScalarType dtype, bool is_alone) {
@@ -33,7 +34,11 @@ GemmBackend choose_backend(const Matmul& matmul, at::ScalarType dtype, bool is_a
   if (matmul.b.int16_matmuls && a.scalar_type() == at::kFloat && dtype == at::kFloat && cpu::has_int16_gemm()) {
     return matmul.is_int8 ? GemmBackend::kInt8Tiles : GemmBackend::kInt16Tiles;
   }
-  if (is_alone && !matmul.term.left.defined() && cpu::is_skinny(a, b, matmul.transposed)) {
+  const bool is_plain = is_alone && !matmul.term.left.defined();
+  if (is_plain && dtype == at::kFloat && cpu::is_narrow(matmul)) {
+    return GemmBackend::kNarrow;
+  }
+  if (is_plain && cpu::is_skinny(a, b, matmul.transposed)) {
     return GemmBackend::kSkinny;
   }
   return float_tiles_for(a.scalar_type()) != nullptr ? GemmBackend::kFloatTiles : GemmBackend::kAten;
@@ -80,8 +85,9 @@ void add_gemm_tasks(cpu::MatmulRegion& region, GemmBackend backend, std::span<co
     TORCH_INTERNAL_ASSERT(result.size(0) == matmul.a.size(0) && result.size(1) == matmul.columns());
     products.push_back(operands_of(region, matmul, backend));
   }
-  if (backend == GemmBackend::kSkinny) {
-    cpu::add_skinny_gemm(region, products[0].a, products[0].b, region.view(result));
+  if (backend == GemmBackend::kNarrow || backend == GemmBackend::kSkinny) {
+    const auto add = backend == GemmBackend::kNarrow ? cpu::add_narrow_gemm : cpu::add_skinny_gemm;
+    add(region, products[0].a, products[0].b, region.view(result));
     return;
   }
   cpu::add_tiled_gemm(region, tiles_of(backend, matmuls[0].a.scalar_type()), products, region.view(result), accumulate);

@@ -97,18 +97,26 @@ at::Tensor multiply_weight(const at::Tensor& a, const Weight& weight, bool trans
 
 }  // namespace
 
+void MatmulGroup::sum_into(const at::Tensor& result, std::span<const Matmul> matmuls) {
+  if (!can_enqueue(matmuls, result.scalar_type())) {
+    result.copy_(sum(matmuls, result.scalar_type()));
+    return;
+  }
+  const WorkScope scope(Work::kMatmul, [&] {
+    WorkAmount amount;
+    for (const Matmul& matmul : matmuls) {
+      amount.flops += matmul.flops();
+    }
+    return amount;
+  });
+  enqueue(region_, matmuls, result);
+  has_tasks_ = true;
+}
+
 at::Tensor MatmulGroup::sum(std::span<const Matmul> matmuls, at::ScalarType dtype) {
   if (can_enqueue(matmuls, dtype)) {
-    const WorkScope scope(Work::kMatmul, [&] {
-      WorkAmount amount;
-      for (const Matmul& matmul : matmuls) {
-        amount.flops += matmul.flops();
-      }
-      return amount;
-    });
     at::Tensor result = at::detail::empty_cpu({matmuls[0].a.size(0), matmuls[0].columns()}, dtype);  // skips the dispatcher
-    enqueue(region_, matmuls, result);
-    has_tasks_ = true;
+    sum_into(result, matmuls);
     return result;
   }
   if (matmuls.size() == 1) {

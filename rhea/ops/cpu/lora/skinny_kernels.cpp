@@ -131,6 +131,29 @@ void transposed_by_panel(const MatrixPart<T>& x, const float* panel, float* sums
   }
 }
 
+void weighted_rows(const MatrixPart<float>& x, const float* weights, std::int64_t step, float* sums) {
+  const PanelLanes d;
+  constexpr std::int64_t kSums = kSummedColumns / kLanes;
+  for (std::int64_t column = 0; column < x.columns; column += kSummedColumns) {
+    hn::Vec<PanelLanes> own[kSums];
+#pragma GCC unroll 8
+    for (auto& sum : own) {
+      sum = hn::Zero(d);
+    }
+    for (std::int64_t row = 0; row < x.rows; ++row) {
+      const auto weight = hn::Set(d, weights[row * step]);
+#pragma GCC unroll 8
+      for (std::int64_t i = 0; i < kSums; ++i) {
+        own[i] = hn::MulAdd(weight, hn::LoadU(d, x.data + (row * x.stride) + column + (i * kLanes)), own[i]);
+      }
+    }
+#pragma GCC unroll 8
+    for (std::int64_t i = 0; i < kSums; ++i) {
+      hn::StoreU(own[i], d, sums + column + (i * kLanes));
+    }
+  }
+}
+
 void floats_by_panel(const MatrixPart<float>& x, const float* panel, float* sums) {
   constexpr std::int64_t kCacheWays = 8;  // more rows than this may evict each other from the L1 cache
   if (kTileRows > kCacheWays || x.rows % kTileRows != 0) {
@@ -166,6 +189,11 @@ HWY_EXPORT(floats_by_panel);
 HWY_EXPORT(bfloat16s_by_panel);
 HWY_EXPORT(transposed_floats_by_panel);
 HWY_EXPORT(transposed_bfloat16s_by_panel);
+HWY_EXPORT(weighted_rows);
+
+void sum_weighted_rows(const MatrixPart<float>& x, const float* weights, std::int64_t step, float* sums) {
+  HWY_DYNAMIC_DISPATCH(weighted_rows)(x, weights, step, sums);
+}
 
 void multiply_by_panel(const MatrixPart<float>& x, const float* panel, float* sums) {
   HWY_DYNAMIC_DISPATCH(floats_by_panel)(x, panel, sums);

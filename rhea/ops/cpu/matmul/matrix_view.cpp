@@ -120,6 +120,17 @@ void convert_and_interleave(const MatrixView& x, const MatrixBlock& block, at::B
   }
 }
 
+// Register tiles would be mostly padding.
+void transpose_narrow(const MatrixView& x, const MatrixBlock& block, float* out, std::int64_t out_stride) {
+  const float* from = x.at<float>(block.row, block.column);
+  const std::int64_t stride = x.stride_in<float>();
+  for (std::int64_t column = 0; column < block.columns; ++column) {
+    for (std::int64_t row = 0; row < block.rows; ++row) {
+      out[(row * out_stride) + column] = from[(column * stride) + row];
+    }
+  }
+}
+
 bool is_stored_by_rows(const at::Tensor& x) {
   return x.is_contiguous() || (x.stride(1) == 1 && x.stride(0) >= x.size(1));
 }
@@ -146,7 +157,10 @@ MatrixView view_of(const Weight& matrix) {
 }
 
 void copy_block(const MatrixView& x, const MatrixBlock& block, float* out, std::int64_t out_stride) {
-  if (x.type == GgmlType::kF32 && x.is_transposed) {
+  constexpr std::int64_t kNarrow = 4;
+  if (x.type == GgmlType::kF32 && x.is_transposed && std::min(block.rows, block.columns) <= kNarrow) {
+    transpose_narrow(x, block, out, out_stride);
+  } else if (x.type == GgmlType::kF32 && x.is_transposed) {
     pack_kernels<float>().transpose_columns(x.at<float>(block.row, block.column), x.stride_in<float>(), block.rows, block.columns,
                                             out, out_stride);
   } else {

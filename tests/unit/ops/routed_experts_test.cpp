@@ -1,0 +1,171 @@
+#include "rhea/ops/experts/routed_experts.h"
+
+#include "compare.h"
+#include "rhea/core/flops/flop_counter.h"
+#include "rhea/ops/cpu/int8/int8_gemm.h"
+#include "rhea/ops/quantize.h"
+#include "simulated_team.h"
+
+#include <ATen/TensorOperators.h>
+#include <ATen/ops/cat.h>
+#include <ATen/ops/gelu.h>
+#include <ATen/ops/silu.h>
+#include <c10/core/GradMode.h>
+#include <gtest/gtest.h>
+
+namespace rhea::ops {
+namespace {
+
+enum ExpertInput : std::uint8_t { kTokens, kRouting, kGateUpA, kGateUpB, kDownA, kDownB, kGateStack, kUpStack, kDownStack };
+
+// Expert 0 gets nearly every token, and the last one none.
+struct Mixture {
+  static constexpr std::int64_t kExperts = 12;
+  static constexpr std::int64_t kTopK = 3;
+  static constexpr double kScale = 0.7;
+  std::int64_t tokens = 70;
+  std::int64_t dim = 96;
+  std::int64_t hidden = 64;
+  std::int64_t rank = 2;
+  GatedActivation activation = GatedActivation::kSilu;
+
+  [[nodiscard]] at::Tensor chosen() const {
+    const at::Tensor scores = random_tensor({tokens, kExperts}, 20);
+    scores.select(1, 0).add_(3);
+    scores.select(1, kExperts - 1).fill_(-9);
+    return std::get<1>(scores.topk(kTopK));
+  }
+
+  [[nodiscard]] std::vector<at::Tensor> inputs(at::ScalarType dtype = at::kFloat) const {
+    std::uint64_t seed = 2;
+    const auto stack = [&seed](std::int64_t out, std::int64_t in) { return random_tensor({kExperts, out, in}, ++seed) * 0.1; };
+    return {random_tensor({tokens, dim}, 1, dtype),
+            random_tensor({tokens, kTopK}, 2).abs(),
+            stack(rank, dim),
+            stack(2 * hidden, rank),
+            stack(rank, hidden),
+            stack(dim, rank),
+            stack(hidden, dim),
+            stack(hidden, dim),
+            stack(dim, hidden)};
+  }
+
+  [[nodiscard]] ExpertWeights weights(const std::vector<at::Tensor>& in) const {
+    return {.experts = kExperts,
+            .gate_up = {.parts = {in[kGateStack], in[kUpStack]}, .adapter = LowRank{in[kGateUpA], in[kGateUpB], kScale}},
+            .down = {.parts = {in[kDownStack]}, .adapter = LowRank{in[kDownA], in[kDownB], kScale}},
+            .activation = activation};
+  }
+
+  [[nodiscard]] Op op() const {
+    return
+        [*this](const std::vector<at::Tensor>& in) { return routed_experts(in[kTokens], weights(in), chosen(), in[kRouting]); };
+  }
+
+  // Every expert, merged with its adapter, on every token.
+  [[nodiscard]] Op reference() const {
+    return [*this](const std::vector<at::Tensor>& in) {
+      const at::Tensor gate_up = at::cat({in[kGateStack], in[kUpStack]}, 1) + (kScale * in[kGateUpB].bmm(in[kGateUpA]));
+      const at::Tensor down = in[kDownStack] + (kScale * in[kDownB].bmm(in[kDownA]));
+      const std::vector<at::Tensor> inner = in[kTokens].matmul(gate_up.mT()).chunk(2, -1);
+      const at::Tensor gate = activation == GatedActivation::kSilu ? at::silu(inner[0]) : at::gelu(inner[0], "tanh");
+      const at::Tensor shares = in[kRouting].new_zeros({tokens, kExperts}).scatter(1, chosen(), in[kRouting]);
+      return ((gate * inner[1]).bmm(down.mT()) * shares.t().unsqueeze(-1)).sum(0);
+    };
+  }
+};
+
+TEST(RoutedExperts, MatchFloat64) {
+  for (const Mixture& mixture : {Mixture(), Mixture{.tokens = 1, .rank = 1}, Mixture{.tokens = 300, .dim = 160, .rank = 8},
+                                 Mixture{.dim = 50, .hidden = 21, .rank = 3, .activation = GatedActivation::kGeluTanh}}) {
+    on_each_instruction_set([&] { expect_matches(mixture.op(), mixture.reference(), mixture.inputs(), kFloatTolerance); });
+    // The weights and four intermediate results are rounded too.
+    expect_matches(mixture.op(), mixture.reference(), mixture.inputs(at::kBFloat16), 6 * kBFloat16Tolerance);
+  }
+}
+
+TEST(RoutedExperts, InferenceMatchesTraining) {
+  const Mixture mixture;
+  const at::Tensor expected = mixture.reference()(mixture.inputs());
+  const c10::NoGradGuard no_grad;
+  EXPECT_LE(relative_error(mixture.op()(mixture.inputs()), expected), kFloatTolerance);
+}
+
+TEST(RoutedExperts, AnIdleExpertGetsZeroGradients) {
+  const Mixture mixture;
+  const std::vector<at::Tensor> results = run_with_gradients(mixture.op(), mixture.inputs());
+  for (int input = kGateUpA; input <= kDownStack; ++input) {
+    EXPECT_FALSE(results[1 + input][Mixture::kExperts - 1].any().item<bool>()) << input;
+    EXPECT_TRUE(results[1 + input][0].any().item<bool>()) << input;
+  }
+}
+
+// With 16 threads, the busiest experts run on all of them.
+TEST(RoutedExperts, DoNotDependOnTheThreads) {
+  const Mixture mixture{.tokens = 200, .dim = 256, .hidden = 128};
+  expect_same_bits(mixture.op(), mixture.inputs());
+  const std::vector<at::Tensor> expected = run_with_gradients(mixture.op(), mixture.inputs());
+  for (const int threads : {3, 16}) {
+    const cpu::SimulatedTeam team(threads);
+    const std::vector<at::Tensor> found = run_with_gradients(mixture.op(), mixture.inputs());
+    for (std::size_t i = 0; i < found.size(); ++i) {
+      EXPECT_TRUE(found[i].equal(expected[i])) << threads << " threads, result " << i;
+    }
+  }
+}
+
+TEST(RoutedExperts, TakeOneRegionPerPass) {
+  const Mixture mixture{.tokens = 200, .dim = 256, .hidden = 128};
+  const cpu::SimulatedTeam team(2);
+  run_with_gradients(mixture.op(), mixture.inputs());
+  EXPECT_EQ(team.regions(), 2);
+}
+
+TEST(RoutedExperts, CountTheirFlopsOnce) {
+  const Mixture mixture;
+  const auto counter = std::make_shared<FlopCounter>();
+  const FlopCounting counting(counter);
+  run_with_gradients(mixture.op(), mixture.inputs());
+  const std::int64_t weights = (3 * mixture.dim * mixture.hidden) + (mixture.rank * ((2 * mixture.dim) + (3 * mixture.hidden)));
+  EXPECT_EQ(counter->flops, 6 * mixture.tokens * Mixture::kTopK * weights);
+}
+
+// Runs frozen stacks in an integer kernel, beside float64 on their dequantized values. Returns the largest error of a result.
+double error_of_frozen(std::optional<GgmlType> type, bool is_int8) {
+  const Mixture mixture{.dim = 256, .hidden = 256};
+  std::vector<at::Tensor> inputs = mixture.inputs();
+  std::vector<Weight> stacks;
+  for (int input = kGateStack; input <= kDownStack; ++input) {
+    const at::Tensor rows = inputs[input].flatten(0, 1);
+    stacks.push_back({type ? quantize(rows, *type) : rows, type, {}, /*int16=*/true});
+    inputs[input] = stacks.back().unpacked(at::kFloat).view(inputs[input].sizes());
+  }
+  const Op op = [&](const std::vector<at::Tensor>& in) {
+    ExpertWeights experts = mixture.weights(in);
+    experts.gate_up.parts = {stacks[0], stacks[1]};
+    experts.down.parts = {stacks[2]};
+    experts.gate_up.is_int8 = experts.down.is_int8 = is_int8;
+    return routed_experts(in[kTokens], experts, mixture.chosen(), in[kRouting]);
+  };
+  const std::vector<at::Tensor> found = run_with_gradients(op, inputs);
+  const std::vector<at::Tensor> expected = run_with_gradients(mixture.reference(), inputs);
+  double error = 0;
+  for (int result = 0; result <= 1 + kDownB; ++result) {
+    error = std::max(error, relative_error(found[result], expected[result]));
+  }
+  return error;
+}
+
+// Each result passes up to four matmuls, with errors of 2e-4 in int16, twice that from blocks, and 1.5 % in int8.
+TEST(RoutedExperts, FrozenStacksMatchTheirValues) {
+  EXPECT_LE(error_of_frozen(std::nullopt, /*is_int8=*/false), 1e-3);
+  EXPECT_LE(error_of_frozen(GgmlType::kQ4_K, /*is_int8=*/false), 2e-3);
+  if (cpu::has_int8_gemm()) {
+    const double error = error_of_frozen(std::nullopt, /*is_int8=*/true);
+    EXPECT_LE(error, 0.05);
+    EXPECT_GE(error, 0.005);
+  }
+}
+
+}  // namespace
+}  // namespace rhea::ops
