@@ -48,7 +48,13 @@ void LoraConfig::declare(KeyTable& keys) {
   keys.add(kOwn, "dropout", &dropout, "dropout probability on LoRA inputs; reduces overfitting",
            {.least = 0, .most = 1, .below_most = true});
   keys.add(kMustMatch, "targets", &targets,
-           "layers that get an adapter, such as q_proj,v_proj or wq,wv; empty: all linear layers");
+           "layers that get an adapter, such as q_proj,v_proj or wq,wv; empty or all-linear: all linear layers; experts: the "
+           "experts of a mixture");
+  keys.add(
+      kMustMatch, "expert_rank", &expert_rank,
+      "LoRA rank of each expert of a mixture; a larger one learns more and costs much memory; 0: rank / top_k if the targets "
+      "name the experts, and otherwise no adapters on them",
+      between(0, 4096));
   keys.add(kMustMatch, "rank_stabilized", &rank_stabilized, "rsLoRA: scale by alpha / sqrt(rank) instead, for ranks above 64");
   keys.add(kMustMatch, "train_tokens", &train_tokens,
            "tokens whose embedding and head rows are trained too; auto: added and special tokens of the data that are untrained "

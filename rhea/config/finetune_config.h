@@ -31,7 +31,8 @@ struct LoraConfig {
   std::vector<std::string> targets;
   bool rank_stabilized = false;
   std::vector<std::string> train_tokens = {"auto"};
-  double replay = 0;  // -1: the usual weight, where the model is an assistant and the data are chats
+  double replay = 0;             // -1: the usual weight, where the model is an assistant and the data are chats
+  std::int64_t expert_rank = 0;  // 0: rank / top_k, if the targets name the experts
 
   [[nodiscard]] bool is_none() const { return kind == "none"; }  // all weights are trained
   [[nodiscard]] bool is_dora() const { return kind == "dora"; }

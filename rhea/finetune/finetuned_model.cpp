@@ -25,6 +25,7 @@
 #include <filesystem>
 #include "rhea/config/spec/dataset_spec.h"
 #include "rhea/finetune/selection/shipped_answers.h"
+#include "rhea/models/moe_linear.h"
 #include "rhea/peft/trainable_tokens.h"
 
 namespace rhea {
@@ -140,7 +141,7 @@ void apply_shipped_answers(const ShippedAnswers& answers, Pretrained& tuned, Res
 }  // namespace
 
 void make_trainable(Model& model, const LoraConfig& config, std::uint64_t seed) {
-  const bool has_adapter = std::ranges::any_of(model.linears(), [](const Linear& linear) { return linear.addition != nullptr; });
+  const bool has_adapter = has_adapted_layers(model);
   if (config.kind == "none") {
     if (has_adapter || has_token_rows(model)) {
       merge_lora(model, at::kFloat);
@@ -148,12 +149,14 @@ void make_trainable(Model& model, const LoraConfig& config, std::uint64_t seed) 
     train_weights(model);
   } else if (has_adapter) {
     const auto is_plain = [](const Linear& linear) { return linear.addition && !linear.addition->magnitude; };
-    if (config.kind == "dora" && std::ranges::any_of(model.linears(), is_plain)) {
+    const bool is_lora = std::ranges::any_of(model.linears(), is_plain) || has_moe_adapter(model);
+    if (config.kind == "dora" && is_lora) {
       fail_usage("adapter.kind=dora: the model has a LoRA adapter already. Merge it first with rhea export");
     }
     log_info("the model has a {} adapter already, which is trained further: of [adapter], only dropout has an effect",
-             std::ranges::any_of(model.linears(), is_plain) ? "LoRA" : "DoRA");
-    if (config.rank != LoraConfig().rank || config.alpha != LoraConfig().alpha || !config.targets.empty()) {
+             is_lora ? "LoRA" : "DoRA");
+    if (config.rank != LoraConfig().rank || config.alpha != LoraConfig().alpha || !config.targets.empty() ||
+        config.expert_rank > 0) {
       log_warning("the existing adapter keeps its rank, alpha and targets. To apply yours, merge it first with rhea export");
     }
   } else {

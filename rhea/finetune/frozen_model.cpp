@@ -1,6 +1,7 @@
 #include "rhea/finetune/frozen_model.h"
 
 #include "rhea/finetune/chat_tokens.h"
+#include "rhea/models/moe_linear.h"
 #include "rhea/parallel/frozen_weights.h"
 #include "rhea/parallel/full_weights.h"
 #include "rhea/parallel/sharding.h"
@@ -13,10 +14,6 @@
 
 namespace rhea {
 namespace {
-
-bool has_adapted_layers(const Model& model) {
-  return std::ranges::any_of(model.linears(), [](const Linear& linear) { return linear.addition != nullptr; });
-}
 
 // A shard is a full matrix only after gather_weights(), which suspends the hooks that would all-gather and free it.
 bool has_whole_frozen_weights(const Model& model) {

@@ -7,6 +7,7 @@
 #include "rhea/distributed/world.h"
 #include "rhea/finetune/chat_tokens.h"
 #include "rhea/finetune/finetuned_model.h"
+#include "rhea/models/moe_linear.h"
 #include "rhea/parallel/exchange.h"
 #include "rhea/parallel/frozen_weights.h"
 #include "rhea/parallel/sharding.h"
@@ -94,6 +95,9 @@ void check_adapter_layout(const Model& model, const FinetuneConfig& config) {
   }
   if (config.training.mixed_precision_param == "int8" && std::ranges::any_of(model.linears(), has_dora)) {
     fail_usage("DoRA cannot be used with the precision int8: such layers have no int8 matmuls. Use auto");
+  }
+  if (config.adapter.dropout > 0 && has_moe_adapter(model)) {
+    fail_usage("adapter.dropout cannot be used with adapters on experts: set it to 0");
   }
   for (const Linear& linear : model.linears()) {
     if (linear.split == TensorSplit::kRowwise && linear.weight->blocks) {  // throws if a slice cuts a block

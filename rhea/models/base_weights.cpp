@@ -2,8 +2,7 @@
 
 #include "rhea/core/error.h"
 #include "rhea/models/model.h"
-
-#include <algorithm>
+#include "rhea/models/moe_linear.h"
 
 namespace rhea {
 
@@ -12,7 +11,7 @@ bool is_read_only(const Parameter& parameter) {
 }
 
 void require_frozen_base(const Model& model) {
-  if (std::ranges::none_of(model.linears(), [](const Linear& linear) { return linear.addition != nullptr; })) {
+  if (!has_adapted_layers(model)) {
     return;
   }
   for (const Parameter& parameter : model.parameters()) {

@@ -18,6 +18,7 @@
 namespace rhea {
 
 class RouterStatistics;
+struct MoeLinear;
 
 struct RopeTables {
   at::Tensor cos, sin;  // of ops::rope_tables(), on the weights' device
@@ -36,6 +37,9 @@ class Decoder : public Model {
   // The experts of each layer; empty for a dense model.
   std::deque<Experts>& experts() { return experts_; }
   RouterStatistics* router_statistics() const { return router_statistics_.get(); }  // internal; null for a dense model
+
+  // Internal: see moe_linear.h.
+  const std::vector<std::shared_ptr<MoeLinear>>& moe_linears() const { return moe_linears_; }
 
  protected:
   void begin_forward(const Context& context) override;
@@ -58,6 +62,7 @@ class Decoder : public Model {
   std::vector<RopeTables> rope_;  // for each of args_.kinds
   std::deque<Experts> experts_;
   std::shared_ptr<RouterStatistics> router_statistics_;
+  std::vector<std::shared_ptr<MoeLinear>> moe_linears_;
 };
 
 }  // namespace rhea

@@ -21,15 +21,11 @@ struct Experts {
 
   // tokens [rows, dim] are sorted by expert, and counts has the rows of each. Returns [rows, dim] in the same order. The
   // parameters' tensors may hold only some of the experts, as many as there are counts. An expert without rows gets a zero
-  // gradient. The activation is SiLU.
+  // gradient. The activation is SiLU, and adapters are not applied.
   [[nodiscard]] at::Tensor compute(const ops::Recomputable& tokens, std::span<const std::int64_t> counts) const;
 
   // If set, the layer calls this in place of compute(), with the counts of all experts. For expert parallelism.
   std::function<at::Tensor(const ops::Recomputable& tokens, std::span<const std::int64_t> counts)> dispatch = {};
 };
-
-// Internal: Experts::compute() with any activation.
-at::Tensor compute_experts(const Experts& experts, Gate activation, const ops::Recomputable& tokens,
-                           std::span<const std::int64_t> counts);
 
 }  // namespace rhea

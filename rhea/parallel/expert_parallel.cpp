@@ -2,6 +2,7 @@
 
 #include "rhea/core/error.h"
 #include "rhea/distributed/process_group.h"
+#include "rhea/models/blocks/expert_mlps.h"
 #include "rhea/models/decoder.h"
 
 #include <ATen/ops/arange.h>
@@ -36,8 +37,8 @@ at::Tensor all_to_all_rows(const at::Tensor& rows, const Counts& sent, const Cou
   return ops::with_gradient("all_to_all", {rows}, {exchange_rows(rows.detach(), sent, received, group)}, std::move(backward))[0];
 }
 
-at::Tensor dispatch_tokens(const Experts& experts, Gate activation, const at::Tensor& tokens,
-                           std::span<const std::int64_t> counts, ProcessGroup& group) {
+at::Tensor dispatch_tokens(const ops::ExpertWeights& experts, const at::Tensor& tokens, std::span<const std::int64_t> counts,
+                           ProcessGroup& group) {
   const at::Tensor outgoing = at::tensor(Counts(counts.begin(), counts.end()), at::kLong).view({group.size(), -1});
   const at::Tensor incoming = at::empty_like(outgoing);  // [source rank, own expert]
   group.all_to_all(incoming.unbind(0), outgoing.unbind(0)).wait();
@@ -46,7 +47,7 @@ at::Tensor dispatch_tokens(const Experts& experts, Gate activation, const at::Te
   const at::Tensor expert_of = at::arange(incoming.size(1), at::kLong).repeat(group.size()).repeat_interleave(incoming.flatten());
   const at::Tensor order = expert_of.argsort(/*stable=*/true, 0, /*descending=*/false).to(tokens.device());
   const at::Tensor sorted = all_to_all_rows(tokens, sent, received, group).index_select(0, order);
-  const at::Tensor outputs = compute_experts(experts, activation, sorted, counts_of(incoming.sum(0)));
+  const at::Tensor outputs = run_sorted(experts, sorted, counts_of(incoming.sum(0)));
   return all_to_all_rows(outputs.index_select(0, order.argsort()), /*sent=*/received, /*received=*/sent,
                          group);  // NOLINT(*-suspicious-call-argument)
 }
@@ -54,7 +55,7 @@ at::Tensor dispatch_tokens(const Experts& experts, Gate activation, const at::Te
 }  // namespace
 
 bool is_expert_stack(const Parameter& parameter) {
-  return parameter.name.find(".moe.experts.") != std::string::npos;
+  return parameter.name.find(".moe.experts.") != std::string::npos && parameter.name.ends_with(".weight");
 }
 
 void check_expert_parallel(const Model& model, int degree) {
@@ -75,11 +76,11 @@ void apply_expert_parallel(Model& model, ProcessGroup& group) {
       parameter->placement.rank = group.rank();
       parameter->placement.size = group.size();
     }
-    experts.dispatch = [&experts, &group, activation = decoder.args().gate](const ops::Recomputable& tokens,
-                                                                            std::span<const std::int64_t> counts) {
-      const bool has_all = experts.w1->tensor.size(0) >= std::ssize(counts);  // after gather_weights()
-      return has_all ? compute_experts(experts, activation, tokens, counts)
-                     : dispatch_tokens(experts, activation, tokens, counts, group);
+    experts.dispatch = [gate_up = moe_linear_of(model, *experts.w1), down = moe_linear_of(model, *experts.w2), &group,
+                        activation = decoder.args().gate](const ops::Recomputable& tokens, std::span<const std::int64_t> counts) {
+      const ops::ExpertWeights own = local_experts(*gate_up, *down, activation);
+      const bool has_all = own.experts == std::ssize(counts);  // after gather_weights()
+      return has_all ? run_sorted(own, tokens, counts) : dispatch_tokens(own, tokens, counts, group);
     };
   }
 }

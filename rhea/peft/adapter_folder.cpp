@@ -15,6 +15,8 @@
 #include <string_view>
 #include "rhea/core/json_text.h"
 #include "rhea/core/log.h"
+#include "rhea/models/moe_linear.h"
+#include "rhea/peft/expert_modules.h"
 #include "rhea/peft/trainable_tokens.h"
 #include "rhea/tokenizers/text/regex.h"
 
@@ -30,7 +32,7 @@ constexpr std::string_view kMagnitudeTensor = ".lora_magnitude_vector";
 constexpr std::string_view kTokenTensor = ".token_adapter.trainable_tokens_delta";  // holds the rows, despite its name
 
 // What does not change the result, given the tensors, or is read below.
-constexpr std::array<std::string_view, 26> kKnownSettings = {"alpha_pattern",
+constexpr std::array<std::string_view, 27> kKnownSettings = {"alpha_pattern",
                                                              "auto_mapping",
                                                              "base_model_name_or_path",
                                                              "ensure_weight_tying",
@@ -52,6 +54,7 @@ constexpr std::array<std::string_view, 26> kKnownSettings = {"alpha_pattern",
                                                              "revision",
                                                              "runtime_config",
                                                              "target_modules",
+                                                             "target_parameters",
                                                              "task_type",
                                                              "trainable_token_indices",
                                                              "use_dora",
@@ -199,7 +202,7 @@ std::vector<std::string> short_names(const std::vector<std::string>& chosen, con
   std::vector<std::string> names;
   for (const std::string& name : chosen) {
     const std::string_view last = last_part(name);
-    const bool has_all = !all.empty() && std::ranges::all_of(all, [&](const std::string& other) {
+    const bool has_all = !all.empty() && !is_target_parameter(name) && std::ranges::all_of(all, [&](const std::string& other) {
       return last_part(other) != last || is_chosen(other);
     });
     const std::string shorter(has_all ? last : name);
@@ -249,9 +252,9 @@ std::string without_text_part(std::string module) {
 // false.
 ordered_json to_json(const AdapterConfig& config, const std::vector<AdapterModule>& modules,
                      const std::vector<std::string>& all) {
-  std::vector<std::string> names;
+  std::vector<std::string> names, parameters;
   for (const AdapterModule& module : modules) {
-    names.push_back(module.name);
+    (is_target_parameter(module.name) ? parameters : names).push_back(module.name);
   }
   ordered_json json = {{"peft_type", "LORA"},
                        {"task_type", "CAUSAL_LM"},
@@ -259,9 +262,12 @@ ordered_json to_json(const AdapterConfig& config, const std::vector<AdapterModul
                        {"revision", config.base_revision.empty() ? ordered_json() : ordered_json(config.base_revision)},
                        {"inference_mode", true},
                        {"target_modules", short_names(names, all)}};
-  write_setting(json, "r", "rank_pattern", modules, all, [](const AdapterModule& module) { return module.down.size(0); });
+  if (!parameters.empty()) {
+    json["target_parameters"] = parameters;
+  }
+  write_setting(json, "r", "rank_pattern", modules, all, [](const AdapterModule& module) { return module.down.size(-2); });
   write_setting(json, "lora_alpha", "alpha_pattern", modules, all,
-                [](const AdapterModule& module) { return alpha_for(module.scale, module.down.size(0)); });
+                [](const AdapterModule& module) { return alpha_for(module.scale, module.down.size(-2)); });
   json.update({{"use_rslora", false},
                {"lora_dropout", config.dropout},
                {"bias", "none"},
@@ -336,6 +342,36 @@ void append_token_rows(const Model& model, const ModuleNames& names, std::vector
   }
 }
 
+// PEFT may take a short name such as "down_proj" for the experts too.
+std::vector<std::string> names_that_targets_match(const Model& model, const ModuleNames& names) {
+  std::vector<std::string> all = module_names(model, names);
+  if (!moe_linears(model).empty()) {
+    for (const char* matrix : {"gate_proj", "up_proj", "down_proj", "w1", "w2", "w3", "proj"}) {
+      all.push_back(fmt::format("experts.{}", matrix));
+    }
+  }
+  return all;
+}
+
+ExpertSizes expert_sizes(const Model& model) {
+  for (const auto& layer : moe_linears(model)) {
+    if (layer->parts.size() == 2) {
+      return {.experts = layer->experts(), .dim = layer->in(), .hidden_dim = layer->part_rows()};
+    }
+  }
+  return {};
+}
+
+std::vector<std::string> target_parameters(const JsonView& config) {
+  std::vector<std::string> names;
+  if (config.has("target_parameters")) {
+    for (const JsonView& name : config["target_parameters"].items()) {
+      names.emplace_back(name.string());
+    }
+  }
+  return names;
+}
+
 void require_replaceable(const fs::path& folder) {
   if (fs::exists(folder) && !is_adapter_folder(folder) && !(fs::is_directory(folder) && fs::is_empty(folder))) {
     fail_usage("{}: there is something else already; name another folder for the adapter", folder.string());
@@ -360,15 +396,17 @@ void load_adapter(Model& model, const fs::path& folder, const ModuleNames& names
         "writes {}",
         folder.string(), kWeightsName);
   }
-  std::vector<AdapterModule> modules = read_modules(weights, config.boolean("use_dora", false), is_unused);
+  const ExpertSizes sizes = expert_sizes(model);
+  std::vector<AdapterModule> modules = from_stored_form(read_modules(weights, config.boolean("use_dora", false), is_unused),
+                                                        target_parameters(config), sizes.experts);
   const bool is_stabilized = config.boolean("use_rslora", false);
   const Alphas alphas(config);
   for (AdapterModule& module : modules) {
-    const auto rank = static_cast<double>(module.down.dim() == 2 ? module.down.size(0) : 1);
+    const auto rank = static_cast<double>(module.down.dim() >= 2 ? module.down.size(-2) : 1);
     module.scale = alphas.of(module.name) / (is_stabilized ? std::sqrt(rank) : rank);
     module.name = without_text_part(module.name);
   }
-  attach_adapter(model, modules, names, weights.string());
+  attach_adapter(model, stack_single_experts(std::move(modules), sizes), names, weights.string());
   load_token_rows(model, config, weights, names);
 }
 
@@ -380,14 +418,14 @@ void save_adapter(const fs::path& folder, const Model& model, const ModuleNames&
     fail("the model has no adapter that could be saved to {}", folder.string());
   }
   std::vector<NamedTensor> tensors;
-  for (const AdapterModule& module : modules) {
+  for (const AdapterModule& module : to_stored_form(modules)) {
     tensors.push_back({fmt::format("{}{}{}", kPrefix, module.name, kDownWeight), module.down});
     tensors.push_back({fmt::format("{}{}{}", kPrefix, module.name, kUpWeight), module.up});
     if (module.magnitude.defined()) {
       tensors.push_back({fmt::format("{}{}{}", kPrefix, module.name, kMagnitudeTensor), module.magnitude});
     }
   }
-  const auto all = config.has_other_layers ? std::vector<std::string>() : module_names(model, names);
+  const auto all = config.has_other_layers ? std::vector<std::string>() : names_that_targets_match(model, names);
   ordered_json settings = to_json(config, modules, all);
   append_token_rows(model, names, tensors, settings);
   write_folder(folder, [&](const fs::path& unfinished) {

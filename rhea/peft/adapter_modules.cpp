@@ -4,6 +4,7 @@
 #include "rhea/models/model.h"
 #include "rhea/ops/dora/magnitude.h"
 #include "rhea/peft/lora.h"
+#include "rhea/peft/moe_lora.h"
 
 #include <ATen/TensorOperators.h>
 #include <ATen/ops/cat.h>
@@ -147,6 +148,61 @@ void attach_magnitude_part(Model& model, const Part& part, const at::Tensor& val
   attach_magnitude(model, *part.linear).copy_(ordered.squeeze(1));
 }
 
+// transformers 4 named Mixtral's block and Granite's router otherwise, and its routers were modules and not parameters.
+std::string in_any_version(std::string name) {
+  constexpr std::string_view kOldBlock = ".block_sparse_moe.";
+  if (const std::size_t at = name.find(kOldBlock); at != std::string::npos) {
+    name.replace(at, kOldBlock.size(), ".mlp.");
+  }
+  if (name.ends_with(".weight") || name.ends_with(".router.layer")) {
+    name.erase(name.rfind('.'));
+  }
+  return name;
+}
+
+MoeLinear* find_moe_linear(const Model& model, const ModuleNames& names, const std::string& module) {
+  for (const auto& layer : moe_linears(model)) {
+    if (in_any_version(names(layer->name).module) == in_any_version(module)) {
+      return layer.get();
+    }
+  }
+  return nullptr;
+}
+
+std::string complaint(const AdapterModule& found, const MoeLinear& layer) {
+  if (found.magnitude.defined()) {
+    return fmt::format("{}: experts and routers cannot have DoRA. Merge the adapter with PEFT first", found.name);
+  }
+  const std::int64_t rank = found.up.dim() > 0 ? found.up.size(-1) : 0;
+  std::vector<std::int64_t> down = {rank, layer.in()}, up = {layer.out(), rank};
+  if (layer.is_stack()) {
+    down.insert(down.begin(), layer.experts());
+    up.insert(up.begin(), layer.experts());
+  }
+  if (rank > 0 && found.down.sizes() == down && found.up.sizes() == up) {
+    return "";
+  }
+  return fmt::format("{}: expected A {} and B {}, found {} and {}", found.name, down, up, found.down.sizes(), found.up.sizes());
+}
+
+void attach_module(Model& model, const Module& place, const AdapterModule& found) {
+  const AdapterModule module = permuted(found, place.parts[0].place, /*inverse=*/true);
+  std::int64_t row = 0;
+  for (const Part& part : place.parts) {
+    attach_part(model, part, module, module.up.narrow(0, row, part.rows()), place.parts.size() == 1);
+    if (module.magnitude.defined()) {
+      attach_magnitude_part(model, part, module.magnitude.narrow(0, row, part.rows()));
+    }
+    row += part.rows();
+  }
+}
+
+void attach_module(Model& model, MoeLinear& layer, const AdapterModule& module) {
+  attach_lora(model, layer, module.up.size(-1), module.scale, /*seed=*/std::nullopt);
+  layer.addition->down.copy_(module.down);
+  layer.addition->up.copy_(module.up);
+}
+
 }  // namespace
 
 std::vector<AdapterModule> adapter_modules(const Model& model, const ModuleNames& names) {
@@ -157,6 +213,11 @@ std::vector<AdapterModule> adapter_modules(const Model& model, const ModuleNames
       joined.push_back(permuted(join(module), module.parts[0].place, /*inverse=*/false));
     }
   }
+  for (const auto& layer : moe_linears(model)) {
+    if (const ops::LowRank* adapter = layer->addition.get()) {
+      joined.push_back({names(layer->name).module, adapter->down.detach().cpu(), adapter->up.detach().cpu(), adapter->scale});
+    }
+  }
   return joined;
 }
 
@@ -164,15 +225,14 @@ void attach_adapter(Model& model, const std::vector<AdapterModule>& modules, con
                     const std::string& source) {
   constexpr std::size_t kMaxListed = 10;
   const std::vector<Module> own = modules_of(model.linears(), names);
-  std::vector<const Module*> places;
+  std::vector<std::pair<const Module*, MoeLinear*>> places;
   std::vector<std::string> complaints;
   for (const AdapterModule& module : modules) {
     const auto found = std::ranges::find(own, module.name, &Module::name);
-    if (found == own.end() && module.name.find(".experts.") != std::string::npos) {
-      fail("{} adapts experts, such as {}, which Rhea cannot apply. Merge it with PEFT first", source, module.name);
-    }
-    places.push_back(found == own.end() ? nullptr : &*found);
-    if (std::string text = complaint(module, places.back()); !text.empty()) {
+    const Module* place = found == own.end() ? nullptr : &*found;
+    MoeLinear* of_mixture = place == nullptr ? find_moe_linear(model, names, module.name) : nullptr;
+    places.emplace_back(place, of_mixture);
+    if (std::string text = of_mixture != nullptr ? complaint(module, *of_mixture) : complaint(module, place); !text.empty()) {
       complaints.push_back(std::move(text));
     }
   }
@@ -185,14 +245,10 @@ void attach_adapter(Model& model, const std::vector<AdapterModule>& modules, con
   const c10::NoGradGuard no_grad;
   freeze(model);
   for (std::size_t i = 0; i < modules.size(); ++i) {
-    const AdapterModule module = permuted(modules[i], places[i]->parts[0].place, /*inverse=*/true);
-    std::int64_t row = 0;
-    for (const Part& part : places[i]->parts) {
-      attach_part(model, part, module, module.up.narrow(0, row, part.rows()), places[i]->parts.size() == 1);
-      if (module.magnitude.defined()) {
-        attach_magnitude_part(model, part, module.magnitude.narrow(0, row, part.rows()));
-      }
-      row += part.rows();
+    if (const auto [place, of_mixture] = places[i]; place != nullptr) {
+      attach_module(model, *place, modules[i]);
+    } else {
+      attach_module(model, *of_mixture, modules[i]);
     }
   }
 }

@@ -26,6 +26,7 @@ struct ModulePart {
 };
 using ModuleNames = std::function<ModulePart(const std::string& layer)>;
 
+// That of a layer's experts has them as a first dimension.
 struct AdapterModule {
   std::string name;
   at::Tensor down;  // [rank, in] fp32
@@ -42,7 +43,7 @@ std::vector<AdapterModule> adapter_modules(const Model& model, const ModuleNames
 // which the model does not have or which do not fit; `source` says in the message where they came from.
 void attach_adapter(Model& model, const std::vector<AdapterModule>& modules, const ModuleNames& names, const std::string& source);
 
-// The names of all modules of the model that an adapter could have, each once.
+// The names of all modules that hold the model's linears(), each once.
 std::vector<std::string> module_names(const Model& model, const ModuleNames& names);
 
 }  // namespace rhea

@@ -15,6 +15,7 @@
 #include "rhea/ops/dora/magnitude.h"
 #include "rhea/ops/dora/weight_merger.h"
 #include "rhea/peft/merged_weights.h"
+#include "rhea/peft/moe_lora.h"
 #include "rhea/peft/trainable_tokens.h"
 
 namespace rhea {
@@ -64,14 +65,55 @@ void check(const Model& model, const LoraOptions& options) {
     fail_usage("adapter.alpha: expected a number above 0, found {}", options.alpha);
   }
   for (const std::string& target : options.targets) {
-    if (std::ranges::any_of(model.linears(), [&](const Linear& linear) { return is_target(linear, target); })) {
+    if (std::ranges::any_of(model.linears(), [&](const Linear& linear) { return is_target(linear, target); }) ||
+        std::ranges::any_of(moe_linears(model), [&](const auto& layer) { return is_expert_target(*layer, target); })) {
       continue;
     }
     if (target == "output" || target == "lm_head") {
       fail_usage("adapter.targets: the head, \"{}\", cannot have an adapter{}", target,
                  model.shape().tied ? ": it is tied to the embeddings" : "");
     }
-    fail_usage("adapter.targets: no layer is named \"{}\"{}", target, did_you_mean(target, last_parts_of_names(model)));
+    fail_usage("adapter.targets: no layer is named \"{}\"{}{}", target, did_you_mean(target, last_parts_of_names(model)),
+               moe_linears(model).empty() ? "" : "\nThe MLPs of this model are experts: name them as \"experts\"");
+  }
+}
+
+double scale_of(const LoraOptions& options) {
+  const auto rank = static_cast<double>(options.rank);
+  return options.alpha / (options.rank_stabilized ? std::sqrt(rank) : rank);
+}
+
+// `weight` may be a stack of matrices.
+std::shared_ptr<const ops::LowRank> new_adapter(Model& model, const std::string& layer, const Parameter& weight, std::int64_t out,
+                                                std::int64_t rank, double scale, std::optional<std::uint64_t> seed) {
+  const auto add = [&](std::string_view suffix, std::int64_t rows, std::int64_t columns, Initializer initializer) {
+    std::vector<std::int64_t> shape(weight.shape.begin(), weight.shape.end() - 2);
+    shape.insert(shape.end(), {rows, columns});
+    Parameter& parameter = model.add_parameter(layer + std::string(suffix), std::move(shape), initializer);
+    parameter.unit = weight.unit;  // DDP reduces its gradient after that part's backward pass
+    parameter.active_fraction = weight.active_fraction;
+    materialize(parameter, weight.tensor.device(), seed.value_or(0));
+    return parameter.tensor;
+  };
+  const std::int64_t in = weight.shape.back();
+  // PEFT's distribution: Kaiming's for a slope of sqrt(5).
+  const Initializer kaiming = Initializer::uniform(1 / std::sqrt(static_cast<double>(in)));
+  const at::Tensor down = add(kDown, rank, in, seed ? kaiming : Initializer::zeros());
+  const at::Tensor up = add(kUp, out, rank, Initializer::zeros());
+  return std::make_shared<const ops::LowRank>(ops::LowRank{.down = down, .up = up, .scale = scale});
+}
+
+void add_expert_lora(Model& model, const LoraOptions& options, std::int64_t expert_rank, std::uint64_t seed) {
+  if (expert_rank > 0 && moe_linears(model).empty()) {
+    fail_usage("adapter.expert_rank would have no effect: this model has no experts");
+  }
+  for (const auto& layer : moe_linears(model)) {
+    if (const std::int64_t rank = expert_lora_rank(model, *layer, options, expert_rank); rank > 0) {
+      if (options.use_dora) {
+        fail_usage("DoRA cannot be used with adapters on experts: use adapter.kind=lora");
+      }
+      attach_lora(model, *layer, rank, scale_of(options), seed);
+    }
   }
 }
 
@@ -91,19 +133,11 @@ bool gets_lora(const Linear& linear, const std::vector<std::string>& targets) {
 }
 
 void attach_lora(Model& model, Linear& linear, std::int64_t rank, double scale, std::optional<std::uint64_t> seed) {
-  const at::Device device = linear.weight->tensor.device();
-  const std::int64_t out = linear.weight->shape[0], in = linear.weight->shape[1];
-  const auto add = [&](std::string_view suffix, std::vector<std::int64_t> shape, Initializer initializer) {
-    Parameter& parameter = model.add_parameter(linear.name + std::string(suffix), std::move(shape), initializer);
-    parameter.unit = linear.weight->unit;  // DDP reduces its gradient after that part's backward pass
-    materialize(parameter, device, seed.value_or(0));
-    return parameter.tensor;
-  };
-  // PEFT's distribution: Kaiming's for a slope of sqrt(5).
-  const Initializer kaiming = Initializer::uniform(1 / std::sqrt(static_cast<double>(in)));
-  const at::Tensor down = add(kDown, {rank, in}, seed ? kaiming : Initializer::zeros());
-  const at::Tensor up = add(kUp, {out, rank}, Initializer::zeros());
-  linear.addition = std::make_shared<const ops::LowRank>(ops::LowRank{.down = down, .up = up, .scale = scale});
+  linear.addition = new_adapter(model, linear.name, *linear.weight, linear.weight->shape[0], rank, scale, seed);
+}
+
+void attach_lora(Model& model, MoeLinear& layer, std::int64_t rank, double scale, std::optional<std::uint64_t> seed) {
+  layer.addition = new_adapter(model, layer.name, *layer.parts.front(), layer.out(), rank, scale, seed);
 }
 
 at::Tensor attach_magnitude(Model& model, Linear& linear) {
@@ -121,19 +155,22 @@ at::Tensor attach_magnitude(Model& model, Linear& linear) {
 }
 
 void add_lora(Model& model, const LoraOptions& options, std::uint64_t seed) {
+  add_lora(model, options, /*expert_rank=*/0, seed);
+}
+
+void add_lora(Model& model, const LoraOptions& options, std::int64_t expert_rank, std::uint64_t seed) {
   check(model, options);
   freeze(model);
-  const auto rank = static_cast<double>(options.rank);
-  const double scale = options.alpha / (options.rank_stabilized ? std::sqrt(rank) : rank);
   for (Linear& linear : model.linears()) {
     if (!gets_lora(linear, options.targets)) {
       continue;
     }
-    attach_lora(model, linear, options.rank, scale, seed);
+    attach_lora(model, linear, options.rank, scale_of(options), seed);
     if (options.use_dora) {
       attach_magnitude(model, linear);
     }
   }
+  add_expert_lora(model, options, expert_rank, seed);
 }
 
 at::Tensor merged_weight(const Linear& linear) {
@@ -151,6 +188,9 @@ ops::Weight merged_parameter(const Model& model, const Parameter& parameter, at:
   if (linear != model.linears().end() && linear->addition != nullptr) {
     return {merged_weight(*linear).to(dtype)};
   }
+  if (const MoeLinear* layer = moe_linear_of(model, parameter); layer != nullptr && layer->addition != nullptr) {
+    return {merged_part(*layer, parameter, dtype)};
+  }
   return parameter.token_rows ? ops::Weight(merged_token_rows(parameter, dtype)) : parameter.stored_weight();
 }
 
@@ -163,6 +203,16 @@ void merge_lora(Model& model, at::ScalarType dtype) {
     linear.weight->tensor = merged_weight(linear).to(dtype);
     linear.weight->blocks.reset();
     linear.addition.reset();
+  }
+  for (const auto& layer : moe_linears(model)) {
+    if (layer->addition == nullptr) {
+      continue;
+    }
+    for (Parameter* part : layer->parts) {
+      part->tensor = merged_part(*layer, *part, dtype);
+      part->blocks.reset();
+    }
+    layer->addition.reset();
   }
   merge_token_rows(model, dtype);
   // They were added last, and the model's own parameters stay where they are: its layers point to them.

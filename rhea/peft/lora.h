@@ -20,7 +20,8 @@ struct LoraOptions {
   std::int64_t rank = 16;
   double alpha = 32;  // the addition is scaled by alpha / rank, or with rank_stabilized by alpha / sqrt(rank)
   bool rank_stabilized = false;
-  std::vector<std::string> targets = {};  // layers by the end of their names ("wq"); empty: all linear layers but the head
+  // Layers by the end of their names ("wq"), or "experts", which get rank / top_k. Empty: all linear layers but the head.
+  std::vector<std::string> targets = {};
   bool use_dora = false;  // DoRA (Liu et al. 2024): also trains "<layer>.lora_magnitude" [out], the norms of the weight's rows
 };
 

@@ -18,6 +18,7 @@
 #include <utility>
 #include "rhea/checkpoint/index.h"
 #include "rhea/core/files.h"
+#include "rhea/models/moe_linear.h"
 #include "rhea/pretrained/finetune_run.h"
 #include "rhea/pretrained/provenance.h"
 #include "rhea/pretrained/quantization/quantize_model.h"
@@ -63,6 +64,9 @@ ModuleNames module_names(const Model& model, const Pretrained& source, const Fam
           .order = order.index,
           .order_dim = order.dim};
     }
+  }
+  for (const auto& layer : moe_linears(model)) {
+    places[layer->name] = {.module = family.hf.names.theirs(layer->name)};
   }
   return [places = std::move(places)](const std::string& layer) { return places.at(layer); };
 }

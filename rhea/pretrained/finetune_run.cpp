@@ -10,6 +10,7 @@
 #include "rhea/core/log.h"
 #include "rhea/data/table/table_dataset.h"
 #include "rhea/peft/lora.h"
+#include "rhea/peft/moe_lora.h"
 #include "rhea/peft/trainable_tokens.h"
 #include "rhea/pretrained/adapter.h"
 #include "rhea/pretrained/custom_model.h"
@@ -219,7 +220,7 @@ void add_configured_lora(Model& model, const LoraConfig& lora, std::uint64_t see
             .rank_stabilized = lora.rank_stabilized,
             .targets = lora.targets,
             .use_dora = lora.kind == "dora"},
-           seed);
+           lora.expert_rank, seed);
 }
 
 void load_checkpoint_adapter(Model& model, const fs::path& checkpoint, bool verifies_base) {

@@ -58,6 +58,8 @@ TensorNames hf_decoder_names(std::vector<TensorName> own) {
       {"moe.experts.w1", "mlp.experts.*.gate_proj"},
       {"moe.experts.w2", "mlp.experts.*.down_proj"},
       {"moe.experts.w3", "mlp.experts.*.up_proj"},
+      {"moe.experts", "mlp.experts"},
+      {"moe.gate", "mlp.gate.weight"},
   };
   own.insert(own.end(), common.begin(), common.end());
   return {.layers = {"layers.", "model.layers."}, .parts = std::move(own)};

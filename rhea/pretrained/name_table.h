@@ -28,7 +28,8 @@ struct TensorNames {
 };
 
 // Return the names that most decoders have, with a family's `own` taking precedence. In a Hugging Face name, * stands for the
-// number of an expert.
+// number of an expert. "moe.experts" and "moe.gate" are what adapters name: the module of the experts in transformers, and the
+// router's parameter or linear module.
 TensorNames hf_decoder_names(std::vector<TensorName> own = {});
 TensorNames gguf_decoder_names(std::vector<TensorName> own = {});
 

@@ -11,6 +11,7 @@ FSDP, TENSOR, PIPELINE, CONTEXT, EXPERT = (
     f"parallelism.{name}_degree"
     for name in ("data_parallel_shard", "tensor_parallel", "pipeline_parallel", "context_parallel", "expert_parallel")
 )
+EXPERT_ADAPTERS = "adapters on experts"
 HOLD_OUT, VALIDATION_FILE = "validation.enable on held-out examples", "validation.enable with validation.path"
 # The names by which the tables know each recipe.
 ON_REPLICAS = {"fine-tuning", "fine-tuning on replicas", "synchronous replicas"}
@@ -51,6 +52,7 @@ SETTINGS = {
     "pictures": "dataset.reader_version=7",
     "adapter.dropout": "adapter.dropout=0.1",
     "adapter.targets or adapter.rank_stabilized": "adapter.rank_stabilized=true",
+    EXPERT_ADAPTERS: "adapter.expert_rank=2",
     "model.quantize": "model.quantize=q8_0",
     "model.qat": "model.qat=q4_0",
     "a 16-bit result.dtype": "result.dtype=bfloat16",

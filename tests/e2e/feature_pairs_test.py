@@ -62,7 +62,7 @@ def workshop(tmp_path_factory):
 
 
 def model_settings(names):
-    has_experts = table.EXPERT in names
+    has_experts = table.EXPERT in names or table.EXPERT_ADAPTERS in names
     if "fine-tuning" in table.implied(names):
         tokens = "<|im_end|>" if "optimizer.embedding_lr_ratio" in names else "none"
         dense = "seeing" if "pictures" in names else "wide"

@@ -1,7 +1,5 @@
 """Mixtures of experts in the forms that other programs write, and what must survive their training and export."""
 
-import json
-
 import gguf
 import numpy as np
 import pytest
@@ -17,8 +15,8 @@ from architectures_test import (
     require_same_steps,
     served_logprobs,
 )
-from common import export, finetune, rhea
-from safetensors.torch import load_file, save_file
+from common import export, finetune
+from safetensors.torch import load_file
 from tiny_models import FAMILIES, write_model
 
 
@@ -81,14 +79,3 @@ def test_qlora_quantizes_the_experts(tmp_path, name):
             weight.data = torch.from_numpy(gguf.dequantize(gguf.quantize(weight.data.numpy(), q4_0), q4_0))
     assert (logprobs(model) - unrounded).abs().max() > 0.05
     require_close(served_logprobs(tmp_path / "run"), of_tokens(logprobs(model)), "the run", 5e-3)  # int16 activations
-
-
-def test_an_adapter_on_experts_names_its_remedy(tmp_path):
-    write_model(FAMILIES["qwen3_moe"], tmp_path / "base")
-    (tmp_path / "adapter").mkdir()
-    module = "base_model.model.model.layers.0.mlp.experts.0.up_proj"
-    matrices = {f"{module}.lora_A.weight": torch.ones(2, 64), f"{module}.lora_B.weight": torch.ones(32, 2)}
-    save_file(matrices, tmp_path / "adapter/adapter_model.safetensors")
-    config = dict(peft_type="LORA", r=2, lora_alpha=2, base_model_name_or_path=f"{tmp_path}/base", target_modules=["up_proj"])
-    (tmp_path / "adapter/adapter_config.json").write_text(json.dumps(config))
-    assert "Merge it with PEFT first" in rhea("generate", tmp_path / "adapter", "Hi", check=False).stderr

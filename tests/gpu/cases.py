@@ -186,6 +186,12 @@ def run_experts(side):
     return side.train("finetune", *finetuning(side.inputs), model, "adapter.kind=none", "optimizer.name=SGD", *side.on_gpu(AUTO))
 
 
+def run_expert_adapters(side):
+    model = f"model.path={side.inputs.family_model('qwen3_moe')}"
+    options = [model, "adapter.targets=all-linear,experts", "model.quantize=q8_0", "optimizer.name=SGD"]
+    return side.train("finetune", *finetuning(side.inputs), *options, *side.on_gpu(AUTO))
+
+
 def resume(side):
     settings = [*finetuning(side.inputs), "adapter.kind=none"]
     side.train("finetune", *settings, "training.steps=2")
@@ -215,6 +221,7 @@ def feature_cases():
         in_16_bits("dpo in 16 bits", "dpo", dpo, "optimizer.lr=1e-5"),
         in_16_bits("distill in 16 bits", "distill", distillation),
         Case("experts in 16 bits", run_experts, HALF, alternative="training.mixed_precision_param=float32"),
+        Case("experts with QLoRA", run_expert_adapters, HALF, alternative="adapter.targets=all-linear"),
         Case("eval in 16 bits", functools.partial(evaluate, dtype="auto"), HALF, alternative="eval.dtype=float32"),
         Case("full fine-tune", run_of("finetune", finetuning, "adapter.kind=none"), alternative="adapter.kind=lora"),
         Case("QAT", run_of("finetune", finetuning, "model.qat=q8_0"), HALF, alternative="model.qat=none"),

@@ -82,6 +82,10 @@ void RunFeatures::add_finetuning(const FinetuneConfig& config) {
   add(kDora, "adapter.kind=dora", adapter.is_dora());
   add(kDropout, "adapter.dropout", adapter.dropout > 0);
   add(kAdapterOptions, "adapter.targets or adapter.rank_stabilized", !adapter.targets.empty() || adapter.rank_stabilized);
+  const auto names_experts = [](const std::string& target) {
+    return target == "experts" || target.find("experts.") != std::string::npos;
+  };
+  add(kExpertAdapters, "adapters on experts", adapter.expert_rank > 0 || std::ranges::any_of(adapter.targets, names_experts));
   add(kReplay, "adapter.replay", adapter.replay > 0);
   add(kQuantizedBase, "model.quantize", config.model.quantize != "none");
   add(kQat, "model.qat", config.model.qat != "none");

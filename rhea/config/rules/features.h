@@ -52,6 +52,7 @@ enum class RunFeature : std::uint8_t {
   kDora,
   kDropout,
   kAdapterOptions,
+  kExpertAdapters,
   kQuantizedBase,
   kQat,
   kMergedModel,

@@ -2,6 +2,7 @@
 
 #include "rhea/models/blocks/int8_layer.h"
 #include "rhea/models/blocks/router_statistics.h"
+#include "rhea/models/moe_linear.h"
 #include "rhea/ops/fused_linear.h"
 #include "rhea/ops/norm.h"
 
@@ -41,6 +42,11 @@ RouterStatistics& LayerBuilder::router_statistics() const {
     decoder_->router_statistics_ = std::make_shared<RouterStatistics>(args().moe.experts, args().moe.top_k);
   }
   return *decoder_->router_statistics_;
+}
+
+const MoeLinear& LayerBuilder::moe_linear(const std::string& name, std::vector<Parameter*> parts) const {
+  const MoeLinear layer{.name = prefix_ + name, .parts = std::move(parts)};
+  return *decoder_->moe_linears_.emplace_back(std::make_shared<MoeLinear>(layer));
 }
 
 Initializer LayerBuilder::inner_init() {

@@ -41,6 +41,9 @@ class LayerBuilder {
   [[nodiscard]] Experts& experts() const { return decoder_->experts_.emplace_back(); }
   [[nodiscard]] RouterStatistics& router_statistics() const;
 
+  // Internal.
+  [[nodiscard]] const MoeLinear& moe_linear(const std::string& name, std::vector<Parameter*> parts) const;
+
  private:
   Decoder* decoder_;
   std::int64_t layer_;

@@ -1,6 +1,7 @@
 #include "rhea/models/blocks/int8_layer.h"
 
 #include "rhea/models/model.h"
+#include "rhea/models/moe_linear.h"
 
 #include <c10/core/GradMode.h>
 
@@ -9,12 +10,16 @@
 namespace rhea {
 namespace {
 
+// The first pass of activation checkpointing has no gradients.
+bool is_in_training_pass(const Model& model) {
+  return model.is_training() || c10::GradMode::is_enabled();
+}
+
 struct Int8Layer {
   const Model* model;
   const Linear* linear;
 
-  // The first pass of activation checkpointing has no gradients.
-  [[nodiscard]] bool is_active() const { return model->is_training() || c10::GradMode::is_enabled(); }
+  [[nodiscard]] bool is_active() const { return is_in_training_pass(*model); }
 
   at::Tensor operator()(const ops::Recomputable& x) const {
     if (linear->slices > 1) {
@@ -37,6 +42,12 @@ void set_int8_training(Model& model, bool enabled) {
       linear.replacement = Int8Layer{&model, &linear};
     } else if (!enabled && !is_replaced(linear)) {
       linear.replacement = nullptr;
+    }
+  }
+  for (const auto& layer : moe_linears(model)) {
+    layer->runs_in_int8 = nullptr;
+    if (enabled) {
+      layer->runs_in_int8 = [&model, weight = layer->parts.front()] { return !weight->blocks && is_in_training_pass(model); };
     }
   }
 }

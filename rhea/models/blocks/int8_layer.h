@@ -1,5 +1,5 @@
-// Linear layers that train in int8 (ops/cpu/int8/int8_gemm.h) where their weights would be multiplied in int16. The head, the
-// experts and all evaluation stay in int16.
+// Linear layers that train in int8 (ops/cpu/int8/int8_gemm.h) where their weights would be multiplied in int16. The head and all
+// evaluation stay in int16. So do quantized experts: each has few tokens, and their blocks are packed to int16 much faster.
 #pragma once
 
 #include "rhea/ops/fused_linear.h"

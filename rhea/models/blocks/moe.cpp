@@ -3,7 +3,9 @@
 // The load-balancing loss is per sequence, whereas transformers pools it over the microbatch and the layers. Its coefficient is
 // 0.01 in pre-training. In SFT it is router_aux_loss_coef if config.json sets output_router_logits, and otherwise 0. DPO,
 // distillation and GRPO apply none.
+#include "rhea/core/error.h"
 #include "rhea/models/blocks/block.h"
+#include "rhea/models/blocks/expert_mlps.h"
 #include "rhea/models/blocks/router_statistics.h"
 #include "rhea/ops/norm.h"
 
@@ -38,6 +40,13 @@ at::Tensor with_load_balancing(const at::Tensor& probabilities, const at::Tensor
   return ops::with_gradient("load_balancing", {probabilities}, {probabilities.detach()}, std::move(backward))[0];
 }
 
+// In int16, rounding would change which experts are chosen.
+at::Tensor router_logits(const MoeLinear& router, const ops::Recomputable& x) {
+  ops::Weight weight = router.parts.front()->weight();
+  weight.int16_matmuls = false;
+  return ops::linear(x, weight, {}, router.addition.get());
+}
+
 class MoeBlock {
  public:
   explicit MoeBlock(const LayerBuilder& builder)
@@ -51,7 +60,8 @@ class MoeBlock {
       parameter.active_fraction = static_cast<double>(args_->moe.top_k) / static_cast<double>(experts);
       return &parameter;
     };
-    router_ = &builder.parameter("moe.router.weight", {experts, dim}, LayerBuilder::inner_init());
+    router_ =
+        &builder.moe_linear("moe.gate", {&builder.parameter("moe.router.weight", {experts, dim}, LayerBuilder::inner_init())});
     if (args_->moe.has_choice_bias) {
       choice_bias_ = &builder.parameter(std::string(kChoiceBias), {experts}, Initializer::zeros());
     }
@@ -61,33 +71,44 @@ class MoeBlock {
     experts_->w1 = stacked("moe.experts.w1.weight", hidden, dim, LayerBuilder::inner_init());
     experts_->w2 = stacked("moe.experts.w2.weight", dim, hidden, builder.residual_init());
     experts_->w3 = stacked("moe.experts.w3.weight", hidden, dim, builder.residual_init());
+    gate_up_ = &builder.moe_linear("moe.experts.gate_up_proj", {experts_->w1, experts_->w3});
+    down_ = &builder.moe_linear("moe.experts.down_proj", {experts_->w2});
   }
 
   at::Tensor operator()(const ops::Recomputable& x, const Model::Context& context) const { return run(x, x, context); }
 
   [[nodiscard]] at::Tensor run(const ops::Recomputable& x, const ops::Recomputable& of_router,
                                const Model::Context& context) const {
-    const std::int64_t top_k = args_->moe.top_k;
     const auto [weights, chosen] = route(of_router, context);
-    const at::Tensor order = chosen.flatten().argsort(/*stable=*/true, 0, /*descending=*/false);
-    const at::Tensor counts =
-        at::bincount(chosen.flatten().cpu(), {}, args_->moe.experts);  // on a GPU it synchronizes twice more
-    const std::span<const std::int64_t> rows(counts.const_data_ptr<std::int64_t>(), counts.numel());
-    const ops::Recomputable tokens = gather_tokens(x, order.div(top_k, "floor"));
-    const at::Tensor sorted =
-        experts_->dispatch ? experts_->dispatch(tokens, rows) : compute_experts(*experts_, args_->gate, tokens, rows);
-    const at::Tensor inverse = at::empty_like(order).scatter_(0, order, at::arange(order.size(0), order.options()));
-    const at::Tensor outputs = sorted.index_select(0, inverse).unflatten(0, chosen.sizes());
+    if (!experts_->dispatch && ops::has_routed_experts(x)) {
+      return ops::routed_experts(x, local_experts(*gate_up_, *down_, args_->gate), chosen, weights.to(at::kFloat));
+    }
+    const at::Tensor outputs = outputs_of_choices(x, chosen);
     return (outputs * weights.to(outputs.scalar_type()).unsqueeze(-1)).sum(2);
   }
 
  private:
+  // Returns [batch, seq, top_k, dim].
+  [[nodiscard]] at::Tensor outputs_of_choices(const ops::Recomputable& x, const at::Tensor& chosen) const {
+    const bool has_own_dispatch = experts_->dispatch && experts_->w1->placement.size == 1;
+    if (has_own_dispatch && (gate_up_->addition || down_->addition)) {
+      fail_usage("a recipe's own Experts::dispatch would skip the adapters on the experts");
+    }
+    const at::Tensor order = chosen.flatten().argsort(/*stable=*/true, 0, /*descending=*/false);
+    const at::Tensor counts =
+        at::bincount(chosen.flatten().cpu(), {}, args_->moe.experts);  // on a GPU it synchronizes twice more
+    const std::span<const std::int64_t> rows(counts.const_data_ptr<std::int64_t>(), counts.numel());
+    const ops::Recomputable tokens = gather_tokens(x, order.div(args_->moe.top_k, "floor"));
+    const at::Tensor sorted = experts_->dispatch ? experts_->dispatch(tokens, rows)
+                                                 : run_sorted(local_experts(*gate_up_, *down_, args_->gate), tokens, rows);
+    const at::Tensor inverse = at::empty_like(order).scatter_(0, order, at::arange(order.size(0), order.options()));
+    return sorted.index_select(0, inverse).unflatten(0, chosen.sizes());
+  }
+
   // Returns the weights and the indices of each token's experts, [batch, seq, top_k]. Of equal experts the first wins.
   [[nodiscard]] std::pair<at::Tensor, at::Tensor> route(const ops::Recomputable& x, const Model::Context& context) const {
     const MoeArgs& moe = args_->moe;
-    ops::Weight router = router_->weight();
-    router.int16_matmuls = false;  // rounding would change which experts are chosen
-    const at::Tensor logits = ops::linear(x, router);
+    const at::Tensor logits = router_logits(*router_, x);
     const bool is_softmax = moe.score == RouterScore::kSoftmax;
     at::Tensor scores = is_softmax ? logits.softmax(-1, at::kFloat) : logits.to(at::kFloat).sigmoid();
     const at::Tensor ranked = choice_bias_ != nullptr ? scores.detach() + choice_bias_->tensor.detach() : scores.detach();
@@ -120,7 +141,9 @@ class MoeBlock {
   Experts* experts_;
   RouterStatistics* statistics_;
   std::int64_t number_;  // of its router
-  const Parameter* router_ = nullptr;
+  const MoeLinear* router_ = nullptr;
+  const MoeLinear* gate_up_ = nullptr;
+  const MoeLinear* down_ = nullptr;
   const Parameter* choice_bias_ = nullptr;
   const Parameter* expert_scales_ = nullptr;
 };
@@ -128,11 +151,10 @@ class MoeBlock {
 DecoderBlock build_with_gated_expert(const LayerBuilder& builder) {
   MoeBlock routed(builder);
   DecoderBlock shared = build_mlp(builder);
-  const Parameter& gate = builder.parameter("moe.shared.router.weight", {1, builder.args().dim}, LayerBuilder::inner_init());
+  Parameter& weight = builder.parameter("moe.shared.router.weight", {1, builder.args().dim}, LayerBuilder::inner_init());
+  const MoeLinear& gate = builder.moe_linear("moe.shared.router", {&weight});
   return [routed, shared = std::move(shared), &gate](const ops::Recomputable& x, const Model::Context& context) {
-    ops::Weight weight = gate.weight();
-    weight.int16_matmuls = false;
-    return routed(x, context) + (ops::linear(x, weight).sigmoid() * shared(x, context));
+    return routed(x, context) + (router_logits(gate, x).sigmoid() * shared(x, context));
   };
 }
 

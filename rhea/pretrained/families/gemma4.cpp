@@ -197,6 +197,8 @@ TensorNames gemma4_names() {
       {"moe.experts.w1.weight", "experts.gate_up_proj"},
       {"moe.experts.w2.weight", "experts.down_proj"},
       {"moe.experts.w3.weight", "experts.gate_up_proj"},
+      {"moe.experts", "experts"},
+      {"moe.gate", "router.proj"},
   });
 }
 

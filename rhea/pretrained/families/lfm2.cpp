@@ -215,7 +215,9 @@ Family lfm2_moe_family() {
                            {"moe.choice.bias", "feed_forward.expert_bias"},
                            {"moe.experts.w1", "feed_forward.experts.*.w1"},
                            {"moe.experts.w2", "feed_forward.experts.*.w2"},
-                           {"moe.experts.w3", "feed_forward.experts.*.w3"}});
+                           {"moe.experts.w3", "feed_forward.experts.*.w3"},
+                           {"moe.experts", "feed_forward.experts"},
+                           {"moe.gate", "feed_forward.gate.weight"}});
   family.gguf.architecture = "lfm2moe";
   family.gguf.read = decoder_from_gguf(read_gguf_lfm2moe, {.has_sizes_per_layer = true});
   family.gguf.write = decoder_to_gguf(add_lfm2moe);

@@ -27,6 +27,7 @@
 #include "rhea/core/json_text.h"
 #include "rhea/models/experts.h"
 #include "rhea/peft/merged_weights.h"
+#include "rhea/peft/moe_lora.h"
 #include "rhea/pretrained/recorded_prompt.h"
 
 namespace rhea {
@@ -192,7 +193,7 @@ at::Tensor published(const Model& model, const Target& target, const Pretrained&
   }
   if (target.expert) {
     const Parameter& stacked = *target.parts.front().first;
-    return ops::Weight(stacked.tensor.detach()[*target.expert], stacked.blocks).unpacked(dtype).to(dtype);
+    return merged_expert(*moe_linear_of(model, stacked), stacked, *target.expert, dtype);
   }
   std::vector<at::Tensor> parts;
   for (const auto& [parameter, rule] : target.parts) {

@@ -6,6 +6,7 @@
 
 #include "rhea/core/error.h"
 #include "rhea/core/hash.h"
+#include "rhea/models/moe_linear.h"
 #include "rhea/ops/quantization/straight_through.h"
 #include "rhea/peft/lora.h"
 #include "rhea/pretrained/quantization/quantize_model.h"
@@ -99,6 +100,9 @@ void require_finer_weights(const Model& model, const TensorTypes& types) {
 void add_fake_quantization(Model& model, const TensorTypes& types) {
   if (std::ranges::any_of(model.linears(), [](const Linear& linear) { return linear.addition && linear.addition->magnitude; })) {
     fail_usage("model.qat cannot train a DoRA adapter. Merge it first with rhea export, or use adapter.kind=lora");
+  }
+  if (has_moe_adapter(model)) {
+    fail_usage("model.qat cannot train adapters on experts. Adapt only the other layers, or leave out model.qat");
   }
   if (std::ranges::none_of(types, [](const auto& entry) { return is_quantized(entry.second); })) {
     fail_usage("model.qat would have no effect: the widths of this model's layers are not multiples of 32");

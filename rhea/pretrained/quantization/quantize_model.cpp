@@ -3,6 +3,7 @@
 #include "rhea/ops/quantization/gptq.h"
 #include "rhea/ops/quantize.h"
 #include "rhea/peft/lora.h"
+#include "rhea/peft/moe_lora.h"
 #include "rhea/peft/trainable_tokens.h"
 
 #include <ATen/ops/cat.h>
@@ -24,8 +25,26 @@ void set_layer_blocks(Linear& linear, at::Tensor blocks, GgmlType type) {
   linear.addition.reset();
 }
 
+// Only one stack at a time is in fp32.
+void merge_experts(MoeLinear& layer, const TensorTypes& types) {
+  for (Parameter* part : layer.parts) {
+    part->tensor = merged_part(layer, *part, at::kFloat);
+    part->blocks.reset();
+    if (const auto type = types.find(part->name); type != types.end() && is_quantized(type->second)) {
+      part->tensor = quantize_matrix(part->stored_weight(), type->second);
+      part->blocks = type->second;
+    }
+  }
+  layer.addition.reset();
+}
+
 void quantize_tables_and_experts(Model& model, const TensorTypes& types) {
   merge_token_rows(model, at::kFloat);
+  for (const auto& layer : moe_linears(model)) {
+    if (layer->addition != nullptr) {
+      merge_experts(*layer, types);
+    }
+  }
   for (Parameter& parameter : model.parameters()) {
     const auto type = types.find(parameter.name);
     const bool is_linear = std::ranges::count(model.linears(), &parameter, &Linear::weight) > 0;

@@ -9,6 +9,7 @@
 #include "rhea/models/build_model.h"
 #include "rhea/models/decoder.h"
 #include "rhea/models/gpt2.h"
+#include "rhea/models/moe_linear.h"
 #include "rhea/parallel/exchange.h"
 #include "rhea/parallel/frozen_weights.h"
 #include "rhea/parallel/full_weights.h"
@@ -154,6 +155,10 @@ void borrow_weights(Model& plain, const Model& model, const Layout& layout) {
   for (Linear& linear : plain.linears()) {
     const auto source = std::ranges::find(model.linears(), linear.name, &Linear::name);
     linear.addition = source != model.linears().end() ? source->addition : nullptr;
+  }
+  for (const auto& layer : moe_linears(plain)) {
+    const auto source = std::ranges::find_if(moe_linears(model), [&](const auto& one) { return one->name == layer->name; });
+    layer->addition = source != moe_linears(model).end() ? (*source)->addition : nullptr;
   }
   plain.hooks().push_back({.part = [&](std::int64_t part, const at::Tensor& x, const Model::Context&, const Model::Body& next) {
     borrow_part(plain, part, model, layout);

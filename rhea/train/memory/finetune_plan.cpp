@@ -2,7 +2,7 @@
 
 #include "rhea/models/model.h"
 #include "rhea/parallel/sharding.h"
-#include "rhea/peft/lora.h"
+#include "rhea/peft/moe_lora.h"
 #include "rhea/pretrained/quantize_on_load.h"
 #include "rhea/train/build.h"
 
@@ -19,6 +19,11 @@ std::int64_t adapter_parameters(const LoraConfig& adapter, const Model& model) {
       count +=
           adapter.rank * (linear.weight->shape[0] + linear.weight->shape[1]) + (adapter.is_dora() ? linear.weight->shape[0] : 0);
     }
+  }
+  for (const auto& layer : moe_linears(model)) {
+    const std::int64_t rank =
+        expert_lora_rank(model, *layer, {.rank = adapter.rank, .targets = adapter.targets}, adapter.expert_rank);
+    count += layer->experts() * rank * (layer->in() + layer->out());
   }
   return count;
 }

@@ -1,7 +1,7 @@
 #include "rhea/train/memory/memory_plan.h"
 
 #include "rhea/config/train_config.h"
-#include "rhea/models/model.h"
+#include "rhea/models/decoder.h"
 #include "rhea/ops/adamw/adamw_step.h"
 #include "rhea/ops/cpu/attention.h"
 #include "rhea/ops/cpu/prepare_cpu.h"
@@ -193,11 +193,32 @@ MuonBytes muon_bytes(const Model& model, const MemoryPlanOptions& options) {
   return bytes;
 }
 
+// The outputs of a token's experts, which the routed operation of a CPU holds for only one layer at a time, in fp32.
+struct RoutedOutputs {
+  std::int64_t of_layer = 0;
+  std::int64_t of_average_layer = 0;
+};
+
+RoutedOutputs routed_outputs(const Model& model, const MemoryPlanOptions& options) {
+  const auto* decoder = dynamic_cast<const Decoder*>(&model);
+  const bool has_kernels = options.compute_dtype == at::kFloat || options.compute_dtype == at::kBFloat16;
+  if (decoder == nullptr || options.is_on_gpu || options.degrees.expert > 1 || !has_kernels) {
+    return {};
+  }
+  const DecoderArgs& args = decoder->args();
+  std::int64_t layers = 0;
+  for (std::int64_t layer = 0; layer < args.layers; ++layer) {
+    layers += args.has_experts(args.kind(layer)) ? 1 : 0;
+  }
+  const std::int64_t values = args.moe.top_k * args.dim / options.degrees.tensor;
+  return {.of_layer = values, .of_average_layer = values * layers / std::max<std::int64_t>(1, args.layers)};
+}
+
 // Values that a layer keeps for each token, unless it is recomputed.
 std::int64_t kept_per_token(const Model& model, const MemoryPlanOptions& options) {
   const std::int64_t kept = kept_on_rank(model.shape(), options.degrees);
   if (!options.is_on_gpu) {
-    return kept;
+    return kept - routed_outputs(model, options).of_average_layer;
   }
   const std::int64_t tokens =
       std::max<std::int64_t>(1, num_tokens(options.local_batch_size, options.seq_len) / options.degrees.context);
@@ -268,7 +289,8 @@ PassBuffers pass_buffers(const Model& model, const ModelShape& shape, const Memo
             .validation = std::max(scored_layer + scored * shape.hidden_dim * value_bytes,
                                    gpu_loss_buffers(model, shape, options, scored, /*trains_head=*/false))};
   }
-  return {.layer = recomputed + std::max(tokens * passing_by_layer(shape, value_bytes), attention_buffers(shape, options)),
+  const std::int64_t passing = passing_by_layer(shape, value_bytes) + (routed_outputs(model, options).of_layer * kFloatBytes);
+  return {.layer = recomputed + std::max(tokens * passing, attention_buffers(shape, options)),
           .loss = loss_buffers(shape, options, tokens, value_bytes),
           .validation = std::max(scored_layer + scored * widened_factors(shape, value_bytes),
                                  loss_buffers(shape, options, scored, value_bytes))};

@@ -1,0 +1,42 @@
+// The matrices of a mixture of experts that can have an adapter, but are not among Model::linears(): experts and routers.
+#pragma once
+
+#include "rhea/models/parameter.h"
+#include "rhea/ops/low_rank.h"
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <span>
+#include <string>
+#include <vector>
+
+namespace rhea {
+
+class Model;
+
+// Internal. Gate and up are one layer, as in transformers, so their adapters share the matrix A.
+struct MoeLinear {
+  std::string name;               // "layers.0.moe.experts.gate_up_proj"
+  std::vector<Parameter*> parts;  // of the output. Each is [experts, out, in], or a router's [out, in]
+  // Set by rhea/peft. Of experts, `down` is [experts, rank, in] and `up` is [experts, out, rank].
+  std::shared_ptr<const ops::LowRank> addition = nullptr;
+  std::function<bool()> runs_in_int8 = {};  // set by blocks/int8_layer.h; empty: never
+  [[nodiscard]] bool is_stack() const { return parts.front()->shape.size() == 3; }
+  [[nodiscard]] std::int64_t experts() const { return is_stack() ? parts.front()->shape.front() : 1; }
+  [[nodiscard]] std::int64_t in() const { return parts.front()->shape.back(); }
+  [[nodiscard]] std::int64_t part_rows() const { return parts.front()->numel() / experts() / in(); }
+  [[nodiscard]] std::int64_t out() const { return part_rows() * std::ssize(parts); }
+};
+
+// Internal: empty for a dense model.
+std::span<const std::shared_ptr<MoeLinear>> moe_linears(const Model& model);
+
+// Internal: returns the layer that the parameter is a part of, or null.
+const MoeLinear* moe_linear_of(const Model& model, const Parameter& parameter);
+
+// Internal: the first tells whether an expert or a router has an adapter, and the second whether any layer has.
+bool has_moe_adapter(const Model& model);
+bool has_adapted_layers(const Model& model);
+
+}  // namespace rhea
