@@ -20,6 +20,7 @@ def main():
     parser.add_argument("steps", type=int)
     parser.add_argument("--compile", action="store_true")
     parser.add_argument("--config", help="a config.json that replaces the llama")
+    parser.add_argument("--experts", help="an implementation of transformers: adapts the experts with rank 2, and the rest with 16")
     args = parser.parse_args()
     torch.manual_seed(0)
     config = LlamaConfig(hidden_size=768, num_hidden_layers=12, num_attention_heads=12, intermediate_size=2048, vocab_size=32000,
@@ -27,7 +28,12 @@ def main():
     config = AutoConfig.from_pretrained(args.config) if args.config else config
     base = AutoModelForCausalLM.from_config(config, dtype=getattr(torch, args.dtype))
     targets = ["q_proj", "k_proj", "v_proj", "o_proj"] if "moe" in config.model_type else "all-linear"  # as in Rhea
-    model = get_peft_model(base, LoraConfig(r=8, lora_alpha=16, target_modules=targets, task_type="CAUSAL_LM"))
+    options = dict(r=8, lora_alpha=16)
+    if args.experts:
+        base.set_experts_implementation(args.experts)
+        stacks = ["gate_up_proj", "down_proj"]
+        options = dict(r=16, lora_alpha=32, target_parameters=stacks, rank_pattern=dict.fromkeys(stacks, 2))
+    model = get_peft_model(base, LoraConfig(target_modules=targets, task_type="CAUSAL_LM", **options))
     forward = torch.compile(model) if args.compile else model
     trained = [parameter for parameter in model.parameters() if parameter.requires_grad]
     optimizer = torch.optim.AdamW(trained, lr=1e-4, fused=True)
