@@ -8,12 +8,13 @@ namespace rhea {
 void ModelConfig::declare(KeyTable& keys) {
   using enum InChild;
   keys.section("model", "The architecture");
-  keys.add(kMustMatch, "name", &name, "the model family: llama3, gpt2, qwen3, qwen3_moe, or one that your own program defines");
+  keys.add(kMustMatch, "name", &name,
+           "the model family: llama3, gpt2, qwen3, qwen3_moe, deepseek_v3, or one that your own program defines");
   keys.add(kMustMatch, "flavor", &flavor,
            "the model size. llama3: auto (as the budget allows; also chooses the batch, rates and steps), debugmodel, "
            "debugmodel_2l, debugmodel_gqa, debugmodel_tiny, 134M, 1B, 3B, 7B, 8B, 13B, 40B, "
            "70B, 405B; gpt2: debugmodel, debugmodel_tiny, 124M, 350M, 774M, 1.5B; qwen3: debugmodel, 0.6B, 1.7B, 4B, 8B, 14B, "
-           "32B, debugmodel_moe, 30B-A3B");
+           "32B, debugmodel_moe, 30B-A3B; deepseek_v3: debugmodel, debugmodel_tiny, 16B, 671B");
   keys.add(kMustMatch, "config", &config,
            "instead of name and flavor: a Hugging Face config.json, its folder or its model's name on the hub. The run saves its "
            "contents here");

@@ -252,6 +252,9 @@ void OptimizerConfig::declare(KeyTable& keys) {
   keys.add("muon_dtype", &muon_dtype,
            "Muon: precision of the Newton-Schulz iterations; bfloat16 is faster on some devices, but layouts agree less closely",
            one_of({"float32", "bfloat16"}));
+  keys.add("expert_bias_rate", &expert_bias_rate,
+           "pre-training of a mixture whose routers have a bias: how far a step moves it to balance the experts; 0: not at all",
+           at_least(0));
 }
 
 void LrSchedulerConfig::declare(KeyTable& keys) {

@@ -73,6 +73,7 @@ struct OptimizerConfig {
   std::int64_t muon_ns_steps = 5;
   std::string muon_adjust_lr = "match_rms_adamw";
   std::string muon_dtype = "float32";
+  double expert_bias_rate = 1e-3;
   void declare(KeyTable& keys);
   bool is_adamw() const { return name == "AdamW" || name == "AdamW8bit"; }
 };

@@ -136,6 +136,83 @@ const Sizes<DecoderArgs>& qwen3_sizes() {
   return sizes;
 }
 
+struct DeepseekSize {
+  std::int64_t dim = 0;
+  std::int64_t layers = 0;
+  std::int64_t dense_layers = 1;
+  std::int64_t heads = 16;
+  std::int64_t hidden_dim = 0;
+  std::int64_t vocab_size = 2048;
+  std::int64_t rope_dim = 64;  // a third of a head
+  LatentAttentionArgs latent = {.kv_rank = 512, .value_dim = 128, .mscale_all_dim = 0.7};
+  MoeArgs moe = {};
+};
+
+DecoderArgs deepseek_v3(const DeepseekSize& size) {
+  const ops::RopeOptions rope{.theta = 1e4, .scaling = ops::YarnScaling{.factor = 40}, .rotated = size.rope_dim};
+  DecoderArgs args{.dim = size.dim,
+                   .layers = size.layers,
+                   .heads = size.heads,
+                   .kv_heads = size.heads,
+                   .head_dim = 3 * size.rope_dim,
+                   .hidden_dim = size.hidden_dim,
+                   .vocab_size = size.vocab_size,
+                   .norm_eps = 1e-6,
+                   .kinds = {{.rope = rope, .is_dense = true}, {.rope = rope}},
+                   .kind_of_layer = std::vector<std::size_t>(size.layers, 1),
+                   .moe = size.moe,
+                   .latent = size.latent};
+  std::fill_n(args.kind_of_layer.begin(), size.dense_layers, 0);
+  args.moe.normalize = true;
+  args.moe.normalize_eps = 1e-20;
+  args.moe.score = RouterScore::kSigmoid;
+  args.moe.has_choice_bias = true;
+  args.moe.balances_by_bias = true;
+  args.moe.shared = SharedExpert::kPlain;
+  return args;
+}
+
+// torchtitan's, apart from the tiny one.
+const Sizes<DecoderArgs>& deepseek_sizes() {
+  static const Sizes<DecoderArgs> sizes = {
+      {"debugmodel", deepseek_v3({.dim = 256,
+                                  .layers = 6,
+                                  .hidden_dim = 1024,
+                                  .moe = {.experts = 8, .top_k = 3, .hidden_dim = 256, .shared_dim = 512}})},
+      {"debugmodel_tiny", deepseek_v3({.dim = 32,
+                                       .layers = 3,
+                                       .heads = 2,
+                                       .hidden_dim = 64,
+                                       .rope_dim = 16,
+                                       .latent = {.kv_rank = 32, .query_rank = 32, .value_dim = 32, .mscale_all_dim = 1},
+                                       .moe = {.experts = 8,
+                                               .top_k = 2,
+                                               .hidden_dim = 32,
+                                               .scale = 2.5,
+                                               .shared_dim = 32,
+                                               .groups = {.count = 4, .chosen = 2}}})},
+      {"16B", deepseek_v3({.dim = 2048,
+                           .layers = 27,
+                           .hidden_dim = 10944,
+                           .vocab_size = 102400,
+                           .moe = {.experts = 64, .top_k = 6, .hidden_dim = 1408, .shared_dim = 2816}})},
+      {"671B", deepseek_v3({.dim = 7168,
+                            .layers = 61,
+                            .dense_layers = 3,
+                            .heads = 128,
+                            .hidden_dim = 18432,
+                            .vocab_size = 129280,
+                            .latent = {.kv_rank = 512, .query_rank = 1536, .value_dim = 128, .mscale_all_dim = 1},
+                            .moe = {.experts = 256,
+                                    .top_k = 8,
+                                    .hidden_dim = 2048,
+                                    .scale = 2.5,
+                                    .shared_dim = 2048,
+                                    .groups = {.count = 8, .chosen = 4}}})},
+  };
+  return sizes;
+}
+
 const Sizes<Gpt2Args>& gpt2_sizes() {
   static const Sizes<Gpt2Args> sizes = {
       {"debugmodel", {.dim = 128, .layers = 4, .heads = 4, .vocab_size = 2048}},
@@ -208,6 +285,9 @@ ModelArgs model_args(const ModelOptions& options) {
   if (options.family == "qwen3_moe") {
     return decoder_args_of(moe_sizes(), options);
   }
+  if (options.family == "deepseek_v3") {
+    return decoder_args_of(deepseek_sizes(), options);
+  }
   if (options.family == "gpt2") {
     return gpt2_args(options);
   }
@@ -218,12 +298,15 @@ ModelArgs model_args(const ModelOptions& options) {
 }
 
 std::vector<std::string> model_families() {
-  return {"llama3", "gpt2", "qwen3_moe", "qwen3"};
+  return {"llama3", "gpt2", "qwen3_moe", "qwen3", "deepseek_v3"};
 }
 
 std::vector<std::string> model_sizes(const std::string& family) {
   if (family == "qwen3") {
     return names_of(qwen3_sizes());
+  }
+  if (family == "deepseek_v3") {
+    return names_of(deepseek_sizes());
   }
   return family == "gpt2" ? names_of(gpt2_sizes()) : names_of(family == "qwen3_moe" ? moe_sizes() : llama_sizes());
 }

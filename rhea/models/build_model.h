@@ -15,7 +15,7 @@
 namespace rhea {
 
 struct ModelOptions {
-  std::string family = "llama3";  // llama3 | gpt2 | qwen3 | qwen3_moe
+  std::string family = "llama3";  // llama3 | gpt2 | qwen3 | qwen3_moe | deepseek_v3
   std::string flavor = "debugmodel";
   std::int64_t vocab_size = 0;   // 0: the size's own
   std::int64_t max_seq_len = 0;  // 0: the size's own

@@ -3,6 +3,7 @@
 #include "rhea/models/blocks/block.h"
 #include "rhea/models/blocks/handover.h"
 #include "rhea/models/blocks/per_layer_embedding.h"
+#include "rhea/models/moe_split.h"
 
 #include <ATen/TensorOperators.h>
 
@@ -17,7 +18,7 @@ DecoderBlock build_mixer(const LayerBuilder& builder) {
   switch (builder.kind().mixer) {
     case Mixer::kShortConv: return build_short_conv(builder);
     case Mixer::kDeltaNet: return build_delta_net(builder);
-    default: return build_attention(builder);
+    default: return builder.args().latent.kv_rank > 0 ? build_latent_attention(builder) : build_attention(builder);
   }
 }
 
@@ -62,7 +63,8 @@ struct Decoder::Layer {
   const Parameter* scale = nullptr;
 };
 
-Decoder::Decoder(const DecoderArgs& args) : Model(decoder_shape(args)), args_(args), rope_(args.kinds.size()) {
+Decoder::Decoder(const DecoderArgs& args)
+    : Model(decoder_shape(args)), args_(args), rope_(args.kinds.size()), moe_split_(std::make_shared<MoeSplit>()) {
   // The head's std is dim^-1/2, cut at three of them. A tied table is initialized as a head: N(0, 1) would make logits of std
   // sqrt(dim).
   const auto head_init = Initializer::truncated_normal(1.0 / std::sqrt(static_cast<double>(args.dim)), 3.0);
@@ -87,9 +89,6 @@ std::string Decoder::why_unsupported(Parallelism kind) const {
   if (shape().is_recurrent && kind != Parallelism::kPipeline) {
     return "it has recurrent layers";
   }
-  if (args_.moe.experts > 0) {
-    return "it is a mixture of experts";
-  }
   if (args_.per_layer_dim > 0 || std::ranges::any_of(args_.kinds, &LayerKind::shares_kv)) {
     return "its layers share embeddings or keys and values";
   }
@@ -98,6 +97,9 @@ std::string Decoder::why_unsupported(Parallelism kind) const {
   }
   if (args_.logit_softcap > 0 || std::ranges::any_of(args_.kinds, [](const LayerKind& layer) { return layer.kv_heads > 0; })) {
     return "it caps its logits or has different heads in different layers";
+  }
+  if (args_.moe.shared == SharedExpert::kOwnNorms) {
+    return "it normalizes the output of its experts";
   }
   return args_.qk_norm == QkNorm::kWhole ? "it normalizes queries and keys over all heads" : "";
 }

@@ -19,6 +19,7 @@ namespace rhea {
 
 class RouterStatistics;
 struct MoeLinear;
+struct MoeSplit;
 
 struct RopeTables {
   at::Tensor cos, sin;  // of ops::rope_tables(), on the weights' device
@@ -38,7 +39,8 @@ class Decoder : public Model {
   std::deque<Experts>& experts() { return experts_; }
   RouterStatistics* router_statistics() const { return router_statistics_.get(); }  // internal; null for a dense model
 
-  // Internal: see moe_linear.h.
+  // Internal: see moe_linear.h and moe_split.h.
+  MoeSplit& moe_split() { return *moe_split_; }
   const std::vector<std::shared_ptr<MoeLinear>>& moe_linears() const { return moe_linears_; }
 
  protected:
@@ -63,6 +65,7 @@ class Decoder : public Model {
   std::deque<Experts> experts_;
   std::shared_ptr<RouterStatistics> router_statistics_;
   std::vector<std::shared_ptr<MoeLinear>> moe_linears_;
+  std::shared_ptr<MoeSplit> moe_split_;
 };
 
 }  // namespace rhea

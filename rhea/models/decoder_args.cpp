@@ -25,9 +25,42 @@ void check_delta_net(const ops::DeltaHeads& heads) {
   }
 }
 
+void check_latent_attention(const DecoderArgs& args, const LayerKind& kind) {
+  const std::int64_t rotated = kind.rope ? kind.rope->rotated : 0;
+  if (rotated < 2 || rotated % 2 != 0 || rotated >= args.head_dim) {
+    fail_usage("latent attention rotates an even part of each head, got {} of {}", rotated, args.head_dim);
+  }
+  if (args.latent.value_dim < 1 || args.latent.value_dim > args.head_dim) {
+    fail_usage("latent attention needs values of 1 to {} numbers per head, got {}", args.head_dim, args.latent.value_dim);
+  }
+  const bool has_additions = args.qk_norm != QkNorm::kNone || args.qkv_bias || args.attention_out_bias || args.attention_gate ||
+                             args.value_norm || args.attention_scale != 0 || args.query_temperature.beta != 0;
+  if (has_additions || args.kv_heads != args.heads || kind != LayerKind{.rope = kind.rope, .is_dense = kind.is_dense}) {
+    fail_usage("latent attention takes no QK norm, bias, gate, window or grouped key-value heads");
+  }
+}
+
+void check_experts(const MoeArgs& moe) {
+  const ExpertGroups& groups = moe.groups;
+  const bool is_even = groups.count >= 1 && moe.experts % groups.count == 0;
+  if (!is_even || groups.chosen < 1 || groups.chosen > groups.count ||
+      (groups.count > 1 && (groups.ranked_by < 1 || groups.ranked_by > moe.experts / groups.count))) {
+    fail_usage("cannot split {} experts into {} groups of at least {} and choose {} of them", moe.experts, groups.count,
+               groups.ranked_by, groups.chosen);
+  }
+  if (const std::int64_t eligible = moe.experts / groups.count * groups.chosen; moe.top_k < 1 || moe.top_k > eligible) {
+    fail_usage("each token must use from 1 to {} experts, got {}", eligible, moe.top_k);
+  }
+  if (moe.balances_by_bias && !moe.has_choice_bias) {
+    fail_usage("balancing the experts by a bias needs MoeArgs::has_choice_bias");
+  }
+}
+
 void check_args(const DecoderArgs& args) {
   for (const LayerKind& kind : args.kinds) {
-    if (kind.mixer == Mixer::kAttention) {
+    if (args.latent.kv_rank > 0) {
+      check_latent_attention(args, kind);
+    } else if (kind.mixer == Mixer::kAttention) {
       check_attention(args, kind);
     } else if (args.conv_taps < 1) {
       fail_usage("a convolution needs at least one tap, got {}", args.conv_taps);
@@ -36,8 +69,8 @@ void check_args(const DecoderArgs& args) {
   if (args.has_mixer(Mixer::kDeltaNet)) {
     check_delta_net(args.delta_net);
   }
-  if (args.moe.experts > 0 && (args.moe.top_k < 1 || args.moe.top_k > args.moe.experts)) {
-    fail_usage("each token must use from 1 to {} experts, got {}", args.moe.experts, args.moe.top_k);
+  if (args.moe.experts > 0) {
+    check_experts(args.moe);
   }
   if (args.query_temperature.beta != 0 && args.query_temperature.period < 1) {
     fail_usage("the query temperature needs a positive period, got {}", args.query_temperature.period);
@@ -55,11 +88,14 @@ std::int64_t kept_by_mixer(const DecoderArgs& args, const LayerKind& kind) {
   const std::int64_t q_dim = args.heads * args.head_dim_of(kind);
   const std::int64_t kv_dim = kind.shares_kv ? 0 : args.kv_heads_of(kind) * args.head_dim_of(kind);
   return 2 * (q_dim + kv_dim) + (args.qk_norm != QkNorm::kNone ? q_dim + kv_dim : 0) + (args.value_norm ? kv_dim : 0) +
-         (args.attention_gate ? 3 * q_dim : 0);
+         (args.attention_gate ? 3 * q_dim : 0) + args.latent.kv_rank + args.latent.query_rank;
 }
 
 // The hidden units that a token passes in an MLP and in its experts.
 std::int64_t active_hidden_dim(const DecoderArgs& args, const LayerKind& kind) {
+  if (args.has_experts(kind) && args.moe.shared == SharedExpert::kPlain) {
+    return args.moe.shared_dim + (args.moe.top_k * args.expert_dim_of(kind));
+  }
   const bool has_mlp = !args.has_experts(kind) || args.moe.shared != SharedExpert::kNone;
   return (has_mlp ? args.hidden_dim_of(kind) : 0) + (args.has_experts(kind) ? args.moe.top_k * args.expert_dim_of(kind) : 0);
 }
@@ -115,7 +151,7 @@ ModelShape decoder_shape(const DecoderArgs& args) {
           .gated = true,
           .qk_norm = args.qk_norm != QkNorm::kNone,
           .is_recurrent = args.has_mixer(Mixer::kShortConv) || args.has_mixer(Mixer::kDeltaNet),
-          .has_auxiliary_loss = args.moe.balance_coefficient > 0,
+          .has_auxiliary_loss = args.moe.balance_coefficient > 0 || args.moe.balances_by_bias,
           .attention_width = attention_width,
           .kv_width = kv_width,
           .kept_by_layer = kept / std::max<std::int64_t>(args.layers, 1),

@@ -36,11 +36,30 @@ struct QueryTemperature {
 
 enum class RouterScore : std::uint8_t { kSoftmax, kSigmoid };
 
-// The MLP that every token passes beside its experts. It has the layer's hidden_dim.
+// The MLP that every token passes beside its experts. It has the layer's hidden_dim, unless it is kPlain.
 enum class SharedExpert : std::uint8_t {
   kNone,
   kGated,     // by a sigmoid of its input
   kOwnNorms,  // it, the experts and the router each normalize the residual stream, and each expert has a learned scale
+  kPlain,     // has MoeArgs::shared_dim
+};
+
+// Splits the experts into equal groups, and lets each token choose only within its best ones.
+struct ExpertGroups {
+  std::int64_t count = 1;
+  std::int64_t chosen = 1;
+  std::int64_t ranked_by = 2;  // a group's score is the sum of this many of its highest
+  bool operator==(const ExpertGroups&) const = default;
+};
+
+// Multi-head latent attention. Keys and values come from one small vector per token. RoPE rotates neighbors among the last
+// RopeOptions::rotated numbers of each head, and all heads share that part of the key.
+struct LatentAttentionArgs {
+  std::int64_t kv_rank = 0;     // 0: attention is ordinary
+  std::int64_t query_rank = 0;  // 0: the queries have one projection
+  std::int64_t value_dim = 0;   // of a head; at most head_dim
+  double mscale_all_dim = 0;    // under YaRN, the scores are multiplied by (1 + 0.1 mscale_all_dim ln factor)^2
+  bool operator==(const LatentAttentionArgs&) const = default;
 };
 
 // A mixture of experts in place of each MLP.
@@ -51,10 +70,13 @@ struct MoeArgs {
   double balance_coefficient = 0;  // of the load-balancing loss
   std::int64_t hidden_dim = 0;     // of an expert; 0: that of the layer
   RouterScore score = RouterScore::kSoftmax;
-  bool has_choice_bias = false;  // is added to the scores to choose the experts, but not to their weights; it gets no gradient
+  bool has_choice_bias = false;  // is added to the scores to choose the experts, but not to their weights
   double normalize_eps = 0;      // is added to the sum that `normalize` divides by
   double scale = 1;              // of the chosen experts' weights
   SharedExpert shared = SharedExpert::kNone;
+  std::int64_t shared_dim = 0;
+  ExpertGroups groups = {};
+  bool balances_by_bias = false;  // each step moves the choice bias against the experts' loads (Wang et al., arXiv 2408.15664)
   bool operator==(const MoeArgs&) const = default;
 };
 
@@ -97,6 +119,7 @@ struct DecoderArgs {
   std::int64_t conv_taps = 0;      // of the convolutions in kShortConv and kDeltaNet
   ops::DeltaHeads delta_net = {};
   MoeArgs moe = {};
+  LatentAttentionArgs latent = {};
   bool operator==(const DecoderArgs&) const = default;
 
   [[nodiscard]] std::size_t kind_index(std::int64_t layer) const {

@@ -1,5 +1,6 @@
 // Sorts parameters into groups by update rule, weight decay and learning rate.
 #include "rhea/core/error.h"
+#include "rhea/optim/expert_bias.h"
 #include "rhea/optim/optimizer.h"
 #include "rhea/optim/parameter_role.h"
 
@@ -27,6 +28,7 @@ void check_options(const OptimizerOptions& options) {
   require_below("loraplus_lr_ratio", options.loraplus_lr_ratio, kUnbounded);
   require_below("embedding_lr_ratio", options.embedding_lr_ratio, kUnbounded);
   require_below("muon_lr_ratio", options.muon_lr_ratio, kUnbounded);
+  require_below("expert_bias_rate", options.expert_bias_rate, kUnbounded);
   require_below("muon_momentum", options.muon.momentum, 1);
   if (options.muon.ns_steps < 1) {
     fail_usage("optimizer.muon_ns_steps: expected at least 1, found {}", options.muon.ns_steps);
@@ -86,7 +88,12 @@ std::unique_ptr<Optimizer> build_optimizer(const OptimizerOptions& options, std:
   const auto orthogonalizing = muon(options.muon);
   const auto compact = compact_adamw(options);
   std::vector<ParameterGroup> groups;
+  const ParameterGroup of_biases{.rule = expert_bias_rule(options.expert_bias_rate), .parameters = {}};
   for (NamedTensor& parameter : parameters) {
+    if (is_expert_bias(parameter)) {
+      add_to_group(groups, of_biases, std::move(parameter));
+      continue;
+    }
     const bool uses_muon = options.name == "Muon" && is_hidden_matrix(parameter);
     const bool decays = options.decay == "all" || parameter.tensor.dim() >= 2;
     const auto& usual = is_compact(options, parameter.tensor) ? compact : elementwise;

@@ -130,6 +130,7 @@ struct OptimizerOptions {
   double embedding_lr_ratio = 1.0;  // of embedding matrices
   double muon_lr_ratio = 1.0;       // of the matrices that Muon updates
   MuonOptions muon = {};
+  double expert_bias_rate = 1e-3;  // by which a step moves the bias that balances a mixture's experts
 };
 
 // PyTorch's fused kernels, one pass over memory a step. They use beta1, beta2 and eps, or momentum.

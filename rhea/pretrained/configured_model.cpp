@@ -92,7 +92,8 @@ ModelArgs args_of_json(const PretrainConfig& config) {
       args);
   if (auto* decoder = std::get_if<DecoderArgs>(&args)) {
     decoder->depth_init = options.depth_init;
-    if (decoder->moe.experts > 0 && decoder->moe.balance_coefficient == 0) {
+    decoder->moe.balances_by_bias = decoder->moe.has_choice_bias;
+    if (decoder->moe.experts > 0 && !decoder->moe.balances_by_bias && decoder->moe.balance_coefficient == 0) {
       decoder->moe.balance_coefficient = kBalance;
     }
   }

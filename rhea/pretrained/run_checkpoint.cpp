@@ -135,6 +135,9 @@ Pretrained open_run(const fs::path& path) {
   const PretrainConfig config = read_run_config(checkpoint / kConfigName);
   Pretrained source{
       .name = path.string(), .args = configured_model_args(config), .tokenizer = tokenizer_of_checkpoint(checkpoint)};
+  if (auto* decoder = std::get_if<DecoderArgs>(&source.args)) {
+    decoder->moe.balances_by_bias = false;  // fine-tuning leaves the bias as it is
+  }
   if (config.dataset.add_bos != "auto") {
     source.adds_bos = config.dataset.add_bos == "true";
   }

@@ -89,7 +89,8 @@ std::unique_ptr<Optimizer> build_optimizer(const OptimizerConfig& config, std::v
                           .muon = {.momentum = config.muon_momentum,
                                    .ns_steps = config.muon_ns_steps,
                                    .match_rms_adamw = config.muon_adjust_lr == "match_rms_adamw",
-                                   .dtype = config.muon_dtype == "bfloat16" ? at::kBFloat16 : at::kFloat}},
+                                   .dtype = config.muon_dtype == "bfloat16" ? at::kBFloat16 : at::kFloat},
+                          .expert_bias_rate = config.expert_bias_rate},
                          std::move(parameters));
 }
 

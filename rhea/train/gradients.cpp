@@ -90,10 +90,11 @@ RouterStatistics* router_statistics_of(const Model& model) {
   return decoder != nullptr ? decoder->router_statistics() : nullptr;
 }
 
-// Adds them as sums over this rank's items, as an objective's metrics are.
-void add_router_metrics(RouterStatistics& statistics, ProcessGroup& ranks, StepLosses& losses) {
+// Adds the metrics as sums over this rank's items, as an objective's are.
+void apply_router_statistics(RouterStatistics& statistics, ProcessGroup& ranks, StepLosses& losses) {
   at::Tensor sums = statistics.take_sums();
   ranks.all_reduce(sums, ReduceOp::kSum);
+  statistics.set_bias_gradients(sums);
   for (const auto& [name, value] : statistics.summarize(sums)) {
     losses.metrics.emplace_back(name, value * static_cast<double>(losses.valid_labels));
   }
@@ -263,7 +264,7 @@ at::Tensor cross_entropy(Model& model, const Microbatch& microbatch) {
     return model.loss_sum(microbatch.inputs, microbatch.labels);
   }
   if (model.shape().has_auxiliary_loss) {
-    fail_usage("dataset.weight_column does not work with a mixture of experts that has a load-balancing loss");
+    fail_usage("dataset.weight_column does not work with a mixture of experts with load balancing");
   }
   return -(model.token_logprobs(microbatch.inputs, microbatch.labels) * weights).sum();
 }
@@ -329,10 +330,10 @@ StepLosses compute_regularized_gradients(Model& model, std::span<const Microbatc
   for (const ObjectiveSums& sums : metrics) {
     add_metrics(losses.metrics, sums);
   }
-  if (RouterStatistics* statistics = router_statistics_of(model)) {
-    add_router_metrics(*statistics, *layout.ranks, losses);
-  }
   report_once(losses, layout);
+  if (RouterStatistics* statistics = router_statistics_of(model)) {
+    apply_router_statistics(*statistics, *layout.ranks, losses);
+  }
   losses.flops = counter->flops;
   return losses;
 }

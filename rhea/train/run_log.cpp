@@ -230,8 +230,7 @@ RunLog::RunLog(const TrainConfig& config, const World& world, const Model& model
     warn_of_idle_frozen_weights(config.parallelism.frozen_weights, model);
     warn_of_idle_inference_weights(config, model);
     if (config.training.share_prefixes && (model.shape().is_recurrent || model.shape().has_auxiliary_loss)) {
-      log_detail("prefix sharing is off: the model has {}",
-                 model.shape().is_recurrent ? "recurrent layers" : "a load-balancing loss");
+      log_detail("prefix sharing is off: the model has {}", model.shape().is_recurrent ? "recurrent layers" : "load balancing");
     }
   }
   if (!resumed_step) {  // a resumed run may still be rejected, which must leave its folder as it was

@@ -38,6 +38,17 @@ def one_plain_step_is_data_parallel_training(folder):
         require(largest < 2e-6, f"the weights differ by {largest}")
 
 
+def test_the_bias_of_experts_is_only_averaged(folder):
+    """One group's local steps are plain training, so the outer rate and momentum must leave its bias as it is."""
+    shared = dict(model__name="deepseek_v3", optimizer__lr=1e-9, checkpoint__enable="true")
+    rhea("run", "pretrain", *tiny(folder, **shared, training__steps=6, job__dump_folder=f"{folder}/plain"))
+    job = DilocoJob(folder, "rounds", 1, steps=6, **shared, fault_tolerance__sync_steps=1, fault_tolerance__outer_lr=0.5)
+    job.finish()
+    expected, found = weights(f"{folder}/plain/checkpoint/step-6"), weights(job.checkpoints()[-1])
+    name = "model:layers.1.moe.choice.bias"
+    assert max(expected[name]) > 2e-3 and found[name] == pytest.approx(expected[name], abs=1e-7)
+
+
 def a_failure_in_the_barrier_splits_no_group(folder):
     """Group 0 is stopped while it waits for group 1, which validates. When it continues, about one time in eight only one of
     its ranks passes the barrier."""

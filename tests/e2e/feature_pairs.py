@@ -68,7 +68,7 @@ CHOICES = [
 ]
 # Features of the model, with settings that conflict with them.
 MODEL_FEATURES = {
-    "a mixture of experts that has a load-balancing loss": "model.path=experts dataset.weight_column=w",
+    "a mixture of experts with load balancing": "model.path=experts dataset.weight_column=w",
     "a run that trains no embedding matrix": "optimizer.embedding_lr_ratio=2",
     "tensor parallelism that would cut blocks of 64 columns": (
         f"--nproc=2 {TENSOR}=2 model.path=narrow adapter.kind=none optimizer.name=AdamW8bit"

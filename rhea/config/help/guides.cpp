@@ -60,7 +60,7 @@ RecipeGuide pretrain_guide() {
                     "--config llama3/134M dataset.path=my_texts/ training.steps=5000"};
   guide.main_settings = {{"dataset.path", "required: files or folders of text, .jsonl or .parquet"},
                          kFolderNote,
-                         {"model.name", "llama3, gpt2 or qwen3_moe"},
+                         {"model.name", "llama3, gpt2, qwen3, qwen3_moe or deepseek_v3"},
                          {"model.flavor", "the model size, such as 134M or 8B"},
                          {"tokenizer.path", "a tokenizer; without it, one is trained on the dataset"},
                          kStepsNote,

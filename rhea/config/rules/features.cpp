@@ -15,7 +15,7 @@ RunFeatures::RunFeatures(const TrainConfig& config) {
   if (const auto* finetune = dynamic_cast<const FinetuneConfig*>(&config)) {
     add_finetuning(*finetune);
   }
-  add(kAuxiliaryLoss, "a mixture of experts that has a load-balancing loss");
+  add(kAuxiliaryLoss, "a mixture of experts with load balancing");
   add(kFrozenEmbeddings, "a run that trains no embedding matrix");
   add(kCutMomentBlocks, "tensor parallelism that would cut blocks of 64 columns");
   add(kCutQuantizedBlocks, "tensor parallelism that would cut blocks of 32 columns");

@@ -7,6 +7,7 @@
 #include "rhea/ft/groups/int8_all_reduce.h"
 #include "rhea/ft/replicas/replica_mesh.h"
 #include "rhea/models/model.h"
+#include "rhea/optim/expert_bias.h"
 #include "rhea/optim/optimizer.h"
 
 #include <ATen/TensorOperators.h>
@@ -88,6 +89,17 @@ void require_finite_changes(const std::vector<at::Tensor>& changes, std::int64_t
   }
 }
 
+// The bias that balances experts is only averaged: momentum would make it overshoot.
+std::unique_ptr<Optimizer> build_outer_optimizer(const Model& model, const DilocoConfig& config) {
+  ParameterGroup weights{.rule = sgd({.momentum = config.outer_momentum, .nesterov = config.outer_momentum > 0}),
+                         .parameters = {}};
+  ParameterGroup biases{.rule = sgd({}), .parameters = {}, .lr_scale = 1 / config.outer_lr};
+  for (const NamedTensor& parameter : trained_parameters(model)) {
+    (is_expert_bias(parameter) ? biases : weights).parameters.push_back(parameter);
+  }
+  return std::make_unique<Optimizer>(biases.parameters.empty() ? std::vector{weights} : std::vector{weights, biases});
+}
+
 StepLosses train_alone(ReplicaMesh& mesh, const std::function<StepLosses()>& make_steps) {
   StepLosses losses;
   mesh.alone([&] { losses = make_steps(); });
@@ -108,9 +120,7 @@ LocalWeights::LocalWeights(const Model& model, const DilocoConfig& config)
       delay_(config.fragment_sync_delay),
       quantizes_(config.should_quantize),
       outer_lr_(config.outer_lr),
-      outer_optimizer_(build_optimizer(
-          {.name = "SGD", .weight_decay = 0, .momentum = config.outer_momentum, .nesterov = config.outer_momentum > 0},
-          trained_parameters(model))) {}
+      outer_optimizer_(build_outer_optimizer(model, config)) {}
 
 LocalWeights::~LocalWeights() = default;
 

@@ -1,7 +1,7 @@
 // Grouped-query attention with rotary positions.
 #include "rhea/models/blocks/block.h"
 #include "rhea/models/blocks/handover.h"
-#include "rhea/models/pictures/picture_inputs.h"
+#include "rhea/models/blocks/rotation.h"
 #include "rhea/ops/norm.h"
 
 #include <ATen/TensorOperators.h>
@@ -74,22 +74,8 @@ class AttentionBlock {
 
   // Normalizes and rotates projected queries or keys. Returns [batch, seq, heads, head_dim].
   [[nodiscard]] at::Tensor encode(const at::Tensor& all, const RmsNorm& norm, const Model::Context& context) const {
-    at::Tensor normed = args_->qk_norm == QkNorm::kWhole ? in_heads(norm(all)) : norm(in_heads(all)).tensor;
-    if (!kind_->rope) {
-      return normed;
-    }
-    const PassPictures* pictures = context.handover ? context.handover->pictures() : nullptr;
-    if (pictures != nullptr && pictures->changes_positions()) {
-      const at::Tensor rows = at::arange(context.batch * context.seq, all.options().dtype(at::kInt)).view({context.batch, -1});
-      return ops::rotary_embedding_at(normed, pictures->gather_rope(rope_->cos), pictures->gather_rope(rope_->sin), rows,
-                                      args_->rope_layout);
-    }
-    at::Tensor* gathered = context.handover ? context.handover->gathered_rope(rope_) : nullptr;
-    if (context.positions.defined()) {
-      return ops::rotary_embedding_at(normed, rope_->cos, rope_->sin, context.positions, args_->rope_layout, gathered);
-    }
-    return ops::rotary_embedding(normed, rope_->cos, rope_->sin, context.document_starts, context.first_position(),
-                                 args_->rope_layout, gathered);
+    const at::Tensor normed = args_->qk_norm == QkNorm::kWhole ? in_heads(norm(all)) : norm(in_heads(all)).tensor;
+    return kind_->rope ? rotate_heads(normed, *rope_, args_->rope_layout, context) : normed;
   }
 
   // `projected` has the outputs of those of wq, wk and wv that exist.

@@ -43,6 +43,7 @@ class LayerBuilder {
 
   // Internal.
   [[nodiscard]] const MoeLinear& moe_linear(const std::string& name, std::vector<Parameter*> parts) const;
+  [[nodiscard]] const MoeSplit& moe_split() const { return *decoder_->moe_split_; }
 
  private:
   Decoder* decoder_;
@@ -66,6 +67,10 @@ ops::Recomputable apply_gate(Gate activation, const at::Tensor& gate, const at::
 // Feed-forward blocks.
 DecoderBlock build_mlp(const LayerBuilder& builder);
 DecoderBlock build_moe(const LayerBuilder& builder);
+
+// Internal.
+DecoderBlock build_latent_attention(const LayerBuilder& builder);
+DecoderBlock build_named_mlp(const LayerBuilder& builder, const std::string& name, std::int64_t hidden_dim);
 
 // Returns the segments of a pass, with each sequence's state under `key` during inference.
 ops::Segments segments_of(const Model::Context& context, std::int64_t key);

@@ -2,20 +2,25 @@
 //
 // The load-balancing loss is per sequence, whereas transformers pools it over the microbatch and the layers. Its coefficient is
 // 0.01 in pre-training. In SFT it is router_aux_loss_coef if config.json sets output_router_logits, and otherwise 0. DPO,
-// distillation and GRPO apply none.
+// distillation and GRPO apply none. A model with a choice bias pre-trains without that loss: see router_statistics.h.
 #include "rhea/core/error.h"
 #include "rhea/models/blocks/block.h"
 #include "rhea/models/blocks/expert_mlps.h"
 #include "rhea/models/blocks/router_statistics.h"
+#include "rhea/models/moe_split.h"
 #include "rhea/ops/norm.h"
 
 #include <ATen/TensorOperators.h>
 #include <ATen/ops/arange.h>
 #include <ATen/ops/bincount.h>
+#include <ATen/ops/constant_pad_nd.h>
 #include <ATen/ops/empty_like.h>
-#include <ATen/ops/zeros_like.h>
+#include <ATen/ops/full_like.h>
 
+#include <algorithm>
 #include <cmath>
+#include <limits>
+#include <numeric>
 
 namespace rhea {
 namespace {
@@ -32,12 +37,31 @@ ops::Recomputable gather_tokens(const ops::Recomputable& x, const at::Tensor& in
 // expert e and P_e is its mean probability. No term spans sequences, so the gradient does not depend on how a step is split into
 // microbatches and ranks.
 at::Tensor with_load_balancing(const at::Tensor& probabilities, const at::Tensor& chosen, double coefficient,
-                               const std::shared_ptr<AuxiliaryLoss>& loss) {
-  const at::Tensor mask = loss->labeled.to(at::kFloat).unsqueeze(-1);
-  const at::Tensor choices = at::zeros_like(probabilities).scatter_(-1, chosen, 1) * mask;
-  const at::Tensor fractions = choices.sum(1, true) / mask.sum(1, true).clamp_min(1);
-  auto backward = [=](at::TensorList grad) { return std::vector{grad[0] + fractions * mask * (loss->gradient * coefficient)}; };
+                               const std::shared_ptr<AuxiliaryLoss>& loss, const MoeSplit& split) {
+  const at::Tensor mask = split.own_tokens(loss->labeled.to(at::kFloat));
+  at::Tensor choices = MoeSplit::count_choices(chosen, mask, probabilities.size(-1));
+  split.sum_over_ranks(choices);
+  const at::Tensor fractions = choices / (choices.sum(1, true) / chosen.size(-1)).clamp_min(1);
+  const double factor = coefficient * split.context_ranks;  // the loss was divided among them, but they have different tokens
+  auto backward = [=](at::TensorList grad) {
+    return std::vector{grad[0] + (fractions.unsqueeze(1) * mask.unsqueeze(-1) * (loss->gradient * factor))};
+  };
   return ops::with_gradient("load_balancing", {probabilities}, {probabilities.detach()}, std::move(backward))[0];
+}
+
+// Of equal values the first wins.
+at::Tensor indices_of_highest(const at::Tensor& values, std::int64_t count) {
+  return values.argsort(/*stable=*/true, -1, /*descending=*/true).narrow(-1, 0, count).contiguous();
+}
+
+at::Tensor without_other_groups(const at::Tensor& scores, const ExpertGroups& groups) {
+  if (groups.chosen == groups.count) {
+    return scores;
+  }
+  const at::Tensor grouped = scores.unflatten(-1, {groups.count, -1});
+  const at::Tensor of_groups = std::get<0>(grouped.topk(groups.ranked_by, -1)).sum(-1);
+  const at::Tensor offsets = at::full_like(of_groups, -std::numeric_limits<double>::infinity());
+  return (grouped + offsets.scatter_(-1, indices_of_highest(of_groups, groups.chosen), 0).unsqueeze(-1)).flatten(-2);
 }
 
 // In int16, rounding would change which experts are chosen.
@@ -52,6 +76,7 @@ class MoeBlock {
   explicit MoeBlock(const LayerBuilder& builder)
       : args_(&builder.args()),
         experts_(&builder.experts()),
+        split_(&builder.moe_split()),
         statistics_(&builder.router_statistics()),
         number_(statistics_->add_router()) {
     const std::int64_t experts = args_->moe.experts, dim = args_->dim, hidden = args_->expert_dim_of(builder.kind());
@@ -64,6 +89,9 @@ class MoeBlock {
         &builder.moe_linear("moe.gate", {&builder.parameter("moe.router.weight", {experts, dim}, LayerBuilder::inner_init())});
     if (args_->moe.has_choice_bias) {
       choice_bias_ = &builder.parameter(std::string(kChoiceBias), {experts}, Initializer::zeros());
+    }
+    if (args_->moe.balances_by_bias) {
+      statistics_->add_balancing_bias(*choice_bias_);
     }
     if (args_->moe.shared == SharedExpert::kOwnNorms) {
       expert_scales_ = &builder.parameter("moe.expert_scale.weight", {experts}, Initializer::ones());
@@ -80,7 +108,7 @@ class MoeBlock {
   [[nodiscard]] at::Tensor run(const ops::Recomputable& x, const ops::Recomputable& of_router,
                                const Model::Context& context) const {
     const auto [weights, chosen] = route(of_router, context);
-    if (!experts_->dispatch && ops::has_routed_experts(x)) {
+    if (!experts_->dispatch && split_->tensor_ranks == 1 && ops::has_routed_experts(x)) {
       return ops::routed_experts(x, local_experts(*gate_up_, *down_, args_->gate), chosen, weights.to(at::kFloat));
     }
     const at::Tensor outputs = outputs_of_choices(x, chosen);
@@ -88,7 +116,7 @@ class MoeBlock {
   }
 
  private:
-  // Returns [batch, seq, top_k, dim].
+  // Returns [batch, seq, top_k, dim], with zeros for the experts of other tensor-parallel ranks.
   [[nodiscard]] at::Tensor outputs_of_choices(const ops::Recomputable& x, const at::Tensor& chosen) const {
     const bool has_own_dispatch = experts_->dispatch && experts_->w1->placement.size == 1;
     if (has_own_dispatch && (gate_up_->addition || down_->addition)) {
@@ -98,27 +126,44 @@ class MoeBlock {
     const at::Tensor counts =
         at::bincount(chosen.flatten().cpu(), {}, args_->moe.experts);  // on a GPU it synchronizes twice more
     const std::span<const std::int64_t> rows(counts.const_data_ptr<std::int64_t>(), counts.numel());
-    const ops::Recomputable tokens = gather_tokens(x, order.div(args_->moe.top_k, "floor"));
-    const at::Tensor sorted = experts_->dispatch ? experts_->dispatch(tokens, rows)
-                                                 : run_sorted(local_experts(*gate_up_, *down_, args_->gate), tokens, rows);
+    const RowRange own = rows_of_part(args_->moe.experts, split_->tensor_rank, split_->tensor_ranks);
+    const std::span own_rows = rows.subspan(own.first, own.count);
+    const std::int64_t first = std::reduce(rows.begin(), rows.begin() + own.first);
+    const std::int64_t count = std::reduce(own_rows.begin(), own_rows.end());
+    at::Tensor sorted =
+        run_own(gather_tokens(x, order.narrow(0, first, count).div(args_->moe.top_k, "floor")), own_rows, own.first);
+    if (count < order.size(0)) {
+      sorted = at::constant_pad_nd(sorted, {0, 0, first, order.size(0) - first - count});
+    }
     const at::Tensor inverse = at::empty_like(order).scatter_(0, order, at::arange(order.size(0), order.options()));
     return sorted.index_select(0, inverse).unflatten(0, chosen.sizes());
   }
 
-  // Returns the weights and the indices of each token's experts, [batch, seq, top_k]. Of equal experts the first wins.
+  [[nodiscard]] at::Tensor run_own(const ops::Recomputable& tokens, std::span<const std::int64_t> rows,
+                                   std::int64_t first_expert) const {
+    if (experts_->dispatch) {
+      return experts_->dispatch(tokens, rows);
+    }
+    const ops::ExpertWeights local = local_experts(*gate_up_, *down_, args_->gate);
+    std::vector<std::int64_t> counts(local.experts);  // frozen experts may be whole on every rank
+    std::ranges::copy(rows, counts.begin() + (local.experts == std::ssize(rows) ? 0 : first_expert));
+    return run_sorted(local, tokens, counts);
+  }
+
+  // Returns the weights and the indices of each token's experts, [batch, seq, top_k].
   [[nodiscard]] std::pair<at::Tensor, at::Tensor> route(const ops::Recomputable& x, const Model::Context& context) const {
     const MoeArgs& moe = args_->moe;
     const at::Tensor logits = router_logits(*router_, x);
     const bool is_softmax = moe.score == RouterScore::kSoftmax;
     at::Tensor scores = is_softmax ? logits.softmax(-1, at::kFloat) : logits.to(at::kFloat).sigmoid();
     const at::Tensor ranked = choice_bias_ != nullptr ? scores.detach() + choice_bias_->tensor.detach() : scores.detach();
-    const at::Tensor chosen = ranked.argsort(/*stable=*/true, -1, /*descending=*/true).narrow(-1, 0, moe.top_k).contiguous();
+    const at::Tensor chosen = indices_of_highest(without_other_groups(ranked, moe.groups), moe.top_k);
     const at::Tensor total = is_softmax ? at::Tensor() : scores.sum(-1, true);
     at::Tensor probabilities = is_softmax ? scores : scores / total;
-    statistics_->record(number_, probabilities.detach(), chosen);
-    if (context.auxiliary_loss && probabilities.requires_grad()) {
+    statistics_->record(number_, probabilities.detach(), chosen, *split_);
+    if (context.auxiliary_loss && moe.balance_coefficient > 0 && probabilities.requires_grad()) {
       const double coefficient = moe.balance_coefficient * static_cast<double>(moe.experts) / static_cast<double>(args_->layers);
-      probabilities = with_load_balancing(probabilities, chosen, coefficient, context.auxiliary_loss);
+      probabilities = with_load_balancing(probabilities, chosen, coefficient, context.auxiliary_loss, *split_);
       scores = is_softmax ? probabilities : probabilities * total;
     }
     return {weights_of(scores, chosen), chosen};
@@ -139,6 +184,7 @@ class MoeBlock {
 
   const DecoderArgs* args_;
   Experts* experts_;
+  const MoeSplit* split_;
   RouterStatistics* statistics_;
   std::int64_t number_;  // of its router
   const MoeLinear* router_ = nullptr;
@@ -155,6 +201,14 @@ DecoderBlock build_with_gated_expert(const LayerBuilder& builder) {
   const MoeLinear& gate = builder.moe_linear("moe.shared.router", {&weight});
   return [routed, shared = std::move(shared), &gate](const ops::Recomputable& x, const Model::Context& context) {
     return routed(x, context) + (router_logits(gate, x).sigmoid() * shared(x, context));
+  };
+}
+
+DecoderBlock build_with_plain_expert(const LayerBuilder& builder) {
+  MoeBlock routed(builder);
+  DecoderBlock shared = build_named_mlp(builder, "moe.shared", builder.args().moe.shared_dim);
+  return [routed, shared = std::move(shared)](const ops::Recomputable& x, const Model::Context& context) {
+    return routed(x, context) + shared(x, context);
   };
 }
 
@@ -194,6 +248,7 @@ DecoderBlock build_moe(const LayerBuilder& builder) {
   switch (builder.args().moe.shared) {
     case SharedExpert::kGated: return build_with_gated_expert(builder);
     case SharedExpert::kOwnNorms: return MoeWithOwnNorms(builder);
+    case SharedExpert::kPlain: return build_with_plain_expert(builder);
     default: return MoeBlock(builder);
   }
 }

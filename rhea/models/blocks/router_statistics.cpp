@@ -2,34 +2,67 @@
 
 #include "rhea/core/log.h"
 #include "rhea/core/process/outcome.h"
+#include "rhea/ops/device/host_copy.h"
 
 #include <ATen/TensorOperators.h>
 #include <ATen/ops/cat.h>
 #include <ATen/ops/zeros.h>
-#include <ATen/ops/zeros_like.h>
 #include <c10/core/GradMode.h>
 
 namespace rhea {
 
-void RouterStatistics::record(std::int64_t router, const at::Tensor& probabilities, const at::Tensor& chosen) {
-  if (!is_target_.defined() || is_target_.numel() == 0) {
+namespace {
+
+at::Tensor without_padding(const at::Tensor& is_target) {
+  return is_target.flip(1).cumsum(1, at::kLong).flip(1).gt(0);
+}
+
+}  // namespace
+
+void RouterStatistics::record(std::int64_t router, const at::Tensor& probabilities, const at::Tensor& chosen,
+                              const MoeSplit& split) {
+  if (!is_target_.defined() || is_target_.numel() == 0 || split.tensor_rank > 0) {
     return;
   }
   const c10::NoGradGuard no_grad;
-  const bool has_own_tokens = is_target_.sizes() == chosen.sizes().slice(0, 2);
-  const at::Tensor counted = has_own_tokens ? is_target_ : is_target_.new_ones(chosen.sizes().slice(0, 2));
-  const at::Tensor mask = counted.to(at::kFloat).unsqueeze(-1);
-  const at::Tensor choices = (at::zeros_like(probabilities).scatter_(-1, chosen, 1) * mask).sum(1);
-  const at::Tensor loss = (choices * (probabilities * mask).sum(1) / mask.sum(1).clamp_min(1)).sum() * experts_;
+  const auto own_mask = [&](const at::Tensor& of_microbatch) {
+    const at::Tensor own = split.own_tokens(of_microbatch.to(at::kFloat));
+    return own.sizes() == chosen.sizes().slice(0, 2) ? own : own.new_ones(chosen.sizes().slice(0, 2));
+  };
+  const at::Tensor mask = own_mask(is_target_);
+  at::Tensor choices = MoeSplit::count_choices(chosen, mask, experts_);
+  const at::Tensor targets = choices.sum(0, false, at::kDouble);
+  split.sum_over_ranks(choices);
+  const at::Tensor fractions = choices / (choices.sum(1, true) / top_k_).clamp_min(1);
+  const at::Tensor loss = (fractions * (probabilities * mask.unsqueeze(-1)).sum(1)).sum(at::kDouble) * experts_;
+  const at::Tensor tokens =
+      biases_.empty()
+          ? targets
+          : MoeSplit::count_choices(chosen, own_mask(without_padding(is_target_)), experts_).sum(0, false, at::kDouble);
   if (!sums_.defined()) {
-    sums_ = at::zeros({routers_, experts_ + 1}, probabilities.options().dtype(at::kDouble));
+    sums_ = at::zeros({routers_, columns()}, probabilities.options().dtype(at::kDouble));
   }
-  sums_[router].add_(at::cat({choices.sum(0), loss.unsqueeze(0)}));
+  sums_[router].add_(at::cat({targets, loss.unsqueeze(0), tokens}));
 }
 
 at::Tensor RouterStatistics::take_sums() {
   const at::Tensor sums = std::exchange(sums_, at::Tensor());
-  return sums.defined() ? sums.cpu() : at::zeros({routers_, experts_ + 1}, at::kDouble);
+  return sums.defined() ? sums.cpu() : at::zeros({routers_, columns()}, at::kDouble);
+}
+
+void RouterStatistics::set_bias_gradients(const at::Tensor& sums) const {
+  constexpr double kMagnitude = 0x1p-40;
+  if (biases_.empty()) {
+    return;
+  }
+  const at::Tensor counts = sums.narrow(1, experts_ + 1, experts_);
+  const at::Tensor signs = ((counts * experts_) - counts.sum(1, /*keepdim=*/true)).sign();
+  const at::Tensor gradients = ops::to_device((signs * kMagnitude).to(at::kFloat), biases_.front()->tensor.device());
+  for (std::int64_t router = 0; router < routers_; ++router) {
+    if (const Parameter& bias = *biases_.at(router); bias.is_trained()) {
+      bias.kept().mutable_grad() = gradients[router].clone();
+    }
+  }
 }
 
 std::vector<std::pair<std::string, double>> RouterStatistics::summarize(const at::Tensor& sums) {

@@ -28,6 +28,7 @@ ModelArgs as_published(ModelArgs args, const Family& family) {
     decoder->depth_init = DecoderArgs{}.depth_init;
     decoder->delta_net.tiled = false;
     decoder->moe.balance_coefficient = 0;
+    decoder->moe.balances_by_bias = false;
   }
   return args;
 }

@@ -2,8 +2,10 @@
 
 #include "rhea/checkpoint/compact_index.h"
 #include "rhea/config/rules/rules.h"
+#include "rhea/core/error.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/core/unfinished_status.h"
+#include "rhea/models/decoder.h"
 #include "rhea/ops/random/generator.h"
 #include "rhea/train/memory/memory_check.h"
 #include "rhea/train/plan/dry_run.h"
@@ -20,6 +22,14 @@ bool cuts_blocks(const Model& shapes, std::int64_t degree, std::int64_t block) {
   return degree > 1 && std::ranges::any_of(shapes.linears(), [&](const Linear& linear) {
            return linear.split == TensorSplit::kRowwise && linear.weight->shape[1] % (degree * block) != 0;
          });
+}
+
+void check_expert_bias_rate(const OptimizerConfig& optimizer, const Model& shapes) {
+  const auto* decoder = dynamic_cast<const Decoder*>(&shapes);
+  const bool has_effect = decoder != nullptr && decoder->args().moe.balances_by_bias;
+  if (!has_effect && optimizer.expert_bias_rate != OptimizerConfig().expert_bias_rate) {
+    fail_usage("optimizer.expert_bias_rate has no effect: it applies only in pre-training, to routers that have a bias");
+  }
 }
 
 }  // namespace
@@ -53,6 +63,7 @@ void TrainingPlan::check_model(const Model& shapes) {
   constexpr std::int64_t kQuantizedBlock = 32;
   const ModelParallelDegrees degrees = model_parallel_degrees(config_->parallelism);
   check_parallelism(shapes, degrees, parallel_options(*config_).pipeline);
+  check_expert_bias_rate(config_->optimizer, shapes);
   features_.set(RunFeature::kAuxiliaryLoss, shapes.shape().has_auxiliary_loss);
   features_.set(RunFeature::kCutMomentBlocks,
                 !has(RunFeature::kAdapter) && cuts_blocks(shapes, degrees.tensor, ops::kMomentBlock));

@@ -1,0 +1,14 @@
+// The update of the bias with which a router balances its experts (Wang et al., arXiv 2408.15664).
+#pragma once
+
+#include "rhea/optim/optimizer.h"
+
+namespace rhea {
+
+// Internal.
+bool is_expert_bias(const NamedTensor& parameter);
+
+// Internal: subtracts `rate` times the centered signs of the gradient. The learning rate and weight decay do not apply.
+std::shared_ptr<const UpdateRule> expert_bias_rule(double rate);
+
+}  // namespace rhea
