@@ -1,6 +1,8 @@
 #include "rhea/parallel/context_parallel.h"
 
+#include "rhea/models/decoder.h"
 #include "rhea/models/model.h"
+#include "rhea/models/moe_split.h"
 #include "rhea/ops/chunk_attention.h"
 #include "rhea/ops/device/host_copy.h"
 #include "rhea/parallel/collectives.h"
@@ -114,6 +116,12 @@ void apply_context_parallel(Model& model, ProcessGroup& group) {
   hooks.head = [&group](const Model::HeadInputs& inputs, const Model::Head& next) { return share_head(inputs, next, group); };
   hooks.allows_prefix_sharing = false;
   model.hooks().push_back(std::move(hooks));
+  if (auto* decoder = dynamic_cast<Decoder*>(&model)) {
+    MoeSplit& split = decoder->moe_split();
+    split.context_ranks = group.size();
+    split.own_tokens = [&group](const at::Tensor& all) { return Chunks(all.size(1), group).split(all); };
+    split.sum_over_ranks = [&group](at::Tensor& values) { group.all_reduce(values, ReduceOp::kSum); };
+  }
 }
 
 }  // namespace rhea

@@ -73,8 +73,9 @@ void apply_expert_parallel(Model& model, ProcessGroup& group) {
   auto& decoder = dynamic_cast<Decoder&>(model);
   for (Experts& experts : decoder.experts()) {
     for (Parameter* parameter : {experts.w1, experts.w2, experts.w3}) {
-      parameter->placement.rank = group.rank();
-      parameter->placement.size = group.size();
+      Placement& placement = parameter->placement;  // within the slice of tensor parallelism
+      placement.rank = (placement.rank * group.size()) + group.rank();
+      placement.size *= group.size();
     }
     experts.dispatch = [gate_up = moe_linear_of(model, *experts.w1), down = moe_linear_of(model, *experts.w2), &group,
                         activation = decoder.args().gate](const ops::Recomputable& tokens, std::span<const std::int64_t> counts) {

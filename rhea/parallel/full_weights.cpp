@@ -1,5 +1,6 @@
 #include "rhea/parallel/full_weights.h"
 
+#include "rhea/models/decoder.h"
 #include "rhea/parallel/collectives.h"
 #include "rhea/parallel/exchange.h"
 #include "rhea/parallel/expert_parallel.h"
@@ -48,9 +49,12 @@ at::Tensor join_slices(const Model& model, const Parameter& parameter, const Lay
                        at::IntArrayRef shape) {
   const Placement& placement = parameter.placement;
   const bool is_expert = layout.experts != nullptr && is_expert_stack(parameter);
-  if (placement.is_present && placement.size > 1) {
-    ProcessGroup& slices = *(is_expert ? layout.experts : layout.tensor);
-    values = all_gather_along(values, placement.dim, shape[placement.dim], slices);
+  const int tensor_slices = is_expert ? placement.size / layout.experts->size() : placement.size;
+  if (placement.is_present && is_expert) {
+    values = all_gather_along(values, 0, shape[0] / tensor_slices, *layout.experts);
+  }
+  if (placement.is_present && tensor_slices > 1) {
+    values = all_gather_along(values, placement.dim, shape[placement.dim], *layout.tensor);
   }
   if (layout.pipeline) {
     const int owner = layout.pipeline->rank_of(model.unit_of(parameter));
@@ -110,6 +114,9 @@ void FullWeights::suspend_hooks() {
   for (Linear& linear : model_.linears()) {
     slices_.push_back(std::exchange(linear.slices, 1));
   }
+  if (auto* decoder = dynamic_cast<Decoder*>(&model_)) {
+    moe_split_ = std::exchange(decoder->moe_split(), {});
+  }
 }
 
 std::vector<Parameter*> FullWeights::suspend_layout(const Layout& layout) {
@@ -156,6 +163,9 @@ void FullWeights::release() {
     model_.linears()[i].slices = slices_[i];
   }
   slices_.clear();
+  if (auto* decoder = dynamic_cast<Decoder*>(&model_)) {
+    decoder->moe_split() = moe_split_;
+  }
 }
 
 }  // namespace rhea

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "rhea/models/model.h"
+#include "rhea/models/moe_split.h"
 #include "rhea/parallel/layout.h"
 
 #include <span>
@@ -33,6 +34,7 @@ class FullWeights {
   std::vector<std::pair<Parameter*, at::Tensor>> local_tensors_;
   std::vector<Model::Hooks> hooks_;
   std::vector<int> slices_;  // of the linear layers
+  MoeSplit moe_split_;
 };
 
 }  // namespace rhea

@@ -4,6 +4,7 @@
 #include "rhea/core/row_range.h"
 #include "rhea/distributed/mesh.h"
 #include "rhea/distributed/world.h"
+#include "rhea/models/decoder.h"
 #include "rhea/models/model.h"
 #include "rhea/parallel/context_parallel.h"
 #include "rhea/parallel/exchange.h"
@@ -28,6 +29,16 @@ ProcessGroup* if_several(ProcessGroup* group) {
 
 int size_of(const ProcessGroup* group) {
   return group != nullptr ? group->size() : 1;
+}
+
+// Tensor-parallel ranks have whole experts too.
+void check_split_of_experts(const Model& model, const ModelParallelDegrees& degrees) {
+  const auto* decoder = dynamic_cast<const Decoder*>(&model);
+  const std::int64_t experts = decoder != nullptr ? decoder->args().moe.experts : 0;
+  if (experts % (std::int64_t{degrees.tensor} * degrees.expert) != 0) {
+    fail_usage("parallelism.tensor_parallel_degree = {} times expert_parallel_degree = {} must divide the model's {} experts",
+               degrees.tensor, degrees.expert, experts);
+  }
 }
 
 void keep_rows(Parameter& parameter, const ProcessGroup& shards) {
@@ -87,6 +98,7 @@ void check_parallelism(const Model& model, const ModelParallelDegrees& degrees, 
   if (degrees.expert > 1) {
     check_expert_parallel(model, degrees.expert);
   }
+  check_split_of_experts(model, degrees);
   if (degrees.pipeline > 1) {
     split_into_stages(model.shape().layers, degrees.pipeline, options);
   }
@@ -100,7 +112,7 @@ ParallelGroups parallel_groups(ProcessGroup& ranks, const Mesh& mesh) {
           .context = &mesh.group(kContextParallel),
           .pipeline = &mesh.group(kPipelineParallel),
           .experts = &mesh.group(kExpertParallel),
-          .expert_shards = &mesh.group(kDataParallelShard)};
+          .expert_shards = &mesh.flattened_group({kDataParallelShard, kContextParallel})};
 }
 
 Layout parallelize(Model& model, const World& world, const Mesh& mesh, const ParallelOptions& options) {

@@ -103,7 +103,8 @@ at::Tensor PipelineRunner::run_part(std::int64_t part, const at::Tensor& x, cons
   }
   at::Tensor input = x;
   if (part == stage.first_part && part > 0) {
-    input = receive({hidden_shape(context.batch, context.seq, model_.shape().dim, tensor_degree_)}).front();
+    input = empty_activations(hidden_shape(context.batch, context.seq, model_.shape().dim, tensor_degree_));
+    receive({input});
     input.set_requires_grad(at::GradMode::is_enabled());
   }
   at::Tensor output = next(input);
@@ -113,7 +114,7 @@ at::Tensor PipelineRunner::run_part(std::int64_t part, const at::Tensor& x, cons
   if (at::GradMode::is_enabled()) {
     std::vector<Pass>& passes = step_->passes[{action.stage, action.microbatch}];
     if (part == stage.first_part) {
-      passes.push_back({.input = input, .output = {}});
+      passes.push_back({.input = input, .output = {}, .auxiliary_loss = context.auxiliary_loss});
     }
     passes.back().output = output;
   }
@@ -127,9 +128,7 @@ void PipelineRunner::run_backward() {
   if (action.stage == last_stage()) {
     step_->losses.extract(action.microbatch).mapped().backward();
   } else {
-    std::vector<std::vector<std::int64_t>> shapes;
-    std::ranges::transform(passes, std::back_inserter(shapes), [](const Pass& pass) { return pass.output.sizes().vec(); });
-    gradients = receive(shapes);
+    gradients = receive_gradients(passes);
   }
   for (std::size_t i = 0; i < passes.size(); ++i) {
     const Pass& pass = passes[i];
@@ -139,7 +138,29 @@ void PipelineRunner::run_backward() {
     if (action.stage > 0) {
       send(pass.input.grad().defined() ? pass.input.grad() : at::zeros_like(pass.input));
     }
+    if (action.stage > 0 && pass.auxiliary_loss) {
+      const at::Tensor& gradient = pass.auxiliary_loss->gradient;
+      send(gradient.defined() ? gradient.to(at::kFloat).reshape(1) : pass.input.new_zeros({1}, at::kFloat));
+    }
   }
+}
+
+// Returns those of the outputs.
+std::vector<at::Tensor> PipelineRunner::receive_gradients(const std::vector<Pass>& passes) {
+  std::vector<at::Tensor> gradients;
+  std::vector<at::Tensor> messages;
+  for (const Pass& pass : passes) {
+    gradients.push_back(messages.emplace_back(empty_activations(pass.output.sizes())));
+    if (pass.auxiliary_loss) {
+      pass.auxiliary_loss->gradient = messages.emplace_back(gradients.back().new_empty({1}, at::kFloat));
+    }
+  }
+  receive(messages);
+  return gradients;
+}
+
+at::Tensor PipelineRunner::empty_activations(at::IntArrayRef shape) const {
+  return at::empty(shape, at::TensorOptions(model_.compute_dtype()).device(model_.device()));
 }
 
 // To the same action of the next stage in its direction.
@@ -169,20 +190,17 @@ void PipelineRunner::post_sends_of_this_action() {
   post_sends({step_->timeline.start(action) + (action.is_backward ? 2 : 1), false, std::numeric_limits<int>::min()});
 }
 
-std::vector<at::Tensor> PipelineRunner::receive(const std::vector<std::vector<std::int64_t>>& shapes) {
+void PipelineRunner::receive(const std::vector<at::Tensor>& tensors) {
   const Action& action = step_->action;
   const int producer = action.stage + (action.is_backward ? 1 : -1);
-  std::vector<at::Tensor> tensors;
   std::vector<Pending> arriving;
-  for (const std::vector<std::int64_t>& shape : shapes) {
-    tensors.push_back(at::empty(shape, at::TensorOptions(model_.compute_dtype()).device(model_.device())));
-    arriving.push_back(group_.recv(tensors.back(), producer % group_.size(), action.is_backward ? kGradientTag : kActivationTag));
+  for (const at::Tensor& tensor : tensors) {
+    arriving.push_back(group_.recv(tensor, producer % group_.size(), action.is_backward ? kGradientTag : kActivationTag));
   }
   if (action.is_backward || !step_->has_several_passes) {  // else further receives of this action must come first
     post_sends_of_this_action();
   }
   std::ranges::for_each(arriving, &Pending::wait);
-  return tensors;
 }
 
 // Waiting for a receiver that starts earlier in the simulation cannot deadlock. The margin keeps it from stalling this rank.

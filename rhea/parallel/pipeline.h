@@ -42,6 +42,7 @@ class PipelineRunner {
   // One forward pass of the model through a stage. A loss may make several.
   struct Pass {
     at::Tensor input, output;
+    std::shared_ptr<AuxiliaryLoss> auxiliary_loss;  // its gradient comes from the last stage
   };
   using Turn = std::tuple<double, bool, int>;
   struct Step {
@@ -58,11 +59,13 @@ class PipelineRunner {
   int last_stage() const { return static_cast<int>(stages_.size()) - 1; }
   void connect();
   void run_backward();
+  std::vector<at::Tensor> receive_gradients(const std::vector<Pass>& passes);
   void send(const at::Tensor& tensor);
   Turn turn_of(const Action& consumer) const;
   void post_sends(const Turn& before);
   void post_sends_of_this_action();
-  std::vector<at::Tensor> receive(const std::vector<std::vector<std::int64_t>>& shapes);
+  [[nodiscard]] at::Tensor empty_activations(at::IntArrayRef shape) const;
+  void receive(const std::vector<at::Tensor>& tensors);
   void finish_sends(double before);
 
   Model& model_;

@@ -47,7 +47,8 @@ std::vector<RankShare> rank_shares(const Model& model, const ModelParallelDegree
       continue;
     }
     RankShare* owner = owners[model.unit_of(parameter)];
-    owner->foreign_experts += is_expert_stack(parameter) ? parameter.numel() / degrees.expert * (degrees.expert - 1) : 0;
+    owner->foreign_experts +=
+        is_expert_stack(parameter) ? parameter.numel() / degrees.tensor / degrees.expert * (degrees.expert - 1) : 0;
     units[model.unit_of(parameter)] += parameter.numel() / degrees.tensor / (is_expert_stack(parameter) ? degrees.expert : 1);
     owner->matrices += parameter.numel() / degrees.tensor;
     if (&parameter == &model.output_weight() && owner != &shares.back()) {

@@ -182,7 +182,8 @@ SlicedMatrixRule::Parameters parameters_to_gather(const ParameterGroup& group, c
           parameter.name);
     }
     if (is_expert_stack(parameter) && parameter.placement.size > 1) {
-      fail_usage("the update of {} needs all experts at once, so it cannot be used with expert parallelism", parameter.name);
+      fail_usage("the update of {} needs all experts at once, so it cannot be used with tensor or expert parallelism",
+                 parameter.name);
     }
     found[parameter.name] = &parameter;
   }

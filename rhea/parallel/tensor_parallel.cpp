@@ -1,11 +1,14 @@
 #include "rhea/parallel/tensor_parallel.h"
 
 #include "rhea/core/error.h"
+#include "rhea/models/decoder.h"
 #include "rhea/models/model.h"
+#include "rhea/models/moe_split.h"
 #include "rhea/ops/cross_entropy.h"
 #include "rhea/ops/device/host_copy.h"
 #include "rhea/ops/fp32_linear.h"
 #include "rhea/parallel/collectives.h"
+#include "rhea/parallel/expert_parallel.h"
 
 #include <ATen/TensorOperators.h>
 #include <ATen/ops/constant_pad_nd.h>
@@ -141,6 +144,11 @@ std::map<const Parameter*, std::int64_t> tensor_parallel_dims(const Model& model
       dims[linear.weight] = linear.split == TensorSplit::kColumnwise ? 0 : 1;
     }
   }
+  for (const Parameter& parameter : model.parameters()) {
+    if (is_expert_stack(parameter)) {
+      dims[&parameter] = 0;
+    }
+  }
   return dims;
 }
 
@@ -158,6 +166,10 @@ void apply_tensor_parallel(Model& model, ProcessGroup& group) {
       linear.slice = group.rank();
       linear.slices = group.size();
     }
+  }
+  if (auto* decoder = dynamic_cast<Decoder*>(&model)) {
+    decoder->moe_split().tensor_rank = group.rank();
+    decoder->moe_split().tensor_ranks = group.size();
   }
   model.hooks().push_back(tensor_parallel_hooks(model, group));
 }

@@ -13,6 +13,7 @@ import pytest
 import tiny_base
 from program import BIN, LONG, losses, metrics, require, rhea, tensors, tiny, wait_until_step
 from replica_job import Job
+from safetensors.numpy import load_file
 from sharded_test import require_close
 
 pytestmark = [pytest.mark.scalable, pytest.mark.timing]
@@ -69,6 +70,34 @@ def experts_resume_and_finetune(folder):
     finetunes_agree(folder, ["ep2"], *text, f"model.path={folder}/base.gguf")
     finetunes_agree(folder, ["ep2"], *text, "adapter.kind=none")
     tiny_base.require_error(rhea("validate", *tiny(folder), *options_of("ep2"), check=False), "it has no experts")
+
+
+def biases_of(checkpoint):
+    return {name: values for name, values in tensors(checkpoint).items() if "choice.bias" in name}
+
+
+def test_deepseek_resumes_in_other_layouts(folder):
+    model = "model.name=deepseek_v3"
+    pretrain(folder, f"{folder}/alone", "", model)
+    for steps, layout in (2, "ep2 tp2"), (4, "pp2 cp2"), (STEPS, "ep2 cp2"):
+        pretrain(folder, f"{folder}/split", layout, model, f"training.steps={steps}")
+    require_close(losses(f"{folder}/split"), losses(f"{folder}/alone"), "DeepSeek")
+    split, alone = (biases_of(f"{folder}/{run}/checkpoint/step-{STEPS}") for run in ("split", "alone"))
+    require(len(alone) == 2 and split == alone, f"the biases differ: {split} and {alone}")
+
+
+def test_mixtures_finetune_in_every_layout(folder):
+    pretrain(folder, f"{folder}/base", "", "model.name=deepseek_v3")
+    text = [f"dataset.path={folder}/texts.jsonl", "training.seq_len=32", "eval.enable=false", "validation.steps=1"]
+    adapters = ["adapter.targets=all-linear,experts", "result.merged_model=true"]
+    finetunes_agree(folder, ["tp2", "pp2 cp2", "ep2 tp2"], *text, *adapters)
+    finetunes_agree(folder, ["tp2 pp2"], *text, "adapter.kind=none", "result.dtype=float32")
+    rhea("export", f"{folder}/base", f"{folder}/published", "--type", "F32")
+    before, after = (load_file(f"{folder}/{name}/model.safetensors") for name in ("published", "run/model"))
+    bias = "model.layers.1.mlp.gate.e_score_correction_bias"
+    require(before[bias].any() and np.array_equal(before[bias], after[bias]), "fine-tuning has moved the bias")
+    refused = tiny_base.finetune(folder, *text, "optimizer.expert_bias_rate=0.1", f"job.dump_folder={folder}/no", check=False)
+    tiny_base.require_error(refused, "only in pre-training")
 
 
 def resuming_is_bitwise(folder):
@@ -131,6 +160,8 @@ def frozen_weights_can_be_sharded(folder):
 def impossible_layouts_are_rejected(folder):
     for layout, words in ("tp3", "Possible degrees: 1, 2"), ("pp5", "too short for 5 pipeline stages"):
         tiny_base.require_error(rhea("validate", *tiny(folder), *options_of(layout), check=False), words)
+    mixture = rhea("validate", *tiny(folder), "model.name=deepseek_v3", *options_of("ep8 tp2"), check=False)
+    tiny_base.require_error(mixture, "must divide the model's 8 experts")
     tiny_base.require_error(rhea("pretrain", *tiny(folder), *options_of("cp2")[1:], check=False), "need a multiple of 2 ranks")
     tiny_base.prepare(folder)
     tiny_base.require_error(tiny_base.finetune(folder, *options_of("pp2"), "adapter.dropout=0.1", check=False), "adapter.dropout")
@@ -180,3 +211,22 @@ def replica_groups_compose(folder):
             job.heal(1)
             job.require_equal_weights()
             job.end()
+
+
+def test_deepseek_survives_a_killed_replica(folder):
+    """The weights move slowly, so that no choice of experts flips where the batch is split otherwise."""
+    shared = dict(model__name="deepseek_v3", training__global_batch_size=8, optimizer__lr=1e-6, metrics__log_freq=1)
+    shared |= dict(lr_scheduler__total_steps=10**6, checkpoint__interval=1, checkpoint__keep_latest_k=0)
+    job = Job(folder, "killed", 2, min_replicas=2, ranks=2, parallelism__expert_parallel_degree=2, **shared)
+    job.wait_for_steps()
+    job.kill_one_rank(1)
+    job.restart(1)
+    job.wait_for_steps(steps=2)
+    job.require_equal_weights()
+    job.end()
+    last = job.checkpoints()[-1]
+    alone = tiny(folder, job__dump_folder=f"{folder}/alone", training__steps=last.name[5:], checkpoint__enable="true", **shared)
+    rhea("run", "pretrain", *alone, env=ONE_THREAD)
+    logged = {step: (line["loss"], line["grad_norm"], None) for step, line in job.logged(0).items() if step <= int(last.name[5:])}
+    require_close(logged, losses(f"{folder}/alone"), "replicas")
+    require(biases_of(last) == biases_of(f"{folder}/alone/checkpoint/{last.name}"), "the biases differ")

@@ -265,6 +265,16 @@ def two_gpu_cases():
             on_two(f"{kind} parallelism", "pretrain", pretraining, ["--nproc=2", f"parallelism.{kind}_parallel_degree=2"])
             for kind in splits
         ),
+        *(
+            on_two(
+                f"DeepSeek, {kind} parallelism",
+                "pretrain",
+                pretraining,
+                ["--nproc=2", f"parallelism.{kind}_parallel_degree=2"],
+                "model.name=deepseek_v3",
+            )
+            for kind in [*splits, "expert"]
+        ),
         sharded_frozen("finetune", "finetune", finetuning, "model.quantize=q8_0"),
         sharded_frozen("replay", "finetune", finetuning, "adapter.replay=1", "training.seq_len=256"),
         sharded_frozen("dpo", "dpo", dpo),

@@ -41,7 +41,7 @@ std::int64_t steps_of_this_suite() {
 struct Row {
   std::string name;
   int replicate = 1, shard = 1, tensor = 1, pipeline = 1, context = 1, expert = 1;
-  std::string model = "llama";  // llama | qwen (tied, biases, QK-norm, a sliding window) | gpt2 | moe | idle_experts
+  std::string model = "llama";  // llama | qwen (tied, biases, QK-norm, a sliding window) | gpt2 | moe | idle_experts | deepseek
   std::string schedule = "1F1B";
   std::string loss = "cross_entropy";  // or two_passes (of token_logprobs), or z_loss (on full logits)
   std::int64_t rows = 1;               // of a microbatch
@@ -69,6 +69,12 @@ std::unique_ptr<Model> model_of(const Row& row) {
   }
   if (row.model == "moe" || row.model == "idle_experts") {
     args.moe = {.experts = 8, .top_k = 2, .normalize = true, .balance_coefficient = 0.1};
+  }
+  if (row.model == "deepseek") {
+    args = std::get<DecoderArgs>(
+        model_args({.family = "deepseek_v3", .flavor = "debugmodel_tiny", .vocab_size = kOddVocab, .max_seq_len = row.seq}));
+    args.layers = layers;
+    args.kind_of_layer.resize(layers, 1);
   }
   auto model = build_model(args);
   for (Parameter& parameter : model->parameters()) {
@@ -112,7 +118,9 @@ using TensorsByName = std::map<std::string, at::Tensor>;
 
 struct Training {
   TensorsByName first_weights = {}, first_gradients = {};
+  TensorsByName last_weights = {};
   std::vector<double> losses = {}, norms = {};
+  std::vector<std::pair<std::string, double>> first_metrics = {};
   at::Tensor last_logits = {};  // of the gathered model
 };
 
@@ -146,6 +154,7 @@ Training train_on(const Row& row, Model& model, const Layout& layout, BatchDimIn
     EXPECT_EQ(totals.tokens, kRows * row.seq);
     if (step == 0) {
       result.first_gradients = full_tensors(model, layout, /*of_gradients=*/true);
+      result.first_metrics = totals.metrics;
       gather_weights(layout);  // training goes on after it
     }
     clip_gradients(model, kMaxNorm, totals.gradient_norm);
@@ -153,6 +162,7 @@ Training train_on(const Row& row, Model& model, const Layout& layout, BatchDimIn
     result.losses.push_back(totals.loss);
     result.norms.push_back(totals.gradient_norm);
   }
+  result.last_weights = full_tensors(model, layout, /*of_gradients=*/false);
   gather_weights(layout);
   const at::NoGradGuard no_grad;
   result.last_logits = model.logits(model.hidden_states(microbatch_of(row, 0, 0).inputs));
@@ -181,6 +191,13 @@ void expect_same(const Training& many, const Training& one, bool is_fp32) {
   for (const auto& [name, tensor] : one.first_weights) {
     EXPECT_TRUE(at::equal(many.first_weights.at(name), tensor)) << name;
     EXPECT_LE(relative_error(many.first_gradients.at(name), one.first_gradients.at(name)), is_fp32 ? 1e-5 : 3e-2) << name;
+    if (name.ends_with(kChoiceBias)) {
+      EXPECT_TRUE(at::equal(many.last_weights.at(name), one.last_weights.at(name))) << name;
+      EXPECT_FALSE(at::equal(one.last_weights.at(name), tensor)) << name;
+    }
+  }
+  for (std::size_t i = 0; i < one.first_metrics.size(); ++i) {
+    EXPECT_NEAR(many.first_metrics.at(i).second, one.first_metrics[i].second, 1e-4) << one.first_metrics[i].first;
   }
   for (std::size_t step = 0; step < one.losses.size(); ++step) {
     EXPECT_NEAR(many.losses[step] / one.losses[step], 1.0, is_fp32 ? 1e-5 : 2e-3) << "step " << step + 1;
@@ -237,12 +254,37 @@ std::vector<Row> layout_table() {
       {.name = "moe_ep2_idle_experts", .expert = 2, .model = "idle_experts", .rows = 3, .steps = 1},
       {.name = "moe_ep2_fsdp2_checkpointed", .shard = 2, .expert = 2, .model = "moe", .rows = 3, .recompute_every = 1},
       {.name = "moe_ddp2_ep2_unsharded", .replicate = 2, .expert = 2, .model = "moe", .accumulate_unsharded = true, .steps = 5},
+      {.name = "moe_tp2", .tensor = 2, .model = "moe", .rows = 3},
+      {.name = "moe_tp2_idle_experts", .tensor = 2, .model = "idle_experts", .rows = 3, .steps = 1},
+      {.name = "moe_pp2_interleaved", .pipeline = 2, .model = "moe", .schedule = interleaved, .rows = 2, .steps = 2},
+      {.name = "moe_pp2_two_passes", .pipeline = 2, .model = "moe", .loss = "two_passes", .rows = 4, .steps = 2},
+      {.name = "moe_cp2_checkpointed", .context = 2, .model = "moe", .rows = 3, .recompute_every = 1},
+      {.name = "moe_tp2_pp2_cp2", .tensor = 2, .pipeline = 2, .context = 2, .model = "moe", .rows = 6, .steps = 2},
+      {.name = "deepseek_ep2_tp2_fsdp2", .shard = 2, .tensor = 2, .expert = 2, .model = "deepseek", .rows = 3, .steps = 2},
       {.name = "fsdp2_tp2_pp2", .shard = 2, .tensor = 2, .pipeline = 2, .model = "qwen", .rows = 3},
       {.name = "hsdp2x2_tp2", .replicate = 2, .shard = 2, .tensor = 2, .rows = 3},
       {.name = "tp2_pp2_cp2", .tensor = 2, .pipeline = 2, .context = 2, .schedule = interleaved, .rows = 6},
   };
 }
 
+// Each kind of parallelism alone, and with each other kind.
+std::vector<Row> deepseek_table() {
+  const std::vector<std::pair<std::string, int Row::*>> kinds = {{"ddp", &Row::replicate}, {"fsdp", &Row::shard},
+                                                                 {"tp", &Row::tensor},     {"pp", &Row::pipeline},
+                                                                 {"cp", &Row::context},    {"ep", &Row::expert}};
+  std::vector<Row> rows;
+  for (auto first = kinds.begin(); first != kinds.end(); ++first) {
+    for (auto second = first; second != kinds.end(); ++second) {
+      Row& row = rows.emplace_back(Row{.name = first->first + "_" + second->first, .model = "deepseek", .rows = 3, .steps = 2});
+      row.*first->second = 2;
+      row.*second->second = 2;
+    }
+  }
+  return rows;
+}
+
+INSTANTIATE_TEST_SUITE_P(Deepseek, LayoutTable, testing::ValuesIn(deepseek_table()),
+                         [](const testing::TestParamInfo<Row>& row) { return row.param.name; });
 INSTANTIATE_TEST_SUITE_P(Layouts, LayoutTable, testing::ValuesIn(layout_table()),
                          [](const testing::TestParamInfo<Row>& row) { return row.param.name; });
 
