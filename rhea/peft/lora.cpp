@@ -24,17 +24,34 @@ namespace {
 constexpr std::string_view kDown = ".lora_A", kUp = ".lora_B", kMagnitude = ".lora_magnitude";
 
 // Hugging Face module names, and the layers that they stand for.
-constexpr std::pair<std::string_view, std::string_view> kTargetAliases[] = {
-    {"self_attn.q_proj", "attention.wq"},           {"self_attn.k_proj", "attention.wk"},
-    {"self_attn.v_proj", "attention.wv"},           {"self_attn.o_proj", "attention.wo"},
-    {"self_attn.qkv_proj", "attention.wq"},         {"self_attn.qkv_proj", "attention.wk"},
-    {"self_attn.qkv_proj", "attention.wv"},         {"mlp.gate_proj", "feed_forward.w1"},
-    {"mlp.down_proj", "feed_forward.w2"},           {"mlp.up_proj", "feed_forward.w3"},
-    {"mlp.gate_up_proj", "feed_forward.w1"},        {"mlp.gate_up_proj", "feed_forward.w3"},
-    {"self_attn.out_proj", "attention.wo"},         {"conv.in_proj", "short_conv.in_proj"},
-    {"conv.out_proj", "short_conv.out_proj"},       {"shared_mlp.input_linear", "feed_forward.w1"},
-    {"shared_mlp.input_linear", "feed_forward.w3"}, {"shared_mlp.output_linear", "feed_forward.w2"},
-    {"per_layer_input_gate", "per_layer.gate"},     {"per_layer_projection", "per_layer.projection"}};
+constexpr std::pair<std::string_view, std::string_view> kTargetAliases[] = {{"self_attn.q_proj", "attention.wq"},
+                                                                            {"self_attn.k_proj", "attention.wk"},
+                                                                            {"self_attn.v_proj", "attention.wv"},
+                                                                            {"self_attn.o_proj", "attention.wo"},
+                                                                            {"self_attn.qkv_proj", "attention.wq"},
+                                                                            {"self_attn.qkv_proj", "attention.wk"},
+                                                                            {"self_attn.qkv_proj", "attention.wv"},
+                                                                            {"mlp.gate_proj", "feed_forward.w1"},
+                                                                            {"mlp.down_proj", "feed_forward.w2"},
+                                                                            {"mlp.up_proj", "feed_forward.w3"},
+                                                                            {"mlp.gate_up_proj", "feed_forward.w1"},
+                                                                            {"mlp.gate_up_proj", "feed_forward.w3"},
+                                                                            {"self_attn.out_proj", "attention.wo"},
+                                                                            {"conv.in_proj", "short_conv.in_proj"},
+                                                                            {"conv.out_proj", "short_conv.out_proj"},
+                                                                            {"shared_mlp.input_linear", "feed_forward.w1"},
+                                                                            {"shared_mlp.input_linear", "feed_forward.w3"},
+                                                                            {"shared_mlp.output_linear", "feed_forward.w2"},
+                                                                            {"per_layer_input_gate", "per_layer.gate"},
+                                                                            {"per_layer_projection", "per_layer.projection"},
+                                                                            {"self_attn.q_proj", "mla.wq"},
+                                                                            {"self_attn.q_a_proj", "mla.wq_a"},
+                                                                            {"self_attn.q_b_proj", "mla.wq_b"},
+                                                                            {"self_attn.kv_a_proj_with_mqa", "mla.wkv_a"},
+                                                                            {"self_attn.kv_b_proj", "mla.wkv_b"},
+                                                                            {"mlp.shared_experts.gate_proj", "moe.shared.w1"},
+                                                                            {"mlp.shared_experts.down_proj", "moe.shared.w2"},
+                                                                            {"mlp.shared_experts.up_proj", "moe.shared.w3"}};
 
 bool is_target(const Linear& linear, const std::string& target) {
   const auto is_named = [&target](const std::string& name) { return name == target || name.ends_with("." + target); };

@@ -34,6 +34,11 @@ ModelTest decoder_with(bool (*test)(const DecoderArgs&)) {
   };
 }
 
+bool is_after_last_layer(std::string_view name, const ModelArgs& args) {
+  const std::int64_t layer = layer_in_name(name, name.starts_with("blk.") ? "blk." : "model.layers.").value_or(0);
+  return layer >= decoder_args(args).layers;
+}
+
 const DecoderArgs& decoder_args(const ModelArgs& args) {
   if (!std::holds_alternative<DecoderArgs>(args)) {
     fail("this model is not a Decoder");

@@ -28,6 +28,25 @@ void set_layer_kinds(DecoderArgs& args, const KindOf& kind_of) {
   args.kinds = std::move(kinds);
 }
 
+// Internal: in a mixture of experts, the first layers may have an MLP.
+inline void set_dense_layers(DecoderArgs& args, std::int64_t count) {
+  const DecoderArgs before = args;
+  set_layer_kinds(args, [&](std::size_t i) {
+    LayerKind kind = before.kind(static_cast<std::int64_t>(i));
+    kind.is_dense = static_cast<std::int64_t>(i) < count;
+    return kind;
+  });
+}
+
+// Internal.
+inline std::int64_t count_dense_layers(const DecoderArgs& args) {
+  std::int64_t count = 0;
+  while (count < args.layers && args.kind(count).is_dense) {
+    ++count;
+  }
+  return count;
+}
+
 // Returns the RoPE of the first layer that has one.
 inline ops::RopeOptions first_rope(const DecoderArgs& args) {
   for (const LayerKind& kind : args.kinds) {

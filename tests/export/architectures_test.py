@@ -1,7 +1,7 @@
 """Takes random models with recurrent layers, experts and other additions through export, LoRA, FSDP, evaluation and serving.
 
 transformers, PEFT and llama.cpp are the oracles. The weights are random, so every tensor and setting changes the logits.
-CI runs two families; the long test runs all.
+CI runs three families; the long test runs all.
 """
 
 import pytest
@@ -20,8 +20,8 @@ torch.set_num_threads(1)
 CHATS = [chat("Write code.", "def f():\n    return 1"), chat("And now?", "Done.", "Be brief.", "0123")] * 4
 TOKENS = [7 + i * 37 % 250 for i in range(45)]
 FULL = ["adapter.kind=none", "optimizer.lr=1e-3", "training.seq_len=128", "training.global_batch_size=2", "metrics.log_freq=1"]
-UNSUPPORTED = dict(lfm2="tensor context", qwen3_5="tensor context", gemma4_large="tensor") | dict.fromkeys(
-    ["gemma4", "mixtral", "olmoe", *(name for name in FAMILIES if name.endswith("_moe"))], "tensor pipeline context"
+UNSUPPORTED = dict(gemma4="tensor pipeline context", gemma4_large="tensor", gemma4_moe="tensor", olmoe="tensor") | dict.fromkeys(
+    ["lfm2", "lfm2_moe", "qwen3_5", "qwen3_5_moe"], "tensor context"
 )
 # fp32 sums in another order. llama.cpp also reads GELU from a table in fp16.
 TOLERANCE, GELU_TOLERANCE = 2e-4, 2e-2
@@ -78,7 +78,12 @@ def check_lora(family, folder):
         expected = logprobs(load(folder / in_transformers, run / "adapter"))
         require((expected - logprobs(load(folder / "base"))).abs().max() > 0.1, "the adapter changes nothing")
         require_close(served_logprobs(run / "adapter"), of_tokens(expected), f"rhea serve of the adapter on {base}")
-        check_llama_cpp(family, folder / "base.gguf", expected, f"the adapter on {base} in llama.cpp", run / "adapter.gguf")
+        if family.architecture == "deepseek2":  # llama.cpp would ignore most of this adapter
+            require(not (run / "adapter.gguf").exists(), "there is an adapter on latent attention")
+            export(run, run / "merged.gguf")
+            check_llama_cpp(family, run / "merged.gguf", expected, f"the merged adapter on {base} in llama.cpp")
+        else:
+            check_llama_cpp(family, folder / "base.gguf", expected, f"the adapter on {base} in llama.cpp", run / "adapter.gguf")
 
 
 def check_quantized(folder):
@@ -136,6 +141,6 @@ def check_family(family, folder):
 ARCHITECTURES = [name for name, family in FAMILIES.items() if family.weights]
 
 
-@pytest.mark.parametrize("name", ARCHITECTURES if LONG else ["qwen3_5", "mixtral"])
+@pytest.mark.parametrize("name", ARCHITECTURES if LONG else ["qwen3_5", "mixtral", "deepseek_v3"])
 def test_architecture(tmp_path, name):
     check_family(FAMILIES[name], tmp_path / name)

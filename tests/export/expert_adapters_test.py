@@ -4,7 +4,16 @@ import json
 
 import pytest
 import torch
-from architectures_test import CHATS, check_llama_cpp, load, logprobs, of_tokens, require_close, require_same_steps, served_logprobs
+from architectures_test import (
+    CHATS,
+    check_llama_cpp,
+    load,
+    logprobs,
+    of_tokens,
+    require_close,
+    require_same_steps,
+    served_logprobs,
+)
 from common import ONE_THREAD, export, finetune, rhea
 from experts_test import rewrite_as_published
 from peft import LoraConfig, PeftModel, get_peft_model
@@ -14,7 +23,14 @@ from tiny_models import FAMILIES, write_model
 
 pytestmark = pytest.mark.scalable
 
-MIXTURES = ["mixtral", "olmoe", *(name for name in FAMILIES if name.endswith("_moe"))]
+MIXTURES = [
+    "mixtral",
+    "olmoe",
+    "deepseek_v2",
+    "deepseek_v3",
+    "glm4_moe_lite",
+    *(name for name in FAMILIES if name.endswith("_moe")),
+]
 EXPERTS = "adapter.targets=all-linear,experts"
 STEPS = ["training.seq_len=128", "training.global_batch_size=2", "metrics.log_freq=1"]
 
@@ -34,7 +50,8 @@ def without_expert_adapters(model):
 @pytest.mark.parametrize("name", MIXTURES if LONG else ["granite_moe", "gemma4_moe", "mixtral"])
 def test_other_programs_apply_the_adapter(tmp_path, name):
     base, run = base_of(name, tmp_path), tmp_path / "run"
-    finetune(base, CHATS, run, EXPERTS, steps=3)
+    is_latent = FAMILIES[name].architecture == "deepseek2"  # llama.cpp adapts only the output of latent attention
+    finetune(base, CHATS, run, "adapter.targets=o_proj,up_proj,experts" if is_latent else EXPERTS, steps=3)
     expected = logprobs(load(base, run / "adapter"))
     assert (expected - logprobs(without_expert_adapters(load(base, run / "adapter")))).abs().max() > 0.1
     require_close(served_logprobs(run / "adapter"), of_tokens(expected), "the adapter")
@@ -105,13 +122,16 @@ def test_adapters_of_peft_load_and_train_further(tmp_path, name, options):
 
 def save_adapter(folder, base, matrices, **config):
     folder.mkdir()
-    save_file({f"base_model.model.{name}.weight": values for name, values in matrices.items()}, folder / "adapter_model.safetensors")
+    save_file(
+        {f"base_model.model.{name}.weight": values for name, values in matrices.items()}, folder / "adapter_model.safetensors"
+    )
     config |= dict(peft_type="LORA", r=2, lora_alpha=3, base_model_name_or_path=str(base))
     (folder / "adapter_config.json").write_text(json.dumps(config))
 
 
 @pytest.mark.parametrize(
-    ("name", "block", "modules"), [("qwen3_moe", "mlp", "gate_proj up_proj down_proj"), ("mixtral", "block_sparse_moe", "w1 w3 w2")]
+    ("name", "block", "modules"),
+    [("qwen3_moe", "mlp", "gate_proj up_proj down_proj"), ("mixtral", "block_sparse_moe", "w1 w3 w2")],
 )
 def test_an_adapter_for_transformers_4_has_modules_per_expert(tmp_path, name, block, modules):
     """The oracle adds each product to the tensor of that name. One expert lacks a matrix, and one has another alpha and rank."""

@@ -268,6 +268,7 @@ FAMILIES |= {
     "gemma4_moe": like("gemma3", "gemma4", "gemma4_moe", **GEMMA4),
 }
 FAMILIES |= {"qwen3_5_moe": like("qwen3_5", "qwen35moe", "qwen3_5_moe"), "lfm2_moe": like("lfm2", "lfm2moe", "lfm2_moe")}
+FAMILIES |= {name: like("qwen3", "deepseek2", name) for name in ("deepseek_v2", "deepseek_v3", "glm4_moe_lite")}
 
 
 def gpt2_shapes(vocab_size):

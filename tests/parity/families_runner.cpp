@@ -4,12 +4,16 @@
 //
 // FOLDER is a Hugging Face folder with inputs.safetensors: tokens, starts and labels, each [batch, seq]. Writes
 // outputs.safetensors, the model as saved/ and (with Rhea's own config.json) written/, and each way of computing its gradients as
-// a model of that name.
+// a model of that name. balanced/ has the routers' biases after some steps, if it has such biases.
 #include "rhea/checkpoint/safetensors.h"
 #include "rhea/core/error.h"
+#include "rhea/distributed/process_group.h"
 #include "rhea/inference/engine.h"
 #include "rhea/inference/generate.h"
+#include "rhea/optim/optimizer.h"
 #include "rhea/pretrained/adapter.h"
+#include "rhea/train/gradients.h"
+#include "rhea/train/mixed_precision.h"
 
 #include <ATen/ops/cat.h>
 #include <ATen/ops/tensor.h>
@@ -86,6 +90,29 @@ void save_gradients(const std::filesystem::path& folder, const Pretrained& sourc
   save_pretrained(folder / how.name, *model, source, at::kFloat);
 }
 
+// Takes steps that change only the routers' biases. Each row is a microbatch, and every layer is recomputed.
+void save_balanced(const std::filesystem::path& folder, Pretrained source, const SafetensorsFile& inputs) {
+  constexpr int kSteps = 6;
+  std::get<DecoderArgs>(source.args).moe.balances_by_bias = true;
+  const auto model = load_model(source, at::kFloat, at::kCPU, 0);
+  train_weights(*model);
+  model->set_recompute_every(1);
+  std::vector<Microbatch> microbatches(inputs.load("tokens").size(0));
+  for (std::int64_t row = 0; row < std::ssize(microbatches); ++row) {
+    microbatches[row].inputs.tokens = inputs.load("tokens").narrow(0, row, 1);
+    microbatches[row].labels = inputs.load("labels").narrow(0, row, 1);
+    microbatches[row].valid_labels = microbatches[row].labels.ne(-100).sum().item<std::int64_t>();
+  }
+  const auto alone = single_rank_group();
+  MixedPrecision precision("float32", *model, at::kCPU);
+  const auto optimizer = build_optimizer(OptimizerOptions{.expert_bias_rate = 0.05}, trained_parameters(*model));
+  for (int step = 0; step < kSteps; ++step) {
+    compute_gradients(*model, microbatches, Layout(*alone), precision, cross_entropy);
+    optimizer->step(/*lr=*/0);
+  }
+  save_pretrained(folder / "balanced", *model, source, at::kFloat);
+}
+
 void run(const std::filesystem::path& folder) {
   const SafetensorsFile inputs(folder / "inputs.safetensors");
   const Pretrained source = open_pretrained(folder.string());
@@ -95,6 +122,9 @@ void run(const std::filesystem::path& folder) {
                               Backward{.name = "shared", .shares_prefixes = true}, Backward{.name = "fp64", .dtype = at::kDouble},
                               Backward{.name = "bf16", .dtype = at::kBFloat16}}) {
     save_gradients(folder, source, inputs, how);
+  }
+  if (std::get<DecoderArgs>(source.args).moe.has_choice_bias) {
+    save_balanced(folder, source, inputs);
   }
   const c10::NoGradGuard no_grad;
   const at::Tensor tokens = inputs.load("tokens");

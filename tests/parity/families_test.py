@@ -26,6 +26,10 @@ CASES = {name: (name, {}) for name in MODELS} | {
     "balanced": ("qwen3_moe", dict(router_aux_loss_coef=0.5)),
     "idle_experts": ("olmoe", dict(num_experts=128, num_experts_per_tok=1, num_hidden_layers=1, intermediate_size=8)),
     "scaled_router": ("lfm2_moe", dict(norm_topk_prob=False, routed_scaling_factor=2.5, use_expert_bias=False)),
+    "deepseek_v2_groups": (
+        "deepseek_v2",
+        dict(topk_method="group_limited_greedy", n_group=4, topk_group=2, routed_scaling_factor=2.0),
+    ),
     "qwen3_5_multimodal": ("qwen3_5", {}),
     "qwen3_5_moe_multimodal": ("qwen3_5_moe", {}),
     **{f"{name}_fused": (name, {}) for name in ("mixtral", "granite_moe", "qwen3_5_moe", "lfm2_moe")},
@@ -132,7 +136,8 @@ def distance(found, expected):
 def check_gradients(folder):
     expected = load_file(folder / "expected/model.safetensors")
     expected.pop("model.layers.3.layer_scalar", None)  # the final norm cancels it, so its gradient is rounding noise
-    expected |= {name: wanted * 0 for name, wanted in expected.items() if name.endswith("expert_bias")}  # it has no gradient
+    choice_biases = ("expert_bias", "correction_bias")  # they have no gradient
+    expected |= {name: wanted * 0 for name, wanted in expected.items() if name.endswith(choice_biases)}
     for way, tolerance in GRADIENT_TOLERANCES.items():
         found = load_file(folder / way / "model.safetensors")
         errors = {name: distance(found[name], wanted) for name, wanted in expected.items()}

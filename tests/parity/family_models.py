@@ -45,7 +45,40 @@ GEMMA4 = dict(
     sliding_window=12,
     final_logit_softcapping=5.0,
 )
+LATENT = dict(
+    num_hidden_layers=3,
+    num_key_value_heads=4,
+    kv_lora_rank=32,
+    q_lora_rank=64,
+    qk_rope_head_dim=16,
+    qk_nope_head_dim=32,
+    v_head_dim=32,
+    n_routed_experts=16,
+    num_experts_per_tok=3,
+    moe_intermediate_size=32,
+)
+DEEPSEEK_YARN = dict(rope_type="yarn", rope_theta=1e4, factor=40.0, original_max_position_embeddings=32)
 MODELS = {
+    "deepseek_v2": (
+        "deepseek_v2",
+        dict(
+            LATENT,
+            q_lora_rank=None,
+            first_k_dense_replace=1,
+            rope_parameters=dict(DEEPSEEK_YARN, mscale=0.707, mscale_all_dim=0.707),
+        ),
+    ),
+    "deepseek_v3": (
+        "deepseek_v3",
+        dict(
+            LATENT,
+            first_k_dense_replace=1,
+            n_group=4,
+            topk_group=2,
+            rope_parameters=dict(DEEPSEEK_YARN, mscale=1.0, mscale_all_dim=1.0),
+        ),
+    ),
+    "glm4_moe_lite": ("glm4_moe_lite", dict(LATENT, v_head_dim=48)),
     "granite": ("granite", MULTIPLIERS),
     "granite4": (
         "granitemoehybrid",

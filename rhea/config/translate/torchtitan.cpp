@@ -24,9 +24,10 @@ void translate_titan_model(Translation& t) {
     t.needs_edit(fmt::format("model.norm_type = {}: these models have RMSNorm. For another norm, edit rhea cp llama", norm));
   }
   const std::string name = t.take("model.name", "llama3");
-  if (name != "llama3" && name != "qwen3") {
+  if (name != "llama3" && name != "qwen3" && name != "deepseek_v3") {
     t.needs_edit(fmt::format(
-        "model.name = {}: Rhea has torchtitan's llama3 and qwen3. model.config takes the families of docs/models.md", name));
+        "model.name = {}: Rhea has torchtitan's llama3, qwen3 and deepseek_v3. model.config takes the families of docs/models.md",
+        name));
   }
   t.set("model.name", name);
   const std::string flavor = t.take("model.flavor", "debugmodel");
@@ -35,6 +36,9 @@ void translate_titan_model(Translation& t) {
   t.set_value("model.document_mask", masked != std::string::npos);
   if (flavor.ends_with("_moe") || flavor.find("B-A") != std::string::npos) {
     t.differs("Rhea balances the experts with an auxiliary loss instead of a bias of the router");
+  }
+  if (name == "deepseek_v3") {
+    t.differs("Rhea's DeepSeek-V3 has a normalized sigmoid router in every size, as in torchtitan 0.5");
   }
   t.carry("model.tokenizer_path", "tokenizer.path", t.take("model.hf_assets_path", "./tests/assets/tokenizer"));
 }

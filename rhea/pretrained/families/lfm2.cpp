@@ -135,20 +135,7 @@ TensorNames gguf_lfm2_names() {
 void set_lfm2_router(DecoderArgs& args, std::int64_t dense_layers) {
   args.moe.score = RouterScore::kSigmoid;
   args.moe.normalize_eps = 1e-6;
-  const DecoderArgs before = args;
-  set_layer_kinds(args, [&](std::size_t i) {
-    LayerKind kind = before.kind(static_cast<std::int64_t>(i));
-    kind.is_dense = static_cast<std::int64_t>(i) < dense_layers;
-    return kind;
-  });
-}
-
-std::int64_t count_dense_layers(const DecoderArgs& args) {
-  std::int64_t count = 0;
-  while (count < args.layers && args.kind(count).is_dense) {
-    ++count;
-  }
-  return count;
+  set_dense_layers(args, dense_layers);
 }
 
 void read_lfm2_moe(DecoderConfig& config) {

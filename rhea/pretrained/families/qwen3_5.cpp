@@ -103,12 +103,7 @@ void read_gguf_qwen35(GgufKeys& keys, DecoderArgs& args) {
   const GgufValue* listed = keys.find("attention.recurrent_layers");
   const std::vector<bool> is_listed = listed == nullptr ? std::vector<bool>() : layer_flags(*listed, args.layers);
   const auto interval = static_cast<std::size_t>(keys.count("full_attention_interval", 4));
-  // The last blocks may be for multi-token prediction, which generation does not need.
-  if (const std::int64_t extra = keys.count("nextn_predict_layers", 0, 0); extra < args.layers) {
-    args.layers -= extra;
-  } else {
-    keys.required("nextn_predict_layers").refuse("expected fewer than the {} blocks", args.layers);
-  }
+  drop_prediction_blocks(keys, args);
   const LayerKind attention = args.kinds[0], linear{.rope = std::nullopt, .mixer = Mixer::kDeltaNet};
   set_layer_kinds(
       args, [&](std::size_t i) { return (listed != nullptr ? is_listed[i] : (i + 1) % interval != 0) ? linear : attention; });
@@ -183,11 +178,6 @@ void add_qwen35moe(const ArchitectureWriter& out, const DecoderArgs& args) {
 
 bool is_qwen3_5_encoder(std::string_view name, const ModelArgs& /*args*/) {
   return name.starts_with("model.visual.");
-}
-
-// Multi-token prediction has blocks after the layers.
-bool is_after_last_layer(std::string_view name, const ModelArgs& args) {
-  return layer_in_name(name, "blk.").value_or(0) >= decoder_args(args).layers;
 }
 
 }  // namespace

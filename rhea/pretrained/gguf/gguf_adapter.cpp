@@ -86,6 +86,11 @@ std::vector<AdapterModule> gguf_modules(const Model& model, const Pretrained& so
   return modules;
 }
 
+bool has_latent_adapter(const Model& model) {
+  const auto is_adapted = [](const Linear& linear) { return linear.addition && linear.name.find(".mla.") != std::string::npos; };
+  return std::ranges::any_of(model.linears(), is_adapted);
+}
+
 std::string bytes_of(const at::Tensor& matrix) {
   const at::Tensor values = matrix.contiguous();
   return {static_cast<const char*>(values.const_data_ptr()), values.nbytes()};
@@ -101,6 +106,9 @@ void save_gguf_adapter(const std::filesystem::path& path, const Model& model, co
   }
   if (modules.front().magnitude.defined()) {
     fail("a GGUF adapter cannot hold DoRA's magnitudes. `rhea export` merges the adapter into a GGUF model");
+  }
+  if (has_latent_adapter(model)) {
+    fail("llama.cpp ignores adapters on latent attention. `rhea export` merges the adapter into a GGUF model");
   }
   // The file has one alpha for all, and llama.cpp scales each matrix by alpha / rank.
   const double alpha = modules.front().scale * static_cast<double>(modules.front().down.size(-2));

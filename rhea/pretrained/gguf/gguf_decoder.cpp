@@ -35,7 +35,9 @@ DecoderArgs read_decoder(GgufKeys& keys, const GgufDecoderOptions& options) {
   }
   args.head_dim = keys.count("attention.key_length", std::max<std::int64_t>(args.dim / args.heads, 1));
   args.norm_eps = keys.positive("attention.layer_norm_rms_epsilon", options.norm_eps);
-  keys.expect("attention.value_length", static_cast<double>(args.head_dim));
+  if (!options.has_latent_attention) {
+    keys.expect("attention.value_length", static_cast<double>(args.head_dim));
+  }
   args.tied = !tensors.contains("output.weight");
   args.qkv_bias = tensors.contains("blk.0.attn_q.bias") || tensors.contains("blk.0.attn_qkv.bias");
   args.attention_out_bias = tensors.contains("blk.0.attn_output.bias");
@@ -118,6 +120,14 @@ void add_experts(const ArchitectureWriter& out, const DecoderArgs& args) {
   out.count("expert_count", args.moe.experts);
   out.count("expert_used_count", args.moe.top_k);
   out.count("expert_feed_forward_length", args.expert_dim_of(args.kinds.front()));
+}
+
+void drop_prediction_blocks(GgufKeys& keys, DecoderArgs& args) {
+  if (const std::int64_t extra = keys.count("nextn_predict_layers", 0, 0); extra < args.layers) {
+    args.layers -= extra;
+  } else {
+    keys.required("nextn_predict_layers").refuse("expected fewer than the {} blocks", args.layers);
+  }
 }
 
 void ignore_encoders(GgufKeys& keys) {

@@ -15,6 +15,7 @@ namespace rhea {
 struct GgufDecoderOptions {
   bool has_sizes_per_layer = false;     // key-value heads and MLP widths may differ; DecoderArgs get those of the first layer
   std::optional<double> norm_eps = {};  // where the file has none; unset: that is an error
+  bool has_latent_attention = false;    // values need not be as long as keys
 };
 
 // Returns a reader of what all decoders have: sizes, biases, and one kind of layer with the file's RoPE. `read` completes that.
@@ -40,6 +41,9 @@ void read_gguf_windows(GgufKeys& keys, DecoderArgs& args, std::int64_t period, c
 void read_gguf_experts(GgufKeys& keys, DecoderArgs& args, bool normalize);
 void read_gguf_experts_beside_mlps(GgufKeys& keys, DecoderArgs& args);  // normalized, and with a width of their own
 void add_experts(const ArchitectureWriter& out, const DecoderArgs& args);
+
+// Internal: the last blocks may be for multi-token prediction, which generation does not need.
+void drop_prediction_blocks(GgufKeys& keys, DecoderArgs& args);
 
 // Accepts the image and audio encoders that Ollama keeps in the same file.
 void ignore_encoders(GgufKeys& keys);

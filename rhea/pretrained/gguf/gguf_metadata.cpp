@@ -76,6 +76,20 @@ void add_per_layer(const ArchitectureWriter& out, std::string_view key, const De
   }
 }
 
+// Of latent attention, llama.cpp caches the latent vector as one head.
+void add_cached_heads(const ArchitectureWriter& out, const DecoderArgs& args) {
+  if (args.latent.kv_rank > 0) {
+    out.count("attention.head_count_kv", 1);
+    out.count("attention.key_length", args.latent.kv_rank + first_rope(args).rotated);
+    out.count("attention.value_length", args.latent.kv_rank);
+    return;
+  }
+  add_per_layer(out, "attention.head_count_kv", args,
+                [&](const LayerKind& kind) { return kind.mixer == Mixer::kShortConv ? 0 : args.kv_heads_of(kind); });
+  out.count("attention.key_length", args.head_dim_of(main_kind(args)));
+  out.count("attention.value_length", args.head_dim_of(main_kind(args)));
+}
+
 // With numbers as a file keeps them, and each rule in the one form in which it is read.
 DecoderArgs as_stored(DecoderArgs args) {
   const auto round = [](double& x) { x = static_cast<float>(x); };
@@ -114,6 +128,8 @@ DecoderArgs as_stored(DecoderArgs args) {
   args.depth_init = true;
   args.delta_net.tiled = false;
   args.moe.balance_coefficient = 0;
+  args.moe.balances_by_bias = false;
+  round(args.moe.scale);
   return args;
 }
 
@@ -149,11 +165,8 @@ void add_decoder_settings(const ArchitectureWriter& out, const DecoderArgs& args
   out.count("block_count", args.layers);
   add_per_layer(out, "feed_forward_length", args, [&](const LayerKind& kind) { return args.hidden_dim_of(kind); });
   out.count("attention.head_count", args.heads);
-  add_per_layer(out, "attention.head_count_kv", args,
-                [&](const LayerKind& kind) { return kind.mixer == Mixer::kShortConv ? 0 : args.kv_heads_of(kind); });
+  add_cached_heads(out, args);
   const std::int64_t head_dim = args.head_dim_of(main_kind(args));
-  out.count("attention.key_length", head_dim);
-  out.count("attention.value_length", head_dim);
   out.add("attention.layer_norm_rms_epsilon", args.norm_eps);
   if (const std::int64_t window = largest_window(args); window > 0) {
     out.count("attention.sliding_window", window);

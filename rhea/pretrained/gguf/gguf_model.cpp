@@ -2,6 +2,7 @@
 
 #include "rhea/core/gguf.h"
 #include "rhea/pretrained/gguf/gguf_family.h"
+#include "rhea/pretrained/gguf/latent_tensors.h"
 #include "rhea/pretrained/recorded_prompt.h"
 #include "rhea/tokenizers/gguf/gguf_tokenizer.h"
 
@@ -68,6 +69,11 @@ class GgufWeights : public WeightSource {
         add_fused_experts(name, tensor);
         continue;
       }
+      if (std::ranges::any_of(kLatentHalves, [&name = name](std::string_view half) { return name.ends_with(half); })) {
+        const std::string layer = name.substr(0, name.size() - kLatentHalves[0].size());
+        parts_.emplace(names_.ours(layer + "attn_kv_b.weight"), Part{name, &tensor, 0, 0});
+        continue;
+      }
       std::vector<std::pair<std::string, std::int64_t>> parts = {{std::string(name), tensor.shape[0]}};
       if (decoder != nullptr) {
         parts = shares(name, tensor.shape[0], *decoder, names_);
@@ -91,6 +97,9 @@ class GgufWeights : public WeightSource {
 
   ops::Weight load(const std::string& name) const override {
     const auto& [theirs, tensor, first_row, rows, half] = parts_.at(name);
+    if (name.ends_with(kLatentExpansion) && !theirs.ends_with("attn_kv_b.weight")) {
+      return joined_halves(theirs.substr(0, theirs.size() - kLatentHalves[0].size()));
+    }
     const at::ScalarType dtype = dtype_of(tensor->type);
     const bool has_blocks = dtype == at::kByte;
     const std::int64_t row_bytes = static_cast<std::int64_t>(tensor->bytes.size()) / tensor->shape[0];
@@ -131,6 +140,29 @@ class GgufWeights : public WeightSource {
     const std::string layer = name.substr(0, name.find("ffn_gate_up_exps"));
     parts_.emplace(names_.ours(layer + "ffn_gate_exps.weight"), Part{name, &tensor, 0, tensor.shape[0], 0});
     parts_.emplace(names_.ours(layer + "ffn_up_exps.weight"), Part{name, &tensor, 0, tensor.shape[0], 1});
+  }
+
+  at::Tensor unquantized(const std::string& name) const {
+    if (!file_->tensors().contains(name)) {
+      fail("{}: tensor {} is missing", file_->name(), name);
+    }
+    const GgufTensor& tensor = file_->tensors().at(name);
+    if (const at::ScalarType dtype = dtype_of(tensor.type); dtype != at::kByte) {
+      return view(tensor.bytes.data(), tensor.shape, dtype);
+    }
+    const GgmlBlock block = ggml_block(tensor.type);
+    const auto row_bytes = static_cast<std::int64_t>(tensor.shape.back() / block.elements * block.bytes);
+    const at::Tensor rows = view(tensor.bytes.data(), {std::ssize(tensor.bytes) / row_bytes, row_bytes}, at::kByte);
+    return ops::Weight(rows, tensor.type).unpacked(at::kFloat).view(tensor.shape);
+  }
+
+  at::Tensor joined_halves(const std::string& layer) const {
+    at::Tensor matrix = join_latent_expansion(unquantized(layer + std::string(kLatentHalves[0])),
+                                              unquantized(layer + std::string(kLatentHalves[1])));
+    if (!matrix.defined()) {
+      fail("{}: the shapes of {}{} and {} do not fit together", file_->name(), layer, kLatentHalves[0], kLatentHalves[1]);
+    }
+    return matrix;
   }
 
   // The mapped file itself, or a copy where it is not aligned.

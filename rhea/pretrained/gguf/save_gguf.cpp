@@ -9,6 +9,7 @@
 #include "rhea/pretrained/gguf/gguf_family.h"
 #include "rhea/pretrained/gguf/gguf_metadata.h"
 #include "rhea/pretrained/gguf/gguf_model.h"
+#include "rhea/pretrained/gguf/latent_tensors.h"
 #include "rhea/pretrained/gguf/tensor_types.h"
 #include "rhea/pretrained/gguf/value_head_order.h"
 #include "rhea/pretrained/hf/hf_folder.h"
@@ -24,6 +25,7 @@
 #include <ATen/ops/zeros.h>
 #include <c10/core/GradMode.h>
 
+#include <ATen/ops/empty.h>
 #include <sys/mman.h>
 
 #include <cstdio>
@@ -112,6 +114,19 @@ GgufTarget target_of(const Model& model, const Parameter& parameter, const Model
   return target;
 }
 
+void add_latent_halves(std::vector<GgufTarget>& targets, const Model& model, const Parameter& parameter, const DecoderArgs& args,
+                       GgmlType type) {
+  const auto shapes = split_latent_expansion(at::empty(parameter.shape, at::kMeta), args);
+  for (std::size_t half = 0; half < shapes.size(); ++half) {
+    const auto bytes = [&model, &parameter, &args, half, type] {
+      const at::Tensor values = values_of(parameter, merged_parameter(model, parameter, at::kFloat));
+      return ops::quantize(split_latent_expansion(values, args).at(half).contiguous().flatten(0, 1), type);
+    };
+    const std::string name = fmt::format("blk.{}.{}", model.unit_of(parameter) - 1, kLatentHalves.at(half));
+    targets.push_back({name, shapes.at(half).sizes().vec(), type, bytes});
+  }
+}
+
 std::vector<GgufTarget> targets_of(const Model& model, const ModelArgs& args, const GgufFormat& format,
                                    const TensorTypes& types) {
   std::vector<GgufTarget> targets;
@@ -119,8 +134,12 @@ std::vector<GgufTarget> targets_of(const Model& model, const ModelArgs& args, co
     if (is_adapter_parameter(parameter)) {
       continue;
     }
-    const auto type = types.find(parameter.name);
-    targets.push_back(target_of(model, parameter, args, format, type != types.end() ? type->second : GgmlType::kF32));
+    const GgmlType type = types.contains(parameter.name) ? types.at(parameter.name) : GgmlType::kF32;
+    if (parameter.name.ends_with(kLatentExpansion)) {
+      add_latent_halves(targets, model, parameter, decoder_args(args), type);
+    } else {
+      targets.push_back(target_of(model, parameter, args, format, type));
+    }
   }
   targets = fused(std::move(targets));
   if (const auto* decoder = std::get_if<DecoderArgs>(&args)) {

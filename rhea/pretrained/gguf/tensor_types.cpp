@@ -2,6 +2,7 @@
 
 #include "rhea/core/error.h"
 #include "rhea/pretrained/gguf/gguf_family.h"
+#include "rhea/pretrained/gguf/latent_tensors.h"
 #include "rhea/pretrained/gguf/value_head_order.h"
 #include "rhea/pretrained/long_rope.h"
 
@@ -117,7 +118,7 @@ std::int64_t contiguous_columns(const Parameter& parameter, const ModelArgs& arg
   if (decoder != nullptr && value_head_order(parameter.name, decoder->delta_net, /*to_tiled=*/true).dim == 1) {
     return decoder->delta_net.value_dim;
   }
-  return parameter.shape.back();
+  return parameter.name.ends_with(kLatentExpansion) ? 1 : parameter.shape.back();  // half of it is transposed
 }
 
 // Vectors, learned positions, convolutions and routers.

@@ -14,7 +14,7 @@ namespace {
 constexpr std::array<std::pair<std::string_view, std::string_view>, 6> kMissing = {{
     {"gpt_oss", "attention sinks"},
     {"llama4", "chunked attention"},
-    {"deepseek", "latent attention"},
+    {"deepseek_v32", "sparse attention"},
     {"gemma2", "a soft cap on attention scores"},
     {"gemma3n", "several residual streams"},
     {"mamba", "state space layers"},
