@@ -85,7 +85,7 @@ void add_regexes(const JsonView& stage, std::vector<std::string_view>& regexes) 
 
 // Tells whether the merges make each token out of its own text. Looking a word up first then gives the same ids.
 bool merges_reach_all_tokens(const JsonView& top, const Tokenizer& tokenizer) {
-  const auto model = read_bpe(top["model"], /*takes_bytes=*/false);
+  const auto model = read_bpe_merges(top["model"]);
   WordCache cache;
   std::vector<std::int32_t> ids;
   for (std::int32_t id = 0; id < tokenizer.vocab_size(); ++id) {
@@ -106,7 +106,7 @@ std::string_view splitter_name(const JsonView& top, const Tokenizer& tokenizer) 
   const bool ignores_merges = top["model"].boolean("ignore_merges", false);
   auto found = std::ranges::find_if(
       splitters(), [&](const Splitter& each) { return each.regexes == regexes && each.ignores_merges == ignores_merges; });
-  if (found == splitters().end() && !ignores_merges && merges_reach_all_tokens(top, tokenizer)) {
+  if (found == splitters().end() && merges_reach_all_tokens(top, tokenizer)) {
     found = std::ranges::find(splitters(), regexes, &Splitter::regexes);
   }
   if (found == splitters().end()) {

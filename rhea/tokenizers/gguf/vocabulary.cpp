@@ -17,7 +17,7 @@ namespace {
 // Tokens that end an answer, whatever the metadata says of them: llama.cpp's list for the families that Rhea runs.
 constexpr std::string_view kEndTokens[] = {"<|eot_id|>",         "<|eom_id|>", "<|im_end|>", "<|end|>",         "<end_of_turn>",
                                            "<|endoftext|>",      "</s>",       "<EOT>",      "<|end_of_text|>", "<eos>",
-                                           "<end_of_utterance>", "<|eot|>"};
+                                           "<end_of_utterance>", "<|eot|>",    "<|return|>", "<|call|>"};
 
 bool ends_answers(std::string_view token) {
   return std::find(std::begin(kEndTokens), std::end(kEndTokens), token) != std::end(kEndTokens);
@@ -118,6 +118,10 @@ std::vector<std::int32_t> end_tokens_of(const GgufFile& file) {
     if (ends_answers(vocabulary.tokens[id])) {
       ends.insert(static_cast<std::int32_t>(id));
     }
+  }
+  const auto has = [&vocabulary](std::string_view token) { return std::ranges::count(vocabulary.tokens, token) > 0; };
+  if (has("<|return|>") && has("<|call|>")) {  // gpt-oss ends its thoughts with <|end|>, and goes on
+    std::erase_if(ends, [&vocabulary](std::int32_t id) { return vocabulary.tokens[id] == "<|end|>"; });
   }
   return {ends.begin(), ends.end()};
 }

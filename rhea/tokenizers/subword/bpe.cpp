@@ -30,13 +30,14 @@ bool occurs_in_text(int byte) {
 
 class Bpe : public SubwordModel {
  public:
-  Bpe(const JsonView& model, bool takes_bytes) : SubwordModel(Vocabulary::read_map(model["vocab"])), takes_bytes_(takes_bytes) {
+  Bpe(const JsonView& model, bool takes_bytes, bool ignore_merges)
+      : SubwordModel(Vocabulary::read_map(model["vocab"])), takes_bytes_(takes_bytes) {
     if (model.has("dropout") && model["dropout"].number() != 0) {
       model["dropout"].refuse("is not supported; it must be null: the same text always gives the same ids");
     }
     subword_prefix_ = model.string("continuing_subword_prefix", "");
     word_suffix_ = model.string("end_of_word_suffix", "");
-    ignore_merges_ = model.boolean("ignore_merges", false);
+    ignore_merges_ = ignore_merges;
     fuse_unknown_ = model.boolean("fuse_unk", false);
     unknown_id_ = read_unknown_token(model, vocabulary());
     if (takes_bytes_ && (!subword_prefix_.empty() || !word_suffix_.empty())) {
@@ -172,7 +173,11 @@ class Bpe : public SubwordModel {
 }  // namespace
 
 std::unique_ptr<const SubwordModel> read_bpe(const JsonView& model, bool takes_bytes) {
-  return std::make_unique<Bpe>(model, takes_bytes);
+  return std::make_unique<Bpe>(model, takes_bytes, model.boolean("ignore_merges", false));
+}
+
+std::unique_ptr<const SubwordModel> read_bpe_merges(const JsonView& model) {
+  return std::make_unique<Bpe>(model, /*takes_bytes=*/false, /*ignore_merges=*/false);
 }
 
 std::unique_ptr<const SubwordModel> make_ranked_bpe(const std::string& file, const std::vector<std::string>& tokens) {

@@ -81,6 +81,7 @@ std::unique_ptr<const SubwordModel> read_subword_model(const JsonView& model, bo
 
 // One for each type.
 std::unique_ptr<const SubwordModel> read_bpe(const JsonView& model, bool takes_bytes);
+std::unique_ptr<const SubwordModel> read_bpe_merges(const JsonView& model);  // without regard to "ignore_merges"
 std::unique_ptr<const SubwordModel> read_unigram(const JsonView& model);
 std::unique_ptr<const SubwordModel> read_word_piece(const JsonView& model);
 

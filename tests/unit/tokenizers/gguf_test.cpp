@@ -51,6 +51,14 @@ TEST_F(GgufTokenizer, HasTheIdsOfItsVocabulary) {
   EXPECT_EQ(end_tokens_of(GgufFile(path)), Ids{3});
 }
 
+TEST_F(GgufTokenizer, GptOssGoesOnAfterTheTokenThatEndsPhisTurns) {
+  const auto ends = [this](std::string_view token) {
+    return end_tokens_of(GgufFile(write("gpt-4o", {"a", "<|end|>", token, "<|return|>"}, {1, 3, 3, 3}, {})));
+  };
+  EXPECT_EQ(ends("<|call|>"), (Ids{2, 3}));
+  EXPECT_EQ(ends("<|user|>"), (Ids{1, 3}));
+}
+
 TEST_F(GgufTokenizer, RefusesWhatItDoesNotUnderstand) {
   EXPECT_TRUE(refusal("kimi-k2", {"a", "b", "c", "d"}, {1, 1, 1, 1}, {})
                   .starts_with("tokenizer.ggml.pre: the splitter \"kimi-k2\" is not supported"));
