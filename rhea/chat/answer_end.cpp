@@ -1,5 +1,6 @@
 #include "rhea/chat/answer_end.h"
 
+#include "rhea/chat/harmony.h"
 #include "rhea/chat/messages.h"
 #include "rhea/core/text.h"
 
@@ -24,7 +25,12 @@ AnswerEnd find_answer_end(const ChatTemplate& chat, const Tokenizer& tokenizer,
     return {};
   }
   const std::int32_t first = tokenizer.encode_located(end).front().id;
-  return tokenizer.is_special(first) ? AnswerEnd{.token = first, .text = {}} : AnswerEnd{.token = {}, .text = std::move(end)};
+  if (!tokenizer.is_special(first)) {
+    return {.token = {}, .text = std::move(end)};
+  }
+  // Harmony's earlier answers end in <|end|>, which a fine-tune learns from them. It is no end token, because thoughts end so
+  // too.
+  return {.token = first, .text = std::string(harmony::is_template(chat.source()) ? harmony::kEnd : "")};
 }
 
 }  // namespace rhea

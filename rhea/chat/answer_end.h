@@ -14,7 +14,7 @@ namespace rhea {
 
 struct AnswerEnd {
   std::optional<std::int32_t> token;  // "<|im_end|>"
-  std::string text;                   // the same where the tokenizer has no token for it; both empty: answers just end
+  std::string text;  // ends an answer, but not a thought: for want of a token, or beside it; both empty: answers just end
 };
 
 // variables: special_token_variables() and whatever else the template reads.

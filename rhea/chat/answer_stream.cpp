@@ -1,5 +1,6 @@
 #include "rhea/chat/answer_stream.h"
 
+#include "rhea/chat/harmony.h"
 #include "rhea/chat/thought_marks.h"
 #include "rhea/core/text.h"
 
@@ -40,7 +41,7 @@ void AnswerStream::finish() {
   if (place_ == Place::kBegin) {
     place_ = Place::kAnswer;
   }
-  if (place_ != Place::kEnd && place_ != Place::kAfterThought) {
+  if (place_ == Place::kThought || place_ == Place::kThoughtMessage || place_ == Place::kAnswer) {
     show(held_.size());
   }
 }
@@ -54,7 +55,7 @@ void AnswerStream::show(std::size_t bytes) {
   if (place_ == Place::kAnswer) {
     answer_ += text;
   }
-  show_(text, place_ == Place::kThought);
+  show_(text, place_ != Place::kAnswer);
 }
 
 // True once the mark was there: it is gone, and held_ is what follows it.
@@ -69,24 +70,61 @@ bool AnswerStream::show_until(std::string_view mark) {
   return true;
 }
 
-// Returns whether there is more to look at, now in another place.
-bool AnswerStream::advance() {
+bool AnswerStream::read_opening() {
   const std::size_t first = std::min(held_.find_first_not_of(kSpaces), held_.size());
   const std::string_view rest = std::string_view(held_).substr(first);
-  switch (place_) {
-    case Place::kBegin:
-      for (const ThoughtMarks& marks : kThoughtMarks) {
-        if (rest.starts_with(marks.open)) {
-          held_.erase(0, first + marks.open.size());
-          place_ = Place::kThought;
-          return true;
-        }
-        if (marks.open.starts_with(rest)) {  // nothing but spaces too
-          return false;
-        }
-      }
-      place_ = Place::kAnswer;
+  for (const ThoughtMarks& marks : kThoughtMarks) {
+    if (rest.starts_with(marks.open)) {
+      held_.erase(0, first + marks.open.size());
+      place_ = Place::kThought;
       return true;
+    }
+    if (marks.open.starts_with(rest)) {  // nothing but spaces too
+      return false;
+    }
+  }
+  if (harmony::is_response(rest)) {
+    place_ = Place::kFirstHeader;
+    return true;
+  }
+  if (std::ranges::any_of(harmony::kOpenings, [rest](std::string_view opening) { return opening.starts_with(rest); })) {
+    return false;
+  }
+  place_ = Place::kAnswer;
+  return true;
+}
+
+bool AnswerStream::read_header() {
+  const std::optional<harmony::Header> header = harmony::read_header(held_);
+  if (!header) {
+    return false;
+  }
+  switch (header->kind) {
+    case harmony::Kind::kThought:
+      held_.replace(0, header->size, place_ == Place::kNextHeader ? "\n\n" : "");
+      place_ = Place::kThoughtMessage;
+      return true;
+    case harmony::Kind::kAnswer: held_.erase(0, header->size); break;
+    case harmony::Kind::kToolCall:  // readers of calls look for this mark, which the prompt may have written
+      held_.insert(0, held_.starts_with(harmony::kStart) ? "" : harmony::kStart);
+      break;
+  }
+  place_ = Place::kAnswer;
+  return true;
+}
+
+// Returns whether there is more to look at, now in another place.
+bool AnswerStream::advance() {
+  switch (place_) {
+    case Place::kBegin: return read_opening();
+    case Place::kFirstHeader:
+    case Place::kNextHeader: return read_header();
+    case Place::kThoughtMessage:
+      if (show_until(harmony::kEnd)) {
+        place_ = Place::kNextHeader;
+        return true;
+      }
+      return false;
     case Place::kThought:
       if (show_until(next_closing_mark(held_))) {
         place_ = Place::kAfterThought;
@@ -94,7 +132,7 @@ bool AnswerStream::advance() {
       }
       return false;
     case Place::kAfterThought:
-      held_.erase(0, first);
+      held_.erase(0, held_.find_first_not_of(kSpaces));
       if (held_.empty()) {
         return false;
       }
@@ -110,6 +148,14 @@ bool AnswerStream::advance() {
     case Place::kEnd: return false;
   }
   return false;
+}
+
+std::string thoughts_of(std::string_view response) {
+  std::string thoughts;
+  AnswerStream stream(false, "", [&thoughts](std::string_view text, bool is_thought) { thoughts += is_thought ? text : ""; });
+  stream.push(response);
+  stream.finish();
+  return thoughts;
 }
 
 }  // namespace rhea

@@ -1,5 +1,5 @@
 // What a model writes as an answer, while it writes: whole characters, and its thoughts (<think> ... </think>) apart from what it
-// says.
+// says. Of gpt-oss's messages it leaves out the headers, except that of a tool call.
 #pragma once
 
 #include "rhea/tokenizers/text_stream.h"
@@ -23,9 +23,11 @@ class AnswerStream {
   const std::string& answer() const { return answer_; }  // without thoughts
 
  private:
-  enum class Place { kBegin, kThought, kAfterThought, kAnswer, kEnd };
+  enum class Place { kBegin, kThought, kAfterThought, kFirstHeader, kThoughtMessage, kNextHeader, kAnswer, kEnd };
 
   bool advance();
+  bool read_opening();
+  bool read_header();
   void show(std::size_t bytes);
   bool show_until(std::string_view mark);
 
@@ -36,5 +38,8 @@ class AnswerStream {
   std::string held_;  // not shown yet: it may become a mark
   std::string answer_;
 };
+
+// Internal: returns what a stream shows as the thoughts of this response.
+std::string thoughts_of(std::string_view response);
 
 }  // namespace rhea

@@ -1,5 +1,6 @@
 #include "rhea/chat/assistant_spans.h"
 
+#include "rhea/chat/harmony.h"
 #include "rhea/chat/messages.h"
 #include "rhea/chat/normalize/coverage.h"
 #include "rhea/chat/normalize/message_fields.h"
@@ -350,12 +351,38 @@ std::optional<TextSpan> span_of_only_target(const ChatTemplate& chat_template, c
   }
 }
 
+// `spans` has one span for each of `turns`.
+std::vector<TextSpan> trained_spans(const std::vector<TextSpan>& spans, const std::vector<Value>& messages,
+                                    std::span<const std::size_t> turns, TrainOn train_on) {
+  std::vector<TextSpan> trained;
+  for (std::size_t i = 0; i < turns.size(); ++i) {
+    if (!is_masked(messages[turns[i]]) && (train_on != TrainOn::kLast || i + 1 == turns.size())) {
+      trained.push_back(spans[i]);
+    }
+  }
+  return trained;
+}
+
+std::vector<TextSpan> harmony_turns(const ChatTemplate& chat_template, std::string_view whole, std::size_t responses) {
+  std::vector<TextSpan> spans = harmony::find_turns(whole);
+  if (spans.size() != responses) {
+    fail(
+        "{}: cannot tell which text is the assistant's, because the chat has {} responses, but its text has {}. A message may "
+        "contain {:?}",
+        chat_template.name(), responses, spans.size(), harmony::kStart);
+  }
+  return spans;
+}
+
 }  // namespace
 
 std::vector<TextSpan> assistant_spans(const ChatTemplate& chat_template, const ChatInput& input, const RenderedChat& rendered,
                                       TrainOn train_on) {
   const std::vector<Value> messages = jinja::iterate(input.messages);
   const std::vector<std::size_t> turns = response_indices(messages);
+  if (!chat_template.marks_generation() && harmony::is_template(chat_template.source())) {
+    return trained_spans(harmony_turns(chat_template, rendered.text, turns.size()), messages, turns, train_on);
+  }
   if (train_on == TrainOn::kLast && !turns.empty()) {
     return is_masked(messages[turns.back()]) ? std::vector<TextSpan>()
                                              : spans_of_last_turn(chat_template, input, rendered, turns.back());
@@ -368,13 +395,7 @@ std::vector<TextSpan> assistant_spans(const ChatTemplate& chat_template, const C
   if (spans.size() != turns.size()) {
     return marks_of_unmasked_turns(chat_template, input, spans);
   }
-  std::vector<TextSpan> unmasked;
-  for (std::size_t i = 0; i < turns.size(); ++i) {
-    if (!is_masked(messages[turns[i]])) {
-      unmasked.push_back(spans[i]);
-    }
-  }
-  return unmasked;
+  return trained_spans(spans, messages, turns, train_on);
 }
 
 }  // namespace rhea

@@ -7,6 +7,8 @@
 //
 // Where that fails (a leading response, consecutive responses, tool results), the turn is found by the header and footer that the
 // template puts around a plain response. Long conversations are processed in windows of a few turns, in linear time.
+//
+// gpt-oss's template rewrites earlier turns as a chat grows, so its turns are read from the headers of its messages (harmony.h).
 #pragma once
 
 #include "rhea/chat/chat_template.h"

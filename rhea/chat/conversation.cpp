@@ -1,5 +1,6 @@
 #include "rhea/chat/conversation.h"
 
+#include "rhea/chat/harmony.h"
 #include "rhea/chat/messages.h"
 #include "rhea/chat/prompt.h"
 #include "rhea/chat/thinking.h"
@@ -59,8 +60,12 @@ std::string Conversation::render() const {
       messages.push_back(make_message("assistant", turn.answer));
     }
   }
-  return build_prompt(template_,
-                      {.messages = Value::list(std::move(messages)), .variables = options_.variables, .now = local_time()});
+  std::string prompt = build_prompt(
+      template_, {.messages = Value::list(std::move(messages)), .variables = options_.variables, .now = local_time()});
+  if (!options_.thinking) {
+    prompt += harmony::answer_header(template_.source());
+  }
+  return prompt;
 }
 
 Conversation::Prompt Conversation::ask(std::string_view question) {

@@ -1,6 +1,7 @@
-// The texts between which models think before they answer.
+// The texts between which models think before they answer. gpt-oss writes its thoughts as messages of their own (harmony.h).
 #pragma once
 
+#include "rhea/chat/harmony.h"
 #include "rhea/core/text.h"
 
 #include <algorithm>
@@ -19,14 +20,20 @@ inline constexpr std::array kThoughtMarks = {
 };
 
 // Tells whether a special token is a part of the marks, so that decoding must keep it.
-inline bool is_thought_token(std::string_view token) {
-  return std::ranges::any_of(kThoughtMarks, [token](const ThoughtMarks& marks) {
+inline bool is_thought_token(const Tokenizer& tokenizer, std::string_view token) {
+  const auto is_part = [token](const ThoughtMarks& marks) {
     return token == marks.open.substr(0, marks.open.find('>') + 1) || token == marks.close;
-  });
+  };
+  return std::ranges::any_of(kThoughtMarks, is_part) ||
+         (std::ranges::count(harmony::kInnerMarks, token) > 0 && harmony::is_vocabulary(tokenizer));
 }
 
-// Returns the length of the response's reasoning, up to and with the first closing mark; 0 if there is no such mark.
+// Returns the length of the response's reasoning, up to and with the first closing mark; 0 if there is no such mark. In harmony,
+// it is the length of all that precedes the answer or the call.
 inline std::size_t reasoning_length(std::string_view response) {
+  if (harmony::is_response(response)) {
+    return harmony::find_answer(response).value_or(0);
+  }
   const auto position = [response](const ThoughtMarks& marks) { return response.find(marks.close); };
   const ThoughtMarks first = std::ranges::min(kThoughtMarks, {}, position);
   return position(first) == std::string_view::npos ? 0 : position(first) + first.close.size();
@@ -34,6 +41,9 @@ inline std::size_t reasoning_length(std::string_view response) {
 
 // Tells whether the response opens a thought and never closes it.
 inline bool has_unfinished_reasoning(std::string_view response) {
+  if (harmony::is_response(response)) {
+    return !harmony::find_answer(response);
+  }
   const auto opens = [response](const ThoughtMarks& marks) { return trimmed(response).starts_with(trimmed(marks.open)); };
   return std::ranges::any_of(kThoughtMarks, opens) && reasoning_length(response) == 0;
 }

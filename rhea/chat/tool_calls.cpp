@@ -1,5 +1,6 @@
 #include "rhea/chat/tool_calls.h"
 
+#include "rhea/chat/harmony.h"
 #include "rhea/chat/tool_formats/literal_reader.h"
 #include "rhea/core/json_string.h"
 #include "rhea/core/json_view.h"
@@ -23,8 +24,8 @@ constexpr std::string_view kPythonicClose = "<|tool_call_end|>";
 constexpr std::string_view kOlmoOpen = "<function_calls>";
 constexpr std::string_view kOlmoClose = "</function_calls>";
 constexpr std::string_view kXmlFunction = "<function=";
-constexpr std::array kCallOpenings = {kHermesOpen,   kLlamaOpen, kMistralOpen,      kGemmaOpen,
-                                      kPythonicOpen, kOlmoOpen,  kFunctionGemmaOpen};
+constexpr std::array kCallOpenings = {kHermesOpen,   kLlamaOpen, kMistralOpen,       kGemmaOpen,
+                                      kPythonicOpen, kOlmoOpen,  kFunctionGemmaOpen, harmony::kStart};
 
 // A value stands on lines of its own. It is a string unless it reads as something else, and its schema does not ask for one.
 std::string xml_value(std::string_view text, const TextParameters& text_parameters, const TextParameters::key_type& parameter) {
@@ -45,6 +46,8 @@ class CallReader : TextCursor {
   ToolCallResponse read_all() {
     if (trimmed(rest()).starts_with('{')) {
       read_llama();
+    } else if (harmony::is_response(rest())) {
+      read_harmony();
     }
     while (!trimmed(rest()).empty()) {
       if (consume(kHermesOpen)) {
@@ -63,6 +66,8 @@ class CallReader : TextCursor {
         read_mistral();
       } else if (consume(kLlamaOpen)) {
         read_llama();
+      } else if (consume(harmony::kStart)) {
+        read_harmony();
       } else {
         result_.content += take_until_call();
       }
@@ -169,6 +174,13 @@ class CallReader : TextCursor {
     consume(close);
   }
 
+  void read_harmony() {
+    const harmony::Header header = harmony::read_header(rest()).value_or(harmony::Header());
+    take(header.size);
+    add_call(header.tool, take_json());
+    consume(harmony::kCall);
+  }
+
   void read_pythonic(std::string_view end) {
     while (!consume(end)) {
       const std::string_view name = trimmed(take_until("("));
@@ -189,6 +201,7 @@ std::optional<ToolCallFormat> tool_call_format(std::string_view template_source)
   // The first match counts: several formats have <tool_call>.
   constexpr auto kSigns = std::to_array<std::pair<std::string_view, std::optional<ToolCallFormat>>>({
       {"<arg_key>", std::nullopt},  // GLM
+      {harmony::kCall, ToolCallFormat::kHarmony},
       {"<parameter=", ToolCallFormat::kQwenXml},
       {kGemmaOpen, ToolCallFormat::kGemma},
       {kPythonicOpen, ToolCallFormat::kPythonic},

@@ -8,6 +8,7 @@
 //   FunctionGemma  <start_function_call>call:name{key:<escape>text<escape>}<end_function_call>, repeated
 //   LFM2           <|tool_call_start|>[name(key="text"), ...]<|tool_call_end|>
 //   OLMo 3         <function_calls>name(key="text"), one on each line</function_calls>
+//   gpt-oss        a message with the recipient functions.name (harmony.h)
 #pragma once
 
 #include <cstdint>
@@ -41,6 +42,7 @@ enum class ToolCallFormat : std::uint8_t {
   kPythonic,
   kOlmo,
   kArgumentsOnly,  // the whole response is the arguments of the only tool; no model is trained for it, and it is not read here
+  kHarmony,
 };
 
 // Returns the format that a chat template writes or asks for; nothing if it has none of them.

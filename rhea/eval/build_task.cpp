@@ -30,7 +30,8 @@ void add_answer_end(const AnswerEnd& end, std::vector<std::int32_t>& end_tokens,
   if (end.token) {
     std::erase(end_tokens, *end.token);
     end_tokens.push_back(*end.token);
-  } else if (!end.text.empty()) {
+  }
+  if (!end.text.empty()) {
     task.ignore.push_back(fmt::format(R"(\s*\Q{}\E\s*$)", end.text));
     task.stop.push_back(end.text);
   }

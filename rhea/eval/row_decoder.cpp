@@ -137,7 +137,7 @@ bool is_hidden_token(const Tokenizer& tokenizer, std::int32_t id, bool parses_th
     return false;
   }
   const std::string_view token = tokenizer.token(id);
-  return !(parses_thoughts && is_thought_token(token)) && !(parses_calls && is_tool_call_token(token));
+  return !(parses_thoughts && is_thought_token(tokenizer, token)) && !(parses_calls && is_tool_call_token(token));
 }
 
 }  // namespace rhea

@@ -1,6 +1,9 @@
 #include "rhea/finetune/answers.h"
 
+#include "rhea/chat/answer_stream.h"
+#include "rhea/chat/harmony.h"
 #include "rhea/chat/terminal_text.h"
+#include "rhea/chat/thought_marks.h"
 #include "rhea/config/finetune_config.h"
 #include "rhea/core/log.h"
 #include "rhea/data/loader/data_loader.h"
@@ -68,9 +71,23 @@ std::vector<Tokens> responses_of(EvaluatedModel evaluated, const Task& task, con
   return responses;
 }
 
+// The headers of harmony's messages have words between their special tokens.
+std::string without_markup(const Tokenizer& tokenizer, const Tokens& response) {
+  if (!harmony::is_vocabulary(tokenizer)) {
+    return to_valid_text(tokenizer.decode(response, /*skip_special_tokens=*/true));
+  }
+  std::string text = response_text(tokenizer, response, /*end_tokens=*/{});
+  if (has_unfinished_reasoning(text)) {
+    return "(still reasoning) " + thoughts_of(text);
+  }
+  if (const auto call = harmony::is_response(text) ? harmony::read_header(text) : std::nullopt) {
+    return fmt::format("{}({})", call->tool, text.substr(call->size));
+  }
+  return text;
+}
+
 std::string one_line(const Task& task, const Tokenizer& tokenizer, const Tokens& response, std::int64_t limit) {
-  std::string text = to_valid_text(tokenizer.decode(response, /*skip_special_tokens=*/true));
-  text = scored_response(task, text, /*is_cut_off=*/std::ssize(response) >= limit);
+  std::string text = scored_response(task, without_markup(tokenizer, response), /*is_cut_off=*/std::ssize(response) >= limit);
   std::ranges::replace(text, '\n', ' ');
   return terminal_text(text);
 }

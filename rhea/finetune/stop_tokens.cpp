@@ -2,6 +2,7 @@
 
 #include "rhea/chat/answer_end.h"
 #include "rhea/chat/find_template.h"
+#include "rhea/chat/harmony.h"
 #include "rhea/core/log.h"
 #include "rhea/pretrained/pretrained.h"
 #include "rhea/train/build.h"
@@ -56,7 +57,11 @@ void learn_answer_end(Pretrained& base, const DatasetConfig& config, const Datas
   if (dataset.framing.add_eos) {
     return learn(tokenizer.eos_id());
   }
-  learn(template_answer_end(config, tokenizer).token);
+  const std::optional<std::int32_t> end = template_answer_end(config, tokenizer).token;
+  learn(end);
+  if (end && end == tokenizer.id_of(harmony::kReturn)) {
+    learn(tokenizer.id_of(harmony::kCall));
+  }
   if (dataset.format != nullptr && !any_answer_ends(*dataset.corpora.front(), base.end_tokens)) {
     log_warning(
         "no answer in the data ends with a token that ends the model's answers. After training, the model may not know when to "

@@ -1,5 +1,6 @@
 #include "rhea/pretrained/end_tokens.h"
 
+#include "rhea/chat/harmony.h"
 #include "rhea/core/files.h"
 #include "rhea/core/json_text.h"
 #include "rhea/core/json_view.h"
@@ -58,7 +59,8 @@ void read_generation_config(const JsonView& config, Pretrained& source) {
   }
 }
 
-// The id of the tokenizer's eos_token, without reading a vocabulary.
+// The id of the tokenizer's eos_token, without reading a vocabulary. gpt-oss ends a call with a token of its own, which not
+// every generation_config.json lists.
 void add_end_token_of_tokenizer(const fs::path& folder, std::vector<std::int32_t>& ids) {
   const fs::path config_path = folder / "tokenizer_config.json", tokenizer_path = folder / "tokenizer.json";
   if (!fs::exists(config_path)) {
@@ -78,7 +80,8 @@ void add_end_token_of_tokenizer(const fs::path& folder, std::vector<std::int32_t
     return;
   }
   for (const JsonView& token : tokenizer.top()["added_tokens"].items()) {
-    if (token["content"].string() == text) {
+    const std::string_view content = token["content"].string();
+    if (content == text || (text == harmony::kReturn && content == harmony::kCall)) {
       add(token["id"], ids);
     }
   }

@@ -1,5 +1,6 @@
 #include "rhea/serve/api_request.h"
 
+#include "rhea/chat/harmony.h"
 #include "rhea/chat/messages.h"
 #include "rhea/chat/normalize/message_fields.h"
 #include "rhea/chat/normalize/normalize_message.h"
@@ -166,6 +167,17 @@ std::vector<jinja::Value> read_messages_with_pictures(const JsonView& body, cons
   return read_request_messages(parser.parse(body.file(), json)["messages"], model.chat->source());
 }
 
+// gpt-oss's template has no switch for reasoning, so the prompt itself begins the answer. That rules out a call.
+std::string_view forced_answer_header(const JsonView& body, const ServedModel& model, const OutputOptions& output) {
+  const bool skips_reasoning = body.string("reasoning_effort", "") == "none";
+  const std::string_view header = harmony::answer_header(model.chat->source());
+  if (skips_reasoning && !header.empty() && !output.tool_names.empty()) {
+    reject_parameter("reasoning_effort", R"(with tools, this model cannot be kept from reasoning; use "low")",
+                     "unsupported_value");
+  }
+  return skips_reasoning || body.has("guided_choice") ? header : std::string_view();
+}
+
 ChatPrompt read_chat_prompt(const JsonView& body, const ServedModel& model, OutputOptions& output) {
   if (!model.chat) {
     reject_parameter("model", fmt::format("{} serves /v1/completions only: {}", model.name, model.no_chat_reason));
@@ -181,7 +193,8 @@ ChatPrompt read_chat_prompt(const JsonView& body, const ServedModel& model, Outp
   if (model.chat->table() != nullptr && messages.size() == 1) {  // as a cell is read
     messages = {make_message("user", trimmed(content_text(messages.front())))};
   }
-  const std::string text = model.chat->render(messages, tools_in_prompt(body, model, output), read_template_options(body));
+  std::string text = model.chat->render(messages, tools_in_prompt(body, model, output), read_template_options(body));
+  text += forced_answer_header(body, model, output);
   output.in_reasoning = response_begins_in_thought(text) && !body.has("guided_choice");
   if (output.in_reasoning && body.string("reasoning_effort", "") == "none") {
     reject_parameter("reasoning_effort", "this model's chat template always asks for reasoning", "unsupported_value");

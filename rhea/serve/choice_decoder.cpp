@@ -38,7 +38,9 @@ ChoiceDecoder::ChoiceDecoder(const ServedModel& model, const OutputOptions& opti
       lines_(lines_beside_tools(model, options)),
       is_greedy_(decodes_greedily(sequence) && options.stop.empty()) {
   if (options.endpoint == Endpoint::kChat && model.chat) {
-    answer_.emplace(options.in_reasoning, model.chat->answer_end().text,
+    const AnswerEnd& end = model.chat->answer_end();
+    const bool needs_token = options.is_constrained && end.token;  // the text could stand within a JSON string
+    answer_.emplace(options.in_reasoning, needs_token ? "" : end.text,
                     [this](std::string_view text, bool is_reasoning) { add_answer(text, is_reasoning); });
   }
   if (options.is_arguments_only) {

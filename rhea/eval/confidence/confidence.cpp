@@ -42,7 +42,7 @@ struct DecodedResponse {
 
 // The end token ends a line, as a line break does.
 std::string text_in_form(const Tokenizer& tokenizer, std::int32_t id, std::string decoded, ResponseForm form) {
-  if (form == ResponseForm::kLines && tokenizer.is_special(id) && !is_thought_token(tokenizer.token(id))) {
+  if (form == ResponseForm::kLines && tokenizer.is_special(id) && !is_thought_token(tokenizer, tokenizer.token(id))) {
     return "\n";
   }
   return decoded;

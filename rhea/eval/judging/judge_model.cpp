@@ -2,6 +2,7 @@
 
 #include "rhea/chat/answer_end.h"
 #include "rhea/chat/find_template.h"
+#include "rhea/chat/harmony.h"
 #include "rhea/chat/prompt.h"
 #include "rhea/chat/prompt_settings.h"
 #include "rhea/core/error.h"
@@ -79,8 +80,8 @@ class LocalJudge {
                             .variables = variables,
                             .now = parse_chat_date(DatasetConfig().chat_date)};
       Example example{.index = i, .max_new_tokens = kVerdictTokens};
-      std::ranges::transform(tokenizer_->encode_located(build_prompt(chat_, input)), std::back_inserter(example.prompt),
-                             &LocatedToken::id);
+      const std::string prompt = build_prompt(chat_, input).append(harmony::answer_header(chat_.source()));
+      std::ranges::transform(tokenizer_->encode_located(prompt), std::back_inserter(example.prompt), &LocatedToken::id);
       return example;
     };
     return task;

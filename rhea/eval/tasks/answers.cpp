@@ -1,5 +1,6 @@
 #include "rhea/eval/tasks/answers.h"
 
+#include "rhea/chat/harmony.h"
 #include "rhea/chat/thought_marks.h"
 #include "rhea/core/pictures/picture.h"
 #include "rhea/core/text.h"
@@ -95,7 +96,11 @@ std::string response_text(const Tokenizer& tokenizer, std::span<const std::int32
   const bool has_end = !tokens.empty() && std::ranges::count(end_tokens, tokens.back()) > 0;
   const std::string text =
       std::string(opening) + to_valid_text(tokenizer.decode(tokens.first(tokens.size() - (has_end ? 1 : 0))));
-  return std::string(trimmed(std::string_view(text).substr(reasoning_length(text))));
+  std::string_view answer = std::string_view(text).substr(reasoning_length(text));
+  if (harmony::is_vocabulary(tokenizer)) {
+    answer = answer.substr(0, answer.find(harmony::kEnd));  // as a chat's earlier answers end
+  }
+  return std::string(trimmed(answer));
 }
 
 std::vector<std::string> words_of(std::string_view text) {

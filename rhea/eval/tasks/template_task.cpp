@@ -1,5 +1,6 @@
 #include "rhea/eval/tasks/template_task.h"
 
+#include "rhea/chat/harmony.h"
 #include "rhea/chat/messages.h"
 #include "rhea/chat/prompt.h"
 #include "rhea/core/error.h"
@@ -74,7 +75,7 @@ class TemplateExamples {
 
   [[nodiscard]] Example example(std::int64_t i, TaskKind kind, std::int64_t context) const {
     const TaskRecord& record = records_[indices_[i]];
-    Example example = kind == TaskKind::kText ? document(record, context) : question(record, prompt(i), kind);
+    Example example = kind == TaskKind::kText ? document(record, context) : question(record, prompt(i, kind), kind);
     example.index = indices_[i];
     return example;
   }
@@ -99,7 +100,7 @@ class TemplateExamples {
 
   [[nodiscard]] const std::vector<TaskRecord>& pool() const { return other_pool_.empty() ? records_ : other_pool_; }
 
-  [[nodiscard]] std::string prompt(std::int64_t i) const {
+  [[nodiscard]] std::string prompt(std::int64_t i, TaskKind kind) const {
     const TaskRecord& record = records_[indices_[i]];
     if (!prompter_.chat) {
       std::string text = record.description;
@@ -119,7 +120,11 @@ class TemplateExamples {
     messages.push_back(make_message("user", record.prompt));
     ChatInput input = prompter_.chat_input;
     input.messages = jinja::Value::list(std::move(messages));
-    return build_prompt(*prompter_.chat, std::move(input));
+    std::string text = build_prompt(*prompter_.chat, std::move(input));
+    if (kind == TaskKind::kMultipleChoice || kind == TaskKind::kCompletion || config_.eval.constrain) {
+      text += harmony::answer_header(prompter_.chat->source());  // the given answers follow at once
+    }
+    return text;
   }
 
   [[nodiscard]] Example document(const TaskRecord& record, std::int64_t context) const {

@@ -2,6 +2,7 @@
 
 #include "rhea/chat/answer_end.h"
 #include "rhea/chat/find_template.h"
+#include "rhea/chat/harmony.h"
 #include "rhea/chat/messages.h"
 #include "rhea/chat/prompt.h"
 #include "rhea/chat/prompt_settings.h"
@@ -34,7 +35,7 @@ QuestionPrompts::QuestionPrompts(const Pretrained& source, const Tokenizer& toke
 std::vector<std::int32_t> QuestionPrompts::encode(std::string_view question, std::string_view response) const {
   ChatInput input = input_;
   input.messages = jinja::Value::list({make_message("user", question)});
-  const std::string text = build_prompt(chat_, std::move(input)) + std::string(response);
+  const std::string text = build_prompt(chat_, std::move(input)).append(harmony::answer_header(chat_.source())).append(response);
   std::vector<std::int32_t> tokens;
   std::ranges::transform(tokenizer_->encode_located(text), std::back_inserter(tokens), &LocatedToken::id);
   return tokens;

@@ -46,7 +46,7 @@ std::vector<std::string> writable_tokens(const Tokenizer& tokenizer) {
   for (std::int32_t id = 0; id < tokenizer.vocab_size(); ++id) {
     const std::string_view name = tokenizer.token(id);
     if (tokenizer.is_special(id)) {
-      tokens[id] = is_thought_token(name) || is_tool_call_token(name) ? name : "";
+      tokens[id] = is_thought_token(tokenizer, name) || is_tool_call_token(name) ? name : "";
     } else if (!name.empty() && id != tokenizer.unknown_id()) {
       tokens[id] = TokenDecoder(inside_text).decode(id);
     }

@@ -1,5 +1,6 @@
 #include "rhea/inference/grammar/response_shape.h"
 
+#include "rhea/chat/harmony.h"
 #include "rhea/chat/thought_marks.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
@@ -10,6 +11,9 @@
 namespace rhea {
 
 ThoughtShape thought_shape(std::string_view prompt, std::string_view template_source) {
+  if (harmony::is_template(template_source) && prompt.ends_with(harmony::kStart)) {  // all before the answer's text
+    return {.close = std::string(harmony::kFinalHeader.substr(harmony::kChannel.size())), .open = std::string(harmony::kChannel)};
+  }
   for (const auto& [open, close] : kThoughtMarks) {
     if (trimmed(prompt).ends_with(trimmed(open))) {
       return {.close = std::string(close)};

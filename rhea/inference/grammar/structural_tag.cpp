@@ -3,6 +3,7 @@
 // the schema's order, and Python-style arguments always do.
 #include "rhea/inference/grammar/structural_tag.h"
 
+#include "rhea/chat/harmony.h"
 #include "rhea/core/error.h"
 #include "rhea/core/json_string.h"
 #include "rhea/core/json_text.h"
@@ -130,6 +131,15 @@ Format keyword_arguments(const Format& schema) {
   return either(starts);
 }
 
+// The template puts the recipient before the channel, and the published models mostly put it behind.
+Format harmony_call(const std::string& name, const Format& schema) {
+  const std::string recipient = " to=functions." + name;
+  const std::string channel = "<|channel|>commentary";
+  const Format type = either({literal(" json"), literal(" <|constrain|>json"), literal("<|constrain|>json")});
+  return sequence({either({literal(recipient + channel), literal(channel + recipient)}), maybe(type),
+                   literal(std::string(harmony::kMessage)), json_value(schema)});
+}
+
 Format call_tag(ToolCallFormat format, const ToolSchema& tool) {
   const Format schema = enforceable_schema(tool.parameters);
   const std::string named = "{\"name\": " + json_string(tool.name);
@@ -143,6 +153,7 @@ Format call_tag(ToolCallFormat format, const ToolSchema& tool) {
     case ToolCallFormat::kOlmo:
     case ToolCallFormat::kPythonic: return tag(tool.name + "(", keyword_arguments(schema), ")");
     case ToolCallFormat::kArgumentsOnly: return json_value(schema);
+    case ToolCallFormat::kHarmony: return harmony_call(tool.name, schema);
     case ToolCallFormat::kHermes: break;
   }
   return tag("<tool_call>\n" + named + ", \"arguments\": ", json_value(schema), "}\n</tool_call>");
@@ -163,6 +174,7 @@ Format tool_calls(const ResponseShape& shape) {
   };
   switch (shape.call_format) {
     case ToolCallFormat::kLlama: return sequence({maybe(literal("<|python_tag|>")), either(tags)});
+    case ToolCallFormat::kHarmony:
     case ToolCallFormat::kArgumentsOnly: return either(tags);
     case ToolCallFormat::kMistralList: return sequence({literal("[TOOL_CALLS]"), some_whitespace(), tag("[", calls(", "), "]")});
     case ToolCallFormat::kPythonic: return tag("<|tool_call_start|>[", calls(", "), "]<|tool_call_end|>");
@@ -225,9 +237,26 @@ Format answer(const ResponseShape& shape) {
   return shape.tools.empty() ? content : either({content, tool_calls(shape)});
 }
 
-}  // namespace
+// An optional thought, and then a message that is either the answer or a call.
+Format harmony_response(const ResponseShape& shape) {
+  const Format text = {{"type", "any_text"}, {"excludes", Format::array({harmony::kMessage})}};
+  const Format thought =
+      sequence({tag("<|channel|>analysis<|message|>", text, std::string(harmony::kEnd)), literal(std::string(harmony::kStart))});
+  std::vector<Format> messages;
+  if (!shape.must_call) {
+    const Format content = shape.json_schema.empty() ? text_without_calls() : content_of_schema(shape.json_schema);
+    messages.push_back(sequence({literal(std::string(harmony::kFinalHeader)), content}));
+  }
+  if (!shape.tools.empty()) {
+    messages.push_back(tool_calls(shape));
+  }
+  return sequence({maybe(thought), either(messages)});
+}
 
-std::string structural_tag(const ResponseShape& shape) {
+Format response_format(const ResponseShape& shape) {
+  if (shape.thought.open == harmony::kChannel) {
+    return harmony_response(shape);
+  }
   std::vector<Format> parts;
   if (!shape.thought.close.empty()) {
     const Format thought = tag(shape.thought.open, {{"type", "any_text"}}, shape.thought.close);
@@ -235,7 +264,13 @@ std::string structural_tag(const ResponseShape& shape) {
   }
   parts.push_back(some_whitespace());
   parts.push_back(answer(shape));
-  return dump_json(Format({{"type", "structural_tag"}, {"format", sequence(parts)}}));
+  return sequence(parts);
+}
+
+}  // namespace
+
+std::string structural_tag(const ResponseShape& shape) {
+  return dump_json(Format({{"type", "structural_tag"}, {"format", response_format(shape)}}));
 }
 
 }  // namespace rhea

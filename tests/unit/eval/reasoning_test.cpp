@@ -1,6 +1,7 @@
 // What a model writes inside a thought is neither an answer nor a stop string.
 #include "rhea/eval/scores/judge.h"
 #include "rhea/eval/scores/structured_scores.h"
+#include "rhea/finetune/grpo/episodes/episode_chat.h"
 #include "rhea/finetune/grpo/reward_metric.h"
 #include "rhea/finetune/grpo/rewards.h"
 #include "tests/unit/tokenizers/fixtures.h"
@@ -31,6 +32,13 @@ class Reasoning : public testing::Test {
       "merges": [], "vocab": {"<think>": 0, "</think>": 1, "\n": 2, " 7": 3, " 9": 4, "<|channel>thought": 5,
                               "<tool_call>{\"name\": \"f\", \"arguments\": {}}</tool_call>": 6}}})");
 };
+
+TEST_F(Reasoning, AnEpisodeGetsHarmonyAsAMessage) {
+  const jinja::Value message = parse_response(
+      "<|channel|>analysis<|message|>Hm<|end|><|start|>assistant<|channel|>commentary to=functions.f json<|message|>{}", {});
+  EXPECT_EQ(jinja::to_json(message, {}), R"({"role": "assistant", "content": "", "reasoning_content": "Hm", )"
+                                         R"("tool_calls": [{"type": "function", "function": {"name": "f", "arguments": {}}}]})");
+}
 
 TEST_F(Reasoning, StopStringsApplyOnlyToTheAnswer) {
   task.matching.stop = {"\n"};

@@ -1,5 +1,7 @@
 #include "rhea/finetune/grpo/episodes/episode_chat.h"
 
+#include "rhea/chat/answer_stream.h"
+#include "rhea/chat/harmony.h"
 #include "rhea/chat/messages.h"
 #include "rhea/chat/normalize/call_ids.h"
 #include "rhea/chat/normalize/message_fields.h"
@@ -55,13 +57,16 @@ std::vector<jinja::Value> calls_as_values(const ToolCallResponse& response) {
   return calls;
 }
 
-std::string_view without_thought_marks(std::string_view reasoning) {
+std::string without_thought_marks(std::string_view reasoning) {
+  if (harmony::is_response(reasoning)) {
+    return thoughts_of(reasoning);
+  }
   reasoning = trimmed(reasoning);
   for (const ThoughtMarks& marks : kThoughtMarks) {
     reasoning.remove_prefix(reasoning.starts_with(marks.open) ? marks.open.size() : 0);
     reasoning.remove_suffix(reasoning.ends_with(marks.close) ? marks.close.size() : 0);
   }
-  return trimmed(reasoning);
+  return std::string(trimmed(reasoning));
 }
 
 // The reader marks a prompt as not to be trained on, which is no part of the user's messages.
