@@ -30,8 +30,7 @@ void add_answer_end(const AnswerEnd& end, std::vector<std::int32_t>& end_tokens,
   if (end.token) {
     std::erase(end_tokens, *end.token);
     end_tokens.push_back(*end.token);
-  }
-  if (!end.text.empty()) {
+  } else if (!end.text.empty()) {
     task.ignore.push_back(fmt::format(R"(\s*\Q{}\E\s*$)", end.text));
     task.stop.push_back(end.text);
   }
@@ -68,6 +67,9 @@ Task build_template_task(const EvalConfig& config, const Pretrained& source, con
   const AnswerEnd end = find_answer_end(*prompter.chat, tokenizer, prompter.chat_input.variables);
   TaskConfig matching = config.task;
   add_answer_end(end, prompter.end_tokens, matching);
+  if (end.token && !end.text.empty()) {  // either ends an answer
+    matching.stop.push_back(end.text);
+  }
   Task task = template_task(config, prompter);
   if (task.kind == TaskKind::kGeneration || task.kind == TaskKind::kLabels) {
     task.matching = std::move(matching);

@@ -238,6 +238,20 @@ def test_eval_scores_the_answer_and_not_the_reasoning(tuned, tmp_path):
     assert scores(tuned, tmp_path, records)["exact_match"] == 1
 
 
+def test_a_task_stops_where_an_earlier_answer_ends(tuned, tmp_path):
+    task = ["task.chat=true", "task.prompt={{question}}", "task.answer={{gold}}", "eval.max_new_tokens=30"]
+    assert scores(tuned, tmp_path, [{"question": "Count", "gold": "One."}], *task)["exact_match"] == 1
+    (example,) = read_lines(tmp_path / "scores/examples.jsonl")
+    assert not example["outputs"][0].get("cut_off")
+
+
+def test_eval_scores_whole_chats_as_text(tuned, tmp_path):
+    records = [{"messages": [user(f"Count {i}"), answer("One.")]} for i in range(40)]
+    finetune(tuned, records, tmp_path / "run", "dataset.train_on=all", "validation.enable=true")
+    result = rhea("eval", tmp_path / "run", "eval.with_base=false")
+    assert "scored as text" in result.stdout
+
+
 def test_eval_scores_calls(tuned, tmp_path):
     assert scores(tuned, tmp_path, RECORDS[:1])["tool_call_match"] == 1
 
