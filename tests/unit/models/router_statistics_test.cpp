@@ -1,8 +1,11 @@
 // The routers' metrics, against values that can be counted.
 #include "rhea/models/blocks/router_statistics.h"
 
+#include "rhea/optim/optimizer.h"
+
 #include <ATen/TensorOperators.h>
 #include <ATen/ops/tensor.h>
+#include <ATen/ops/zeros.h>
 #include <gtest/gtest.h>
 
 namespace rhea {
@@ -34,6 +37,24 @@ TEST(RouterStatistics, CountsTheTargetsOnce) {
   EXPECT_NEAR(uneven[0].second, 4 * ((0.75 * 0.55) + (0.25 * 0.25)), 1e-6);
   EXPECT_EQ(uneven[1], (std::pair<std::string, double>("max_load", 3)));
   EXPECT_EQ(uneven[2], (std::pair<std::string, double>("min_load", 0)));
+}
+
+// The prompt chooses expert 1 three times, the targets choose 0 and 2, and the padding chooses 3.
+TEST(RouterStatistics, MovesTheBiasAgainstTheLoadsWithoutPadding) {
+  const Parameter bias{
+      .name = "layers.0.moe.choice.bias", .shape = {4}, .initializer = {}, .tensor = at::zeros({4}).set_requires_grad(true)};
+  RouterStatistics statistics(4, 1);
+  statistics.add_router();
+  statistics.add_balancing_bias(bias);
+  const at::Tensor chosen = at::tensor({1, 1, 1, 0, 2, 3, 3, 3, 3}, at::kLong).view({1, -1, 1});
+  {
+    const RouterRecording recording(&statistics, at::tensor({-100, -100, -100, 7, 7, -100, -100, -100, -100}).unsqueeze(0));
+    statistics.record(0, at::zeros({1, chosen.size(1), 4}), chosen);
+  }
+  statistics.set_bias_gradients(statistics.take_sums());
+  EXPECT_LT(bias.tensor.grad().norm().item<double>(), 1e-10);
+  build_optimizer(OptimizerOptions{.expert_bias_rate = 0.5}, {{bias.name, bias.tensor}})->step(/*lr=*/3);
+  EXPECT_TRUE(bias.tensor.equal(at::tensor({0.25F, -0.75F, 0.25F, 0.25F}))) << bias.tensor;
 }
 
 TEST(RouterStatistics, WarnsOnceOfALastingCollapse) {
