@@ -14,12 +14,13 @@ import threading
 
 from grpo_setup import write_records
 from program import BIN, with_fork_server
-from tiny_base import DIM, make_base
+from tiny_base import DIM, make_base, turn_into_mixture
 from tiny_vision import FAMILIES, make_vision_base, write_picture
 
 FAULT_TOLERANT = "finetune_fault_tolerant"
 HANG_SECONDS = 60
 FIRST_SEED_WITH_PICTURES = 1000
+FIRST_SEED_WITH_EXPERTS = 2000
 NEW_TOKENS = 6
 STEP_LINE = re.compile(r"step: +\d+ +loss.*grad_norm")
 # A column that must not reach the prompt holds this, which exceeds the model's context.
@@ -57,7 +58,7 @@ class Project:
         self.random = random.Random(seed)
         self.log = [f"cd {folder}"]
         self.numbers = itertools.count(1)
-        self.has_pictures = seed >= FIRST_SEED_WITH_PICTURES
+        self.has_pictures = FIRST_SEED_WITH_PICTURES <= seed < FIRST_SEED_WITH_EXPERTS
         self.recipe = self.random.choice(["finetune"] * 3 + ([] if self.has_pictures else ["grpo", FAULT_TOLERANT]))
         self.columns = self.random.choice(COLUMNS)
         self.settings = COMMON | self.choose_data_settings() | self.choose_training_settings()
@@ -86,6 +87,8 @@ class Project:
             self.use_pictures(FAMILIES[seed % 2])
         else:
             make_base(folder / "base", tied=False, dim=256 if self.is_wide else DIM)
+        if seed >= FIRST_SEED_WITH_EXPERTS:
+            self.use_experts()
         self.write_examples("train.jsonl", self.new_examples(range(40), "abcd"))
         self.write_examples("valid.jsonl", self.new_examples(range(900, 910), "abcd"))
 
@@ -119,6 +122,11 @@ class Project:
         self.settings["training.seq_len"] = 128
         self.child_recipe = "finetune"
         make_vision_base(self.folder / "base", family, dim=256 if self.is_wide else DIM)
+
+    def use_experts(self):
+        if "adapter.kind" not in self.settings:
+            self.settings["adapter.targets"] = "all-linear,experts"
+        turn_into_mixture(self.folder / "base")
 
     def picture_field(self, prompt):
         """Each prompt has its own picture."""

@@ -58,6 +58,20 @@ def make_base(folder, seed=0, tied=True, untrained=None, dim=DIM, layers=2, grou
     return folder
 
 
+def turn_into_mixture(folder):
+    """Makes a Mixtral of make_base()'s model. Every token uses both experts, so that rounding cannot flip a choice."""
+    config, tensors = json.loads((folder / "config.json").read_text()), load_file(folder / "model.safetensors")
+    tensors = {name: values.copy() for name, values in tensors.items() if ".mlp." not in name}
+    dim, random = config["hidden_size"], np.random.default_rng(1)
+    shapes = {"gate": (2, dim)} | {f"experts.{expert}.w{number}": (dim, dim) for expert in (0, 1) for number in (1, 2, 3)}
+    for layer in range(config["num_hidden_layers"]):
+        for name, shape in shapes.items():
+            tensors[f"model.layers.{layer}.block_sparse_moe.{name}.weight"] = random.normal(0, 0.1, shape).astype(np.float32)
+    save_file(tensors, folder / "model.safetensors", {"format": "pt"})
+    config |= dict(model_type="mixtral", architectures=["MixtralForCausalLM"], num_local_experts=2, num_experts_per_tok=2)
+    (folder / "config.json").write_text(json.dumps(config | dict(num_key_value_heads=config["num_attention_heads"])))
+
+
 def write_chats(path, count=24, question="Is {} fine?", answer="Yes."):
     turns = [[{"role": "user", "content": question.format(i)}, {"role": "assistant", "content": answer}] for i in range(count)]
     pathlib.Path(path).write_text("".join(json.dumps({"messages": messages}) + "\n" for messages in turns))
