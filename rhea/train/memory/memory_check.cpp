@@ -1,5 +1,6 @@
 #include "rhea/train/memory/memory_check.h"
 
+#include "rhea/checkpoint/spill.h"
 #include "rhea/config/finetune_config.h"
 #include "rhea/config/pretrain_config.h"
 #include "rhea/config/run_config.h"
@@ -218,12 +219,14 @@ std::string overrides(const TrainConfig& from, const TrainConfig& to) {
              place.free.limit.empty() ? "" : fmt::format(" ({})", place.free.limit), fitting);
 }
 
-// Weights that are on a GPU already. The plan counts them, so they must not reduce the free memory too.
-std::int64_t bytes_on_gpu(const Model& model) {
+// Weights that are on a GPU already, or that loading has converted on a CPU. The plan counts them, so they must not reduce the
+// free memory too. A mapped file does not reduce it.
+std::int64_t allocated_weight_bytes(const Model& model, at::Device device) {
   std::int64_t bytes = 0;
   for (const Parameter& parameter : model.parameters()) {
     const at::Tensor& kept = parameter.shard.defined() ? parameter.shard : parameter.tensor;
-    bytes += kept.is_cuda() ? static_cast<std::int64_t>(kept.nbytes()) : 0;
+    const bool is_allocated = kept.is_cuda() || (device.is_cpu() && kept.is_cpu() && !is_file_backed(kept));
+    bytes += is_allocated ? static_cast<std::int64_t>(kept.nbytes()) : 0;
   }
   return bytes;
 }
@@ -276,7 +279,7 @@ MemoryPlan plan_finetuning(const FinetuneConfig& config, Model& model, int ranks
 }
 
 RunPlace place_of_model(const World& world, const Model& model) {
-  return place_of(world, bytes_on_gpu(model));
+  return place_of(world, allocated_weight_bytes(model, world.device()));
 }
 
 void check_memory(const FinetuneConfig& config, Model& model, const World& world) {

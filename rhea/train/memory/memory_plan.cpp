@@ -102,11 +102,14 @@ std::int64_t passing_by_layer(const ModelShape& shape, std::int64_t value_bytes)
 }
 
 // The head and its loss work on a block of logits at a time. In other precisions than float32 they hold an fp32 weight in it,
-// twice.
-std::int64_t loss_buffers(const ModelShape& shape, const MemoryPlanOptions& options, std::int64_t tokens,
+// twice. A frozen head with fewer bits, as most models are published, is read as it is.
+std::int64_t loss_buffers(const Model& model, const ModelShape& shape, const MemoryPlanOptions& options, std::int64_t tokens,
                           std::int64_t value_bytes) {
   constexpr std::int64_t kLogits = std::int64_t{64} << 20, kRows = 1024;
-  const std::int64_t weight = value_bytes < weight_bytes(options) ? 2 * shape.vocab_size * shape.dim * value_bytes : 0;
+  const at::Tensor& head = model.output_weight().tensor;
+  const bool is_compact = options.frozen_parameters > 0 && (head.is_meta() || head.scalar_type() != at::kFloat);
+  const std::int64_t weight =
+      value_bytes < weight_bytes(options) && !is_compact ? 2 * shape.vocab_size * shape.dim * value_bytes : 0;
   return weight + std::min(kLogits, std::min(tokens, kRows) * shape.vocab_size * kFloatBytes) + tokens * shape.dim * kFloatBytes;
 }
 
@@ -291,9 +294,9 @@ PassBuffers pass_buffers(const Model& model, const ModelShape& shape, const Memo
   }
   const std::int64_t passing = passing_by_layer(shape, value_bytes) + (routed_outputs(model, options).of_layer * kFloatBytes);
   return {.layer = recomputed + std::max(tokens * passing, attention_buffers(shape, options)),
-          .loss = loss_buffers(shape, options, tokens, value_bytes),
+          .loss = loss_buffers(model, shape, options, tokens, value_bytes),
           .validation = std::max(scored_layer + scored * widened_factors(shape, value_bytes),
-                                 loss_buffers(shape, options, scored, value_bytes))};
+                                 loss_buffers(model, shape, options, scored, value_bytes))};
 }
 
 // A checkpoint that is being loaded takes address space, but little memory.

@@ -3,7 +3,10 @@
 #include "rhea/config/parse.h"
 #include "rhea/config/pretrain_config.h"
 #include "rhea/core/error.h"
+#include "rhea/distributed/world.h"
+#include "rhea/models/build_model.h"
 
+#include <ATen/ops/empty.h>
 #include <gtest/gtest.h>
 
 #include <cstdlib>
@@ -65,6 +68,15 @@ TEST(CheckMemory, LetsARunPassThatFits) {
   // The largest numbers that the keys accept.
   EXPECT_FALSE(
       fits(configured({"model.flavor=405B", "training.local_batch_size=1048576", "training.seq_len=16777216"}), place(1e6)));
+}
+
+// The pages of this weight are never touched, so the machine has as much free memory as before.
+TEST(CheckMemory, CountsConvertedWeightsOnlyOnce) {
+  const World world({.device = "cpu"});
+  const auto model = build_model(ModelOptions{.flavor = "debugmodel_tiny"});
+  const double before = place_of_model(world, *model).free.bytes;
+  model->parameters().front().tensor = at::empty({std::int64_t{2} << 30}, at::kByte);
+  EXPECT_NEAR(place_of_model(world, *model).free.bytes - before, 2 * kGiB, kGiB);
 }
 
 TEST(CheckMemory, NamesBothNumbersAndWhatFits) {
