@@ -9,6 +9,7 @@
 #include "rhea/ops/device/chunked_attention.h"
 #include "rhea/ops/device/host_copy.h"
 #include "rhea/ops/gradient.h"
+#include "rhea/ops/sinks.h"
 
 #include <ATen/TensorOperators.h>
 #include <ATen/ops/arange.h>
@@ -73,7 +74,7 @@ WorkAmount attention_amount(const at::Tensor& query, const at::Tensor& document_
 }
 
 at::Tensor blocked_attention(const at::Tensor& query, const at::Tensor& key, const at::Tensor& value,
-                             const at::Tensor& document_starts) {
+                             const at::Tensor& document_starts, const at::Tensor& sinks) {
   at::Tensor starts;
   if (document_starts.defined()) {
     check_document_starts(document_starts, query);
@@ -83,16 +84,17 @@ at::Tensor blocked_attention(const at::Tensor& query, const at::Tensor& key, con
                    v = with_contiguous_rows(value.detach());
   const auto result = [&] {
     const WorkScope scope(Work::kAttention, [&] { return attention_amount(q, starts, 2); });
-    return cpu::attention_forward(q, k, v, starts);
+    return cpu::attention_forward(q, k, v, starts, {}, sinks);
   }();
   // Saved apart from the tensor that autograd will own, or each would keep the other alive.
-  const cpu::AttentionResult saved{result.output.detach(), result.log_sum_exp};
+  const cpu::AttentionResult saved{result.output.detach(), result.log_sum_exp,
+                                   needs_gradient(sinks) ? result.sinks : at::Tensor()};
   auto backward = [=](at::TensorList grad) {
     const WorkScope scope(Work::kAttention, [&] { return attention_amount(q, starts, 5); });
     const auto grads = cpu::attention_backward(with_contiguous_rows(grad[0]), q, k, v, saved, starts);
-    return std::vector<at::Tensor>(grads.begin(), grads.end());
+    return std::vector{grads[0], grads[1], grads[2], cpu::gradient_of_sinks(grad[0], saved)};
   };
-  return with_gradient("causal_attention", {query, key, value}, {result.output}, std::move(backward))[0];
+  return with_gradient("causal_attention", {query, key, value, sinks}, {result.output}, std::move(backward))[0];
 }
 
 // mask [batch, 1, query, key]: true where the query may look.
@@ -117,7 +119,7 @@ bool has_token_kernel(const at::Tensor& query, const at::Tensor& key, const at::
 }
 
 // One query [batch, 1, heads, head_dim].
-at::Tensor token_attention(const at::Tensor& query, const at::Tensor& key, const at::Tensor& value) {
+at::Tensor token_attention(const at::Tensor& query, const at::Tensor& key, const at::Tensor& value, const at::Tensor& sinks) {
   const WorkScope scope(Work::kAttention, [&] {
     return WorkAmount{.flops = 4.0 * static_cast<double>(query.numel()) * static_cast<double>(key.size(1))};
   });
@@ -135,7 +137,8 @@ at::Tensor token_attention(const at::Tensor& query, const at::Tensor& key, const
                           .output = result.mutable_data_ptr<T>() + i * group * head_dim,
                           .keys = key.const_data_ptr<T>() + from,
                           .values = value.const_data_ptr<T>() + from,
-                          .row_stride = key.stride(1)});
+                          .row_stride = key.stride(1),
+                          .sinks = sinks.defined() ? sinks.const_data_ptr<float>() + i % kv_heads * group : nullptr});
     }
     cpu::attend_tokens(problems);
   });
@@ -155,7 +158,7 @@ at::Tensor with_backward_flops(const at::Tensor& output, const at::Tensor& query
 }
 
 at::Tensor gpu_attention(const at::Tensor& query, const at::Tensor& key, const at::Tensor& value,
-                         const at::Tensor& document_starts, std::int64_t window) {
+                         const at::Tensor& document_starts, std::int64_t window, const at::Tensor& sinks) {
   const at::Tensor starts = with_host_copy(document_starts), host_starts = starts.defined() ? on_host(starts) : starts;
   if (starts.defined()) {
     check_document_starts(host_starts, query);
@@ -165,51 +168,76 @@ at::Tensor gpu_attention(const at::Tensor& query, const at::Tensor& key, const a
   const auto batch = starts.defined() ? batch_of_documents(starts) : batch_of_sequences(query, key);
   const bool is_fused = batch && batch->has_fused_kernel(query, window);
   const at::Tensor output =
-      is_fused ? batch->attend(query, key, value, window) : chunked_attention(query, key, value, first_keys);
+      is_fused ? batch->attend(query, key, value, window, sinks) : chunked_attention(query, key, value, first_keys, sinks);
   return with_backward_flops(output, query, first_keys);
+}
+
+// libtorch's attention has no sinks.
+at::Tensor plain_attention(const at::Tensor& query, const at::Tensor& key, const at::Tensor& value,
+                           const at::Tensor& document_starts, const at::Tensor& sinks) {
+  if (sinks.defined()) {
+    return chunked_attention(query, key, value, starts_of_window(query, document_starts, query.size(1), at::kCPU), sinks);
+  }
+  return document_starts.defined() ? aten_attention(query, key, value, document_mask(document_starts), false)
+                                   : aten_attention(query, key, value, std::nullopt, true);
 }
 
 }  // namespace
 
 at::Tensor causal_attention(const at::Tensor& query, const at::Tensor& key, const at::Tensor& value,
                             const at::Tensor& document_starts, std::int64_t window) {
+  return causal_attention(query, key, value, document_starts, window, /*sinks=*/{});
+}
+
+at::Tensor causal_attention(const at::Tensor& query, const at::Tensor& key, const at::Tensor& value,
+                            const at::Tensor& document_starts, std::int64_t window, const at::Tensor& sinks) {
   check_shapes("causal_attention", query, key, value);
+  check_sinks(sinks, query);
   if (query.size(1) != key.size(1)) {
     fail("causal_attention: expected as many keys as queries, got {} queries and {} keys; with a cache, use cached_attention",
          query.size(1), key.size(1));
   }
   if (query.is_cuda()) {
-    return gpu_attention(query, key, value, document_starts, window);
+    return gpu_attention(query, key, value, document_starts, window, sinks);
   }
   if (window > 0 && window < query.size(1)) {
-    return causal_attention(query, key, value, starts_of_window(query, document_starts, window, query.device()));
+    return causal_attention(query, key, value, starts_of_window(query, document_starts, window, query.device()), /*window=*/0,
+                            sinks);
   }
   if (cpu::has_kernels_for(query)) {
-    return blocked_attention(query, key, value, document_starts);
+    return blocked_attention(query, key, value, document_starts, sinks);
   }
   const WorkScope scope(Work::kAttention, [&] { return attention_amount(query, document_starts, 2); });
-  const at::Tensor output = document_starts.defined() ? aten_attention(query, key, value, document_mask(document_starts), false)
-                                                      : aten_attention(query, key, value, std::nullopt, true);
-  return with_backward_flops(output, query, document_starts);
+  return with_backward_flops(plain_attention(query, key, value, document_starts, sinks), query, document_starts);
 }
 
 at::Tensor cached_attention(const at::Tensor& query, const at::Tensor& key, const at::Tensor& value, std::int64_t window) {
+  return cached_attention(query, key, value, window, /*sinks=*/{});
+}
+
+at::Tensor cached_attention(const at::Tensor& query, const at::Tensor& key, const at::Tensor& value, std::int64_t window,
+                            const at::Tensor& sinks) {
   check_shapes("cached_attention", query, key, value);
+  check_sinks(sinks, query);
   const c10::NoGradGuard no_grad;
   const std::int64_t fresh = query.size(1), total = key.size(1);
   if (fresh > total) {
     fail("cached_attention: got {} new queries but only {} keys; the keys must include those of the new tokens", fresh, total);
   }
   if (fresh == total) {
-    return causal_attention(query, key, value, {}, window);
+    return causal_attention(query, key, value, {}, window, sinks);
   }
   const std::int64_t seen = window > 0 ? std::min(total, window + fresh - 1) : total;  // by any of the queries
   const at::Tensor keys = key.narrow(1, total - seen, seen), values = value.narrow(1, total - seen, seen);
   if (query.is_cuda()) {
-    return batch_of_sequences(query, keys)->attend(query, keys, values, window);
+    return batch_of_sequences(query, keys)->attend(query, keys, values, window, sinks);
   }
   if (has_token_kernel(query, keys, values)) {
-    return token_attention(query, keys, values);
+    return token_attention(query, keys, values, sinks.defined() ? sinks.contiguous() : sinks);
+  }
+  if (sinks.defined()) {
+    const at::Tensor first_keys = starts_of_window(keys, {}, window > 0 ? window : seen, at::kCPU).narrow(1, seen - fresh, fresh);
+    return chunked_attention(query, keys, values, first_keys, sinks);
   }
   if (fresh == 1) {
     return aten_attention(query, keys, values, std::nullopt, false);

@@ -6,6 +6,7 @@
 #include "rhea/ops/cpu/elements.h"
 #include "rhea/ops/cpu/token_attention.h"
 #include "rhea/ops/device/attention/batches.h"
+#include "rhea/ops/sinks.h"
 
 #include <ATen/TensorOperators.h>
 #include <ATen/ops/arange.h>
@@ -22,6 +23,7 @@ using Slots = std::span<const std::int32_t>;
 
 struct PagedTensors {
   at::Tensor query, keys, values, output;
+  at::Tensor sinks;  // may be undefined
 };
 
 Slots last_slots(Slots slots, std::int64_t count) {
@@ -50,12 +52,12 @@ void attend_gathered(const PagedTensors& all, const PagedSegment& segment, std::
   const at::Tensor key = gather_slots(all.keys, index), value = gather_slots(all.values, index);
   const at::Tensor output = all.output.narrow(0, segment.first_query, segment.queries).unsqueeze(0);
   if (!cpu::has_kernels_for(query)) {
-    output.copy_(cached_attention(query, key, value, window));
+    output.copy_(cached_attention(query, key, value, window, all.sinks));
     return;
   }
   const at::Tensor starts =
       window > 0 ? (at::arange(index.size(0), at::kInt) - (window - 1)).clamp_min(0).unsqueeze(0) : at::Tensor();
-  output.copy_(cpu::attention_forward(query, key, value, starts).output);
+  output.copy_(cpu::attention_forward(query, key, value, starts, {}, all.sinks).output);
 }
 
 template <class T>
@@ -65,18 +67,20 @@ void attend_in_place(const PagedTensors& all, std::span<const PagedSegment> segm
   for (const PagedSegment& segment : segments) {
     for (std::int64_t kv_head = 0; kv_head < kv_heads; ++kv_head) {
       const std::int64_t offset = (segment.first_query * heads + kv_head * heads / kv_heads) * head_dim;
-      problems.push_back({.tokens = std::ssize(segment.slots),
-                          .queries = segment.queries,
-                          .heads = heads / kv_heads,
-                          .head_dim = head_dim,
-                          .window = window,
-                          .query = all.query.const_data_ptr<T>() + offset,
-                          .output = all.output.mutable_data_ptr<T>() + offset,
-                          .query_stride = heads * head_dim,
-                          .keys = all.keys.const_data_ptr<T>() + kv_head * all.keys.stride(1),
-                          .values = all.values.const_data_ptr<T>() + kv_head * all.keys.stride(1),
-                          .row_stride = all.keys.stride(0),
-                          .slots = segment.slots.data()});
+      problems.push_back(
+          {.tokens = std::ssize(segment.slots),
+           .queries = segment.queries,
+           .heads = heads / kv_heads,
+           .head_dim = head_dim,
+           .window = window,
+           .query = all.query.const_data_ptr<T>() + offset,
+           .output = all.output.mutable_data_ptr<T>() + offset,
+           .query_stride = heads * head_dim,
+           .keys = all.keys.const_data_ptr<T>() + kv_head * all.keys.stride(1),
+           .values = all.values.const_data_ptr<T>() + kv_head * all.keys.stride(1),
+           .row_stride = all.keys.stride(0),
+           .slots = segment.slots.data(),
+           .sinks = all.sinks.defined() ? all.sinks.const_data_ptr<float>() + kv_head * heads / kv_heads : nullptr});
     }
   }
   cpu::attend_tokens(problems);
@@ -90,6 +94,13 @@ Slots PagedSegment::visible_slots(std::int64_t window) const {
 
 at::Tensor paged_attention(const at::Tensor& query, const at::Tensor& keys, const at::Tensor& values,
                            std::span<const PagedSegment> segments, std::int64_t window, std::shared_ptr<VarlenBatch>* layout) {
+  return paged_attention(query, keys, values, segments, window, layout, /*sinks=*/{});
+}
+
+at::Tensor paged_attention(const at::Tensor& query, const at::Tensor& keys, const at::Tensor& values,
+                           std::span<const PagedSegment> segments, std::int64_t window, std::shared_ptr<VarlenBatch>* layout,
+                           const at::Tensor& sinks) {
+  check_sinks(sinks, query);
   const WorkScope scope(Work::kAttention);
   if (query.is_cuda()) {
     std::shared_ptr<VarlenBatch> own;
@@ -97,10 +108,13 @@ at::Tensor paged_attention(const at::Tensor& query, const at::Tensor& keys, cons
     if (!batch) {
       batch = batch_of_segments(segments, window, query.device());
     }
-    return batch->attend(query, keys, values, window);
+    return batch->attend(query, keys, values, window, sinks);
   }
-  const PagedTensors all{
-      .query = query.contiguous(), .keys = keys, .values = values, .output = at::empty(query.sizes(), query.options())};
+  const PagedTensors all{.query = query.contiguous(),
+                         .keys = keys,
+                         .values = values,
+                         .output = at::empty(query.sizes(), query.options()),
+                         .sinks = sinks.defined() ? sinks.contiguous() : sinks};
   const bool has_kernel = cpu::has_kernels_for(query) && query.size(2) % cpu::kTokenHeadMultiple == 0;
   std::vector<PagedSegment> in_place;
   for (const PagedSegment& segment : segments) {

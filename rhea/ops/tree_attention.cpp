@@ -6,6 +6,7 @@
 #include "rhea/ops/cpu/elements.h"
 #include "rhea/ops/device/attention/batches.h"
 #include "rhea/ops/gradient.h"
+#include "rhea/ops/sinks.h"
 
 #include <ATen/ops/arange.h>
 #include <ATen/ops/scaled_dot_product_attention.h>
@@ -81,13 +82,15 @@ at::Tensor dense_tree_attention(const at::Tensor& query, const at::Tensor& key, 
 }  // namespace
 
 at::Tensor tree_attention(const at::Tensor& query, const at::Tensor& key, const at::Tensor& value,
-                          std::span<const std::int32_t> parents, std::int64_t window, std::shared_ptr<VarlenBatch> layout) {
+                          std::span<const std::int32_t> parents, std::int64_t window, std::shared_ptr<VarlenBatch> layout,
+                          const at::Tensor& sinks) {
   if (query.dim() != 4 || key.dim() != 4 || key.sizes() != value.sizes() || query.size(0) != 1 || key.size(0) != 1 ||
       query.size(1) != std::ssize(parents) || key.size(1) != query.size(1) || key.size(3) != query.size(3) ||
       query.size(2) % key.size(2) != 0) {
     fail("tree_attention: expected query, key and value [1, {}, heads, head_dim]; got {}, {} and {}", parents.size(),
          c10::str(query.sizes()), c10::str(key.sizes()), c10::str(value.sizes()));
   }
+  check_sinks(sinks, query);
   const auto mask = std::make_shared<const AncestorMask>(ancestor_mask(parents, window));
   const double matmul_flops = 2 * mask->pairs * static_cast<double>(query.size(2) * query.size(3));
   const WorkScope scope(Work::kAttention, [&] { return WorkAmount{.flops = 2 * matmul_flops}; });
@@ -95,20 +98,26 @@ at::Tensor tree_attention(const at::Tensor& query, const at::Tensor& key, const 
     if (query.is_cuda() && !layout) {
       layout = batch_of_tree(parents, query.device());
     }
-    const at::Tensor output = layout ? layout->attend(query, key, value, window) : dense_tree_attention(query, key, value, *mask);
+    if (!layout && sinks.defined()) {
+      fail("tree_attention: on a CPU, sinks need fp32 or bf16; got {}", c10::toString(query.scalar_type()));
+    }
+    const at::Tensor output =
+        layout ? layout->attend(query, key, value, window, sinks) : dense_tree_attention(query, key, value, *mask);
     // Neither backward pass opens a WorkScope.
     return when_backward(output, [matmul_flops] { count_flops(4 * matmul_flops); });
   }
   const at::Tensor q = kernel_input(query), k = kernel_input(key), v = kernel_input(value);
-  const cpu::AttentionResult result = cpu::attention_forward(q, k, v, mask->lower_bounds, mask->view());
-  const cpu::AttentionResult saved{.output = kernel_input(result.output), .log_sum_exp = result.log_sum_exp};
+  const cpu::AttentionResult result = cpu::attention_forward(q, k, v, mask->lower_bounds, mask->view(), sinks);
+  const cpu::AttentionResult saved{.output = kernel_input(result.output),
+                                   .log_sum_exp = result.log_sum_exp,
+                                   .sinks = needs_gradient(sinks) ? result.sinks : at::Tensor()};
   auto backward = [=](at::TensorList grad) {
     const WorkScope backward_scope(Work::kAttention,
                                    [&] { return WorkAmount{.flops = 5 * matmul_flops, .recomputed_flops = matmul_flops}; });
     const auto grads = cpu::attention_backward(grad[0].contiguous(), q, k, v, saved, mask->lower_bounds, mask->view());
-    return std::vector<at::Tensor>(grads.begin(), grads.end());
+    return std::vector{grads[0], grads[1], grads[2], cpu::gradient_of_sinks(grad[0], saved)};
   };
-  return with_gradient("tree_attention", {query, key, value}, {result.output}, std::move(backward))[0];
+  return with_gradient("tree_attention", {query, key, value, sinks}, {result.output}, std::move(backward))[0];
 }
 
 }  // namespace rhea::ops

@@ -5,15 +5,20 @@
 #include <ATen/core/dispatch/Dispatcher.h>
 #include <ATen/ops/_scaled_dot_product_flash_attention_for_cpu.h>
 #include <ATen/ops/_scaled_dot_product_flash_attention_for_cpu_backward.h>
+#include <ATen/ops/arange.h>
 #include <ATen/ops/empty.h>
 #include <ATen/ops/full.h>
 #include <ATen/ops/ones.h>
+#include <ATen/ops/repeat_interleave.h>
+#include <ATen/ops/tensor.h>
 #include <torch/library.h>
 
 #include <cmath>
 
 namespace mock_cuda {
 namespace {
+
+using Indices = c10::List<std::optional<at::Tensor>>;
 
 // Each span's last query stands at its last key, and sees `left` keys before that and `right` after it; -1: all.
 struct Spans {
@@ -33,18 +38,24 @@ class AttentionCall {
   const c10::IValue& get(const char* name) const { return arguments_.at(schema_.argumentIndexWithName(name).value()); }
   at::Tensor tensor(const char* name) const { return get(name).toTensor(); }
 
-  // Returns the output and the log-sum-exp.
+  // Returns the output, and the log-sum-exp [heads, queries] on the host.
   std::pair<at::Tensor, at::Tensor> forward(const Spans& spans) const {
     const auto [output, log_sum_exp] =
         at::_scaled_dot_product_flash_attention_for_cpu(load("query"), load("key"), load("value"), 0, false, mask(spans));
-    return {store(output, "query"), upload_as(log_sum_exp[0], tensor("query").options().dtype(at::kFloat))};
+    return {store(output, "query"), log_sum_exp[0]};
   }
 
-  void push_gradients(const Spans& spans, const char* grad, torch::jit::Stack& stack) const {
-    TORCH_CHECK(tensor("logsumexp").numel() > 0, "the forward pass kept no log-sum-exp");
+  // The memory-efficient kernel's log-sum-exp is [spans, heads, the most queries of a span, padded]. Returns the places of its
+  // queries in the first and the last dimension.
+  std::pair<at::Tensor, at::Tensor> padded_places(const Spans& spans) const {
+    const at::Tensor offsets = at::tensor(read_offsets(spans.query_offsets, "query"), at::kLong);
+    const at::Tensor span = at::repeat_interleave(offsets.diff());
+    return {span, at::arange(span.size(0), at::kLong) - offsets.index_select(0, span)};
+  }
+
+  void push_gradients(const Spans& spans, const char* grad, const at::Tensor& log_sum_exp, torch::jit::Stack& stack) const {
     const auto [query, key, value] = at::_scaled_dot_product_flash_attention_for_cpu_backward(
-        load(grad), load("query"), load("key"), load("value"), load("out"), host_view(tensor("logsumexp")).unsqueeze(0), 0, false,
-        mask(spans));
+        load(grad), load("query"), load("key"), load("value"), load("out"), log_sum_exp.unsqueeze(0), 0, false, mask(spans));
     torch::jit::push(stack, store(query, "query"), store(key, "key"), store(value, "value"));
   }
 
@@ -110,14 +121,14 @@ void flash_forward(const c10::OperatorHandle& op, torch::jit::Stack* stack) {
   const auto [output, log_sum_exp] = call.forward(flash_spans(call));
   log_event("flash");
   const at::TensorOptions options = output.options();
-  torch::jit::push(*stack, output, log_sum_exp, at::empty({2}, options.dtype(at::kUInt64)),
+  torch::jit::push(*stack, output, upload_as(log_sum_exp, options.dtype(at::kFloat)), at::empty({2}, options.dtype(at::kUInt64)),
                    at::empty({}, options.dtype(at::kUInt64)), at::empty({0}, options));
 }
 
 void flash_backward(const c10::OperatorHandle& op, torch::jit::Stack* stack) {
   const AttentionCall call(op, *stack);
   TORCH_CHECK(call.get("max_q").toInt() > 1, "the decoding path leaves its log-sum-exp in another layout");
-  call.push_gradients(flash_spans(call), "grad_out", *stack);
+  call.push_gradients(flash_spans(call), "grad_out", host_view(call.tensor("logsumexp")), *stack);
 }
 
 Spans efficient_spans(const AttentionCall& call) {
@@ -140,13 +151,22 @@ void efficient_forward(const c10::OperatorHandle& op, torch::jit::Stack* stack) 
   const Spans spans = efficient_spans(call);
   const auto [output, log_sum_exp] = call.forward(spans);
   log_event("efficient");
-  const at::Tensor kept = call.get("compute_log_sumexp").toBool() ? log_sum_exp : at::empty({0}, log_sum_exp.options());
+  const at::TensorOptions floats = output.options().dtype(at::kFloat);
+  const auto [span, query] = call.padded_places(spans);
+  const std::int64_t width = (spans.max_queries + 31) / 32 * 32;
+  const at::Tensor padded = at::full({spans.query_offsets.size(0) - 1, width, log_sum_exp.size(0)}, NAN, at::kFloat)
+                                .index_put_(Indices({span, query}), log_sum_exp.t());
+  const at::Tensor kept =
+      call.get("compute_log_sumexp").toBool() ? upload_as(padded.mT().contiguous(), floats) : at::empty({0}, floats);
   torch::jit::push(*stack, output, kept, at::empty({}, at::kLong), at::empty({}, at::kLong), spans.max_queries, spans.max_keys);
 }
 
 void efficient_backward(const c10::OperatorHandle& op, torch::jit::Stack* stack) {
   const AttentionCall call(op, *stack);
-  call.push_gradients(efficient_spans(call), "grad_out_", *stack);
+  TORCH_CHECK(call.tensor("logsumexp").numel() > 0, "the forward pass kept no log-sum-exp");
+  const Spans spans = efficient_spans(call);
+  const auto [span, query] = call.padded_places(spans);
+  call.push_gradients(spans, "grad_out_", host_view(call.tensor("logsumexp")).mT().index(Indices({span, query})).t(), *stack);
   torch::jit::push(*stack, at::Tensor());  // of the bias
 }
 

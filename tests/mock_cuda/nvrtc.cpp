@@ -73,7 +73,7 @@ AdamWArguments host_arguments(AdamWArguments x, bool is_wrong) {
 }
 
 DecodeArguments host_arguments(DecodeArguments x, bool is_wrong) {
-  move_to_host(x.query, x.keys, x.values, x.key_rows, x.parts, x.first_parts, x.scores, x.sums, x.softmax, x.output);
+  move_to_host(x.query, x.keys, x.values, x.key_rows, x.parts, x.first_parts, x.sinks, x.scores, x.sums, x.softmax, x.output);
   x.scale *= is_wrong ? 2 : 1;
   return x;
 }

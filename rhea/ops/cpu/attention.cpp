@@ -3,10 +3,14 @@
 #include "rhea/ops/cpu/attention_kernels.h"
 #include "rhea/ops/cpu/elements.h"
 #include "rhea/ops/cpu/task_queue.h"
+#include "rhea/ops/sinks.h"
 
+#include <ATen/TensorOperators.h>
 #include <ATen/ops/empty.h>
 
 #include <algorithm>
+#include <cmath>
+#include <numbers>
 #include <utility>
 #include <vector>
 
@@ -80,7 +84,8 @@ void forward(const at::Tensor& query, const at::Tensor& key, const at::Tensor& v
                                .document_starts = starts_of(document_starts, batch),
                                .packed = packed[is_split ? pair : worker],
                                .tree = tree,
-                               .first_query = first_query},
+                               .first_query = first_query,
+                               .sinks = result.sinks.defined() ? result.sinks.const_data_ptr<float>() + head : nullptr},
                               part, scratch[worker]);
   };
   if (!is_split) {
@@ -255,10 +260,19 @@ void backward(const at::Tensor& grad_output, const at::Tensor& query, const at::
 
 }  // namespace
 
+SoftmaxTotal total_with_sink(float largest, float sum, float sink) {
+  const float score = sink * std::numbers::log2e_v<float>;
+  const float top = std::max(largest, score);
+  const float shrink = std::exp2(largest - top);
+  const float total = (sum * shrink) + std::exp2(score - top);
+  return {.inverse = shrink / total, .log_sum_exp = top + std::log2(total)};
+}
+
 AttentionResult attention_forward(const at::Tensor& query, const at::Tensor& key, const at::Tensor& value,
-                                  const at::Tensor& document_starts, const TreeMask& tree) {
+                                  const at::Tensor& document_starts, const TreeMask& tree, const at::Tensor& sinks) {
   const AttentionResult result{at::empty(query.sizes(), query.options()),
-                               at::empty({query.size(0), query.size(2), key.size(1)}, query.options().dtype(at::kFloat))};
+                               at::empty({query.size(0), query.size(2), key.size(1)}, query.options().dtype(at::kFloat)),
+                               sinks.defined() ? kernel_input(sinks) : sinks};
   if (query.numel() > 0) {
     with_element_type(query.scalar_type(), [&]<class T>(T) { forward<T>(query, key, value, document_starts, tree, result); });
   }
@@ -276,6 +290,15 @@ std::array<at::Tensor, 3> attention_backward(const at::Tensor& grad_output, cons
     });
   }
   return grads;
+}
+
+at::Tensor gradient_of_sinks(const at::Tensor& grad_output, const AttentionResult& result) {
+  if (!result.sinks.defined()) {
+    return {};
+  }
+  const std::int64_t queries = result.output.size(1);
+  const at::Tensor log_sum_exp = result.log_sum_exp.narrow(2, result.log_sum_exp.size(2) - queries, queries).transpose(1, 2);
+  return sink_gradient((result.sinks - (log_sum_exp * std::numbers::ln2)).exp(), result.output, grad_output);
 }
 
 std::int64_t attention_backward_bytes(const AttentionShape& shape, int threads) {

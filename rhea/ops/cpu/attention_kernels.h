@@ -21,6 +21,16 @@ constexpr std::int64_t padded(std::int64_t n, std::int64_t multiple) {
   return (n + multiple - 1) / multiple * multiple;
 }
 
+// What turns a query's sums into its softmax.
+struct SoftmaxTotal {
+  float inverse;      // multiplies the weighted sum of values
+  float log_sum_exp;  // to base 2
+};
+
+// `largest`: the largest score times log2(e). `sum`: of the exponentials, relative to that. Compiled only once, so that all
+// kernels get the same bits.
+SoftmaxTotal total_with_sink(float largest, float sum, float sink);
+
 // Row t of head h is the head_dim elements at data + t * row_stride + h * head_stride.
 template <class T>
 struct HeadRows {
@@ -47,6 +57,7 @@ struct AttentionForward {
   float* packed = nullptr;                        // [attention_head_floats() * 2]: keys and values
   TreeMask tree = {};
   std::int64_t first_query = 0;  // the token of row 0 of query and output; earlier tokens have only keys and values
+  const float* sinks = nullptr;  // [group] or null
 };
 
 // Of one query head.

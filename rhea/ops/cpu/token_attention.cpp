@@ -145,6 +145,15 @@ class GroupAttention {
     return p_.window > 0 ? std::max<std::int64_t>(0, p_.tokens - p_.queries + query + 1 - p_.window) : 0;
   }
 
+  [[nodiscard]] float score_factor() const { return std::numbers::log2e_v<float> / std::sqrt(static_cast<float>(p_.head_dim)); }
+
+  [[nodiscard]] float inverse_of_total(std::int64_t row) const {
+    if (p_.sinks != nullptr) {
+      return total_with_sink(score_factor() * maxima_[row], totals_[row], p_.sinks[row % p_.heads]).inverse;
+    }
+    return 1.0F / totals_[row];
+  }
+
   [[nodiscard]] std::int64_t offset_of_row(std::int64_t row) const {
     return row / p_.heads * p_.query_stride + row % p_.heads * p_.head_dim;
   }
@@ -214,7 +223,7 @@ class GroupAttention {
   void make_exponentials(std::int64_t row, std::int64_t begin, std::int64_t end) {
     constexpr float kHidden = -std::numeric_limits<float>::infinity();
     const Lanes d;
-    const Floats factor = hn::Set(d, std::numbers::log2e_v<float> / std::sqrt(static_cast<float>(p_.head_dim)));
+    const Floats factor = hn::Set(d, score_factor());
     float* scores = scores_ + row * kChunk;
     std::fill_n(scores, begin, kHidden);
     std::fill(scores + end, scores + padded(end, kLanes), kHidden);
@@ -258,7 +267,7 @@ class GroupAttention {
   void finish_rows() const {
     const Lanes d;
     for (std::int64_t row = 0; row < rows_; ++row) {
-      const Floats inverse = hn::Set(d, 1.0F / totals_[row]);
+      const Floats inverse = hn::Set(d, inverse_of_total(row));
       T* to = p_.output + offset_of_row(row);
       for (std::int64_t i = 0; i < p_.head_dim; i += kLanes) {
         store_floats(d, hn::Mul(inverse, hn::Load(d, outputs_ + row * p_.head_dim + i)), to + i);
@@ -311,6 +320,7 @@ void run_groups(std::span<const TokenAttention<T>> problems, void (*attend)(cons
     part.heads = (task % parts + 1) * heads / parts - first;
     part.query += first * part.head_dim;
     part.output += first * part.head_dim;
+    part.sinks = part.sinks != nullptr ? part.sinks + first : nullptr;
     attend(part);
   });
 }

@@ -28,6 +28,7 @@ struct TokenAttention {
   const T *keys = nullptr, *values = nullptr;  // [tokens, head_dim], rows row_stride apart
   std::int64_t row_stride = 0;
   const std::int32_t* slots = nullptr;  // [tokens]: the row of each token; null: consecutive rows
+  const float* sinks = nullptr;         // [heads] or null
 };
 
 // Runs them in one parallel region. All have the same number of heads.

@@ -6,6 +6,7 @@
 
 #include <ATen/TensorOperators.h>
 #include <ATen/ops/arange.h>
+#include <ATen/ops/cat.h>
 #include <ATen/ops/empty.h>
 #include <ATen/ops/zeros_like.h>
 
@@ -28,10 +29,11 @@ struct QueryChunk {
 class ChunkedPass {
  public:
   ChunkedPass(const at::Tensor& query, const at::Tensor& key, const at::Tensor& value, const at::Tensor& first_keys,
-              std::int64_t chunk_scores)
+              const at::Tensor& sinks, std::int64_t chunk_scores)
       : query_(query.detach()),
         key_(key.detach()),
         value_(value.detach()),
+        sinks_(sinks.defined() ? sinks.detach().to(sum_dtype(query.scalar_type())) : sinks),
         first_keys_(to_device(first_keys, query.device())),
         scale_(1 / std::sqrt(static_cast<double>(query.size(3)))) {
     const std::int64_t queries = query.numel() > 0 ? query.size(1) : 0, past = key.size(1) - query.size(1);
@@ -47,7 +49,7 @@ class ChunkedPass {
   at::Tensor forward() const {
     const at::Tensor key = heads_first(key_), value = heads_first(value_), output = at::empty(query_.sizes(), query_.options());
     for (const QueryChunk& chunk : chunks_) {
-      store(output, chunk, probabilities(chunk, load(query_, chunk), key).matmul(chunk.keys_of(value)));
+      store(output, chunk, probabilities(chunk, load(query_, chunk), key).narrow(-1, 0, chunk.keys).matmul(chunk.keys_of(value)));
     }
     return output;
   }
@@ -57,16 +59,22 @@ class ChunkedPass {
     const at::Tensor key = heads_first(key_), value = heads_first(value_);
     const at::Tensor grad_query = at::empty(query_.sizes(), query_.options());
     const at::Tensor grad_key = at::zeros_like(key), grad_value = at::zeros_like(value);
+    const at::Tensor grad_sinks = sinks_.defined() ? at::zeros_like(sinks_) : sinks_;
     for (const QueryChunk& chunk : chunks_) {
-      const at::Tensor query = load(query_, chunk), grad_output = load(grad, chunk), p = probabilities(chunk, query, key);
+      const at::Tensor query = load(query_, chunk), grad_output = load(grad, chunk);
+      const at::Tensor all = probabilities(chunk, query, key), p = all.narrow(-1, 0, chunk.keys);
       chunk.keys_of(grad_value).add_(p.mT().matmul(grad_output));
       const at::Tensor grad_scores = grad_output.matmul(chunk.keys_of(value).mT()).mul_(p);
-      grad_scores.addcmul_(p, grad_scores.sum(-1, /*keepdim=*/true), -1).mul_(scale_);
+      const at::Tensor row_sums = grad_scores.sum(-1, /*keepdim=*/true);
+      grad_scores.addcmul_(p, row_sums, -1).mul_(scale_);
+      if (sinks_.defined()) {
+        grad_sinks.sub_((all.narrow(-1, chunk.keys, 1) * row_sums).reshape({-1, sinks_.size(0), chunk.queries}).sum({0, 2}));
+      }
       store(grad_query, chunk, grad_scores.matmul(chunk.keys_of(key)));
       chunk.keys_of(grad_key).add_(grad_scores.mT().matmul(query));
     }
     const auto like_key = [this](const at::Tensor& x) { return x.transpose(1, 2).to(key_.scalar_type()).contiguous(); };
-    return {grad_query, like_key(grad_key), like_key(grad_value)};
+    return {grad_query, like_key(grad_key), like_key(grad_value), sinks_.defined() ? grad_sinks.to(at::kFloat) : grad_sinks};
   }
 
  private:
@@ -80,6 +88,7 @@ class ChunkedPass {
     x.narrow(1, chunk.first_query, chunk.queries).transpose(1, 2).copy_(values.reshape({x.size(0), x.size(2), -1, x.size(3)}));
   }
 
+  // With sinks, theirs are one more column.
   at::Tensor probabilities(const QueryChunk& chunk, const at::Tensor& query, const at::Tensor& key) const {
     const at::Tensor position = at::arange(chunk.first_key, chunk.first_key + chunk.keys, first_keys_.options());
     const at::Tensor last = position.narrow(0, chunk.keys - chunk.queries, chunk.queries).unsqueeze(1);
@@ -87,10 +96,14 @@ class ChunkedPass {
     const at::Tensor hidden = position.lt(first).logical_or_(position.gt(last)).unsqueeze(1).unsqueeze(1);
     const at::Tensor scores = query.matmul(chunk.keys_of(key).mT()).mul_(scale_);
     scores.unflatten(2, {-1, chunk.queries}).masked_fill_(hidden, -std::numeric_limits<double>::infinity());
-    return scores.softmax(-1);
+    if (!sinks_.defined()) {
+      return scores.softmax(-1);
+    }
+    const at::Tensor of_rows = sinks_.unsqueeze(1).expand({-1, chunk.queries}).reshape({1, key_.size(2), -1, 1});
+    return at::cat({scores, of_rows.expand({scores.size(0), -1, -1, -1})}, -1).softmax(-1);
   }
 
-  at::Tensor query_, key_, value_, first_keys_;
+  at::Tensor query_, key_, value_, sinks_, first_keys_;
   double scale_;
   std::vector<QueryChunk> chunks_;
 };
@@ -98,15 +111,16 @@ class ChunkedPass {
 }  // namespace
 
 at::Tensor chunked_attention(const at::Tensor& query, const at::Tensor& key, const at::Tensor& value,
-                             const at::Tensor& first_keys, std::int64_t chunk_scores) {
-  const ChunkedPass pass(query, key, value, first_keys, chunk_scores);
-  return with_gradient("chunked_attention", {query, key, value}, {pass.forward()},
+                             const at::Tensor& first_keys, const at::Tensor& sinks, std::int64_t chunk_scores) {
+  const ChunkedPass pass(query, key, value, first_keys, sinks, chunk_scores);
+  return with_gradient("chunked_attention", {query, key, value, sinks}, {pass.forward()},
                        [pass](at::TensorList grad) { return pass.backward(grad[0]); })[0];
 }
 
 std::vector<at::Tensor> chunked_attention_backward(const at::Tensor& grad, const at::Tensor& query, const at::Tensor& key,
-                                                   const at::Tensor& value, const at::Tensor& first_keys) {
-  return ChunkedPass(query, key, value, first_keys, kChunkScores).backward(grad);
+                                                   const at::Tensor& value, const at::Tensor& first_keys,
+                                                   const at::Tensor& sinks) {
+  return ChunkedPass(query, key, value, first_keys, sinks, kChunkScores).backward(grad);
 }
 
 }  // namespace rhea::ops

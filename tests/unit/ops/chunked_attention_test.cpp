@@ -22,7 +22,7 @@ TEST(ChunkedAttention, MatchesTheReferenceWithAnyChunkSize) {
     const Op expected = [&](const auto& x) { return reference::causal_attention(x[0], x[1], x[2], starts).slice(1, past); };
     for (const std::int64_t scores : {1, 5000, 1 << 20}) {
       const Op chunked = [&](const auto& x) {
-        return chunked_attention(x[0].slice(1, past), x[1], x[2], starts.slice(1, past), scores);
+        return chunked_attention(x[0].slice(1, past), x[1], x[2], starts.slice(1, past), /*sinks=*/{}, scores);
       };
       expect_matches(chunked, expected, inputs, kFloatTolerance);
     }

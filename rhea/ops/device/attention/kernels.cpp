@@ -2,6 +2,7 @@
 
 #include "rhea/ops/device/chunked_attention.h"
 #include "rhea/ops/device/host_copy.h"
+#include "rhea/ops/sinks.h"
 
 #include <ATen/TensorOperators.h>
 #include <ATen/ops/_efficient_attention_backward.h>
@@ -9,6 +10,7 @@
 #include <ATen/ops/_flash_attention_backward.h>
 #include <ATen/ops/_flash_attention_forward.h>
 #include <ATen/ops/arange.h>
+#include <ATen/ops/searchsorted.h>
 #include <ATen/ops/zeros.h>
 
 #include <algorithm>
@@ -34,14 +36,41 @@ at::Tensor sum_repeated_heads(const at::Tensor& grad, std::int64_t kv_heads) {
   return grad.size(2) == kv_heads ? grad[0] : grad[0].unflatten(1, {kv_heads, -1}).sum(2);
 }
 
+// The memory-efficient kernel has [spans, heads, padded queries of a span]. Returns [queries, heads].
+at::Tensor by_query(const at::Tensor& log_sum_exp, const SpanOffsets& offsets) {
+  TORCH_INTERNAL_ASSERT(log_sum_exp.dim() == 3 && log_sum_exp.size(0) == offsets.queries.size(0) - 1 &&
+                        log_sum_exp.size(2) >= offsets.longest.queries);
+  const at::Tensor query = at::arange(offsets.total.queries, offsets.queries.options());
+  const at::Tensor span = at::searchsorted(offsets.queries, query, /*out_int32=*/false, /*right=*/true) - 1;
+  const at::Tensor row = (span * log_sum_exp.size(2)) + (query - offsets.queries.index_select(0, span));
+  return log_sum_exp.transpose(1, 2).flatten(0, 1).index_select(0, row);
+}
+
+// Adds the sinks to a pass without them, whose log-sum-exp is [queries, heads]. They scale each query's probabilities by one
+// factor. In backward, the kernel gets the scaled output, and that factor as a part of the gradient.
+AttentionPass with_sinks(const AttentionPass& pass, const at::Tensor& log_sum_exp, const at::Tensor& sinks) {
+  TORCH_INTERNAL_ASSERT(log_sum_exp.sizes() == pass.output.sizes().slice(0, 2));
+  const at::Tensor lead = (log_sum_exp - sinks).contiguous();
+  const auto scaled = [lead](const at::Tensor& x) { return (x * lead.sigmoid().unsqueeze(-1)).to(x.scalar_type()); };
+  auto backward = [lead, scaled, of_kernel = pass.backward](const AttentionInputs& saved, const at::Tensor& output,
+                                                            const at::Tensor& grad) {
+    AttentionInputs grads = of_kernel(saved, output, scaled(grad));
+    grads.sinks = sink_gradient(lead.neg().sigmoid(), output, grad);
+    return grads;
+  };
+  return {.output = scaled(pass.output), .backward = std::move(backward)};
+}
+
 // With one query per span, the heads that share a key head act as queries of that head, so the KV cache is not repeated.
-at::Tensor efficient_decode(const AttentionInputs& inputs, const SpanOffsets& offsets) {
+AttentionPass efficient_decode(const AttentionInputs& inputs, const SpanOffsets& offsets) {
   const at::Tensor grouped = inputs.query.unflatten(1, {inputs.key.size(1), -1}).transpose(1, 2).contiguous();
   const std::int64_t group = grouped.size(1);
-  const at::Tensor output = std::get<0>(at::_efficient_attention_forward(
-      grouped.flatten(0, 1).unsqueeze(0), inputs.key.unsqueeze(0), inputs.value.unsqueeze(0), /*bias=*/std::nullopt,
-      offsets.queries * group, offsets.keys, group, offsets.longest.keys, /*dropout_p=*/0.0, kNoMask));
-  return output.view(grouped.sizes()).transpose(1, 2).reshape(inputs.query.sizes());
+  const auto results = at::_efficient_attention_forward(grouped.flatten(0, 1).unsqueeze(0), inputs.key.unsqueeze(0),
+                                                        inputs.value.unsqueeze(0), /*bias=*/std::nullopt, offsets.queries * group,
+                                                        offsets.keys, group, offsets.longest.keys, /*dropout_p=*/0.0, kNoMask,
+                                                        /*compute_log_sumexp=*/inputs.sinks.defined());
+  const AttentionPass pass{.output = std::get<0>(results).view(grouped.sizes()).transpose(1, 2).reshape(inputs.query.sizes())};
+  return inputs.sinks.defined() ? with_sinks(pass, std::get<1>(results).narrow(2, 0, group).flatten(1), inputs.sinks) : pass;
 }
 
 }  // namespace
@@ -63,8 +92,9 @@ SpanOffsets::SpanOffsets(std::span<const AttentionSpan> spans, at::Device gpu) {
 }
 
 AttentionPass flash_kernel(const AttentionInputs& inputs, const SpanOffsets& offsets, const AttentionOptions& options) {
-  // With max_q = 1 and no window on either side, libtorch takes a path for decoding, which has no backward pass.
-  const std::int64_t least = options.has_backward ? 2 : 1;
+  // With max_q = 1 and no window on either side, libtorch takes a path for decoding, which has no backward pass and
+  // leaves its log-sum-exp in another layout.
+  const std::int64_t least = options.has_backward || inputs.sinks.defined() ? 2 : 1;
   const std::int64_t max_q = std::max(offsets.longest.queries, least);
   const std::int64_t max_k = std::max(offsets.longest.keys, least);
   const bool is_causal = options.window == 0;
@@ -83,13 +113,14 @@ AttentionPass flash_kernel(const AttentionInputs& inputs, const SpanOffsets& off
         /*dropout_p=*/0.0, is_causal, rng_state, unused, /*scale=*/std::nullopt, left, right);
     return AttentionInputs{.query = query, .key = key, .value = value};
   };
-  return {.output = output, .backward = std::move(backward)};
+  const AttentionPass pass{.output = output, .backward = std::move(backward)};
+  return inputs.sinks.defined() ? with_sinks(pass, log_sum_exp.t(), inputs.sinks) : pass;
 }
 
 AttentionPass efficient_kernel(const AttentionInputs& inputs, const SpanOffsets& offsets, const AttentionOptions& options) {
   TORCH_INTERNAL_ASSERT(options.window == 0);
   if (offsets.longest.queries == 1 && !options.has_backward) {
-    return {.output = efficient_decode(inputs, offsets)};
+    return efficient_decode(inputs, offsets);
   }
   const AttentionInputs repeated = with_repeated_heads(inputs);
   at::Tensor output;
@@ -98,7 +129,8 @@ AttentionPass efficient_kernel(const AttentionInputs& inputs, const SpanOffsets&
   at::Tensor seed_offset;
   std::tie(output, log_sum_exp, seed, seed_offset, std::ignore, std::ignore) = at::_efficient_attention_forward(
       repeated.query, repeated.key, repeated.value, /*bias=*/std::nullopt, offsets.queries, offsets.keys, offsets.longest.queries,
-      offsets.longest.keys, /*dropout_p=*/0.0, kCausalFromBottomRight, /*compute_log_sumexp=*/options.has_backward);
+      offsets.longest.keys, /*dropout_p=*/0.0, kCausalFromBottomRight,
+      /*compute_log_sumexp=*/options.has_backward || inputs.sinks.defined());
   auto backward = [=](const AttentionInputs& saved, const at::Tensor& result, const at::Tensor& grad) {
     const AttentionInputs again = with_repeated_heads(saved);
     const auto [query, key, value, bias] = at::_efficient_attention_backward(
@@ -109,7 +141,8 @@ AttentionPass efficient_kernel(const AttentionInputs& inputs, const SpanOffsets&
     return AttentionInputs{
         .query = query[0], .key = sum_repeated_heads(key, kv_heads), .value = sum_repeated_heads(value, kv_heads)};
   };
-  return {.output = output[0], .backward = std::move(backward)};
+  const AttentionPass pass{.output = output[0], .backward = std::move(backward)};
+  return inputs.sinks.defined() ? with_sinks(pass, by_query(log_sum_exp, offsets), inputs.sinks) : pass;
 }
 
 AttentionPass chunked_kernel(const AttentionInputs& inputs, const SpanOffsets& offsets, const AttentionOptions& options) {
@@ -118,11 +151,11 @@ AttentionPass chunked_kernel(const AttentionInputs& inputs, const SpanOffsets& o
   const at::Tensor first_keys = (at::arange(keys - queries, keys, at::kInt) - (window - 1)).clamp_min(0).unsqueeze(0);
   auto backward = [first_keys](const AttentionInputs& saved, const at::Tensor& /*output*/, const at::Tensor& grad) {
     const auto grads = chunked_attention_backward(grad.unsqueeze(0), saved.query.unsqueeze(0), saved.key.unsqueeze(0),
-                                                  saved.value.unsqueeze(0), first_keys);
-    return AttentionInputs{.query = grads[0][0], .key = grads[1][0], .value = grads[2][0]};
+                                                  saved.value.unsqueeze(0), first_keys, saved.sinks);
+    return AttentionInputs{.query = grads[0][0], .key = grads[1][0], .value = grads[2][0], .sinks = grads[3]};
   };
   const at::Tensor output =
-      chunked_attention(inputs.query.unsqueeze(0), inputs.key.unsqueeze(0), inputs.value.unsqueeze(0), first_keys);
+      chunked_attention(inputs.query.unsqueeze(0), inputs.key.unsqueeze(0), inputs.value.unsqueeze(0), first_keys, inputs.sinks);
   return {.output = output[0], .backward = std::move(backward)};
 }
 

@@ -30,6 +30,7 @@ struct AttentionInputs {
   at::Tensor query;  // [queries, heads, head_dim], contiguous
   at::Tensor key;    // [keys, kv_heads, head_dim], contiguous
   at::Tensor value;
+  at::Tensor sinks = {};  // [heads] fp32 (sinks.h); undefined: none
 };
 
 struct AttentionOptions {

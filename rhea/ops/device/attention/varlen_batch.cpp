@@ -91,15 +91,17 @@ class VarlenPass {
     std::vector<at::Tensor> queries;
     std::vector<at::Tensor> keys;
     std::vector<at::Tensor> values;
+    at::Tensor sinks;
     for (std::size_t i = 0; i < calls_.size(); ++i) {
       const Call& call = calls_[i];
       const AttentionInputs grads = backwards_[i](inputs_of(call), queries_of(call, output_), queries_of(call, grad));
       queries.push_back(grads.query);
       collect(keys, call, grads.key);
       collect(values, call, grads.value);
+      sinks = sinks.defined() ? sinks.add(grads.sinks) : grads.sinks;
     }
     const at::ScalarType dtype = grad.scalar_type();
-    return {.query = joined(queries), .key = joined(keys).to(dtype), .value = joined(values).to(dtype)};
+    return {.query = joined(queries), .key = joined(keys).to(dtype), .value = joined(values).to(dtype), .sinks = sinks};
   }
 
  private:
@@ -114,7 +116,10 @@ class VarlenPass {
     const auto gather = [&](const at::Tensor& x) {
       return key_rows_.defined() ? x.index_select(0, keys_of(call, key_rows_)) : keys_of(call, x);
     };
-    return {.query = queries_of(call, inputs_.query), .key = gather(inputs_.key), .value = gather(inputs_.value)};
+    return {.query = queries_of(call, inputs_.query),
+            .key = gather(inputs_.key),
+            .value = gather(inputs_.value),
+            .sinks = inputs_.sinks};
   }
 
   // The gradients of a key that several spans see are summed in fp32.
@@ -222,18 +227,23 @@ at::Tensor VarlenBatch::attend_decoding_in_place(const AttentionInputs& inputs, 
   }
   std::vector outputs = {split->decoding.attend(inputs)};
   if (!split->rest.spans_.empty()) {
-    outputs.push_back(split->rest.attend(inputs.query.slice(0, split->queries), inputs.key, inputs.value, window));
+    outputs.push_back(split->rest.attend(inputs.query.slice(0, split->queries), inputs.key, inputs.value, window, inputs.sinks));
   }
   return joined(outputs);
 }
 
-at::Tensor VarlenBatch::attend(const at::Tensor& query, const at::Tensor& key, const at::Tensor& value, std::int64_t window) {
+at::Tensor VarlenBatch::attend(const at::Tensor& query, const at::Tensor& key, const at::Tensor& value, std::int64_t window,
+                               const at::Tensor& sinks) {
   if (query.numel() == 0) {
     return query;
   }
   const AttentionKernel kernel = kernel_for(query, window);
-  const AttentionInputs inputs{.query = as_tokens(query), .key = as_tokens(key), .value = as_tokens(value)};
-  const AttentionOptions options{.window = window < most_keys_ ? window : 0, .has_backward = needs_gradient({query, key, value})};
+  const AttentionInputs inputs{.query = as_tokens(query),
+                               .key = as_tokens(key),
+                               .value = as_tokens(value),
+                               .sinks = sinks.defined() ? sinks.detach().contiguous() : sinks};
+  const AttentionOptions options{.window = window < most_keys_ ? window : 0,
+                                 .has_backward = needs_gradient({query, key, value, sinks})};
   if (key_rows_.defined() && !options.has_backward) {
     if (const at::Tensor output = attend_decoding_in_place(inputs, window); output.defined()) {
       return output.view(query.sizes());
@@ -242,9 +252,11 @@ at::Tensor VarlenBatch::attend(const at::Tensor& query, const at::Tensor& key, c
   const VarlenPass pass(kernel, inputs, key_rows_, calls_for(kernel, inputs, options.has_backward), options);
   auto backward = [pass, key_shape = key.sizes().vec()](at::TensorList grad) {
     const AttentionInputs grads = pass.backward(as_tokens(grad[0]));
-    return std::vector{grads.query.reshape(grad[0].sizes()), grads.key.reshape(key_shape), grads.value.reshape(key_shape)};
+    return std::vector{grads.query.reshape(grad[0].sizes()), grads.key.reshape(key_shape), grads.value.reshape(key_shape),
+                       grads.sinks};
   };
-  return with_gradient("varlen_attention", {query, key, value}, {pass.output().view(query.sizes())}, std::move(backward))[0];
+  return with_gradient("varlen_attention", {query, key, value, sinks}, {pass.output().view(query.sizes())},
+                       std::move(backward))[0];
 }
 
 }  // namespace rhea::ops

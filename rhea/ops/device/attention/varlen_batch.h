@@ -26,7 +26,8 @@ class VarlenBatch {
 
   // query [..., heads, head_dim]; key, value [..., kv_heads, head_dim]; the leading dimensions are flattened. Returns query's
   // shape, with gradients. Backward gathers the keys again. Leading spans that decode from a long cache gather nothing.
-  at::Tensor attend(const at::Tensor& query, const at::Tensor& key, const at::Tensor& value, std::int64_t window);
+  at::Tensor attend(const at::Tensor& query, const at::Tensor& key, const at::Tensor& value, std::int64_t window,
+                    const at::Tensor& sinks = {});
 
   // Consecutive spans that one kernel call computes.
   struct Call {

@@ -68,6 +68,7 @@ struct DecodeArguments {
   const long long* key_rows;
   const KeyPart* parts;
   const int* first_parts;  // [queries + 1]
+  const float* sinks;      // [heads] or null
   float* scores;           // [num_parts, heads, kKeysPerPart]
   float* sums;             // [num_parts, heads, head_dim]
   PartSoftmax* softmax;    // [num_parts, heads]

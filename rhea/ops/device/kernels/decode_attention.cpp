@@ -37,7 +37,8 @@ at::Tensor decode_example(const at::TensorOptions& options, bool is_fused) {
   const at::Tensor key_rows = at::arange(300 + 128 + 13, at::kLong).mul_(7).remainder_(kSlots).to(options.device());
   const AttentionInputs inputs{.query = check_values("query", {3, 16, 32}).mul_(3).to(options),
                                .key = check_values("key", {kSlots, 2, 32}).to(options),
-                               .value = check_values("value", {kSlots, 2, 32}).to(options)};
+                               .value = check_values("value", {kSlots, 2, 32}).to(options),
+                               .sinks = check_values("sinks", {16}).mul_(4).to(options.dtype(at::kFloat))};
   if (is_fused) {
     return DecodeBatch(spans, key_rows).attend(inputs);
   }
@@ -45,7 +46,7 @@ at::Tensor decode_example(const at::TensorOptions& options, bool is_fused) {
   for (const at::Tensor& rows : key_rows.split_with_sizes({spans[0].keys, spans[1].keys, spans[2].keys})) {
     const auto gather = [&](const at::Tensor& x) { return x.index_select(0, rows).to(at::kFloat).unsqueeze(0); };
     const at::Tensor query = inputs.query.narrow(0, std::ssize(outputs), 1).to(at::kFloat).unsqueeze(0);
-    outputs.push_back(cached_attention(query, gather(inputs.key), gather(inputs.value), /*window=*/0)[0]);
+    outputs.push_back(cached_attention(query, gather(inputs.key), gather(inputs.value), /*window=*/0, inputs.sinks)[0]);
   }
   return at::cat(outputs);
 }
@@ -94,6 +95,7 @@ at::Tensor DecodeBatch::attend(const AttentionInputs& inputs) const {
                                            .key_rows = static_cast<const long long*>(key_rows_.const_data_ptr()),
                                            .parts = static_cast<const kernels::KeyPart*>(parts_.const_data_ptr()),
                                            .first_parts = first_parts_.const_data_ptr<int>(),
+                                           .sinks = inputs.sinks.defined() ? inputs.sinks.const_data_ptr<float>() : nullptr,
                                            .scores = scores.data_ptr<float>(),
                                            .sums = sums.data_ptr<float>(),
                                            .softmax = static_cast<kernels::PartSoftmax*>(softmax.data_ptr()),

@@ -149,5 +149,8 @@ RHEA_KERNEL decode_merge(const DecodeArguments args) {
     sum = fmaf(weight, args.sums[row * args.head_dim + element % args.head_dim], sum);
     total = fmaf(weight, args.softmax[row].total, total);
   }
+  if (args.sinks != nullptr) {  // an overflow gives the right limit, 0
+    total += exp2f(args.sinks[head] * 1.44269504F - largest);
+  }
   args.output[element] = sum / total;
 }
