@@ -19,6 +19,7 @@ enum class GgmlType : std::uint32_t {
   kQ5_K = 13,
   kQ6_K = 14,
   kBF16 = 30,
+  kMXFP4 = 39,
 };
 
 struct GgmlBlock {
@@ -40,6 +41,7 @@ constexpr GgmlBlock ggml_block(GgmlType type) {
     case GgmlType::kQ4_K: return {"Q4_K", 256, 144};
     case GgmlType::kQ5_K: return {"Q5_K", 256, 176};
     case GgmlType::kQ6_K: return {"Q6_K", 256, 210};
+    case GgmlType::kMXFP4: return {"MXFP4", 32, 17};
   }
   return {};
 }

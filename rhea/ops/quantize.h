@@ -9,7 +9,7 @@ namespace rhea::ops {
 
 // Types that quantize() writes.
 constexpr bool can_quantize(GgmlType type) {
-  return type != GgmlType::kQ4_1 && !ggml_block(type).name.empty();
+  return type != GgmlType::kQ4_1 && type != GgmlType::kMXFP4 && !ggml_block(type).name.empty();
 }
 
 // rows [n, columns] of a floating dtype, on the CPU; columns fill whole blocks -> [n, bytes of a row] uint8. For Q8_0 and

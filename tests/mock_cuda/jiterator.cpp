@@ -53,7 +53,8 @@ void run_dequantize(at::TensorList operands, at::ArrayRef<at::Scalar> scalars) {
     s.push_back(scalar.toInt());
   }
   for (std::int64_t i = 0, n = operands[0].numel(); i < n; ++i) {
-    x.at(6)[i] = dequantize_pair<T>(x[0][i], x[1][i], x[2][i], x[3][i], x[4][i], x[5][i], s[0], s[1], s[2], s[3], s[4], s.at(5));
+    x.at(6)[i] =
+        dequantize_pair<T>(x[0][i], x[1][i], x[2][i], x[3][i], x[4][i], x[5][i], s[0], s[1], s[2], s[3], s[4], s[5], s.at(6));
   }
 }
 

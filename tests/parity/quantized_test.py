@@ -10,7 +10,7 @@ from program import BIN, forked
 ROWS, COLUMNS = 37, 1536
 # Where the fp16 scales of a block stand: random bytes there could be infinite.
 SCALES = {"F32": [], "F16": [], "BF16": [], "Q4_0": [0], "Q4_1": [0, 2], "Q5_0": [0], "Q5_1": [0, 2], "Q8_0": [0],
-          "Q4_K": [0, 2], "Q5_K": [0, 2], "Q6_K": [208]}
+          "Q4_K": [0, 2], "Q5_K": [0, 2], "Q6_K": [208], "MXFP4": []}
 
 
 def random_blocks(name, random):

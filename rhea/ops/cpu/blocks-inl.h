@@ -14,6 +14,7 @@
 #include <hwy/highway.h>
 
 #include <algorithm>
+#include <bit>
 #include <cstring>
 
 HWY_BEFORE_NAMESPACE();
@@ -220,6 +221,32 @@ HWY_INLINE ScaledGroup unpack_small_block(const std::uint8_t* block) {
   return group;
 }
 
+// MXFP4: a byte with the exponent of the scale, then the codes of 32 E2M1 numbers in the order of Q4_0. These are twice their
+// values, so the scale is 2^(exponent - 128).
+alignas(16) inline constexpr std::int8_t kDoubledE2m1[16] = {0, 1, 2, 3, 4, 6, 8, 12, 0, -1, -2, -3, -4, -6, -8, -12};
+
+HWY_INLINE Integers decode_e2m1(Integers codes) {
+#if HWY_TARGET == HWY_SCALAR
+  return hn::Set(Integer(), kDoubledE2m1[hn::GetLane(codes)]);
+#else
+  const auto table = hn::LoadDup128(hn::Repartition<std::int8_t, Integer>(), kDoubledE2m1);
+  return hn::ShiftRight<8>(hn::TableLookupBytes(table, hn::ShiftLeft<8>(codes)));  // which extends the sign
+#endif
+}
+
+HWY_INLINE ScaledGroup unpack_mxfp4(const std::uint8_t* block) {
+  const std::uint32_t exponent = block[0];
+  const std::uint32_t bits = exponent < 2 ? (exponent + 1) << 21 : (exponent - 1) << 23;  // the first two are subnormal
+  ScaledGroup group;
+  group.scales = {std::bit_cast<float>(bits), 0};
+  load_halves(block + 1, group.q);
+#pragma GCC unroll 4
+  for (Integers& q : group.q) {
+    q = decode_e2m1(q);
+  }
+  return group;
+}
+
 // Loads one vector of a plain row, from `column` on.
 template <GgmlType type>
 HWY_INLINE Floats load_plain(const std::uint8_t* row, std::int64_t column) {
@@ -248,7 +275,9 @@ template <GgmlType type>
 HWY_INLINE ScaledGroup unpack_scaled_group(const std::uint8_t* row, std::int64_t i) {
   constexpr GgmlBlock kBlock = ggml_block(type);
   constexpr std::int64_t kGroups = kBlock.elements / kGroup;  // in a block
-  if constexpr (kGroups == 1) {
+  if constexpr (type == GgmlType::kMXFP4) {
+    return unpack_mxfp4(row + i * kBlock.bytes);
+  } else if constexpr (kGroups == 1) {
     return unpack_small_block<type>(row + i * kBlock.bytes);
   } else if constexpr (type == GgmlType::kQ6_K) {
     return unpack_q6_k(row + i / kGroups * kBlock.bytes, i % kGroups);

@@ -263,6 +263,7 @@ const QuantizedKernels* quantized_kernels_of(GgmlType type, bool allows_vnni) {
     case GgmlType::kQ4_K: return kernels_for<GgmlType::kQ4_K>(allows_vnni);
     case GgmlType::kQ5_K: return kernels_for<GgmlType::kQ5_K>(allows_vnni);
     case GgmlType::kQ6_K: return kernels_for<GgmlType::kQ6_K>(allows_vnni);
+    case GgmlType::kMXFP4: return kernels_for<GgmlType::kMXFP4>(allows_vnni);
     default: return nullptr;
   }
 }

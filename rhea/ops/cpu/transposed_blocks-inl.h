@@ -34,9 +34,17 @@ HWY_INLINE Floats to_floats(Words words) {
   return hn::ConvertTo(Lanes(), hn::BitCast(IntLanes(), words));
 }
 
+// Returns 2^(exponent - 128), which is subnormal for the first two.
+HWY_INLINE Floats mxfp4_scale(Words exponent) {
+  const Words one = hn::Set(WordLanes(), 1);
+  const Words subnormal = hn::ShiftLeft<21>(hn::Add(exponent, one));
+  const Words normal = hn::ShiftLeft<23>(hn::Sub(exponent, one));
+  return hn::BitCast(Lanes(), hn::IfThenElse(hn::Gt(exponent, one), normal, subnormal));
+}
+
 // Whether the integers are signed. The other types are unsigned, with an offset.
 template <GgmlType type>
-constexpr bool is_signed = type == GgmlType::kQ8_0 || type == GgmlType::kQ6_K;
+constexpr bool is_signed = type == GgmlType::kQ8_0 || type == GgmlType::kQ6_K || type == GgmlType::kMXFP4;
 
 // A group of 32 weights is q * scale + offset. In Q6_K each half of a group has its own scale.
 template <GgmlType type>
@@ -60,6 +68,8 @@ class TransposedScales {
       const int index = 2 * group + half;
       const auto top = hn::BitCast(IntLanes(), hn::ShiftLeftSame(factors_[index / 4], 24 - index % 4 * 8));
       return hn::Mul(low_half(hn::ShiftRight<16>(header_[3])), hn::ConvertTo(Lanes(), hn::ShiftRight<24>(top)));
+    } else if constexpr (type == GgmlType::kMXFP4) {
+      return mxfp4_scale(word_bits(header_[0], 0, 8));
     } else if constexpr (kBlock.elements > kGroup) {
       return hn::Mul(low_half(header_[0]), six_bits(group, 0));
     } else {
@@ -123,6 +133,9 @@ class TransposedBlock : public TransposedScales<type> {
     const WordLanes d;
     if constexpr (type == GgmlType::kQ8_0) {
       return body_[quad];
+    } else if constexpr (type == GgmlType::kMXFP4) {
+      const auto table = hn::LoadDup128(hn::Repartition<std::int8_t, WordLanes>(), kDoubledE2m1);
+      return hn::TableLookupBytes(table, byte_bits(nibbles(group, quad), 0, 4));
     } else if constexpr (type == GgmlType::kQ5_K) {
       return hn::Or(byte_bits(body_[8 + group / 2 * 8 + quad], group % 2 * 4, 4),
                     hn::ShiftLeft<4>(byte_bits(body_[quad], group, 1)));

@@ -207,6 +207,7 @@ const WeightKernels* weight_kernels_of(GgmlType type) {
     case GgmlType::kQ4_K: return &kWeightKernels<GgmlType::kQ4_K>;
     case GgmlType::kQ5_K: return &kWeightKernels<GgmlType::kQ5_K>;
     case GgmlType::kQ6_K: return &kWeightKernels<GgmlType::kQ6_K>;
+    case GgmlType::kMXFP4: return &kWeightKernels<GgmlType::kMXFP4>;
   }
   return nullptr;
 }

@@ -128,6 +128,18 @@ TEST(Int16Gemm, QuantizedBlocksDoNotOverflow) {
   }
 }
 
+// Random codes, and then the largest magnitude everywhere and in a single row.
+TEST(Int16Gemm, PacksMxfp4) {
+  const at::Tensor blocks = (random_tensor({416, 13, 17}, 5) * 1000).to(at::kLong).to(at::kByte);
+  blocks.select(2, 0).remainder_(4).add_(118);
+  const Weight weight(blocks.flatten(1), GgmlType::kMXFP4, {}, /*int16=*/true);
+  expect_blocks_match(weight, random_tensor({7, 416}, 1), random_tensor({7, 416}, 2));
+  blocks.fill_(0xFF).select(2, 0).fill_(127);
+  expect_blocks_match(weight, at::full({2, 416}, 1.0F), at::full({2, 416}, 1.0F));
+  blocks.slice(0, 1).zero_();
+  expect_blocks_match(weight, at::full({2, 416}, 1.0F), at::full({2, 416}, 1.0F));
+}
+
 TEST(Int16Gemm, ANonFiniteScaleStaysSo) {
   for (const GgmlType type : kBlockTypes) {
     const Weight weight = blocks_with_scale(type, 32, 256, std::numeric_limits<double>::quiet_NaN());

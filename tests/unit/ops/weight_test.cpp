@@ -25,7 +25,7 @@ namespace {
 
 constexpr GgmlType kTypes[] = {GgmlType::kF32,  GgmlType::kF16,  GgmlType::kBF16, GgmlType::kQ4_0,
                                GgmlType::kQ4_1, GgmlType::kQ5_0, GgmlType::kQ5_1, GgmlType::kQ8_0,
-                               GgmlType::kQ4_K, GgmlType::kQ5_K, GgmlType::kQ6_K};
+                               GgmlType::kQ4_K, GgmlType::kQ5_K, GgmlType::kQ6_K, GgmlType::kMXFP4};
 
 bool is_quantised(GgmlType type) {
   return ggml_block(type).elements > 1;
@@ -39,6 +39,10 @@ Weight random_weight(GgmlType type, std::int64_t rows, std::int64_t columns) {
   }
   const GgmlBlock block = ggml_block(type);
   const at::Tensor bytes = at::randint(0, 256, {rows, columns / block.elements * block.bytes}, at::kByte);
+  if (type == GgmlType::kMXFP4) {
+    bytes.view({-1, block.bytes}).select(1, 0).remainder_(4).add_(118);
+    return {bytes, type};
+  }
   // Its fp16 scales, at the beginning, or in Q6_K at the end.
   const std::int64_t first = type == GgmlType::kQ6_K ? 208 : 0, scales = block.elements == 256 && first == 0 ? 2 : 1;
   const bool has_offset = type == GgmlType::kQ4_1 || type == GgmlType::kQ5_1;

@@ -8,6 +8,8 @@
 #include "rhea/ops/cpu/int16/chunk-inl.h"
 #include "rhea/ops/cpu/transposed_blocks-inl.h"
 
+#include <algorithm>
+
 HWY_BEFORE_NAMESPACE();
 namespace rhea::ops::cpu {
 namespace HWY_NAMESPACE {
@@ -47,6 +49,9 @@ HWY_INLINE Floats largest_of(const TransposedScales<type>& scales, int group, in
   if constexpr (has_offset<type>) {
     const Floats radius = hn::Mul(scale, hn::Set(d, (kRange<type> - 1) / 2));
     return hn::Add(hn::Abs(hn::Add(scales.offset(group), radius)), hn::Abs(radius));
+  } else if constexpr (type == GgmlType::kMXFP4) {
+    constexpr float kLargest = std::ranges::max(kDoubledE2m1);
+    return hn::Mul(scale, hn::Set(d, kLargest));
   } else {
     return hn::Mul(hn::Abs(scale), hn::Set(d, is_signed<type> ? kRange<type> : kRange<type> / 2));
   }
@@ -75,10 +80,11 @@ template <GgmlType type>
 HWY_INLINE void pack_transposed(const std::uint8_t* from, std::int64_t stride, Floats factor, std::int16_t* to) {
   constexpr int kShift = 7 - magnitude_bits(type);
   constexpr int kQuads = kRun<type> / 4;
+  constexpr int kRuns = ggml_block(type).elements / kRun<type>;
   const TransposedBlock<type> block(from, stride);
   const Floats of_scale = hn::Mul(factor, hn::Set(Lanes(), kRange<type>));
 #pragma GCC unroll 16
-  for (int run = 0; run < ggml_block(type).elements / kRun<type>; ++run) {
+  for (int run = 0; run < kRuns; ++run) {
     const int group = run / kScalesPerGroup<type>;
     const int half = run % kScalesPerGroup<type>;
     const Pairs scale = rounded_twice(hn::Mul(block.scale(group, half), of_scale));
@@ -240,6 +246,7 @@ const BlockPackers* block_packers_of(GgmlType type) {
     case GgmlType::kQ4_K: return &kPackers<GgmlType::kQ4_K>;
     case GgmlType::kQ5_K: return &kPackers<GgmlType::kQ5_K>;
     case GgmlType::kQ6_K: return &kPackers<GgmlType::kQ6_K>;
+    case GgmlType::kMXFP4: return &kPackers<GgmlType::kMXFP4>;
     default: return nullptr;
   }
 }

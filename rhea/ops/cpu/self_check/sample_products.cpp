@@ -129,12 +129,17 @@ std::vector<float> multiply_one_tile(const TileKernel& kernel, const MatrixView&
 }
 
 // Any bits make a valid block, except in its fp16 scales. So each 16-bit word is made a number of a magnitude from 0.5 to 2.
-std::vector<std::uint16_t> sample_blocks(std::int64_t bytes) {
+// MXFP4 has an exponent in each block's first byte instead.
+std::vector<std::uint16_t> sample_blocks(GgmlType type, std::int64_t bytes) {
   constexpr std::uint16_t kRandomBits = 0x87ff;
   constexpr std::uint16_t kOneHalf = 0x3800;
   std::vector<std::uint16_t> words(bytes / 2);
   for (std::size_t i = 0; i < words.size(); ++i) {
     words[i] = (philox(/*key=*/0, i)[0] & kRandomBits) | kOneHalf;
+  }
+  auto* first = reinterpret_cast<std::uint8_t*>(words.data());
+  for (std::int64_t i = 0; type == GgmlType::kMXFP4 && i < bytes; i += ggml_block(type).bytes) {
+    first[i] = 127 + (first[i] % 3);
   }
   return words;
 }
@@ -143,7 +148,7 @@ void append_quantized(SampleProducts& products, const QuantizedKernels& kernels,
   constexpr std::int64_t kOutputs = QuantizedKernels::kRowMultiple;
   const GgmlBlock block = ggml_block(type);
   const std::int64_t depth = block.elements;
-  const std::vector<std::uint16_t> blocks = sample_blocks(kOutputs * block.bytes);
+  const std::vector<std::uint16_t> blocks = sample_blocks(type, kOutputs * block.bytes);
   const WeightRows weight{reinterpret_cast<const std::uint8_t*>(blocks.data()), block.bytes, depth};
   std::vector<float> dequantized(kOutputs * depth);
   for (std::int64_t row = 0; row < kOutputs; ++row) {
@@ -196,7 +201,7 @@ SampleProducts tile_samples(const TileKernel& kernel, GgmlType operand_type, Ggm
 SampleProducts quantized_samples(bool allows_vnni) {
   SampleProducts products;
   for (const GgmlType type : {GgmlType::kQ4_0, GgmlType::kQ4_1, GgmlType::kQ5_0, GgmlType::kQ5_1, GgmlType::kQ8_0,
-                              GgmlType::kQ4_K, GgmlType::kQ5_K, GgmlType::kQ6_K}) {
+                              GgmlType::kQ4_K, GgmlType::kQ5_K, GgmlType::kQ6_K, GgmlType::kMXFP4}) {
     if (const QuantizedKernels* kernels = quantized_kernels(type, allows_vnni)) {
       append_quantized(products, *kernels, type);
     }

@@ -8,6 +8,7 @@
 #include <ATen/ops/cat.h>
 #include <ATen/ops/empty.h>
 #include <ATen/ops/stack.h>
+#include <ATen/ops/where.h>
 
 #include <algorithm>
 #include <utility>
@@ -35,6 +36,7 @@ struct BlockLayout {
   int zero = 0;
   at::Tensor scale = {};   // fp32
   at::Tensor offset = {};  // fp32; undefined: 0
+  bool is_e2m1 = false;    // the integer is twice the number whose code `low` is
 };
 
 // Reads the fields of all blocks [n, bytes of a block] in their order.
@@ -106,6 +108,15 @@ BlockLayout q6_k_layout(BlockFields fields) {
   return layout;
 }
 
+// The codes begin at odd addresses, so they are copied.
+BlockLayout mxfp4_layout(BlockFields fields) {
+  const at::Tensor exponent = fields.bytes(1).to(at::kInt).unsqueeze(2);
+  const at::Tensor bits = at::where(exponent.lt(2), (exponent + 1) * (1 << 21), (exponent - 1) * (1 << 23));
+  const at::Tensor codes = fields.bytes(16).clone(at::MemoryFormat::Contiguous).view(at::kShort).unsqueeze(1);
+  return {
+      .low = {.words = codes, .shifts = fields.shifts(4, {2, 1}), .mask = 15}, .scale = bits.view(at::kFloat), .is_e2m1 = true};
+}
+
 BlockLayout layout_of(const BlockFields& fields, GgmlType type) {
   switch (type) {
     case GgmlType::kQ4_0: return small_layout(fields, /*has_offset=*/false, /*has_fifth_bit=*/false);
@@ -116,6 +127,7 @@ BlockLayout layout_of(const BlockFields& fields, GgmlType type) {
     case GgmlType::kQ4_K: return k_layout(fields, /*has_fifth_bit=*/false);
     case GgmlType::kQ5_K: return k_layout(fields, /*has_fifth_bit=*/true);
     case GgmlType::kQ6_K: return q6_k_layout(fields);
+    case GgmlType::kMXFP4: return mxfp4_layout(fields);
     default: TORCH_INTERNAL_ASSERT(false, "not a quantized type");
   }
 }
@@ -127,8 +139,15 @@ at::Tensor read_field(const BitField& field) {
   return field.mask > 127 ? bits.bitwise_xor_(128) : bits;
 }
 
+// The magnitudes are 0, 1, 2, 3, 4, 6, 8 and 12.
+at::Tensor doubled_e2m1(const at::Tensor& codes) {
+  const at::Tensor index = codes.bitwise_and(7);
+  const at::Tensor magnitude = index.add((index - 4).clamp_min_(0)).add_((index - 6).clamp_min_(0), 2);
+  return at::where(codes.lt(8), magnitude, -magnitude);
+}
+
 at::Tensor values_by_aten(const BlockLayout& layout) {
-  const at::Tensor integers = read_field(layout.low).sub_(layout.zero);
+  const at::Tensor integers = layout.is_e2m1 ? doubled_e2m1(read_field(layout.low)) : read_field(layout.low).sub_(layout.zero);
   if (layout.high.mask != 0) {
     integers.add_(read_field(layout.high), 16);
   }
@@ -157,7 +176,7 @@ at::Tensor dequantize_fused(const at::Tensor& blocks, GgmlType type, at::ScalarT
   const at::Tensor offset = has_offset ? layout.offset.view(at::kInt) : scale;
   const at::Tensor pairs =
       launch_fused(kDequantizeSource, "dequantize_pair", 1, {low.words, low.shifts, high.words, high.shifts, scale, offset},
-                   {low.mask, layout.high.mask, high.gap, layout.zero, has_offset, dtype == at::kHalf})[0];
+                   {low.mask, layout.high.mask, high.gap, layout.zero, has_offset, layout.is_e2m1, dtype == at::kHalf})[0];
   return pairs.reshape({-1}).view(dtype);
 }
 
@@ -170,12 +189,22 @@ at::Tensor dequantize_blocks(const at::Tensor& blocks, GgmlType type, at::Scalar
   }
 }
 
-// Any two bytes of the blocks are a finite scale.
+// Any two bytes of the blocks are a finite scale. MXFP4 gets exponents that fp16 can hold.
+at::Tensor example_blocks(GgmlType type) {
+  const std::int64_t bytes = ggml_block(type).bytes;
+  const at::Tensor blocks = check_values("blocks", {10, bytes}).to(at::kHalf).view(at::kByte).view({-1, bytes});
+  if (type == GgmlType::kMXFP4) {
+    blocks.select(1, 0).remainder_(8).add_(120);
+  }
+  return blocks;
+}
+
 at::Tensor dequantize_example(const at::TensorOptions& options, bool is_fused) {
   std::vector<at::Tensor> results;
-  for (const GgmlType type : {GgmlType::kQ4_0, GgmlType::kQ5_1, GgmlType::kQ8_0, GgmlType::kQ5_K, GgmlType::kQ6_K}) {
-    const at::Tensor blocks = check_values("blocks", {19, ggml_block(type).bytes / 2}).to(at::kHalf).view(at::kByte);
-    results.push_back(dequantize_blocks(blocks.to(options.device()), type, options.dtype().toScalarType(), is_fused).flatten());
+  for (const GgmlType type :
+       {GgmlType::kQ4_0, GgmlType::kQ5_1, GgmlType::kQ8_0, GgmlType::kQ5_K, GgmlType::kQ6_K, GgmlType::kMXFP4}) {
+    const at::Tensor blocks = example_blocks(type).to(options.device());
+    results.push_back(dequantize_blocks(blocks, type, options.dtype().toScalarType(), is_fused).flatten());
   }
   return at::cat(results);
 }
