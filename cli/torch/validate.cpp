@@ -18,6 +18,7 @@
 #include <rhea/ops/cpu/prepare_cpu.h>
 #include <rhea/ops/device/capabilities.h>
 #include <rhea/pretrained/adapter.h>
+#include <rhea/pretrained/hf/interleaved_experts.h>
 #include <rhea/train/builders/dataset.h>
 #include <rhea/train/memory/host_plan.h>
 #include <rhea/train/memory/layout_plans.h>
@@ -247,6 +248,8 @@ std::unique_ptr<Model> build_shapes(const Pretrained& source, const TrainConfig&
   if (std::filesystem::is_regular_file(source.name) || !source.adapter.empty()) {
     load_weights(*model, source, at::kCPU);
     load_adapter(*model, source);
+  } else {
+    plan_mxfp4_experts(*model, source);
   }
   return model;
 }

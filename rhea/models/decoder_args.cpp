@@ -34,9 +34,10 @@ void check_latent_attention(const DecoderArgs& args, const LayerKind& kind) {
     fail_usage("latent attention needs values of 1 to {} numbers per head, got {}", args.head_dim, args.latent.value_dim);
   }
   const bool has_additions = args.qk_norm != QkNorm::kNone || args.qkv_bias || args.attention_out_bias || args.attention_gate ||
-                             args.value_norm || args.attention_scale != 0 || args.query_temperature.beta != 0;
+                             args.value_norm || args.attention_scale != 0 || args.query_temperature.beta != 0 ||
+                             args.attention_sinks;
   if (has_additions || args.kv_heads != args.heads || kind != LayerKind{.rope = kind.rope, .is_dense = kind.is_dense}) {
-    fail_usage("latent attention takes no QK norm, bias, gate, window or grouped key-value heads");
+    fail_usage("latent attention takes no QK norm, bias, gate, sinks, window or grouped key-value heads");
   }
 }
 
@@ -101,7 +102,7 @@ std::int64_t active_hidden_dim(const DecoderArgs& args, const LayerKind& kind) {
 }
 
 std::int64_t kept_by_layer(const DecoderArgs& args, const LayerKind& kind) {
-  std::int64_t feed_forward = (args.gate == Gate::kSilu ? 2 : 4) * active_hidden_dim(args, kind);
+  std::int64_t feed_forward = (args.gate == Gate::kGeluTanh ? 4 : 2) * active_hidden_dim(args, kind);
   if (args.has_experts(kind)) {
     feed_forward += (args.moe.top_k * args.dim) + args.moe.experts + (args.moe.shared != SharedExpert::kNone ? 2 * args.dim : 0);
   }
@@ -155,7 +156,8 @@ ModelShape decoder_shape(const DecoderArgs& args) {
           .attention_width = attention_width,
           .kv_width = kv_width,
           .kept_by_layer = kept / std::max<std::int64_t>(args.layers, 1),
-          .overflows_float16 = args.embedding_scale > 1 || args.has_mixer(Mixer::kDeltaNet)};  // Gemma, Granite; Qwen3.5
+          // Gemma and Granite, Qwen3.5, and gpt-oss.
+          .overflows_float16 = args.embedding_scale > 1 || args.has_mixer(Mixer::kDeltaNet) || args.gate == Gate::kClampedSilu};
 }
 
 }  // namespace rhea

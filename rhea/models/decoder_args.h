@@ -11,8 +11,8 @@
 
 namespace rhea {
 
-enum class QkNorm { kNone, kEachHead, kWhole };  // RMSNorm of queries and keys before the rotation
-enum class Gate { kSilu, kGeluTanh };
+enum class QkNorm { kNone, kEachHead, kWhole };          // RMSNorm of queries and keys before the rotation
+enum class Gate { kSilu, kGeluTanh, kClampedSilu };      // the last is gpt-oss's: see ops/experts/gated.h
 enum class Mixer { kAttention, kShortConv, kDeltaNet };  // the block through which tokens see earlier ones
 
 // What layers of one model may differ in.
@@ -77,6 +77,7 @@ struct MoeArgs {
   std::int64_t shared_dim = 0;
   ExpertGroups groups = {};
   bool balances_by_bias = false;  // each step moves the choice bias against the experts' loads (Wang et al., arXiv 2408.15664)
+  bool has_biases = false;        // the router and each layer of each expert
   bool operator==(const MoeArgs&) const = default;
 };
 
@@ -120,6 +121,7 @@ struct DecoderArgs {
   ops::DeltaHeads delta_net = {};
   MoeArgs moe = {};
   LatentAttentionArgs latent = {};
+  bool attention_sinks = false;  // each head has a learned score that joins its softmax, and has no value
   bool operator==(const DecoderArgs&) const = default;
 
   [[nodiscard]] std::size_t kind_index(std::int64_t layer) const {

@@ -1,10 +1,10 @@
 #include "rhea/models/model.h"
 
 #include "rhea/core/error.h"
+#include "rhea/models/blocks/attend.h"
 #include "rhea/models/blocks/handover.h"
 #include "rhea/models/pictures/picture_inputs.h"
 #include "rhea/models/recompute.h"
-#include "rhea/ops/attention.h"
 #include "rhea/ops/device/host_copy.h"
 #include "rhea/ops/fp32_linear.h"
 #include "rhea/ops/linear.h"
@@ -18,23 +18,6 @@
 
 namespace rhea {
 namespace {
-
-// Appends along dimension 1 and returns the whole. The buffer doubles: copying everything for each token would take longer than
-// computing it.
-at::Tensor append(at::Tensor& buffer, std::int64_t length, const at::Tensor& fresh) {
-  const std::int64_t total = length + fresh.size(1);
-  if (!buffer.defined() || buffer.size(1) < total) {
-    std::vector<std::int64_t> sizes = fresh.sizes().vec();
-    sizes[1] = std::max(total, 2 * length);
-    const at::Tensor larger = at::empty(sizes, fresh.options());
-    if (length > 0) {
-      larger.narrow(1, 0, length).copy_(buffer.narrow(1, 0, length));
-    }
-    buffer = larger;
-  }
-  buffer.narrow(1, length, fresh.size(1)).copy_(fresh);
-  return buffer.narrow(1, 0, total);
-}
 
 std::pair<const void*, std::int64_t> version_of_frozen(const Parameter& parameter) {
   const at::Tensor& values = parameter.host.tensor.defined() ? parameter.shard : parameter.tensor;
@@ -119,15 +102,7 @@ at::Tensor Model::hidden_states_with(std::shared_ptr<const PassPictures> picture
 
 at::Tensor Model::attend(std::int64_t layer, const at::Tensor& query, const at::Tensor& key, const at::Tensor& value,
                          const Context& context, std::int64_t window) {
-  if (context.attention) {
-    return context.attention(layer, query, key, value, window).flatten(2);
-  }
-  if (context.cache == nullptr) {
-    return ops::causal_attention(query, key, value, context.document_starts, window).flatten(2);
-  }
-  KeyValueCache& cache = *context.cache;
-  const at::Tensor keys = append(cache.keys[layer], cache.length, key), values = append(cache.values[layer], cache.length, value);
-  return ops::cached_attention(query, keys, values, window).flatten(2);
+  return attend_in_context({.layer = layer, .query = query, .key = key, .value = value, .window = window}, context);
 }
 
 at::Tensor Model::logits(const at::Tensor& hidden_states) const {

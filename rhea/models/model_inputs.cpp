@@ -1,5 +1,6 @@
 // How ModelInputs become the Context of a forward pass: as they are, as a prefix tree, or as a ragged batch.
 #include "rhea/core/error.h"
+#include "rhea/models/blocks/attend.h"
 #include "rhea/models/model.h"
 #include "rhea/models/pictures/picture_inputs.h"
 #include "rhea/models/prefix_tree.h"
@@ -112,10 +113,9 @@ Model::Outputs Model::forward_where(const ModelInputs& inputs, const at::Tensor&
   context.num_positions = std::ranges::max(tree->positions) + 1;
   context.output_tokens = ops::to_device(at::tensor(tree->outputs, at::kLong), device);
   const auto layout = device.is_cuda() ? ops::batch_of_tree(tree->parents, device) : nullptr;
-  context.attention = [tree, layout](std::int64_t /*layer*/, const at::Tensor& query, const at::Tensor& key,
-                                     const at::Tensor& value, std::int64_t window) {
-    return ops::tree_attention(query, key, value, tree->parents, window, layout);
-  };
+  context.attention = PassAttention{[tree, layout](const AttentionCall& call) {
+    return ops::tree_attention(call.query, call.key, call.value, tree->parents, call.window, layout, call.sinks);
+  }};
   auto [hidden, head] = run(ops::to_device(at::tensor(tree->tokens, at::kLong).unsqueeze(0), device), context, pictures);
   if (!hidden.defined()) {
     return {};  // on an earlier pipeline stage
@@ -146,8 +146,9 @@ at::Tensor Model::hidden_states_with(std::shared_ptr<const PassPictures> picture
   if (shape_.is_recurrent) {
     context.recurrent = cache.advance_states(sequences);
   }
-  context.attention = [&cache](std::int64_t layer, const at::Tensor& query, const at::Tensor& key, const at::Tensor& value,
-                               std::int64_t window) { return cache.attend(layer, query, key, value, window); };
+  context.attention = PassAttention{[&cache](const AttentionCall& call) {
+    return cache.attend(call.layer, call.query, call.key, call.value, call.window, call.sinks);
+  }};
   return run(inputs.tokens, context, std::move(pictures)).hidden_states;
 }
 

@@ -6,6 +6,14 @@
 
 namespace rhea {
 
+bool is_of_experts(std::string_view parameter) {
+  return parameter.find(".moe.experts.w") != std::string_view::npos;
+}
+
+bool is_expert_bias(std::string_view parameter) {
+  return is_of_experts(parameter) && parameter.ends_with(".bias");
+}
+
 std::span<const std::shared_ptr<MoeLinear>> moe_linears(const Model& model) {
   if (const auto* decoder = dynamic_cast<const Decoder*>(&model)) {
     return decoder->moe_linears();

@@ -9,6 +9,7 @@
 #include <memory>
 #include <span>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace rhea {
@@ -22,12 +23,18 @@ struct MoeLinear {
   // Set by rhea/peft. Of experts, `down` is [experts, rank, in] and `up` is [experts, out, rank].
   std::shared_ptr<const ops::LowRank> addition = nullptr;
   std::function<bool()> runs_in_int8 = {};  // set by blocks/int8_layer.h; empty: never
+  // One for each part, or none. That of experts is [experts * out]: as a vector, it stays in fp32 and is whole on every rank.
+  std::vector<Parameter*> biases = {};
   [[nodiscard]] bool is_stack() const { return parts.front()->shape.size() == 3; }
   [[nodiscard]] std::int64_t experts() const { return is_stack() ? parts.front()->shape.front() : 1; }
   [[nodiscard]] std::int64_t in() const { return parts.front()->shape.back(); }
   [[nodiscard]] std::int64_t part_rows() const { return parts.front()->numel() / experts() / in(); }
   [[nodiscard]] std::int64_t out() const { return part_rows() * std::ssize(parts); }
 };
+
+// Internal: the first tells whether a parameter's name is that of a weight or bias of experts, and the second of a bias.
+bool is_of_experts(std::string_view parameter);
+bool is_expert_bias(std::string_view parameter);
 
 // Internal: empty for a dense model.
 std::span<const std::shared_ptr<MoeLinear>> moe_linears(const Model& model);

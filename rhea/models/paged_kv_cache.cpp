@@ -98,11 +98,16 @@ void PagedKvCache::store(at::Tensor& pool, const at::Tensor& rows) const {
 
 at::Tensor PagedKvCache::attend(std::int64_t layer, const at::Tensor& query, const at::Tensor& key, const at::Tensor& value,
                                 std::int64_t window) {
+  return attend(layer, query, key, value, window, /*sinks=*/{});
+}
+
+at::Tensor PagedKvCache::attend(std::int64_t layer, const at::Tensor& query, const at::Tensor& key, const at::Tensor& value,
+                                std::int64_t window, const at::Tensor& sinks) {
   keys_.resize(std::max<std::size_t>(keys_.size(), layer + 1));
   values_.resize(keys_.size());
   store(keys_[layer], key[0]);
   store(values_[layer], value[0]);
-  return ops::paged_attention(query[0], keys_[layer], values_[layer], segments_, window, &layouts_[window]).unsqueeze(0);
+  return ops::paged_attention(query[0], keys_[layer], values_[layer], segments_, window, &layouts_[window], sinks).unsqueeze(0);
 }
 
 }  // namespace rhea

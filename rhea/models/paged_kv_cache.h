@@ -26,6 +26,10 @@ class PagedKvCache {
   at::Tensor attend(std::int64_t layer, const at::Tensor& query, const at::Tensor& key, const at::Tensor& value,
                     std::int64_t window);
 
+  // Internal: the same with sinks [heads] (ops/sinks.h), which may be undefined.
+  at::Tensor attend(std::int64_t layer, const at::Tensor& query, const at::Tensor& key, const at::Tensor& value,
+                    std::int64_t window, const at::Tensor& sinks);
+
   // Returns the recurrent states that the pass continues, and drops those of sequences that are no longer among `sequences`. A
   // state belongs to the slot of its sequence's first token, so these sequences may not share slots.
   std::vector<RecurrentSegment> advance_states(Sequences sequences);

@@ -11,6 +11,8 @@
 #include <ATen/ops/empty_like.h>
 #include <ATen/ops/gelu.h>
 #include <ATen/ops/gelu_backward.h>
+#include <ATen/ops/silu.h>
+#include <ATen/ops/silu_backward.h>
 #include <fmt/ranges.h>
 
 #include <algorithm>
@@ -79,9 +81,43 @@ std::vector<at::Tensor> backward_swiglu(const at::Tensor& grad, const at::Tensor
   return {grad_gate, grad_up};
 }
 
+at::Tensor forward_clamped(const at::Tensor& gate, const at::Tensor& up) {
+  const WorkScope scope(Work::kActivation, [&] { return bytes_of(gate, 3); });
+  if (!cpu::has_kernels_for(gate)) {
+    const at::Tensor g = gate.clamp_max(cpu::kGateLimit);
+    return (g * cpu::kGateGain).sigmoid_().mul_(g).mul_(up.clamp(-cpu::kGateLimit, cpu::kGateLimit).add_(1));
+  }
+  const at::Tensor y = at::empty_like(gate);
+  cpu::with_element_type(gate.scalar_type(), [&]<class T>(T) {
+    run(cpu::rowwise_kernels<T>().clamped_swiglu, gate.numel(), gate.const_data_ptr<T>(), up.const_data_ptr<T>(),
+        y.mutable_data_ptr<T>());
+  });
+  return y;
+}
+
+// g sigmoid(gain g) is silu(gain g) / gain.
+std::vector<at::Tensor> backward_clamped(const at::Tensor& grad, const at::Tensor& gate, const at::Tensor& up) {
+  const WorkScope scope(Work::kActivation, [&] { return bytes_of(gate, 5); });
+  if (!cpu::has_kernels_for(gate)) {
+    const at::Tensor gained = gate.clamp_max(cpu::kGateLimit).mul_(cpu::kGateGain);
+    const at::Tensor of_gate = at::silu_backward(up.clamp(-cpu::kGateLimit, cpu::kGateLimit).add_(1).mul_(grad), gained);
+    return {of_gate.masked_fill_(gate.gt(cpu::kGateLimit), 0),
+            at::silu(gained).div_(cpu::kGateGain).mul_(grad).masked_fill_(up.abs().gt(cpu::kGateLimit), 0)};
+  }
+  const at::Tensor grad_y = grad.contiguous(), grad_gate = at::empty_like(gate), grad_up = at::empty_like(up);
+  cpu::with_element_type(gate.scalar_type(), [&]<class T>(T) {
+    run(cpu::rowwise_kernels<T>().clamped_swiglu_backward, gate.numel(), grad_y.const_data_ptr<T>(), gate.const_data_ptr<T>(),
+        up.const_data_ptr<T>(), grad_gate.mutable_data_ptr<T>(), grad_up.mutable_data_ptr<T>());
+  });
+  return {grad_gate, grad_up};
+}
+
 }  // namespace
 
 at::Tensor gated_forward(GatedActivation activation, const at::Tensor& gate, const at::Tensor& up) {
+  if (activation == GatedActivation::kClampedSilu) {
+    return forward_clamped(gate, up);
+  }
   return activation == GatedActivation::kSilu ? forward_swiglu(gate, up) : forward_gelu(gate).mul_(up);
 }
 
@@ -90,7 +126,17 @@ std::vector<at::Tensor> gated_backward(GatedActivation activation, const at::Ten
   if (activation == GatedActivation::kSilu) {
     return backward_swiglu(grad, gate, up);
   }
+  if (activation == GatedActivation::kClampedSilu) {
+    return backward_clamped(grad, gate, up);
+  }
   return {backward_gelu(grad * up, gate), forward_gelu(gate).mul_(grad)};
+}
+
+Recomputable clamped_swiglu(const at::Tensor& gate, const at::Tensor& up) {
+  const at::Tensor g = kernel_input(gate), u = kernel_input(up);
+  return recomputable(
+      "clamped_swiglu", {gate, up}, [=] { return forward_clamped(g, u); },
+      [=](at::TensorList grad) { return backward_clamped(grad[0], g, u); });
 }
 
 Recomputable gelu_tanh(const at::Tensor& x) {

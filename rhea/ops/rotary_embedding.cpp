@@ -46,8 +46,9 @@ at::Tensor scale(const at::Tensor& freqs, const YarnScaling& scaling, double the
     return static_cast<double>(pairs) *
            std::log(static_cast<double>(scaling.original_max_position) / (turns * 2 * std::numbers::pi)) / std::log(theta);
   };
-  const double first = std::max(std::floor(pair_of(scaling.beta_fast)), 0.0);
-  double last = std::min(std::ceil(pair_of(scaling.beta_slow)), static_cast<double>(2 * pairs - 1));
+  const double fast = pair_of(scaling.beta_fast), slow = pair_of(scaling.beta_slow);
+  const double first = std::max(scaling.truncates ? std::floor(fast) : fast, 0.0);
+  double last = std::min(scaling.truncates ? std::ceil(slow) : slow, static_cast<double>(2 * pairs - 1));
   last += first == last ? 0.001 : 0;
   const at::Tensor slowed_part = ((at::arange(pairs, at::kFloat) - first) / (last - first)).clamp(0, 1);
   return freqs / scaling.factor * slowed_part + freqs * (1 - slowed_part);

@@ -35,6 +35,7 @@ struct YarnScaling {
   double beta_fast = 32.0;
   double beta_slow = 1.0;
   std::int64_t original_max_position = 4096;
+  bool truncates = true;  // the blend begins and ends at whole pairs
   bool operator==(const YarnScaling&) const = default;
 };
 

@@ -1,5 +1,6 @@
 #include "rhea/parallel/context_parallel.h"
 
+#include "rhea/models/blocks/attend.h"
 #include "rhea/models/decoder.h"
 #include "rhea/models/model.h"
 #include "rhea/models/moe_split.h"
@@ -63,15 +64,14 @@ at::Tensor padded_starts(const at::Tensor& tokens, const at::Tensor& document_st
   return starts;
 }
 
-at::Tensor attend_to_all(const Chunks& chunks, const at::Tensor& starts, const at::Tensor& query, const at::Tensor& key,
-                         const at::Tensor& value, std::int64_t window) {
-  const std::vector<at::Tensor> all = chunks.gather(at::stack({key, value}, 2)).unbind(2);
-  const std::vector<at::Tensor> queries = query.split(chunks.length(), 1);
+at::Tensor attend_to_all(const Chunks& chunks, const at::Tensor& starts, const AttentionCall& call) {
+  const std::vector<at::Tensor> all = chunks.gather(at::stack({call.key, call.value}, 2)).unbind(2);
+  const std::vector<at::Tensor> queries = call.query.split(chunks.length(), 1);
   std::vector<at::Tensor> outputs;
   for (std::size_t i = 0; i < queries.size(); ++i) {
     const std::int64_t end = chunks.own_firsts().at(i) + chunks.length();
-    outputs.push_back(
-        ops::chunk_attention(queries[i], all[0].narrow(1, 0, end), all[1].narrow(1, 0, end), starts.narrow(1, 0, end), window));
+    outputs.push_back(ops::chunk_attention(queries[i], all[0].narrow(1, 0, end), all[1].narrow(1, 0, end),
+                                           starts.narrow(1, 0, end), call.window, call.sinks));
   }
   return at::cat(outputs, 1);
 }
@@ -85,9 +85,7 @@ void split_inputs(const Chunks& chunks, at::Tensor& tokens, Model::Context& cont
   const at::Device device = tokens.device();
   context.positions = ops::to_device(chunks.split(ops::on_host(context.positions)), device);
   context.document_starts.reset();
-  context.attention = [chunks, starts](std::int64_t /*layer*/, const at::Tensor& query, const at::Tensor& key,
-                                       const at::Tensor& value,
-                                       std::int64_t window) { return attend_to_all(chunks, starts, query, key, value, window); };
+  context.attention = PassAttention{[chunks, starts](const AttentionCall& call) { return attend_to_all(chunks, starts, call); }};
   tokens = ops::to_device(chunks.split(ops::on_host(tokens)), device);
 }
 

@@ -112,7 +112,7 @@ AdapterModule permuted(AdapterModule module, const ModulePart& place, bool inver
     module.down = module.down.index_select(1, index);
     return module;
   }
-  module.up = module.up.index_select(0, index);
+  module.up = module.up.index_select(-2, index);
   module.magnitude = module.magnitude.defined() ? module.magnitude.index_select(0, index) : module.magnitude;
   return module;
 }
@@ -215,7 +215,9 @@ std::vector<AdapterModule> adapter_modules(const Model& model, const ModuleNames
   }
   for (const auto& layer : moe_linears(model)) {
     if (const ops::LowRank* adapter = layer->addition.get()) {
-      joined.push_back({names(layer->name).module, adapter->down.detach().cpu(), adapter->up.detach().cpu(), adapter->scale});
+      const ModulePart place = names(layer->name);
+      const AdapterModule module{place.module, adapter->down.detach().cpu(), adapter->up.detach().cpu(), adapter->scale};
+      joined.push_back(permuted(module, place, /*inverse=*/false));
     }
   }
   return joined;
@@ -248,7 +250,7 @@ void attach_adapter(Model& model, const std::vector<AdapterModule>& modules, con
     if (const auto [place, of_mixture] = places[i]; place != nullptr) {
       attach_module(model, *place, modules[i]);
     } else {
-      attach_module(model, *of_mixture, modules[i]);
+      attach_module(model, *of_mixture, permuted(modules[i], names(of_mixture->name), /*inverse=*/true));
     }
   }
 }

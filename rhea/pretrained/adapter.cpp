@@ -7,6 +7,7 @@
 #include "rhea/pretrained/description.h"
 #include "rhea/pretrained/gguf/value_head_order.h"
 #include "rhea/pretrained/hf/hf_folder.h"
+#include "rhea/pretrained/hf/interleaved_experts.h"
 #include "rhea/pretrained/hf/tensor_names.h"
 #include "rhea/pretrained/long_rope.h"
 #include "rhea/pretrained/result_checksums.h"
@@ -66,7 +67,9 @@ ModuleNames module_names(const Model& model, const Pretrained& source, const Fam
     }
   }
   for (const auto& layer : moe_linears(model)) {
-    places[layer->name] = {.module = family.hf.names.theirs(layer->name)};
+    const bool is_interleaved = family.hf.interleaves_experts && layer->parts.size() == 2;
+    places[layer->name] = {.module = family.hf.names.theirs(layer->name),
+                           .order = is_interleaved ? interleaved_order(layer->part_rows()) : at::Tensor()};
   }
   return [places = std::move(places)](const std::string& layer) { return places.at(layer); };
 }

@@ -44,6 +44,7 @@ struct HfFormat {
   bool multimodal_loads_as_text = false;    // AutoModelForCausalLM gives the text-only class for a multimodal checkpoint
   std::string_view decoder_module = "language_model.";  // within the multimodal class
   bool has_image_encoder = false;                       // in rhea/vision
+  bool interleaves_experts = false;                     // and may have them in MXFP4: see hf/interleaved_experts.h
 };
 
 // The family in a GGUF file.
@@ -59,6 +60,7 @@ struct GgufFormat {
   bool has_long_rope = false;                // llama.cpp loads LongRoPE's two lists of factors instead of rope_freqs
   bool lists_merges = false;                 // llama.cpp wants the merges of its SentencePiece-style tokenizer as a list
   std::string_view ignores_adapter_of = {};  // a tensor to which llama.cpp applies no adapter
+  bool has_4bit_experts = false;             // as published, so rounding them to fewer than 8 bits would undo their fine-tuning
 };
 
 struct Family {

@@ -4,6 +4,7 @@
 #include "rhea/core/log.h"
 #include "rhea/ops/quantize.h"
 #include "rhea/parallel/expert_parallel.h"
+#include "rhea/pretrained/hf/interleaved_experts.h"
 
 #include <algorithm>
 
@@ -62,9 +63,10 @@ void request_quantization(Pretrained& source, const std::string& name, const std
     fail_usage("model.quantize={}: the layers of {} are quantized already, or their widths are no multiples of 32. Leave it out",
                name, source.name);
   }
+  plan_mxfp4_experts(*shapes, source);
   const auto stacks = std::ranges::count_if(shapes->parameters(), is_expert_stack);
   const auto quantized_stacks = std::ranges::count_if(shapes->parameters(), [&](const Parameter& parameter) {
-    return earlier != name && is_expert_stack(parameter) && is_quantizable(*shapes, parameter);
+    return earlier != name && is_expert_stack(parameter) && is_quantizable(*shapes, parameter) && !parameter.blocks;
   });
   log_info("QLoRA: {} of {} linear layers{} are quantized to {} on load", count, shapes->linears().size(),
            stacks > 0 ? fmt::format(" and {} of {} stacks of experts", quantized_stacks, stacks) : "", name);

@@ -29,6 +29,7 @@ MIXTURES = [
     "deepseek_v2",
     "deepseek_v3",
     "glm4_moe_lite",
+    "gpt_oss",
     *(name for name in FAMILIES if name.endswith("_moe")),
 ]
 EXPERTS = "adapter.targets=all-linear,experts"
@@ -47,7 +48,7 @@ def without_expert_adapters(model):
     return model
 
 
-@pytest.mark.parametrize("name", MIXTURES if LONG else ["granite_moe", "gemma4_moe", "mixtral"])
+@pytest.mark.parametrize("name", MIXTURES if LONG else ["granite_moe", "gemma4_moe", "mixtral", "gpt_oss"])
 def test_other_programs_apply_the_adapter(tmp_path, name):
     base, run = base_of(name, tmp_path), tmp_path / "run"
     is_latent = FAMILIES[name].architecture == "deepseek2"  # llama.cpp adapts only the output of latent attention
@@ -107,6 +108,7 @@ def parameters(*names, **options):
         ("gemma4_moe", dict(target_modules="all-linear", target_parameters=["experts.down_proj"])),
         ("qwen3_5_moe", dict(target_modules="all-linear", target_parameters=["experts.gate_up_proj"])),
         ("granite_moe", parameters("gate_up_proj", "down_proj", "router.weight", alpha_pattern={"down_proj": 9})),
+        ("gpt_oss", dict(target_modules="all-linear", target_parameters=["gate_up_proj", "down_proj", "router.weight"])),
         ("lfm2_moe", parameters("2.feed_forward.experts.gate_up_proj", "gate.weight", rank_pattern={"gate.weight": 1})),
     ],
 )

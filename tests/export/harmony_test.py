@@ -20,7 +20,7 @@ from tiny_base import read_lines, require_error
 
 pytestmark = pytest.mark.named("serve.harmony")
 
-ARCHITECTURE = tiny_models.FAMILIES["smollm2"]  # of the tiny model; any family will do
+ARCHITECTURE = tiny_models.FAMILIES["gpt_oss"]
 FAMILY = dataclasses.replace(
     ARCHITECTURE,
     tokenizer=tiny_models.byte_level(tiny_models.isolated(tiny_models.O200K), ignore_merges=True),

@@ -6,6 +6,7 @@ Templates are the published ones where trl or axolotl has them. The others are w
 import dataclasses
 import datetime
 import json
+import math
 
 import jinja2
 import numpy as np
@@ -269,6 +270,17 @@ FAMILIES |= {
 }
 FAMILIES |= {"qwen3_5_moe": like("qwen3_5", "qwen35moe", "qwen3_5_moe"), "lfm2_moe": like("lfm2", "lfm2moe", "lfm2_moe")}
 FAMILIES |= {name: like("qwen3", "deepseek2", name) for name in ("deepseek_v2", "deepseek_v3", "glm4_moe_lite")}
+
+
+def turns_of_pair(pair):
+    """Returns how often a pair of the tiny gpt-oss's heads turns within the original length."""
+    return 4096 / (2 * math.pi * 150000 ** (pair / 16))
+
+
+# llama.cpp rounds the ends of YaRN's blend outwards to whole pairs, so these lie just inside two of them.
+WHOLE_PAIRS = dict(rope_type="yarn", rope_theta=150000.0, factor=32.0, original_max_position_embeddings=4096, truncate=False)
+WHOLE_PAIRS |= dict(beta_fast=turns_of_pair(4 + 1e-5), beta_slow=turns_of_pair(9 - 1e-5))
+FAMILIES["gpt_oss"] = like("qwen2", "gpt-oss", "gpt_oss", config=dict(rope_parameters=WHOLE_PAIRS))
 
 
 def gpt2_shapes(vocab_size):

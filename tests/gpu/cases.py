@@ -192,6 +192,12 @@ def run_expert_adapters(side):
     return side.train("finetune", *finetuning(side.inputs), *options, *side.on_gpu(AUTO))
 
 
+def run_mxfp4(side):
+    """In 16 bits, the sinks are added to FlashAttention. The system prompt is a shared prefix."""
+    options = [f"model.path={side.inputs.mxfp4_model}", "adapter.targets=all-linear,experts", "dataset.system_prompt=Be brief."]
+    return side.train("finetune", *finetuning(side.inputs), *options, "optimizer.name=SGD", *side.on_gpu(AUTO))
+
+
 def resume(side):
     settings = [*finetuning(side.inputs), "adapter.kind=none"]
     side.train("finetune", *settings, "training.steps=2")
@@ -222,6 +228,7 @@ def feature_cases():
         in_16_bits("distill in 16 bits", "distill", distillation),
         Case("experts in 16 bits", run_experts, HALF, alternative="training.mixed_precision_param=float32"),
         Case("experts with QLoRA", run_expert_adapters, HALF, alternative="adapter.targets=all-linear"),
+        Case("gpt-oss in MXFP4", run_mxfp4, HALF, alternative="training.mixed_precision_param=float32"),
         Case("eval in 16 bits", functools.partial(evaluate, dtype="auto"), HALF, alternative="eval.dtype=float32"),
         Case("full fine-tune", run_of("finetune", finetuning, "adapter.kind=none"), alternative="adapter.kind=lora"),
         Case("QAT", run_of("finetune", finetuning, "model.qat=q8_0"), HALF, alternative="model.qat=none"),

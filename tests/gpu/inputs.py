@@ -4,6 +4,7 @@ import contextlib
 import functools
 import pathlib
 import re
+import shutil
 
 import dpo_distill_test
 import flow_setup
@@ -96,6 +97,12 @@ class Inputs:
     def vision_model(self, family):
         folder = self.folder / f"vision-{family}"
         return folder if folder.exists() else tiny_vision.make_vision_base(folder, family)
+
+    @functools.cached_property
+    def mxfp4_model(self):
+        from mxfp4_folders import publish_in_mxfp4  # noqa: PLC0415 (it imports torch)
+
+        return publish_in_mxfp4(shutil.copytree(self.family_model("gpt_oss"), self.folder / "mxfp4"))
 
     def family_model(self, model_type):
         folder = self.folder / f"family-{model_type}"

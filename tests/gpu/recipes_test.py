@@ -14,7 +14,7 @@ from side import CaseError, Side
 pytestmark = pytest.mark.scalable
 
 # The other families have no layer that these lack, and run in the long suite.
-QUICK_FAMILIES = re.compile(r"family (gemma4_text|gpt2|lfm2|qwen3_5_text)$")
+QUICK_FAMILIES = re.compile(r"family (gemma4_text|gpt2|gpt_oss|lfm2|qwen3_5_text)$")
 
 
 @pytest.fixture(scope="module")

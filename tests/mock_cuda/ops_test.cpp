@@ -2,12 +2,14 @@
 #include "rhea/ops/activation.h"
 #include "rhea/ops/adamw/adamw_step.h"
 #include "rhea/ops/attention.h"
+#include "rhea/ops/chunk_attention.h"
 #include "rhea/ops/cross_entropy.h"
 #include "rhea/ops/device/fusions/fusion.h"
 #include "rhea/ops/device/grouped_matmul.h"
 #include "rhea/ops/device/host_copy.h"
 #include "rhea/ops/device/kernels/launch.h"
 #include "rhea/ops/device/self_check.h"
+#include "rhea/ops/experts/gated.h"
 #include "rhea/ops/fp32_linear.h"
 #include "rhea/ops/grouped_linear.h"
 #include "rhea/ops/linear.h"
@@ -108,6 +110,10 @@ TEST_P(GpuOps, Swiglu) {
   }
 }
 
+TEST_P(GpuOps, ClampedSwiglu) {
+  expect_like_cpu({{9, 40}, {9, 40}}, {}, [](const Tensors& x) { return clamped_swiglu(x[0] * 4, x[1] * 4).tensor; });
+}
+
 TEST_P(GpuOps, Rope) {
   for (const RopeLayout layout : {RopeLayout::kNeighbours, RopeLayout::kHalves}) {
     for (const std::int64_t rotated : {16, 4}) {
@@ -139,7 +145,7 @@ TEST_P(GpuOps, LoraWithBiasAndDropout) {
 TEST_P(GpuOps, DequantizesBitwiseLikeTheCpu) {
   ASSERT_TRUE(is_fused(kDequantizeFusion));
   using enum GgmlType;
-  for (const GgmlType type : {kQ4_0, kQ4_1, kQ5_0, kQ5_1, kQ8_0, kQ4_K, kQ5_K, kQ6_K}) {
+  for (const GgmlType type : {kQ4_0, kQ4_1, kQ5_0, kQ5_1, kQ8_0, kQ4_K, kQ5_K, kQ6_K, kMXFP4}) {
     const at::Tensor bytes = at::randint(256, {100, 3 * ggml_block(type).bytes}, at::kByte);
     const at::Tensor expected = Weight(bytes, type).unpacked(at::kFloat).to(GetParam());
     const at::Tensor found = Weight(bytes.to(kGpu), type).unpacked(GetParam()).cpu();
@@ -196,11 +202,43 @@ TEST_P(GpuOps, AttentionWithAndWithoutSharedPrefixes) {
   }
 }
 
+TEST_P(GpuOps, AttentionWithSinks) {
+  const std::vector<std::int32_t> parents = random_parents(90, 7);
+  for (const std::int64_t head_dim : {16, 12}) {
+    for (const std::int64_t window : {0, 5}) {
+      const Shapes shapes = {{1, 90, 4, head_dim}, {1, 90, 2, head_dim}, {1, 90, 2, head_dim}};
+      expect_like_cpu(shapes, {{4}}, [&](const Tensors& x) {
+        const at::Tensor starts = starts_every(13, x[0]), sinks = 4 * x[3];
+        return at::cat({tree_attention(x[0], x[1], x[2], parents, window, nullptr, sinks),
+                        causal_attention(x[0], x[1], x[2], starts, window, sinks),
+                        chunk_attention(x[0].slice(1, 60), x[1], x[2], starts, window, sinks)},
+                       1);
+      });
+    }
+  }
+}
+
+// Decodes in place from the long cache, and with libtorch's kernels from the short one.
+TEST_P(GpuOps, DecodingWithSinks) {
+  const at::Tensor slots = at::randint(900, {1100}, at::kInt), sinks = at::randn({6}) * 2 + 5;
+  const Tensors x = {at::randn({5, 6, 16}).to(GetParam()), at::randn({900, 2, 16}).to(GetParam()),
+                     at::randn({900, 2, 16}).to(GetParam())};
+  for (const auto& [length, last_queries, window] : {std::array{1100, 3, 0}, {40, 1, 0}, {40, 3, 0}, {40, 3, 7}}) {
+    const std::span all(slots.const_data_ptr<std::int32_t>(), length);
+    const std::vector<PagedSegment> segments = {{0, 1, all}, {1, 1, all.subspan(1)}, {2, last_queries, all.last(20)}};
+    const auto attend = [&, queries = 2 + last_queries, window = window](const at::TensorOptions& options) {
+      return paged_attention(x[0].slice(0, 0, queries).to(options), x[1].to(options), x[2].to(options), segments, window, nullptr,
+                             sinks.to(options.device()));
+    };
+    EXPECT_LE(relative_difference(attend(at::TensorOptions(GetParam()).device(kGpu)), attend(at::kFloat)), tolerance()) << length;
+  }
+}
+
 // 150 spans of this width need more than attention_workspace_bytes().
 TEST_P(GpuOps, AttentionInSeveralCalls) {
   const Shapes shapes = {{1, 300, 16, 256}, {1, 300, 2, 256}, {1, 300, 2, 256}};
   const std::vector<std::int32_t> parents = random_parents(300, 2);
-  expect_like_cpu(shapes, {}, [&](const Tensors& x) { return tree_attention(x[0], x[1], x[2], parents); });
+  expect_like_cpu(shapes, {{16}}, [&](const Tensors& x) { return tree_attention(x[0], x[1], x[2], parents, 0, nullptr, x[3]); });
   expect_like_cpu(shapes, {}, [](const Tensors& x) { return causal_attention(x[0], x[1], x[2], starts_every(2, x[0])); });
 }
 

@@ -58,6 +58,8 @@ LATENT = dict(
     moe_intermediate_size=32,
 )
 DEEPSEEK_YARN = dict(rope_type="yarn", rope_theta=1e4, factor=40.0, original_max_position_embeddings=32)
+# The published scaling, whose blend begins and ends between two pairs.
+GPT_OSS_YARN = dict(rope_type="yarn", rope_theta=150000.0, factor=32.0, original_max_position_embeddings=4096, truncate=False)
 MODELS = {
     "deepseek_v2": (
         "deepseek_v2",
@@ -122,6 +124,17 @@ MODELS = {
             moe_intermediate_size=32,
         ),
     ),
+    "gpt_oss": (
+        "gpt_oss",
+        dict(
+            head_dim=32,
+            sliding_window=12,
+            num_local_experts=6,
+            num_experts_per_tok=2,
+            max_position_embeddings=131072,
+            rope_parameters=GPT_OSS_YARN,
+        ),
+    ),
     "gemma4_moe": (
         "gemma4_text",
         dict(
@@ -151,6 +164,12 @@ def randomize(model):
                 tensor.copy_(0.8 + 0.1 * noise)
             elif name.endswith(("q_norm.weight", "k_norm.weight")) and "gemma4" in model.config.model_type:
                 tensor.copy_(0.5 + 0.1 * noise)  # nothing else scales its attention scores
+            elif name.endswith("sinks"):
+                tensor.copy_(2 + noise)
+            elif name.endswith("gate_up_proj_bias"):
+                tensor.copy_(4 * noise)  # some values reach the limits of gpt-oss's gate
+            elif name.endswith("experts.down_proj") and model.config.model_type == "gpt_oss":
+                tensor.copy_(0.01 * noise)
             elif tensor.dim() == 1:
                 tensor.copy_((1 if "linear_attn.norm" in name else offset) + 0.3 * noise)
             else:  # small embeddings, or a tied head sees nothing but the last token

@@ -106,7 +106,7 @@ void spill_quantized_matrices(Model& model, const fs::path& destination) {
 
 Rounding quantize_for_export(Model& model, const DescribedModel& original, const QuantizedExport& options) {
   const Pretrained& source = original.source;
-  const TensorTypes types = gguf_tensor_types(source, options.type);
+  const TensorTypes types = exported_tensor_types(model, source, options.type);
   log_tensor_types(model, types);
   const bool names_data = !options.calibration.empty() && options.calibration != "none";
   if (was_trained_for(source, options.type)) {

@@ -1,4 +1,5 @@
 // Grouped-query attention with rotary positions.
+#include "rhea/models/blocks/attend.h"
 #include "rhea/models/blocks/block.h"
 #include "rhea/models/blocks/handover.h"
 #include "rhea/models/blocks/rotation.h"
@@ -51,6 +52,9 @@ class AttentionBlock {
     const bool has_qk_norm = args_->qk_norm != QkNorm::kNone, is_whole = args_->qk_norm == QkNorm::kWhole;
     q_norm_ = builder.norm("attention.q_norm", is_whole ? q_dim : head_dim_, has_qk_norm);
     k_norm_ = builder.norm("attention.k_norm", is_whole ? kv_dim : head_dim_, has_qk_norm && !kind_->shares_kv);
+    if (args_->attention_sinks) {
+      sinks_ = &builder.parameter("attention.sinks.weight", {args_->heads}, Initializer::zeros());
+    }
   }
 
   at::Tensor operator()(const ops::Recomputable& x, const Model::Context& context) const {
@@ -65,12 +69,22 @@ class AttentionBlock {
     const std::vector<at::Tensor> kv = keys_and_values(projected, context);
     projected.clear();
     // A layer that shares keys and values also shares their cache.
-    const at::Tensor attended = Model::attend(kv_source_, scaled(query, context), kv[0], kv[1], context, kind_->window);
+    const at::Tensor attended =
+        attend_in_context({kv_source_, scaled(query, context), kv[0], kv[1], kind_->window, own_sinks()}, context);
     return (*wo_)(gate.defined() ? attended * gate : attended);
   }
 
  private:
   [[nodiscard]] at::Tensor in_heads(const at::Tensor& all) const { return all.unflatten(-1, {-1, head_dim_}); }
+
+  // Under tensor parallelism, each rank has all sinks and uses those of its heads, as it does with biases.
+  [[nodiscard]] at::Tensor own_sinks() const {
+    if (sinks_ == nullptr) {
+      return {};
+    }
+    const RowRange heads = wq_->slices > 1 ? rows_of_part(args_->heads, wq_->slice, wq_->slices) : RowRange{0, args_->heads};
+    return sinks_->tensor.narrow(0, heads.first, heads.count).to(at::kFloat);
+  }
 
   // Normalizes and rotates projected queries or keys. Returns [batch, seq, heads, head_dim].
   [[nodiscard]] at::Tensor encode(const at::Tensor& all, const RmsNorm& norm, const Model::Context& context) const {
@@ -116,6 +130,7 @@ class AttentionBlock {
   bool has_kv_readers_;
   const Linear *wq_ = nullptr, *wk_ = nullptr, *wv_ = nullptr, *wo_ = nullptr;
   RmsNorm q_norm_, k_norm_;
+  const Parameter* sinks_ = nullptr;
 };
 
 }  // namespace

@@ -44,8 +44,13 @@ RouterStatistics& LayerBuilder::router_statistics() const {
   return *decoder_->router_statistics_;
 }
 
-const MoeLinear& LayerBuilder::moe_linear(const std::string& name, std::vector<Parameter*> parts) const {
-  const MoeLinear layer{.name = prefix_ + name, .parts = std::move(parts)};
+const MoeLinear& LayerBuilder::moe_linear(const std::string& name, std::vector<Parameter*> parts, bool has_biases) const {
+  MoeLinear layer{.name = prefix_ + name, .parts = std::move(parts)};
+  for (std::size_t i = 0; has_biases && i < layer.parts.size(); ++i) {
+    const std::string& weight = layer.parts[i]->name;
+    layer.biases.push_back(&decoder_->add_parameter(weight.substr(0, weight.rfind('.')) + ".bias",
+                                                    {layer.experts() * layer.part_rows()}, Initializer::zeros()));
+  }
   return *decoder_->moe_linears_.emplace_back(std::make_shared<MoeLinear>(layer));
 }
 

@@ -42,7 +42,8 @@ class LayerBuilder {
   [[nodiscard]] RouterStatistics& router_statistics() const;
 
   // Internal.
-  [[nodiscard]] const MoeLinear& moe_linear(const std::string& name, std::vector<Parameter*> parts) const;
+  [[nodiscard]] const MoeLinear& moe_linear(const std::string& name, std::vector<Parameter*> parts,
+                                            bool has_biases = false) const;
   [[nodiscard]] const MoeSplit& moe_split() const { return *decoder_->moe_split_; }
 
  private:

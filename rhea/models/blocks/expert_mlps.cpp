@@ -1,6 +1,7 @@
 #include "rhea/models/blocks/expert_mlps.h"
 
 #include "rhea/models/blocks/block.h"
+#include "rhea/ops/device/host_copy.h"
 #include "rhea/ops/grouped_linear.h"
 
 #include <ATen/TensorOperators.h>
@@ -17,6 +18,9 @@ ops::StackedProjection local_projection(const MoeLinear& layer, RowRange experts
   for (const Parameter* part : layer.parts) {
     projection.parts.push_back(part->weight());
   }
+  for (const Parameter* bias : layer.biases) {
+    projection.biases.push_back(bias->tensor.view({layer.experts(), -1}).narrow(0, experts.first, experts.count));
+  }
   projection.is_int8 = layer.runs_in_int8 && layer.runs_in_int8();
   if (layer.addition == nullptr) {
     return projection;
@@ -28,6 +32,27 @@ ops::StackedProjection local_projection(const MoeLinear& layer, RowRange experts
   }
   projection.adapter = adapter;
   return projection;
+}
+
+ops::GatedActivation activation_of(Gate gate) {
+  switch (gate) {
+    case Gate::kGeluTanh: return ops::GatedActivation::kGeluTanh;
+    case Gate::kClampedSilu: return ops::GatedActivation::kClampedSilu;
+    default: return ops::GatedActivation::kSilu;
+  }
+}
+
+Gate gate_of(ops::GatedActivation activation) {
+  switch (activation) {
+    case ops::GatedActivation::kGeluTanh: return Gate::kGeluTanh;
+    case ops::GatedActivation::kClampedSilu: return Gate::kClampedSilu;
+    default: return Gate::kSilu;
+  }
+}
+
+// Returns [rows], on the host.
+at::Tensor expert_of_row(std::span<const std::int64_t> counts) {
+  return at::repeat_interleave(at::tensor(at::IntArrayRef(counts.data(), counts.size())));
 }
 
 // The rank is padded to what a GPU's grouped matmul takes.
@@ -51,6 +76,10 @@ std::vector<at::Tensor> grouped_projection(const ops::StackedProjection& layer, 
       outputs[i] = outputs[i] + additions[i];
     }
   }
+  const at::Tensor experts = layer.biases.empty() ? at::Tensor() : ops::to_device(expert_of_row(counts), x.tensor.device());
+  for (std::size_t i = 0; i < layer.biases.size(); ++i) {
+    outputs[i] = (outputs[i] + layer.biases[i].index_select(0, experts)).to(outputs[i].scalar_type());
+  }
   return outputs;
 }
 
@@ -63,17 +92,16 @@ ops::ExpertWeights local_experts(const MoeLinear& gate_up, const MoeLinear& down
   return {.experts = count,
           .gate_up = local_projection(gate_up, own),
           .down = local_projection(down, own),
-          .activation = activation == Gate::kSilu ? ops::GatedActivation::kSilu : ops::GatedActivation::kGeluTanh};
+          .activation = activation_of(activation)};
 }
 
 at::Tensor run_sorted(const ops::ExpertWeights& experts, const ops::Recomputable& tokens, std::span<const std::int64_t> counts) {
   if (ops::has_routed_experts(tokens)) {
-    const at::Tensor chosen = at::repeat_interleave(at::tensor(at::IntArrayRef(counts.data(), counts.size()))).unsqueeze(1);
+    const at::Tensor chosen = expert_of_row(counts).unsqueeze(1);
     return ops::routed_experts(tokens, experts, chosen, at::ones(chosen.sizes(), at::kFloat));
   }
   const std::vector<at::Tensor> inner = grouped_projection(experts.gate_up, tokens, counts);
-  const Gate activation = experts.activation == ops::GatedActivation::kSilu ? Gate::kSilu : Gate::kGeluTanh;
-  return grouped_projection(experts.down, apply_gate(activation, inner[0], inner[1]), counts).front();
+  return grouped_projection(experts.down, apply_gate(gate_of(experts.activation), inner[0], inner[1]), counts).front();
 }
 
 }  // namespace rhea

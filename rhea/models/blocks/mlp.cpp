@@ -1,12 +1,16 @@
 // The gated MLP: w2(activation(w1 x) w3 x).
 #include "rhea/models/blocks/block.h"
 #include "rhea/ops/activation.h"
+#include "rhea/ops/experts/gated.h"
 
 #include <ATen/TensorOperators.h>
 
 namespace rhea {
 
 ops::Recomputable apply_gate(Gate activation, const at::Tensor& gate, const at::Tensor& up) {
+  if (activation == Gate::kClampedSilu) {
+    return ops::clamped_swiglu(gate, up);
+  }
   return activation == Gate::kSilu ? ops::swiglu(gate, up) : ops::Recomputable(ops::gelu_tanh(gate).tensor * up);
 }
 

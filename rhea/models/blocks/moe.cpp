@@ -68,7 +68,8 @@ at::Tensor without_other_groups(const at::Tensor& scores, const ExpertGroups& gr
 at::Tensor router_logits(const MoeLinear& router, const ops::Recomputable& x) {
   ops::Weight weight = router.parts.front()->weight();
   weight.int16_matmuls = false;
-  return ops::linear(x, weight, {}, router.addition.get());
+  const at::Tensor logits = ops::linear(x, weight, {}, router.addition.get());
+  return router.biases.empty() ? logits : logits + router.biases.front()->tensor;  // in fp32, for the same reason
 }
 
 class MoeBlock {
@@ -85,8 +86,8 @@ class MoeBlock {
       parameter.active_fraction = static_cast<double>(args_->moe.top_k) / static_cast<double>(experts);
       return &parameter;
     };
-    router_ =
-        &builder.moe_linear("moe.gate", {&builder.parameter("moe.router.weight", {experts, dim}, LayerBuilder::inner_init())});
+    router_ = &builder.moe_linear(
+        "moe.gate", {&builder.parameter("moe.router.weight", {experts, dim}, LayerBuilder::inner_init())}, args_->moe.has_biases);
     if (args_->moe.has_choice_bias) {
       choice_bias_ = &builder.parameter(std::string(kChoiceBias), {experts}, Initializer::zeros());
     }
@@ -99,8 +100,8 @@ class MoeBlock {
     experts_->w1 = stacked("moe.experts.w1.weight", hidden, dim, LayerBuilder::inner_init());
     experts_->w2 = stacked("moe.experts.w2.weight", dim, hidden, builder.residual_init());
     experts_->w3 = stacked("moe.experts.w3.weight", hidden, dim, builder.residual_init());
-    gate_up_ = &builder.moe_linear("moe.experts.gate_up_proj", {experts_->w1, experts_->w3});
-    down_ = &builder.moe_linear("moe.experts.down_proj", {experts_->w2});
+    gate_up_ = &builder.moe_linear("moe.experts.gate_up_proj", {experts_->w1, experts_->w3}, args_->moe.has_biases);
+    down_ = &builder.moe_linear("moe.experts.down_proj", {experts_->w2}, args_->moe.has_biases);
   }
 
   at::Tensor operator()(const ops::Recomputable& x, const Model::Context& context) const { return run(x, x, context); }
@@ -121,6 +122,9 @@ class MoeBlock {
     const bool has_own_dispatch = experts_->dispatch && experts_->w1->placement.size == 1;
     if (has_own_dispatch && (gate_up_->addition || down_->addition)) {
       fail_usage("a recipe's own Experts::dispatch would skip the adapters on the experts");
+    }
+    if (has_own_dispatch && args_->moe.has_biases) {
+      fail_usage("a recipe's own Experts::dispatch would skip the experts' biases");
     }
     const at::Tensor order = chosen.flatten().argsort(/*stable=*/true, 0, /*descending=*/false);
     const at::Tensor counts =

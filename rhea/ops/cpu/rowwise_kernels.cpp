@@ -35,33 +35,60 @@ HWY_INLINE void swiglu_backward_vector(Lanes d, const T* grad, const T* gate, co
   store_floats(d, hn::Mul(out, hn::Mul(g, s)), grad_up);
 }
 
+// Keeps a NaN.
+HWY_INLINE Floats clamp_above(Floats x, Floats limit) {
+  return hn::IfThenElse(hn::Gt(x, limit), limit, x);
+}
+
+// Returns clamp(up) + 1.
+HWY_INLINE Floats shifted_up(Lanes d, Floats up) {
+  return hn::Add(hn::CopySign(clamp_above(hn::Abs(up), hn::Set(d, kGateLimit)), up), hn::Set(d, 1.0F));
+}
+
 template <class T>
-void swiglu(std::int64_t n, const T* gate, const T* up, T* y) {
+HWY_INLINE void clamped_vector(Lanes d, const T* gate, const T* up, T* y) {
+  const Floats g = clamp_above(load_floats(d, gate), hn::Set(d, kGateLimit));
+  const Floats s = sigmoid(d, hn::Mul(g, hn::Set(d, kGateGain)));
+  store_floats(d, hn::Mul(hn::Mul(g, s), shifted_up(d, load_floats(d, up))), y);
+}
+
+template <class T>
+HWY_INLINE void clamped_backward_vector(Lanes d, const T* grad, const T* gate, const T* up, T* grad_gate, T* grad_up) {
+  const Floats one = hn::Set(d, 1.0F), limit = hn::Set(d, kGateLimit);
+  const Floats unclamped = load_floats(d, gate), out = load_floats(d, grad), u = load_floats(d, up);
+  const Floats g = clamp_above(unclamped, limit), gained = hn::Mul(g, hn::Set(d, kGateGain)), s = sigmoid(d, gained);
+  const Floats slope = hn::Mul(s, hn::MulAdd(gained, hn::Sub(one, s), one));
+  store_floats(d, hn::IfThenZeroElse(hn::Gt(unclamped, limit), hn::Mul(hn::Mul(out, shifted_up(d, u)), slope)), grad_gate);
+  store_floats(d, hn::IfThenZeroElse(hn::Gt(hn::Abs(u), limit), hn::Mul(out, hn::Mul(g, s))), grad_up);
+}
+
+template <class T, auto of_vector>
+void gate_elements(std::int64_t n, const T* gate, const T* up, T* y) {
   const Lanes d;
   std::int64_t i = 0;
   for (; i + kLanes <= n; i += kLanes) {
-    swiglu_vector(d, gate + i, up + i, y + i);
+    of_vector(d, gate + i, up + i, y + i);
   }
   // The rest goes through the same arithmetic, so that an element's result does not depend on where the work was cut.
   T g[kLanes] = {}, u[kLanes] = {}, out[kLanes];
   std::copy(gate + i, gate + n, g);
   std::copy(up + i, up + n, u);
-  swiglu_vector(d, g, u, out);
+  of_vector(d, g, u, out);
   std::copy(out, out + (n - i), y + i);
 }
 
-template <class T>
-void swiglu_backward(std::int64_t n, const T* grad, const T* gate, const T* up, T* grad_gate, T* grad_up) {
+template <class T, auto of_vector>
+void gate_elements_backward(std::int64_t n, const T* grad, const T* gate, const T* up, T* grad_gate, T* grad_up) {
   const Lanes d;
   std::int64_t i = 0;
   for (; i + kLanes <= n; i += kLanes) {
-    swiglu_backward_vector(d, grad + i, gate + i, up + i, grad_gate + i, grad_up + i);
+    of_vector(d, grad + i, gate + i, up + i, grad_gate + i, grad_up + i);
   }
   T o[kLanes] = {}, g[kLanes] = {}, u[kLanes] = {}, to_gate[kLanes], to_up[kLanes];
   std::copy(grad + i, grad + n, o);
   std::copy(gate + i, gate + n, g);
   std::copy(up + i, up + n, u);
-  swiglu_backward_vector(d, o, g, u, to_gate, to_up);
+  of_vector(d, o, g, u, to_gate, to_up);
   std::copy(to_gate, to_gate + (n - i), grad_gate + i);
   std::copy(to_up, to_up + (n - i), grad_up + i);
 }
@@ -409,8 +436,10 @@ void softmax_cross_entropy(std::int64_t rows, std::int64_t vocab, float* logits,
 }
 
 template <class T>
-constexpr RowwiseKernels<T> kRowwiseKernels = {.swiglu = swiglu<T>,
-                                               .swiglu_backward = swiglu_backward<T>,
+constexpr RowwiseKernels<T> kRowwiseKernels = {.swiglu = gate_elements<T, swiglu_vector<T>>,
+                                               .swiglu_backward = gate_elements_backward<T, swiglu_backward_vector<T>>,
+                                               .clamped_swiglu = gate_elements<T, clamped_vector<T>>,
+                                               .clamped_swiglu_backward = gate_elements_backward<T, clamped_backward_vector<T>>,
                                                .gelu_tanh = gelu_tanh<T>,
                                                .gelu_tanh_backward = gelu_tanh_backward<T>,
                                                .layer_norm = layer_norm<T>,

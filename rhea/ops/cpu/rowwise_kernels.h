@@ -8,12 +8,20 @@
 
 namespace rhea::ops::cpu {
 
+// Of the clamped gate (experts/gated.h).
+inline constexpr float kGateLimit = 7.0F;
+inline constexpr float kGateGain = 1.702F;
+
 // T is float or at::BFloat16.
 template <class T>
 struct RowwiseKernels {
   // y = silu(gate) * up over n elements.
   void (*swiglu)(std::int64_t n, const T* gate, const T* up, T* y);
   void (*swiglu_backward)(std::int64_t n, const T* grad, const T* gate, const T* up, T* grad_gate, T* grad_up);
+
+  // The same for the clamped gate.
+  void (*clamped_swiglu)(std::int64_t n, const T* gate, const T* up, T* y);
+  void (*clamped_swiglu_backward)(std::int64_t n, const T* grad, const T* gate, const T* up, T* grad_gate, T* grad_up);
 
   // y = 0.5 x (1 + tanh(sqrt(2 / pi) (x + 0.044715 x^3))) over n elements.
   void (*gelu_tanh)(std::int64_t n, const T* x, T* y);

@@ -51,7 +51,7 @@ class RoutedPass {
     down_.begin_forward(routing_.rows());
     return run_forward(x, [this](const ExpertRows& rows, const at::Tensor& tokens, const at::Tensor& outputs) {
       gate_up_.forward(rows, tokens, {rows.of(gate_), rows.of(up_)});
-      down_.forward(rows, hidden_of(rows).mul_(rows.of(weight_of_row_)), outputs);
+      down_.forward(rows, hidden_of(rows).mul_(rows.of(weight_of_row_)), outputs, rows.of(weight_of_row_));
     });
   }
 
@@ -110,9 +110,11 @@ class RoutedPass {
     const at::Tensor hidden = hidden_of(rows);
     const at::Tensor weighted = down_.needs_input() ? (hidden * weights).to(dtype_) : at::Tensor();
     const at::Tensor of_weighted = at::empty(hidden.sizes(), at::kFloat);
-    down_.backward(rows, tokens_of(rows, grads.of_output), weighted, of_weighted);
+    const at::Tensor of_output = tokens_of(rows, grads.of_output);
+    down_.backward(rows, of_output, weighted, of_weighted, weights);
     if (wants_weights_) {
       rows.of(grads.of_weights).copy_((of_weighted * hidden).sum(1));
+      down_.add_factor_gradient(rows, of_output, rows.of(grads.of_weights));
     }
     const at::Tensor of_hidden = of_weighted.mul_(weights).to(dtype_);
     gate_up_.backward(rows, gated_backward(activation_, of_hidden, rows.of(gate_), rows.of(up_)), tokens_of(rows, x),
@@ -151,7 +153,7 @@ at::Tensor routed_experts(const Recomputable& x, const ExpertWeights& experts, c
   std::ranges::move(StackedPass::parameters_of(experts.down), std::back_inserter(inputs));
   std::function<at::Tensor()> saved_x;
   if (pass->needs_input()) {
-    saved_x = x.recompute ? x.recompute : [tokens] { return tokens; };
+    saved_x = x.recompute ? x.recompute : [kept = tokens] { return kept; };
   }
   auto backward = [pass, saved_x](at::TensorList grad) {
     return pass->backward(grad[0], saved_x ? as_matrix(saved_x()) : at::Tensor());

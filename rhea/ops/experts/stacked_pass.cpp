@@ -5,6 +5,7 @@
 
 #include <ATen/TensorOperators.h>
 #include <ATen/ops/empty.h>
+#include <ATen/ops/ones.h>
 #include <ATen/ops/zeros.h>
 
 #include <algorithm>
@@ -29,6 +30,10 @@ StackedPass::StackedPass(const StackedProjection& layer, std::int64_t experts, a
       part.gradient_dtype = gradient_dtype(weight.tensor, dtype);
     }
   }
+  for (std::size_t i = 0; i < layer.biases.size(); ++i) {
+    parts_.at(i).bias = layer.biases[i].detach();
+    parts_.at(i).wants_bias = needs_gradient(layer.biases[i]);
+  }
   if (layer.adapter) {
     adapter_ = {.down = layer.adapter->down.detach(), .up = layer.adapter->up.detach(), .scale = layer.adapter->scale};
     wants_down_ = needs_gradient(layer.adapter->down);
@@ -44,6 +49,7 @@ std::vector<at::Tensor> StackedPass::parameters_of(const StackedProjection& laye
   }
   const LowRank adapter = layer.adapter.value_or(LowRank());
   tensors.insert(tensors.end(), {adapter.down, adapter.up});
+  tensors.insert(tensors.end(), layer.biases.begin(), layer.biases.end());
   return tensors;
 }
 
@@ -99,6 +105,9 @@ std::vector<at::Tensor> StackedPass::infer(std::int64_t expert, const at::Tensor
   std::vector<Projection> projections(parts_.size());
   for (std::size_t i = 0; i < parts_.size(); ++i) {
     projections[i].weight = weight_of(i, expert);
+    if (parts_[i].bias.defined()) {
+      projections[i].bias = parts_[i].bias.select(0, expert);
+    }
     if (adapter_.down.defined()) {
       adapters[i] = {adapter_.down.select(0, expert), columns_of(i, adapter_.up.select(0, expert).t()).t(), adapter_.scale};
       projections[i].addition = &adapters[i];
@@ -113,7 +122,7 @@ void StackedPass::begin_forward(std::int64_t rows) {
   }
 }
 
-void StackedPass::forward(const ExpertRows& rows, const at::Tensor& x, at::TensorList outputs) const {
+void StackedPass::forward(const ExpertRows& rows, const at::Tensor& x, at::TensorList outputs, const at::Tensor& factors) const {
   MatmulGroup group;
   const LowRank adapter = adapter_of(group, rows.expert);
   if (u_.defined()) {
@@ -127,10 +136,17 @@ void StackedPass::forward(const ExpertRows& rows, const at::Tensor& x, at::Tenso
     multiply_into(group, outputs[i], matmul);
   }
   group.run();
+  for (std::size_t i = 0; i < parts_.size() && parts_[i].bias.defined(); ++i) {
+    const at::Tensor bias = parts_[i].bias.select(0, rows.expert);
+    outputs[i].add_(factors.defined() ? factors * bias : bias);
+  }
 }
 
 void StackedPass::begin_backward(std::span<const std::int64_t> idle_experts) {
   for (Part& part : parts_) {
+    if (part.wants_bias) {
+      part.bias_gradient = at::zeros(part.bias.sizes(), at::kFloat);
+    }
     if (!part.gradient_dtype) {
       continue;
     }
@@ -170,13 +186,18 @@ at::Tensor StackedPass::backward_adapter(MatmulGroup& group, const ExpertRows& r
   return v;
 }
 
-void StackedPass::backward(const ExpertRows& rows, at::TensorList grads, const at::Tensor& x, const at::Tensor& grad_x) const {
+void StackedPass::backward(const ExpertRows& rows, at::TensorList grads, const at::Tensor& x, const at::Tensor& grad_x,
+                           const at::Tensor& factors) const {
   MatmulGroup group;
   std::vector<Matmul> to_x;
   for (std::size_t i = 0; i < parts_.size(); ++i) {
     to_x.push_back({.a = grads[i], .b = weight_of(i, rows.expert), .is_int8 = is_int8_});
     if (parts_[i].gradient.defined()) {
       multiply_into(group, matrix_of(parts_[i].gradient, rows.expert), {grads[i].t(), x});
+    }
+    if (parts_[i].wants_bias) {  // as a matmul, the sum does not depend on the threads
+      const at::Tensor shares = factors.defined() ? factors.to(dtype_) : at::ones({rows.count, 1}, dtype_);
+      multiply_into(group, parts_[i].bias_gradient.narrow(0, rows.expert, 1), {shares.view({1, -1}), grads[i]});
     }
   }
   if (u_.defined()) {
@@ -189,6 +210,12 @@ void StackedPass::backward(const ExpertRows& rows, at::TensorList grads, const a
   group.run();
 }
 
+void StackedPass::add_factor_gradient(const ExpertRows& rows, at::TensorList grads, const at::Tensor& of_factors) const {
+  for (std::size_t i = 0; i < parts_.size() && parts_[i].bias.defined(); ++i) {
+    of_factors.add_((grads[i] * parts_[i].bias.select(0, rows.expert)).sum(1));
+  }
+}
+
 std::vector<at::Tensor> StackedPass::gradients() const {
   std::vector<at::Tensor> tensors;
   tensors.reserve(parts_.size() + 2);
@@ -196,6 +223,11 @@ std::vector<at::Tensor> StackedPass::gradients() const {
     tensors.push_back(part.gradient);
   }
   tensors.insert(tensors.end(), {down_gradient_, up_gradient_});
+  for (const Part& part : parts_) {
+    if (part.bias.defined()) {
+      tensors.push_back(part.bias_gradient);
+    }
+  }
   return tensors;
 }
 

@@ -16,7 +16,7 @@ class StackedPass {
  public:
   StackedPass(const StackedProjection& layer, std::int64_t experts, at::ScalarType dtype);
 
-  // The inputs of the autograd node: the parts, then the adapter's down and up, which may be undefined.
+  // The inputs of the autograd node: the parts, the adapter's down and up, which may be undefined, and any biases.
   static std::vector<at::Tensor> parameters_of(const StackedProjection& layer);
 
   [[nodiscard]] std::int64_t out() const { return out_; }  // of a part
@@ -28,11 +28,15 @@ class StackedPass {
   [[nodiscard]] std::vector<at::Tensor> infer(std::int64_t expert, const at::Tensor& x) const;
 
   void begin_forward(std::int64_t rows);
-  void forward(const ExpertRows& rows, const at::Tensor& x, at::TensorList outputs) const;
+  // `factors` [rows, 1] have multiplied x, and so multiply the bias; undefined: ones.
+  void forward(const ExpertRows& rows, const at::Tensor& x, at::TensorList outputs, const at::Tensor& factors = {}) const;
 
   void begin_backward(std::span<const std::int64_t> idle_experts);
-  // x may be undefined unless needs_input(), and grad_x if it is not wanted.
-  void backward(const ExpertRows& rows, at::TensorList grads, const at::Tensor& x, const at::Tensor& grad_x) const;
+  // x may be undefined unless needs_input(), and grad_x if it is not wanted. `factors` are those of forward().
+  void backward(const ExpertRows& rows, at::TensorList grads, const at::Tensor& x, const at::Tensor& grad_x,
+                const at::Tensor& factors = {}) const;
+  // Adds what the biases contribute to the gradient of the factors, [rows].
+  void add_factor_gradient(const ExpertRows& rows, at::TensorList grads, const at::Tensor& of_factors) const;
   [[nodiscard]] std::vector<at::Tensor> gradients() const;  // of parameters_of()
 
  private:
@@ -40,6 +44,9 @@ class StackedPass {
     Weight weight;
     std::optional<at::ScalarType> gradient_dtype = {};  // none: it is frozen
     at::Tensor gradient = {};
+    at::Tensor bias = {};  // [experts, out]; undefined: none
+    bool wants_bias = false;
+    at::Tensor bias_gradient = {};
   };
 
   [[nodiscard]] at::Tensor matrix_of(const at::Tensor& stack, std::int64_t expert) const;

@@ -1,6 +1,7 @@
 #include "rhea/pretrained/gguf/gguf_model.h"
 
 #include "rhea/core/gguf.h"
+#include "rhea/models/moe_linear.h"
 #include "rhea/pretrained/gguf/gguf_family.h"
 #include "rhea/pretrained/gguf/latent_tensors.h"
 #include "rhea/pretrained/recorded_prompt.h"
@@ -112,6 +113,8 @@ class GgufWeights : public WeightSource {
       shape = {rows, 1, shape[1]};
     } else if (name.ends_with(".shared.router.weight") && shape.size() == 1) {
       shape = {1, rows};
+    } else if (is_expert_bias(name) && shape.size() == 2) {
+      shape = {rows * shape[1]};
     }
     if (name.ends_with(".log_rate.weight")) {  // the file has -exp() of it
       return view(data, shape, dtype).neg().log();

@@ -2,6 +2,7 @@
 #include "rhea/checkpoint/write_folder.h"
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
+#include "rhea/models/moe_linear.h"
 #include "rhea/ops/quantize.h"
 #include "rhea/peft/merged_weights.h"
 #include "rhea/pretrained/description.h"
@@ -110,6 +111,9 @@ GgufTarget target_of(const Model& model, const Parameter& parameter, const Model
   GgufTarget target{name_in_gguf(parameter.name, format), parameter.shape, type, bytes};
   if (parameter.name.ends_with(".conv.weight")) {
     target.shape = {parameter.shape[0], parameter.shape[2]};
+  } else if (is_expert_bias(parameter.name)) {
+    const std::int64_t experts = decoder_args(args).moe.experts;
+    target.shape = {experts, parameter.numel() / experts};
   }
   return target;
 }
@@ -304,7 +308,7 @@ const Family& gguf_family(const Pretrained& source, const ModelArgs& args) {
 }
 
 void save_gguf(const fs::path& path, const Model& model, const Pretrained& source, GgmlType type, const Description& trained) {
-  const TensorTypes types = gguf_tensor_types(source, gguf_file_type(type).type);
+  const TensorTypes types = exported_tensor_types(model, source, gguf_file_type(type).type);
   const ModelArgs args = exported_args(model, source);
   const GgufFormat& format = gguf_family(source, args).gguf;
   GgufWriter writer;

@@ -1,6 +1,7 @@
 #include "rhea/pretrained/gguf/tensor_types.h"
 
 #include "rhea/core/error.h"
+#include "rhea/models/moe_linear.h"
 #include "rhea/pretrained/gguf/gguf_family.h"
 #include "rhea/pretrained/gguf/latent_tensors.h"
 #include "rhea/pretrained/gguf/value_head_order.h"
@@ -33,6 +34,7 @@ struct ModelTraits {
   std::int64_t layers = 0;
   bool is_tied = false;
   bool has_eight_experts = false;
+  bool has_4bit_experts = false;
   bool is_70b = false;                     // 80 layers with grouped-query attention
   std::vector<std::string> value_tensors;  // in the order of the layers
 };
@@ -45,6 +47,7 @@ ModelTraits traits_of(const Model& model, const GgufFormat& format) {
   const ModelShape& shape = model.shape();
   ModelTraits traits{.layers = shape.layers,
                      .is_tied = shape.tied,
+                     .has_4bit_experts = format.has_4bit_experts,
                      .is_70b = shape.layers == 80 && shape.kv_heads < shape.heads,
                      .value_tensors = {}};
   for (const Parameter& parameter : model.parameters()) {
@@ -94,6 +97,9 @@ GgmlType k_mixture_type(const std::string& name, const ModelTraits& traits, Ggml
 }
 
 GgmlType preferred_type(const std::string& name, const ModelTraits& traits, GgmlType type) {
+  if (traits.has_4bit_experts && is_quantized(type) && name.ends_with("_exps.weight")) {
+    return GgmlType::kQ8_0;
+  }
   if (ggml_block(type).elements > ggml_block(GgmlType::kQ4_0).elements) {
     return k_mixture_type(name, traits, type);
   }
@@ -166,6 +172,18 @@ TensorTypes gguf_tensor_types(const Pretrained& source, GgmlType type) {
     types[parameter.name] = stays_exact(parameter, name)
                                 ? GgmlType::kF32
                                 : fitting_type(preferred_type(name, traits, type), contiguous_columns(parameter, args));
+  }
+  return types;
+}
+
+TensorTypes exported_tensor_types(const Model& model, const Pretrained& source, GgmlType type) {
+  TensorTypes types = gguf_tensor_types(source, type);
+  for (const auto& layer : moe_linears(model)) {
+    for (const Parameter* part : layer->parts) {
+      if (part->blocks == GgmlType::kMXFP4 && layer->addition == nullptr && type != GgmlType::kF32) {
+        types[part->name] = GgmlType::kMXFP4;
+      }
+    }
   }
   return types;
 }

@@ -31,4 +31,7 @@ using TensorTypes = std::map<std::string, GgmlType>;  // by parameter name
 // Returns the type of each of the model's parameters, other than its adapter's, in a file of this type.
 TensorTypes gguf_tensor_types(const Pretrained& source, GgmlType type);
 
+// Internal: the same for a loaded model. Experts in MXFP4 that no adapter changes stay so, except in an F32 file.
+TensorTypes exported_tensor_types(const Model& model, const Pretrained& source, GgmlType type);
+
 }  // namespace rhea

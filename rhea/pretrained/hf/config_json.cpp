@@ -1,6 +1,7 @@
 #include "rhea/pretrained/hf/config_json.h"
 
 #include "rhea/pretrained/hf/config_keys.h"
+#include "rhea/pretrained/hf/interleaved_experts.h"
 
 #include <fmt/ranges.h>
 
@@ -11,8 +12,7 @@ namespace rhea {
 namespace {
 
 // What Rhea lacks for the models that people ask for most.
-constexpr std::array<std::pair<std::string_view, std::string_view>, 6> kMissing = {{
-    {"gpt_oss", "attention sinks"},
+constexpr std::array<std::pair<std::string_view, std::string_view>, 5> kMissing = {{
     {"llama4", "chunked attention"},
     {"deepseek_v32", "sparse attention"},
     {"gemma2", "a soft cap on attention scores"},
@@ -77,7 +77,9 @@ ModelArgs read_config(const JsonView& config) {
     return read_text_part(config, *multimodal);
   }
   const Family& family = family_of_config(config);
-  refuse_quantised(config);
+  if (!family.hf.interleaves_experts || !declares_mxfp4(config)) {
+    refuse_quantised(config);
+  }
   return family.hf.read(config);
 }
 

@@ -49,7 +49,11 @@ ops::RopeOptions DecoderConfig::rope(bool has_window, double theta) {
   ConfigKeys kinds(*parameters);
   const auto near = kinds.find("sliding_attention"), far = kinds.find("full_attention");
   kinds.refuse_others();
-  return read_rope(has_window ? near : far, rope_defaults(theta));
+  ops::RopeOptions rope = read_rope(has_window ? near : far, rope_defaults(theta));
+  if (const auto* yarn = std::get_if<ops::YarnScaling>(&rope.scaling); yarn != nullptr && !yarn->truncates) {
+    parameters->refuse("\"truncate\": false is not supported for one kind of layer, where transformers ignores it");
+  }
+  return rope;
 }
 
 std::vector<bool> DecoderConfig::layer_types(std::string_view other) {
@@ -106,7 +110,7 @@ ConfigWriter decoder_to_config(void (*write)(const DecoderArgs&, nlohmann::order
 }
 
 const char* activation_name(const DecoderArgs& args) {
-  return args.gate == Gate::kSilu ? "silu" : "gelu_pytorch_tanh";
+  return args.gate == Gate::kGeluTanh ? "gelu_pytorch_tanh" : "silu";
 }
 
 void write_window(const DecoderArgs& args, nlohmann::ordered_json& config) {

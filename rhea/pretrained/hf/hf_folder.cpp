@@ -9,8 +9,10 @@
 #include "rhea/core/json_view.h"
 #include "rhea/pretrained/end_tokens.h"
 #include "rhea/pretrained/hf/config_json.h"
+#include "rhea/pretrained/hf/interleaved_experts.h"
 #include "rhea/pretrained/hf/tensor_names.h"
 
+#include <ATen/ops/empty.h>
 #include <ATen/ops/equal.h>
 #include <ATen/ops/from_blob.h>
 
@@ -91,8 +93,15 @@ class TensorFiles {
   std::map<std::string, std::pair<const SafetensorsFile*, std::string>> places_;
 };
 
+bool is_in_mxfp4(const TensorRule& rule, const TensorFiles& files) {
+  return rule.interleaved_experts > 0 && rule.shape.size() == 3 && files.has(rule.theirs + std::string(kMxfp4Blocks));
+}
+
 // Returns the tensors that a parameter is read from. A corrupt number of experts yields at most one more than the files have.
 std::vector<std::string> names_for(const TensorRule& rule, const TensorFiles& files) {
+  if (is_in_mxfp4(rule, files)) {
+    return {rule.theirs + std::string(kMxfp4Blocks), rule.theirs + std::string(kMxfp4Scales)};
+  }
   if (!rule.is_stacked) {
     return {rule.theirs};
   }
@@ -150,6 +159,12 @@ class HfWeights : public WeightSource {
     if (rule.is_stacked) {
       return stacked_experts(rule);
     }
+    if (is_in_mxfp4(rule, files_)) {
+      return {repacked_mxfp4(rule), GgmlType::kMXFP4};
+    }
+    if (rule.interleaved_experts > 0) {
+      return from_interleaved(files_.view(rule.theirs), rule);
+    }
     const std::optional<int> half = half_of_fused_experts(name);
     return half ? half_of_experts(rule, *half) : part_of(files_.view(rule.theirs), rule);
   }
@@ -190,6 +205,19 @@ class HfWeights : public WeightSource {
     return mapped_stack(rule.ours, slices, experts[0]);
   }
 
+  // Models that load the same stack share its copy.
+  at::Tensor repacked_mxfp4(const TensorRule& rule) const {
+    if (const auto found = repacked_.find(rule.ours); found != repacked_.end()) {
+      if (auto storage = found->second.lock()) {
+        return at::empty({0}, at::kByte).set_(at::Storage(std::move(storage))).view({rule.shape[0], rule.shape[1], -1});
+      }
+    }
+    const std::vector<std::string> names = names_for(rule, files_);
+    at::Tensor blocks = from_interleaved_mxfp4(files_.view(names[0]), files_.view(names[1]), rule);
+    repacked_.insert_or_assign(rule.ours, blocks.storage().getWeakStorageImpl());
+    return blocks;
+  }
+
   // Models that load the same stack share its mapping.
   at::Tensor mapped_stack(const std::string& name, std::span<const FileSlice> slices, const at::Tensor& first) const {
     auto stack = stacks_[name].lock();
@@ -205,6 +233,7 @@ class HfWeights : public WeightSource {
   fs::path encoder_folder_;
   std::map<std::string, TensorRule> rules_;  // by our name
   mutable std::map<std::string, std::weak_ptr<const std::byte>> stacks_;
+  mutable std::map<std::string, c10::weak_intrusive_ptr<c10::StorageImpl>> repacked_;
 };
 
 // Where a file has a head beside the table that config.json ties it to, transformers believes the file.

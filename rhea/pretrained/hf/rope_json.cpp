@@ -29,12 +29,12 @@ struct Lengths {
 
 void read_yarn(ConfigKeys& keys, const Lengths& lengths, ops::RopeOptions& rope) {
   const double factor = keys.positive("factor", lengths.factor);
-  keys.expect("truncate", "true");
   keys.find("attn_factor");  // vLLM's; transformers ignores it
   rope.scaling = ops::YarnScaling{.factor = factor,
                                   .beta_fast = keys.positive("beta_fast", 32),
                                   .beta_slow = keys.positive("beta_slow", 1),
-                                  .original_max_position = lengths.original};
+                                  .original_max_position = lengths.original,
+                                  .truncates = keys.boolean("truncate", true)};
   const auto magnitude = [factor](double mscale) { return factor <= 1 ? 1 : 0.1 * mscale * std::log(factor) + 1; };
   const double mscale = keys.positive("mscale", 0), mscale_all_dim = keys.positive("mscale_all_dim", 0);
   const bool has_both = mscale > 0 && mscale_all_dim > 0;
@@ -119,12 +119,16 @@ nlohmann::ordered_json write_rope_scaling(const ops::RopeOptions& rope) {
               {"high_freq_factor", scaling.high_freq_factor},
               {"original_max_position_embeddings", scaling.original_max_position}};
     } else if constexpr (std::is_same_v<Scaling, ops::YarnScaling>) {
-      return {{"rope_type", "yarn"},
-              {"factor", scaling.factor},
-              {"beta_fast", scaling.beta_fast},
-              {"beta_slow", scaling.beta_slow},
-              {"attention_factor", rope.magnitude},
-              {"original_max_position_embeddings", scaling.original_max_position}};
+      Json yarn = {{"rope_type", "yarn"},
+                   {"factor", scaling.factor},
+                   {"beta_fast", scaling.beta_fast},
+                   {"beta_slow", scaling.beta_slow},
+                   {"attention_factor", rope.magnitude},
+                   {"original_max_position_embeddings", scaling.original_max_position}};
+      if (!scaling.truncates) {
+        yarn["truncate"] = false;
+      }
+      return yarn;
     } else if constexpr (std::is_same_v<Scaling, ops::FactorScaling>) {
       // transformers 4 takes exactly these keys.
       return {{"type", "longrope"}, {"short_factor", scaling.short_factors}, {"long_factor", scaling.long_factors}};

@@ -8,6 +8,7 @@
 #include "rhea/pretrained/gguf/value_head_order.h"
 #include "rhea/pretrained/hf/config_json.h"
 #include "rhea/pretrained/hf/hf_folder.h"
+#include "rhea/pretrained/hf/interleaved_experts.h"
 #include "rhea/pretrained/hf/tensor_names.h"
 #include "rhea/pretrained/long_rope.h"
 #include "rhea/pretrained/pictures/model_encoder.h"
@@ -88,8 +89,9 @@ std::string config_text(const Pretrained& source, std::string_view dtype) {
   if (config.contains("vocab_size_per_layer_input")) {
     config["vocab_size_per_layer_input"] = vocab_size_of(source);
   }
-  config.erase("_name_or_path");  // may be a local path
-  config.erase("auto_map");       // names Python files, which are not written
+  config.erase("_name_or_path");        // may be a local path
+  config.erase("auto_map");             // names Python files, which are not written
+  config.erase("quantization_config");  // the weights are dequantized
   if (const auto* decoder = std::get_if<DecoderArgs>(&source.args)) {
     config["tie_word_embeddings"] = decoder->tied;
   }
@@ -159,11 +161,14 @@ void add_encoder_targets(const EncoderWeights& encoder, const HfFormat& format, 
 }
 
 at::ScalarType published_dtype(const Parameter& parameter, at::ScalarType dtype) {
-  return parameter.name.ends_with(kChoiceBias) ? at::kFloat : dtype;
+  return parameter.name.ends_with(kChoiceBias) || parameter.name.ends_with(".moe.router.bias") ? at::kFloat : dtype;
 }
 
 // Puts the parts below each other, or those of each expert.
-at::Tensor join_parts(const std::vector<at::Tensor>& parts) {
+at::Tensor join_parts(const std::vector<at::Tensor>& parts, const Target& target) {
+  if (const std::int64_t experts = target.parts.front().second.interleaved_experts; experts > 0) {
+    return to_interleaved(parts, experts);
+  }
   return parts.size() == 1 ? parts.front() : at::cat(parts, parts.front().dim() == 3 ? 1 : 0);
 }
 
@@ -199,7 +204,7 @@ at::Tensor published(const Model& model, const Target& target, const Pretrained&
   for (const auto& [parameter, rule] : target.parts) {
     parts.push_back(published(model, *parameter, rule, source, published_dtype(*parameter, dtype)));
   }
-  return join_parts(parts);
+  return join_parts(parts, target);
 }
 
 // Returns what published() would, on the meta device.
@@ -212,7 +217,7 @@ at::Tensor published_shape(const Target& target, at::ScalarType dtype) {
     const at::Tensor part = at::empty(parameter->shape, at::TensorOptions(published_dtype(*parameter, dtype)).device(at::kMeta));
     parts.push_back(rule.transposed ? part.t() : part);
   }
-  return target.expert ? parts.front()[0] : join_parts(parts);
+  return target.expert ? parts.front()[0] : join_parts(parts, target);
 }
 
 // One tensor at a time is in memory in its new form.

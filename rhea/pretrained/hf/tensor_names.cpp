@@ -1,5 +1,7 @@
 #include "rhea/pretrained/hf/tensor_names.h"
 
+#include "rhea/models/moe_linear.h"
+
 #include <ATen/ops/cat.h>
 #include <fmt/format.h>
 
@@ -31,6 +33,9 @@ std::vector<TensorRule> tensor_rules(const Model& model, const HfFormat& format)
   std::map<std::string, std::int64_t> rows;
   for (const Parameter& parameter : model.parameters()) {
     TensorRule& rule = rules.emplace_back(rule_for(parameter, format));
+    if (format.interleaves_experts && is_of_experts(parameter.name)) {
+      rule.interleaved_experts = moe_linears(model).back()->experts();
+    }
     rule.first_row = rows[rule.theirs];
     rows[rule.theirs] += rule.shape.front();
   }

@@ -22,8 +22,9 @@ struct TensorRule {
   std::int64_t first_row = 0;       // theirs may be several of ours, one below the other
   std::int64_t their_rows = 0;      // of all of them
   bool transposed = false;
-  bool has_rope_order = false;  // rows are the numbers of heads that are rotated
-  bool is_stacked = false;      // theirs is one tensor for each expert, and its name has a * for the number
+  bool has_rope_order = false;           // rows are the numbers of heads that are rotated
+  bool is_stacked = false;               // theirs is one tensor for each expert, and its name has a * for the number
+  std::int64_t interleaved_experts = 0;  // how many theirs has in the form of interleaved_experts.h; 0: it has another form
 
   std::string name_of_expert(std::int64_t expert) const;
 };

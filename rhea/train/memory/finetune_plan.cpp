@@ -29,7 +29,7 @@ std::int64_t adapter_parameters(const LoraConfig& adapter, const Model& model) {
 }
 
 std::int64_t frozen_bytes_of(const Parameter& parameter, const Model& model, const std::string& quantization) {
-  if (!parameter.tensor.is_meta()) {
+  if (!parameter.tensor.is_meta() || parameter.blocks) {
     return static_cast<std::int64_t>(parameter.tensor.nbytes());
   }
   const auto type = is_quantizable(model, parameter) ? quantization_type(quantization) : std::nullopt;

@@ -16,7 +16,20 @@
 namespace rhea::ops {
 namespace {
 
-enum ExpertInput : std::uint8_t { kTokens, kRouting, kGateUpA, kGateUpB, kDownA, kDownB, kGateStack, kUpStack, kDownStack };
+enum ExpertInput : std::uint8_t {
+  kTokens,
+  kRouting,
+  kGateUpA,
+  kGateUpB,
+  kDownA,
+  kDownB,
+  kGateStack,
+  kUpStack,
+  kDownStack,
+  kGateBias,
+  kUpBias,
+  kDownBias
+};
 
 // Expert 0 gets nearly every token, and the last one none.
 struct Mixture {
@@ -28,6 +41,7 @@ struct Mixture {
   std::int64_t hidden = 64;
   std::int64_t rank = 2;
   GatedActivation activation = GatedActivation::kSilu;
+  bool has_biases = false;  // large enough to reach the limits of the clamped gate
 
   [[nodiscard]] at::Tensor chosen() const {
     const at::Tensor scores = random_tensor({tokens, kExperts}, 20);
@@ -39,22 +53,40 @@ struct Mixture {
   [[nodiscard]] std::vector<at::Tensor> inputs(at::ScalarType dtype = at::kFloat) const {
     std::uint64_t seed = 2;
     const auto stack = [&seed](std::int64_t out, std::int64_t in) { return random_tensor({kExperts, out, in}, ++seed) * 0.1; };
-    return {random_tensor({tokens, dim}, 1, dtype),
-            random_tensor({tokens, kTopK}, 2).abs(),
-            stack(rank, dim),
-            stack(2 * hidden, rank),
-            stack(rank, hidden),
-            stack(dim, rank),
-            stack(hidden, dim),
-            stack(hidden, dim),
-            stack(dim, hidden)};
+    std::vector<at::Tensor> all = {random_tensor({tokens, dim}, 1, dtype),
+                                   random_tensor({tokens, kTopK}, 2).abs(),
+                                   stack(rank, dim),
+                                   stack(2 * hidden, rank),
+                                   stack(rank, hidden),
+                                   stack(dim, rank),
+                                   stack(hidden, dim),
+                                   stack(hidden, dim),
+                                   stack(dim, hidden)};
+    if (has_biases) {
+      all.insert(all.end(), {random_tensor({kExperts, hidden}, 21) * 5, random_tensor({kExperts, hidden}, 22) * 5,
+                             random_tensor({kExperts, dim}, 23) * 5});
+    }
+    return all;
   }
 
   [[nodiscard]] ExpertWeights weights(const std::vector<at::Tensor>& in) const {
-    return {.experts = kExperts,
-            .gate_up = {.parts = {in[kGateStack], in[kUpStack]}, .adapter = LowRank{in[kGateUpA], in[kGateUpB], kScale}},
-            .down = {.parts = {in[kDownStack]}, .adapter = LowRank{in[kDownA], in[kDownB], kScale}},
-            .activation = activation};
+    ExpertWeights experts{
+        .experts = kExperts,
+        .gate_up = {.parts = {in[kGateStack], in[kUpStack]}, .adapter = LowRank{in[kGateUpA], in[kGateUpB], kScale}},
+        .down = {.parts = {in[kDownStack]}, .adapter = LowRank{in[kDownA], in[kDownB], kScale}},
+        .activation = activation};
+    if (has_biases) {
+      experts.gate_up.biases = {in[kGateBias], in[kUpBias]};
+      experts.down.biases = {in[kDownBias]};
+    }
+    return experts;
+  }
+
+  [[nodiscard]] at::Tensor activate(const at::Tensor& gate, const at::Tensor& up) const {
+    if (activation == GatedActivation::kClampedSilu) {
+      return gate.clamp_max(7) * (1.702 * gate.clamp_max(7)).sigmoid() * (up.clamp(-7, 7) + 1);
+    }
+    return (activation == GatedActivation::kSilu ? at::silu(gate) : at::gelu(gate, "tanh")) * up;
   }
 
   [[nodiscard]] Op op() const {
@@ -68,9 +100,10 @@ struct Mixture {
       const at::Tensor gate_up = at::cat({in[kGateStack], in[kUpStack]}, 1) + (kScale * in[kGateUpB].bmm(in[kGateUpA]));
       const at::Tensor down = in[kDownStack] + (kScale * in[kDownB].bmm(in[kDownA]));
       const std::vector<at::Tensor> inner = in[kTokens].matmul(gate_up.mT()).chunk(2, -1);
-      const at::Tensor gate = activation == GatedActivation::kSilu ? at::silu(inner[0]) : at::gelu(inner[0], "tanh");
+      const auto biased = [&](const at::Tensor& x, ExpertInput bias) { return has_biases ? x + in[bias].unsqueeze(1) : x; };
+      const at::Tensor values = activate(biased(inner[0], kGateBias), biased(inner[1], kUpBias));
       const at::Tensor shares = in[kRouting].new_zeros({tokens, kExperts}).scatter(1, chosen(), in[kRouting]);
-      return ((gate * inner[1]).bmm(down.mT()) * shares.t().unsqueeze(-1)).sum(0);
+      return (biased(values.bmm(down.mT()), kDownBias) * shares.t().unsqueeze(-1)).sum(0);
     };
   }
 };
@@ -82,6 +115,16 @@ TEST(RoutedExperts, MatchFloat64) {
     // The weights and four intermediate results are rounded too.
     expect_matches(mixture.op(), mixture.reference(), mixture.inputs(at::kBFloat16), 6 * kBFloat16Tolerance);
   }
+}
+
+// In bf16, rounding moves values across the limits, where the gradient jumps. So only fp32 is compared.
+TEST(RoutedExperts, WithBiasesAndTheClampedGate) {
+  const Mixture mixture{
+      .tokens = 200, .dim = 250, .hidden = 125, .activation = GatedActivation::kClampedSilu, .has_biases = true};
+  on_each_instruction_set([&] { expect_matches(mixture.op(), mixture.reference(), mixture.inputs(), kFloatTolerance); });
+  expect_same_bits(mixture.op(), mixture.inputs());
+  const c10::NoGradGuard no_grad;
+  EXPECT_LE(relative_error(mixture.op()(mixture.inputs()), mixture.reference()(mixture.inputs())), kFloatTolerance);
 }
 
 TEST(RoutedExperts, InferenceMatchesTraining) {

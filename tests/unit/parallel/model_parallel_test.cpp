@@ -42,6 +42,7 @@ struct Row {
   std::string name;
   int replicate = 1, shard = 1, tensor = 1, pipeline = 1, context = 1, expert = 1;
   std::string model = "llama";  // llama | qwen (tied, biases, QK-norm, a sliding window) | gpt2 | moe | idle_experts | deepseek
+                                // | gpt_oss
   std::string schedule = "1F1B";
   std::string loss = "cross_entropy";  // or two_passes (of token_logprobs), or z_loss (on full logits)
   std::int64_t rows = 1;               // of a microbatch
@@ -76,8 +77,16 @@ std::unique_ptr<Model> model_of(const Row& row) {
     args.layers = layers;
     args.kind_of_layer.resize(layers, 1);
   }
+  if (row.model == "gpt_oss") {
+    args.attention_sinks = true;
+    args.gate = Gate::kClampedSilu;
+    args.moe = {.experts = 8, .top_k = 2, .normalize = true, .has_biases = true};
+  }
   auto model = build_model(args);
   for (Parameter& parameter : model->parameters()) {
+    if (args.attention_sinks && parameter.initializer.kind == Initializer::Kind::kZeros) {
+      parameter.initializer = Initializer::normal(0.5);  // so that a wrong slice of sinks or biases shows
+    }
     if (row.model == "idle_experts" && parameter.name.ends_with("router.weight")) {
       parameter.initializer = Initializer::zeros();  // at first every token goes to experts 0 and 1
     }
@@ -261,6 +270,8 @@ std::vector<Row> layout_table() {
       {.name = "moe_cp2_checkpointed", .context = 2, .model = "moe", .rows = 3, .recompute_every = 1},
       {.name = "moe_tp2_pp2_cp2", .tensor = 2, .pipeline = 2, .context = 2, .model = "moe", .rows = 6, .steps = 2},
       {.name = "deepseek_ep2_tp2_fsdp2", .shard = 2, .tensor = 2, .expert = 2, .model = "deepseek", .rows = 3, .steps = 2},
+      {.name = "gpt_oss_tp2_cp2", .tensor = 2, .context = 2, .model = "gpt_oss", .rows = 6},
+      {.name = "gpt_oss_ep2_fsdp2", .shard = 2, .expert = 2, .model = "gpt_oss", .rows = 3},
       {.name = "fsdp2_tp2_pp2", .shard = 2, .tensor = 2, .pipeline = 2, .model = "qwen", .rows = 3},
       {.name = "hsdp2x2_tp2", .replicate = 2, .shard = 2, .tensor = 2, .rows = 3},
       {.name = "tp2_pp2_cp2", .tensor = 2, .pipeline = 2, .context = 2, .schedule = interleaved, .rows = 6},

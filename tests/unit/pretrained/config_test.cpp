@@ -32,7 +32,11 @@ TEST(Config, RefusesByNameWhatItDoesNotUnderstand) {
       {R"({"model_type": "qwen3_moe", "mlp_only_layers": [0]})", "mlp_only_layers: [0] is not supported"},
       {R"({"model_type": "lfm2", "conv_bias": true})", "conv_bias: true is not supported"},
       {R"({"model_type": "falcon"})", "models of type \"falcon\" are not supported; the supported types are gpt2"},
-      {R"({"model_type": "gpt_oss", "quantization_config": {}})", "they need attention sinks"},
+      {R"({"model_type": "gpt_oss", "quantization_config": {"quant_method": "bitsandbytes"}})", "use a GGUF file"},
+      {R"({"model_type": "llama", "quantization_config": {"quant_method": "mxfp4"}})", "use a GGUF file"},
+      {R"({"model_type": "gpt_oss", "swiglu_limit": 10.0})", "swiglu_limit: 10 is not supported, only 7"},
+      {R"({"model_type": "olmo3", "rope_parameters": {"full_attention": {"rope_type": "yarn", "truncate": false}}})",
+       "is not supported for one kind of layer"},
       {R"({"model_type": "llama", "clip_qkv": 8})", "Rhea does not know the setting clip_qkv"},
       {R"({"model_type": "llama", "hidden_act": "relu"})", "hidden_act: \"relu\" is not supported, only \"silu\""},
       {R"({"model_type": "gemma3_text", "final_logit_softcapping": 30.0})", "final_logit_softcapping"},
@@ -128,6 +132,7 @@ TEST(Config, WritesWhatItReads) {
           R"({"model_type": "mixtral"})",
           R"({"model_type": "qwen3_moe"})",
           R"({"model_type": "olmoe"})",
+          R"({"model_type": "gpt_oss"})",
           R"({"model_type": "gpt2", "n_layer": 3})",
       }) {
     const ModelArgs args = read(text);
