@@ -90,7 +90,7 @@ std::unique_ptr<Optimizer> build_optimizer(const OptimizerOptions& options, std:
   std::vector<ParameterGroup> groups;
   const ParameterGroup of_biases{.rule = expert_bias_rule(options.expert_bias_rate), .parameters = {}};
   for (NamedTensor& parameter : parameters) {
-    if (is_expert_bias(parameter)) {
+    if (is_balancing_bias(parameter)) {
       add_to_group(groups, of_biases, std::move(parameter));
       continue;
     }

@@ -24,7 +24,7 @@ class ExpertBiasRule final : public UpdateRule {
 
 }  // namespace
 
-bool is_expert_bias(const NamedTensor& parameter) {
+bool is_balancing_bias(const NamedTensor& parameter) {
   return parameter.name.ends_with(".moe.choice.bias");
 }
 

@@ -6,7 +6,7 @@
 namespace rhea {
 
 // Internal.
-bool is_expert_bias(const NamedTensor& parameter);
+bool is_balancing_bias(const NamedTensor& parameter);
 
 // Internal: subtracts `rate` times the centered signs of the gradient. The learning rate and weight decay do not apply.
 std::shared_ptr<const UpdateRule> expert_bias_rule(double rate);

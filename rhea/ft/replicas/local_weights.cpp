@@ -95,7 +95,7 @@ std::unique_ptr<Optimizer> build_outer_optimizer(const Model& model, const Diloc
                          .parameters = {}};
   ParameterGroup biases{.rule = sgd({}), .parameters = {}, .lr_scale = 1 / config.outer_lr};
   for (const NamedTensor& parameter : trained_parameters(model)) {
-    (is_expert_bias(parameter) ? biases : weights).parameters.push_back(parameter);
+    (is_balancing_bias(parameter) ? biases : weights).parameters.push_back(parameter);
   }
   return std::make_unique<Optimizer>(biases.parameters.empty() ? std::vector{weights} : std::vector{weights, biases});
 }

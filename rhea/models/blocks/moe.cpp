@@ -25,10 +25,19 @@
 namespace rhea {
 namespace {
 
-// Returns rows[index], which backward gathers again instead of keeping it.
+// Returns function(x), which backward computes again instead of keeping it.
+ops::Recomputable recomputed(const ops::Recomputable& x, const std::function<at::Tensor(const at::Tensor&)>& function) {
+  const std::function<at::Tensor()> input = x.recompute ? x.recompute : [kept = x.tensor.detach()] { return kept; };
+  return {function(x.tensor), [input, function] { return function(input()); }};
+}
+
 ops::Recomputable gather_tokens(const ops::Recomputable& x, const at::Tensor& index) {
-  const std::function<at::Tensor()> all = x.recompute ? x.recompute : [kept = x.tensor.detach()] { return kept; };
-  return {x.tensor.flatten(0, 1).index_select(0, index), [all, index] { return all().flatten(0, 1).index_select(0, index); }};
+  return recomputed(x, [index](const at::Tensor& all) { return all.flatten(0, 1).index_select(0, index); });
+}
+
+ops::Recomputable widened(const ops::Recomputable& x) {
+  const bool is_narrow = at::isReducedFloatingType(x.tensor.scalar_type());
+  return is_narrow ? recomputed(x, [](const at::Tensor& values) { return values.to(at::kFloat); }) : x;
 }
 
 // Adds the gradient of the load-balancing loss (Fedus et al. 2021) to that of the probabilities [batch, seq, experts].
@@ -157,7 +166,8 @@ class MoeBlock {
   // Returns the weights and the indices of each token's experts, [batch, seq, top_k].
   [[nodiscard]] std::pair<at::Tensor, at::Tensor> route(const ops::Recomputable& x, const Model::Context& context) const {
     const MoeArgs& moe = args_->moe;
-    const at::Tensor logits = router_logits(*router_, x);
+    // A step moves the choice bias by less than 16 bits resolve.
+    const at::Tensor logits = router_logits(*router_, moe.has_choice_bias ? widened(x) : x);
     const bool is_softmax = moe.score == RouterScore::kSoftmax;
     at::Tensor scores = is_softmax ? logits.softmax(-1, at::kFloat) : logits.to(at::kFloat).sigmoid();
     const at::Tensor ranked = choice_bias_ != nullptr ? scores.detach() + choice_bias_->tensor.detach() : scores.detach();
