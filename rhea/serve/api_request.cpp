@@ -178,6 +178,14 @@ std::string_view forced_answer_header(const JsonView& body, const ServedModel& m
   return skips_reasoning || body.has("guided_choice") ? header : std::string_view();
 }
 
+// gpt-oss's template would drop all but the first.
+void reject_parallel_calls(const std::vector<jinja::Value>& messages, const ServedModel& model) {
+  const auto has_several = [](const jinja::Value& message) { return list_field(message, "tool_calls").size() > 1; };
+  if (harmony::is_template(model.chat->source()) && std::ranges::any_of(messages, has_several)) {
+    reject_parameter("messages", "this model's chat template takes one tool call in a message; give each its own message");
+  }
+}
+
 ChatPrompt read_chat_prompt(const JsonView& body, const ServedModel& model, OutputOptions& output) {
   if (!model.chat) {
     reject_parameter("model", fmt::format("{} serves /v1/completions only: {}", model.name, model.no_chat_reason));
@@ -193,6 +201,7 @@ ChatPrompt read_chat_prompt(const JsonView& body, const ServedModel& model, Outp
   if (model.chat->table() != nullptr && messages.size() == 1) {  // as a cell is read
     messages = {make_message("user", trimmed(content_text(messages.front())))};
   }
+  reject_parallel_calls(messages, model);
   std::string text = model.chat->render(messages, tools_in_prompt(body, model, output), read_template_options(body));
   text += forced_answer_header(body, model, output);
   output.in_reasoning = response_begins_in_thought(text) && !body.has("guided_choice");

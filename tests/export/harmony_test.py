@@ -238,6 +238,31 @@ def test_eval_scores_the_answer_and_not_the_reasoning(tuned, tmp_path):
     assert scores(tuned, tmp_path, records)["exact_match"] == 1
 
 
+def test_a_schema_constrains_only_the_answer(tuned, tmp_path):
+    """Without its header, the model would not know that it is to answer."""
+    records = [
+        {"messages": [user(name), answer(json.dumps(ARGUMENTS | {"city": name}), thinking="Hm.")]} for name in ("Oslo", "Rome")
+    ]
+    finetune(tuned, records, tmp_path / "run", "result.answers=0", steps=60)
+    assert (
+        scores(tmp_path / "run", tmp_path, records, f"eval.schema={json.dumps(SCHEMA)}", "eval.max_new_tokens=80")["exact_match"]
+        == 1
+    )
+
+
+def test_reasoning_within_the_content_goes_to_its_channel(base, oracle, tmp_path):
+    finetune(base, [{"messages": [user("A"), answer("<think>\nB\n</think>\n\nC")]}], tmp_path / "run", "result.answers=0")
+    expected = oracle.apply_chat_template([user("A"), answer("C", thinking="B")], return_dict=True)["input_ids"]
+    assert stand_ins.first_document(tmp_path / "run-cache")[0] == expected
+
+
+def test_the_server_drops_no_call(client):
+    function = {"name": "forecast", "arguments": json.dumps(ARGUMENTS)}
+    calls = answer("", tool_calls=[{"id": name * 9, "type": "function", "function": function} for name in "ab"])
+    with pytest.raises(openai.BadRequestError, match="one tool call in a message"):
+        client.create(model="tuned", messages=[user("A"), calls, RESULT, RESULT | {"tool_call_id": "b" * 9}], tools=TOOLS)
+
+
 def test_a_task_stops_where_an_earlier_answer_ends(tuned, tmp_path):
     task = ["task.chat=true", "task.prompt={{question}}", "task.answer={{gold}}", "eval.max_new_tokens=30"]
     assert scores(tuned, tmp_path, [{"question": "Count", "gold": "One."}], *task)["exact_match"] == 1

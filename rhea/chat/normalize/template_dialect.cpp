@@ -1,8 +1,10 @@
 #include "rhea/chat/normalize/template_dialect.h"
 
+#include "rhea/chat/harmony.h"
 #include "rhea/chat/messages.h"
 #include "rhea/chat/normalize/message_fields.h"
 #include "rhea/chat/normalize/normalize_message.h"
+#include "rhea/core/text.h"
 
 #include <algorithm>
 
@@ -47,6 +49,19 @@ bool passes_probe(const ChatTemplate& chat_template, ChatInput input, std::vecto
   }
 }
 
+// Moves the reasoning before </think> in a response's content to a field of its own.
+Value with_separate_reasoning(const Value& message) {
+  const std::string content = content_text(message);
+  const std::size_t close = content.rfind(kThinkClose);
+  if (close == std::string::npos || !is_assistant(message)) {
+    return message;
+  }
+  std::string_view thought = trimmed(std::string_view(content).substr(0, close));
+  thought = trimmed(thought.substr(thought.starts_with(kThinkOpen) ? kThinkOpen.size() : 0));
+  const Value answer = without_reasoning(message);
+  return thought.empty() ? answer : with_field(answer, "thinking", thought);
+}
+
 bool can_merge(const Value& first, const Value& second) {
   const auto is_plain = [](const Value& message) {
     const auto has = [&](std::string_view key) { return get_field(message, key).truth(); };
@@ -66,7 +81,8 @@ Value probe_tools() {
   return Value::list({Value::dictionary({{"type", "function"}, {"function", function}})});
 }
 
-TemplateDialect::TemplateDialect(const ChatTemplate& chat_template, const ChatInput& fixed) {
+TemplateDialect::TemplateDialect(const ChatTemplate& chat_template, const ChatInput& fixed)
+    : separates_reasoning_(harmony::is_template(chat_template.source())) {
   const Value object = Value::dictionary({{"probe_a", "probe_b"}}), json = jinja::to_json(object, {});
   const Value parts = Value::list({make_text_part("probe_a"), make_text_part("probe_b")}), user = make_message("user", "Hello");
   takes_object_arguments_ = passes_probe(chat_template, fixed, {user, probe_call(object)}, {"{'probe_a'"});
@@ -83,6 +99,9 @@ TemplateDialect::TemplateDialect(const ChatTemplate& chat_template, const ChatIn
 }
 
 Value TemplateDialect::adapt(Value message) const {
+  if (separates_reasoning_) {
+    message = with_separate_reasoning(message);
+  }
   const auto& roles = has_text_parts(message) ? roles_with_parts_ : roles_with_objects_;
   if (!get_field(message, "content").is_string() && !roles.contains(string_field(message, "role"))) {
     message = with_field(message, "content", content_text(message));

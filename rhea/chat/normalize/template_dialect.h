@@ -29,6 +29,7 @@ class TemplateDialect {
 
   std::set<std::string, std::less<>> roles_with_parts_, roles_with_objects_;
   bool takes_string_arguments_ = false, takes_object_arguments_ = false;
+  bool separates_reasoning_ = false;  // the template would write <think> in a message's content as part of the answer
 };
 
 // Merges consecutive messages of one role and puts an empty user message before a leading response, for templates that demand

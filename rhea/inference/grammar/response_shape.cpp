@@ -11,7 +11,8 @@
 namespace rhea {
 
 ThoughtShape thought_shape(std::string_view prompt, std::string_view template_source) {
-  if (harmony::is_template(template_source) && prompt.ends_with(harmony::kStart)) {  // all before the answer's text
+  if (prompt.ends_with(harmony::kStart) &&
+      prompt.find(harmony::kMessage) != std::string_view::npos) {  // all before the answer's text
     return {.close = std::string(harmony::kFinalHeader.substr(harmony::kChannel.size())), .open = std::string(harmony::kChannel)};
   }
   for (const auto& [open, close] : kThoughtMarks) {
