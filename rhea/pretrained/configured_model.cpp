@@ -41,8 +41,9 @@ void override_shape(DecoderArgs& args, const ModelConfig& model) {
   constexpr std::int64_t kMultiple = 32;  // a quantized block
   std::optional<ops::RopeOptions>& rope = args.kinds.front().rope;
   if (args.embedding_scale != 1 || args.kinds.size() > 1 || args.kinds.front().head_dim > 0 || !rope || rope->rotated > 0) {
-    fail_usage(
-        "model.config: keys such as model.dim cannot resize this model, whose layers have settings of their own. Edit the file");
+    fail_usage("keys such as model.dim cannot resize this model, whose layers have settings of their own. {}",
+               model.config.empty() ? "Choose another model.flavor, or describe the model with model.config=config.json"
+                                    : "Edit the file of model.config");
   }
   const DecoderArgs before = args;
   args.dim = given_or(model.dim, args.dim);

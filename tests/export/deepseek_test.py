@@ -8,7 +8,7 @@ import numpy as np
 import pytest
 import torch
 from architectures_test import check_llama_cpp, load, logprobs, of_tokens, require_close, served_logprobs
-from common import export, rhea
+from common import ONE_THREAD, chat, export, rhea
 from safetensors.torch import load_file, save_file
 from tiny_models import FAMILIES, write_model
 from transformers import AutoConfig, AutoModelForCausalLM
@@ -135,3 +135,16 @@ def test_groups_that_llama_cpp_ranks_otherwise_are_not_exported(tmp_path):
     )
     result = rhea("export", tmp_path / "base", tmp_path / "base.gguf", check=False)
     assert result.returncode != 0 and "no model that computes the same" in result.stderr
+
+
+@pytest.mark.parametrize("name", ["deepseek_v3", "glm4_moe_lite"])
+def test_a_flipped_choice_does_not_fail_the_check_of_the_result(tmp_path, name):
+    """With bf16 weights, some of the probe's tokens go to other experts in the written model."""
+    write_model(FAMILIES[name], tmp_path / "base")
+    chats = [{"messages": chat(f"Add {i} and 1", f"It is {i + 1}.")} for i in range(40)]
+    (tmp_path / "chats.jsonl").write_text("".join(json.dumps(record) + "\n" for record in chats))
+    settings = ["model.path=base", "dataset.path=chats.jsonl", "adapter.kind=none", "training.dtype=bfloat16", "result.answers=0"]
+    for steps in range(1, 5):
+        length = [f"training.steps={steps}", "training.global_batch_size=4", "eval.enable=false"]
+        rhea("finetune", *settings, *length, f"job.dump_folder=run-{steps}", cwd=tmp_path, env=ONE_THREAD)
+        assert (tmp_path / f"run-{steps}/model/model.safetensors").exists()

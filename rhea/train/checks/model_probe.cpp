@@ -3,6 +3,7 @@
 #include "rhea/core/random.h"
 #include "rhea/distributed/process_group.h"
 #include "rhea/models/model.h"
+#include "rhea/models/moe_linear.h"
 #include "rhea/ops/device/host_copy.h"
 #include "rhea/parallel/exchange.h"
 #include "rhea/parallel/layout.h"
@@ -17,8 +18,10 @@
 namespace rhea {
 namespace {
 
-double mean_distance(const at::Tensor& a, const at::Tensor& b) {
-  return a.sub(b).abs().mean().item<double>();
+// In a mixture, rounding may send a token to another expert, which changes that token far more than the others.
+double typical_distance(const at::Tensor& a, const at::Tensor& b, const Model& model) {
+  const at::Tensor distances = a.sub(b).abs();
+  return (moe_linears(model).empty() ? distances.mean() : distances.median()).item<double>();
 }
 
 }  // namespace
@@ -53,7 +56,7 @@ std::string ModelProbe::difference(Model& other, bool is_rounded) const {
   constexpr double kFloatRounding = 1e-5;  // relative, for another order of summation
   constexpr double kMargin = 4;
   at::Tensor coarse = run(other);
-  const double distance = mean_distance(logprobs_, coarse);
+  const double distance = typical_distance(logprobs_, coarse, other);
   const double size = logprobs_.abs().mean().item<double>();
   if (is_alone_ && distance <= kFloatRounding * size) {
     return {};
@@ -66,7 +69,7 @@ std::string ModelProbe::difference(Model& other, bool is_rounded) const {
     coarse = run(other);
   }
   other.set_compute_dtype(at::kFloat);
-  const double tolerance = (kFloatRounding * size) + (kMargin * mean_distance(coarse, run(other)));
+  const double tolerance = (kFloatRounding * size) + (kMargin * typical_distance(coarse, run(other), other));
   if (distance <= tolerance || !std::isfinite(size)) {  // random tokens may overflow float16
     return {};
   }
