@@ -2,10 +2,12 @@
 #include "rhea/core/error.h"
 #include "rhea/models/blocks/attend.h"
 #include "rhea/models/model.h"
+#include "rhea/models/moe_linear.h"
 #include "rhea/models/pictures/picture_inputs.h"
 #include "rhea/models/prefix_tree.h"
 #include "rhea/ops/device/attention/batches.h"
 #include "rhea/ops/device/host_copy.h"
+#include "rhea/ops/training_kernels.h"
 #include "rhea/ops/tree_attention.h"
 
 #include <ATen/TensorOperators.h>
@@ -17,6 +19,7 @@
 #include <algorithm>
 #include <array>
 #include <memory>
+#include <optional>
 
 namespace rhea {
 namespace {
@@ -81,6 +84,11 @@ bool Model::can_share_prefixes(const ModelInputs& inputs) const {
 
 Model::Outputs Model::forward_where(const ModelInputs& inputs, const at::Tensor& wanted,
                                     std::shared_ptr<AuxiliaryLoss> auxiliary_loss) {
+  // A reference must equal the policy that it began as, and other rounding would send some tokens to other experts.
+  std::optional<ops::TrainingKernels> as_in_training;
+  if (!moe_linears(*this).empty()) {
+    as_in_training.emplace();
+  }
   if (auxiliary_loss == nullptr) {
     auxiliary_loss = take_auxiliary_loss(inputs.tokens);
   }

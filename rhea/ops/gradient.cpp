@@ -3,6 +3,7 @@
 #include "rhea/core/error.h"
 #include "rhea/core/work_meter.h"
 #include "rhea/ops/random/generator.h"
+#include "rhea/ops/training_kernels.h"
 
 #include <ATen/core/LegacyTypeDispatch.h>
 #include <ATen/ops/alias.h>
@@ -18,8 +19,8 @@
 namespace rhea::ops {
 namespace {
 
-// Counts the forward passes of checkpoint() that this thread is in. Per thread, like the grad mode that it qualifies.
-thread_local int checkpoint_depth = 0;  // NOLINT(cppcoreguidelines-avoid-non-const-global-variables)
+// Counts this thread's TrainingKernels. Per thread, like the grad mode that it qualifies.
+thread_local int training_depth = 0;  // NOLINT(cppcoreguidelines-avoid-non-const-global-variables)
 
 using torch::autograd::variable_list;
 
@@ -129,8 +130,16 @@ Recomputable recomputable(const char* name, at::TensorList inputs, const std::fu
   return {with_gradient(name, inputs, {forward()}, std::move(backward))[0], std::move(recompute)};
 }
 
+TrainingKernels::TrainingKernels() {
+  ++training_depth;
+}
+
+TrainingKernels::~TrainingKernels() {
+  --training_depth;
+}
+
 bool is_inference() {
-  return !at::GradMode::is_enabled() && checkpoint_depth == 0;
+  return !at::GradMode::is_enabled() && training_depth == 0;
 }
 
 at::Tensor checkpoint(std::function<at::Tensor(const at::Tensor&)> f, const at::Tensor& x) {
@@ -143,8 +152,7 @@ at::Tensor checkpoint(std::function<at::Tensor(const at::Tensor&)> f, const at::
   at::Tensor y;
   {
     // This pass records a graph, which is dropped with y. It shows whether f trains anything, and whether a tensor has escaped.
-    ++checkpoint_depth;
-    const auto leave = c10::make_scope_exit([] { --checkpoint_depth; });
+    const TrainingKernels recomputed_later;
     y = f(when_backward(saved.detach().set_requires_grad(wants_x), reject_escaped_tensor));
   }
   if (!wants_x && !y.requires_grad()) {

@@ -174,13 +174,13 @@ TEST(RoutedExperts, CountTheirFlopsOnce) {
 }
 
 // Runs frozen stacks in an integer kernel, beside float64 on their dequantized values. Returns the largest error of a result.
-double error_of_frozen(std::optional<GgmlType> type, bool is_int8) {
+double error_of_frozen(std::optional<GgmlType> type, bool is_int8, at::ScalarType dtype = at::kFloat) {
   const Mixture mixture{.dim = 256, .hidden = 256};
   std::vector<at::Tensor> inputs = mixture.inputs();
   std::vector<Weight> stacks;
   for (int input = kGateStack; input <= kDownStack; ++input) {
     const at::Tensor rows = inputs[input].flatten(0, 1);
-    stacks.push_back({type ? quantize(rows, *type) : rows, type, {}, /*int16=*/true});
+    stacks.push_back({type ? quantize(rows, *type) : rows, type, {}, /*int16=*/dtype == at::kFloat});
     inputs[input] = stacks.back().unpacked(at::kFloat).view(inputs[input].sizes());
   }
   const Op op = [&](const std::vector<at::Tensor>& in) {
@@ -188,7 +188,7 @@ double error_of_frozen(std::optional<GgmlType> type, bool is_int8) {
     experts.gate_up.parts = {stacks[0], stacks[1]};
     experts.down.parts = {stacks[2]};
     experts.gate_up.is_int8 = experts.down.is_int8 = is_int8;
-    return routed_experts(in[kTokens], experts, mixture.chosen(), in[kRouting]);
+    return routed_experts(in[kTokens].to(dtype), experts, mixture.chosen(), in[kRouting]).to(at::kFloat);
   };
   const std::vector<at::Tensor> found = run_with_gradients(op, inputs);
   const std::vector<at::Tensor> expected = run_with_gradients(mixture.reference(), inputs);
@@ -203,6 +203,7 @@ double error_of_frozen(std::optional<GgmlType> type, bool is_int8) {
 TEST(RoutedExperts, FrozenStacksMatchTheirValues) {
   EXPECT_LE(error_of_frozen(std::nullopt, /*is_int8=*/false), 1e-3);
   EXPECT_LE(error_of_frozen(GgmlType::kQ4_K, /*is_int8=*/false), 2e-3);
+  EXPECT_LE(error_of_frozen(GgmlType::kQ4_K, /*is_int8=*/false, at::kBFloat16), 2e-2);
   if (cpu::has_int8_gemm()) {
     const double error = error_of_frozen(std::nullopt, /*is_int8=*/true);
     EXPECT_LE(error, 0.05);
