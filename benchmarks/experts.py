@@ -59,7 +59,7 @@ def compare_with_peft(folder: Path) -> None:
             options = ["--config", f"{folder}/mixture/config.json", "--experts", experts]
             command = [sys.executable, str(ROOT / "benchmarks/peft_llama.py"), dtype, "1", "512", "2", *options]
             try:
-                output = subprocess.run(command, capture_output=True, text=True, check=True, timeout=200 * ours).stdout
+                output = subprocess.run(command, capture_output=True, text=True, check=True, timeout=100 * ours).stdout
             except subprocess.SubprocessError as error:
                 print(f"PEFT, {dtype}, {experts}: {type(error).__name__}", flush=True)
                 continue

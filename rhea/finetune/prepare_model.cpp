@@ -96,6 +96,9 @@ void check_adapter_layout(const Model& model, const FinetuneConfig& config) {
   if (config.training.mixed_precision_param == "int8" && std::ranges::any_of(model.linears(), has_dora)) {
     fail_usage("DoRA cannot be used with the precision int8: such layers have no int8 matmuls. Use auto");
   }
+  if (config.model.qat != "none") {
+    check_adapter_for_qat(model);
+  }
   if (config.adapter.dropout > 0 && has_moe_adapter(model)) {
     fail_usage("adapter.dropout cannot be used with adapters on experts: set it to 0");
   }

@@ -47,10 +47,20 @@ def make_base(folder, seed=0, tied=True, untrained=None, dim=DIM, layers=2, grou
         for name in ("input", "post_attention"):
             tensors[f"model.layers.{layer}.{name}_layernorm.weight"] = np.ones(dim)
     save_file({name: x.astype(np.float32) for name, x in tensors.items()}, folder / "model.safetensors", {"format": "pt"})
-    config = {"model_type": "llama", "architectures": ["LlamaForCausalLM"], "vocab_size": VOCAB, "hidden_size": dim,
-              "intermediate_size": dim, "num_hidden_layers": layers, "num_attention_heads": 2 * group,
-              "max_position_embeddings": 256, "tie_word_embeddings": tied, "bos_token_id": 0, "eos_token_id": 0,
-              "dtype": "float32"}
+    config = {
+        "model_type": "llama",
+        "architectures": ["LlamaForCausalLM"],
+        "vocab_size": VOCAB,
+        "hidden_size": dim,
+        "intermediate_size": dim,
+        "num_hidden_layers": layers,
+        "num_attention_heads": 2 * group,
+        "max_position_embeddings": 256,
+        "tie_word_embeddings": tied,
+        "bos_token_id": 0,
+        "eos_token_id": 0,
+        "dtype": "float32",
+    }
     if group > 1:  # query heads for each key-value head
         config["num_key_value_heads"] = 2
     (folder / "config.json").write_text(json.dumps(config))
@@ -84,10 +94,22 @@ def prepare(folder, **options):
 
 
 def settings(folder, *overrides):
-    return [f"model.path={folder}/base", f"dataset.path={folder}/chats.jsonl", f"dataset.cache_folder={folder}/cache",
-            f"job.dump_folder={folder}/run", "training.steps=4", "training.seq_len=128", "dataset.epochs=0", "result.answers=0",
-            "training.mixed_precision_param=float32", "checkpoint.interval=2", "metrics.log_freq=1", "metrics.final_plot=false",
-            "lr_scheduler.warmup_steps=1", *overrides]
+    return [
+        f"model.path={folder}/base",
+        f"dataset.path={folder}/chats.jsonl",
+        f"dataset.cache_folder={folder}/cache",
+        f"job.dump_folder={folder}/run",
+        "training.steps=4",
+        "training.seq_len=128",
+        "dataset.epochs=0",
+        "result.answers=0",
+        "training.mixed_precision_param=float32",
+        "checkpoint.interval=2",
+        "metrics.log_freq=1",
+        "metrics.final_plot=false",
+        "lr_scheduler.warmup_steps=1",
+        *overrides,
+    ]
 
 
 def finetune(folder, *overrides, **options):

@@ -2,6 +2,7 @@
 
 import json
 
+import gguf
 import pytest
 import torch
 from architectures_test import (
@@ -17,7 +18,7 @@ from architectures_test import (
 from common import ONE_THREAD, export, finetune, rhea
 from experts_test import rewrite_as_published
 from peft import LoraConfig, PeftModel, get_peft_model
-from program import LONG, losses
+from program import LONG, losses, metrics
 from safetensors.torch import load_file, save_file
 from tiny_models import FAMILIES, write_model
 
@@ -84,6 +85,42 @@ def test_a_quantized_export_has_the_adapter(tmp_path, calibration):
     models = [load(base), load(base, tmp_path / "run/adapter").merge_and_unload(), load(tmp_path / "back")]
     before, merged, exported = (model.model.layers[0].mlp.experts.gate_up_proj for model in models)
     assert (exported - merged).norm() < 0.1 * (before - merged).norm()
+
+
+@pytest.mark.parametrize("calibration", [[], ["--calibration", "none"]])
+def test_an_export_does_not_round_the_adapter_back_to_a_quantized_base(tmp_path, calibration):
+    base, run = base_of("qwen3_moe", tmp_path), tmp_path / "run"
+    finetune(base, CHATS, run, "adapter.targets=experts", "model.quantize=q4_0", "optimizer.lr=1e-3", steps=3)
+    rhea("export", run, tmp_path / "q4.gguf", "--type", "Q4_0", "--no-eval", *calibration, env=ONE_THREAD)
+    export(tmp_path / "q4.gguf", tmp_path / "back")
+    export(run, tmp_path / "merged")
+    stored, merged, exported = (
+        load(tmp_path / name).model.layers[0].mlp.experts.down_proj.data for name in ("base", "merged", "back")
+    )
+    q4_0 = gguf.GGMLQuantizationType.Q4_0
+    before = torch.from_numpy(gguf.dequantize(gguf.quantize(stored.numpy(), q4_0), q4_0))
+    kept = ((exported - before) * (merged - before)).sum() / (merged - before).square().sum()
+    assert kept == pytest.approx(1, abs=0.1)
+
+
+def test_a_child_plans_the_adapter_of_its_parent(tmp_path):
+    base = tmp_path / "base"
+    write_model(FAMILIES["qwen3_moe"], base)
+    finetune(base, CHATS, tmp_path / "run", "adapter.expert_rank=2048", "result.answers=0")
+    data = [f"dataset.path={tmp_path}/run.jsonl", f"dataset.cache_folder={tmp_path}/cache", "training.seq_len=128"]
+    gib = sum(values.nbytes for values in load_file(tmp_path / "run/adapter/adapter_model.safetensors").values()) / 2**30
+    assert gib > 0.02 and f"optimizer {2 * gib:.2f}," in rhea("validate", *data, f"model.path={tmp_path}/run").stdout
+    assert "Merge them first" in rhea("validate", *data, f"model.path={tmp_path}/run", "model.qat=q8_0", check=False).stderr
+
+
+@pytest.mark.parametrize("precision", ["bfloat16", "auto"])
+def test_dpo_begins_at_its_reference(tmp_path, precision):
+    pair = dict(prompt="Write code.", chosen="def f():\n    return 1", rejected="Be brief. 0123456789")
+    (tmp_path / "pairs.jsonl").write_text(json.dumps(pair) + "\n")
+    files = [f"dataset.path={tmp_path}/pairs.jsonl", f"dataset.cache_folder={tmp_path}/cache", f"job.dump_folder={tmp_path}/run"]
+    step = ["dpo.loss=sigmoid", "adapter.replay=0", "training.steps=1", "validation.enable=false", "result.answers=0"]
+    rhea("dpo", f"model.path={base_of('qwen3_moe', tmp_path)}", *files, *step, f"training.mixed_precision_param={precision}")
+    assert metrics(tmp_path / "run")[0]["train_reward_margin"] == pytest.approx(0, abs=1e-5)
 
 
 def random_adapter(base, folder, **options):

@@ -5,6 +5,7 @@
 #include "rhea/core/log.h"
 #include "rhea/eval/scores/task_progress.h"
 #include "rhea/finetune/export/calibration_data.h"
+#include "rhea/models/moe_linear.h"
 #include "rhea/pretrained/quantization/quantize_model.h"
 #include "rhea/tokenizers/tokenizer.h"
 
@@ -108,6 +109,10 @@ Rounding quantize_for_export(Model& model, const DescribedModel& original, const
   const Pretrained& source = original.source;
   const TensorTypes types = exported_tensor_types(model, source, options.type);
   log_tensor_types(model, types);
+  const auto is_coarse = [](const auto& layer) { return adapts_coarse_experts(*layer); };
+  if (options.type != GgmlType::kQ8_0 && std::ranges::any_of(moe_linears(model), is_coarse)) {
+    log_info("the experts get Q8_0, because fewer bits would round their adapter away. A GGUF base with adapter.gguf is smaller");
+  }
   const bool names_data = !options.calibration.empty() && options.calibration != "none";
   if (was_trained_for(source, options.type)) {
     if (names_data) {

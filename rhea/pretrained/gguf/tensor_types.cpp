@@ -176,12 +176,19 @@ TensorTypes gguf_tensor_types(const Pretrained& source, GgmlType type) {
   return types;
 }
 
+bool adapts_coarse_experts(const MoeLinear& layer) {
+  const auto is_coarse = [](const Parameter* part) { return part->blocks && part->blocks != GgmlType::kQ8_0; };
+  return layer.is_stack() && layer.addition != nullptr && std::ranges::any_of(layer.parts, is_coarse);
+}
+
 TensorTypes exported_tensor_types(const Model& model, const Pretrained& source, GgmlType type) {
   TensorTypes types = gguf_tensor_types(source, type);
   for (const auto& layer : moe_linears(model)) {
     for (const Parameter* part : layer->parts) {
       if (part->blocks == GgmlType::kMXFP4 && layer->addition == nullptr && type != GgmlType::kF32) {
         types[part->name] = GgmlType::kMXFP4;
+      } else if (adapts_coarse_experts(*layer) && is_quantized(types.at(part->name))) {
+        types[part->name] = GgmlType::kQ8_0;
       }
     }
   }

@@ -97,13 +97,17 @@ void require_finer_weights(const Model& model, const TensorTypes& types) {
   }
 }
 
-void add_fake_quantization(Model& model, const TensorTypes& types) {
+void check_adapter_for_qat(const Model& model) {
   if (std::ranges::any_of(model.linears(), [](const Linear& linear) { return linear.addition && linear.addition->magnitude; })) {
     fail_usage("model.qat cannot train a DoRA adapter. Merge it first with rhea export, or use adapter.kind=lora");
   }
   if (has_moe_adapter(model)) {
-    fail_usage("model.qat cannot train adapters on experts. Adapt only the other layers, or leave out model.qat");
+    fail_usage("model.qat cannot train adapters on experts. Merge them first with rhea export, or leave out model.qat");
   }
+}
+
+void add_fake_quantization(Model& model, const TensorTypes& types) {
+  check_adapter_for_qat(model);
   if (std::ranges::none_of(types, [](const auto& entry) { return is_quantized(entry.second); })) {
     fail_usage("model.qat would have no effect: the widths of this model's layers are not multiples of 32");
   }

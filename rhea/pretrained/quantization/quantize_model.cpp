@@ -41,13 +41,17 @@ void merge_experts(MoeLinear& layer, const TensorTypes& types) {
 void quantize_tables_and_experts(Model& model, const TensorTypes& types) {
   merge_token_rows(model, at::kFloat);
   for (const auto& layer : moe_linears(model)) {
-    if (layer->addition != nullptr) {
+    if (layer->addition != nullptr && !adapts_coarse_experts(*layer)) {  // the file's writer merges those
       merge_experts(*layer, types);
     }
   }
   for (Parameter& parameter : model.parameters()) {
     const auto type = types.find(parameter.name);
     const bool is_linear = std::ranges::count(model.linears(), &parameter, &Linear::weight) > 0;
+    const MoeLinear* layer = moe_linear_of(model, parameter);
+    if (layer != nullptr && layer->addition != nullptr) {
+      continue;
+    }
     if (!is_linear && type != types.end() && is_quantized(type->second) && parameter.blocks != type->second) {
       parameter.tensor = quantize_matrix(parameter.stored_weight(), type->second);
       parameter.blocks = type->second;
@@ -144,7 +148,9 @@ void quantize_model(Model& model, const TensorTypes& types) {
       set_layer_blocks(linear, quantize_matrix(merged_weight(linear), type), type);
     }
   }
-  merge_lora(model, at::kFloat);
+  if (!has_moe_adapter(model)) {
+    merge_lora(model, at::kFloat);
+  }
 }
 
 void quantize_as_trained(Model& model, const Pretrained& source) {

@@ -11,7 +11,7 @@ namespace rhea {
 // Returns the blocks of a matrix or a stack of matrices, on its device, with each weight rounded to its nearest level.
 at::Tensor quantize_matrix(const ops::Weight& weight, GgmlType type);
 
-// Quantizes every weight in that way.
+// Quantizes every weight in that way. Experts with fewer than 8 bits keep their adapter, which save_gguf() merges.
 void quantize_model(Model& model, const TensorTypes& types);
 
 // Does so for a model from a quantization-aware run, and nothing for others.

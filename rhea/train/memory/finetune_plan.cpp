@@ -1,7 +1,9 @@
 #include "rhea/train/memory/finetune_plan.h"
 
 #include "rhea/models/model.h"
+#include "rhea/models/moe_linear.h"
 #include "rhea/parallel/sharding.h"
+#include "rhea/peft/merged_weights.h"
 #include "rhea/peft/moe_lora.h"
 #include "rhea/pretrained/quantize_on_load.h"
 #include "rhea/train/build.h"
@@ -11,9 +13,15 @@
 namespace rhea {
 namespace {
 
-// Numbers that the adapter adds to the model.
+// Numbers that the adapter adds to the model. One that it has already is trained further, whatever the settings say.
 std::int64_t adapter_parameters(const LoraConfig& adapter, const Model& model) {
   std::int64_t count = 0;
+  if (has_adapted_layers(model)) {
+    for (const Parameter& parameter : model.parameters()) {
+      count += is_adapter_parameter(parameter) ? parameter.numel() : 0;
+    }
+    return count;
+  }
   for (const Linear& linear : model.linears()) {
     if (gets_lora(linear, adapter.targets)) {
       count +=
@@ -40,7 +48,7 @@ std::int64_t frozen_bytes_of(const Parameter& parameter, const Model& model, con
 std::int64_t stored_bytes(const FinetuneConfig& config, const Model& base) {
   std::int64_t bytes = 0;
   for (const Parameter& parameter : base.parameters()) {
-    bytes += frozen_bytes_of(parameter, base, config.model.quantize);
+    bytes += is_adapter_parameter(parameter) ? 0 : frozen_bytes_of(parameter, base, config.model.quantize);
   }
   return bytes;
 }
