@@ -2,6 +2,7 @@
 
 #include "rhea/chat/harmony.h"
 #include "rhea/chat/messages.h"
+#include "rhea/chat/next_role.h"
 #include "rhea/core/text.h"
 
 #include <algorithm>
@@ -11,6 +12,9 @@ namespace rhea {
 
 AnswerEnd find_answer_end(const ChatTemplate& chat, const Tokenizer& tokenizer,
                           const std::vector<std::pair<std::string, jinja::Value>>& variables) {
+  if (ends_turns_with_next_role(chat)) {
+    return {.token = tokenizer.id_of(kUserRoleToken), .text = {}};
+  }
   constexpr std::string_view kAnswer = "An answer.";
   const std::string text =
       chat.render({.messages = jinja::Value::list({make_message("user", "A question?"), make_message("assistant", kAnswer)}),
@@ -28,8 +32,7 @@ AnswerEnd find_answer_end(const ChatTemplate& chat, const Tokenizer& tokenizer,
   if (!tokenizer.is_special(first)) {
     return {.token = {}, .text = std::move(end)};
   }
-  // Harmony's earlier answers end in <|end|>, which a fine-tune learns from them. It is no end token, because thoughts end so
-  // too.
+  // Other trainers teach gpt-oss the <|end|> of a chat's earlier answers. It is no end token, because thoughts end so too.
   return {.token = first, .text = std::string(harmony::is_template(chat.source()) ? harmony::kEnd : "")};
 }
 

@@ -3,6 +3,7 @@
 #include "rhea/chat/assistant_spans.h"
 #include "rhea/chat/find_template.h"
 #include "rhea/chat/messages.h"
+#include "rhea/chat/next_role.h"
 #include "rhea/chat/normalize/call_ids.h"
 #include "rhea/chat/normalize/coverage.h"
 #include "rhea/chat/normalize/message_fields.h"
@@ -230,6 +231,9 @@ Sample ChatRenderer::render_chat(std::vector<jinja::Value> messages, const jinja
     match_prompts(input, sample);
   } else if (options_.keeps_generation_prompt && sample.targets && !sample.targets->empty()) {
     complete_generation_prompt(input, sample);
+  }
+  if (ends_turns_with_next_role(template_) && input.messages.truth()) {
+    add_next_roles(jinja::iterate(input.messages).back(), sample.text, sample.targets ? &*sample.targets : nullptr);
   }
   return sample;
 }

@@ -1,5 +1,7 @@
 """DeepSeek and GLM in the forms in which they are published."""
 
+import dataclasses
+import itertools
 import json
 import re
 
@@ -8,8 +10,9 @@ import numpy as np
 import pytest
 import torch
 from architectures_test import check_llama_cpp, load, logprobs, of_tokens, require_close, served_logprobs
-from common import ONE_THREAD, chat, export, rhea
+from common import ONE_THREAD, chat, export, finetune, rhea
 from safetensors.torch import load_file, save_file
+from stand_ins import first_document, published
 from tiny_models import FAMILIES, write_model
 from transformers import AutoConfig, AutoModelForCausalLM
 
@@ -148,3 +151,26 @@ def test_a_flipped_choice_does_not_fail_the_check_of_the_result(tmp_path, name):
         length = [f"training.steps={steps}", "training.global_batch_size=4", "eval.enable=false"]
         rhea("finetune", *settings, *length, f"job.dump_folder=run-{steps}", cwd=tmp_path, env=ONE_THREAD)
         assert (tmp_path / f"run-{steps}/model/model.safetensors").exists()
+
+
+CALL = {"type": "function", "function": {"name": "look", "arguments": {"at": "sky"}}}
+CALLING = [{"role": "user", "content": "A"}, {"role": "assistant", "content": "", "tool_calls": [CALL]}]
+
+
+@pytest.mark.parametrize(
+    "messages",
+    [chat("A", "B", "C", "D"), CALLING, [*CALLING, {"role": "tool", "content": "C"}, {"role": "assistant", "content": "D"}]],
+)
+def test_glm_learns_to_end_its_turn(tmp_path, messages):
+    """The oracle is TRL's variant of the template, which writes and marks these tokens."""
+    special = "[gMASK] <sop> <|system|> <|user|> <|assistant|> <|observation|>"
+    family = dataclasses.replace(FAMILIES["glm4_moe_lite"], template=published("glm4moe"), eos="<|endoftext|>", special=special)
+    tokenizer = write_model(family, tmp_path / "base")
+    (tmp_path / "marked.jinja").write_text(published("glm4moe_training"))
+
+    def trained_roles(run, *settings):
+        finetune(tmp_path / "base", [messages], tmp_path / run, "dataset.train_on=assistant", "result.answers=0", *settings)
+        targets = itertools.compress(*first_document(tmp_path / f"{run}-cache"))
+        return [token for token in map(tokenizer.id_to_token, targets) if token in special.split()]
+
+    assert trained_roles("own") == trained_roles("marked", f"dataset.chat_template={tmp_path}/marked.jinja") != []

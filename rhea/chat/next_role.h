@@ -1,0 +1,21 @@
+// GLM's templates write no end token. The model ends its turn with the token that begins the next: <|user|>, or <|observation|>
+// after a tool call.
+#pragma once
+
+#include "rhea/chat/chat_template.h"
+#include "rhea/tokenizers/text_span.h"
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace rhea {
+
+// Internal.
+inline constexpr std::string_view kUserRoleToken = "<|user|>";
+bool ends_turns_with_next_role(const ChatTemplate& chat);
+
+// Internal: appends that token if the chat's last message is a response, and extends each target over the one that follows it.
+void add_next_roles(const jinja::Value& last_message, std::string& text, std::vector<TextSpan>* targets);
+
+}  // namespace rhea
