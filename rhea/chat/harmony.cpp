@@ -88,10 +88,12 @@ std::vector<TextSpan> find_turns(std::string_view chat) {
   for (std::size_t at = 0; at < chat.size();) {
     const std::string_view message = chat.substr(at, message_size(chat.substr(at)));
     const std::optional<Header> header = message.starts_with(kStart) ? read_header(message) : std::nullopt;
+    const bool is_earlier_answer = header && header->kind == Kind::kAnswer && message.ends_with(kEnd);
+    const std::size_t end = at + message.size() - (is_earlier_answer ? kEnd.size() : 0);
     if (header && follows_thought) {
-      turns.back().end = at + message.size();
+      turns.back().end = end;
     } else if (header) {
-      turns.push_back({at + kStart.size(), at + message.size()});
+      turns.push_back({at + kStart.size(), end});
     }
     follows_thought = header && header->kind == Kind::kThought;
     at += message.size();

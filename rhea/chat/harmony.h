@@ -60,7 +60,8 @@ std::optional<std::size_t> find_answer(std::string_view response);
 std::string_view answer_header(std::string_view template_source);
 
 // Returns the assistant's turns in a rendered chat: from behind <|start|>assistant up to and with the token that ends the answer
-// or the call.
+// or the call. The template ends an earlier answer with <|end|>, where the model wrote <|return|>. That token is left out: a
+// model that learned it would not stop.
 std::vector<TextSpan> find_turns(std::string_view chat);
 
 }  // namespace harmony

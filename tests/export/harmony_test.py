@@ -75,7 +75,10 @@ def base():
 
 @pytest.fixture(scope="module")
 def tuned(base):
-    finetune(base, RECORDS, base.with_name("tuned"), "result.answers=0", steps=150)
+    """TRL's marked template also teaches it the <|end|> of an earlier answer."""
+    base.with_name("marked.jinja").write_text(stand_ins.published("gptoss_training"))
+    template = f"dataset.chat_template={base.with_name('marked.jinja')}"
+    finetune(base, RECORDS, base.with_name("tuned"), template, "result.answers=0", steps=150)
     return base.with_name("tuned")
 
 
@@ -111,7 +114,8 @@ CHATS = {
 
 @pytest.mark.parametrize("name", CHATS)
 def test_tokens_and_masks_are_those_of_transformers(base, oracle, tmp_path, name):
-    """TRL's copy of the template has {% generation %} marks, from which transformers makes a mask."""
+    """TRL's copy of the template has {% generation %} marks, from which transformers makes a mask. It also has the
+    <|end|> of each earlier answer."""
     effort = 'dataset.chat_template_kwargs={"reasoning_effort": "high"}'
     finetune(base, [{"messages": CHATS[name], "tools": TOOLS}], tmp_path / "run", effort, "result.answers=0")
     ids, targets = stand_ins.first_document(tmp_path / "run-cache")
@@ -119,7 +123,10 @@ def test_tokens_and_masks_are_those_of_transformers(base, oracle, tmp_path, name
     assert ids == oracle.apply_chat_template(CHATS[name], **options)["input_ids"]
     marked = stand_ins.published("gptoss_training")
     masked = oracle.apply_chat_template(CHATS[name], chat_template=marked, return_assistant_tokens_mask=True, **options)
-    assert (ids, targets) == (masked["input_ids"], masked["assistant_masks"])
+    assert ids == masked["input_ids"]
+    differing = [i for i, pair in enumerate(zip(targets, masked["assistant_masks"], strict=True)) if pair[0] != pair[1]]
+    answer_ends = [i for i in range(len(ids)) if re.search(r"final<\|message\|>\w*<\|end\|>$", oracle.decode(ids[: i + 1]))]
+    assert differing == answer_ends
 
 
 @pytest.mark.parametrize(("weight", "train_on"), [(0, "assistant"), (1, "last")])

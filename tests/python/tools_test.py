@@ -15,6 +15,7 @@ import transformers
 from datasets import Dataset
 from episode_setup import PROMPTS, make_caller, triple, with_environment
 from grpo_setup import completions, curve
+from rhea_llm.reward import trl_arguments
 from rhea_llm.tool_schema import tool_schema
 from tiny_base import exported
 from trl import GRPOConfig, GRPOTrainer
@@ -289,3 +290,10 @@ def test_a_reward_of_one_or_none_is_rejected_with_advice(caller: pathlib.Path, t
     with pytest.raises(rhea_llm.ConfigError, match="None in Python.*return 0"):
         attempt(None)
     assert max(curve(attempt(0).folder, "train_no_signal")) == 0
+
+
+def test_a_function_gets_the_answer_of_gpt_oss_without_its_headers():
+    message = {"role": "assistant", "content": "Hi.", "reasoning_content": "Greet."}
+    request = {"completion": "<|channel|>final<|message|>Hi.", "messages": [message], "prompt": "Hello", "tokens": []}
+    requests = [request | {"columns": columns} for columns in ({}, {"prompt": [{"role": "user", "content": "Hello"}]})]
+    assert trl_arguments(requests)["completions"] == ["Hi.", [message]]

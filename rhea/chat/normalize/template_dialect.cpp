@@ -53,7 +53,8 @@ bool passes_probe(const ChatTemplate& chat_template, ChatInput input, std::vecto
 Value with_separate_reasoning(const Value& message) {
   const std::string content = content_text(message);
   const std::size_t close = content.rfind(kThinkClose);
-  if (close == std::string::npos || !is_assistant(message)) {
+  const auto has_field = [&message](std::string_view key) { return !string_field(message, key).empty(); };
+  if (close == std::string::npos || !is_assistant(message) || std::ranges::any_of(kReasoningKeys, has_field)) {
     return message;
   }
   std::string_view thought = trimmed(std::string_view(content).substr(0, close));
