@@ -246,19 +246,23 @@ class Forward {
     }
   }
 
-  [[nodiscard]] SoftmaxTotal total_of(std::int64_t head, float largest, float sum) const {
-    if (problem_.sinks != nullptr) {
-      return total_with_sink(factor_ * largest, sum, problem_.sinks[head]);
+  // In a loop of its own: sharing the product with the plain case would keep the compiler from fusing it there.
+  HWY_NOINLINE void add_sink(std::int64_t head, std::int64_t first, std::int64_t count, const Running& running, float* inverse) {
+    for (std::int64_t r = 0; r < count; ++r) {
+      const SoftmaxTotal total = total_with_sink(factor_ * running.maxima[r], running.sums[r], problem_.sinks[head]);
+      inverse[r] = total.inverse;
+      problem_.log_sum_exp[head * problem_.seq + first + r] = total.log_sum_exp;
     }
-    return {.inverse = 1.0F / sum, .log_sum_exp = factor_ * largest + std::log2(sum)};
   }
 
   void finish_block(std::int64_t head, std::int64_t first, std::int64_t count, const Running& running) {
     HWY_ALIGN float inverse[kBlock] = {};
     for (std::int64_t r = 0; r < count; ++r) {
-      const SoftmaxTotal total = total_of(head, running.maxima[r], running.sums[r]);
-      inverse[r] = total.inverse;
-      problem_.log_sum_exp[head * problem_.seq + first + r] = total.log_sum_exp;
+      inverse[r] = 1.0F / running.sums[r];
+      problem_.log_sum_exp[head * problem_.seq + first + r] = factor_ * running.maxima[r] + std::log2(running.sums[r]);
+    }
+    if (problem_.sinks != nullptr) {
+      add_sink(head, first, count, running, inverse);
     }
     const HeadRows<T>& output = problem_.output;
     for (std::int64_t row = 0; row < count; row += kPanel) {
