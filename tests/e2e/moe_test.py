@@ -35,12 +35,12 @@ def training_does_not_depend_on_the_batch_split(folder):
         assert len(found) == 3 and found == pytest.approx(expected, rel=1e-3), name
 
 
-def test_the_bias_evens_the_loads(tmp_path):
+def test_the_bias_evens_the_loads(folder):
     def late_loads(rate):
         options = dict(
             model__name="deepseek_v3", training__steps=60, training__global_batch_size=16, training__local_batch_size=16
         )
-        pretrain(tmp_path, f"rate-{rate}", optimizer__expert_bias_rate=rate, **options)
-        return curve(f"{tmp_path}/rate-{rate}", "train_max_load")[-10:]
+        pretrain(folder, f"rate-{rate}", optimizer__expert_bias_rate=rate, **options)
+        return curve(f"{folder}/rate-{rate}", "train_max_load")[-10:]
 
     assert max(late_loads(0.02)) < 2 < min(late_loads(0))

@@ -101,7 +101,7 @@ def joined(tensors):
 
 
 def test_an_older_gguf_file_has_one_matrix_for_keys_and_values(tmp_path):
-    family = FAMILIES["deepseek_v2"]
+    family = dataclasses.replace(FAMILIES["deepseek_v2"], config={})  # as V2-Lite, with one projection for the queries
     write_model(family, tmp_path / "base")
     export(tmp_path / "base", tmp_path / "base.gguf")
     sizes = dict(head_count_kv=4, key_length=48, value_length=32, key_length_mla=None, value_length_mla=None)
@@ -109,6 +109,7 @@ def test_an_older_gguf_file_has_one_matrix_for_keys_and_values(tmp_path):
     settings = {f"attention.{name}": size for name, size in sizes.items()} | absent
     rewrite(tmp_path / "base.gguf", tmp_path / "older.gguf", settings, joined)
     expected = logprobs(load(tmp_path / "base"))
+    check_llama_cpp(family, tmp_path / "base.gguf", expected, "the export in llama.cpp")
     check_llama_cpp(family, tmp_path / "older.gguf", expected, "the rewritten file in llama.cpp")
     require_close(served_logprobs(tmp_path / "older.gguf"), of_tokens(expected), "rhea serve")
 
