@@ -54,7 +54,7 @@ def workshop(tmp_path_factory):
         rows = "".join(f"a{i} b{i},a{i},{f'b{i}' if i % 3 else ''},{1 + i % 2}\n" for i in range(16))
         pathlib.Path("table.csv").write_text("q,a,b,w\n" + rows)
         _, settings = command_of({"pretrain"}, "experts")
-        rhea("pretrain", *settings, "model.name=qwen3_moe")
+        rhea("pretrain", *settings, "model.name=qwen3_moe", "model.dim=128")
         rhea("export", "experts", "exported_experts")  # which have no load-balancing loss
         _, settings = command_of({"finetune", "adapter.kind=none"}, "parent")
         rhea("finetune", *settings, *TABLE.split(), "dataset.path=table.csv", "validation.share=0.25")
@@ -81,7 +81,7 @@ def command_of(names, folder):
     plain = recipe.removesuffix("_fault_tolerant")
     words = f"--nproc={table.ranks_of(names)} {COMMON} {model_settings(names)} {OF_RECIPE.get(plain, '')}".split()
     words += [f"{key}={value}" for name in sorted(names - {recipe}) for key, value in table.settings_of(name).items()]
-    if plain == "grpo" and len(names) % 2 and names.isdisjoint({"dataset.columns", "dataset.streaming"}):
+    if plain == "grpo" and len(names) % 2 and names.isdisjoint({"dataset.columns", "dataset.streaming", table.TENSOR}):
         words += EPISODES
     words += ["fault_tolerance.group_size=1"] * has_replicas(recipe)
     data = {"dpo": "pairs", "pretrain": "texts"}.get(recipe.partition("_")[0], "pictures" if "pictures" in names else "chats")

@@ -126,6 +126,7 @@ parallelism.context_parallel_degree=3
 parallelism.expert_parallel_degree=3
 checkpoint.load_step=3
 {VALIDATE} validation.split=nothing
+optimizer.expert_bias_rate=0.1
 training.local_batch_size=1000000 training.check_memory=true
 profiling.enable_profiling=true profiling.profiler_warmup=50
 """

@@ -68,6 +68,7 @@ const FeatureRules& training_rules() {
       {kPictures,
        {kTensorParallelism, kPipelineParallelism, kContextParallelism, kExpertParallelism, kQat},
        "use FSDP, and quantize in the export"},
+      {kPictures, {kExpertAdapters}, "no mixture of experts sees pictures in Rhea"},
       {kDora, {kTensorParallelism}, "DoRA needs the norms of full weight rows"},
       {kExpertAdapters, {kDora, kDropout, kQat}, "experts take only plain LoRA. Leave out one of them"},
       {kFullFinetune,
