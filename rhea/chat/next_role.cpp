@@ -16,6 +16,10 @@ bool ends_turns_with_next_role(const ChatTemplate& chat) {
          !chat.marks_generation();
 }
 
+bool is_next_role_token(std::string_view token) {
+  return token == kUserRoleToken || token == kToolRoleToken;
+}
+
 void add_next_roles(const jinja::Value& last_message, std::string& text, std::vector<TextSpan>* targets) {
   if (is_assistant(last_message)) {
     text += list_field(last_message, "tool_calls").empty() ? kUserRoleToken : kToolRoleToken;

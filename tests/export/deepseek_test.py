@@ -11,6 +11,8 @@ import pytest
 import torch
 from architectures_test import check_llama_cpp, load, logprobs, of_tokens, require_close, served_logprobs
 from common import ONE_THREAD, chat, export, finetune, rhea
+from episode_setup import ENVIRONMENT, with_environment
+from grpo_setup import completions
 from safetensors.torch import load_file, save_file
 from stand_ins import first_document, published
 from tiny_models import FAMILIES, write_model
@@ -154,6 +156,8 @@ def test_a_flipped_choice_does_not_fail_the_check_of_the_result(tmp_path, name):
         assert (tmp_path / f"run-{steps}/model/model.safetensors").exists()
 
 
+ROLES = "[gMASK] <sop> <|system|> <|user|> <|assistant|> <|observation|>"
+GLM = dataclasses.replace(FAMILIES["glm4_moe_lite"], template=published("glm4moe"), eos="<|endoftext|>", special=ROLES)
 CALL = {"type": "function", "function": {"name": "look", "arguments": {"at": "sky"}}}
 CALLING = [{"role": "user", "content": "A"}, {"role": "assistant", "content": "", "tool_calls": [CALL]}]
 
@@ -164,14 +168,29 @@ CALLING = [{"role": "user", "content": "A"}, {"role": "assistant", "content": ""
 )
 def test_glm_learns_to_end_its_turn(tmp_path, messages):
     """The oracle is TRL's variant of the template, which writes and marks these tokens."""
-    special = "[gMASK] <sop> <|system|> <|user|> <|assistant|> <|observation|>"
-    family = dataclasses.replace(FAMILIES["glm4_moe_lite"], template=published("glm4moe"), eos="<|endoftext|>", special=special)
-    tokenizer = write_model(family, tmp_path / "base")
+    tokenizer = write_model(GLM, tmp_path / "base")
     (tmp_path / "marked.jinja").write_text(published("glm4moe_training"))
 
     def trained_roles(run, *settings):
         finetune(tmp_path / "base", [messages], tmp_path / run, "dataset.train_on=assistant", "result.answers=0", *settings)
         targets = itertools.compress(*first_document(tmp_path / f"{run}-cache"))
-        return [token for token in map(tokenizer.id_to_token, targets) if token in special.split()]
+        return [token for token in map(tokenizer.id_to_token, targets) if token in ROLES.split()]
 
     assert trained_roles("own") == trained_roles("marked", f"dataset.chat_template={tmp_path}/marked.jinja") != []
+
+
+@pytest.mark.parametrize(
+    ("role", "expected"), [("user", "B<|user|>\nok 1"), ("tool", "B<|user|><|observation|>\n<tool_response>")]
+)
+def test_a_reply_to_glm_keeps_its_role(tmp_path, role, expected):
+    tokenizer = write_model(GLM, tmp_path / "base")
+    ends = [tokenizer.token_to_id(token) for token in ("<|endoftext|>", "<|user|>", "<|observation|>")]
+    (tmp_path / "base/generation_config.json").write_text(json.dumps({"eos_token_id": ends}))
+    finetune(tmp_path / "base", [chat("A", "B")], tmp_path / "tuned", "adapter.kind=none", "result.answers=0", steps=20)
+    environment = with_environment(tmp_path)
+    (tmp_path / "environment.py").write_text(ENVIRONMENT.replace('"role": "user"', f'"role": "{role}"'))
+    (tmp_path / "prompts.jsonl").write_text(json.dumps({"prompt": [{"role": "user", "content": "A"}]}) + "\n")
+    step = ["training.steps=1", "validation.enable=false", "grpo.temperature=0.1", "grpo.max_new_tokens=60", "result.answers=0"]
+    files = ["model.path=tuned", "dataset.path=prompts.jsonl", "dataset.cache_folder=cache", "job.dump_folder=run"]
+    rhea("grpo", *files, *step, *environment, "grpo.save_completions_freq=1", cwd=tmp_path, env=ONE_THREAD)
+    assert expected in completions(tmp_path / "run", 1)[0]["completion"]

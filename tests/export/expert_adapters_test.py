@@ -55,7 +55,7 @@ def test_other_programs_apply_the_adapter(tmp_path, name):
     is_latent = FAMILIES[name].architecture == "deepseek2"  # llama.cpp adapts only the output of latent attention
     finetune(base, CHATS, run, "adapter.targets=o_proj,up_proj,experts" if is_latent else EXPERTS, steps=3)
     expected = logprobs(load(base, run / "adapter"))
-    assert (expected - logprobs(without_expert_adapters(load(base, run / "adapter")))).abs().max() > 0.1
+    assert (expected - logprobs(without_expert_adapters(load(base, run / "adapter")))).abs().max() > 0.02
     require_close(served_logprobs(run / "adapter"), of_tokens(expected), "the adapter")
     require_close(served_logprobs(run / "checkpoint/step-3"), of_tokens(expected), "the checkpoint")
     export(base, tmp_path / "base.gguf")

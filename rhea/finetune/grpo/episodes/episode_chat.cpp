@@ -3,6 +3,7 @@
 #include "rhea/chat/answer_stream.h"
 #include "rhea/chat/harmony.h"
 #include "rhea/chat/messages.h"
+#include "rhea/chat/next_role.h"
 #include "rhea/chat/normalize/call_ids.h"
 #include "rhea/chat/normalize/message_fields.h"
 #include "rhea/chat/normalize/normalize_message.h"
@@ -177,7 +178,8 @@ std::string EpisodeChat::text_after_response(const EpisodeDetails& details, std:
   fail("the chat template cannot continue an episode: {}", problem);
 }
 
-std::vector<std::int32_t> EpisodeChat::reply_tokens(const EpisodeDetails& details, std::span<const jinja::Value> replies) const {
+std::vector<std::int32_t> EpisodeChat::reply_tokens(const EpisodeDetails& details, std::span<const jinja::Value> replies,
+                                                    std::int32_t stop_token) const {
   std::vector<jinja::Value> marked;
   for (const jinja::Value& reply : replies) {
     marked.push_back(with_field(reply, "content", fmt::format("{}{}.", kReplyMark, marked.size())));
@@ -197,7 +199,10 @@ std::vector<std::int32_t> EpisodeChat::reply_tokens(const EpisodeDetails& detail
   if (std::ranges::none_of(before_replies, ends_turn)) {
     fail("the chat template does not end a response with one of the model's stop tokens, so it cannot continue an episode");
   }
-  tokens.erase(tokens.begin(), std::next(std::ranges::find_if(tokens, ends_turn)));
+  // GLM stops with the role of the reply that it expects. A reply of the other role needs its own.
+  const auto end = std::ranges::find_if(tokens, ends_turn);
+  const bool is_other_role = *end != stop_token && is_next_role_token(tokenizer_->token(*end));
+  tokens.erase(tokens.begin(), is_other_role ? end : std::next(end));
   return tokens;
 }
 

@@ -33,8 +33,8 @@ class EpisodeChat {
 
   // Returns the tokens from the stop token of the episode's last response, without it, to the beginning of the next response.
   // Throws Error if the template drops a reply.
-  [[nodiscard]] std::vector<std::int32_t> reply_tokens(const EpisodeDetails& details,
-                                                       std::span<const jinja::Value> replies) const;
+  [[nodiscard]] std::vector<std::int32_t> reply_tokens(const EpisodeDetails& details, std::span<const jinja::Value> replies,
+                                                       std::int32_t stop_token) const;
 
  private:
   [[nodiscard]] std::string text_after_response(const EpisodeDetails& details, std::span<const jinja::Value> replies) const;

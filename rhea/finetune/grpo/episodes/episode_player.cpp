@@ -266,7 +266,8 @@ void EpisodePlayer::continue_episode(std::size_t index, const ProgramReply& repl
   if (reply.messages.empty()) {
     return;
   }
-  const std::vector<std::int32_t> tokens = environment_->chat.reply_tokens(details, reply.messages);
+  const std::vector<std::int32_t> tokens =
+      environment_->chat.reply_tokens(details, reply.messages, batch_.rollouts[index].tokens.back());
   const std::int64_t length = std::ssize(rollout.tokens) + std::ssize(tokens);
   if (length >= max_new_tokens(rollout) || std::ssize(rollout.prompt_tokens) + length >= context()) {
     rollout.is_truncated = true;
