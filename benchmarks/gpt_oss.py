@@ -2,16 +2,13 @@
 """LoRA on a random model of gpt-oss-20b's full size, in the published form: a Hugging Face folder with its experts in MXFP4.
 
 The text follows Zipf's law, so the experts' loads are uneven. A step has 512 tokens, with rank 16 on attention and rank 4 on the
-experts.
-
-  gpt-oss   three steps on all threads; writes 14 GB
+experts. It takes three steps on all threads, and writes 14 GB.
 """
 
 import argparse
 import json
 import re
 import tempfile
-from collections.abc import Callable
 from pathlib import Path
 
 import torch
@@ -69,17 +66,12 @@ def train_full_size(folder: Path) -> None:
     print(f"gpt-oss-20b: {512 / seconds:.1f} tokens per second, {result.peak_gib:.1f} GiB")
 
 
-PARTS: dict[str, Callable[[Path], None]] = {"gpt-oss": train_full_size}
-
-
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("parts", nargs="+", choices=list(PARTS))
     parser.add_argument("--cache", type=Path, help="a folder that keeps the model for later calls")
     arguments = parser.parse_args()
     with tempfile.TemporaryDirectory() as temporary:
-        for part in arguments.parts:
-            PARTS[part](arguments.cache or Path(temporary))
+        train_full_size(arguments.cache or Path(temporary))
 
 
 if __name__ == "__main__":
