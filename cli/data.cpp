@@ -1,5 +1,6 @@
 #include "cli/commands.h"
 #include "cli/installation.h"
+#include "cli/operands.h"
 #include "cli/training_config.h"
 #include "rhea/core/did_you_mean.h"
 #include "rhea/core/error.h"
@@ -10,12 +11,12 @@ namespace rhea::cli {
 namespace {
 
 constexpr std::string_view kDataUsage =
-    "usage: rhea data inspect [CONFIG] [--rows N] [--tokens N] [section.key=value ...]\n\n"
+    "usage: rhea data inspect [RECIPE [MODEL DATA] | CONFIG] [--rows N] [--tokens N] [section.key=value ...]\n\n"
     "Shows a dataset as the model will see it: the number of documents and tokens, their lengths, the padding, and the first\n"
     "sequences. Text that the model reads but does not learn to write is grey (or between \u2039 and \u203A without colours).\n"
     "The tokenized data is cached, so later runs start sooner.\n"
     "Takes the arguments of any training recipe.\n\n"
-    "  rhea data inspect model.path=HuggingFaceTB/SmolLM2-135M-Instruct dataset.path=chats.jsonl\n\n"
+    "  rhea data inspect finetune HuggingFaceTB/SmolLM2-135M-Instruct chats.jsonl\n\n"
     "  --rows N     how many sequences to show; with dataset.format=preference, how many pairs (2)\n"
     "  --tokens N   show at most this many tokens of each sequence (512)\n";
 
@@ -36,7 +37,7 @@ int data(Arguments& arguments) {
   if (arguments.empty()) {
     fail_usage("rhea data inspect needs a configuration, or model.path and dataset.path\n{}", usage_line(kDataUsage));
   }
-  name_leading_config(arguments);
+  name_training_operands(arguments);
   with_training_config({"inspect", "show a dataset as the model will see it"}, arguments,
                        [](const TrainConfig& config, const KeyTable&) { check_dataset(config.dataset); });
   arguments.insert(arguments.begin(), {rows, tokens});

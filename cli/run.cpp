@@ -1,6 +1,7 @@
 #include "cli/commands.h"
 #include "cli/installation.h"
 #include "cli/launcher.h"
+#include "cli/operands.h"
 #include "cli/own_recipe/own_recipe.h"
 #include "cli/recipes.h"
 #include "rhea/config/file_readers.h"
@@ -236,6 +237,7 @@ int run(Arguments& arguments) {
     if (wants_help) {
       return print(builtin->help(arguments));
     }
+    name_model_and_data(recipe, arguments);
     check_settings(*builtin, arguments);
   }
   const std::filesystem::path program = builtin != nullptr ? sibling_program(recipe) : program_of(recipe);

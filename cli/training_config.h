@@ -15,15 +15,6 @@
 
 namespace rhea::cli {
 
-// Turns a leading CONFIG into "--config CONFIG". A command line may also consist of settings alone.
-inline void name_leading_config(std::vector<std::string>& arguments) {
-  const std::string& first = arguments.front();
-  const bool is_setting = first.starts_with("--") || first.find('=') != std::string::npos;
-  if (!is_setting || std::filesystem::is_regular_file(first)) {
-    arguments.insert(arguments.begin(), "--config");
-  }
-}
-
 // Returns the recipe that job.recipe=NAME or a key of its own section names, else that of a file, else finetune for model.path.
 inline const FinetuneRecipe* find_finetuning(std::span<const std::string> files, std::span<const std::string> settings) {
   const FinetuneRecipe* found = nullptr;
@@ -91,12 +82,23 @@ inline std::string recipe_of_settings(std::span<const std::string> files, std::s
   return names.contains("task") || names.contains("eval.models") ? "eval" : "pretrain";
 }
 
-// Parses and checks the arguments as their recipe does, and calls use(config, keys).
+// Takes a leading word out of the arguments, unless it is an option or begins a setting.
+inline std::string take_recipe_name(std::vector<std::string>& arguments) {
+  if (arguments.empty() || arguments.front().find_first_of("-.=") != std::string::npos) {
+    return {};
+  }
+  std::string name = std::move(arguments.front());
+  arguments.erase(arguments.begin());
+  return name;
+}
+
+// Parses and checks the arguments as their recipe does, and calls use(config, keys). They may begin with the recipe's name.
 template <class Use>
-void with_training_config(const Program& program, const std::vector<std::string>& arguments, const Use& use) {
+void with_training_config(const Program& program, std::vector<std::string> arguments, const Use& use) {
+  const std::string named = take_recipe_name(arguments);
   std::vector<std::string> settings = arguments;
   const std::vector<std::string> files = take_values(settings, "--config");
-  const std::string name = recipe_of_settings(files, settings);
+  const std::string name = named.empty() ? recipe_of_settings(files, settings) : named;
   const auto parse = [&](auto&& config) {
     KeyTable keys = builtin_keys(config, arguments);
     if (parse_arguments(keys, program, arguments)) {

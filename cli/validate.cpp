@@ -1,5 +1,6 @@
 #include "cli/commands.h"
 #include "cli/installation.h"
+#include "cli/operands.h"
 #include "cli/recipes.h"
 #include "cli/training_config.h"
 #include "rhea/core/error.h"
@@ -12,11 +13,11 @@ namespace rhea::cli {
 namespace {
 
 constexpr std::string_view kValidateUsage =
-    "usage: rhea validate [CONFIG] [--world N] [--nproc M] [--memory GIB] [section.key=value ...]\n\n"
+    "usage: rhea validate [RECIPE [MODEL DATA] | CONFIG] [--world N] [--nproc M] [--memory GIB] [section.key=value ...]\n\n"
     "Checks a configuration without training: the settings, the data files, whether the tokenizer fits the model, and whether\n"
     "the run fits in free memory. Prints the number of parameters, and the memory, compute and time that training needs.\n"
-    "Fine-tuning data is tokenized and checked in full. Takes the arguments of any training recipe.\n\n"
-    "  rhea validate model.path=HuggingFaceTB/SmolLM2-135M-Instruct dataset.path=chats.jsonl\n"
+    "Fine-tuning data is tokenized and checked in full. Put validate before any training command to check it.\n\n"
+    "  rhea validate finetune HuggingFaceTB/SmolLM2-135M-Instruct chats.jsonl\n"
     "  rhea validate llama3/8B --world 8 --memory 80\n\n"
     "--world N     plans for N processes (ranks), and ranks their layouts by memory, traffic and pipeline bubble\n"
     "--nproc M     M of them are on each machine (default: 1; without --world: all, on this machine)\n"
@@ -50,7 +51,7 @@ int validate(Arguments& arguments) {
   if (ranks_here > ranks) {
     fail_usage("--nproc {}: a machine cannot have more ranks than there are, {}", ranks_here, ranks);
   }
-  name_leading_config(arguments);
+  name_training_operands(arguments);
   Arguments named = arguments;
   for (const std::string& name : take_values(named, "--config")) {
     if (recipe_of_config(find_config(name)) == "eval") {

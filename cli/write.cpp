@@ -1,15 +1,18 @@
 // generate, chat, predict, eval and serve: their leading arguments are models.
 #include "cli/commands.h"
+#include "cli/operands.h"
 #include "rhea/config/generate_config.h"
 #include "rhea/config/parse.h"
 #include "rhea/config/recipes/predict_config.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
+#include "rhea/data/files/data_formats.h"
 #include "rhea/hub/hosted_model.h"
 #include "rhea/hub/hub.h"
 
 #include <algorithm>
 #include <filesystem>
+#include <utility>
 
 namespace rhea::cli {
 namespace {
@@ -72,12 +75,36 @@ int chat(Arguments& arguments) {
 }
 
 constexpr std::string_view kPredictUsage =
-    "usage: rhea predict MODEL dataset.path=FILE --output FILE [section.key=value ...]\n\n"
+    "usage: rhea predict MODEL FILE [--output FILE] [section.key=value ...]\n\n"
     "Writes the rows of a file again, with the model's predictions in new columns. MODEL is anything that\n"
     "rhea chat takes, or an OpenAI-compatible ADDRESS#NAME. The input is anything that rhea finetune reads,\n"
-    "and the output is .xlsx, .csv, .tsv or .jsonl. The same command resumes after a kill.\n\n"
-    "  rhea predict outputs/tickets dataset.path=new.xlsx --output filled.xlsx\n"
-    "  rhea predict outputs/mine dataset.path=lines.txt --output parsed.jsonl predict.schema=schema.json\n";
+    "and the output is .xlsx, .csv, .tsv or .jsonl. For new.csv, it is by default new_predictions.csv in the\n"
+    "current folder. The same command resumes after a kill.\n\n"
+    "  rhea predict outputs/tickets new.xlsx --output filled.xlsx\n"
+    "  rhea predict outputs/mine lines.txt --output parsed.jsonl predict.schema=schema.json\n";
+
+// Returns NAME_predictions in the input's format, or as JSON Lines if Rhea does not write that.
+std::string default_output(const std::string& input) {
+  const std::filesystem::path file = std::filesystem::path(input.substr(0, input.find_last_not_of('/') + 1)).filename();
+  const std::string suffix = format_suffix(file);
+  const bool is_written = suffix == ".xlsx" || suffix == ".csv" || suffix == ".tsv";
+  std::string name = file.stem().string();
+  std::erase_if(name, [](char c) { return std::string_view("*?[]").find(c) != std::string_view::npos; });
+  const bool has_name = !name.empty() && !name.starts_with('.');
+  return fmt::format("{}predictions{}", has_name ? name + "_" : "", is_written ? suffix : ".jsonl");
+}
+
+// Turns the FILE after the model into settings.
+void name_predicted_file(Arguments& arguments) {
+  PredictConfig config;
+  if (arguments.size() < 2 || !is_operand(arguments[1], key_table_of(config)) || sets_key(arguments, "dataset.path")) {
+    return;
+  }
+  const std::string input = std::exchange(arguments[1], data_setting({arguments[1]}));
+  if (!sets_key(arguments, "predict.output") && !sets_key(arguments, "config")) {
+    arguments.push_back("predict.output=" + default_output(input));
+  }
+}
 
 int predict(Arguments& arguments) {
   if (const std::string output = take_option(arguments, "--output"); !output.empty()) {
@@ -88,16 +115,20 @@ int predict(Arguments& arguments) {
       require_model(arguments[0], kPredictUsage);
     }
     arguments[0].insert(0, "predict.model=");
+    name_predicted_file(arguments);
   }
   arguments.insert(arguments.begin(), "predict");
   return run(arguments);
 }
 
 // Replaces the arguments that are not settings by KEY=LIST of them. Throws UsageError for one that is not a model.
+// In rhea eval, data may follow the first model.
 void name_models(Arguments& arguments, std::string_view key, std::string_view usage) {
   const bool is_verbose = take_flag(arguments, "--verbose");  // a model after it is not its value
   Arguments settings;
-  std::string list;
+  Arguments models;
+  Arguments data;
+  const bool takes_data = key == "eval.models" && !sets_key(arguments, "dataset.path");
   for (std::size_t i = 0; i < arguments.size(); ++i) {
     const std::string& argument = arguments[i];
     const bool is_value = i > 0 && arguments[i - 1].starts_with("--") && arguments[i - 1].find('=') == std::string::npos;
@@ -106,13 +137,20 @@ void name_models(Arguments& arguments, std::string_view key, std::string_view us
       settings.push_back(argument);
       continue;
     }
+    if (takes_data && !models.empty() && names_data(argument)) {
+      data.push_back(argument);
+      continue;
+    }
     if (key != "eval.models" || !is_model_address(argument)) {
       require_model(argument, usage);
     }
-    list += fmt::format("{0}{1}{2}{1}", list.empty() ? "" : ",", argument.find('"') == std::string::npos ? '"' : '\'', argument);
+    models.push_back(argument);
   }
-  if (!list.empty()) {
-    settings.insert(settings.begin(), fmt::format("{}={}", key, list));
+  if (!data.empty()) {
+    settings.insert(settings.begin(), data_setting(data));
+  }
+  if (!models.empty()) {
+    settings.insert(settings.begin(), list_setting(key, models));
   }
   if (is_verbose) {
     settings.emplace_back("--verbose");
@@ -121,13 +159,13 @@ void name_models(Arguments& arguments, std::string_view key, std::string_view us
 }
 
 constexpr std::string_view kEvalUsage =
-    "usage: rhea eval MODEL [MODEL ...] [--config TASK] [--nproc N] [dataset.path=FILE] [section.key=value ...]\n\n"
+    "usage: rhea eval MODEL [MODEL ...] [FILE] [--config TASK] [--nproc N] [section.key=value ...]\n\n"
     "Scores models on a dataset, with their uncertainty, and compares them with the first. A single fine-tuned model is\n"
     "compared with its base. MODEL is the folder of a run or an adapter, a GGUF file, a Hugging Face folder, a name on the hub,\n"
     "or an OpenAI-compatible ADDRESS#NAME. With eval.judge=MODEL, that model compares free-text responses.\n"
     "FILE is anything that finetune reads, or multiple-choice questions. rhea ls lists the standard tasks.\n"
     "Without FILE, runs are scored on the examples that they held out.\n\n"
-    "  rhea eval outputs/mine dataset.path=test.jsonl\n"
+    "  rhea eval outputs/mine test.jsonl\n"
     "  rhea eval HuggingFaceTB/SmolLM2-135M-Instruct outputs/mine --config eval/arc_easy eval.max_examples=500\n";
 
 int eval(Arguments& arguments) {

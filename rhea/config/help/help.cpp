@@ -116,12 +116,26 @@ bool sets_only_keys_of(const KeyTable& keys, std::string_view example) {
   return true;
 }
 
-std::string usage_and_examples(const Program& program, const std::string& command, const RecipeGuide& guide) {
-  std::string text =
-      fmt::format("{}: {}\n\nusage: {} [OPTIONS] [section.key=value ...]\n", program.name, program.summary, command);
+// Only `rhea` itself reads MODEL and DATA, and only for its built-in fine-tuning recipes.
+bool takes_model_and_data(const KeyTable& keys) {
+  return keys.has_key("model.path") && std::string_view(program_invocation_short_name) == "rhea";
+}
+
+std::string with_operands(std::string example) {
+  for (const std::string_view key : {"model.path=", "dataset.path="}) {
+    example.erase(std::min(example.find(key), example.size()), key.size());
+  }
+  return example;
+}
+
+std::string usage_and_examples(const Program& program, const std::string& command, const RecipeGuide& guide, bool has_operands) {
+  std::string text = fmt::format("{}: {}\n\nusage: {}{} [OPTIONS] [section.key=value ...]\n", program.name, program.summary,
+                                 command, has_operands ? " MODEL DATA" : "");
+  text += has_operands ? "MODEL is short for model.path=MODEL, and DATA for dataset.path=DATA.\n" : "";
   text += guide.examples.empty() ? "" : "\n";
   for (const std::string_view example : guide.examples) {
-    text += fmt::format("  {}\n", hanging(fmt::format("{} {}", command, example), 4, kLineWidth - 2, " \\"));
+    const std::string shown = has_operands ? with_operands(std::string(example)) : std::string(example);
+    text += fmt::format("  {}\n", hanging(fmt::format("{} {}", command, shown), 4, kLineWidth - 2, " \\"));
   }
   return text;
 }
@@ -201,7 +215,7 @@ std::string requested_help(KeyTable& keys, const Program& program, std::span<con
   std::erase_if(guide.examples, [&applicable](std::string_view example) { return !sets_only_keys_of(applicable, example); });
   std::string text(options.usage);
   if (text.empty()) {
-    text = usage_and_examples(program, typed_command(program, guide.name == program.name), guide);
+    text = usage_and_examples(program, typed_command(program, guide.name == program.name), guide, takes_model_and_data(keys));
   }
   const std::string end = options_help(applicable, options);
   if (std::ranges::count(arguments, "--help-all") > 0) {
