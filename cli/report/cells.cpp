@@ -55,25 +55,35 @@ bool is_wrong_cell(const Output& output, const std::string& column) {
          });
 }
 
-std::string row_cells_html(const Cells& cells, const std::vector<std::string>& columns, const Output& output) {
-  std::string html;
-  for (const std::string& column : columns) {
-    const auto cell = std::ranges::find(cells, column, &Cell::column);
-    const bool is_empty = cell == cells.end() || cell->value.empty();
-    html += element("td", is_wrong_cell(output, column) ? "wrong" : "",
-                    is_empty ? kMissing : text(shortened(cell->value, kLongestCell)));
-  }
-  return html;
+std::string value_in(const Cells& cells, const std::string& column) {
+  const auto cell = std::ranges::find(cells, column, &Cell::column);
+  return cell == cells.end() ? "" : cell->value;
 }
 
-std::string response_row_html(const std::string& model, const Output& output, const std::vector<std::string>& columns) {
+std::string cell_html(const std::string& column, std::string_view classes, const std::string& value) {
+  return labelled_cell(text(shortened(column, kLongestCell)), classes,
+                       value.empty() ? kMissing : text(shortened(value, kLongestCell)));
+}
+
+std::string response_cell_html(const std::string& column, const Cells& cells, const Cells& expected, const Output& output) {
+  const std::string value = value_in(cells, column);
+  if (is_wrong_cell(output, column)) {
+    return cell_html(column, "wrong", value);
+  }
+  return cell_html(column, value == value_in(expected, column) ? "same" : "", value);
+}
+
+std::string response_row_html(const std::string& model, const Output& output, const Cells& expected,
+                              const std::vector<std::string>& columns) {
   const std::string response = output.text.value_or("");
   std::string html = element("th", "", text(model));
   if (const std::optional<Cells> cells = parse_cells(response)) {
-    html += row_cells_html(*cells, columns, output);
+    for (const std::string& column : columns) {
+      html += response_cell_html(column, *cells, expected, output);
+    }
   } else {
-    html += fmt::format(R"(<td class="{}" colspan="{}">{}</td>)", output.correct == false ? "wrong" : "", columns.size(),
-                        text(shortened(response, kLongestCell)));
+    html += fmt::format(R"(<td class="{}" colspan="{}"><span>{}</span></td>)", output.correct == false ? "wrong" : "",
+                        columns.size(), text(shortened(response, kLongestCell)));
   }
   std::string remarks = output.confidence ? fmt::format("confidence {:.2f} ", *output.confidence) : "";
   remarks += output.is_cut_off ? element("span", "badge caution", "cut off") : "";
@@ -93,15 +103,17 @@ std::string cells_html(const Example& example, const Evaluation& evaluation) {
     add_columns(parse_cells(output.text.value_or("")).value_or(Cells()), columns);
   }
   std::string header;
+  std::string expected_cells;
   for (const std::string& column : columns) {
     header += element("th", "", text(shortened(column, kLongestCell)));
+    expected_cells += cell_html(column, "", value_in(*expected, column));
   }
-  std::string rows = element("tr", "", "<th>expected</th>" + row_cells_html(*expected, columns, Output()) + "<td></td>");
+  std::string rows = element("tr", "", "<th>expected</th>" + expected_cells + "<td></td>");
   for (std::size_t i = 0; i < example.outputs.size(); ++i) {
-    rows += response_row_html(evaluation.models[i].name, example.outputs[i], columns);
+    rows += response_row_html(evaluation.models[i].name, example.outputs[i], *expected, columns);
   }
   const std::string head = element("thead", "", element("tr", "", "<th></th>" + header + "<th></th>"));
-  return element("div", "table", element("table", "cells", head + element("tbody", "", rows)));
+  return element("div", "table", element("table", "cells stacked", head + element("tbody", "", rows)));
 }
 
 }  // namespace rhea::cli::report

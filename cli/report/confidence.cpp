@@ -37,13 +37,20 @@ std::string coverage_table(const ModelScores& model, std::int64_t examples) {
     return "";
   }
   const std::int64_t wrong = confidence.coverage.front().count - confidence.coverage.front().correct;
+  if (wrong == 0) {
+    return element("p", "",
+                   text(fmt::format("Every response of {} is right, so these examples suggest no threshold. {}", model.name,
+                                    calibration_sentence(model))));
+  }
   std::vector<Row> rows;
   rows.reserve(confidence.coverage.size());
   for (const CoverageRow& row : confidence.coverage) {
     rows.push_back({row.threshold > 0 ? fmt::format("above {}", row.threshold) : "any",
                     fmt::format("{:.0f}%", percent(row.count, examples)), proportion_html(row.correct, row.count, row.interval),
-                    wrong > 0 ? fmt::format("{:.0f}%", percent(row.count - row.correct, wrong)) : "",
-                    fmt::format("{:.2f}", row.mean_confidence)});
+                    fmt::format("{:.0f}%", percent(row.count - row.correct, wrong)), fmt::format("{:.2f}", row.mean_confidence)});
+    if (row.correct == row.count) {
+      break;  // a higher threshold only rejects right responses
+    }
   }
   const std::string warning = confidence.warning.empty() ? "" : element("p", "", text(confidence.warning));
   return element("p", "muted", text(calibration_sentence(model))) + warning +

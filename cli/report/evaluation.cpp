@@ -188,6 +188,9 @@ Example read_example(const JsonView& line, const Evaluation& evaluation) {
   for (const JsonView& choice : optional_items(line, "choices")) {
     example.choices.emplace_back(choice.string());
   }
+  if (line.has("columns") && example.reference && !evaluation.is_table) {
+    example.tool_turns = tool_turns_before(line["columns"], example.prompt, *example.reference);
+  }
   if (line.has("pictures")) {
     for (const auto& [tag, path] : line["pictures"].fields()) {
       example.picture_files.emplace(tag, path.string());

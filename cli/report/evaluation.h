@@ -2,6 +2,7 @@
 #pragma once
 
 #include "cli/report/summary.h"
+#include "cli/report/tool_turns.h"
 #include "rhea/metrics/intervals.h"
 
 #include <cstdint>
@@ -101,6 +102,7 @@ struct Example {
   std::int64_t row = 0;                                   // in its table; 0: unknown
   std::optional<std::int64_t> input = {};                 // its number, where inputs repeat
   std::map<std::string, std::string> picture_files = {};  // by tag
+  std::vector<Turn> tool_turns = {};  // if the prompt is a tool's result: the request, the calls and their results
 };
 
 // What always answering with the commonest label would score.

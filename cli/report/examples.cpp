@@ -63,9 +63,11 @@ std::vector<const Example*> worst_first(const Evaluation& evaluation) {
   return sorted;
 }
 
+// Returns nothing if every response is right.
 std::string describe_order(const Evaluation& evaluation) {
   if (outcome_of(evaluation.examples.front(), evaluation) != Outcome::kUngraded) {
-    return "wrong ones";
+    const auto is_wrong = [&](const Example& example) { return outcome_of(example, evaluation) <= Outcome::kWrong; };
+    return std::ranges::any_of(evaluation.examples, is_wrong) ? "wrong ones" : "";
   }
   return ranks_by_score(evaluation) ? "lowest " + text(evaluation.primary) : "highest loss";
 }
@@ -114,11 +116,26 @@ std::string field(std::string_view label, std::string_view classes, std::string_
   return element("dt", "", label) + element("dd", classes, html);
 }
 
-std::string output_html(const std::string& model, const Output& output) {
-  std::string loss = output.loss ? element("span", "muted loss", fmt::format("loss {:.3f} ", *output.loss)) : "";
-  if (output.confidence) {
-    loss += element("span", "muted loss", fmt::format("confidence {:.2f} ", *output.confidence));
+std::string input_fields(const Example& example) {
+  if (!example.reference) {
+    return field("text", "", content(example.prompt));
   }
+  if (example.tool_turns.empty() || !pictures_in(example.prompt).empty()) {
+    return field("prompt", "", illustrated_prompt_html(example));
+  }
+  std::string html;
+  for (const Turn& turn : example.tool_turns) {
+    html += field(turn.label, "", prompt_html(turn.text));
+  }
+  return html;
+}
+
+std::string output_html(const std::string& model, const Output& output) {
+  std::string numbers = output.confidence ? fmt::format("confidence {:.2f} ", *output.confidence) : "";
+  if (output.loss) {
+    numbers += fmt::format("{}loss {:.3f} ", numbers.empty() ? "" : "· ", *output.loss);
+  }
+  const std::string loss = numbers.empty() ? "" : element("span", "muted loss", numbers);
   const std::string cut_off = output.is_cut_off ? " " + element("span", "badge caution", "cut off") : "";
   std::string classes = output.text ? "" : "only-loss ";
   if (output.correct) {
@@ -139,8 +156,7 @@ std::string judge_html(const std::string& model, const Output& output) {
 std::string example_html(const Example& example, const Evaluation& evaluation) {
   const std::vector<ModelScores>& models = evaluation.models;
   const std::string cells = cells_html(example, evaluation);
-  std::string fields =
-      example.reference ? field("prompt", "", illustrated_prompt_html(example)) : field("text", "", content(example.prompt));
+  std::string fields = input_fields(example);
   if (!example.choices.empty()) {
     std::string choices;
     for (const std::string& choice : example.choices) {
@@ -173,8 +189,11 @@ std::string outcome_counts(const Evaluation& evaluation) {
 
 std::string describe_selection(const Evaluation& evaluation, std::size_t shown) {
   const auto available = std::ssize(evaluation.examples);
-  std::string sentences = fmt::format("Showing {} of {} examples, {} first.", with_thousands(static_cast<std::int64_t>(shown)),
-                                      with_thousands(available), describe_order(evaluation));
+  const std::string order = describe_order(evaluation);
+  std::string sentences =
+      shown < evaluation.examples.size() ? fmt::format("Showing {} of ", with_thousands(static_cast<std::int64_t>(shown))) : "";
+  sentences += fmt::format("{} example{}{}.", with_thousands(available), available == 1 ? "" : "s",
+                           order.empty() ? "" : ", " + order + " first");
   if (shown < evaluation.examples.size()) {
     sentences += " <code>rhea report --examples N</code> shows more.";
   }
@@ -189,7 +208,7 @@ std::string examples_html(const Evaluation& evaluation, std::size_t max_examples
   std::vector<const Example*> shown = worst_first(evaluation);
   shown.resize(std::min(shown.size(), max_examples));
   std::string html = outcome_counts(evaluation) + describe_selection(evaluation, shown.size());
-  constexpr std::size_t kVisibleExamples = 10;
+  constexpr std::size_t kVisibleExamples = 5;
   std::string more;
   for (std::size_t i = 0; i < shown.size(); ++i) {
     std::string& part = i < kVisibleExamples ? html : more;

@@ -30,9 +30,11 @@ std::string field_table(const ModelScores& model) {
     rows.push_back(
         {field_text(field.name), ratio_html(field.correct, field.predicted), ratio_html(field.correct, field.expected)});
   }
-  const std::string caption = fmt::format("{} of the {} fields of {}, those with the most errors first.", rows.size(),
-                                          model.fields.size(), text(model.name));
-  return element("p", "muted", caption) + long_table("numbers fields", {"field", "precision", "recall"}, rows, /*visible=*/10);
+  const std::string which =
+      rows.size() < model.fields.size() ? fmt::format("{} of the {}", rows.size(), model.fields.size()) : "The";
+  const std::string caption = fmt::format("{} fields of {}, those with the most errors first.", which, text(model.name));
+  return element("p", "muted", caption) +
+         long_table("numbers fields stacked", {"field", "precision", "recall"}, rows, /*visible=*/10);
 }
 
 std::string wrong_field_html(const WrongField& field) {

@@ -8,13 +8,30 @@
 namespace rhea::cli::report {
 namespace {
 
-std::string general_answers_html(const GeneralQuestions& general) {
-  constexpr std::size_t kLongestAnswer = 300;
+// Only the run's warning has saved the remedy.
+std::string remedy_html(const Run& run) {
+  constexpr std::string_view kOpening = "To forget less: ";
+  if (!run.outcome) {
+    return "";
+  }
+  for (const CommandWarning& warning : run.outcome->warnings) {
+    const std::size_t remedy = warning.text.rfind(kOpening);
+    if (warning.kind == kForgettingKind && remedy != std::string::npos) {
+      const std::string advice = text(warning.text.substr(remedy + kOpening.size()));
+      return element("p", "remedy", std::string(kOpening) + (advice.starts_with("rhea ") ? element("code", "", advice) : advice));
+    }
+  }
+  return "";
+}
+
+// The verdict has counted them.
+std::string lost_answers_html(const GeneralQuestions& general) {
+  constexpr std::size_t kLongestAnswer = 600;
   std::vector<Row> rows;
   for (const LostAnswer& lost : general.lost) {
     rows.push_back({text(lost.prompt), text(shortened(lost.before, kLongestAnswer)), text(shortened(lost.now, kLongestAnswer))});
   }
-  return element("p", "", text(general.sentence)) + long_table("lost", {"question", "before", "now"}, rows, /*visible=*/5);
+  return long_table("lost stacked", {"question", "before", "now"}, rows, /*visible=*/3);
 }
 
 std::string parent_task_html(const Evaluation& parent) {
@@ -27,7 +44,8 @@ std::string parent_task_html(const Evaluation& parent) {
 std::string forgetting_section(std::span<const Run> runs) {
   std::string html;
   for (const Run& run : runs) {
-    std::string own = run.evaluation && run.evaluation->general ? general_answers_html(*run.evaluation->general) : "";
+    std::string own =
+        run.evaluation && run.evaluation->general ? lost_answers_html(*run.evaluation->general) + remedy_html(run) : "";
     own += run.parent_task ? parent_task_html(*run.parent_task) : "";
     html += own.empty() ? "" : run_heading(run, runs) + own;
   }

@@ -10,10 +10,18 @@
 namespace rhea::cli::report {
 namespace {
 
-std::string table_row(std::string_view cell_tag, const Row& cells) {
+std::string header_row(const Row& header) {
   std::string html;
-  for (const std::string& cell : cells) {
-    html += element(cell_tag, "", cell);
+  for (const std::string& column : header) {
+    html += element("th", "", column);
+  }
+  return element("tr", "", html) + "\n";
+}
+
+std::string body_row(const Row& header, const Row& cells) {
+  std::string html = element("td", "", cells.at(0));
+  for (std::size_t i = 1; i < cells.size(); ++i) {
+    html += labelled_cell(header.at(i), "", cells[i]);
   }
   return element("tr", "", html) + "\n";
 }
@@ -40,12 +48,16 @@ std::string collapsed(std::string_view summary, std::string_view content) {
   return element("details", "", element("summary", "", summary).append(content));
 }
 
+std::string labelled_cell(std::string_view column, std::string_view classes, std::string_view content) {
+  return fmt::format(R"(<td class="{}" data-label="{}"><span>{}</span></td>)", classes, column, content);
+}
+
 std::string table(std::string_view classes, const Row& header, const std::vector<Row>& rows) {
   std::string body;
   for (const Row& row : rows) {
-    body += table_row("td", row);
+    body += body_row(header, row);
   }
-  const std::string content = element("thead", "", table_row("th", header)) + element("tbody", "", body);
+  const std::string content = element("thead", "", header_row(header)) + element("tbody", "", body);
   return element("div", "card table", element("table", classes, content)) + "\n";
 }
 

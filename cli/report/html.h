@@ -18,6 +18,9 @@ std::string section(std::string_view id, std::string_view title, std::string_vie
 
 std::string collapsed(std::string_view summary, std::string_view content);
 
+// Returns a table's cell that knows the name of its column, which a table of the class "stacked" shows beside it on a phone.
+std::string labelled_cell(std::string_view column, std::string_view classes, std::string_view content);
+
 using Row = std::vector<std::string>;
 std::string table(std::string_view classes, const Row& header, const std::vector<Row>& rows);
 // Collapses the rows after the first `visible`. Returns nothing if there are no rows.

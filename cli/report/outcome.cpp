@@ -4,6 +4,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 namespace rhea::cli::report {
 namespace {
 
@@ -16,12 +18,22 @@ std::string describe_ending(const CommandOutcome& outcome) {
   }
 }
 
+bool is_said_by_verdict(const CommandWarning& warning, const Evaluation& evaluation) {
+  if (warning.kind == kForgettingKind && evaluation.general) {
+    return true;
+  }
+  const auto says_it = [&warning](const SummaryFinding& finding) { return finding.text == warning.text + "."; };
+  return evaluation.summary && std::ranges::any_of(evaluation.summary->findings, says_it);
+}
+
 std::string warnings_html(const Run& run) {
   std::vector<Row> rows;
   for (const CommandWarning& warning : run.outcome->warnings) {
-    rows.push_back({element("span", "badge caution", text(warning.kind)), text(warning.text)});
+    if (!run.evaluation || !is_said_by_verdict(warning, *run.evaluation)) {
+      rows.push_back({element("span", "badge caution", text(warning.kind)), text(warning.text)});
+    }
   }
-  return long_table("warnings", {"kind", "warning"}, rows, /*visible=*/5);
+  return long_table("warnings stacked", {"kind", "warning"}, rows, /*visible=*/5);
 }
 
 }  // namespace

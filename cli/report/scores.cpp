@@ -97,7 +97,9 @@ std::string between_runs(std::span<const Run> runs) {
     rows.push_back({text(runs[comparison.model].name + " − " + runs[comparison.baseline].name),
                     text(comparison.difference.metric), difference_html(comparison)});
   }
-  return rows.empty() ? "" : element("h3", "", "Between runs") + table("numbers between", {"runs", "metric", "difference"}, rows);
+  return rows.empty()
+             ? ""
+             : element("h3", "", "Between runs") + table("numbers between stacked", {"runs", "metric", "difference"}, rows);
 }
 
 std::string majority_html(const Evaluation& evaluation) {
@@ -119,6 +121,14 @@ std::string nearest_html(const Evaluation& evaluation) {
   }
   return element("p", "nearest",
                  fmt::format("Copying the nearest training example has {} {}.", text(evaluation.primary), score_html(nearest)));
+}
+
+std::string equal_metrics_html(const std::map<std::string, std::vector<std::string>>& equals) {
+  std::string html;
+  for (const auto& [shown, others] : equals) {
+    html += element("p", "muted equals", text(fmt::format("Equal to {}, and not shown: {}.", shown, fmt::join(others, ", "))));
+  }
+  return html;
 }
 
 std::string confusion_table(const ModelScores& model) {
@@ -152,10 +162,10 @@ std::string score_table(const Evaluation& evaluation) {
     header.push_back(text(evaluation.models[pair.second].name + " − " + evaluation.models[pair.first].name));
   }
   std::vector<Row> rows;
-  std::vector<std::string> equalities;
+  std::map<std::string, std::vector<std::string>> equals;  // of a metric that is shown
   for (const std::string& metric : metric_names(evaluation)) {
     if (const std::string first = first_equal_metric(evaluation, metric); first != metric) {
-      equalities.push_back(fmt::format("{} equals {}", metric, first));
+      equals[first].push_back(metric);
       continue;
     }
     Row& row = rows.emplace_back(Row{text(metric)});
@@ -166,8 +176,7 @@ std::string score_table(const Evaluation& evaluation) {
       row.push_back(cells.contains(metric) ? cells.at(metric) : kMissing);
     }
   }
-  const std::string note = fmt::format("Not shown: {}.", fmt::join(equalities, "; "));
-  return table("numbers", header, rows) + (equalities.empty() ? "" : element("p", "muted", text(note)));
+  return table("numbers stacked", header, rows) + equal_metrics_html(equals);
 }
 
 std::string caveats_html(const Evaluation& evaluation) {

@@ -10,11 +10,13 @@ std::string render_page(std::span<const Run> runs, std::size_t max_examples);
 // Tells whether a file with this content was written by render_page().
 bool is_report(std::string_view content);
 
+std::string style_sheet();
+std::string run_facts(const Run& run);              // of a single run: its model, last step and losses
+std::string runs_table(std::span<const Run> runs);  // the same and the score, of several
 std::string summaries(std::span<const Run> runs);   // each run's ending, saved verdict and main scores
 std::string best_score(std::span<const Run> runs);  // of several runs
 std::string warnings_section(std::span<const Run> runs);
 std::string forgetting_section(std::span<const Run> runs);
-std::string runs_section(std::span<const Run> runs);
 std::string scores_section(std::span<const Run> runs);
 std::string curves_section(std::span<const Run> runs);
 std::string confusions_section(std::span<const Run> runs);

@@ -4,7 +4,7 @@
 #include "rhea/core/printable.h"
 #include "rhea/core/text.h"
 
-#include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <cmath>
@@ -69,15 +69,26 @@ std::string settings_table(const std::vector<const Run*>& runs, const std::set<s
       row.push_back(run->settings.contains(key) ? text(setting(*run, key)) : kMissing);
     }
   }
-  return table("settings", header, rows);
+  return table("settings stacked", header, rows);
 }
 
 }  // namespace
 
-std::string runs_section(std::span<const Run> runs) {
+std::string run_facts(const Run& run) {
+  const Row row = overview_row(run);
+  const Row labels = {"", "", "step ", "loss ", "validation loss "};
+  std::vector<std::string> facts;
+  for (std::size_t i = 1; i < labels.size(); ++i) {
+    if (row[i] != kMissing) {
+      facts.push_back(element("span", "", labels[i] + row[i]));
+    }
+  }
+  return facts.empty() ? "" : element("p", "muted facts", fmt::format("{}", fmt::join(facts, " · ")));
+}
+
+std::string runs_table(std::span<const Run> runs) {
   std::vector<Row> rows;
   std::ranges::transform(runs, std::back_inserter(rows), overview_row);
-  const bool is_bare_evaluation = runs.size() == 1 && runs[0].evaluation && runs[0].curves.loss.empty();
   Row header = {"run", "model", "last step", "loss", "validation loss", "score"};
   const auto learning_rate = [](const Run& run) { return setting(run, "optimizer.lr"); };
   if (std::ranges::count(runs, learning_rate(runs.front()), learning_rate) < std::ssize(runs)) {
@@ -86,7 +97,7 @@ std::string runs_section(std::span<const Run> runs) {
       rows[i].insert(rows[i].begin() + 2, text(learning_rate(runs[i])));
     }
   }
-  return is_bare_evaluation ? "" : table("numbers runs", header, rows);
+  return table("numbers runs stacked", header, rows);
 }
 
 std::string settings_section(std::span<const Run> runs) {

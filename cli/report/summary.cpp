@@ -5,6 +5,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 namespace rhea::cli::report {
 namespace {
 
@@ -19,23 +21,34 @@ std::string tone_of(std::string_view grade) {
   return grade == "unproven" || grade == "doubt" ? "caution" : "neutral";
 }
 
-std::string findings_html(const Summary& summary) {
+// The saved sentence may quote a lost answer, with the escapes of a terminal. The section on forgetting shows them all.
+std::string forgetting_html(const std::string& sentence, const GeneralQuestions& general) {
+  if (general.lost.empty()) {
+    return text(sentence);
+  }
+  const std::size_t quote = std::min(sentence.find(". To \""), sentence.find(": to \""));
+  const std::string counts = quote == std::string::npos ? sentence : sentence.substr(0, quote) + ".";
+  return text(counts) + R"( <a href="#forgetting">See the lost answers.</a>)";
+}
+
+std::string findings_html(const Summary& summary, const std::optional<GeneralQuestions>& general) {
   std::string items;
   for (const SummaryFinding& finding : summary.findings) {
     const std::string tone = tone_of(finding.level);
-    items += element("li", tone,
-                     element("span", "badge " + tone, text(finding.level)) + " " + element("span", "", text(finding.text)));
+    const std::string html =
+        general && finding.kind == kForgettingKind ? forgetting_html(finding.text, *general) : text(finding.text);
+    items += element("li", tone, element("span", "badge " + tone, text(finding.level)) + " " + element("span", "", html));
   }
   return items.empty() ? "" : element("ul", "findings", items);
 }
 
 std::string figure_card(std::string_view name, std::string_view figure, std::string_view remark) {
-  return element("div", "card",
-                 element("div", "muted", text(name)) + element("div", "figure", figure) + element("div", "muted", text(remark)));
+  const std::string html = element("div", "name", text(name)) + element("div", "figure", figure);
+  return element("div", "card", remark.empty() ? html : html + element("div", "muted interval", text(remark)));
 }
 
 std::string name_with_role(const SummaryScore& score) {
-  if (score.role == "start") {
+  if (score.role == "start" && score.name != "base") {
     return "base: " + score.name;
   }
   return score.role == "trivial" ? "baseline: " + score.name : score.name;
@@ -44,10 +57,10 @@ std::string name_with_role(const SummaryScore& score) {
 std::string summary_cards(const Summary& summary) {
   std::string cards;
   for (const SummaryScore& score : summary.scores) {
-    cards += figure_card(name_with_role(score), text(score.text) + " " + element("div", "muted", text(summary.label)),
+    cards += figure_card(name_with_role(score), text(score.text),
                          score.interval_text.empty() ? "" : "95% interval: " + score.interval_text);
   }
-  return element("div", "headline", cards);
+  return element("p", "muted measure", text(summary.label)) + element("div", "headline", cards);
 }
 
 std::string cards_without_summary(const Evaluation& evaluation) {
@@ -77,7 +90,7 @@ std::string lead_without_summary(const Evaluation& evaluation) {
       "These results are in the format of an earlier release, which made fewer checks. <code>rhea eval</code> makes them all.";
   std::string html = element("p", "muted", kUnchecked) + verdict_paragraphs(evaluation);
   if (evaluation.general) {
-    html += element("p", "", text(evaluation.general->sentence));
+    html += element("p", "", forgetting_html(evaluation.general->sentence, *evaluation.general));
   }
   return element("div", "card verdict neutral", html) + cards_without_summary(evaluation) + caveats_html(evaluation);
 }
@@ -87,7 +100,7 @@ std::string lead_of(const Evaluation& evaluation) {
     return lead_without_summary(evaluation);
   }
   const Summary& summary = *evaluation.summary;
-  std::string html = element("p", "standing", text(summary.headline)) + findings_html(summary);
+  std::string html = element("p", "standing", text(summary.headline)) + findings_html(summary, evaluation.general);
   if (const std::string details = verdict_paragraphs(evaluation); !details.empty()) {
     html += collapsed("Advice", details);
   }
@@ -106,7 +119,8 @@ Summary read_summary(const JsonView& json) {
                               .interval_text = text_at(score, "interval_text")});
   }
   for (const JsonView& finding : json["findings"].items()) {
-    summary.findings.push_back({.level = text_at(finding, "level"), .text = text_at(finding, "text")});
+    summary.findings.push_back(
+        {.kind = text_at(finding, "kind"), .level = text_at(finding, "level"), .text = text_at(finding, "text")});
   }
   return summary;
 }

@@ -4,6 +4,7 @@
 #include "rhea/core/json_view.h"
 
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace rhea::cli::report {
@@ -12,8 +13,10 @@ struct SummaryScore {
   std::string role, name, text, interval_text;
 };
 
+inline constexpr std::string_view kForgettingKind = "forgetting";  // of a finding and of a warning
+
 struct SummaryFinding {
-  std::string level, text;
+  std::string kind, level, text;
 };
 
 struct Summary {

@@ -264,8 +264,8 @@ def test_the_report_leads_with_the_verdict(root, page):
     summary = json.loads((root / "run/eval/results.json").read_text())["summary"]
     assert summary["headline"] in page.locator("nav + .verdict").text_content()
     sections = [section.get_attribute("id") for section in page.locator("section:not(#warnings, #forgetting)").all()]
-    assert sections == ["fields", "confusions", "confidence", "examples", "scores", "curves", "settings"]
-    assert page.locator(".nearest").count() == 1 and page.locator("article:visible").count() == 10
+    assert sections == ["examples", "fields", "confusions", "scores", "confidence", "curves", "settings"]
+    assert page.locator(".nearest").count() == 1 and page.locator("article:visible").count() == 5
     assert "accuracy" not in page.locator("#scores td:first-child").all_text_contents()  # it equals json_match
     assert page.locator(".chart", has_text="evaluation: json_match").count() == 0  # it has two points
 

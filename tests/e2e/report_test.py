@@ -6,11 +6,13 @@ import pathlib
 import statistics
 import tarfile
 
+import pytest
 from browser import screenshot
 from program import ROOT, require, rhea, tiny
 from tiny_base import make_base
 
 MARKUP = "</title></svg></dd><script>alert(1)</script><img src=x onerror=alert(2)>&amp;\"'"
+KINDS = {"harm": "forgetting", "doubt": "overlap"}  # of the findings of each level
 
 
 def equal(found, expected):
@@ -86,7 +88,7 @@ def fine_tune(folder, page):
     equal(page.locator(".verdict.good, .headline .good, #scores .good").count(), 0)  # these results have no summary
     tuned = "80.0% (8/10) [49.0, 94.3]"  # Wilson's interval, for results that store none
     equal(rows(page, "#scores"), [["accuracy", "20.0% (2/10) [5.7, 51.0]", tuned, "+60.0 points [6.8, 93.2] higher"]])
-    equal(rows(page, ".runs"), [["run", "–", "20", "0.2500", "0.3000", f"accuracy {tuned}"]])
+    equal(texts(page, ".facts, .runs"), ["step 20 · loss 0.2500 · validation loss 0.3000"])
     equal(texts(page, ".chart .title"), ["loss (nats per token)", "evaluation: accuracy (%)"])
     equal(page.locator(".chart").last.locator("circle").count(), 3)
     equal([row[2] for row in rows(page, ".confusions")][:11], [*map(str, range(12, 2, -1)), "12"])
@@ -97,10 +99,11 @@ def fine_tune(folder, page):
     page.goto(report(folder, "run", "--examples=0")[0])
     require("Question 8" not in page.content(), "--examples=0 leaves examples in the file")
     results = pathlib.Path(folder, "run/eval/results.json")
+    write_run(pathlib.Path(folder, "other"), {"tuned": "01"})
     for step, label in ((20, "accuracy"), (10, "accuracy at step 10")):  # the last weights, or the best ones
         results.write_text(json.dumps(json.loads(results.read_text()) | {"step": step}))
-        page.goto(report(folder, "run")[0])
-        equal(rows(page, ".runs")[0][-1], f"{label} {tuned}")
+        page.goto(report(folder, "run", "other")[0])
+        equal(rows(page, ".runs")[0], ["run", "–", "20", "0.2500", "0.3000", f"{label} {tuned}"])
 
 
 def add_results(folder, **fields):
@@ -113,7 +116,7 @@ def write_judged_run(folder, standing, findings):
     scores = [("model", "tuned", "80.0 %", "49.0 to 94.3"), ("start", "base", "20.0 %", ""), ("trivial", "yes", "50.0 %", "")]
     summary = {"standing": standing, "headline": f"It is {standing}", "model": 1, "baseline": 0, "label": "right"}
     summary["scores"] = [dict(zip(("role", "name", "text", "interval_text"), each, strict=True)) for each in scores]
-    summary["findings"] = [{"kind": "forgetting", "level": level, "text": text} for level, text in findings.items()]
+    summary["findings"] = [{"kind": KINDS[level], "level": level, "text": text} for level, text in findings.items()]
     add_results(folder / "eval", summary=summary, verdict="the sentence")
     return folder
 
@@ -129,16 +132,18 @@ def test_the_saved_verdict_leads(tmp_path, page):
     (run / "outcome.jsonl").write_text("\n".join(['{"event":"start"}', *map(json.dumps, events), '{"eve']))
     page.goto(report(tmp_path, "harmed")[0])
     screenshot(page, "harm")
-    assert texts(page, ".verdict.bad .standing, .findings li") == ["It is mixed", "harm It forgot.", f"doubt {MARKUP}"]
+    harm = "harm It forgot. See the lost answers."
+    assert texts(page, ".verdict.bad .standing, .findings li") == ["It is mixed", harm, f"doubt {MARKUP}"]
     assert page.locator(".findings li").first.evaluate("item => getComputedStyle(item).color") == "rgb(179, 38, 30)"
-    assert texts(page, ".figure") == ["80.0 % right", "20.0 % right", "50.0 % right"] and not texts(page, "#scores .good")
+    assert texts(page, ".measure, .figure") == ["right", "80.0 %", "20.0 %", "50.0 %"] and not texts(page, "#scores .good")
+    assert texts(page, ".headline .name") == ["tuned", "base", "baseline: yes"]
     assert rows(page, ".lost") == [["Capital?", "Paris", MARKUP]] and texts(page, ".parent .bad") == ["worse"]
     assert rows(page, ".warnings") == [["data", MARKUP]] and "The disk is full" in texts(page, ".ending.bad p")
     links = [link.get_attribute("href") for link in page.locator("nav a").all()]
     assert links[1:] == ["#" + section.get_attribute("id") for section in page.locator("section").all()]
     page.goto(report(tmp_path, "good", "harmed")[0])
     screenshot(page, "standings")
-    assert texts(page, ".good .standing, .bad .standing, li.bad") == ["It is better", "It is mixed", "harm It forgot."]
+    assert texts(page, ".good .standing, .bad .standing, li.bad") == ["It is better", "It is mixed", harm]
 
 
 def test_the_mistakes_of_a_table_are_cells(tmp_path, page):
@@ -155,6 +160,126 @@ def test_the_mistakes_of_a_table_are_cells(tmp_path, page):
     assert texts(page, ".cells .wrong") == ["No idea", "–", MARKUP]
 
 
+def write_forgetful_run(folder):
+    now = '<tool_call>\n{"name": "order_status", "arguments": {"order_id": "France"}}\n</tool_call>'
+    sentence = f'It forgot 31 answers. To "What is the capital of France?" it now says {json.dumps(now)}'
+    run = write_judged_run(folder, "mixed", {"harm": sentence + ".", "doubt": "Some examples were trained on."})
+    lost = [{"prompt": "What is the capital of France?", "base": "The capital of France is Paris.", "tuned": now}]
+    add_results(run / "eval", general_questions={"summary": sentence + ".", "lost": lost})
+    warnings = {
+        "forgetting": f"{sentence} (eval.general_questions). To forget less: rhea run finetune adapter.replay=2",
+        "overlap": "Some examples were trained on",
+        "data": "Two records were skipped",
+    }
+    events = [{"event": "warning", "kind": kind, "text": text} for kind, text in warnings.items()]
+    events.append({"event": "end", "ending": "finished", "reason": ""})
+    (run / "outcome.jsonl").write_text("\n".join(['{"event":"start"}', *map(json.dumps, events), ""]))
+    append(run / "config.toml", '[model]\npath = "HuggingFaceTB/SmolLM2-135M-Instruct"\n')
+    return run
+
+
+def test_the_examples_follow_the_verdict_and_nothing_is_said_twice(tmp_path, page):
+    page.goto(report(tmp_path, write_forgetful_run(tmp_path / "run"))[0])
+    assert texts(page, "h2")[:3] == ["Examples", "What it could do before", "Warnings"]
+    shown = page.inner_text("main")
+    once = ["It forgot 31", "What is the capital", "were trained on", "To forget less: rhea run finetune", "were skipped"]
+    assert [shown.count(text) for text in once] == [1] * len(once) and "\\" not in shown
+
+
+def add_coverage(folder, counts):
+    """`counts` has the rows that pass each threshold, and the right ones among them."""
+    models = json.loads((folder / "results.json").read_text())["models"]
+    coverage = [
+        {"threshold": i / 10, "count": count, "correct": correct, "mean_confidence": 0.9}
+        for i, (count, correct) in enumerate(counts)
+    ]
+    models[-1]["confidence"] = {"calibration_examples": 0, "cross_fitted": 0, "coverage": coverage}
+    add_results(folder, models=models)
+
+
+def test_only_thresholds_that_reject_mistakes_are_listed(tmp_path, page):
+    write_evaluation(tmp_path / "scores", {"tuned": "1111111100"})
+    add_coverage(tmp_path / "scores", [(10, 8), (9, 8), (7, 7), (5, 5), (2, 2)])
+    page.goto(report(tmp_path, "scores")[0])
+    assert [row[0] for row in rows(page, "#confidence")] == ["any", "above 0.1", "above 0.2"]
+    write_evaluation(tmp_path / "scores", {"tuned": "1111111111"})
+    add_coverage(tmp_path / "scores", [(10, 10), (5, 5)])
+    page.goto(report(tmp_path, "scores")[0])
+    assert not rows(page, "#confidence") and "suggest no threshold" in page.inner_text("#confidence")
+    assert texts(page, ".selection") == ["10 examples."]
+
+
+def tool_exchange(order, result, answer):
+    call = {"type": "function", "function": {"name": "status", "arguments": json.dumps({"id": order})}}
+    return [
+        {"role": "user", "content": f"Is order {order} ok?"},
+        {"role": "assistant", "tool_calls": [call]},
+        {"role": "tool", "content": result},
+        {"role": "assistant", "content": answer},
+    ]
+
+
+@pytest.mark.parametrize(
+    ("prompt", "reference", "turns"),
+    [
+        ("tool\nok", "It left.", ["Is order 2 ok?", 'status({"id": 2})', "ok"]),
+        ('"<b>\\"late\\""', "It is late.", ["Is order 4 ok?", 'status({"id": 4})', '<b>"late"']),  # as Llama 3.1 writes it
+        ("tool\nok", "Yes.", None),  # two turns fit
+        ("Is order 2 ok?", '{"name": "status", "arguments": {"id": 2}}', None),
+    ],
+)
+def test_a_turn_after_a_tool_shows_the_request_and_the_call(prompt, reference, turns, tmp_path, page):
+    exchanges = [(1, "ok", "Yes."), (2, "ok", "It left."), (3, "ok", "Yes."), (4, '<b>"late"', "It is late.")]
+    chat = {"messages": [message for exchange in exchanges for message in tool_exchange(*exchange)]}
+    write_evaluation(tmp_path / "scores", {"tuned": "01"})
+    example = {"index": 0, "prompt": prompt, "reference": reference, "outputs": [{"text": "No."}]}
+    write_lines(tmp_path / "scores/examples.jsonl", [example | {"columns": chat}, example | {"columns": {"other": 1}}])
+    page.goto(report(tmp_path, "scores")[0])
+    assert texts(page, "article dd") == [*(turns or [prompt]), reference, "No.", prompt, reference, "No."]
+
+
+# Returns the boxes that scroll sideways, and the words that lie on more than one line.
+FLAWS_OF_LAYOUT = """() => {
+  const boxes = [...document.querySelectorAll("html, .table")].filter(box => box.scrollWidth > box.clientWidth);
+  const flaws = boxes.map(box => `scrolls: ${box.firstChild.className}`);
+  const walker = document.createTreeWalker(document.querySelector("main"), NodeFilter.SHOW_TEXT);
+  while (walker.nextNode()) {
+    for (const word of walker.currentNode.data.matchAll(/\\w{2,20}/g)) {
+      const range = new Range();
+      range.setStart(walker.currentNode, word.index);
+      range.setEnd(walker.currentNode, word.index + word[0].length);
+      const lines = new Set([...range.getClientRects()].map(part => part.top));
+      if (lines.size > 1 && walker.currentNode.parentElement.checkVisibility()) flaws.push(word[0]);
+    }
+  }
+  return flaws;
+}"""
+
+
+def test_a_phone_shows_whole_words_and_whole_tables(tmp_path, page):
+    add_coverage(write_forgetful_run(tmp_path / "shop") / "eval", [(10, 8), (7, 7)])
+    table = write_judged_run(tmp_path / "requests", "better", {}) / "eval"
+    models = json.loads((table / "results.json").read_text())["models"]
+    models[0]["name"] = "HuggingFaceTB/SmolLM2-135M-Instruct"
+    models[1]["fields"] = [{"name": "order_status.order_id", "expected": 100, "predicted": 100, "correct": 100}]
+    add_results(table, declared_kinds="", models=models)
+    cells = {"intent": "BookRestaurant", "place": "Clarenceville", "time": "the day after tomorrow", "people": "eight"}
+    wrong = [{"name": "time", "expected": '"the day after tomorrow"', "predicted": '"tomorrow"'}]
+    base = {"text": json.dumps(cells | {"time": "tomorrow"}), "correct": False, "wrong_fields": wrong}
+    outputs = [base, {"text": json.dumps(cells), "correct": True, "confidence": 0.9}]
+    write_lines(table / "examples.jsonl", [{"index": 0, "prompt": "A table", "reference": json.dumps(cells), "outputs": outputs}])
+    page.set_viewport_size({"width": 390, "height": 800})
+    flaws = []
+    for runs in ["shop"], ["requests"], ["shop", "requests"]:
+        page.goto(report(tmp_path, *runs)[0])
+        page.evaluate("document.querySelectorAll('details:not(#settings *)').forEach(each => each.open = true)")
+        screenshot(page, "phone_" + "_".join(runs))
+        flaws += page.evaluate(FLAWS_OF_LAYOUT)
+    visible = texts(page, ".cells td[data-label]:visible")
+    page.set_viewport_size({"width": 1200, "height": 900})
+    assert not flaws and visible == [*cells.values(), "tomorrow"]
+
+
 def several_runs(folder, page):
     first, second = "1110111101", "0100100100"
     write_run(pathlib.Path(folder, "a/run"), {"base": second, "tuned": first})
@@ -168,8 +293,8 @@ def several_runs(folder, page):
     equal(rows(page, ".between"), [["b/run − a/run", "accuracy", f"−50.0 points [−77.9, 0.0] {noise}"]])
     equal(rows(page, "#settings > .table"), [["optimizer.lr", "0.001", "0.01", "0.001"], ["optimizer.momentum", "–", "0.9", "–"]])
     equal(page.locator("article:visible").count(), 0)
-    page.click("#examples summary >> nth=1")
-    equal(page.locator("article:visible").count(), 10)
+    page.click("#examples > details > summary >> nth=1")
+    equal(page.locator("article:visible").count(), 5)
     write_run(pathlib.Path(folder, "b/run"), {"tuned": "0100100000"})  # six losses: p = 2 / 64
     page.goto(report(folder, "a/run", "b/run")[0])
     equal(texts(page, ".between .badge"), ["worse"])
@@ -188,9 +313,9 @@ def markup_is_text(folder, page):
     for runs in [name], [name, "plain"]:
         page.goto(report(folder, *runs)[0])
         equal(page.locator("script, img").count(), 0)
-        for part in ".headline", ".runs", "#scores", "#curves", "#confusions", "#settings", "#examples":
+        for part in ".headline", "#scores", "#curves", "#confusions", "#settings", "#examples":
             require(MARKUP in page.locator(part).first.text_content(), f"{part} does not show the markup as text")
-        equal(texts(page, ".runs td")[0], name)
+        require(name in texts(page, "h1, .runs td"), "the run's name is not shown as text")
         equal(texts(page, "dd.wrong")[0], f"loss 0.500 {MARKUP}\n\t\\x1b")
     page.set_viewport_size({"width": 400, "height": 800})
     page.click("#examples summary >> nth=0")
@@ -228,7 +353,7 @@ def evaluation_folders(folder, page):
     scores = pathlib.Path(folder, "scores")
     write_evaluation(scores, {"only": "0111"})
     page.goto(report(folder, scores)[0])
-    equal(texts(page, "h2"), ["Commonest confusions", "Examples", "Scores"])
+    equal(texts(page, "h2"), ["Examples", "Commonest confusions", "Scores"])
     equal(texts(page, ".figure"), ["75.0% (3/4) [30.1, 95.4]"])
 
     models = [{"name": name, "metrics": {"perplexity": score(value, None, False), "bits_per_byte": score(None, None, False)}}
@@ -264,7 +389,7 @@ def unfinished_runs(folder, page):
     (run / "eval/history.jsonl").unlink()
     (run / "metrics.jsonl").write_text('{"step":1,')
     page.goto(report(folder, run)[0])
-    equal(rows(page, ".runs"), [["run", *"–––––"]])
+    equal(texts(page, "h1, .facts, h2"), ["run", "Settings"])
 
 
 def current_and_old_runs(folder, page):
