@@ -12,14 +12,16 @@ from pathlib import Path
 from typing import Any
 
 from rhea_llm import launcher
+from rhea_llm.advice import documented_sections, log_line_in_python_terms
 from rhea_llm.outcome import Outcome
 
 # The progress bar is a line between these two, and an empty one takes it away.
 PIECE = re.compile(r"\r([^\r\n]*)\x1b\[K|(.*)\n")
+ERROR_HEAD = re.compile(r"\[rhea\] \S+ \S+ ERROR ")
 
 
 class View:
-    """Writes to stderr."""
+    """Writes to stderr, with advice in Python's terms. It holds back errors, which the caller raises."""
 
     def __init__(self, quiet: bool, has_bar: bool) -> None:
         self.quiet = quiet
@@ -27,8 +29,13 @@ class View:
         self.lines: collections.deque[str] = collections.deque(maxlen=2000)
         self.unfinished = ""
         self.shown_warnings: set[str] = set()
+        self.held_errors: list[str] = []
+        self.is_in_error = False
+        self.begun_command = ""
+        self.sections = documented_sections()
 
-    def feed(self, text: str) -> None:
+    def feed(self, text: str, outcome: Outcome) -> None:
+        """`outcome` must have been read after the text: a program records an error before it prints it."""
         self.unfinished += text
         position = 0
         while piece := PIECE.match(self.unfinished, position):
@@ -37,8 +44,24 @@ class View:
                 self.show_bar(piece[1])
             else:
                 self.lines.append(piece[2].rpartition("\x1b[K")[2])
-                self.show_line(self.lines[-1])
+                self.take_line(self.lines[-1], outcome)
         self.unfinished = self.unfinished[position:]
+
+    def take_line(self, line: str, outcome: Outcome) -> None:
+        continues_error = self.is_in_error and any(line in error.split("\n") for error in outcome.errors)
+        self.is_in_error = continues_error or bool(outcome.errors and ERROR_HEAD.match(line))
+        if self.is_in_error:
+            self.held_errors.append(line)
+        elif line.endswith(" \\") and (self.begun_command or " rhea " in line):
+            self.begun_command += line + "\n"
+        else:
+            self.show_line(log_line_in_python_terms(self.begun_command + line, self.sections))
+            self.begun_command = ""
+
+    def show_held_errors(self) -> None:
+        """Is called if no exception will tell of them."""
+        for line in self.held_errors:
+            print(log_line_in_python_terms(line, self.sections), file=sys.stderr, flush=True)
 
     def text(self) -> str:
         return "\n".join([*self.lines, self.unfinished])
@@ -55,7 +78,7 @@ class View:
         for warning in outcome.warnings:
             if self.quiet and warning["text"] not in self.shown_warnings:
                 self.shown_warnings.add(warning["text"])
-                print(f"[rhea] WARN  {warning['text']}", file=sys.stderr, flush=True)
+                print(log_line_in_python_terms(f"[rhea] WARN  {warning['text']}", self.sections), file=sys.stderr, flush=True)
 
     def refresh(self, is_running: bool) -> None:
         """Is called several times a second, and at the end."""
@@ -81,11 +104,15 @@ class NotebookView(View):
         super().__init__(quiet=True, has_bar=True)
         self.run = run
         self.bar = self.curves = self.shown = ""
+        self.log: collections.deque[str] = collections.deque(maxlen=200)
         self.next_refresh = self.next_plot = 0.0
         self.handle: Any = importlib.import_module("IPython.display").display({"text/plain": "rhea"}, raw=True, display_id=True)
 
     def show_bar(self, bar: str) -> None:
         self.bar = bar or self.bar
+
+    def show_line(self, line: str) -> None:
+        self.log.append(line)
 
     def plot(self) -> None:
         start = time.monotonic()
@@ -99,8 +126,8 @@ class NotebookView(View):
         if found := re.match(r" *(\d+)%[ ▏▎▍▌▋▊▉█]*(.*)", self.bar):
             status = found[2] if is_running else "  ".join(found[2].split("  ")[:2])  # the step and the loss
             parts.append(f'<div><progress max="100" value="{found[1]}"></progress> <code>{html.escape(status)}</code></div>')
-        summary = self.lines[-1] if is_running and self.lines else "log"
-        log = html.escape("\n".join(list(self.lines)[-200:]))
+        summary = self.log[-1] if is_running and self.log else "log"
+        log = html.escape("\n".join(self.log))
         parts += [self.curves, f"<details><summary>{html.escape(summary[:160])}</summary><pre>{log}</pre></details>"]
         if (page := "".join(parts)) != self.shown:
             self.handle.update({"text/html": page, "text/plain": self.bar}, raw=True)

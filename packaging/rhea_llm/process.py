@@ -14,12 +14,12 @@ from pathlib import Path
 from typing import Any
 
 from rhea_llm import ConfigError, RheaError, launcher, run_files
+from rhea_llm.advice import in_python_terms
 from rhea_llm.callbacks import Callbacks
 from rhea_llm.display import View, choose_view
 from rhea_llm.outcome import Outcome, OutcomeFile
 from rhea_llm.reward import COMMAND
 from rhea_llm.reward_server import RewardServer
-from rhea_llm.settings import in_python_terms
 
 EXIT_UNFINISHED = 75
 PR_SET_PDEATHSIG = 1
@@ -106,7 +106,7 @@ def watch(process: subprocess.Popen[bytes], selector: selectors.BaseSelector, vi
 
     def read_output() -> None:
         if chunk := os.read(output, 1 << 16):
-            view.feed(decoder.decode(chunk))
+            view.feed(decoder.decode(chunk), outcome_file.read())
         else:
             selector.unregister(output)
 
@@ -135,6 +135,7 @@ def stop(process: subprocess.Popen[bytes]) -> None:
 
 def rhea(*arguments: str, run: Path | None = None, quiet: bool = False, callbacks: Callbacks | None = None) -> None:
     """Runs a command to its end. `run`: the folder that it trains in. `quiet`: shows only warnings."""
+    __tracebackhide__ = True  # for IPython and pytest
     view = choose_view(run, quiet)
     with contextlib.ExitStack() as stack:
         outcome_file = stack.enter_context(temporary_outcome_file())
@@ -148,14 +149,16 @@ def rhea(*arguments: str, run: Path | None = None, quiet: bool = False, callback
         stack.enter_context(sigusr1_passed_to(process))
         watch(process, selector, view, outcome_file)
         outcome = outcome_file.read()
+    # A user's program that does not end through run_program() has only its status.
+    has_finished = outcome.ending == "finished" or (arguments[0] == "run" and outcome.ending == "unfinished")
+    has_failed = process.returncode != 0 or not has_finished
+    if has_failed and not interrupts and process.returncode != EXIT_UNFINISHED:
+        raise error_of(outcome, process.returncode, view.text(), server.error, run) from server.error
+    view.show_held_errors()
     if interrupts:
         raise KeyboardInterrupt
     if process.returncode == EXIT_UNFINISHED:
         raise SystemExit(EXIT_UNFINISHED)
-    # A user's program that does not end through run_program() has only its status.
-    has_finished = outcome.ending == "finished" or (arguments[0] == "run" and outcome.ending == "unfinished")
-    if process.returncode != 0 or not has_finished:
-        raise error_of(outcome, process.returncode, view.text(), server.error, run) from server.error
 
 
 def run_until_written(arguments: Sequence[str], path: Path) -> None:

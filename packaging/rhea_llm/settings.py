@@ -1,13 +1,28 @@
 """Turns keyword arguments into overrides for the command line. Only the native programs know which keys exist."""
 import json
 import os
-import re
-import shlex
-from collections.abc import Mapping
-from typing import Any
+from collections.abc import Mapping, Sequence
+from typing import Any, TypeAlias
 
-PARAMETERS = {"model.path": "model", "dataset.path": "data", "job.dump_folder": "output", "validation.path": "validation_data"}
-SETTING = r"""(?<![^\s(])(?:"\w+\.\w+=[^"\\]+"|'\w+\.\w+=(?:'\\''|[^'])+'|\w+\.\w+=(?:'[^']*'|\\'|[^\s'"\\])+(?<![.,;:)?]))"""
+from rhea_llm import ConfigError
+
+Section: TypeAlias = Mapping[str, Any]  # the settings of one section of the config
+Columns: TypeAlias = str | Sequence[str]
+Schema: TypeAlias = type | Mapping[str, Any] | str | os.PathLike[str]  # a pydantic class, a JSON schema, or its path
+
+# Arguments of TRL's and transformers' trainers that hold objects. The native programs know their names for plain settings.
+TRAINER_ARGUMENTS = {
+    "train_dataset": "pass the training examples as `data`, the argument after the model",
+    "eval_dataset": "pass the held-out examples as validation_data=",
+    "reward_funcs": "pass the functions to rhea_llm.grpo() as reward=",
+    "teacher_model": "pass its name or path to rhea_llm.distill() as teacher=",
+    "peft_config": "LoRA is the default; change it as in adapter={'rank': 16, 'alpha': 32}",
+    "quantization_config": "quantize the base as in model={'path': NAME, 'quantize': 'q4_0'}",
+    "args": "pass settings by section, as in training={'steps': 100}, optimizer={'lr': 1e-4}",
+    "processing_class": "the model's tokenizer is the default; name another as in tokenizer={'path': FOLDER}",
+    "formatting_func": "name the columns with inputs= and outputs=, or format the records before you pass them",
+    "resume_from_checkpoint": "the same call resumes the run in `output`, as does Run.resume()",
+}
 
 
 def quoted(element: object) -> str:
@@ -33,6 +48,8 @@ def flatten(sections: Mapping[str, Any], **arguments: object) -> dict[str, objec
     """Returns {"section.key": value}. `arguments` are keys that a function has a parameter for, as section__key."""
     pairs: list[tuple[str, object]] = [(name.replace("__", "."), value) for name, value in arguments.items()]
     for name, value in sections.items():
+        if name in TRAINER_ARGUMENTS:
+            raise ConfigError(f"Rhea has no argument {name}: {TRAINER_ARGUMENTS[name]}")
         if isinstance(value, Mapping) and "." not in name:
             pairs += [(f"{name}.{key}", entry) for key, entry in value.items()]
         else:
@@ -50,28 +67,12 @@ def overrides(keys: Mapping[str, object]) -> list[str]:
     for key, value in keys.items():
         if key == "dataset.column_map" and isinstance(value, Mapping):
             value = [f"{field}={column}" for field, column in value.items()]
-        dashes = "--" if key in ("config", "nproc", "restarts") else ""
-        if key != "verbose":
-            arguments.append(f"{dashes}{key}={value_text(value)}")
-        elif value:
-            arguments.append("--verbose")
+        if key == "verbose":
+            arguments += ["--verbose"] if value else []
+        elif key in ("config", "nproc", "restarts"):
+            arguments.append(f"--{key}={value_text(value)}")
+        elif "." in key or isinstance(value, str | os.PathLike | int | float):
+            arguments.append(f"{key}={value_text(value)}")
+        else:  # the program rejects it, and would quote a whole DataFrame
+            arguments.append(f"{key}={type(value).__name__}")
     return arguments
-
-
-def as_keywords(settings: str) -> str:
-    """Turns `dataset.epochs=3 job.dump_folder=a` into `dataset={'epochs': 3}, output='a'`."""
-    keywords: dict[str, Any] = {}
-    for key, text in (word.split("=", 1) for word in shlex.split(settings)):
-        section, name = key.split(".")
-        is_columns = name in ("inputs", "outputs")
-        target = keywords if key in PARAMETERS or is_columns or section == "predict" else keywords.setdefault(section, {})
-        is_literal = re.fullmatch(r"true|false|-?(0|[1-9]\d*)(\.\d+)?(e-?\d+)?", text)
-        target[PARAMETERS.get(key, name)] = json.loads(text) if is_literal else text
-    return ", ".join(f"{name}={value!r}" for name, value in keywords.items())
-
-
-def in_python_terms(message: str) -> str:
-    """Rewrites the settings in an error as arguments. Whole commands, which follow a colon, stay valid for a shell."""
-    pattern = rf"(: rhea \w+ .*)|({SETTING}(?: {SETTING})*)|(?<![\w/])(?:{'|'.join(map(re.escape, PARAMETERS))})\b"
-    message = message.removeprefix("command line: ").replace(".key=value (--help-all", "={'key': value} (docs/config.md")
-    return re.sub(pattern, lambda found: found[1] or as_keywords(found[2] or "") or f"`{PARAMETERS[found[0]]}`", message)
