@@ -9,12 +9,12 @@ import math
 import os
 import tempfile
 import warnings
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import Any, TypeAlias
 
 StrPath: TypeAlias = str | os.PathLike[str]
-# A path, a list of paths, a list of dicts, a pandas or polars DataFrame, or a datasets.Dataset.
+# A path, a list of paths, a list of dicts, a dict of columns, a pandas or polars DataFrame, or a datasets.Dataset.
 Data: TypeAlias = StrPath | Iterable[Any]
 TEXT_TYPES = {"date", "time", "timedelta", "Decimal", "Fraction", "UUID", "PurePath", "Interval", "Period"}  # str() is exact
 
@@ -75,9 +75,29 @@ def as_typed(column: Any) -> Any:
     return column.convert_dtypes() if column.dtype.kind == "f" and column.hasnans else column
 
 
+def is_column(value: object) -> bool:
+    is_list = isinstance(value, Sequence) and not isinstance(value, str | bytes)
+    return is_list or len(getattr(value, "shape", ())) == 1
+
+
+def holds_records(column: Any) -> bool:
+    return len(column) > 0 and all(isinstance(entry, Mapping) for entry in column)
+
+
+def records_of_columns(columns: Mapping[Any, Any]) -> list[dict[Any, Any]]:
+    """Pairs the entries by position. A dict whose lists all hold records may be one of splits, and is rejected."""
+    if not all(map(is_column, columns.values())) or all(map(holds_records, columns.values())):
+        found = f"a {type(columns).__name__} with the keys {list(columns)[:8]}"
+        raise TypeError(f"expected records or columns, got {found}. Of splits, pass one. Put a single record into a list")
+    lengths = {name: len(column) for name, column in columns.items()}
+    if len(set(lengths.values())) > 1:
+        raise ValueError(f"the columns differ in length: {lengths}")
+    return [dict(zip(columns, row, strict=True)) for row in zip(*map(plain, columns.values()), strict=True)]
+
+
 def records_of(data: Any) -> Iterable[Any]:
     if isinstance(data, Mapping):
-        raise TypeError(f"expected records, got a {type(data).__name__} with the keys {list(data)[:8]}. Of splits, pass one")
+        return records_of_columns(data)
     if hasattr(data, "itertuples"):
         frame = data.reset_index() if any(data.index.names) and not set(data.index.names) & set(data.columns) else data
         return list(frame.apply(as_typed).to_dict("records"))

@@ -1,7 +1,8 @@
 """The `rhea` command of the wheel: locates libtorch and Arrow, then replaces this process with the native program.
 
-Every command pays for the imports here, so torch, pathlib and importlib.metadata are not imported.
+Every command pays for the imports here, so torch, pathlib and importlib.metadata are not imported up front.
 """
+import importlib
 import os
 import signal
 import sys
@@ -23,6 +24,14 @@ def read_version(path: str, start: str = "") -> str:
     with open(path, encoding="utf-8") as file:
         line = next((line for line in file if line.startswith(start)), "unknown")
     return line.rpartition("=")[2].strip(" '\"\n").partition("+")[0]
+
+
+def version() -> str:
+    """Returns the release of this package, or of the checkout that it is imported from."""
+    if os.path.isdir(PREFIX):
+        return str(importlib.import_module("importlib.metadata").version("rhea-llm"))
+    with open(os.path.join(os.path.dirname(SITE), "CMakeLists.txt"), encoding="utf-8") as file:
+        return file.read().partition("project(rhea VERSION ")[2].split()[0]
 
 
 def native_environment() -> dict[str, str]:

@@ -1,54 +1,24 @@
 """The folder of a run or an evaluation."""
-import contextlib
-import importlib
+from __future__ import annotations  # so that help() shows the aliases
+
 import os
-import tempfile
 import tomllib
 import warnings
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Any, Self
 
 from rhea_llm import ConfigError, changes, run_files
 from rhea_llm.callbacks import collect_callbacks
-from rhea_llm.data import Data, StrPath, paths_of
+from rhea_llm.data import Data, StrPath
 from rhea_llm.display import report_frame
 from rhea_llm.outcome import OutcomeFile
+from rhea_llm.prediction import RESPONSE_COLUMN, predict_with, predicted_records
 from rhea_llm.process import rhea
+from rhea_llm.reply import Reply
 from rhea_llm.reward import COMMAND, EnvironmentFactory, Rewards, Tools
-from rhea_llm.saved_replies import kept_replies
-from rhea_llm.settings import flatten, overrides
-
-RESPONSE_COLUMN = "rhea_response"
-# A call may be repeated with other values of these, and still finds its saved replies.
-KEYS_BESIDE_REQUESTS = {"predict.batch_size", "predict.timeout_seconds", "predict.column", "predict.verbose", "verbose"}
-
-
-def predict_with(model: StrPath, data: Data, is_table: bool, dataset: Mapping[str, Any] | None, keys: dict[str, Any]) -> Any:
-    pandas = importlib.import_module("pandas") if is_table else None
-    column = None if is_table else keys.setdefault("column", RESPONSE_COLUMN)
-    index = data.index if pandas and isinstance(data, pandas.Series) else None
-    if (isinstance(data, Sequence) and not isinstance(data, str)) or getattr(data, "ndim", 0) == 1:
-        data = [entry if isinstance(entry, Mapping) else {"prompt": entry} for entry in data]  # type: ignore[union-attr]
-        if not data:
-            return pandas.DataFrame() if pandas else []
-    with tempfile.TemporaryDirectory(prefix="rhea-") as scratch:
-        output = Path(scratch, "responses.jsonl")
-        own = {"predict__model": model, "predict__output": output, "dataset__inputs": keys.pop("inputs", None)}
-        paths = paths_of(data, Path(scratch))
-        given = flatten({"predict": keys, "dataset": dataset}, dataset__path=paths, **own)
-        is_hosted = str(model).startswith(("http://", "https://"))
-        asked = sorted(overrides({key: value for key, value in given.items() if key not in KEYS_BESIDE_REQUESTS}))
-        with kept_replies(output, asked) if is_hosted else contextlib.nullcontext():
-            rhea("run", "predict", *overrides(given), quiet=True)
-        records = run_files.read_lines(output)
-    if pandas is None:
-        return [record[str(column)] for record in records]
-    table = pandas.DataFrame(records, index=index, dtype=object).convert_dtypes()  # integers stay so beside a None
-    if isinstance(data, pandas.DataFrame):  # which keeps its index and dtypes
-        added = table.drop(columns=[*map(str, data.columns), *data.index.names], errors="ignore")
-        return pandas.concat([data, added.set_axis(data.index)], axis=1)
-    return table
+from rhea_llm.settings import Columns, Schema, flatten, overrides
+from rhea_llm.tool_schema import tool_schema
 
 
 def describe_summary(summary: Mapping[str, Any]) -> list[str]:
@@ -61,7 +31,19 @@ def describe_summary(summary: Mapping[str, Any]) -> list[str]:
 
 
 class Run(os.PathLike[str]):
-    """Opens a folder that Rhea has written. A Run is accepted wherever a model's path is, and a notebook shows its report."""
+    """The folder of a training run or an evaluation.
+
+    Training returns a Run. It is accepted wherever a model's path is, and a notebook displays it as its report.
+
+    Args:
+        folder: A folder that Rhea has written, from Python or from the command line.
+
+    Attributes:
+        folder: Its absolute path.
+
+    Raises:
+        FileNotFoundError: The folder holds neither a run nor an evaluation.
+    """
 
     def __init__(self, folder: StrPath) -> None:
         self.folder = Path(folder).expanduser().absolute()
@@ -94,7 +76,11 @@ class Run(os.PathLike[str]):
 
     @property
     def errors(self) -> list[dict[str, Any]]:
-        """A dict per wrong response of the tuned or best model, with the columns of its record, ready for pandas.DataFrame()."""
+        """A dict per wrong held-out response of the tuned or best model, ready for pandas.DataFrame().
+
+        Each has the columns of its record, `expected` and `predicted`. Free text counts as wrong unless it equals its
+        reference, and a reward marks no response as wrong.
+        """
         folder = run_files.scores_folder(self.folder)
         if not self.scores:
             raise FileNotFoundError(f"{self.folder} has no scores of its last weights: resume() or evaluate() it")
@@ -115,12 +101,12 @@ class Run(os.PathLike[str]):
 
     @property
     def scores(self) -> dict[str, dict[str, float]]:
-        """{model: {metric: value}}, where a fine-tune's models are "base" and "tuned". Empty if nothing was evaluated."""
+        """The metrics of each model, as in `scores["tuned"]["loss"]` and `scores["base"]["loss"]`. Empty if none was scored."""
         return run_files.read_scores(self.folder)
 
     @property
     def verdict(self) -> str | None:
-        """The comparison of the models, in a sentence. None if nothing was compared."""
+        """The verdict as the run printed it: its headline, and then the reasons. None if nothing was compared."""
         return run_files.read_results(self.folder).get("verdict")
 
     @property
@@ -139,26 +125,105 @@ class Run(os.PathLike[str]):
         path = self.folder / "outcome.jsonl"
         return OutcomeFile(path).read().ending if path.exists() else None
 
-    def predict(self, data: Data, *, dataset: Mapping[str, Any] | None = None, **keys: Any) -> Any:
-        """Returns a response or None per record or prompt; from a table run, a DataFrame. `keys` are those of [predict]."""
-        is_table = "column" not in keys and (self.config["dataset"].get("outputs") or keys.get("confidence") is True)
-        return predict_with(self, data, bool(is_table), dataset, keys)
+    def predict(
+        self,
+        data: Data,
+        *,
+        inputs: Columns | None = None,
+        schema: Schema | None = None,
+        confidence: bool | None = None,
+        max_new_tokens: int | None = None,
+        temperature: float | None = None,
+        dataset: Mapping[str, Any] | None = None,
+        **keys: Any,
+    ) -> Any:
+        """Applies the model to new rows. Each call loads the model, so pass all your rows at once.
 
-    def chat(self, messages: str | Sequence[Mapping[str, Any]], **keys: Any) -> str:
-        """Returns the response to a user message or a conversation. Each call loads the model; predict() batches."""
+        Args:
+            data: A list of prompts, or data in any form that `finetune` takes. A string of several words is one prompt, unless
+                it looks like the name of a file. A string in a list is always a prompt.
+            inputs: The columns that the model reads, if they have other names than in training.
+            schema: A pydantic class, a JSON schema or its path, which constrains the responses.
+            confidence: Whether to add a column with the confidence of each response. By default, a run on a table does.
+            max_new_tokens: The length of the longest response.
+            temperature: The default, 0, decodes greedily. Higher values vary more.
+            dataset: Settings of the section `dataset`, for reading `data`.
+            **keys: Further settings of the section `predict`, such as `system` or `batch_size`.
+
+        Returns:
+            A DataFrame of the rows with new columns, for a run on a table or with `confidence=True`. Otherwise, a list with a
+                response per row, or None where a row has none. A single prompt gets a single response.
+
+        Raises:
+            ConfigError: Rhea has rejected a setting or the data.
+        """
+        keys |= {"inputs": inputs, "schema": schema, "confidence": confidence}
+        keys |= {"max_new_tokens": max_new_tokens, "temperature": temperature}
+        return predict_with(self, data, bool(self.config["dataset"].get("outputs")), dataset, keys)
+
+    def chat(
+        self,
+        messages: str | Sequence[Mapping[str, Any]],
+        *,
+        tools: Sequence[Callable[..., Any] | Mapping[str, Any]] | None = None,
+        schema: Schema | None = None,
+        max_new_tokens: int | None = None,
+        temperature: float | None = None,
+        **keys: Any,
+    ) -> Reply:
+        """Answers one message or conversation. Each call loads the model, so use `predict` for many.
+
+        Args:
+            messages: The user's message, or a conversation as a list of dicts with `role` and `content`.
+            tools: Functions with type hints and docstrings, or their JSON schemas. The default is the run's `dataset.tools`.
+                Rhea offers them to the model, and leaves it to you to run its calls.
+            schema: A pydantic class, a JSON schema or its path, which constrains the response.
+            max_new_tokens: The length of the longest response.
+            temperature: The default, 0, decodes greedily. Higher values vary more.
+            **keys: Further settings of the section `predict`, such as `system`.
+
+        Returns:
+            The response, as a string that also has `tool_calls`, `content` and `message`.
+        """
         if isinstance(messages, Mapping):
             raise TypeError("expected a text or a list of messages. For a row of a table, call predict([row])")
         if isinstance(messages, str):
             messages = [{"role": "user", "content": messages}]
         if not messages or messages[-1].get("role") == "assistant":
             raise ValueError("the conversation must end with a message for the model to answer")
-        (response,) = self.predict([{"messages": list(messages)}], column=RESPONSE_COLUMN, **keys)
-        return response or ""
+        record: dict[str, Any] = {"messages": list(messages)}
+        if tools:
+            record["tools"] = [tool_schema(tool) if callable(tool) else tool for tool in tools]
+        keys |= {"column": RESPONSE_COLUMN, "schema": schema, "max_new_tokens": max_new_tokens, "temperature": temperature}
+        (answered,) = predicted_records(self, [record], keys.pop("dataset", None), keys)
+        return Reply(answered[RESPONSE_COLUMN] or "", has_tools=bool(answered.get("tools")))
 
     def export(self, destination: StrPath, type: str = "", calibration: StrPath = "", eval: bool = True) -> Path:
-        """Writes a GGUF file if the name ends in .gguf, and else a Hugging Face folder, as `rhea export` does."""
+        """Writes the model for other programs, with its adapter merged. An export never overwrites a file.
+
+        Args:
+            destination: A name that ends in .gguf, for llama.cpp and Ollama, or else a Hugging Face folder.
+            type: The type of the weights, such as "Q8_0", "Q4_K_M" or "F32".
+            calibration: A file of examples that guide the quantization.
+            eval: Whether to score a quantized export on the run's held-out examples.
+
+        Returns:
+            The path of the export.
+        """
         options = [f"--{name}={os.fspath(value)}" for name, value in (("type", type), ("calibration", calibration)) if value]
         rhea("export", str(self.folder), os.path.expanduser(destination), *options, *([] if eval else ["--no-eval"]))
+        return Path(destination).expanduser()
+
+    def report(self, destination: StrPath = "report.html") -> Path:
+        """Writes the report, with the verdict, examples, scores and curves, as one HTML file.
+
+        Args:
+            destination: The file. It may replace an earlier report, but no other file.
+
+        Returns:
+            The path of the file.
+        """
+        rhea("report", str(self.folder), f"--output={os.path.expanduser(destination)}", quiet=True)
         return Path(destination).expanduser()
 
     def resume(
@@ -170,7 +235,18 @@ class Run(os.PathLike[str]):
         environment_factory: EnvironmentFactory | None = None,
         **sections: Any,
     ) -> Self:
-        """Continues from the last checkpoint, with other settings if given. Python rewards and tools must be passed again."""
+        """Continues training from the last checkpoint.
+
+        Args:
+            reward: The reward functions of a `grpo` run, which must be passed again.
+            reward_weights: Their weights.
+            tools: The tools of that run.
+            environment_factory: Its environments.
+            **sections: The settings to change, as in `training={"steps": 200}`.
+
+        Returns:
+            This run.
+        """
         given = flatten(sections)
         callbacks = collect_callbacks(given, reward, reward_weights, tools, environment_factory)
         if changes.saved_reward_command(self.folder).startswith(COMMAND) != (callbacks is not None):

@@ -169,6 +169,7 @@ def errors_are_exceptions_with_the_programs_message(folder):
     raises(rhea_llm.RheaError, "nothing.csv", train(folder / "nothing.csv", training={"seq_len": 64}))
     raises(TypeError, "dataset.path is given twice", train(dataset={"path": "other"}))
     raises(TypeError, "pass one", train(datasets.DatasetDict(train=datasets.Dataset.from_list([{"text": "a"}]))))
+    raises(TypeError, "a path or a Run", lambda: rhea_llm.finetune(object(), chats, folder / "run"))
     raises(TypeError, "record 1", train([{"text": "a"}, 7]))
     raises(FileNotFoundError, "not the folder of a run", lambda: rhea_llm.Run(folder))
 

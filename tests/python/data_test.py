@@ -50,3 +50,17 @@ def test_a_wrapped_float32_keeps_its_digits(tmp_path, dtype):
 def test_bytes_are_not_dropped_silently(tmp_path):
     with pytest.warns(UserWarning, match="bytes"):
         paths_of([{"instruction": "Translate", "input": b"Hello", "output": "Hallo"}], tmp_path)
+
+
+def test_a_dict_of_columns_is_a_table(tmp_path):
+    columns = {"q": ("a", "b"), "x": pd.Series([0.7, 2], dtype="float32"), "more": [{"k": 1}, {"k": 2}]}
+    (path,) = paths_of(columns, tmp_path)
+    assert read_lines(tmp_path / path) == [{"q": "a", "x": 0.7, "more": {"k": 1}}, {"q": "b", "x": 2, "more": {"k": 2}}]
+    with pytest.raises(ValueError, match="differ in length"):
+        paths_of(columns | {"q": ["a"]}, tmp_path)
+
+
+@pytest.mark.parametrize("value", ["a.csv", [{"text": "a"}], pd.DataFrame({"text": ["a"]})])
+def test_splits_are_no_columns(tmp_path, value):
+    with pytest.raises(TypeError, match="Of splits, pass one"):
+        paths_of({"train": value, "test": value}, tmp_path)
