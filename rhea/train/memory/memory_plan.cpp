@@ -205,7 +205,8 @@ struct RoutedOutputs {
 RoutedOutputs routed_outputs(const Model& model, const MemoryPlanOptions& options) {
   const auto* decoder = dynamic_cast<const Decoder*>(&model);
   const bool has_kernels = options.compute_dtype == at::kFloat || options.compute_dtype == at::kBFloat16;
-  if (decoder == nullptr || options.is_on_gpu || options.degrees.expert > 1 || !has_kernels) {
+  const bool splits_experts = options.degrees.expert > 1 || options.degrees.tensor > 1;
+  if (decoder == nullptr || options.is_on_gpu || splits_experts || !has_kernels) {
     return {};
   }
   const DecoderArgs& args = decoder->args();
@@ -213,7 +214,7 @@ RoutedOutputs routed_outputs(const Model& model, const MemoryPlanOptions& option
   for (std::int64_t layer = 0; layer < args.layers; ++layer) {
     layers += args.has_experts(args.kind(layer)) ? 1 : 0;
   }
-  const std::int64_t values = args.moe.top_k * args.dim / options.degrees.tensor;
+  const std::int64_t values = args.moe.top_k * args.dim;
   return {.of_layer = values, .of_average_layer = values * layers / std::max<std::int64_t>(1, args.layers)};
 }
 

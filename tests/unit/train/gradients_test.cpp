@@ -125,6 +125,16 @@ TEST(ComputeGradients, KeepTheActivationsThatArePlanned) {
 }
 #endif
 
+// Only the routed operation drops them, and it needs all experts of a layer on its rank.
+TEST(MemoryPlan, CountsTheOutputsOfExpertsThatAreSplit) {
+  const auto model = build_model({.family = "deepseek_v3", .flavor = "debugmodel_tiny", .vocab_size = kVocab, .max_seq_len = 64});
+  const auto activations = [&model](const ModelParallelDegrees& degrees) {
+    return plan_memory(*model, {.seq_len = 64, .degrees = degrees}).activations;
+  };
+  EXPECT_LT(activations({}), activations({.expert = 2}));
+  EXPECT_EQ(activations({.tensor = 2}), activations({.tensor = 2, .expert = 2}));
+}
+
 TEST(ComputeGradients, DoNotDependOnHowTheBatchIsCutIntoRanks) {
   const auto alone = single_rank_group();
   const Microbatch batch = whole_batch();
