@@ -2,6 +2,8 @@
 
 #include "rhea/chat/answer_end.h"
 #include "rhea/chat/known_templates.h"
+#include "rhea/chat/normalize/template_dialect.h"
+#include "rhea/chat/tools_template.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/gguf.h"
@@ -28,6 +30,21 @@ std::string known_names() {
   return names;
 }
 
+// A template that has tools stays as it is, so that a later round can repeat the setting.
+ChatTemplate template_with_tools(const fs::path& tokenizer_path) {
+  std::optional<ChatTemplate> own = find_chat_template(folder_of(tokenizer_path));
+  if (!own) {
+    return with_tools_prologue({"chatml", find_known_template("chatml")->source});
+  }
+  const ChatInput input{.messages = {},
+                        .tools = probe_tools(),
+                        .variables = special_token_variables(*load_tokenizer(tokenizer_path), tokenizer_path)};
+  if (own->tool_use() != nullptr || TemplateDialect(*own, input).renders_tool_calls()) {
+    return std::move(*own);
+  }
+  return with_tools_prologue(*own);
+}
+
 }  // namespace
 
 ChatTemplate find_chat_template(const std::string& asked, const fs::path& tokenizer_path, std::string_view key) {
@@ -41,6 +58,9 @@ ChatTemplate find_chat_template(const std::string& asked, const fs::path& tokeni
   try {
     return load_chat_template(folder_of(tokenizer_path), asked);
   } catch (const InputError& error) {
+    if (asked == kToolsTemplate) {
+      return template_with_tools(tokenizer_path);
+    }
     if (const KnownTemplate* known = find_known_template(asked)) {
       return {asked, known->source};
     }
@@ -53,8 +73,8 @@ ChatTemplate find_chat_template(const std::string& asked, const fs::path& tokeni
     }
     fail_usage(
         "{} = \"{}\": no such file, and the tokenizer has no template of that name ({}). Give the path of a .jinja file, or the "
-        "name of one of the tokenizer's templates or of these: {}",
-        key, asked, error.what(), known_names());
+        "name of one of the tokenizer's templates or of these: {}, {}",
+        key, asked, error.what(), known_names(), kToolsTemplate);
   }
 }
 

@@ -257,9 +257,10 @@ def advice_on_templates(folder):
     write(folder, "thinks.jinja", last_thinks.replace("assistant\n{% endif", f"assistant\n{thought}{{% endif"))
     follow(folder, [chat, "dataset.chat_template=thinks.jinja"], {"only on responses that have it": thought + TRAINED})
     call = {"role": "assistant", "content": "", "tool_calls": [{"function": {"name": "brew", "arguments": {}}}]}
-    write(folder, "tools.jinja", CHATML.replace("{{ m.content }}", "{{ m.content }}{{ m.tool_calls | default('') | tojson }}"))
     calls = write(folder, "b.jsonl", [{"messages": [user("Tea?"), call]}])
-    follow(folder, [calls], {"does not support tools": "brew"}, fill=["tools"])
+    follow(folder, [calls], {"does not support tools": "brew"})
+    unused = write(folder, "c.jsonl", [{"messages": CHAT, "tools": [{"name": "brew"}]}])
+    follow(folder, [unused], {"ignores the tool definitions": "<tools>"})
 
 
 def advice_on_framing(folder):

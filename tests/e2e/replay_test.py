@@ -146,6 +146,8 @@ def test_an_assistant_replays_for_narrow_chats_alone(root, tmp_path):
         write_records(tmp_path / f"{name}.jsonl", records)
         paths = [f"model.path={tmp_path}/assistant", f"dataset.path={tmp_path}/{name}.jsonl", "dataset.system_prompt="]
         assert (REPLAYS in train(root, tmp_path / name, *paths, "adapter.replay=-1").stderr) == (name == "chats")
+    with_tools = [paths[0], f"dataset.path={tmp_path}/chats.jsonl", paths[2], "dataset.chat_template=with_tools"]
+    assert REPLAYS in train(root, tmp_path / "tools", *with_tools, "adapter.replay=-1").stderr
     for name in ("chats", "varied"):
         log = rhea("resume", tmp_path / name, "training.steps=5").stderr
         assert (REPLAYS in log) == (name == "chats") and "the run began with" in log

@@ -40,8 +40,8 @@ def calls_of(reply):
     return calls or message["content"]
 
 
-def check_family(folder, name):
-    run, _ = train(folder, name, [RECORD])
+def check_family(folder, name, *settings):
+    run, _ = train(folder, name, [RECORD], *settings)
     gguf = run.with_suffix(".gguf")
     exported = common.export(run, gguf)
     require(warnings_of(exported, "Ollama"), f"{name}: the export does not say what Ollama lacks")
@@ -69,6 +69,35 @@ def check_family(folder, name):
 def same_calls(folder):
     for name in TEMPLATES + (MORE_TEMPLATES if os.environ.get("RHEA_LONG") else []):
         check_family(pathlib.Path(folder), name)
+
+
+@pytest.mark.parametrize("name", ["gemma3", "phi3_5", "llama3"] if os.environ.get("RHEA_LONG") else ["gemma3"])
+def test_a_template_without_tools_gets_them(tmp_path, name):
+    check_family(tmp_path, name, "dataset.chat_template=with_tools")
+    template = (tmp_path / f"{name}-run/model/chat_template.jinja").read_text()
+    plain = stand_ins.jinja_text(stand_ins.published(name), ASKED)
+    assert stand_ins.jinja_text(template, ASKED, tools=[]) == plain
+
+    results = [{"role": "tool", "content": text} for text in ("Rain", "Snow")]
+    turn = {"role": "assistant", "content": "One moment.", "tool_calls": [CALL, CALL]}
+    call = '<tool_call>\n{"name": "forecast", "arguments": {"city": "Oslo", "days": 3}}\n</tool_call>'
+    as_text = [
+        {"role": "assistant", "content": f"One moment.\n{call}\n{call}"},
+        {"role": "user", "content": "<tool_response>\nRain\n</tool_response>\n<tool_response>\nSnow\n</tool_response>"},
+    ]
+    expected = stand_ins.jinja_text(stand_ins.published(name), [*ASKED, *as_text])
+    assert stand_ins.jinja_text(template, [*ASKED, turn, *results], tools=[]) == expected
+
+    again = tmp_path / "again"
+    settings = [f"model.path={tmp_path}/{name}-run", f"job.dump_folder={again}", "dataset.chat_template=with_tools"]
+    train(tmp_path, name, [RECORD], *settings, steps=1)
+    assert (again / "model/chat_template.jinja").read_text() == template
+
+
+def test_a_template_with_tools_keeps_its_own(tmp_path):
+    run, _ = train(tmp_path, "qwen2_5", [RECORD], "dataset.chat_template=with_tools", steps=1)
+    template = (run / "model/chat_template.jinja").read_text()
+    assert stand_ins.jinja_text(template, ASKED) == stand_ins.jinja_text(stand_ins.published("qwen2_5"), ASKED, tools=TOOLS)
 
 
 def default_tools(folder):

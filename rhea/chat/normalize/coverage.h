@@ -13,8 +13,7 @@
 namespace rhea {
 
 inline constexpr std::string_view kNoToolSupport =
-    "the chat template does not support tools. Use a model whose template does, set dataset.chat_template=FILE.jinja, or remove "
-    "the examples with tool calls";
+    "the chat template does not support tools. To add them to it, set dataset.chat_template=with_tools";
 
 // Throws Error if the template drops a message or a tool call. Adds a warning for what templates omit by design: reasoning, text
 // beside a tool call, tool definitions.

@@ -1,5 +1,6 @@
 #include "rhea/finetune/replay/replay_plan.h"
 
+#include "rhea/chat/tools_template.h"
 #include "rhea/config/spec/resolve.h"
 #include "rhea/config/spec/run_spec.h"
 #include "rhea/core/error.h"
@@ -70,7 +71,7 @@ std::string_view reason_in_data(const FinetunePlan& plan) {
   if (!uses_chat_template(resolve_format(dataset))) {
     return "the data has no chats";
   }
-  if (!dataset.chat_template.empty()) {
+  if (!dataset.chat_template.empty() && dataset.chat_template != kToolsTemplate) {
     return "dataset.chat_template is given";
   }
   return trains_classifier(plan) ? "the responses are labels" : "";

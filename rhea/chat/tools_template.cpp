@@ -1,0 +1,60 @@
+#include "rhea/chat/tools_template.h"
+
+#include "rhea/chat/prompt_settings.h"
+
+namespace rhea {
+namespace {
+
+// It must also run in transformers and in llama.cpp. Consecutive results share a message, because roles may have to alternate.
+constexpr std::string_view kToolsPrologue = R"({%- macro rhea_text_of(content) -%}
+  {%- if content is string -%}{{ content }}
+  {%- elif content -%}{% for part in content %}{{ part.text }}{% endfor %}
+  {%- endif -%}
+{%- endmacro -%}
+{%- set rhea_chat = namespace(messages=[], text='', rest=messages) -%}
+{%- if tools -%}
+  {%- if messages and messages[0].role == 'system' -%}
+    {%- set rhea_chat.text = rhea_text_of(messages[0].content) + '\n\n' -%}
+    {%- set rhea_chat.rest = messages[1:] -%}
+  {%- endif -%}
+  {%- set rhea_chat.text = rhea_chat.text + 'You have these tools:\n<tools>' -%}
+  {%- for tool in tools -%}
+    {%- set rhea_chat.text = rhea_chat.text + '\n' + (tool | tojson) -%}
+  {%- endfor -%}
+  {%- set rhea_chat.text = rhea_chat.text + '\n</tools>\nIf you need one, call it. Otherwise answer directly.' -%}
+  {%- set rhea_chat.messages = [{'role': 'system', 'content': rhea_chat.text}] -%}
+  {%- set rhea_chat.text = '' -%}
+{%- endif -%}
+{%- for message in rhea_chat.rest -%}
+  {%- if message.role == 'tool' -%}
+    {%- set rhea_result = '<tool_response>\n' + rhea_text_of(message.content) + '\n</tool_response>' -%}
+    {%- set rhea_chat.text = rhea_chat.text + ('\n' if rhea_chat.text else '') + rhea_result -%}
+    {%- if loop.last or rhea_chat.rest[loop.index0 + 1].role != 'tool' -%}
+      {%- set rhea_chat.messages = rhea_chat.messages + [{'role': 'user', 'content': rhea_chat.text}] -%}
+      {%- set rhea_chat.text = '' -%}
+    {%- endif -%}
+  {%- elif message.tool_calls -%}
+    {%- set rhea_chat.text = rhea_text_of(message.content) -%}
+    {%- for entry in message.tool_calls -%}
+      {%- set rhea_call = entry.function if entry.function else entry -%}
+      {%- set rhea_arguments = rhea_call.arguments if rhea_call.arguments is string else (rhea_call.arguments | tojson) -%}
+      {%- set rhea_json = '{"name": "' + rhea_call.name + '", "arguments": ' + rhea_arguments + '}' -%}
+      {%- set rhea_chat.text = rhea_chat.text + ('\n' if rhea_chat.text else '') + '<tool_call>\n' + rhea_json + '\n</tool_call>' -%}
+    {%- endfor -%}
+    {%- set rhea_chat.messages = rhea_chat.messages + [{'role': 'assistant', 'content': rhea_chat.text}] -%}
+    {%- set rhea_chat.text = '' -%}
+  {%- else -%}
+    {%- set rhea_chat.messages = rhea_chat.messages + [message] -%}
+  {%- endif -%}
+{%- endfor -%}
+{%- set messages = rhea_chat.messages -%}
+{%- set tools = none %}
+)";
+
+}  // namespace
+
+ChatTemplate with_tools_prologue(const ChatTemplate& own) {
+  return {std::string(kToolsTemplate), std::string(kToolsPrologue) + without_prompt_settings(own.source())};
+}
+
+}  // namespace rhea
