@@ -140,8 +140,8 @@ void DatasetConfig::declare(KeyTable& keys) {
            "else 2, or more for a small dataset",
            at_least(-1));
   keys.add(kOwn, "small_dataset_epochs", &small_dataset_epochs,
-           "with epochs=-1 and without eval.find_length: the passes over a dataset of at most 200 steps, or as many as make 30 "
-           "steps; 0: 2, or 6 if the examples average at most 12 target tokens",
+           "the epochs for a small dataset (at most 200 steps per epoch), if Rhea picks a fixed length. A tiny dataset gets more, "
+           "to reach 30 steps. 0 means two epochs, or six if the responses average at most 12 tokens",
            between(0, 30));
   keys.add(kOwn, "streaming", &streaming,
            "pre-training: fetch and tokenize the files while training, a window at a time, instead of all before the first step");
@@ -381,9 +381,9 @@ void ValidationConfig::declare(KeyTable& keys) {
            "lower validation.share so that about this many examples are held out at most; 0: no limit", at_least(0));
   keys.add(
       InChild::kForTables, "split_by", &split_by,
-      "prompt_hash: a hash of the prompt decides, so the held-out set survives edits of the file; row_hash, a table's default, "
-      "also survives another choice of inputs. The others go by position in the file: prompt_text keeps equal prompts together, "
-      "prompt only those with equal tokens, and position none",
+      "how the held-out examples are chosen. With prompt_hash, they stay the same when you edit the file. With row_hash, a "
+      "table's default, they also do when you change the input columns. The other three choose by position in the file: "
+      "prompt_text keeps prompts with the same text in one split, prompt those with the same tokens, and position ignores them",
       one_of({"prompt_hash", "row_hash", "prompt_text", "prompt", "position"}));
   keys.add("freq", &freq, "steps between validations", at_least(1));
   keys.add("max_overhead", &max_overhead,
