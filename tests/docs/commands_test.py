@@ -11,6 +11,7 @@ What takes long or needs the network is replaced by a stand-in that checks what 
 RHEA). What cannot be run at all is listed in EXCEPTIONS and MEASUREMENTS, with the reason.
 """
 import contextlib
+import gzip
 import json
 import os
 import pathlib
@@ -161,6 +162,16 @@ def write_program(path, text):
     path.chmod(0o755)
 
 
+def wordnet_for(folder):
+    """All of WordNet in the long suite, else a copy of its first megabyte."""
+    whole = subprocess.check_output([ROOT / "tools/wordnet_path.sh"], text=True).strip()
+    if program.LONG:
+        return whole
+    with gzip.open(whole) as text:
+        (folder / "wordnet.txt.gz").write_bytes(gzip.compress(text.read(2**20), compresslevel=1, mtime=0))
+    return folder / "wordnet.txt.gz"
+
+
 def make_clone(folder, cache):
     for name in ("configs", "recipes", "docs", "examples"):
         shutil.copytree(ROOT / name, folder / name)
@@ -170,8 +181,9 @@ def make_clone(folder, cache):
         (folder / name).symlink_to(ROOT / name)
     for name, body in STAND_INS.items():
         write_program(folder / name, "#!/usr/bin/env bash\n" + body.format(root=ROOT) + "\n")
-    for name in ("count_jobs.sh", "cpu_time.py", "dictionary_chats.sh", "larger_number.sh", "toolchain.sh", "wordnet_path.sh"):
+    for name in ("count_jobs.sh", "cpu_time.py", "dictionary_chats.sh", "larger_number.sh", "toolchain.sh"):
         shutil.copy(ROOT / "tools" / name, folder / "tools")
+    write_program(folder / "tools/wordnet_path.sh", f'#!/usr/bin/env bash\necho "{wordnet_for(folder)}"\n')
     added = program.with_fork_server(os.environ).items() - os.environ.items()
     fork_server = shlex.join(f"{name}={value}" for name, value in added)
     write_program(folder / "build/bin/rhea", RHEA.format(scratch=folder, cache=cache, fork_server=fork_server, rhea=BIN / "rhea"))

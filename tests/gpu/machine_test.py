@@ -128,10 +128,12 @@ def readme_commands():
     """Without those that set up and build. Nothing is downloaded, and the runs are shorter."""
     blocks = re.findall(r"```bash\n(.*?)```", (ROOT / "README.md").read_text(), re.DOTALL)
     first_run = "rhea finetune --config finetune/first_run dataset.path=chats.jsonl job.dump_folder=outputs/dictionary"
+    first_run += " model.path=base"
+    blocks = [block.replace("HuggingFaceTB/SmolLM2-135M-Instruct", "base") for block in blocks]
     inline = re.findall(r"`(rhea (?:chat|eval) [^`]+)`", (ROOT / "README.md").read_text())
     commands = [first_run, *(block.strip() for block in blocks if "./run_" not in block), *inline]
     shorter = {
-        "rhea finetune": "model.path=base training.steps=2 eval.max_new_tokens=4 result.answers=0",
+        "rhea finetune": "training.steps=2 eval.max_new_tokens=4 result.answers=0",
         "rhea pretrain": "training.max_seconds=1",
         "rhea eval": "eval.max_new_tokens=4",
         "rhea chat": "chat.max_new_tokens=4",
