@@ -26,9 +26,8 @@ void BaseModelConfig::declare(KeyTable& keys) {
            "quantization-aware training: compute with the merged weights in the blocks that an export of this type writes, so "
            "that the export equals the evaluated model",
            one_of({"none", "q4_0", "q4_k_m", "q5_k_m", "q6_k", "q8_0"}));
-  keys.add(
-      kMustMatch, "add_tokens", &add_tokens,
-      "texts that become tokens of their own, as in '<item>,</item>'; the model gets embeddings for them, which are trained");
+  keys.add(kMustMatch, "add_tokens", &add_tokens,
+           "texts that become tokens of their own, as in `'<item>,</item>'`; the model gets and trains embeddings for them");
   keys.add(kOwn, "image_tokens", &image_tokens,
            "most tokens per picture: more show finer detail and take longer. SmolVLM-256M has steps at 64, 320, 640 and 1088. 0: "
            "as in the fine-tune that this run starts from, or else one tile for SmolVLM and 256 for Qwen3.5",

@@ -139,10 +139,11 @@ void DatasetConfig::declare(KeyTable& keys) {
            "eval.find_length if that is on, "
            "else 2, or more for a small dataset",
            at_least(-1));
-  keys.add(kOwn, "small_dataset_epochs", &small_dataset_epochs,
-           "the epochs for a small dataset (at most 200 steps per epoch), if Rhea picks a fixed length. A tiny dataset gets more, "
-           "to reach 30 steps. 0 means two epochs, or six if the responses average at most 12 tokens",
-           between(0, 30));
+  keys.add(
+      kOwn, "small_dataset_epochs", &small_dataset_epochs,
+      "the epochs for a small dataset (at most 200 steps per epoch), if Rhea picks a fixed length. A tiny dataset gets more, "
+      "to reach 30 steps. 0 means two epochs, or six if the responses average at most 12 tokens",
+      between(0, 30));
   keys.add(kOwn, "streaming", &streaming,
            "pre-training: fetch and tokenize the files while training, a window at a time, instead of all before the first step");
   keys.add(kOwn, "streaming_window_mb", &streaming_window_mb,
