@@ -46,6 +46,10 @@ def test_lost_answers_are_a_warning(root, tmp_path, settings):
         results = read_json(tmp_path / "eval/results.json")
         assert {lost["prompt"]: lost["base"] for lost in results["general_questions"]["lost"]} == KNOWN
         assert results["verdict"].startswith("Worse than its base")
+        card = (tmp_path / "model/README.md").read_text()
+        assert "and its base 8. It forgot 8 of its base's answers." in card and "zzz" not in card
+        low, high = results["models"][0]["metrics"]["exact_match"]["interval"]
+        assert f"| exact_match | 0.0 % [{100 * low:.1f}, {100 * high:.1f}] |" in card and high > 0
 
 
 @pytest.mark.parametrize(("kind", "remedy"), [("lora", "adapter.replay="), ("none", "optimizer.lr=")])

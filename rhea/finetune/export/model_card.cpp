@@ -172,10 +172,33 @@ std::string score_cell(const JsonView& metric) {
     return "n/a";
   }
   const bool is_fraction = metric.boolean("is_fraction", false) || metric.boolean("in_percent", false);
-  const auto number = [&](const char* name) {
-    return is_fraction ? fmt::format("{:.1f}", 100 * metric[name].number()) : fmt::format("{:.4g}", metric[name].number());
+  const auto number = [is_fraction](const JsonView& value) {
+    return is_fraction ? fmt::format("{:.1f}", 100 * value.number()) : fmt::format("{:.4g}", value.number());
   };
-  return number("value") + (metric.has("stderr") ? " ± " + number("stderr") : "") + (is_fraction ? " %" : "");
+  const std::string_view unit = is_fraction ? " %" : "";
+  if (metric.has("interval")) {
+    const std::vector<JsonView> ends = metric["interval"].items();
+    return fmt::format("{}{} [{}, {}]", number(metric["value"]), unit, number(ends.at(0)), number(ends.at(1)));
+  }
+  const std::string error = metric.has("stderr") ? " ± " + number(metric["stderr"]) : "";
+  return fmt::format("{}{}{}", number(metric["value"]), error, unit);
+}
+
+// A card is published, so it gives counts only: the saved findings may quote responses and name files.
+std::string verdict_paragraph(const JsonView& results) {
+  if (!results.has("summary")) {
+    return {};
+  }
+  std::string text = fmt::format("Verdict: {}.", results["summary"]["headline"].string());
+  if (results.has("general_questions")) {
+    const JsonView general = results["general_questions"];
+    text += fmt::format(" It answers {} of {} general questions, and its base {}.", general["tuned"].number(),
+                        general["questions"].number(), general["base"].number());
+    if (const std::size_t lost = general["lost"].items().size(); lost > 0) {
+      text += fmt::format(" It forgot {} of its base's answers.", lost);
+    }
+  }
+  return text + "\n\n";
 }
 
 std::string scores_section(const std::filesystem::path& run, const ResultRecord& record) {
@@ -188,11 +211,9 @@ std::string scores_section(const std::filesystem::path& run, const ResultRecord&
     return {};
   }
   const std::vector<JsonView> models = results["models"].items();
-  const std::string verdict =
-      results.has("summary") ? fmt::format("Verdict: {}.\n\n", results["summary"]["headline"].string()) : "";
-  std::string text = fmt::format(
-      "\n## Scores\n\n{}On {} held-out examples, with standard errors.\n\n| metric | base | fine-tuned |\n|---|---|---|\n",
-      verdict, results["examples"].number());
+  std::string text = fmt::format("\n## Scores\n\n{}On {} held-out examples. [ ] is a 95% interval, and ± one standard error.\n\n",
+                                 verdict_paragraph(results), results["examples"].number());
+  text += "| metric | base | fine-tuned |\n|---|---|---|\n";
   for (const auto& [name, tuned] : models.back()["metrics"].fields()) {
     const auto base = models.front()["metrics"].find(name);
     text += fmt::format("| {} | {} | {} |\n", name, base ? score_cell(*base) : "n/a", score_cell(tuned));
