@@ -104,7 +104,7 @@ std::string between_runs(std::span<const Run> runs) {
 
 std::string majority_html(const Evaluation& evaluation) {
   constexpr std::size_t kLongestLabel = 120;
-  if (!evaluation.majority) {
+  if (!evaluation.majority || evaluation.majority->count < 2) {  // labels that all differ have no majority
     return "";
   }
   const Majority& majority = *evaluation.majority;

@@ -98,6 +98,13 @@ def labels_get_intervals_macro_f1_and_a_baseline(folder, page):
     require(f"macro_f1 {100 * constant:.1f}%" in page.locator(".majority").text_content(), "the report has no baseline")
 
 
+def test_labels_that_all_differ_have_no_commonest_one(tmp_path):
+    _, _, table = evaluate(tmp_path, [("e", "Bern"), ("b", "1/2"), ("a", "Chur")], "eval.kind=labels")
+    require("always the same answer" in table and "commonest answer" not in table, table)
+    rhea("report", "out", cwd=tmp_path)
+    require("Majority baseline" not in pathlib.Path(tmp_path, "report.html").read_text(), "the report finds a majority")
+
+
 def the_report_shows_what_the_terminal_does(folder, page):
     rhea("report", parrot(), cwd=folder)
     page.goto(pathlib.Path(folder, "report.html").as_uri())

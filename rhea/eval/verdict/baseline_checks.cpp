@@ -36,6 +36,9 @@ class BaselineChecker {
     } else if (written != nullptr) {
       add_all_of_responses(*written, /*claims_gain=*/has_gain && written == &main);
     }
+    for (BaselineCheck& check : checks_) {
+      check.has_commonest_answer = check.kind != BaselineKind::kMajority || majority_baseline(model_->outcomes).count > 1;
+    }
     return std::move(checks_);
   }
 
@@ -153,6 +156,9 @@ std::string_view BaselineCheck::name() const {
   constexpr std::array kNames = {"always the commonest answer", "always the median",    "guessing",
                                  "copying the nearest example", "repeating the prompt", "its responses, shuffled",
                                  "its responses, shuffled"};
+  if (!has_commonest_answer) {
+    return "always the same answer";
+  }
   return kNames.at(static_cast<std::size_t>(kind));
 }
 

@@ -16,6 +16,7 @@ struct BaselineCheck {
   // A model must clearly beat a baseline that ignores the input. Copying the nearest example solves some tasks, so a model
   // must only not be clearly worse than that.
   bool is_passed = false;
+  bool has_commonest_answer = true;  // else the references all differ
 
   [[nodiscard]] std::string_view name() const;
   // Returns by how much the model is ahead.
