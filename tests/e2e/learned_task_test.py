@@ -74,7 +74,7 @@ def test_a_learned_task_is_no_file_of_facts():
 def test_validate_plans_the_length_without_a_search():
     write_facts()
     planned = re.search(r"^steps +(\d+)$", rhea("validate", *SETTINGS).stdout, re.M)
-    assert "cannot find its length" in train("run") and logged_step("run") == int(planned[1])
+    assert "chooses the length without a search" in train("run") and logged_step("run") == int(planned[1])
 
 
 @pytest.mark.parametrize("selection", [[], ["eval.freq=1000", "eval.patience=50"]], ids=["plain", "patience"])

@@ -73,7 +73,7 @@ std::optional<std::int64_t> steps_without_search(const FinetuneConfig& config, c
 void LengthFinder::fall_back_on_fixed_length(const std::string& reason) {
   const DataLoader& loader = parts_.state.loader;
   const std::int64_t epochs = epochs_without_search(*training_, loader);
-  log_info("{}, so the run cannot find its length: training on the data {} times (dataset.epochs)", reason, epochs);
+  log_info("{}, so Rhea chooses the length without a search: training on the data {} times (dataset.epochs)", reason, epochs);
   Progress& progress = parts_.state.progress;
   if (progress.found_last_step == 0 && epochs < loader.options().epochs) {
     progress.found_last_step = last_step_without_search(*training_, loader, progress.step);
