@@ -79,6 +79,21 @@ def chat_page(folder):
         server.wait_for_load(requests=0, sequences=0, timeout=10)
 
 
+def test_a_phone_keeps_its_screen_for_the_conversation(tmp_path):
+    folder = tiny_base.prepare(tmp_path)
+    tiny_base.finetune(folder, "dataset.system_prompt=" + "You help the customers of a bike shop. " * 2)
+    with serve(folder / "run", "serve.names=tuned") as server, open_page(server.url, width=390, height=760) as page:
+        expect(page.locator("#defaults")).to_be_visible()
+        screenshot(page, "phone")
+        assert page.locator("#turns").bounding_box()["y"] < 760 / 4
+        page.click("#settings")
+        page.fill("#max-tokens", "3")
+        expect(send(page, "Hello").locator(".note")).to_contain_text([re.compile(r"\b[0-3] tokens? in")] * 2)
+        screenshot(page, "phone_settings")
+        page.click("#settings")
+        expect(page.locator("#system")).to_be_hidden()
+
+
 def markdown_and_history(folder):
     folder = tiny_base.prepare(folder)
     tools = json.dumps([{"type": "function", "function": {"name": "now"}}])

@@ -213,4 +213,7 @@ element("send").before(Object.assign(pictureInput(), {id: "pictures", ariaLabel:
 element("stop").addEventListener("click", () => running?.abort());
 element("regenerate").addEventListener("click", answerLastTurn);
 element("reset").addEventListener("click", reset);
+element("settings").addEventListener("click", ({target}) => {
+  target.setAttribute("aria-expanded", target.getAttribute("aria-expanded") !== "true");
+});
 connect();
