@@ -61,8 +61,10 @@ def run_trl(model: str, data: Path, folder: Path, batch_size: int, precision: st
     return run
 
 
-def run_rhea(model: str, data: Path, folder: Path, precision: str, steps_only: bool) -> tuple[Measurement, list[float]]:
-    """Also returns the MFU of each logged step."""
+def run_rhea(
+    model: str, data: Path, folder: Path, precision: str, steps_only: bool, replays: bool = False
+) -> tuple[Measurement, list[float]]:
+    """Also returns the MFU of each logged step. TRL replays nothing, so Rhea does that only if asked."""
     run = measure(
         [
             RHEA,
@@ -73,12 +75,14 @@ def run_rhea(model: str, data: Path, folder: Path, precision: str, steps_only: b
             f"job.dump_folder={folder}/run",
             f"training.mixed_precision_param={precision}",
             "dataset.epochs=1",
-            "adapter.replay=0",  # TRL replays nothing either
+            *([] if replays else ["adapter.replay=0"]),
             "validation.enable=false",
             "metrics.log_freq=1",
             *(["result.answers=0"] if steps_only else []),
         ]
     )
+    if replays and "Replay is on" not in run.output:
+        raise RuntimeError(f"the run did not replay by default:\n{run.output}")
     if steps_only:
         run.seconds = seconds_of_steps(folder / "run")
     return run, [float(mfu) for mfu in re.findall(r"mfu: ([\d.]+)%", run.output)]

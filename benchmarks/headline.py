@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Measures the README's table on SmolLM2-135M. Each baseline runs at several settings, and its fastest counts.
+"""Measures the README's table on SmolLM2-135M and a Granite mixture. Each baseline runs at several settings, and its fastest counts.
 
 It needs the run of the first tutorial, and 20 GiB for PEFT's long sequence.
 """
@@ -9,7 +9,9 @@ import json
 import re
 import sys
 import tempfile
+from collections.abc import Callable
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 
 import extraction
@@ -22,6 +24,7 @@ CPU_INFO = Path("/proc/cpuinfo").read_text()
 # PyTorch emulates bf16 many times more slowly than it computes fp32.
 BASELINE_DTYPES = ["float32", "bfloat16"] if "bf16" in CPU_INFO else ["float32"]
 PRECISIONS = ["auto", "int8"] if "avx2" in CPU_INFO else ["auto"]
+MIXTURE = "ibm-granite/granite-3.1-1b-a400m-instruct"
 CHATS_PER_STEP = 12  # about as many as Rhea packs
 
 
@@ -38,12 +41,12 @@ def write_chats(inputs: works.Inputs) -> Path:
     return path
 
 
-def chats_in_rhea(inputs: works.Inputs) -> Measurement:
-    return extraction.run_rhea(MODEL, write_chats(inputs), inputs.folder, inputs.precision, steps_only=True)[0]
+def chats_in_rhea(inputs: works.Inputs, model: str = MODEL, replays: bool = False) -> Measurement:
+    return extraction.run_rhea(model, write_chats(inputs), inputs.folder, inputs.precision, steps_only=True, replays=replays)[0]
 
 
-def chats_in_trl(inputs: works.Inputs, dtype: str) -> dict[str, Measurement]:
-    return {f"TRL, {dtype}": extraction.run_trl(MODEL, write_chats(inputs), inputs.folder, CHATS_PER_STEP, dtype)}
+def chats_in_trl(inputs: works.Inputs, dtype: str, model: str = MODEL) -> dict[str, Measurement]:
+    return {f"TRL, {dtype}": extraction.run_trl(model, write_chats(inputs), inputs.folder, CHATS_PER_STEP, dtype)}
 
 
 def document_in_peft(_inputs: works.Inputs, dtype: str) -> dict[str, Measurement]:
@@ -64,8 +67,12 @@ def predict_in_transformers(inputs: works.Inputs, dtype: str) -> dict[str, Measu
     }
 
 
-WORKS = {
+RunRhea = Callable[[works.Inputs], Measurement]
+RunBaselines = Callable[[works.Inputs, str], dict[str, Measurement]]
+WORKS: dict[str, tuple[RunRhea, RunBaselines]] = {
     "chats": (chats_in_rhea, chats_in_trl),
+    "replay": (partial(chats_in_rhea, replays=True), chats_in_trl),
+    "mixture": (partial(chats_in_rhea, model=MIXTURE), partial(chats_in_trl, model=MIXTURE)),
     "document": (works.lora_step, document_in_peft),
     "predict": (works.predict, predict_in_transformers),
 }
