@@ -122,6 +122,7 @@ exec env {fork_server} "{rhea}" "$@"
 STAND_INS = {
     "tools/setup.sh": 'bash -n "{root}/tools/setup.sh"',
     "tools/check_sanitized.sh": 'bash -n "{root}/tools/check_sanitized.sh"',
+    "tools/site.sh": 'bash -n "{root}/tools/site.sh"',  # site_test.py runs it
     "tools/lint.sh": 'bash -n "{root}/tools/lint.sh"',
     "tools/build.sh": 'bash -n "{root}/tools/build.sh" && grep -q "\\"name\\": \\"$1\\"" "{root}/CMakePresets.json"',
     "examples/fault_tolerance.sh": 'bash -n "{root}/examples/fault_tolerance.sh"',  # e2e/examples_test.py runs both

@@ -3,8 +3,8 @@
 from collections.abc import Callable, Iterator
 from typing import NamedTuple
 
-BLUE, ORANGE, PALE, INK = "#2f6fdd", "#e08a1e", "#e4e7ec", "#1d2330"
-ARROW = f'<marker id="tip" refX="7" refY="4" markerWidth="8" markerHeight="8" orient="auto"><path d="M0 0 8 4 0 8z" fill="{INK}"/>'
+BLUE, ORANGE, GRAY, PALE, INK = "#2f6fdd", "#e08a1e", "#8a93a3", "#e4e7ec", "#1d2330"
+ARROW = '<marker id="tip" refX="7" refY="4" markerWidth="8" markerHeight="8" orient="auto"><path d="M0 0 8 4 0 8z"/></marker>'
 
 
 def svg(width: int, height: int, shapes: list[str]) -> str:
@@ -88,9 +88,9 @@ def layouts() -> str:
     return svg(490, 608, shapes)
 
 
-def box(x: int, y: int, width: int, name: str, detail: str, color: str = PALE) -> str:
+def box(x: int, y: int, width: int, name: str, detail: str, color: str = GRAY) -> str:
     """`x` is the center and `y` the top."""
-    frame = rect(x - width / 2, y, width, 52, color, f' fill-opacity="0.2" stroke="{"#8a93a3" if color == PALE else color}" rx="6"')
+    frame = rect(x - width / 2, y, width, 52, color, f' fill-opacity="0.15" stroke="{color}" rx="6"')
     return "\n".join([frame, title(x, y + 22, name), text(x, y + 41, detail)])
 
 
@@ -99,7 +99,7 @@ def arrow(path: str) -> str:
 
 
 def concepts() -> str:
-    shapes = [ARROW + "</marker>"]
+    shapes = [ARROW]
     shapes += [box(105, 12, 140, "base", "a trained model"), box(255, 12, 140, "config", "keys and values")]
     shapes += [box(405, 12, 140, "your data", "examples"), arrow("M105 64V110"), arrow("M255 64V110")]
     shapes += [box(190, 110, 310, "recipe", "trains, on one or more ranks", BLUE)]

@@ -2,7 +2,7 @@
 
     .venv/bin/python tools/pictures/make.py [PICTURE...]
 
-The runs take about ten minutes. They stay in the folder of --runs for the next call, so delete it after Rhea's output has changed.
+The runs take about ten minutes. They stay in the folder of --runs, so delete that after Rhea's output has changed.
 The flow recipe needs Debian's dataset-fashion-mnist.
 """
 
