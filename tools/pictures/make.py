@@ -49,7 +49,7 @@ def report_picture(runs: Path) -> bytes:
     subprocess.run([RHEA, "report", "outputs/dictionary"], cwd=runs, check=True)
     with sync_playwright() as playwright:
         browser = playwright.chromium.launch(executable_path=shutil.which("chromium"))
-        page = browser.new_page(viewport={"width": 860, "height": 860}, device_scale_factor=1.5)
+        page = browser.new_page(viewport={"width": 860, "height": 776}, device_scale_factor=1.5)
         page.goto((runs / "report.html").as_uri())
         return small_png(Image.open(io.BytesIO(page.screenshot())).convert("RGB"))
 
