@@ -38,6 +38,7 @@ int data(Arguments& arguments) {
     fail_usage("rhea data inspect needs a configuration, or model.path and dataset.path\n{}", usage_line(kDataUsage));
   }
   name_training_operands(arguments);
+  reject_bare_hub_datasets(arguments);
   with_training_config({"inspect", "show a dataset as the model will see it"}, arguments,
                        [](const TrainConfig& config, const KeyTable&) { check_dataset(config.dataset); });
   arguments.insert(arguments.begin(), {rows, tokens});

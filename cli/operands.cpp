@@ -7,6 +7,7 @@
 #include "rhea/core/model_address.h"
 #include "rhea/data/files/data_formats.h"
 #include "rhea/hub/hub.h"
+#include "rhea/hub/hub_name.h"
 
 #include <fmt/ranges.h>
 
@@ -82,6 +83,22 @@ bool sets_key(const Arguments& arguments, std::string_view key) {
     argument.remove_prefix(argument.starts_with("--") ? 2 : 0);
     return argument.substr(0, argument.find_first_of(" =")) == key;
   });
+}
+
+bool lacks_hub_prefix(const std::string& path) {
+  std::error_code ignored;
+  const std::size_t slash = path.find('/');
+  return slash != std::string::npos && slash == path.rfind('/') && parse_model_name(path) && !has_data_format(path) &&
+         !std::filesystem::exists(path.substr(0, slash), ignored);
+}
+
+void reject_bare_hub_datasets(const Arguments& arguments) {
+  for (const std::string& argument : arguments) {
+    const std::string path = argument.substr(argument.find('=') + 1);
+    if ((sets_key({argument}, "dataset.path") || sets_key({argument}, "validation.path")) && lacks_hub_prefix(path)) {
+      fail_usage("{0}: no such file or folder{1}. A dataset on the hub is written {2}{0}", path, looked_for(path), kHubDatasets);
+    }
+  }
 }
 
 std::string list_setting(std::string_view key, const Arguments& items) {

@@ -16,6 +16,12 @@ bool is_operand(const std::string& word, const KeyTable& keys);
 // Whether the arguments give this key a value.
 bool sets_key(const Arguments& arguments, std::string_view key);
 
+constexpr std::string_view kHubDatasets = "hf://datasets/";
+// Whether a dataset's path is ORG/NAME, and nothing on this machine.
+bool lacks_hub_prefix(const std::string& path);
+// Throws UsageError if a setting gives such a path. The recipe would notice only after it has fetched the model.
+void reject_bare_hub_datasets(const Arguments& arguments);
+
 // Returns KEY=LIST.
 std::string list_setting(std::string_view key, const Arguments& items);
 // The same for dataset.path, in the shortest form.

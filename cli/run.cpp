@@ -78,7 +78,7 @@ int shown_rank() {
 
 std::filesystem::path program_of(const std::string& recipe) {
   if (names_config(recipe)) {
-    fail_usage("{} is a configuration, not a recipe; did you mean \"rhea pretrain --config {}\"?", recipe, recipe);
+    fail_usage("{} is a configuration, not a recipe", recipe);
   }
   if (is_recipe_file(recipe)) {
     return program_of_file(recipe);
@@ -239,6 +239,7 @@ int run(Arguments& arguments) {
     }
     name_model_and_data(recipe, arguments);
     check_settings(*builtin, arguments);
+    reject_bare_hub_datasets(arguments);
   }
   const std::filesystem::path program = builtin != nullptr ? sibling_program(recipe) : program_of(recipe);
   // OpenMP's default is to spin for milliseconds, which takes the cores from other busy processes. In training, threads spin

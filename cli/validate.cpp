@@ -52,6 +52,7 @@ int validate(Arguments& arguments) {
     fail_usage("--nproc {}: a machine cannot have more ranks than there are, {}", ranks_here, ranks);
   }
   name_training_operands(arguments);
+  reject_bare_hub_datasets(arguments);
   Arguments named = arguments;
   for (const std::string& name : take_values(named, "--config")) {
     if (recipe_of_config(find_config(name)) == "eval") {

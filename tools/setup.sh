@@ -39,7 +39,7 @@ case $option in
       exit 2
     fi
     ;;
-  --tests) packages+=(chromium iproute2 libreoffice-calc-nogui nftables procps strace zstd) ;;
+  --tests) packages+=(chromium iproute2 libreoffice-calc-nogui nftables procps strace zsh zstd) ;;
   --system) packages+=("${@:2}") ;;
   *)
     echo "usage: tools/setup.sh [--cuda | --core-tests | --gpu-tests | --tests | --site | --system [PACKAGE...]]" >&2

@@ -169,10 +169,11 @@ std::vector<std::string> KeyTable::keys_named(std::string_view name) const {
       names.push_back(key.full_name());
     }
   }
-  const ForeignNames* foreign = find_foreign_name(name);
   const auto is_of_scoring = [](const std::string& key) { return key.starts_with("eval."); };
-  if (foreign != nullptr && has_key(foreign->key()) && std::ranges::all_of(names, is_of_scoring)) {
-    names = {std::string(foreign->key())};
+  for (const ForeignNames* foreign : find_foreign_names(name)) {
+    if (has_key(foreign->key()) && std::ranges::all_of(names, is_of_scoring)) {
+      return {std::string(foreign->key())};
+    }
   }
   return names;
 }

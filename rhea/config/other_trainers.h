@@ -1,10 +1,11 @@
 // The names that other trainers give to our keys, so that people who come from one are told the key.
 //
-// They are those of transformers' TrainingArguments, torchtune, torchtitan, nanoGPT and llm.c.
+// They are those of transformers' TrainingArguments, TRL, torchtune, torchtitan, axolotl, mlx-lm, llama.cpp, nanoGPT and llm.c.
 #pragma once
 
 #include <span>
 #include <string_view>
+#include <vector>
 
 namespace rhea {
 
@@ -20,5 +21,7 @@ std::span<const ForeignNames> foreign_names();
 
 // The entry with that name, however it is written (learning-rate, Learning_Rate); null if there is none.
 const ForeignNames* find_foreign_name(std::string_view name);
+// All such entries, the likeliest first: "model" is model.path in fine-tuning, and model.flavor in pre-training.
+std::vector<const ForeignNames*> find_foreign_names(std::string_view name);
 
 }  // namespace rhea

@@ -1,5 +1,6 @@
 #include "rhea/config/parse.h"
 
+#include "rhea/config/argument_words.h"
 #include "rhea/config/file_readers.h"
 #include "rhea/config/help/help.h"
 #include "rhea/config/other_trainers.h"
@@ -50,31 +51,6 @@ Override split(std::string_view argument) {
   return {name, value};
 }
 
-// Neither an option nor a setting: it may be the value of the argument before it.
-bool is_plain_word(std::string_view argument) {
-  return !argument.starts_with("--") && argument.find('=') == std::string_view::npos;
-}
-
-// Joins the three arguments that the shell makes of "training.steps = 5", wherever they have no other meaning.
-std::vector<std::string> join_at_equals(std::span<const std::string> arguments) {
-  std::vector<std::string> joined;
-  for (std::size_t i = 0; i < arguments.size(); ++i) {
-    std::string argument = arguments[i];
-    const bool is_name = argument.find('=') == std::string::npos, is_option = argument.starts_with("--");
-    const std::string_view next = i + 1 < arguments.size() ? std::string_view(arguments[i + 1]) : std::string_view();
-    if (is_name && next == "=" && i + 2 < arguments.size() && is_plain_word(arguments[i + 2])) {
-      argument += "=" + arguments[i + 2];  // NAME = VALUE
-      i += 2;
-    } else if ((is_name && !is_option && next.size() > 1 && next.starts_with('=')) ||                              // NAME =VALUE
-               (!is_name && argument.find('=') == argument.size() - 1 && !next.empty() && is_plain_word(next))) {  // NAME= VALUE
-      argument += next;
-      ++i;
-    }
-    joined.push_back(std::move(argument));
-  }
-  return joined;
-}
-
 bool is_file_name(std::string_view name) {
   return name.ends_with(".toml") || name.ends_with(".yaml") || name.ends_with(".yml");
 }
@@ -84,10 +60,10 @@ std::vector<std::string> settings_meant(const KeyTable& keys, const Override& gi
   const std::string value =
       given.value && given.value->find(' ') == std::string_view::npos ? fmt::format("={}", *given.value) : "";
   std::vector<std::string> settings = keys.keys_named(given.name);
-  const ForeignNames* foreign = find_foreign_name(given.name);
-  const bool is_foreign = foreign != nullptr && settings == std::vector<std::string>{std::string(foreign->key())};
-  if (is_foreign && !foreign->setting.ends_with('=')) {
-    return {std::string(foreign->setting)};
+  for (const ForeignNames* foreign : find_foreign_names(given.name)) {
+    if (settings == std::vector<std::string>{std::string(foreign->key())} && !foreign->setting.ends_with('=')) {
+      return {std::string(foreign->setting)};
+    }
   }
   for (std::string& setting : settings) {
     setting += value;
@@ -119,7 +95,8 @@ bool has_section(std::string_view name) {
 
 // `next` is the argument after it, if that may be its value.
 Key& key_of(KeyTable& keys, Override given, std::string_view argument, std::optional<std::string_view> next) {
-  if (!has_section(given.name)) {
+  const bool is_file = is_plain_word(argument) && !keys.has_section(given.name.substr(0, given.name.find('.')));  // table.csv
+  if (!has_section(given.name) || is_file) {
     given.value = given.value ? given.value : next;
     fail_usage("{}: {} is not a setting{}", kOrigin, quote_toml(argument.substr(0, 80)), advice(keys, given));
   }

@@ -49,6 +49,7 @@ TEST(Refusal, OnTheCommandLine) {
       {{"data.path=x"}, "there is no section \"data\"; did you mean \"dataset\"?"},
       {{"--confg", "x.toml"}, "\"--confg\" is not a setting; did you mean \"--config\"?"},
       {{"run.toml"}, "\"run.toml\" is not a setting; did you mean \"--config run.toml\"?"},
+      {{"table.csv"}, "\"table.csv\" is not a setting; write section.key=value (--help-all lists the keys)"},
       {{"elephant"}, "\"elephant\" is not a setting; write section.key=value (--help-all lists the keys)"},
       {{"/"}, "\"/\" is not a setting; did you mean \"dataset.path=/\"?"},
       {{".steps=5"}, "\".steps=5\" is not a setting; write section.key=value (--help-all lists the keys)"},
@@ -238,17 +239,18 @@ TEST(Refusal, OfNamesThatResembleAKey) {
 
 TEST(Refusal, KnowsTheNamesOfOtherTrainers) {
   PretrainConfig pretrain;
-  FinetuneConfig finetune;
   GenerateConfig generate;
   DpoConfig dpo;
   GrpoConfig grpo;
+  ChatConfig chat;
+  SftConfig sft;
   for (const ForeignNames& foreign : foreign_names()) {
     KeyTable table = key_table_of(pretrain);
     if (!table.has_key(foreign.key())) {
-      table = key_table_of(generate);
+      table = foreign.key().starts_with("chat.") ? key_table_of(chat) : key_table_of(generate);
     }
     if (!table.has_key(foreign.key())) {
-      table = key_table_of(finetune);
+      table = key_table_of(sft);
     }
     if (!table.has_key(foreign.key())) {
       table = foreign.key().starts_with("dpo.") ? key_table_of(dpo) : key_table_of(grpo);
