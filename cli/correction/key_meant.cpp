@@ -136,6 +136,9 @@ std::string setting_meant(const KeyTable& keys, const std::string& name) {
     return setting_with_section(keys, plain.substr(0, dot), plain.substr(dot + 1));
   }
   for (const Key& key : keys.keys()) {
+    if (plain == "no_" + key.name && std::holds_alternative<bool*>(key.field)) {
+      return key.full_name() + "=false";
+    }
     if (plain == key.section + "_" + key.name) {
       return key.full_name() + "=";
     }

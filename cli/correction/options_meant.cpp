@@ -82,7 +82,10 @@ bool read_options(Guess& guess) {
       if (!guess.operands.empty()) {
         take_value(guess, typed);
       }
-      leave_out(guess, typed);
+      guess.is_repaired = true;
+      if (!is_among(typed.name, "format gguf") || !asks_for_gguf) {  // the destination's name will say that
+        leave_out(guess, typed);
+      }
     }
   }
   if (!guess.adapter.empty()) {

@@ -26,6 +26,8 @@ constexpr auto kNames = std::to_array<ForeignNames>({
     {"checkpoint.interval=", "save_every save_interval save_steps"},
     {"checkpoint.keep_latest_k=", "save_total_limit"},
     {"dataset.epochs=", "max_epochs n_epochs num_epochs num_train_epochs"},
+    {"dataset.inputs=", "input_column input_columns"},
+    {"dataset.outputs=", "label label_column output_column output_columns target target_column"},
     {"dataset.path=",
      "data data_dir data_files data_path dataset dataset_name dataset_path datasets file input input_file train_data train_file"},
     {"dataset.split=", "dataset_train_split"},
@@ -74,7 +76,7 @@ constexpr auto kNames = std::to_array<ForeignNames>({
     {"training.steps=", "iterations iters max_iters max_steps num_steps train_steps"},
     {"validation.freq=", "eval_interval eval_steps steps_per_eval"},
     {"validation.local_batch_size=", "eval_batch_size per_device_eval_batch_size"},
-    {"validation.path=", "eval_data eval_dataset val_data validation_data validation_file"},
+    {"validation.path=", "eval_data eval_dataset val val_data valid validation_data validation_file"},
     {"validation.share", "val_set_size val_size"},
     {"validation.steps=", "eval_iters"},
 });

@@ -19,9 +19,9 @@ LINES = {
 }
 
 
-def read_until(terminal, end):
+def wait_for_prompt(terminal):
     text = b""
-    while end not in text.rpartition(b"\n")[2] or b"\n" not in text:  # zsh also redraws the line before
+    while b"prompt42" not in text.rpartition(b"\n")[2] or b"\n" not in text:  # zsh also redraws the line before
         assert select.select([terminal], [], [], 60)[0], text
         text += os.read(terminal, 4096)
 
@@ -40,7 +40,7 @@ def test_tab_completes(shell, tmp_path):
         try:
             os.write(terminal, f'PS1=prompt$((6 * 7)); eval "$(rhea completion {shell[0]})"\n'.encode())
             for line in LINES:
-                read_until(terminal, b"prompt42")
+                wait_for_prompt(terminal)
                 os.write(terminal, f"{line}\n".encode())
             os.write(terminal, b"exit\n")
             process.wait(60)

@@ -86,6 +86,9 @@ TEST_F(Correction, OfSettings) {
          "finetune base chats.jsonl dataset.shuffle=false optimizer.lr=1e-4 training.steps=5");
   expect("eval --model run --tasks arc_easy --limit 10", "eval run --config eval/arc_easy eval.max_examples=10");
   expect("predict run --input t.csv -o out.csv", "predict run t.csv --output out.csv");
+  expect("finetune base t.csv --input-column text --target team --no-shuffle",
+         "finetune base t.csv dataset.inputs=text dataset.outputs=team dataset.shuffle=false");
+  expect("export run --format gguf", "export run run.gguf");
   expect("report run -o r.html", "report run --output r.html");
 }
 
