@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
-"""Measures the README's table on SmolLM2-135M and a Granite mixture. Each baseline runs at several settings, and its fastest counts.
+"""Measures the README's table on SmolLM2-135M and a Granite mixture.
 
-It needs the run of the first tutorial, and 20 GiB for PEFT's long sequence.
+Each baseline runs at several settings, and its fastest counts. It needs the run of the first tutorial, and 20 GiB for PEFT's
+long sequence.
 """
 
 import argparse
