@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(rhea VERSION 0.3.0 DESCRIPTION "Training large language models in C++ on libtorch" LANGUAGES C CXX)
+project(rhea VERSION 0.4.0 DESCRIPTION "Training large language models in C++ on libtorch" LANGUAGES C CXX)
 
 if(NOT CMAKE_SYSTEM_NAME STREQUAL "Linux")
   message(FATAL_ERROR "Rhea supports only Linux, not ${CMAKE_SYSTEM_NAME}. See docs/installation.md.")

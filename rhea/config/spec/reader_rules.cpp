@@ -16,8 +16,8 @@ std::string setting_to_disable(ReaderRule rule) {
 }
 
 std::string reader_rules_markdown() {
-  constexpr std::array<std::string_view, kReaderWithPictures> kFirstReleases = {"e799f44", "3d9d9048", "0.2.0",      "0.2.0",
-                                                                                "0.3.0",   "0.3.0",    "after 0.3.0"};
+  constexpr std::array<std::string_view, kReaderWithPictures> kFirstReleases = {"e799f44", "3d9d9048", "0.2.0", "0.2.0",
+                                                                                "0.3.0",   "0.3.0",    "0.4.0"};
   std::string text =
       "\n## Reader rules\n\nA run keeps the rules of its `dataset.reader_version`.\n\n| rule | versions | first release | effect "
       "|\n|---|---|---|---|\n";
