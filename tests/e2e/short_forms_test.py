@@ -26,7 +26,9 @@ def test_both_forms_are_one_run(folder):
     for form in (["model.path=base", "dataset.path=chats.jsonl"], ["base", "dataset.path=chats.jsonl"], ["base", "chats.jsonl"]):
         rhea("finetune", *form, *other_settings(folder), cwd=folder)
         assert (folder / "run/config.toml").read_text() == before
-    longer = rhea("finetune", "model.path=base", "dataset.path=chats.jsonl", *other_settings(folder), "training.steps=5", cwd=folder)
+    longer = rhea(
+        "finetune", "model.path=base", "dataset.path=chats.jsonl", *other_settings(folder), "training.steps=5", cwd=folder
+    )
     assert "resum" in longer.stderr
 
 
@@ -36,7 +38,16 @@ def test_eval_tells_data_from_models(folder, data):
     for copy in ("a, b.jsonl", "held/chats.jsonl"):
         shutil.copy(folder / "chats.jsonl", folder / copy)
     output = folder / f"scores of {data}"
-    rhea("eval", "base", "run", data, "eval.max_examples=2", f"eval.output={output}", f"dataset.cache_folder={folder}/cache", cwd=folder)
+    rhea(
+        "eval",
+        "base",
+        "run",
+        data,
+        "eval.max_examples=2",
+        f"eval.output={output}",
+        f"dataset.cache_folder={folder}/cache",
+        cwd=folder,
+    )
     results = json.loads((output / "results.json").read_text())
     assert len(results["models"]) == 2 and data in json.dumps(results)
 
