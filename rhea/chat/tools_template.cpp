@@ -8,7 +8,10 @@ namespace {
 // It must also run in transformers and in llama.cpp. Consecutive results share a message, because roles may have to alternate.
 constexpr std::string_view kToolsPrologue = R"({%- macro rhea_text_of(content) -%}
   {%- if content is string -%}{{ content }}
-  {%- elif content -%}{% for part in content %}{{ part.text }}{% endfor %}
+  {%- elif content is not defined or content is none -%}
+  {%- elif content is sequence and content is not mapping and content and content[0] is mapping and content[0].type == 'text' -%}
+    {%- for part in content %}{{ part.text if part.type == 'text' and part.text is string else (part | tojson) }}{% endfor -%}
+  {%- else -%}{{ content | tojson }}
   {%- endif -%}
 {%- endmacro -%}
 {%- set rhea_chat = namespace(messages=[], text='', rest=messages) -%}
@@ -34,11 +37,10 @@ constexpr std::string_view kToolsPrologue = R"({%- macro rhea_text_of(content) -
       {%- set rhea_chat.text = '' -%}
     {%- endif -%}
   {%- elif message.tool_calls -%}
-    {%- set rhea_chat.text = rhea_text_of(message.content) -%}
+    {%- set rhea_chat.text = rhea_text_of(message.content) if message.content else '' -%}
     {%- for entry in message.tool_calls -%}
       {%- set rhea_call = entry.function if entry.function else entry -%}
-      {%- set rhea_arguments = rhea_call.arguments if rhea_call.arguments is string else (rhea_call.arguments | tojson) -%}
-      {%- set rhea_json = '{"name": "' + rhea_call.name + '", "arguments": ' + rhea_arguments + '}' -%}
+      {%- set rhea_json = '{"name": "' + rhea_call.name + '", "arguments": ' + (rhea_call.arguments | tojson) + '}' -%}
       {%- set rhea_chat.text = rhea_chat.text + ('\n' if rhea_chat.text else '') + '<tool_call>\n' + rhea_json + '\n</tool_call>' -%}
     {%- endfor -%}
     {%- set rhea_chat.messages = rhea_chat.messages + [{'role': 'assistant', 'content': rhea_chat.text}] -%}

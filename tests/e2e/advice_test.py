@@ -259,8 +259,6 @@ def advice_on_templates(folder):
     call = {"role": "assistant", "content": "", "tool_calls": [{"function": {"name": "brew", "arguments": {}}}]}
     calls = write(folder, "b.jsonl", [{"messages": [user("Tea?"), call]}])
     follow(folder, [calls], {"does not support tools": "brew"})
-    unused = write(folder, "c.jsonl", [{"messages": CHAT, "tools": [{"name": "brew"}]}])
-    follow(folder, [unused], {"ignores the tool definitions": "<tools>"})
 
 
 def advice_on_framing(folder):

@@ -71,6 +71,40 @@ def same_calls(folder):
         check_family(pathlib.Path(folder), name)
 
 
+def check_later_turn(run, template):
+    """Clients send a call's arguments as a string, in any spacing."""
+    sent = CALL | {"function": {"name": "forecast", "arguments": json.dumps(ARGUMENTS, separators=(",", ":"))}}
+    result = {"role": "tool", "tool_call_id": CALL["id"], "content": "Rain"}
+    trained, asked = ([*ASKED, {"role": "assistant", "content": "", "tool_calls": [call]}, result] for call in (CALL, sent))
+    expected = stand_ins.jinja_text(template, trained)
+    with serve(run, "serve.with_base=false") as server:
+        ours = server.call(CHAT, {"messages": asked, "max_tokens": 1})["usage"]["prompt_tokens"]
+
+    def ask(url):
+        prompt = common.post(url + "/apply-template", messages=asked, tools=TOOLS)["prompt"]
+        return prompt, common.post(url + CHAT, messages=asked, tools=TOOLS, max_tokens=1)["usage"]["prompt_tokens"]
+
+    prompt, theirs = stand_ins.ask_llama_cpp(run.with_suffix(".gguf"), ask, context=2048)
+    assert expected.endswith(prompt) and "Rain" in prompt  # llama.cpp adds the first token later
+    assert ours == theirs
+
+
+@pytest.mark.parametrize("template", ["with_tools", "own.jinja"])
+def test_a_result_need_not_be_text(tmp_path, template):
+    stand_ins.write_stand_in(stand_ins.published("gemma3"), tmp_path / "base")
+    (tmp_path / "own.jinja").write_text(
+        "{% for m in messages %}<start_of_turn>{{ m.role }}\\n{{ m.content if m.content is string }}"
+        "{{ m.tool_calls | tojson if m.tool_calls }}<end_of_turn>{% endfor %}"
+        "{% if add_generation_prompt %}<start_of_turn>assistant\\n{% endif %}"
+    )
+    for result in {"sky": "grey"}, ["grey"], [{"sky": "grey"}], [{"type": "text", "text": "grey"}], 4711:
+        later = [{"role": "tool", "content": result}, {"role": "assistant", "content": "Dull."}]
+        (tmp_path / "a.jsonl").write_text(json.dumps({"messages": RECORD["messages"] + later}) + "\n")
+        settings = [f"dataset.chat_template={template}", "validation.enable=false"]
+        shown = rhea("data", "inspect", "finetune", "base", "a.jsonl", *settings, cwd=tmp_path).stdout
+        assert "grey" in shown or "4711" in shown, result
+
+
 @pytest.mark.parametrize("name", ["gemma3", "phi3_5", "llama3"] if os.environ.get("RHEA_LONG") else ["gemma3"])
 def test_a_template_without_tools_gets_them(tmp_path, name):
     check_family(tmp_path, name, "dataset.chat_template=with_tools")
@@ -87,6 +121,8 @@ def test_a_template_without_tools_gets_them(tmp_path, name):
     ]
     expected = stand_ins.jinja_text(stand_ins.published(name), [*ASKED, *as_text])
     assert stand_ins.jinja_text(template, [*ASKED, turn, *results], tools=[]) == expected
+
+    check_later_turn(tmp_path / f"{name}-run", template)
 
     again = tmp_path / "again"
     settings = [f"model.path={tmp_path}/{name}-run", f"job.dump_folder={again}", "dataset.chat_template=with_tools"]

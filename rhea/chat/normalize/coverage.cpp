@@ -109,8 +109,7 @@ void check_coverage(const ChatTemplate& chat_template, ChatInput input, std::set
     check_message_coverage(messages[i], i, found, warnings);
   }
   if (input.tools.truth() && !renders_tools(chat_template, input, text)) {
-    warnings.emplace(
-        "the chat template ignores the tool definitions in \"tools\". To add them, set dataset.chat_template=with_tools");
+    warnings.emplace("the chat template ignores the tool definitions in \"tools\"");
   }
 }
 

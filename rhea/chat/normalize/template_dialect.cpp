@@ -88,7 +88,8 @@ TemplateDialect::TemplateDialect(const ChatTemplate& chat_template, const ChatIn
   const Value parts = Value::list({make_text_part("probe_a"), make_text_part("probe_b")}), user = make_message("user", "Hello");
   takes_object_arguments_ = passes_probe(chat_template, fixed, {user, probe_call(object)}, {"{'probe_a'"});
   takes_string_arguments_ = passes_probe(chat_template, fixed, {user, probe_call(json)}, {"\\\"probe_a"});
-  const Value call = probe_call(takes_object_arguments_ ? object : json);
+  const Value other = Value::dictionary({{"query", "tea"}});  // so that only a rendered result has the probe words
+  const Value call = probe_call(takes_object_arguments_ ? other : Value(jinja::to_json(other, {})));
   for (const char* role : {"system", "user", "assistant", "tool", "ipython"}) {
     if (passes_probe(chat_template, fixed, probe_conversation(role, parts, call), {"'text'", "\"text\""})) {
       roles_with_parts_.emplace(role);
