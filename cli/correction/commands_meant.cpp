@@ -10,6 +10,7 @@
 
 #include <algorithm>
 #include <array>
+#include <iterator>
 #include <sstream>
 
 namespace rhea::cli {
@@ -44,6 +45,31 @@ constexpr auto kOtherCommandNames = std::to_array<OtherCommandNames>({
     {"completion", "completions"},
 });
 
+// What a part of another program's command says besides the command.
+constexpr auto kMethodNames = std::to_array<std::pair<std::string_view, std::string_view>>({
+    {"dora", "adapter.kind=dora"},
+    {"full", "adapter.kind=none"},
+    {"orpo", "dpo.loss=orpo"},
+    {"qlora", "model.quantize=q4_0"},
+    {"quantize", "--format=gguf"},
+});
+
+Arguments parts_of(std::string name) {
+  std::ranges::replace(name, '_', ' ');
+  std::ranges::replace(name, '.', ' ');
+  std::istringstream parts(name);
+  return {std::istream_iterator<std::string>(parts), {}};
+}
+
+void add_methods(const std::string& command, Arguments& words) {
+  const Arguments parts = parts_of(plain_name(command));
+  for (const auto& [name, setting] : kMethodNames) {
+    if (std::ranges::count(parts, name) > 0 && !sets_key(words, setting.substr(0, setting.find('=')))) {
+      words.emplace_back(setting);
+    }
+  }
+}
+
 Arguments commands_called(const std::string& name) {
   if (std::ranges::count(command_names(), name) > 0 || find_recipe(name) != nullptr) {
     return {name};
@@ -58,12 +84,9 @@ Arguments commands_called(const std::string& name) {
 }
 
 // In merge-lora, llama-server and lora_dpo_single_device, the part that says more than "train" names the command.
-Arguments commands_in_parts(std::string name) {
-  std::ranges::replace(name, '_', ' ');
-  std::ranges::replace(name, '.', ' ');
-  std::istringstream parts(name);
+Arguments commands_in_parts(const std::string& name) {
   Arguments commands;
-  for (std::string part; parts >> part;) {
+  for (const std::string& part : parts_of(name)) {
     if (const Arguments called = commands_called(part); !called.empty() && (commands.empty() || commands[0] == "finetune")) {
       commands = called;
     }
@@ -142,6 +165,7 @@ std::vector<Guess> guesses_for_line(Arguments words, bool is_repaired) {
     commands = commands_meant(first);
     words.erase(words.begin());
     prefer_sibling(commands, words);
+    add_methods(first, words);
   }
   std::vector<Guess> guesses;
   for (const std::string& command : commands) {

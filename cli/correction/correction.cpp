@@ -137,7 +137,7 @@ std::optional<Correction> correct(Guess guess) {
 }
 
 bool is_better(const Correction& one, const Correction& other) {
-  return std::pair(!one.problem.empty(), one.left_out.size()) < std::pair(!other.problem.empty(), other.left_out.size());
+  return std::pair(one.left_out.size(), !one.problem.empty()) < std::pair(other.left_out.size(), !other.problem.empty());
 }
 
 // zsh expands a word that begins with "=".

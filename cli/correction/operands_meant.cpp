@@ -49,6 +49,9 @@ bool place_further_data(const std::string& word, Guess& guess, const KeyTable& k
     guess.options.insert(guess.options.end(), {"--output", word});
     return keys.has_key("predict.output");
   }
+  if (keys.has_key("predict.output")) {
+    return false;  // it reads one file, and overwrites none
+  }
   const std::string split = split_keyword(std::filesystem::path(word).filename());
   if (!split.empty() && split != "train" && place_as("validation.path", word, guess, keys)) {
     return true;
@@ -87,6 +90,9 @@ bool place_operand(const std::string& word, Guess& guess, const KeyTable& keys) 
   if (!key.empty() && may_be_model && (!has_model(guess, keys) || key.ends_with(".models"))) {
     guess.models.push_back(word);
     return true;
+  }
+  if (guess.operands.size() > 2 && word == guess.operands[1] && names_model(word) && keys.has_key("distill.teacher")) {
+    return place_as("distill.teacher", word, guess, keys);
   }
   if (has_model(guess, keys) && is_among(key, "chat.model generate.model")) {
     guess.prompt += guess.prompt.empty() ? word : " " + word;

@@ -36,10 +36,15 @@ bool take_as_operand(Guess& guess, TypedName& typed, Arguments& destinations) {
   return true;
 }
 
+bool looks_like_type(const std::string& word) {
+  const std::string name = plain_name(word);
+  return is_among(name.substr(0, name.find_first_of("0123456789")), "bf f q") && name.find_first_of("./") == std::string::npos;
+}
+
 // llama-quantize takes the type as its last operand. Most other exporters choose a destination themselves.
 void complete_export(Guess& guess, bool asks_for_gguf) {
   Arguments& operands = guess.operands;
-  if (operands.size() == 3 && operands[2].find_first_of("./") == std::string::npos) {
+  if (operands.size() == 3 && looks_like_type(operands[2])) {
     guess.options.insert(guess.options.end(), {"--type", operands[2]});
     operands.pop_back();
     guess.is_repaired = true;
@@ -95,6 +100,9 @@ bool read_options(Guess& guess) {
   guess.operands.insert(guess.operands.end(), destinations.begin(), destinations.end());
   if (guess.head.front() == "export") {
     complete_export(guess, asks_for_gguf);
+    if (guess.operands.size() > 2) {
+      return false;
+    }
   }
   return begins_with_right_operand(guess);
 }

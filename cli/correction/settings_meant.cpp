@@ -31,6 +31,10 @@ std::string long_name(const Guess& guess, const std::string& name) {
   if (name == "p" && guess.recipe->program.name == "serve") {
     return "port";
   }
+  const bool has_columns = guess.recipe->trains && guess.operands.size() > 1;  // the data is given already
+  if (has_columns && (name == "input" || (name == "output" && sets_key(guess.settings, "dataset.inputs")))) {
+    return name + "s";
+  }
   const auto* found = std::ranges::find(kShortOptions, name, &std::pair<std::string_view, std::string_view>::first);
   return found == kShortOptions.end() ? name : std::string(found->second);
 }
@@ -121,6 +125,15 @@ bool take_adapter_or_prompt(Guess& guess, TypedName& typed) {
   return true;
 }
 
+// Other trainers mean the training data by --limit or --max_samples, and the length of a sequence by --max_tokens.
+bool may_mean_otherwise(const Guess& guess, const std::string& name, const std::string& setting) {
+  if (!guess.recipe->trains || name.find('.') != std::string::npos) {
+    return false;
+  }
+  const bool is_of_scoring = setting.starts_with("eval.") || setting.starts_with("validation.");
+  return setting == "training.max_tokens=" || (is_of_scoring && name.find("val") == std::string::npos);
+}
+
 void read_name(Guess& guess, KeyTable& keys) {
   TypedName typed = take_name(guess);
   typed.name = long_name(guess, typed.name);
@@ -129,7 +142,9 @@ void read_name(Guess& guess, KeyTable& keys) {
     return;
   }
   const std::string setting = setting_meant(keys, typed.name);
-  if (setting.ends_with('=')) {
+  if (may_mean_otherwise(guess, typed.name, setting)) {
+    skip_unknown(guess, typed, setting.substr(0, setting.find('=')));
+  } else if (setting.ends_with('=')) {
     take_setting(guess, keys, typed, setting.substr(0, setting.size() - 1));
   } else if (setting.find('=') == std::string::npos) {
     skip_unknown(guess, typed, setting);

@@ -108,7 +108,7 @@ TEST_F(Correction, OfTorchtuneAndAxolotl) {
   expect("run lora_finetune_single_device --config llama3_2/1B_lora_single_device dataset.data_files=chats.jsonl epochs=1",
          "finetune dataset.path=chats.jsonl --config finetune/llama3.2_1b_lora dataset.epochs=1");
   expect("run --nproc_per_node 2 full_finetune_distributed --config llama3_1/8B_full",
-         "finetune dataset.path=DATA --nproc 2 --config finetune/llama3.1_8b_full");
+         "finetune dataset.path=DATA --nproc 2 --config finetune/llama3.1_8b_full adapter.kind=none");
   expect("finetune base chats.jsonl model.lora_rank=16", "finetune base chats.jsonl adapter.rank=16");
   expect("train mine.toml", "finetune --config mine.toml");
   expect("preprocess mine.toml", "data inspect finetune --config mine.toml");
@@ -141,6 +141,30 @@ TEST_F(Correction, NamesWhatItLeavesOut) {
   EXPECT_EQ(answer("finetune --push_to_hub base chats.jsonl --warmup_ratio 0.1 --bf16 False"),
             "Try:\n  rhea finetune base chats.jsonl\nLeft out, for lack of a direct counterpart: --push_to_hub, "
             "--warmup_ratio 0.1 (see lr_scheduler.warmup_steps), --bf16 False\n");
+}
+
+TEST_F(Correction, KeepsTheMethodThatACommandNames) {
+  expect("qlora base chats.jsonl", "finetune base chats.jsonl model.quantize=q4_0");
+  expect("qlora base chats.jsonl model.quantize=q8_0", "finetune base chats.jsonl model.quantize=q8_0");
+  expect("orpo base chats.jsonl", "dpo base chats.jsonl dpo.loss=orpo");
+  expect("run full_finetune_single_device --model base --dataset chats.jsonl", "finetune base chats.jsonl adapter.kind=none");
+  expect("quantize run", "export run run.gguf");
+}
+
+TEST_F(Correction, LeavesOutWhatMayMeanAnotherSetting) {
+  for (const std::string option : {"--max_samples 10", "--limit 10", "--max-tokens 512"}) {
+    const std::string expected = "Try:\n  rhea finetune base chats.jsonl\nLeft out, for lack of a direct counterpart: " + option;
+    EXPECT_EQ(answer("finetune base chats.jsonl " + option).substr(0, expected.size()), expected);
+  }
+  expect("finetune base chats.jsonl --eval_steps 5", "finetune base chats.jsonl validation.freq=5");
+}
+
+TEST_F(Correction, TakesOnlyDataForData) {
+  expect("finetune base t.csv --input text --output team", "finetune base t.csv dataset.inputs=text dataset.outputs=team");
+  expect("distill base run chats.jsonl", "distill base chats.jsonl distill.teacher=run");
+  expect("merge base run -o merged", "export --help");
+  EXPECT_EQ(answer("predict run t.csv wiki.txt"), "");
+  EXPECT_TRUE(answer("classify base t.csv --label team").starts_with("Try:\n  rhea classifier base t.csv"));
 }
 
 TEST_F(Correction, NamesWhatIsStillWrong) {
