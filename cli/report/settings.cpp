@@ -83,6 +83,9 @@ std::string run_facts(const Run& run) {
       facts.push_back(element("span", "", labels[i] + row[i]));
     }
   }
+  if (run.evaluation && run.evaluation->step && *run.evaluation->step < last_step(run.curves)) {
+    facts.push_back(element("span", "", fmt::format("scored at step {}", *run.evaluation->step)));
+  }
   return facts.empty() ? "" : element("p", "muted facts", fmt::format("{}", fmt::join(facts, " · ")));
 }
 

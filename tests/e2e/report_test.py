@@ -104,6 +104,8 @@ def fine_tune(folder, page):
         results.write_text(json.dumps(json.loads(results.read_text()) | {"step": step}))
         page.goto(report(folder, "run", "other")[0])
         equal(rows(page, ".runs")[0], ["run", "–", "20", "0.2500", "0.3000", f"{label} {tuned}"])
+    page.goto(report(folder, "run")[0])
+    equal(texts(page, ".facts"), ["step 20 · loss 0.2500 · validation loss 0.3000 · scored at step 10"])
 
 
 def add_results(folder, **fields):
