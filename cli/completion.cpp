@@ -1,5 +1,6 @@
 // completion: a script for the shell, which asks `rhea completion --words` at each Tab, so that it never goes out of date.
 #include "cli/command_table.h"
+#include "cli/operands.h"
 #include "cli/recipes.h"
 #include "rhea/config/help/help.h"
 #include "rhea/config/shipped_files.h"
@@ -167,8 +168,8 @@ Arguments completions(const Arguments& before, const std::string& word) {
   if (recipe == nullptr) {
     return first_operands(before);
   }
-  const bool follows_setting = before.back().find('=') != std::string::npos;
-  return !follows_setting && begins_path(word) ? Arguments() : setting_completions(*recipe, word);
+  const bool has_operands = before.back().find('=') != std::string::npos || names_data(before.back());
+  return !has_operands && begins_path(word) ? Arguments() : setting_completions(*recipe, word);
 }
 
 // The last word is the one to complete. Without any output, the shell completes a path.

@@ -110,7 +110,12 @@ std::string list_setting(std::string_view key, const Arguments& items) {
 }
 
 std::string data_setting(const Arguments& paths) {
-  const auto is_plain = [](const std::string& path) { return path.find_first_of(",[\"'") == std::string::npos; };
+  // What names no file is read as the key's value would be, so it may be a list.
+  const auto is_plain = [](const std::string& path) {
+    std::error_code ignored;
+    const char* special = std::filesystem::exists(path, ignored) ? ",[\"'" : "[\"'";
+    return path.find_first_of(special) == std::string::npos;
+  };
   if (std::ranges::all_of(paths, is_plain)) {
     return fmt::format("dataset.path={}", fmt::join(paths, ","));
   }
@@ -128,7 +133,7 @@ void name_model_and_data(std::string_view recipe, Arguments& arguments) {
 
 void name_training_operands(Arguments& arguments) {
   const std::string first = arguments.front();
-  if (const Recipe* recipe = find_recipe(first)) {
+  if (const Recipe* recipe = find_recipe(first); recipe != nullptr && !names_config(first)) {  // a user's config may be so named
     if (!recipe->trains) {
       fail_usage("{} is not a training recipe", first);
     }

@@ -6,7 +6,7 @@ import select
 import subprocess
 
 import pytest
-from program import BIN, rhea
+from program import BIN, ROOT, rhea
 
 LINES = {
     "rhea finet\t": "finetune",
@@ -52,7 +52,7 @@ def test_tab_completes(shell, tmp_path):
 
 
 def completions(*words):
-    return rhea("completion", "--words", *words).stdout.split()
+    return rhea("completion", "--words", *words, cwd=ROOT).stdout.split()
 
 
 def test_the_words_come_from_the_tables():
@@ -60,6 +60,7 @@ def test_the_words_come_from_the_tables():
     assert completions("chat", "m", "chat.top") == ["chat.top_k=", "chat.top_p="]
     assert completions("run", "--config", "dpo/smollm2_135m_lora", "dpo.l") == ["dpo.loss="]
     assert completions("finetune", "tokenizer.") == ["tokenizer.path="]  # without the keys that it rejects
+    assert "dataset." in completions("finetune", "m", "a.jsonl", "d")  # although it begins docs/
     assert completions("finetune", "--he") == ["--help"]
     assert completions("cp", "finetune", "") == []
 

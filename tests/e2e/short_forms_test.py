@@ -69,6 +69,17 @@ def test_validate_and_inspect_take_a_recipe(folder):
     assert "not a training recipe" in rhea("validate", "chat", "base", cwd=folder, check=False).stderr
 
 
+def test_a_config_keeps_the_name_of_a_recipe(tmp_path):
+    (tmp_path / "configs").mkdir()
+    (tmp_path / "configs/pretrain.toml").write_text("[training]\nstepz = 7\n")
+    assert "stepz" in rhea("validate", "pretrain", cwd=tmp_path, check=False).stderr
+
+
+def test_data_may_be_a_list(folder):
+    (folder / "more.jsonl").write_text(json.dumps({"prompt": "Tea?", "completion": "Yes."}) + "\n")
+    assert "more.jsonl" in rhea("data", "inspect", "finetune", "base", "chats.jsonl,more.jsonl", cwd=folder).stderr
+
+
 def test_a_third_word_is_not_trained_on(folder):
     result = rhea("finetune", "base", "chats.jsonl", "chats.jsonl", cwd=folder, check=False)
     assert result.returncode == 2
