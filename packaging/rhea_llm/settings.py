@@ -74,5 +74,5 @@ def overrides(keys: Mapping[str, object]) -> list[str]:
         elif "." in key or isinstance(value, str | os.PathLike | int | float):
             arguments.append(f"{key}={value_text(value)}")
         else:  # the program rejects it, and would quote a whole DataFrame
-            arguments.append(f"{key}={type(value).__name__}")
+            arguments.append(f"{key}=...")
     return arguments

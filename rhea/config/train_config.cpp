@@ -96,11 +96,10 @@ void DatasetConfig::declare(KeyTable& keys) {
       kWithColumns, "prompt_template", &prompt_template,
       "format=instruct: how to write the prompt. alpaca (from the fields instruction and input), a Jinja template such as {{ "
       "question }}, or a .jinja file");
-  keys.add(
-      kOwn, "chat_template", &chat_template,
-      "chat and preference: a .jinja file, the name of one of the tokenizer's templates, or with_tools, which adds tools to a "
-      "template that has none; empty: the tokenizer's default",
-      {}, Saved::kAbsolutePath);
+  keys.add(kOwn, "chat_template", &chat_template,
+           "chat and preference: a .jinja file; the name of one of the tokenizer's templates; chatml, llama3, gemma or alpaca; "
+           "or with_tools, which adds tools to a template that has none; empty: the tokenizer's default",
+           {}, Saved::kAbsolutePath);
   keys.add(kForChats, "chat_date", &chat_date,
            "today's date for chat templates; fixed, so that the same data always gives the same tokens");
   keys.add(kForChats, "chat_template_kwargs", &chat_template_kwargs,
