@@ -75,6 +75,13 @@ def test_a_config_keeps_the_name_of_a_recipe(tmp_path):
     assert "stepz" in rhea("validate", "pretrain", cwd=tmp_path, check=False).stderr
 
 
+def test_another_recipe_is_told_that_the_folder_is_taken(folder, tmp_path):
+    pairs = [{"prompt": f"Is {i} open?", "chosen": "Yes.", "rejected": "No."} for i in range(20)]
+    (tmp_path / "pairs.jsonl").write_text("".join(json.dumps(pair) + "\n" for pair in pairs))
+    rhea("finetune", folder / "base", folder / "chats.jsonl", "eval.find_length=true", "training.steps=2", cwd=tmp_path)
+    assert "holds a run of the finetune recipe" in rhea("dpo", folder / "base", "pairs.jsonl", cwd=tmp_path, check=False).stderr
+
+
 def test_data_may_be_a_list(folder):
     (folder / "more.jsonl").write_text(json.dumps({"prompt": "Tea?", "completion": "Yes."}) + "\n")
     assert "more.jsonl" in rhea("data", "inspect", "finetune", "base", "chats.jsonl,more.jsonl", cwd=folder).stderr

@@ -1,5 +1,7 @@
 #include "rhea/config/spec/earlier_runs.h"
 
+#include "rhea/config/finetune_recipes.h"
+#include "rhea/config/recipe_name.h"
 #include "rhea/config/run_config.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
@@ -101,7 +103,21 @@ LoadedRun find_loaded_run(const TrainConfig& config) {
   return {.spec = initial.empty() ? nullptr : spec_of_weights(config, initial)};
 }
 
+std::optional<std::string_view> other_recipe_of(const RunSpec& saved, const JobConfig& job) {
+  const auto recipe_named = [](const std::string& name) { return find_finetune_recipe(name.empty() ? "finetune" : name); };
+  const FinetuneRecipe* earlier = recipe_named(declared_recipe(saved.config));
+  const FinetuneRecipe* asked = recipe_named(job.recipe);
+  if (earlier == nullptr || asked == nullptr || earlier == asked) {
+    return std::nullopt;
+  }
+  return earlier->name;
+}
+
 EarlierRuns read_earlier_runs(const FinetuneConfig& config) {
+  const auto spec = find_saved_run(config.job, config.job.dump_folder);
+  if (spec != nullptr && other_recipe_of(*spec, config.job)) {
+    return earlier_runs_with(config, std::nullopt);  // the RunFolder rejects it, which its settings must not prevent
+  }
   return earlier_runs_with(config, resumable_finetune(config.job, config.job.dump_folder));
 }
 

@@ -8,6 +8,10 @@ namespace rhea {
 // Takes the newest checkpoint, which the RunFolder verifies later.
 LoadedRun find_loaded_run(const TrainConfig& config);
 
+// Returns the name of the fine-tuning recipe that saved the run, if the job is of another one. These recipes can read each
+// other's checkpoints, but must not resume them.
+std::optional<std::string_view> other_recipe_of(const RunSpec& saved, const JobConfig& job);
+
 EarlierRuns read_earlier_runs(const FinetuneConfig& config);
 
 }  // namespace rhea

@@ -2,11 +2,10 @@
 #include "rhea/checkpoint/foreign/distributed_checkpoint.h"
 #include "rhea/checkpoint/reader.h"
 #include "rhea/checkpoint/step_folders.h"
-#include "rhea/config/finetune_recipes.h"
-#include "rhea/config/recipe_name.h"
 #include "rhea/config/recipes/indexed_config.h"
 #include "rhea/config/run_config.h"
 #include "rhea/config/scaling/auto_settings.h"
+#include "rhea/config/spec/earlier_runs.h"
 #include "rhea/config/spec/recipe_files.h"
 #include "rhea/config/spec/run_spec.h"
 #include "rhea/core/error.h"
@@ -43,14 +42,10 @@ bool contains(const std::vector<std::string>& names, std::string_view name) {
   return std::find(names.begin(), names.end(), name) != names.end();
 }
 
-// The fine-tuning recipes can read each other's checkpoints, but must not resume them.
 void require_same_recipe(const fs::path& checkpoint, const TrainConfig& now) {
-  const auto recipe_named = [](const std::string& name) { return find_finetune_recipe(name.empty() ? "finetune" : name); };
-  const FinetuneRecipe* saved = recipe_named(declared_recipe(saved_run(now.job, checkpoint / "config.toml")->config));
-  const FinetuneRecipe* asked = recipe_named(now.job.recipe);
-  if (saved != nullptr && asked != nullptr && saved != asked) {
+  if (const auto other = other_recipe_of(*saved_run(now.job, checkpoint / "config.toml"), now.job)) {
     fail_usage("{0} holds a run of the {1} recipe. Choose another job.dump_folder; to start from its result, add model.path={0}",
-               now.job.dump_folder, saved->name);
+               now.job.dump_folder, *other);
   }
 }
 
