@@ -143,7 +143,8 @@ std::string setting_meant(const KeyTable& keys, const std::string& name) {
       return key.full_name() + "=";
     }
   }
-  const std::string typo = typo_of(plain, names_without_section(keys));
+  constexpr std::size_t kLongestWord = 4;  // "test" is no slip for "text"
+  const std::string typo = plain.size() > kLongestWord ? typo_of(plain, names_without_section(keys)) : "";
   return typo.empty() ? "" : setting_named(keys, typo);
 }
 

@@ -43,27 +43,14 @@ bool place_config(const std::string& word, Guess& guess) {
   return true;
 }
 
-// A second file is the output of a prediction, a validation set by its name, or more data, as from the shell's *.
+// A second file is the output of a prediction, or a validation set by its name. Only the user knows what any other is for.
 bool place_further_data(const std::string& word, Guess& guess, const KeyTable& keys) {
-  if (!is_on_disk(word)) {
-    guess.options.insert(guess.options.end(), {"--output", word});
-    return keys.has_key("predict.output");
-  }
   if (keys.has_key("predict.output")) {
-    return false;  // it reads one file, and overwrites none
+    guess.options.insert(guess.options.end(), {"--output", word});
+    return !is_on_disk(word);
   }
   const std::string split = split_keyword(std::filesystem::path(word).filename());
-  if (!split.empty() && split != "train" && place_as("validation.path", word, guess, keys)) {
-    return true;
-  }
-  for (std::string& setting : guess.settings) {
-    if (setting.starts_with("dataset.path=")) {
-      setting += "," + word;
-      return true;
-    }
-  }
-  guess.data.push_back(word);
-  return true;
+  return is_on_disk(word) && !split.empty() && split != "train" && place_as("validation.path", word, guess, keys);
 }
 
 bool place_data(const std::string& word, Guess& guess, const KeyTable& keys) {
@@ -98,8 +85,10 @@ bool place_operand(const std::string& word, Guess& guess, const KeyTable& keys) 
     guess.prompt += guess.prompt.empty() ? word : " " + word;
     return true;
   }
-  const bool is_complete = has_model(guess, keys) && has_data(guess);
-  return place_data(word, guess, keys) || (is_complete && place_as("job.dump_folder", word, guess, keys));
+  if (has_model(guess, keys) && has_data(guess) && !names_data(word)) {
+    return place_as("job.dump_folder", word, guess, keys);
+  }
+  return place_data(word, guess, keys);
 }
 
 }  // namespace

@@ -38,14 +38,15 @@ bool take_as_operand(Guess& guess, TypedName& typed, Arguments& destinations) {
 
 bool looks_like_type(const std::string& word) {
   const std::string name = plain_name(word);
-  return is_among(name.substr(0, name.find_first_of("0123456789")), "bf f q") && name.find_first_of("./") == std::string::npos;
+  const std::size_t digit = name.find_first_of("0123456789");
+  return digit != std::string::npos && is_among(name.substr(0, digit), "bf f q") && name.find_first_of("./") == std::string::npos;
 }
 
 // llama-quantize takes the type as its last operand. Most other exporters choose a destination themselves.
 void complete_export(Guess& guess, bool asks_for_gguf) {
   Arguments& operands = guess.operands;
-  if (operands.size() == 3 && looks_like_type(operands[2])) {
-    guess.options.insert(guess.options.end(), {"--type", operands[2]});
+  if (operands.size() > 1 && looks_like_type(operands.back())) {
+    guess.options.insert(guess.options.end(), {"--type", operands.back()});
     operands.pop_back();
     guess.is_repaired = true;
   }
@@ -57,6 +58,9 @@ void complete_export(Guess& guess, bool asks_for_gguf) {
   if (operands.size() == 1) {
     const std::filesystem::path model = operands[0].substr(0, operands[0].find_last_not_of('/') + 1);
     operands.push_back(model.filename().string() + (asks_for_gguf ? ".gguf" : "-exported/"));
+    guess.is_repaired = true;
+  } else if (asks_for_gguf && operands.size() == 2 && !operands[1].ends_with(".gguf")) {
+    operands[1] = operands[1].substr(0, operands[1].find_last_not_of('/') + 1) + ".gguf";
     guess.is_repaired = true;
   }
 }
@@ -88,7 +92,9 @@ bool read_options(Guess& guess) {
         take_value(guess, typed);
       }
       guess.is_repaired = true;
-      if (!is_among(typed.name, "format gguf") || !asks_for_gguf) {  // the destination's name will say that
+      if (typed.value && typed.value->ends_with(".gguf") && typed.name == "gguf") {
+        destinations.push_back(*typed.value);
+      } else if (!is_among(typed.name, "format gguf") || !asks_for_gguf) {  // the destination's name will say that
         leave_out(guess, typed);
       }
     }

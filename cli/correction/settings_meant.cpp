@@ -31,8 +31,9 @@ std::string long_name(const Guess& guess, const std::string& name) {
   if (name == "p" && guess.recipe->program.name == "serve") {
     return "port";
   }
-  const bool has_columns = guess.recipe->trains && guess.operands.size() > 1;  // the data is given already
-  if (has_columns && (name == "input" || (name == "output" && sets_key(guess.settings, "dataset.inputs")))) {
+  const bool has_data = guess.recipe->trains && (guess.operands.size() > 1 || !guess.data.empty());
+  const bool lacks_outputs = sets_key(guess.settings, "dataset.inputs") && !sets_key(guess.settings, "dataset.outputs");
+  if (has_data && (name == "input" || (name == "output" && lacks_outputs))) {
     return name + "s";
   }
   const auto* found = std::ranges::find(kShortOptions, name, &std::pair<std::string_view, std::string_view>::first);
@@ -57,6 +58,10 @@ bool has_plain_word_next(const Guess& guess) {
   return !is_dashed(next) && next.find_first_of("=./") == std::string::npos && !names_model(next);
 }
 
+bool is_list(const Key& key) {
+  return std::holds_alternative<std::vector<std::string>*>(key.field);
+}
+
 // argparse separates the items of a list by spaces.
 void take_value_for(const Key& key, Guess& guess, TypedName& typed) {
   if (std::holds_alternative<bool*>(key.field)) {
@@ -65,8 +70,8 @@ void take_value_for(const Key& key, Guess& guess, TypedName& typed) {
     return;
   }
   take_value(guess, typed);
-  const bool is_list = std::holds_alternative<std::vector<std::string>*>(key.field) && key.name != "path" && key.name != "models";
-  while (is_list && typed.value && has_plain_word_next(guess)) {
+  const bool takes_words = is_list(key) && key.name != "path" && key.name != "models";
+  while (takes_words && typed.value && has_plain_word_next(guess)) {
     *typed.value += "," + guess.unread.front();
     guess.unread.pop_front();
     guess.is_repaired = true;
@@ -79,10 +84,14 @@ void add_setting(Guess& guess, const KeyTable& keys, const Key& key, const Typed
     value.insert(0, kHubDatasets);
   }
   guess.is_repaired |= value != typed.value;
+  const auto sets_it = [&name](const std::string& setting) { return setting.starts_with(name + "="); };
+  const auto earlier = std::ranges::find_if(guess.settings, sets_it);
   if (typed.name != name && name == model_key(keys)) {
     guess.models.push_back(value);
   } else if (typed.name != name && name == "dataset.path") {
     guess.data.push_back(value);
+  } else if (typed.name != name && earlier != guess.settings.end() && is_list(key)) {
+    *earlier += "," + value;
   } else {
     guess.settings.push_back(name + "=" + value);
   }

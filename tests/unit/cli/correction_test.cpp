@@ -20,8 +20,8 @@ class Correction : public ::testing::Test {
     for (const char* name : {"base", "run", "folder"}) {
       make_folder(name);
     }
-    for (const char* name :
-         {"base/config.json", "folder/a.txt", "chats.jsonl", "valid.jsonl", "t.csv", "wiki.txt", "m.gguf", "mine.cpp"}) {
+    for (const char* name : {"base/config.json", "folder/a.txt", "chats.jsonl", "valid.jsonl", "test.jsonl", "t.csv", "wiki.txt",
+                             "m.gguf", "mine.cpp"}) {
       write_file_atomically(name, "");
     }
     write_file_atomically("mine.toml", "[model]\npath = \"base\"\n[dataset]\npath = \"chats.jsonl\"\n");
@@ -67,7 +67,6 @@ TEST_F(Correction, OfOperands) {
   expect("finetune chats.jsonl base", "finetune base chats.jsonl");
   expect("finetune chats.jsonl", "finetune MODEL chats.jsonl");
   expect("finetune base chats.jsonl valid.jsonl", "finetune base chats.jsonl validation.path=valid.jsonl");
-  expect("finetune base chats.jsonl t.csv", "finetune base dataset.path=chats.jsonl,t.csv");
   expect("finetune base chats.jsonl outputs/mine", "finetune base chats.jsonl job.dump_folder=outputs/mine");
   expect("finetune base org/name", "finetune base hf://datasets/org/name");
   expect("pretrain llama3/small folder", "pretrain dataset.path=folder --config llama3/small");
@@ -149,6 +148,9 @@ TEST_F(Correction, KeepsTheMethodThatACommandNames) {
   expect("orpo base chats.jsonl", "dpo base chats.jsonl dpo.loss=orpo");
   expect("run full_finetune_single_device --model base --dataset chats.jsonl", "finetune base chats.jsonl adapter.kind=none");
   expect("quantize run", "export run run.gguf");
+  expect("quantize run q4_0", "export run run.gguf --type Q4_0");
+  expect("export run --format gguf -o mine", "export run mine.gguf");
+  expect("export run --gguf mine.gguf", "export run mine.gguf");
 }
 
 TEST_F(Correction, LeavesOutWhatMayMeanAnotherSetting) {
@@ -163,7 +165,13 @@ TEST_F(Correction, TakesOnlyDataForData) {
   expect("finetune base t.csv --input text --output team", "finetune base t.csv dataset.inputs=text dataset.outputs=team");
   expect("distill base run chats.jsonl", "distill base chats.jsonl distill.teacher=run");
   expect("merge base run -o merged", "export --help");
-  EXPECT_EQ(answer("predict run t.csv wiki.txt"), "");
+  expect("finetune --model base --data t.csv --input a --input b --target c --target d --output out",
+         "finetune base t.csv dataset.inputs=a,b dataset.outputs=c,d job.dump_folder=out");
+  EXPECT_EQ(answer("eval run --test t.csv").find("task.text"), std::string::npos);
+  for (const char* line : {"predict run t.csv wiki.txt", "finetune base chats.jsonl t.csv", "finetune base chats.jsonl no.csv",
+                           "finetune base chats.jsonl valid.jsonl test.jsonl"}) {
+    EXPECT_EQ(answer(line), "") << line;
+  }
   EXPECT_TRUE(answer("classify base t.csv --label team").starts_with("Try:\n  rhea classifier base t.csv"));
 }
 
