@@ -92,6 +92,9 @@ def records_of_columns(columns: Mapping[Any, Any]) -> list[dict[Any, Any]]:
     lengths = {name: len(column) for name, column in columns.items()}
     if len(set(lengths.values())) > 1:
         raise ValueError(f"the columns differ in length: {lengths}")
+    indexes = [column.index for column in columns.values() if hasattr(column, "iloc")]
+    if not all(index.equals(indexes[0]) for index in indexes):
+        raise ValueError("the columns are Series with different indexes. To pair them by index, pass pandas.DataFrame(columns)")
     return [dict(zip(columns, row, strict=True)) for row in zip(*map(plain, columns.values()), strict=True)]
 
 

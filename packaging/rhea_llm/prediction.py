@@ -81,7 +81,7 @@ def predict_with(model: StrPath, data: Data, has_outputs: bool, dataset: Mapping
     is_prompt = isinstance(data, str) and not may_be_file_name(data)
     rows: Any = [data] if is_prompt else data
     if (isinstance(rows, Sequence) and not isinstance(rows, str)) or getattr(rows, "ndim", 0) == 1:
-        rows = [entry if isinstance(entry, Mapping) else {"prompt": entry} for entry in rows]
+        rows = [entry if isinstance(entry, Mapping | os.PathLike) else {"prompt": entry} for entry in rows]
     is_empty = isinstance(rows, list) and not rows
     records = [] if is_empty else predicted_records(model, rows, dataset, keys)
     if is_table:

@@ -52,6 +52,11 @@ def test_bytes_are_not_dropped_silently(tmp_path):
         paths_of([{"instruction": "Translate", "input": b"Hello", "output": "Hallo"}], tmp_path)
 
 
+def test_series_with_other_indexes_are_not_paired(tmp_path):
+    with pytest.raises(ValueError, match="different indexes"):
+        paths_of({"q": pd.Series(["a", "b"]), "a": pd.Series(["B", "A"], [1, 0])}, tmp_path)
+
+
 def test_a_dict_of_columns_is_a_table(tmp_path):
     columns = {"q": ("a", "b"), "x": pd.Series([0.7, 2], dtype="float32"), "more": [{"k": 1}, {"k": 2}]}
     (path,) = paths_of(columns, tmp_path)
