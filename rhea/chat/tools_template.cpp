@@ -1,16 +1,19 @@
 #include "rhea/chat/tools_template.h"
 
+#include "rhea/chat/normalize/picture_parts.h"
 #include "rhea/chat/prompt_settings.h"
+#include "rhea/core/error.h"
 
 namespace rhea {
 namespace {
 
-// It must also run in transformers and in llama.cpp. Consecutive results share a message, because roles may have to alternate.
+// It must also run in transformers and in llama.cpp. Results share a message with each other and with a user's message after
+// them, because roles may have to alternate.
 constexpr std::string_view kToolsPrologue = R"({%- macro rhea_text_of(content) -%}
   {%- if content is string -%}{{ content }}
   {%- elif content is not defined or content is none -%}
   {%- elif content is sequence and content is not mapping and content and content[0] is mapping and content[0].type == 'text' -%}
-    {%- for part in content %}{{ part.text if part.type == 'text' and part.text is string else (part | tojson) }}{% endfor -%}
+    {%- for part in content %}{{ part.text if part.text is string and part | length == 2 else (part | tojson) }}{% endfor -%}
   {%- else -%}{{ content | tojson }}
   {%- endif -%}
 {%- endmacro -%}
@@ -32,10 +35,14 @@ constexpr std::string_view kToolsPrologue = R"({%- macro rhea_text_of(content) -
   {%- if message.role == 'tool' -%}
     {%- set rhea_result = '<tool_response>\n' + rhea_text_of(message.content) + '\n</tool_response>' -%}
     {%- set rhea_chat.text = rhea_chat.text + ('\n' if rhea_chat.text else '') + rhea_result -%}
-    {%- if loop.last or rhea_chat.rest[loop.index0 + 1].role != 'tool' -%}
+    {%- if loop.last or rhea_chat.rest[loop.index0 + 1].role not in ['tool', 'user'] -%}
       {%- set rhea_chat.messages = rhea_chat.messages + [{'role': 'user', 'content': rhea_chat.text}] -%}
       {%- set rhea_chat.text = '' -%}
     {%- endif -%}
+  {%- elif rhea_chat.text -%}
+    {%- set rhea_chat.text = rhea_chat.text + '\n' + rhea_text_of(message.content) -%}
+    {%- set rhea_chat.messages = rhea_chat.messages + [{'role': 'user', 'content': rhea_chat.text}] -%}
+    {%- set rhea_chat.text = '' -%}
   {%- elif message.tool_calls -%}
     {%- set rhea_chat.text = rhea_text_of(message.content) if message.content else '' -%}
     {%- for entry in message.tool_calls -%}
@@ -56,6 +63,10 @@ constexpr std::string_view kToolsPrologue = R"({%- macro rhea_text_of(content) -
 }  // namespace
 
 ChatTemplate with_tools_prologue(const ChatTemplate& own) {
+  if (takes_only_parts(own.source())) {
+    fail_usage("{} cannot add tools to {}, which takes no plain text. Use another model, or a .jinja file of your own",
+               kToolsTemplate, own.name());
+  }
   return {std::string(kToolsTemplate), std::string(kToolsPrologue) + without_prompt_settings(own.source())};
 }
 

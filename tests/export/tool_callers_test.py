@@ -122,12 +122,24 @@ def test_a_template_without_tools_gets_them(tmp_path, name):
     expected = stand_ins.jinja_text(stand_ins.published(name), [*ASKED, *as_text])
     assert stand_ins.jinja_text(template, [*ASKED, turn, *results], tools=[]) == expected
 
+    more = {"role": "user", "content": "And now?"}
+    as_text[-1]["content"] += "\nAnd now?"
+    expected = stand_ins.jinja_text(stand_ins.published(name), [*ASKED, *as_text])
+    assert stand_ins.jinja_text(template, [*ASKED, turn, *results, more], tools=[]) == expected
+
     check_later_turn(tmp_path / f"{name}-run", template)
 
     again = tmp_path / "again"
     settings = [f"model.path={tmp_path}/{name}-run", f"job.dump_folder={again}", "dataset.chat_template=with_tools"]
     train(tmp_path, name, [RECORD], *settings, steps=1)
     assert (again / "model/chat_template.jinja").read_text() == template
+
+
+def test_a_template_without_plain_text_is_rejected(tmp_path):
+    stand_ins.write_stand_in(stand_ins.published("smolvlm"), tmp_path / "base")
+    (tmp_path / "a.jsonl").write_text(json.dumps(RECORD) + "\n")
+    said = rhea("finetune", "base", "a.jsonl", "dataset.chat_template=with_tools", cwd=tmp_path, check=False)
+    require_error(said, "cannot add tools")
 
 
 def test_a_template_with_tools_keeps_its_own(tmp_path):
