@@ -1,6 +1,8 @@
 #include "cli/commands.h"
+#include "cli/correction/guess.h"
 #include "cli/installation.h"
 #include "rhea/core/error.h"
+#include "rhea/core/log.h"
 
 #include <filesystem>
 
@@ -29,6 +31,10 @@ int export_model(Arguments& arguments) {
   require_count(arguments, 2, kExportUsage);
   if (std::filesystem::exists(arguments[1])) {
     fail_usage("{} exists already; name a new file or folder, which Rhea will make", arguments[1]);
+  }
+  if (const std::string name = plain_name(arguments[1]); name == "gguf" || (name.starts_with('q') && looks_like_type(name))) {
+    log_warning("{} will be an unquantized Hugging Face folder. For a GGUF file, write NAME.gguf, and give its type with --type",
+                arguments[1]);
   }
   exec_program(sibling_program("export"), {arguments[0], arguments[1], type, calibration, skips_eval ? "no-eval" : "eval"});
 }

@@ -51,7 +51,6 @@ constexpr auto kMethodNames = std::to_array<std::pair<std::string_view, std::str
     {"full", "adapter.kind=none"},
     {"orpo", "dpo.loss=orpo"},
     {"qlora", "model.quantize=q4_0"},
-    {"quantize", "--format=gguf"},
 });
 
 Arguments parts_of(std::string name) {
@@ -67,6 +66,10 @@ void add_methods(const std::string& command, Arguments& words) {
     if (std::ranges::count(parts, name) > 0 && !sets_key(words, setting.substr(0, setting.find('=')))) {
       words.emplace_back(setting);
     }
+  }
+  const auto gives_type = [](const std::string& word) { return looks_like_type(word.substr(word.find('=') + 1)); };
+  if (std::ranges::count(parts, "quantize") > 0 && std::ranges::none_of(words, gives_type)) {
+    words.insert(words.end(), {"--type", "Q8_0"});
   }
 }
 
@@ -225,7 +228,7 @@ Arguments commands_meant(const std::string& word) {
   if (const std::string typo = typo_of(name, names); !typo.empty()) {
     return {typo};
   }
-  if (Arguments in_parts = commands_in_parts(name); !in_parts.empty()) {
+  if (Arguments in_parts = commands_in_parts(name); !in_parts.empty() && !names_data(word)) {
     return in_parts;
   }
   const std::string other = typo_of(name, {"evaluate", "train"});

@@ -71,6 +71,12 @@ bool is_dashed(const std::string& word) {
   return word.size() > 1 && word.starts_with('-') && !parse_number<double>(word);
 }
 
+bool looks_like_type(const std::string& word) {
+  const std::string name = plain_name(word);
+  const std::size_t digit = name.find_first_of("0123456789");
+  return digit != std::string::npos && is_among(name.substr(0, digit), "bf f q") && name.find_first_of("./") == std::string::npos;
+}
+
 bool names_model(const std::string& word) {
   std::error_code ignored;
   const bool is_known = std::filesystem::exists(word, ignored) || is_model_address(word) || looks_like_hub_name(word);

@@ -48,6 +48,8 @@ std::string plain_name(std::string name);
 // Returns the candidate that the name is a slip of the fingers for, or nothing.
 std::string typo_of(const std::string& name, const Arguments& candidates);
 bool is_dashed(const std::string& word);
+// Whether it is like the type of an export, such as q4_k_m or F16.
+bool looks_like_type(const std::string& word);
 // Whether it is a path that exists or the name of a model elsewhere, and neither data nor a config.
 bool names_model(const std::string& word);
 // Returns the config that a part of its name or another trainer's spelling stands for, or nothing.

@@ -83,7 +83,7 @@ bool place_operand(const std::string& word, Guess& guess, const KeyTable& keys) 
   }
   if (has_model(guess, keys) && is_among(key, "chat.model generate.model")) {
     guess.prompt += guess.prompt.empty() ? word : " " + word;
-    return true;
+    return !is_on_disk(word);
   }
   if (has_model(guess, keys) && has_data(guess) && !names_data(word)) {
     return place_as("job.dump_folder", word, guess, keys);

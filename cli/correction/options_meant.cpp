@@ -36,12 +36,6 @@ bool take_as_operand(Guess& guess, TypedName& typed, Arguments& destinations) {
   return true;
 }
 
-bool looks_like_type(const std::string& word) {
-  const std::string name = plain_name(word);
-  const std::size_t digit = name.find_first_of("0123456789");
-  return digit != std::string::npos && is_among(name.substr(0, digit), "bf f q") && name.find_first_of("./") == std::string::npos;
-}
-
 // llama-quantize takes the type as its last operand. Most other exporters choose a destination themselves.
 void complete_export(Guess& guess, bool asks_for_gguf) {
   Arguments& operands = guess.operands;

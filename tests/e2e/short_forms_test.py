@@ -82,6 +82,11 @@ def test_another_recipe_is_told_that_the_folder_is_taken(folder, tmp_path):
     assert "holds a run of the finetune recipe" in rhea("dpo", folder / "base", "pairs.jsonl", cwd=tmp_path, check=False).stderr
 
 
+@pytest.mark.parametrize(("name", "warns"), [("gguf", True), ("Q4_K_M", True), ("bf16", False)])
+def test_a_folder_that_is_named_like_a_format(folder, tmp_path, name, warns):
+    assert ("unquantized Hugging Face folder" in rhea("export", folder / "run", name, cwd=tmp_path).stderr) == warns
+
+
 def test_data_may_be_a_list(folder):
     (folder / "more.jsonl").write_text(json.dumps({"prompt": "Tea?", "completion": "Yes."}) + "\n")
     assert "more.jsonl" in rhea("data", "inspect", "finetune", "base", "chats.jsonl,more.jsonl", cwd=folder).stderr

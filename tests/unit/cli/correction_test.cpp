@@ -147,7 +147,7 @@ TEST_F(Correction, KeepsTheMethodThatACommandNames) {
   expect("qlora base chats.jsonl model.quantize=q8_0", "finetune base chats.jsonl model.quantize=q8_0");
   expect("orpo base chats.jsonl", "dpo base chats.jsonl dpo.loss=orpo");
   expect("run full_finetune_single_device --model base --dataset chats.jsonl", "finetune base chats.jsonl adapter.kind=none");
-  expect("quantize run", "export run run.gguf");
+  expect("quantize run", "export run run.gguf --type Q8_0");
   expect("quantize run q4_0", "export run run.gguf --type Q4_0");
   expect("export run --format gguf -o mine", "export run mine.gguf");
   expect("export run --gguf mine.gguf", "export run mine.gguf");
@@ -168,8 +168,8 @@ TEST_F(Correction, TakesOnlyDataForData) {
   expect("finetune --model base --data t.csv --input a --input b --target c --target d --output out",
          "finetune base t.csv dataset.inputs=a,b dataset.outputs=c,d job.dump_folder=out");
   EXPECT_EQ(answer("eval run --test t.csv").find("task.text"), std::string::npos);
-  for (const char* line : {"predict run t.csv wiki.txt", "finetune base chats.jsonl t.csv", "finetune base chats.jsonl no.csv",
-                           "finetune base chats.jsonl valid.jsonl test.jsonl"}) {
+  for (const char* line : {"chat base run", "predict run t.csv wiki.txt", "finetune base chats.jsonl t.csv",
+                           "finetune base chats.jsonl no.csv", "finetune base chats.jsonl valid.jsonl test.jsonl"}) {
     EXPECT_EQ(answer(line), "") << line;
   }
   EXPECT_TRUE(answer("classify base t.csv --label team").starts_with("Try:\n  rhea classifier base t.csv"));
