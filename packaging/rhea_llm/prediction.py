@@ -39,6 +39,12 @@ def may_be_file_name(text: str) -> bool:
     return bool(difflib.get_close_matches(text.lower(), [Path(name).stem.lower() for name in os.listdir()], cutoff=0.8))
 
 
+def reject_single_row(data: Any, inputs: Sequence[str]) -> None:
+    """A Series is a column of prompts, so each cell of a row would get a response."""
+    if hasattr(data, "iloc") and data.ndim == 1 and inputs and all(name in data.index for name in inputs):
+        raise TypeError("this Series is one row of a table. Pass it as a DataFrame, such as frame.iloc[[0]]")
+
+
 def predicted_records(
     model: StrPath, data: Data, dataset: Mapping[str, Any] | None, keys: Mapping[str, Any]
 ) -> list[dict[str, Any]]:

@@ -13,7 +13,7 @@ from rhea_llm.callbacks import collect_callbacks
 from rhea_llm.data import Data, StrPath
 from rhea_llm.display import report_frame
 from rhea_llm.outcome import OutcomeFile
-from rhea_llm.prediction import RESPONSE_COLUMN, predict_with, predicted_records
+from rhea_llm.prediction import RESPONSE_COLUMN, predict_with, predicted_records, reject_single_row
 from rhea_llm.process import rhea
 from rhea_llm.reply import Reply
 from rhea_llm.reward import COMMAND, EnvironmentFactory, Rewards, Tools
@@ -157,6 +157,7 @@ class Run(os.PathLike[str]):
         Raises:
             ConfigError: Rhea has rejected a setting or the data.
         """
+        reject_single_row(data, self.config["dataset"].get("inputs") or [])
         keys |= {"inputs": inputs, "schema": schema, "confidence": confidence}
         keys |= {"max_new_tokens": max_new_tokens, "temperature": temperature}
         return predict_with(self, data, bool(self.config["dataset"].get("outputs")), dataset, keys)

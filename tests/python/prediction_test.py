@@ -4,10 +4,11 @@ import json
 import pathlib
 import pickle
 
+import pandas
 import pytest
 import rhea_llm
 from episode_setup import make_caller, triple
-from rhea_llm.prediction import may_be_file_name
+from rhea_llm.prediction import may_be_file_name, reject_single_row
 from tiny_base import make_base
 
 
@@ -35,6 +36,13 @@ def test_a_text_gets_one_response():
     assert len(rhea_llm.predict(base, [pathlib.Path("new tickets.txt")], max_new_tokens=1)) == 2
     with pytest.raises(rhea_llm.ConfigError, match=r"no such file.*put it into a list: \['new tikets.txt'\]"):
         rhea_llm.predict(base, "new tikets.txt")
+
+
+def test_a_row_is_no_column_of_prompts():
+    frame = pandas.DataFrame({"text": ["a"], "label": ["b"]})
+    reject_single_row(frame["text"], ["text"])
+    with pytest.raises(TypeError, match="one row"):
+        reject_single_row(frame.iloc[0], ["text"])
 
 
 def test_a_tool_loop(tmp_path):
