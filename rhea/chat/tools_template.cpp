@@ -25,17 +25,18 @@ constexpr std::string_view kToolsPrologue = R"({%- macro rhea_text_of(content) -
   {%- endif -%}
   {%- set rhea_chat.text = rhea_chat.text + 'You have these tools:\n<tools>' -%}
   {%- for tool in tools -%}
-    {%- set rhea_chat.text = rhea_chat.text + '\n' + (tool | tojson) -%}
+    {%- set rhea_tool = {'type': 'function', 'function': tool.function if tool.function else tool} -%}
+    {%- set rhea_chat.text = rhea_chat.text + '\n' + (rhea_tool | tojson) -%}
   {%- endfor -%}
   {%- set rhea_chat.text = rhea_chat.text + '\n</tools>\nIf you need one, call it. Otherwise answer directly.' -%}
   {%- set rhea_chat.messages = [{'role': 'system', 'content': rhea_chat.text}] -%}
   {%- set rhea_chat.text = '' -%}
 {%- endif -%}
 {%- for message in rhea_chat.rest -%}
-  {%- if message.role == 'tool' -%}
+  {%- if message.role in ['tool', 'ipython'] -%}
     {%- set rhea_result = '<tool_response>\n' + rhea_text_of(message.content) + '\n</tool_response>' -%}
     {%- set rhea_chat.text = rhea_chat.text + ('\n' if rhea_chat.text else '') + rhea_result -%}
-    {%- if loop.last or rhea_chat.rest[loop.index0 + 1].role not in ['tool', 'user'] -%}
+    {%- if loop.last or rhea_chat.rest[loop.index0 + 1].role not in ['tool', 'ipython', 'user'] -%}
       {%- set rhea_chat.messages = rhea_chat.messages + [{'role': 'user', 'content': rhea_chat.text}] -%}
       {%- set rhea_chat.text = '' -%}
     {%- endif -%}

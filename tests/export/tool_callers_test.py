@@ -112,7 +112,10 @@ def test_a_template_without_tools_gets_them(tmp_path, name):
     plain = stand_ins.jinja_text(stand_ins.published(name), ASKED)
     assert stand_ins.jinja_text(template, ASKED, tools=[]) == plain
 
-    results = [{"role": "tool", "content": text} for text in ("Rain", "Snow")]
+    bare = [tool["function"] for tool in TOOLS]  # as in ShareGPT and xLAM, which clients do not send
+    assert stand_ins.jinja_text(template, ASKED, tools=bare) == stand_ins.jinja_text(template, ASKED, tools=TOOLS)
+
+    results = [{"role": "tool", "content": "Rain"}, {"role": "ipython", "content": "Snow"}]
     turn = {"role": "assistant", "content": "One moment.", "tool_calls": [CALL, CALL]}
     call = '<tool_call>\n{"name": "forecast", "arguments": {"city": "Oslo", "days": 3}}\n</tool_call>'
     as_text = [
