@@ -68,8 +68,6 @@ struct FinetuneDefaults {
   std::function<bool()> has_adapter = {};
   bool fits_sequence_length = false;  // the default training.seq_len follows the data
   bool tunes_full = false;            // full_lr suits the base model, so a full fine-tune takes eval.find_length too
-  // Internal. Tells whether the base model is a mixture of experts. Empty: it is not.
-  std::function<bool()> has_experts = {};
 };
 
 struct FinetuneConfig : TrainConfig {

@@ -33,19 +33,13 @@ bool quantizes_trained_adapter(const FinetuneConfig& config) {
   return config.model.qat != "none" && has_adapter && has_adapter();
 }
 
-// A mixture learns best at half a dense model's rate, which is that of twice the width. Measured on Granite, at 1024.
-double rate_for_model(const FinetuneDefaults& defaults) {
-  const bool is_mixture = defaults.has_experts && defaults.has_experts();
-  return lora_learning_rate(defaults.hidden_size() * (is_mixture ? 2 : 1));
-}
-
 double tuned_learning_rate(const FinetuneConfig& config) {
   // A larger alpha than the default's scales the updates as a larger rate does.
   const LoraConfig& adapter = config.adapter;
   const double alpha = adapter.alpha * (adapter.rank_stabilized ? std::sqrt(static_cast<double>(adapter.rank)) : 1);
   const double stronger = std::max(1.0, std::sqrt(alpha / LoraConfig().alpha * config.optimizer.loraplus_lr_ratio));
   const double gentler = quantizes_trained_adapter(config) ? 10 : 1;
-  const double rate = rate_for_model(config.dependent_defaults) / stronger / gentler;
+  const double rate = lora_learning_rate(config.dependent_defaults.hidden_size()) / stronger / gentler;
   const double scale = std::max(1e5, std::pow(10, 1 - std::floor(std::log10(rate))));
   return std::round(rate * scale) / scale;  // keeps at least two digits
 }

@@ -173,16 +173,9 @@ void resolve_pretraining(PretrainConfig& config, const KeyTable& keys, const Run
 }  // namespace
 
 void provide_model_facts(FinetuneConfig& config) {
-  const auto read_args = [path = config.model.path, runs = saved_runs_of(config.job)] {
-    return std::filesystem::exists(path) ? open_pretrained(path, *runs).args : read_model_args(path);
-  };
-  config.dependent_defaults.hidden_size = [read_args] {
-    return std::visit([](const auto& args) { return args.dim; }, read_args());
-  };
-  config.dependent_defaults.has_experts = [read_args] {
-    const ModelArgs model = read_args();
-    const auto* decoder = std::get_if<DecoderArgs>(&model);
-    return decoder != nullptr && decoder->moe.experts > 0;
+  config.dependent_defaults.hidden_size = [path = config.model.path, runs = saved_runs_of(config.job)] {
+    const ModelArgs model = std::filesystem::exists(path) ? open_pretrained(path, *runs).args : read_model_args(path);
+    return std::visit([](const auto& args) { return args.dim; }, model);
   };
   config.dependent_defaults.has_adapter = [path = config.model.path, runs = saved_runs_of(config.job)] {
     return std::filesystem::exists(path) && !open_pretrained(path, *runs).adapter.empty();

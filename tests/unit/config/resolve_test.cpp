@@ -77,17 +77,6 @@ TEST(Resolve, SmallStepsLowerTheRate) {
   EXPECT_DOUBLE_EQ(table.config.optimizer.lr, 1e-3);
 }
 
-TEST(Resolve, AMixtureTakesHalfTheRateDownToTheLowest) {
-  for (const auto& [width, rate] : {std::pair(576, 1e-3), std::pair(4096, 2e-4)}) {
-    SftConfig config;
-    const KeyTable keys = key_table_of(config);
-    config.dependent_defaults.hidden_size = [width] { return width; };
-    config.dependent_defaults.has_experts = [] { return true; };
-    resolve_settings(config, keys, {});
-    EXPECT_DOUBLE_EQ(config.optimizer.lr, rate);
-  }
-}
-
 TEST(Resolve, SmallStepsFitAShortContext) {
   Resolving table(std::vector<std::string>{"dataset.inputs=a", "dataset.outputs=b"});
   table.context = 256;
