@@ -28,5 +28,6 @@ html_static_path = ["static"]
 html_css_files = ["rhea.css"]
 html_copy_source = False
 html_show_copyright = False
+html_show_search_summary = False  # Sphinx's script throws for a result whose anchor has no text
 html_use_index = False
 html_domain_indices = False
