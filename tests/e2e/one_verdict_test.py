@@ -146,7 +146,8 @@ def one_verdict(run, test, plays=False):
     assert facts_of(again.summary) == facts_of(own) and rhea_llm.Run(run).summary == own
     rhea("report", run)
     page = html.unescape(pathlib.Path("report.html").read_text())
-    assert all(text in page for text in [own["headline"], *(each["text"] for each in own["findings"])])
+    findings = [each["text"].partition(' To "')[0] for each in own["findings"]]  # the page lists lost answers by themselves
+    assert all(text in page for text in [own["headline"], *findings])
     card = next(pathlib.Path(run).glob("*/README.md")).read_text()
     assert f"Verdict: {own['headline']}." in card and rhea_llm.Run(run).verdict.startswith(own["headline"])
     assert ("verdict good" in page) == (own["standing"] == "better")
