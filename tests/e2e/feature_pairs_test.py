@@ -11,7 +11,7 @@ import feature_pairs as table
 import pytest
 from program import BIN, metrics, rhea, tensors
 from replica_job import start_lighthouse
-from tiny_base import make_base
+from tiny_base import TOOL_CHAT_TOKENS, make_base, tool_chat
 from tiny_vision import color_rows, make_vision_base, write_rows
 
 pytestmark = pytest.mark.timing
@@ -33,14 +33,24 @@ EPISODES = [
 PARTS = 8
 # Unless dataset.epochs ends them, the steps reach the second epoch, which swaps values.
 TABLE = "dataset.inputs=q dataset.outputs=a,b dataset.swap_values=0.8 training.steps=5"
+TOOLS = f"dataset.chat_template=with_tools training.seq_len={TOOL_CHAT_TOKENS}"
+
+
+def write_tool_chats():
+    chats = [tool_chat(f"p{i}", f"c{i}") | {"w": 1 + i % 2} for i in range(24)]
+    write_rows("tool_chats.jsonl", chats)
+    for chat in chats:
+        *prompt, answer = chat.pop("messages")
+        chat |= {"prompt": prompt, "chosen": [answer], "rejected": [answer | {"content": "no"}]}
+    write_rows("tool_pairs.jsonl", chats)
 
 
 @pytest.fixture(scope="module", autouse=True)
 def workshop(tmp_path_factory):
     with contextlib.chdir(tmp_path_factory.mktemp("pairs")):
-        make_base("narrow")
-        make_base("wide", dim=128, tied=False)
-        make_base("widest", dim=256, tied=False)  # infers in int16
+        make_base("narrow", context=TOOL_CHAT_TOKENS)
+        make_base("wide", dim=128, tied=False, context=TOOL_CHAT_TOKENS)
+        make_base("widest", dim=256, tied=False, context=TOOL_CHAT_TOKENS)  # infers in int16
         os.environ["XDG_CACHE_HOME"] = os.path.abspath("pictures_cache")
         make_vision_base("seeing", dim=128)
         write_rows(
@@ -51,6 +61,7 @@ def workshop(tmp_path_factory):
             text = "the quick brown fox " if name == "texts" else ""
             records = ({key: f"{text}{key[0]}{i}" for key in keys} | {"w": 1 + i % 2} for i in [*range(44), 0, 0, 1, 2])
             pathlib.Path(f"{name}.jsonl").write_text("".join(json.dumps(record) + "\n" for record in records))
+        write_tool_chats()
         rows = "".join(f"a{i} b{i},a{i},{f'b{i}' if i % 3 else ''},{1 + i % 2}\n" for i in range(16))
         pathlib.Path("table.csv").write_text("q,a,b,w\n" + rows)
         _, settings = command_of({"pretrain"}, "experts")
@@ -139,7 +150,7 @@ def has_changed_weights(folder):
 
 
 def problem_of(names, folder, number):
-    """Some rows also read a table, start from a fine-tune, infer in int16, or run a recipe with its own key."""
+    """Some rows also read a table or tool chats, start from a fine-tune, infer in int16, or run a recipe with its own key."""
     recipe, settings = command_of(names, folder)
     settings += ["checkpoint.interval=1", "checkpoint.keep_latest_k=0"]
     prefers_table = number % 2 == 1 and "pictures" not in names
@@ -151,6 +162,8 @@ def problem_of(names, folder, number):
     if prefers_table and recipe.startswith(("finetune", "distill")):
         settings = [setting.replace("chats.jsonl", "table.csv") for setting in settings] + TABLE.split()
         settings += ["dataset.response_form=lines"] * (number % 4 == 1)
+    if number % 6 == 2 and "model.path=wide" in settings:
+        settings = [re.sub("=(chats|pairs).jsonl", r"=tool_\1.jsonl", setting) for setting in settings] + TOOLS.split()
     with contextlib.ExitStack() as stack:
         if has_replicas(recipe):
             lighthouse, port = start_lighthouse("lighthouse.log", "--min_replicas=1", "--bind=localhost:0")

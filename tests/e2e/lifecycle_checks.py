@@ -33,10 +33,15 @@ def scores_in(folder):
     return {name: metric["value"] for name, metric in metrics.items()}
 
 
+def question_of(line):
+    prompt = line["columns"]["messages"][0]["content"] if "<tool_response>" in line["prompt"] else line["prompt"]
+    return re.search(r"Is \d+ fine\?", prompt)[0]
+
+
 def scored_examples(run):
-    """Returns (user message, reference, the fine-tune's response) for each example behind the published scores."""
-    lines = read_lines(run / "eval/examples.jsonl")
-    return [(re.search(r"Is \d+ fine\?", x["prompt"])[0], x["reference"], x["outputs"][-1]["text"]) for x in lines]
+    """Returns (user message, reference, the fine-tune's response) for each scored example that is no tool call."""
+    lines = [line for line in read_lines(run / "eval/examples.jsonl") if "<tool_call>" not in line["reference"]]
+    return [(question_of(line), line["reference"], line["outputs"][-1]["text"]) for line in lines]
 
 
 def evaluate(project, model, *settings):
@@ -72,11 +77,13 @@ def check_score(project, run, model):
     """The published scores are those of `model`. The loss also shows any difference in the prompt's tokens."""
     examples = scored_examples(run)
     records = [{"prompt": prompt, "response": reference} | project.picture_field(prompt) for prompt, reference, _ in examples]
-    columns = "dataset.column_map=prompt=prompt,response=response"
+    columns = ["dataset.column_map=prompt=prompt,response=response"]
+    if project.has_tools:
+        records, columns = [project.record(prompt, reference) for prompt, reference, _ in examples], []
     if project.recipe == "grpo":
-        assert responds_as_scored(project, run, model, records, columns), f"{model} lacks the rewarded responses"
+        assert responds_as_scored(project, run, model, records, *columns), f"{model} lacks the rewarded responses"
         return
-    loss = evaluate(project, model, f"dataset.path={project.write_file(records)}", columns)["loss"]
+    loss = evaluate(project, model, f"dataset.path={project.write_file(records)}", *columns)["loss"]
     published = scores_in(run / "eval")["loss"]
     tolerance = INT16_LOSS_TOLERANCE if project.is_wide and model != run else LOSS_TOLERANCE
     assert loss == pytest.approx(published, rel=tolerance), f"{model} has the loss {loss}, but {published} is published"
@@ -107,14 +114,29 @@ def check_same_weights(run, other, tolerance=0):
     assert worst <= tolerance, f"{run.name} has weights {worst:.1e} from {other.name}, which began in an empty folder"
 
 
+def request_for(project, prompt):
+    if project.has_tools:
+        request = project.record(prompt, "")
+        request["messages"].pop()
+        return request
+    pictures = [picture_part(path) for path in project.picture_field(prompt).values()]
+    return {"messages": user([*pictures, {"type": "text", "text": prompt}] if pictures else prompt)}
+
+
+def check_tools_are_prompted(server, request):
+    """A tiny model's response hardly depends on the start of a long prompt. A token is a byte."""
+    with_tools, without = (server.call(CHAT, each)["usage"]["prompt_tokens"] for each in (request, request | {"tools": None}))
+    assert with_tools - without > len(json.dumps(request["tools"])), "the served prompt lacks the tools"
+
+
 def check_served_responses(project, run):
     greedy = {"temperature": 0, "max_tokens": NEW_TOKENS}
     with serve(run, cwd=project.folder) as server:
         for prompt, _, response in scored_examples(run):
-            pictures = [picture_part(path) for path in project.picture_field(prompt).values()]
-            content = [*pictures, {"type": "text", "text": prompt}] if pictures else prompt
-            served = server.call(CHAT, {"messages": user(content), **greedy})["choices"][0]["message"]["content"]
+            served = server.call(CHAT, request_for(project, prompt) | greedy)["choices"][0]["message"]["content"]
             assert comparable(served) == comparable(response), f"{run} is served with another prompt than it was scored with"
+        if project.has_tools:
+            check_tools_are_prompted(server, request_for(project, "?") | greedy)
 
 
 def check_rows(project, run, model):

@@ -216,6 +216,8 @@ class History:
         child = project.folder / project.new_name("child")
         settings = COMMON | {"model.path": self.run.name, "dataset.path": project.write_file(records), "job.dump_folder": child}
         settings |= {"training.seq_len": 256, "training.steps": 1, "optimizer.lr": 1e-12, "result.dtype": "auto"}
+        if project.has_tools:
+            settings["training.seq_len"] = project.settings["training.seq_len"]
         if project.child_recipe == "dpo":
             del settings["eval.max_new_tokens"]
         elif project.is_table:

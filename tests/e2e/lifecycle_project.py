@@ -14,13 +14,14 @@ import threading
 
 from grpo_setup import write_records
 from program import BIN, with_fork_server
-from tiny_base import DIM, make_base, turn_into_mixture
+from tiny_base import DIM, TOOL_CHAT_TOKENS, make_base, tool_chat, turn_into_mixture
 from tiny_vision import FAMILIES, make_vision_base, write_picture
 
 FAULT_TOLERANT = "finetune_fault_tolerant"
 HANG_SECONDS = 60
 FIRST_SEED_WITH_PICTURES = 1000
 FIRST_SEED_WITH_EXPERTS = 2000
+FIRST_SEED_WITH_TOOLS = 3000
 NEW_TOKENS = 6
 STEP_LINE = re.compile(r"step: +\d+ +loss.*grad_norm")
 # A column that must not reach the prompt holds this, which exceeds the model's context.
@@ -59,10 +60,11 @@ class Project:
         self.log = [f"cd {folder}"]
         self.numbers = itertools.count(1)
         self.has_pictures = FIRST_SEED_WITH_PICTURES <= seed < FIRST_SEED_WITH_EXPERTS
+        self.has_tools = seed >= FIRST_SEED_WITH_TOOLS
         self.recipe = self.random.choice(["finetune"] * 3 + ([] if self.has_pictures else ["grpo", FAULT_TOLERANT]))
         self.columns = self.random.choice(COLUMNS)
         self.settings = COMMON | self.choose_data_settings() | self.choose_training_settings()
-        self.is_table = seed % 4 == 3 and self.recipe != "grpo" and not self.has_pictures
+        self.is_table = seed % 4 == 3 and self.recipe != "grpo" and not self.has_pictures and not self.has_tools
         if self.is_table:
             self.use_table_settings("lines" if seed % 8 == 3 else "json")
         if self.recipe == "grpo" and seed % 2:
@@ -85,9 +87,11 @@ class Project:
             self.settings["training.mixed_precision_param"] = "int8" if has_int8 else "auto"
         if self.has_pictures:
             self.use_pictures(FAMILIES[seed % 2])
+        elif self.has_tools:
+            self.use_tools()
         else:
             make_base(folder / "base", tied=False, dim=256 if self.is_wide else DIM)
-        if seed >= FIRST_SEED_WITH_EXPERTS:
+        if FIRST_SEED_WITH_EXPERTS <= seed < FIRST_SEED_WITH_TOOLS:
             self.use_experts()
         self.write_examples("train.jsonl", self.new_examples(range(40), "abcd"))
         self.write_examples("valid.jsonl", self.new_examples(range(900, 910), "abcd"))
@@ -123,6 +127,11 @@ class Project:
         self.child_recipe = "finetune"
         make_vision_base(self.folder / "base", family, dim=256 if self.is_wide else DIM)
 
+    def use_tools(self):
+        self.settings.pop("dataset.column_map", None)
+        self.settings |= {"dataset.chat_template": "with_tools", "training.seq_len": TOOL_CHAT_TOKENS}
+        make_base(self.folder / "base", tied=False, dim=256 if self.is_wide else DIM, context=TOOL_CHAT_TOKENS)
+
     def use_experts(self):
         if "adapter.kind" not in self.settings:
             self.settings["adapter.targets"] = "all-linear,experts"
@@ -142,6 +151,8 @@ class Project:
         return {f"Is {number} fine?": "".join(self.random.choices(alphabet, k=5)) for number in numbers}
 
     def record(self, prompt, response):
+        if self.has_tools:
+            return tool_chat(prompt, response)
         if self.is_table:
             return {"q": prompt} | ({"k": response} if response == TOO_LONG else json.loads(response))
         decoy = {"question": TOO_LONG} if "body" in self.columns else {}

@@ -6,13 +6,14 @@ the events, but a kill may land some steps later. To spread the histories over t
 
 import pytest
 from lifecycle_history import History
-from lifecycle_project import FAULT_TOLERANT, FIRST_SEED_WITH_EXPERTS, FIRST_SEED_WITH_PICTURES, Project
+from lifecycle_project import FAULT_TOLERANT, FIRST_SEED_WITH_EXPERTS, FIRST_SEED_WITH_PICTURES, FIRST_SEED_WITH_TOOLS, Project
 from program import repeats
 
 pytestmark = [pytest.mark.scalable, pytest.mark.timing]
 
 WITH_PICTURES = [FIRST_SEED_WITH_PICTURES + i for i in range(repeats(4, 24))]
 WITH_EXPERTS = [FIRST_SEED_WITH_EXPERTS + i for i in range(repeats(4, 24))]
+WITH_TOOLS = [FIRST_SEED_WITH_TOOLS + i for i in range(repeats(3, 24))]
 
 
 def choose_events(history):
@@ -42,7 +43,7 @@ def history(tmp_path, seed, monkeypatch):
 
 
 # History 47 trains in int8. In history 167, a resume of a table run is rejected after its schema has widened.
-@pytest.mark.parametrize("seed", sorted({*range(repeats(24, 300)), 47, 167, *WITH_PICTURES, *WITH_EXPERTS}))
+@pytest.mark.parametrize("seed", sorted({*range(repeats(24, 300)), 47, 167, *WITH_PICTURES, *WITH_EXPERTS, *WITH_TOOLS}))
 def test_history(history):
     for event in choose_events(history):
         history.project.log.append(f"# {event.__name__}")

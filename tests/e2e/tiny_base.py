@@ -17,6 +17,7 @@ CHATML = (
 )
 CHATML_WITH_BOS = "{{ bos_token }}" + CHATML  # as the templates of Llama and Gemma begin
 DIM, VOCAB = 32, len(SPECIAL) + 256
+TOOL_CHAT_TOKENS = 640  # enough for a tool_chat() twice, as in a preference pair
 
 
 def write_tokenizer(folder):
@@ -30,7 +31,7 @@ def write_tokenizer(folder):
     (folder / "tokenizer_config.json").write_text(json.dumps(config))
 
 
-def make_base(folder, seed=0, tied=True, untrained=None, dim=DIM, layers=2, group=1):
+def make_base(folder, seed=0, tied=True, untrained=None, dim=DIM, layers=2, group=1, context=256):
     """With untrained="zero" or "alike", the rows of the chat tokens look like those of a base model."""
     folder = pathlib.Path(folder)
     folder.mkdir(parents=True, exist_ok=True)
@@ -55,7 +56,7 @@ def make_base(folder, seed=0, tied=True, untrained=None, dim=DIM, layers=2, grou
         "intermediate_size": dim,
         "num_hidden_layers": layers,
         "num_attention_heads": 2 * group,
-        "max_position_embeddings": 256,
+        "max_position_embeddings": context,
         "tie_word_embeddings": tied,
         "bos_token_id": 0,
         "eos_token_id": 0,
@@ -85,6 +86,18 @@ def turn_into_mixture(folder):
 def write_chats(path, count=24, question="Is {} fine?", answer="Yes."):
     turns = [[{"role": "user", "content": question.format(i)}, {"role": "assistant", "content": answer}] for i in range(count)]
     pathlib.Path(path).write_text("".join(json.dumps({"messages": messages}) + "\n" for messages in turns))
+
+
+def tool_chat(question, answer):
+    """Returns a record in which the assistant calls a tool before it answers."""
+    call = {"id": "1", "type": "function", "function": {"name": "f", "arguments": "{}"}}
+    messages = [
+        {"role": "user", "content": question},
+        {"role": "assistant", "tool_calls": [call]},
+        {"role": "tool", "tool_call_id": "1", "content": "ok"},
+        {"role": "assistant", "content": answer},
+    ]
+    return {"messages": messages, "tools": [{"type": "function", "function": {"name": "f"}}]}
 
 
 def prepare(folder, **options):
