@@ -3,6 +3,7 @@ import contextlib
 import difflib
 import glob
 import importlib
+import mimetypes
 import os
 import re
 import tempfile
@@ -37,6 +38,17 @@ def may_be_file_name(text: str) -> bool:
     if has_folder or re.search(r"\.[A-Za-z]\w*$", text) or names_files(text):
         return True
     return bool(difflib.get_close_matches(text.lower(), [Path(name).stem.lower() for name in os.listdir()], cutoff=0.8))
+
+
+def is_data_path(entry: object) -> bool:
+    """The path of a picture is a prompt."""
+    return isinstance(entry, os.PathLike) and not str(mimetypes.guess_type(entry, strict=False)[0]).startswith("image/")
+
+
+def rows_of(entries: list[Any]) -> list[Any]:
+    if all(map(is_data_path, entries)):
+        return entries
+    return [entry if isinstance(entry, Mapping) else {"prompt": entry} for entry in entries]
 
 
 def reject_single_row(data: Any, inputs: Sequence[str]) -> None:
@@ -87,7 +99,7 @@ def predict_with(model: StrPath, data: Data, has_outputs: bool, dataset: Mapping
     is_prompt = isinstance(data, str) and not may_be_file_name(data)
     rows: Any = [data] if is_prompt else data
     if (isinstance(rows, Sequence) and not isinstance(rows, str)) or getattr(rows, "ndim", 0) == 1:
-        rows = [entry if isinstance(entry, Mapping | os.PathLike) else {"prompt": entry} for entry in rows]
+        rows = rows_of(list(rows))
     is_empty = isinstance(rows, list) and not rows
     records = [] if is_empty else predicted_records(model, rows, dataset, keys)
     if is_table:

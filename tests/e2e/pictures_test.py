@@ -434,6 +434,8 @@ def test_predict_chat_and_python_agree(unseen, monkeypatch):
     monkeypatch.setenv("RHEA_BIN", str(BIN))
     given = [unseen[0]["image"], Image.open(unseen[1]["image"]), {"bytes": Path(unseen[2]["image"]).read_bytes()}]
     assert list(Run("tuned").predict([{"image": image} for image in given])["color"]) == colors[:3]
+    predicted = Run("tuned").predict([Path(row["image"]) for row in unseen])
+    assert list(predicted["color"]) == colors and "prompt" in predicted
 
 
 def ask_about(server, file):

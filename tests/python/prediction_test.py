@@ -34,6 +34,7 @@ def test_a_text_gets_one_response():
     assert len(rhea_llm.predict(base, {"prompt": ["a", "b", "c"]}, max_new_tokens=1)) == 3
     assert len(rhea_llm.predict(base, "new tickets.txt", max_new_tokens=1)) == 2
     assert len(rhea_llm.predict(base, [pathlib.Path("new tickets.txt")], max_new_tokens=1)) == 2
+    assert len(rhea_llm.predict(base, [pathlib.Path("new tickets.txt"), "a", "b"], max_new_tokens=1)) == 3
     with pytest.raises(rhea_llm.ConfigError, match=r"no such file.*put it into a list: \['new tikets.txt'\]"):
         rhea_llm.predict(base, "new tikets.txt")
 
