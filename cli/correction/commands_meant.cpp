@@ -68,8 +68,13 @@ void add_methods(const std::string& command, Arguments& words) {
     }
   }
   const auto gives_type = [](const std::string& word) { return looks_like_type(word.substr(word.find('=') + 1)); };
-  if (std::ranges::count(parts, "quantize") > 0 && std::ranges::none_of(words, gives_type)) {
+  if (std::ranges::count(parts, "quantize") == 0 || std::ranges::any_of(words, gives_type)) {
+    return;
+  }
+  if (words.size() == 1) {
     words.insert(words.end(), {"--type", "Q8_0"});
+  } else {
+    words.emplace_back("--help");  // any further word may ask for another type
   }
 }
 

@@ -86,7 +86,8 @@ bool place_operand(const std::string& word, Guess& guess, const KeyTable& keys) 
     return !is_on_disk(word);
   }
   if (has_model(guess, keys) && has_data(guess) && !names_data(word)) {
-    return place_as("job.dump_folder", word, guess, keys);
+    const bool is_new_path = word.find('/') != std::string::npos && !is_on_disk(word);  // a plain word may be a column
+    return is_new_path && place_as("job.dump_folder", word, guess, keys);
   }
   return place_data(word, guess, keys);
 }

@@ -37,9 +37,9 @@ bool take_as_operand(Guess& guess, TypedName& typed, Arguments& destinations) {
 }
 
 // llama-quantize takes the type as its last operand. Most other exporters choose a destination themselves.
-void complete_export(Guess& guess, bool asks_for_gguf) {
+void complete_export(Guess& guess, bool asks_for_gguf, bool ends_with_destination) {
   Arguments& operands = guess.operands;
-  if (operands.size() > 1 && looks_like_type(operands.back())) {
+  if (operands.size() > 1 && !ends_with_destination && looks_like_type(operands.back())) {
     guess.options.insert(guess.options.end(), {"--type", operands.back()});
     operands.pop_back();
     guess.is_repaired = true;
@@ -86,7 +86,7 @@ bool read_options(Guess& guess) {
         take_value(guess, typed);
       }
       guess.is_repaired = true;
-      if (typed.value && typed.value->ends_with(".gguf") && typed.name == "gguf") {
+      if (typed.value && !looks_like_type(*typed.value) && typed.name == "gguf") {
         destinations.push_back(*typed.value);
       } else if (!is_among(typed.name, "format gguf") || !asks_for_gguf) {  // the destination's name will say that
         leave_out(guess, typed);
@@ -99,7 +99,7 @@ bool read_options(Guess& guess) {
   }
   guess.operands.insert(guess.operands.end(), destinations.begin(), destinations.end());
   if (guess.head.front() == "export") {
-    complete_export(guess, asks_for_gguf);
+    complete_export(guess, asks_for_gguf, !destinations.empty());
     if (guess.operands.size() > 2) {
       return false;
     }

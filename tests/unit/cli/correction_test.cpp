@@ -151,6 +151,11 @@ TEST_F(Correction, KeepsTheMethodThatACommandNames) {
   expect("quantize run q4_0", "export run run.gguf --type Q4_0");
   expect("export run --format gguf -o mine", "export run mine.gguf");
   expect("export run --gguf mine.gguf", "export run mine.gguf");
+  expect("export run --gguf mine", "export run mine.gguf");
+  expect("export run -o q1_results", "export run q1_results");
+  for (const char* line : {"quantize run int4", "quantize run model-Q4_K_M.gguf", "quantize run -q 4"}) {
+    expect(line, "export --help");
+  }
 }
 
 TEST_F(Correction, LeavesOutWhatMayMeanAnotherSetting) {
@@ -169,7 +174,8 @@ TEST_F(Correction, TakesOnlyDataForData) {
          "finetune base t.csv dataset.inputs=a,b dataset.outputs=c,d job.dump_folder=out");
   EXPECT_EQ(answer("eval run --test t.csv").find("task.text"), std::string::npos);
   for (const char* line : {"chat base run", "predict run t.csv wiki.txt", "finetune base chats.jsonl t.csv",
-                           "finetune base chats.jsonl no.csv", "finetune base chats.jsonl valid.jsonl test.jsonl"}) {
+                           "finetune base t.csv team", "distill base chats.jsonl ./run", "finetune base chats.jsonl no.csv",
+                           "finetune base chats.jsonl valid.jsonl test.jsonl"}) {
     EXPECT_EQ(answer(line), "") << line;
   }
   EXPECT_TRUE(answer("classify base t.csv --label team").starts_with("Try:\n  rhea classifier base t.csv"));
