@@ -29,19 +29,16 @@ std::vector<fs::path> run_folders_in(const fs::path& given) {
   if (holds_run(folder)) {
     return {folder};
   }
-  std::vector<fs::path> replicas;
+  if (std::vector<fs::path> replicas = replica_folders(folder); !replicas.empty()) {
+    return replicas;
+  }
   std::string advice;
   for (const std::string& name : names_in(folder)) {
-    if (name.starts_with("replica-") && holds_run(folder / name)) {
-      replicas.push_back(folder / name);
-    } else if (advice.empty() && holds_run(folder / name)) {
+    if (advice.empty() && holds_run(folder / name)) {
       advice = fmt::format("; did you mean {}?", (given / name).string());
     }
   }
-  if (replicas.empty()) {
-    fail_usage("{}: this folder holds no run: it has no config.toml, metrics.jsonl or results.json{}", given.string(), advice);
-  }
-  return replicas;
+  fail_usage("{}: this folder holds no run: it has no config.toml, metrics.jsonl or results.json{}", given.string(), advice);
 }
 
 // Returns the shortest ending of the path that no other folder shares.
@@ -86,6 +83,19 @@ Run read_run(const fs::path& folder, std::string name) {
 }
 
 }  // namespace
+
+std::vector<fs::path> replica_folders(const fs::path& job) {
+  std::vector<fs::path> replicas;
+  if (!fs::is_directory(job) || holds_run(job)) {
+    return replicas;
+  }
+  for (const std::string& name : names_in(job)) {
+    if (name.starts_with("replica-") && holds_run(job / name)) {
+      replicas.push_back(job / name);
+    }
+  }
+  return replicas;
+}
 
 std::vector<Run> read_runs(std::span<const fs::path> folders) {
   std::vector<fs::path> all;

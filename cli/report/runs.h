@@ -20,6 +20,9 @@ struct Run {
   std::optional<CommandOutcome> outcome;  // earlier releases stored none
 };
 
+// Returns the run of each replica group, or nothing if the path is not a fault-tolerant job's folder.
+std::vector<std::filesystem::path> replica_folders(const std::filesystem::path& job);
+
 // A fault-tolerant job's folder yields one run per replica group. Throws UsageError for a folder that holds no run.
 std::vector<Run> read_runs(std::span<const std::filesystem::path> folders);
 

@@ -402,6 +402,8 @@ def current_and_old_runs(folder, page):
     page.goto(report(folder, "run", "gpt2_sgd", "lora", "full", "sharded", "replicas")[0])
     screenshot(page, "old_runs")
     equal([row[0] for row in rows(page, ".runs")], ["run", "gpt2_sgd", "lora", "full", "sharded", "replica-0", "replica-1"])
+    plot = rhea("plot", f"{folder}/replicas").stdout
+    assert "replica-0" in plot and "replica-1" in plot
     equal(page.locator(".chart").first.locator("polyline:not([stroke-dasharray])").count(), 7)
     require(["optimizer.name", '"AdamW"', '"SGD"'] in [row[:3] for row in rows(page, "#settings > .table")], "SGD is not listed")
 
