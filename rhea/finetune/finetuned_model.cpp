@@ -237,9 +237,9 @@ void save_results(const FinetuneConfig& config, Model& model, const Pretrained& 
     return;  // only the recipe knows what the model is for
   }
   if (!config.dataset.outputs.empty()) {
-    log_info("to fill in a table: rhea predict {} dataset.path=FILE --output predicted.xlsx", folder.string());
+    log_info("to fill in a table: rhea predict {} FILE --output predicted.xlsx", folder.string());
   } else if (trained.has_text_prompts()) {
-    log_info("to apply it to a file: rhea predict {} dataset.path=FILE --output responses.jsonl", folder.string());
+    log_info("to apply it to a file: rhea predict {} FILE --output responses.jsonl", folder.string());
   } else {
     log_info("to chat with it: rhea chat {}", folder.string());
   }

@@ -63,6 +63,15 @@ def gain_per_doubling(checks):
     return 1 - ratio ** (1 / math.log2(step / half[-1][0]))
 
 
+def test_a_diverged_run_is_not_told_to_train_further(tmp_path):
+    root = prepare_noise(tmp_path)
+    for rate, is_advised in (1e-3, True), (3, False):
+        said = train(root, rate, "training.steps=12", "adapter.kind=none", f"optimizer.lr={rate}")
+        middle, last = held_out_losses(root / str(rate)).values()
+        assert last < 0.95 * middle
+        assert ("To train further" in said.stdout + said.stderr) == is_advised
+
+
 @pytest.mark.core
 def the_rate_decays_from_the_plateau(folder):
     root = prepare_noise(folder)

@@ -30,6 +30,7 @@ def test_settings_become_arguments(message, expected):
 @pytest.mark.parametrize(
     ("message", "expected"),
     [
+        ("To score it: rhea eval a/b a.gguf FILE", "To score it: rhea_llm.evaluate(['a/b', 'a.gguf'], data='FILE')"),
         ("To score it: rhea eval a/b dataset.path=FILE", "To score it: rhea_llm.evaluate('a/b', data='FILE')"),
         ("rhea eval BASE a/b.gguf test.csv", "rhea_llm.evaluate(['BASE', 'a/b.gguf'], data='test.csv')"),
         ("rhea predict a/b FILE --output NEW.csv", "rhea_llm.predict('a/b', 'FILE')"),

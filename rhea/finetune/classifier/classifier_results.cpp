@@ -84,7 +84,7 @@ void print_classifier_verdict(const Results& results, const std::string& run) {
   const std::string commands = fmt::format(
       "For all scores:          rhea report {0}\n"
       "For doubtful labels:     {0}/eval/{1}\n"
-      "To apply it to a file:   rhea predict {0} dataset.path=FILE --output NEW.csv\n",
+      "To apply it to a file:   rhea predict {0} FILE --output NEW.csv\n",
       run, kMistakesName);
   announce_verdict(results.scoreboard());
   const std::string all = results.table() + commands;

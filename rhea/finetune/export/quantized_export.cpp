@@ -140,7 +140,7 @@ Rounding quantize_for_export(Model& model, const DescribedModel& original, const
 }
 
 void check_quantized_export(const DescribedModel& original, const fs::path& gguf, GgmlType type, Rounding rounding) {
-  const std::string advice = fmt::format("To score it: rhea eval {} {} dataset.path=FILE", original.source.name, gguf.string());
+  const std::string advice = fmt::format("To score it: rhea eval {} {} FILE", original.source.name, gguf.string());
   if (!has_finetuning_run(original.description)) {
     log_info("{} was not checked, because it does not come from a fine-tuning run. {}", gguf.string(), advice);
     return;

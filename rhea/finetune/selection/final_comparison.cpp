@@ -49,7 +49,7 @@ std::string how_to_train_further(const TrainingState& state, const TrainConfig& 
 
 std::string command_to_try(const std::string& folder, const DatasetConfig& dataset) {
   if (has_prompt_template(dataset) || is_table(dataset) || spec_of(dataset).table) {
-    return fmt::format("To apply it to a file:   rhea predict {} dataset.path=FILE --output NEW.csv\n", folder);
+    return fmt::format("To apply it to a file:   rhea predict {} FILE --output NEW.csv\n", folder);
   }
   return fmt::format("To try it:               rhea chat {}\n", folder);
 }
@@ -60,7 +60,7 @@ std::string screen_commands(const std::string& folder, const DatasetConfig& data
   if (!next_run.empty()) {
     text += next_run;
   } else if (standing == Standing::kUnproven || standing == Standing::kUnclear) {
-    text += fmt::format("To score a test file:    rhea eval {} dataset.path=FILE\n", folder);
+    text += fmt::format("To score a test file:    rhea eval {} FILE\n", folder);
   } else if (standing == Standing::kBetter) {
     text += fmt::format("To export it:            rhea export {} NAME.gguf\n", folder);
   }
@@ -73,7 +73,7 @@ std::string next_commands(const std::string& folder, const DatasetConfig& datase
   return command_to_try(folder, dataset) + mistakes +
          fmt::format(
              "For curves and examples: rhea report {0}\n"
-             "To score a test file:    rhea eval {0} dataset.path=FILE\n"
+             "To score a test file:    rhea eval {0} FILE\n"
              "To export it:            rhea export {0} NAME.gguf\n",
              folder);
 }
@@ -82,6 +82,13 @@ std::string next_commands(const std::string& folder, const DatasetConfig& datase
 double standard_error_of_loss(const Results& results) {
   const Metric* loss = find_metric(results.models().back().metrics, "loss");
   return loss == nullptr || loss->deviations.size() < 2 ? 0 : loss->standard_error();
+}
+
+// A loss that falls after a spike may still be above the base model's.
+bool has_raised_loss(const Results& results) {
+  const Metric* before = find_metric(results.models().front().metrics, "loss");
+  const Metric* after = find_metric(results.models().back().metrics, "loss");
+  return before != nullptr && after != nullptr && after->value > before->value;
 }
 
 std::string length_advice(const HeldOutScorer& scorer, const Results& results, const std::vector<EvalEntry>& history,
@@ -115,7 +122,7 @@ std::string length_advice(const HeldOutScorer& scorer, const Results& results, c
   const Progress& progress = scorer.parts().state.progress;
   const bool has_found_length = last_step == progress.found_last_step;
   const double falling = has_found_length && has_searched ? kFallingAfterPlateau : kStillFalling;
-  if (after > falling * before || after < kNothingToLearn || progress.stopped_early) {
+  if (after > falling * before || after < kNothingToLearn || progress.stopped_early || has_raised_loss(results)) {
     return {};
   }
   return fmt::format("The held-out loss was still falling, {}. To train further{}", change,
@@ -243,7 +250,7 @@ std::string conclude_run(Results& results, const HeldOutScorer& scorer, BestWeig
   if (results.models().empty()) {
     const std::string command = scorer.training().checkpoint.enable
                                     ? fmt::format("To finish: rhea resume {}", folder.string())
-                                    : fmt::format("To score it: rhea eval {} dataset.path=FILE", folder.string());
+                                    : fmt::format("To score it: rhea eval {} FILE", folder.string());
     return fmt::format("\nThe model is saved, but its evaluation was interrupted. {}\n", command);
   }
   best.add_to_history(make_eval_entry(0, scorer.id(), results.models().front().metrics));
