@@ -2,7 +2,7 @@
 import re
 
 import pytest
-from program import ROOT, rhea
+from program import BIN, ROOT, rhea
 
 
 def names_in(listing):
@@ -67,3 +67,9 @@ def test_a_section_is_explained_for_its_command():
 
 def test_the_reference_names_families_of_recipes():
     assert rhea("docs").stdout.count("pretrain_torchft") <= 5
+
+
+def test_an_own_trainer_explains_only_the_keys_that_it_adds():
+    text = rhea("run", BIN / "flow_runner", "--help").stdout
+    assert re.findall(r"^\[(\w+)\]", text, re.MULTILINE) == ["flow"] and "job.dump_folder" in text
+    assert "optimizer.beta1" not in text

@@ -268,4 +268,12 @@ RecipeGuide guide_for(const KeyTable& keys) {
   return {};
 }
 
+RecipeGuide own_trainer_guide() {
+  RecipeGuide guide = guide_of<PretrainConfig>("");
+  guide.keys.merge(guide_of<SftConfig>("").keys);
+  guide.main_settings = {
+      kFolderNote, kStepsNote, {"training.local_batch_size", "examples per microbatch; lower it to save memory"}, kRateNote};
+  return guide;
+}
+
 }  // namespace rhea

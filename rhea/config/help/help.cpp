@@ -212,6 +212,9 @@ std::string requested_help(KeyTable& keys, const Program& program, std::span<con
     return help_of_topic(applicable, topic);
   }
   RecipeGuide guide = guide_for(keys);
+  if (guide.name.empty() && keys.has_section("optimizer")) {
+    guide = own_trainer_guide();
+  }
   std::erase_if(guide.examples, [&applicable](std::string_view example) { return !sets_only_keys_of(applicable, example); });
   std::string text(options.usage);
   if (text.empty()) {
