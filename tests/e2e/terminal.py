@@ -7,10 +7,10 @@ import subprocess
 import termios
 
 
-def on_terminal(command, cwd, status=0):
-    """Returns all that was written to a terminal of 120 columns, without colors."""
+def on_color_terminal(command, cwd, status=0, columns=120):
+    """Returns all that was written to the terminal."""
     ours, theirs = pty.openpty()
-    termios.tcsetwinsize(theirs, (40, 120))
+    termios.tcsetwinsize(theirs, (40, columns))
     process = subprocess.Popen(command, stdout=theirs, stderr=theirs, cwd=cwd)
     os.close(theirs)
     written = b""
@@ -19,7 +19,11 @@ def on_terminal(command, cwd, status=0):
             written += chunk
     os.close(ours)
     assert process.wait() == status, written.decode()
-    return re.sub(r"\x1b\[[0-9;]*m", "", written.decode())
+    return written.decode()
+
+
+def on_terminal(command, cwd, status=0):
+    return re.sub(r"\x1b\[[0-9;]*m", "", on_color_terminal(command, cwd, status))
 
 
 def screen_of(written):

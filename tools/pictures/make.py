@@ -8,18 +8,30 @@ The flow recipe needs Debian's dataset-fashion-mnist.
 
 import argparse
 import io
+import os
 import shutil
 import subprocess
+import sys
 from collections.abc import Callable
 from pathlib import Path
 
 import diagrams
-import terminal
+import terminal_svg
 from PIL import Image
 from playwright.sync_api import sync_playwright
 
 TREE = Path(__file__).resolve().parents[2]
 RHEA = TREE / "build/bin/rhea"
+
+
+def record(command: list[str | Path], folder: Path) -> str:
+    """Returns what stays on the screen, with its colors."""
+    sys.path.append(str(TREE / "tests/e2e"))
+    from terminal import on_color_terminal, screen_of  # noqa: PLC0415
+
+    os.environ.pop("NO_COLOR", None)
+    os.environ["TERM"] = "xterm-256color"
+    return str(screen_of(on_color_terminal(command, folder, columns=terminal_svg.COLUMNS)))
 
 
 def finetune(runs: Path) -> str:
@@ -28,7 +40,7 @@ def finetune(runs: Path) -> str:
     if not screen.exists():
         (runs / "dictionary.jsonl").write_bytes(subprocess.check_output([TREE / "tools/dictionary_chats.sh", "500"]))
         settings = ["--config", "finetune/first_run", "dataset.path=dictionary.jsonl", "job.dump_folder=outputs/dictionary"]
-        screen.write_text(terminal.record([RHEA, "run", "finetune", *settings], runs), encoding="utf-8")
+        screen.write_text(record([RHEA, "run", "finetune", *settings], runs), encoding="utf-8")
     return screen.read_text(encoding="utf-8")
 
 
@@ -41,7 +53,7 @@ def small_png(image: Image.Image) -> bytes:
 def terminal_picture(runs: Path) -> bytes:
     screen = finetune(runs)
     ending = screen[screen.rindex("\n", 0, screen.rindex("Verdict:")) :]
-    return terminal.draw(ending, "RECIPE=finetune ./run_train.sh").encode()
+    return terminal_svg.draw(ending, "RECIPE=finetune ./run_train.sh").encode()
 
 
 def report_picture(runs: Path) -> bytes:
