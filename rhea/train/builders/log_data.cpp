@@ -50,7 +50,7 @@ void log_held_out(const Corpora& corpora, const DataLoaderOptions& options) {
     return;
   }
   const std::int64_t held_out = count_split_examples(corpora, options);
-  log_info("{} of {} {} {} kept for validation, not trained on (validation.share; 0 trains on all)", with_thousands(held_out),
+  log_info("{} of {} {} {} kept for validation (validation.share; 0 trains on all)", with_thousands(held_out),
            with_thousands(options.pairs ? all / 2 : all), options.pairs ? "pairs" : "documents", held_out == 1 ? "is" : "are");
 }
 
