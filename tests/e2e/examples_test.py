@@ -57,7 +57,8 @@ def test_the_example_fails_if_the_replica_does_not_return(tmp_path):
 
 @pytest.mark.long
 def test_four_layouts_have_one_loss(tmp_path):
-    shown = [float(line.split()[-1]) for line in output_of("same_loss.sh", tmp_path).splitlines()]
+    _heading, *lines = output_of("same_loss.sh", tmp_path).splitlines()
+    shown = [float(line.split()[-1]) for line in lines]
     assert shown == pytest.approx([shown[0]] * 4, abs=2e-5) and 1 < shown[0] < 6  # a model that guesses has log(512) = 6.2
 
 
