@@ -16,6 +16,7 @@
 #include <algorithm>
 #include <bit>
 #include <cstring>
+#include <limits>
 
 HWY_BEFORE_NAMESPACE();
 namespace rhea::ops::cpu {
@@ -49,13 +50,26 @@ HWY_INLINE void prefetch(const std::uint8_t* from) {
   }
 }
 
+// Without F16C, Highway reads an infinity or a NaN as a number above fp16's largest. This restores their exponent.
+template <class D, class Halves>
+HWY_INLINE hn::Vec<D> promote_halves(D d, Halves halves) {
+  const hn::Vec<D> values = hn::PromoteTo(d, halves);
+#if HWY_ARCH_X86 && HWY_TARGET > HWY_AVX2
+  constexpr float kLargest = 65504;
+  const hn::Vec<D> infinity = hn::Set(d, std::numeric_limits<float>::infinity());
+  return hn::IfThenElse(hn::Gt(hn::Abs(values), hn::Set(d, kLargest)), hn::Or(values, infinity), values);
+#else
+  return values;
+#endif
+}
+
 // An fp16 number.
 HWY_INLINE float half_at(const std::uint8_t* from) {
   const hn::CappedTag<float, 4> d;
   std::uint16_t bits = 0;
   std::memcpy(&bits, from, sizeof(bits));
   const auto all = hn::Set(hn::Rebind<std::uint16_t, decltype(d)>(), bits);
-  return hn::GetLane(hn::PromoteTo(d, hn::BitCast(hn::Rebind<hwy::float16_t, decltype(d)>(), all)));
+  return hn::GetLane(promote_halves(d, hn::BitCast(hn::Rebind<hwy::float16_t, decltype(d)>(), all)));
 }
 
 // The integers in a group of 32, in the order of the numbers that they stand for.
@@ -86,7 +100,7 @@ HWY_INLINE Scales scales_at(const std::uint8_t* from) {
 #else
   const hn::FixedTag<float, 4> d;
   const auto halves = hn::LoadU(hn::Rebind<hwy::float16_t, decltype(d)>(), reinterpret_cast<const hwy::float16_t*>(from));
-  const auto both = hn::PromoteTo(d, halves);
+  const auto both = promote_halves(d, halves);
   return {hn::GetLane(both), hn::GetLane(hn::DupOdd(both))};
 #endif
 }
@@ -256,7 +270,7 @@ HWY_INLINE Floats load_plain(const std::uint8_t* row, std::int64_t column) {
     return load_floats(Lanes(), reinterpret_cast<const at::BFloat16*>(row) + column);
   } else {
     const hn::Rebind<hwy::float16_t, Lanes> d;
-    return hn::PromoteTo(Lanes(), hn::LoadU(d, reinterpret_cast<const hwy::float16_t*>(row) + column));
+    return promote_halves(Lanes(), hn::LoadU(d, reinterpret_cast<const hwy::float16_t*>(row) + column));
   }
 }
 

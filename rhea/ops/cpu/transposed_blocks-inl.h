@@ -17,14 +17,7 @@ namespace HWY_NAMESPACE {
 // Converts the fp16 number in the lower half of each word.
 HWY_INLINE Floats low_half(Words words) {
   const hn::Rebind<std::uint16_t, Lanes> narrow;
-  const Floats value = hn::PromoteTo(Lanes(), hn::BitCast(hn::Rebind<hwy::float16_t, Lanes>(), hn::TruncateTo(narrow, words)));
-#if HWY_TARGET == HWY_SSE4 || HWY_TARGET == HWY_SSSE3  // Highway's emulation makes infinity and NaN finite
-  const Words exponent = hn::Set(WordLanes(), 0x7C00);
-  const Words is_special = hn::VecFromMask(WordLanes(), hn::Eq(hn::And(words, exponent), exponent));
-  return hn::Or(value, hn::BitCast(Lanes(), hn::And(is_special, hn::Set(WordLanes(), 0x7F800000))));
-#else
-  return value;
-#endif
+  return promote_halves(Lanes(), hn::BitCast(hn::Rebind<hwy::float16_t, Lanes>(), hn::TruncateTo(narrow, words)));
 }
 
 // Extracts `count` bits from bit `first` of every byte.
