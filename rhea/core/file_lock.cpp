@@ -4,6 +4,7 @@
 #include "rhea/core/host_name.h"
 #include "rhea/core/lease_lock.h"
 #include "rhea/core/stop_signal.h"
+#include "rhea/core/storage.h"
 
 #include <fcntl.h>
 #include <sys/file.h>
@@ -33,10 +34,18 @@ Descriptor open_lock(const std::filesystem::path& path) {
   return file;
 }
 
-// False if the file was removed since it was opened: a lock on it keeps nobody out.
+// False if the file was removed since it was opened: a lock on it keeps nobody out. NFS reports that as ESTALE.
 bool is_at(const std::filesystem::path& path, const Descriptor& file) {
-  struct stat opened{}, present{};
-  return fstat(file.get(), &opened) == 0 && stat(path.c_str(), &present) == 0 && opened.st_ino == present.st_ino;
+  bool is_there = false;
+  retry_storage([&] {
+    struct stat opened{}, present{};
+    const bool has_status = fstat(file.get(), &opened) == 0 && stat(path.c_str(), &present) == 0;
+    if (const int code = errno; !has_status && code != ESTALE && is_storage_fault(code)) {
+      fail_io(code, fmt::format("{}: cannot lock: {}", path.string(), std::strerror(code)));
+    }
+    is_there = has_status && opened.st_ino == present.st_ino;
+  });
+  return is_there;
 }
 
 namespace fs = std::filesystem;

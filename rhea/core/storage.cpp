@@ -3,6 +3,7 @@
 #include "rhea/core/files.h"
 #include "rhea/core/process/outcome.h"
 
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -10,6 +11,7 @@
 #include <cerrno>
 #include <chrono>
 #include <cstring>
+#include <optional>
 #include <thread>
 #include <utility>
 
@@ -118,6 +120,23 @@ fs::file_type file_type_of(const fs::path& path) {
 
 bool path_exists(const fs::path& path) {
   return file_type_of(path) != fs::file_type::not_found;
+}
+
+// Unlike fs::equivalent(), which takes any failure for a missing file.
+bool is_same_file(const fs::path& a, const fs::path& b) {
+  const auto identity_of = [](const fs::path& path) {
+    std::optional<std::pair<dev_t, ino_t>> identity;
+    retry_storage([&] {
+      if (struct stat status{}; stat(path.c_str(), &status) == 0) {
+        identity = {status.st_dev, status.st_ino};
+      } else if (const int code = errno; is_storage_fault(code)) {
+        fail_io(code, fmt::format("{}: cannot read: {}", path.string(), std::strerror(code)));
+      }
+    });
+    return identity;
+  };
+  const auto identity = identity_of(a);
+  return identity && identity == identity_of(b);
 }
 
 void rename_path(const fs::path& from, const fs::path& to) {

@@ -52,6 +52,9 @@ void retry_storage(const std::function<void()>& work);
 std::filesystem::file_type file_type_of(const std::filesystem::path& path);
 bool path_exists(const std::filesystem::path& path);
 
+// Returns false if either is missing. Throws StorageError if it cannot tell.
+bool is_same_file(const std::filesystem::path& a, const std::filesystem::path& b);
+
 // Retries, and then throws RenameError. Throws Error if `from` is missing or `to` is in the way.
 void rename_path(const std::filesystem::path& from, const std::filesystem::path& to);
 

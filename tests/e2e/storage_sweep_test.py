@@ -86,3 +86,9 @@ def test_a_failed_call_does_not_change_the_result(tmp_path, name):
         shutil.copytree(before, root)
         hits += check_outcome(root, command, fault, expected)
     assert hits > 0
+
+
+def test_a_lock_that_cannot_be_checked_is_an_error(tmp_path):
+    fault = Fault("stat", "shards/.shards.lock", count=FOREVER)
+    result = run_with(fault, write_inputs(tmp_path / "root"), *COMMANDS["tokenize"])
+    assert result.returncode == 1 and "cannot lock: Input/output error" in result.stderr

@@ -2,6 +2,7 @@
 
 #include "rhea/core/error.h"
 #include "rhea/core/hash.h"
+#include "rhea/core/storage.h"
 #include "rhea/hub/hub.h"
 #include "rhea/hub/progress.h"
 
@@ -91,7 +92,7 @@ bool FileStream::reads(const SourceFile& file) const {
       return false;
     }
     return listed.hub != nullptr ? listed.file.path.filename() == file.path.filename()
-                                 : fs::equivalent(listed.file.path, file.path);
+                                 : is_same_file(listed.file.path, file.path);
   });
 }
 

@@ -31,10 +31,6 @@ void require_free_result_paths(const fs::path& folder) {
   }
 }
 
-bool is_same_file(const fs::path& a, const fs::path& b) {
-  return path_exists(a) && path_exists(b) && fs::equivalent(a, b);
-}
-
 }  // namespace
 
 bool lies_within(const fs::path& path, const fs::path& outer) {
