@@ -125,8 +125,10 @@ def request_for(project, prompt):
 
 def check_tools_are_prompted(server, request):
     """A tiny model's response hardly depends on the start of a long prompt. A token is a byte."""
-    with_tools, without = (server.call(CHAT, each)["usage"]["prompt_tokens"] for each in (request, request | {"tools": None}))
-    assert with_tools - without > len(json.dumps(request["tools"])), "the served prompt lacks the tools"
+    other = {"type": "function", "function": {"name": "g"}}
+    requests = request, request | {"tools": [*request["tools"], other]}
+    with_one, with_two = (server.call(CHAT, each)["usage"]["prompt_tokens"] for each in requests)
+    assert with_two - with_one == len("\n" + json.dumps(other)), "the served prompt lacks the tools"
 
 
 def check_served_responses(project, run):
