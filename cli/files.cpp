@@ -7,6 +7,7 @@
 #include "rhea/config/translate/translate.h"
 #include "rhea/core/error.h"
 #include "rhea/core/lower_case.h"
+#include "rhea/core/storage.h"
 
 #include <filesystem>
 
@@ -67,7 +68,7 @@ std::optional<TranslatedConfig> translate_if_foreign(const fs::path& source) {
 }
 
 int write_translation(const TranslatedConfig& config, const fs::path& source, const fs::path& destination) {
-  if (std::error_code ignored; destination.extension() != ".toml" || fs::equivalent(source, destination, ignored)) {
+  if (destination.extension() != ".toml" || is_same_file(source, destination)) {
     fail_usage("{}: a translation needs a .toml file of its own", destination.string());
   }
   write_file_atomically(destination, config.toml);

@@ -5,6 +5,7 @@
 #include "rhea/config/train_config.h"
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
+#include "rhea/core/storage.h"
 
 #include <filesystem>
 
@@ -17,8 +18,7 @@ void check_folders(const TrainConfig& config) {
     fail_usage("job.dump_folder is empty: name a folder for the run");
   }
   for (const std::string& path : config.dataset.path) {
-    std::error_code error;
-    if (std::filesystem::equivalent(path, dump_folder, error)) {
+    if (is_same_file(path, dump_folder)) {
       fail_usage(
           "job.dump_folder = {} is also in dataset.path, so the run would read its own output. Choose another job.dump_folder",
           dump_folder);

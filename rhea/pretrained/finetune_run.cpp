@@ -8,6 +8,7 @@
 #include "rhea/core/error.h"
 #include "rhea/core/json_view.h"
 #include "rhea/core/log.h"
+#include "rhea/core/storage.h"
 #include "rhea/data/table/table_dataset.h"
 #include "rhea/peft/lora.h"
 #include "rhea/peft/moe_lora.h"
@@ -103,7 +104,7 @@ Pretrained open_stored_base(const fs::path& checkpoint, const std::optional<Prov
     fail_usage("{} needs its base model {}, which is not there. If it has moved: rhea resume RUN model.path=NEW_PATH",
                checkpoint.string(), name);
   }
-  if (std::error_code ignored; fs::equivalent(path, checkpoint / ".." / "..", ignored)) {
+  if (is_same_file(path, checkpoint / ".." / "..")) {
     fail_usage("{}: its base model {} has been replaced by this run itself", checkpoint.string(), name);
   }
   if (provenance) {

@@ -238,3 +238,12 @@ def test_a_workbook_is_complete_or_absent(trained):
         assert "resuming after 20 of 20 rows" in run_in(trained, *PREDICT, disk / "out.xlsx").stderr
         with zipfile.ZipFile(disk / "out.xlsx") as book:
             assert book.read("xl/worksheets/sheet1.xml").count(b"long") == 20 * 2000
+
+
+def test_a_failed_stat_does_not_hide_that_the_run_is_its_own_data(untrained):
+    (untrained / "data").mkdir()
+    shutil.copy(untrained / "rows.csv", untrained / "data")
+    for first in range(1, 8):
+        fault = Fault("stat", "data", first=first, count=ATTEMPTS - 1)
+        refused = run_with(fault, untrained, *FINETUNE, "dataset.path=data", "job.dump_folder=data")
+        assert refused.returncode != 0 and [path.name for path in (untrained / "data").iterdir()] == ["rows.csv"], fault

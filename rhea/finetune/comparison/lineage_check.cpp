@@ -1,6 +1,7 @@
 #include "rhea/core/error.h"
 #include "rhea/core/log_filter.h"
 #include "rhea/core/model_address.h"
+#include "rhea/core/storage.h"
 #include "rhea/eval/comparison/start_model.h"
 #include "rhea/eval/run_data.h"
 #include "rhea/finetune/comparison/checks.h"
@@ -16,9 +17,7 @@ constexpr int kMostRounds = 100;  // folders that were reused can form a circle
 
 // A run and its model/ count as one.
 bool is_same_model(const std::string& a, const std::string& b) {
-  std::error_code not_paths;
-  return a == b || std::filesystem::equivalent(a, b, not_paths) ||
-         std::filesystem::equivalent(run_of_model(a), run_of_model(b), not_paths);
+  return a == b || is_same_file(a, b) || is_same_file(run_of_model(a), run_of_model(b));
 }
 
 // Returns nothing for an export of a whole model, which names no start.

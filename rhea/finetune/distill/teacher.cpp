@@ -8,6 +8,7 @@
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
 #include "rhea/core/printable.h"
+#include "rhea/core/storage.h"
 #include "rhea/data/loader/batch.h"
 #include "rhea/distributed/mesh.h"
 #include "rhea/distributed/world.h"
@@ -48,7 +49,7 @@ std::unique_ptr<Model> load_teacher_on_host(const DistillConfig& config, const P
 
 Pretrained open_teacher(const FinetuneConfig& config, const Tokenizer& tokenizer, bool needs_weights) {
   const std::string name = config.teacher();
-  if (std::error_code ignored; std::filesystem::equivalent(name, config.job.dump_folder, ignored)) {
+  if (is_same_file(name, config.job.dump_folder)) {
     fail_usage("distill.teacher and job.dump_folder are the same folder. Choose another job.dump_folder");
   }
   require_input_survives(config, "distill.teacher", name);
