@@ -1,7 +1,6 @@
 """The events of a lifecycle history, and what each may lead to."""
 
 import contextlib
-import json
 import re
 import shutil
 import signal
@@ -10,11 +9,16 @@ import time
 import lifecycle_checks as checks
 import pytest
 from lifecycle_project import COMMON, FAULT_TOLERANT, OUTSIDE_SPECIAL_TOKENS, STEP_LINE, read_until
-from rhea_llm.run_files import checkpoints
+from program import saved_indexes
 from tiny_base import contents
 
 REJECTED = 2
 RESTART_DATA = "checkpoint.exclude_from_loading=data"
+
+
+def files_of(run):
+    """Even a rejected command renames a checkpoint that a kill left complete under its temporary name."""
+    return {re.sub(r"(step-\d+)\.tmp-[^/]*", r"\1", str(path)): data for path, data in contents(run).items()}
 
 
 class History:
@@ -50,17 +54,17 @@ class History:
 
     def start_training(self, *more, resumes=False, kill_after=None):
         """Returns the message of a rejection, which needs a checkpoint of other inputs and must change nothing."""
-        if not checkpoints(self.run):
+        if not saved_indexes(self.run):
             self.starts = []
         inputs = self.project.inputs()
         may_reject = any(earlier != inputs for earlier in self.starts) and not self.is_current()
         command = ["resume", self.run.name] if resumes and self.starts else self.command(self.run)
-        before = contents(self.run)
+        before = files_of(self.run)
         with self.settings() as settings:
             statuses = (0, REJECTED) if may_reject else (0,)
             status, output = self.project.rhea(*command, *settings, *more, statuses=statuses, kill_after=kill_after)
         if status == REJECTED:
-            assert contents(self.run) == before, f"a rejected command changed the run:\n{output}"
+            assert files_of(self.run) == before, f"a rejected command changed the run:\n{output}"
             return output[output.index("ERROR") :]
         self.starts.append(inputs)
         self.finished_with = inputs if status == 0 else None
@@ -172,7 +176,7 @@ class History:
 
     def extend(self):
         self.project.settings.pop("eval.find_length", None)
-        reached = [json.loads(index.read_text())["values"]["data"]["epoch"] for index in checkpoints(self.run).values()]
+        reached = [index["values"]["data"]["epoch"] for index in saved_indexes(self.run).values()]
         self.project.settings["dataset.epochs"] = 1 + max([self.project.settings.get("dataset.epochs", 1), *reached])
 
     def copy(self):

@@ -60,3 +60,14 @@ def test_restart_on_worse_data(history):
     history.train(kill_after=32)
     project.write_examples("train.jsonl", project.new_examples(range(40), "wxyz"))
     history.train()
+
+
+@pytest.mark.parametrize("seed", [44])
+def test_new_data_after_a_kill_before_a_rename(history):
+    """Random histories rarely kill a run between the last file of its only checkpoint and the rename."""
+    history.project.settings |= {"checkpoint.interval": 1000}
+    history.train()
+    (checkpoint,) = history.run.glob("checkpoint/step-*")
+    checkpoint.rename(f"{checkpoint}.tmp-elsewhere-1")
+    history.edit_training_data()
+    history.train()

@@ -173,6 +173,16 @@ def losses(run):
     return {line["step"]: (line["loss"], line["grad_norm"], line["lr"]) for line in metrics(run) if "loss" in line}
 
 
+def saved_indexes(run):
+    """Returns step -> index of each checkpoint that a resume takes, which includes one that was killed before its rename."""
+    indexes = {}
+    for path in pathlib.Path(run).glob("checkpoint/step-*/index.json"):
+        if name := re.fullmatch(r"step-(\d+)(\.tmp-.*)?", path.parent.name):
+            with contextlib.suppress(json.JSONDecodeError):  # killed while writing it
+                indexes[int(name[1])] = json.loads(path.read_bytes())
+    return indexes
+
+
 def logged_step(run):
     """Returns the last step in metrics.jsonl, which a running job may be appending to; 0 if there is none."""
     try:

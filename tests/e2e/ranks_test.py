@@ -10,7 +10,7 @@ import sys
 import time
 
 import pytest
-from program import BIN, LONG, ROOT, losses, metrics, repeats, require, reserve_port, rhea, small, tiny
+from program import BIN, LONG, ROOT, losses, metrics, repeats, require, reserve_port, rhea, saved_indexes, small, tiny
 
 pytestmark = [pytest.mark.scalable, pytest.mark.timing]
 
@@ -45,14 +45,9 @@ def end_of(process, what):
         sys.exit(f"{what}: still running after {LIMIT} s:\n{process.communicate()[1]}")
 
 
-def checkpoints(run):
-    """Steps whose checkpoint is complete."""
-    return sorted(int(index.parent.name[5:]) for index in pathlib.Path(run).glob("checkpoint/step-*/index.json") if index.parent.name[5:].isdigit())
-
-
 def goes_on(folder, run, ranks, ranks_before):
     """From the last complete checkpoint, on any number of ranks. Each takes as many rows as before, so it says that a step has others."""
-    saved = checkpoints(run)
+    saved = sorted(saved_indexes(run))
     last = saved[-1] if saved else 0
     said = rhea("run", "pretrain", "--nproc", ranks, *tiny(folder, training__steps=last + 2, checkpoint__enable="true", job__dump_folder=run,
                                                             parallelism__data_parallel_shard_degree=-1, parallelism__data_parallel_replicate_degree=1)).stderr
