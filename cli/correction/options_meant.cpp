@@ -36,14 +36,18 @@ bool take_as_operand(Guess& guess, TypedName& typed, Arguments& destinations) {
   return true;
 }
 
-// llama-quantize takes the type as its last operand. Most other exporters choose a destination themselves.
-void complete_export(Guess& guess, bool asks_for_gguf, bool ends_with_destination) {
-  Arguments& operands = guess.operands;
-  if (operands.size() > 1 && !ends_with_destination && looks_like_type(operands.back())) {
-    guess.options.insert(guess.options.end(), {"--type", operands.back()});
-    operands.pop_back();
+// llama-quantize takes the type as its last operand.
+void take_type_operand(Guess& guess) {
+  if (guess.operands.size() > 1 && looks_like_type(guess.operands.back())) {
+    guess.options.insert(guess.options.end(), {"--type", guess.operands.back()});
+    guess.operands.pop_back();
     guess.is_repaired = true;
   }
+}
+
+// Most other exporters choose a destination themselves.
+void complete_export(Guess& guess, bool asks_for_gguf) {
+  Arguments& operands = guess.operands;
   if (const auto option = std::ranges::find(guess.options, "--type"); option != guess.options.end()) {
     std::string& type = *std::next(option);
     std::ranges::transform(type, type.begin(), [](unsigned char c) { return static_cast<char>(std::toupper(c)); });
@@ -99,7 +103,10 @@ bool read_options(Guess& guess) {
   }
   guess.operands.insert(guess.operands.end(), destinations.begin(), destinations.end());
   if (guess.head.front() == "export") {
-    complete_export(guess, asks_for_gguf, !destinations.empty());
+    if (destinations.empty()) {
+      take_type_operand(guess);
+    }
+    complete_export(guess, asks_for_gguf);
     if (guess.operands.size() > 2) {
       return false;
     }
