@@ -114,21 +114,22 @@ bool has_tensor(const c10::IValue& value) {
   return value.isTensor() && value.toTensor().defined();
 }
 
-bool is_half(const c10::IValue& value) {
-  return value.isTensor() && value.toTensor().scalar_type() == at::kHalf;
+bool has_type(const c10::IValue& value, at::ScalarType dtype) {
+  return value.isTensor() && value.toTensor().scalar_type() == dtype;
 }
 
-// Most CPUs multiply fp16 matrices in a scalar loop. This accumulates in fp32 and rounds once, as a GPU does.
+// Most CPUs multiply 16-bit matrices in a scalar loop. This accumulates in fp32 and rounds once, as a GPU does.
 void run_cpu_kernel(const c10::OperatorHandle& op, torch::jit::Stack& stack) {
   static const std::set<std::string> kMatmuls = {"aten::mm", "aten::bmm", "aten::addmm"};
   const c10::DispatchKeySet cpu(c10::DispatchKey::CPU);
   const auto arguments = std::span(stack).last(op.schema().arguments().size());
-  const auto is_half_or_scalar = [](const c10::IValue& value) { return is_half(value) || value.isScalar(); };
-  if (!kMatmuls.contains(op.schema().name()) || !std::ranges::all_of(arguments, is_half_or_scalar)) {
+  const at::ScalarType dtype = !arguments.empty() && has_type(arguments.front(), at::kHalf) ? at::kHalf : at::kBFloat16;
+  const auto is_narrow_or_scalar = [dtype](const c10::IValue& value) { return has_type(value, dtype) || value.isScalar(); };
+  if (!kMatmuls.contains(op.schema().name()) || !std::ranges::all_of(arguments, is_narrow_or_scalar)) {
     op.redispatchBoxed(cpu, &stack);
     return;
   }
-  const at::Tensor out = op.schema().is_mutable() ? arguments.back().toTensor() : at::empty({0}, at::kHalf);
+  const at::Tensor out = op.schema().is_mutable() ? arguments.back().toTensor() : at::empty({0}, dtype);
   for (c10::IValue& argument : arguments) {
     if (argument.isTensor()) {
       argument = argument.toTensor().to(at::kFloat);
