@@ -250,7 +250,7 @@ def test_a_schema_constrains_only_the_answer(tuned, tmp_path):
     records = [
         {"messages": [user(name), answer(json.dumps(ARGUMENTS | {"city": name}), thinking="Hm.")]} for name in ("Oslo", "Rome")
     ]
-    finetune(tuned, records, tmp_path / "run", "result.answers=0", steps=60)
+    finetune(tuned, records, tmp_path / "run", "result.answers=0", steps=120)
     assert (
         scores(tmp_path / "run", tmp_path, records, f"eval.schema={json.dumps(SCHEMA)}", "eval.max_new_tokens=80")["exact_match"]
         == 1

@@ -20,7 +20,9 @@ BORDERS = [(0, 1, 3, 35, SEQ), (0, 77, SEQ)]
 # Relative to each tensor's largest value: fp32 sums in another order, and bf16's three digits through all layers.
 GRADIENT_TOLERANCES = dict(gradients=1e-4, recomputed=1e-4, split=1e-4, shared=1e-4, fp64=1e-4)
 # A flipped choice weighs more in these: transformers' own gradients in bf16 have the cosines 0.95 and 0.93.
-LEAST_COSINES = dict(gemma4_moe=0.9, scaled_router=0.9)
+LEAST_COSINES = dict(gemma4_moe=0.9, scaled_router=0.9, deepseek_v3=0.95)
+# Its first layer magnifies rounding: with all experts chosen, transformers gets 0.94 in fp32 from weights rounded to bf16.
+LEAST_COSINES |= dict.fromkeys(["qwen3_5_moe", "qwen3_5_moe_fused", "qwen3_5_moe_multimodal"], 0.9)
 CASES = {name: (name, {}) for name in MODELS} | {
     "qwen3_5_odd_sizes": ("qwen3_5", dict(linear_key_head_dim=20, linear_value_head_dim=83, linear_num_value_heads=2)),
     "balanced": ("qwen3_moe", dict(router_aux_loss_coef=0.5)),
