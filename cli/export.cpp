@@ -20,7 +20,7 @@ constexpr std::string_view kExportUsage =
     "                       for a safetensors file, the type that was trained\n"
     "  --calibration FILE   chats or text on which types below Q8_0 are calibrated; none: round to nearest.\n"
     "                       Default: the training data of a fine-tuning run\n"
-    "  --no-eval            do not score a quantized fine-tune on its held-out examples\n\n"
+    "  --no-eval            check a fine-tune only on a fixed text, and accept what quantization costs\n\n"
     "Beside a GGUF file lies a .Modelfile for `ollama create`.\n";
 
 int export_model(Arguments& arguments) {

@@ -25,7 +25,8 @@ bool is_part_of_model(const std::string& name) {
 bool is_data_folder(const std::string& folder) {
   const std::vector<std::string> names = names_in(folder);
   const auto is_data = [](const std::string& name) { return has_data_format(name); };
-  return std::ranges::any_of(names, is_data) && std::ranges::none_of(names, is_part_of_model);
+  const bool is_earlier_result = std::ranges::count(names, "result.json") > 0 && std::ranges::count(names, "model") > 0;
+  return std::ranges::any_of(names, is_data) && std::ranges::none_of(names, is_part_of_model) && !is_earlier_result;
 }
 
 // Returns the place of the first argument from `place` on that does not belong to --config or --verbose.

@@ -14,8 +14,11 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <cstdlib>
 #include <filesystem>
 #include "cli/recipes.h"
+#include "rhea/core/shell_word.h"
+#include "rhea/core/storage.h"
 
 namespace rhea::cli {
 namespace {
@@ -23,10 +26,11 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr std::string_view kResumeUsage =
-    "usage: rhea resume RUN [--nproc N] [--verbose] [section.key=value ...]\n\n"
+    "usage: rhea resume RUN [--nproc N] [--recipe FILE] [--verbose] [section.key=value ...]\n\n"
     "Continues a run that was stopped, from its latest checkpoint. RUN is the run's folder (job.dump_folder). You can change\n"
     "the settings of its recipe (rhea run RECIPE --help), for example to train longer:\n\n"
-    "  rhea resume outputs training.steps=2000 training.max_seconds=0\n";
+    "  rhea resume outputs training.steps=2000 training.max_seconds=0\n\n"
+    "  --recipe FILE  continue with this source or program, although it differs from the run's\n";
 
 void require_run(const fs::path& run) {
   if (!fs::exists(run)) {
@@ -49,7 +53,7 @@ fs::path run_folder(const fs::path& named) {
   if (fs::exists(path / "index.json")) {
     const fs::path run = fs::canonical(path).parent_path().parent_path();
     fail_usage("{} is a checkpoint, not a run. To resume from this checkpoint: rhea resume {} checkpoint.load_step={}",
-               path.string(), fs::proximate(run).string(), path.filename().string().substr(std::string_view("step-").size()));
+               path.string(), shell_word(fs::proximate(run)), path.filename().string().substr(std::string_view("step-").size()));
   }
   return path;
 }
@@ -97,18 +101,28 @@ int run_again(Arguments command, const fs::path& folder, const Arguments& argume
 }
 
 int resume(Arguments& arguments) {
+  const std::string named_recipe = take_option(arguments, "--recipe");
+  if (arguments.empty()) {
+    fail_usage("name the run; {}", usage_line(kResumeUsage));
+  }
   require_run(arguments[0]);
   const fs::path folder = run_folder(arguments[0]), file = folder / "config.toml";
   if (!fs::exists(file) && fs::exists(folder / "replica-0")) {
     fail_usage("{} holds a job of replicas. Resume each of them, as in: rhea resume {}", folder.string(),
-               (folder / "replica-0").string());
+               shell_word(folder / "replica-0"));
   }
   if (!fs::exists(file)) {
     fail_usage("{}: not a run's folder, because there is no config.toml in it; {}", folder.string(), usage_line(kResumeUsage));
   }
   const RunSpec saved = read_run_spec(file);
   Arguments command = started_with(saved.config);
-  command.front() = available_recipe(command.front(), folder);
+  setenv(kResumeVariable, fs::absolute(folder).c_str(), 1);
+  if (named_recipe.empty()) {
+    command.front() = available_recipe(command.front(), folder);
+  } else {
+    command.front() = is_same_file(named_recipe, folder / kRecipeSourceName) ? compilable_copy(folder).string() : named_recipe;
+    setenv(kNamedRecipeVariable, fs::absolute(folder).c_str(), 1);
+  }
   if (declared_recipe(saved.config) == "classifier") {  // which keeps its states in the cache, and has no checkpoints
     return run_again(command, folder, arguments);
   }
@@ -117,7 +131,7 @@ int resume(Arguments& arguments) {
   if (!holds_checkpoint(folder / checkpoint.folder)) {
     const bool has_command = command.front() == "pretrain" || find_finetune_recipe(command.front()) != nullptr;
     fail_usage("{}: the run has no checkpoint to resume from; start it again: rhea {}{} --config {}", folder.string(),
-               has_command ? "" : "run ", fmt::join(command, " "), file.string());
+               has_command ? "" : "run ", fmt::join(command, " "), shell_word(file));
   }
   command.emplace_back("checkpoint.enable=true");
   return run_again(command, folder, arguments);

@@ -28,7 +28,7 @@ bool is_setting(const std::string& argument) {
 
 void require_model(const std::string& model, std::string_view usage) {
   if (!std::filesystem::exists(model) && !looks_like_hub_name(model)) {
-    fail_usage("{}: there is no such model{}; {}", model, looked_for(model), usage_line(usage));
+    fail_usage("{}: there is no such model{}{}; {}", model, looked_for(model), hub_name_advice(model), usage_line(usage));
   }
 }
 

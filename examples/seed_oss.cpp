@@ -24,7 +24,6 @@ void read_seed_oss(DecoderConfig& config) {
   config.args.qkv_bias = config.keys.boolean("attention_bias", true);
   config.args.attention_out_bias = config.keys.boolean("attention_out_bias", false);
   config.keys.expect("mlp_bias", "false");
-  config.keys.ignore({"residual_dropout"});
   config.args.kinds = {{.rope = config.rope()}};
 }
 

@@ -11,7 +11,9 @@
 #include <rhea/distributed/world.h>
 #include <rhea/inference/generate.h>
 #include <rhea/inference/program.h>
+#include <rhea/pretrained/description.h>
 #include <rhea/pretrained/pretrained.h>
+#include <rhea/pretrained/text_prompt.h>
 #include <rhea/pretrained/writer.h>
 #include <rhea/tokenizers/text_stream.h>
 #include <rhea/tokenizers/token_decoder.h>
@@ -47,7 +49,8 @@ void show(const std::string& raw) {
 
 void write_texts(const GenerateConfig& config) {
   const World world({.device = config.device});
-  const Pretrained source = open_pretrained(config.model);
+  Pretrained source = open_pretrained(config.model);
+  apply_text_prompts(describe_model(source), source);
   const auto tokenizer = load_tokenizer(config.tokenizer.empty() ? source.tokenizer.string() : config.tokenizer);
   const auto model = load_writer(config, source, world.device());
 

@@ -7,6 +7,7 @@
 #include "rhea/config/argument_words.h"
 #include "rhea/core/error.h"
 #include "rhea/core/printable.h"
+#include "rhea/core/shell_word.h"
 
 #include <fmt/ranges.h>
 
@@ -140,22 +141,14 @@ bool is_better(const Correction& one, const Correction& other) {
   return std::pair(one.left_out.size(), !one.problem.empty()) < std::pair(other.left_out.size(), !other.problem.empty());
 }
 
-// zsh expands a word that begins with "=".
-std::string quoted_if_needed(const std::string& word) {
-  const auto is_safe = [](unsigned char c) {
-    return std::isalnum(c) != 0 || std::string_view("+,-./:=@_").find(static_cast<char>(c)) != std::string_view::npos;
-  };
-  return !word.empty() && word.front() != '=' && std::ranges::all_of(word, is_safe) ? word : shell_word(word);
-}
-
 std::string text_of(const Correction& correction) {
   std::string text = "Try:\n  ";
   if (!correction.input.empty()) {
-    text += fmt::format("echo {} | ", quoted_if_needed(correction.input));
+    text += fmt::format("echo {} | ", shell_word(correction.input));
   }
   text += "rhea";
   for (const std::string& word : correction.words) {
-    text += " " + quoted_if_needed(word);
+    text += " " + shell_word(word);
   }
   if (!correction.left_out.empty()) {
     text += fmt::format("\nLeft out, for lack of a direct counterpart: {}", fmt::join(correction.left_out, ", "));

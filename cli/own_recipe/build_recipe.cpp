@@ -7,6 +7,7 @@
 #include "rhea/core/files.h"
 #include "rhea/core/hash.h"
 #include "rhea/core/log.h"
+#include "rhea/core/shell_word.h"
 
 #include <sys/wait.h>
 #include <unistd.h>

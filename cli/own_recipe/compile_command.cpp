@@ -6,6 +6,7 @@
 #include "rhea/core/json_string.h"
 #include "rhea/core/json_view.h"
 #include "rhea/core/log.h"
+#include "rhea/core/shell_word.h"
 #include "rhea/tokenizers/text/pattern.h"
 
 #include <cstdlib>
@@ -93,10 +94,6 @@ void add_to_compilation_database(const fs::path& source) {
   } catch (const Error& error) {
     log_warning("{}. It stays as it is; give your editor this command: {}", error.what(), compile);
   }
-}
-
-std::string shell_word(const std::string& word) {
-  return "'" + escape_quotes(word) + "'";
 }
 
 std::string variable_or(const char* name, const std::string& fallback) {

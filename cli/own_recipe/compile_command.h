@@ -19,9 +19,6 @@ CompileCommand read_compile_command();
 // Lists the source in compile_commands.json beside it, for editors. If that file is the user's own, logs the command instead.
 void add_to_compilation_database(const std::filesystem::path& source);
 
-// Quotes one word for the shell.
-std::string shell_word(const std::string& word);
-
 // Returns the environment variable, unless it is unset or empty.
 std::string variable_or(const char* name, const std::string& fallback);
 

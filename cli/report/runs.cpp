@@ -78,6 +78,7 @@ Run read_run(const fs::path& folder, std::string name) {
           .outcome = read_outcome(folder / kOutcomeName)};
   if (fs::exists(folder / "config.toml")) {
     run.settings = read_toml_values(folder / "config.toml");
+    run.changes = fs::exists(folder / kRunSpecName) ? read_run_spec(folder / "config.toml").changes : run.changes;
   }
   return run;
 }

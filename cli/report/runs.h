@@ -2,6 +2,7 @@
 #pragma once
 
 #include "cli/report/evaluation.h"
+#include "rhea/config/spec/run_spec.h"
 #include "rhea/core/process/outcome.h"
 #include "rhea/metrics/plot.h"
 
@@ -18,6 +19,7 @@ struct Run {
   std::optional<Evaluation> evaluation;
   std::optional<Evaluation> parent_task;  // on the examples of the run that it started from
   std::optional<CommandOutcome> outcome;  // earlier releases stored none
+  std::vector<RecordedChange> changes = {};
 };
 
 // Returns the run of each replica group, or nothing if the path is not a fault-tolerant job's folder.

@@ -72,6 +72,17 @@ std::string settings_table(const std::vector<const Run*>& runs, const std::set<s
   return table("settings stacked", header, rows);
 }
 
+std::string changes_table(const std::vector<const Run*>& runs) {
+  std::vector<Row> rows;
+  for (const Run* run : runs) {
+    for (const RecordedChange& change : run->changes) {
+      rows.push_back(
+          {text(run->name), fmt::to_string(change.step), text(change.name), text(change.old_value), text(change.value)});
+    }
+  }
+  return rows.empty() ? "" : table("settings stacked", {"run", "changed after step", "key", "from", "to"}, rows);
+}
+
 }  // namespace
 
 std::string run_facts(const Run& run) {
@@ -117,7 +128,8 @@ std::string settings_section(std::span<const Run> runs) {
   if (keys.empty()) {
     return "";
   }
-  const std::string all = collapsed(fmt::format("All {} settings", keys.size()), settings_table(configured, keys));
+  const std::string all =
+      changes_table(configured) + collapsed(fmt::format("All {} settings", keys.size()), settings_table(configured, keys));
   if (configured.size() == 1) {
     return section("settings", "Settings", all);
   }

@@ -1,5 +1,4 @@
 // rhea-export, started by `rhea export`: any model as a GGUF file or a Hugging Face folder, and a Module as a safetensors file.
-#include <rhea/chat/tool_calls.h>
 #include <rhea/checkpoint/reader.h>
 #include <rhea/checkpoint/write_folder.h>
 #include <rhea/core/error.h>
@@ -24,7 +23,9 @@
 #include <filesystem>
 #include <optional>
 
+#include "rhea/core/shell_word.h"
 #include "rhea/finetune/classifier/label_prompt.h"
+#include "rhea/finetune/export/export_probe.h"
 #include "rhea/finetune/export/load_to_export.h"
 #include "rhea/pretrained/added_parameters.h"
 #include "rhea/pretrained/pictures/model_encoder.h"
@@ -83,10 +84,10 @@ struct Modelfile {
   std::string text;
 };
 
-std::optional<Modelfile> plan_modelfile(const fs::path& gguf, const Pretrained& source, const ExportPrompt& prompt) {
+std::optional<Modelfile> plan_modelfile(const fs::path& gguf, const DescribedModel& model, const ExportPrompt& prompt) {
   std::string text;
   try {
-    text = export_modelfile(source, prompt, "./" + gguf.filename().string());
+    text = export_modelfile(model.source, prompt, "./" + gguf.filename().string(), model.description.seq_len);
   } catch (const InputError& error) {
     log_warning("no .Modelfile for Ollama was written: {}", error.what());
     return std::nullopt;
@@ -126,112 +127,136 @@ void write_gguf_files(const fs::path& gguf, const std::optional<Modelfile>& mode
 void log_ollama_command(const fs::path& gguf, const fs::path& path) {
   std::string name = gguf.stem().string();
   std::ranges::replace_if(name, [](unsigned char c) { return std::isalnum(c) == 0 && c != '.' && c != '_'; }, '-');
-  const bool needs_quotes = path.string().find_first_of(" ()&;'") != std::string::npos;
-  log_info("for Ollama: ollama create {0} -f {1}{2}{1}", name, needs_quotes ? "\"" : "", path.string());
+  log_info("for Ollama: ollama create {} -f {}", name, shell_word(path));
 }
 
-// Says where the model's tool calls will not be parsed: as a warning if it was fine-tuned with default tools.
-void log_tool_support(const Pretrained& source, const ExportPrompt& prompt, const fs::path& gguf) {
-  if (!prompt.chat) {
-    return;
+// Beside the weights, vLLM would take the file for a part of them.
+void copy_added_parameters(const fs::path& run, const fs::path& folder) {
+  if (path_exists(run / kAddedParametersName)) {
+    make_folder(folder / "recipe");
+    copy_contents(run / kAddedParametersName, folder / "recipe" / kAddedParametersName);
+    log_info("the parameters that the recipe has added go into recipe/{}. Other programs do not load them", kAddedParametersName);
   }
-  const ChatTemplate& chat = prompt.chat->tool_use() != nullptr ? *prompt.chat->tool_use() : *prompt.chat;
-  const std::optional<ToolCallFormat> format = tool_call_format(chat.source());
-  if (!format && source.tools.empty()) {
-    return;
-  }
-  std::string advice = fmt::format("For parsed calls, use rhea serve {0} or llama-server -m {0}", gguf.string());
-  if (!format) {
-    advice = "rhea serve does not know this template's format of calls either";
-  } else if (format == ToolCallFormat::kOlmo) {
-    advice = fmt::format("llama.cpp misreads this format of calls too: use rhea serve {}", gguf.string());
-  }
-  log_line(
-      source.tools.empty() ? LogLevel::kInfo : LogLevel::kWarning,
-      "the Modelfile has no template for tools, so Ollama returns calls as text and may reject requests with tools. " + advice);
 }
 
 void export_folder(const DescribedModel& original, const fs::path& destination, const ExportOptions& options) {
   Pretrained source = original.source;
-  const at::ScalarType dtype = folder_type(options.type.empty() ? "BF16" : options.type);
+  const std::string type = options.type.empty() ? "BF16" : options.type;
+  const at::ScalarType dtype = folder_type(type);
   require_calibrated_type(options, GgmlType::kBF16);
-  const auto model = load_to_export(source, destination);
+  auto model = load_to_export(source, destination);
+  const ExportProbe probe(*model, original, destination, options.evaluates);
   source.qat_type.clear();  // the folder gets the dequantized weights
-  save_pretrained(destination, *model, source, dtype, description_json(original.description, source));
+  const fs::path staging = begin_folder(destination);
+  const fs::path staged = staging / "model";
+  write_or_remove(staging, [&] {
+    save_pretrained(staged, *model, source, dtype, description_json(original.description, source));
+    copy_added_parameters(source.name, staged);
+    model.reset();
+    probe.require_match({.path = staged, .name = destination.string()}, gguf_file_type(type).type);
+    finish_folder(staged, destination);
+  });
+  std::error_code ignored;  // the export is complete
+  fs::remove(staging, ignored);
   log_info("written: {}, a Hugging Face folder", destination.string());
 }
 
 // llama.cpp takes the limits of Qwen's pictures from its command line.
 std::string picture_options(const fs::path& mmproj, const ImageProcessor& trained) {
-  std::string options = fmt::format("--mmproj {}", mmproj.string());
-  if (trained.kind == ImageProcessor::Kind::kPatches) {
+  std::string options = fmt::format("--mmproj {}", shell_word(mmproj));
+  if (trained.kind == ImageProcessor::Kind::kPatches && trained.trained_tokens > 0) {
     const auto fewest = static_cast<int>(trained.fewest_pixels / trained.cell_pixels / trained.cell_pixels);
     options += fmt::format(" --image-min-tokens {} --image-max-tokens {}", fewest, trained.trained_tokens);
   }
   return options;
 }
 
-void export_with_mmproj(const DescribedModel& original, const EncoderWeights& encoder, const fs::path& destination,
-                        const std::function<void(const fs::path&)>& write_decoder) {
-  const fs::path mmproj = destination.parent_path() / ("mmproj-" + destination.filename().string());
-  require_new_path(mmproj);
-  const auto trained = read_image_processor(original.source.tokenizer);
-  write_gguf_files(destination, std::nullopt, [&](const fs::path& staged) {
-    write_decoder(staged);
-    write_gguf_files(mmproj, std::nullopt, [&](const fs::path& path) { save_mmproj(path, encoder, *trained); });
-  });
-  log_info("written: {0} and its image encoder. To run them: llama-server -m {0} {1}", destination.string(),
-           picture_options(mmproj, *trained));
-  log_info("the export was not scored. llama.cpp prepares pictures in its own way, so try it on your test data");
+// llama.cpp has the image encoder in a file of its own.
+struct Mmproj {
+  fs::path path;
+  EncoderWeights encoder;
+  std::shared_ptr<const ImageProcessor> processor;
+};
+
+std::optional<Mmproj> plan_mmproj(const Pretrained& source, const fs::path& gguf) {
+  const std::optional<EncoderWeights> encoder = exported_encoder(source);
+  if (!encoder) {
+    if (source.sees_images) {
+      log_info("the image encoder was not trained, and a GGUF model has none: give llama.cpp the base's file with --mmproj");
+    }
+    return std::nullopt;
+  }
+  const fs::path path = gguf.parent_path() / ("mmproj-" + gguf.filename().string());
+  require_new_path(path);
+  const fs::path settings = is_trained_on_pictures(source) ? source.tokenizer : source.multimodal_folder;
+  return Mmproj{.path = path, .encoder = *encoder, .processor = read_image_processor(settings)};
+}
+
+void log_gguf_commands(const fs::path& gguf, const std::optional<Modelfile>& modelfile, const std::optional<Mmproj>& mmproj) {
+  if (mmproj) {
+    log_info("written: {} and its image encoder. To run them: llama-server -m {} {}", gguf.string(), shell_word(gguf),
+             picture_options(mmproj->path, *mmproj->processor));
+  } else {
+    log_info("written: {0}. To run it: rhea chat {1}, or llama-cli -m {1}", gguf.string(), shell_word(gguf));
+  }
+  if (modelfile) {
+    log_ollama_command(gguf, modelfile->path);
+  }
 }
 
 void export_gguf(DescribedModel original, const fs::path& destination, const ExportOptions& options) {
   const LogFilter once_for_calibration_and_checks(LogFilter::Drops::kRepeatedWarnings);
+  const Pretrained& source = original.source;
+  if (path_exists(fs::path(source.name) / kAddedParametersName)) {
+    fail_usage(
+        "a GGUF file cannot hold the parameters that the recipe of {0} has added. Export a folder, or name {0}/adapter or "
+        "{0}/model for the language model alone",
+        source.name);
+  }
   if (options.evaluates) {
     keep_table_rows(original.description.dataset);
   }
-  const Pretrained& source = original.source;
   const std::string default_type = source.qat_type.empty() ? "F16" : source.qat_type;
   const GgmlType type = gguf_file_type(options.type.empty() ? default_type : options.type).type;
   require_calibrated_type(options, type);
   const ExportPrompt prompt = export_prompt(source);
   check_gguf_export(source, prompt);  // before the weights are loaded and merged
+  const std::optional<Mmproj> mmproj = plan_mmproj(source, destination);
+  const bool has_pictures = is_trained_on_pictures(source);
+  const std::optional<Modelfile> modelfile = has_pictures ? std::nullopt : plan_modelfile(destination, original, prompt);
   auto model = load_to_export(source, destination);
+  const ExportProbe probe(*model, original, destination, options.evaluates);
   Rounding rounding = Rounding::kNearest;
   if (is_quantized(type)) {
     rounding =
         quantize_for_export(*model, original, {.type = type, .calibration = options.calibration, .destination = destination});
   }
-  const auto write_decoder = [&](const fs::path& staged) { save_gguf(staged, *model, source, type, original.description); };
-  if (const std::optional<EncoderWeights> encoder = exported_encoder(source)) {
-    export_with_mmproj(original, *encoder, destination, write_decoder);
-    return;
-  }
-  const std::optional<Modelfile> modelfile = plan_modelfile(destination, source, prompt);
-  write_gguf_files(destination, modelfile, write_decoder);
-  model.reset();
-  log_info("written: {0}. To run it: rhea chat {0}, or llama-cli -m {0}", destination.string());
-  if (modelfile) {
-    log_ollama_command(destination, modelfile->path);
-  }
-  try {
-    log_tool_support(source, prompt, destination);
-    if (is_quantized(type) && options.evaluates) {
-      check_quantized_export(original, destination, type, rounding);
+  write_gguf_files(destination, modelfile, [&](const fs::path& staged) {
+    const WrittenExport written{.path = staged, .name = destination.string()};
+    save_gguf(staged, *model, source, type, original.description);
+    model.reset();
+    probe.require_match(written, type);
+    if (has_pictures) {
+      log_info("the export was not scored on pictures. llama.cpp prepares them in its own way, so try it on your test data");
+    } else {
+      if (is_quantized(type) && options.evaluates) {
+        check_quantized_export(original, written, type, rounding);
+      }
+      describe_table_export(original, written, options.evaluates);
     }
-    describe_table_export(original, destination, options.evaluates);
-  } catch (const std::exception& error) {
-    if (storage_fault_of(error) == 0) {
-      throw;
+    if (mmproj) {
+      write_gguf_files(mmproj->path, std::nullopt,
+                       [&](const fs::path& path) { save_mmproj(path, mmproj->encoder, *mmproj->processor); });
     }
-    log_warning("{} is complete, but was not checked: {}", destination.string(), error.what());  // a repeat would be refused
-  }
+  });
+  log_gguf_commands(destination, modelfile, mmproj);
 }
 
 void export_module(const std::string& name, const fs::path& checkpoint, const fs::path& destination,
                    const ExportOptions& options) {
   if (destination.extension() != ".safetensors") {
-    fail_usage("{0} is not a language model, so it becomes one safetensors file: rhea export {0} NAME.safetensors", name);
+    fail_usage("{0} is not a language model, so it becomes one safetensors file: rhea export {0} NAME.safetensors",
+               shell_word(name));
   }
   if (!options.calibration.empty() || !options.evaluates) {
     fail_usage("{} is for quantized language models, but {} is not a language model: leave it out",
@@ -253,12 +278,6 @@ void export_model(const std::string& name, const fs::path& destination, const Ex
   }
   const DescribedModel original = open_described_model(name);
   warn_of_prompt_template(original.description.dataset);
-  if (original.source.sees_images && !exported_encoder(original.source)) {
-    log_warning("{} has an image encoder, which is not exported: the result is a text-only model", name);
-  }
-  if (const fs::path added = fs::path(name) / kAddedParametersName; path_exists(added)) {
-    log_warning("the parameters that the recipe has added are not exported: they stay in {}", added.string());
-  }
   if (destination.extension() == ".gguf") {
     export_gguf(original, destination, options);
   } else {

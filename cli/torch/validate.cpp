@@ -72,7 +72,7 @@ void print_host_memory(const TrainConfig& config, const RunPlace& place, const M
   }
   const bool is_here = place.ranks <= ops::gpu_count() && place.free.limit != "--memory";
   const auto free = is_here ? std::optional(free_memory(place.ranks)) : std::nullopt;
-  const HostPlan plan = plan_host_memory(config, on_cpu, model, place.ranks);
+  const HostPlan plan = plan_host_memory(config, on_cpu, model);
   fmt::print("host memory of a rank: {}\n", describe_host_plan(plan, free));
   if (const std::string warning = free ? host_memory_warning(plan, *free) : ""; !warning.empty()) {
     log_warning("{}", warning);

@@ -40,8 +40,6 @@ spec:
             - --config=llama3/8B
             - dataset.path=/data/tokens
             - job.dump_folder=/data/run
-            - job.fail_if_unfinished=true
-            - checkpoint.interval_minutes=30
             - comm.init_timeout_seconds=1800 # pods are scheduled one by one
           env:
             - name: RANK

@@ -7,11 +7,12 @@ import mimetypes
 import os
 import re
 import tempfile
+import warnings
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-from rhea_llm import ConfigError, run_files
+from rhea_llm import ConfigError, RheaError, run_files
 from rhea_llm.data import Data, StrPath, paths_of
 from rhea_llm.process import rhea
 from rhea_llm.saved_replies import kept_replies
@@ -76,6 +77,11 @@ def predicted_records(
             if isinstance(data, str) and data in str(error) and not names_files(data):
                 error.args = (f"{error}. If it is a prompt, put it into a list: {[data]!r}",)
             raise
+        except RheaError as error:
+            if not output.exists():
+                raise
+            # The responses would be lost with the exception, and a row without one is None.
+            warnings.warn(str(error).replace(str(output), "The result"), stacklevel=1)
         return run_files.read_lines(output)
 
 

@@ -80,13 +80,19 @@ def interrupts_passed_to(process: subprocess.Popen[bytes]) -> Iterator[list[int]
 
 
 @contextlib.contextmanager
-def sigusr1_passed_to(process: subprocess.Popen[bytes]) -> Iterator[None]:
+def sigusr1_passed_to(process: subprocess.Popen[bytes]) -> Iterator[list[int]]:
     """A scheduler's warning would kill the interpreter, and so end the job before the save. A handler of the caller's stays."""
+    received: list[int] = []
+
+    def pass_on(number: int, _: object) -> None:
+        received.append(number)
+        process.send_signal(number)
+
     with contextlib.ExitStack() as stack:
         if threading.current_thread() is threading.main_thread() and signal.getsignal(signal.SIGUSR1) == signal.SIG_DFL:
-            signal.signal(signal.SIGUSR1, lambda number, _: process.send_signal(number))
+            signal.signal(signal.SIGUSR1, pass_on)
             stack.callback(signal.signal, signal.SIGUSR1, signal.SIG_DFL)
-        yield
+        yield received
 
 
 def start(arguments: Sequence[str], variables: dict[str, str]) -> subprocess.Popen[bytes]:
@@ -146,18 +152,21 @@ def rhea(*arguments: str, run: Path | None = None, quiet: bool = False, callback
         stack.callback(stop, process)
         stack.callback(server.hang_up)
         interrupts = stack.enter_context(interrupts_passed_to(process))
-        stack.enter_context(sigusr1_passed_to(process))
+        warnings_of_scheduler = stack.enter_context(sigusr1_passed_to(process))
         watch(process, selector, view, outcome_file)
         outcome = outcome_file.read()
     # A user's program that does not end through run_program() has only its status.
     has_finished = outcome.ending == "finished" or (arguments[0] == "run" and outcome.ending == "unfinished")
     has_failed = process.returncode != 0 or not has_finished
-    if has_failed and not interrupts and process.returncode != EXIT_UNFINISHED:
+    # A notebook must not exit for a stop. A job script needs the status to requeue.
+    wants_status = warnings_of_scheduler or "job.fail_if_unfinished=true" in arguments
+    exits = process.returncode == EXIT_UNFINISHED and wants_status
+    if has_failed and not interrupts and not exits:
         raise error_of(outcome, process.returncode, view.text(), server.error, run) from server.error
     view.show_held_errors()
     if interrupts:
         raise KeyboardInterrupt
-    if process.returncode == EXIT_UNFINISHED:
+    if exits:
         raise SystemExit(EXIT_UNFINISHED)
 
 

@@ -6,12 +6,12 @@
 #include "rhea/chat/ollama_modelfile.h"
 
 #include "rhea/chat/chat_template.h"
+#include "rhea/chat/go_template.h"
 #include "rhea/chat/messages.h"
+#include "rhea/chat/ollama_tools.h"
 #include "rhea/chat/prompt.h"
 #include "rhea/core/error.h"
 #include "rhea/core/text.h"
-#include "rhea/core/utf8.h"
-#include "rhea/tokenizers/text/regex.h"
 
 #include <fmt/format.h>
 
@@ -25,34 +25,9 @@
 namespace rhea {
 namespace {
 
-// Ollama's parser has no escapes, ends a value at """, and silently drops characters that Go does not
-// call printable, such as no-break spaces and zero-width joiners.
-bool survives_ollama_parser(std::string_view text) {
-  static const Regex dropped(R"([^\p{L}\p{M}\p{N}\p{P}\p{S} \t\n])");
-  return text.empty() || (valid_utf8_prefix(text) == text.size() && !dropped.find(text, 0));
-}
-
 // Returns whether Ollama reads `text` back unchanged from between triple quotes.
 bool fits_modelfile_quotes(std::string_view text) {
   return text.find(R"(""")") == std::string_view::npos && survives_ollama_parser(text);
-}
-
-// Returns a Go string literal for any bytes. The literal fits between a Modelfile's triple quotes.
-std::string go_string_literal(std::string_view text) {
-  const bool keeps_unicode = survives_ollama_parser(text);
-  std::string literal = "\"";
-  for (const char character : text) {
-    const auto byte = static_cast<unsigned char>(character);
-    if (character == '\n') {
-      literal += "\\n";
-    } else if (byte < ' ' || (byte > '~' && !keeps_unicode)) {
-      literal += fmt::format("\\x{:02x}", byte);
-    } else {
-      literal += character == '"' || character == '\\' ? "\\" : "";
-      literal += character;
-    }
-  }
-  return literal + '"';
 }
 
 struct OllamaTemplate {
@@ -201,57 +176,61 @@ void check_layout(const JinjaPrompts& jinja, const PromptLayout& layout, std::st
   }
 }
 
-void remove_added_bos(const ChatInput& input, std::optional<bool> adds_bos, PromptLayout& layout) {
+// Returns the BOS token that Ollama prepends itself; empty: none.
+std::string added_bos(const ChatInput& input, std::optional<bool> adds_bos, const PromptLayout& layout) {
   for (const auto& [name, value] : input.variables) {
     if (name == "bos_token" && value.is_string() &&
         adds_bos.value_or(layout.after_response.find(*value.string()) == std::string::npos)) {
-      for (std::string* start : {&layout.opening, &layout.before_system, &layout.default_block}) {
-        erase_prefix(*start, *value.string());
-      }
+      return *value.string();
     }
   }
+  return "";
 }
 
-// Writes all text as string literals, so that Ollama takes none of it for syntax.
 std::string go_source(const PromptLayout& layout) {
-  const auto print = [](const std::string& text) { return text.empty() ? "" : "{{ " + go_string_literal(text) + " }}"; };
-  const auto field = [](const std::string& name, bool trims) {
-    return (trims ? "{{- template \"trim\" " : "{{- ") + name + " }}";
-  };
-  const std::string block = "{{- if $.System }}" + print(layout.before_system) + field("$.System", layout.trims_system) +
-                            print(layout.after_system) + "\n{{- else }}" + print(layout.default_block) + "{{ end }}\n";
-  std::string text = layout.system_in_last_turn ? print(layout.opening) + "\n" : block;
+  const std::string block = "{{- if $.System }}" + go_print(layout.before_system) + go_field("$.System", layout.trims_system) +
+                            go_print(layout.after_system) + "\n{{- else }}" + go_print(layout.default_block) + "{{ end }}\n";
+  std::string text = layout.system_in_last_turn ? go_print(layout.opening) + "\n" : block;
   text += "{{- $previous := \"none\" }}\n{{- range $i, $message := .Messages }}\n";
-  text += "{{- if eq .Role \"assistant\" }}" + print(layout.before_response) + field(".Content", layout.trims_response) +
+  text += "{{- if eq .Role \"assistant\" }}" + go_print(layout.before_response) + go_field(".Content", layout.trims_response) +
           "{{ $previous = .Role }}\n";
   text += "{{- else if ne .Role \"system\" }}\n";
-  text += "{{- if eq $previous \"assistant\" }}" + print(layout.after_response);
-  text += "{{ else if ne $previous \"none\" }}" + print("\n\n") + "{{ end }}\n";
+  text += "{{- if eq $previous \"assistant\" }}" + go_print(layout.after_response);
+  text += "{{ else if ne $previous \"none\" }}" + go_print("\n\n") + "{{ end }}\n";
   if (layout.system_in_last_turn) {
     text += "{{- if le (len (slice $.Messages $i)) 2 }}\n" + block + "{{- end }}\n";
   }
-  text += field(".Content", layout.trims_user) + "{{ $previous = .Role }}\n{{- end }}\n{{- end }}\n";
-  text += "{{- if ne $previous \"assistant\" }}" + print(layout.generation_prompt) + "{{ end }}";
-  text += layout.trims_system || layout.trims_user || layout.trims_response ? kGoTrim : "";
-  return text;
+  text += go_field(".Content", layout.trims_user) + "{{ $previous = .Role }}\n{{- end }}\n{{- end }}\n";
+  return text + "{{- if ne $previous \"assistant\" }}" + go_print(layout.generation_prompt) + "{{ end }}";
 }
 
 // Converts a Jinja chat template to Ollama's Go template language.
 // Derives the text around the messages from rendered probe chats, then checks it against the Jinja template on other chats of up
 // to three turns, with and without a system message. Throws Error if a prompt differs.
-// `input` has the template's variables and date. `system` applies to chats without a system message. `adds_bos` says whether
-// Ollama prepends BOS itself; if unset, it does unless every turn starts with BOS.
-OllamaTemplate to_ollama_template(const ChatTemplate& chat, const ChatInput& input, const std::string& system,
-                                  std::optional<bool> adds_bos) {
+// `input` has the template's variables and date. If options.adds_bos is unset, Ollama prepends BOS unless every turn starts with
+// it.
+OllamaTemplate to_ollama_template(const ChatTemplate& chat, const ChatInput& input, const ModelfileOptions& options) {
   constexpr std::string_view kOtherSystem = "Be brief.\nSay \"yes\".";
+  const std::string& system = options.system;
   const JinjaPrompts jinja{chat, input};
   PromptLayout layout = derive_layout(jinja, system);
   check_layout(jinja, layout, "", system);
   if (layout.has_system_role) {
     check_layout(jinja, layout, kOtherSystem, kOtherSystem);
   }
-  remove_added_bos(input, adds_bos, layout);
-  return {.source = go_source(layout), .keeps_system_verbatim = layout.system_block(system) == layout.default_block};
+  const std::string bos = added_bos(input, options.adds_bos, layout);
+  for (std::string* start : {&layout.opening, &layout.before_system, &layout.default_block}) {
+    erase_prefix(*start, bos);
+  }
+  const std::optional<std::string> with_tools = add_ollama_tools(
+      go_source(layout), chat, input,
+      {.system = system, .added_bos = bos, .trims_user = layout.trims_user, .trims_response = layout.trims_response});
+  if (!with_tools && options.needs_tools) {
+    fail("{}: Rhea cannot convert this template's tool calls for Ollama. Use rhea serve for them", chat.name());
+  }
+  std::string source = with_tools.value_or(go_source(layout));
+  source += layout.trims_system || layout.trims_user || layout.trims_response ? kGoTrim : "";
+  return {.source = source, .keeps_system_verbatim = layout.system_block(system) == layout.default_block};
 }
 
 // Uses `quote` if the value needs no more, else triple quotes.
@@ -273,6 +252,7 @@ std::string parameter_lines(const ModelfileOptions& options) {
   for (const std::string& stop : options.stops) {
     text += stop.empty() ? "" : modelfile_line("PARAMETER stop", stop, "\"");
   }
+  text += options.context > 0 ? fmt::format("PARAMETER num_ctx {}\n", options.context) : "";
   const auto add = [&](std::string_view name, std::optional<double> value) {
     text += value ? fmt::format("PARAMETER {} {}\n", name, static_cast<float>(*value)) : "";
   };
@@ -288,8 +268,9 @@ std::string parameter_lines(const ModelfileOptions& options) {
 }  // namespace
 
 std::string ollama_modelfile(const ChatTemplate& chat, const ChatInput& input, const ModelfileOptions& options) {
-  const OllamaTemplate converted = to_ollama_template(chat, input, options.system, options.adds_bos);
+  const OllamaTemplate converted = to_ollama_template(chat, input, options);
   std::string text = weight_lines(options) + modelfile_line("TEMPLATE", converted.source, "\"");
+  text += options.parser.empty() ? "" : modelfile_line("PARSER", options.parser, "");
   if (!options.system.empty()) {
     text += converted.keeps_system_verbatim && fits_modelfile_quotes(options.system)
                 ? modelfile_line("SYSTEM", options.system, R"(""")")

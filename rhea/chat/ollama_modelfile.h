@@ -23,6 +23,9 @@ struct ModelfileOptions {
   std::int64_t repetition_window = 64;  // the number of recent tokens that are penalized
   std::string system = {};              // for chats without a system message; empty: the template's default
   std::optional<bool> adds_bos = {};    // tokenizer.ggml.add_bos_token of the GGUF file
+  std::int64_t context = 0;             // in tokens; 0: Ollama's default, beyond which it cuts a prompt
+  bool needs_tools = false;             // the model was trained to call tools
+  std::string parser = {};              // Ollama's own parser of responses; empty: the one that Ollama chooses
 };
 
 // Returns the Modelfile of a chat model. `input` has the template's variables and date. Throws Error if Ollama would render a

@@ -78,14 +78,17 @@ void make_room(const CheckpointOptions& options, std::int64_t step, std::uint64_
     return;
   }
   const std::vector<std::int64_t> steps = list_complete_steps(options.folder);
-  std::size_t oldest = 0;
+  std::size_t oldest = 0, removed = 0;
   for (; free <= needed && oldest + 1 < steps.size(); ++oldest) {
-    free += bytes_in(options.folder / step_folder_name(steps[oldest]));
+    if (const auto checkpoint = options.folder / step_folder_name(steps[oldest]); !path_exists(keep_marker(checkpoint))) {
+      free += bytes_in(checkpoint);
+      ++removed;
+    }
   }
   if (free > needed) {
     remove_old_checkpoints(options.folder, step, static_cast<std::int64_t>(steps.size() - oldest));
     warn_about("storage", "{}: the disk is full, so {} old checkpoint{} removed to free space for step-{}",
-               options.folder.string(), oldest, oldest == 1 ? " was" : "s were", step);
+               options.folder.string(), removed, removed == 1 ? " was" : "s were", step);
   }
 }
 

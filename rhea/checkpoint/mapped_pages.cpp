@@ -59,4 +59,21 @@ bool ReadOnlyMappings::contains(const at::Tensor& tensor) const {
                              [&](const auto& range) { return range.first <= begin && begin + tensor.nbytes() <= range.second; });
 }
 
+// The last page of a mapping stays, because map_stack() has written the beginning of the next expert into it.
+void ReadOnlyMappings::unmap(const at::Tensor& tensor) const {
+  if (!tensor.is_cpu() || tensor.storage().resizable() || !tensor.is_contiguous()) {
+    return;
+  }
+  const auto page = static_cast<std::uintptr_t>(sysconf(_SC_PAGESIZE));
+  const auto begin = std::bit_cast<std::uintptr_t>(tensor.const_data_ptr());
+  const std::uintptr_t end = begin + tensor.nbytes();
+  auto range = std::ranges::upper_bound(ranges_, begin, {}, [](const auto& each) { return each.second; });
+  for (; range != ranges_.end() && range->first < end; ++range) {
+    const std::uintptr_t first = std::max(begin, range->first);
+    if (const std::uintptr_t last = std::min(end, range->second - page); first < last) {
+      unmap_range(std::bit_cast<const void*>(first), last - first);
+    }
+  }
+}
+
 }  // namespace rhea

@@ -25,6 +25,9 @@ class ReadOnlyMappings {
 
   [[nodiscard]] bool contains(const at::Tensor& tensor) const;
 
+  // Does unmap_pages() for those parts of a tensor that lie in them. A stack of experts has many.
+  void unmap(const at::Tensor& tensor) const;
+
  private:
   std::vector<std::pair<std::uintptr_t, std::uintptr_t>> ranges_;
 };

@@ -7,7 +7,6 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <cstring>
 #include <system_error>
 #include <vector>
 
@@ -26,8 +25,19 @@ std::byte* map_pages(std::byte* address, std::size_t bytes, int descriptor, std:
   return static_cast<std::byte*>(mapped);
 }
 
+// Copying from a mapping of the file would also map the pages around each head.
+void read_head(const StackSlice& slice, std::byte* to, std::size_t bytes) {
+  for (std::size_t done = 0; done < bytes;) {
+    const ssize_t count = pread(slice.descriptor, to + done, bytes - done, static_cast<off_t>(slice.offset + done));
+    if (count <= 0) {
+      fail("cannot read the model's experts: {}", count < 0 ? std::generic_category().message(errno) : "the file has shrunk");
+    }
+    done += static_cast<std::size_t>(count);
+  }
+}
+
 // Returns for each slice where in a page the stack must begin for that slice to be mapped.
-std::vector<std::size_t> required_starts(std::span<const FileSlice> slices, std::size_t bytes, std::size_t page) {
+std::vector<std::size_t> required_starts(std::span<const StackSlice> slices, std::size_t bytes, std::size_t page) {
   std::vector<std::size_t> starts;
   for (std::size_t i = 0; i < slices.size(); ++i) {
     starts.push_back((slices[i].offset + page - (i * bytes % page)) % page);
@@ -37,7 +47,7 @@ std::vector<std::size_t> required_starts(std::span<const FileSlice> slices, std:
 
 }  // namespace
 
-std::shared_ptr<const std::byte> map_stack(std::span<const FileSlice> slices, std::size_t bytes, std::size_t alignment) {
+std::shared_ptr<const std::byte> map_stack(std::span<const StackSlice> slices, std::size_t bytes, std::size_t alignment) {
   const auto page = static_cast<std::size_t>(sysconf(_SC_PAGESIZE));
   const std::vector<std::size_t> starts = required_starts(slices, bytes, page);
   const std::size_t commonest =
@@ -49,7 +59,7 @@ std::shared_ptr<const std::byte> map_stack(std::span<const FileSlice> slices, st
     // The head completes the last page of the slice before.
     const std::size_t begin = start + (i * bytes);
     const std::size_t head = starts[i] == start ? std::min(bytes, (page - (begin % page)) % page) : bytes;
-    std::memcpy(region.get() + begin, slices[i].data, head);
+    read_head(slices[i], region.get() + begin, head);
     if (head < bytes) {
       map_pages(region.get() + begin + head, bytes - head, slices[i].descriptor, slices[i].offset + head);
     }

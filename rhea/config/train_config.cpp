@@ -1,4 +1,5 @@
 #include "rhea/config/train_config.h"
+
 #include "rhea/config/schema_help.h"
 #include "rhea/config/spec/reader_rules.h"
 
@@ -19,7 +20,8 @@ void JobConfig::declare(KeyTable& keys) {
   keys.add("print_config", &print_config, "print the resolved configuration at the start");
   keys.add("recipe", &recipe, "the recipe that this config is for; empty: inferred from its keys");
   keys.add("fail_if_unfinished", &fail_if_unfinished,
-           "exit with status 75 instead of 0 when a signal stops the run, so that a job script can requeue it");
+           "exit with status 75 when a signal stops the run, so that a job script can requeue it; false: with 0", {},
+           Saved::kNever);
   keys.record_invocation(&invocation);
   keys.record_origins(&origins);
   keys.set_affects(Affects::kNothing);
@@ -336,7 +338,9 @@ void CheckpointConfig::declare(KeyTable& keys) {
   keys.add("folder", &folder, "folder for checkpoints, inside job.dump_folder");
   keys.add("interval", &interval, "steps between checkpoints; with a smaller number a crash loses less work", at_least(1));
   keys.add("interval_minutes", &interval_minutes,
-           "also save once this many minutes of training have passed since the last checkpoint; 0: only by steps", at_least(0));
+           "also save once this many minutes of training have passed since the last checkpoint; 0: only by steps; -1: 10, "
+           "or 0 if keep_latest_k is 0",
+           at_least(-1));
   keys.add("keep_latest_k", &keep_latest_k,
            "how many checkpoints to keep; 0: all. Each is as large as the model and optimizer together", at_least(0));
   keys.add("load_step", &load_step,

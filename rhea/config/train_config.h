@@ -23,7 +23,7 @@ struct JobConfig {
   Invocation invocation;  // not a key: how the program was started
   std::string recipe = {};
   ValueOrigins origins = {};  // not a key
-  bool fail_if_unfinished = false;
+  bool fail_if_unfinished = true;
   std::shared_ptr<SavedRuns> saved_runs = {};  // not a key, and internal: the run folders that this job has read
   void declare(KeyTable& keys);
 };
@@ -125,7 +125,7 @@ struct CheckpointConfig {
   bool initial_load_model_only = true;
   bool last_save_model_only = false;
   std::vector<std::string> exclude_from_loading;
-  double interval_minutes = 0.0;
+  double interval_minutes = -1.0;
   void declare(KeyTable& keys);
 };
 

@@ -26,7 +26,7 @@ std::atomic<std::int64_t> first_at = 0;  // of the latest request, milliseconds
 std::atomic<bool> output_is_lost = false;
 static_assert(std::atomic<int>::is_always_lock_free && std::atomic<std::int64_t>::is_always_lock_free);
 
-std::atomic<bool> exits_as_unfinished = false;
+std::atomic<bool> exits_as_unfinished = false, job_has_stopped = false;
 
 std::int64_t now() {
   timespec time{};
@@ -142,8 +142,12 @@ void set_exits_as_unfinished(bool is_unfinished) {
   exits_as_unfinished = is_unfinished;
 }
 
+void record_stop_of_job() {
+  job_has_stopped = true;
+}
+
 int status_without_error() {
-  return exits_as_unfinished ? kExitUnfinished : kExitDone;
+  return exits_as_unfinished && (stop_requested() || job_has_stopped) ? kExitUnfinished : kExitDone;
 }
 
 void hold_stop_signals() {

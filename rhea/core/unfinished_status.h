@@ -1,5 +1,5 @@
 // The exit status of a process that ends without an error. A signal can end a run anywhere, by a return or by Stopped, so a run
-// counts as unfinished from its start until it says otherwise.
+// that was asked to stop counts as unfinished until it says otherwise.
 #pragma once
 
 namespace rhea {
@@ -7,8 +7,11 @@ namespace rhea {
 // EX_TEMPFAIL: nothing has failed, and the same command continues the run.
 inline constexpr int kExitUnfinished = 75;
 
-// Selects kExitUnfinished instead of kExitDone.
+// Selects kExitUnfinished instead of kExitDone, if a stop is requested or recorded.
 void set_exits_as_unfinished(bool is_unfinished);
+
+// For a rank that stops because another one got the signal.
+void record_stop_of_job();
 
 int status_without_error();
 

@@ -175,6 +175,7 @@ SourceOptions source_options(const DatasetConfig& dataset, const std::vector<std
   options.document_start = dataset.document_start;
   options.columns = dataset.columns;
   options.weight_column = dataset.weight_column;
+  options.hub_commits = spec_of(dataset).hub_commits;
   return options;
 }
 

@@ -2,7 +2,7 @@
 
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
-#include "rhea/distributed/launched_ranks.h"
+#include "rhea/core/process/launched_ranks.h"
 #include "rhea/distributed/machine_locks.h"
 #include "rhea/distributed/slurm.h"
 #include "rhea/distributed/torch_error.h"

@@ -56,12 +56,6 @@ std::optional<int> slurm_master_port() {
   return static_cast<int>(kFirstPort + (((*job * kJobStride) + *step) % kPorts));
 }
 
-bool is_interactive_slurm_shell() {
-  // The tasks of a nested srun inherit SLURM_PTY_PORT, but not the controlling terminal.
-  return !launcher_variable("SLURM_PTY_PORT").empty() && launcher_variable("MASTER_ADDR").empty() &&
-         Descriptor(open("/dev/tty", O_RDONLY | O_CLOEXEC));
-}
-
 bool slurm_binds_gpus_to_task() {
   // torchrun or mpirun inside one task divides that task's GPUs among its ranks.
   for (const char* name : {"LOCAL_RANK", "OMPI_COMM_WORLD_LOCAL_RANK"}) {

@@ -4,12 +4,12 @@
 #include "rhea/core/host_name.h"
 #include "rhea/core/log.h"
 #include "rhea/core/process/descriptor_limit.h"
+#include "rhea/core/process/launched_ranks.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/core/text.h"
 #include "rhea/distributed/addresses.h"
 #include "rhea/distributed/choose_device.h"
 #include "rhea/distributed/gloo.h"
-#include "rhea/distributed/launched_ranks.h"
 #include "rhea/distributed/nccl.h"
 #include "rhea/distributed/pulse.h"
 #include "rhea/distributed/rendezvous.h"
@@ -27,38 +27,6 @@
 
 namespace rhea {
 namespace {
-
-std::optional<int> integer_from_environment(const char* name) {
-  const char* text = std::getenv(name);
-  if (text == nullptr || *text == '\0') {
-    return std::nullopt;
-  }
-  const std::optional<int> value = parse_number<int>(text);
-  if (value.value_or(-1) < 0) {
-    fail_usage("environment: {}={}: expected an integer of at least 0", name, text);
-  }
-  return value;
-}
-
-// As torchrun and `rhea run` call it, or Open MPI's mpirun, srun, or the mpirun of MPICH and Intel.
-std::optional<int> integer_from_launcher(std::initializer_list<const char*> names) {
-  for (const char* name : names) {
-    if (const auto value = integer_from_environment(name)) {
-      return value;
-    }
-  }
-  return std::nullopt;
-}
-
-// Returns the variable that gives the world size; null: this process runs alone.
-const char* world_size_variable() {
-  for (const char* name : {"WORLD_SIZE", "OMPI_COMM_WORLD_SIZE", "SLURM_STEP_NUM_TASKS", "PMI_SIZE"}) {
-    if (integer_from_environment(name)) {
-      return std::string_view(name).starts_with("SLURM") && is_interactive_slurm_shell() ? nullptr : name;
-    }
-  }
-  return nullptr;
-}
 
 [[noreturn]] void fail_missing_variable(const char* name, int size, std::string_view hint) {
   fail_usage("environment: {}={} needs {} too ({}). To run a single process, set WORLD_SIZE=1", world_size_variable(), size, name,
@@ -150,24 +118,7 @@ std::optional<at::Device> choose_collectives(c10d::Store& store, const World& wo
   return std::nullopt;
 }
 
-std::optional<int> rank_from_launcher() {
-  return integer_from_launcher({"RANK", "OMPI_COMM_WORLD_RANK", "SLURM_PROCID", "PMI_RANK"});
-}
-
 }  // namespace
-
-int launched_rank() {
-  return launched_ranks() > 1 ? rank_from_launcher().value_or(0) : 0;
-}
-
-int launched_local_rank() {
-  return integer_from_launcher({"LOCAL_RANK", "OMPI_COMM_WORLD_LOCAL_RANK", "SLURM_LOCALID", "MPI_LOCALRANKID"}).value_or(0);
-}
-
-int launched_ranks() {
-  const char* variable = world_size_variable();
-  return variable != nullptr ? integer_from_environment(variable).value_or(1) : 1;
-}
 
 World::World(const WorldOptions& options) : device_(at::kCPU) {
   size_ = launched_ranks();

@@ -32,8 +32,10 @@
 #include "rhea/pretrained/quantize_on_load.h"
 #include "rhea/pretrained/recorded_prompt.h"
 #include "rhea/pretrained/result_step.h"
+#include "rhea/pretrained/run_checkpoint.h"
 #include "rhea/train/build.h"
 #include "rhea/train/builders/dataset.h"
+#include "rhea/train/checks/same_job.h"
 #include "rhea/train/run/protect_inputs.h"
 #include "rhea/train/run_folder.h"
 
@@ -43,14 +45,15 @@ namespace {
 namespace fs = std::filesystem;
 
 // Exempts the checkpoint of another run from that run's checkpoint.keep_latest_k.
-void keep_base_checkpoint(const fs::path& base, const std::string& run) {
-  if (base.empty() || !fs::exists(base / kIndexName) || fs::exists(keep_marker(base))) {
+// Keeps that run from replacing a model/ that an adapter names as its base, too.
+void keep_base(const fs::path& base, const std::string& run) {
+  const bool is_result = base.filename() == kModelName && fs::exists(base.parent_path() / kResultName);
+  if (base.empty() || (!is_result && !fs::exists(base / kIndexName)) || fs::exists(keep_marker(base))) {
     return;
   }
   try {
-    write_file(keep_marker(base),
-               fmt::format("The base model of {}. Delete this file to let checkpoint.keep_latest_k remove it.\n",
-                           fs::absolute(run).string()));
+    write_file(keep_marker(base), fmt::format("The base model of {}. Delete this file to let its run remove or replace it.\n",
+                                              fs::absolute(run).string()));
   } catch (const InputError& error) {
     log_warning("{}. The fine-tune needs {}, so do not let its run delete it", error.what(), base.string());
   }
@@ -109,7 +112,7 @@ Pretrained open_new_base(const fs::path& name, SavedRuns& runs) {
 
 // A resumed run opens the checkpoint that it pinned. Its adapter should still name the model/ that PEFT can open.
 void restore_portable_name(Pretrained& base, const fs::path& name, SavedRuns& runs) {
-  if (!fs::exists(fs::path(base.base) / kIndexName) || !fs::exists(name / "model")) {
+  if (!fs::exists(fs::path(base.base) / kIndexName) || !fs::exists(name / kModelName) || is_unfinished_run(name)) {
     return;
   }
   if (const Pretrained now = open_new_base(name, runs); now.pinned_base == base.pinned_base) {
@@ -264,7 +267,8 @@ Provenance plan_finetune_without_text(const FinetuneConfig& config, const RunFol
     log_warning("{}", *reason);
   }
   Provenance provenance = identify_base(config.model.path, base);
-  provenance.base_fingerprint = fingerprint;
+  record_base(base, fingerprint, provenance);
+  require_same_on_all_ranks(folder.world(), describe_base(provenance));
   provenance.data_fingerprint = data_fingerprint;
   provenance.quantization = config.adapter.is_none() ? "" : base.quantization;
   choose_qat_type(config, base);
@@ -276,7 +280,7 @@ Provenance plan_finetune_without_text(const FinetuneConfig& config, const RunFol
   } else {
     const fs::path& checkpoint = folder.start().checkpoints.front();
     const Provenance recorded = recorded_provenance(checkpoint, provenance.base);
-    require_recorded_base(recorded, checkpoint, config.model.path, provenance.base_fingerprint);
+    require_recorded_base(recorded, checkpoint, base, config.model.path, provenance.base_fingerprint);
     if (folder.start().resumes) {
       require_same_data(config, recorded, provenance);
       require_same_qat(config, recorded, provenance);
@@ -284,7 +288,10 @@ Provenance plan_finetune_without_text(const FinetuneConfig& config, const RunFol
     provenance.trained_tokens = recorded.trained_tokens;
   }
   if (folder.is_writer()) {
-    keep_base_checkpoint(provenance.pinned_base, config.job.dump_folder);
+    keep_base(provenance.pinned_base, config.job.dump_folder);
+    if (!config.adapter.is_none()) {
+      keep_base((fs::path(base.base) / "").parent_path(), config.job.dump_folder);
+    }
   }
   log_learning_rate(config, base);
   return provenance;

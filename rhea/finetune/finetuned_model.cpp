@@ -1,6 +1,5 @@
 #include "rhea/finetune/finetuned_model.h"
 
-#include "rhea/checkpoint/step_folders.h"
 #include "rhea/config/finetune_config.h"
 #include "rhea/config/finetune_recipes.h"
 #include "rhea/config/recipes/indexed_config.h"
@@ -15,7 +14,6 @@
 #include "rhea/peft/lora.h"
 #include "rhea/pretrained/adapter.h"
 #include "rhea/pretrained/description.h"
-#include "rhea/pretrained/finetune_run.h"
 #include "rhea/pretrained/gguf/write_error.h"
 #include "rhea/pretrained/pretrained.h"
 #include "rhea/pretrained/result_checksums.h"
@@ -23,29 +21,66 @@
 
 #include <algorithm>
 #include <filesystem>
+#include "rhea/chat/find_template.h"
+#include "rhea/chat/prompt_settings.h"
 #include "rhea/config/spec/dataset_spec.h"
+#include "rhea/config/spec/run_spec.h"
+#include "rhea/core/shell_word.h"
 #include "rhea/finetune/selection/shipped_answers.h"
 #include "rhea/models/moe_linear.h"
 #include "rhea/peft/trainable_tokens.h"
+#include "rhea/pretrained/added_parameters.h"
+#include "rhea/pretrained/described_model.h"
+#include "rhea/pretrained/finetune_run.h"
+#include "rhea/pretrained/text_prompt.h"
 
 namespace rhea {
 namespace {
 
-// Returns false for models that run in transformers only.
-bool write_gguf_adapter(const std::filesystem::path& path, const Model& model, const Pretrained& base) {
-  std::filesystem::remove(path);  // of earlier weights
+// An adapter that trains further has the template of its earlier run, which need not be that of the base.
+bool has_template_of_parent(const Pretrained& tuned) {
+  if (tuned.adapter.empty() || tuned.config.empty()) {
+    return false;
+  }
+  const auto source_of = [](const std::filesystem::path& tokenizer) {
+    const auto chat = find_chat_template(tokenizer);
+    return chat ? without_prompt_settings(chat->source()) : std::string();
+  };
+  return source_of(tuned.config.parent_path()) != source_of(tuned.tokenizer);
+}
+
+// llama.cpp takes all but the adapter's matrices from the base. Returns what the run has relied on beside them; null: nothing.
+const char* beyond_gguf_adapter(const FinetuneConfig& config, const Model& model, const Pretrained& tuned) {
   if (has_token_rows(model)) {
-    const DetailScope shown(/*is_detail=*/false);
-    log_info(
-        "no adapter.gguf, because that format cannot hold trained token embeddings. For llama.cpp and Ollama: rhea export {} "
-        "model.gguf",
-        path.parent_path().string());
+    return "trained token embeddings";
+  }
+  if (needs_merging(tuned)) {
+    return tuned.qat_type.empty() ? "the choice of the long LongRoPE factors" : "the rounding of model.qat";
+  }
+  if (!tuned.system_prompt.empty() || !tuned.tools.empty()) {
+    return "the run's system prompt or tools";
+  }
+  const bool has_own_template = !config.dataset.chat_template.empty() || !tuned.chat_template_kwargs.empty();
+  if (has_own_template || has_prompt_template(config.dataset)) {
+    return "the run's template";
+  }
+  return has_template_of_parent(tuned) ? "the template of the run that this one started from" : nullptr;
+}
+
+// Returns false if it writes none.
+bool write_gguf_adapter(const FinetuneConfig& config, const Model& model, const Pretrained& base, const Pretrained& tuned) {
+  const std::filesystem::path path = std::filesystem::path(config.job.dump_folder) / "adapter.gguf";
+  std::filesystem::remove(path);  // of earlier weights
+  if (const char* lacking = beyond_gguf_adapter(config, model, tuned)) {
+    const DetailScope shown(/*is_detail=*/!has_token_rows(model));
+    log_info("no adapter.gguf, because that format cannot hold {}. For llama.cpp and Ollama: rhea export {} model.gguf", lacking,
+             shell_word(config.job.dump_folder));
     return false;
   }
   try {
     save_gguf_adapter(path, model, base);
   } catch (const WriteError& error) {
-    fail("{}. To write the results again: rhea resume {}", error.what(), path.parent_path().string());
+    fail("{}. To write the results again: rhea resume {}", error.what(), shell_word(config.job.dump_folder));
   } catch (const InputError& error) {
     log_warning("no adapter for llama.cpp was written: {}", error.what());
     return false;
@@ -79,20 +114,6 @@ void set_aside_scores(const std::filesystem::path& run, const ResultRecord& now)
     if (std::filesystem::exists(run / name) && std::ranges::count(now.files, name) == 0) {
       rename_path(run / name, run / (name + ".earlier"));
     }
-  }
-}
-
-void warn_of_dependent_adapters(const FinetuneConfig& config, const ResultRecord& now) {
-  const auto before = read_result_record(config.job.dump_folder);
-  if (!before || config.adapter.kind != "none" || before->weights_step() == now.weights_step()) {
-    return;
-  }
-  const std::filesystem::path checkpoint = weights_of_result(config.job.dump_folder, config);
-  if (std::filesystem::exists(keep_marker(checkpoint))) {
-    log_warning(
-        "another run started from the model/ that is being replaced. Rhea keeps opening it with {0}, but PEFT would apply its "
-        "adapter to the new weights. To restore that base: rhea export {0} FOLDER",
-        checkpoint.string());
   }
 }
 
@@ -176,25 +197,34 @@ void save_results(const FinetuneConfig& config, Model& model, const Pretrained& 
 void save_results(const FinetuneConfig& config, Model& model, const Pretrained& base, ResultRecord record,
                   const ShippedAnswers& answers, const DatasetConfig& trained_on) {
   const std::filesystem::path folder = config.job.dump_folder;
-  const std::filesystem::path backup = back_up_changed_results(folder);
+  if (const auto before = read_result_record(folder); before && before->weights_step() != record.weights_step()) {
+    require_replaceable_model(folder);
+  }
+  const std::filesystem::path backup = back_up_results(folder);
   mark_as_being_replaced(folder);
+  if (std::ranges::count(record.files, kAddedParametersName) > 0) {
+    rename_path(folder / kNewAddedParametersName, folder / kAddedParametersName);
+  }
   set_aside_scores(folder, record);
   Pretrained tuned = base;
   tuned.tokenizer = folder / "tokenizer";  // with the chat template of the training
   tuned.qat_type = trained_qat_type(config, model);
   apply_shipped_answers(answers, tuned, record);
-  const Description trained{.recipe = find_finetune_recipe(config.job.recipe) != nullptr ? config.job.recipe : "finetune",
-                            .dataset = with_answers(trained_on, answers),
-                            .validation = config.validation,
-                            .eval = config.resolved_eval(),
-                            .step = record.weights_step(),
-                            .run = folder,
-                            .has_exact_answers = answers.are_exact,
-                            .calibration = answers.calibration.json()};
+  const Description trained{
+      .recipe = find_finetune_recipe(config.job.recipe) != nullptr ? config.job.recipe : "finetune",
+      .dataset = with_answers(trained_on, answers),
+      .validation = config.validation,
+      .eval = config.resolved_eval(),
+      .step = record.weights_step(),
+      .run = folder,
+      .has_exact_answers = answers.are_exact,
+      .calibration = answers.calibration.json(),
+      .seq_len = std::max(config.training.seq_len, with_description(base, saved_runs_of(config.job)).description.seq_len)};
   const std::string description = description_json(trained, tuned);
+  apply_text_prompts(trained, tuned);
   const bool has_adapter = config.adapter.kind != "none";
   if (has_adapter) {
-    remove_model_card(folder / kAdapterName);
+    std::filesystem::remove(folder / kAdapterName / "README.md");
     save_adapter(folder / kAdapterName, model, tuned, config.adapter.dropout, description);
     log_info("the adapter is in {}, for PEFT", (folder / kAdapterName).string());
     if (!base.quantization.empty()) {
@@ -203,7 +233,7 @@ void save_results(const FinetuneConfig& config, Model& model, const Pretrained& 
                base.quantization);
     }
     add_files_of(folder, kAdapterName, record.files);
-    if (write_gguf_adapter(folder / "adapter.gguf", model, base)) {
+    if (write_gguf_adapter(config, model, base, tuned)) {
       record.files.emplace_back("adapter.gguf");
     }
   }
@@ -211,9 +241,8 @@ void save_results(const FinetuneConfig& config, Model& model, const Pretrained& 
   const bool wrote_model = read_result_record(folder).value_or(ResultRecord()).has_merged_model;
   const bool writes_model = !has_adapter || config.result.merged_model || (has_model && wrote_model);
   if (writes_model) {
-    warn_of_dependent_adapters(config, record);
     const at::ScalarType dtype = result_dtype(config, model);
-    remove_model_card(folder / kModelName);
+    std::filesystem::remove(folder / kModelName / "README.md");
     save_pretrained(folder / kModelName, model, tuned, dtype, description);
     add_files_of(folder, kModelName, record.files);
     log_info("saved the model to {} (Hugging Face format)", (folder / kModelName).string());
@@ -226,22 +255,22 @@ void save_results(const FinetuneConfig& config, Model& model, const Pretrained& 
       record.settings[setting.name] = setting.value;
     }
   }
-  settle_backup(folder, backup);
+  settle_backup(folder, backup, is_unedited_card);
   record.files.emplace_back(kChecksumsName);
   write_result_record(folder, record);
   if (!tuned.qat_type.empty()) {
     const DetailScope shown(/*is_detail=*/false);
-    log_info("other programs need the quantized weights that were evaluated: rhea export {} model.gguf", folder.string());
+    log_info("other programs need the quantized weights that were evaluated: rhea export {} model.gguf", shell_word(folder));
   }
   if (is_indexed(config)) {
     return;  // only the recipe knows what the model is for
   }
   if (!config.dataset.outputs.empty()) {
-    log_info("to fill in a table: rhea predict {} FILE --output predicted.xlsx", folder.string());
+    log_info("to fill in a table: rhea predict {} FILE --output predicted.xlsx", shell_word(folder));
   } else if (trained.has_text_prompts()) {
-    log_info("to apply it to a file: rhea predict {} FILE --output responses.jsonl", folder.string());
+    log_info("to apply it to a file: rhea predict {} FILE --output responses.jsonl", shell_word(folder));
   } else {
-    log_info("to chat with it: rhea chat {}", folder.string());
+    log_info("to chat with it: rhea chat {}", shell_word(folder));
   }
 }
 

@@ -5,6 +5,7 @@
 #include "rhea/parallel/frozen_weights.h"
 #include "rhea/parallel/full_weights.h"
 #include "rhea/parallel/sharding.h"
+#include "rhea/peft/merged_weights.h"
 #include "rhea/pretrained/adapter.h"
 #include "rhea/pretrained/quantization/quantize_model.h"
 #include "rhea/pretrained/shared_weights.h"
@@ -20,15 +21,28 @@ bool has_whole_frozen_weights(const Model& model) {
   return !model.has_outer_hooks() || std::ranges::none_of(model.parameters(), is_frozen_shard);
 }
 
+// A pass rounds trained matrices to nearest. Their frozen copy must compute the same, or DPO would begin with a margin.
+void round_as_in_a_pass(Model& model) {
+  for (Parameter& parameter : model.parameters()) {
+    if (!parameter.blocks && parameter.shape.size() > 1 && !is_adapter_parameter(parameter)) {
+      parameter.tensor = parameter.tensor.to(model.compute_dtype());
+    }
+  }
+}
+
 std::unique_ptr<Model> load_beside(const Pretrained& base, const Model& trained, std::span<const std::int32_t> trained_tokens,
                                    bool shares_weights, at::Device device) {
   Pretrained unrounded = base;
   unrounded.qat_type.clear();  // the token rows come first
   // In a 16-bit compute dtype, a GPU would round the weights that QAT has yet to quantize.
-  const at::ScalarType load_dtype = base.qat_type.empty() ? trained.compute_dtype() : at::kFloat;
+  const bool mirrors_a_pass = device.is_cuda() && !has_adapted_layers(trained) && base.qat_type.empty();
+  const at::ScalarType load_dtype = base.qat_type.empty() && !mirrors_a_pass ? trained.compute_dtype() : at::kFloat;
   auto model = shares_weights ? load_model_sharing(unrounded, trained)
                               : load_model(unrounded, load_dtype, device, trained.shape().max_seq_len);
   model->set_compute_dtype(trained.compute_dtype());
+  if (mirrors_a_pass && at::isReducedFloatingType(trained.compute_dtype())) {
+    round_as_in_a_pass(*model);
+  }
   match_int16_matmuls(*model, trained);
   train_tokens(*model, base, trained_tokens);
   quantize_as_trained(*model, base);

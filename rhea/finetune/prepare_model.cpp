@@ -7,6 +7,7 @@
 #include "rhea/distributed/world.h"
 #include "rhea/finetune/chat_tokens.h"
 #include "rhea/finetune/finetuned_model.h"
+#include "rhea/finetune/shared_conversions.h"
 #include "rhea/models/moe_linear.h"
 #include "rhea/parallel/exchange.h"
 #include "rhea/parallel/frozen_weights.h"
@@ -51,10 +52,12 @@ void load_for_training(Model& model, const Layout& layout, const FinetuneConfig&
   const bool is_full = config.adapter.is_none();
   const bool keeps_shards = layout.is_sharded() && (is_full || shards_frozen_weights(config, world.device()));
   const at::Device device = keeps_shards ? at::kCPU : world.device();
+  const Pretrained mapped =
+      device.is_cpu() && world.size() > 1 ? with_shared_conversions(base, model, world, config.dataset.cache_folder) : base;
   if (is_full || config.result.dtype != "auto") {  // the result is made of the stored values
-    load_weights(model, base, device);
+    load_weights(model, mapped, device);
   } else {
-    load_frozen_weights(model, base, device);
+    load_frozen_weights(model, mapped, device);
   }
   load_adapter(model, base, /*verifies_base=*/world.rank() == 0);  // an existing adapter is trained further
   // Reading a large base takes some ranks longer than the timeout of a collective.

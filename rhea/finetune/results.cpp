@@ -8,6 +8,7 @@
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
 #include "rhea/core/log_details.h"
+#include "rhea/core/shell_word.h"
 #include "rhea/core/storage.h"
 #include "rhea/core/unfinished_status.h"
 #include "rhea/distributed/world.h"
@@ -85,10 +86,7 @@ std::vector<std::string> save_added_parameters(const FinetuneConfig& config, con
     return {};
   }
   if (parts.world.rank() == 0) {
-    const std::filesystem::path path = std::filesystem::path(config.job.dump_folder) / kAddedParametersName;
-    const std::filesystem::path unfinished = path.string() + ".tmp";
-    write_safetensors(unfinished, tensors);
-    rename_path(unfinished, path);
+    write_safetensors(std::filesystem::path(config.job.dump_folder) / kNewAddedParametersName, tensors);
   }
   return {kAddedParametersName};
 }
@@ -169,7 +167,7 @@ void write_results(const FinetuneConfig& config, const Pretrained& base, const F
   }
   evaluator.select_model();
   if (evaluator.was_interrupted() && config.checkpoint.enable) {
-    log_info("stopped before the results were written. To finish: rhea resume {}", config.job.dump_folder);
+    log_info("stopped before the results were written. To finish: rhea resume {}", shell_word(config.job.dump_folder));
     return;
   }
   const ShippedAnswers& answers = evaluator.measure_answers(base);
@@ -190,6 +188,9 @@ void write_results(const FinetuneConfig& config, const Pretrained& base, const F
     write_result_checksums(config.job.dump_folder);
   }
   set_exits_as_unfinished(config.job.fail_if_unfinished && lacks_scores);
+  if (lacks_scores) {
+    record_stop_of_job();
+  }
 }
 
 }  // namespace rhea

@@ -5,6 +5,7 @@
 #include "rhea/core/log.h"
 #include "rhea/core/log_details.h"
 #include "rhea/core/process/outcome.h"
+#include "rhea/core/shell_word.h"
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/data/table/file_columns.h"
 #include "rhea/data/table/table_dataset.h"
@@ -33,6 +34,7 @@
 #include "rhea/parallel/lockstep.h"
 #include "rhea/pretrained/inference_defaults.h"
 #include "rhea/pretrained/integer_inference.h"
+#include "rhea/pretrained/unbiased_weights.h"
 #include "rhea/train/mixed_precision.h"
 #include "rhea/train/run/held_out.h"
 
@@ -235,6 +237,7 @@ class LoadingHost : public ModelHost {
     if (evaluates_in_integers(eval.dtype, *model, trained.model.description)) {
       integers.emplace(*model, eval.dtype);
     }
+    const UnbiasedWeights unbiased(*model, compared.model.description.is_finetune() && compared.model.source.adapter.empty());
     precision_ = integers ? integer_precision_name(eval.dtype) : precision_name(*model);
     work(*model, {.batch_size = eval.batch_size, .title = compared.name});
   }
@@ -404,7 +407,7 @@ void report_results(const Results& results, const std::filesystem::path& folder)
   announce_verdict(results.scoreboard());
   if (shows_one_screen()) {
     const std::string command =
-        fmt::format("For all scores, add --verbose, or see them with the responses: rhea report {}\n", path_for_shell(folder));
+        fmt::format("For all scores, add --verbose, or see them with the responses: rhea report {}\n", shell_word(folder));
     print_unwrapped(verdict_screen(results.scoreboard(), {}, command));
   } else {
     print_wrapped(results.table() + "\n");
@@ -412,7 +415,7 @@ void report_results(const Results& results, const std::filesystem::path& folder)
   results.write(folder);
   save_outcome_in(folder);
   const DetailScope details(shows_one_screen());
-  log_info("wrote results.json and examples.jsonl to {0}. For an HTML page: rhea report {0}", folder.string());
+  log_info("wrote results.json and examples.jsonl to {0}. For an HTML page: rhea report {0}", shell_word(folder));
 }
 
 }  // namespace rhea

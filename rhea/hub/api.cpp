@@ -11,6 +11,7 @@ namespace rhea {
 namespace {
 
 constexpr int kRequestTries = 2;
+constexpr long kSecondsForOneTry = 10;  // as in huggingface_hub
 constexpr std::size_t kLongestAnswer = 64 << 20;
 
 // "<https://...>; rel="next"", or nothing on the last page.
@@ -31,6 +32,15 @@ bool is_folder_entry(const JsonView& entry) {
   return entry["type"].string() != "file";
 }
 
+std::string commit_in(const std::string& url, std::string& body) {
+  JsonParser parser;
+  const JsonView commit = parser.parse(url, body)["sha"];
+  if (!is_safe_name(commit.string())) {
+    commit.refuse("{:?} is not a commit", commit.string());
+  }
+  return std::string(commit.string());
+}
+
 }  // namespace
 
 std::string HubApi::place() const {
@@ -42,7 +52,7 @@ std::string HubApi::token_for(const std::string& url) const {
   return url.starts_with(settings_.endpoint + "/") ? settings_.token : "";
 }
 
-std::string HubApi::get(const std::string& url, HttpReply& reply) {
+std::string HubApi::get(const std::string& url, HttpReply& reply, bool retries) {
   std::string body;
   const auto receive = [&](std::uint64_t /*offset*/, std::string_view bytes) {
     body += bytes;
@@ -55,29 +65,34 @@ std::string HubApi::get(const std::string& url, HttpReply& reply) {
   Retries patient(kDownloadTries);
   for (;;) {
     body.clear();
-    reply = client_.get({.url = url, .token = token_for(url), .receive = receive});
+    HttpRequest request{.url = url, .token = token_for(url), .receive = receive};
+    request.silence_seconds = retries ? request.silence_seconds : kSecondsForOneTry;
+    reply = client_.get(request);
     has_answered_ = has_answered_ || reply.is_complete() || (name_.is_dataset && reply.status / 100 == 5);
-    Retries& retries = has_answered_ ? patient : brief;
-    if (reply.is_complete() || !retries.wait(reply)) {
+    if (reply.is_complete() || !retries || !(has_answered_ ? patient : brief).wait(reply)) {
       return body;
     }
   }
 }
 
+std::string HubApi::revision_url() const {
+  return fmt::format("{}/api/{}/{}/revision/{}", settings_.endpoint, name_.is_dataset ? "datasets" : "models", name_.repository,
+                     escape_url(name_.revision));
+}
+
 std::string HubApi::find_commit() {
-  const std::string url = fmt::format("{}/api/{}/{}/revision/{}", settings_.endpoint, name_.is_dataset ? "datasets" : "models",
-                                      name_.repository, escape_url(name_.revision));
   HttpReply reply;
-  std::string body = get(url, reply);
+  std::string body = get(revision_url(), reply);
   if (!reply.is_complete()) {
     refuse(reply);
   }
-  JsonParser parser;
-  const JsonView commit = parser.parse(url, body)["sha"];
-  if (!is_safe_name(commit.string())) {
-    commit.refuse("{:?} is not a commit", commit.string());
-  }
-  return std::string(commit.string());
+  return commit_in(revision_url(), body);
+}
+
+std::string HubApi::try_find_commit() {
+  HttpReply reply;
+  std::string body = get(revision_url(), reply, /*retries=*/false);
+  return reply.is_complete() ? commit_in(revision_url(), body) : "";
 }
 
 HubListing HubApi::list_files(const std::string& commit, const ListingScope& scope) {

@@ -26,6 +26,8 @@ class HubApi {
 
   // The commit that the revision is now.
   std::string find_commit();
+  // The same from one request, for those who have a commit in the cache. Empty if the hub does not give it.
+  std::string try_find_commit();
   // Lists the scope or a larger one: the whole repository if the hub does not know the folder.
   HubListing list_files(const std::string& commit, const ListingScope& scope);
   // From first_byte on, or from where the server likes.
@@ -35,7 +37,8 @@ class HubApi {
 
  private:
   // The whole answer to a GET; `reply` gets the rest.
-  std::string get(const std::string& url, HttpReply& reply);
+  std::string get(const std::string& url, HttpReply& reply, bool retries = true);
+  std::string revision_url() const;
   std::string place() const;  // "/datasets/org/name" on the hub's site
   std::string similar_names();
   std::string token_for(const std::string& url) const;

@@ -96,7 +96,29 @@ std::unique_ptr<HubSnapshot> list_dataset(const HubName& name, const HubDataset:
 }  // namespace
 
 bool looks_like_hub_name(const std::string& name) {
-  return (parse_model_name(name).has_value() || is_ollama_name(name)) && !fs::exists(name);
+  const std::optional<HubName> parsed = parse_model_name(name);
+  if ((!parsed && !is_ollama_name(name)) || fs::exists(name)) {
+    return false;
+  }
+  return (parsed && is_commit(parsed->revision)) || !fs::is_directory(name.substr(0, name.find('/')));
+}
+
+std::string hub_name_advice(const std::string& path) {
+  return parse_model_name(path) ? fmt::format(". For the model of this name on the Hugging Face hub, write hf://{}", path) : "";
+}
+
+std::string hub_commit_of(const std::string& name) {
+  if (is_hub_dataset(name)) {
+    const HubName dataset = parse_dataset_name(name);
+    return HubSnapshot(dataset, scope_of_pattern(dataset.path)).commit();
+  }
+  return looks_like_hub_name(name) && !is_ollama_name(name) ? HubSnapshot(require_model_name(name)).commit() : "";
+}
+
+std::string model_at_commit(const std::string& name, const std::string& commit) {
+  const HubName model = require_model_name(name);
+  return fmt::format("{}@{}{}{}{}{}", model.repository, commit, model.path.empty() ? "" : "/", model.path,
+                     model.quantisation.empty() ? "" : ":", model.quantisation);
 }
 
 fs::path find_or_download_model_config(const std::string& name, const std::function<void(const fs::path&)>& check_gguf) {

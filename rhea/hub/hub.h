@@ -1,7 +1,7 @@
 // Models and data sets by their names on the Hugging Face hub.
 //
 // They are looked for in the cache on disk that huggingface_hub (Python) uses as well, and downloaded into it if they are not
-// there. What the cache has is used as it is, without asking the hub: the same name stays the same files.
+// there. A command asks the hub once which commit a branch is, and uses the cache's if the hub does not answer.
 //
 // Environment, as for huggingface_hub: HF_HOME, HF_HUB_CACHE, XDG_CACHE_HOME, HF_TOKEN, HF_TOKEN_PATH, HF_ENDPOINT,
 // HF_HUB_OFFLINE, HF_HUB_DISABLE_IMPLICIT_TOKEN.
@@ -22,7 +22,8 @@ namespace rhea {
 
 class HubSnapshot;
 
-// Whether a model's name can only be meant that way: it has one of the forms below, and there is no file or folder of that name.
+// Whether a model's name can only be meant that way: it has one of the forms below, and is no path. A path exists,
+// or begins with a folder that does.
 //
 //   org/name                  the folder with config.json, tokenizer and safetensors; or a GGUF file, if there are only such
 //   org/name:Q4_K_M           the GGUF file with this quantisation
@@ -32,6 +33,13 @@ class HubSnapshot;
 //
 // A name may begin with hf:// or hf.co/, or be the URL of a repository or a GGUF file.
 bool looks_like_hub_name(const std::string& name);
+// Returns what to add to the error for a missing path, if that could be meant as a name on the hub.
+std::string hub_name_advice(const std::string& path);
+
+// Returns the commit that the name of a model or dataset stands for in this command; empty if it is not on the hub.
+std::string hub_commit_of(const std::string& name);
+// Returns the model's name with that commit as its revision.
+std::string model_at_commit(const std::string& name, const std::string& commit);
 
 // The folder or the GGUF file, complete. Of a folder only those files are downloaded that Rhea reads. check_config gets the path
 // of a folder's config.json before the weights are downloaded, and throws if they would be of no use. check_gguf does the same

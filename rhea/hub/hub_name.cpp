@@ -41,6 +41,10 @@ std::string with_organization(const std::string& text) {
 
 }  // namespace
 
+bool is_commit(const std::string& revision) {
+  return revision.size() == 40 && revision.find_first_not_of("0123456789abcdef") == std::string::npos;
+}
+
 std::optional<HubName> parse_model_name(const std::string& text) {
   static const std::regex form(std::string("(?:hf://(?:models/)?)?") + kRepository + kRevision +
                                R"((?:/(.+\.gguf)|:([\w.-]+))?)");

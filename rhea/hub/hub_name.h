@@ -19,4 +19,7 @@ std::optional<HubName> parse_model_name(const std::string& text);
 // Throws UsageError if the name does not have the form of a data set's.
 HubName parse_dataset_name(const std::string& text);
 
+// Tells whether a revision is a full commit hash, and so never moves.
+bool is_commit(const std::string& revision);
+
 }  // namespace rhea

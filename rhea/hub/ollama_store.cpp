@@ -5,7 +5,6 @@
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/json_view.h"
-#include "rhea/core/log.h"
 #include "rhea/core/lower_case.h"
 #include "rhea/hub/checksum.h"
 #include "rhea/hub/hub_name.h"
@@ -108,8 +107,9 @@ fs::path weights_in_manifest(const std::string& name, const fs::path& store, con
     fail("{}: this Ollama model has an ADAPTER, which Rhea does not apply. Use a merged model, or its base model {}", name,
          blob.string());
   }
-  if (!layers_of_kind(manifest, "system").empty() || !layers_of_kind(manifest, "messages").empty()) {
-    log_warning("{}: only the GGUF file is used; the SYSTEM and MESSAGE lines of its Modelfile do not apply", name);
+  if (!layers_of_kind(manifest, "messages").empty()) {
+    fail("{}: this Ollama model has MESSAGE lines, which Rhea does not apply. To use it without them, name its weights: {}", name,
+         blob.string());
   }
   return blob;
 }
@@ -127,6 +127,17 @@ bool is_ollama_name(const std::string& name) {
   return std::ranges::any_of(ollama_stores(), [&](const std::string& store) {
     return !(parsed->tag.empty() ? find_tags(store, *parsed) : find_manifest(store, *parsed)).empty();
   });
+}
+
+std::string ollama_system_prompt(const std::string& name) {
+  for (const std::string& store : ollama_stores()) {
+    if (const fs::path path = find_manifest(store, parse_ollama_name(name).value_or(OllamaName())); !path.empty()) {
+      const JsonFile manifest(path);
+      const std::vector<JsonView> layers = layers_of_kind(manifest, "system");
+      return layers.empty() ? "" : read_file(blob_of_layer(store, layers.back()));
+    }
+  }
+  return {};
 }
 
 fs::path find_ollama_model(const std::string& name) {

@@ -15,4 +15,7 @@ bool is_ollama_name(const std::string& name);
 // Returns the model's GGUF blob. Throws UsageError if the model is not installed, and Error if it is not one plain GGUF file.
 std::filesystem::path find_ollama_model(const std::string& name);
 
+// Returns the SYSTEM of its Modelfile; empty if it has none.
+std::string ollama_system_prompt(const std::string& name);
+
 }  // namespace rhea

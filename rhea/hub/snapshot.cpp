@@ -5,6 +5,7 @@
 #include "rhea/core/gguf.h"
 #include "rhea/core/hash.h"
 #include "rhea/core/log.h"
+#include "rhea/core/process/process_age.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/hub/api.h"
 #include "rhea/hub/download.h"
@@ -29,10 +30,6 @@ std::string folder_name(const HubName& name) {
   return folder.replace(folder.find('/'), 1, "--");
 }
 
-bool is_commit(const std::string& revision) {
-  return revision.size() == 40 && revision.find_first_not_of("0123456789abcdef") == std::string::npos;
-}
-
 std::string read_commit(const fs::path& reference) {
   if (!fs::is_regular_file(reference)) {
     return "";
@@ -40,6 +37,12 @@ std::string read_commit(const fs::path& reference) {
   std::string commit = read_file(reference, 4096);
   commit.erase(commit.find_last_not_of(" \r\n") + 1);
   return is_safe_name(commit) ? commit : "";
+}
+
+// The ranks of a job start together, so one of them asks for all.
+bool is_from_this_command(const fs::path& reference) {
+  const auto age = fs::file_time_type::clock::now() - fs::last_write_time(reference);
+  return age.count() >= 0 && age <= process_age();
 }
 
 std::vector<RepositoryFile> files_on_disk(const fs::path& folder) {
@@ -139,7 +142,39 @@ void preview_gguf(HubApi& api, const std::string& commit, const std::string& nam
 
 HubSnapshot::HubSnapshot(HubName name, const ListingScope& scope)
     : name_(std::move(name)), settings_(read_hub_settings()), repository_(settings_.cache / folder_name(name_)) {
+  update_reference(scope);
   list(scope);
+}
+
+// As in huggingface_hub, any failure leaves the cache's commit in use.
+void HubSnapshot::update_reference(const ListingScope& scope) {
+  const fs::path reference = repository_ / "refs" / name_.revision;
+  if (settings_.is_offline || read_commit(reference).empty() || is_from_this_command(reference)) {
+    return;
+  }
+  try {
+    const auto lock = lock_in_hub_cache(settings_.cache / ".locks" / repository_.filename() / "ref.lock", "lists " + name_.text);
+    if (is_from_this_command(reference)) {
+      return;
+    }
+    const std::string commit = HubApi(name_, settings_).try_find_commit();
+    if (commit.empty()) {
+      log_info("{}: the hub does not answer for it, so the copy on this machine is used", name_.text);
+    } else if (commit != read_commit(reference)) {
+      set_commit(commit);
+      list_from_hub(scope);
+      write_file_atomically(reference, commit);
+      log_info("{} has changed on the hub, and is now at commit {}", name_.text, commit);
+    }
+    fs::last_write_time(reference, fs::file_time_type::clock::now());
+  } catch (const Stopped&) {
+    throw;
+  } catch (const std::exception& error) {
+    set_commit("");
+    files_.clear();
+    is_fully_listed_ = false;
+    log_info("{}: the copy on this machine is used, because the cache cannot be updated: {}", name_.text, error.what());
+  }
 }
 
 void HubSnapshot::list(const ListingScope& scope) {

@@ -1,6 +1,6 @@
 // One commit of a repository, in the cache on disk as huggingface_hub lays it out:
 //
-//   models--ORG--NAME/refs/main                 the commit that a branch or tag was when it was looked up
+//   models--ORG--NAME/refs/main                 the commit of a branch or tag; its date says when the hub was last asked
 //   models--ORG--NAME/trees/COMMIT.json         its files
 //   models--ORG--NAME/blobs/CHECKSUM            their bytes
 //   models--ORG--NAME/snapshots/COMMIT/a.json   a link to a blob
@@ -23,7 +23,7 @@ namespace rhea {
 
 class HubSnapshot {
  public:
-  // Asks the hub only for what the cache does not know.
+  // Asks the hub for the commit of a branch or tag unless this command has, and otherwise only for what the cache lacks.
   explicit HubSnapshot(HubName name, const ListingScope& scope = {});
 
   // Adds at least these to files().
@@ -44,6 +44,7 @@ class HubSnapshot {
  private:
   std::filesystem::path list_path(const ListingScope& scope) const;
   void add_files(const ListingScope& scope, std::vector<RepositoryFile> files);
+  void update_reference(const ListingScope& scope);
   bool list_from_cache(ListingScope scope);
   void list_from_hub(const ListingScope& scope);
   void set_commit(const std::string& commit);

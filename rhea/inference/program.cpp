@@ -28,6 +28,7 @@ int exit_status_of(const std::function<void()>& body, std::string_view on_cpu, s
   } catch (const Stopped& stopped) {
     log_info("{}", stopped.what());
     record_ending(Ending::kStopped, stopped.what());
+    record_stop_of_job();
     return status_without_error();
   } catch (const Error& error) {
     log_error("{}{}", error.what(), recipe_lines(error.stack()));

@@ -26,6 +26,9 @@ struct Experts {
 
   // If set, the layer calls this in place of compute(), with the counts of all experts. For expert parallelism.
   std::function<at::Tensor(const ops::Recomputable& tokens, std::span<const std::int64_t> counts)> dispatch = {};
+
+  // Internal: is called before the experts run, with tokens [batch, seq, dim] and their choices [batch, seq, top_k].
+  std::function<void(const at::Tensor& tokens, const at::Tensor& chosen)> before_run = {};
 };
 
 }  // namespace rhea

@@ -215,6 +215,7 @@ class Model {
     std::vector<RecurrentSegment> recurrent = {};  // of a recurrent model with a cache
     std::shared_ptr<AuxiliaryLoss> auxiliary_loss = {};  // null: none is wanted
     std::shared_ptr<Handover> handover = {};             // blocks/handover.h
+    at::Tensor node_of_token = {};  // of a prefix tree: [batch, seq], for each wanted token of the batch its node
   };
 
   // Causal attention of a layer's queries, keys and values [batch, seq, heads, head_dim], after those in the cache. A token sees

@@ -120,6 +120,8 @@ Model::Outputs Model::forward_where(const ModelInputs& inputs, const at::Tensor&
   context.positions = ops::to_device(at::tensor(tree->positions, at::kInt).unsqueeze(0), device);
   context.num_positions = std::ranges::max(tree->positions) + 1;
   context.output_tokens = ops::to_device(at::tensor(tree->outputs, at::kLong), device);
+  const at::Tensor output_of = ops::to_device(at::tensor(tree->output_of, at::kLong), device);
+  context.node_of_token = context.output_tokens.index_select(0, output_of).view(inputs.tokens.sizes());
   const auto layout = device.is_cuda() ? ops::batch_of_tree(tree->parents, device) : nullptr;
   context.attention = PassAttention{[tree, layout](const AttentionCall& call) {
     return ops::tree_attention(call.query, call.key, call.value, tree->parents, call.window, layout, call.sinks);
@@ -131,7 +133,7 @@ Model::Outputs Model::forward_where(const ModelInputs& inputs, const at::Tensor&
   if (hidden.size(1) != context.output_tokens.size(0)) {  // the model did not call needed_tokens()
     hidden = hidden.index_select(1, context.output_tokens);
   }
-  const at::Tensor unshared = hidden.squeeze(0).index_select(0, ops::to_device(at::tensor(tree->output_of, at::kLong), device));
+  const at::Tensor unshared = hidden.squeeze(0).index_select(0, output_of);
   return {.hidden_states = unshared.unflatten(0, inputs.tokens.sizes()), .head = head};
 }
 

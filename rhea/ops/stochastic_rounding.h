@@ -1,7 +1,9 @@
-// Unbiased rounding from fp32 to bf16.
+// Unbiased rounding of fp32 values to fewer bits.
 #pragma once
 
 #include "rhea/ops/device/random_bits.h"
+
+#include <bit>
 
 namespace rhea::ops {
 
@@ -10,19 +12,25 @@ inline void round_to_bfloat16(const at::Tensor& values, const at::Tensor& noise)
   values.view(at::kInt).add_(noise.bitwise_and(0xFFFF)).bitwise_and_(~0xFFFF);
 }
 
-// Does to.copy_(from), but rounds fp32 to bf16 stochastically: rounding to nearest would undo a fine-tune's small updates of a
-// bf16 base. The noise is a hash of each value's bits, so the result is the same in any sharding.
-inline void copy_weights(const at::Tensor& to, const at::Tensor& from) {
-  if (from.scalar_type() != at::kFloat || to.scalar_type() != at::kBFloat16 || from.dim() == 0) {
-    to.copy_(from);
-    return;
-  }
-  const std::int64_t rows = 1 + (from.size(0) / 64);  // at a time, which bounds the temporaries
-  for (std::int64_t first = 0; first < from.size(0); first += rows) {
-    const at::Tensor values = from.slice(0, first, first + rows).clone();
-    round_to_bfloat16(values, to_random_bits(values.view(at::kInt).clone(), 0).masked_fill_(values.isnan(), 0));
-    to.slice(0, first, first + rows).copy_(values);
-  }
+// Returns the noise with which a value is rounded: to_random_bits() of its own bits. So the result is the same in any sharding.
+inline std::uint32_t rounding_noise(float value) {
+  auto x = std::bit_cast<std::uint32_t>(value);
+  x = (x ^ (x >> 17U)) * 0xED5AD4BBU;
+  x = (x ^ (x >> 11U)) * 0xAC4C1B51U;
+  x = (x ^ (x >> 15U)) * 0x31848BABU;
+  return x ^ (x >> 14U);
 }
+
+// Returns that as a number in [0, 1).
+inline float rounding_offset(float value) {
+  return static_cast<float>(rounding_noise(value) >> 8U) * 0x1p-24F;
+}
+
+// Does to.copy_(from), but rounds fp32 to 16 bits stochastically: rounding to nearest would undo a fine-tune's small updates of a
+// 16-bit base. Values that the type holds stay as they are.
+void copy_weights(const at::Tensor& to, const at::Tensor& from);
+
+// Returns values.to(dtype), rounded in that way.
+at::Tensor rounded_weights(const at::Tensor& values, at::ScalarType dtype);
 
 }  // namespace rhea::ops

@@ -28,6 +28,10 @@ bool is_balancing_bias(const NamedTensor& parameter) {
   return parameter.name.ends_with(".moe.choice.bias");
 }
 
+bool is_expert_bias_rule(const UpdateRule& rule) {
+  return dynamic_cast<const ExpertBiasRule*>(&rule) != nullptr;
+}
+
 std::shared_ptr<const UpdateRule> expert_bias_rule(double rate) {
   return std::make_shared<ExpertBiasRule>(rate);
 }

@@ -10,5 +10,6 @@ bool is_balancing_bias(const NamedTensor& parameter);
 
 // Internal: subtracts `rate` times the centered signs of the gradient. The learning rate and weight decay do not apply.
 std::shared_ptr<const UpdateRule> expert_bias_rule(double rate);
+bool is_expert_bias_rule(const UpdateRule& rule);
 
 }  // namespace rhea

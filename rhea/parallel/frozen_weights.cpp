@@ -36,9 +36,7 @@ void move_shards(Model& model, at::Device device) {
     parameter.host = parameter.weight();
     parameter.shard = frozen_shard(parameter).to(device).clone(at::MemoryFormat::Contiguous);
     parameter.tensor = parameter.shard;  // until FSDP makes its unit
-    if (parameter.host.tensor.is_cpu() && mappings.contains(parameter.host.tensor)) {
-      unmap_pages(parameter.host.tensor);
-    }
+    mappings.unmap(parameter.host.tensor);
   }
   move_replicated(model, device);
 }

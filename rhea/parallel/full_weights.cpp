@@ -1,6 +1,7 @@
 #include "rhea/parallel/full_weights.h"
 
 #include "rhea/models/decoder.h"
+#include "rhea/ops/stochastic_rounding.h"
 #include "rhea/parallel/collectives.h"
 #include "rhea/parallel/exchange.h"
 #include "rhea/parallel/expert_parallel.h"
@@ -87,7 +88,8 @@ at::Tensor gather_parameter(const Model& model, const Parameter& parameter, cons
 std::vector<at::Tensor> gather_matrices(const Model& model, std::span<Parameter* const> parameters, const Layout& layout) {
   std::vector<at::Tensor> slices;
   for (const Parameter* parameter : parameters) {
-    const at::Tensor shard = parameter->is_sharded() ? parameter->kept().detach().to(model.compute_dtype()) : parameter->shard;
+    const at::Tensor shard =
+        parameter->is_sharded() ? ops::rounded_weights(parameter->kept().detach(), model.compute_dtype()) : parameter->shard;
     slices.push_back(slice_around(*parameter, layout, shard));
   }
   all_gather_slices(parameters, slices, layout);

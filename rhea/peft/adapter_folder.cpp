@@ -28,6 +28,7 @@ using nlohmann::ordered_json;
 
 constexpr std::string_view kConfigName = "adapter_config.json", kWeightsName = "adapter_model.safetensors";
 constexpr std::string_view kPrefix = "base_model.model.", kDownWeight = ".lora_A.weight", kUpWeight = ".lora_B.weight";
+constexpr std::string_view kTypeToMerge = "LORA_TO_MERGE_WITH_RHEA_EXPORT";
 constexpr std::string_view kMagnitudeTensor = ".lora_magnitude_vector";
 constexpr std::string_view kTokenTensor = ".token_adapter.trainable_tokens_delta";  // holds the rows, despite its name
 
@@ -76,7 +77,7 @@ bool is_harmless(std::string_view name, std::string_view value) {
 }
 
 void check(const JsonView& config) {
-  if (const JsonView type = config["peft_type"]; type.string() != "LORA") {
+  if (const JsonView type = config["peft_type"]; type.string() != "LORA" && type.string() != kTypeToMerge) {
     type.refuse("expected a LORA adapter, found {}", type.string());
   }
   for (const auto& [name, value] : config.fields()) {
@@ -256,7 +257,7 @@ ordered_json to_json(const AdapterConfig& config, const std::vector<AdapterModul
   for (const AdapterModule& module : modules) {
     (is_target_parameter(module.name) ? parameters : names).push_back(module.name);
   }
-  ordered_json json = {{"peft_type", "LORA"},
+  ordered_json json = {{"peft_type", config.needs_merging ? kTypeToMerge : "LORA"},
                        {"task_type", "CAUSAL_LM"},
                        {"base_model_name_or_path", config.base_model},
                        {"revision", config.base_revision.empty() ? ordered_json() : ordered_json(config.base_revision)},
@@ -372,6 +373,12 @@ std::vector<std::string> target_parameters(const JsonView& config) {
   return names;
 }
 
+// PEFT 0.18 took every stack of experts for [experts, in, out]. Only those of gpt-oss are, which has biases.
+bool has_swapped_stacks(const JsonView& config, const Model& model) {
+  const auto has_biases = [](const auto& layer) { return !layer->biases.empty(); };
+  return config.string("peft_version", "").starts_with("0.18.") && std::ranges::none_of(moe_linears(model), has_biases);
+}
+
 void require_replaceable(const fs::path& folder) {
   if (fs::exists(folder) && !is_adapter_folder(folder) && !(fs::is_directory(folder) && fs::is_empty(folder))) {
     fail_usage("{}: there is something else already; name another folder for the adapter", folder.string());
@@ -401,7 +408,17 @@ void load_adapter(Model& model, const fs::path& folder, const ModuleNames& names
                                                         target_parameters(config), sizes.experts);
   const bool is_stabilized = config.boolean("use_rslora", false);
   const Alphas alphas(config);
+  const bool is_swapped = has_swapped_stacks(config, model);
   for (AdapterModule& module : modules) {
+    if (module.name.find("_projs.") != std::string::npos) {
+      fail(
+          "{}: {} is a layer of Unsloth's 4-bit gpt-oss, which has one for each expert. Merge the adapter with Unsloth, and name "
+          "the merged model",
+          weights.string(), module.name);
+    }
+    if (is_swapped && module.down.dim() == 3) {
+      module.down = std::exchange(module.up, module.down.transpose(1, 2)).transpose(1, 2);
+    }
     const auto rank = static_cast<double>(module.down.dim() >= 2 ? module.down.size(-2) : 1);
     module.scale = alphas.of(module.name) / (is_stabilized ? std::sqrt(rank) : rank);
     module.name = without_text_part(module.name);

@@ -20,6 +20,7 @@ struct AdapterConfig {
   bool has_transposed_weights = false;  // the base model keeps its weights [in, out], as transformers does GPT-2's
   bool has_other_layers = false;        // the base model has more layers than Rhea's, with names that end alike
   std::string base_class = {};          // of transformers, which loads the base; empty: AutoModelForCausalLM
+  bool needs_merging = false;           // PEFT would compute another model, so it gets a peft_type that it rejects
 };
 
 // Whether the folder is an adapter's.

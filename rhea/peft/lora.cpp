@@ -14,6 +14,7 @@
 #include <utility>
 #include "rhea/ops/dora/magnitude.h"
 #include "rhea/ops/dora/weight_merger.h"
+#include "rhea/ops/stochastic_rounding.h"
 #include "rhea/peft/merged_weights.h"
 #include "rhea/peft/moe_lora.h"
 #include "rhea/peft/trainable_tokens.h"
@@ -203,7 +204,7 @@ bool is_adapter_parameter(const Parameter& parameter) {
 ops::Weight merged_parameter(const Model& model, const Parameter& parameter, at::ScalarType dtype) {
   const auto linear = std::ranges::find(model.linears(), &parameter, &Linear::weight);
   if (linear != model.linears().end() && linear->addition != nullptr) {
-    return {merged_weight(*linear).to(dtype)};
+    return {ops::rounded_weights(merged_weight(*linear), dtype)};
   }
   if (const MoeLinear* layer = moe_linear_of(model, parameter); layer != nullptr && layer->addition != nullptr) {
     return {merged_part(*layer, parameter, dtype)};
@@ -217,7 +218,7 @@ void merge_lora(Model& model, at::ScalarType dtype) {
     if (linear.addition == nullptr) {
       continue;
     }
-    linear.weight->tensor = merged_weight(linear).to(dtype);
+    linear.weight->tensor = ops::rounded_weights(merged_weight(linear), dtype);
     linear.weight->blocks.reset();
     linear.addition.reset();
   }

@@ -2,6 +2,7 @@
 
 #include "rhea/models/decoder.h"
 #include "rhea/ops/dora/weight_merger.h"
+#include "rhea/ops/stochastic_rounding.h"
 
 #include <ATen/ops/empty.h>
 #include <c10/core/GradMode.h>
@@ -33,7 +34,7 @@ at::Tensor merged_expert(const MoeLinear& layer, const Parameter& part, std::int
   const at::Tensor stored = part.tensor.detach();
   const ops::Weight weight(stored.dim() == 3 ? stored.select(0, expert) : stored.narrow(0, expert * rows, rows), part.blocks);
   if (layer.addition == nullptr) {
-    return weight.unpacked(dtype).to(dtype);
+    return ops::rounded_weights(weight.unpacked(dtype), dtype);
   }
   ops::LowRank adapter = *layer.addition;
   if (layer.is_stack()) {
@@ -41,7 +42,7 @@ at::Tensor merged_expert(const MoeLinear& layer, const Parameter& part, std::int
     adapter.down = adapter.down.select(0, expert);
     adapter.up = adapter.up.select(0, expert).narrow(0, index * rows, rows);
   }
-  return ops::WeightMerger(weight, &adapter).whole().to(dtype);
+  return ops::rounded_weights(ops::WeightMerger(weight, &adapter).whole(), dtype);
 }
 
 at::Tensor merged_part(const MoeLinear& layer, const Parameter& part, at::ScalarType dtype) {

@@ -10,6 +10,7 @@
 #include <algorithm>
 #include <cmath>
 #include "rhea/ops/device/host_copy.h"
+#include "rhea/ops/stochastic_rounding.h"
 
 namespace rhea {
 namespace {
@@ -119,7 +120,10 @@ bool has_token_rows(const Model& model) {
 at::Tensor merged_token_rows(const Parameter& matrix, at::ScalarType dtype) {
   const c10::NoGradGuard no_grad;
   const ops::TokenRows& rows = *matrix.token_rows;
-  return ops::Weight(matrix.tensor, matrix.blocks).unpacked(at::kFloat).to(dtype).index_copy(0, rows.ids, rows.values.to(dtype));
+  return ops::Weight(matrix.tensor, matrix.blocks)
+      .unpacked(at::kFloat)
+      .to(dtype)
+      .index_copy(0, rows.ids, ops::rounded_weights(rows.values, dtype));
 }
 
 void merge_token_rows(Model& model, at::ScalarType dtype) {

@@ -102,6 +102,10 @@ const Family& family_of_adapter(const Model& model, const Pretrained& source) {
 
 }  // namespace
 
+bool needs_merging(const Pretrained& tuned) {
+  return !tuned.qat_type.empty() || tuned.rope_factors == RopeFactors::kLong;
+}
+
 ModuleNames transformers_names(const Model& model, const Pretrained& source) {
   return module_names(model, source, hf_family(source));
 }
@@ -130,9 +134,9 @@ void load_adapter(Model& model, const Pretrained& source, bool verifies_base) {
   if (fs::exists(source.adapter / kIndexName)) {
     return load_checkpoint_adapter(model, source.adapter, verifies_base);
   }
-  report_changed_results(source.adapter);
+  verify_results(source.adapter);
   if (const auto provenance = read_provenance(source.adapter); provenance && verifies_base) {
-    require_recorded_base(*provenance, source.adapter, source.base, weights_fingerprint(source, /*with_adapter=*/false));
+    require_recorded_base(*provenance, source.adapter, source, source.base, weights_fingerprint(source, /*with_adapter=*/false));
   }
   const Family& family = family_of_adapter(model, source);
   load_adapter(model, source.adapter, module_names(model, source, family), [&](std::string_view module) {
@@ -166,10 +170,11 @@ void save_adapter(const fs::path& folder, const Model& model, const Pretrained& 
   if (source.sees_images && (format.multimodal_loads_as_text || format.has_image_encoder)) {
     config.base_class = "AutoModelForImageTextToText";
   }
+  config.needs_merging = needs_merging(source);
   const bool is_pinned_on_hub = !source.pinned_base.empty() && !fs::exists(source.pinned_base);
   name_base(is_pinned_on_hub ? source.pinned_base : source.base, config);
   Provenance provenance = pin_base(config.base_model, source.pinned_base);
-  provenance.base_fingerprint = source.weights ? weights_fingerprint(source, /*with_adapter=*/false) : "";
+  record_base(source, source.weights ? weights_fingerprint(source, /*with_adapter=*/false) : "", provenance);
   provenance.quantization = source.quantization;
   save_adapter(folder, model, names, config, [&](const fs::path& unfinished) {
     write_tokenizer(unfinished, source);

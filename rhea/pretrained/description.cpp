@@ -11,11 +11,13 @@
 #include "rhea/core/json_text.h"
 #include "rhea/core/json_view.h"
 #include "rhea/core/log.h"
+#include "rhea/core/text.h"
 #include "rhea/data/table/table_dataset.h"
 #include "rhea/pretrained/described_model.h"
 #include "rhea/pretrained/gguf/tensor_types.h"
 #include "rhea/pretrained/recorded_prompt.h"
 #include "rhea/pretrained/result_step.h"
+#include "rhea/pretrained/text_prompt.h"
 #include "rhea/tokenizers/tokenizer.h"
 
 #include <nlohmann/json.hpp>
@@ -30,8 +32,8 @@ namespace fs = std::filesystem;
 
 // The keys that travel with a model. None may hold a path or an example.
 constexpr auto kSharedKeys = std::to_array<std::string_view>(
-    {"result.recipe", "result.step", "dataset.format", "dataset.column_map", "dataset.prompt_template", "dataset.add_bos",
-     "validation.share", "validation.split_by", "validation.max_examples", "eval.kind", "eval.max_examples",
+    {"result.recipe", "result.step", "result.seq_len", "dataset.format", "dataset.column_map", "dataset.prompt_template",
+     "dataset.add_bos", "validation.share", "validation.split_by", "validation.max_examples", "eval.kind", "eval.max_examples",
      "eval.max_new_tokens", "eval.constrain", "dataset.reader_version", "dataset.disabled_rules"});
 
 constexpr const char* kExactAnswersKey = "result.exact_answers";
@@ -52,6 +54,7 @@ std::vector<Key> shared_keys(Description& description) {
   table.add("table_schema", &description.dataset.table_schema, "");
   table.add("recipe", &description.recipe, "");
   table.add("step", &description.step, "", at_least(0));
+  table.add("seq_len", &description.seq_len, "", at_least(0));
   description.dataset.declare(table);
   description.validation.declare(table);
   description.eval.declare(table);
@@ -178,6 +181,7 @@ Description describe_run(const fs::path& model, SavedRuns& runs) {
   const RunSpec& saved = *spec;
   read_saved_config(description.dataset, saved);
   read_saved_config(description.validation, saved);
+  description.seq_len = parse_number<std::int64_t>(saved.setting("training.seq_len")).value_or(0);
   description.dataset = as_trained(description.dataset, saved.data);
   if (refines_task(description.dataset) && saved.data.format != DataFormat::kAuto) {
     description.dataset.format = name_of(saved.data.format);
@@ -222,6 +226,7 @@ DescribedModel with_description(Pretrained source, const std::shared_ptr<SavedRu
     }
   }
   warn_of_edited_template(description.dataset.prompt_template, place);
+  apply_text_prompts(description, source);
   return {.source = std::move(source), .description = std::move(description), .runs = runs};
 }
 

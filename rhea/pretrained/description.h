@@ -24,6 +24,7 @@ struct Description {
 
   bool has_exact_answers = false;  // which are scored by exact match and decoded greedily
   std::string calibration = {};    // of the confidence of these very weights, as JSON; empty: it is raw
+  std::int64_t seq_len = 0;        // of its training; 0: unknown
 
   [[nodiscard]] bool is_finetune() const;
   [[nodiscard]] bool has_text_prompts() const;  // to which no chat template is applied

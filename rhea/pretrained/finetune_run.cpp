@@ -81,15 +81,11 @@ Pretrained open_master_weights(const fs::path& checkpoint, Pretrained rounded, S
 }
 
 // Prefers the weights that the run has selected so far to its last ones.
-Pretrained open_unfinished_run(const fs::path& run, const fs::path& newest, SavedRuns& runs) {
-  const std::vector<std::int64_t> best = list_complete_steps(run / "best");
-  fs::path weights = best.empty() || best.back() == 0 ? newest : run / "best" / step_folder_name(best.back());
+fs::path weights_so_far(const fs::path& run, const fs::path& newest) {
+  const std::vector<std::int64_t> steps = list_complete_steps(run / "best");
+  const fs::path best = steps.empty() || steps.back() == 0 ? newest : run / "best" / step_folder_name(steps.back());
   const auto data_of = [](const fs::path& folder) { return read_provenance(folder).value_or(Provenance()).data_fingerprint; };
-  if (data_of(weights) != data_of(newest)) {
-    weights = newest;
-  }
-  log_warning("{0} has not finished: using {1}. To finish it: rhea resume {0}", run.string(), weights.string());
-  return open_finetune_checkpoint(weights, runs);
+  return data_of(best) == data_of(newest) ? best : newest;
 }
 
 Pretrained open_stored_base(const fs::path& checkpoint, const std::optional<Provenance>& provenance, const std::string& name) {
@@ -108,7 +104,9 @@ Pretrained open_stored_base(const fs::path& checkpoint, const std::optional<Prov
     fail_usage("{}: its base model {} has been replaced by this run itself", checkpoint.string(), name);
   }
   if (provenance) {
-    return open_pretrained(base_to_open(*provenance, fs::exists(path) ? fs::canonical(path).string() : name));
+    const std::string base = base_to_open(*provenance, fs::exists(path) ? fs::canonical(path).string() : name);
+    const bool took_adapter = has_weights_and_adapter(base) && !has_merged_adapter(base);  // as releases up to 0.4.0 did
+    return took_adapter ? open_as_adapter(base) : open_pretrained(base);
   }
   // Releases without rhea.json took a full fine-tune's model/, not its master weights.
   const bool is_full_run = fs::exists(path / kResultName) && !fs::exists(path / kAdapterName);
@@ -129,9 +127,7 @@ void warn_of_prompt_template(const DatasetConfig& config) {
     log_info("in a chat, this model expects a line per input column: {:?}", layout);
   }
   if (has_prompt_template(config)) {
-    log_warning(
-        "this fine-tune uses dataset.prompt_template, which rhea predict and rhea eval apply. rhea chat, rhea serve and Ollama "
-        "use the chat template instead: to train for them, leave out dataset.format and dataset.prompt_template");
+    log_info("in a chat, a message fills the field of this model's prompt template, or is the whole prompt if it has several");
   }
 }
 
@@ -162,7 +158,7 @@ Pretrained open_starting_model(const fs::path& checkpoint, const std::string& na
 
 void require_starting_model(const fs::path& checkpoint, const Pretrained& start) {
   if (const auto provenance = read_provenance(checkpoint)) {
-    require_recorded_base(*provenance, checkpoint, start.name, weights_fingerprint(start, /*with_adapter=*/true));
+    require_recorded_base(*provenance, checkpoint, start, start.name, weights_fingerprint(start, /*with_adapter=*/true));
   }
 }
 
@@ -194,14 +190,11 @@ Pretrained open_finetune_run(const fs::path& path, SavedRuns& runs, bool as_base
   const std::vector<std::int64_t> steps = list_complete_steps(path / config.checkpoint.folder);
   const std::int64_t newest = steps.empty() ? -1 : steps.back();
   const fs::path checkpoint = path / config.checkpoint.folder / step_folder_name(newest);
-  if (newest > result_step) {
-    if (result_step <= 0 || record.is_being_replaced) {
-      return open_unfinished_run(path, checkpoint, runs);
-    }
-    log_warning(
-        "{0} has not finished training further: using its earlier result, of step {1}. Name {2} for the newest weights, or "
-        "finish it: rhea resume {0}",
-        path.string(), record.weights_step(), checkpoint.string());
+  const bool is_rolled_back = newest >= 0 && newest < result_step && is_unfinished_run(path);
+  if (newest > result_step || is_rolled_back || (newest >= 0 && record.is_being_replaced)) {
+    const bool has_result = result_step > 0 && !record.is_being_replaced;
+    reject_unfinished_run(path, weights_so_far(path, checkpoint),
+                          has_result ? fmt::format(", or {} for its earlier result", result.string()) : "");
   }
   if (result_step < 0) {
     fail_usage("{}: this run has no checkpoint and no fine-tuned model yet", path.string());

@@ -12,8 +12,7 @@ struct DatasetConfig;
 struct FinetuneConfig;
 struct LoraConfig;
 
-// Warns if the data is rendered with dataset.prompt_template, which chats and Modelfiles do not use. For a table run, logs what
-// to type instead of a row.
+// Logs what to type in a chat with a model that was trained on a table, or with dataset.prompt_template.
 void warn_of_prompt_template(const DatasetConfig& config);
 
 // Reads the config.toml of a run or checkpoint.

@@ -56,14 +56,14 @@ void set_frozen(Parameter& parameter, const ops::Weight& weight, at::Device devi
   const at::ScalarType stored = weight.tensor.scalar_type();
   const bool is_matrix = !weight.blocks && parameter.shape.size() > 1 && stored != at::kDouble;
   const at::ScalarType other_dtype = weight.blocks ? stored : at::kFloat;
-  parameter.tensor = weight.tensor.to(device, is_matrix ? matrix_dtype : other_dtype);
+  parameter.tensor = ops::rounded_weights(weight.tensor, is_matrix ? matrix_dtype : other_dtype).to(device);
   parameter.blocks = weight.blocks;
   parameter.first_stored = is_matrix && matrix_dtype != stored ? fingerprinted_values(weight.tensor).clone() : at::Tensor();
 }
 
 void load_parameters(Model& model, const Pretrained& source, at::Device device, bool converts) {
   if (!source.config.empty()) {
-    report_changed_results(source.config.parent_path());
+    verify_results(source.config.parent_path());
   }
   const WeightSource& weights = *source.weights;
   Differences differences;

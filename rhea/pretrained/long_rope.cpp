@@ -74,10 +74,10 @@ void choose_rope_factors(Pretrained& base, std::int64_t seq_len) {
     base.rope_factors = factors_for_length(seq_len, *limit);
   }
   if (base.rope_factors == RopeFactors::kLong) {
-    log_warning(
-        "this fine-tune uses the long LongRoPE factors, which a training.seq_len above {} selects, for texts of any length. Rhea "
-        "and merged exports keep them, but PEFT and llama.cpp may apply an adapter with the short ones: give them the merged "
-        "model",
+    log_info(
+        "this fine-tune uses the long LongRoPE factors, which a training.seq_len above {} selects, for texts of any length. "
+        "Other "
+        "programs need its merged export",
         *limit);
   }
   warn_of_long_context(base, seq_len);

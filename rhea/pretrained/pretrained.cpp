@@ -9,7 +9,6 @@
 #include "rhea/core/gguf_split.h"
 #include "rhea/core/json_view.h"
 #include "rhea/core/log.h"
-#include "rhea/core/process/outcome.h"
 #include "rhea/hub/hub.h"
 #include "rhea/pretrained/described_model.h"
 #include "rhea/pretrained/end_tokens.h"
@@ -28,6 +27,7 @@
 #include <vector>
 #include "rhea/core/stop_signal.h"
 #include "rhea/hub/hub_name.h"
+#include "rhea/hub/ollama_store.h"
 #include "rhea/pretrained/custom_model.h"
 #include "rhea/pretrained/finetune_run.h"
 #include "rhea/pretrained/provenance.h"
@@ -128,10 +128,10 @@ Pretrained open_folder_with_adapter(const fs::path& folder) {
     return open_hf_folder(folder);
   }
   if (has_weights_and_adapter(folder)) {
-    warn_about("model",
-               "{} holds both an adapter and full weights. Rhea applies the adapter to the base that it names. To load the "
-               "weights instead, move {} away",
-               folder.string(), kAdapterConfig);
+    fail_usage(
+        "{} holds both an adapter and full weights, so it could mean either. Move {} away to load the weights, or config.json to "
+        "apply the adapter to the base that it names",
+        folder.string(), kAdapterConfig);
   }
   return open_adapter(folder);
 }
@@ -163,6 +163,11 @@ Pretrained open_path(const fs::path& path, SavedRuns& runs) {
   if (is_run(path)) {
     return open_run(path);
   }
+  for (const char* result : {kAdapterName, kModelName}) {  // of a run's earlier-N/
+    if (fs::exists(path / kResultName) && fs::exists(path / result)) {
+      return open_path(path / result, runs);
+    }
+  }
   const std::vector<std::string> files = gguf_files_in(path);
   if (files.size() == 1) {
     return open_gguf(path / files.front());
@@ -193,9 +198,15 @@ Pretrained open_pretrained(const std::string& model, SavedRuns& runs) {
   const auto check_config = [](const fs::path& config) { read_config(JsonFile(config).top()); };
   const fs::path path = looks_like_hub_name(model) ? find_or_download_model(model, check_config, open_gguf) : fs::path(model);
   if (!fs::exists(path)) {
-    fail_usage("{}: no such file or folder{}, nor a name on the Hugging Face hub (org/name)", model, looked_for(model));
+    const std::string advice = hub_name_advice(model);
+    fail_usage("{}: no such file or folder{}{}", model, looked_for(model),
+               advice.empty() ? ", nor a name on the Hugging Face hub (org/name)" : advice);
   }
   Pretrained source = open_path(path, runs);
+  if (path != model && is_ollama_name(model)) {
+    const std::string system_prompt = ollama_system_prompt(model);
+    source.system_prompt = system_prompt.empty() ? source.system_prompt : system_prompt;
+  }
   source.name = model;
   source.base = source.base.empty() ? model : source.base;
   source.pinned_base = source.pinned_base.empty() ? pinned_name(model, path) : source.pinned_base;

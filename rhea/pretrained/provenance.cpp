@@ -2,11 +2,15 @@
 
 #include "rhea/chat/prompt_settings.h"
 #include "rhea/checkpoint/index.h"
+#include "rhea/checkpoint/mapped_pages.h"
+#include "rhea/config/changed_settings.h"
 #include "rhea/core/files.h"
 #include "rhea/core/hash.h"
 #include "rhea/core/json_text.h"
 #include "rhea/core/json_view.h"
 #include "rhea/hub/hub.h"
+#include "rhea/pretrained/hf/config_json.h"
+#include "rhea/pretrained/pictures/model_encoder.h"
 #include "rhea/pretrained/quantize_on_load.h"
 #include "rhea/pretrained/recorded_prompt.h"
 
@@ -50,6 +54,54 @@ std::string read_thinking(const JsonView& json) {
   return mode;
 }
 
+// Empty for a model that no config.json describes. Such a model is a checkpoint or a GGUF file, which nobody edits.
+std::string architecture_of(const ModelArgs& args, std::string_view family) {
+  if (describing_family(args, family) == nullptr) {
+    return {};
+  }
+  return dump_json(parse_ordered_json(write_config(args, /*dtype=*/"", /*end_tokens=*/{}, family)));
+}
+
+// Reads and writes the text again, so that only what it means counts, whichever release wrote it.
+std::string architecture_lines(std::string architecture) {
+  // A run may add tokens, and a longer context alone changes no result.
+  constexpr std::array kFree = {"vocab_size", "vocab_size_per_layer_input", "max_position_embeddings"};
+  if (architecture.empty()) {
+    return {};
+  }
+  const std::string name = kProvenanceName;
+  JsonParser parser;
+  const JsonView config = parser.parse(name, architecture);
+  const auto keys = parse_ordered_json(architecture_of(read_config(config), config["model_type"].string()));
+  std::string lines;
+  for (const auto& [key, value] : keys.items()) {
+    if (std::ranges::count(kFree, key) == 0) {
+      lines += fmt::format("{} = {}\n", key, dump_json(value));
+    }
+  }
+  return lines;
+}
+
+std::string encoder_fingerprint_of(const Pretrained& base) {
+  const auto encoder = open_image_encoder(base);
+  return encoder != nullptr ? fmt::format("{:016x}", encoder->encoder_hash()) : "";
+}
+
+// Returns how the base differs from the recorded one; empty if it does not.
+std::string change_of_base(const Provenance& recorded, const Pretrained& base, const std::string& name,
+                           const std::string& fingerprint) {
+  if (recorded.base_fingerprint != fingerprint) {
+    return fmt::format(" with fingerprint {}, but the weights of {} now have fingerprint {}", recorded.base_fingerprint, name,
+                       fingerprint);
+  }
+  if (!recorded.encoder_fingerprint.empty() && recorded.encoder_fingerprint != encoder_fingerprint_of(base)) {
+    return fmt::format(", but {} now has another image encoder", name);
+  }
+  const std::string before = architecture_lines(recorded.base_architecture);
+  const std::string now = before.empty() ? "" : architecture_lines(architecture_of(base.args, base.family));
+  return before == now ? "" : fmt::format(", but the config of {} now has {}", name, differences(before, now, "was"));
+}
+
 }  // namespace
 
 std::string provenance_json(const Provenance& provenance) {
@@ -62,6 +114,8 @@ std::string provenance_json(const Provenance& provenance) {
   add("base", provenance.base);
   add("pinned_base", provenance.pinned_base);
   add("base_fingerprint", provenance.base_fingerprint);
+  add("base_architecture", provenance.base_architecture);
+  add("encoder_fingerprint", provenance.encoder_fingerprint);
   add("system_prompt", provenance.system_prompt);
   add("chat_date", provenance.chat_date);
   add("thinking", provenance.thinking);
@@ -97,7 +151,9 @@ std::optional<Provenance> read_provenance(const fs::path& folder) {
                     .thinking = read_thinking(file.top()),
                     .chat_template_kwargs = text("chat_template_kwargs"),
                     .tools = text("tools"),
-                    .qat_type = text("qat_type")};
+                    .qat_type = text("qat_type"),
+                    .base_architecture = text("base_architecture"),
+                    .encoder_fingerprint = text("encoder_fingerprint")};
 }
 
 void apply_provenance(const Provenance& provenance, Pretrained& source) {
@@ -117,6 +173,7 @@ std::string weights_fingerprint(const Pretrained& source, bool with_adapter) {
   std::vector<std::string> names = source.weights->names();
   std::ranges::sort(names);
   const auto shapes = build_model(source);
+  const ReadOnlyMappings mappings;
   for (const Parameter& parameter : shapes->parameters()) {
     if (std::ranges::binary_search(names, parameter.name)) {  // load_weights() reports missing tensors
       const at::Tensor bytes = source.weights->load(parameter.name).tensor.contiguous();
@@ -124,6 +181,7 @@ std::string weights_fingerprint(const Pretrained& source, bool with_adapter) {
       if (!source.quantization.empty() && is_quantizable(*shapes, parameter)) {
         release_pages(bytes);
       }
+      mappings.unmap(bytes);  // a rank may never need most of them again
     }
   }
   for (const char* name : {"adapter_model.safetensors", kIndexName}) {  // an index holds the checksums of its tensors
@@ -161,22 +219,31 @@ std::string frozen_fingerprint(const Model& model, bool with_checkpointed) {
   return has_frozen ? fmt::format("{:016x}", hash.digest()) : "";
 }
 
-void require_recorded_base(const Provenance& provenance, const fs::path& folder, const std::string& name,
+void record_base(const Pretrained& base, const std::string& fingerprint, Provenance& provenance) {
+  provenance.base_fingerprint = fingerprint;
+  provenance.base_architecture = architecture_of(base.args, base.family);
+  provenance.encoder_fingerprint = is_trained_on_pictures(base) ? encoder_fingerprint_of(base) : "";
+}
+
+std::string describe_base(const Provenance& provenance) {
+  return fmt::format("the base model's fingerprint = {}{}\n{}", provenance.base_fingerprint, provenance.encoder_fingerprint,
+                     architecture_lines(provenance.base_architecture));
+}
+
+void require_recorded_base(const Provenance& provenance, const fs::path& folder, const Pretrained& base, const std::string& name,
                            const std::string& fingerprint) {
-  if (provenance.base_fingerprint.empty() || provenance.base_fingerprint == fingerprint) {
+  const std::string change = provenance.base_fingerprint.empty() ? "" : change_of_base(provenance, base, name, fingerprint);
+  if (change.empty()) {
     return;
   }
   const std::string advice =
       fs::exists(folder / kIndexName)
-          ? "To resume, set model.path to those weights; for a new run, choose another job.dump_folder"
-          : fmt::format("Restore those weights, or delete base_fingerprint from {} to apply the adapter anyway",
+          ? "To resume, restore that model or set model.path to it; for a new run, choose another job.dump_folder"
+          : fmt::format("Restore that model, or delete base_fingerprint from {} to apply the adapter anyway",
                         (folder / kProvenanceName).string());
   const bool is_named = !provenance.base.empty() || provenance.pinned_base.starts_with('/');
-  fail(
-      "{} belongs to another model: it was fine-tuned from {} with fingerprint {}, but the weights of {} now have fingerprint "
-      "{}. {}",
-      folder.string(), is_named ? provenance.pinned_base : "a local model", provenance.base_fingerprint, name, fingerprint,
-      advice);
+  fail("{} belongs to another model: it was fine-tuned from {}{}. {}", folder.string(),
+       is_named ? provenance.pinned_base : "a local model", change, advice);
 }
 
 std::string base_to_open(const Provenance& provenance, const std::string& name) {

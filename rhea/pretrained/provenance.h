@@ -28,6 +28,8 @@ struct Provenance {
   std::string chat_template_kwargs = {};
   std::string tools = {};
   std::string qat_type = {};
+  std::string base_architecture = {};    // as a config.json; empty: not checked
+  std::string encoder_fingerprint = {};  // of the base's image encoder, if the run shows it pictures
 };
 
 std::string provenance_json(const Provenance& provenance);
@@ -46,9 +48,14 @@ std::string frozen_fingerprint(const Model& model, bool with_checkpointed);
 // Returns the part of a weight that frozen_fingerprint() reads.
 at::Tensor fingerprinted_values(const at::Tensor& weight);
 
-// Throws Error if `fingerprint`, that of the model `name`, is not the one that `folder` recorded.
-void require_recorded_base(const Provenance& provenance, const std::filesystem::path& folder, const std::string& name,
-                           const std::string& fingerprint);
+// Internal: records what identifies the base. `fingerprint` is that of its weights.
+void record_base(const Pretrained& base, const std::string& fingerprint, Provenance& provenance);
+// Internal: returns that as lines of "NAME = VALUE", for ranks and replicas to compare.
+std::string describe_base(const Provenance& provenance);
+
+// Throws Error unless `base`, which is called `name` and has weights with this fingerprint, is what `folder` recorded.
+void require_recorded_base(const Provenance& provenance, const std::filesystem::path& folder, const Pretrained& base,
+                           const std::string& name, const std::string& fingerprint);
 
 // Returns the pinned base if it is still there and the user has not changed `name`, else `name`.
 std::string base_to_open(const Provenance& provenance, const std::string& name);

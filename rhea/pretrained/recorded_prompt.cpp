@@ -231,7 +231,8 @@ DatasetConfig with_recorded_prompt(DatasetConfig dataset, const Pretrained& sour
 
 void write_chat_templates(const fs::path& folder, const Pretrained& source) {
   const TemplateSources stored = readable_templates(source.tokenizer);
-  const TemplateSources sources = with_settings_of(source, stored);
+  const TemplateSources sources =
+      with_settings_of(source, source.chat_template.empty() ? stored : TemplateSources{{"default", source.chat_template}});
   const auto is_file_name = [](const auto& entry) { return entry.first.find('/') == std::string::npos; };
   if ((sources == stored && sources.size() < 2) || !std::ranges::all_of(sources, is_file_name)) {
     return;  // the copy is right, or all that can be written

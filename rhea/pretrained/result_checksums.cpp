@@ -1,12 +1,16 @@
 #include "rhea/pretrained/result_checksums.h"
 
+#include "rhea/checkpoint/step_folders.h"
+#include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/hash.h"
 #include "rhea/core/json_view.h"
 #include "rhea/core/log.h"
+#include "rhea/core/shell_word.h"
 #include "rhea/core/storage.h"
 #include "rhea/core/text.h"
 #include "rhea/metrics/own_scores.h"
+#include "rhea/pretrained/added_parameters.h"
 #include "rhea/pretrained/result_step.h"
 
 #include <algorithm>
@@ -20,7 +24,9 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr std::array kResultsWithWeights = {kAdapterName, "adapter.gguf", kModelName};
+constexpr std::array kResultsWithWeights = {kAdapterName, "adapter.gguf", kModelName, kAddedParametersName};
+
+constexpr std::array kRecordsOfResults = {kResultName, kChecksumsName, "eval/results.json", "eval/examples.jsonl"};
 
 std::string checksum_of_result(const fs::path& file) {
   std::uint64_t digest = 0;
@@ -107,24 +113,18 @@ void add_result_files(const fs::path& run, const std::string& name, std::vector<
 
 std::vector<std::string> results_to_back_up(const fs::path& run) {
   const std::optional<ResultRecord> record = read_result_record(run);
-  const bool had_checksums = record ? lists_checksums(*record) : path_exists(damaged_record_of(run));
-  if (!had_checksums || (record && record->is_being_replaced)) {  // the attempt that began to replace them has made the backup
-    return {};
+  if (record ? record->is_being_replaced : !path_exists(damaged_record_of(run))) {
+    return {};  // there are none, or the attempt that began to replace them has made the backup
   }
-  const ResultChecksums checksums = read_result_checksums(run);
-  std::vector<std::string> present;
+  std::vector<std::string> names;
   for (const char* result : kResultsWithWeights) {
     const auto is_part = [result](const std::string& name) { return name.starts_with(result); };
-    if (!record || std::ranges::any_of(record->files, is_part)) {  // model/ may be the user's own
-      add_result_files(run, result, present);
+    if (!record || record->is_of_earlier_release() || std::ranges::any_of(record->files, is_part)) {  // model/ may be the user's
+      add_result_files(run, result, names);
     }
   }
-  std::vector<std::string> names = changed_results(run, checksums);
-  for (const std::string& name : present) {
-    const bool is_model_card = name == "adapter/README.md" || name == "model/README.md";  // remove_model_card() keeps edits
-    if (!checksums.by_name.contains(name) && !is_model_card) {
-      names.push_back(name);
-    }
+  for (const char* name : kRecordsOfResults) {
+    add_result_files(run, name, names);
   }
   return names;
 }
@@ -139,16 +139,15 @@ void link_or_copy_result(const fs::path& from, const fs::path& to) {
   }
 }
 
-// Removes the files that `current` has with the same contents, and the folders that this empties.
-void drop_equal_results(const fs::path& backup, const fs::path& current) {
-  std::error_code ignored;  // what stays only takes space
-  if (!is_result_file(backup)) {
-    for (const std::string& name : names_in(backup)) {
-      drop_equal_results(backup / name, current / name);
-    }
-    fs::remove(backup, ignored);
-  } else if (is_result_file(current) && checksum_of_result(backup) == checksum_of_result(current)) {
-    fs::remove(backup, ignored);
+bool is_equal_result(const fs::path& kept, const fs::path& current) {
+  return is_result_file(current) && checksum_of_result(kept) == checksum_of_result(current);
+}
+
+// Removes the folders that this empties too. What stays only takes space.
+void drop_from_backup(const fs::path& backup, const std::string& name) {
+  std::error_code ignored;
+  for (fs::path path = backup / name; fs::remove(path, ignored) && path != backup;) {
+    path = path.parent_path();
   }
 }
 
@@ -183,7 +182,7 @@ bool has_damaged_results(const fs::path& run) {
   return checksums.is_malformed || !std::ranges::all_of(changed_results(run, checksums), is_edited);
 }
 
-void report_changed_results(const fs::path& folder) {
+void verify_results(const fs::path& folder) {
   if (!path_exists(folder / ".." / kChecksumsName)) {
     return;
   }
@@ -192,40 +191,69 @@ void report_changed_results(const fs::path& folder) {
   const std::string list = (run / kChecksumsName).string();
   const ResultChecksums checksums = read_result_checksums(run);
   if (checksums.is_malformed) {
-    log_warning("{} is damaged, so the model cannot be verified. To write both again: rhea resume {}", list, run.string());
+    fail("{} is damaged, so the model cannot be verified. To write both again: rhea resume {}", list, shell_word(run.string()));
   }
   for (const std::string& name : changed_results(run, checksums, place.filename().string() + "/")) {
-    if (looks_edited(run / name)) {
-      log_info("{} has changed since the run wrote it", (run / name).string());
-      continue;
+    if (!looks_edited(run / name)) {
+      fail(
+          "{} is damaged or was replaced: its checksum differs. To restore it: rhea resume {}. To keep it, delete its line in {}",
+          (run / name).string(), shell_word(run.string()), list);
     }
-    log_warning(
-        "{} is damaged or was replaced: its checksum differs. To restore it: rhea resume {}. To keep it, delete its line in {}",
-        (run / name).string(), run.string(), list);
+    log_info("{} has changed since the run wrote it", (run / name).string());
   }
 }
 
-fs::path back_up_changed_results(const fs::path& run) {
-  fs::path backup = run / "changed-1";
+void require_replaceable_model(const fs::path& run) {
+  const fs::path model = run / kModelName;
+  if (path_exists(keep_marker(model)) && path_exists(model)) {
+    fail_usage(
+        "{} is the base of another run's adapter, and other weights would replace it. Start a new run from it with "
+        "model.path={}, or delete {} if you no longer need that adapter",
+        model.string(), run.string(), keep_marker(model).string());
+  }
+}
+
+fs::path back_up_results(const fs::path& run) {
+  fs::path backup = run / "earlier-1";
   for (int number = 2; path_exists(backup); ++number) {
-    backup = run / fmt::format("changed-{}", number);
+    backup = run / fmt::format("earlier-{}", number);
   }
   for (const std::string& name : results_to_back_up(run)) {
     link_or_copy_result(run / name, backup / name);
   }
+  if (path_exists(run / kEndedScoresName) && path_exists(backup)) {
+    make_folder(backup / "eval");
+    rename_path(run / kEndedScoresName, backup / "eval/results.json");
+  }
   return backup;
 }
 
-void settle_backup(const fs::path& run, const fs::path& backup) {
+void settle_backup(const fs::path& run, const fs::path& backup, bool (*is_own_card)(const fs::path&)) {
+  std::vector<std::string> names;
   for (const char* result : kResultsWithWeights) {
-    drop_equal_results(backup / result, run / result);
+    add_result_files(backup, result, names);
   }
-  if (names_in(backup).empty()) {
-    std::error_code ignored;
-    fs::remove(backup, ignored);
+  const auto has_other_weights = [&](const std::string& name) {
+    return name.ends_with(".safetensors") && !is_equal_result(backup / name, run / name);
+  };
+  if (std::ranges::any_of(names, has_other_weights)) {
+    log_info("the earlier result is now in {}", backup.string());
     return;
   }
-  log_warning("the earlier results had files that were damaged, edited or added. They are now in {}", backup.string());
+  const ResultChecksums checksums = read_result_checksums(backup);
+  for (const std::string& name : names) {
+    const fs::path file = backup / name;
+    const bool is_as_written = checksums.by_name.contains(name) && checksums.by_name.at(name) == checksum_of_result(file);
+    if (is_as_written || is_equal_result(file, run / name) || (file.filename() == "README.md" && is_own_card(file))) {
+      drop_from_backup(backup, name);
+    }
+  }
+  for (const char* name : kRecordsOfResults) {
+    drop_from_backup(backup, name);
+  }
+  if (path_exists(backup)) {
+    log_warning("the earlier results had files that were damaged, edited or added. They are now in {}", backup.string());
+  }
 }
 
 void set_aside_damaged_record(const fs::path& run) {

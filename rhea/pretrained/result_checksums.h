@@ -1,7 +1,7 @@
 // Checksums of a fine-tune's results, in the format of xxhsum. The file is written last, so it also marks them as complete.
 //
-// Users edit a result's text files, and may replace its weights. A checksum cannot tell that from damage, so a changed file is
-// never refused and never deleted. It counts as damaged if it holds weights, or is text that is empty or malformed.
+// Users edit a result's text files. A changed file counts as damaged if it holds weights, or is text that is empty or malformed.
+// No result is ever deleted.
 #pragma once
 
 #include <filesystem>
@@ -15,16 +15,23 @@ void write_result_checksums(const std::filesystem::path& run);
 
 bool has_damaged_results(const std::filesystem::path& run);
 
-// Logs the changed files of `folder`, if that is the adapter/ or model/ of a run.
-void report_changed_results(const std::filesystem::path& folder);
+// Throws Error if `folder` is the adapter/ or model/ of a run, and is damaged. Logs its edited files.
+void verify_results(const std::filesystem::path& folder);
 
-// Before the results are replaced: keeps each of their files that no checksum vouches for in a new changed-N/, and returns its
-// path. Those are the files that were damaged, edited or added, and all of them if the checksums or the record are lost.
-std::filesystem::path back_up_changed_results(const std::filesystem::path& run);
-// Afterwards: drops the files of that backup which the new results have too, and warns of the others.
-void settle_backup(const std::filesystem::path& run, const std::filesystem::path& backup);
+// Before the results are replaced: keeps them in a new earlier-N/, and returns its path.
+std::filesystem::path back_up_results(const std::filesystem::path& run);
+// Afterwards. If the weights are the same, only the files that the user has edited or added stay in that backup. `is_own_card`
+// tells whether Rhea wrote a README.md.
+void settle_backup(const std::filesystem::path& run, const std::filesystem::path& backup,
+                   bool (*is_own_card)(const std::filesystem::path&));
 
 // Renames a result.json that does not parse, so that the run writes its results again.
 void set_aside_damaged_record(const std::filesystem::path& run);
+
+// Where a run that trains further puts the scores of its earlier result, until back_up_results() takes them.
+inline constexpr const char* kEndedScoresName = "eval/results.json.ended";
+
+// Throws UsageError if another run's adapter names this run's model/ as its base. PEFT would apply it to the new weights.
+void require_replaceable_model(const std::filesystem::path& run);
 
 }  // namespace rhea

@@ -7,7 +7,10 @@
 #include "rhea/config/run_config.h"
 #include "rhea/config/spec/run_spec.h"
 #include "rhea/core/error.h"
+#include "rhea/core/files.h"
 #include "rhea/core/log.h"
+#include "rhea/core/process/outcome.h"
+#include "rhea/core/shell_word.h"
 #include "rhea/metrics/validation_history.h"
 #include "rhea/pretrained/added_parameters.h"
 #include "rhea/pretrained/configured_model.h"
@@ -15,6 +18,7 @@
 #include "rhea/pretrained/recorded_prompt.h"
 #include "rhea/tokenizers/tokenizer.h"
 
+#include <algorithm>
 #include <set>
 #include <utility>
 
@@ -123,6 +127,22 @@ fs::path best_or_newest(const fs::path& run, const fs::path& newest) {
   return best;
 }
 
+void reject_unfinished_run(const fs::path& run, const fs::path& checkpoint, const std::string& advice) {
+  fail_usage("{} has not finished. To finish it: rhea resume {}. To use its weights so far, name {}{}", run.string(),
+             shell_word(run.string()), checkpoint.string(), advice);
+}
+
+bool is_unfinished_run(const fs::path& run) {
+  std::vector<Ending> endings;
+  for (const std::string& name : names_in(run)) {
+    const fs::path file = name.starts_with("replica-") ? run / name / kOutcomeName : run / name;
+    if (const auto outcome = file.filename() == kOutcomeName ? read_outcome(file) : std::nullopt) {
+      endings.push_back(outcome->ending);
+    }
+  }
+  return !endings.empty() && std::ranges::count(endings, Ending::kFinished) == 0;
+}
+
 bool is_run(const fs::path& path) {
   // Replica groups share the checkpoints of a folder whose other files each of them has for itself.
   const bool holds_groups = !list_steps(path / CheckpointConfig().folder).empty();
@@ -130,8 +150,12 @@ bool is_run(const fs::path& path) {
 }
 
 Pretrained open_run(const fs::path& path) {
-  const fs::path checkpoint = best_or_newest(path, resolve_checkpoint(path, checkpoint_folder_name(path)));
+  const fs::path newest = resolve_checkpoint(path, checkpoint_folder_name(path));
+  const fs::path checkpoint = best_or_newest(path, newest);
   reject_custom_model(checkpoint);
+  if (is_unfinished_run(path)) {
+    reject_unfinished_run(path, newest);
+  }
   const PretrainConfig config = read_run_config(checkpoint / kConfigName);
   Pretrained source{
       .name = path.string(), .args = configured_model_args(config), .tokenizer = tokenizer_of_checkpoint(checkpoint)};

@@ -1,10 +1,10 @@
 #include "rhea/pretrained/writer.h"
 
-#include "rhea/chat/find_template.h"
 #include "rhea/pretrained/adapter.h"
 #include "rhea/pretrained/description.h"
 #include "rhea/pretrained/finetune_run.h"
 #include "rhea/pretrained/inference_defaults.h"
+#include "rhea/pretrained/text_prompt.h"
 
 namespace rhea {
 
@@ -35,7 +35,9 @@ ChatTemplate build_chat_template(const ChatConfig& config, const Pretrained& sou
 
 ChatTemplate build_chat_template(const ChatConfig& config, const Pretrained& source, const Description& trained) {
   warn_of_prompt_template(trained.dataset);
-  const ChatTemplate chat = find_chat_template(config.chat_template, source.tokenizer, "chat.template");
+  Pretrained prompted = source;
+  apply_text_prompts(trained, prompted);
+  const ChatTemplate chat = chat_template_of(prompted, config.chat_template, "chat.template");
   read_template_kwargs(config.template_kwargs, "chat.template_kwargs", chat);  // rejects what has no effect
   const PromptSettings asked{.thinking = config.forces_thinking ? kThinkingOn : "",
                              .chat_template_kwargs = config.template_kwargs};

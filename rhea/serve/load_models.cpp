@@ -11,6 +11,7 @@
 #include "rhea/pretrained/inference_defaults.h"
 #include "rhea/pretrained/integer_inference.h"
 #include "rhea/pretrained/shared_weights.h"
+#include "rhea/pretrained/text_prompt.h"
 #include "rhea/serve/json.h"
 #include "rhea/serve/model_resources.h"
 #include "rhea/serve/predict/trained_task.h"
@@ -70,7 +71,7 @@ std::vector<NamedSource> open_sources(const ServeConfig& config) {
 // A model whose own template is missing or broken still serves /v1/completions.
 void load_chat_format(const ServeConfig& config, const Pretrained& source, std::string_view template_key, ServedModel& served) {
   try {
-    served.chat.emplace(with_training_defaults(find_chat_template(config.chat_template, source.tokenizer, template_key), source),
+    served.chat.emplace(with_training_defaults(chat_template_of(source, config.chat_template, template_key), source),
                         *served.tokenizer, special_token_variables(*served.tokenizer, source.tokenizer));
   } catch (const InputError& error) {
     if (!config.chat_template.empty()) {

@@ -35,6 +35,7 @@
 #include "rhea/train/build.h"
 #include "rhea/train/checks/plain_architecture.h"
 #include "rhea/train/checks/replicated_weights.h"
+#include "rhea/train/checks/trained_tensors.h"
 #include "rhea/train/run/complete_spec.h"
 
 namespace rhea {
@@ -123,6 +124,7 @@ std::optional<std::int64_t> Checkpointer::load(const TrainingState& state) {
   if (config_.training.dtype == "bfloat16" && std::ranges::count(parameters, at::kBFloat16, &Parameter::trained_dtype) == 0) {
     fail_usage("training.dtype=bfloat16 needs a recipe that calls prepare_model() or configure_model(), and this one does not");
   }
+  require_balancing_rule(state);
   shard_optimizer(state.optimizer, state.model, layout_);
   world_.wait_for_all();  // data may have taken some ranks long
   const StartingPoint& start = folder_.start();
@@ -281,8 +283,11 @@ void Checkpointer::attempt(const std::function<void()>& saving) {
 
 // Unlike a clock, progress.seconds is the same on all ranks.
 bool Checkpointer::is_due_at(const Progress& progress) const {
-  const double seconds = 60 * config_.checkpoint.interval_minutes;
-  return progress.step % config_.checkpoint.interval == 0 || (seconds > 0 && progress.seconds - last_due_seconds_ >= seconds);
+  constexpr double kUsualMinutes = 10;
+  const CheckpointConfig& config = config_.checkpoint;
+  const double usual = config.keep_latest_k > 0 ? kUsualMinutes : 0;  // without rotation, these would fill the disk
+  const double seconds = 60 * (config.interval_minutes < 0 ? usual : config.interval_minutes);
+  return progress.step % config.interval == 0 || (seconds > 0 && progress.seconds - last_due_seconds_ >= seconds);
 }
 
 void Checkpointer::save_if_due(const TrainingState& state) {

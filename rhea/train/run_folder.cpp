@@ -17,8 +17,10 @@
 #include "rhea/pretrained/result_checksums.h"
 #include "rhea/pretrained/result_step.h"
 #include "rhea/train/checks/same_job.h"
+#include "rhea/train/progress.h"
 #include "rhea/train/run/mirror.h"
 #include "rhea/train/run/protect_inputs.h"
+#include "rhea/train/run/run_changes.h"
 #include "rhea/train/run/verify_checkpoints.h"
 #include "rhea/train/training_state.h"
 
@@ -247,9 +249,13 @@ void RunFolder::lock() {
 }
 
 void RunFolder::begin(std::int64_t step) {
+  if (!start_.changes.empty()) {
+    log_info("the run continues with other settings: {}", describe(start_.changes));
+  }
   if (world_.rank() == 0) {
     if (start_.resumes) {
       set_aside_steps(step);
+      keep_finished_checkpoint(start_, config_, progress_of(index_of(start_.checkpoints.front())->values_json));
     } else {
       set_aside_run();
     }

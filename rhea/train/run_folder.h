@@ -8,6 +8,7 @@
 //
 // What the folder may hold:
 //   a run that can go on        it goes on after its newest checkpoint, or after checkpoint.load_step
+//   one with other settings     UsageError, unless the command may change them (run/run_changes.h)
 //   one that has reached its end    missing results are written; else Stopped, or UsageError if this one has other settings
 //   one of another model        UsageError
 //   one without checkpoints     the new run begins; the files of the earlier one are moved to earlier-N/
@@ -82,6 +83,7 @@ class RunFolder {
   std::shared_ptr<const CompactIndex> index_of(const std::filesystem::path& checkpoint) const;
   // Of the run that is starting. Its parts are set as they become known, before Checkpointer::load().
   RunIdentity& identity() { return identity_; }
+  const RunIdentity& identity() const { return identity_; }
   RunSpec& spec() const { return *spec_; }  // internal
   // Looks for it again, on all ranks together. Other processes may write into checkpoint.folder too, and delete old checkpoints.
   void look_again();
@@ -114,6 +116,7 @@ class RunFolder {
   StartingPoint find_own_start(const std::vector<std::int64_t>& steps) const;  // verified ones, newest first
   void select_newest(const std::vector<std::int64_t>& steps, StartingPoint& start) const;
   StartingPoint find_initial_start() const;
+  ChangedSettings changes_at(const std::filesystem::path& checkpoint) const;
   std::string reason_to_end(const std::filesystem::path& checkpoint) const;
   bool has_results(const std::filesystem::path& checkpoint) const;
   std::string changes_since_end(const std::filesystem::path& checkpoint, bool lacks_results) const;

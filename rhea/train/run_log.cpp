@@ -12,6 +12,7 @@
 #include "rhea/core/log_details.h"
 #include "rhea/core/printable.h"
 #include "rhea/core/process/outcome.h"
+#include "rhea/core/shell_word.h"
 #include "rhea/core/unfinished_status.h"
 #include "rhea/distributed/world.h"
 #include "rhea/metrics/plot.h"
@@ -163,7 +164,7 @@ void log_host_memory(const TrainConfig& config, const World& world, const Model&
   if (world.device().is_cpu()) {
     return;
   }
-  const HostPlan plan = plan_host_memory(config, plan_run_memory(config, model, world.size(), at::kCPU), model, world.size());
+  const HostPlan plan = plan_host_memory(config, plan_run_memory(config, model, world.size(), at::kCPU), model);
   const FreeMemory free = free_memory(std::min(ranks_on_this_machine(1), world.size()));
   log_detail("planned host memory per rank: {}", describe_host_plan(plan, free));
   if (const std::string warning = host_memory_warning(plan, free); !warning.empty()) {
@@ -229,7 +230,10 @@ RunLog::RunLog(const TrainConfig& config, const World& world, const Model& model
     log_detail("precision: {}", precision_name(model));
     warn_of_idle_frozen_weights(config.parallelism.frozen_weights, model);
     warn_of_idle_inference_weights(config, model);
-    if (config.training.share_prefixes && (model.shape().is_recurrent || model.shape().has_auxiliary_loss)) {
+    const auto* finetune = dynamic_cast<const FinetuneConfig*>(&config);
+    const bool has_own_objective = refines_task(config.dataset) || (finetune != nullptr && !finetune->teacher().empty());
+    if (config.training.share_prefixes &&
+        (model.shape().is_recurrent || (model.shape().has_auxiliary_loss && !has_own_objective))) {
       log_detail("prefix sharing is off: the model has {}", model.shape().is_recurrent ? "recurrent layers" : "load balancing");
     }
   }
@@ -408,6 +412,9 @@ void RunLog::log(const Progress& progress, const ValidationResult& validation) {
 
 void RunLog::finish(const Progress& progress, const Budget& budget, const std::string& last_checkpoint) {
   set_exits_as_unfinished(config_.job.fail_if_unfinished && progress.stopped);
+  if (progress.stopped) {
+    record_stop_of_job();
+  }
   config_rollback_.reset();
   log_into_folder(config_);
   logger_.reset();
@@ -448,7 +455,7 @@ void RunLog::finish(const Progress& progress, const Budget& budget, const std::s
   if (progress.stopped && !config_.checkpoint.enable) {
     log_warning("nothing was saved, because checkpoint.enable=false");
   } else if (progress.stopped) {
-    log_info("to continue: run the same command again, or rhea resume {}", folder.string());
+    log_info("to continue: run the same command again, or rhea resume {}", shell_word(folder));
   }
   if (config_.metrics.final_plot && progress.step > 1 && trained) {
     print_final_plot(config_);

@@ -4,7 +4,6 @@
 #include "rhea/core/error.h"
 #include "rhea/core/hash.h"
 #include "rhea/core/json_text.h"
-#include "rhea/core/log.h"
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/models/model.h"
 #include "rhea/optim/optimizer.h"
@@ -68,15 +67,6 @@ auto with_values(const std::string& values_json, const Use& use) {
   }
 }
 
-// Without training.global_batch_size, the rows of a step depend on the number of ranks.
-void report_other_batch(const json& values, std::int64_t rows) {
-  const std::int64_t before = values.value("global_batch_size", rows);
-  if (before != rows) {
-    log_info("a step takes {} sequences from here on, not {} as before: training.global_batch_size={} keeps them", rows, before,
-             before);
-  }
-}
-
 void restore_values(const TrainingState& state, const json& values, const std::vector<std::string>& exclude) {
   const auto excluded = [&exclude](const char* name) { return std::find(exclude.begin(), exclude.end(), name) != exclude.end(); };
   state.progress = progress_from(values.at("progress"));
@@ -85,7 +75,6 @@ void restore_values(const TrainingState& state, const json& values, const std::v
   }
   if (!excluded("data")) {
     state.loader.seek(data_position_from_json(dump_json(values.at("data"))));
-    report_other_batch(values, state.loader.global_batch_size());
   }
   if (values.contains("loss_scale")) {
     const json& scale = values.at("loss_scale");

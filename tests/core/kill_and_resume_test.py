@@ -57,7 +57,7 @@ def test_a_killed_finetune():
 
 
 def test_a_stopped_pretraining():
-    check_resume(signal.SIGTERM, 0, "pretrain", *tiny(".", checkpoint__enable="true"), *STEPS)
+    check_resume(signal.SIGTERM, 75, "pretrain", *tiny(".", checkpoint__enable="true"), *STEPS)
 
 
 def test_a_corrupt_checkpoint_is_skipped():

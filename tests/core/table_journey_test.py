@@ -116,8 +116,10 @@ def test_a_response_is_the_same_whole_streamed_and_in_the_responses_api(server):
     assert (response["output"][0]["content"][0]["text"], response["status"]) == (text, "completed")
 
 
-def predict(folder, rows, *settings):
-    rhea("predict", "run", f"dataset.path={write_csv(folder / 'rows.csv', rows)}", "--output", folder / "out.jsonl", *settings)
+def predict(folder, rows, *settings, status=0):
+    files = [f"dataset.path={write_csv(folder / 'rows.csv', rows)}", "--output", folder / "out.jsonl"]
+    result = rhea("predict", "run", *files, *settings, check=False)
+    assert result.returncode == status, result.stderr
     return read_lines(folder / "out.jsonl")
 
 
@@ -148,7 +150,7 @@ def test_predict_says_what_not_to_trust(tmp_path, setting, expected):
 
 @pytest.mark.parametrize("setting", ["dataset.inputs=s,b", "dataset.column_map=body=b,subject=s"])
 def test_renamed_inputs_are_prompted_by_their_trained_names(tmp_path, server, setting):
-    empty, row = predict(tmp_path, [{"id": 1, "b": "", "s": ""}, {"id": 2, "b": "bbbbbb", "s": "m7"}], setting)
+    empty, row = predict(tmp_path, [{"id": 1, "b": "", "s": ""}, {"id": 2, "b": "bbbbbb", "s": "m7"}], setting, status=1)
     assert row["confidence"] == pytest.approx(server.call("/v1/predict", {"row": ticket(7)})["confidence"], abs=1e-4)
     assert (empty["team"], empty["confidence"]) == (None, None)
     assert empty["prediction_note"].startswith("no response")

@@ -446,7 +446,7 @@ def check_keys(page, keys):
     prose = FENCE.sub(lambda match: "" if match[1] in ("cpp", "diff") or refused.search(match[3]) else match[0], text)
     named = re.findall(r"(?<![\w./-])(\w+)\.([a-z_0-9]+)\b(?![(/.])", prose) + re.findall(r"\bconfig\.(\w+)\.(\w+)\b", cpp)
     for section, key in named:
-        is_file = key in ("h", "cpp", "md", "py", "json", "jsonl", "toml", "yaml", "txt", "svg", "sh", "bin", "gguf", "lock")
+        is_file = key in ("h", "cpp", "md", "py", "json", "jsonl", "toml", "yaml", "txt", "svg", "sh", "bin", "gguf", "lock", "keep")
         if section in sections and not is_file and (section, key) not in keys:
             problems.append(f"{page.relative_to(ROOT)}: there is no key {section}.{key}")
     return problems

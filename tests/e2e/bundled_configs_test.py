@@ -43,13 +43,13 @@ def test_the_same_command_continues_the_same_run(root: pathlib.Path, hashes: dic
         (warning,) = warnings_of(finetune(root, *BUNDLED), "keeps them")
         assert "optimizer.lr = 0.0123" in warning and losses(root / "run") == expected
     (root / "own.toml").write_text("[optimizer]\nlr = 0.5")
-    finetune(root, *BUNDLED, "--config", root / "own.toml", "training.steps=5")
-    assert rate_of(root) == 0.5
+    changed = finetune(root, *BUNDLED, "--config", root / "own.toml", "training.steps=5", check=False)
+    assert "other settings (optimizer.lr = 0.5 (was 0.0123))" in changed.stderr and rate_of(root) == 0.0123
 
 
 def test_an_unchanged_config_applies_again(root: pathlib.Path) -> None:
     rhea("resume", root / "run", "training.steps=5")
-    result = finetune(root, *BUNDLED, "adapter.rank=3", "training.steps=6")
+    result = finetune(root, *BUNDLED, "adapter.rank=3", "training.steps=6", check=False)
     assert not warnings_of(result, "keeps them") and "optimizer.eps = " in result.stderr
 
 

@@ -4,7 +4,6 @@ import functools
 import json
 import pathlib
 import re
-import shutil
 import tomllib
 
 import pytest
@@ -229,13 +228,12 @@ def the_run_keeps_the_source_of_its_recipe(folder, workshop):
     require(not source_warnings(result), result.stderr)
 
 
-def a_changed_source_is_used_with_a_warning(folder, workshop):
+def a_changed_source_continues_a_run_only_if_it_is_named(folder, workshop):
     root, recipe = prepare(folder), OwnRecipe(workshop)
     recipe.train(root)
-    shutil.copytree(root / "run", root / "again")
     recipe.source.write_text(own_source().replace("first source", "second source"))
-    resumed = recipe.rhea("resume", root / "run", "training.steps=5")
-    started_again = recipe.train(root, "training.steps=5", f"job.dump_folder={root}/again")
-    for result in (resumed, started_again):
-        require("second source" in result.stdout, f"the edit has no effect:\n{result.stdout}")
-        require(source_warnings(result), f"no warning that the source has changed:\n{result.stderr}")
+    resume = ["resume", root / "run", "training.steps=5"]
+    for result in (recipe.rhea(*resume, check=False), recipe.train(root, "training.steps=5", check=False)):
+        require(result.returncode == 2 and "--recipe FILE" in result.stderr, result.stderr)
+    result = recipe.rhea(*resume, "--recipe", "mine.cpp")
+    require("second source" in result.stdout and max(losses(root / "run")) == 5, f"the edit has no effect:\n{result.stdout}")

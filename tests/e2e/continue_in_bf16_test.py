@@ -4,7 +4,7 @@ import shutil
 
 import numpy as np
 import pytest
-from program import tensors
+from program import rhea, tensors
 from safetensors.numpy import load_file, save_file
 from tiny_base import finetune, prepare
 
@@ -26,12 +26,12 @@ def tuned(tmp_path):
 def continue_run(folder, resumes, ranks):
     """Trains on at a rate that changes nothing."""
     run = folder / f"ranks-{ranks}"
-    settings = [*FULL, f"job.dump_folder={run}", "training.dtype=bfloat16", "optimizer.lr=1e-20", "training.steps=5"]
+    settings = ["training.dtype=bfloat16", "optimizer.lr=1e-20", "training.steps=5"]
+    settings += [f"--nproc={ranks}", f"parallelism.data_parallel_shard_degree={ranks}"]
     if resumes:
-        shutil.copytree(folder / "run", run)
+        rhea("resume", shutil.copytree(folder / "run", run), *settings)
     else:
-        settings.append(f"model.path={folder}/run")
-    finetune(folder, *settings, f"--nproc={ranks}", f"parallelism.data_parallel_shard_degree={ranks}")
+        finetune(folder, *FULL, f"job.dump_folder={run}", f"model.path={folder}/run", *settings)
     return run / "model"
 
 

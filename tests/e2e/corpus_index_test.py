@@ -177,7 +177,7 @@ def test_a_signal_while_waiting_for_an_epoch_loses_no_step(folder):
             process.send_signal(signal.SIGTERM)
             time.sleep(0.5)  # for the wait to poll again
             locks.close()
-            assert process.wait(60) == 0
+            assert process.wait(60) == 75
     assert (folder / f"run/checkpoint/step-{max(losses(folder / 'run'))}").is_dir()
 
 

@@ -158,7 +158,7 @@ def test_a_resume_does_not_escape_the_stop_for_nulls(root, option):
 def test_nulls_stop_only_a_run_that_has_never_learned(root):
     grpo(root, *with_rewards(root, "null", "0", "1", "1"), "training.steps=1")
     learned = [*with_rewards(root, "null", "1", "1", "1"), "training.steps=11"]
-    assert "nothing to learn from" in grpo(root, *learned).stderr and logged_step(root / "run") == 11
+    assert "nothing to learn from" in rhea("resume", root / "run", *learned).stderr and logged_step(root / "run") == 11
     require_error(grpo(root, *learned, run="new", check=False), "for 10 steps there was nothing to learn from")
 
 

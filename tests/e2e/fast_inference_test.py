@@ -21,7 +21,8 @@ SCORED = [*COLUMNS, "validation.path=test.csv"]
 
 @pytest.fixture
 def wide(tmp_path, monkeypatch):
-    if "avx2" not in pathlib.Path("/proc/cpuinfo").read_text():
+    cpu = pathlib.Path("/proc/cpuinfo").read_text()
+    if "avx2" not in cpu or "AuthenticAMD\ncpu family\t: 23\n" in cpu:  # before Zen 3, int16 is no faster
         pytest.skip("this CPU infers in fp32")
     monkeypatch.chdir(tmp_path)
     make_base("base", dim=256)
@@ -45,7 +46,10 @@ def as_gathered_in_bfloat16(model):
     weights = load_file(path)
     for name in [name for name in weights if name.endswith("proj.weight")]:
         bits = weights[name].view(np.uint32)
-        weights[name] = ((bits + 0x7FFF + (bits >> 16 & 1)) & 0xFFFF0000).view(np.float32)  # to the nearest even
+        noise = bits.copy()  # stochastically, by the hash "triple32" of each value
+        for shift, factor in (17, 0xED5AD4BB), (11, 0xAC4C1B51), (15, 0x31848BAB), (14, 1):
+            noise = (noise ^ noise >> shift) * np.uint32(factor)
+        weights[name] = ((bits + (noise & 0xFFFF)) & 0xFFFF0000).view(np.float32)
     save_file(weights, path)
     return path.parent
 

@@ -143,12 +143,11 @@ def test_short_answers_keep_their_cap_in_a_resume_with_another_batch(folder):
     root = prepare(folder)
     write_chats(root / "chats.jsonl", count=200, question="Q{}", answer="yes")
 
-    def cap_of(*overrides):
-        log = train(root, "run", "eval.find_length=true", "eval.max_new_tokens=1", *overrides).stderr
-        return int(re.search(r"for at most (\d+) epochs", log)[1])
+    def cap_of(result):
+        return int(re.search(r"for at most (\d+) epochs", result.stderr)[1])
 
-    assert cap_of("training.steps=2") == 5
-    assert cap_of("training.steps=3", "training.global_batch_size=1") == 5
+    assert cap_of(train(root, "run", "eval.find_length=true", "eval.max_new_tokens=1", "training.steps=2")) == 5
+    assert cap_of(rhea("resume", root / "run", "training.steps=3", "training.global_batch_size=1")) == 5
 
 
 def test_a_run_that_cannot_search_names_the_epochs_that_it_trains(folder):

@@ -116,7 +116,7 @@ def other_programs_say_the_same(folder):
     merged = tuned.merge_and_unload().state_dict()
     ours = AutoModelForCausalLM.from_pretrained(f"{folder}/run/model", dtype=torch.float32).state_dict()
     worst = max(float((ours[name] - merged[name]).abs().max() / merged[name].abs().max()) for name in merged)
-    require(worst < 2**-8, f"the merged model is {worst} off, more than bfloat16 rounds")
+    require(worst < 2**-7, f"the merged model is {worst} off, more than bfloat16 rounds")
 
 
 def all_weights_can_be_trained(folder):

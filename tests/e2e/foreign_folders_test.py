@@ -7,7 +7,7 @@ import numpy as np
 import pytest
 from program import rhea
 from safetensors.numpy import load_file, save_file
-from tiny_base import DIM, exported, finetune, make_base, prepare, require_error, same_weights, warnings_of
+from tiny_base import DIM, exported, finetune, make_base, prepare, require_error, same_weights
 
 LAYER = "model.layers.0.self_attn.q_proj"
 
@@ -31,15 +31,18 @@ def test_a_torchtune_folder_is_its_merged_weights(tmp_path: pathlib.Path, config
         assert same_weights(exported(tmp_path, model), load_file(folder / "model.safetensors"))
 
 
-def test_an_adapter_beside_its_own_base_is_applied(tmp_path: pathlib.Path) -> None:
+def test_an_adapter_beside_its_own_base_is_ambiguous(tmp_path: pathlib.Path) -> None:
     folder = model_with_adapter(tmp_path, seed=0)
+    require_error(rhea("export", folder, tmp_path / "out", check=False), "both an adapter and full weights")
+    (folder / "config.json").unlink()
     name = f"{LAYER}.weight"
     assert np.allclose(exported(tmp_path, folder)[name], load_file(folder / "model.safetensors")[name] + 0.02, atol=1e-6)
 
 
 def test_a_run_that_began_with_the_adapter_keeps_it(tmp_path: pathlib.Path) -> None:
     folder = model_with_adapter(tmp_path, seed=1, task_type="CAUSAL_LM")
-    assert warnings_of(finetune(tmp_path, f"model.path={folder}"), "both an adapter and full weights")
+    (folder / "config.json").unlink()
+    finetune(tmp_path, f"model.path={folder}")
     model_with_adapter(tmp_path, seed=1)
     assert "after step 4" in rhea("resume", tmp_path / "run", "training.steps=5").stderr
 

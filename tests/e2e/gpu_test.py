@@ -213,7 +213,7 @@ def converted_weights_resume_on_the_cpu(folder):
     tiny_base.prepare(folder)
     (gpu,) = launch(folder, *finetuning(folder, "training.mixed_precision_param=auto"), capability=75)
     require(any(b"loss_scale" in path.read_bytes() for path in gpu.run.glob("checkpoint/*/*.json")), "expected fp16")
-    rhea(*finetuning(folder, f"job.dump_folder={gpu.run}", "training.steps=5"))
+    rhea("resume", gpu.run, "training.mixed_precision_param=float32", "training.steps=5")
     require(5 in losses(gpu.run), "the run did not resume")
 
 

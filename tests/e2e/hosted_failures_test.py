@@ -11,7 +11,7 @@ import pytest
 import rhea_llm
 from grpo_setup import write_records
 from hosted_mock import KEY, completion, hosted_mock
-from program import rhea
+from program import rhea, rhea_predict
 from tiny_base import CHATML, finetune, make_base, prepare, read_lines, require_error
 
 SCHEMA = {"type": "object", "properties": {"team": {"enum": ["pay", "tech"]}}, "required": ["team"]}
@@ -28,7 +28,7 @@ def mock(tmp_path):
 
 
 def predict(model, *settings, **options):
-    return rhea("predict", model, "dataset.path=in.jsonl", "--output", "out.jsonl", *settings, **options)
+    return rhea_predict(model, "dataset.path=in.jsonl", "--output", "out.jsonl", *settings, **options)
 
 
 def responses():

@@ -35,7 +35,9 @@ def inspect(path, *settings):
 def test_every_row_is_answered_once_or_marked(mock, tmp_path):
     notes = {"fine": None, "429": None, "500": None, "400": "no good", "redirect": "redirect", "refuse": "refused: No."}
     notes |= {"empty": "empty", "long": "cut off", "odd": "no chat completion", "stall": "silent"}
-    said = rhea(*command(mock, notes, "predict.timeout_seconds=2"), env={"RHEA_API_KEY": KEY}).stderr
+    result = rhea(*command(mock, notes, "predict.timeout_seconds=2"), env={"RHEA_API_KEY": KEY}, check=False)
+    said = result.stderr
+    assert result.returncode == 1
     for row, (prompt, note) in zip(read_lines(tmp_path / "out.jsonl"), notes.items(), strict=True):
         assert note in row["prediction_note"] if note else (row["response"], row["prediction_note"]) == (f"Re: {prompt}", None)
     assert mock.asked == dict.fromkeys(notes, 1) | {"429": 3, "500": 3, "stall": 2}

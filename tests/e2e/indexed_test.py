@@ -40,7 +40,7 @@ def test_a_negative_loss_can_be_the_lowest():
 @pytest.mark.parametrize("change", [["test.slope=-9", "checkpoint.exclude_from_loading=data"], ["test.offset=9"]])
 def test_a_loss_on_other_examples_or_of_another_objective_does_not_compete(change):
     train()
-    result = train("training.steps=70", *change)
+    result = rhea("resume", "run", "training.steps=70", *change)
     assert warnings_of(result, "chosen anew") and not restored_weights(result)
 
 

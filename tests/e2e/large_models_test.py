@@ -16,6 +16,7 @@ import pytest
 import tiny_base
 from program import BIN, losses, rhea, wait_until
 from replica_job import rank_environments
+from safetensors.numpy import load_file, save_file
 from tiny_base import read_lines, require_error
 
 FSDP = ["--nproc=2", "parallelism.data_parallel_shard_degree=2"]
@@ -157,6 +158,8 @@ def test_a_rank_that_ends_while_decoding_hangs_no_other(tmp_path, number):
 @pytest.fixture(scope="module")
 def adapted(tmp_path_factory):
     root = tiny_base.prepare(tmp_path_factory.mktemp("export"), dim=768, layers=24)
+    weights = load_file(root / "base/model.safetensors")  # with the usual weights, 24 layers would magnify any rounding
+    save_file({name: 0.1 * values for name, values in weights.items()}, root / "base/model.safetensors", {"format": "pt"})
     tiny_base.finetune(root, "training.steps=1", "adapter.rank=2", "validation.enable=false", "checkpoint.enable=false")
     return root
 
@@ -219,17 +222,3 @@ def test_sharded_adapters_share_their_quantized_base(tmp_path, rates, loads):
         log = rhea("eval", *runs, *data, *layout, cwd=tmp_path).stderr
     assert log.count("quantizing the base model") == loads
     assert outputs_of(tmp_path / "sharded") == outputs_of(tmp_path / "alone") != []
-
-
-def test_the_host_plan_counts_a_sharded_base_that_is_quantized_on_load(tmp_path):
-    base = sparse_llama(tmp_path / "base", layers=8, dim=8192, hidden=28672, heads=64)
-    settings = [
-        f"model.path={base}",
-        "model.quantize=q8_0",
-        "training.global_batch_size=16",
-        "parallelism.data_parallel_shard_degree=8",
-    ]
-    weights = 8 * 8192 * (2 * 8192 + 2 * 1024 + 3 * 28672)
-    assert f"quantized base {weights * 34 / 32 / 2**30:.2f}" in validate("finetune/smollm2_135m_lora", 8, *settings).stdout
-    replicated = validate("finetune/smollm2_135m_lora", 8, *settings, "parallelism.frozen_weights=replicate")
-    assert "quantized base" not in replicated.stdout

@@ -147,11 +147,11 @@ def test_only_rank_0_hashes_the_base_model(root):
 
 
 def test_several_ranks_reject_a_changed_base(tmp_path):
-    tiny_base.finetune(tiny_base.prepare(tmp_path))
+    tiny_base.finetune(tiny_base.prepare(tmp_path), "training.local_batch_size=2")
     tiny_base.make_base(tmp_path / "base", seed=1)
     for overrides in (["training.steps=6"], [f"model.path={tmp_path}/run/adapter", f"job.dump_folder={tmp_path}/further"]):
         result = tiny_base.finetune(tmp_path, "--nproc=2", *overrides, check=False)
-        assert result.returncode == 1
+        assert result.returncode == 1, result.stderr
         assert "belongs to another model" in result.stderr
 
 

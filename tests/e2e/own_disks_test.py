@@ -69,7 +69,7 @@ def test_a_resume_with_saved_settings_other_data_and_a_lost_disk(machines):
     ]
     for machine in machines:
         tiny_base.write_chats(machine / "other.jsonl", count=4, question="And {}?")
-    assert train(machines, *settings, "training.steps=8", "optimizer.lr=0.003")[0] == [0, 0]
+    assert train(machines, *settings, "training.steps=8", "optimizer.beta2=0.9")[0] == [0, 0]
     for machine in machines:
         tiny_base.write_chats(machine / "chats.jsonl", answer="Yep.")
     settings += ["training.steps=10", "checkpoint.exclude_from_loading=data"]

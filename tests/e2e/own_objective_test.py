@@ -41,7 +41,9 @@ def test_an_added_head_is_in_the_result(settings):
     head = load_file("run/recipe_parameters.safetensors")["score.weight"]
     assert head.any() and head.tobytes() == tensors("run/checkpoint/step-4")["model:score.weight"]
     rhea("generate", "run", "Hi", "generate.max_new_tokens=2")
-    assert warnings_of(rhea("export", "run", "exported"), "recipe_parameters.safetensors")
+    rhea("export", "run", "exported")
+    assert load_file("exported/recipe/recipe_parameters.safetensors")["score.weight"].tobytes() == head.tobytes()
+    assert "cannot hold the parameters" in rhea("export", "run", "run.gguf", check=False).stderr
     child = tiny_base.settings(".", "dataset.columns=label", "model.path=run", "job.dump_folder=child")
     assert warnings_of(rhea("run", RUNNER, *child, env={"PART": "head"}), "is not loaded")
 

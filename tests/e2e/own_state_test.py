@@ -40,7 +40,7 @@ def test_a_resumed_run_continues_its_average(root):
 def test_a_recipe_without_the_average_says_that_it_drops_it(root):
     train(root, "run", "training.steps=3")
     assert "does not register" not in train(root, "run", "training.steps=4").stderr
-    result = rhea("finetune", *settings(root, "training.steps=6", f"validation.path={root}/test.jsonl"))
+    result = rhea("resume", root / "run", "--recipe", "finetune", "training.steps=6")
     assert "does not register the saved state" in result.stderr
 
 

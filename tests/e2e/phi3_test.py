@@ -6,6 +6,7 @@ The oracle for LongRoPE is a twin of the base model whose two lists of factors a
 import json
 import pathlib
 
+import gguf
 import numpy as np
 from program import require, rhea
 from safetensors.numpy import load_file, save_file
@@ -103,8 +104,9 @@ def short_factors_hold_for_long_contexts(folder):
     rhea("export", f"{folder}/run", f"{folder}/copy", "--type", "F32")
     require(exported_factors(f"{folder}/copy") == list(FACTORS.values()), "the export has lost its long context")
     require_loss_of_twin(folder, "copy", contexts=[2 * LIMIT])
-    log = rhea("export", f"{folder}/run", f"{folder}/run.gguf").stderr
-    require(f"-c {LIMIT} in llama.cpp" in log, log)
+    rhea("export", f"{folder}/run", f"{folder}/run.gguf")
+    context = gguf.GGUFReader(f"{folder}/run.gguf").fields["phi3.context_length"].contents()
+    require(context == LIMIT, f"llama.cpp would take the long factors for a context of {context}")
 
 
 def more_training_keeps_the_factors(folder):

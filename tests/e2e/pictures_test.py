@@ -16,7 +16,7 @@ import pytest
 from browser import open_page, screenshot
 from nltk import edit_distance
 from PIL import Image
-from program import BIN, losses, rhea, signal_after_step, tensors
+from program import BIN, losses, rhea, rhea_predict, signal_after_step, tensors
 from rhea_llm import Run
 from rhea_llm.data import plain
 from server import serve
@@ -339,8 +339,7 @@ def test_text_that_mentions_pictures_stays_text(tmp_path):
     data = write_rows("tickets.jsonl", [{"prompt": text, "response": "Yes."} for text in texts])
     train("qwen", data, tmp_path, "dataset.inputs=prompt", "dataset.outputs=response")
     assert "reader_version = 5" in (tmp_path / "config.toml").read_text()
-    rhea(
-        "predict",
+    rhea_predict(
         "qwen",
         f"dataset.path={data}",
         "predict.max_new_tokens=1",

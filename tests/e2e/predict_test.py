@@ -95,7 +95,9 @@ def test_copied_text_is_never_a_formula(tmp_path):
 def bad_rows_are_reported_and_nothing_is_overwritten(folder):
     root = tiny_base.prepare(folder)
     write_rows(root / "rows.jsonl", [{"prompt": "Hi"}, {"id": 2}, {"prompt": "x" * 400}])
-    log = predict(root, "rows.jsonl", "out.jsonl", SHORT).stderr
+    result = predict(root, "rows.jsonl", "out.jsonl", SHORT, check=False)
+    log = result.stderr
+    require(result.returncode == 1, log)
     require([row["response"] is None for row in read_lines(root / "out.jsonl")] == [False, True, True], log)
     for words in (
         "rows.jsonl:2: no response",

@@ -34,7 +34,7 @@ def has_saved_last_step(folder):
     return bool(tensors(f"{folder}/run/checkpoint/step-{logged_step(f'{folder}/run')}"))
 
 
-@pytest.mark.parametrize("options, status", [([], 0), (["--nproc=2", DISTINCT], 75)])
+@pytest.mark.parametrize("options, status", [(["job.fail_if_unfinished=false"], 0), (["--nproc=2"], 75)])
 def test_sigusr1_saves_and_stops(folder, capfd, options, status):
     process = start_pretraining(folder, *options)
     process.send_signal(signal.SIGUSR1)
@@ -56,7 +56,7 @@ def test_signals_after_the_warning_do_not_abort_the_save(folder):
         first.send_signal(number)
         time.sleep(1.2)  # signals within a second count as one
     second.resume()
-    assert process.wait(60) == 0 and has_saved_last_step(folder)
+    assert process.wait(60) == 75 and has_saved_last_step(folder)
 
 
 def test_a_stop_before_the_first_step_is_unfinished(folder):
@@ -97,5 +97,5 @@ def test_sharded_ranks_agree_on_checkpoints_by_minutes(folder):
     wait_until(lambda: len(indexes()) >= 3)
     seconds = sorted(json.loads(index.read_text())["values"]["progress"]["seconds"] for index in indexes())
     process.terminate()
-    assert process.wait(60) == 0
+    assert process.wait(60) == 75
     assert all(later - earlier >= 0.3 for earlier, later in itertools.pairwise([0, *seconds])), seconds

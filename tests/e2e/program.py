@@ -159,6 +159,13 @@ def rhea(*arguments, check=True, timeout=300, env=None, cwd=None, input=None):
     return result
 
 
+def rhea_predict(*arguments, check=True, **options):
+    """Accepts unanswered rows, for which the status must be 1."""
+    result = rhea("predict", *arguments, check=False, **options)
+    require(not check or result.returncode == int(" rows have no response" in result.stderr), f"{result.returncode}: {result.stderr}")
+    return result
+
+
 def find_below(folder, pattern):
     """As Path.rglob(), but for the folder of a running job: rglob() fails on a temporary folder that is removed during its search."""
     return [pathlib.Path(folder, name) for name in glob.glob(f"**/{pattern}", root_dir=folder, recursive=True)]

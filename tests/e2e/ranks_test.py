@@ -207,7 +207,7 @@ def output_that_nobody_reads(folder):
         job = subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE)
         wait_for_a_step(run, [job])
         job.stderr.close()
-        require(job.wait(timeout=LIMIT) == 0, f"{ranks} ranks whose output nobody reads ended with {job.returncode}")
+        require(job.wait(timeout=LIMIT) == 75, f"{ranks} ranks whose output nobody reads ended with {job.returncode}")
         last = max(losses(run))
         require(os.path.isdir(f"{run}/checkpoint/step-{last}"), f"no checkpoint of step {last}")
 

@@ -1,9 +1,7 @@
 """A run keeps its recipe's headers, and a resume and replicas compare them. Compiling is slow, so one test has many steps."""
 
-import os
 import pathlib
 import shutil
-import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -42,12 +40,6 @@ def recipe_warnings(result):
     return warnings_of(result, "recipe's") + warnings_of(result, "source")
 
 
-def train_without_keeping_headers(source, *settings):
-    """As earlier releases did."""
-    environment = os.environ | {"RHEA_RECIPE_SOURCE": str(source)}
-    subprocess.run([BIN / "indexed_runner", *SETTINGS, *settings], env=environment, check=True, capture_output=True)
-
-
 def test_headers_are_kept_and_compared_by_their_text():
     source = write_project(1)
     rhea("run", source, *SETTINGS, "training.steps=2")
@@ -65,13 +57,11 @@ def test_headers_are_kept_and_compared_by_their_text():
     rhea("run", source, "--help", check=False)
     for result in together([source, unpacked], [*replicas, "job.dump_folder=mixed"], {"AS_REPLICA": "1"}):
         require_error(result, "the recipe's source and headers = hash")
-    train_without_keeping_headers(source, "training.steps=2", "job.dump_folder=released")
-    assert [path.name for path in pathlib.Path("released/checkpoint/step-2").glob("recipe*")] == ["recipe.cpp"]
-    assert not recipe_warnings(rhea("run", source, *SETTINGS, "training.steps=4", "job.dump_folder=released"))
-    assert warnings_of(rhea("run", source, *SETTINGS, "training.steps=4"), "common/loss.h has changed")
+    require_error(rhea("run", source, *SETTINGS, "training.steps=4", check=False), "--recipe FILE")
+    rhea("resume", "run", "--recipe", source, "training.steps=4")
     assert pathlib.Path("run/recipe_files-until-step-3.txt").read_text() == kept
     assert HEADER.format(2) in pathlib.Path("run/recipe_files.txt").read_text()
-    assert warnings_of(train("training.steps=5"), "its source cannot be compared")
+    require_error(train("training.steps=5", check=False), "another recipe")
 
 
 def test_a_built_in_recipe_agrees_with_its_copy(tmp_path):
@@ -85,5 +75,14 @@ def test_a_built_in_recipe_agrees_with_its_copy(tmp_path):
 def test_a_program_of_unknown_source_says_so():
     with lighthouse_for(1) as job:
         assert warnings_of(train(*job, "training.steps=2", env={"AS_REPLICA": "1"}), "cannot compare its source")
-    train("training.steps=2", "job.dump_folder=plain")
-    assert "not checked: whether the recipe" in train("training.steps=3", "job.dump_folder=plain").stderr
+
+
+def test_a_rebuilt_program_is_another_recipe():
+    program = pathlib.Path(shutil.copy(BIN / "indexed_runner", "mine")).resolve()
+    libraries = {"LD_LIBRARY_PATH": str(BIN.parent / "lib")}
+    for steps in 2, 3:
+        rhea("run", program, *SETTINGS, f"training.steps={steps}", env=libraries)
+    program.write_bytes(program.read_bytes() + b"rebuilt")
+    require_error(rhea("resume", "run", "training.steps=4", env=libraries, check=False), "--recipe FILE")
+    rhea("resume", "run", "--recipe", program, "training.steps=4", env=libraries)
+    assert 4 in losses("run")

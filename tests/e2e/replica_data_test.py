@@ -94,7 +94,7 @@ def test_a_long_wait_is_logged_and_a_signal_ends_it(folder):
     job = StreamingJob(folder, min_replicas=2)
     job.wait_for(lambda: "for another replica" in job.log(0), "the report")
     job.processes[0].terminate()
-    assert job.processes[0].wait(LIMIT) == 0
+    assert job.processes[0].wait(LIMIT) == 75
     job.end()
     assert job.checkpoints()[-1].name == f"step-{job.step(0)}"
 

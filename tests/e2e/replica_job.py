@@ -14,6 +14,7 @@ import urllib.request
 from program import BIN, require, reserve_port, tensors, tiny
 
 LIMIT = 120
+STOPPED = 75  # the status after a signal
 LONG = os.environ.get("RHEA_LONG") == "1"  # repeat every failure many times
 # c10d looks up the host name of every connection. Sending no DNS queries keeps the tests independent of the name server.
 os.environ["RES_OPTIONS"] = "attempts:0"
@@ -170,7 +171,7 @@ class Job:
         while not condition():
             for number in alive or range(len(self.processes)):
                 process = self.processes[number]
-                require(process.poll() in (None, 0), f"group {number} ended with {process.returncode}:\n{self.tail(number)}")
+                require(process.poll() in (None, 0, STOPPED), f"group {number} ended with {process.returncode}:\n{self.tail(number)}")
             if time.time() > deadline:
                 require(False, f"{what}: not within {LIMIT} s:\n" + "\n".join(map(self.tail, range(len(self.processes)))))
             time.sleep(0.03)
@@ -187,12 +188,12 @@ class Job:
         steps = [index.parent for index in self.folder.glob("checkpoint/step-*/index.json") if index.parent.name[5:].isdigit()]
         return sorted(steps, key=lambda step: int(step.name[5:]))
 
-    def wait_for_exits(self):
-        self.wait_for(lambda: all(process.poll() == 0 for process in self.processes), "the end")
+    def wait_for_exits(self, status=0):
+        self.wait_for(lambda: all(process.poll() == status for process in self.processes), "the end")
 
-    def finish(self):
+    def finish(self, status=0):
         """The weights, which are those of all groups: they compare them."""
-        self.wait_for_exits()
+        self.wait_for_exits(status)
         self.lighthouse.terminate()
         self.lighthouse.wait()
         self.require_equal_weights()

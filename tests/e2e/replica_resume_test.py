@@ -17,7 +17,7 @@ def hide_checkpoint(folder, steps):
     job = SoloJob(folder, "job", 2, started=1, lr_scheduler__total_steps=10**6)
     job.wait_for_steps(steps=steps)
     job.processes[0].terminate()
-    assert job.processes[0].wait(LIMIT) == 0
+    assert job.processes[0].wait(LIMIT) == 75
     saved = job.checkpoints()[-1]
     return job, saved.rename(job.folder / saved.name)
 

@@ -34,7 +34,7 @@ def saved_step(job):
 
 def stop(job, number):
     job.processes[number].terminate()
-    assert job.processes[number].wait(LIMIT) == 0, job.tail(number)
+    assert job.processes[number].wait(LIMIT) == 75, job.tail(number)
 
 
 def wait_for_request(job, number):
@@ -72,7 +72,7 @@ def healing(job, victim):
     suspend_while_healing(job, victim)
     job.processes[victim].terminate()
     job.processes[victim].send_signal(signal.SIGCONT)
-    assert job.processes[victim].wait(LIMIT) == 0, job.tail(victim)
+    assert job.processes[victim].wait(LIMIT) == 75, job.tail(victim)
     wait_for_request(job, 1 - victim)
     stop(job, 1 - victim)
     assert saved_step(job) >= job.step(1 - victim) > 0
@@ -98,7 +98,7 @@ def test_one_rank_stops_a_waiting_replica(folder):
     job.kill_one_rank(0)
     wait_for_request(job, 1)
     os.kill(job.ranks(1)[1], signal.SIGTERM)
-    assert job.processes[1].wait(LIMIT) == 0, job.tail(1)
+    assert job.processes[1].wait(LIMIT) == 75, job.tail(1)
     job.end()
     step = job.step(1)
     assert saved_step(job) == step
@@ -112,6 +112,6 @@ def test_replicas_that_stop_together_save_once(folder):
     job = start_pair(folder, RECIPES[0])
     for process in job.processes:
         process.terminate()
-    job.finish()
+    job.finish(status=75)
     assert saved_step(job) == job.step(0) == job.step(1)
     assert (job.log(0) + job.log(1)).count("the last checkpoint is") == 1

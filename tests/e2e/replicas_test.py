@@ -157,7 +157,7 @@ def the_page_ends_a_group(folder):
 
     require(end("another") == 403 and end("a secret", Origin="http://elsewhere") == 403, "anybody can end a group")
     require(job.processes[1].poll() is None, "the group has ended")
-    require(end("a secret") == 200 and job.processes[1].wait(LIMIT) == 1, "the group has not ended")
+    require(end("a secret") in (200, 202) and job.processes[1].wait(LIMIT) == 75, "the group has not stopped")
     job.processes[1] = job.start(1)  # without the token
     require(job.processes[1].wait(LIMIT) == 2 and "RHEA_JOB_TOKEN" in job.log(1), f"a group without the token is not refused:\n{job.tail(1)}")
     job.end()
@@ -191,12 +191,12 @@ def killed_groups_come_back(folder):
         victim = number % 3
         job.processes[victim].send_signal(end)
         status = job.processes[victim].wait(LIMIT)
-        require(status == (0 if end == signal.SIGTERM else -end), f"group {victim} got {end.name} and ended with {status}:\n{job.tail(victim)}")
+        require(status == (75 if end == signal.SIGTERM else -end), f"group {victim} got {end.name} and ended with {status}:\n{job.tail(victim)}")
         found += job.logged(victim).values()
         job.heal(victim)
     for process in job.processes:
         process.terminate()
-    job.finish()
+    job.finish(status=75)
     found += [line for number in range(3) for line in job.logged(number).values()]
     steps = max(line["step"] for line in found)
     rhea("run", "pretrain", *tiny(folder, **settings, training__steps=steps), env={"OMP_NUM_THREADS": "1"})

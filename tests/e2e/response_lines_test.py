@@ -179,7 +179,7 @@ def test_a_reward_program_reads_json_in_every_text(turns):
 def test_a_resume_cannot_change_the_form():
     shutil.copytree("run", "resumed")
     done = rhea("resume", "resumed", "dataset.response_form=json", "training.steps=121", check=False)
-    assert done.returncode != 0 and "response_form" in done.stderr
+    assert done.returncode != 0 and "exclude_from_loading=data" in done.stderr
     assert read_json("resumed/table_schema.json") == read_json("run/table_schema.json")
 
 

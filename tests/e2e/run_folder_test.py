@@ -23,7 +23,7 @@ def test_a_run_resumes_generates_and_chats_by_its_folder():
         rhea("pretrain", *tiny(folder, training__steps=4, checkpoint__enable="true", job__dump_folder=run))
         require(max(losses(run)) == 4, f"rhea pretrain made other steps: {losses(run)}")
 
-        refused("is a checkpoint, not a run. To resume from this checkpoint: rhea resume my run=1 .*load_step=4", "resume", run / "checkpoint/step-4", cwd=folder)
+        refused("is a checkpoint, not a run. To resume from this checkpoint: rhea resume 'my run=1' .*load_step=4", "resume", run / "checkpoint/step-4", cwd=folder)
         elsewhere = folder / "elsewhere"
         elsewhere.mkdir()
         rhea("resume", "../my run=1/", "training.steps", "=", "6", cwd=elsewhere)

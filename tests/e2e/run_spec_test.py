@@ -118,4 +118,4 @@ def test_a_spec_that_cannot_be_read_is_named(tmp_path, text, words):
 def test_the_same_weights_in_other_heads_do_not_resume(tmp_path):
     train(tmp_path / "run", make_base(tmp_path / "base"), "t.csv", *COLUMNS)
     edit_json(tmp_path / "base/config.json", num_attention_heads=1)
-    require_error(rhea("resume", tmp_path / "run", "training.steps=3", check=False), "heads = 2")
+    require_error(rhea("resume", tmp_path / "run", "training.steps=3", check=False), "num_attention_heads = 1 (was 2)")

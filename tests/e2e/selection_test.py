@@ -172,6 +172,8 @@ def weights_that_another_run_started_from_stay(folder):
     rhea("resume", run, "optimizer.lr=1", "training.steps=8")
     child = train(root, f"model.path={run}", "training.steps=1", run="child")
     before = exported(root, child)
+    require_error(rhea("resume", run, "training.steps=12", check=False), "model.keep")  # PEFT would take the new model/
+    (run / "model.keep").unlink()
     rhea("resume", run, "checkpoint.load_step=4", "optimizer.lr=3e-3", "training.steps=12")
     rhea("resume", run, "training.steps=16")
     require(reported(run, "loss")[0] > 4 and (run / "best/step-4.keep").exists(), "the base of the child was to lose")

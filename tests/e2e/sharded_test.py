@@ -86,11 +86,10 @@ def a_full_disk_costs_a_checkpoint(folder):
         train(folder, run, "3 shards", STEPS)
         saved = sorted(os.listdir(run / "checkpoint"))
         fill(disk, leave=1 << 16)
-        said = train(folder, run, "3 shards", 30, check=False, training__global_batch_size=3, checkpoint__keep_latest_k=0, lr_scheduler__total_steps=30,
-                     checkpoint__interval=20)
+        said = train(folder, run, "3 shards", 30, check=False, checkpoint__keep_latest_k=0, lr_scheduler__total_steps=30, checkpoint__interval=20)
         require(said.returncode == 1 and "Training continues; Rhea will try to save again" in said.stderr and "disk is full" in said.stderr, said.stderr)
         require(max(losses(run)) == 30, f"it ended after step {max(losses(run))}")
-        require(sorted(os.listdir(run / "checkpoint")) == saved, f"left behind: {os.listdir(run / 'checkpoint')}")
+        require(sorted(os.listdir(run / "checkpoint")) == [*saved, f"step-{STEPS}.keep"], f"left behind: {os.listdir(run / 'checkpoint')}")
         os.unlink(disk / "filler")
         said = train(folder, run, "2 shards", STEPS + 2).stderr
         require(f"after step {STEPS}" in said, said)

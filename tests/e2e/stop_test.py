@@ -81,7 +81,7 @@ def stopped_at(folder, run, ranks, steps, after, stop):
     stop(terminal)
     status = terminal.wait()
     said = terminal.said.decode(errors="replace")
-    require(status == 0, f"{ranks} ranks, stopped after step {after}: status {status}\n{said}")
+    require(status == 75 or status == 0 and last_step(run) == steps, f"{ranks} ranks, stopped after step {after}: status {status}\n{said}")
     require(last_step(run) >= before, f"step {before} was made, and the last checkpoint is of {last_step(run)}\n{said}")
     return time.time() - begin if last_step(run) < steps else None
 
@@ -151,7 +151,7 @@ def by_timeout(folder):
     run = f"{folder}/timed"
     result = subprocess.run(["timeout", "--preserve-status", "5", BIN / "rhea", "run", "pretrain", *overrides(folder, run, training__steps=100000)],
                             capture_output=True, text=True, timeout=60)
-    require(result.returncode == 0, f"status {result.returncode}:\n{result.stderr}")
+    require(result.returncode == 75, f"status {result.returncode}:\n{result.stderr}")
     require(last_step(run) >= max(losses(run)), f"the last step is {max(losses(run))}, the last checkpoint of {last_step(run)}")
 
 
@@ -188,4 +188,4 @@ def while_preparing(folder):
     terminal.press_ctrl_c()
     status = terminal.wait(seconds=20)
     said = terminal.said.decode(errors="replace")
-    require(status == 0 and "stopped before the first step" in said and "step:" not in said, f"status {status}:\n{said}")
+    require(status == 75 and "stopped before the first step" in said and "step:" not in said, f"status {status}:\n{said}")

@@ -12,7 +12,7 @@ import pytest
 
 from faulty_storage import ATTEMPTS, FINETUNE, SHARDED, Fault, differences, result_files, run_in, run_with, write_inputs
 from program import as_root, fill, small_disk, tensors
-from tiny_base import warnings_of
+from tiny_base import require_error, warnings_of
 
 WEIGHTS = "run/adapter/adapter_model.safetensors"
 PREDICT = ["predict", "run", "dataset.path=new.csv", "--output"]
@@ -159,20 +159,23 @@ def test_damaged_best_weights_are_not_used(trained):
     assert WEIGHTS not in changes(trained)
 
 
+KEPT_WEIGHTS = "run/earlier-1/adapter/adapter_model.safetensors"
+
+
 def test_changed_weights_are_reported_rebuilt_and_kept(trained):
     flip_last_bit(trained / WEIGHTS)
     changed = (trained / WEIGHTS).read_bytes()
-    assert warnings_of(run_in(trained, *PREDICT, trained.parent / "flipped.csv"), "is damaged or was replaced")
+    require_error(run_in(trained, *PREDICT, trained.parent / "flipped.csv", check=False), "is damaged or was replaced")
     run_in(trained, "resume", "run")
-    assert [(trained / name).read_bytes() for name in changes(trained)] == [changed]
+    assert (trained / KEPT_WEIGHTS).read_bytes() == changed
     assert WEIGHTS not in changes(trained)
 
 
 def test_a_damaged_full_model_is_reported(untrained):
     run_in(untrained, *FINETUNE, "adapter.kind=none")
     flip_last_bit(untrained / "run/model/model.safetensors")
-    assert warnings_of(run_in(untrained, *PREDICT, "out.csv"), "model.safetensors is damaged")
-    assert warnings_of(run_in(untrained, "export", "run", "copy"), "model.safetensors is damaged")
+    require_error(run_in(untrained, *PREDICT, "out.csv", check=False), "model.safetensors is damaged")
+    require_error(run_in(untrained, "export", "run", "copy", check=False), "model.safetensors is damaged")
 
 
 @pytest.mark.parametrize("edit", [lambda text: text.replace("\n", "\r\n"), lambda text: "junk\n"], ids=["crlf", "junk"])
@@ -180,9 +183,9 @@ def test_edited_checksums_hide_no_damage(trained, edit, tmp_path):
     checksums = trained / "run/checksums.xxh64"
     checksums.write_text(edit(checksums.read_text()))
     flip_last_bit(trained / WEIGHTS)
-    assert warnings_of(run_in(trained, "export", "run", tmp_path / "copy"), "is damaged")
+    require_error(run_in(trained, "export", "run", tmp_path / "copy", check=False), "is damaged")
     run_in(trained, "resume", "run")
-    assert changes(trained) == ["run/changed-1/adapter/adapter_model.safetensors"]
+    assert (trained / KEPT_WEIGHTS).exists() and WEIGHTS not in changes(trained)
 
 
 @pytest.mark.parametrize(
@@ -193,8 +196,8 @@ def test_files_without_a_checksum_are_kept(trained, script):
     own = {"adapter_model.safetensors": (trained / WEIGHTS).read_bytes(), "NOTES.txt": b"mine"}
     (trained / "run/adapter/NOTES.txt").write_bytes(own["NOTES.txt"])
     subprocess.run(script, shell=True, cwd=trained / "run", check=True)
-    assert warnings_of(run_in(trained, "resume", "run"), "changed-1")
-    assert {path.name: path.read_bytes() for path in trained.glob("run/changed-1/*/*")} == own
+    assert "earlier-1" in run_in(trained, "resume", "run").stderr
+    assert {name: (trained / "run/earlier-1/adapter" / name).read_bytes() for name in own} == own
 
 
 @pytest.mark.parametrize("name", ["adapter/adapter_config.json", "eval/examples.jsonl", "result.json"])
@@ -202,7 +205,7 @@ def test_a_truncated_result_is_rebuilt(trained, name):
     path = trained / "run" / name
     path.write_bytes(path.read_bytes()[:20])
     run_in(trained, "resume", "run")
-    assert changes(trained) in ([f"run/changed-1/{name}"], [f"run/{name}.damaged"])
+    assert set(changes(trained)) <= {f"run/earlier-1/{name}", f"run/{name}.damaged"}
 
 
 def test_deliberate_changes_stay(trained):

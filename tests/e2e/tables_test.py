@@ -9,7 +9,7 @@ import subprocess
 import openpyxl
 import pytest
 import tiny_base
-from program import BIN, ROOT, rhea
+from program import BIN, ROOT, rhea, rhea_predict
 from server import wait_for
 from tiny_base import read_lines, require_error, warnings_of
 
@@ -35,7 +35,7 @@ def inspect(root, table, *settings, **options):
 
 
 def predict(model, source, output, *settings, **options):
-    return rhea("predict", model, f"dataset.path={source}", "--output", output, *settings, **options)
+    return rhea_predict(model, f"dataset.path={source}", "--output", output, *settings, **options)
 
 
 def cells_of(path):

@@ -165,5 +165,5 @@ def two_of_ours_under_torchfts_lighthouse(folder):
         for group in groups:
             group.process.terminate()
         for group in groups:
-            require(group.process.wait(LIMIT) == 0, f"{group.name}:\n{group.text()[-3000:]}")
+            require(group.process.wait(LIMIT) == 75, f"{group.name}:\n{group.text()[-3000:]}")
             require("checksum mismatch" not in group.text(), f"{group.name} says that weights differ:\n{group.text()[-3000:]}")

@@ -95,7 +95,7 @@ def stops_on_a_signal_and_goes_on(folder):
         time.sleep(0.05)
     process.send_signal(signal.SIGTERM)
     _, stderr = process.communicate(timeout=60)
-    require(process.returncode == 0, f"SIGTERM ended the run with {process.returncode}")
+    require(process.returncode == 75, f"SIGTERM ended the run with {process.returncode}")
     require("to continue: run the same command" in stderr, f"no word on how to go on:\n{stderr}")
     last = max(losses(f"{folder}/stopped"))
     require(os.path.isdir(f"{folder}/stopped/checkpoint/step-{last}"), f"no checkpoint of step {last}")

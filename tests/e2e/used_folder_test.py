@@ -32,7 +32,7 @@ def refused(folder, message, **values):
 
 
 def steps(used):
-    return sorted(int(path.name[5:]) for path in pathlib.Path(used).glob("checkpoint/step-*"))
+    return sorted(int(path.name[5:]) for path in pathlib.Path(used).glob("checkpoint/step-*") if path.is_dir())
 
 
 def the_same_command_again(folder):
@@ -54,7 +54,8 @@ def another_experiment(folder):
             model__flavor="debugmodel")
     refused(folder, r"of another shape \(model\.vocab_size = 400 \(was 300\)\)", model__vocab_size=400)
     refused(folder, r"already holds a run with checkpoints.*another job\.dump_folder", checkpoint__enable="false")
-    said = run(folder, training__steps=8, optimizer__lr=0.001).stderr
+    refused(folder, r"a run with other settings \(optimizer\.lr = 0\.001 .*rhea resume", training__steps=8, optimizer__lr=0.001)
+    said = rhea("resume", f"{folder}/run", "training.steps=8", "optimizer.lr=0.001").stderr
     require("continues with other settings: training.steps = 8 (was 6), optimizer.lr = 0.001 (was 0.0008)" in said, said)
 
 
@@ -183,7 +184,7 @@ def a_running_process(folder):
     require(second.returncode == 2 and f"another run is using this folder (process {first.pid} on " in second.stderr, second.stderr)
     first.send_signal(signal.SIGTERM)
     first.communicate(timeout=60)
-    require(first.returncode == 0 and "nothing to do" not in run(folder, training__steps=max(losses(f"{folder}/run")) + 1).stderr, "it did not go on")
+    require(first.returncode == 75 and "nothing to do" not in run(folder, training__steps=max(losses(f"{folder}/run")) + 1).stderr, "it did not go on")
 
 
 @as_root
@@ -196,7 +197,7 @@ def disks(folder):
         run(folder, **on_disk)
         subprocess.run(["mount", "-o", "remount,bind,ro", disk], check=True)
         refused(folder, r"job\.dump_folder: .*[Rr]ead-only", training__steps=8, **on_disk)
-        # Room for two: the oldest go, and the run goes on.
+        # Room for two beside the earlier end: the oldest go, and the run goes on.
         subprocess.run(["mount", "-o", "remount,bind,rw", disk], check=True)
         said = run(folder, training__steps=20, **on_disk).stderr
         require("the disk is full, so 1 old checkpoint was removed to free space" in said and steps(disk / "run")[-1] == 20, said)

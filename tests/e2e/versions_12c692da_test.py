@@ -123,7 +123,13 @@ def test_the_best_weights_of_an_indexed_run_still_compete(workspace, name):
 
 def test_a_child_starts_from_the_best_weights_of_an_indexed_run(workspace):
     (best,) = workspace.folder.glob("flow/best/step-*")
-    child = ["--config", "flow/config.toml", "checkpoint.initial_load_path=flow", "job.dump_folder=child", "training.steps=1"]
+    child = [
+        "--config",
+        "flow/config.toml",
+        f"checkpoint.initial_load_path=flow/best/{best.name}",
+        "job.dump_folder=child",
+        "training.steps=1",
+    ]
     assert f"started from flow/best/{best.name}" in workspace.rhea("run", "cache/flow", *child).stderr
 
 

@@ -90,7 +90,7 @@ def test_a_module_exports_the_same_tensors(workspace):
 
 def test_drafts_with_reasoning_and_tools_train_the_same_tokens(workspace):
     found = tokens_of_drafts(workspace)
-    assert found == expected_of(workspace, "drafts") and "Hm." in found[0] and "tool_call" in found[1]
+    assert found == expected_of(workspace, "drafts") and "Hm." in found[0] and "tool_call" in "".join(found)
 
 
 def test_a_killed_prediction_asks_only_for_missing_replies(workspace):

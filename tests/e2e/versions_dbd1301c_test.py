@@ -96,7 +96,7 @@ def test_results_are_verified_and_an_earlier_copy_stays(workspace):
     damage(run / "adapter/adapter_model.safetensors")
     workspace.resume("added_tokens")
     assert [path.name for path in run.glob("changed-1/adapter/*")] == ["notes.txt"]
-    assert [path.name for path in run.glob("changed-2/adapter/*")] == ["adapter_model.safetensors"]
+    assert (run / "earlier-1/adapter/adapter_model.safetensors").exists()
 
 
 def test_cached_tokens_are_reused(workspace):

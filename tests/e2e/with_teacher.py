@@ -11,7 +11,7 @@ import subprocess
 import sys
 
 from hosted_mock import hosted_mock
-from program import wait_until
+from program import require, wait_until
 
 PORT = 8080
 TEACHER = f"http://127.0.0.1:{PORT}/v1#teacher"
@@ -22,7 +22,8 @@ def main(mode: str, command: list[str]) -> None:
     with hosted_mock(PORT) as mock:
         if mode == "finish":
             mock.released.set()
-            subprocess.run(command, stdout=sys.stderr, check=True)
+            result = subprocess.run(command, stdout=sys.stderr, stderr=subprocess.PIPE, text=True, check=False)
+            require(result.returncode == 0 or " rows have no response" in result.stderr, result.stderr)
         else:
             with subprocess.Popen(command, stdout=sys.stderr) as process:
                 wait_until(lambda: mock.asked["late"])

@@ -367,7 +367,7 @@ def models(folder, run):
         ("an unknown kind of rope", FAILED, r"positions of type \"spiral\" are not supported", copy(settings(rope_scaling={"rope_type": "spiral"}))),
         ("an unknown family", FAILED, r"models of type \"mamba\" are not supported: they need", copy(settings(model_type="mamba"))),
         ("no family", FAILED, r"\"model_type\" is missing", copy(settings(model_type="gone"))),
-        ("a setting that Rhea does not know", FAILED, r"does not know the setting clip_qkv", copy(settings(clip_qkv=8))),
+        ("a setting that Rhea does not support", FAILED, r"is_causal: false is not supported", copy(settings(is_causal=False))),
         ("a size that is absurd", FAILED, r"num_hidden_layers: expected an integer from 1 to", copy(settings(num_hidden_layers=10**12))),
         ("a config.json that is cut", FAILED, r"config\.json: ", copy(write_in("config.json", '{"model_type": "lla'))),
         ("a model without a tokenizer", FAILED, r"no tokenizer in this folder", copy(lambda path: (path / "tokenizer.json").unlink())),

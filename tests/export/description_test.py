@@ -65,7 +65,7 @@ def test_every_form_builds_the_trained_prompt(trained, form):
 
 def test_shared_files_hold_one_description_and_no_path(trained):
     root, _ = trained
-    files = [root / "x.gguf", root / "run/adapter.gguf", *(path for form in FORMS[1:4] for path in (root / form).iterdir())]
+    files = [root / "x.gguf", *root.glob("run/*.gguf"), *(path for form in FORMS[1:4] for path in (root / form).iterdir())]
     assert [path.name for path in files if bytes(root) in path.read_bytes()] == ["adapter_config.json"]
     assert not [path for path in files if b"Which team?" in path.read_bytes()]
     description = json.loads(gguf.GGUFReader(root / "x.gguf").fields["rhea.description"].contents())
@@ -145,16 +145,16 @@ def test_runs_are_compared_by_the_content_of_their_data(root):
     assert "validated on different data" in rhea("eval", "a", "c", cwd=root, check=False).stderr
 
 
-def test_an_interrupted_extension_opens_the_result(root):
+def test_an_interrupted_extension_opens_only_by_its_parts(root):
     finetune(root)
     shutil.copytree(root / "run", root / "longer")
     rhea("resume", root / "longer", "training.steps=6")
     shutil.copytree(root / "longer/checkpoint/step-6", root / "run/checkpoint/step-6")
-    assert same_weights(exported(root, root / "run"), exported(root, root / "run/adapter"))
-    assert warnings_of(export(root / "run", root / "x.gguf", "F32"), "has not finished")
+    assert not same_weights(exported(root, root / "run/checkpoint/step-6"), exported(root, root / "run/adapter"))
+    assert "has not finished" in rhea("export", root / "run", root / "x.gguf", check=False).stderr
 
 
-def test_an_interrupted_run_opens_its_best_weights(root):
+def test_an_interrupted_run_names_its_best_weights(root):
     write_chats(root / "other.jsonl", question="Was {} fine?", answer="Quick, jump!")
     selection = [f"validation.path={root}/other.jsonl", "eval.keep_best=true", "eval.freq=4", "eval.metric=loss"]
     finetune(root, *selection, "training.steps=40", "optimizer.lr=0.02", "checkpoint.interval=40")
@@ -162,7 +162,8 @@ def test_an_interrupted_run_opens_its_best_weights(root):
     best = exported(root, root / "run")
     shutil.rmtree(root / "run/adapter")
     (root / "run/result.json").unlink()
-    assert same_weights(exported(root, root / "run"), best)
+    named = rhea("export", root / "run", root / "x.gguf", check=False).stderr.split()[-1]
+    assert same_weights(exported(root, named), best)
 
 
 @pytest.mark.parametrize("family", ["gemma3", "gemma4"])

@@ -198,6 +198,28 @@ def test_an_adapter_of_other_experts_is_rejected(tmp_path, module):
     assert "do not fit this model" in rhea("generate", tmp_path / "adapter", "Hi", check=False).stderr
 
 
+@pytest.mark.parametrize("stack", ["gate_up_proj", "down_proj"])
+def test_an_adapter_of_peft_0_18_has_its_matrices_swapped(tmp_path, stack):
+    """That version adds A' B' to each expert's [in, out] matrix, whatever the layout of the model."""
+    base = base_of("qwen3_moe", tmp_path)
+    model, path = load(base), "model.layers.0.mlp.experts"
+    weights = model.get_parameter(f"{path}.{stack}").data
+    experts, rows, columns = weights.shape
+    torch.manual_seed(0)
+    a, b = 0.2 * torch.randn(experts * 2, rows), 0.2 * torch.randn(columns, 2 * experts)
+    weights += 3 / 2 * torch.einsum("ore,eri->eio", b.reshape(columns, 2, experts), a.reshape(experts, 2, rows))
+    matrices = {f"{path}.lora_A": a, f"{path}.lora_B": b}
+    save_adapter(tmp_path / "adapter", base, matrices, target_parameters=[f"{path}.{stack}"], peft_version="0.18.1")
+    require_close(served_logprobs(tmp_path / "adapter"), of_tokens(logprobs(model)), "the adapter")
+
+
+def test_an_adapter_of_unsloths_experts_is_named_so(tmp_path):
+    path = "model.layers.0.mlp.experts.down_projs.0"
+    matrices = {f"{path}.lora_A": torch.ones(2, 64), f"{path}.lora_B": torch.ones(64, 2)}
+    save_adapter(tmp_path / "adapter", base_of("gpt_oss", tmp_path), matrices, target_modules=["down_projs.0"])
+    assert "Merge the adapter with Unsloth" in rhea("generate", tmp_path / "adapter", "Hi", check=False).stderr
+
+
 def test_a_step_is_that_of_peft(tmp_path):
     base = base_of("qwen3_moe", tmp_path)
     random_adapter(base, tmp_path / "adapter", target_modules="all-linear")

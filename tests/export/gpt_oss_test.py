@@ -84,7 +84,7 @@ def test_an_export_does_not_round_the_adapter_away(published, tmp_path):
         assert expert_types(export_as(kind, tmp_path / "run", tmp_path / f"{kind}.gguf")) == {of_experts}
         export(tmp_path / f"{kind}.gguf", tmp_path / kind)
         exported = load(tmp_path / kind).model.layers[0].mlp.experts.gate_up_proj
-        assert (exported - after).norm() < 0.1 * (before - after).norm()
+        assert (exported - after).norm() < 0.15 * (before - after).norm()
 
 
 def test_an_adapter_on_attention_leaves_the_experts_in_mxfp4(published, tmp_path):

@@ -98,7 +98,7 @@ def cards_name_the_base_the_scores_and_the_settings(folder):
     rhea("resume", folder / "run", "training.steps=6", "eval.enable=false", env=variables)
     card = read_card(folder, "adapter")
     require("| steps | 6 |" in card.text and "Scores" not in card.text, card.text)
-    (kept,) = (folder / "run").glob("*.README.*.md")
+    (kept,) = (folder / "run").glob("earlier-*/model/README.md")
     require(kept.read_text().startswith("My own words"), "the edited card is lost")
 
 

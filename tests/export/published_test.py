@@ -7,8 +7,8 @@ import gguf
 from common import export, require, require_equal, rhea
 from files_test import metadata, reexported
 from program import as_root, fill, small_disk
-from server import edit_json, serve
-from tiny_base import exported, finetune, make_base, prepare, require_error, same_weights, warnings_of
+from server import edit_json
+from tiny_base import exported, make_base, prepare, require_error, same_weights
 from tiny_models import FAMILIES, write_model
 
 ALLOW = {"RHEA_ALLOW_UNKNOWN_KEYS": "1"}
@@ -30,19 +30,12 @@ def unused_keys_change_nothing(root):
         require(files[0] == files[1], f"{name}: the keys changed the model")
 
 
-def unknown_keys_can_be_allowed(folder):
+def unknown_keys_matter_only_in_gguf(folder):
     root = prepare(folder)
     base = root / "base"
     weights = exported(root, base)
     edit_json(base / "config.json", new_idea=3, rope_scaling=dict(rope_type="default", newer_idea=1))
-    for environment in ({}, {"RHEA_ALLOW_UNKNOWN_KEYS": "0"}):
-        require_error(rhea("export", base, root / "out", check=False, env=environment), "set RHEA_ALLOW_UNKNOWN_KEYS=1")
-    require(same_weights(weights, exported(root, base, env=ALLOW)), "the keys changed the weights")
-    for result in (finetune(root, env=ALLOW), rhea("export", root / "run", root / "run.gguf", env=ALLOW)):
-        require(warnings_of(result, "setting new_idea") and warnings_of(result, "setting newer_idea"), result.stderr)
-        require(all("_idea" in line for line in warnings_of(result, "unknown setting")), result.stderr)
-    with serve(root / "run", env=ALLOW) as server:
-        server.call("/v1/completions", {"prompt": "Hi"})
+    require(same_weights(weights, exported(root, base)), "the keys changed the weights")
     write_model(FAMILIES["smollm2"], root / "smol")
     export(root / "smol", root / "smol.gguf")
     keys = metadata(root / "smol.gguf")

@@ -1,4 +1,4 @@
-"""The manual's assistant learns a tool and keeps its general answers. OpenAI's client runs the tool loop, also in llama.cpp."""
+"""The manual's assistant learns a tool and keeps its general answers. OpenAI's client runs the tool loop in each server."""
 
 import json
 
@@ -34,7 +34,7 @@ def converse(url):
     return (call.function.name, json.loads(call.function.arguments)), answer, general
 
 
-def test_it_learns_the_tool_and_stays_an_assistant(tmp_path):
+def test_it_learns_the_tool_and_stays_an_assistant(tmp_path, ollama):
     run, gguf = tmp_path / "run", tmp_path / "run.gguf"
     settings = [f"dataset.path={CHATS}", "dataset.chat_template=with_tools", f"job.dump_folder={run}"]
     said = rhea("finetune", f"model.path={MODEL}", *settings, cwd=tmp_path, check=False, timeout=1800)
@@ -46,7 +46,8 @@ def test_it_learns_the_tool_and_stays_an_assistant(tmp_path):
     rhea("export", run, gguf, cwd=tmp_path, timeout=600)
     with serve(run, "serve.with_base=false") as server:
         in_rhea = converse(server.url)
-    for call, answer, general in in_rhea, stand_ins.ask_llama_cpp(gguf, converse):
+    ollama.create("assistant", gguf.with_suffix(".Modelfile"))
+    for call, answer, general in in_rhea, stand_ins.ask_llama_cpp(gguf, converse), converse(ollama.url):
         assert call == ("order_status", {"order": 4711})
         assert all(word in answer for word in ("4711", "delayed", "Friday")), answer
         assert "Rome" in general

@@ -44,7 +44,8 @@ def check_family(folder, name, *settings):
     run, _ = train(folder, name, [RECORD], *settings)
     gguf = run.with_suffix(".gguf")
     exported = common.export(run, gguf)
-    require(warnings_of(exported, "Ollama"), f"{name}: the export does not say what Ollama lacks")
+    has_modelfile = name in ("qwen3", "qwen2_5") or "dataset.chat_template=with_tools" in settings
+    require(gguf.with_suffix(".Modelfile").exists() == has_modelfile != bool(warnings_of(exported, "Ollama")), exported.stderr)
     request = {"messages": ASKED, "temperature": 0, "max_tokens": 120}
     expected = [("forecast", ARGUMENTS)]
     with serve(gguf) as server:
@@ -58,8 +59,8 @@ def check_family(folder, name, *settings):
         return common.post(url + CHAT, **request, tools=TOOLS), prompts
 
     theirs, prompts = stand_ins.ask_llama_cpp(gguf, ask, context=2048)
-    if warnings_of(exported, "llama.cpp misreads"):
-        require("Oslo" not in json.dumps(theirs["choices"][0]["message"].get("tool_calls")), f"{name}: a false warning")
+    if name.startswith("olmo3"):  # docs/limits.md says that llama.cpp misreads these calls
+        require("Oslo" not in json.dumps(theirs["choices"][0]["message"].get("tool_calls")), f"{name}: llama.cpp now reads it")
     else:
         require_equal(calls_of(theirs), expected, f"{name} in llama.cpp")
     require_equal(theirs["usage"]["prompt_tokens"], ours["usage"]["prompt_tokens"], f"{name}: llama.cpp's prompt")

@@ -53,5 +53,5 @@ def test_forked_ranks_stop_when_the_launcher_asks(folder):
     wait_until_step(launcher, f"{folder}/run", 1)
     assert [rank.name() for rank in psutil.Process(launcher.pid).children()] == ["rhea", "rhea"]
     launcher.terminate()
-    assert launcher.wait(120) == 0
+    assert launcher.wait(120) == 75
     assert list(pathlib.Path(folder).glob("run/checkpoint/step-*"))

@@ -115,7 +115,8 @@ void save_balanced(const std::filesystem::path& folder, Pretrained source, const
 
 void run(const std::filesystem::path& folder) {
   const SafetensorsFile inputs(folder / "inputs.safetensors");
-  const Pretrained source = open_pretrained(folder.string());
+  Pretrained source = open_pretrained(folder.string());
+  source.multimodal_folder.clear();  // only the decoder is compared
   // In fp64 the ops take the path that they take on a GPU.
   for (const Backward& how : {Backward{.name = "gradients"}, Backward{.name = "recomputed", .recompute_every = 1},
                               Backward{.name = "split", .recompute_every = 2, .splits_batch = true},

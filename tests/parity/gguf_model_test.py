@@ -98,6 +98,10 @@ def types(runner, folder):
         require(any(tensor.tensor_type.name == name for tensor in tensors), f"{name}: no tensor has this type")
         for tensor in tensors:
             expected = gguf.quantize(exact[tensor.name], tensor.tensor_type)
+            if tensor.tensor_type.name in ("F16", "BF16"):  # rounded stochastically, so the nearest number or its neighbor
+                steps = expected.view(np.int16).astype(int) - tensor.data.view(np.int16)
+                require(np.abs(steps).max() <= 1, f"{name}: {tensor.name} differs")
+                continue
             require(np.array_equal(expected.view(np.uint8), tensor.data.view(np.uint8)), f"{name}: {tensor.name} differs")
 
 

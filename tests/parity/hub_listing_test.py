@@ -43,7 +43,7 @@ def test_eight_processes_list_one_folder_once(hub, count, path):
     assert len(hub.api_requests()) <= 4
     hub.requests.clear()
     assert count(path).returncode == 0
-    assert not hub.requests
+    assert [request[1] for request in hub.requests] == ["/api/datasets/allenai/c4/revision/main"]
 
 
 def test_a_page_is_retried(hub, count):

@@ -113,7 +113,7 @@ def caches_are_the_same(runner, hub, home):
     before = len(hub.requests)
     require(huggingface_hub(hub, home / "rhea", {"HF_HUB_OFFLINE": "1"}, name="org/model", allow_patterns=WANTED) == ours, "other folder")
     require(download(runner, hub, home / "python", "model", "org/model") == theirs, "other folder")
-    require(len(hub.requests) == before, "the hub was asked for what the cache has")
+    require(all("/revision/" in path for _, path, _ in hub.requests[before:]), "the hub was asked for what the cache has")
 
 
 def old_caches_are_used(runner, hub, home):
@@ -300,4 +300,4 @@ def full_disks(runner, hub, home):
     next(home.glob("hub/*/snapshots/*/model.safetensors")).resolve().unlink()
     before = len(hub.requests)
     refused(rhea(runner, hub, home, "model", "org/model"), "free some space, or set HF_HOME")
-    require(len(hub.requests) == before, "the download began")
+    require(all("/revision/" in path for _, path, _ in hub.requests[before:]), "the download began")

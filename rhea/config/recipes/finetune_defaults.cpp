@@ -226,6 +226,9 @@ void resolve_optimizer(FinetuneConfig& config, const KeyTable& keys, const Earli
   }
   if (earlier.saved && !earlier.saved->adapter.is_none()) {
     adopt_tuned_keys(config, keys, *earlier.saved);
+    if (!earlier.derived.contains("optimizer.lr") && config.optimizer.is_adamw()) {  // it was given, and now is left out
+      set_default(keys, "optimizer.lr", config.optimizer.lr, with_tuned_defaults(config, keys).optimizer.lr);
+    }
   } else if (!earlier.saved && config.optimizer.is_adamw()) {
     adopt_tuned_keys(config, keys, with_tuned_defaults(config, keys));
   }

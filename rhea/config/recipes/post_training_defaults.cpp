@@ -61,7 +61,10 @@ void resolve_dpo(DpoConfig& config, const KeyTable& keys, const EarlierRuns& ear
   if (earlier.saved) {
     keep_saved(keys, earlier, {"dpo.loss"});
     if (config.dpo.is_supervised()) {
-      keep_saved(keys, earlier, {"optimizer.lr", "dataset.small_dataset_epochs", "training.global_batch_size"});
+      keep_saved(keys, earlier, {"dataset.small_dataset_epochs", "training.global_batch_size"});
+      if (earlier.derived.contains("optimizer.lr")) {
+        keep_saved(keys, earlier, {"optimizer.lr"});
+      }
     }
     return;
   }

@@ -70,8 +70,10 @@ void RunFeatures::add_data_and_length(const TrainConfig& config) {
   add(kValidationFile, "validation.enable with validation.path", config.validation.enable && !has(kHoldOut));
   add(kNoValidation, "validation.enable=false", !config.validation.enable);
   add(kNoCheckpoints, "checkpoint.enable=false", !config.checkpoint.enable);
+  const auto origin = config.job.origins.find("job.fail_if_unfinished");
+  const bool asks_for_status = origin != config.job.origins.end() && origin->second == ValueOrigin::kCommandLine;
   add(kRequeueing, "job.fail_if_unfinished or checkpoint.interval_minutes",
-      config.job.fail_if_unfinished || config.checkpoint.interval_minutes > 0);
+      (asks_for_status && config.job.fail_if_unfinished) || config.checkpoint.interval_minutes > 0);
 }
 
 void RunFeatures::add_finetuning(const FinetuneConfig& config) {

@@ -82,7 +82,8 @@ struct DatasetSpec {
   std::string answer_kind = "auto";    // as eval.kind. Only the Description of a result has these two
   std::string main_metric = {};        // of the responses; empty: not chosen
   RowLengths longest = {};
-  std::vector<std::string> picture_columns = {};  // among the inputs of the table
+  std::vector<std::string> picture_columns = {};        // among the inputs of the table
+  std::map<std::string, std::string> hub_commits = {};  // of the datasets and the teacher, by their names on the hub
 
   // The rest is not saved.
   bool is_resumed = false;    // all of the above is what the run saved

@@ -5,11 +5,21 @@
 #include "rhea/config/run_config.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
+#include "rhea/core/json_view.h"
 
 #include <algorithm>
 
 namespace rhea {
 namespace {
+
+// Not every release before the recipe's identity has recorded whether the rate was given.
+SavedSettings derived_of(const RunSpec& spec) {
+  SavedSettings derived = spec.derived;
+  if (spec.recipe.empty()) {
+    derived.emplace("optimizer.lr", spec.setting("optimizer.lr"));
+  }
+  return derived;
+}
 
 namespace fs = std::filesystem;
 
@@ -87,7 +97,7 @@ EarlierRuns earlier_runs_with(const FinetuneConfig& config, const std::optional<
   }
   const auto spec = find_saved_run(config.job, config.job.dump_folder);
   return {.saved = saved,
-          .derived = spec != nullptr ? spec->derived : SavedSettings(),
+          .derived = spec != nullptr ? derived_of(*spec) : SavedSettings(),
           .settings = spec != nullptr ? spec->settings : SavedSettings(),
           .position = PositionSettings{.dataset = saved->dataset, .seq_len = saved->training.seq_len}};
 }
@@ -119,6 +129,14 @@ EarlierRuns read_earlier_runs(const FinetuneConfig& config) {
     return earlier_runs_with(config, std::nullopt);  // the RunFolder rejects it, which its settings must not prevent
   }
   return earlier_runs_with(config, resumable_finetune(config.job, config.job.dump_folder));
+}
+
+std::int64_t saved_batch_size(const fs::path& checkpoint) {
+  try {
+    return JsonFile(checkpoint / "index.json").top()["values"]["global_batch_size"].integer(1, INT64_MAX);
+  } catch (const InputError&) {
+    return 0;  // the RunFolder reports a corrupt index
+  }
 }
 
 std::optional<FinetuneConfig> resumed_config(const fs::path& folder) {

@@ -14,4 +14,7 @@ std::optional<std::string_view> other_recipe_of(const RunSpec& saved, const JobC
 
 EarlierRuns read_earlier_runs(const FinetuneConfig& config);
 
+// Returns the sequences of a step in the run that saved this checkpoint; 0 if it does not say.
+std::int64_t saved_batch_size(const std::filesystem::path& checkpoint);
+
 }  // namespace rhea

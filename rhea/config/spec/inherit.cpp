@@ -3,10 +3,14 @@
 #include "rhea/config/child_keys.h"
 #include "rhea/config/pretrain_config.h"
 #include "rhea/config/run_config.h"
+#include "rhea/config/spec/earlier_runs.h"
 #include "rhea/config/spec/resolve.h"
 #include "rhea/config/spec/upgrade.h"
+#include "rhea/core/error.h"
+#include "rhea/core/process/launched_ranks.h"
 
 #include <algorithm>
+#include <numeric>
 
 namespace rhea {
 namespace {
@@ -56,6 +60,33 @@ void keep_reading_rules(KeyTable& keys, const DatasetConfig& saved, const std::s
   }
 }
 
+// By default, a step has a microbatch for each rank. On other ranks, the run keeps the batch that it began with. A recipe may
+// have a default of its own, which its key notes.
+void keep_batch_size(TrainConfig& config, KeyTable& keys, const RunSpec& saved) {
+  constexpr const char* kGlobal = "training.global_batch_size";
+  if (config.training.global_batch_size >= 0 || saved.derived.contains(kGlobal) || !keys.has_key(kGlobal) ||
+      !keys.require_key("training", "global_batch_size", "").default_note.empty()) {
+    return;
+  }
+  TrainingConfig before;
+  read_saved_config(before, saved);
+  const std::int64_t local =
+      keys.is_given("training.local_batch_size") ? config.training.local_batch_size : before.local_batch_size;
+  const std::int64_t ranks = launched_ranks() / config.parallelism.model_parallel_size();
+  const std::int64_t batch = saved_batch_size(saved.config.path.parent_path());
+  const bool is_new_size = before.global_batch_size < 0 && local != before.local_batch_size;
+  if (batch == 0 || ranks == 0 || is_new_size || batch == local * ranks) {
+    return;
+  }
+  if (batch % ranks != 0) {
+    fail_usage("the run in {} takes {} sequences in a step, which {} ranks cannot share. To change that, resume it with {}={}",
+               config.job.dump_folder, batch, ranks, kGlobal, local * ranks);
+  }
+  const std::string origin = saved.config.path.string();
+  keys.require_key("training", "global_batch_size", origin).set(batch, origin);
+  keys.require_key("training", "local_batch_size", origin).set(std::gcd(local, batch / ranks), origin);
+}
+
 void inherit_model(TrainConfig& config, const KeyTable& keys, const RunSpec& loaded) {
   auto* pretrain = dynamic_cast<PretrainConfig*>(&config);
   if (pretrain != nullptr && loaded.settings.contains("model.flavor")) {
@@ -101,8 +132,12 @@ void adopt_loaded_run(TrainConfig& config, KeyTable& keys, const LoadedRun& load
     if (loaded.resumes) {
       keep_reading_rules(keys, saved, loaded.spec->config.path.string());
       keep_earlier_arithmetic(keys, *loaded.spec);
+      keep_batch_size(config, keys, *loaded.spec);
       spec = loaded.spec->data;
       spec.is_resumed = true;
+      if (std::ranges::count(config.checkpoint.exclude_from_loading, "data") > 0) {
+        std::erase_if(spec.hub_commits, [](const auto& entry) { return entry.first.starts_with("hf://datasets/"); });
+      }
     }
     spec.knows_trained_examples = loaded.spec->data.knows_trained_examples;
     add_earlier_table(spec.earlier, loaded.spec->data.table.value_or(TableSpec()), as_trained(saved, loaded.spec->data));

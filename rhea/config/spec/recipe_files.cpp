@@ -54,16 +54,21 @@ RecipeFiles appended_recipe_files(const fs::path& program) {
   return parse_recipe_files(text.substr(end - bytes, bytes), program);
 }
 
-// A built-in recipe is the program rhea-NAME in a build tree or an installation, and has no headers.
-RecipeFiles builtin_recipe_files(const fs::path& program) {
+// A built-in recipe is the program rhea-NAME in a build tree or an installation. Returns NAME, or nothing for another program.
+std::string builtin_recipe_name(const fs::path& program) {
   constexpr std::string_view kPrefix = "rhea-";
   std::error_code error;
   const std::string name = fs::canonical(program, error).filename();
-  if (!name.starts_with(kPrefix)) {
+  return name.starts_with(kPrefix) ? name.substr(kPrefix.size()) : "";
+}
+
+RecipeFiles builtin_recipe_files(const fs::path& program) {
+  const std::string name = builtin_recipe_name(program);
+  if (name.empty()) {
     return {};
   }
   for (const fs::path& folder : share_folders()) {
-    const fs::path source = folder / "recipes" / (name.substr(kPrefix.size()) + ".cpp");
+    const fs::path source = folder / "recipes" / (name + ".cpp");
     if (folder.is_absolute() && fs::is_regular_file(source)) {  // the working directory says nothing about the program
       return {{.path = source, .text = read_file(source)}};
     }
@@ -112,6 +117,21 @@ RecipeFiles recipe_files_of(const fs::path& program) {
 
 RecipeFiles own_recipe_files() {
   return recipe_files_of("/proc/self/exe");  // which stays this file when `rhea run` builds the next version
+}
+
+std::string recipe_identity() {
+  const fs::path program = "/proc/self/exe";
+  if (access(program.c_str(), R_OK) != 0) {
+    return {};
+  }
+  if (const RecipeFiles files = appended_recipe_files(program); !files.empty()) {
+    return fmt::format("source {:016x}", hash_recipe_files(files));
+  }
+  if (!builtin_recipe_name(program).empty()) {
+    return "built-in";  // whose source changes with each release
+  }
+  const MappedFile file(program);
+  return fmt::format("program {:016x}", xxh64({reinterpret_cast<const char*>(file.bytes().data()), file.bytes().size()}));
 }
 
 fs::path unpack_recipe_files(const RecipeFiles& files, const fs::path& folder) {

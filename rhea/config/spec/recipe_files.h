@@ -39,4 +39,7 @@ RecipeFiles own_recipe_files();  // of this process
 // as they are. Returns the path of the source.
 std::filesystem::path unpack_recipe_files(const RecipeFiles& files, const std::filesystem::path& folder);
 
+// Identifies the running recipe: by the source and headers that `rhea run` compiled, as built in, or else by its program.
+std::string recipe_identity();
+
 }  // namespace rhea

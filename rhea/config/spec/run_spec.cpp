@@ -1,6 +1,7 @@
 #include "rhea/config/spec/run_spec.h"
 
 #include "rhea/config/run_config.h"
+#include "rhea/config/spec/recipe_files.h"
 #include "rhea/config/spec/upgrade.h"
 #include "rhea/config/train_config.h"
 #include "rhea/core/json_view.h"
@@ -110,6 +111,7 @@ std::shared_ptr<const RunSpec> find_saved_run(const JobConfig& job, const std::f
 
 RunSpec starting_spec(const TrainConfig& config) {
   RunSpec spec{.derived = derived_settings(config.job), .data = spec_of(config.dataset)};
+  spec.recipe = recipe_identity();
   spec.bundled_configs = saved_runs_of(config.job)->bundled_configs().hashes;
   for (const std::string& own : config.dataset.path) {
     std::erase(spec.data.earlier.paths, std::filesystem::absolute(own).lexically_normal().string());

@@ -22,6 +22,20 @@ struct BundledConfigs {
   SavedSettings kept = {};                  // the run's values that the command would have changed
 };
 
+// A setting that a resume has changed, after this step.
+struct RecordedChange {
+  std::int64_t step = 0;
+  std::string name = {};
+  std::string value = {};
+  std::string old_value = {};
+};
+
+// Stands in such a change for the recipe's source or program.
+inline constexpr const char* kRecipeChange = "recipe";
+// `rhea resume` sets these variables: the first always, and the second if the user has named the recipe.
+inline constexpr const char* kResumeVariable = "RHEA_RESUMED_RUN";
+inline constexpr const char* kNamedRecipeVariable = "RHEA_NAMED_RECIPE";
+
 struct RunSpec {
   std::int64_t version = kRunSpecVersion;  // as stored; 0: the folder has no run_spec.json
   ConfigFile config = {};
@@ -31,6 +45,8 @@ struct RunSpec {
   DatasetSpec data = {};
   std::map<std::string, std::int64_t> architecture = {};  // the sizes that the model's tensors do not show
   std::optional<ConfigHashes> bundled_configs = {};       // that it began with; earlier releases do not say
+  std::string recipe = {};                                // from recipe_identity(); empty: not recorded
+  std::vector<RecordedChange> changes = {};               // oldest first
 
   // Returns a value as TOML; empty if the run has no such key.
   [[nodiscard]] std::string setting(const std::string& name) const;

@@ -51,6 +51,7 @@ void visit_members(DatasetSpec& data, const auto& visit) {
   visit("chat_tokens", data.chat_tokens);
   visit("budget_milliseconds", data.budget_milliseconds);
   visit("table", data.table);
+  visit("hub_commits", data.hub_commits);
 }
 
 constexpr auto enum_names(PathRole /*type*/) {
@@ -80,12 +81,19 @@ std::string member_json(const std::optional<TableSpec>& table) {
   return table ? table_spec_json(*table) : "null";
 }
 
+std::string member_json(const RecordedChange& change) {
+  return fmt::format(R"({{"step": {}, "name": {}, "value": {}, "old_value": {}}})", change.step, json_string(change.name),
+                     json_string(change.value), json_string(change.old_value));
+}
+
 template <class T>
 std::string member_json(const std::vector<T>& values) {
   std::vector<std::string> items;
   std::ranges::transform(values, std::back_inserter(items), [](const T& value) { return member_json(value); });
   return fmt::format("[{}]", fmt::join(items, ", "));
 }
+
+std::string member_json(const std::map<std::string, std::string>& values);
 
 class SpecObject {
  public:
@@ -102,6 +110,10 @@ std::string map_json(const auto& values) {
     object.add(name, value);
   }
   return object.text();
+}
+
+std::string member_json(const std::map<std::string, std::string>& values) {
+  return values.empty() ? "{}" : map_json(values);
 }
 
 template <class T>
@@ -130,6 +142,13 @@ void read_member(const JsonView& json, std::optional<TableSpec>& table) {
   table = parse_table_spec(json.to_json());
 }
 
+void read_member(const JsonView& json, RecordedChange& change) {
+  read_member(json["step"], change.step);
+  read_member(json["name"], change.name);
+  read_member(json["value"], change.value);
+  read_member(json["old_value"], change.old_value);
+}
+
 template <class T>
 void read_member(const JsonView& json, std::vector<T>& values) {
   for (const JsonView& item : json.items()) {
@@ -152,8 +171,10 @@ std::string run_spec_json(const RunSpec& spec) {
   visit_members(members, [&data](std::string_view name, const auto& value) { data.add(name, value); });
   const std::string bundled =
       spec.bundled_configs ? fmt::format("\"bundled_configs\": {},\n", map_json(*spec.bundled_configs)) : "";
-  return fmt::format("{{\"version\": {},\n\"derived\": {},\n\"architecture\": {},\n{}\"data\": {}}}\n", kRunSpecVersion,
-                     map_json(spec.derived), map_json(spec.architecture), bundled, data.text());
+  const std::string history =
+      fmt::format("\"recipe\": {},\n\"changes\": {},\n", json_string(spec.recipe), member_json(spec.changes));
+  return fmt::format("{{\"version\": {},\n\"derived\": {},\n\"architecture\": {},\n{}{}\"data\": {}}}\n", kRunSpecVersion,
+                     map_json(spec.derived), map_json(spec.architecture), bundled, history, data.text());
 }
 
 void parse_run_spec(const JsonView& json, RunSpec& spec) {
@@ -163,6 +184,10 @@ void parse_run_spec(const JsonView& json, RunSpec& spec) {
     read_member(json["architecture"], spec.architecture);
     if (json.has("bundled_configs")) {
       read_member(json["bundled_configs"], spec.bundled_configs.emplace());
+    }
+    spec.recipe = json.string("recipe", "");
+    if (json.has("changes")) {
+      read_member(json["changes"], spec.changes);
     }
     spec.data = parse_dataset_spec(json["data"]);
     upgrade_declared_kinds(spec);

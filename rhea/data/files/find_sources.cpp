@@ -175,9 +175,9 @@ std::vector<fs::path> choose_hub_files(const HubDataset& dataset, FolderSelectio
 }
 
 // The files that a path of the configuration stands for.
-std::vector<fs::path> expand(const std::string& path, FolderSelection& selection) {
+std::vector<fs::path> expand(const std::string& path, const std::string& commit, FolderSelection& selection) {
   if (is_hub_dataset(path)) {
-    const auto dataset = list_subset(path, /*commit=*/"", selection.subset);
+    const auto dataset = list_subset(path, commit, selection.subset);
     std::vector<fs::path> files = choose_hub_files(*dataset, selection);
     std::ranges::for_each(files, kind_of);  // rejects unsupported files before they are downloaded
     dataset->download(files);
@@ -276,7 +276,8 @@ std::vector<SourceFile> find_sources(const SourceOptions& options, const ReaderR
                             .text_field = options.text_field};
   std::set<fs::path> folders_of_shards;
   for (const std::string& path : options.paths) {
-    for (const fs::path& file : expand(path, selection)) {
+    const std::string commit = options.hub_commits.contains(path) ? options.hub_commits.at(path) : "";
+    for (const fs::path& file : expand(path, commit, selection)) {
       files.push_back(describe(file, rules));
       files.back().weight_column = options.weight_column;
       if (selection.split_files.contains(file)) {
@@ -328,7 +329,7 @@ std::vector<ListedFile> list_sources(const SourceOptions& options, const Revisio
                             .text_field = options.text_field};
   for (const std::string& path : options.paths) {
     if (!is_hub_dataset(path)) {
-      for (const fs::path& file : expand(path, selection)) {
+      for (const fs::path& file : expand(path, /*commit=*/"", selection)) {
         files.push_back({.file = describe(file, rules)});
       }
       continue;

@@ -58,6 +58,7 @@ struct SourceOptions {
   // Of records: the columns to keep with each document ("*": all), and the one with its weight.
   std::vector<std::string> columns = {};
   std::string weight_column = {};
+  std::map<std::string, std::string> hub_commits = {};  // for these paths on the hub, instead of their revisions
 };
 
 // Marks a folder whose files can all be made again (bford.info/cachedir). Ours hold tokens and tokenizers.

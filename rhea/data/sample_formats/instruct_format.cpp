@@ -30,23 +30,6 @@ constexpr std::string_view kAlpaca =
     "### Instruction:\n{{ instruction }}\n\n### Response:\n"
     "{% endif %}";
 
-ChatTemplate read_prompt_template(const std::string& asked) {
-  constexpr std::uint64_t kMostBytes = std::uint64_t{1} << 20;
-  if (asked == "alpaca") {
-    return {"prompt template alpaca", kAlpaca};
-  }
-  const bool is_file = std::filesystem::path(asked).extension() == ".jinja";
-  std::string source = is_file ? read_file(asked, kMostBytes) : asked;
-  if (source.find("{{") == std::string::npos) {
-    fail_usage("dataset.prompt_template = \"{}\": expected alpaca, a .jinja file, or a text with fields in it, like {}", asked,
-               "\"Question: {{ question }} Answer: \"");
-  }
-  if (source.ends_with('\n')) {
-    source += '\n';  // Jinja removes one from the end of a template
-  }
-  return {is_file ? asked : "dataset.prompt_template", source};
-}
-
 class InstructFormat : public SampleFormat {
  public:
   InstructFormat(const FormatOptions& options, ChatTemplate prompt, const ReaderRules& rules)
@@ -142,6 +125,23 @@ class InstructFormat : public SampleFormat {
 };
 
 }  // namespace
+
+ChatTemplate read_prompt_template(const std::string& asked) {
+  constexpr std::uint64_t kMostBytes = std::uint64_t{1} << 20;
+  if (asked == "alpaca") {
+    return {"prompt template alpaca", kAlpaca};
+  }
+  const bool is_file = std::filesystem::path(asked).extension() == ".jinja";
+  std::string source = is_file ? read_file(asked, kMostBytes) : asked;
+  if (source.find("{{") == std::string::npos) {
+    fail_usage("dataset.prompt_template = \"{}\": expected alpaca, a .jinja file, or a text with fields in it, like {}", asked,
+               "\"Question: {{ question }} Answer: \"");
+  }
+  if (source.ends_with('\n')) {
+    source += '\n';  // Jinja removes one from the end of a template
+  }
+  return {is_file ? asked : "dataset.prompt_template", source};
+}
 
 std::shared_ptr<const SampleFormat> build_instruct_format(const FormatOptions& options, const ReaderRules& rules) {
   return std::make_shared<InstructFormat>(options, read_prompt_template(options.prompt_template), rules);

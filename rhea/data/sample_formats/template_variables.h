@@ -1,6 +1,7 @@
 // A record's fields as the variables of a Jinja template: dataset.prompt_template, or those of [task].
 #pragma once
 
+#include "rhea/chat/chat_template.h"
 #include "rhea/chat/jinja/value.h"
 #include "rhea/data/sample_formats/column_map.h"
 
@@ -16,5 +17,8 @@ TemplateVariables template_variables(const JsonView& record, const ColumnMap& co
 
 // Returns the words between braces, which include every variable that the template reads.
 std::set<std::string> names_in_tags(std::string_view source);
+
+// Takes a value of dataset.prompt_template. Throws UsageError.
+ChatTemplate read_prompt_template(const std::string& asked);
 
 }  // namespace rhea

@@ -2,6 +2,7 @@
 
 #include "rhea/config/finetune_config.h"
 #include "rhea/config/rules/rules.h"
+#include "rhea/core/shell_word.h"
 #include "rhea/core/storage.h"
 #include "rhea/finetune/replay/replay_plan.h"
 
@@ -25,8 +26,8 @@ std::string unused_folder(const std::string& wanted) {
 
 NextRun repeated_run(const TrainConfig& config, const std::string& suffix, const std::vector<std::string>& settings) {
   const std::filesystem::path saved = std::filesystem::path(config.job.dump_folder) / "config.toml";
-  NextRun run{{config.job.invocation.command, "--config", path_for_shell(saved.string()),
-               "job.dump_folder=" + path_for_shell(unused_folder(saved.parent_path().string() + suffix))}};
+  NextRun run{{config.job.invocation.command, "--config", shell_word(saved.string()),
+               "job.dump_folder=" + shell_word(unused_folder(saved.parent_path().string() + suffix))}};
   run.words.insert(run.words.end(), settings.begin(), settings.end());
   return run;
 }
@@ -43,15 +44,6 @@ std::string setting_that_forgets_less(const TrainConfig& config) {
 }
 
 }  // namespace
-
-std::string path_for_shell(const std::string& path) {
-  if (path.find_first_of(" '\"()&;") == std::string::npos) {
-    return path;
-  }
-  std::ostringstream text;
-  text << std::quoted(path);
-  return text.str();
-}
 
 std::string NextRun::line() const {
   return fmt::to_string(fmt::join(words, " "));

@@ -17,9 +17,6 @@ struct NextRun {
   [[nodiscard]] std::string lines(const std::string& title) const;
 };
 
-// Quotes a path that a shell would split.
-std::string path_for_shell(const std::string& path);
-
 NextRun run_that_forgets_less(const TrainConfig& config);
 NextRun run_on_all_rows(const TrainConfig& config, std::int64_t epochs);
 

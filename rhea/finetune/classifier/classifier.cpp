@@ -8,6 +8,7 @@
 #include "rhea/core/log_details.h"
 #include "rhea/core/printable.h"
 #include "rhea/core/process/nothing_to_do.h"
+#include "rhea/core/shell_word.h"
 #include "rhea/core/storage.h"
 #include "rhea/data/loader/token_hash.h"
 #include "rhea/data/loader/trained_examples.h"
@@ -102,8 +103,8 @@ ClassifierRun::Parts::Parts(const ClassifierConfig& of_run, const World& world)
     : config(&of_run), folder(of_run, world, reject_trained_run), plan(of_run, world.size()) {
   const Provenance provenance = provenance_of(of_run, plan);
   if (holds_finished_run(of_run, provenance)) {
-    throw NothingToDo(
-        fmt::format("nothing to do: {0} holds this classifier. For its scores: rhea report {0}", of_run.job.dump_folder));
+    throw NothingToDo(fmt::format("nothing to do: {0} holds this classifier. For its scores: rhea report {0}",
+                                  shell_word(of_run.job.dump_folder)));
   }
   model = load_for_inference(plan.base.source, "auto", world.device(), /*context=*/0);
   integers = use_scoring_precision(*model, plan.labelled.description.dataset);

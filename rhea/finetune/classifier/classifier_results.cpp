@@ -5,6 +5,7 @@
 #include "rhea/core/log_details.h"
 #include "rhea/core/printable.h"
 #include "rhea/core/process/outcome.h"
+#include "rhea/core/shell_word.h"
 #include "rhea/core/unfinished_status.h"
 #include "rhea/eval/scores/metric_text.h"
 #include "rhea/eval/scores/mistakes_sheet.h"
@@ -65,7 +66,7 @@ void write_chat_model(const ClassifierRun::Parts& run, const FittedHead& head, c
   require_end_after_label(plan, *model);
   Description description = plan.labelled.description;
   description.calibration = results.details().confidence.at(0).calibration.json();
-  remove_model_card(folder);
+  std::filesystem::remove(folder / "README.md");  // of an attempt that was killed
   save_pretrained(folder, *model, source, at::kFloat, description_json(description, source));
   write_classifier_card(*run.config, source, remarks_on_classifier(plan, results));
   log_detail("saved the model to {} (Hugging Face format)", folder.string());
@@ -106,7 +107,7 @@ void write_results(ClassifierRun& run, const LabelHead& head) {
   results.write(folder / "eval", /*step=*/0);
   record_classifier(folder);
   warn_of_rows_in_template(parts.plan.task.matching.table->table, (folder / kModelName).string());
-  print_classifier_verdict(results, path_for_shell(folder));
+  print_classifier_verdict(results, shell_word(folder));
   record_ending(Ending::kFinished, "the classifier is written");
   set_exits_as_unfinished(false);
 }

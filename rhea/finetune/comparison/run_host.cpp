@@ -23,6 +23,7 @@
 #include "rhea/parallel/lockstep.h"
 #include "rhea/pretrained/finetune_run.h"
 #include "rhea/pretrained/integer_inference.h"
+#include "rhea/pretrained/unbiased_weights.h"
 #include "rhea/train/checkpointer.h"
 #include "rhea/train/run_log.h"
 #include "rhea/train/training_state.h"
@@ -65,6 +66,7 @@ class RunHost : public ModelHost {
     }
     Model& model = compared.name == kTunedName ? models_->tuned : models_->untuned;
     const auto integers = use_scoring_precision(model, config_->dataset);
+    const UnbiasedWeights unbiased(model, /*was_trained=*/&model == &models_->tuned && models_->config.adapter.is_none());
     const std::int64_t batch_size = models_->config.eval.batch_size;
     work(model, {.batch_size = batch_size,
                  .cache_tokens = training_cache_tokens(model, {.max_requests = batch_size}),

@@ -4,6 +4,7 @@
 // 1.
 #include "rhea/finetune/distill/teacher.h"
 
+#include "rhea/config/spec/dataset_spec.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
@@ -15,12 +16,15 @@
 #include "rhea/eval/scores/teacher_kl.h"
 #include "rhea/finetune/base_model.h"
 #include "rhea/finetune/plan/finetune_plan.h"
+#include "rhea/finetune/shared_conversions.h"
+#include "rhea/hub/hub.h"
 #include "rhea/ops/device/host_copy.h"
 #include "rhea/parallel/sharding.h"
 #include "rhea/pretrained/adapter.h"
 #include "rhea/pretrained/described_model.h"
 #include "rhea/pretrained/inference_defaults.h"
 #include "rhea/pretrained/provenance.h"
+#include "rhea/pretrained/quantization/quantize_model.h"
 #include "rhea/tokenizers/tokenizer.h"
 #include "rhea/train/build.h"
 #include "rhea/train/checkpointer.h"
@@ -39,9 +43,12 @@ void set_up_teacher(Model& teacher, const DistillConfig& config, const Pretraine
   log_info("teacher {}: {} parameters", source.name, with_thousands(teacher.num_parameters()));
 }
 
-std::unique_ptr<Model> load_teacher_on_host(const DistillConfig& config, const Pretrained& source, at::Device device) {
-  auto teacher = load_model(source, at::kFloat, at::kCPU, config.training.seq_len);
-  set_up_teacher(*teacher, config, source, device);
+std::unique_ptr<Model> load_teacher_on_host(const DistillConfig& config, const Pretrained& source, const World& world) {
+  auto teacher = build_model(source, config.training.seq_len);
+  load_weights(*teacher, with_shared_conversions(source, *teacher, world, config.dataset.cache_folder), at::kCPU);
+  load_adapter(*teacher, source);
+  quantize_as_trained(*teacher, source);
+  set_up_teacher(*teacher, config, source, world.device());
   return teacher;
 }
 
@@ -53,8 +60,11 @@ Pretrained open_teacher(const FinetuneConfig& config, const Tokenizer& tokenizer
     fail_usage("distill.teacher and job.dump_folder are the same folder. Choose another job.dump_folder");
   }
   require_input_survives(config, "distill.teacher", name);
+  const auto commits = spec_of(config.dataset).hub_commits;
+  const std::string pinned = commits.contains(name) ? model_at_commit(name, commits.at(name)) : name;
   Pretrained source =
-      needs_weights ? open_pretrained(name, *saved_runs_of(config.job)) : open_model_header(name, /*needs_tokenizer=*/true);
+      needs_weights ? open_pretrained(pinned, *saved_runs_of(config.job)) : open_model_header(pinned, /*needs_tokenizer=*/true);
+  source.name = name;
   const auto vocab_size = [](const auto& args) { return args.vocab_size; };
   const std::int64_t size =
       std::max(std::visit(vocab_size, source.args), std::visit(vocab_size, read_model_args(config.model.path)));
@@ -72,8 +82,8 @@ std::unique_ptr<Model> build_teacher(const FinetunePlan& plan, DistillConfig& co
   const World& world = plan.world();
   const bool is_sharded =
       world.size() > plan.mesh().size(kDataParallelReplicate) && shards_frozen_weights(config, world.device());
-  auto teacher = is_sharded ? load_teacher_on_host(config, plan.teacher(), world.device())
-                            : load_teacher(config, plan.teacher(), world.device());
+  auto teacher =
+      is_sharded ? load_teacher_on_host(config, plan.teacher(), world) : load_teacher(config, plan.teacher(), world.device());
   require_embeddings(plan.dataset(), plan.tokenizer(), *teacher);
   plan_teacher_memory(*teacher, config);
   if (is_sharded) {

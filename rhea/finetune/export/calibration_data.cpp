@@ -136,6 +136,16 @@ Task calibration_task(const DescribedModel& model, const Tokenizer& tokenizer, c
   return is_trained ? only_trained_examples(std::move(task), *is_trained, /*expects_all=*/data_path.empty()) : task;
 }
 
+std::vector<std::int64_t> ends_of_examples(const Task& task, std::int64_t count) {
+  constexpr std::int64_t kExamples = 4;
+  std::vector<std::int64_t> tokens;
+  for (Document& document : sample_documents(task, kExamples, kMaxRowLength)) {
+    std::erase_if(document, is_picture_token);
+    tokens.insert(tokens.end(), document.end() - std::min(std::ssize(document), count / kExamples), document.end());
+  }
+  return tokens;
+}
+
 ModelInputs calibration_batch(const Task& task, const Model& model) {
   constexpr std::int64_t kProbe = 64;
   const std::int64_t max_length = std::min(kMaxRowLength, model.shape().max_seq_len);

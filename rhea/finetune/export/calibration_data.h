@@ -16,4 +16,7 @@ Task calibration_task(const DescribedModel& model, const Tokenizer& tokenizer, c
 // is computed once, so it does not count towards the batch's size. Throws Error if the task has no tokens.
 ModelInputs calibration_batch(const Task& task, const Model& model);
 
+// Returns about so many tokens from the ends of a few examples, where their responses are.
+std::vector<std::int64_t> ends_of_examples(const Task& task, std::int64_t count);
+
 }  // namespace rhea

@@ -27,17 +27,22 @@
 namespace rhea {
 namespace {
 
-Results score_export(const DescribedModel& original, const std::filesystem::path& gguf, bool constrains_export = true) {
+EvalConfig config_of_check(const DescribedModel& original) {
   const Description& trained = original.description;
   EvalConfig config;
   static_cast<ScoringConfig&>(config.eval) = load_comparison(original).scoring;
   config.eval.models = {trained.run.string()};
   config.eval.with_base = false;
   config.dataset.cache_folder = cache_folder_of(trained);
+  return config;
+}
+
+Results score_export(const DescribedModel& original, const WrittenExport& gguf, bool constrains_export = true) {
+  const EvalConfig config = config_of_check(original);
   std::vector<Candidate> candidates = build_candidates(config, {original});
   candidates.front().name = original.source.name;
-  candidates.push_back({.name = gguf.string(),
-                        .source = open_gguf(gguf),
+  candidates.push_back({.name = gguf.name,
+                        .source = open_gguf(gguf.path),
                         .tokenizer = load_tokenizer(original.source.tokenizer),
                         .task = constrains_export ? candidates.front().task : without_constraints(candidates.front().task)});
   return score_models(config, candidates, World({.device = "cpu"}));
@@ -97,7 +102,12 @@ ExportCheck compare_with_export(const Scoreboard& board) {
 
 }  // namespace
 
-ExportCheck check_export(const DescribedModel& original, const std::filesystem::path& gguf) {
+std::vector<std::int64_t> ends_of_held_out(const DescribedModel& original, std::int64_t count) {
+  const auto candidates = build_candidates(config_of_check(original), {original});  // they own the task's tokenizer
+  return ends_of_examples(candidates.front().task, count);
+}
+
+ExportCheck check_export(const DescribedModel& original, const WrittenExport& gguf) {
   try {
     const Results results = score_export(original, gguf);
     return compare_with_export(results.scoreboard());
@@ -106,7 +116,7 @@ ExportCheck check_export(const DescribedModel& original, const std::filesystem::
   }
 }
 
-void describe_table_export(const DescribedModel& original, const std::filesystem::path& gguf, bool evaluates) {
+void describe_table_export(const DescribedModel& original, const WrittenExport& gguf, bool evaluates) {
   const Description& trained = original.description;
   const std::optional<TableSpec> table = trained_table(trained.dataset);
   if (!table) {
@@ -130,9 +140,9 @@ void describe_table_export(const DescribedModel& original, const std::filesystem
     const Results results = score_export(original, gguf, /*constrains_export=*/false);
     const Metric& own = results.models().front().metrics.front();
     print_wrapped(fmt::format("On the held-out rows, {} is {} in Rhea, and {} for {} without any constraint.\n", own.name,
-                              metric_text(own), metric_text(results.models().back().metrics.front()), gguf.string()));
+                              metric_text(own), metric_text(results.models().back().metrics.front()), gguf.name));
   } catch (const InputError& error) {
-    log_info("{} was not scored without constraints: {}", gguf.string(), error.what());
+    log_info("{} was not scored without constraints: {}", gguf.name, error.what());
   }
 }
 

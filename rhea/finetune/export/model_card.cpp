@@ -4,6 +4,7 @@
 #include "rhea/config/finetune_config.h"
 #include "rhea/config/run_config.h"
 #include "rhea/config/spec/dataset_spec.h"
+#include "rhea/config/spec/run_spec.h"
 #include "rhea/core/files.h"
 #include "rhea/core/hash.h"
 #include "rhea/core/json_string.h"
@@ -21,10 +22,14 @@
 #include "rhea/finetune/selection/shipped_answers.h"
 #include "rhea/hub/hub.h"
 #include "rhea/hub/hub_name.h"
+#include "rhea/pretrained/adapter.h"
+#include "rhea/pretrained/description.h"
+#include "rhea/pretrained/hf/hf_folder.h"
 #include "rhea/pretrained/pretrained.h"
 #include "rhea/pretrained/result_step.h"
 #include "rhea/tokenizers/text/pattern.h"
 #include "rhea/train/build.h"
+#include "rhea/train/checkpointer.h"
 #include "rhea/train/progress.h"
 #include "rhea/train/training_state.h"
 
@@ -113,21 +118,26 @@ bool transformers_reads_gguf(const std::string& file, const Pretrained& base) {
 
 LoadingCode loading_code(const std::filesystem::path& folder, const Pretrained& base) {
   if (!std::filesystem::exists(folder / "adapter_config.json")) {
-    return {.imports = kTransformersImport, .statements = "model = AutoModelForCausalLM.from_pretrained(path)\n"};
+    LoadingCode code{.imports = kTransformersImport, .statements = "model = AutoModelForCausalLM.from_pretrained(path)\n"};
+    if (base.sees_images && !hf_family(base).hf.multimodal_loads_as_text) {
+      replace_all(code.imports, "AutoModelForCausalLM", "AutoModelForImageTextToText");
+      replace_all(code.statements, "AutoModelForCausalLM", "AutoModelForImageTextToText");
+    }
+    return code;
   }
   const std::string name(JsonFile(folder / "adapter_config.json").top().string("base_model_name_or_path", ""));
   const auto on_hub = std::filesystem::exists(base.pinned_base) ? std::nullopt : parse_model_name(name);
-  if (on_hub ? on_hub->path.empty() : std::filesystem::exists(name + "/config.json")) {
+  if (!needs_merging(base) && (on_hub ? on_hub->path.empty() : std::filesystem::exists(name + "/config.json"))) {
     // This class takes the base, its revision and its class from adapter_config.json.
     return {.imports = "from peft import AutoPeftModelForCausalLM\nfrom transformers import AutoTokenizer\n",
             .statements = "model = AutoPeftModelForCausalLM.from_pretrained(path)\n"};
   }
-  if (transformers_reads_gguf(name, base)) {
+  if (!needs_merging(base) && transformers_reads_gguf(name, base)) {
     return load_onto_gguf(on_hub);
   }
   return {.imports = std::string("import subprocess\nimport tempfile\n\n") + kTransformersImport,
           .statements =
-              "with tempfile.TemporaryDirectory() as scratch:  # the base is not a Hugging Face folder, so Rhea merges the two\n"
+              "with tempfile.TemporaryDirectory() as scratch:  # PEFT cannot apply this adapter, so Rhea merges it\n"
               "    subprocess.run([\"rhea\", \"export\", path, f\"{scratch}/model\"], check=True)\n"
               "    model = AutoModelForCausalLM.from_pretrained(f\"{scratch}/model\")\n"};
 }
@@ -240,8 +250,21 @@ std::string settings_block(const FinetuneConfig& config) {
                      lines);
 }
 
-std::string training_section(const FinetuneConfig& config, const Pretrained& base, const TrainingState& state,
+std::string change_rows(const FinetuneConfig& config, const RunSpec& spec) {
+  const KeyTable keys = keys_of(config);
+  std::string rows;
+  for (const RecordedChange& change : spec.changes) {
+    const auto key = std::ranges::find(keys.keys(), change.name, &Key::full_name);
+    const bool shows_values = key != keys.keys().end() && !is_free_text(*key);
+    rows += fmt::format("| changed after step {} | {}{} |\n", with_thousands(change.step), change.name,
+                        shows_values ? fmt::format(", from {} to {}", change.old_value, change.value) : "");
+  }
+  return rows;
+}
+
+std::string training_section(const FinetuneConfig& config, const Pretrained& base, const FinetuneParts& parts,
                              const ResultRecord& record) {
+  const TrainingState& state = parts.state;
   std::int64_t documents = 0;
   for (const auto& corpus : state.loader.corpora()) {
     documents += corpus->num_documents();
@@ -255,6 +278,7 @@ std::string training_section(const FinetuneConfig& config, const Pretrained& bas
     text += fmt::format("| weights | of step {}, the best on held-out data |\n", with_thousands(record.best_step));
   }
   text += fmt::format("| optimizer | {}, peak learning rate {} |\n", config.optimizer.name, config.optimizer.lr);
+  text += change_rows(config, parts.checkpointer.spec());
   if (!config.dataset.weight_column.empty()) {
     text += "| loss | weighted by example |\n";
   }
@@ -287,19 +311,9 @@ std::string with_checksum(const std::string& card) {
 
 }  // namespace
 
-void remove_model_card(const std::filesystem::path& folder) {
-  const std::filesystem::path path = folder / "README.md";
-  if (!std::filesystem::is_regular_file(path)) {
-    return;
-  }
+bool is_unedited_card(const std::filesystem::path& path) {
   const std::string text = read_file(path);
-  if (text == with_checksum(text.substr(0, text.rfind(kChecksumHead)))) {
-    std::filesystem::remove(path);
-    return;
-  }
-  const std::string kept = fmt::format("{}.README.{:08x}.md", folder.string(), static_cast<std::uint32_t>(xxh64(text)));
-  rename_path(path, kept);
-  log_warning("{} gets a new model card. Your edited one is now {}", folder.string(), kept);
+  return text == with_checksum(text.substr(0, text.rfind(kChecksumHead)));
 }
 
 void write_classifier_card(const FinetuneConfig& config, const Pretrained& model, const std::string& remarks) {
@@ -326,8 +340,8 @@ void write_model_cards(const FinetuneConfig& config, const Pretrained& base, con
             .method = config.adapter.kind == "dora" ? "DoRA" : "LoRA",
             .recipe = config.job.recipe.empty() || config.job.recipe.starts_with("finetune") ? "finetune" : config.job.recipe,
             .hub_datasets = hub_datasets_of(config.dataset),
-            .chats = uses_chat_template(resolve_format(config.dataset)),
-            .training = scores_section(run, *record) + training_section(config, base, parts.state, *record)};
+            .chats = uses_chat_template(resolve_format(config.dataset)) || has_prompt_template(config.dataset),
+            .training = scores_section(run, *record) + training_section(config, base, parts, *record)};
   if (const std::string layout = table_prompt_layout(config.dataset); !layout.empty()) {
     card.message = layout;
   }

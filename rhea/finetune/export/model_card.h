@@ -16,7 +16,7 @@ void write_model_cards(const FinetuneConfig& config, const Pretrained& base, con
 
 void write_classifier_card(const FinetuneConfig& config, const Pretrained& model, const std::string& remarks);
 
-// Takes the card out of a folder that is about to be replaced. One that was edited is kept beside the folder.
-void remove_model_card(const std::filesystem::path& folder);
+// Tells whether a README.md is as these functions wrote it.
+bool is_unedited_card(const std::filesystem::path& path);
 
 }  // namespace rhea

@@ -3,9 +3,9 @@
 #include "rhea/checkpoint/spill.h"
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
+#include "rhea/core/shell_word.h"
 #include "rhea/eval/scores/task_progress.h"
 #include "rhea/finetune/export/calibration_data.h"
-#include "rhea/models/moe_linear.h"
 #include "rhea/pretrained/quantization/quantize_model.h"
 #include "rhea/tokenizers/tokenizer.h"
 
@@ -54,9 +54,10 @@ std::optional<ModelInputs> find_calibration_batch(const Model& model, const Desc
     if (!data_path.empty()) {
       throw;
     }
-    log_warning("weights are rounded to nearest, because the run's data cannot be read: {}. Name it with --calibration FILE",
-                error.what());
-    return std::nullopt;
+    fail_usage(
+        "the run's data, which calibrates this type, cannot be read: {}. Name it with --calibration FILE, or round without "
+        "data by --calibration none",
+        error.what());
   }
 }
 
@@ -109,10 +110,6 @@ Rounding quantize_for_export(Model& model, const DescribedModel& original, const
   const Pretrained& source = original.source;
   const TensorTypes types = exported_tensor_types(model, source, options.type);
   log_tensor_types(model, types);
-  const auto is_coarse = [](const auto& layer) { return adapts_coarse_experts(*layer); };
-  if (options.type != GgmlType::kQ8_0 && std::ranges::any_of(moe_linears(model), is_coarse)) {
-    log_info("the experts get Q8_0, because fewer bits would round their adapter away. A GGUF base with adapter.gguf is smaller");
-  }
   const bool names_data = !options.calibration.empty() && options.calibration != "none";
   if (was_trained_for(source, options.type)) {
     if (names_data) {
@@ -139,19 +136,22 @@ Rounding quantize_for_export(Model& model, const DescribedModel& original, const
   return Rounding::kNearest;
 }
 
-void check_quantized_export(const DescribedModel& original, const fs::path& gguf, GgmlType type, Rounding rounding) {
-  const std::string advice = fmt::format("To score it: rhea eval {} {} FILE", original.source.name, gguf.string());
+void check_quantized_export(const DescribedModel& original, const WrittenExport& gguf, GgmlType type, Rounding rounding) {
+  const std::string advice =
+      fmt::format("To score it: rhea eval {} {} FILE", shell_word(original.source.name), shell_word(gguf.name));
   if (!has_finetuning_run(original.description)) {
-    log_info("{} was not checked, because it does not come from a fine-tuning run. {}", gguf.string(), advice);
+    log_info("{} was not scored, because it does not come from a fine-tuning run. {}", gguf.name, advice);
     return;
   }
   const auto [status, reason] = check_export(original, gguf);
   if (status == ExportCheck::Status::kFailed) {
-    log_warning("{} failed its check: {}, which is worse beyond noise. {}", gguf.string(), reason, remedy_for(type, rounding));
-  } else if (status == ExportCheck::Status::kNotChecked) {
-    log_warning("{} was not checked: {}. {}", gguf.string(), reason, advice);
+    fail("{} was not written, because it failed its check: {}, which is worse beyond noise. {}. --no-eval accepts that loss",
+         gguf.name, reason, remedy_for(type, rounding));
+  }
+  if (status == ExportCheck::Status::kNotChecked) {
+    log_warning("{} was checked only on a probe: {}. {}", gguf.name, reason, advice);
   } else {
-    log_info("{} passed its check: on these examples, it is no worse beyond noise", gguf.string());
+    log_info("{} passed its check: on these examples, it is no worse beyond noise", gguf.name);
   }
 }
 

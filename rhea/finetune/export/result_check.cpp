@@ -44,10 +44,7 @@ std::array<std::filesystem::path, 3> result_folders(const FinetuneConfig& config
 void unmap_frozen_weights(const Model& model) {
   const ReadOnlyMappings mappings;
   for (const Parameter& parameter : model.parameters()) {
-    const at::Tensor& tensor = parameter.tensor;
-    if (tensor.is_cpu() && !tensor.storage().resizable() && mappings.contains(tensor)) {
-      unmap_pages(tensor);
-    }
+    mappings.unmap(parameter.tensor);
   }
 }
 

@@ -5,18 +5,19 @@
 #include "rhea/core/error.h"
 #include "rhea/core/log_filter.h"
 #include "rhea/core/pictures/picture.h"
+#include "rhea/core/process/launched_ranks.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/data/sample_formats/column_map.h"
 #include "rhea/data/sample_formats/sample_format.h"
 #include "rhea/data/table/table_dataset.h"
 #include "rhea/data/table/table_records.h"
 #include "rhea/distributed/choose_device.h"
-#include "rhea/distributed/launched_ranks.h"
 #include "rhea/distributed/slurm.h"
 #include "rhea/eval/run_data.h"
 #include "rhea/finetune/base_model.h"
 #include "rhea/finetune/pictures/picture_plan.h"
 #include "rhea/finetune/plan/parent_model.h"
+#include "rhea/hub/hub.h"
 #include "rhea/ops/device/capabilities.h"
 #include "rhea/train/build.h"
 #include "rhea/train/builders/dataset.h"
@@ -122,7 +123,7 @@ ExampleLengths measure_examples(const FinetuneConfig& config) {
 // Published models have longer contexts than any default, so the hub is not asked.
 std::int64_t context_of_model(const FinetuneConfig& config) {
   const LogFilter said_by_the_plan(LogFilter::Drops::kAll);
-  if (!std::filesystem::is_directory(config.model.path)) {
+  if (!std::filesystem::is_directory(config.model.path) && !looks_like_hub_name(config.model.path)) {
     return 0;
   }
   const Pretrained header = open_model_header(config.model.path, /*needs_tokenizer=*/false, *saved_runs_of(config.job));

@@ -4,6 +4,7 @@
 #include "rhea/config/run_config.h"
 #include "rhea/config/spec/dataset_spec.h"
 #include "rhea/core/log_details.h"
+#include "rhea/core/shell_word.h"
 #include "rhea/core/storage.h"
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/data/table/table_dataset.h"
@@ -249,8 +250,8 @@ std::string conclude_run(Results& results, const HeldOutScorer& scorer, BestWeig
   const std::filesystem::path folder = scorer.training().job.dump_folder;
   if (results.models().empty()) {
     const std::string command = scorer.training().checkpoint.enable
-                                    ? fmt::format("To finish: rhea resume {}", folder.string())
-                                    : fmt::format("To score it: rhea eval {} FILE", folder.string());
+                                    ? fmt::format("To finish: rhea resume {}", shell_word(folder))
+                                    : fmt::format("To score it: rhea eval {} FILE", shell_word(folder));
     return fmt::format("\nThe model is saved, but its evaluation was interrupted. {}\n", command);
   }
   best.add_to_history(make_eval_entry(0, scorer.id(), results.models().front().metrics));
@@ -271,7 +272,7 @@ std::string conclude_run(Results& results, const HeldOutScorer& scorer, BestWeig
     results.write(folder / "eval", scorer.latest().step);
     announce_verdict(board);
   }
-  const std::string run = path_for_shell(folder);
+  const std::string run = shell_word(folder);
   const std::vector<std::string> advice = final_advice(scorer, results, best, has_searched, run);
   std::string text = results.table();
   for (const std::string& sentence : advice) {

@@ -2,6 +2,7 @@
 
 #include "rhea/core/clock.h"
 #include "rhea/core/log.h"
+#include "rhea/core/storage.h"
 #include "rhea/distributed/world.h"
 #include "rhea/eval/comparison/comparison.h"
 #include "rhea/finetune/export/model_card.h"
@@ -9,6 +10,7 @@
 #include "rhea/finetune/selection/length_finder.h"
 #include "rhea/finetune/selection/selection_files.h"
 #include "rhea/parallel/lockstep.h"
+#include "rhea/pretrained/result_checksums.h"
 #include "rhea/train/checkpointer.h"
 #include "rhea/train/run_folder.h"
 #include "rhea/train/run_log.h"
@@ -79,7 +81,9 @@ void HeldOutEvaluator::evaluate_last_step() {
   }
   if (parts_.world.rank() == 0) {
     const std::filesystem::path folder = scorer_->training().job.dump_folder;
-    std::filesystem::remove(folder / kEvalResultsName);  // of an earlier end of this run
+    if (path_exists(folder / kEvalResultsName)) {  // of an earlier end of this run
+      rename_path(folder / kEvalResultsName, folder / kEndedScoresName);
+    }
   }
   scorer_->score_base_if_needed();
   const ScoredWeights& latest = scorer_->latest();

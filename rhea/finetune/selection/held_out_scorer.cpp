@@ -19,6 +19,7 @@
 #include "rhea/parallel/sharding.h"
 #include "rhea/pretrained/integer_inference.h"
 #include "rhea/pretrained/pretrained.h"
+#include "rhea/pretrained/unbiased_weights.h"
 #include "rhea/train/checkpointer.h"
 #include "rhea/train/mixed_precision.h"
 #include "rhea/train/objectives/step_counts.h"
@@ -170,6 +171,7 @@ void HeldOutScorer::use_weights(Model& model, const std::function<void()>& work)
   }
   run_in_lockstep(std::array{&model}, [&] {
     const auto integers = use_scoring_precision(model, training_->dataset);
+    const UnbiasedWeights unbiased(model);
     precision_ = integers ? integer_precision_name("auto") : precision_name(model);
     work();
   });

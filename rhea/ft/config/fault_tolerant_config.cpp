@@ -48,6 +48,9 @@ void resolve_initial_run(CheckpointConfig& checkpoint) {
 
 void FaultToleranceConfig::declare(KeyTable& keys) {
   constexpr std::int64_t kMost = 1 << 20;
+  if (keys.has_key("training.global_batch_size")) {
+    keys.require_key("training", "global_batch_size", "").default_note = ", which counts the ranks of all groups";
+  }
   keys.section("fault_tolerance", "Replica groups that may fail and rejoin");
   keys.add("enable", &enable, "train with the other replica groups; false is rejected: pretrain and finetune train alone");
   keys.add("group_size", &group_size,

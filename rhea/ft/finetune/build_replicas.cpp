@@ -20,7 +20,7 @@ struct ReplicaParts {
   const FaultToleranceConfig* config;
   RunContext* run;
   ReplicaMesh* mesh;
-  std::string base_fingerprint = {};  // of a fine-tune
+  std::string base = {};  // of a fine-tune, from describe_base()
   ReplicaEvaluator* evaluator = nullptr;
 };
 
@@ -51,10 +51,9 @@ void require_parts_of_replica(const RunContext& run, ReplicaMesh& mesh) {
 
 // Each replica of a fine-tune decides from its own copy of the held-out examples which step is best, and when to end. One that
 // resumes a run of an earlier release can have another cap on its epochs than one that starts with an empty folder.
-std::string describe_finetune(const FinetuneConfig& config, const RunContext& run, const std::string& base_fingerprint) {
+std::string describe_finetune(const FinetuneConfig& config, const RunContext& run, const std::string& base) {
   std::string text = evaluation_settings(config) + run.checkpointer.identity().describe();
-  text += fmt::format("the base model's fingerprint = {}\ntraining.mixed_precision_param = {}\n", base_fingerprint,
-                      precision_name(run.state.model));
+  text += fmt::format("{}training.mixed_precision_param = {}\n", base, precision_name(run.state.model));
   if (config.dataset.epochs < 0) {
     text += fmt::format("the epochs chosen in the run's folder = {}\n", run.state.loader.options().epochs);
   }
@@ -107,8 +106,7 @@ std::unique_ptr<Replicas> connect_replicas(const ReplicaParts& parts, StepFuncti
   const auto* finetune = dynamic_cast<const FinetuneConfig*>(&config);
   require_update_without_collectives(run.state);
   ReplicaOptions options = replica_options(config, *parts.config);
-  options.settings +=
-      finetune != nullptr ? describe_finetune(*finetune, run, parts.base_fingerprint) : describe_training_inputs(run);
+  options.settings += finetune != nullptr ? describe_finetune(*finetune, run, parts.base) : describe_training_inputs(run);
   options.settings += describe_recipe_source(run.world);
   options.has_own_checkpoints = finetune != nullptr;
   if (parts.evaluator != nullptr) {
@@ -134,7 +132,7 @@ std::unique_ptr<Replicas> build_replicas(const FaultToleranceConfig& config, con
   require_parts_of_replica(run, mesh);
   ReplicaParts parts{.config = &config, .run = &run.context(), .mesh = &mesh, .evaluator = evaluator};
   if (!plan.config().base_model().empty()) {
-    parts.base_fingerprint = static_cast<const FinetunePlan&>(plan).provenance().base_fingerprint;
+    parts.base = describe_base(static_cast<const FinetunePlan&>(plan).provenance());
   }
   return connect_replicas(parts, step_functions(run, run.schedule(), std::move(compute), std::move(update)));
 }
@@ -150,11 +148,8 @@ std::unique_ptr<Replicas> build_replicas(const FinetuneReplicaConfig& config, co
                                          ReplicaMesh& mesh, LrSchedule& schedule, ReplicaEvaluator& evaluator,
                                          std::function<StepTotals(std::span<const Microbatch>)> compute,
                                          std::function<Update(const StepTotals&)> update) {
-  const ReplicaParts parts{.config = &config.fault_tolerance,
-                           .run = &run,
-                           .mesh = &mesh,
-                           .base_fingerprint = plan.base_fingerprint,
-                           .evaluator = &evaluator};
+  const ReplicaParts parts{
+      .config = &config.fault_tolerance, .run = &run, .mesh = &mesh, .base = describe_base(plan), .evaluator = &evaluator};
   return connect_replicas(parts, step_functions(run, schedule, std::move(compute), std::move(update)));
 }
 

@@ -54,8 +54,8 @@ void end_group(Lighthouse& lighthouse, const httplib::Request& request, httplib:
     std::this_thread::sleep_for(kToEnd);
   }
   if (find_group(lighthouse.status(), replica_id) != nullptr) {
-    response.status = 502;
-    response.set_content("The group does not answer.\n", "text/plain");
+    response.status = 202;
+    response.set_content("The group has not ended yet. One of Rhea's first finishes its step and saves.\n", "text/plain");
     return;
   }
   response.set_redirect("/", 303);

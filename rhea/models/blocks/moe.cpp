@@ -81,6 +81,18 @@ at::Tensor router_logits(const MoeLinear& router, const ops::Recomputable& x) {
   return router.biases.empty() ? logits : logits + router.biases.front()->tensor;  // in fp32, for the same reason
 }
 
+// Takes values [1, nodes, n] of a prefix tree to the batch's wanted tokens. The last layer may compute only their nodes.
+at::Tensor as_in_batch(const at::Tensor& values, const Model::Context& context) {
+  if (!context.node_of_token.defined()) {
+    return values;
+  }
+  at::Tensor nodes = values[0];
+  if (const std::int64_t all = context.positions.size(1); nodes.size(0) < all) {
+    nodes = nodes.new_zeros({all, nodes.size(1)}).index_copy_(0, context.output_tokens, nodes);
+  }
+  return nodes.index_select(0, context.node_of_token.flatten()).unflatten(0, context.node_of_token.sizes());
+}
+
 class MoeBlock {
  public:
   explicit MoeBlock(const LayerBuilder& builder)
@@ -118,6 +130,9 @@ class MoeBlock {
   [[nodiscard]] at::Tensor run(const ops::Recomputable& x, const ops::Recomputable& of_router,
                                const Model::Context& context) const {
     const auto [weights, chosen] = route(of_router, context);
+    if (experts_->before_run) {
+      experts_->before_run(x.tensor, chosen);
+    }
     if (!experts_->dispatch && split_->tensor_ranks == 1 && ops::has_routed_experts(x)) {
       return ops::routed_experts(x, local_experts(*gate_up_, *down_, args_->gate), chosen, weights.to(at::kFloat));
     }
@@ -174,7 +189,9 @@ class MoeBlock {
     const at::Tensor chosen = indices_of_highest(without_other_groups(ranked, moe.groups), moe.top_k);
     const at::Tensor total = is_softmax ? at::Tensor() : scores.sum(-1, true);
     at::Tensor probabilities = is_softmax ? scores : scores / total;
-    statistics_->record(number_, probabilities.detach(), chosen, *split_);
+    if (statistics_->is_recording()) {
+      statistics_->record(number_, as_in_batch(probabilities.detach(), context), as_in_batch(chosen, context), *split_);
+    }
     if (context.auxiliary_loss && moe.balance_coefficient > 0 && probabilities.requires_grad()) {
       const double coefficient = moe.balance_coefficient * static_cast<double>(moe.experts) / static_cast<double>(args_->layers);
       probabilities = with_load_balancing(probabilities, chosen, coefficient, context.auxiliary_loss, *split_);

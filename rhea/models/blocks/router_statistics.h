@@ -34,6 +34,8 @@ class RouterStatistics {
   // Counts a router's pass, during a RouterRecording. probabilities [batch, seq, experts], chosen [batch, seq, top_k].
   void record(std::int64_t router, const at::Tensor& probabilities, const at::Tensor& chosen, const MoeSplit& split = {});
 
+  [[nodiscard]] bool is_recording() const { return is_target_.defined(); }
+
   // Returns what was counted since the last call, on the CPU. The sums of ranks add up.
   at::Tensor take_sums();
 

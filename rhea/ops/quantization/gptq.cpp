@@ -3,6 +3,7 @@
 #include "rhea/core/error.h"
 #include "rhea/ops/cpu/task_queue.h"
 #include "rhea/ops/quantization/block_format.h"
+#include "rhea/ops/stochastic_rounding.h"
 
 #include <ATen/TensorOperators.h>
 #include <ATen/ops/addmm.h>
@@ -78,9 +79,18 @@ ScaledBlocks fit_all_scales(const at::Tensor& weight, GgmlType type, const at::T
   return {.bytes = bytes, .scales = scales, .offsets = offsets};
 }
 
+// Returns numbers from -0.5 to 0.5, which make rounding to nearest stochastic.
+at::Tensor dither_of(const at::Tensor& column) {
+  at::Tensor dither = column.clone(at::MemoryFormat::Contiguous);
+  for (float& value : std::span(dither.mutable_data_ptr<float>(), dither.numel())) {
+    value = rounding_offset(value) - 0.5F;
+  }
+  return dither;
+}
+
 // Returns the levels [out, in] int8. Each column is rounded after adding the errors of those before it, times their feedback.
 at::Tensor compensated_levels(const at::Tensor& weight, const ScaledBlocks& blocks, const LevelRange& range,
-                              const InputStatistics& statistics) {
+                              const InputStatistics& statistics, bool is_stochastic) {
   const at::Tensor errors = weight.t().index_select(0, statistics.order);  // a row holds a column until that is rounded
   const at::Tensor levels = at::empty(errors.sizes(), at::kChar);
   const at::Tensor factors = blocks.scales.reciprocal().nan_to_num(0, 0, 0);
@@ -92,8 +102,11 @@ at::Tensor compensated_levels(const at::Tensor& weight, const ScaledBlocks& bloc
     for (std::int64_t i = first; i < end; ++i) {
       const std::int64_t group = order[i] / range.group_size;
       const at::Tensor target = targets[i - first].addmv(errors.slice(0, first, i).t(), feedback[i - first].slice(0, first, i));
-      const at::Tensor level =
-          target.sub_(blocks.offsets[group]).mul_(factors[group]).round_().clamp_(range.lowest, range.highest);
+      target.sub_(blocks.offsets[group]).mul_(factors[group]);
+      if (is_stochastic) {
+        target.add_(dither_of(errors[i]));
+      }
+      const at::Tensor level = target.round_().clamp_(range.lowest, range.highest);
       levels[order[i]].copy_(level);
       errors[i].sub_(blocks.offsets[group]).addcmul_(level, blocks.scales[group], -1);
     }
@@ -128,7 +141,7 @@ InputStatistics input_statistics(const at::Tensor& inputs, const at::Tensor& exa
           .correction = correction};
 }
 
-at::Tensor quantize_calibrated(const at::Tensor& weight, GgmlType type, const InputStatistics& statistics) {
+at::Tensor quantize_calibrated(const at::Tensor& weight, GgmlType type, const InputStatistics& statistics, bool is_stochastic) {
   const GgmlBlock block = ggml_block(type);
   if (weight.size(1) % block.elements != 0 || weight.size(1) != statistics.order.size(0)) {
     fail("rows of {} numbers cannot be calibrated as {}", weight.size(1), block.name);
@@ -136,7 +149,7 @@ at::Tensor quantize_calibrated(const at::Tensor& weight, GgmlType type, const In
   constexpr double kCorrectionShare = 0.7;  // the full correction overfits the calibration tokens
   const at::Tensor values = at::addmm(weight, weight, statistics.correction.t(), /*beta=*/1, kCorrectionShare).contiguous();
   const ScaledBlocks blocks = fit_all_scales(values, type, statistics.importance);
-  const at::Tensor levels = compensated_levels(values, blocks, level_range(type), statistics);
+  const at::Tensor levels = compensated_levels(values, blocks, level_range(type), statistics, is_stochastic);
   const auto* from = levels.const_data_ptr<std::int8_t>();
   auto* to = blocks.bytes.mutable_data_ptr<std::uint8_t>();
   for (std::int64_t i = 0; i < levels.numel() / block.elements; ++i) {

@@ -22,6 +22,8 @@ struct InputStatistics {
 InputStatistics input_statistics(const at::Tensor& inputs, const at::Tensor& exact_inputs);
 
 // Returns what quantize() does for weight [out, in] fp32, with blocks that keep the layer's outputs close instead of its weights.
-at::Tensor quantize_calibrated(const at::Tensor& weight, GgmlType type, const InputStatistics& statistics);
+// `is_stochastic`: it rounds as quantize_stochastically() does.
+at::Tensor quantize_calibrated(const at::Tensor& weight, GgmlType type, const InputStatistics& statistics,
+                               bool is_stochastic = false);
 
 }  // namespace rhea::ops

@@ -51,7 +51,6 @@ void read_latent_attention(DecoderConfig& config, const DeepseekDefaults& defaul
   DecoderArgs& args = config.args;
   config.expect_no_bias();
   keys.expect("rope_interleave", "true");
-  keys.find("qk_head_dim");  // transformers derives it
   args.latent = {.kv_rank = keys.count("kv_lora_rank", 512),
                  .query_rank = keys.is_null("q_lora_rank") ? 0 : keys.count("q_lora_rank", defaults.query_rank),
                  .value_dim = keys.count("v_head_dim", defaults.value_dim)};
@@ -70,12 +69,11 @@ void read_latent_attention(DecoderConfig& config, const DeepseekDefaults& defaul
   }
 }
 
+// transformers has no load-balancing loss for these families, and does not predict several tokens.
 void read_deepseek(DecoderConfig& config, const DeepseekDefaults& defaults) {
   ConfigKeys& keys = config.keys;
   read_latent_attention(config, defaults);
   keys.expect("moe_layer_freq", "1");
-  // transformers has no load-balancing loss for these families, and does not predict several tokens.
-  keys.ignore({"aux_loss_alpha", "seq_aux", "output_router_logits", "ep_size", "num_nextn_predict_layers", "num_mtp_layers"});
   MoeArgs& moe = config.args.moe;
   moe = {.experts = keys.count("n_routed_experts", defaults.experts),
          .top_k = keys.count("num_experts_per_tok", defaults.top_k),
@@ -123,7 +121,6 @@ std::int64_t read_glm_dense_layers(DecoderConfig& config) {
     config.keys.expect("first_k_dense_replace", "1");  // transformers does not read it
     return 1;
   }
-  config.keys.find("first_k_dense_replace");
   std::int64_t dense = 0;
   std::int64_t layer = 0;
   for (const JsonView& type : listed->items()) {
@@ -172,6 +169,11 @@ void write_deepseek(const DecoderArgs& args, Json& config) {
   config["n_group"] = moe.groups.count;
   config["topk_group"] = moe.groups.chosen;
   config["first_k_dense_replace"] = count_dense_layers(args);
+  // transformers needs none of these, but vLLM and llama.cpp's converter would assume others.
+  config["scoring_func"] = moe.score == RouterScore::kSigmoid ? "sigmoid" : "softmax";
+  config["topk_method"] = "noaux_tc";
+  config["moe_layer_freq"] = 1;
+  config["num_nextn_predict_layers"] = 0;
 }
 
 void write_v2(const DecoderArgs& args, Json& config) {

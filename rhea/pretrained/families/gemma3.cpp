@@ -33,6 +33,8 @@ void read_gemma3(DecoderConfig& config) {
   DecoderArgs& args = config.args;
   config.read_attention_bias();
   config.keys.expect("use_bidirectional_attention", "false");
+  config.keys.expect("attn_logit_softcapping", "null");
+  config.keys.expect("final_logit_softcapping", "null");
   set_gemma3_constants(args);
   const std::int64_t scale = config.keys.count("query_pre_attn_scalar", 256);
   args.attention_scale = scale == args.head_dim ? 0 : 1 / std::sqrt(static_cast<double>(scale));

@@ -40,7 +40,6 @@ ops::RopeOptions read_proportional_rope(const JsonView& parameters, std::int64_t
     factors.resize(head_dim / 2, kUnrotated);
     rope.scaling = ops::FactorScaling{.short_factors = factors, .long_factors = factors, .original_max_position = 0};
   }
-  keys.refuse_others();
   return rope;
 }
 
@@ -77,7 +76,6 @@ std::vector<LayerKind> read_gemma4_heads(DecoderConfig& config, const std::vecto
     ConfigKeys keys(overrides);
     kinds[*layer].head_dim = keys.count("head_dim", 0);
     kinds[*layer].kv_heads = keys.count("num_key_value_heads", 0);
-    keys.refuse_others();
   }
   return kinds;
 }

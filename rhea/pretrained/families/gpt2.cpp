@@ -28,8 +28,6 @@ Gpt2Args read_gpt2(const JsonView& config) {
   keys.expect("scale_attn_by_inverse_layer_idx", "false");
   keys.expect("add_cross_attention", "false");
   keys.expect("tie_word_embeddings", "true");
-  keys.ignore({"n_special", "predict_special_tokens"});  // left over from GPT-1; transformers ignores them
-  keys.refuse_others(is_harmless_key);
   return args;
 }
 

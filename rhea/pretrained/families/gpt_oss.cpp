@@ -47,7 +47,6 @@ ops::RopeOptions gpt_oss_rope(DecoderConfig& config) {
 void read_gpt_oss(DecoderConfig& config) {
   DecoderArgs& args = config.args;
   ConfigKeys& keys = config.keys;
-  keys.ignore({"experts_per_token", "initial_context_length", "quantization_config"});  // the first two repeat other keys
   expect_gate_setting(keys, "swiglu_limit", 7);
   expect_gate_setting(keys, "swiglu_alpha", 1.702);
   args.qkv_bias = args.attention_out_bias = keys.boolean("attention_bias", true);

@@ -43,8 +43,6 @@ void read_granite_hybrid(DecoderConfig& config) {
     positions.refuse("{} is not supported, only \"rope\"", positions.to_json());
   }
   keys.expect("normalization_function", "\"rmsnorm\"");
-  keys.ignore(
-      {"mamba_", "num_experts_per_tok", "output_router_logits", "router_aux_loss_coef", "time_step_limit", "init_method"});
   config.args.hidden_dim = keys.count("shared_intermediate_size", 1024);
   read_granite(config);
 }

@@ -71,11 +71,6 @@ void read_lfm2(DecoderConfig& config) {
   keys.expect("block_use_swiglu", "true");
   keys.expect("use_pos_enc", "true");
   // Published files repeat sizes under other names, and say how the weights were initialized.
-  keys.ignore({"block_dim", "block_norm_eps", "block_mlp_init_scale", "block_out_init_scale", "block_use_xavier_init", "conv_dim",
-               "conv_use_xavier_init", "num_heads"});
-  // LFM2.5 also has the kernel and parallelism options of its training code.
-  keys.ignore({"block__name_mlp", "ffn_te_autocast", "ffn_use_quantized_params", "sequence_parallel_norm_across_tp",
-               "block_ffn_te_autocast", "block_ffn_use_quantized_params", "block_sequence_parallel_norm_across_tp"});
   const std::vector<bool> is_conv = convolution_layers(config);
   const LayerKind attention{.rope = config.rope()}, conv{.rope = std::nullopt, .mixer = Mixer::kShortConv};
   if (const auto theta = keys.find("theta"); theta && theta->number() != config.rope().theta) {

@@ -10,21 +10,9 @@ namespace {
 constexpr DecoderDefaults kLlamaDefaults = {
     .vocab_size = 32000, .dim = 4096, .hidden_dim = 11008, .layers = 32, .heads = 32, .positions = 2048};
 
-// SmolVLM's config has leftovers of its training code, and of earlier versions of transformers.
-void skip_stale_keys(ConfigKeys& keys) {
-  for (const char* name : {"add_cross_attention", "is_encoder_decoder", "qk_layer_norms", "use_resampler"}) {
-    keys.expect(name, "false");
-  }
-  keys.expect("pruned_heads", "{}");
-  keys.ignore({"encoder_no_repeat_ngram_size", "neftune_noise_alpha", "num_beam_groups", "perceiver_config",
-               "pixel_shuffle_factor", "remove_invalid_values", "tf_legacy_loss", "tie_encoder_decoder"});
-}
-
 void read_llama(DecoderConfig& config) {
-  skip_stale_keys(config.keys);
   config.read_attention_bias();
   config.args.feed_forward_bias = config.keys.boolean("mlp_bias", false);
-  config.keys.expect("rope_interleaved", "false");
   config.args.kinds = {{.rope = config.rope()}};
 }
 

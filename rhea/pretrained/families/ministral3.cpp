@@ -24,7 +24,6 @@ void read_ministral3(DecoderConfig& config) {
   const JsonView rope = older ? *older : config.keys.required("rope_parameters");
   config.args.query_temperature = {.beta = rope["llama_4_scaling_beta"].number(),
                                    .period = rope["original_max_position_embeddings"].integer(1, std::int64_t{1} << 24)};
-  config.other_rope_keys = {"llama_4_scaling_beta", "max_position_embeddings"};
   config.args.kinds = {{.window = config.window(0), .rope = config.rope()}};
 }
 

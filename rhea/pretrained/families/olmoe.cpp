@@ -12,6 +12,7 @@ constexpr DecoderDefaults kOlmoeDefaults = {
 
 void read_olmoe(DecoderConfig& config) {
   config.read_attention_bias();
+  config.keys.expect("clip_qkv", "null");
   config.args.qk_norm = QkNorm::kWhole;
   config.args.moe = read_experts(config.keys, {.experts = 64, .top_k = 8, .balance_coefficient = 0.01});
   config.args.kinds = {{.rope = config.rope()}};

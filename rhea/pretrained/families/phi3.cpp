@@ -19,8 +19,6 @@ constexpr DecoderDefaults kPhi3Defaults = {.vocab_size = 32064,
 void read_phi3(DecoderConfig& config) {
   config.allows_partial_rope = true;
   config.expect_no_bias();
-  config.keys.expect("full_attn_mod", "1");
-  config.keys.expect("interpolate_factor", "1");
   config.args.kinds = {{.window = config.window(0), .rope = config.rope()}};
 }
 

@@ -20,7 +20,6 @@ constexpr DecoderDefaults kQwen3Defaults = {.vocab_size = 151936,
 
 // "use_sliding_window" is false in all published sizes, whatever "sliding_window" says.
 void read_qwen_kinds(DecoderConfig& config) {
-  config.keys.expect("use_mrope", "false");
   const std::int64_t size = config.window(4096), window = config.keys.boolean("use_sliding_window", false) ? size : 0;
   const std::int64_t first = config.keys.count("max_window_layers", 28, 0);
   const std::vector<bool> windowed = config.windowed_layers([&](std::int64_t i) { return i >= first; });

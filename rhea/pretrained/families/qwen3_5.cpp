@@ -46,9 +46,6 @@ void read_qwen3_5(DecoderConfig& config) {
                     .value_dim = keys.count("linear_value_head_dim", 128)};
   keys.expect("attn_output_gate", "true");
   keys.expect("output_gate_type", "\"swish\"");
-  keys.ignore({"mtp_", "mamba_ssm_dtype", "mlp_only_layers"});
-  // For text, the three axes of multimodal RoPE have the same position.
-  config.other_rope_keys = {"mrope_section", "mrope_interleaved"};
   const std::int64_t interval = keys.count("full_attention_interval", 4);
   const std::vector<bool> is_linear =
       config.layers_of_type("linear_attention", [&](std::int64_t i) { return (i + 1) % interval != 0; });

@@ -9,7 +9,10 @@
 #include "rhea/core/gguf_writer.h"
 #include "rhea/core/log.h"
 #include "rhea/pretrained/inference_defaults.h"
+#include "rhea/pretrained/long_rope.h"
+#include "rhea/pretrained/text_prompt.h"
 
+#include <algorithm>
 #include <array>
 #include <variant>
 
@@ -26,14 +29,14 @@ void add_end_of_turn(const Tokenizer& tokenizer, ExportPrompt& prompt) {
   }
 }
 
-// In Rhea and transformers a chat starts with BOS only if its template writes one.
-void match_start_of_chats(const Tokenizer& tokenizer, ExportPrompt& prompt) {
+// In Rhea and transformers a chat starts with BOS only if its template writes one. A run on texts needs its BOS all the same.
+void match_start_of_chats(const Tokenizer& tokenizer, bool has_trained_bos, ExportPrompt& prompt) {
   ChatInput input = prompt.input;
   input.messages = jinja::Value::list({make_message("user", "Hello")});
   input.add_generation_prompt = true;
   const std::vector<LocatedToken> tokens = tokenizer.encode_located(prompt.chat->render(input).text);
   if (!tokens.empty()) {
-    prompt.adds_bos = prompt.adds_bos && tokens.front().id == tokenizer.bos_id();
+    prompt.adds_bos = prompt.adds_bos && (has_trained_bos || tokens.front().id == tokenizer.bos_id());
     prompt.starts_with_special_token = tokenizer.is_special(tokens.front().id);
   }
 }
@@ -44,7 +47,7 @@ void match_chat_template(const Pretrained& source, const Tokenizer& tokenizer, E
   try {
     add_end_of_turn(tokenizer, prompt);
     if (is_chat_model && !is_gguf(source.tokenizer)) {  // the tokenizer of a GGUF file is copied as it is
-      match_start_of_chats(tokenizer, prompt);
+      match_start_of_chats(tokenizer, source.adds_bos.value_or(false), prompt);
     }
   } catch (const InputError& error) {
     log_warning("BOS and stop tokens could not be checked against the chat template: {}", error.what());
@@ -57,8 +60,9 @@ ExportPrompt export_prompt(const Pretrained& source, const std::string& chat_tem
   const auto tokenizer = load_tokenizer(source.tokenizer);
   const std::filesystem::path file = find_tokenizer_file(source.tokenizer);
   ExportPrompt prompt;
-  prompt.chat = chat_template.empty() ? find_chat_template(is_gguf(file) ? file : file.parent_path())
-                                      : find_chat_template(chat_template, source.tokenizer, "dataset.chat_template");
+  prompt.chat = chat_template.empty() && source.chat_template.empty()
+                    ? find_chat_template(is_gguf(file) ? file : file.parent_path())
+                    : chat_template_of(source, chat_template, "dataset.chat_template");
   prompt.input.variables = special_token_variables(*tokenizer, source.tokenizer);
   prompt.input.now = prompt_date(source);
   prompt.adds_bos = begins_with_bos(source, *tokenizer);
@@ -83,7 +87,25 @@ void add_chat_templates(GgufWriter& writer, const Pretrained& source, const Chat
   }
 }
 
-std::string export_modelfile(const Pretrained& source, const ExportPrompt& prompt, const std::string& gguf) {
+std::int64_t gguf_context(const Pretrained& source) {
+  std::int64_t context = std::visit([](const auto& args) { return args.max_seq_len; }, source.args);
+  // llama.cpp knows windows only of the families that have them in some layers.
+  const auto* decoder = std::get_if<DecoderArgs>(&source.args);
+  if (decoder != nullptr && decoder->kinds.size() == 1 && !source.family.starts_with("gemma") && source.family != "olmo3") {
+    context = decoder->kinds.front().window > 0 ? std::min(context, decoder->kinds.front().window) : context;
+  }
+  if (source.rope_factors == RopeFactors::kShort) {  // it takes the long ones for a longer context
+    context = std::min(context, long_rope_limit(source.args).value_or(context));
+  }
+  return context;
+}
+
+std::string export_modelfile(const Pretrained& source, const ExportPrompt& prompt, const std::string& gguf,
+                             std::int64_t seq_len) {
+  constexpr std::int64_t kOllamaContext = 4096;  // at least; it takes more where the GPU has room
+  constexpr std::int64_t kResponseTokens = 1024;
+  const std::int64_t needed = std::min(seq_len + kResponseTokens, gguf_context(source));
+  const bool is_gemma4_without_thinking = source.family == "gemma4_text" && source.thinking == kThinkingOff;
   const GenerationDefaults generation = sampling_defaults(source);
   // Rhea penalizes the full context. Ollama 0.24 documents -1 for that, but then applies no penalty.
   const std::int64_t context = std::visit([](const auto& args) { return args.max_seq_len; }, source.args);
@@ -96,7 +118,10 @@ std::string export_modelfile(const Pretrained& source, const ExportPrompt& promp
                                  .repetition_penalty = *generation.repetition_penalty,
                                  .repetition_window = context,
                                  .system = source.system_prompt,
-                                 .adds_bos = prompt.adds_bos};
+                                 .adds_bos = prompt.adds_bos,
+                                 .context = needed > kOllamaContext ? needed : 0,
+                                 .needs_tools = !source.tools.empty(),
+                                 .parser = is_gemma4_without_thinking ? "gemma4-no-thinking" : ""};
   if (!prompt.chat) {
     return ollama_completion_modelfile(options);
   }

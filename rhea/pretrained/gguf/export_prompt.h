@@ -28,8 +28,12 @@ ExportPrompt export_prompt(const Pretrained& source, const std::string& chat_tem
 // Adds the template and its tool_use(), with the prompt settings of `source`, to the metadata of a GGUF file.
 void add_chat_templates(GgufWriter& writer, const Pretrained& source, const ChatTemplate& chat);
 
-// Returns the Modelfile for `source` exported as `gguf`, a path from the Modelfile's folder. Throws Error for a chat template
-// that cannot be converted.
-std::string export_modelfile(const Pretrained& source, const ExportPrompt& prompt, const std::string& gguf);
+// Returns the longest context in which llama.cpp computes this model.
+std::int64_t gguf_context(const Pretrained& source);
+
+// Returns the Modelfile for `source` exported as `gguf`, a path from the Modelfile's folder. `seq_len` is that of its training.
+// Throws Error for a chat template that cannot be converted.
+std::string export_modelfile(const Pretrained& source, const ExportPrompt& prompt, const std::string& gguf,
+                             std::int64_t seq_len = 0);
 
 }  // namespace rhea

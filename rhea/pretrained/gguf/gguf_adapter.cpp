@@ -1,7 +1,6 @@
 #include "rhea/checkpoint/write_folder.h"
 #include "rhea/core/error.h"
 #include "rhea/core/gguf_writer.h"
-#include "rhea/core/log.h"
 #include "rhea/models/moe_linear.h"
 #include "rhea/pretrained/adapter.h"
 #include "rhea/pretrained/gguf/gguf_family.h"
@@ -120,7 +119,7 @@ void save_gguf_adapter(const std::filesystem::path& path, const Model& model, co
   std::vector<at::Tensor> matrices;
   for (const AdapterModule& module : modules) {
     if (module.name == format.ignores_adapter_of) {
-      log_warning("{}: llama.cpp ignores the adapter of {}. Export the merged model instead", path.string(), module.name);
+      fail("llama.cpp ignores the adapter of {}. `rhea export` merges the adapter into a GGUF model", module.name);
     }
     const double factor = module.scale * static_cast<double>(module.down.size(-2)) / alpha;
     matrices.push_back(module.down);

@@ -1,11 +1,12 @@
 #include "rhea/pretrained/gguf/gguf_family.h"
 
 #include "rhea/core/error.h"
+#include "rhea/core/log.h"
 #include "rhea/pretrained/gguf/gguf_keys.h"
-#include "rhea/pretrained/unknown_keys.h"
 
 #include <fmt/ranges.h>
 
+#include <cstdlib>
 #include <set>
 
 namespace rhea {
@@ -55,7 +56,13 @@ ModelArgs read_gguf_args(const GgufFile& file, const Family& family, GgufOrigin 
     if (origin == GgufOrigin::kJustWritten) {
       fail("{}: this family has no setting {}", file.name(), others);
     }
-    report_unknown_keys(file.name(), others);
+    if (const char* allows = std::getenv("RHEA_ALLOW_UNKNOWN_KEYS"); allows == nullptr || std::string_view(allows) != "1") {
+      fail(
+          "{}: Rhea does not know the setting {}, which may change what the model computes. To ignore it, set "
+          "RHEA_ALLOW_UNKNOWN_KEYS=1 in the environment",
+          file.name(), others);
+    }
+    log_warning("{}: ignoring the unknown setting {}, which may change what the model computes", file.name(), others);
   }
   if (auto* decoder = std::get_if<DecoderArgs>(&args)) {
     decoder->rope_layout = family.gguf.rope_layout;

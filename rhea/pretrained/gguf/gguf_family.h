@@ -12,7 +12,7 @@ const Family& family_of_gguf(const GgufFile& file);
 
 enum class GgufOrigin : std::uint8_t { kOutside, kJustWritten };
 
-// Throws Error for a setting that the family does not have; in a file from outside, report_unknown_keys() decides.
+// Throws Error for a setting that the family does not have; RHEA_ALLOW_UNKNOWN_KEYS=1 allows one in a file from outside.
 ModelArgs read_gguf_args(const GgufFile& file, const Family& family, GgufOrigin origin = GgufOrigin::kOutside);
 
 // Returns the first of export_candidates() whose GGUF files can describe `args`, the arguments of `source` as they are exported.

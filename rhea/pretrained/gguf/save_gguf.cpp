@@ -4,6 +4,7 @@
 #include "rhea/core/log.h"
 #include "rhea/models/moe_linear.h"
 #include "rhea/ops/quantize.h"
+#include "rhea/ops/stochastic_rounding.h"
 #include "rhea/peft/merged_weights.h"
 #include "rhea/pretrained/description.h"
 #include "rhea/pretrained/gguf/export_prompt.h"
@@ -91,16 +92,31 @@ std::vector<GgufTarget> fused(std::vector<GgufTarget> targets) {
   return result;
 }
 
+at::ScalarType dtype_in_file(GgmlType type) {
+  switch (type) {
+    case GgmlType::kF16: return at::kHalf;
+    case GgmlType::kBF16: return at::kBFloat16;
+    default: return at::kFloat;
+  }
+}
+
+at::Tensor rounded_bytes(const at::Tensor& values, GgmlType type) {
+  return ops::quantize(ops::rounded_weights(values, dtype_in_file(type)), type);
+}
+
 // Blocks that have the type already are written as they are: they may be calibrated, or trained for.
 at::Tensor bytes_in_file(const Model& model, const Parameter& parameter, const ModelArgs& args, ops::RopeLayout layout,
                          GgmlType type) {
-  const ops::Weight weight = merged_parameter(model, parameter, type == GgmlType::kF32 ? at::kFloat : at::kHalf);
+  const ops::Weight weight = merged_parameter(model, parameter, dtype_in_file(type));
   const bool keeps_blocks = weight.blocks == type;
   at::Tensor values = keeps_blocks ? weight.tensor.cpu() : values_of(parameter, weight);
   if (const auto* decoder = std::get_if<DecoderArgs>(&args)) {
     values = in_file_order(parameter, values, *decoder, layout);
   }
-  return keeps_blocks ? values.contiguous() : ops::quantize(values, type);
+  if (keeps_blocks) {
+    return values.contiguous();
+  }
+  return could_round_back(model, parameter, type) ? ops::quantize_stochastically(values, type) : rounded_bytes(values, type);
 }
 
 GgufTarget target_of(const Model& model, const Parameter& parameter, const ModelArgs& args, const GgufFormat& format,
@@ -124,7 +140,7 @@ void add_latent_halves(std::vector<GgufTarget>& targets, const Model& model, con
   for (std::size_t half = 0; half < shapes.size(); ++half) {
     const auto bytes = [&model, &parameter, &args, half, type] {
       const at::Tensor values = values_of(parameter, merged_parameter(model, parameter, at::kFloat));
-      return ops::quantize(split_latent_expansion(values, args).at(half).contiguous().flatten(0, 1), type);
+      return rounded_bytes(split_latent_expansion(values, args).at(half).contiguous().flatten(0, 1), type);
     };
     const std::string name = fmt::format("blk.{}.{}", model.unit_of(parameter) - 1, kLatentHalves.at(half));
     targets.push_back({name, shapes.at(half).sizes().vec(), type, bytes});
@@ -187,26 +203,6 @@ void add_metadata(GgufWriter& writer, const Pretrained& source, const ExportProm
   }
 }
 
-// llama.cpp knows windows only of the families that have them in some layers.
-void warn_of_window(const std::string& name, const DecoderArgs& args) {
-  const std::int64_t window = args.kinds.front().window;
-  if (args.kinds.size() == 1 && window > 0 && window < args.max_seq_len) {
-    log_warning(
-        "{}: each token of this model sees the last {} tokens, but in llama.cpp it sees all: long texts get other answers", name,
-        window);
-  }
-}
-
-void warn_of_short_factors(const Pretrained& source) {
-  const std::optional<std::int64_t> limit = long_rope_limit(source.args);
-  if (limit && source.rope_factors == RopeFactors::kShort) {
-    log_warning(
-        "{0} was fine-tuned with the short LongRoPE factors, which a GGUF model gets only with a context of at most {1} tokens: "
-        "use -c {1} in llama.cpp and num_ctx {1} in Ollama",
-        source.name, *limit);
-  }
-}
-
 // Whoever reads the file must get this very model.
 bool holds(const fs::path& path, const ModelArgs& args) {
   try {
@@ -223,7 +219,7 @@ ModelArgs exported_args(const Model& model, const Pretrained& source) {
     return source.args;
   }
   DecoderArgs args = decoder->args();
-  args.max_seq_len = std::get<DecoderArgs>(source.args).max_seq_len;  // the model may have been built for shorter texts
+  args.max_seq_len = gguf_context(source);  // the model may have been built for shorter texts
   if (source.rope_factors != RopeFactors::kByContext) {
     args.kinds = decoder_args(source.args).kinds;  // and with only one list of factors
   }
@@ -319,14 +315,15 @@ void save_gguf(const fs::path& path, const Model& model, const Pretrained& sourc
   }
   write_whole_file(path,
                    [&](const fs::path& unfinished) { write_and_read_back(unfinished, writer, targets, args, source.name); });
-  if (const auto* decoder = std::get_if<DecoderArgs>(&args)) {
-    warn_of_window(source.name, *decoder);
+  if (const std::int64_t context = gguf_context(source);
+      context < std::visit([](const auto& own) { return own.max_seq_len; }, source.args)) {
+    log_info("the file states a context of {} tokens, beyond which llama.cpp would compute another model", context);
   }
-  warn_of_short_factors(source);
 }
 
 void check_gguf_export(const Pretrained& source, const ExportPrompt& prompt) {
-  const ModelArgs args = with_exported_rope_factors(source.args, source);
+  ModelArgs args = with_exported_rope_factors(source.args, source);
+  std::visit([&source](auto& each) { each.max_seq_len = gguf_context(source); }, args);
   const GgufFormat& format = gguf_family(source, args).gguf;
   GgufWriter writer;
   add_metadata(writer, source, prompt, args, format, GgmlType::kF32);

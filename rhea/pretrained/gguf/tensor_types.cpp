@@ -176,9 +176,18 @@ TensorTypes gguf_tensor_types(const Pretrained& source, GgmlType type) {
   return types;
 }
 
-bool adapts_coarse_experts(const MoeLinear& layer) {
-  const auto is_coarse = [](const Parameter* part) { return part->blocks && part->blocks != GgmlType::kQ8_0; };
-  return layer.is_stack() && layer.addition != nullptr && std::ranges::any_of(layer.parts, is_coarse);
+bool could_round_back(const Model& model, const Parameter& parameter, GgmlType type) {
+  const auto bits = [](GgmlType each) {
+    return 8 * static_cast<double>(ggml_block(each).bytes) / static_cast<double>(ggml_block(each).elements);
+  };
+  if (!parameter.blocks || !is_quantized(type) || bits(type) < bits(*parameter.blocks)) {
+    return false;
+  }
+  if (const MoeLinear* layer = moe_linear_of(model, parameter)) {
+    return layer->addition != nullptr;
+  }
+  const auto linear = std::ranges::find(model.linears(), &parameter, &Linear::weight);
+  return linear != model.linears().end() && linear->addition != nullptr;
 }
 
 TensorTypes exported_tensor_types(const Model& model, const Pretrained& source, GgmlType type) {
@@ -187,8 +196,6 @@ TensorTypes exported_tensor_types(const Model& model, const Pretrained& source, 
     for (const Parameter* part : layer->parts) {
       if (part->blocks == GgmlType::kMXFP4 && layer->addition == nullptr && type != GgmlType::kF32) {
         types[part->name] = GgmlType::kMXFP4;
-      } else if (adapts_coarse_experts(*layer) && is_quantized(types.at(part->name))) {
-        types[part->name] = GgmlType::kQ8_0;
       }
     }
   }

@@ -31,14 +31,11 @@ using TensorTypes = std::map<std::string, GgmlType>;  // by parameter name
 // Returns the type of each of the model's parameters, other than its adapter's, in a file of this type.
 TensorTypes gguf_tensor_types(const Pretrained& source, GgmlType type);
 
-struct MoeLinear;
+// Internal: tells whether this parameter has an adapter and a base that `type` can hold exactly. Rounded to the nearest value,
+// the merged weights would be those of the base.
+bool could_round_back(const Model& model, const Parameter& parameter, GgmlType type);
 
-// Internal: tells whether these experts have an adapter and fewer than 8 bits. Rounded to as few again, the merged weights would
-// be those of the base.
-bool adapts_coarse_experts(const MoeLinear& layer);
-
-// Internal: gguf_tensor_types() for a loaded model. Such experts get Q8_0 in any quantized file. Experts in MXFP4 that no adapter
-// changes stay so, except in an F32 file.
+// Internal: gguf_tensor_types() for a loaded model. Experts in MXFP4 that no adapter changes stay so, except in an F32 file.
 TensorTypes exported_tensor_types(const Model& model, const Pretrained& source, GgmlType type);
 
 }  // namespace rhea

@@ -58,13 +58,10 @@ void refuse_quantised(const JsonView& config) {
 // The text part of a model that sees images as well.
 ModelArgs read_text_part(const JsonView& config, const Family& family) {
   ConfigKeys keys(config);
-  keys.ignore({"vision_", "image_", "video_", "audio_", "mm_", "boi_", "eoi_", "boa_", "eoa_", "projector_", "multimodal_",
-               "spatial_merge_size", "language_model_only", "scale_factor", "vocab_size"});
   ModelArgs args = read_config(keys.required("text_config"));
   if (auto* decoder = std::get_if<DecoderArgs>(&args)) {
     decoder->tied = keys.boolean("tie_word_embeddings", decoder->tied || family.hf.multimodal_is_tied);
   }
-  keys.refuse_others(is_harmless_key);
   return args;
 }
 

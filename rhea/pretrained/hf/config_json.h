@@ -11,8 +11,8 @@
 
 namespace rhea {
 
-// Keys that are left out have the values that the family has in transformers. Throws Error for a family, a key or a value that
-// Rhea does not know: nothing that changes the model's results is passed over.
+// Keys that are left out have the values that the family has in transformers. Keys that transformers ignores are ignored. Throws
+// Error for a family that Rhea lacks, and for a value with which transformers would compute something else.
 ModelArgs read_config(const JsonView& config);
 
 // Returns the family that model_type names; for a multimodal model, that of its text_config. Throws Error if there is none.

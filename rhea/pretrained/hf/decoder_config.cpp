@@ -32,8 +32,7 @@ RopeDefaults DecoderConfig::rope_defaults(double theta) {
           .rotated_part = keys.positive("partial_rotary_factor", defaults_.rotated_part),
           .head_dim = args.head_dim,
           .max_positions = args.max_seq_len,
-          .original_max_positions = keys.count("original_max_position_embeddings", defaults_.original_positions),
-          .other_keys = other_rope_keys};
+          .original_max_positions = keys.count("original_max_position_embeddings", defaults_.original_positions)};
 }
 
 ops::RopeOptions DecoderConfig::rope() {
@@ -48,7 +47,6 @@ ops::RopeOptions DecoderConfig::rope(bool has_window, double theta) {
   }
   ConfigKeys kinds(*parameters);
   const auto near = kinds.find("sliding_attention"), far = kinds.find("full_attention");
-  kinds.refuse_others();
   ops::RopeOptions rope = read_rope(has_window ? near : far, rope_defaults(theta));
   if (const auto* yarn = std::get_if<ops::YarnScaling>(&rope.scaling); yarn != nullptr && !yarn->truncates) {
     parameters->refuse("\"truncate\": false is not supported for one kind of layer, where transformers ignores it");
@@ -79,9 +77,8 @@ ConfigReader decoder_from_config(void (*read)(DecoderConfig&), const DecoderDefa
     DecoderConfig decoder(config, defaults);
     read(decoder);
     const std::string activation = fmt::format("\"{}\"", activation_name(decoder.args));
-    decoder.keys.expect("hidden_act", activation);
-    decoder.keys.expect("hidden_activation", activation);
-    decoder.keys.refuse_others(is_harmless_key);
+    decoder.keys.expect(decoder.args.gate == Gate::kGeluTanh ? "hidden_activation" : "hidden_act", activation);
+    decoder.keys.expect("is_causal", "true");
     const bool rotates_parts =
         std::ranges::any_of(decoder.args.kinds, [](const auto& kind) { return kind.rope && kind.rope->rotated; });
     if (rotates_parts && !decoder.allows_partial_rope) {

@@ -30,9 +30,8 @@ class DecoderConfig {
   DecoderConfig(const JsonView& config, const DecoderDefaults& defaults);
 
   ConfigKeys keys;
-  DecoderArgs args;                               // with all sizes
-  std::vector<std::string_view> other_rope_keys;  // in "rope_parameters", which the family reads itself or does not need
-  bool allows_partial_rope = false;               // whether transformers applies partial_rotary_factor to this family
+  DecoderArgs args;                  // with all sizes
+  bool allows_partial_rope = false;  // whether transformers applies partial_rotary_factor to this family
 
   void read_attention_bias() { args.qkv_bias = args.attention_out_bias = keys.boolean("attention_bias", false); }
   void expect_no_bias();

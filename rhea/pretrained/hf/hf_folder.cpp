@@ -78,10 +78,10 @@ class TensorFiles {
     return file->view(tensor);
   }
   // `values`: the view of an expert's matrix, which may be a part of the tensor.
-  FileSlice slice(const std::string& name, const at::Tensor& values) const {
+  StackSlice slice(const std::string& name, const at::Tensor& values) const {
     const auto& [file, tensor] = places_.at(name);
     const std::uint64_t offset = file->offset_of(tensor) + (values.storage_offset() * values.itemsize());
-    return {.descriptor = descriptors_.at(file).get(), .offset = offset, .data = values.const_data_ptr()};
+    return {.descriptor = descriptors_.at(file).get(), .offset = offset};
   }
   void forget(const std::string& name) { places_.erase(name); }
   void rename(const std::string& name, const std::string& to) { places_[to] = places_.extract(name).mapped(); }
@@ -179,7 +179,7 @@ class HfWeights : public WeightSource {
  private:
   at::Tensor stacked_experts(const TensorRule& rule) const {
     std::vector<at::Tensor> experts;
-    std::vector<FileSlice> slices;
+    std::vector<StackSlice> slices;
     for (const std::string& theirs : names_for(rule, files_)) {
       const at::Tensor expert = experts.emplace_back(files_.view(theirs)), first = experts.front();
       if (expert.sizes() != first.sizes() || expert.scalar_type() != first.scalar_type()) {
@@ -198,7 +198,7 @@ class HfWeights : public WeightSource {
       return fused;
     }
     const at::Tensor experts = fused.chunk(2, 1)[half];
-    std::vector<FileSlice> slices;
+    std::vector<StackSlice> slices;
     for (const at::Tensor& expert : experts.unbind(0)) {
       slices.push_back(files_.slice(rule.theirs, expert));
     }
@@ -219,7 +219,7 @@ class HfWeights : public WeightSource {
   }
 
   // Models that load the same stack share its mapping.
-  at::Tensor mapped_stack(const std::string& name, std::span<const FileSlice> slices, const at::Tensor& first) const {
+  at::Tensor mapped_stack(const std::string& name, std::span<const StackSlice> slices, const at::Tensor& first) const {
     auto stack = stacks_[name].lock();
     if (!stack) {
       stacks_[name] = stack = map_stack(slices, first.nbytes(), first.itemsize());
@@ -257,7 +257,9 @@ Pretrained open_hf_folder(const fs::path& folder) {
   const JsonFile config(folder / "config.json");
   Pretrained source{.name = folder.string(), .args = read_config(config.top()), .tokenizer = folder};
   source.sees_images = config.top().has("text_config");
-  if (!source.sees_images) {
+  if (source.sees_images) {
+    source.multimodal_folder = folder;
+  } else {
     source.config = folder / "config.json";
   }
   const Family& family = family_of_config(config.top());

@@ -29,7 +29,6 @@ struct Lengths {
 
 void read_yarn(ConfigKeys& keys, const Lengths& lengths, ops::RopeOptions& rope) {
   const double factor = keys.positive("factor", lengths.factor);
-  keys.find("attn_factor");  // vLLM's; transformers ignores it
   rope.scaling = ops::YarnScaling{.factor = factor,
                                   .beta_fast = keys.positive("beta_fast", 32),
                                   .beta_slow = keys.positive("beta_slow", 1),
@@ -50,7 +49,6 @@ void read_longrope(ConfigKeys& keys, const JsonView& parameters, Lengths lengths
   scaling.original_max_position = lengths.original;
   for (const auto& [name, factors] :
        {std::pair("short_factor", &scaling.short_factors), std::pair("long_factor", &scaling.long_factors)}) {
-    keys.find(name);
     *factors = read_factors(parameters[name]);
     if (static_cast<std::int64_t>(factors->size()) != pairs) {
       parameters[name].refuse("expected {} factors, one for each pair of numbers that is rotated, found {}", pairs,
@@ -100,8 +98,6 @@ ops::RopeOptions read_rope(const std::optional<JsonView>& parameters, const Rope
     const std::int64_t original = defaults.original_max_positions > 0 ? defaults.original_max_positions : own_original;
     const double factor = static_cast<double>(defaults.max_positions) / static_cast<double>(original);
     read_scaling(keys, *parameters, {original, factor}, rotated() / 2, rope);
-    keys.ignore(defaults.other_keys);
-    keys.refuse_others();
   }
   rope.rotated = part == 1 ? 0 : rotated();
   return rope;

@@ -19,8 +19,7 @@ struct RopeDefaults {
   double rotated_part = 1;  // of a head
   std::int64_t head_dim = 0;
   std::int64_t max_positions = 0;
-  std::int64_t original_max_positions = 0;        // 0: those of the parameters, else max_positions
-  std::vector<std::string_view> other_keys = {};  // that are accepted and not read
+  std::int64_t original_max_positions = 0;  // 0: those of the parameters, else max_positions
 };
 
 // `parameters`: the object under "rope_parameters" (transformers 5) or "rope_scaling" (4). Throws Error for a type of scaling

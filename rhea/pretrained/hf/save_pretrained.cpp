@@ -11,7 +11,6 @@
 #include "rhea/pretrained/hf/interleaved_experts.h"
 #include "rhea/pretrained/hf/tensor_names.h"
 #include "rhea/pretrained/long_rope.h"
-#include "rhea/pretrained/pictures/model_encoder.h"
 #include "rhea/pretrained/vocabulary/grow_vocabulary.h"
 #include "rhea/tokenizers/gguf/gguf_tokenizer.h"
 #include "rhea/tokenizers/tokenizer.h"
@@ -23,10 +22,12 @@
 
 #include <algorithm>
 #include <array>
+#include <map>
 #include <utility>
 #include "rhea/checkpoint/streamed_safetensors.h"
 #include "rhea/core/json_text.h"
 #include "rhea/models/experts.h"
+#include "rhea/ops/stochastic_rounding.h"
 #include "rhea/peft/merged_weights.h"
 #include "rhea/peft/moe_lora.h"
 #include "rhea/pretrained/recorded_prompt.h"
@@ -40,7 +41,7 @@ using Json = nlohmann::ordered_json;
 constexpr std::uint64_t kShardBytes = std::uint64_t{4} << 30, kMaxTextBytes = std::uint64_t{1} << 30;
 
 // Whatever a tokenizer is made of, and the chat template.
-constexpr std::array<const char*, 14> kTokenizerFiles = {"tokenizer.json",
+constexpr std::array<const char*, 15> kTokenizerFiles = {"tokenizer.json",
                                                          "tokenizer_config.json",
                                                          "special_tokens_map.json",
                                                          "added_tokens.json",
@@ -53,7 +54,8 @@ constexpr std::array<const char*, 14> kTokenizerFiles = {"tokenizer.json",
                                                          "vocab.txt",
                                                          "chat_template.json",
                                                          "preprocessor_config.json",
-                                                         "processor_config.json"};
+                                                         "processor_config.json",
+                                                         "video_preprocessor_config.json"};
 
 std::string dtype_name(at::ScalarType dtype) {
   switch (dtype) {
@@ -76,18 +78,17 @@ void replace_short_factors(Json& object) {
   }
 }
 
-std::string config_text(const Pretrained& source, std::string_view dtype) {
-  if (source.config.empty()) {
-    return write_config(with_exported_rope_factors(source.args, source), dtype, source.end_tokens, source.family);
-  }
-  Json config = parse_ordered_json(read_file(source.config, kMaxTextBytes));
+// Makes a published config, or its text_config, describe what is written.
+void describe_decoder(Json& config, const Pretrained& source, std::string_view dtype) {
   config[config.contains("dtype") ? "dtype" : "torch_dtype"] = dtype;
-  if (source.rope_factors == RopeFactors::kLong) {
-    replace_short_factors(config);
-  }
   config["vocab_size"] = vocab_size_of(source);  // it may have grown
   if (config.contains("vocab_size_per_layer_input")) {
     config["vocab_size_per_layer_input"] = vocab_size_of(source);
+  }
+  for (const char* key : {"num_nextn_predict_layers", "num_mtp_layers", "mtp_num_hidden_layers"}) {
+    if (config.contains(key)) {
+      config[key] = 0;  // the layers for multi-token prediction are not loaded
+    }
   }
   config.erase("_name_or_path");        // may be a local path
   config.erase("auto_map");             // names Python files, which are not written
@@ -95,19 +96,21 @@ std::string config_text(const Pretrained& source, std::string_view dtype) {
   if (const auto* decoder = std::get_if<DecoderArgs>(&source.args)) {
     config["tie_word_embeddings"] = decoder->tied;
   }
-  return dump_json(config, 2) + "\n";
 }
 
-std::string multimodal_config_text(const Pretrained& source, std::string_view dtype) {
-  Json config = parse_ordered_json(read_file(source.weights->encoder_folder() / "config.json", kMaxTextBytes));
-  const auto set_for_decoder = [&](Json& part) {
-    part[part.contains("dtype") ? "dtype" : "torch_dtype"] = dtype;
-    part["vocab_size"] = vocab_size_of(source);
-    part["tie_word_embeddings"] = decoder_args(source.args).tied;
-    part.erase("_name_or_path");
-  };
-  set_for_decoder(config["text_config"]);
-  set_for_decoder(config);
+std::string config_text(const Pretrained& source, std::string_view dtype) {
+  const fs::path published = source.multimodal_folder.empty() ? source.config : source.multimodal_folder / "config.json";
+  if (published.empty()) {
+    return write_config(with_exported_rope_factors(source.args, source), dtype, source.end_tokens, source.family);
+  }
+  Json config = parse_ordered_json(read_file(published, kMaxTextBytes));
+  if (source.rope_factors == RopeFactors::kLong) {
+    replace_short_factors(config);
+  }
+  describe_decoder(config, source, dtype);
+  if (config.contains("text_config")) {
+    describe_decoder(config["text_config"], source, dtype);
+  }
   return dump_json(config, 2) + "\n";
 }
 
@@ -151,12 +154,33 @@ std::vector<Target> targets_of(const Model& model, const HfFormat& format, std::
   return targets;
 }
 
-void add_encoder_targets(const EncoderWeights& encoder, const HfFormat& format, std::vector<Target>& targets) {
-  for (Target& target : targets) {
-    target.name = multimodal_name(target.name, format);
+// Copies the encoders of a multimodal base, and gives the decoder's tensors the names that they have there.
+void add_encoder_targets(const Pretrained& source, const HfFormat& format, std::vector<Target>& targets) {
+  std::map<std::string, std::string> names_in_base;
+  std::vector<Target> encoders;
+  for (const fs::path& path : weight_files_in(source.multimodal_folder)) {
+    const SafetensorsFile file(path);
+    for (const auto& [name, entry] : file.entries()) {
+      const std::string common = common_name(name, format);
+      names_in_base[common] = name;
+      const bool is_of_decoder = common.starts_with(format.names.layers.theirs) || common.starts_with("mtp.");
+      if (!is_of_decoder && is_skipped(common, format, source.args)) {
+        const at::Tensor stored = file.view(name);
+        encoders.push_back({.name = name, .bytes = stored.nbytes(), .unchanged = stored});
+      }
+    }
   }
-  for (const NamedTensor& stored : encoder.published()) {
-    targets.push_back({.name = stored.name, .bytes = stored.tensor.nbytes(), .unchanged = stored.tensor});
+  for (Target& target : targets) {
+    target.name = names_in_base.contains(target.name) ? names_in_base.at(target.name) : multimodal_name(target.name, format);
+  }
+  std::ranges::move(encoders, std::back_inserter(targets));
+}
+
+void copy_processor_files(const fs::path& from, const fs::path& to) {
+  for (const char* name : kTokenizerFiles) {
+    if (std::string_view(name).ends_with("processor_config.json") && fs::exists(from / name) && !fs::exists(to / name)) {
+      write_file(to / name, read_file(from / name, kMaxTextBytes));
+    }
   }
 }
 
@@ -181,7 +205,7 @@ at::Tensor published(const Model& model, const Parameter& parameter, const Tenso
     const double excess = format.norm_offset.value_or(decoder->norm_offset) - decoder->norm_offset;
     values = excess == 0 ? values : values - excess;
   }
-  values = values.to(dtype);
+  values = ops::rounded_weights(values, dtype);
   if (decoder != nullptr && rule.has_rope_order && decoder->rope_layout != ops::RopeLayout::kHalves) {
     const auto& rope = decoder->kinds.front().rope;
     values = change_rope_layout(values, decoder->head_dim, rope ? rope->rotated : 0, ops::RopeLayout::kHalves);
@@ -264,6 +288,31 @@ void refuse_other_files(const fs::path& folder) {
   }
 }
 
+// transformers 5 ignores add_bos_token, and adds what the post-processor of tokenizer.json does.
+void set_bos_of_post_processor(const fs::path& path, const Tokenizer& tokenizer, bool adds_bos) {
+  Json file = parse_ordered_json(read_file(path, kMaxTextBytes));
+  const Json& given = file["post_processor"];
+  Json steps = given.is_null() ? Json::array() : given.value("processors", Json::array({given}));
+  const auto is_template = [](const Json& step) { return step.value("type", "") == "TemplateProcessing"; };
+  const auto has_bos = [&](const Json& step) { return is_template(step) && step.at("single").at(0).contains("SpecialToken"); };
+  if (std::ranges::any_of(steps, has_bos) == adds_bos) {
+    return;
+  }
+  steps.erase(std::remove_if(steps.begin(), steps.end(), is_template), steps.end());
+  if (const auto id = tokenizer.bos_id(); id && adds_bos) {
+    const std::string bos(tokenizer.token(*id));
+    const auto part = [](const char* kind, const std::string& name) { return Json{{kind, {{"id", name}, {"type_id", 0}}}}; };
+    Json step = {{"type", "TemplateProcessing"},
+                 {"single", Json::array({part("SpecialToken", bos), part("Sequence", "A")})},
+                 {"pair", Json::array({part("SpecialToken", bos), part("Sequence", "A"), part("SpecialToken", bos),
+                                       part("Sequence", "B")})}};
+    step["special_tokens"][bos] = {{"id", bos}, {"ids", Json::array({*id})}, {"tokens", Json::array({bos})}};
+    steps.push_back(std::move(step));
+  }
+  file["post_processor"] = {{"type", "Sequence"}, {"processors", steps}};
+  write_file(path, dump_json(file));
+}
+
 // Of a run, whose tokenizer need not say what its texts were framed with.
 void say_how_texts_begin(const fs::path& folder, const Pretrained& source) {
   const auto tokenizer = load_tokenizer(source.tokenizer);
@@ -282,6 +331,9 @@ void say_how_texts_begin(const fs::path& folder, const Pretrained& source) {
   }
   config["add_bos_token"] = begins_with_bos(source, *tokenizer);
   write_file(path, dump_json(config, 2) + "\n");
+  if (fs::exists(folder / "tokenizer.json") && !source.sees_images) {
+    set_bos_of_post_processor(folder / "tokenizer.json", *tokenizer, begins_with_bos(source, *tokenizer));
+  }
 }
 
 }  // namespace
@@ -305,7 +357,7 @@ void write_tokenizer(const fs::path& folder, const Pretrained& source) {
   if (!file.empty() && !fs::exists(folder / file.filename())) {
     write_file(folder / file.filename(), read_file(file, kMaxTextBytes));
   }
-  if (source.config.empty() && !file.empty()) {
+  if ((source.config.empty() || source.adds_bos) && !file.empty()) {
     say_how_texts_begin(folder, source);
   }
   write_chat_templates(folder, source);
@@ -318,16 +370,18 @@ void save_pretrained(const fs::path& folder, const Model& model, const Pretraine
 void save_pretrained(const fs::path& folder, const Model& model, const Pretrained& source, at::ScalarType dtype,
                      const std::string& description) {
   refuse_other_files(folder);
-  const std::optional<EncoderWeights> encoder = exported_encoder(source);
-  const std::string config = encoder ? multimodal_config_text(source, dtype_name(dtype)) : config_text(source, dtype_name(dtype));
+  const std::string config = config_text(source, dtype_name(dtype));
   const HfFormat& format = hf_family(source).hf;
   std::vector<Target> targets = targets_of(model, format, static_cast<std::int64_t>(c10::elementSize(dtype)));
-  if (encoder) {
-    add_encoder_targets(*encoder, format, targets);
+  if (!source.multimodal_folder.empty()) {
+    add_encoder_targets(source, format, targets);
   }
   write_folder(folder, [&](const fs::path& unfinished) {
     write_file(unfinished / "config.json", config);
     write_tokenizer(unfinished, source);
+    if (!source.multimodal_folder.empty()) {
+      copy_processor_files(source.multimodal_folder, unfinished);
+    }
     if (!(description + source.system_prompt + source.chat_date).empty() || source.rope_factors != RopeFactors::kByContext) {
       write_file(unfinished / kProvenanceName, result_provenance_json({}, source, description));
     }

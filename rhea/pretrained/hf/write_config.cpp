@@ -2,7 +2,6 @@
 #include "rhea/core/error.h"
 #include "rhea/core/json_text.h"
 #include "rhea/pretrained/hf/config_json.h"
-#include "rhea/pretrained/hf/config_keys.h"
 #include "rhea/pretrained/layer_kinds.h"
 
 #include <nlohmann/json.hpp>
@@ -51,7 +50,7 @@ bool describes(const Family& family, const ModelArgs& args) {
     return false;
   }
   try {
-    const std::string name(kTrialConfigName);
+    const std::string name = "config.json";
     std::string text = dump_json(config_of(args, family));
     JsonParser parser;
     const ModelArgs read = family.hf.read(parser.parse(name, text));

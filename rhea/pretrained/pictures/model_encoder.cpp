@@ -76,10 +76,14 @@ bool has_image_encoder(const std::filesystem::path& config) {
   return file.top().has("text_config") && family_of_config(file.top()).hf.has_image_encoder;
 }
 
+bool is_trained_on_pictures(const Pretrained& source) {
+  const auto processor = encoder_folder_of(source).empty() ? nullptr : read_image_processor(source.tokenizer);
+  return processor != nullptr && processor->trained_tokens > 0;
+}
+
 std::optional<EncoderWeights> exported_encoder(const Pretrained& source) {
   const std::filesystem::path folder = encoder_folder_of(source);
-  const auto processor = folder.empty() ? nullptr : read_image_processor(source.tokenizer);
-  if (processor == nullptr || processor->trained_tokens == 0) {
+  if (folder.empty() || read_image_processor(folder) == nullptr) {
     return std::nullopt;
   }
   return EncoderWeights(folder, weight_files_in(folder));

@@ -12,8 +12,9 @@ std::shared_ptr<FeatureCache> open_image_encoder(const Pretrained& source);
 // Tells whether a model with this config.json has one.
 bool has_image_encoder(const std::filesystem::path& config);
 
-// Returns the encoder of a model that was fine-tuned on pictures, which its exports keep. Other models are exported as text
-// models.
+bool is_trained_on_pictures(const Pretrained& source);
+
+// Returns the encoder that a GGUF export can have beside it: one that Rhea can run.
 std::optional<EncoderWeights> exported_encoder(const Pretrained& source);
 
 // Gives the model a copy of its tokenizer's files whose processor makes at most this many tokens of a picture, also in

@@ -5,6 +5,7 @@
 #include "rhea/peft/lora.h"
 #include "rhea/peft/moe_lora.h"
 #include "rhea/peft/trainable_tokens.h"
+#include "rhea/pretrained/quantization/calibrate_experts.h"
 
 #include <ATen/ops/cat.h>
 #include <c10/core/GradMode.h>
@@ -25,36 +26,33 @@ void set_layer_blocks(Linear& linear, at::Tensor blocks, GgmlType type) {
   linear.addition.reset();
 }
 
+void quantize_parameter(Parameter& parameter, GgmlType type) {
+  if (is_quantized(type) && parameter.blocks != type) {
+    parameter.tensor = quantize_matrix(parameter.stored_weight(), type);
+    parameter.blocks = type;
+  }
+}
+
 // Only one stack at a time is in fp32.
-void merge_experts(MoeLinear& layer, const TensorTypes& types) {
+void quantize_stacks(MoeLinear& layer, const TensorTypes& types) {
   for (Parameter* part : layer.parts) {
-    part->tensor = merged_part(layer, *part, at::kFloat);
-    part->blocks.reset();
-    if (const auto type = types.find(part->name); type != types.end() && is_quantized(type->second)) {
-      part->tensor = quantize_matrix(part->stored_weight(), type->second);
-      part->blocks = type->second;
+    if (layer.addition != nullptr) {
+      part->tensor = merged_part(layer, *part, at::kFloat);
+      part->blocks.reset();
     }
+    quantize_parameter(*part, types.at(part->name));
   }
   layer.addition.reset();
 }
 
-void quantize_tables_and_experts(Model& model, const TensorTypes& types) {
+void quantize_tables(Model& model, const TensorTypes& types) {
   merge_token_rows(model, at::kFloat);
-  for (const auto& layer : moe_linears(model)) {
-    if (layer->addition != nullptr && !adapts_coarse_experts(*layer)) {  // the file's writer merges those
-      merge_experts(*layer, types);
-    }
-  }
   for (Parameter& parameter : model.parameters()) {
     const auto type = types.find(parameter.name);
-    const bool is_linear = std::ranges::count(model.linears(), &parameter, &Linear::weight) > 0;
-    const MoeLinear* layer = moe_linear_of(model, parameter);
-    if (layer != nullptr && layer->addition != nullptr) {
-      continue;
-    }
-    if (!is_linear && type != types.end() && is_quantized(type->second) && parameter.blocks != type->second) {
-      parameter.tensor = quantize_matrix(parameter.stored_weight(), type->second);
-      parameter.blocks = type->second;
+    const bool is_layer =
+        std::ranges::count(model.linears(), &parameter, &Linear::weight) > 0 || moe_linear_of(model, parameter) != nullptr;
+    if (!is_layer && type != types.end()) {
+      quantize_parameter(parameter, type->second);
     }
   }
 }
@@ -68,6 +66,18 @@ class Calibration {
       linear.replacement = [this, &linear, type = types.at(linear.weight->name)](const ops::Recomputable& x) {
         return run_layer(linear, x.tensor, type);
       };
+    }
+    if (auto* decoder = dynamic_cast<Decoder*>(&model)) {
+      for (Experts& experts : decoder->experts()) {
+        experts.before_run = [this, decoder, &experts, &types](const at::Tensor& x, const at::Tensor& chosen) {
+          if (is_recording_) {
+            exact_tokens_ = x.flatten(0, -2);
+            return;
+          }
+          calibrate_experts(*decoder, experts, types,
+                            {.tokens = x.flatten(0, -2), .exact = exact_tokens_, .chosen = chosen.flatten(0, -2)});
+        };
+      }
     }
     const auto run_twice = [this, &on_progress](std::int64_t part, const at::Tensor& x, const Model::Context&,
                                                 const Model::Body& body) {
@@ -85,6 +95,11 @@ class Calibration {
     for (Linear& linear : model_.linears()) {
       linear.replacement = nullptr;
     }
+    if (auto* decoder = dynamic_cast<Decoder*>(&model_)) {
+      for (Experts& experts : decoder->experts()) {
+        experts.before_run = nullptr;
+      }
+    }
   }
 
   Calibration(const Calibration&) = delete;
@@ -100,7 +115,9 @@ class Calibration {
       return apply_weights(linear, x);
     }
     if (const auto exact = exact_inputs_.extract(&linear)) {
-      set_layer_blocks(linear, ops::quantize_calibrated(merged_weight(linear), type, statistics_of(x, exact.mapped())), type);
+      const bool is_stochastic = could_round_back(model_, *linear.weight, type);
+      const ops::InputStatistics& statistics = statistics_of(x, exact.mapped());
+      set_layer_blocks(linear, ops::quantize_calibrated(merged_weight(linear), type, statistics, is_stochastic), type);
     }
     return apply_weights(linear, x);
   }
@@ -123,6 +140,7 @@ class Calibration {
   Model& model_;
   bool is_recording_ = false;
   at::Tensor exact_hidden_;
+  at::Tensor exact_tokens_;  // of the part's experts
   std::map<const Linear*, at::Tensor> exact_inputs_;
   at::Tensor inputs_;
   ops::InputStatistics statistics_;
@@ -142,15 +160,16 @@ at::Tensor quantize_matrix(const ops::Weight& weight, GgmlType type) {
 }
 
 void quantize_model(Model& model, const TensorTypes& types) {
-  quantize_tables_and_experts(model, types);
+  quantize_tables(model, types);
+  for (const auto& layer : moe_linears(model)) {
+    quantize_stacks(*layer, types);
+  }
   for (Linear& linear : model.linears()) {
     if (const GgmlType type = types.at(linear.weight->name); needs_quantizing(linear, type)) {
       set_layer_blocks(linear, quantize_matrix(merged_weight(linear), type), type);
     }
   }
-  if (!has_moe_adapter(model)) {
-    merge_lora(model, at::kFloat);
-  }
+  merge_lora(model, at::kFloat);
 }
 
 void quantize_as_trained(Model& model, const Pretrained& source) {
@@ -162,12 +181,9 @@ void quantize_as_trained(Model& model, const Pretrained& source) {
 void calibrate_model(Model& model, const TensorTypes& types, const ModelInputs& inputs,
                      const std::function<void(double)>& on_progress) {
   const c10::NoGradGuard no_grad;
-  quantize_tables_and_experts(model, types);
-  {
-    const Calibration calibration(model, types, on_progress);
-    model.hidden_states(inputs);
-  }
-  quantize_model(model, types);
+  quantize_tables(model, types);
+  const Calibration calibration(model, types, on_progress);
+  model.hidden_states(inputs);
 }
 
 }  // namespace rhea

@@ -244,7 +244,8 @@ void PredictionFile::resume() {
 
 void PredictionFile::count(const PromptRow& row, const Prediction& prediction) {
   ++progress_.rows;
-  if (!prediction.problem.empty() && ++progress_.unanswered <= kWarnedRows) {
+  const bool is_blank = row.json == "{}";  // it only keeps its place
+  if (!prediction.problem.empty() && !is_blank && ++progress_.unanswered <= kWarnedRows) {
     log_warning("{}: no response: {}", row.place, prediction.problem);
   }
   if (prediction.is_cut_off && ++progress_.cut_off <= kWarnedRows) {
@@ -339,14 +340,12 @@ void PredictionFile::finish() {
   rename_path(finished, path_);
   sync_folder(fs::absolute(path_).parent_path());
   close_folder(folder_, std::move(lock_), lacks_replies);
-  if (lacks_replies) {
-    warn_about("failed_requests", "{} of {} rows have no response. The same command asks again only for those that failed",
-               progress_.unanswered, progress_.rows);
-  } else if (progress_.unanswered > 0) {
-    log_warning("{} of {} rows have no response", progress_.unanswered, progress_.rows);
-  }
   if (progress_.cut_off > 0) {
     log_warning("{} of {} responses are cut off at predict.max_new_tokens or the context", progress_.cut_off, progress_.rows);
+  }
+  if (progress_.unanswered > 0) {
+    fail("{} of {} rows have no response. {} has the others{}", progress_.unanswered, progress_.rows, path_.string(),
+         lacks_replies ? ". The same command asks again only for those that failed" : "");
   }
   log_info("wrote {} rows to {}", progress_.rows, path_.string());
 }

@@ -53,8 +53,8 @@ at::Tensor ModelProbe::run(Model& model) const {
 }
 
 std::string ModelProbe::difference(Model& other, bool is_rounded) const {
-  constexpr double kFloatRounding = 1e-5;  // relative, for another order of summation
-  constexpr double kMargin = 4;
+  constexpr double kFloatRounding = 1e-5;     // relative, for another order of summation
+  const double margin = is_rounded ? 12 : 4;  // stochastic rounding of the weights adds to that of the pass
   at::Tensor coarse = run(other);
   const double distance = typical_distance(logprobs_, coarse, other);
   const double size = logprobs_.abs().mean().item<double>();
@@ -69,7 +69,7 @@ std::string ModelProbe::difference(Model& other, bool is_rounded) const {
     coarse = run(other);
   }
   other.set_compute_dtype(at::kFloat);
-  const double tolerance = (kFloatRounding * size) + (kMargin * typical_distance(coarse, run(other), other));
+  const double tolerance = (kFloatRounding * size) + (margin * typical_distance(coarse, run(other), other));
   if (distance <= tolerance || !std::isfinite(size)) {  // random tokens may overflow float16
     return {};
   }

@@ -2,7 +2,9 @@
 
 #include "rhea/core/error.h"
 #include "rhea/core/process/outcome.h"
+#include "rhea/models/decoder.h"
 #include "rhea/models/model.h"
+#include "rhea/optim/expert_bias.h"
 #include "rhea/optim/optimizer.h"
 #include "rhea/train/training_state.h"
 
@@ -45,24 +47,43 @@ bool has_registered_state(const std::string& parameter, const Optimizer& optimiz
 
 }  // namespace
 
-bool warn_of_other_optimizers(const TrainingState& state) {
+void require_one_optimizer(const TrainingState& state, std::map<std::string, std::int64_t>& versions) {
   std::set<const void*> stepped;
   for (const NamedTensor& each : state.optimizer.parameters()) {
     stepped.insert(each.tensor.unsafeGetTensorImpl());
   }
-  const auto missing = std::ranges::find_if(state.model.parameters(), [&](const Parameter& parameter) {
+  for (const Parameter& parameter : state.model.parameters()) {
     const at::Tensor& kept = parameter.kept();
-    return kept.grad().defined() && !stepped.contains(kept.unsafeGetTensorImpl()) &&
-           !has_registered_state(parameter.name, state.optimizer);
-  });
-  if (missing == state.model.parameters().end()) {
-    return false;
+    if (!kept.grad().defined() || stepped.contains(kept.unsafeGetTensorImpl()) ||
+        has_registered_state(parameter.name, state.optimizer)) {
+      continue;
+    }
+    if (versions.empty()) {
+      warn_about("recipe", "{} has a gradient, but the run's optimizer lacks it", parameter.name);
+    }
+    if (versions.try_emplace(parameter.name, kept._version()).first->second != kept._version()) {
+      fail_usage(
+          "{} is trained by another optimizer than the run's, whose state a resume would lose. Give the run one Optimizer with a "
+          "ParameterGroup for each part of the model, or pass that state to register_state()",
+          parameter.name);
+    }
   }
-  warn_about("recipe",
-             "{} has a gradient, but the run's optimizer lacks it, and a resume would reset any other optimizer. Give the run "
-             "one Optimizer, with a ParameterGroup for each part of the model",
-             missing->name);
-  return true;
+}
+
+void require_balancing_rule(const TrainingState& state) {
+  const auto* decoder = dynamic_cast<const Decoder*>(&state.model);
+  if (decoder == nullptr || !decoder->args().moe.balances_by_bias) {
+    return;
+  }
+  state.optimizer.wrap_rules([](const ParameterGroup& group) {
+    for (const NamedTensor& parameter : group.parameters) {
+      if (parameter.name.ends_with(kChoiceBias) && !is_expert_bias_rule(*group.rule)) {
+        fail_usage("{} balances the experts, which needs a ParameterGroup with expert_bias_rule(), as in build_optimizer()",
+                   parameter.name);
+      }
+    }
+    return group.rule;
+  });
 }
 
 void require_saved_tensors(const TrainingState& state, bool is_unreduced) {

@@ -1,6 +1,10 @@
 // Gradients are cleared, reduced and saved for the model's parameters. An optimizer may have been given other tensors too.
 #pragma once
 
+#include <cstdint>
+#include <map>
+#include <string>
+
 namespace rhea {
 
 struct TrainingState;
@@ -9,8 +13,12 @@ struct TrainingState;
 // processes train too, and nothing would notice that its values drift apart.
 void require_saved_tensors(const TrainingState& state, bool is_unreduced);
 
-// Warns if a parameter with a gradient is not the optimizer's, and has no registered state. Returns true if it has warned.
-bool warn_of_other_optimizers(const TrainingState& state);
+// Warns of a parameter that has a gradient but is not in the run's optimizer, and throws UsageError once something else has
+// updated it. `versions` keeps what earlier calls have seen.
+void require_one_optimizer(const TrainingState& state, std::map<std::string, std::int64_t>& versions);
+
+// Throws UsageError if the optimizer would train a router's balancing bias by its gradient's size.
+void require_balancing_rule(const TrainingState& state);
 
 void clear_outside_gradients(const TrainingState& state);
 

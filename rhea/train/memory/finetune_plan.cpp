@@ -143,19 +143,6 @@ MemoryPlan plan_recipe(const FinetuneConfig& config, const UnshardedModels& unsh
 
 }  // namespace
 
-std::int64_t quantized_base_on_host(const FinetuneConfig& config, const Model& base, int ranks, at::Device device) {
-  const auto type = quantization_type(config.model.quantize);
-  if (!type || shards_of_frozen_models(memory_plan_options(config, base, ranks, device)) == 1) {
-    return 0;
-  }
-  const GgmlBlock block = ggml_block(*type);
-  std::int64_t bytes = 0;
-  for (const Parameter& parameter : base.parameters()) {
-    bytes += is_quantizable(base, parameter) ? parameter.numel() / block.elements * block.bytes : 0;
-  }
-  return bytes;
-}
-
 MemoryPlan plan_from_base(const FinetuneConfig& config, const UnshardedModels& unsharded, const Model& base, int ranks,
                           at::Device device) {
   MemoryPlanOptions options = memory_plan_options(config, base, ranks, device);

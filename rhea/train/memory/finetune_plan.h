@@ -10,9 +10,6 @@ namespace rhea {
 MemoryPlan plan_from_base(const FinetuneConfig& config, const UnshardedModels& unsharded, const Model& base, int ranks,
                           at::Device device);
 
-// Returns the host memory of a base that is quantized on load. A rank that shards it keeps it whole, since it has no file.
-std::int64_t quantized_base_on_host(const FinetuneConfig& config, const Model& base, int ranks, at::Device device);
-
 // Returns how many of a sharded model's bytes are gathered at a time: the head, and the embedding or two layers.
 std::int64_t gathered_at_once(const Model& model, std::int64_t bytes);
 

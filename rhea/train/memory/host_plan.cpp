@@ -3,7 +3,7 @@
 #include "rhea/checkpoint/host_memory.h"
 #include "rhea/config/finetune_config.h"
 #include "rhea/models/model.h"
-#include "rhea/train/memory/finetune_plan.h"
+#include "rhea/train/memory/memory_plan.h"
 
 #include <fmt/format.h>
 
@@ -16,7 +16,7 @@ constexpr double kHostGib = 1 << 30;
 
 }  // namespace
 
-HostPlan plan_host_memory(const TrainConfig& config, const MemoryPlan& on_cpu, const Model& model, int ranks) {
+HostPlan plan_host_memory(const TrainConfig& config, const MemoryPlan& on_cpu, const Model& model) {
   constexpr std::int64_t kCudaProgram = std::int64_t{224} << 20;  // measured with torch's CUDA build, on the null runtime
   const auto* finetune = dynamic_cast<const FinetuneConfig*>(&config);
   const std::int64_t value_bytes = finetune != nullptr ? 2 : 4;  // most models are published in 16 bits, and new weights are fp32
@@ -24,10 +24,7 @@ HostPlan plan_host_memory(const TrainConfig& config, const MemoryPlan& on_cpu, c
   for (const Parameter& parameter : model.parameters()) {
     largest = std::max(largest, parameter.numel());
   }
-  return {.checkpoint = on_cpu.checkpoint,
-          .buffers = largest * value_bytes,
-          .program = kCudaProgram,
-          .quantized_base = finetune != nullptr ? quantized_base_on_host(*finetune, model, ranks, at::kCUDA) : 0};
+  return {.checkpoint = on_cpu.checkpoint, .buffers = largest * value_bytes, .program = kCudaProgram};
 }
 
 std::string host_memory_warning(const HostPlan& plan, const FreeMemory& free) {
@@ -43,10 +40,9 @@ std::string host_memory_warning(const HostPlan& plan, const FreeMemory& free) {
 std::string describe_host_plan(const HostPlan& plan, const std::optional<FreeMemory>& free) {
   const auto gib = [](std::int64_t bytes) { return static_cast<double>(bytes) / kHostGib; };
   const std::int64_t copy = free && !host_memory_warning(plan, *free).empty() ? 0 : plan.checkpoint;
-  return fmt::format("{}{}buffers {:.2f}, program {:.2f}; {:.2f} GiB in all",
-                     copy > 0 ? fmt::format("checkpoint copy {:.2f}, ", gib(copy)) : "",
-                     plan.quantized_base > 0 ? fmt::format("quantized base {:.2f}, ", gib(plan.quantized_base)) : "",
-                     gib(plan.buffers), gib(plan.program), gib(plan.program + plan.quantized_base + copy + plan.buffers));
+  return fmt::format("{}buffers {:.2f}, program {:.2f}; {:.2f} GiB in all",
+                     copy > 0 ? fmt::format("checkpoint copy {:.2f}, ", gib(copy)) : "", gib(plan.buffers), gib(plan.program),
+                     gib(plan.program + copy + plan.buffers));
 }
 
 }  // namespace rhea

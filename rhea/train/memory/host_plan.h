@@ -17,11 +17,10 @@ struct HostPlan {
   std::int64_t checkpoint = 0;  // bytes of the copy that is written while training goes on
   std::int64_t buffers = 0;     // for one weight, while it is initialized or loaded; malloc may keep them
   std::int64_t program = 0;
-  std::int64_t quantized_base = 0;  // see quantized_base_on_host()
 };
 
 // `on_cpu` is the plan of the same run on a CPU, whose checkpoint is as large.
-HostPlan plan_host_memory(const TrainConfig& config, const MemoryPlan& on_cpu, const Model& model, int ranks);
+HostPlan plan_host_memory(const TrainConfig& config, const MemoryPlan& on_cpu, const Model& model);
 
 // Returns what a user must know if the checkpoint's copy does not fit into `free`, and else "".
 std::string host_memory_warning(const HostPlan& plan, const FreeMemory& free);

@@ -262,15 +262,22 @@ std::int64_t activations_on_rank(const Model& model, const RankShare& share, con
   return static_cast<std::int64_t>(peak_in_flight(schedule[share.pipeline_rank], sizes)) - (share.has_head ? head : 0);
 }
 
-// With sharding: a rank's shards, and the two units that are all-gathered at a time, or all of its stages.
+// The shards count the ranks of expert parallelism too, among which `matrices` has all experts.
+std::int64_t kept_elements(const RankShare& share, int shards) {
+  return (share.matrices / shards) + share.replicated;
+}
+
+// With sharding: a rank's shards, and the two units that are all-gathered at a time, or all of its stages. Without, a CPU maps
+// only what its rank reads.
 std::int64_t frozen_on_rank(const Model& model, const RankShare& share, const MemoryPlanOptions& options) {
-  if (options.frozen_shards == 0) {
+  if (options.frozen_shards == 0 && (options.is_on_gpu || options.degrees.tensor * options.degrees.pipeline == 1)) {
     return options.frozen_bytes;
   }
   const Wholes whole = whole_matrices(sliced(model.shape(), options.degrees.tensor), share, /*value_bytes=*/1);
   const bool stays = options.keeps_whole_weights || share.stages.size() > 1;
   const std::int64_t gathered = stays ? whole.all : whole.table_gradient / kFloatBytes + 2 * whole.layer;
-  const std::int64_t elements = whole.all / options.frozen_shards + (options.frozen_shards > 1 ? gathered : 0);
+  const std::int64_t elements =
+      kept_elements(share, std::max(1, options.frozen_shards)) + (options.frozen_shards > 1 ? gathered : 0);
   return static_cast<std::int64_t>(static_cast<double>(options.frozen_bytes) * static_cast<double>(elements) /
                                    static_cast<double>(model.num_parameters()));
 }
@@ -311,7 +318,7 @@ MemoryPlan plan_rank(const Model& model, const RankShare& share, const MemoryPla
   const ModelShape shape = sliced(model.shape(), degrees.tensor);
   const bool has_adapter = options.frozen_parameters > 0;
   const std::int64_t parameters =
-      has_adapter ? model.num_parameters() - options.frozen_parameters : share.matrices / options.shards + share.replicated;
+      has_adapter ? model.num_parameters() - options.frozen_parameters : kept_elements(share, options.shards);
   const std::int64_t trained = weight_bytes(options) * parameters;
   const std::int64_t tokens = num_tokens(options.local_batch_size, options.seq_len) / degrees.context;
   const auto value_bytes = static_cast<std::int64_t>(c10::elementSize(options.compute_dtype));

@@ -293,7 +293,7 @@ StepTotals compute_global_losses(TrainingRun& run, const StepLosses& losses) {
 
 Update run_optimizer_step(TrainingRun& run, double lr, const StepTotals& totals) {
   require_saved_tensors(run.state_, /*is_unreduced=*/run.context_.layout.ranks != &run.context_.world.group());
-  run.has_warned_of_optimizers_ = run.has_warned_of_optimizers_ || warn_of_other_optimizers(run.state_);
+  require_one_optimizer(run.state_, run.unoptimized_versions_);
   run.updated_step_ = run.progress_.step;
   run.batches_of_step_ = 0;
   return run_optimizer_step(run.state_.optimizer, lr, run.state_.precision, run.guard_.get(), totals, run.progress_);

@@ -56,7 +56,7 @@ class TrainingRun {
   std::int64_t updated_step_ = -1;
   std::int64_t batches_of_step_ = 0;
   bool has_compared_state_ = false;
-  bool has_warned_of_optimizers_ = false;
+  std::map<std::string, std::int64_t> unoptimized_versions_;
 };
 
 // Returns false at a limit of the run, or after a stop signal.

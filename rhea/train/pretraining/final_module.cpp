@@ -8,6 +8,7 @@
 #include "rhea/core/files.h"
 #include "rhea/core/storage.h"
 #include "rhea/pretrained/provenance.h"
+#include "rhea/pretrained/run_checkpoint.h"
 #include "rhea/train/pretraining/best_module.h"
 #include "rhea/train/run/identity.h"
 
@@ -60,12 +61,19 @@ std::optional<fs::path> find_final_module(const fs::path& path) {
   if (file_type_of(path) != fs::file_type::directory || path_exists(path / "tokenizer")) {
     return std::nullopt;
   }
+  fs::path checkpoint;
   try {
-    const fs::path checkpoint = final_checkpoint(path);
-    return has_indexed_examples(checkpoint) && !has_base_model(checkpoint) ? std::optional(checkpoint) : std::nullopt;
+    checkpoint = final_checkpoint(path);
+    if (!has_indexed_examples(checkpoint) || has_base_model(checkpoint)) {
+      return std::nullopt;
+    }
   } catch (const InputError&) {
     return std::nullopt;  // it may be any other model, whose reader says what is wrong
   }
+  if (is_unfinished_run(path)) {
+    reject_unfinished_run(path, checkpoint);
+  }
+  return checkpoint;
 }
 
 }  // namespace rhea

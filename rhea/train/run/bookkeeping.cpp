@@ -5,12 +5,14 @@
 #include "rhea/core/log.h"
 #include "rhea/core/log_details.h"
 #include "rhea/core/random.h"
+#include "rhea/core/shell_word.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/data/loader/leaked_examples.h"
 #include "rhea/metrics/validation_history.h"
 #include "rhea/ops/cpu/prepare_cpu.h"
 #include "rhea/ops/random/generator.h"
+#include "rhea/pretrained/unbiased_weights.h"
 #include "rhea/train/build.h"
 #include "rhea/train/checks/same_job.h"
 #include "rhea/train/objectives/step_counts.h"
@@ -26,6 +28,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <utility>
 
 namespace rhea {
 namespace {
@@ -84,8 +87,13 @@ void run_validation(RunContext& run) {
   if (run.validation == nullptr || progress.stopped) {
     return;
   }
+  std::optional<UnbiasedWeights> unbiased;
+  if (!run.config.base_model().empty()) {
+    unbiased.emplace(run.state.model);
+  }
   const auto result = validate(run.state.model, *run.validation, run.config.validation.steps, run.layout, run.world.device(),
                                run.objective, run.log.show_activity("validating"));
+  unbiased.reset();
   progress.stopped = !result;
   if (result && has_no_evaluator(run)) {
     note_pretraining_validation(run, *result);
@@ -100,7 +108,7 @@ void run_validation(RunContext& run) {
 
 // A stop may have cut the last step's validation short. That step could then never be the best. A collective.
 bool lacks_last_validation(const RunContext& run) {
-  if (!is_indexed(run.config) || run.validation == nullptr || run.state.progress.stopped) {
+  if (!has_no_evaluator(run) || run.validation == nullptr || run.state.progress.stopped) {
     return false;
   }
   return is_true_on_first_rank(run.world, [&run] {
@@ -150,11 +158,19 @@ RunContext::RunContext(RunFolder& folder, const RunParts& parts)
   validation = protect_held_out(config, tokenizer, state.loader, validation, checkpointer);
   record_validation_measure(*this);
   plan_validations(*this);
+  resumed_step = checkpointer.start().resumes ? state.progress.step : 0;
   state.progress.stopped = stop_requested_anywhere(world.group());
 }
 
 std::optional<std::vector<Batch>> begin_step(RunContext& run, LrSchedule& schedule) {
   run.state.model.begin_loop();
+  const bool has_just_resumed = run.state.progress.step > 0 && std::exchange(run.resumed_step, 0) == run.state.progress.step;
+  if (has_just_resumed && is_validation_step(run) && lacks_last_validation(run)) {
+    run_validation(run);
+    if (run.state.progress.stopped) {
+      return std::nullopt;
+    }
+  }
   run.profiler.begin_step(run.state.progress.step + 1);
   ops::seed_generators(run.world.device(), stream_key(run.config.debug.seed, fmt::format("step {}", run.state.progress.step)));
   plan_run_length(run.state.progress, run.budget, run.state.loader.steps_left(), schedule);
@@ -206,7 +222,7 @@ void end_run(RunContext& run, bool saves) {
   }
   const bool can_generate = run.config.result_name().empty() && !is_indexed(run.config);
   if (hides_details() && !progress.stopped && can_generate && !last_checkpoint.empty()) {
-    log_info("to try it: rhea generate {} \"Once upon a time\"", run.config.job.dump_folder);
+    log_info("to try it: rhea generate {} \"Once upon a time\"", shell_word(run.config.job.dump_folder));
   }
   if (!run.data_failure.empty()) {
     fail("the data for step {} could not be read: {}", progress.step + 1, run.data_failure);

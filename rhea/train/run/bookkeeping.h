@@ -42,6 +42,7 @@ struct RunContext : RunParts {
   Objective objective;                              // of validation; cross entropy unless the recipe sets another
   std::int64_t validation_freq;                     // validation.freq, or the multiple of it that validation.max_overhead allows
   std::optional<std::int64_t> merged_batches = {};  // in each microbatch; chosen by the first to_microbatches()
+  std::int64_t resumed_step = 0;                    // whose validation a stop may have cut short; 0: none
   std::string data_failure = {};                    // why a stream gave no next step; end_run() throws it after saving
 };
 

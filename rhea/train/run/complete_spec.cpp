@@ -1,6 +1,7 @@
 #include "rhea/train/run/complete_spec.h"
 
 #include "rhea/config/child_keys.h"
+#include "rhea/config/finetune_config.h"
 #include "rhea/config/pretrain_config.h"
 #include "rhea/config/run_config.h"
 #include "rhea/config/spec/run_spec.h"
@@ -8,9 +9,12 @@
 #include "rhea/core/log.h"
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/data/table/table_dataset.h"
+#include "rhea/hub/hub.h"
 #include "rhea/models/model.h"
 #include "rhea/pretrained/configured_model.h"
 #include "rhea/train/builders/dataset.h"
+#include "rhea/train/progress.h"
+#include "rhea/train/run/run_changes.h"
 #include "rhea/train/run_folder.h"
 #include "rhea/train/training_state.h"
 
@@ -91,17 +95,49 @@ void measure_rows(DatasetSpec& data, const TrainConfig& config, const DataLoader
   }
 }
 
+// A resume and an evaluation then read what the run did, also after the hub has moved on. A stream's position has its commits.
+void pin_hub_names(DatasetSpec& data, const TrainConfig& config) {
+  std::vector<std::string> names = config.dataset.streaming ? std::vector<std::string>() : config.dataset.path;
+  if (config.validation.enable) {
+    names.push_back(config.validation.path);
+  }
+  std::erase_if(names, std::not_fn(is_hub_dataset));
+  if (const auto* finetune = dynamic_cast<const FinetuneConfig*>(&config)) {
+    names.push_back(finetune->teacher());
+  }
+  for (const std::string& name : names) {
+    if (const std::string commit = data.hub_commits.contains(name) ? "" : hub_commit_of(name); !commit.empty()) {
+      data.hub_commits[name] = commit;
+    }
+  }
+}
+
+void record_changes(RunSpec& spec, const RunFolder& folder, const TrainConfig& config, std::int64_t step) {
+  const StartingPoint& start = folder.start();
+  const auto saved = find_saved_run(config.job, start.checkpoints.front());
+  spec.changes = saved != nullptr ? saved->changes : std::vector<RecordedChange>();
+  ChangedSettings changes = affecting(without_moved_inputs(start.changes, config), {Affects::kTraining, Affects::kLength});
+  std::ranges::move(reward_change(folder.identity(), start.checkpoints.front()), std::back_inserter(changes));
+  for (const ChangedSetting& change : changes) {
+    spec.changes.push_back({.step = step, .name = change.name, .value = change.value, .old_value = change.old_value});
+  }
+}
+
 }  // namespace
 
 void complete_spec(const RunFolder& folder, const TrainConfig& config, const TrainingState& state) {
   RunSpec& spec = folder.spec();
   drop_stale_decisions(spec.data, config);
+  pin_hub_names(spec.data, config);
   measure_rows(spec.data, config, state.loader, folder.start().resumes);
   if (config.dataset.epochs < 0 && !state.loader.is_streaming()) {
     spec.data.epochs = choose_epochs(config.dataset, state.loader.corpora(), state.loader.options());
   }
   spec.architecture = {{kHeadsName, state.model.shape().heads}};
   const StartingPoint& start = folder.start();
+  if (start.resumes) {
+    record_changes(spec, folder, config, state.progress.step);
+  }
   if (const auto saved = start.checkpoints.empty() ? nullptr : find_saved_run(config.job, start.checkpoints.front())) {
     const std::string& source = start.resumes ? config.job.dump_folder : config.checkpoint.initial_load_path;
     require_same_heads(*saved, state.model.shape().heads, source);

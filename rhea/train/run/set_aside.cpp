@@ -100,7 +100,7 @@ void RunFolder::set_aside_steps(std::int64_t step) const {
   for (const std::int64_t other : later) {
     rename_path(checkpoints_ / step_folder_name(other), aside / step_folder_name(other));
     if (fs::exists(keep_marker(checkpoints_ / step_folder_name(other)))) {
-      log_warning("keep {}: it is the base model of a fine-tune, whose adapter_config.json has to name this new path",
+      log_warning("keep {} if it is the base model of a fine-tune, whose adapter_config.json then has to name this new path",
                   (aside / step_folder_name(other)).string());
     }
   }

@@ -6,7 +6,6 @@
 #include "rhea/config/run_config.h"
 #include "rhea/config/scaling/auto_settings.h"
 #include "rhea/config/spec/earlier_runs.h"
-#include "rhea/config/spec/recipe_files.h"
 #include "rhea/config/spec/run_spec.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
@@ -15,15 +14,18 @@
 #include "rhea/core/log.h"
 #include "rhea/core/process/nothing_to_do.h"
 #include "rhea/core/process/outcome.h"
+#include "rhea/core/shell_word.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/pretrained/provenance.h"
+#include "rhea/pretrained/result_checksums.h"
 #include "rhea/pretrained/result_step.h"
 #include "rhea/pretrained/run_checkpoint.h"
 #include "rhea/train/build.h"
 #include "rhea/train/pretraining/best_module.h"
 #include "rhea/train/run/first_rank.h"
 #include "rhea/train/run/reached_limit.h"
+#include "rhea/train/run/run_changes.h"
 #include "rhea/train/run/verify_checkpoints.h"
 #include "rhea/train/run_folder.h"
 #include "rhea/train/training_state.h"
@@ -65,32 +67,6 @@ fs::path kept_tokenizer(const StartingPoint& start, const TrainConfig& config) {
   return keeps_none ? fs::path() : tokenizer_of_checkpoint(start.checkpoints.front());
 }
 
-// Earlier releases kept no headers, and a recipe that has none needs another source to get one.
-void warn_of_changed_headers(const fs::path& checkpoint, const RecipeFiles& now) {
-  const RecipeFiles saved = read_recipe_files(checkpoint);
-  if (saved.empty() || hash_recipe_files(saved) == hash_recipe_files(now)) {
-    return;
-  }
-  const auto changed = std::ranges::mismatch(now, saved, {}, &RecipeFile::text, &RecipeFile::text);
-  const RecipeFile& header = changed.in1 != now.end() ? *changed.in1 : *changed.in2;
-  warn_about("recipe", "the recipe's header {} has changed since this run was last trained, with {}", header.path.string(),
-             (checkpoint / kRecipeFilesName).string());
-}
-
-void warn_of_changed_source(const fs::path& checkpoint) {
-  const fs::path saved = checkpoint / kRecipeSourceName;
-  const RecipeFiles now = own_recipe_files();
-  if (now.empty() && fs::exists(saved)) {
-    warn_about("recipe", "rhea run has not built this program, so its source cannot be compared with {}", saved.string());
-  } else if (now.empty()) {
-    log_info("not checked: whether the recipe is the same as before, because rhea run has not built this program");
-  } else if (fs::exists(saved) && read_file(saved) != now.front().text) {
-    warn_about("recipe", "the recipe's source has changed since this run was last trained, with {}", saved.string());
-  } else {
-    warn_of_changed_headers(checkpoint, now);
-  }
-}
-
 void warn_of_kept_settings(const JobConfig& job) {
   const auto runs = saved_runs_of(job);
   std::vector<std::string> kept;
@@ -105,14 +81,9 @@ void warn_of_kept_settings(const JobConfig& job) {
   }
 }
 
-// An input may move only while its content is compared, which checkpoint.exclude_from_loading=data turns off for the dataset.
-ChangedSettings training_changes(const fs::path& checkpoint, const TrainConfig& config, bool inputs_may_move) {
-  const bool compares_data = !contains(config.checkpoint.exclude_from_loading, "data");
-  ChangedSettings changes = affecting(changed_settings(checkpoint / "config.toml", config), {Affects::kTraining});
-  std::erase_if(changes, [&](const ChangedSetting& change) {
-    return inputs_may_move && (change.name == "model.path" || (change.name == "dataset.path" && compares_data));
-  });
-  return changes;
+// Of a finished run, whose inputs are compared only if it has to be opened.
+ChangedSettings training_changes(const ChangedSettings& all, const TrainConfig& config, bool inputs_may_move) {
+  return affecting(inputs_may_move ? without_moved_inputs(all, config) : all, {Affects::kTraining});
 }
 
 // Tells whether a run that has ended may train further with these settings. Other [eval] keys can renew its patience.
@@ -240,7 +211,6 @@ StartingPoint RunFolder::find_own_start(const std::vector<std::int64_t>& steps) 
   const fs::path newest = path_of(steps.front());
   require_same_model_(*read_config(newest / "config.toml"), folder_.string(), "choose another job.dump_folder");
   require_same_recipe(newest, config_);
-  warn_of_changed_source(newest);
   warn_of_kept_settings(config_.job);
   const bool is_done = !request_.empty() && request_of(index_of(newest)->values_json) == request_;
   const bool goes_back = config_.checkpoint.load_step >= 0 && !is_done;
@@ -268,16 +238,22 @@ StartingPoint RunFolder::find_own_start(const std::vector<std::int64_t>& steps) 
   if (saved->optimizer.name != config_.optimizer.name && !contains(start.exclude, "optimizer")) {
     fail_usage(
         "{} was trained with optimizer.name={}, not {}. Continue it with `rhea resume`, choose another job.dump_folder, or "
-        "switch "
-        "with checkpoint.exclude_from_loading=optimizer",
+        "switch with checkpoint.exclude_from_loading=optimizer",
         folder_.string(), saved->optimizer.name, config_.optimizer.name);
   }
-  start.changes = changed_settings(start.checkpoints.front() / "config.toml", config_);
-  if (!start.changes.empty()) {
-    log_info("the run continues with other settings: {}", describe(start.changes));
-  }
+  start.changes = changes_at(start.checkpoints.front());
+  require_same_source(start.changes, config_);
   start.tokenizer = kept_tokenizer(start, config_);
   return start;
+}
+
+// Whoever only reads the folder is not the run's program.
+ChangedSettings RunFolder::changes_at(const fs::path& checkpoint) const {
+  ChangedSettings changes = changes_since(checkpoint, config_, *spec_, world_.size());
+  if (access_ != Access::kWrite) {
+    std::erase_if(changes, [](const ChangedSetting& change) { return change.name == kRecipeChange; });
+  }
+  return changes;
 }
 
 StartingPoint RunFolder::find_initial_start() const {
@@ -293,6 +269,9 @@ StartingPoint RunFolder::find_initial_start() const {
         path);
   }
   const fs::path checkpoint = resolve_initial_checkpoint(config_, world_);
+  if (is_true_on_first_rank(world_, [&path] { return is_unfinished_run(path); })) {
+    reject_unfinished_run(path, checkpoint);
+  }
   require_same_model_(*read_initial_config(checkpoint), path, "choose that model, or leave out checkpoint.initial_load_path");
   start.checkpoints = {checkpoint};
   start.model_only = config_.checkpoint.initial_load_model_only;
@@ -304,7 +283,7 @@ StartingPoint RunFolder::find_initial_start() const {
 void RunFolder::select_newest(const std::vector<std::int64_t>& steps, StartingPoint& start) const {
   const fs::path newest = checkpoints_ / step_folder_name(steps.front());
   // Otherwise Checkpointer::load() calls it, once the inputs are verified.
-  if (!compares_inputs(newest) || !training_changes(newest, config_, /*inputs_may_move=*/true).empty()) {
+  if (!compares_inputs(newest) || !training_changes(changes_at(newest), config_, /*inputs_may_move=*/true).empty()) {
     stop_if_complete(newest);
   }
   const bool is_complete =
@@ -352,7 +331,7 @@ std::string RunFolder::changes_since_end(const fs::path& checkpoint, bool lacks_
   if (identity_.has_other_data_than(checkpoint)) {
     return describe_changed_data(identity_, checkpoint);
   }
-  const ChangedSettings changes = training_changes(checkpoint, config_, lacks_results || compares_inputs(checkpoint));
+  const ChangedSettings changes = training_changes(changes_at(checkpoint), config_, lacks_results || compares_inputs(checkpoint));
   const RunIdentity saved = RunIdentity::of_results(folder_);
   const RunIdentity::Check reward = identity_.check(RunIdentity::Part::kReward, saved);
   RunIdentity no_script;  // earlier releases recognized fewer scripts
@@ -371,17 +350,23 @@ void RunFolder::stop_if_complete(const fs::path& checkpoint, bool epochs_are_ove
   if (reason.empty()) {
     return;
   }
+  const std::int64_t step = index_of(checkpoint)->step;
   const bool lacks_results = !has_results(checkpoint);  // it was stopped right before the end, or something else is wanted now
   const std::string different = changes_since_end(checkpoint, lacks_results);
   if (!different.empty()) {
     fail_usage(
         "{} holds a finished run of {} steps with other settings ({}). For a new run, choose another folder "
-        "(job.dump_folder={}). To train the finished model further, raise {}",
-        folder_.string(), index_of(checkpoint)->step, different,
-        unused_name(folder_.parent_path(), folder_.filename().string()).string(),
+        "(job.dump_folder={}). To train the finished model further, raise {} in `rhea resume`",
+        folder_.string(), step, different, unused_name(folder_.parent_path(), folder_.filename().string()).string(),
         epochs_are_over ? "dataset.epochs" : limiting_key(*index_of(checkpoint), config_));
   }
-  const bool has_moved_inputs = !training_changes(checkpoint, config_, /*inputs_may_move=*/false).empty();
+  if (step > config_.training.steps && std::ranges::count(changes_at(checkpoint), "training.steps", &ChangedSetting::name) > 0) {
+    fail_usage(
+        "{} holds a run that has made {} steps, more than training.steps = {}. For a new run, choose another job.dump_folder. To "
+        "end this one here: rhea resume {} training.steps={}",
+        folder_.string(), step, config_.training.steps, shell_word(folder_), step);
+  }
+  const bool has_moved_inputs = !training_changes(changes_at(checkpoint), config_, /*inputs_may_move=*/false).empty();
   if (is_true_on_first_rank(world_, [&] { return lacks_results || has_moved_inputs; })) {  // other machines may have other paths
     return;                                                                                // the results are written again
   }
@@ -389,7 +374,7 @@ void RunFolder::stop_if_complete(const fs::path& checkpoint, bool epochs_are_ove
   const bool is_scored_on_file = compares_inputs(checkpoint) && config_.validation.enable && !config_.validation.path.empty();
   if (is_scored_on_file && held_out == RunIdentity::Check::kNotChecked) {
     log_info("not checked: whether validation.path has changed since this run was scored. To score it again: rhea eval {}",
-             folder_.string());
+             shell_word(folder_));
   }
   if (is_writer()) {
     replace_unfinished_outcome(folder_);
@@ -424,14 +409,21 @@ void RunFolder::require_work(const Progress& progress, const DataLoader& loader)
     stop_if_complete(start_.checkpoints.front(), /*epochs_are_over=*/loader.steps_left() == 0);
   }
   const std::string limit = reason_to_stop(progress, build_budget(config_.training));
-  if (start_.checkpoints.empty() || !identity_.has_other_data_than(start_.checkpoints.front())) {
-    return;
+  if (start_.resumes && limit.empty() && loader.steps_left() != 0) {
+    require_replaceable_model(folder_);
+    require_allowed_changes(reward_change(identity_, start_.checkpoints.front()), config_, /*has_request=*/false);
   }
-  if (start_.resumes && !contains(config_.checkpoint.exclude_from_loading, "data")) {
+  const bool has_other_data = !start_.checkpoints.empty() && identity_.has_other_data_than(start_.checkpoints.front());
+  if (has_other_data && start_.resumes && !contains(config_.checkpoint.exclude_from_loading, "data")) {
     fail_usage("{} since the run in {} was saved. To continue on it, add checkpoint.exclude_from_loading=data",
                describe_changed_data(identity_, start_.checkpoints.front()), folder_.string());
   }
-  if (!limit.empty()) {
+  // Last, because a change that no command may make has a better message.
+  if (start_.resumes) {
+    const bool is_done = request_of(index_of(start_.checkpoints.front())->values_json) == request_;
+    require_allowed_changes(start_.changes, config_, /*has_request=*/!request_.empty() && !is_done);
+  }
+  if (has_other_data && !limit.empty()) {
     fail_usage("{} has reached {}, so no step would train on the new data. Raise that limit", start_.checkpoints.front().string(),
                limit);
   }

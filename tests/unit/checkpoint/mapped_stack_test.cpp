@@ -32,10 +32,10 @@ class MappedStackTest : public ::testing::Test {
   }
 
   [[nodiscard]] std::shared_ptr<const std::byte> stack(const std::vector<std::size_t>& offsets, std::size_t bytes) const {
-    std::vector<FileSlice> slices;
+    std::vector<StackSlice> slices;
     slices.reserve(offsets.size());
     for (const std::size_t offset : offsets) {
-      slices.push_back({.descriptor = file_.get(), .offset = offset, .data = &contents_[offset]});
+      slices.push_back({.descriptor = file_.get(), .offset = offset});
     }
     return map_stack(slices, bytes, /*alignment=*/4);
   }
@@ -61,7 +61,7 @@ TEST_F(MappedStackTest, ConcatenatesSlicesOfAnySizeAndOffset) {
 }
 
 TEST_F(MappedStackTest, FailsWithoutTheFile) {
-  const std::vector<FileSlice> slices = {{.descriptor = -1, .offset = 0, .data = contents_.data()}};
+  const std::vector<StackSlice> slices = {{.descriptor = -1, .offset = 0}};
   EXPECT_THROW(map_stack(slices, 2 * page_, /*alignment=*/4), Error);
 }
 

@@ -47,7 +47,8 @@ TEST(HubName, PathsAreNone) {
 }
 
 TEST(HubName, WhatIsOnDiskIsMeant) {
-  EXPECT_TRUE(looks_like_hub_name("tests/unit_"));
+  EXPECT_TRUE(looks_like_hub_name("tests_/unit"));
+  EXPECT_FALSE(looks_like_hub_name("tests/unit_"));
   EXPECT_FALSE(looks_like_hub_name("tests/unit"));
 }
 

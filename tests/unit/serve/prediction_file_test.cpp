@@ -70,7 +70,8 @@ TEST_F(Predictions, CellsAreQuotedAndNeverFormulas) {
 
 TEST_F(Predictions, JsonKeepsItsTextAndRowsWithoutAPrompt) {
   use_files("in.jsonl", "{\"prompt\": \"a\", \"n\": 1.10}\n{\"n\": 2}\n", "out.jsonl");
-  EXPECT_EQ(save({"7", ""}),
+  EXPECT_THROW(save({"7", ""}), Error);
+  EXPECT_EQ(read_file(config_.output),
             "{\"prompt\": \"a\", \"n\": 1.10, \"response\": \"7\", \"prediction_note\": null}\n"
             "{\"n\": 2, \"response\": null, \"prediction_note\": \"no response: it has no prompt\"}\n");
 }

@@ -3,6 +3,7 @@
 #include "rhea/config/train_config.h"
 #include "rhea/core/error.h"
 #include "rhea/core/random.h"
+#include "rhea/core/shell_word.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/data/loader/bos_eos_framing.h"
 #include "rhea/data/loader/data_loader.h"
@@ -181,9 +182,9 @@ void stop_on_problem(RunContext& run, const std::string& problem, const DataPosi
     throw Error(fmt::format("the reward function failed on rank {}", failed), kExitPeerLost);
   }
   fail("{}. {}", problem,
-       checkpoint.empty()
-           ? "No checkpoint was written"
-           : fmt::format("Step {} is saved; to continue: rhea resume {}", run.state.progress.step, run.config.job.dump_folder));
+       checkpoint.empty() ? "No checkpoint was written"
+                          : fmt::format("Step {} is saved; to continue: rhea resume {}", run.state.progress.step,
+                                        shell_word(run.config.job.dump_folder)));
 }
 
 }  // namespace rhea

@@ -1,5 +1,6 @@
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
+#include "rhea/core/stop_signal.h"
 #include "rhea/ft/lighthouse/activity.h"
 #include "rhea/ft/wire/channel.h"
 #include "rhea/ft/wire/messages.h"
@@ -7,10 +8,11 @@
 #include "torchft.grpc.pb.h"
 
 #include <grpcpp/grpcpp.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <condition_variable>
-#include <cstdlib>
+#include <csignal>
 #include <mutex>
 #include <thread>
 
@@ -174,9 +176,9 @@ class Client final : public LighthouseClient {
       context.set_deadline(system_clock::now() + std::chrono::seconds(1));
       torchft::LighthouseHeartbeatResponse response;
       const bool arrived = stub_->Heartbeat(&context, request, &response).ok();  // when it fails, the next one may not
-      if (response.must_end()) {
-        log_warning("ended, as somebody has asked for on the lighthouse's status page");
-        std::_Exit(kExitFailed);
+      if (response.must_end() && !stop_requested()) {
+        log_warning("stopping, as somebody has asked for on the lighthouse's status page");
+        kill(getpid(), SIGTERM);
       }
       lock.lock();
       is_connected_ = arrived;

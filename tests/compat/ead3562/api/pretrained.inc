@@ -116,7 +116,6 @@ LINKS(static_cast<Pointer<void(const Provenance &, Pretrained &)>>(&rhea::apply_
 LINKS(static_cast<Pointer<std::string(const Pretrained &, bool)>>(&rhea::weights_fingerprint));
 LINKS(static_cast<Pointer<std::string(const Model &)>>(&rhea::frozen_fingerprint));
 LINKS(static_cast<Pointer<at::Tensor(const at::Tensor &)>>(&rhea::fingerprinted_values));
-LINKS(static_cast<Pointer<void(const Provenance &, const std::filesystem::path &, const std::string &, const std::string &)>>(&rhea::require_recorded_base));
 LINKS(static_cast<Pointer<std::string(const Provenance &, const std::string &)>>(&rhea::base_to_open));
 }
 #endif
