@@ -7,8 +7,6 @@
 #include "rhea/core/log.h"
 #include "rhea/core/storage.h"
 
-#include <filesystem>
-
 namespace rhea {
 namespace {
 

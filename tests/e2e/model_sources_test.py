@@ -102,6 +102,11 @@ def ollama_names_are_found(folder):
     require_error(generate(folder, "llama3.2:3b"), "ollama pull llama3.2:3b", "Installed: llama3.2:1b")
     install_in_ollama(folder, f"{library}/mine/lora", model=reference()[0], adapter=b"adapter")
     require_error(generate(folder, "mine:lora"), "ADAPTER")
+    install_in_ollama(folder, f"{library}/mine/shots", model=reference()[0], messages=b"[]")
+    require_error(generate(folder, "mine:shots"), "MESSAGE")
+    install_in_ollama(folder, f"{library}/mine/pirate", model=reference()[0], system=b"Say ahoy.")
+    run(folder, "export", "mine:pirate", "pirate")
+    require(json.loads(pathlib.Path(folder, "pirate/rhea.json").read_text())["system_prompt"] == "Say ahoy.", "SYSTEM is lost")
     install_in_ollama(folder, f"{library}/mine/cloud")
     require_error(generate(folder, "mine:cloud"), "expected one GGUF file")
 

@@ -4,7 +4,7 @@
 //   select      trains and validates a regression instead; select_late: and assigns it after it has built the evaluator
 //               select_mean: as a mean times its count; select_view: with a view that needs an example
 //   unfrozen    a head, and the base model's weights under an adapter; written: a write to them instead
-//   partial     a parameter that the optimizer lacks
+//   partial     a parameter that the optimizer lacks; second: another optimizer trains it
 //   outside     a tensor that only the optimizer has; registered: the same, as registered state
 //   noise       writes a random number per microbatch to noise.RANK, and of one made by hand to own_noise.RANK
 //   constant    validates by a constant, which is no cross entropy
@@ -140,13 +140,20 @@ void pretrain_with_part(const PretrainConfig& config, const std::string& part) {
       return cross_entropy(of, batch) + (outside.sum() * batch.valid_labels);
     };
   }
-  if (part == "partial") {
+  const auto second = build_optimizer(config.optimizer, std::vector{trained.back()});
+  if (part == "partial" || part == "second") {
     trained.pop_back();
   }
   const auto optimizer = build_optimizer(config.optimizer, trained);
   TrainingRun run(plan, loaders, model, *optimizer);
   if (part == "registered") {
     run.register_state("mine", outside);
+  }
+  while (part == "second" && should_continue_training(run)) {
+    const StepLosses losses = compute_gradients(run, begin_step(run), cross_entropy);
+    const StepTotals totals = compute_global_losses(run, losses);
+    second->step(run.learning_rate());
+    end_step(run, losses, totals, run_optimizer_step(run, run.learning_rate(), totals), run.learning_rate());
   }
   if (part == "constant") {
     run.context().objective.evaluate = [](Model& /*model*/, const Microbatch& batch) {

@@ -83,6 +83,10 @@ def test_the_base_under_an_adapter_cannot_change(part):
     assert result.returncode != 0 and "adapter.kind=none" in result.stderr
 
 
+def test_a_second_optimizer_is_rejected():
+    assert "is trained by another optimizer" in pretrain("second", check=False).stderr
+
+
 def test_a_parameter_that_the_optimizer_lacks_gets_one_warning():
     assert pretrain("partial", "metrics.final_plot=false").stderr.count("the run's optimizer lacks it") == 1
 

@@ -68,7 +68,7 @@ def check_adapter(family, tokenizer, base, adapter):
 
 def check_ollama(family, tokenizer, modelfile, ollama):
     ollama.create("tuned", modelfile)
-    options = dict(num_thread=1, think=False if family.thinks else None)
+    options = dict(num_thread=1, think=False if family.thinks and family.architecture != "gemma4" else None)
     for messages in CHATS:
         expected = render(family, messages[:-1])
         check_prompt(ollama.prompt("tuned", messages[:-1], **options), expected, family, "Ollama")

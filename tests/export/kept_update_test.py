@@ -39,6 +39,20 @@ def test_rounding_keeps_an_update_that_is_smaller_than_its_step(tmp_path, kind):
         assert kept == pytest.approx(1, abs=0.05), name
 
 
+@pytest.mark.parametrize(("kind", "options"), [("q4_0", []), ("q4_0", ["--calibration", "none"]), ("q8_0", [])])
+def test_an_adapter_survives_the_blocks_of_its_quantized_base(tmp_path, kind, options):
+    tiny_base.prepare(tmp_path, dim=256)
+    rate = {"q4_0": 1e-3, "q8_0": 1e-4}[kind]
+    tiny_base.finetune(tmp_path, f"model.quantize={kind}", f"optimizer.lr={rate}", "validation.enable=false", "adapter.replay=0")
+    blocks = gguf.GGMLQuantizationType[kind.upper()]
+    stored = matrices(tmp_path, tmp_path / "base", "before").reshape(-1, 32).numpy()
+    before = torch.from_numpy(gguf.dequantize(gguf.quantize(stored, blocks), blocks)).flatten()
+    update = matrices(tmp_path, tmp_path / "run", "exact") - before
+    rhea("export", tmp_path / "run", tmp_path / "model.gguf", "--type", blocks.name, *options)
+    kept = (matrices(tmp_path, tmp_path / "model.gguf", "back") - before) @ update / (update @ update)
+    assert kept == pytest.approx(1, abs=0.15)
+
+
 def test_an_export_that_is_not_the_model_is_not_written(tmp_path):
     base = tiny_base.make_base(tmp_path / "base")
     weights = load_file(base / "model.safetensors")

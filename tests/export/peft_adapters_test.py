@@ -2,10 +2,11 @@
 
 import pathlib
 
+import pytest
 from common import chat, export, finetune, require
 from family_models import AutoConfig, AutoModelForCausalLM, make_model, randomize, text_options, torch
 from peft import AutoPeftModel, AutoPeftModelForCausalLM, LoraConfig, PeftModel, get_peft_model
-from tiny_base import VOCAB, require_error, write_tokenizer
+from tiny_base import VOCAB, make_base, require_error, write_tokenizer
 from transformers import AutoModelForImageTextToText
 
 torch.set_num_threads(1)
@@ -70,6 +71,23 @@ def our_qwen3_5_adapter_names_its_class(root):
         "transformers": AutoModelForImageTextToText.from_pretrained(adapter),
     }.items():
         require_close(logits(model), expected, before, what)
+
+
+@pytest.mark.parametrize("name", ENCODERS)
+def test_an_export_of_a_fine_tune_on_text_keeps_the_encoders(tmp_path, name):
+    base = write_multimodal(name, tmp_path / "base")
+    finetune(base, [chat("Hello", "Hi")], tmp_path / "run", "eval.enable=false", "result.answers=0", steps=2)
+    export(tmp_path / "run", tmp_path / "merged")
+    before, after = (AutoModelForImageTextToText.from_pretrained(tmp_path / each).state_dict() for each in ("base", "merged"))
+    changed = [key for key in before if not torch.equal(before[key], after[key])]
+    assert changed and all(".language_model." in key for key in changed)
+
+
+def test_peft_rejects_an_adapter_that_needs_the_rounding_of_qat(tmp_path):
+    finetune(make_base(tmp_path / "base", context=512), [chat("Hello", "Hi")], tmp_path / "run", "model.qat=q8_0", steps=2)
+    with pytest.raises((KeyError, ValueError), match="RHEA_EXPORT"):
+        AutoPeftModelForCausalLM.from_pretrained(tmp_path / "run/adapter")
+    export(tmp_path / "run/adapter", tmp_path / "merged")
 
 
 def alpha_pattern_matches_as_in_peft(root):

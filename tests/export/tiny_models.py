@@ -127,7 +127,7 @@ class Family:
     layers: int = 1
     trains_system: bool = True  # False: the template drops the system message from finished chats
     weights: str | None = None  # the model of parity/family_models.py; None: write_weights() makes one
-    thinks: bool = False  # llama.cpp, and for Gemma 4 Ollama, switch thinking on unless the request says otherwise
+    thinks: bool = False  # llama.cpp switches thinking on unless the request says otherwise
 
 
 IM, END = "<|im_start|> <|im_end|>", "<|endoftext|>"
