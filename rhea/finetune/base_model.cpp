@@ -3,6 +3,7 @@
 #include <algorithm>
 #include "rhea/chat/prompt_settings.h"
 #include "rhea/checkpoint/index.h"
+#include "rhea/checkpoint/mapped_pages.h"
 #include "rhea/checkpoint/step_folders.h"
 #include "rhea/checkpoint/write_folder.h"
 #include "rhea/config/finetune_config.h"
@@ -10,6 +11,8 @@
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/log_details.h"
+#include "rhea/core/log_filter.h"
+#include "rhea/core/shell_word.h"
 #include "rhea/core/storage.h"
 #include "rhea/data/loader/token_hash.h"
 #include "rhea/data/pictures/picture_datasets.h"
@@ -37,6 +40,7 @@
 #include "rhea/train/builders/dataset.h"
 #include "rhea/train/checks/same_job.h"
 #include "rhea/train/run/protect_inputs.h"
+#include "rhea/train/run/run_changes.h"
 #include "rhea/train/run_folder.h"
 
 namespace rhea {
@@ -117,6 +121,28 @@ void restore_portable_name(Pretrained& base, const fs::path& name, SavedRuns& ru
   }
   if (const Pretrained now = open_new_base(name, runs); now.pinned_base == base.pinned_base) {
     base.base = now.base;
+  }
+}
+
+// A run keeps the weights of the run that it started from. A repeated command means those that the name stands for now.
+void require_same_parent(const FinetuneConfig& config, const Pretrained& base, SavedRuns& runs) {
+  constexpr const char* kAdapterWeights = "adapter_model.safetensors";
+  const fs::path name = config.model.path;
+  const bool kept_adapter = base.adapter.filename() == kBaseAdapterName && fs::exists(base.adapter / kAdapterWeights);
+  const bool kept_checkpoint = base.adapter.empty() && fs::exists(fs::path(base.pinned_base) / kIndexName);
+  if (is_resumed_by_name(config) || !fs::exists(name) || fs::exists(name / kIndexName) || (!kept_adapter && !kept_checkpoint)) {
+    return;
+  }
+  const LogFilter only_a_check(LogFilter::Drops::kAll);
+  const Pretrained now = open_new_base(name, runs);
+  const auto checksum = [](const fs::path& file) { return fs::exists(file) ? xxh64_of_file(MappedFile(file)) : 0; };
+  if (kept_adapter ? checksum(now.adapter / kAdapterWeights) != checksum(base.adapter / kAdapterWeights)
+                   : !is_same_file(now.pinned_base, base.pinned_base)) {
+    fail_usage(
+        "{} has other weights than when the run in {} began. For a run on the new ones, choose another job.dump_folder. To "
+        "continue "
+        "on the earlier ones: rhea resume {}",
+        name.string(), config.job.dump_folder, shell_word(config.job.dump_folder));
   }
 }
 
@@ -240,6 +266,9 @@ Pretrained open_base_model(const FinetuneConfig& config, const RunFolder& folder
   Pretrained base;
   if (!checkpoints.empty()) {
     base = open_starting_model(checkpoints.front(), config.model.path);
+    if (folder.start().resumes) {
+      require_same_parent(config, base, *runs);
+    }
   } else if (folder.access() == RunFolder::Access::kWrite) {
     base = open_new_base(config.model.path, *runs);
   } else {

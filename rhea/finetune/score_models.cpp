@@ -25,6 +25,7 @@
 #include "rhea/finetune/comparison/checks.h"
 #include "rhea/finetune/comparison/executor.h"
 #include "rhea/finetune/comparison/sharded_models.h"
+#include "rhea/finetune/distill/teacher.h"
 #include "rhea/finetune/grpo/reward_sum.h"
 #include "rhea/finetune/grpo/run_reward.h"
 #include "rhea/finetune/selection/selection_files.h"
@@ -282,8 +283,10 @@ class LoadingHost : public ModelHost {
     if (!config.eval.teacher.empty()) {
       load();
     } else if (repeats_run(config, models_)) {
-      config.eval.teacher = models_.back().comparison.teacher;
-      teacher_failure_ = failure_of(load);
+      teacher_failure_ = failure_of([&] {
+        config.eval.teacher = teacher_of_run(models_.back().comparison.teacher, models_.back().model.description);
+        load();
+      });
     }
   }
 

@@ -4,69 +4,57 @@
 #include "rhea/config/dataset_config.h"
 #include "rhea/config/spec/dataset_spec.h"
 #include "rhea/core/error.h"
-#include "rhea/core/json_string.h"
-#include "rhea/core/json_text.h"
 #include "rhea/data/sample_formats/template_variables.h"
 #include "rhea/pretrained/description.h"
 #include "rhea/tokenizers/tokenizer.h"
 
 #include <fmt/format.h>
+#include <set>
 
 namespace rhea {
 namespace {
 
-struct AroundField {
-  std::string before;
-  std::string after;
-};
-
-std::string probe_of_field(const std::string& name) {
-  return fmt::format("Text of {}.", name);
-}
-
-std::string render_with_fields(const ChatTemplate& prompt, const std::set<std::string>& names) {
+std::string render_with_fields(const ChatTemplate& prompt, const std::set<std::string>& names, const std::string& changed) {
   TemplateVariables variables;
   for (const std::string& name : names) {
-    variables.emplace_back(name, probe_of_field(name));
+    variables.emplace_back(name, name == changed ? "Other words, and more of them." : "A text.");
   }
   return prompt.render_prompt(variables);
 }
 
-// Alpaca's second field, `input`, is optional. Both texts are empty if the template has no single field that it just prints.
-AroundField text_around_field(const std::string& setting) {
+// Returns Jinja that sets `prompt` from `message`. Alpaca's second field, `input`, is optional.
+std::string prompt_of_message(const std::string& setting) {
+  constexpr const char* kWholeMessage = "{%- set prompt = message.content -%}";
   try {
     const ChatTemplate prompt = read_prompt_template(setting);
-    std::set<std::string> fields = names_in_tags(prompt.source());
-    const std::string with_all = render_with_fields(prompt, fields);
-    std::erase_if(fields, [&](const std::string& name) { return with_all.find(probe_of_field(name)) == std::string::npos; });
+    const std::set<std::string> names = names_in_tags(prompt.source());
+    const std::string usual = render_with_fields(prompt, names, "");
+    std::set<std::string> fields = names;
+    std::erase_if(fields, [&](const std::string& name) { return render_with_fields(prompt, names, name) == usual; });
     if (fields.contains("instruction")) {
       fields.erase("input");
     }
     if (fields.size() != 1) {
-      return {};
+      return kWholeMessage;
     }
-    const std::string text = render_with_fields(prompt, fields);
-    const std::string probe = probe_of_field(*fields.begin());
-    const std::size_t at = text.find(probe);
-    if (at == std::string::npos || at != text.rfind(probe)) {
-      return {};
-    }
-    return {.before = text.substr(0, at), .after = text.substr(at + probe.size())};
+    std::string_view source = prompt.source();
+    source.remove_suffix(source.ends_with('\n') ? 1 : 0);  // as Jinja does at the end of a template
+    return fmt::format("{{%- set {} = message.content -%}}{{%- set prompt %}}{{{{ '' }}}}{}{{{{ '' }}}}{{% endset -%}}",
+                       *fields.begin(), source);
   } catch (const InputError&) {
-    return {};
+    return kWholeMessage;
   }
 }
 
+// A space at the end of a prompt belongs to the response's first token.
 std::string chat_template_of_prompts(const DatasetConfig& trained, bool adds_bos) {
-  auto [before, after] = text_around_field(trained.prompt_template);
-  const std::string space = after.ends_with(' ') ? " " : "";  // belongs to the response's first token
-  after.resize(after.size() - space.size());
   return fmt::format(
-      "{}{{%- for message in messages -%}}"
-      "{{%- if message.role == 'assistant' -%}}{{{{ {} + message.content + eos_token }}}}"
+      "{}{{%- set rhea_turn = namespace(space='') -%}}{{%- for message in messages -%}}"
+      "{{%- if message.role == 'assistant' -%}}{{{{ rhea_turn.space + message.content + eos_token }}}}"
       "{{%- elif message.role == 'system' -%}}{{{{ message.content + '\\n\\n' }}}}"
-      "{{%- else -%}}{{{{ {} + message.content + {} }}}}{{%- endif -%}}{{%- endfor -%}}",
-      adds_bos ? "{{- bos_token -}}" : "", json_string(space), json_string(before), json_string(after));
+      "{{%- else -%}}{}{{%- set rhea_turn.space = ' ' if prompt.endswith(' ') else '' -%}}"
+      "{{{{ prompt[:-1] if rhea_turn.space else prompt }}}}{{%- endif -%}}{{%- endfor -%}}",
+      adds_bos ? "{{- bos_token -}}" : "", prompt_of_message(trained.prompt_template));
 }
 
 }  // namespace

@@ -86,7 +86,7 @@ def a_pretraining_run_keeps_the_base_checkpoint(folder):
     before = exported(folder, f"{folder}/run")
     rhea("resume", f"{folder}/base", "training.steps=5")
     require(same_weights(before, exported(folder, f"{folder}/run")), "the adapter moved to newer base weights")
-    require("after step 4" in finetune(folder, *text, "training.steps=6").stderr, "the fine-tune did not resume")
+    require("after step 4" in rhea("resume", f"{folder}/run", "training.steps=6").stderr, "the fine-tune did not resume")
 
 
 def a_full_finetune_keeps_the_base_checkpoint(folder):

@@ -5,7 +5,9 @@ import re
 import shlex
 import shutil
 import signal
+import sys
 
+import grpo_setup
 import pytest
 import tiny_base
 from hub_server import Hub, Repository
@@ -188,7 +190,15 @@ def test_a_resume_does_not_fetch_a_newer_base(root, hub):
         hub.repositories["models/team/tiny"] = Repository(files | {f"version-{seed}": b""})
 
     publish(0)
-    rhea("finetune", "team/tiny", "chats.jsonl", *QUICK, "training.steps=2", "job.dump_folder=run", **online(hub, root))
+    rhea(
+        "finetune",
+        "team/tiny",
+        "chats.jsonl",
+        "eval.max_new_tokens=1",
+        "training.steps=2",
+        "job.dump_folder=run",
+        **online(hub, root),
+    )
     hub.earlier |= hub.repositories
     publish(1)
     hub.requests.clear()
@@ -198,5 +208,37 @@ def test_a_resume_does_not_fetch_a_newer_base(root, hub):
 
 def test_a_command_for_fewer_steps_or_the_default_rate_is_not_the_run(root):
     finetune(root, *QUICK, "optimizer.lr=0.05")
-    require_error(finetune(root, *QUICK, "optimizer.lr=0.05", "training.steps=2", check=False), "has made 4 steps")
+    require_error(finetune(root, *QUICK, "optimizer.lr=0.05", "training.steps=2", check=False), "beyond training.steps = 2")
     require_error(finetune(root, *QUICK, check=False), "(was 0.05)")
+
+
+@pytest.mark.parametrize("kind", ["none", "lora"])
+def test_a_repeated_second_round_notices_a_new_first_one(root, kind):
+    first = [*QUICK, f"adapter.kind={kind}"]
+    second = [*first, f"model.path={root}/run", f"job.dump_folder={root}/child"]
+    finetune(root, *first)
+    finetune(root, *second)
+    assert "nothing to do" in finetune(root, *second).stderr
+    rhea("resume", root / "run", "training.steps=6")
+    require_error(finetune(root, *second, check=False), "has other weights than when the run")
+    rhea("resume", root / "child", "training.steps=6")
+
+
+def test_a_student_is_not_scored_against_a_changed_teacher(root):
+    finetune(root, *QUICK)
+    student = [f"distill.teacher={root}/run", f"job.dump_folder={root}/student", "validation.share=0.2", "eval.max_new_tokens=1"]
+    rhea("distill", *tiny_base.settings(root, *student))
+    rhea("resume", root / "run", "training.steps=8")
+    result = rhea("eval", root / "student", f"eval.output={root}/scores")
+    assert "has other weights" in " ".join((result.stdout + result.stderr).split())
+    assert '"kl"' not in (root / "scores/results.json").read_text()
+
+
+def test_a_reward_command_that_begins_with_a_path_is_compared(tmp_path):
+    root = grpo_setup.prepare(tmp_path)
+    (root / "reward.py").write_text("import sys\nfor line in sys.stdin:\n    print(len(line) % 3, flush=True)\n")
+    reward = ["grpo.rewards=program", f"grpo.reward_command={sys.executable} {root}/reward.py"]
+    grpo_setup.grpo(root, *reward, "training.steps=1")
+    require_error(
+        grpo_setup.grpo(root, reward[0], f"{reward[1]} --short", "training.steps=2", check=False), "grpo.reward_command"
+    )

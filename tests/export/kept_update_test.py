@@ -82,7 +82,7 @@ def test_a_deepseek_folder_names_its_router(tmp_path):
     assert (config["scoring_func"], config["topk_method"], config["num_nextn_predict_layers"]) == ("sigmoid", "noaux_tc", 0)
 
 
-@pytest.mark.parametrize("template", [["dataset.prompt_template=Q: {{ text }} A:"], []], ids=["prompt_template", "plain_text"])
+@pytest.mark.parametrize("template", [["dataset.prompt_template=Q: {{ text | lower }} A:"], []], ids=["prompt_template", "plain_text"])
 def test_results_and_exports_are_prompted_as_the_fine_tune_was(tmp_path, template):
     """The base's tokenizer adds no BOS in transformers, but training does."""
     tiny_base.make_base(tmp_path / "base")
@@ -94,7 +94,7 @@ def test_results_and_exports_are_prompted_as_the_fine_tune_was(tmp_path, templat
         tokenizer = AutoTokenizer.from_pretrained(tmp_path / folder)
         assert tokenizer("Hi").input_ids[0] == tokenizer.bos_token_id, folder
         if template:
-            assert tokenizer.apply_chat_template(chat("Hi"), tokenize=False) == f"{tokenizer.bos_token}Q: Hi A:", folder
+            assert tokenizer.apply_chat_template(chat("Hi"), tokenize=False) == f"{tokenizer.bos_token}Q: hi A:", folder
     rhea("export", tmp_path / "run", tmp_path / "model.gguf", "--type", "F32")
     greedy = ["Is 3", "generate.temperature=0", "generate.max_new_tokens=12"]
     texts = {rhea("generate", tmp_path / model, *greedy).stdout for model in ("run", "run/checkpoint/step-4", "model.gguf")}

@@ -8,6 +8,7 @@ import tiny_base
 from common import chat, post, rhea
 from modelfile_test import create, model_with
 from tiny_models import trl
+from transformers import AutoTokenizer
 
 # With sorted names, in the order in which Ollama writes the members of a schema.
 SCHEMA = {"city": {"type": "string", "description": 'A "city", <b> & c: \\ é'}, "days": {"type": "integer", "enum": [1, 7]}}
@@ -68,3 +69,21 @@ def test_added_tools_and_long_prompts(tmp_path, ollama):
     for messages in CHATS:
         assert rendered(ollama, messages, tools=TOOLS) == stand_ins.jinja_text(template, messages, tools=TOOLS)
     assert ollama.answer("model", long["messages"][:1], num_predict=1)[1] > 5000
+
+
+@pytest.mark.parametrize(
+    ("template", "expected"),
+    [("Q: {{ question }} A: ", "Q: Hi A: Yes.<|endoftext|>Q: Now? A:"), (" {{ question }}\n", " Hi\nYes.<|endoftext|> Now?\n")],
+)
+def test_a_prompt_template_becomes_the_chat_template(tmp_path, ollama, template, expected):
+    tiny_base.make_base(tmp_path / "base")
+    (tmp_path / "chats.jsonl").write_text((json.dumps({"question": "Hi", "output": "Yes."}) + "\n") * 8)
+    tiny_base.finetune(tmp_path, f"dataset.prompt_template={template}", "dataset.add_bos=false", "validation.enable=false")
+    create(tmp_path / "run", ollama)
+    messages = chat("Hi", "Yes.", "Now?")
+    assert rendered(ollama, messages) == expected
+    in_llama_cpp = stand_ins.ask_llama_cpp(
+        tmp_path / "my model.gguf", lambda url: post(url + "/apply-template", messages=messages)
+    )
+    assert in_llama_cpp["prompt"] == expected
+    assert AutoTokenizer.from_pretrained(tmp_path / "run/adapter").apply_chat_template(messages, tokenize=False) == expected

@@ -148,10 +148,10 @@ void check_parent_task(const ComparedModel& start, const ComparedModel& child, c
   const std::filesystem::path& run = child.model.description.run;
   const std::optional<std::string> failure = failure_of([&] {
     Description parent = describe_run(child.comparison.start, *tuned.model.runs);
-    failure_of([&] {  // only its result knows its kind of answers and its main metric
-      parent.dataset.spec = open_described_model(child.comparison.start, tuned.model.runs).description.dataset.spec;
-    });
     if (parent.is_finetune()) {
+      failure_of([&] {  // only its result knows its kind of answers and its main metric
+        parent.dataset.spec = open_described_model(child.comparison.start, tuned.model.runs).description.dataset.spec;
+      });
       details.findings.push_back(score_parent_task(parent, start, tuned, host, details));
     } else if (!run.empty() && path_exists(run / "eval" / "parent")) {
       fail("{} is not at hand", child.comparison.start);

@@ -4,6 +4,7 @@
 // 1.
 #include "rhea/finetune/distill/teacher.h"
 
+#include "rhea/checkpoint/step_folders.h"
 #include "rhea/config/spec/dataset_spec.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
@@ -22,6 +23,8 @@
 #include "rhea/parallel/sharding.h"
 #include "rhea/pretrained/adapter.h"
 #include "rhea/pretrained/described_model.h"
+#include "rhea/pretrained/description.h"
+#include "rhea/pretrained/finetune_run.h"
 #include "rhea/pretrained/inference_defaults.h"
 #include "rhea/pretrained/provenance.h"
 #include "rhea/pretrained/quantization/quantize_model.h"
@@ -52,7 +55,34 @@ std::unique_ptr<Model> load_teacher_on_host(const DistillConfig& config, const P
   return teacher;
 }
 
+std::string pinned_teacher(const std::string& name, const DatasetConfig& dataset) {
+  const auto commits = spec_of(dataset).hub_commits;
+  return commits.contains(name) ? model_at_commit(name, commits.at(name)) : name;
+}
+
+void require_same_teacher(const std::string& name, const std::filesystem::path& checkpoint, const std::string& fingerprint) {
+  constexpr std::uint64_t kMostBytes = 1024;
+  const std::filesystem::path saved = checkpoint / kTeacherFingerprintName;
+  if (std::filesystem::exists(saved) && read_file(saved, kMostBytes) != fingerprint) {
+    fail_usage(
+        "distill.teacher = {0} has other weights than when this run began. Restore them, or name them, as in {0}/earlier-1. For "
+        "a new run, choose another job.dump_folder",
+        name);
+  }
+}
+
 }  // namespace
+
+std::string teacher_of_run(const std::string& name, const Description& run) {
+  std::string pinned = name.empty() ? name : pinned_teacher(name, run.dataset);
+  if (!name.empty() && !run.run.empty()) {
+    const std::filesystem::path checkpoints = run.run / read_finetune_config(run.run).checkpoint.folder;
+    const std::vector<std::int64_t> steps = list_complete_steps(checkpoints);
+    const std::filesystem::path newest = steps.empty() ? run.run : checkpoints / step_folder_name(steps.back());
+    require_same_teacher(name, newest, weights_fingerprint(open_pretrained(pinned), /*with_adapter=*/true));
+  }
+  return pinned;
+}
 
 Pretrained open_teacher(const FinetuneConfig& config, const Tokenizer& tokenizer, bool needs_weights) {
   const std::string name = config.teacher();
@@ -60,8 +90,7 @@ Pretrained open_teacher(const FinetuneConfig& config, const Tokenizer& tokenizer
     fail_usage("distill.teacher and job.dump_folder are the same folder. Choose another job.dump_folder");
   }
   require_input_survives(config, "distill.teacher", name);
-  const auto commits = spec_of(config.dataset).hub_commits;
-  const std::string pinned = commits.contains(name) ? model_at_commit(name, commits.at(name)) : name;
+  const std::string pinned = pinned_teacher(name, config.dataset);
   Pretrained source =
       needs_weights ? open_pretrained(pinned, *saved_runs_of(config.job)) : open_model_header(pinned, /*needs_tokenizer=*/true);
   source.name = name;
@@ -102,14 +131,8 @@ void plan_teacher_memory(const Model& teacher, FinetuneConfig& config) {
 }
 
 std::string checked_fingerprint(const Pretrained& teacher, const RunFolder& folder, std::string fingerprint) {
-  constexpr std::uint64_t kMostBytes = 1024;
   if (folder.start().resumes) {
-    const std::filesystem::path saved = folder.start().checkpoints.front() / kTeacherFingerprintName;
-    if (std::filesystem::exists(saved) && read_file(saved, kMostBytes) != fingerprint) {
-      fail_usage(
-          "distill.teacher = {} has other weights than when this run began. Restore them, or choose another job.dump_folder",
-          teacher.name);
-    }
+    require_same_teacher(teacher.name, folder.start().checkpoints.front(), fingerprint);
   }
   return fingerprint;
 }

@@ -47,4 +47,9 @@ Objective distillation_objective(const DistillationConfig& config, Model& teache
 // Returns the held-out metric kl, which is KL(teacher, student) per token. The teacher must outlive it.
 RecipeMetric teacher_kl_metric(Model& teacher);
 
+struct Description;
+
+// Returns the name that opens the teacher of this run. Throws UsageError if `name` has other weights now.
+std::string teacher_of_run(const std::string& name, const Description& run);
+
 }  // namespace rhea

@@ -51,9 +51,11 @@ bool names_folder(const char* variable, const fs::path& run) {
   return value != nullptr && is_same_file(value, run);
 }
 
-// `toml` is a saved value, in which paths are absolute.
-bool is_missing_path(const std::string& toml) {
-  return toml.starts_with("\"/") && !path_exists(toml.substr(1, toml.size() - 2));
+// Both values are TOML, in which saved paths are absolute.
+bool is_moved_path(const ChangedSetting& change) {
+  const auto exists = [](const std::string& toml) { return path_exists(toml.substr(1, toml.size() - 2)); };
+  return change.old_value.starts_with("\"/") && change.value.starts_with("\"/") && !exists(change.old_value) &&
+         exists(change.value);
 }
 
 // Saved values are TOML, but the command line takes a text as it is.
@@ -111,7 +113,7 @@ ChangedSettings without_moved_inputs(ChangedSettings changes, const TrainConfig&
     if (change.name == "dataset.path") {
       return compares_data;
     }
-    return std::ranges::count(kCompared, change.name) > 0 || is_missing_path(change.old_value);
+    return std::ranges::count(kCompared, change.name) > 0 || is_moved_path(change);
   });
   return changes;
 }
@@ -129,6 +131,24 @@ void keep_finished_checkpoint(const StartingPoint& start, const TrainConfig& con
   }
 }
 
+bool is_resumed_by_name(const TrainConfig& config) {
+  return names_folder(kResumeVariable, config.job.dump_folder);
+}
+
+void require_within_limits(const ChangedSettings& changes, const TrainConfig& config, const Progress& progress) {
+  const auto require = [&](const char* key, std::int64_t limit, std::int64_t reached, std::int64_t of_step) {
+    if (limit > 0 && reached - of_step >= limit && std::ranges::count(changes, key, &ChangedSetting::name) > 0) {
+      fail_usage(
+          "{0} holds a run that has gone beyond {1} = {2}. For a new run, choose another job.dump_folder. To end this one here: "
+          "rhea resume {3} {1}={4}",
+          config.job.dump_folder, key, limit, shell_word(config.job.dump_folder), reached);
+    }
+  };
+  require("training.steps", config.training.steps, progress.step, 1);
+  require("training.max_tokens", config.training.max_tokens, progress.tokens,
+          2 * progress.tokens / std::max<std::int64_t>(1, progress.step));
+}
+
 void require_same_source(const ChangedSettings& changes, const TrainConfig& config) {
   if (std::ranges::count(changes, kRecipeChange, &ChangedSetting::name) > 0 &&
       !names_folder(kNamedRecipeVariable, config.job.dump_folder)) {
@@ -139,7 +159,7 @@ void require_same_source(const ChangedSettings& changes, const TrainConfig& conf
 void require_allowed_changes(const ChangedSettings& changes, const TrainConfig& config, bool has_request) {
   const fs::path run = config.job.dump_folder;
   const ChangedSettings learned = affecting(without_moved_inputs(changes, config), {Affects::kTraining});
-  if (!learned.empty() && !has_request && !names_folder(kResumeVariable, run)) {
+  if (!learned.empty() && !has_request && !is_resumed_by_name(config)) {
     fail_usage(
         "{} holds a run with other settings ({}). For a new run, choose another job.dump_folder. To continue this one with them: "
         "rhea resume {}{}",

@@ -26,6 +26,12 @@ ChangedSettings without_moved_inputs(ChangedSettings changes, const TrainConfig&
 // A run without other results has its last checkpoint as its result, so that must outlast the checkpoints of further training.
 void keep_finished_checkpoint(const StartingPoint& start, const TrainConfig& config, const Progress& progress);
 
+// Tells whether `rhea resume` has started this process. It continues the run as it began, whatever its inputs' names mean now.
+bool is_resumed_by_name(const TrainConfig& config);
+
+// Throws UsageError if a changed limit would have ended the run earlier, so that it is not the run that the command describes.
+void require_within_limits(const ChangedSettings& changes, const TrainConfig& config, const Progress& progress);
+
 // Throws UsageError if the recipe is among the changes, unless the command has named it to `rhea resume`.
 void require_same_source(const ChangedSettings& changes, const TrainConfig& config);
 

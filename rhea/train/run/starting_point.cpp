@@ -350,22 +350,17 @@ void RunFolder::stop_if_complete(const fs::path& checkpoint, bool epochs_are_ove
   if (reason.empty()) {
     return;
   }
-  const std::int64_t step = index_of(checkpoint)->step;
   const bool lacks_results = !has_results(checkpoint);  // it was stopped right before the end, or something else is wanted now
   const std::string different = changes_since_end(checkpoint, lacks_results);
   if (!different.empty()) {
     fail_usage(
         "{} holds a finished run of {} steps with other settings ({}). For a new run, choose another folder "
         "(job.dump_folder={}). To train the finished model further, raise {} in `rhea resume`",
-        folder_.string(), step, different, unused_name(folder_.parent_path(), folder_.filename().string()).string(),
+        folder_.string(), index_of(checkpoint)->step, different,
+        unused_name(folder_.parent_path(), folder_.filename().string()).string(),
         epochs_are_over ? "dataset.epochs" : limiting_key(*index_of(checkpoint), config_));
   }
-  if (step > config_.training.steps && std::ranges::count(changes_at(checkpoint), "training.steps", &ChangedSetting::name) > 0) {
-    fail_usage(
-        "{} holds a run that has made {} steps, more than training.steps = {}. For a new run, choose another job.dump_folder. To "
-        "end this one here: rhea resume {} training.steps={}",
-        folder_.string(), step, config_.training.steps, shell_word(folder_), step);
-  }
+  require_within_limits(changes_at(checkpoint), config_, progress_of(index_of(checkpoint)->values_json));
   const bool has_moved_inputs = !training_changes(changes_at(checkpoint), config_, /*inputs_may_move=*/false).empty();
   if (is_true_on_first_rank(world_, [&] { return lacks_results || has_moved_inputs; })) {  // other machines may have other paths
     return;                                                                                // the results are written again
@@ -409,8 +404,11 @@ void RunFolder::require_work(const Progress& progress, const DataLoader& loader)
     stop_if_complete(start_.checkpoints.front(), /*epochs_are_over=*/loader.steps_left() == 0);
   }
   const std::string limit = reason_to_stop(progress, build_budget(config_.training));
-  if (start_.resumes && limit.empty() && loader.steps_left() != 0) {
+  const bool trains = limit.empty() && loader.steps_left() != 0;
+  if (trains) {
     require_replaceable_model(folder_);
+  }
+  if (trains && start_.resumes) {
     require_allowed_changes(reward_change(identity_, start_.checkpoints.front()), config_, /*has_request=*/false);
   }
   const bool has_other_data = !start_.checkpoints.empty() && identity_.has_other_data_than(start_.checkpoints.front());
