@@ -3,18 +3,19 @@
 
     kept_update.py DATA FOLDER
 
-DATA is that of quality/tasks.py. A gain is the change of a held-out score from the base to the run, both in transformers in fp32.
-The score is the log-probability of the response for SFT, that of the chosen minus that of the rejected one for DPO, and the
-probability of the right answer for GRPO. Runs are kept in FOLDER, so the benchmark continues where it stopped.
+DATA is that of quality/tasks.py. A gain is the change of a held-out score from the base to the run, both exported in the same
+way. The reference is the gain between their F32 folders in transformers. The score is the log-probability of the response for
+SFT, that of the chosen minus that of the rejected one for DPO, and the probability of the right answer for GRPO. Runs are kept
+in FOLDER, so the benchmark continues where it stopped.
 """
 
 import argparse
 import concurrent.futures
 import math
-import shutil
 import statistics
 import subprocess
 import sys
+import tempfile
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -30,7 +31,12 @@ from stand_ins import ask_llama_cpp
 
 METHODS = {"LoRA": [], "QLoRA": ["model.quantize=q8_0"], "full": ["adapter.kind=none"]}
 # The destination and the options of each export.
-EXPORTS = {"folder": ["folder"], "GGUF": ["default.gguf"], "Q8_0": ["q8.gguf", "--type", "Q8_0"]}
+EXPORTS = {
+    "F32": ["exact", "--type", "F32"],
+    "folder": ["folder"],
+    "GGUF": ["default.gguf"],
+    "Q8_0": ["q8.gguf", "--type", "Q8_0"],
+}
 TRAINED, TESTED, SLOTS = 130, 40, 8
 
 
@@ -61,7 +67,7 @@ def train(recipe: str, method: str, folder: Path) -> Path:
     ]
     if recipe == "grpo":
         settings += ["grpo.rewards=exact_match,regex", r"grpo.regex=^\d", "grpo.max_new_tokens=4", "training.seq_len=256"]
-        settings += ["grpo.group_size=8", "training.global_batch_size=8", "training.steps=15"]
+        settings += ["grpo.group_size=8", "training.global_batch_size=8", "training.steps=45"]
     else:
         settings += ["dataset.epochs=1", "adapter.replay=0"]
     if not (run / "result.json").exists():
@@ -117,13 +123,14 @@ def score(recipe: str, logprobs: list[float]) -> float:
     return statistics.mean(map(math.exp, logprobs) if recipe == "grpo" else logprobs)
 
 
-def score_export(recipe: str, run: Path, arguments: list[str], sequences: list[Sequence]) -> float:
-    folder = run.parent / "exports"
-    shutil.rmtree(folder, ignore_errors=True)
-    folder.mkdir()
-    path = folder / arguments[0]
-    measure([RHEA, "export", run, path, *arguments[1:]])
-    return score(recipe, (logprobs_in_llama_cpp if path.suffix else logprobs_in_transformers)(path, sequences))
+def score_exports(recipe: str, model: Path | str, folder: Path, sequences: list[Sequence]) -> dict[str, float]:
+    scores = {}
+    for name, (destination, *options) in EXPORTS.items():
+        with tempfile.TemporaryDirectory(dir=folder) as scratch:
+            path = Path(scratch, destination)
+            measure([RHEA, "export", model, path, *options])
+            scores[name] = score(recipe, (logprobs_in_llama_cpp if path.suffix else logprobs_in_transformers)(path, sequences))
+    return scores
 
 
 def main() -> None:
@@ -137,13 +144,12 @@ def main() -> None:
     write_data(arguments.data, arguments.folder)
     for recipe in arguments.recipes:
         sequences = test_sequences(recipe, arguments.data, arguments.folder)
-        base = score(recipe, logprobs_in_transformers(MODEL, sequences))
+        base = score_exports(recipe, MODEL, arguments.folder, sequences)
         for method in arguments.methods:
-            run = train(recipe, method, arguments.folder)
-            gain = score_export(recipe, run, ["exact", "--type", "F32"], sequences) - base
-            kept = {name: (score_export(recipe, run, each, sequences) - base) / gain for name, each in EXPORTS.items()}
-            shares = ", ".join(f"{name} {100 * share:.0f} %" for name, share in kept.items())
-            print(f"{recipe}, {method}: from {base:.3g} to {base + gain:.3g}; kept by {shares}", flush=True)
+            tuned = score_exports(recipe, train(recipe, method, arguments.folder), arguments.folder, sequences)
+            gains = {name: tuned[name] - base[name] for name in EXPORTS}
+            shares = ", ".join(f"{name} {100 * gain / gains['F32']:.1f} %" for name, gain in gains.items() if name != "F32")
+            print(f"{recipe}, {method}: from {base['F32']:.4g} to {tuned['F32']:.4g}; kept by {shares}", flush=True)
 
 
 if __name__ == "__main__":

@@ -82,7 +82,9 @@ def test_a_deepseek_folder_names_its_router(tmp_path):
     assert (config["scoring_func"], config["topk_method"], config["num_nextn_predict_layers"]) == ("sigmoid", "noaux_tc", 0)
 
 
-@pytest.mark.parametrize("template", [["dataset.prompt_template=Q: {{ text | lower }} A:"], []], ids=["prompt_template", "plain_text"])
+@pytest.mark.parametrize(
+    "template", [["dataset.prompt_template=Q: {{ text | lower }} A:"], []], ids=["prompt_template", "plain_text"]
+)
 def test_results_and_exports_are_prompted_as_the_fine_tune_was(tmp_path, template):
     """The base's tokenizer adds no BOS in transformers, but training does."""
     tiny_base.make_base(tmp_path / "base")
