@@ -40,6 +40,7 @@ spec:
             - --config=llama3/8B
             - dataset.path=/data/tokens
             - job.dump_folder=/data/run
+            - job.fail_if_unfinished=true
             - comm.init_timeout_seconds=1800 # pods are scheduled one by one
           env:
             - name: RANK

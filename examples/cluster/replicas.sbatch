@@ -29,7 +29,7 @@ repeat_warning() {
 run_replica() {
   for _ in {1..20}; do
     srun --job-name="replica-$1" --nodes=1 --ntasks="${SLURM_NTASKS_PER_NODE:-1}" rhea run "${@:2}" \
-      fault_tolerance.replica_id="$1" fault_tolerance.group_size="$SLURM_JOB_NUM_NODES"
+      fault_tolerance.replica_id="$1" fault_tolerance.group_size="$SLURM_JOB_NUM_NODES" job.fail_if_unfinished=true
     status=$?
     case $status in
       0 | 2 | 75) break ;; # finished, misconfigured, or asked to stop

@@ -10,7 +10,7 @@
 #SBATCH --signal=USR1@300
 #SBATCH --open-mode=append
 
-srun rhea run "$@"
+srun rhea run "$@" job.fail_if_unfinished=true
 status=$?
 if [ "$status" = 75 ]; then
   scontrol requeue "$SLURM_JOB_ID"
