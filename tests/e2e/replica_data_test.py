@@ -85,7 +85,7 @@ def test_stops_while_a_replica_prepares_its_data(folder, order):
     job.join_with_slow_data()
     for number in order:
         job.processes[number].terminate()
-        assert job.processes[number].wait(LIMIT) == 0, job.tail(number)
+        assert job.processes[number].wait(LIMIT) == 75, job.tail(number)
     job.end()
     assert job.checkpoints()[-1].name == f"step-{job.step(0)}"
 
