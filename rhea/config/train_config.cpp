@@ -214,7 +214,7 @@ void TrainingConfig::declare(KeyTable& keys) {
       "compute common prefixes of a microbatch's examples, such as a system prompt, only once, and skip padding; the loss and "
       "gradients stay the same. docs/data_formats.md lists where it is not applied");
   keys.set_affects(Affects::kLength, {"steps", "max_tokens", "max_seconds", "max_flops", "target_loss"});
-  keys.set_affects(Affects::kNothing, {"check_memory", "merge_microbatches"});
+  keys.set_affects(Affects::kNothing, {"check_memory", "merge_microbatches", "accumulate_unsharded"});
 }
 
 void OptimizerConfig::declare(KeyTable& keys) {

@@ -224,7 +224,7 @@ def run_kind(job, kind, seed, habits):
     if kind == "rejoin":
         return run_rejoin(job, dice, habits)
     if kind == "oracle":
-        job.start(kind, Layout(), "--role=oracle", "checkpoint.enable=false")
+        job.start(kind, Layout(), "--role=oracle", "checkpoint.enable=false", "job.fail_if_unfinished=false")
     else:
         job.start(kind, Layout() if kind == "one" else draw_layout(dice, kind))
     return job.wait()

@@ -158,7 +158,9 @@ void require_same_source(const ChangedSettings& changes, const TrainConfig& conf
 
 void require_allowed_changes(const ChangedSettings& changes, const TrainConfig& config, bool has_request) {
   const fs::path run = config.job.dump_folder;
-  const ChangedSettings learned = affecting(without_moved_inputs(changes, config), {Affects::kTraining});
+  ChangedSettings learned = affecting(without_moved_inputs(changes, config), {Affects::kTraining});
+  // No command can give a key that its recipe lacks, such as one of the replicas that began the run.
+  std::erase_if(learned, [](const ChangedSetting& change) { return change.value.empty(); });
   if (!learned.empty() && !has_request && !is_resumed_by_name(config)) {
     fail_usage(
         "{} holds a run with other settings ({}). For a new run, choose another job.dump_folder. To continue this one with them: "
