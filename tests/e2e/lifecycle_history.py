@@ -1,6 +1,7 @@
 """The events of a lifecycle history, and what each may lead to."""
 
 import contextlib
+import json
 import re
 import shutil
 import signal
@@ -91,7 +92,10 @@ class History:
         return fresh
 
     def has_scores(self):
-        return checks.has_results(self.run) and (self.run / "eval/results.json").exists()
+        """A run that was killed while it trained further does not open by its folder."""
+        if not checks.has_results(self.run) or not (self.run / "eval/results.json").exists():
+            return False
+        return max(saved_indexes(self.run), default=0) <= json.loads((self.run / "result.json").read_text())["step"]
 
     def check_written_weights(self):
         if self.has_scores():
