@@ -181,7 +181,7 @@ def test_an_export_holds_one_tensor_at_a_time(adapted, tmp_path, target):
     small = tiny_base.make_base(tmp_path / "small", dim=256)
     program = peak_private_bytes("export", small, tmp_path / f"small-{target[0]}", *target[1:])
     held = peak_private_bytes("export", adapted / "run", tmp_path / target[0], *target[1:]) - program
-    assert held < 0.33 * (adapted / "base/model.safetensors").stat().st_size  # 0.08 of it is the pass that checks the export
+    assert held < 0.25 * (adapted / "base/model.safetensors").stat().st_size
 
 
 @pytest.mark.parametrize("kind", ["adapter.kind=none", "model.quantize=q8_0"])

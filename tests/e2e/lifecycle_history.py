@@ -92,8 +92,11 @@ class History:
         return fresh
 
     def has_scores(self):
-        """A run that was killed while it trained further does not open by its folder."""
-        if not checks.has_results(self.run) or not (self.run / "eval/results.json").exists():
+        return checks.has_results(self.run) and (self.run / "eval/results.json").exists()
+
+    def opens_by_folder(self):
+        """A run that was killed while it trained further does not."""
+        if not self.has_scores():
             return False
         return max(saved_indexes(self.run), default=0) <= json.loads((self.run / "result.json").read_text())["step"]
 
@@ -191,30 +194,30 @@ class History:
         self.run = copy
 
     def evaluate(self):
-        if self.has_scores() and self.is_current():
+        if self.opens_by_folder() and self.is_current():
             metric = "reward" if self.project.recipe == "grpo" else "loss"
             published = pytest.approx(checks.scores_in(self.run / "eval")[metric], rel=checks.LOSS_TOLERANCE)
             assert checks.evaluate(self.project, self.run)[metric] == published, "rhea eval RUN disagrees with the run"
 
     def export(self):
-        if self.has_scores():
+        if self.opens_by_folder():
             exported = self.project.new_name("export", "" if self.project.has_pictures else ".gguf")
             self.project.rhea("export", self.run, exported, "--type=F32")
             self.check_form(exported)
 
     def predict(self):
-        if self.has_scores():
+        if self.opens_by_folder():
             for model in self.run, *checks.written_models(self.run):
                 self.check_form(model)
 
     def serve(self):
-        if self.has_scores():
+        if self.opens_by_folder():
             checks.check_served_responses(self.project, self.run)
 
     def start_child(self):
         """Starts a run from this one, on other answers and without its prompt settings. It all but keeps the weights."""
         project = self.project
-        if not self.has_scores():
+        if not self.opens_by_folder():
             return
         examples = project.new_examples(range(500, 530), "mnop").items()
         if project.child_recipe == "dpo":
