@@ -1,5 +1,5 @@
 # Part of cmake --install: the public headers and everything that they include. Public are the headers in public_headers.txt,
-# those that a recipe includes, and all those in include/ and compat/.
+# those that a recipe includes, and all those in include/.
 cmake_policy(VERSION 3.25) # an install script starts without policies: IN_LIST needs one
 get_filename_component(tree ${CMAKE_CURRENT_LIST_DIR} DIRECTORY)
 
@@ -11,10 +11,8 @@ function(queue_includes_of file)
 endfunction()
 
 file(STRINGS ${CMAKE_CURRENT_LIST_DIR}/public_headers.txt queue REGEX "^[^#]")
-foreach(root ${tree}/include/rhea ${tree}/compat/rhea)
-  file(GLOB_RECURSE headers RELATIVE ${root} ${root}/*.h)
-  list(APPEND queue ${headers})
-endforeach()
+file(GLOB_RECURSE umbrellas RELATIVE ${tree}/include/rhea ${tree}/include/rhea/*.h)
+list(APPEND queue ${umbrellas})
 file(GLOB recipes ${tree}/recipes/*.cpp)
 foreach(recipe ${recipes})
   queue_includes_of(${recipe})
@@ -27,10 +25,10 @@ while(queue)
     continue()
   endif()
   list(APPEND installed ${header})
-  file(GLOB source ${tree}/rhea/${header} ${tree}/include/rhea/${header} ${tree}/compat/rhea/${header})
+  file(GLOB source ${tree}/rhea/${header} ${tree}/include/rhea/${header})
   list(LENGTH source count)
   if(NOT count EQUAL 1)
-    message(FATAL_ERROR "rhea/${header} must be in exactly one of rhea/, include/rhea/ and compat/rhea/; found ${count}.")
+    message(FATAL_ERROR "rhea/${header} must be in exactly one of rhea/ and include/rhea/; found ${count}.")
   endif()
   queue_includes_of(${source})
   get_filename_component(folder ${header} DIRECTORY)

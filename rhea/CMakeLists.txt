@@ -42,7 +42,6 @@ foreach(module ${modules})
 endforeach()
 target_link_libraries(rhea PRIVATE rhea_options PUBLIC torch::torch)
 target_include_directories(rhea PUBLIC $<BUILD_INTERFACE:${CMAKE_SOURCE_DIR}> $<INSTALL_INTERFACE:include>)
-# Only programs see the umbrella header and the deprecated API; the modules do not.
-target_include_directories(rhea INTERFACE $<BUILD_INTERFACE:${CMAKE_SOURCE_DIR}/include> $<BUILD_INTERFACE:${CMAKE_SOURCE_DIR}/compat>)
+# Only programs see the umbrella header; the modules do not.
+target_include_directories(rhea INTERFACE $<BUILD_INTERFACE:${CMAKE_SOURCE_DIR}/include>)
 target_compile_features(rhea PUBLIC cxx_std_20)
-add_subdirectory(${CMAKE_SOURCE_DIR}/compat ${CMAKE_BINARY_DIR}/compat)

@@ -20,7 +20,6 @@ function(rhea_runners group)
 endfunction()
 
 add_subdirectory(unit)
-add_subdirectory(compat)
 add_subdirectory(docs)
 add_subdirectory(mock_cuda)
 add_subdirectory(gpu)

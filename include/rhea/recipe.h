@@ -28,7 +28,3 @@
 // at::NoGradGuard, and operators such as `0.5 * tensor`.
 #include <ATen/core/grad_mode.h>
 #include "rhea/tensor_operators.h"
-
-// What recipes of earlier releases use.
-#include "rhea/train/evaluation/build_evaluator.h"
-#include "rhea/train/run/finetune_results.h"

@@ -127,9 +127,6 @@ void write(const CheckpointOptions& options, std::int64_t step, Snapshot snapsho
 }  // namespace
 
 CheckpointManager::CheckpointManager(CheckpointOptions options) : options_(std::move(options)) {
-  if (!options_.writes) {
-    options_.writers = nullptr;
-  }
   if (options_.keep_latest_k < 0) {
     fail_usage("checkpoint.keep_latest_k: expected 0 (keep all) or more, found {}", options_.keep_latest_k);
   }

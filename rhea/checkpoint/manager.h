@@ -23,14 +23,7 @@ struct CheckpointOptions {
   bool async = true;                // save() returns after copying to the host; false: after writing
   // Those that save together, from a thread of their own; null: save() does nothing on this rank.
   std::shared_ptr<ProcessGroup> writers = single_rank_group();
-  bool writes = true;                              // deprecated: false acts as null writers
   std::uint64_t shard_bytes = kDefaultShardBytes;  // overrides Snapshot::shard_bytes
-};
-
-// The result of the deprecated load_latest().
-struct LoadedSnapshot {
-  std::int64_t step = 0;
-  Snapshot snapshot;
 };
 
 class CheckpointManager {
@@ -54,13 +47,6 @@ class CheckpointManager {
 
   // Internal: frees the host memory that is kept for the next save.
   void free_copy();
-
-  [[deprecated("use list_complete_steps()")]]
-  std::optional<std::int64_t> latest_step() const;
-  [[deprecated("use read_checkpoint_model() or copy_tensors()")]]
-  Snapshot load(std::int64_t step) const;
-  [[deprecated("use resolve_checkpoint(), then read_checkpoint_model() or copy_tensors()")]]
-  std::optional<LoadedSnapshot> load_latest() const;
 
  private:
   Snapshot stage(const Snapshot& snapshot);

@@ -67,8 +67,6 @@ class SafetensorsFile {
 
   // Of the whole file. Reads all of it.
   std::uint64_t xxh64() const;
-  [[deprecated("use xxh64()")]]
-  std::uint64_t checksum() const;
 
  private:
   const Entry& find(const std::string& name) const;
@@ -81,7 +79,3 @@ class SafetensorsFile {
 };
 
 }  // namespace rhea
-
-#if __has_include(<rhea/deprecated/safetensors.h>)  // see compat/README.md
-#include <rhea/deprecated/safetensors.h>
-#endif

@@ -60,7 +60,3 @@ void check_files(const std::filesystem::path& step_folder, const CheckpointIndex
 void copy_tensors(const std::filesystem::path& step_folder, const CheckpointIndex& index, const Snapshot& into);
 
 }  // namespace rhea
-
-#if __has_include(<rhea/deprecated/store.h>)  // see compat/README.md
-#include <rhea/deprecated/store.h>
-#endif

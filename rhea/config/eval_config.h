@@ -58,7 +58,3 @@ void check(const EvalConfig& config);
 void check(const EvaluatorConfig& config, const TrainConfig& training);
 
 }  // namespace rhea
-
-#if __has_include(<rhea/deprecated/eval_config.h>)  // see compat/README.md
-#include <rhea/deprecated/eval_config.h>
-#endif

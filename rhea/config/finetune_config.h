@@ -111,10 +111,6 @@ void resolve_defaults(FinetuneConfig& config, const KeyTable& keys, const std::o
 // Writes what resolve_defaults() gives in typical cases into the table, for the help.
 void describe_defaults(FinetuneConfig& config, KeyTable& keys);
 
-// Deprecated: both call KeyTable::resolve_defaults().
-void settle_learning_rate(KeyTable& keys);
-void settle_precision(KeyTable& keys);
-
 // Returns the config of the fine-tune in `folder`, if there is one with checkpoints to resume from.
 std::optional<FinetuneConfig> resumed_config(const std::filesystem::path& folder);
 
@@ -127,7 +123,5 @@ void check(const FinetuneConfig& config);
 void check_plan(const FinetuneConfig& config);
 // The part of it that rejects eval.find_length beside settings that fix the length or select the weights.
 void check_find_length(const FinetuneConfig& config);
-// Deprecated: check_plan() includes it.
-void check_dropout_layout(const FinetuneConfig& config);
 
 }  // namespace rhea

@@ -38,7 +38,6 @@ void GenerateConfig::declare(KeyTable& keys) {
   keys.add("tokenizer", &tokenizer,
            "a tokenizer.json, .model, .tiktoken or tekken.json, a folder with one, or a run's folder; empty: the model's own");
   keys.add("num_samples", &num_samples, "how many texts to generate", at_least(1));
-  keys.add("checkpoint", &model, "deprecated alias of generate.model");
 }
 
 void ChatConfig::declare(KeyTable& keys) {

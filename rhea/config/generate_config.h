@@ -30,7 +30,6 @@ struct GenerateConfig : WriterConfig {
   std::string prompt;
   std::string tokenizer;
   std::int64_t num_samples = 1;
-  std::string checkpoint = {};  // deprecated copy of `model`; check() synchronizes them
   void declare(KeyTable& keys);
 };
 
@@ -52,7 +51,3 @@ void check(const GenerateConfig& config);
 void check(const ChatConfig& config);
 
 }  // namespace rhea
-
-#if __has_include(<rhea/deprecated/generate_config.h>)  // see compat/README.md
-#include <rhea/deprecated/generate_config.h>
-#endif

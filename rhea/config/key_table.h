@@ -185,15 +185,6 @@ class KeyTable {
   void allow_other_keys() { allows_other_sections_ = allows_other_keys_ = true; }
   bool ignores(std::string_view section, std::string_view name) const;
 
-  [[deprecated("use require_key(section, name, origin).set(value, origin)")]]
-  void set(std::string_view section, std::string_view name, const Value& value, const std::string& origin);
-  [[deprecated("use require_key(section, name, origin).set_from_text(text, origin)")]]
-  void set_from_text(std::string_view section, std::string_view name, std::string_view text, const std::string& origin);
-  [[deprecated("look the key up in keys()")]]
-  const Key& require_key(std::string_view section, std::string_view name, const std::string& origin) const;
-  [[deprecated("use Key::origin or Key::is_given")]]
-  const std::string& origin(std::string_view full_name) const;
-
  private:
   std::vector<SectionHelp> sections_;
   std::vector<Key> keys_;
@@ -213,7 +204,3 @@ std::string to_toml(const Field& field);
 std::string to_toml(const Value& value);
 
 }  // namespace rhea
-
-#if __has_include(<rhea/deprecated/key_table.h>)  // see compat/README.md
-#include <rhea/deprecated/key_table.h>
-#endif

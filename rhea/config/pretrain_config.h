@@ -22,8 +22,7 @@ struct ModelConfig {
   std::string tie_embeddings = "default";
   // Not a key: builds a model of your own, whose name you give in `name` (docs/library.md).
   std::function<std::unique_ptr<Model>(const PretrainConfig&)> custom = {};
-  bool document_mask = true;  // deprecated copy of dataset.document_mask; check() synchronizes them
-  std::string config = {};    // parse_config() replaces a path by the JSON that it holds
+  std::string config = {};  // parse_config() replaces a path by the JSON that it holds
   std::int64_t dim = 0;
   std::int64_t n_layers = 0;
   std::int64_t n_heads = 0;
@@ -49,7 +48,3 @@ void check_data(const PretrainConfig& config);
 void check_plan(const PretrainConfig& config);
 
 }  // namespace rhea
-
-#if __has_include(<rhea/deprecated/pretrain_config.h>)  // see compat/README.md
-#include <rhea/deprecated/pretrain_config.h>
-#endif

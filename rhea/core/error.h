@@ -60,7 +60,3 @@ template <class... Args>
 }
 
 }  // namespace rhea
-
-#if __has_include(<rhea/deprecated/error.h>)  // see compat/README.md
-#include <rhea/deprecated/error.h>
-#endif

@@ -25,8 +25,6 @@ class Mesh {
  public:
   // The last dimension varies fastest. Throws UsageError when the product of the sizes is not the number of ranks.
   Mesh(const Ranks& ranks, std::vector<MeshDim> dims);
-  [[deprecated("pass world.ranks()")]]
-  Mesh(const World& world, std::vector<MeshDim> dims);
 
   // A dimension that was not given has one rank.
   int size(std::string_view name) const { return find(name) ? find(name)->dim.size : 1; }

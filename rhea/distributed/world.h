@@ -47,8 +47,6 @@ class World {
 
   // For groups of some of them (mesh.h).
   const Ranks& ranks() const { return *ranks_; }
-  [[deprecated("use ranks().subgroup()")]]
-  std::shared_ptr<ProcessGroup> subgroup(const std::string& name, const std::vector<int>& members) const;
 
  private:
   void meet_others(const WorldOptions& options, const std::string& device_problem);

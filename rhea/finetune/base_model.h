@@ -19,9 +19,7 @@ Pretrained open_base_model(const FinetuneConfig& config, const RunFolder& folder
 
 // Gives `base` the stop token, prompt settings and model.qat of the run, chooses the tokens whose embeddings are trained, and
 // warns if the result cannot be exported. Throws Error if the run resumes with different base weights.
-Provenance plan_finetune(const FinetuneConfig& config, const RunFolder& folder, Pretrained& base, const Dataset& dataset,
-                         const Tokenizer& tokenizer);
-// Takes the weights_fingerprint() of the base and its adapter, so that one rank can compute it for all.
+// `fingerprint` is the weights_fingerprint() of the base and its adapter, so that one rank can compute it for all.
 Provenance plan_finetune(const FinetuneConfig& config, const RunFolder& folder, Pretrained& base, const Dataset& dataset,
                          const Tokenizer& tokenizer, const std::string& fingerprint);
 

@@ -18,7 +18,7 @@ namespace {
 
 // A shard is a full matrix only after gather_weights(), which suspends the hooks that would all-gather and free it.
 bool has_whole_frozen_weights(const Model& model) {
-  return !model.has_outer_hooks() || std::ranges::none_of(model.parameters(), is_frozen_shard);
+  return !model.has_hooks() || std::ranges::none_of(model.parameters(), is_frozen_shard);
 }
 
 // A pass rounds trained matrices to nearest. Their frozen copy must compute the same, or DPO would begin with a margin.

@@ -10,9 +10,6 @@ namespace rhea {
 // through.
 void resolve_model_defaults(FinetuneConfig& config, KeyTable& keys);
 
-// Deprecated: use SftConfig. Turns the tuned LoRA defaults on, and resolves them.
-void apply_tuned_defaults(FinetuneConfig& config, KeyTable& keys);
-
 // Parses and checks the arguments, with the tuned defaults.
 bool parse_finetune_config(FinetuneConfig& config, const Program& program, int argc, char** argv);
 

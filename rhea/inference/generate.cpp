@@ -94,7 +94,7 @@ std::vector<std::int32_t> generate(Model& model, std::span<const std::int32_t> p
     if (!token) {
       fail("generate: no token of this model can continue the schema");
     }
-    if (*token == options.stop_token || std::ranges::count(options.end_tokens, *token) > 0) {
+    if (std::ranges::count(options.end_tokens, *token) > 0) {
       break;
     }
     generated.push_back(*token);

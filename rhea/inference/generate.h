@@ -23,7 +23,6 @@ struct GenerateOptions {
   std::int64_t vocab_size = 0;  // only ids below this, where the tokenizer has fewer than the model; 0: all of the model's
   std::vector<std::int32_t> end_tokens = {};           // any of them ends the text and is not part of it
   std::function<bool()> should_stop = stop_requested;  // asked before each step
-  std::optional<std::int64_t> stop_token = {};         // deprecated: acts as one more entry of end_tokens
   std::shared_ptr<const Grammar> grammar = nullptr;    // constrains the text; compiled with end_tokens
 };
 
@@ -40,7 +39,3 @@ std::vector<std::int32_t> generate(Model& model, std::span<const std::int32_t> p
                                    const std::function<void(std::int32_t)>& on_token = {}, TokenCache* cache = nullptr);
 
 }  // namespace rhea
-
-#if __has_include(<rhea/deprecated/generate.h>)  // see compat/README.md
-#include <rhea/deprecated/generate.h>
-#endif

@@ -64,7 +64,7 @@ struct Logger::Writers {
   }
 };
 
-Logger::Logger(const LoggerOptions& options) : total_steps_(options.total_steps) {
+Logger::Logger(const LoggerOptions& options) {
   if (options.rank != 0) {
     return;
   }

@@ -25,8 +25,7 @@ struct LoggerOptions {
   std::optional<std::int64_t> resume_step;  // the run resumes after this step; none: it is a new one
   ShowProgress progress = ShowProgress::kAuto;
   bool console = true;
-  bool colour = true;            // on a terminal, unless NO_COLOR is set
-  std::int64_t total_steps = 0;  // for the deprecated show_progress(step, share)
+  bool colour = true;  // on a terminal, unless NO_COLOR is set
 };
 
 class Logger {
@@ -56,19 +55,9 @@ class Logger {
   // Shows "validating 40%" in the bar until the next show_progress().
   void show_activity(std::string_view activity, double fraction);
 
-  [[deprecated("destroy the logger")]]
-  void close();
-  [[deprecated("also pass total_steps")]]
-  void show_progress(std::int64_t step, double share);
-
  private:
   struct Writers;
-  std::shared_ptr<Writers> writers_;  // not unique_ptr: close() resets it where Writers is incomplete
-  std::int64_t total_steps_;
+  std::shared_ptr<Writers> writers_;
 };
 
 }  // namespace rhea
-
-#if __has_include(<rhea/deprecated/logger.h>)  // see compat/README.md
-#include <rhea/deprecated/logger.h>
-#endif

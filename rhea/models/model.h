@@ -184,12 +184,9 @@ class Model {
   // The device of the parameters.
   at::Device device() const { return parameters_.front().kept().device(); }
 
-  // What runs a part of the model, instead of calling `body` on its input x alone. Part 0 is the embedding, whose input is the
-  // tokens; 1 to shape().layers are the layers; the last part makes what the head reads. For what happens around a part from
-  // outside, as when its weights have to be fetched first.
+  // Computes a part of the model from its input x. Part 0 is the embedding, whose input is the tokens; 1 to shape().layers are
+  // the layers; the last part makes what the head reads.
   using Body = std::function<at::Tensor(const at::Tensor& x)>;
-  using Around = std::function<at::Tensor(std::int64_t part, const Body& body, const at::Tensor& x)>;
-  void set_around(Around around);  // deprecated: sets the innermost of hooks()
 
   // Returns the part that uses a parameter: Parameter::unit if the model has set it, else a guess from its name and order.
   std::int64_t unit_of(const Parameter& parameter) const;
@@ -239,11 +236,9 @@ class Model {
     std::function<at::Tensor(const HeadInputs& inputs, const Head& next)> head = {};
     std::function<ops::Weight(const ops::Weight& head)> full_head = {};  // for forward() and logits()
     bool allows_prefix_sharing = true;
-    bool is_innermost = false;  // `part` runs inside all other hooks, and also while FullWeights suspends those
   };
   std::vector<Hooks>& hooks() { return hooks_; }  // each runs inside those before it
-  // Internal: whether hooks are in force that FullWeights suspends.
-  bool has_outer_hooks() const;
+  bool has_hooks() const { return !hooks_.empty(); }
 
   // Internal: how ranks share the model (rhea/parallel/sharding.h). Null: they do not.
   Sharding* sharding() const { return sharding_.get(); }

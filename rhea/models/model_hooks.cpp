@@ -44,11 +44,9 @@ at::Tensor recording_gradient(const at::Tensor& loss, const std::shared_ptr<Auxi
 
 at::Tensor Model::run_part(std::int64_t part, const Body& body, const at::Tensor& x, const Context& context) const {
   Body next = [&](const at::Tensor& input) { return body(input); };
-  for (const bool innermost : {true, false}) {
-    for (auto hook = hooks_.rbegin(); hook != hooks_.rend(); ++hook) {
-      if (hook->part && hook->is_innermost == innermost) {
-        next = [&, hook, inner = std::move(next)](const at::Tensor& input) { return hook->part(part, input, context, inner); };
-      }
+  for (auto hook = hooks_.rbegin(); hook != hooks_.rend(); ++hook) {
+    if (hook->part) {
+      next = [&, hook, inner = std::move(next)](const at::Tensor& input) { return hook->part(part, input, context, inner); };
     }
   }
   return next(x);
@@ -133,10 +131,6 @@ std::int64_t Model::unit_of(const Parameter& parameter) const {
   const auto ends_search = [&](const Parameter& other) { return &other == &parameter || layer_in_name(other.name); };
   const bool precedes_layers = &*std::ranges::find_if(parameters_, ends_search) == &parameter;
   return precedes_layers || &parameter == lookup_table() ? 0 : last;
-}
-
-bool Model::has_outer_hooks() const {
-  return !std::ranges::all_of(hooks_, &Hooks::is_innermost);
 }
 
 }  // namespace rhea

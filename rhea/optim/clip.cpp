@@ -122,7 +122,7 @@ bool is_norm_type(at::TensorList gradients, double norm) {
   return norm == 2.0 && !matches(2.0) && !matches(INFINITY);
 }
 
-void clip_shard_(at::TensorList gradients, double max_norm, double norm) {
+void clip_(at::TensorList gradients, double max_norm, double norm) {
   // In fp32, as PyTorch's arithmetic of tensors.
   const float factor = static_cast<float>(max_norm) / (static_cast<float>(norm) + 1e-6F);
   if (max_norm <= 0 || factor >= 1.0F || gradients.empty()) {

@@ -28,15 +28,10 @@ at::Tensor norm_from_parts(const at::Tensor& total, double p);
 
 // Scales all gradients in place by min(1, max_norm / (norm + 1e-6)), where `norm` is theirs. max_norm <= 0: no limit.
 // A norm that is not finite makes the gradients so too: look at it before the update.
+// For a shard or subset of the gradients, pass the norm of all of them.
 void clip_(at::TensorList gradients, double max_norm, double norm);
-// Clips a shard or subset of the gradients by the norm of all of them. Unlike clip_(), never warns of a norm type.
-void clip_shard_(at::TensorList gradients, double max_norm, double norm);
 
 // Returns whether `norm` is 2 or infinity without being a norm of the gradients: the caller has passed p by mistake.
 bool is_norm_type(at::TensorList gradients, double norm);
 
 }  // namespace rhea
-
-#if __has_include(<rhea/deprecated/clip.h>)  // see compat/README.md
-#include <rhea/deprecated/clip.h>
-#endif

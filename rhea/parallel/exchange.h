@@ -1,6 +1,6 @@
 // FSDP's and DDP's collectives while a model computes: it all-gathers a layer's matrices before use, and reduces their gradients.
 //
-// A unit is the matrices of one part of the model (Model::Around). Forward has two units whole at a time, the one that computes
+// A unit is the matrices of one part of the model (Model::Body). Forward has two units whole at a time, the one that computes
 // and the next, whose rows arrive. Backward goes the other way, and meanwhile sums the gradients of the units behind it.
 //
 // A recipe decides which passes run, and may decide differently on each rank. Three rules keep the collectives matched:
@@ -39,7 +39,7 @@ class Exchange {
   Exchange(Model& model, ProcessGroup& shards, ProcessGroup& replicas, const ParallelOptions& options,
            ProcessGroup* expert_shards = nullptr);
 
-  at::Tensor run(std::int64_t part, const Model::Body& body, const at::Tensor& x);  // as Model::Around
+  at::Tensor run(std::int64_t part, const Model::Body& body, const at::Tensor& x);  // for Model::Hooks::part
   void begin(bool is_last);                                                         // a microbatch
   void finish();                                                                    // after its backward pass
   void hold();     // after begin(): no unit is resharded or reduced before finish()

@@ -111,8 +111,7 @@ bool FullWeights::has_frozen_shards() const {
 }
 
 void FullWeights::suspend_hooks() {
-  hooks_ = model_.hooks();
-  std::erase_if(model_.hooks(), [](const Model::Hooks& hook) { return !hook.is_innermost; });
+  hooks_ = std::exchange(model_.hooks(), {});
   for (Linear& linear : model_.linears()) {
     slices_.push_back(std::exchange(linear.slices, 1));
   }

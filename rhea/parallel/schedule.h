@@ -12,7 +12,7 @@
 
 namespace rhea {
 
-// The parts of a model (Model::Around) that a stage runs.
+// The parts of a model (Model::Body) that a stage runs.
 struct PipelineStage {
   std::int64_t first_part = 0, end_part = 0;
   bool has(std::int64_t part) const { return part >= first_part && part < end_part; }

@@ -26,12 +26,11 @@ struct AdapterConfig {
 // Whether the folder is an adapter's.
 bool is_adapter_folder(const std::filesystem::path& folder);
 
+using ModuleTest = std::function<bool(std::string_view module)>;
+
 // Attaches the adapter to its base model, which has its weights already and is frozen. `names` are those of transformers. Throws
 // Error naming the setting of adapter_config.json that Rhea does not support, such as modules_to_save.
-void load_adapter(Model& model, const std::filesystem::path& folder, const ModuleNames& names);
-
-// The same, but skips the modules for which is_unused(name in the file) holds, such as those of an audio encoder.
-using ModuleTest = std::function<bool(std::string_view module)>;
+// Skips the modules for which is_unused(name in the file) holds, such as those of an audio encoder.
 void load_adapter(Model& model, const std::filesystem::path& folder, const ModuleNames& names, const ModuleTest& is_unused);
 
 // Writes the folder, complete or not at all; write_more(folder) adds files to it. An earlier adapter there is replaced; any other

@@ -77,7 +77,6 @@ PretrainConfig read_run_config(const fs::path& config_toml) {
   const RunSpec saved = read_run_spec(config_toml);
   read_saved_config(config, saved);
   set_spec(config.dataset, saved.data);
-  config.model.document_mask = config.dataset.document_mask;
   return config;
 }
 

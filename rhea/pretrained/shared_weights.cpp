@@ -75,7 +75,7 @@ std::unique_ptr<Model> load_model_sharing(const Pretrained& source, const Model&
     if (shared == loaded.parameters().end() || shared->shape != parameter.shape) {
       fail("{}: cannot share the weights of a model with a different {}", source.name, parameter.name);
     }
-    const bool is_shard = is_frozen_shard(*shared) && loaded.has_outer_hooks();
+    const bool is_shard = is_frozen_shard(*shared) && loaded.has_hooks();
     parameter.tensor = is_shard ? shared->host.tensor : shared->tensor;
     parameter.blocks = shared->blocks;
     parameter.first_stored = shared->first_stored;

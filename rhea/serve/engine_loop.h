@@ -75,8 +75,6 @@ class EngineLoop {
   Place admit();
   // Throws ApiError after close() (503). Releasing the job cancels what is left of it, and frees the place.
   std::shared_ptr<Job> submit(const ServedModel& model, std::vector<Request> requests, Place place);
-  // Admits and submits.
-  std::shared_ptr<Job> submit(const ServedModel& model, std::vector<Request> requests);
   // Throws ApiError after close() (503).
   void require_open() const;
   // Fails all current and future jobs.

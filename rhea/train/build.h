@@ -94,7 +94,3 @@ struct NormType {
 NormType norm_type(const TrainingConfig& config);
 
 }  // namespace rhea
-
-#if __has_include(<rhea/deprecated/build.h>)  // see compat/README.md
-#include <rhea/deprecated/build.h>
-#endif

@@ -67,11 +67,7 @@ class Checkpointer {
   // Sets how long save_if_due() waits before it retries a failed save.
   void set_retry_pause(std::chrono::milliseconds pause) { retry_pause_ = pause; }
 
-  [[deprecated("also pass the layout, a RunFolder and the tokenizer")]]
-  Checkpointer(const PretrainConfig& config, const World& world);
-
  private:
-  Checkpointer(const PretrainConfig& config, const World& world, const std::shared_ptr<RunFolder>& folder);
   Snapshot snapshot_of(const TrainingState& state, bool model_only) const;
   void check_model(const TrainingState& state);
   void save(const TrainingState& state, bool model_only);
@@ -86,7 +82,6 @@ class Checkpointer {
   const TrainConfig& config_;
   const World& world_;
   const Layout layout_;
-  std::shared_ptr<RunFolder> owned_folder_;  // set by the deprecated constructor only
   RunFolder& folder_;
   Snapshot text_;                                                // what is the same in every checkpoint: configuration, tokenizer
   std::unique_ptr<CheckpointManager> manager_;                   // null before load(), and without [checkpoint] enable

@@ -224,7 +224,7 @@ double auxiliary_weight(const Model& model, std::span<const Microbatch> microbat
   if (!model.shape().has_auxiliary_loss) {
     return 0;
   }
-  const std::vector<std::int64_t> counts = count_labels(microbatches, *layout.ranks);
+  const std::vector<std::int64_t> counts = count_items(Objective(), microbatches, *layout.ranks);
   const std::int64_t labels = std::reduce(counts.begin(), counts.end()) / layout.model_parallel_size();
   return static_cast<double>(losses.global_valid_labels) / static_cast<double>(std::max<std::int64_t>(labels, 1));
 }
@@ -409,7 +409,7 @@ void clip_gradients(Model& model, double max_norm, double norm) {
         "layout, {0}).item<double>()",
         norm);
   }
-  clip_shard_(gradients, max_norm, norm);
+  clip_(gradients, max_norm, norm);
 }
 
 }  // namespace rhea

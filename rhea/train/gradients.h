@@ -72,7 +72,3 @@ at::Tensor sharded_randn(const Model& model, const std::string& name);
 void clip_gradients(Model& model, double max_norm, double norm);
 
 }  // namespace rhea
-
-#if __has_include(<rhea/deprecated/gradients.h>)  // see compat/README.md
-#include <rhea/deprecated/gradients.h>
-#endif

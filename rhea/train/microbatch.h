@@ -45,7 +45,4 @@ at::Tensor per_label(const Microbatch& microbatch, const std::function<double(co
 // cross_entropy() does: compute_gradients() divides by the dataset's mean weight, and rejects a loss that does not call this.
 at::Tensor label_weights(const Microbatch& microbatch);
 
-// The valid labels of each microbatch, on all ranks together. All ranks have the same number of microbatches.
-std::vector<std::int64_t> count_labels(std::span<const Microbatch> microbatches, ProcessGroup& ranks);
-
 }  // namespace rhea

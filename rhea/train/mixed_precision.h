@@ -28,8 +28,6 @@ class MixedPrecision {
   at::Tensor scale(const at::Tensor& loss) const;
   // Divides the gradients by the scale and remembers whether one was not finite, on any of the ranks.
   void unscale(const std::vector<at::Tensor>& gradients, ProcessGroup& ranks);
-  [[deprecated("also pass the process group")]]
-  void unscale(const std::vector<at::Tensor>& gradients);
   // Whether the last unscale() met a gradient that was not finite: this step must not update.
   bool found_overflow() const;
   // Once a step after unscale(): grows the scale, or shrinks it after an overflow.

@@ -64,7 +64,6 @@ class RunFolder {
   // All ranks together. Rank 0 takes the lock, and waits some seconds for a run that is just ending.
   RunFolder(const PretrainConfig& config, const World& world);
   RunFolder(const PretrainConfig& config, const World& world, Access access);
-  RunFolder(const FinetuneConfig& config, const World& world);  // deprecated: a FinetunePlan has one
   // For another recipe. RequireSameModel throws UsageError unless a run with the configuration `before` trains the same model as
   // this one; `folder` holds that run, and `advice` ends the message.
   using RequireSameModel = std::function<void(const TrainConfig& before, const std::string& folder, std::string_view advice)>;

@@ -72,14 +72,6 @@ class RunLog {
   // Says why and where training ended, with the loss curve where it is wanted. Closes the files.
   void finish(const Progress& progress, const Budget& budget, const std::string& last_checkpoint);
 
-  [[deprecated("pass the tokenizer itself")]]
-  RunLog(const TrainConfig& config, const World& world, const Model& model, const std::string& tokenizer_path,
-         std::optional<std::int64_t> resumed_step);
-  [[deprecated("pass the StepTotals from compute_global_losses()")]]
-  void log(const Progress& progress, const GlobalLosses& losses, const at::Tensor& gradient_norm, double lr);
-  [[deprecated("set progress.stopped and drop the last argument")]]
-  void finish(Progress progress, const Budget& budget, const std::string& last_checkpoint, bool interrupted);
-
   bool is_finished() const { return logger_ == nullptr; }
 
  private:

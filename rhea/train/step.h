@@ -33,9 +33,6 @@ struct StepTotals {
   std::vector<std::pair<std::string, double>> metrics = {};  // an Objective's, as means over the whole step
 };
 
-// The former name of compute_global_losses() with these arguments (losses.h).
-StepTotals agree_on_step(const StepLosses& losses, const at::Tensor& gradient_norm, double seconds, const Layout& layout);
-
 // Whether any rank was asked to stop. For work between steps that takes long.
 bool stop_requested_anywhere(ProcessGroup& group);
 
@@ -59,7 +56,3 @@ void count_skipped(Progress& progress, Update update);
 void advance(Progress& progress, const StepTotals& totals, Update update, const Model& model, std::int64_t seq_len);
 
 }  // namespace rhea
-
-#if __has_include(<rhea/deprecated/step.h>)  // see compat/README.md
-#include <rhea/deprecated/step.h>
-#endif

@@ -50,9 +50,6 @@ std::string request_of(const std::string& values_json);
 // its present state: "optimizer", "lr_scheduler" (starts at step 0), "data". Throws Error listing what does not fit, also when
 // the weights belong to other frozen ones.
 void restore(const TrainingState& state, const std::filesystem::path& checkpoint, const std::vector<std::string>& exclude);
-[[deprecated("use restore(state, step_folder, exclude)")]]
-void restore(const TrainingState& state, const Snapshot& snapshot, const std::vector<std::string>& exclude,
-             const std::string& source);
 
 // The same for a rank that gives its state to another one, which has the same part of a sharded model: the checkpoint holds it as
 // if it were the whole.

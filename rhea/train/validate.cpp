@@ -49,11 +49,6 @@ StepLosses evaluate_step(Model& model, std::span<const Microbatch> microbatches,
 
 }  // namespace
 
-std::optional<ValidationResult> validate(Model& model, DataLoader& loader, std::int64_t max_steps, const Layout& layout,
-                                         at::Device device) {
-  return validate(model, loader, max_steps, layout, device, Objective(), /*on_progress=*/{});
-}
-
 std::int64_t validation_steps(DataLoader& loader, std::int64_t max_steps) {
   loader.rewind();
   const std::int64_t all = loader.steps_left().value_or(std::max<std::int64_t>(max_steps, 0));

@@ -28,17 +28,10 @@ struct ValidationResult {
 
 // One pass (max_steps < 0) or the first max_steps steps of each rank. Starts at the loader's beginning every time.
 // Changes nothing in the model. Nothing when a rank was asked to stop meanwhile. Throws Error when the set has no target.
+// The default objective is cross entropy; `targets` counts its items. on_progress gets the fraction that is done.
 std::optional<ValidationResult> validate(Model& model, DataLoader& loader, std::int64_t max_steps, const Layout& layout,
-                                         at::Device device);
-
-// Validates with another objective than cross entropy; `targets` counts its items.
-std::optional<ValidationResult> validate(Model& model, DataLoader& loader, std::int64_t max_steps, const Layout& layout,
-                                         at::Device device, const Objective& objective);
-
-// Also reports the fraction that is done, unless on_progress is empty.
-std::optional<ValidationResult> validate(Model& model, DataLoader& loader, std::int64_t max_steps, const Layout& layout,
-                                         at::Device device, const Objective& objective,
-                                         const std::function<void(double)>& on_progress);
+                                         at::Device device, const Objective& objective = {},
+                                         const std::function<void(double)>& on_progress = {});
 
 // Rewinds the loader, and returns the steps that a validation takes.
 std::int64_t validation_steps(DataLoader& loader, std::int64_t max_steps);

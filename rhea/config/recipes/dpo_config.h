@@ -34,9 +34,4 @@ struct TunedDpoConfig : DpoConfig {
   [[nodiscard]] std::unique_ptr<TrainConfig> with_defaults() const override { return std::make_unique<TunedDpoConfig>(); }
 };
 
-struct Program;
-
-// Keeps the fixed default of training.seq_len, for copies of the recipe that predate parse_config_for_data().
-bool parse_config(DpoConfig& config, const Program& program, int argc, char** argv);
-
 }  // namespace rhea

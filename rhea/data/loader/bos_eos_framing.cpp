@@ -13,7 +13,7 @@ namespace rhea {
 namespace {
 
 std::int64_t first_scored_position(const TokenCorpus& corpus, std::int64_t document, const DataLoaderOptions& options) {
-  if (options.excluded.empty() || options.effective_split() == Split::kTraining) {
+  if (options.excluded.empty() || options.split == Split::kTraining) {
     return 0;
   }
   for (const TargetRun& run : target_runs(corpus, document)) {

@@ -199,7 +199,7 @@ DataLoader::DataLoader(std::shared_ptr<const TokenCorpus> corpus, const DataLoad
 
 DataLoader::DataLoader(FileStreams streams, const DataLoaderOptions& options) : options_(options), streams_(std::move(streams)) {
   check(options, streams_.size());
-  if (options.effective_split() != Split::kAll) {
+  if (options.split != Split::kAll) {
     fail_usage("data loader: a stream cannot hold out documents");
   }
   open_streams();

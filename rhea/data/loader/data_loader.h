@@ -98,11 +98,6 @@ class DataLoader {
   // Of packed rows, a line for people: the share of padding, and how many documents are over-long. Else empty.
   const std::string& packing_summary() const { return packing_summary_; }
 
-  [[deprecated("use CorpusSplit::num_documents()")]]
-  std::int64_t num_documents() const;
-  [[deprecated("use CorpusSplit::num_tokens(), which excludes BOS and EOS")]]
-  std::int64_t num_tokens_per_epoch() const;
-
  private:
   struct Step {
     std::vector<Batch> batches;

@@ -31,10 +31,10 @@ std::string describe_packing(const DataLoaderOptions& options) {
 }
 
 std::string describe_rows(const TokenCorpus& corpus, const DataLoaderOptions& options) {
-  auto split = options.effective_split() == Split::kAll        ? std::string("all")
-               : options.effective_split() == Split::kTraining ? fmt::format("all but {} held out", options.held_out_share)
-                                                               : fmt::format("{} held out", options.held_out_share);
-  const bool may_group = options.splits_by_prompt && options.effective_split() != Split::kAll;
+  auto split = options.split == Split::kAll        ? std::string("all")
+               : options.split == Split::kTraining ? fmt::format("all but {} held out", options.held_out_share)
+                                                   : fmt::format("{} held out", options.held_out_share);
+  const bool may_group = options.splits_by_prompt && options.split != Split::kAll;
   if (splits_by_hash(options)) {
     split += fmt::format(" by prompt hash {:016x}", hash_of_split(corpus, options));
   } else if (may_group && !first_with_same_prompt(corpus, options).empty()) {

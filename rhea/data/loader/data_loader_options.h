@@ -47,14 +47,11 @@ struct DataLoaderOptions {
   Split split = Split::kAll;
   double held_out_share = 0;                             // of the documents, for the splits other than kAll
   std::vector<double> weights = {};                      // of the corpora, above 0, in any unit; none: one corpus after the other
-  Split side = Split::kAll;                              // deprecated name of `split`
   bool share_prefixes = false;                           // passed on to each Batch
   bool pairs = false;                                    // documents 2i and 2i + 1 share a split and a row: preference_pairs.h
   std::set<std::uint64_t> excluded = {};                 // document_hash() of those to leave out, except in kTraining
   bool splits_by_prompt = false;                         // documents with the same prompt share a split: prompts.h
   std::shared_ptr<const PromptTexts> prompt_texts = {};  // compares those prompts; null: their tokens do
-
-  Split effective_split() const { return split == Split::kAll ? side : split; }
 };
 
 // Throws UsageError for options that are impossible, do not go together, or do not fit this number of corpora.

@@ -74,7 +74,7 @@ PairCounts count_pairs(const FramedDocuments& documents, const DataLoaderOptions
     counts.positions += lengths.chosen + lengths.rejected;
   }
   if (counts.kept() == 0) {
-    const bool is_held_out = options.effective_split() == Split::kHeldOut;
+    const bool is_held_out = options.split == Split::kHeldOut;
     fail_usage("{}: no {}pair is left ({}){}{}", documents.split().corpus().name(), is_held_out ? "held-out " : "",
                counts.summary(options.seq_len),
                counts.too_long > 0 ? ". A sequence must hold the prompt twice and both responses" : "",

@@ -55,7 +55,7 @@ class PromptTexts {
 std::vector<std::int64_t> first_with_same_prompt(const TokenCorpus& corpus, const DataLoaderOptions& options);
 
 inline bool splits_by_hash(const DataLoaderOptions& options) {
-  return options.effective_split() != Split::kAll && options.prompt_texts != nullptr && options.prompt_texts->splits_by_hash();
+  return options.split != Split::kAll && options.prompt_texts != nullptr && options.prompt_texts->splits_by_hash();
 }
 
 // Returns, for each item, a hash of its prompt that does not depend on its place; empty unless the options split by it. The items

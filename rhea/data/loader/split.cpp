@@ -139,7 +139,7 @@ void CorpusSplit::divide() {
 
 CorpusSplit::CorpusSplit(std::shared_ptr<const TokenCorpus> corpus, const DataLoaderOptions& options)
     : corpus_(std::move(corpus)),
-      split_(options.effective_split()),
+      split_(options.split),
       share_(options.held_out_share),
       key_(split_key()),
       item_size_(options.pairs ? 2 : 1) {

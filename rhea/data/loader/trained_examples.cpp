@@ -99,7 +99,7 @@ TrainedExamples trained_examples(const std::string& name, const Corpora& corpora
     prompts += splits_by_hash(options) ? fmt::format(" {:016x}", hash_of_split(*corpus, options)) : "";
   }
   TrainedExamples examples;
-  const bool holds_out = options.effective_split() == Split::kTraining;
+  const bool holds_out = options.split == Split::kTraining;
   examples.shares[fmt::format("{:016x}{}", xxh64(identity), prompts)] = holds_out ? options.held_out_share : 0;
   if (is_small_enough_to_hash(corpora)) {
     for (const DocumentNames& names : split_hashes(corpora, options)) {

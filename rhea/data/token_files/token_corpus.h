@@ -22,8 +22,6 @@ class TokenSpan {
   TokenSpan(const std::byte* first, std::int64_t count, std::size_t bytes_per_token);  // 2 or 4
   TokenSpan(std::uint32_t id, std::size_t bytes_per_token);  // internal: one id that no file has, which lives as long as the span
   const Ids& ids() const { return ids_; }
-  [[deprecated("use TokenCorpus::length()")]]
-  std::int64_t size() const;
   // Copies ids [first, first + out.size()) widened.
   void copy(std::int64_t first, std::span<std::int64_t> out) const;
 

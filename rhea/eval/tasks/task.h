@@ -88,7 +88,3 @@ std::map<std::string, std::int64_t> find_labels(const ScoringConfig& config, std
 void check_generation_settings(const Task& task, const ScoringConfig& config);
 
 }  // namespace rhea
-
-#if __has_include(<rhea/deprecated/task.h>)  // see compat/README.md
-#include <rhea/deprecated/task.h>
-#endif

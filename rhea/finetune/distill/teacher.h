@@ -24,15 +24,12 @@ std::unique_ptr<Model> build_teacher(const FinetunePlan& plan, DistillConfig& co
 
 // Opens distill.teacher. Throws UsageError if its vocabulary is not that of `tokenizer`, or if the run would overwrite it.
 Pretrained open_teacher(const FinetuneConfig& config, const Tokenizer& tokenizer, bool needs_weights);
-Pretrained open_teacher(const DistillConfig& config, const Tokenizer& tokenizer);  // deprecated
 
 // Loads it in the run's precision.
 std::unique_ptr<Model> load_teacher(const DistillConfig& config, const Pretrained& source, at::Device device);
 
 // Returns the teacher's fingerprint. Throws UsageError if the run resumes with another teacher.
 std::string checked_fingerprint(const Pretrained& teacher, const RunFolder& folder, std::string fingerprint);
-// Deprecated: a FinetunePlan records that fingerprint in the run's checkpoints.
-void pin_teacher(const Pretrained& teacher, const RunFolder& folder, Checkpointer& checkpointer);
 
 // Returns the memory of its weights and of a block of its logits, for FinetuneConfig::extra_weight_bytes. Weights that are not
 // loaded count as 16-bit.

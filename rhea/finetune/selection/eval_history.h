@@ -25,9 +25,6 @@ struct EvalEntry {
   std::string examples = {};                  // a hash of them
   std::map<std::string, double> values = {};  // the finite ones
   std::string scorer = {};                    // a hash of all that decides the scores; earlier releases recorded none
-
-  // Deprecated: use is_better().
-  [[nodiscard]] bool is_better_than(const EvalEntry& other, const std::string& metric) const;
 };
 
 // Identifies how a run scores its model. Scores compare only if they have the same.

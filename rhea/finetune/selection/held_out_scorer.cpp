@@ -114,7 +114,7 @@ Task held_out_task(const EvaluatorConfig& config, const Pretrained& base, const 
   log_identical_pairs(validation.corpora(), options);
   task.keeps_prompts = keeps_prompts;
   check_generation_settings(task, config);
-  if (options.effective_split() == Split::kHeldOut) {
+  if (options.split == Split::kHeldOut) {
     task.dataset += " (held out)";
   }
   return task;

@@ -45,10 +45,6 @@ struct DilocoConfig : FaultTolerantConfig {
 // Of each rank, in a step that its group makes alone.
 std::size_t microbatches_of_local_step(const DilocoConfig& config, int ranks);
 
-// Deprecated. Whether the file has settings of replica groups, or of those that train alone for some steps.
-bool configures_replica_groups(const std::filesystem::path& config);
-bool configures_diloco(const std::filesystem::path& config);
-
 // What all groups of a job must have alike, as "section.key = value" on each line: all that changes what the model learns, but no
 // paths.
 std::string shared_settings(const FaultTolerantConfig& config);

@@ -48,7 +48,6 @@ struct MemoryPlanOptions {
   PipelineOptions pipeline = {};
   std::int64_t microbatches = 1;  // of a step; matters with a pipeline
   int frozen_shards = 0;          // FSDP ranks that share the frozen weights of a slice; 0: every rank has all frozen weights
-  bool has_dense_mask = false;    // deprecated: no layout has one
   bool is_on_gpu = false;
   bool has_teacher = false;                  // whose logits the loss holds too
   at::ScalarType weight_dtype = at::kFloat;  // of trained weights and their gradients

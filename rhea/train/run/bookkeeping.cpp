@@ -20,7 +20,6 @@
 #include "rhea/train/pretraining/pretraining_report.h"
 #include "rhea/train/run/first_rank.h"
 #include "rhea/train/run/held_out.h"
-#include "rhea/train/run/released_evaluator.h"
 #include "rhea/train/run_folder.h"
 #include "rhea/train/run_length.h"
 #include "rhea/train/sample.h"
@@ -200,9 +199,6 @@ void end_step(RunContext& run, const StepLosses& losses, const StepTotals& total
   log_step(run, losses, totals, lr);
   run.checkpointer.save_if_due(run.state);  // before validation, which may take long
   validate_if_due(run);
-  if (run.evaluator) {
-    run.evaluator->evaluate_if_due();
-  }
 }
 
 void end_run(RunContext& run, bool saves) {

@@ -15,7 +15,6 @@
 
 namespace rhea {
 
-class Evaluator;
 class LrSchedule;
 
 // The parts of a run that the bookkeeping uses. All must outlive the RunContext.
@@ -38,7 +37,6 @@ struct RunContext : RunParts {
   RunLog log;
   Profiler profiler;
   TrainingClock clock;
-  std::shared_ptr<Evaluator> evaluator;             // deprecated, from build_evaluator(); recipes own a HeldOutEvaluator
   Objective objective;                              // of validation; cross entropy unless the recipe sets another
   std::int64_t validation_freq;                     // validation.freq, or the multiple of it that validation.max_overhead allows
   std::optional<std::int64_t> merged_batches = {};  // in each microbatch; chosen by the first to_microbatches()

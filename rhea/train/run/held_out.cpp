@@ -200,7 +200,7 @@ DataLoader* protect_held_out(const TrainConfig& config, const Tokenizer& tokeniz
     earlier = {};
   }
   if (validation != nullptr && !earlier.shares.empty()) {
-    if (validation->options().effective_split() == Split::kHeldOut) {
+    if (validation->options().split == Split::kHeldOut) {
       validation = drop_trained(*validation, earlier, now, /*has_path_key=*/!is_indexed(config));
     } else {
       warn_of_trained(*validation, earlier, now);

@@ -25,7 +25,3 @@ PreparedModel configure_model(Model& model, const TrainConfig& config, const Wor
 PreparedModel configure_model(Model& model, const TrainConfig& config, const World& world, const ParallelGroups& groups);
 
 }  // namespace rhea
-
-#if __has_include(<rhea/deprecated/prepare_model.h>)  // see compat/README.md
-#include <rhea/deprecated/prepare_model.h>
-#endif

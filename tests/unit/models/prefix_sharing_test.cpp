@@ -70,10 +70,10 @@ TEST_P(PrefixSharing, KeepsLossAndGradients) {
   const auto [inputs, labels] = packed_chats();
   const auto plain = backward(*model, model->loss_sum(inputs, labels));
   std::int64_t computed = 0, outputs = 0;
-  model->set_around([&](std::int64_t part, const Model::Body& body, const at::Tensor& x) {
+  model->hooks().push_back({.part = [&](std::int64_t part, const at::Tensor& x, const Model::Context&, const Model::Body& body) {
     (part == 0 ? computed : outputs) = x.size(0) * x.size(1);
     return body(x);
-  });
+  }});
   expect_close(backward(*model, model->loss_sum(shared(inputs), labels)), plain, 1e-5);
   EXPECT_LT(computed, labels.numel() / 2);
   EXPECT_LT(outputs, labels.ne(-100).sum().item<std::int64_t>());

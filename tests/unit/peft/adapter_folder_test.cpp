@@ -60,7 +60,7 @@ class AdapterFolder : public ::testing::Test {
 
   std::string refusal(const std::string& flavor = "debugmodel_2l") const {
     const auto other = build_model({.flavor = flavor, .vocab_size = 97, .max_seq_len = 8});  // shapes will do
-    return message_of<Error>([&] { load_adapter(*other, path_, plain_names); });
+    return message_of<Error>([&] { load_adapter(*other, path_, plain_names, [](std::string_view) { return false; }); });
   }
 
   testing::TemporaryFolder folder_;
@@ -77,7 +77,7 @@ TEST_F(AdapterFolder, HoldsWhatWasTrained) {
   EXPECT_EQ(config()["lora_dropout"], 0.1);
 
   const auto loaded = base_model();
-  load_adapter(*loaded, path_, plain_names);
+  load_adapter(*loaded, path_, plain_names, [](std::string_view) { return false; });
   for (std::size_t i = 0; i < loaded->linears().size(); ++i) {
     const auto &found = loaded->linears()[i].addition, &expected = model_->linears()[i].addition;
     ASSERT_EQ(found == nullptr, expected == nullptr);
@@ -95,7 +95,7 @@ TEST_F(AdapterFolder, JoinsLayersAndTakesThemApartAgain) {
   EXPECT_EQ(config()["rank_pattern"], json({{"qkv", 8}}));  // two parts
   EXPECT_EQ(config()["alpha_pattern"], json({{"qkv", 16}}));
   const auto loaded = base_model();
-  load_adapter(*loaded, path_, joined_names);
+  load_adapter(*loaded, path_, joined_names, [](std::string_view) { return false; });
   for (std::size_t i = 0; i < loaded->linears().size(); ++i) {
     const auto &found = loaded->linears()[i].addition, &expected = model_->linears()[i].addition;
     if (expected != nullptr) {

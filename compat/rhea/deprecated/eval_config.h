@@ -1,4 +1,0 @@
-// Former includes of rhea/config/eval_config.h, which includes this header.
-#pragma once
-
-#include "rhea/config/train_config.h"

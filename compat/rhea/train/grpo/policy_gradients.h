@@ -1,4 +1,0 @@
-// Deprecated header. compat/README.md names its replacement.
-#pragma once
-
-#include "rhea/finetune/grpo/policy_gradients.h"

@@ -1,3 +1,0 @@
-#if (!defined(SECTION) || SECTION == 83)
-#include <rhea/recipe.h>
-#endif

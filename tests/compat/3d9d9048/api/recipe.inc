@@ -1,1 +1,0 @@
-// rhea/recipe.h: as in ead3562

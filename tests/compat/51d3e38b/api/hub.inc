@@ -1,1 +1,0 @@
-// rhea/hub/hub.h: as in 3d9d9048

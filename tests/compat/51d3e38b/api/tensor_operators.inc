@@ -1,1 +1,0 @@
-// rhea/tensor_operators.h: as in 3d9d9048

@@ -1,3 +1,0 @@
-#if (!defined(SECTION) || SECTION == 107)
-#include <rhea/recipe.h>
-#endif
