@@ -10,7 +10,7 @@ namespace rhea::cli {
 namespace {
 
 constexpr std::string_view kExportUsage =
-    "usage: rhea export MODEL DEST [--type TYPE] [--calibration FILE] [--no-eval]\n\n"
+    "usage: rhea export MODEL DEST [--type TYPE] [--calibration FILE] [--no-eval] [--with-training-rows]\n\n"
     "Writes a model for other programs. MODEL is anything that rhea chat takes; an adapter is merged into its base.\n\n"
     "  rhea export outputs/mine mine.gguf --type Q4_K_M   for llama.cpp, LM Studio and Ollama\n"
     "  rhea export outputs/mine mine/                     a Hugging Face folder, for transformers and vLLM\n"
@@ -20,13 +20,15 @@ constexpr std::string_view kExportUsage =
     "                       for a safetensors file, the type that was trained\n"
     "  --calibration FILE   chats or text on which types below Q8_0 are calibrated; none: round to nearest.\n"
     "                       Default: the training data of a fine-tuning run\n"
-    "  --no-eval            check a fine-tune only on a fixed text, and accept what quantization costs\n\n"
+    "  --no-eval            check a fine-tune only on a fixed text, and accept what quantization costs\n"
+    "  --with-training-rows export a classifier although its chat template holds training rows\n\n"
     "Beside a GGUF file lies a .Modelfile for `ollama create`.\n";
 
 int export_model(Arguments& arguments) {
   const std::string type = take_option(arguments, "--type");
   const std::string calibration = take_option(arguments, "--calibration");
   const bool skips_eval = take_flag(arguments, "--no-eval");
+  const bool with_rows = take_flag(arguments, "--with-training-rows");
   refuse_unknown_options(arguments, {}, kExportUsage);
   require_count(arguments, 2, kExportUsage);
   if (std::filesystem::exists(arguments[1])) {
@@ -36,7 +38,8 @@ int export_model(Arguments& arguments) {
     log_warning("{} will be an unquantized Hugging Face folder. For a GGUF file, write NAME.gguf, and give its type with --type",
                 arguments[1]);
   }
-  exec_program(sibling_program("export"), {arguments[0], arguments[1], type, calibration, skips_eval ? "no-eval" : "eval"});
+  exec_program(sibling_program("export"),
+               {arguments[0], arguments[1], type, calibration, skips_eval ? "no-eval" : "eval", with_rows ? "rows" : "no-rows"});
 }
 
 }  // namespace

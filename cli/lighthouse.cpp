@@ -15,7 +15,9 @@ constexpr std::string_view kLighthouseUsage =
     "  --status_port PORT         port of the status page, /status.json and /metrics (default: the port after --bind's)\n"
     "  --join_timeout_ms N        how long ready groups wait for other healthy groups (default 60000)\n"
     "  --heartbeat_timeout_ms N   time without a heartbeat until a group counts as failed (default 5000); exits count at once\n"
-    "  --quorum_tick_ms N         interval between quorum checks (default 100)\n";
+    "  --quorum_tick_ms N         interval between quorum checks (default 100)\n\n"
+    "Replicas and the status page need the secret in RHEA_JOB_TOKEN, which is generated if it is unset and --bind is not "
+    "loopback.\n";
 
 int lighthouse(Arguments& arguments) {
   exec_program(sibling_program("lighthouse"), arguments);

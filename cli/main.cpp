@@ -10,6 +10,7 @@
 #include "rhea/config/parse.h"
 #include "rhea/core/did_you_mean.h"
 #include "rhea/core/error.h"
+#include "rhea/core/secrets.h"
 
 #include <algorithm>
 #include <cstdio>
@@ -115,7 +116,7 @@ int run_command_line(const Arguments& typed) {
       throw;
     }
   });
-  std::fputs(correction.c_str(), stderr);
+  std::fputs(without_credentials(correction).c_str(), stderr);
   return status;
 }
 

@@ -4,6 +4,7 @@
 
 #include "rhea/config/child_keys.h"
 #include "rhea/config/finetune_recipes.h"
+#include "rhea/config/free_text.h"
 #include "rhea/config/generate_config.h"
 #include "rhea/config/help/help.h"
 #include "rhea/config/pretrain_config.h"
@@ -188,6 +189,17 @@ const std::vector<Recipe>& builtin_recipes() {
       recipe_of<PredictConfig>("predict", "apply a model to a file"),
   });
   return recipes;
+}
+
+std::set<std::string> builtin_keys_with_known_words() {
+  std::set<std::string> names;
+  for (const Recipe& recipe : builtin_recipes()) {
+    recipe.with_keys([&names](KeyTable& keys) {
+      names.merge(keys_with_known_words(keys));
+      return false;
+    });
+  }
+  return names;
 }
 
 void Recipe::check(std::span<const std::string> arguments) const {

@@ -5,6 +5,7 @@
 
 #include <filesystem>
 #include <functional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -29,6 +30,9 @@ const Recipe* find_recipe(std::string_view name);  // null if there is none
 
 // Returns the job.recipe of a config file, or the recipe that its keys imply.
 std::string recipe_of_config(const std::filesystem::path& config);
+
+// Returns keys_with_known_words() of all recipes.
+std::set<std::string> builtin_keys_with_known_words();
 
 // docs/config.md: every key of every recipe.
 std::string config_documentation();

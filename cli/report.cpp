@@ -2,6 +2,7 @@
 #include "cli/report/sections.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
+#include "rhea/core/permissions.h"
 
 namespace rhea::cli {
 namespace {
@@ -34,8 +35,10 @@ int write_report(Arguments& arguments) {
     fail_usage("rhea report needs at least one run; {}", usage_line(kReportUsage));
   }
   check_output(output);
-  const std::vector<report::Run> runs = report::read_runs(std::vector<fs::path>(arguments.begin(), arguments.end()));
+  const std::vector<fs::path> folders(arguments.begin(), arguments.end());
+  const std::vector<report::Run> runs = report::read_runs(folders);
   write_file_atomically(output, report::render_page(runs, static_cast<std::size_t>(examples)));
+  limit_readers(output, folders);
   return print(fmt::format("wrote {}\n", output.string()));
 }
 

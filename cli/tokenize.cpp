@@ -8,6 +8,7 @@
 #include "rhea/core/printable.h"
 #include "rhea/core/process/cpus.h"
 #include "rhea/core/utf8.h"
+#include "rhea/data/files/data_permissions.h"
 #include "rhea/data/token_files/encode_corpus.h"
 #include "rhea/data/token_files/shard_writer.h"
 #include "rhea/data/token_files/token_cache.h"
@@ -218,6 +219,7 @@ int encode(const Tokenizer& tokenizer, const Options& options) {
                       .tokens_per_shard = options.tokens_per_shard,
                       .tokenizer = {options.tokenizer.string(), tokenizer.hash()},
                       .work = describe_work(files, options, tokenizer)});
+  limit_readers_to(files, options.output);
   if (writer.is_complete()) {
     return print(fmt::format("already complete: {}\n", summary(writer)));
   }

@@ -1,6 +1,7 @@
 // rhea track: sends a run to experiment trackers afterwards.
 #include "cli/commands.h"
 #include "cli/installation.h"
+#include "cli/recipes.h"
 #include "rhea/core/error.h"
 #include "rhea/metrics/run_files.h"
 #include "rhea/metrics/tracker_process.h"
@@ -35,7 +36,7 @@ int track(Arguments& arguments) {
     fail_usage("{} is not a run's folder, which has metrics.jsonl and config.toml", run.string());
   }
   trackers.insert(trackers.begin(), std::filesystem::absolute(run));
-  const Arguments command = tracker_command(trackers);
+  const Arguments command = tracker_command(builtin_keys_with_known_words(), trackers);
   exec_program(command.front(), Arguments(command.begin() + 1, command.end()));
 }
 

@@ -13,7 +13,7 @@ namespace {
 
 void fit_classifier(const ClassifierConfig& config) {
   const World world = build_world(config);
-  ClassifierRun run(config, world);  // checks the table and the model, and draws the rows of the prompt
+  ClassifierRun run(config, world);  // checks the table and the model, and builds the prompt
 
   // [rows + labels, layers, dim], after one forward pass per row. A run that was stopped finds its states in the cache.
   const at::Tensor states = compute_states(run);

@@ -31,7 +31,7 @@ rhea_runners(torch_runners
   parity/optimizer_runner.cpp parity/parity_runner.cpp parity/pretrained_runner.cpp parity/quantized_runner.cpp
   parity/sharded_runner.cpp e2e/ema_runner.cpp e2e/habits_runner.cpp e2e/own_key_runner.cpp e2e/replica_mesh_runner.cpp
   e2e/lost_round_runner.cpp e2e/own_objective_runner.cpp e2e/indexed_runner.cpp e2e/lost_vote_runner.cpp
-  e2e/compute_writes_runner.cpp)
+  e2e/compute_writes_runner.cpp e2e/own_state_runner.cpp e2e/own_head_runner.cpp)
 
 # Some of these read and write megabytes of JSON, so they are optimized.
 rhea_program_group(light_runners LINK rhea_data rhea_config)
@@ -72,6 +72,12 @@ endforeach()
 
 add_executable(flow_runner ${CMAKE_SOURCE_DIR}/recipes/flow.cpp)
 rhea_test_target(flow_runner torch_tests rhea)
+
+# pretrain_fault_tolerant with the other topology.
+set(recipe ${CMAKE_SOURCE_DIR}/recipes/pretrain_fault_tolerant.cpp)
+add_custom_command(OUTPUT flat_replica_runner.cpp DEPENDS ${recipe} COMMAND sed s/kHierarchical/kFlat/ ${recipe} > flat_replica_runner.cpp)
+add_executable(flat_replica_runner flat_replica_runner.cpp)
+rhea_test_target(flat_replica_runner torch_tests rhea)
 
 # It replaces functions of libc, so it shares no program with other runners.
 add_executable(sick_replica_runner e2e/sick_replica_runner.cpp)

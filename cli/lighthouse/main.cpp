@@ -3,7 +3,9 @@
 #include "rhea/core/error.h"
 #include "rhea/core/host_port.h"
 #include "rhea/core/log.h"
+#include "rhea/core/secrets.h"
 #include "rhea/core/stop_signal.h"
+#include "rhea/ft/lighthouse/job_token.h"
 #include "rhea/ft/lighthouse/lighthouse.h"
 #include "rhea/ft/wire/lighthouse_server.h"
 
@@ -62,6 +64,10 @@ void serve(const Options& options) {
   hold_stop_signals();  // on all threads to come
   std::signal(SIGPIPE, SIG_IGN);
   setenv("GRPC_VERBOSITY", "NONE", /*overwrite=*/0);  // what goes wrong is said below
+  if (ft::job_token().empty() && !is_loopback_host(options.host)) {
+    setenv(ft::kJobTokenVariable, generate_secret().c_str(), /*overwrite=*/1);
+    log_info("the replicas, the status page and a restart of the lighthouse need {}={}", ft::kJobTokenVariable, ft::job_token());
+  }
   ft::Lighthouse lighthouse(options.policy, options.tick);
   if (options.port == 0) {
     lighthouse.assume_new_job();

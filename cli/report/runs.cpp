@@ -1,6 +1,8 @@
 #include "cli/report/runs.h"
 
+#include "cli/recipes.h"
 #include "rhea/config/file_readers.h"
+#include "rhea/config/free_text.h"
 #include "rhea/config/recipe_name.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
@@ -83,6 +85,34 @@ Run read_run(const fs::path& folder, std::string name) {
   return run;
 }
 
+// Replaces each free text by its number among the key's values, so that a report still shows where runs differ.
+void hide_free_text(std::vector<Run>& runs) {
+  const std::set<std::string> known = builtin_keys_with_known_words();
+  std::map<std::string, std::map<std::string, std::size_t>> numbers;
+  const auto hide = [&](const std::string& key, std::string& value) {
+    if (known.contains(key) || !holds_any_text(value)) {
+      return;
+    }
+    auto& seen = numbers[key];
+    const std::size_t number = seen.try_emplace(value, seen.size() + 1).first->second;
+    if (key != "model.path") {
+      value = fmt::format("(text {})", number);
+    } else if (value.starts_with("\"/")) {  // not a name on the hub
+      const fs::path path = fs::path(trimmed(value, "\"/")).filename();
+      value = number == 1 ? path.string() : fmt::format("{} ({})", path.string(), number);
+    }
+  };
+  for (Run& run : runs) {
+    for (RecordedChange& change : run.changes) {
+      hide(change.name, change.old_value);
+      hide(change.name, change.value);
+    }
+    for (auto& [key, value] : run.settings) {
+      hide(key, value);
+    }
+  }
+}
+
 }  // namespace
 
 std::vector<fs::path> replica_folders(const fs::path& job) {
@@ -111,6 +141,7 @@ std::vector<Run> read_runs(std::span<const fs::path> folders) {
   for (const fs::path& folder : all) {
     runs.push_back(read_run(folder, distinct_name(folder, all)));
   }
+  hide_free_text(runs);
   return runs;
 }
 

@@ -13,7 +13,7 @@ namespace rhea::cli::report {
 
 struct Run {
   std::string name;                             // unique within a report
-  std::map<std::string, std::string> settings;  // "optimizer.lr" and its value as TOML
+  std::map<std::string, std::string> settings;  // "optimizer.lr" and its value as TOML, without free text
   RunHistory curves;
   std::vector<ScoresAtStep> score_history;
   std::optional<Evaluation> evaluation;

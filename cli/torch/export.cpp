@@ -24,7 +24,6 @@
 #include <optional>
 
 #include "rhea/core/shell_word.h"
-#include "rhea/finetune/classifier/label_prompt.h"
 #include "rhea/finetune/export/export_probe.h"
 #include "rhea/finetune/export/load_to_export.h"
 #include "rhea/pretrained/added_parameters.h"
@@ -42,6 +41,7 @@ struct ExportOptions {
   std::string type;         // empty: the default
   std::string calibration;  // as in QuantizedExport
   bool evaluates = true;
+  bool with_training_rows = false;
 };
 
 std::optional<at::ScalarType> float_type(const std::string& name) {
@@ -277,6 +277,13 @@ void export_model(const std::string& name, const fs::path& destination, const Ex
     return;
   }
   const DescribedModel original = open_described_model(name);
+  const auto rows = trained_table(original.description.dataset).value_or(TableSpec()).rows_in_template.value_or(0);
+  if (rows > 0 && !options.with_training_rows) {
+    fail_usage(
+        "the chat template of {} holds {} of the training rows, which anyone who has the export could read. Add "
+        "--with-training-rows, or run rhea classifier again without classifier.prompt_file",
+        name, rows);
+  }
   warn_of_prompt_template(original.description.dataset);
   if (destination.extension() == ".gguf") {
     export_gguf(original, destination, options);
@@ -286,16 +293,19 @@ void export_model(const std::string& name, const fs::path& destination, const Ex
   if (table_of_lines(original.description.dataset) != nullptr) {
     log_info("{}", kHowToReadLines);
   }
-  warn_of_rows_in_template(trained_table(original.description.dataset).value_or(TableSpec()), destination.string());
 }
 
 }  // namespace
 
 int main(int argc, char** argv) {
   run_and_exit("out of memory", /*on_gpu=*/"", [&] {
-    if (argc != 6) {
+    if (argc != 7) {
       fail_usage("rhea-export is started by `rhea export`");
     }
-    export_model(argv[1], argv[2], {.type = argv[3], .calibration = argv[4], .evaluates = std::string_view(argv[5]) == "eval"});
+    export_model(argv[1], argv[2],
+                 {.type = argv[3],
+                  .calibration = argv[4],
+                  .evaluates = std::string_view(argv[5]) == "eval",
+                  .with_training_rows = std::string_view(argv[6]) == "rows"});
   });
 }

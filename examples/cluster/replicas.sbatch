@@ -12,9 +12,9 @@
 #SBATCH --signal=USR1@300
 #SBATCH --open-mode=append
 
-RHEA_JOB_TOKEN=$(cat /proc/sys/kernel/random/uuid)
-export RHEA_JOB_TOKEN TORCHFT_LIGHTHOUSE=http://$SLURMD_NODENAME:29510
-rhea lighthouse --min_replicas 1 --bind '[::]:29510' &
+export RHEA_JOB_TOKEN=${RHEA_JOB_TOKEN:-$(</proc/sys/kernel/random/uuid)} # set your own to open the status page
+export TORCHFT_LIGHTHOUSE=http://$SLURMD_NODENAME:29510
+rhea lighthouse --min_replicas $((SLURM_JOB_NUM_NODES / 2 + 1)) --bind '[::]:29510' &
 lighthouse=$!
 trap 'kill "$lighthouse"' EXIT
 
@@ -28,7 +28,7 @@ repeat_warning() {
 
 run_replica() {
   for _ in {1..20}; do
-    srun --job-name="replica-$1" --nodes=1 --ntasks="${SLURM_NTASKS_PER_NODE:-1}" rhea run "${@:2}" \
+    srun --export=ALL --job-name="replica-$1" --nodes=1 --ntasks="${SLURM_NTASKS_PER_NODE:-1}" rhea run "${@:2}" \
       fault_tolerance.replica_id="$1" fault_tolerance.group_size="$SLURM_JOB_NUM_NODES" job.fail_if_unfinished=true
     status=$?
     case $status in

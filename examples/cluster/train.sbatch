@@ -10,7 +10,8 @@
 #SBATCH --signal=USR1@300
 #SBATCH --open-mode=append
 
-srun rhea run "$@" job.fail_if_unfinished=true
+export RHEA_JOB_TOKEN=${RHEA_JOB_TOKEN:-$(</proc/sys/kernel/random/uuid)}
+srun --export=ALL rhea run "$@" job.fail_if_unfinished=true
 status=$?
 if [ "$status" = 75 ]; then
   scontrol requeue "$SLURM_JOB_ID"

@@ -199,7 +199,9 @@ class Run(os.PathLike[str]):
         (answered,) = predicted_records(self, [record], keys.pop("dataset", None), keys)
         return Reply(answered[RESPONSE_COLUMN] or "", has_tools=bool(answered.get("tools")))
 
-    def export(self, destination: StrPath, type: str = "", calibration: StrPath = "", eval: bool = True) -> Path:
+    def export(
+        self, destination: StrPath, type: str = "", calibration: StrPath = "", eval: bool = True, with_training_rows: bool = False
+    ) -> Path:
         """Writes the model for other programs, with its adapter merged. An export never overwrites a file.
 
         Args:
@@ -207,11 +209,13 @@ class Run(os.PathLike[str]):
             type: The type of the weights, such as "Q8_0", "Q4_K_M" or "F32".
             calibration: A file of examples that guide the quantization.
             eval: Whether to score a quantized export on the run's held-out examples.
+            with_training_rows: Whether to export a classifier whose chat template holds training rows.
 
         Returns:
             The path of the export.
         """
         options = [f"--{name}={os.fspath(value)}" for name, value in (("type", type), ("calibration", calibration)) if value]
+        options += ["--with-training-rows"] if with_training_rows else []
         rhea("export", str(self.folder), os.path.expanduser(destination), *options, *([] if eval else ["--no-eval"]))
         return Path(destination).expanduser()
 

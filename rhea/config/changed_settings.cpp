@@ -1,6 +1,7 @@
 #include "rhea/config/changed_settings.h"
 
 #include "rhea/config/file_readers.h"
+#include "rhea/config/free_text.h"
 #include "rhea/config/run_config.h"
 #include "rhea/config/spec/run_spec.h"
 #include "rhea/config/train_config.h"
@@ -77,10 +78,11 @@ std::string describe(const ChangedSettings& changes) {
   std::string text;
   for (const ChangedSetting& change : changes) {
     text += text.empty() ? "" : ", ";
+    const std::string_view old_value = value_for_message(change.name, change.old_value);
     if (change.value.empty()) {
-      text += fmt::format("no {} (was {})", change.name, change.old_value);
+      text += fmt::format("no {} (was {})", change.name, old_value);
     } else {
-      text += fmt::format("{} = {} (was {})", change.name, change.value, change.old_value);
+      text += fmt::format("{} = {} (was {})", change.name, value_for_message(change.name, change.value), old_value);
     }
   }
   return text;
@@ -120,7 +122,8 @@ std::string differences(const std::string& own, const std::string& others, std::
   for (const auto& [key, value] : here) {
     const std::string& other = there.try_emplace(key, "not a setting").first->second;
     if (value != other) {
-      text += fmt::format("{}{} = {} ({} {})", text.empty() ? "" : ", ", key, other, place_of_own, value);
+      text += fmt::format("{}{} = {} ({} {})", text.empty() ? "" : ", ", key, value_for_message(key, other), place_of_own,
+                          value_for_message(key, value));
     }
   }
   return text;

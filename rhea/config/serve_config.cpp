@@ -20,8 +20,10 @@ void ServeConfig::declare(KeyTable& keys) {
   keys.add("device", &device, "where to compute; auto uses a GPU if there is one", one_of({"auto", "cpu", "cuda"}));
   keys.add("host", &host, "the address to listen on; 0.0.0.0 accepts connections from other machines");
   keys.add("port", &port, "the port to listen on; 0: any free port", between(0, 65535));
-  keys.add("api_key", &api_key, "the bearer token that clients must send; empty: RHEA_API_KEY from the environment, if set", {},
-           Saved::kNever);
+  keys.add(
+      "api_key", &api_key,
+      "the bearer token that clients must send; empty: RHEA_SERVE_API_KEY, or else a generated one unless serve.host is loopback",
+      {}, Saved::kNever);
   keys.add("allowed_hosts", &allowed_hosts, "host names under which clients reach the server, besides localhost and serve.host");
   keys.add("allowed_origins", &allowed_origins, "web pages that may call the API from a browser, such as http://localhost:3000");
   keys.add("context", &context, "at most this many tokens of prompt and output per sequence; 0: the model's own limit",

@@ -7,6 +7,7 @@
 #include "rhea/core/printable.h"
 #include "rhea/core/process/outcome.h"
 #include "rhea/core/progress_bar.h"
+#include "rhea/core/secrets.h"
 
 #include <fcntl.h>
 #include <unistd.h>
@@ -131,7 +132,8 @@ void show_unless_detail(LogState& log, std::FILE* stream, std::string_view text)
 }
 
 // Takes the lock itself.
-void log_message(LogLevel level, std::string_view kind, std::string_view message, bool may_be_detail) {
+void log_message(LogLevel level, std::string_view kind, std::string_view given, bool may_be_detail) {
+  const std::string message = without_credentials(given);
   if (!LogFilter::passes(level, message)) {
     return;
   }

@@ -6,6 +6,7 @@
 #include "rhea/core/log.h"
 #include "rhea/core/process/descriptor_limit.h"
 #include "rhea/core/row_range.h"
+#include "rhea/core/secrets.h"
 #include "rhea/core/socket.h"
 #include "rhea/core/work_meter.h"
 #include "rhea/distributed/addresses.h"
@@ -446,13 +447,34 @@ std::string variable(const char* name, const char* otherwise) {
   return value != nullptr ? value : otherwise;
 }
 
+// Kubernetes publishes a pod's name some time after its start.
+Route wait_for_route(const std::string& host, std::chrono::seconds timeout) {
+  for (const auto deadline = Clock::now() + timeout; Clock::now() < deadline;) {
+    try {
+      return find_route(host);
+    } catch (const Error&) {
+      std::this_thread::sleep_for(std::chrono::milliseconds(200));
+    }
+  }
+  return find_route(host);
+}
+
+// Returns the numeric address of `master`, or nothing if other hosts reach this one under an address that it cannot know. That is
+// so behind a forwarded port, and where /etc/hosts maps the host's own name to loopback.
+std::optional<std::string> rendezvous_address(const std::string& master, std::chrono::seconds timeout) {
+  const Route route = wait_for_route(master, timeout);
+  const bool is_single_host = variable("LOCAL_WORLD_SIZE", "none") == variable("WORLD_SIZE", "");
+  const bool is_known = is_loopback(route.to) ? is_loopback_host(master) || is_single_host : route.from == route.to;
+  return is_known ? std::optional(route.to) : std::nullopt;
+}
+
 std::shared_ptr<c10d::Store> make_store(const std::string& address, int port, const std::string& prefix, bool serves,
                                         std::chrono::seconds timeout) {
   c10d::TCPStoreOptions options;
   options.port = static_cast<std::uint16_t>(port);
   options.isServer = serves;
-  if (serves && is_loopback(address) && variable("LOCAL_WORLD_SIZE", "none") == variable("WORLD_SIZE", "")) {
-    options.masterListenFd = listen_at(address, port).release();  // c10d itself would listen on all interfaces
+  if (const auto own = serves ? rendezvous_address(address, timeout) : std::nullopt) {
+    options.masterListenFd = listen_at(*own, port).release();  // c10d itself would listen on all interfaces
   }
   options.waitWorkers = false;
   options.timeout = timeout;
@@ -466,7 +488,9 @@ std::string describe_missing_ranks(c10d::Store& store, int size) {
       missing.push_back(rank);
     }
   }
-  return fmt::format("the missing ranks are {}. Check their logs, their firewall and their RHEA_JOB_TOKEN", missing);
+  return fmt::format(
+      "the missing ranks are {}. Check their logs, their firewall, and that all have the same MASTER_ADDR and RHEA_JOB_TOKEN",
+      missing);
 }
 
 // c10d waits forever for a server that accepts the connection but does not answer. Its thread is then left behind.

@@ -5,7 +5,9 @@
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
 #include "rhea/core/log_filter.h"
+#include "rhea/core/permissions.h"
 #include "rhea/core/process/outcome.h"
+#include "rhea/data/files/data_permissions.h"
 #include "rhea/data/loader/leaked_examples.h"
 #include "rhea/data/loader/trained_examples.h"
 #include "rhea/data/pictures/picture_datasets.h"
@@ -399,6 +401,12 @@ fs::path make_results_folder(const EvalConfig& config) {
     fail_usage("eval.output = {}: its results.json or examples.jsonl would be replaced. Choose another folder", folder.string());
   }
   require_writable_folder(folder, "eval.output");
+  limit_readers_to(config.dataset.path, folder);
+  for (const std::string& model : config.eval.models) {
+    if (const fs::path run = model; config.dataset.path.empty() && fs::exists(run)) {  // its held-out examples are scored
+      limit_readers(folder, std::span(&run, 1));
+    }
+  }
   keep_own_scores(folder);
   return folder;
 }

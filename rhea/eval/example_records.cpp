@@ -2,6 +2,7 @@
 
 #include "rhea/core/error.h"
 #include "rhea/core/hash.h"
+#include "rhea/core/json_string.h"
 #include "rhea/core/log.h"
 #include "rhea/core/log_filter.h"
 #include "rhea/core/text.h"
@@ -17,6 +18,9 @@
 #include "rhea/train/build_dataset.h"
 #include "rhea/train/builders/dataset.h"
 
+#include <fmt/ranges.h>
+
+#include <algorithm>
 #include <map>
 
 namespace rhea {
@@ -36,6 +40,24 @@ std::multimap<DocumentPlace, std::int64_t> examples_by_place(const Task& task, c
     }
   }
   return examples;
+}
+
+std::string used_columns_of(const JsonView& record, const SampleFormat& format, const DatasetConfig& dataset) {
+  std::vector<Sample> samples;
+  format.add_samples(record, samples);
+  const auto is_used = [&](std::string_view name) {
+    const auto ignores_it = [name](const Sample& sample) { return std::ranges::count(sample.unused_fields, name) > 0; };
+    const auto keeps_it = [name](const std::string& column) { return column == "*" || column == name; };
+    return std::ranges::none_of(samples, ignores_it) || std::ranges::any_of(dataset.columns, keeps_it) ||
+           name == dataset.weight_column;
+  };
+  std::vector<std::string> members;
+  for (const auto& [name, value] : record.fields()) {
+    if (is_used(name)) {
+      members.push_back(fmt::format("{}:{}", json_string(name), value.to_json()));
+    }
+  }
+  return fmt::format("{{{}}}", fmt::join(members, ","));
 }
 
 using NumberedVisitor = std::function<bool(const JsonView&, const SourceFile&, std::int64_t)>;
@@ -92,7 +114,8 @@ std::vector<SourceRecord> records_of_table(const Task& task, const DatasetConfig
       return true;
     }
     for (auto [example, end] = examples.equal_range(next); example != end; ++example) {
-      records[example->second] = {.json = record.to_json(), .file = file.path.string(), .row = row};
+      records[example->second] = {
+          .json = record.to_json(), .file = file.path.string(), .row = row, .used = used_columns_of(record, *format, config)};
     }
     if (++next.second == corpus.num_documents()) {
       next = {next.first + 1, 0};
@@ -121,9 +144,11 @@ std::vector<SourceRecord> records_of_chats(const Task& task, const DatasetConfig
   options.columns = {"*"};
   options.weight_column.clear();
   const auto rows = open_documents(dataset_files(dataset, chats.path), options, reader_rules(dataset));
+  JsonParser parser;
   for (DocumentPart row; !wanted.empty() && rows->next(row);) {
     for (auto [example, end] = wanted.equal_range(xxh64(row.text)); example != end; example = wanted.erase(example)) {
-      records[example->second].json = row.columns;
+      std::string json = row.columns;
+      records[example->second] = {.json = row.columns, .used = used_columns_of(parser.parse("a record", json), *format, dataset)};
     }
   }
   return records;

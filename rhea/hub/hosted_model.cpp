@@ -1,13 +1,17 @@
 #include "rhea/hub/hosted_model.h"
 
 #include "rhea/core/error.h"
+#include "rhea/core/lower_case.h"
 #include "rhea/core/printable.h"
+#include "rhea/core/secrets.h"
 #include "rhea/core/text.h"
 #include "rhea/hub/api_reply.h"
 #include "rhea/hub/http.h"
 
+#include <algorithm>
 #include <cstdlib>
 #include <set>
+#include <sstream>
 
 namespace rhea {
 namespace {
@@ -25,6 +29,27 @@ std::string_view host_of_url(std::string_view url) {
 bool is_loopback_url(std::string_view url) {
   const std::string_view host = host_of_url(url);
   return host == "localhost" || host == "127.0.0.1" || host == "[::1]";
+}
+
+// Returns "https://host:port".
+std::string origin_of_url(std::string_view url) {
+  return lower_case(std::string(url.substr(0, url.find_first_of("/?#", url.find("//") + 2))));
+}
+
+// Reads a list of ADDRESS=KEY. A key may end with = itself.
+std::string key_listed_for(const std::string& url, std::string list) {
+  std::ranges::replace(list, ',', ' ');
+  std::istringstream entries(list);
+  for (std::string entry; entries >> entry;) {
+    const std::size_t sign = entry.find('=');
+    if (!is_model_address(entry) || sign == std::string::npos || entry.find('?') < sign) {
+      fail_usage("RHEA_API_KEY must be one key, or a list such as 'https://one.example=KEY http://localhost:8080=KEY'");
+    }
+    if (origin_of_url(entry.substr(0, sign)) == origin_of_url(url)) {
+      return entry.substr(sign + 1);
+    }
+  }
+  return "";
 }
 
 bool is_version_query(std::string_view query) {
@@ -60,24 +85,31 @@ HostedModel::HostedModel(const std::string& address, std::int64_t timeout_second
   url_ += query;
   name_ = mark == std::string::npos ? "" : address.substr(mark + 1);
   key_ = is_of_openai() ? key_from("OPENAI_API_KEY") : "";
-  has_general_key_ = key_.empty();
-  if (has_general_key_) {
-    key_ = key_from("RHEA_API_KEY");
+  if (key_.empty()) {
+    const std::string given = key_from("RHEA_API_KEY");
+    has_unbound_key_ = !given.empty() && !is_model_address(given);
+    key_ = has_unbound_key_ ? given : key_listed_for(url_, given);
+  }
+  if (has_unbound_key_ && url_.starts_with("http://") && !is_loopback_host(host_of_url(url_))) {
+    fail_usage(
+        "RHEA_API_KEY would go to {0} unencrypted. If it is that server's key, set RHEA_API_KEY={0}=KEY; otherwise unset it",
+        origin_of_url(url_));
   }
 }
 
-void require_one_host_per_key(std::span<const std::string> addresses) {
-  std::set<std::string> hosts;
+void require_one_server_per_key(std::span<const std::string> addresses) {
+  std::set<std::string> servers;
   for (const std::string& address : addresses) {
     const HostedModel model(address, /*timeout_seconds=*/1);
-    if (model.has_general_key_ && !model.key_.empty() && !is_loopback_url(model.url())) {
-      hosts.emplace(host_of_url(model.url()));
+    if (model.has_unbound_key_) {
+      servers.insert(origin_of_url(model.url()));
     }
   }
-  if (hosts.size() > 1) {
+  if (servers.size() > 1) {
     fail_usage(
-        "RHEA_API_KEY would go to both {} and {}. Name one service in each command, or put OpenAI's key into OPENAI_API_KEY",
-        *hosts.begin(), *hosts.rbegin());
+        "RHEA_API_KEY would go to both {0} and {1}. Name the server of each key: RHEA_API_KEY='{0}=KEY {1}=KEY'. A server "
+        "that is not listed gets no key",
+        *servers.begin(), *servers.rbegin());
   }
 }
 

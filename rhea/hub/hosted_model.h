@@ -1,7 +1,7 @@
 // A model behind an OpenAI-compatible address, which is written ADDRESS#NAME, as in https://api.openai.com/v1#gpt-4.1.
 //
-// The key is RHEA_API_KEY, but OpenAI's own host prefers OPENAI_API_KEY. It goes only to that address, since no redirect is
-// followed, and is removed from every message.
+// RHEA_API_KEY is a list of ADDRESS=KEY, or a key for the command's only server. OpenAI's own host prefers OPENAI_API_KEY. A key
+// goes only to its server, since no redirect is followed, and is removed from every message.
 #pragma once
 
 #include "rhea/core/model_address.h"
@@ -35,7 +35,8 @@ struct HostedAnswer {
 
 class HostedModel {
  public:
-  // Throws UsageError for an address with a user name or a query other than api-version, which may hold a key.
+  // Throws UsageError for an address with a user name or a query other than api-version, which may hold a key, and if
+  // a key without an address would leave this machine unencrypted.
   HostedModel(const std::string& address, std::int64_t timeout_seconds);
 
   [[nodiscard]] const std::string& name() const { return name_; }  // empty: the server's only model
@@ -47,7 +48,7 @@ class HostedModel {
   [[nodiscard]] HostedAnswer complete(HttpClient& client, const std::string& request) const;
 
  private:
-  friend void require_one_host_per_key(std::span<const std::string> addresses);
+  friend void require_one_server_per_key(std::span<const std::string> addresses);
 
   [[nodiscard]] std::string shown(std::string text) const;
   [[nodiscard]] HostedAnswer answer_of(const HttpReply& reply, std::string body) const;
@@ -55,11 +56,11 @@ class HostedModel {
   std::string url_;
   std::string name_;
   std::string key_;
-  bool has_general_key_ = true;  // RHEA_API_KEY
+  bool has_unbound_key_ = false;  // RHEA_API_KEY names no address
   std::int64_t timeout_seconds_;
 };
 
-// Throws UsageError if RHEA_API_KEY would go to two hosts other than this machine. It contacts none.
-void require_one_host_per_key(std::span<const std::string> addresses);
+// Throws UsageError if a key without an address would go to two servers. It contacts none.
+void require_one_server_per_key(std::span<const std::string> addresses);
 
 }  // namespace rhea

@@ -5,6 +5,8 @@
 #include "rhea/core/error.h"
 #include "rhea/core/process/spawn.h"
 
+#include <fmt/ranges.h>
+
 #include <fcntl.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
@@ -55,7 +57,7 @@ std::string read_answer(const Descriptor& socket) {
 
 }  // namespace
 
-std::vector<std::string> tracker_command(const std::vector<std::string>& arguments) {
+std::vector<std::string> tracker_command(const std::set<std::string>& text_keys, const std::vector<std::string>& arguments) {
   // The working directory leaves sys.path, since a folder wandb/ would pass for the client. Only rhea_llm is imported from its
   // folder: after pip install --target, that has other versions of the client's dependencies.
   constexpr const char* kScript =
@@ -65,11 +67,13 @@ std::vector<std::string> tracker_command(const std::vector<std::string>& argumen
   const PackageLocation location = locate_package();
   std::vector<std::string> command = {"/bin/sh", "-c",           R"(trap '' USR1; exec "$0" "$@")", location.python, "-c",
                                       kScript,   location.folder};
+  command.push_back(fmt::format("{}", fmt::join(text_keys, ",")));
   command.insert(command.end(), arguments.begin(), arguments.end());
   return command;
 }
 
-TrackerProcess::TrackerProcess(const std::filesystem::path& run, const std::vector<std::string>& trackers) {
+TrackerProcess::TrackerProcess(const std::filesystem::path& run, const std::vector<std::string>& trackers,
+                               const std::set<std::string>& text_keys) {
   std::array<int, 2> ends = {};
   if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends.data()) != 0) {
     fail("cannot open a socket for the experiment trackers");
@@ -78,7 +82,8 @@ TrackerProcess::TrackerProcess(const std::filesystem::path& run, const std::vect
   std::vector<std::string> arguments = {"--follow", std::filesystem::absolute(run)};
   arguments.insert(arguments.end(), trackers.begin(), trackers.end());
   // In a group of its own, so that Ctrl-C does not end it before the last step is sent.
-  process_ = spawn_process(tracker_command(arguments), Descriptor(ends[1]), Descriptor(dup(STDERR_FILENO)), /*group=*/0);
+  process_ =
+      spawn_process(tracker_command(text_keys, arguments), Descriptor(ends[1]), Descriptor(dup(STDERR_FILENO)), /*group=*/0);
   if (const std::string answer = read_answer(lifeline_); answer != "ready") {
     waitpid(process_, nullptr, 0);
     constexpr const char* kNoAnswer = "experiment trackers need Python 3.11+ with the package rhea_llm: set RHEA_TRACKER_PYTHON";

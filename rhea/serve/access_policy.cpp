@@ -1,7 +1,9 @@
 #include "rhea/serve/access_policy.h"
 
 #include "rhea/core/host_port.h"
+#include "rhea/core/log.h"
 #include "rhea/core/lower_case.h"
+#include "rhea/core/secrets.h"
 #include "rhea/serve/api_error.h"
 
 #include <arpa/inet.h>
@@ -22,15 +24,6 @@ bool is_ip_address(const std::string& name) {
   return inet_pton(AF_INET, name.c_str(), &address) == 1 || inet_pton(AF_INET6, name.c_str(), &address) == 1;
 }
 
-// Takes the same time wherever the strings differ.
-bool equals_secret(std::string_view given, std::string_view secret) {
-  unsigned difference = given.size() == secret.size() ? 0 : 1;
-  for (std::size_t i = 0; i < given.size(); ++i) {
-    difference |= static_cast<unsigned char>(given[i] ^ secret[i % secret.size()]);
-  }
-  return difference == 0;
-}
-
 }  // namespace
 
 AccessPolicy::AccessPolicy(const ServeConfig& config) : hosts_{"localhost", lower_case(config.host)}, api_key_(config.api_key) {
@@ -40,8 +33,12 @@ AccessPolicy::AccessPolicy(const ServeConfig& config) : hosts_{"localhost", lowe
   for (const std::string& origin : config.allowed_origins) {
     origins_.push_back(lower_case(origin));
   }
-  if (const char* key = std::getenv("RHEA_API_KEY"); key != nullptr && api_key_.empty()) {
+  if (const char* key = std::getenv("RHEA_SERVE_API_KEY"); key != nullptr && api_key_.empty()) {
     api_key_ = key;
+  }
+  if (api_key_.empty() && !is_loopback_host(config.host)) {
+    api_key_ = generate_secret();
+    log_info("clients need the API key {}. To choose a key, set RHEA_SERVE_API_KEY", api_key_);
   }
 }
 
@@ -62,7 +59,7 @@ void AccessPolicy::check_origin(std::string_view origin, std::string_view host) 
 void AccessPolicy::check_key(std::string_view authorization) const {
   constexpr std::string_view kScheme = "bearer ";
   const bool is_bearer = lower_case(std::string(authorization)).starts_with(kScheme);
-  if (has_key() && !(is_bearer && equals_secret(authorization.substr(kScheme.size()), api_key_))) {
+  if (!api_key_.empty() && !(is_bearer && equals_secret(authorization.substr(kScheme.size()), api_key_))) {
     throw ApiError(401, "wrong or missing API key: send the header \"Authorization: Bearer KEY\"", "invalid_api_key");
   }
 }

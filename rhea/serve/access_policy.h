@@ -11,6 +11,7 @@ namespace rhea::serve {
 
 class AccessPolicy {
  public:
+  // Generates and logs a key if the server has none and does not listen on loopback.
   explicit AccessPolicy(const ServeConfig& config);
 
   // The checks take header values and throw ApiError (403, 403, 401).
@@ -20,8 +21,6 @@ class AccessPolicy {
   // Accepts no origin, the server's own and configured ones.
   void check_origin(std::string_view origin, std::string_view host) const;
   void check_key(std::string_view authorization) const;
-
-  [[nodiscard]] bool has_key() const { return !api_key_.empty(); }
 
  private:
   std::vector<std::string> hosts_, origins_;

@@ -1,7 +1,6 @@
 #include "rhea/serve/http_server.h"
 
 #include "rhea/core/error.h"
-#include "rhea/core/log.h"
 #include "rhea/core/socket.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/core/text.h"
@@ -76,8 +75,6 @@ class HttpServer::Listener : private httplib::Server {
     return port;
   }
 
-  [[nodiscard]] bool has_key() const { return routes_.access().has_key(); }
-
  private:
   bool process_and_close_socket(int socket) override {
     connections_.start(std::make_unique<Connection>(Descriptor(socket), receive_time_));
@@ -114,10 +111,6 @@ HttpServer::HttpServer(const ServeConfig& config, std::span<const ServedModel> m
   const std::string host(trimmed(config.host, "[]"));
   const int port = listener_->start(host, static_cast<int>(config.port));
   url_ = fmt::format("http://{}:{}", host.find(':') == std::string::npos ? host : "[" + host + "]", port);
-  const bool is_loopback = host == "localhost" || host == "::1" || host.starts_with("127.");
-  if (!is_loopback && !listener_->has_key()) {
-    log_warning("anyone who can reach {} can use the models: set RHEA_API_KEY", url_);
-  }
 }
 
 HttpServer::~HttpServer() {

@@ -24,8 +24,6 @@ class Routes {
   // Installs the handlers. This object must outlive the server's threads.
   void install(httplib::Server& server) const;
 
-  [[nodiscard]] const AccessPolicy& access() const { return access_; }
-
  private:
   struct Body {
     std::string text;

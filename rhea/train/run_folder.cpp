@@ -253,6 +253,10 @@ void RunFolder::begin(std::int64_t step) {
     log_info("the run continues with other settings: {}", describe(start_.changes));
   }
   if (world_.rank() == 0) {
+    limit_readers_of_run(config_, folder_);
+    if (fs::exists(checkpoints_)) {  // replicas share one outside their own folders
+      limit_readers_of_run(config_, checkpoints_);
+    }
     if (start_.resumes) {
       set_aside_steps(step);
       keep_finished_checkpoint(start_, config_, progress_of(index_of(start_.checkpoints.front())->values_json));

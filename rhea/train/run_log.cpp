@@ -1,6 +1,7 @@
 #include "rhea/train/run_log.h"
 
 #include "rhea/config/finetune_config.h"
+#include "rhea/config/free_text.h"
 #include "rhea/config/parse.h"
 #include "rhea/config/recipes/indexed_config.h"
 #include "rhea/config/run_config.h"
@@ -81,7 +82,10 @@ std::shared_ptr<TrackerProcess> start_trackers(const TrainConfig& config) {
   if (config.metrics.enable_mlflow) {
     names.emplace_back("mlflow");
   }
-  return names.empty() ? nullptr : std::make_shared<TrackerProcess>(config.job.dump_folder, names);
+  if (names.empty()) {
+    return nullptr;
+  }
+  return std::make_shared<TrackerProcess>(config.job.dump_folder, names, keys_with_known_words(keys_of(config)));
 }
 
 void warn_of_idle_frozen_weights(const std::string& mode, const Model& model) {

@@ -10,8 +10,7 @@ import subprocess
 import pytest
 from program import BIN, ROOT
 
-RECIPES = sorted([*ROOT.glob("recipes/*.cpp"), *ROOT.glob("tests/compat/*/*.cpp")])
-DISTINCT_RECIPES = list({path.read_bytes(): str(path.relative_to(ROOT)) for path in reversed(RECIPES)}.values())
+RECIPES = sorted(str(path.relative_to(ROOT)) for path in ROOT.glob("recipes/*.cpp"))
 END = "reached the end"
 
 
@@ -36,13 +35,7 @@ def first_error(command, text):
     return subprocess.run(command, input=source, cwd=BIN.parent, capture_output=True, text=True, check=False).stderr
 
 
-def in_its_suite(recipe):
-    """The recipes since 3d9d9048 include the same headers as today's, which the short suite compiles."""
-    is_recent = any(f"/{release}/" in recipe for release in ("3d9d9048", "51d3e38b", "dbd1301c", "12c692da"))
-    return pytest.param(recipe, marks=[pytest.mark.long] if is_recent else [])
-
-
-@pytest.mark.parametrize("recipe", [in_its_suite(recipe) for recipe in DISTINCT_RECIPES])
+@pytest.mark.parametrize("recipe", RECIPES)
 def test_a_recipe_compiles_alone(command, recipe):
     assert END in first_error(command, f'#include "{recipe}"')
 
@@ -51,7 +44,7 @@ def commands_by_source_in_unit():
     commands = {}
     for file, words in commands_by_file().items():
         if file.parent == BIN.parent / "units":
-            sources = re.findall(r'^#include "((?:rhea|cli|compat|tests/unit)/.+\.cpp)"', file.read_text(), re.MULTILINE)
+            sources = re.findall(r'^#include "((?:rhea|cli|tests/unit)/.+\.cpp)"', file.read_text(), re.MULTILINE)
             commands |= dict.fromkeys(sources, words)
     return commands
 

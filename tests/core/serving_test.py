@@ -231,7 +231,7 @@ def test_the_tokenizer_has_routes(server, llama):
 def test_the_servers_keys_take_effect():
     settings = ["serve.names=mine", "serve.context=64", "serve.max_new_tokens=3", "serve.allowed_origins=https://app.test"]
     key = {"Authorization": "Bearer key"}
-    with serve("base", *settings, env={"RHEA_API_KEY": "key"}) as server:
+    with serve("base", *settings, env={"RHEA_SERVE_API_KEY": "key"}) as server:
         assert server.call("/health") == {"status": "ok", "requests": 0, "sequences": 0}
         assert server.call("/v1/models/mine", headers=key)["max_model_len"] == 64
         assert server.call(CHAT, {"messages": user("Hi"), "ignore_eos": True}, key)["usage"]["completion_tokens"] == 3

@@ -367,8 +367,8 @@ class Terminal:
     def serve(self, variables, arguments):
         """A server with a key must refuse a request without it. It then ends, because the page's clients have no key."""
         options = [*arguments, "serve.host=127.0.0.1", "serve.max_new_tokens=8"]
-        serving = server.serve(*options, env=environment(self.folder) | {"RHEA_API_KEY": ""} | variables, cwd=self.folder)
-        if key := variables.get("RHEA_API_KEY"):
+        serving = server.serve(*options, env=environment(self.folder) | {"RHEA_SERVE_API_KEY": ""} | variables, cwd=self.folder)
+        if key := variables.get("RHEA_SERVE_API_KEY"):
             with serving as locked:
                 locked.error(401, "/v1/models")
                 locked.call("/v1/models", headers={"Authorization": f"Bearer {key}"})

@@ -8,7 +8,7 @@ from commands_test import FENCE, anchors_of
 from program import ROOT
 
 README = (ROOT / "README.md").read_text(encoding="utf-8")
-PAGE_NAME = r"\b((tests/)?docs|rhea|benchmarks|packaging|compat|examples)/[A-Za-z_/]+\.md(#[a-z0-9-]+)?"
+PAGE_NAME = r"\b((tests/)?docs|rhea|benchmarks|packaging|examples)/[A-Za-z_/]+\.md(#[a-z0-9-]+)?"
 
 
 def test_the_readme_shows_the_whole_loop_of_the_recipe():
@@ -22,8 +22,7 @@ def test_the_readme_links_every_page():
 
 
 def test_pages_that_sources_name_exist():
-    frozen = [":!tests/data", ":!tests/compat/*/*"]
-    search = ["git", "grep", "--untracked", "-IoE", PAGE_NAME, "--", ".", ":!*.md", *frozen]
+    search = ["git", "grep", "--untracked", "-IoE", PAGE_NAME, "--", ".", ":!*.md", ":!tests/data"]
     mentions = subprocess.check_output(search, cwd=ROOT, text=True).splitlines()
     missing = []
     for mention in mentions:

@@ -79,13 +79,12 @@ def test_the_python_reference_has_every_public_name(site):
     assert [name for name in names if f"rhea_llm.{name}" not in ids_of(site / "reference/python.html")] == []
 
 
-def test_the_cpp_reference_has_every_function_that_clang_found_in_a_release(site):
+def test_the_cpp_reference_has_every_function_of_the_public_headers(site):
     words = set(re.findall(r"\w+", text_of(site.glob("reference/cpp/*.html"))))
-    frozen = "".join(path.read_text() for path in ROOT.glob("tests/compat/*/api/*.inc"))
     headers = re.findall(r"^\w.*", (ROOT / "cmake/public_headers.txt").read_text(), re.MULTILINE)
     code = re.sub(r"// Internal.*(\n.+)*|//.*", "", "".join((ROOT / "rhea" / header).read_text() for header in headers))
-    functions = set(re.findall(r"\(&rhea::(?:\w+::)*(\w+)\)\);", frozen)) & set(re.findall(r" (\w+)\(", code))
-    assert len(functions) > 500
+    functions = set(re.findall(r"^[A-Za-z][^(\n=]* (\w+)\(.*;$", code, re.MULTILINE))
+    assert len(functions) > 200
     assert functions - words == set()
 
 

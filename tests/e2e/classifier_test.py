@@ -73,7 +73,7 @@ def test_every_command_returns_the_labels_exactly():
     assert [row["predicted_label"] for row in rows] == [row["label"] for row in rows]
     assert all(0.5 < float(row["confidence"]) <= 1 and "confidence_kind" not in row for row in rows)
     for name, options in {"exported.gguf": ["--type", "Q8_0"], "exported": []}.items():
-        assert warnings_of(rhea("export", "run", name, *options), "of the training rows")
+        rhea("export", "run", name, *options)
         assert [row["predicted_label"] for row in predicted(name, "test.csv")] == [row["label"] for row in rows]
     with serve("run") as server:
         for row in rows[: len(LABELS)]:
@@ -90,9 +90,7 @@ def test_a_label_and_a_line_break_in_a_text_are_not_its_token():
 
 def test_the_run_eval_python_and_the_report_agree(first_log):
     results = read_json("run/eval/results.json")
-    in_prompt = read_json("run/table_schema.json")["rows_in_template"]
-    assert 0 < in_prompt == 120 - results["examples"]
-    assert warnings_of(first_log, f"holds {in_prompt} of the training rows")
+    assert (read_json("run/table_schema.json")["rows_in_template"], results["examples"]) == (0, 120)
     assert [score["role"] for score in results["summary"]["scores"]] == ["model", "start", "trivial"]
     assert "The base was scored on 20 of the examples" in " ".join(first_log.stdout.split())
     rhea("eval", "run", "dataset.path=test.csv", "eval.output=scores", CACHE)
@@ -146,15 +144,25 @@ def test_rare_labels_long_texts_and_several_inputs():
 
 def test_the_prompt_can_hold_other_rows():
     write_table("shown.csv", [["{{ it's \\ <think> }}\nx", "xx"], ["invented", "xx y"]])
-    assert not warnings_of(classifier("private", "train.csv", "classifier.prompt_file=shown.csv"), "training rows")
+    classifier("private", "train.csv", "classifier.prompt_file=shown.csv")
     assert read_json("private/eval/results.json")["examples"] == 120
     template = pathlib.Path("private/model/chat_template.jinja").read_text()
     assert "invented" in template and "x" * 40 not in template
-    assert not warnings_of(rhea("export", "private", "private.gguf"), "training rows")
+    rhea("export", "private", "private.gguf")
     rhea("eval", "private", "dataset.path=shown.csv", "eval.output=in-prompt", CACHE)
     assert any(each["kind"] == "overlap" and "2 of the 2" in each["text"] for each in summary_of("in-prompt")["findings"])
     write_table("unknown.csv", [["invented", "other"]])
     require_error(classifier("unknown", "train.csv", "classifier.prompt_file=unknown.csv", check=False), '"other"')
+
+
+def test_training_rows_in_the_prompt_are_exported_only_on_request():
+    classifier("own", "train.csv", "classifier.prompt_file=train.csv")
+    in_prompt = read_json("own/table_schema.json")["rows_in_template"]
+    assert 0 < in_prompt == 120 - read_json("own/eval/results.json")["examples"]
+    require_error(rhea("export", "own", "own-export", check=False), f"holds {in_prompt} of the training rows")
+    assert not pathlib.Path("own-export").exists()
+    rhea_llm.Run("own").export("own-export", with_training_rows=True)
+    assert " xx " in pathlib.Path("own-export/chat_template.jinja").read_text()
 
 
 def test_a_row_that_the_prompt_shortens_counts_as_seen():
@@ -172,7 +180,8 @@ def test_a_beginning_that_rows_share_is_no_overlap():
     write_table("policy.csv", rows)
     overlaps = []
     for count in 0, 3:
-        classifier(f"policy-{count}", "policy.csv", "model.path=spacious", f"classifier.prompt_rows={count}")
+        own_rows = ["classifier.prompt_file=policy.csv"] if count else []
+        classifier(f"policy-{count}", "policy.csv", "model.path=spacious", f"classifier.prompt_rows={count}", *own_rows)
         overlaps.append([each for each in summary_of(f"policy-{count}/eval")["findings"] if each["kind"] == "overlap"])
     assert overlaps == [[], []]
 
@@ -317,9 +326,8 @@ def test_an_export_without_a_modelfile_gives_no_advice_for_ollama():
 
 def test_correcting_a_misspelt_label_needs_no_forward_pass():
     rows = labelled_rows(60, labels={"x": "a", "y": "b"})
-    write_table("fixed-prompt.csv", [["invented", "a"]])
     for last in ("aa", "a"):
-        log = classifier("typo", write_table("typo.csv", [*rows, ["x" * 40, last]]), "classifier.prompt_file=fixed-prompt.csv")
+        log = classifier("typo", write_table("typo.csv", [*rows, ["x" * 40, last]]))
     assert "63 of 63 hidden states are in the cache" in log.stderr
 
 

@@ -6,7 +6,7 @@ import tomllib
 import pytest
 from episode_setup import TEMPLATE
 from grpo_setup import write_records
-from program import BIN, losses, rhea
+from program import losses, rhea
 from tiny_base import make_base
 
 
@@ -51,11 +51,6 @@ def test_only_an_earlier_translation_means_plain_dpo_wherever_beta_is_set(root, 
     (root / "mine.toml").write_text(f"{first_line}\n[dpo]\nbeta = 0.1\n[adapter]\nrank = 4\n")
     rhea("dpo", "--config", root / "mine.toml", *settings(root, "training.steps=1", "eval.enable=false", *overrides))
     assert saved(root)["dpo"]["loss"] == loss
-
-
-def test_a_copied_recipe_keeps_its_loss(root):
-    rhea("run", BIN / "51d3e38b-dpo", *settings(root, "training.steps=1"))
-    assert saved(root)["dpo"]["loss"] == "sigmoid"
 
 
 def test_a_pair_is_scored_from_where_its_sides_part(root):

@@ -5,7 +5,6 @@ import math
 import random
 import re
 import shutil
-import subprocess
 import tomllib
 
 import pytest
@@ -184,9 +183,6 @@ def explicit_settings_keep_their_meaning(folder):
     require_error(
         train(root, "both", "eval.find_length=true", "dataset.epochs=3", check=False), "cannot be used with dataset.epochs"
     )
-    subprocess.run([BIN / "35987b3-finetune", *arguments(root, "released")], check=True, capture_output=True)
-    config = saved_config(root / "released")
-    require(not config["eval"]["find_length"] and config["validation"]["share"] == 0.02, "the released recipe has new defaults")
 
 
 def too_few_examples_get_a_fixed_length(folder):

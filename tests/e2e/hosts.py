@@ -3,6 +3,7 @@
 import contextlib
 import os
 import subprocess
+from unittest import mock
 
 import pytest
 
@@ -53,4 +54,5 @@ def make_hosts(count, rate="8mbit"):
             hosts.connect(rate)
         except subprocess.CalledProcessError as error:
             pytest.skip(f"the kernel lacks bridges, traffic control or nftables: {error.stderr}")
-        yield hosts
+        with mock.patch.dict(os.environ, RHEA_JOB_TOKEN="a secret"):  # a lighthouse off loopback needs one
+            yield hosts

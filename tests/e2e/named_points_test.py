@@ -1,6 +1,6 @@
 """A replica group dies at each point of a step that matters, one after the other, and comes back each time.
 
-The recipe is a frozen release of pretrain_fault_tolerant.cpp, which spells out every point, edited to kill itself there.
+The recipe is pretrain_fault_tolerant.cpp, edited to kill itself there.
 """
 import os
 import pathlib
@@ -13,13 +13,11 @@ pytestmark = pytest.mark.timing
 
 # Each is the text in the recipe before which the group dies.
 POINTS = {
-    "before the rows are read": "    plan_run_length(",
     "before the gradients are computed": "    losses = compute_gradients(",
-    "before the groups agree": "    return agree_on_step(",
+    "before the groups agree": "    return compute_global_losses(",
     "before the update": "    clip_gradients(",
-    "in the update, before it is counted": "    advance(progress,",
-    "before it is saved": "    if (replicas->saves()) {",
-    "while it is saved": "    if (validation && progress.step",
+    "before it is counted and saved": "    end_step(",
+    "while it is saved": "  }\n  end_run(",
 }
 DIE = """
 // Dies once the test has created the file DIE_FOLDER/PID-POINT.
@@ -33,7 +31,7 @@ void die_at(int point) {
 
 
 def write_recipe(path):
-    text = (ROOT / "tests/compat/b81f442/pretrain_fault_tolerant.cpp").read_text()
+    text = (ROOT / "recipes/pretrain_fault_tolerant.cpp").read_text()
     for number, place in enumerate(POINTS.values()):
         require(text.count(place) == 1, f"the recipe has {text.count(place)} times {place!r}")
         text = text.replace(place, f"    die_at({number});\n{place}")

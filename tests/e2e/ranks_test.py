@@ -29,9 +29,9 @@ def folder(folder):
     return folder
 
 
-def wait_for_a_step(run, processes):
+def wait_for_a_step(run, processes, is_saved=False):
     deadline = time.time() + LIMIT
-    while not os.path.exists(f"{run}/metrics.jsonl") or not metrics(run):
+    while not os.path.exists(f"{run}/metrics.jsonl") or not metrics(run) or (is_saved and not saved_indexes(run)):
         require(time.time() < deadline and all(process.poll() is None for process in processes), f"no step in {run}")
         time.sleep(0.02)
 
@@ -46,13 +46,13 @@ def end_of(process, what):
 
 
 def goes_on(folder, run, ranks, ranks_before):
-    """From the last complete checkpoint, on any number of ranks. Each takes as many rows as before, so it says that a step has others."""
+    """From the last complete checkpoint, on any number of ranks. A step keeps its sequences."""
     saved = sorted(saved_indexes(run))
     last = saved[-1] if saved else 0
     said = rhea("run", "pretrain", "--nproc", ranks, *tiny(folder, training__steps=last + 2, checkpoint__enable="true", job__dump_folder=run,
                                                             parallelism__data_parallel_shard_degree=-1, parallelism__data_parallel_replicate_degree=1)).stderr
     require(not saved or f"after step {last}\n" in said, f"{run} has checkpoints of {saved}, and went on so:\n{said}")
-    require(not saved or (ranks == ranks_before) == ("sequences from here on" not in said), f"{ranks_before} ranks before, {ranks} now, and it said:\n{said}")
+    require(not saved or f"= {ranks_before * 2 * 32} tokens per step" in said, f"{ranks_before} ranks before, {ranks} now, and it said:\n{said}")
     require(max(losses(run)) == last + 2, f"{run} went on from step {last} to {max(losses(run))}")
 
 
@@ -77,7 +77,7 @@ def failed_ranks_end_the_job(folder, failures):
                                 *tiny(folder, training__steps=100000, checkpoint__enable="true", checkpoint__interval=7, job__dump_folder=run,
                                        comm__train_timeout_seconds=3, parallelism__data_parallel_shard_degree=shards)],
                                stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True, env=dict(os.environ, OMP_NUM_THREADS="1"))
-        wait_for_a_step(run, [job])
+        wait_for_a_step(run, [job], is_saved=number % 4 == 3)
         failed = send_to_rank(job, victim, failure)
         said = end_of(job, f"rank {victim} of {ranks} got {failure.name}")
         took[failure].append(time.time() - failed)

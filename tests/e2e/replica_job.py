@@ -90,7 +90,9 @@ class Job:
         return re.search(r"status page: (\S+)", log.read_text())[1]
 
     def status(self):
-        with urllib.request.urlopen(self.page() + "status.json") as answer:
+        token = re.search(rb"\0RHEA_JOB_TOKEN=([^\0]*)", b"\0" + pathlib.Path(f"/proc/{self.lighthouse.pid}/environ").read_bytes())
+        headers = {"Authorization": b"Bearer " + token[1]} if token else {}
+        with urllib.request.urlopen(urllib.request.Request(self.page() + "status.json", headers=headers)) as answer:
             return json.load(answer)
 
     def start(self, number, *overrides, **environment):

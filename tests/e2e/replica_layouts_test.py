@@ -20,7 +20,7 @@ LAYOUTS = {
 
 
 class FlatJob(Job):
-    recipe = BIN / "ead3562-pretrain_fault_tolerant"
+    recipe = BIN / "flat_replica_runner"
 
 
 ALL_CASES = [(kind, layout) for kind in (Job, FlatJob) for layout in LAYOUTS]

@@ -148,14 +148,15 @@ def the_page_ends_a_group(folder):
     name = next(group["replica_id"] for group in job.status()["groups"] if group["replica_id"].startswith("replica-1:"))
 
     def end(token, **headers):
-        data = urllib.parse.urlencode({"group": name, "token": token}).encode()
+        data = urllib.parse.urlencode({"group": name}).encode()
+        headers["Authorization"] = f"Bearer {token}"
         try:
             with urllib.request.urlopen(urllib.request.Request(job.page() + "end", data, headers)) as answer:
                 return answer.status
         except urllib.error.HTTPError as error:
             return error.code
 
-    require(end("another") == 403 and end("a secret", Origin="http://elsewhere") == 403, "anybody can end a group")
+    require(end("another") == 401 and end("a secret", Origin="http://elsewhere") == 403, "anybody can end a group")
     require(job.processes[1].poll() is None, "the group has ended")
     require(end("a secret") in (200, 202) and job.processes[1].wait(LIMIT) == 75, "the group has not stopped")
     job.processes[1] = job.start(1)  # without the token

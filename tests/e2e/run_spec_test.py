@@ -50,11 +50,9 @@ def test_ranks_and_replicas_choose_the_same_length(tmp_path):
     assert "on one rank, the default" not in " ".join(rhea("finetune", "--help-all").stdout.split())
 
 
-def test_a_wrapped_dpo_config_follows_the_data_and_a_released_recipe_does_not(tmp_path):
+def test_a_wrapped_dpo_config_follows_the_data(tmp_path):
     settings = [*LONG_CHATS, "dataset.path=pairs.jsonl", f"job.dump_folder={tmp_path}", "training.steps=1"]
     assert "seq_len = 2560" in rhea("run", BIN / "own_key_runner", *settings, env={"OWN_KEY": "dpo"}).stdout
-    rhea("run", BIN / "ead3562-dpo", *settings, "validation.enable=false")
-    assert length_of(tmp_path) == 2048
 
 
 def opened_files(log, *arguments):

@@ -34,7 +34,7 @@ def read_all(connection):
 
 def access_checks(folder):
     settings = ["serve.allowed_hosts=rhea.test", "serve.allowed_origins=http://localhost:3000"]
-    with serve(tiny_base.make_base(f"{folder}/tiny"), *settings, env={"RHEA_API_KEY": "secret"}) as server:
+    with serve(tiny_base.make_base(f"{folder}/tiny"), *settings, env={"RHEA_SERVE_API_KEY": "secret"}) as server:
         key = {"Authorization": "Bearer secret"}
         for wrong in ("", "Bearer ", "Bearer secre", "Bearer secretsecret", "secret"):
             for path, body in ((CHAT, HELLO), ("/v1/models", None), ("/tokenize", {"prompt": "Hi"})):

@@ -78,7 +78,7 @@ def serve(*arguments, env=None, cwd=None):
 
     A test that looks at the process, or sends it another signal than SIGTERM, needs the fixture `no_fork_server`.
     """
-    environment = with_fork_server({**os.environ, "RHEA_API_KEY": "", **(env or {})})
+    environment = with_fork_server({**os.environ, "RHEA_SERVE_API_KEY": "", **(env or {})})
     with tempfile.NamedTemporaryFile() as log:
         command = [BIN / "rhea", "serve", *map(str, arguments), "serve.port=0"]
         process = subprocess.Popen(command, stderr=log, env=environment, cwd=cwd)

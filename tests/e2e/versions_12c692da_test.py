@@ -39,7 +39,7 @@ def install_own_recipes(workspace):
     """The archive leaves out the folder cache/."""
     (workspace.folder / "cache").mkdir(exist_ok=True)
     for name in "flow", "own_head":
-        shutil.copy(BIN / f"12c692da-{name}", workspace.folder / "cache" / name)
+        shutil.copy(BIN / f"{name}_runner", workspace.folder / "cache" / name)
 
 
 def ask_from_python(workspace):

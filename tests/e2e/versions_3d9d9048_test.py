@@ -68,7 +68,7 @@ def finish_workbook(workspace):
 
 
 def install_own_recipe(workspace):
-    shutil.copy(BIN / "3d9d9048-own_state", workspace.folder / "own_state")
+    shutil.copy(BIN / "own_state_runner", workspace.folder / "own_state")
 
 
 def finish_own_state(workspace):

@@ -10,7 +10,7 @@ from program import BIN, ROOT, with_fork_server
 MOCK = BIN.parent / "lib/libmock_cuda.so"
 
 # The user's variables that would change a comparison. NVIDIA's containers round fp32 matmuls to TF32.
-UNWANTED = {"TORCH_ALLOW_TF32_CUBLAS_OVERRIDE", "RHEA_API_KEY", "LOG_RANK", "SLURM_STEP_NUM_TASKS"}
+UNWANTED = {"TORCH_ALLOW_TF32_CUBLAS_OVERRIDE", "RHEA_API_KEY", "RHEA_SERVE_API_KEY", "LOG_RANK", "SLURM_STEP_NUM_TASKS"}
 UNWANTED |= {"RANK", "LOCAL_RANK", "WORLD_SIZE", "LOCAL_WORLD_SIZE", "MASTER_ADDR", "MASTER_PORT"}
 
 

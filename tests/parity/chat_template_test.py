@@ -174,7 +174,7 @@ UNSUPPORTED = {
     "{{ 'a' | center }}": 'the filter "center"', "{{ 4 is sameas 4 }}": 'the test "sameas"', "{{ 'a'.zfill(2) }}": "str.zfill", "{{ 'a' | safe | upper }}": "safe",
     "{% for x in [1] %}{{ loop.changed(1) }}{% endfor %}": "loop.changed", "{% macro m() %}{{ varargs }}{% endmacro %}{{ m() }}": '"varargs"',
 }
-CORNERS += (ROOT / "tests/compat/e799f44/templates.jinja").read_text(encoding="utf-8") + r"""
+CORNERS += (ROOT / "tests/parity/templates.jinja").read_text(encoding="utf-8") + r"""
 {% set ns = namespace({'k': 1}) %}{% for x in [7] %}{% with y = 2 %}{% macro inner(z) %}{{ x }}{{ y }}{{ z }}{% endmacro %}{{ inner(3) }}{% endwith %}{% endfor %}{{ ns.k }}{{ ns == ns }}
 {% set ns = namespace() %}{% macro outer(v) %}{% macro closure() %}{{ v }}{% endmacro %}{% set ns.f = closure %}{% endmacro %}{{ outer('kept') }}{{ ns.f() }}{{ kwargs is defined }}
 {% for (p, q), r in [((1, 2), 3)] %}{{ p, q, r }}{{ loop.depth }}{{ loop.nope }}{% endfor %}{% for x in 1, 2 %}{% with %}{{ x }}{% break %}{% endwith %}{% endfor %}

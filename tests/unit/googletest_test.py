@@ -35,11 +35,6 @@ def test_layouts_over_more_steps():
     run("test_parallel")
 
 
-@pytest.mark.named("compat.deprecated")
-def test_deprecated_api():
-    run("test_compat")
-
-
 @pytest.mark.named("gpu.contracts")
 def test_gpu_contracts(mock_cuda):
     run("contracts_test", LD_PRELOAD=mock_cuda, OMP_NUM_THREADS="1")

@@ -6,18 +6,35 @@ The module's tracked_steps(id) returns the metrics that the lineage compares, if
 """
 import hashlib
 import json
+from collections.abc import Collection
 from pathlib import Path
-from typing import TypeAlias
+from typing import Any, TypeAlias
 
 from rhea_llm import run_files
 
 Steps: TypeAlias = dict[int, dict[str, float]]
 
 
+def holds_text(value: object) -> bool:
+    return any(map(holds_text, value)) if isinstance(value, list) else isinstance(value, str)
+
+
+def shared_config(folder: Path, text_keys: Collection[str]) -> dict[str, dict[str, Any]]:
+    """Leaves out free text, such as paths, prompts and commands. A local base model keeps the last part of its path."""
+    config = run_files.read_config(folder)
+    shared = {
+        section: {key: value for key, value in keys.items() if not holds_text(value) or f"{section}.{key}" in text_keys}
+        for section, keys in config.items()
+    }
+    if base := config.get("model", {}).get("path"):
+        shared["model"]["path"] = Path(base).name if Path(base).is_absolute() else base
+    return shared
+
+
 class Source:
-    def __init__(self, folder: Path) -> None:
+    def __init__(self, folder: Path, text_keys: Collection[str] = ()) -> None:
         self.folder = folder
-        self.config = run_files.read_config(folder)
+        self.config = shared_config(folder, text_keys)
         self.steps: Steps = {}
         self.origin = ""
         self.file = open(folder / "metrics.jsonl", "rb")  # a resumed run replaces the file; this stays the old one

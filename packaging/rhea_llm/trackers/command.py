@@ -1,8 +1,12 @@
-"""[--follow] RUN TRACKER...: with --follow, stdin is a socket that gets "ready" or a problem, and tells how the run ended."""
+"""KEYS [--follow] RUN TRACKER...: KEYS lists the settings whose text may be sent, with commas.
+
+With --follow, stdin is a socket that gets "ready" or a problem, and tells how the run ended.
+"""
 import fcntl
 import importlib
 import importlib.util
 import os
+import re
 import sys
 import threading
 import time
@@ -38,9 +42,9 @@ def find_problem(names: list[str]) -> str:
 class Sender(threading.Thread):
     """Sends a run to one tracker until the run has ended."""
 
-    def __init__(self, name: str, folder: Path) -> None:
+    def __init__(self, name: str, source: Source) -> None:
         super().__init__(name=name, daemon=True)
-        self.source = Source(folder)
+        self.source = source
         self.tracker: Any = None
         self.lineage: Lineage | None = None
         self.outcome = ""
@@ -75,7 +79,7 @@ class Sender(threading.Thread):
                 self.send(outcome)
         except Exception as error:
             self.tracker = None
-            return f"{type(error).__name__}: {error}".splitlines()[0][:300]
+            return re.sub(r"://[^/\s]*@", "://***@", f"{type(error).__name__}: {error}".splitlines()[0])[:300]
         return ""
 
     def run(self) -> None:
@@ -92,12 +96,13 @@ class Sender(threading.Thread):
 
 
 def main() -> None:
+    text_keys = sys.argv.pop(1).split(",")
     follows = sys.argv[1] == "--follow"
     folder, *names = sys.argv[1 + follows :]
     problem = find_problem(names)
     if problem and not follows:
         log("ERROR", problem)
-    senders = [] if problem else [Sender(name, Path(folder)) for name in names]
+    senders = [] if problem else [Sender(name, Source(Path(folder), text_keys)) for name in names]
     if follows:
         os.write(sys.stdin.fileno(), f"{problem or 'ready'}\n".encode())
     if problem:

@@ -184,7 +184,7 @@ RecipeGuide classifier_guide() {
                          {"dataset.inputs", "the columns that the model reads"},
                          {"dataset.outputs", "the column of labels; two columns need neither key"},
                          kFolderNote,
-                         {"classifier.prompt_file", "rows for the prompt, in place of training rows"}};
+                         {"classifier.prompt_file", "rows for the prompt, which the model then holds"}};
   guide.meanings = {{"model.path", "required: a name on the Hugging Face hub, a Hugging Face folder or a GGUF file"},
                     {"dataset.outputs", "the column of labels; of two columns, by default the one with fewer values"},
                     {"dataset.output_kinds", "COLUMN=label makes each value a label, also where the values look like lists"},

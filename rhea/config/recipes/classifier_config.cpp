@@ -20,10 +20,11 @@ bool is_for_gradient_training(const Key& key) {
 
 void LabelPromptConfig::declare(KeyTable& keys) {
   keys.section("classifier", "The prompt that precedes every row, and is part of the model");
-  keys.add("prompt_rows", &prompt_rows, "the most labelled rows in the prompt; without any, the classifier is much less accurate",
+  keys.add("prompt_rows", &prompt_rows, "the most labelled rows in the prompt; without any, the classifier is less accurate",
            between(0, 64));
   keys.add("prompt_file", &prompt_file,
-           "a table with the same columns to draw those rows from, if the model must not hold training rows; empty: dataset.path",
+           "a table with the same columns to draw those rows from, which anyone who has the model can read; empty: built-in "
+           "rows",
            {}, Saved::kAbsolutePath);
 }
 

@@ -5,6 +5,7 @@
 #include "rhea/core/json_text.h"
 #include "rhea/core/json_view.h"
 #include "rhea/core/printable.h"
+#include "rhea/core/secrets.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/core/storage.h"
 #include "rhea/core/unfinished_status.h"
@@ -182,7 +183,7 @@ void record_ending(Ending ending, std::string_view reason) {
   OutcomeState& outcome = outcome_state();
   const std::lock_guard lock(outcome.mutex);
   outcome.ending = ending;
-  outcome.reason = printable(reason);
+  outcome.reason = printable(without_credentials(reason));
 }
 
 void begin_next_run() {

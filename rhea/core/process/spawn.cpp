@@ -2,8 +2,13 @@
 
 #include "rhea/core/error.h"
 
+#include <fcntl.h>
 #include <spawn.h>
+#include <sys/wait.h>
+#include <unistd.h>
 
+#include <array>
+#include <cerrno>
 #include <csignal>
 #include <system_error>
 
@@ -33,6 +38,24 @@ int spawn_process(std::vector<std::string> command, const Descriptor& input, con
     fail("cannot start {}: {}", command.front(), std::generic_category().message(error));
   }
   return process;
+}
+
+std::optional<std::string> output_of(std::vector<std::string> command) {
+  std::array<int, 2> ends = {};
+  if (pipe2(ends.data(), O_CLOEXEC) != 0) {
+    fail("cannot open a pipe: {}", std::generic_category().message(errno));
+  }
+  const Descriptor reader(ends[0]);
+  // In a group of its own, so that Ctrl-C, which asks the caller to stop in good order, does not make it fail.
+  const int process = spawn_process(std::move(command), reader, Descriptor(ends[1]), /*group=*/0);
+  std::string output;
+  std::array<char, 1 << 16> piece = {};
+  for (ssize_t count = 0; (count = TEMP_FAILURE_RETRY(read(reader.get(), piece.data(), piece.size()))) > 0;) {
+    output.append(piece.data(), static_cast<std::size_t>(count));
+  }
+  int status = -1;
+  TEMP_FAILURE_RETRY(waitpid(process, &status, 0));
+  return status == 0 ? std::optional(std::move(output)) : std::nullopt;
 }
 
 }  // namespace rhea

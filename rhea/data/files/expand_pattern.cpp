@@ -1,9 +1,8 @@
 #include "rhea/data/files/expand_pattern.h"
 
 #include "rhea/core/error.h"
-#include "rhea/core/process/outcome.h"
 #include "rhea/core/storage.h"
-#include "rhea/data/files/working_folder.h"
+#include "rhea/data/files/git_ignore.h"
 
 #include <glob.h>
 
@@ -42,8 +41,6 @@ std::string glob_escaped(const fs::path& folder) {
 // Lists each folder once, also if links lead to it. Those that are no links come first, so that they keep their own names.
 class FolderWalk {
  public:
-  explicit FolderWalk(bool warns) : warns_(warns) {}
-
   // `head` has no **. An empty one is the working directory.
   std::vector<fs::path> folders_at_and_below(const fs::path& head) {
     for (const fs::path& top : head.empty() ? std::vector{head} : sorted_folders(head)) {
@@ -69,7 +66,7 @@ class FolderWalk {
     }
     folders_.push_back(folder);
     for (const fs::path& entry : sorted_folders(fs::path(glob_escaped(folder)) / "*")) {
-      if (is_left_out(entry)) {
+      if (is_written_by_runs(entry)) {
         continue;
       }
       if (fs::is_symlink(entry)) {
@@ -80,21 +77,12 @@ class FolderWalk {
     }
   }
 
-  [[nodiscard]] bool is_left_out(const fs::path& folder) const {
-    const bool is_generated = is_written_by_tools(folder);
-    if (is_generated && warns_ && folder.filename() != "__pycache__") {
-      warn_about("data", "** does not enter {}, which has generated files", folder.string());
-    }
-    return is_generated || is_written_by_runs(folder);
-  }
-
-  bool warns_;
   std::vector<fs::path> folders_;
   std::set<fs::path> seen_;
   std::set<fs::path> links_;  // still to be entered
 };
 
-std::vector<fs::path> expand_double_stars(const fs::path& pattern, bool warns) {
+std::vector<fs::path> expand_double_stars(const fs::path& pattern) {
   const auto stars = std::ranges::find(pattern, "**");
   if (stars == pattern.end()) {
     return glob_paths(pattern);
@@ -107,8 +95,8 @@ std::vector<fs::path> expand_double_stars(const fs::path& pattern, bool warns) {
     return glob_paths(head.empty() ? "." : head);  // a folder stands for all that is below it
   }
   std::vector<fs::path> paths;
-  for (const fs::path& folder : FolderWalk(warns).folders_at_and_below(head)) {
-    std::ranges::move(expand_double_stars(glob_escaped(folder) / tail, warns), std::back_inserter(paths));
+  for (const fs::path& folder : FolderWalk().folders_at_and_below(head)) {
+    std::ranges::move(expand_double_stars(glob_escaped(folder) / tail), std::back_inserter(paths));
   }
   return paths;
 }
@@ -135,11 +123,15 @@ bool is_written_by_runs(const fs::path& folder) {
 }
 
 std::vector<fs::path> expand_pattern(const std::string& pattern, const ReaderRules& rules, bool warns) {
-  if (!rules.has(ReaderRule::kRecursivePatterns)) {
-    return glob_paths(pattern);
+  const bool is_recursive = rules.has(ReaderRule::kRecursivePatterns);
+  std::vector<fs::path> paths = is_recursive ? expand_double_stars(pattern) : glob_paths(pattern);
+  if (is_recursive) {
+    remove_nested_matches(paths);
   }
-  std::vector<fs::path> paths = expand_double_stars(pattern, warns);
-  remove_nested_matches(paths);
+  if (!paths.empty()) {
+    const fs::path top = fs::path(pattern.substr(0, pattern.find_first_of("*?[\\"))).parent_path();
+    remove_git_ignored(pattern, top, paths, warns);
+  }
   return paths;
 }
 

@@ -12,6 +12,7 @@
 #include "rhea/data/files/dataset_card.h"
 #include "rhea/data/files/dataset_splits.h"
 #include "rhea/data/files/expand_pattern.h"
+#include "rhea/data/files/git_ignore.h"
 #include "rhea/data/files/reader_version.h"
 #include "rhea/data/files/unsupported_files.h"
 #include "rhea/data/files/working_folder.h"
@@ -74,8 +75,8 @@ bool skips_unfinished(const fs::path& file) {
   fail_usage("{}: this is a file, but only folders have splits. Name the folder, or leave out the split \"{}\"", path, split);
 }
 
-// The files in a folder and its subfolders, without hidden ones, sorted. Throws for incomplete shards among them.
-std::vector<fs::path> files_in(const fs::path& folder) {
+// The files in a folder and its subfolders, without hidden and ignored ones, sorted. Throws for incomplete shards among them.
+std::vector<fs::path> files_in(const fs::path& folder, bool warns) {
   std::vector<fs::path> files;
   require_complete_shards(folder);
   std::error_code error;
@@ -94,6 +95,7 @@ std::vector<fs::path> files_in(const fs::path& folder) {
   if (error) {
     fail_io(error.value(), fmt::format("{}: {}", folder.string(), error.message()));
   }
+  remove_git_ignored(folder.string(), folder, files, warns);
   sort_files(files);
   return files;
 }
@@ -196,7 +198,7 @@ std::vector<fs::path> expand(const std::string& path, const std::string& commit,
   for (const fs::path& one : found) {
     std::vector<fs::path> inside = {one};
     if (fs::is_directory(one)) {
-      inside = files_in(one);
+      inside = files_in(one, selection.names_stray_files && log_rank() == 0);
       inside = inside.empty() ? inside : selection.choose({.path = one, .name = one.string()}, inside);
     } else if (!selection.split.empty() && selection.splits_files && has_record_format(one)) {
       selection.split_files.insert(one);
@@ -311,6 +313,22 @@ std::vector<SourceFile> find_sources(const SourceOptions& options, const ReaderR
   }
   if (names_stray_files && log_rank() == 0) {
     warn_of_dominating_file(files);
+  }
+  return files;
+}
+
+std::vector<fs::path> local_files_of(std::span<const std::string> paths) {
+  const LogFilter said_when_read(LogFilter::Drops::kAll);
+  std::vector<fs::path> files;
+  for (const std::string& path : paths) {
+    if (path.empty() || is_hub_dataset(path)) {
+      continue;
+    }
+    for (const fs::path& found :
+         fs::exists(path) ? std::vector<fs::path>{path} : expand_pattern(path, ReaderRules(), /*warns=*/false)) {
+      std::ranges::move(fs::is_directory(found) ? files_in(found, /*warns=*/false) : std::vector{found},
+                        std::back_inserter(files));
+    }
   }
   return files;
 }

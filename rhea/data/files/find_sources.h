@@ -15,9 +15,9 @@
 //
 // Text, JSON, CSV and TSV may be compressed: .gz, .dz (gzip), .zst (Zstandard) or .bz2 (bzip2).
 //
-// Hidden files and folders are skipped, and so is what runs have written. A name that ends in .unfinished belongs to a file that
-// is still being written, and is never read. A folder with .shards.json is read only when its shards are complete
-// (shard_record.h).
+// Hidden files and folders are skipped, and so is what git ignores (git_ignore.h) and what runs have written. A name that ends in
+// .unfinished belongs to a file that is still being written, and is never read. A folder with .shards.json is read only when its
+// shards are complete (shard_record.h).
 #pragma once
 
 #include <cstdint>
@@ -25,6 +25,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -88,6 +89,9 @@ SourceKind kind_of(const std::filesystem::path& path);
 // The files of each path in turn, sorted (those of a saved data set in its own order). Throws UsageError for a path without
 // files, for incomplete shards, and for a mixture of text and shards.
 std::vector<SourceFile> find_sources(const SourceOptions& options);
+
+// Returns all files on this machine that the paths may stand for, whatever their split. Ignores a path without any.
+std::vector<std::filesystem::path> local_files_of(std::span<const std::string> paths);
 
 // A file of a dataset that need not be on disk yet.
 struct ListedFile {

@@ -41,13 +41,6 @@ bool is_binary_file(const fs::path& file) {
   return passes_if_readable([&file] { return first_bytes_as_utf8(file).find('\0') != std::string::npos; });
 }
 
-bool is_generated_file(const fs::path& file) {
-  const std::string name = file.filename().string();
-  constexpr auto kEndings = std::to_array<std::string_view>(
-      {".lock", "-lock.json", "-lock.yaml", ".min.js", ".min.css", ".pyc", ".gguf", ".Modelfile", "~"});
-  return name == "go.sum" || std::ranges::any_of(kEndings, [&name](std::string_view ending) { return name.ends_with(ending); });
-}
-
 bool is_below(const DatasetRoot& root, const fs::path& file, const std::function<bool(const fs::path&)>& is_wanted) {
   fs::path folder = root.path;
   for (const fs::path& name : file.lexically_relative(root.path).parent_path()) {
@@ -102,14 +95,10 @@ struct FolderContents {
   FolderFiles texts;
   FolderFiles records;
   FolderFiles unsupported;  // they may hold the very text that is meant
-  FolderFiles generated;
   FolderFiles without_text;
 
-  FolderFiles& list_for(const DatasetRoot& root, const fs::path& file) {
+  FolderFiles& list_for(const fs::path& file) {
     const std::string suffix = format_suffix(is_compressed_suffix(file.extension().string()) ? file.stem() : file);
-    if (is_generated_file(file) || is_below(root, file, is_written_by_tools)) {
-      return generated;
-    }
     if (is_media_file(file)) {
       return without_text;
     }
@@ -133,11 +122,6 @@ bool has_split_files(const DatasetRoot& root, const FolderContents& contents) {
   }
   const std::size_t training = splits.count("train");
   return (training > 0 && training < splits.size()) || 2 * splits.size() > contents.texts.size();
-}
-
-bool is_dataset_tooling(const fs::path& file) {
-  const std::string name = file.filename().string();
-  return is_tooling_file(file) || name.starts_with("README") || name.starts_with("LICENSE");
 }
 
 bool has_records_to_train_on(const DatasetRoot& root, const FolderContents& contents, const std::string& text_field) {
@@ -177,20 +161,14 @@ void warn_of_skipped(const DatasetRoot& root, const FolderFiles& files, std::str
 
 }  // namespace
 
-bool is_written_by_tools(const fs::path& folder) {
-  const fs::path name = folder.filename();
-  return name == "__pycache__" || name == "node_modules" || name.extension() == ".egg-info" ||
-         fs::exists(folder / "pyvenv.cfg") || fs::exists(folder / "CMakeCache.txt");
-}
-
 std::optional<FolderFiles> files_of_working_folder(const DatasetRoot& root, const FolderFiles& files,
                                                    const std::string& text_field, bool warns) {
   FolderContents contents;
   for (const fs::path& file : files) {
-    contents.list_for(root, file).push_back(file);
+    contents.list_for(file).push_back(file);
   }
-  const bool has_only_documents = contents.records.empty() && contents.generated.empty() && contents.unsupported.empty() &&
-                                  std::ranges::all_of(contents.texts, has_data_format);
+  const bool has_only_documents =
+      contents.records.empty() && contents.unsupported.empty() && std::ranges::all_of(contents.texts, has_data_format);
   if (has_only_documents || may_be_dataset(root, contents, text_field)) {
     return std::nullopt;
   }
@@ -203,7 +181,6 @@ std::optional<FolderFiles> files_of_working_folder(const DatasetRoot& root, cons
   const auto is_read = [&](const fs::path& file) { return has_text_field(file, text_field) || is_broken_data(root, file); };
   move_files_if(contents.records, contents.texts, is_read);
   if (warns) {
-    warn_of_skipped(root, contents.generated, "generated files");
     warn_of_skipped(root, contents.without_text, "files without text");
     warn_of_skipped(root, contents.unsupported, "files in formats that are not supported");
     warn_of_skipped(root, contents.records, fmt::format("settings, and records without the field {:?}", text_field));

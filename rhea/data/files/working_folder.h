@@ -19,9 +19,6 @@ std::optional<std::vector<std::filesystem::path>> files_of_working_folder(const 
                                                                           const std::vector<std::filesystem::path>& files,
                                                                           const std::string& text_field, bool warns);
 
-// Tells whether a compiler or a package manager has filled this folder.
-bool is_written_by_tools(const std::filesystem::path& folder);
-
 // Warns if one of many text files has a large part of their bytes.
 void warn_of_dominating_file(std::span<const SourceFile> files);
 

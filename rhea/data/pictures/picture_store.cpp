@@ -57,6 +57,8 @@ std::string read_cached_text(const fs::path& path) {
 void write_cached_text(const fs::path& path, std::string_view text) {
   if (!path_exists(path.parent_path())) {
     require_writable_folder(path.parent_path(), "the cache of pictures, which XDG_CACHE_HOME moves");
+    std::error_code keeps_no_permissions;
+    fs::permissions(picture_cache_folder(), fs::perms::owner_all, keeps_no_permissions);
   }
   write_file_atomically(path, text);
 }

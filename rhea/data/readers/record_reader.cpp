@@ -15,7 +15,13 @@ std::unique_ptr<RecordReader> open_sheet(const SourceFile& file, const std::stri
     return open_arrow_records(file, column, rules);
   }
   if (file.kind == SourceKind::kXlsx) {
-    return open_xlsx(file.path.string(), file.sheet, rules, options);
+    TableOptions with_own = options;
+    for (const std::string& name : {column, file.weight_column}) {
+      if (!name.empty()) {
+        with_own.other_names.push_back(name);
+      }
+    }
+    return open_xlsx(file.path.string(), file.sheet, rules, with_own);
   }
   TableOptions of_version = options;
   of_version.unguards_mistakes = rules.has(ReaderRule::kUnguardedMistakes);

@@ -204,7 +204,8 @@ class TextFieldReader : public DocumentReader {
 }  // namespace
 
 std::unique_ptr<DocumentReader> open_text_field(const SourceFile& file, const SourceOptions& options, const ReaderRules& rules) {
-  const TableOptions table{.names = options.format ? options.format->named_columns() : std::vector<std::string>()};
+  const TableOptions table{.names = options.format ? options.format->named_columns() : std::vector<std::string>(),
+                           .other_names = options.columns};
   return open_text_field(file, options, rules,
                          [&](const std::string& column) { return open_records(file, column, rules, table); });
 }

@@ -4,6 +4,7 @@
 #include "rhea/core/hash.h"
 #include "rhea/core/printable.h"
 #include "rhea/core/process/cpus.h"
+#include "rhea/data/files/data_permissions.h"
 #include "rhea/data/streaming/window_plan.h"
 #include "rhea/data/token_files/cache_files.h"
 #include "rhea/hub/progress.h"
@@ -111,6 +112,11 @@ void WindowCache::pin(const StreamWindow& window) {
   if (!fs::exists(folder_)) {
     prepare_cache(stream_->options().cache_folder);
     make_folder(folder_);
+  }
+  for (const FileSlice& slice : window) {
+    if (const ListedFile& listed = stream_->files()[slice.file]; listed.hub == nullptr) {
+      limit_readers_to(std::span(&listed.file, 1), folder_);
+    }
   }
   pins_.push_back({.key = key, .lock = std::make_unique<FileLock>(path_of(key, pin_extension_))});
   if (pins_.size() > kPinnedWindows) {

@@ -7,6 +7,7 @@
 #include "rhea/core/process/outcome.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/core/storage.h"
+#include "rhea/data/files/data_permissions.h"
 #include "rhea/data/pictures/picture_datasets.h"
 #include "rhea/data/readers/kept_columns.h"
 #include "rhea/data/token_files/cache_files.h"
@@ -180,6 +181,7 @@ CorpusFile open_or_make(std::span<const SourceFile> files, const SourceOptions& 
     found = look_for_tokens(path, key, options, cache);
     return found.file != nullptr;
   });
+  limit_readers_to(files, folder);
   if (lock == nullptr) {
     return {std::move(found.file), cache.with_file(path)};
   }
@@ -257,6 +259,7 @@ fs::path find_or_train_tokenizer(const BpeTrainOptions& train, const SourceOptio
                                                   fmt::join(train.special_tokens, " ")));
   const fs::path path = cache_folder / fmt::format("tokenizer-{:016x}.json", key);
   if (const auto lock = lock_unless_found_or_stopped(path, [&] { return path_exists(path); })) {
+    limit_readers_to(files, cache_folder);
     log_info("training a tokenizer with vocabulary size {} on {} into {}", train.vocab_size, name_of(sources), path.string());
     write_file_atomically(path, train_tokenizer(*open_documents(files, sources, rules), train));
   }

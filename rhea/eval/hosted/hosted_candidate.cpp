@@ -10,6 +10,7 @@
 #include "rhea/core/printable.h"
 #include "rhea/core/text.h"
 #include "rhea/data/cache/cache_folder.h"
+#include "rhea/data/files/data_permissions.h"
 #include "rhea/eval/hosted/example_chats.h"
 #include "rhea/eval/hosted/hosted_client.h"
 #include "rhea/eval/hosted/saved_replies.h"
@@ -234,7 +235,7 @@ void check_addresses(const EvalConfig& config) {
   std::vector<std::string> addresses = config.eval.models;
   addresses.push_back(config.eval.judge);
   std::erase_if(addresses, [](const std::string& name) { return !is_model_address(name); });
-  require_one_host_per_key(addresses);
+  require_one_server_per_key(addresses);
   read_extra_body(config.eval.extra_body, "eval.extra_body");
 }
 
@@ -258,6 +259,7 @@ std::vector<Candidate> build_candidates_with_hosted(const EvalConfig& config) {
 
 HostedOptions hosted_options_of(const EvalConfig& config, const std::string& address) {
   prepare_cache(config.dataset.cache_folder);
+  limit_readers_to(config.dataset.path, config.dataset.cache_folder);
   const std::filesystem::path saved = saved_replies_of(config);
   if (are_replies_older(saved, std::chrono::weeks(1))) {
     log_info("the replies in {} are more than a week old, and are asked for again", saved.string());

@@ -29,8 +29,8 @@ SheetRow columns_of_records(std::span<const SourceRecord> records) {
   JsonParser parser;
   SheetRow columns;
   for (SourceRecord record : records) {
-    if (!record.json.empty()) {
-      std::ranges::move(other_columns(parser.parse(record.file, record.json), columns), std::back_inserter(columns));
+    if (!record.used.empty()) {
+      std::ranges::move(other_columns(parser.parse(record.file, record.used), columns), std::back_inserter(columns));
     }
   }
   return columns;
@@ -72,11 +72,11 @@ void write_mistakes(const std::filesystem::path& folder, const TableSpec& table,
   JsonParser parser;
   for (std::size_t i = 0; i < outcomes.size(); ++i) {
     SourceRecord record = records[i];
-    if (outcomes[i].correct || is_all_declared_prose(table) || record.json.empty()) {
+    if (outcomes[i].correct || is_all_declared_prose(table) || record.used.empty()) {
       continue;
     }
     SheetRow row = {record.file, std::to_string(record.row)};
-    std::ranges::transform(table_cells(parser.parse(record.file, record.json), columns), std::back_inserter(row),
+    std::ranges::transform(table_cells(parser.parse(record.file, record.used), columns), std::back_inserter(row),
                            with_picture_paths);
     std::ranges::move(cells_of_response(table, outcomes[i].text).value_or(SheetRow(table.outputs.size())),
                       std::back_inserter(row));

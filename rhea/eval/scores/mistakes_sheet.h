@@ -16,6 +16,7 @@ struct SourceRecord {
   std::string json = {};  // empty: unknown
   std::string file = {};  // of a table
   std::int64_t row = 0;   // as a spreadsheet numbers it; in other files the line or element
+  std::string used = {};  // `json` with only the columns that the run used, which is all that results may show
 };
 
 // The surest mistakes come first, because those are often wrong labels. `confidences` may be empty.

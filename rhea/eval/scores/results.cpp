@@ -335,9 +335,9 @@ std::string Results::example_line(std::size_t example) const {
   if (!inputs_.empty()) {
     json["input"] = inputs_[example];
   }
-  if (example < details().records.size() && is_valid_json(details().records[example].json)) {
+  if (example < details().records.size() && is_valid_json(details().records[example].used)) {
     const SourceRecord& record = details().records[example];
-    json["columns"] = parse_ordered_json(record.json);
+    json["columns"] = parse_ordered_json(record.used);
     if (record.row > 0) {
       json["row"] = record.row;
     }

@@ -109,7 +109,7 @@ void plan_prompt(const ClassifierConfig& config, ClassifierPlan& plan) {
   const std::set<std::uint64_t> trained = hashes_of_rows(rows);
   const std::int64_t most = config.classifier.prompt_rows;
   plan.prompt_rows = config.classifier.prompt_file.empty()
-                         ? draw_prompt_rows(rows, std::min(most, std::ssize(trained) / 4), config.debug.seed)
+                         ? builtin_prompt_rows(most)
                          : draw_prompt_rows(read_prompt_file(config, dataset, *tokenizer, plan.labels), most, config.debug.seed);
   const std::size_t drawn = plan.prompt_rows.size();
   fit_prompt_to_context(plan.prompt_rows, *tokenizer, context_of(plan.base.source));

@@ -15,7 +15,6 @@
 #include "rhea/finetune/advice/next_run.h"
 #include "rhea/finetune/classifier/chat_model.h"
 #include "rhea/finetune/classifier/fold_scores.h"
-#include "rhea/finetune/classifier/label_prompt.h"
 #include "rhea/finetune/export/model_card.h"
 #include "rhea/finetune/selection/selection_files.h"
 #include "rhea/models/model.h"
@@ -106,7 +105,6 @@ void write_results(ClassifierRun& run, const LabelHead& head) {
   write_chat_model(parts, head.fitted(), results);
   results.write(folder / "eval", /*step=*/0);
   record_classifier(folder);
-  warn_of_rows_in_template(parts.plan.task.matching.table->table, (folder / kModelName).string());
   print_classifier_verdict(results, shell_word(folder));
   record_ending(Ending::kFinished, "the classifier is written");
   set_exits_as_unfinished(false);

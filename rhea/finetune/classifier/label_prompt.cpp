@@ -2,7 +2,6 @@
 
 #include "rhea/config/spec/table_spec.h"
 #include "rhea/core/files.h"
-#include "rhea/core/process/outcome.h"
 #include "rhea/core/random.h"
 #include "rhea/eval/table_decoding.h"
 #include "rhea/pretrained/pretrained.h"
@@ -77,6 +76,25 @@ std::vector<LabelledRow> draw_prompt_rows(std::span<const LabelledRow> rows, std
   return prompt;
 }
 
+std::vector<LabelledRow> builtin_prompt_rows(std::int64_t most) {
+  std::vector<LabelledRow> rows = {
+      {.text = "The parcel was due on Monday, and it still has not come. Where is it?", .label = "late delivery"},
+      {.text = "What a lovely evening we had by the lake!", .label = "positive"},
+      {.text = "I have moved. How do I tell you where I live now?", .label = "change address"},
+      {.text = "We measured the samples at three temperatures and averaged the readings.", .label = "method"},
+      {.text = "The app closes whenever I open the camera.", .label = "app crashes"},
+      {.text = "Why is there an extra amount on my last bill?", .label = "unexpected charge"},
+      {.text = "I feel empty, and nothing brings me joy any more.", .label = "negative"},
+      {.text = "I can't remember how to get into my account.", .label = "password forgotten"},
+      {.text = "The home team scored twice in the last ten minutes.", .label = "sports"},
+      {.text = "These shoes are too small, can I send them back?", .label = "return item"},
+      {.text = "Our model was more accurate than all earlier ones.", .label = "result"},
+      {.text = "Is the shop open on Sundays?", .label = "opening hours"},
+  };
+  rows.resize(std::min(std::ssize(rows), most));
+  return rows;
+}
+
 std::string prompt_of_rows(std::span<const LabelledRow> rows) {
   std::string prompt;
   for (const LabelledRow& row : rows) {
@@ -103,15 +121,6 @@ std::int64_t adopt_label_prompt(Pretrained& source, const std::string& prompt, s
       with_chat_template(tokenizer_files(source.tokenizer, ""), bos + as_jinja_output(prompt) + std::string(kLastExchange)),
       cache_folder);
   return tokenizer->vocab_size();
-}
-
-void warn_of_rows_in_template(const TableSpec& table, const std::string& model) {
-  if (table.rows_in_template.value_or(0) > 0) {
-    warn_about("privacy",
-               "the chat template of {} holds {} of the training rows, which anyone who has the model can read. To use other "
-               "rows, give rhea classifier a classifier.prompt_file",
-               model, *table.rows_in_template);
-  }
 }
 
 }  // namespace rhea

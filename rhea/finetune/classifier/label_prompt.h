@@ -8,11 +8,13 @@
 namespace rhea {
 
 struct Pretrained;
-struct TableSpec;
 
 // Draws up to `most` rows with different texts, as evenly from the labels as it can. Rows that are added or corrected later
 // seldom change the draw.
 std::vector<LabelledRow> draw_prompt_rows(std::span<const LabelledRow> rows, std::int64_t most, std::uint64_t seed);
+
+// Returns up to `most` invented rows of many tasks. They show the model the form of the task, without any text of the user's.
+std::vector<LabelledRow> builtin_prompt_rows(std::int64_t most);
 
 // Returns the text that precedes every row. Long rows are shortened in it.
 std::string prompt_of_rows(std::span<const LabelledRow> rows);
@@ -24,8 +26,5 @@ std::string label_in_words(std::string label);
 // Returns the first of those tokens.
 std::int64_t adopt_label_prompt(Pretrained& source, const std::string& prompt, std::span<const std::string> labels,
                                 const std::filesystem::path& cache_folder);
-
-// Does nothing for another table, or if the template of `model` holds no training row.
-void warn_of_rows_in_template(const TableSpec& table, const std::string& model);
 
 }  // namespace rhea

@@ -2,6 +2,7 @@
 #include "rhea/finetune/export/model_card.h"
 
 #include "rhea/config/finetune_config.h"
+#include "rhea/config/free_text.h"
 #include "rhea/config/run_config.h"
 #include "rhea/config/spec/dataset_spec.h"
 #include "rhea/config/spec/run_spec.h"
@@ -229,12 +230,6 @@ std::string scores_section(const std::filesystem::path& run, const ResultRecord&
     text += fmt::format("| {} | {} | {} |\n", name, base ? score_cell(*base) : "n/a", score_cell(tuned));
   }
   return text;
-}
-
-bool is_free_text(const Key& key) {
-  const bool is_text =
-      std::holds_alternative<std::string*>(key.field) || std::holds_alternative<std::vector<std::string>*>(key.field);
-  return is_text && key.limits.choices.empty() && key.full_name() != "adapter.targets";
 }
 
 std::string settings_block(const FinetuneConfig& config) {

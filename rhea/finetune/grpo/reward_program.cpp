@@ -62,12 +62,12 @@ std::string request_members(const Rollout& rollout, const EpisodeDetails& detail
 
 }  // namespace
 
-RewardProgram::RewardProgram(std::string command, double timeout_seconds, const std::string& directory)
-    : command_(std::move(command)), timeout_seconds_(timeout_seconds) {
+RewardProgram::RewardProgram(const std::string& command, double timeout_seconds, const std::string& directory)
+    : timeout_seconds_(timeout_seconds) {
   survive_broken_connections();
   Pipe requests = open_pipe(), answers = open_pipe();
   // A scheduler sends its warning to every process of a job.
-  process_ = spawn_process({"/bin/sh", "-c", "trap '' USR1; " + in_directory(directory, command_)}, requests.reader,
+  process_ = spawn_process({"/bin/sh", "-c", "trap '' USR1; " + in_directory(directory, command)}, requests.reader,
                            answers.writer, /*group=*/0);
   Pipe lifeline = open_pipe();
   watchdog_ = spawn_process({"/bin/sh", "-c", "trap '' HUP INT TERM USR1; read -r line; kill -s KILL 0"}, lifeline.reader,
@@ -219,7 +219,7 @@ std::string RewardProgram::wait_for_exit() const {
 }
 
 void RewardProgram::report(const std::string& problem) const {
-  fail("grpo.reward_command `{}` {}", command_, problem);
+  fail("grpo.reward_command {}", problem);
 }
 
 }  // namespace rhea

@@ -53,7 +53,7 @@ ProgramReply parse_program_reply(std::string line, const std::function<bool(std:
 class RewardProgram {
  public:
   // Starts `command` with /bin/sh, in its own process group: Ctrl-C must not end it before the step is saved.
-  RewardProgram(std::string command, double timeout_seconds, const std::string& directory = ".");
+  RewardProgram(const std::string& command, double timeout_seconds, const std::string& directory = ".");
   RewardProgram(const RewardProgram&) = delete;
   RewardProgram& operator=(const RewardProgram&) = delete;
   // Closes the program's input, and kills its group if it has not exited a second later.
@@ -82,7 +82,6 @@ class RewardProgram {
   ProgramReply take_reply(const std::string& line);
   [[nodiscard]] std::string wait_for_exit() const;
 
-  std::string command_;
   double timeout_seconds_;
   int process_ = -1;
   Descriptor input_, output_;  // of the program

@@ -52,7 +52,7 @@ Reward with_episodes_of(const GrpoRun& run, Reward reward) {
 // Returns why the run's reward is not applied unless it is asked for, if there is a reason.
 std::string reason_to_ask(const std::filesystem::path& run, const GrpoSection& grpo) {
   if (!grpo.reward_command.empty()) {
-    return fmt::format("its reward is the command {:?}", grpo.reward_command);
+    return fmt::format("its reward is the grpo.reward_command in {}", (run / "config.toml").string());
   }
   if (std::filesystem::exists(run / kRecipeSourceName)) {
     return "its own recipe may have had another reward than grpo.rewards";
@@ -85,9 +85,10 @@ std::optional<Reward> find_run_reward(const EvalConfig& config, const Task& task
   if (const std::string reason = reason_to_ask(run.folder, grpo); config.eval.reward == "auto" && !reason.empty()) {
     if (grpo.max_turns > 1) {
       fail_usage(
-          "{} plays episodes with the command {:?}. To run it, add eval.reward=true; to score first responses alone, add "
+          "{} plays episodes with the grpo.reward_command in {}. To run it, add eval.reward=true; to score first responses "
+          "alone, add "
           "eval.reward=false",
-          run.model, grpo.reward_command);
+          run.model, (run.folder / "config.toml").string());
     }
     log_info("{} is not scored by its reward, because {}. To apply it, add eval.reward=true", run.model, reason);
     return std::nullopt;

@@ -1,5 +1,5 @@
-// A secret that the lighthouse and the groups of a job share: without it, nobody takes part, reads a group's state or ends a
-// group from the status page.
+// A secret that the lighthouse and the groups of a job share: without it, nobody takes part, reads a group's state or opens the
+// status page.
 #pragma once
 
 #include <cstdlib>
@@ -7,9 +7,11 @@
 
 namespace rhea::ft {
 
-// RHEA_JOB_TOKEN in the environment; empty: the job has none, and whoever reaches the ports may do both.
+inline constexpr const char* kJobTokenVariable = "RHEA_JOB_TOKEN";
+
+// Empty: the job has none, and whoever reaches the ports may do all that.
 inline std::string job_token() {
-  const char* token = std::getenv("RHEA_JOB_TOKEN");
+  const char* token = std::getenv(kJobTokenVariable);
   return token == nullptr ? "" : token;
 }
 

@@ -38,13 +38,12 @@ td.n, th.n { text-align: right } .waits { background: #fff3cd; padding: .5rem .8
 
 }  // namespace
 
-std::string confirmation_page(const std::string& replica_id, bool needs_token) {
+std::string confirmation_page(const std::string& replica_id) {
   return fmt::format(
       "{}<form method=\"post\" action=\"/end\"><p>End the replica group {}? The others continue without it.</p>\n"
-      "<input type=\"hidden\" name=\"group\" value=\"{}\">{}<button>End it</button> <a href=\"/\">Back</a></form>\n"
+      "<input type=\"hidden\" name=\"group\" value=\"{}\"><button>End it</button> <a href=\"/\">Back</a></form>\n"
       "</body></html>\n",
-      kHead, escape_xml(name_of(replica_id)), escape_xml(replica_id),
-      needs_token ? "<p><label>The job's token: <input type=\"password\" name=\"token\"></label></p>\n" : "");
+      kHead, escape_xml(name_of(replica_id)), escape_xml(replica_id));
 }
 
 std::string to_html(const LighthouseStatus& status) {

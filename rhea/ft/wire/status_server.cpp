@@ -1,5 +1,6 @@
 #include "rhea/core/error.h"
 #include "rhea/core/host_port.h"
+#include "rhea/core/secrets.h"
 #include "rhea/ft/lighthouse/job_token.h"
 #include "rhea/ft/lighthouse/status_page.h"
 #include "rhea/ft/wire/channel.h"
@@ -35,11 +36,25 @@ bool comes_from_page(const httplib::Request& request) {
   return origin.empty() || without_scheme(origin) == request.get_header_value("Host");
 }
 
+// A browser asks for the token as the password of the user "rhea". Prometheus can send it as a bearer token.
+httplib::Server::HandlerResponse demand_token(const httplib::Request& request, httplib::Response& response) {
+  const std::string token = job_token();
+  const std::string given = request.get_header_value("Authorization");
+  if (token.empty() || equals_secret(given, "Bearer " + token) ||
+      equals_secret(given, httplib::make_basic_authentication_header("rhea", token).second)) {
+    return httplib::Server::HandlerResponse::Unhandled;
+  }
+  response.status = 401;
+  response.set_header("WWW-Authenticate", "Basic realm=\"rhea\"");
+  response.set_content("Log in as rhea, with the job's RHEA_JOB_TOKEN as the password.\n", "text/plain");
+  return httplib::Server::HandlerResponse::Handled;
+}
+
 void end_group(Lighthouse& lighthouse, const httplib::Request& request, httplib::Response& response) {
-  const std::string token = job_token(), replica_id = request.get_param_value("group");
-  if (!comes_from_page(request) || (!token.empty() && request.get_param_value("token") != token)) {
+  const std::string replica_id = request.get_param_value("group");
+  if (!comes_from_page(request)) {
     response.status = 403;
-    response.set_content("That needs the job's token, RHEA_JOB_TOKEN.\n", "text/plain");
+    response.set_content("Only the status page itself can end a group.\n", "text/plain");
     return;
   }
   if (!lighthouse.end(replica_id)) {
@@ -64,6 +79,7 @@ void end_group(Lighthouse& lighthouse, const httplib::Request& request, httplib:
 }  // namespace
 
 StatusServer::StatusServer(Lighthouse& lighthouse, const std::string& host, int port) : server_(std::make_unique<HttpServer>(2)) {
+  server_->routes().set_pre_routing_handler(demand_token);
   const auto serve = [&](const char* path, std::string (*text)(const LighthouseStatus&), const char* type) {
     server_->routes().Get(path, [&lighthouse, text, type](const httplib::Request& /*request*/, httplib::Response& response) {
       response.set_content(text(lighthouse.status()), type);
@@ -73,7 +89,7 @@ StatusServer::StatusServer(Lighthouse& lighthouse, const std::string& host, int 
   serve("/status.json", to_json, "application/json");
   serve("/metrics", to_metrics, "text/plain; version=0.0.4");
   server_->routes().Get("/end", [](const httplib::Request& request, httplib::Response& response) {
-    response.set_content(confirmation_page(request.get_param_value("group"), !job_token().empty()), "text/html");
+    response.set_content(confirmation_page(request.get_param_value("group")), "text/html");
   });
   server_->routes().Post("/end", [&lighthouse](const httplib::Request& request, httplib::Response& response) {
     end_group(lighthouse, request, response);

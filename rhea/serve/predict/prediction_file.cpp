@@ -11,6 +11,7 @@
 #include "rhea/core/process/outcome.h"
 #include "rhea/core/storage.h"
 #include "rhea/core/text.h"
+#include "rhea/data/files/data_permissions.h"
 #include "rhea/data/readers/tables/csv_text.h"
 #include "rhea/eval/hosted/saved_replies.h"
 #include "rhea/serve/predict/prompt_reader.h"
@@ -214,6 +215,7 @@ PredictionFile::PredictionFile(const PredictConfig& config, const std::string& j
     table_ = std::make_shared<const TableCopy>(rows, *added_, kind);
   }
   require_writable_folder(folder_, "predict.output");
+  limit_readers_to(rows.files(), folder_);
   lock_ = FileLock::try_lock(folder_ / ".lock");
   if (!lock_) {
     fail_usage("another process is writing {}", path_.string());
@@ -338,6 +340,7 @@ void PredictionFile::finish() {
     write_file_atomically(folder_ / kOutputsName, listed_outputs(folder_) + output_version(finished, fingerprint_));
   }
   rename_path(finished, path_);
+  limit_readers_to(rows_->files(), path_);
   sync_folder(fs::absolute(path_).parent_path());
   close_folder(folder_, std::move(lock_), lacks_replies);
   if (progress_.cut_off > 0) {

@@ -80,8 +80,7 @@ TableCopy::TableCopy(const PromptRows& rows, const AddedColumns& added, SourceKi
   }
   const bool reads_workbook = std::ranges::count(rows.files(), SourceKind::kXlsx, &SourceFile::kind) > 0;
   if (reads_workbook && output == SourceKind::kXlsx && !keeps_workbook()) {
-    log_warning(
-        "only a single .xlsx file is copied whole: this output has just the values, also those of hidden rows and columns");
+    log_warning("only a single .xlsx file is copied whole: this output has just the visible values");
   } else if (has_formulas_ && !keeps_workbook()) {
     log_warning("the output has the values of the sheet's formulas, not the formulas");
   }

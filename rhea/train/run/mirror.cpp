@@ -11,6 +11,7 @@
 #include "rhea/pretrained/result_step.h"
 #include "rhea/train/build.h"
 #include "rhea/train/run/first_rank.h"
+#include "rhea/train/run/protect_inputs.h"
 
 #include <ATen/ops/empty.h>
 
@@ -187,6 +188,7 @@ bool mirror_run_folder(const TrainConfig& config, const World& world) {
   log_info("the ranks do not share {}, so checkpoints and results are on the machine of rank 0", run.string());
   if (is_outside) {
     fs::create_directories(run);
+    limit_readers_of_run(config, run);
     write_file_atomically(run / kMirrorName, std::to_string(world.rank()));
   }
   world.wait_for_all();

@@ -3,6 +3,7 @@
 #include "rhea/config/train_config.h"
 #include "rhea/core/error.h"
 #include "rhea/core/storage.h"
+#include "rhea/data/files/data_permissions.h"
 #include "rhea/pretrained/result_step.h"
 
 #include <array>
@@ -61,6 +62,12 @@ void require_input_survives(const TrainConfig& config, std::string_view key, con
                  output.string());
     }
   }
+}
+
+void limit_readers_of_run(const TrainConfig& config, const fs::path& folder) {
+  std::vector<std::string> paths = config.dataset.path;
+  paths.push_back(config.validation.path);
+  limit_readers_to(paths, folder);
 }
 
 void protect_inputs(const TrainConfig& config) {

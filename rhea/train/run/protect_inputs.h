@@ -1,4 +1,4 @@
-// Keeps a run from replacing its own inputs, or files that it did not write.
+// Keeps a run from exposing or replacing its own inputs, or files that it did not write.
 #pragma once
 
 #include <filesystem>
@@ -14,6 +14,9 @@ bool lies_within(const std::filesystem::path& path, const std::filesystem::path&
 
 // Throws UsageError if the run would overwrite or delete `input`, which the config names as `key`.
 void require_input_survives(const TrainConfig& config, std::string_view key, const std::string& input);
+
+// Makes a folder of the run no more readable than the run's data.
+void limit_readers_of_run(const TrainConfig& config, const std::filesystem::path& folder);
 
 // Checks every input of the config in that way, and that the places of a fine-tune's results hold nothing else.
 void protect_inputs(const TrainConfig& config);

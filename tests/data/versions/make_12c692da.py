@@ -3,7 +3,7 @@
 
 RHEA_BIN=RELEASE/build/bin make_12c692da.py
 
-That folder also needs the programs 12c692da-flow and 12c692da-own_head of tests/compat, built against the release.
+That folder also needs the programs flow_runner and own_head_runner, built against the release.
 """
 
 import contextlib

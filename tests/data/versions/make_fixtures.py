@@ -4,7 +4,7 @@
     RHEA_BIN=RELEASE/build/bin make_fixtures.py COMMIT
 
 It goes to tests/data/versions/COMMIT/runs.tar.xz. FIXTURES says which runs each release contributes.
-3d9d9048 also needs the program 3d9d9048-own_state of tests/compat, built in the release's checkout.
+3d9d9048 also needs the program own_state_runner, built in the release's checkout.
 
 The archive holds the data, tiny base models, and runs that stopped after step 4. Its expected.json has what the release
 generated from each run, and the losses it reached when it resumed them to step 8. Those in FINISHERS end in their own way.

@@ -42,6 +42,7 @@ struct TableOptions {
   std::function<void(const TableRow&, RowRole)> on_row = {};  // sees each row in order, when the reader passes it
   bool unguards_mistakes = false;     // the cells of an evaluation's mistakes.csv lose the apostrophes of without_formula()
   bool unguards_predictions = false;  // so do those of a file that rhea predict has written
+  std::vector<std::string> other_names = {};  // of named columns that choose nothing, but are read even if they are hidden
 };
 
 inline bool is_sheet(SourceKind kind) {

@@ -4,6 +4,7 @@
 #include "rhea/data/files/reader_version.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/readers/record_formats.h"
+#include "rhea/data/readers/split_records.h"
 #include "rhea/data/readers/tables/table_reader.h"
 #include "rhea/data/readers/tables/xlsx_edit.h"
 
@@ -281,6 +282,8 @@ struct Workbook {
   bool reads_as_shown;  // fills merged cells, and keeps leading zeros
 };
 
+constexpr std::size_t kWorksheetColumns = 16384;
+
 class WorksheetRows : public TableRows {
  public:
   WorksheetRows(std::shared_ptr<const Workbook> book, const Worksheet& sheet)
@@ -291,6 +294,30 @@ class WorksheetRows : public TableRows {
     for (const pugi::xml_node merged : document_.child("worksheet").child("mergeCells").children("mergeCell")) {
       add_merged_range(merged.attribute("ref").value());
     }
+  }
+
+  // Leaves out the hidden columns from now on, except for `columns`. Keeps a hidden row that has the names of `header`.
+  void skip_hidden_columns(std::span<const std::string> header, std::span<const std::string> columns) {
+    for (const pugi::xml_node range : document_.child("worksheet").child("cols").children("col")) {
+      const std::size_t last = range.attribute("hidden").as_bool() ? range.attribute("max").as_uint() : 0;
+      hidden_columns_.resize(std::max(hidden_columns_.size(), std::min(last, kWorksheetColumns)));
+      for (std::size_t i = std::max(range.attribute("min").as_uint(), 1U); i <= std::min(last, kWorksheetColumns); ++i) {
+        hidden_columns_[i - 1] = true;
+      }
+    }
+    std::size_t seen = 0;
+    for (pugi::xml_node node = next_; !node.empty() && seen < kHeaderSearchRows; node = node.next_sibling("row")) {
+      TableRow row;
+      read_cells(node, row);
+      seen += row.cells.empty() ? 0 : 1;
+      for (std::size_t i = 0; i < std::min(row.cells.size(), hidden_columns_.size()); ++i) {
+        hidden_columns_[i] = hidden_columns_[i] && count_named_columns(std::span(&row.cells[i], 1), columns) == 0;
+      }
+      if (named_header_.empty() && !header.empty() && count_named_columns(row.cells, header) == std::ssize(header)) {
+        named_header_ = node;
+      }
+    }
+    warnings_.clear();
   }
 
   [[nodiscard]] bool may_group_columns() const override { return book_->reads_as_shown; }
@@ -304,8 +331,10 @@ class WorksheetRows : public TableRows {
     number_ = is_gap ? number - 1 : number;
     row = {.cells = {}, .place = place(), .sheet = name_, .number = number_};
     if (!is_gap) {
-      read_cells(std::exchange(next_, next_.next_sibling("row")), row);
+      const pugi::xml_node node = std::exchange(next_, next_.next_sibling("row"));
+      read_cells(node, row);
       fill_merged_cells(row.cells);
+      remove_hidden_cells(node, row);
     }
     return true;
   }
@@ -397,8 +426,31 @@ class WorksheetRows : public TableRows {
         cells[column - 1] = std::move(text);
       }
     }
-    if (!cells.empty() && row.attribute("hidden").as_bool()) {
-      warn("hidden and filtered rows are read too");
+  }
+
+  void remove_hidden_cells(pugi::xml_node node, TableRow& row) {
+    if (!row.cells.empty() && node.attribute("hidden").as_bool() && node != named_header_) {
+      warn("hidden and filtered rows are skipped. To use them, show them and save the file");
+      row.cells.clear();
+      row.numbers.clear();
+    }
+    if (hidden_columns_.empty()) {
+      return;
+    }
+    std::vector<std::string> cells = std::exchange(row.cells, {});
+    const auto numbers = std::exchange(row.numbers, {});
+    for (std::size_t i = 0; i < cells.size(); ++i) {
+      if (i >= hidden_columns_.size() || !hidden_columns_[i]) {
+        if (numbers.contains(i)) {
+          row.numbers[row.cells.size()] = numbers.at(i);
+        }
+        row.cells.push_back(std::move(cells[i]));
+      } else if (!cells[i].empty()) {
+        warn("hidden columns are skipped, unless a setting such as dataset.inputs names them");
+      }
+    }
+    while (!row.cells.empty() && row.cells.back().empty()) {
+      row.cells.pop_back();
     }
   }
 
@@ -457,6 +509,8 @@ class WorksheetRows : public TableRows {
   pugi::xml_document document_;
   pugi::xml_node next_;
   unsigned number_ = 0;
+  std::vector<bool> hidden_columns_;
+  pugi::xml_node named_header_;
   std::multimap<unsigned, MergedRange> merged_;  // by their first row
   std::map<std::string, std::string> warnings_;  // with the first place of each
 };
@@ -542,7 +596,12 @@ std::unique_ptr<RecordReader> open_xlsx(const std::string& path, const std::stri
 std::unique_ptr<RecordReader> open_xlsx(const std::string& path, const std::string& sheet, const ReaderRules& rules,
                                         const TableOptions& options) {
   const auto book = std::make_shared<const Workbook>(path, rules);
-  return open_table(path, sheet.empty() ? open_default_sheet(book, options.names) : open_named_sheet(book, sheet), options);
+  auto rows = sheet.empty() ? open_default_sheet(book, options.names) : open_named_sheet(book, sheet);
+  std::vector<std::string> columns = options.names;
+  columns.insert(columns.end(), options.other_names.begin(), options.other_names.end());
+  columns.emplace_back(kSplitColumn);  // or test rows would be trained on
+  rows->skip_hidden_columns(options.names, columns);
+  return open_table(path, std::move(rows), options);
 }
 
 std::optional<WorksheetPart> read_worksheet_part(const std::string& path, const std::string& sheet) {

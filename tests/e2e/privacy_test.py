@@ -1,0 +1,337 @@
+"""Each private thing goes only where SECURITY.md says, and is no more readable than its source."""
+
+import contextlib
+import csv
+import os
+import re
+import stat
+import subprocess
+import zipfile
+from pathlib import Path
+
+import openpyxl
+import pytest
+from grpo_setup import write_records
+from hosted_mock import hosted_mock
+from program import BIN, ROOT, reserve_port, rhea, rhea_predict, tiny
+from tiny_base import make_base, read_lines, require_error
+from two_replicas import train_two_replicas
+
+MARKERS = {
+    "rows": "qzrow",
+    "unused columns": "qzunused",
+    "hidden cells": "qzhidden",
+    "ignored files": "qzignored",
+    "keys": "qzkey0123",
+    "reward commands": "qzcommand",
+    "passwords in URLs": "qzpassword",
+    "paths": "qzpath",
+}
+# The words of the manual for each place, and its files. The first match counts.
+PLACES = {
+    "`adapter_config.json`": r".*/adapter_config\.json",
+    "what is meant for sharing": r"runs/.*/(model/.*|adapter/.*|adapter\.gguf)|exports/.*",
+    "a tracker": r"runs/[^/]*/wandb/.*|tracked.*",
+    "a report": r"reports/.*",
+    "the run's own files": r"(runs/|job-).*",
+    "the cache": r"cache/.*",
+    "the results of `rhea eval`": r"scores/.*",
+    "a predicted workbook": r"predicted/.*\.xlsx",
+    "`rhea predict`": r"predicted/.*",
+    "messages": r"messages",
+    "a hosted model that you name": r"sent/bodies",
+    "the server that each was given for": r"sent/provider",
+}
+COMMON = ["dataset.cache_folder=cache", "training.steps=2", "eval.general_questions=false", "eval.max_new_tokens=2"]
+COLUMNS = ["dataset.inputs=ticket", "dataset.outputs=team"]
+REWARD = "grpo.reward_command=KEY=qzcommand{} sh -c 'while read l; do echo 1; done'"
+
+
+@pytest.fixture(autouse=True)
+def workspace(tmp_path):
+    with contextlib.chdir(tmp_path):
+        make_base("base")
+        yield
+
+
+def write(path, text="def f():\n    return 1\n"):
+    Path(path).parent.mkdir(parents=True, exist_ok=True)
+    Path(path).write_text(text)
+
+
+def write_workbook(path):
+    book = openpyxl.Workbook()
+    book.active.append(["ticket", "salary", "team", "note"])
+    for i in range(48):
+        book.active.append([f"{'qzhidden' if i % 6 == 0 else 'qzrow'} {i}", f"qzhidden{i}", f"team{i % 2}", f"qzunused {i}"])
+        book.active.row_dimensions[i + 2].hidden = i % 6 == 0
+    book.active.column_dimensions["B"].hidden = True
+    secret = book.create_sheet("secret")
+    secret.sheet_state = "hidden"
+    secret.append(["ticket", "team"])
+    secret.append(["qzhidden", "team0"])
+    book.save(path)
+
+
+def plant_markers(data):
+    write(data / "project/.gitignore", "*.pem\nlocal/\n")
+    for name in "abc":
+        write(data / f"project/{name}.py", f"def {name}():\n    return 'qzrow'\n" * 40)
+    for name in "server.pem", "local/settings.py":
+        write(data / "project" / name, "qzignored\n" * 400)
+    write_workbook(data / "tickets.xlsx")
+    rows = [{"prompt": f"qzrow {i}?", "owner": f"qzunused {i}"} for i in range(40)]
+    write_records(data / "chats.jsonl", [row | {"response": f"qzrow {i}."} for i, row in enumerate(rows)])
+    write_records(data / "pairs.jsonl", [row | {"chosen": "qzrow yes", "rejected": "qzrow no"} for row in rows])
+
+
+def run_everything(data, run):
+    chats, sheet = data / "chats.jsonl", data / "tickets.xlsx"
+    tune = [*COMMON, "validation.share=0.25"]
+    reward = ["grpo.rewards=program", REWARD.format(""), "grpo.max_new_tokens=2", "training.global_batch_size=2"]
+    commands = {
+        "pretrain": ["pretrain", *tiny(".", dataset__path=data / "project", training__steps=2, tokenizer__path="base")],
+        "chats": ["finetune", "base", chats, *tune],
+        "full": ["finetune", "base", chats, *tune, "adapter.kind=none"],
+        "table": ["finetune", "base", sheet, *COLUMNS, *tune],
+        "dpo": ["dpo", "base", data / "pairs.jsonl", *tune],
+        "distill": ["distill", "base", chats, "distill.teacher=runs/full", *tune],
+        "grpo": ["grpo", "base", chats, *reward, *tune],
+        "classifier": ["classifier", "base", sheet, *COLUMNS, COMMON[0]],
+    }
+    for name, command in commands.items():
+        run(*command, f"job.dump_folder=runs/{name}")
+        run("export", f"runs/{name}", f"exports/{name}")
+        run("export", f"runs/{name}", f"exports/{name}.gguf")
+        run("report", f"runs/{name}", "--output", f"reports/{name}.html")
+    train_two_replicas("finetune_fault_tolerant", "model.path=base", f"dataset.path={chats}", *tune)
+    run("resume", "runs/grpo", "training.steps=3", REWARD.format("2"))
+    run("report", "runs/grpo", "runs/chats", "--output", "reports/changed.html")
+    run("track", "runs/grpo", "--wandb")
+    run("tokenize", "base", data / "project", "--output", "cache/shards")
+    for name in "table", "chats", "grpo":
+        run("eval", f"runs/{name}", f"eval.output=scores/{name}", COMMON[0], COMMON[3])
+    for name in "filled.csv", "filled.xlsx", "filled.jsonl":
+        run("predict", "runs/classifier", sheet, "--output", f"predicted/{name}")
+    run("data", "inspect", *commands["pretrain"], "--rows", 300)
+    run("data", "inspect", *commands["table"], "--rows", 300)
+
+
+def send_everything(data, run):
+    with hosted_mock() as provider, hosted_mock() as other:
+        os.environ["RHEA_API_KEY"] = f"{provider.address}=qzkey0123".replace("/v1#teacher", "")
+        run("predict", provider.address, data / "chats.jsonl", "--output", "predicted/hosted.jsonl", "predict.column=new")
+        run("eval", provider.address, other.address, data / "chats.jsonl", "eval.output=scores/hosted", COMMON[0])
+        write("sent/bodies", str([body for _, _, body in provider.requests + other.requests]))
+        for name, mock in ("provider", provider), ("other", other):
+            assert mock.requests
+            write(f"sent/{name}", str([key for _, key, _ in mock.requests]))
+    login = f"http://me:qzpassword@127.0.0.1:{reserve_port()}"
+    os.environ.update(HF_ENDPOINT=login, HF_HOME=os.path.abspath("hub"), HF_HUB_OFFLINE="0")
+    run("generate", "team/model", "Hello", status=1)
+    run("predict", f"{login}/v1", data / "chats.jsonl", "--output", "predicted/none.jsonl", status=2)
+
+
+def bytes_of(path):
+    if path.suffix != ".xlsx":
+        return path.read_bytes()
+    with zipfile.ZipFile(path) as archive:
+        return b"".join(map(archive.read, archive.namelist()))
+
+
+def place_of(path):
+    return next((place for place, pattern in PLACES.items() if re.fullmatch(pattern, str(path))), str(path))
+
+
+def documented_places():
+    table = dict(re.findall(r"^\| ([^|]+) \| ([^|]+) \|$", (ROOT / "SECURITY.md").read_text(), re.MULTILINE))
+    places = {kind: {place for place in PLACES if place in table[kind]} for kind in MARKERS}
+    for kind in "rows", "unused columns":  # a workbook is one form of that output
+        places[kind].add("a predicted workbook")
+    return places
+
+
+def test_each_marker_goes_only_where_the_manual_says():
+    data, messages = Path("qzpath"), []
+
+    def run(*arguments, status=0):
+        result = rhea(*arguments, check=False)
+        assert result.returncode == status, result.stderr
+        messages.append(result.stdout + result.stderr)
+
+    os.environ.update(WANDB_MODE="offline", WANDB_ERROR_REPORTING="false", RHEA_API_KEY="qzkey0123", no_proxy="*")
+    os.environ["RHEA_TRACKER_PYTHON"] = str(ROOT / ".venv/trackers/bin/python")
+    for folder in "exports", "reports", "predicted":
+        Path(folder).mkdir()
+    plant_markers(data)
+    run_everything(data, run)
+    send_everything(data, run)
+    write("messages", "".join(messages))
+
+    found, allowed = {kind: set() for kind in MARKERS}, documented_places()
+    leaks = []
+    for path in Path().rglob("*"):
+        content = bytes_of(path) if path.is_file() and data not in path.parents else b""
+        for kind in (kind for kind, marker in MARKERS.items() if marker.encode() in content):
+            found[kind].add(place_of(path))
+            leaks += [] if place_of(path) in allowed[kind] else [f"{kind} in {path}"]
+    assert not leaks, "\n".join(leaks)
+    assert [kind for kind in MARKERS if not found[kind]] == ["ignored files", "passwords in URLs"]
+    assert list(Path("runs/grpo").glob("wandb/*/*.wandb"))
+
+
+def trained_text(*arguments):
+    result = rhea("data", "inspect", "finetune", "base", *arguments, "validation.share=0", "--rows", 300, "--tokens", 10000)
+    return result.stdout
+
+
+def git(*arguments):
+    subprocess.run(["git", *arguments], check=True, capture_output=True)
+
+
+def words_trained(path):
+    return set(re.findall(r"word_(\w+)", trained_text(path)))
+
+
+def write_words(*paths):
+    for path in paths:
+        write(path, f"word_{Path(path).stem} = 1\n")
+
+
+@pytest.mark.parametrize("is_repository", [False, True])
+def test_git_decides_which_files_are_read(is_repository):
+    write("project/.gitignore", "*.pem\r\n/build/\r\nlocal_*\r\n!local_example.py\r\n")
+    write("project/src/.gitignore", "draft.py\n")
+    write_words("project/main.py", "project/key.pem", "project/build/made.py", "project/yarn.lock", "project/local_example.py")
+    write_words("project/src/lib.py", "project/src/draft.py", "project/src/local_keys.py", "project/src/build/kept.py")
+    expected = {"main", "yarn", "local_example", "lib", "kept"}
+    if is_repository:
+        git("init", "project")
+        git("-C", "project", "add", "--force", "src/draft.py")
+        write("project/.git/info/exclude", "main.py\n")
+        expected = expected - {"main"} | {"draft"}
+    assert words_trained("project") == expected
+    assert words_trained("project/**/*.py") == expected - {"yarn"}
+    assert words_trained("project/src") == expected & {"lib", "kept", "draft"}
+    assert words_trained("project/build") == {"made"}
+    assert words_trained("project/key.pem") == {"key"}
+
+
+def test_each_repository_in_a_folder_has_its_own_rules():
+    for name in "one", "two":
+        git("init", f"clones/{name}")
+        write(f"clones/{name}/.gitignore", f"{name}.py\n")
+    write_words("clones/one/one.py", "clones/one/two.py", "clones/two/two.py", "clones/two/other.py")
+    assert words_trained("clones") == {"two", "other"}
+
+
+@pytest.mark.parametrize("rule", ["data/", "*.jsonl", "data/*", "*"])
+def test_an_ignored_dataset_is_read_when_it_is_named(rule):
+    git("init", ".")
+    write(".gitignore", f"{rule}\n")
+    write("data/README.md", "word_readme\n")
+    write_records("data/faq.jsonl", [{"prompt": f"word_row {i}?", "response": "Yes."} for i in range(8)])
+    assert words_trained("data") == words_trained("data/*.jsonl") == {"row"}
+
+
+def test_ignored_records_beside_scripts_are_ambiguous():
+    write("project/.gitignore", "*.csv\n")
+    write("project/download.py")
+    write("project/customers.csv", "prompt,response\nword_row,Yes.\n")
+    require_error(rhea("data", "inspect", "finetune", "base", "project", check=False), "git ignores customers.csv")
+
+
+def test_a_hidden_column_is_used_only_by_its_name():
+    write_workbook("sheet.xlsx")
+    everything = trained_text("sheet.xlsx", "dataset.inputs=ticket", "dataset.outputs=*")
+    assert "qzunused 1" in everything and "qzhidden" not in everything
+    named = trained_text("sheet.xlsx", "dataset.inputs=ticket,salary", "dataset.outputs=team")
+    assert set(re.findall(r"qzhidden ?(\d+)", named)) == {str(i) for i in range(48) if i % 6}
+
+
+def test_predictions_stand_beside_their_visible_rows():
+    write_workbook("sheet.xlsx")
+    with hosted_mock() as mock:
+        for name in "out.xlsx", "out.csv":
+            rhea_predict(mock.address, "sheet.xlsx", "dataset.inputs=ticket", "--output", name)
+    sheet = openpyxl.load_workbook("out.xlsx").active
+    assert sheet.column_dimensions["B"].hidden and sheet.row_dimensions[2].hidden
+    assert [row[4] for row in list(sheet.values)[1:]] == [f"Re: qzrow {i}" if i % 6 else None for i in range(48)]
+    with open("out.csv", encoding="utf-8-sig", newline="") as file:
+        rows = [list(row.values())[:4] for row in csv.DictReader(file)]
+    assert rows == [[f"qzrow {i}", f"team{i % 2}", f"qzunused {i}", f"Re: qzrow {i}"] for i in range(48) if i % 6]
+
+
+def test_results_keep_a_column_that_is_named():
+    write_records("chats.jsonl", [{"prompt": f"{i}?", "response": "Yes.", "id": i, "owner": "me"} for i in range(40)])
+    rhea("finetune", "base", "chats.jsonl", *COMMON, "validation.share=0.25", "dataset.columns=id", "job.dump_folder=run")
+    assert {tuple(line["columns"]) for line in read_lines("run/eval/examples.jsonl")} == {("prompt", "response", "id")}
+
+
+@pytest.mark.parametrize(
+    ("key", "expected"),
+    [
+        ("sk-1", "would go to both"),
+        ("{one}=sk-1 sk-2", "one key, or a list"),
+        ("{one}/v1=sk-1==,{two}=sk-2", ["Bearer sk-1==", "Bearer sk-2"]),
+        ("{two}=sk-2", [None, "Bearer sk-2"]),
+    ],
+)
+def test_a_key_goes_only_to_its_server(key, expected):
+    write_records("test.jsonl", [{"prompt": "Hello", "response": "Hi"}])
+    with hosted_mock() as one, hosted_mock() as two:
+        key = key.format(one=f"http://127.0.0.1:{one.server_port}", two=f"http://127.0.0.1:{two.server_port}")
+        result = rhea("eval", one.address, two.address, "test.jsonl", env={"RHEA_API_KEY": key}, check=False)
+    if isinstance(expected, str):
+        require_error(result, expected)
+        assert not one.requests and not two.requests and "sk-" not in result.stderr
+    else:
+        assert [{key for _, key, _ in mock.requests} for mock in (one, two)] == [{key} for key in expected]
+
+
+def test_a_key_without_an_address_leaves_the_machine_only_encrypted():
+    write("inputs.txt", "Hello\n")
+    command = ["unshare", "-rn", BIN / "rhea", "predict", "http://my-machine:8000/v1", "inputs.txt", "--output", "out.jsonl"]
+    result = subprocess.run(command, env=os.environ | {"RHEA_API_KEY": "sk-1"}, capture_output=True, text=True, check=False)
+    require_error(result, "RHEA_API_KEY=http://my-machine:8000=KEY")
+
+
+@pytest.fixture
+def public(tmp_path):
+    """Enters a folder that everyone can reach, as pytest's own is private."""
+    previous = os.umask(0o022)
+    folder = Path(subprocess.check_output(["mktemp", "-d"], text=True).strip())
+    folder.chmod(0o755)
+    with contextlib.chdir(folder):
+        Path("base").symlink_to(tmp_path / "base")
+        Path("data").mkdir()
+        write_records("data/chats.jsonl", [{"prompt": f"qzrow {i}?", "response": "Yes."} for i in range(40)])
+        yield
+    os.umask(previous)
+    subprocess.run(["rm", "-r", folder], check=True)
+
+
+@pytest.mark.parametrize(
+    ("path", "mode", "readers"),
+    [("data/chats.jsonl", 0o644, 0o044), ("data/chats.jsonl", 0o640, 0o040), ("data/chats.jsonl", 0o600, 0), ("data", 0o700, 0)],
+)
+def test_outputs_are_as_readable_as_their_data(public, path, mode, readers):
+    Path(path).chmod(mode)
+    rhea("finetune", "base", "data/*.jsonl", *COMMON, "validation.share=0.25", "job.dump_folder=run")
+    rhea("eval", "run", "eval.output=own", COMMON[0], COMMON[3])
+    rhea("eval", "base", "data", "eval.output=scores", "dataset.cache_folder=other-cache", COMMON[3])
+    rhea_predict("run", "data/chats.jsonl", "--output", "out.jsonl", "predict.max_new_tokens=2", "predict.column=new")
+    rhea("report", "run")
+    rhea("tokenize", "base", "data", "--text-key", "prompt", "--output", "shards")
+    rhea("pretrain", *tiny(".", dataset__path="data", dataset__text_key="prompt", training__steps=1, job__dump_folder="pre"))
+    outputs = ["run", "cache", "own", "scores", "other-cache", "out.jsonl", "report.html", "shards", "pre"]
+    assert {name: Path(name).stat().st_mode & 0o044 for name in outputs} == dict.fromkeys(outputs, readers)
+
+
+def test_a_folder_for_everyone_is_not_taken_away(public):
+    Path("data/chats.jsonl").chmod(0o600)
+    Path("cache").mkdir()
+    Path("cache").chmod(0o1777)
+    require_error(rhea("finetune", "base", "data", *COMMON, "job.dump_folder=run", check=False), "cannot read the data")
+    assert stat.S_IMODE(Path("cache").stat().st_mode) == 0o1777
+    assert not list(Path("cache").glob("*.tokens"))
