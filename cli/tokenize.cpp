@@ -219,7 +219,7 @@ int encode(const Tokenizer& tokenizer, const Options& options) {
                       .tokens_per_shard = options.tokens_per_shard,
                       .tokenizer = {options.tokenizer.string(), tokenizer.hash()},
                       .work = describe_work(files, options, tokenizer)});
-  limit_readers_to(files, options.output);
+  limit_readers(options.output, local_files_of(files));
   if (writer.is_complete()) {
     return print(fmt::format("already complete: {}\n", summary(writer)));
   }

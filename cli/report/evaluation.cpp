@@ -1,5 +1,6 @@
 #include "cli/report/evaluation.h"
 
+#include "cli/report/html.h"
 #include "rhea/core/log.h"
 #include "rhea/metrics/run_files.h"
 
@@ -238,7 +239,7 @@ Evaluation read_results(const JsonView& results) {
   }
   Evaluation evaluation;
   evaluation.task = results["task"].string();
-  evaluation.dataset = results.string("dataset", "");
+  evaluation.dataset = without_folders(std::string(results.string("dataset", "")));
   evaluation.primary = results["primary"].string();
   evaluation.num_examples = count_of(results["examples"]);
   evaluation.step = results.has("step") ? std::optional(count_of(results["step"])) : std::nullopt;

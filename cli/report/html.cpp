@@ -2,10 +2,12 @@
 
 #include "rhea/core/escape_xml.h"
 #include "rhea/core/printable.h"
+#include "rhea/core/secrets.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <sstream>
 
 namespace rhea::cli::report {
 namespace {
@@ -68,6 +70,20 @@ std::string long_table(std::string_view classes, const Row& header, const std::v
     html += collapsed(fmt::format("{} more", rows.end() - hidden), table(classes, header, std::vector(hidden, rows.end())));
   }
   return html;
+}
+
+std::string without_folders(const std::string& message) {
+  std::string shown;
+  std::istringstream words(without_credentials(message));
+  for (std::string word; words >> word;) {
+    const std::size_t slash = word.rfind('/', word.find_last_not_of("/:,.;)\"'"));
+    if (slash != std::string::npos && word.find("://") == std::string::npos) {
+      const std::size_t start = word.find_last_of("=(\"'", word.find('/')) + 1;
+      word.erase(start, slash + 1 - start);
+    }
+    shown += (shown.empty() ? "" : " ") + word;
+  }
+  return shown;
 }
 
 }  // namespace rhea::cli::report

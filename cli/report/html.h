@@ -28,4 +28,7 @@ std::string long_table(std::string_view classes, const Row& header, const std::v
 
 inline constexpr const char* kMissing = "–";
 
+// Returns a message or a dataset's name without the folders of its paths, and without the passwords of its URLs.
+std::string without_folders(const std::string& message);
+
 }  // namespace rhea::cli::report

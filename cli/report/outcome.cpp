@@ -30,7 +30,7 @@ std::string warnings_html(const Run& run) {
   std::vector<Row> rows;
   for (const CommandWarning& warning : run.outcome->warnings) {
     if (!run.evaluation || !is_said_by_verdict(warning, *run.evaluation)) {
-      rows.push_back({element("span", "badge caution", text(warning.kind)), text(warning.text)});
+      rows.push_back({element("span", "badge caution", text(warning.kind)), text(without_folders(warning.text))});
     }
   }
   return long_table("warnings stacked", {"kind", "warning"}, rows, /*visible=*/5);
@@ -44,7 +44,7 @@ std::string ending_html(const Run& run) {
   }
   std::string html = element("p", "", element("b", "", text(describe_ending(*run.outcome))));
   for (const std::string& error : run.outcome->errors) {
-    html += element("p", "", text(error));
+    html += element("p", "", text(without_folders(error)));
   }
   if (run.evaluation) {
     html += element("p", "", "The scores below may be those of earlier weights.");

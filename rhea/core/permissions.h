@@ -6,9 +6,12 @@
 
 namespace rhea {
 
-// Takes the permissions for `output`, a file or a folder, from the users who cannot read all of `inputs`. The folders above both
-// count, so an output beside its inputs usually stays as it is. Throws UsageError if it is open to such users, and either belongs
-// to another user or is for everyone, like /tmp.
+// Tells whether `output`, a file or a folder, is open to a user who cannot read all of `inputs`: by the permissions of both, or
+// with those of the folders above them.
+bool has_more_readers(const std::filesystem::path& output, std::span<const std::filesystem::path> inputs);
+
+// Takes the permissions for `output` from those users. Throws UsageError if they can reach it and it is not the user's alone, as
+// with /tmp or a team's folder.
 void limit_readers(const std::filesystem::path& output, std::span<const std::filesystem::path> inputs);
 
 }  // namespace rhea

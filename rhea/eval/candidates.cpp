@@ -401,7 +401,7 @@ fs::path make_results_folder(const EvalConfig& config) {
     fail_usage("eval.output = {}: its results.json or examples.jsonl would be replaced. Choose another folder", folder.string());
   }
   require_writable_folder(folder, "eval.output");
-  limit_readers_to(config.dataset.path, folder);
+  limit_readers(folder, local_files_of(config.dataset.path));
   for (const std::string& model : config.eval.models) {
     if (const fs::path run = model; config.dataset.path.empty() && fs::exists(run)) {  // its held-out examples are scored
       limit_readers(folder, std::span(&run, 1));

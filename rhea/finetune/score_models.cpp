@@ -398,7 +398,13 @@ void add_details_of_data(const EvalConfig& config, std::span<const Candidate> ca
     return;
   }
   ResultDetails details = results.details();
-  details.records = records_of_examples(named.front().task, origin->dataset, *named.front().tokenizer, origin->corpora);
+  DatasetConfig dataset = origin->dataset;
+  for (const Candidate& other : named.subspan(1)) {  // results show the columns that any of the models reads
+    if (other.task.matching.table != nullptr) {
+      std::ranges::copy(other.task.matching.table->table.inputs, std::back_inserter(dataset.columns));
+    }
+  }
+  details.records = records_of_examples(named.front().task, dataset, *named.front().tokenizer, origin->corpora);
   if (!config.dataset.path.empty() || (origin->model && !holds_out_examples(origin->model->description.validation))) {
     details.predicted = find_predicted_references(named.front().task, details.records);
   }

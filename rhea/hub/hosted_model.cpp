@@ -38,18 +38,20 @@ std::string origin_of_url(std::string_view url) {
 
 // Reads a list of ADDRESS=KEY. A key may end with = itself.
 std::string key_listed_for(const std::string& url, std::string list) {
-  std::ranges::replace(list, ',', ' ');
+  std::ranges::replace_if(list, [](char c) { return c == ',' || c == ';'; }, ' ');
   std::istringstream entries(list);
+  std::string key;
   for (std::string entry; entries >> entry;) {
     const std::size_t sign = entry.find('=');
-    if (!is_model_address(entry) || sign == std::string::npos || entry.find('?') < sign) {
+    if (!is_model_address(entry) || sign == std::string::npos || entry.find('?') < sign ||
+        entry.find("://", sign) != std::string::npos) {
       fail_usage("RHEA_API_KEY must be one key, or a list such as 'https://one.example=KEY http://localhost:8080=KEY'");
     }
     if (origin_of_url(entry.substr(0, sign)) == origin_of_url(url)) {
-      return entry.substr(sign + 1);
+      key = entry.substr(sign + 1);
     }
   }
-  return "";
+  return key;
 }
 
 bool is_version_query(std::string_view query) {
@@ -87,7 +89,8 @@ HostedModel::HostedModel(const std::string& address, std::int64_t timeout_second
   key_ = is_of_openai() ? key_from("OPENAI_API_KEY") : "";
   if (key_.empty()) {
     const std::string given = key_from("RHEA_API_KEY");
-    has_unbound_key_ = !given.empty() && !is_model_address(given);
+    has_unbound_key_ =
+        !given.empty() && given.find_first_of(" \t\r\n,;") == std::string::npos && given.find("://") == std::string::npos;
     key_ = has_unbound_key_ ? given : key_listed_for(url_, given);
   }
   if (has_unbound_key_ && url_.starts_with("http://") && !is_loopback_host(host_of_url(url_))) {

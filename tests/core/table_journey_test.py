@@ -189,6 +189,7 @@ def test_the_server_has_the_base_beside_the_run(server):
 def test_the_surest_mistakes_come_first_and_notes_on_them_are_kept(tmp_path):
     rows = [ticket(number) | CELLS[0] | {"row": "=1"} for number in (301, 300, 11111, 505)]
     command = ["eval", "run", f"dataset.path={write_csv(tmp_path / 't.csv', rows)}", f"eval.output={tmp_path}/out"]
+    command.append("dataset.columns=row")
     rhea(*command)
     sheet = tmp_path / "out/mistakes.csv"
     outputs = dict(enumerate((example["outputs"][-1] for example in read_lines(tmp_path / "out/examples.jsonl")), 2))

@@ -233,14 +233,15 @@ def errors_of(folder):
 
 
 @pytest.mark.core
-def test_errors_have_the_columns_of_their_records(root):
+def test_errors_have_the_used_columns_of_their_records(root):
     records = {record["prompt"]: record for record in read_lines(root / "held_out.jsonl")}
     wrong = [example for example in read_lines(root / "run/eval/examples.jsonl") if not example["outputs"][1]["correct"]]
     assert wrong
     for error, example in zip(errors_of(root / "run"), wrong, strict=True):
         output = example["outputs"][1]
-        added = {"rhea_expected": example["reference"], "predicted": output["text"], "confidence": output["confidence"]}
-        assert error == records[example["prompt"]] | added | {"wrong_fields": output["wrong_fields"]}
+        added = {"expected": example["reference"], "predicted": output["text"], "confidence": output["confidence"]}
+        used = {name: records[example["prompt"]][name] for name in ("prompt", "completion")}
+        assert error == used | added | {"wrong_fields": output["wrong_fields"]}
 
 
 def test_the_best_of_three_is_tested_against_the_second(root):

@@ -5,6 +5,7 @@ import csv
 import os
 import re
 import stat
+import struct
 import subprocess
 import zipfile
 from pathlib import Path
@@ -13,6 +14,7 @@ import openpyxl
 import pytest
 from grpo_setup import write_records
 from hosted_mock import hosted_mock
+from openpyxl.utils import get_column_letter
 from program import BIN, ROOT, reserve_port, rhea, rhea_predict, tiny
 from tiny_base import make_base, read_lines, require_error
 from two_replicas import train_two_replicas
@@ -66,6 +68,7 @@ def write_workbook(path):
         book.active.append([f"{'qzhidden' if i % 6 == 0 else 'qzrow'} {i}", f"qzhidden{i}", f"team{i % 2}", f"qzunused {i}"])
         book.active.row_dimensions[i + 2].hidden = i % 6 == 0
     book.active.column_dimensions["B"].hidden = True
+    book.active["B5"] = "ticket"  # a cell that spells a name names nothing
     secret = book.create_sheet("secret")
     secret.sheet_state = "hidden"
     secret.append(["ticket", "team"])
@@ -204,6 +207,9 @@ def test_git_decides_which_files_are_read(is_repository):
     write("project/src/.gitignore", "draft.py\n")
     write_words("project/main.py", "project/key.pem", "project/build/made.py", "project/yarn.lock", "project/local_example.py")
     write_words("project/src/lib.py", "project/src/draft.py", "project/src/local_keys.py", "project/src/build/kept.py")
+    write("project/uploads/.gitignore", "*\n!.gitignore\n")
+    write_words("project/uploads/passport.txt")
+    Path("project/link.py").symlink_to("key.pem")
     expected = {"main", "yarn", "local_example", "lib", "kept"}
     if is_repository:
         git("init", "project")
@@ -211,6 +217,7 @@ def test_git_decides_which_files_are_read(is_repository):
         write("project/.git/info/exclude", "main.py\n")
         expected = expected - {"main"} | {"draft"}
     assert words_trained("project") == expected
+    assert words_trained("project/*") == expected
     assert words_trained("project/**/*.py") == expected - {"yarn"}
     assert words_trained("project/src") == expected & {"lib", "kept", "draft"}
     assert words_trained("project/build") == {"made"}
@@ -234,11 +241,49 @@ def test_an_ignored_dataset_is_read_when_it_is_named(rule):
     assert words_trained("data") == words_trained("data/*.jsonl") == {"row"}
 
 
-def test_ignored_records_beside_scripts_are_ambiguous():
-    write("project/.gitignore", "*.csv\n")
-    write("project/download.py")
-    write("project/customers.csv", "prompt,response\nword_row,Yes.\n")
-    require_error(rhea("data", "inspect", "finetune", "base", "project", check=False), "git ignores customers.csv")
+@pytest.mark.parametrize("other", ["download.py", "sample.jsonl", "train.jsonl.dvc"])
+def test_ignored_records_that_outweigh_the_rest_are_ambiguous(other):
+    write("data/.gitignore", "train.jsonl\n")
+    write(f"data/{other}", '{"prompt": "Hello", "response": "Hi"}\n')
+    write_records("data/train.jsonl", [{"prompt": f"word_row {i}?", "response": "Yes."} for i in range(8)])
+    require_error(rhea("data", "inspect", "finetune", "base", "data", check=False), "what git ignores (train.jsonl)")
+
+
+def test_a_repository_or_a_larger_dataset_leaves_ignored_records_out():
+    for name in "project", "data":
+        write(f"{name}/.gitignore", "private.*\n")
+    write_words("project/a.py", "project/b.c", "project/notes.md")
+    write("project/private.csv", "name,salary\nword_private,1\n")
+    write_records("data/private.jsonl", [{"prompt": "word_private?", "response": "Yes."}])
+    write_records("data/faq.jsonl", [{"prompt": f"word_row {i}?", "response": "Yes."} for i in range(8)])
+    assert (words_trained("project"), words_trained("data")) == ({"a", "b", "notes"}, {"row"})
+
+
+@pytest.mark.parametrize("names", [("Train", "Test"), ("faq", "test"), ("faq", "DEV/part")])
+def test_a_file_that_is_named_as_held_out_is_not_trained_on(names):
+    for name, word in zip(names, ["trained", "held"], strict=True):
+        write(f"data/{name}.csv", f"prompt,response\nword_{word},Yes.\n")
+    assert words_trained("data") == {"trained"}
+
+
+@pytest.mark.parametrize("recipe", ["dpo", "distill", "grpo"])
+def test_rows_that_are_marked_as_held_out_are_not_trained_on(recipe):
+    answers = {"chosen": "Yes.", "rejected": "No."} if recipe == "dpo" else {"response": "Yes."}
+    rows = [{"prompt": f"word_{split} {i}", "split": split} | answers for split in ("train", "test") for i in range(8)]
+    write_records("rows.jsonl", rows)
+    teacher = ["distill.teacher=base"] if recipe == "distill" else []
+    shown = rhea("data", "inspect", recipe, "base", "rows.jsonl", *teacher, "validation.share=0", "--rows", 100).stdout
+    assert set(re.findall(r"word_(\w+)", shown)) == {"train"}
+
+
+def test_a_column_map_decides_what_enters_the_prompt():
+    write("tickets.csv", "ticket,fix,Context,system\n" + "word_ticket,word_fix,word_context,word_system\n" * 8)
+    command = ["data", "inspect", "finetune", "base", "tickets.csv"]
+    columns = "dataset.column_map=prompt=ticket,response=fix"
+    require_error(rhea(*command, columns, check=False), f"set {columns},input=. To train on it, set {columns},input=Context")
+    require_error(rhea(*command, f"{columns},input=", check=False), 'the column "system"')
+    for rest, used in {"input=,system=": set(), "input=Context,system=system": {"context", "system"}}.items():
+        assert set(re.findall(r"word_(\w+)", trained_text("tickets.csv", f"{columns},{rest}"))) == {"ticket", "fix"} | used
 
 
 def test_a_hidden_column_is_used_only_by_its_name():
@@ -246,7 +291,7 @@ def test_a_hidden_column_is_used_only_by_its_name():
     everything = trained_text("sheet.xlsx", "dataset.inputs=ticket", "dataset.outputs=*")
     assert "qzunused 1" in everything and "qzhidden" not in everything
     named = trained_text("sheet.xlsx", "dataset.inputs=ticket,salary", "dataset.outputs=team")
-    assert set(re.findall(r"qzhidden ?(\d+)", named)) == {str(i) for i in range(48) if i % 6}
+    assert set(re.findall(r"qzhidden ?(\d+)", named)) == {str(i) for i in range(48) if i % 6} - {"3"}
 
 
 def test_predictions_stand_beside_their_visible_rows():
@@ -262,6 +307,23 @@ def test_predictions_stand_beside_their_visible_rows():
     assert rows == [[f"qzrow {i}", f"team{i % 2}", f"qzunused {i}", f"Re: qzrow {i}"] for i in range(48) if i % 6]
 
 
+def test_a_prediction_does_not_take_the_name_of_a_hidden_column():
+    write_workbook("sheet.xlsx")
+    rhea("classifier", "base", "sheet.xlsx", "dataset.inputs=ticket", "dataset.outputs=team", "job.dump_folder=run")
+    book = openpyxl.load_workbook("sheet.xlsx")
+    book.active.column_dimensions["C"].hidden = True
+    book.save("sheet.xlsx")
+    rhea("predict", "run", "sheet.xlsx", "--output", "out.xlsx")
+    book = openpyxl.load_workbook("out.xlsx")
+    header = next(book.active.values)
+    assert header[:5] == ("ticket", "salary", "team", "note", "predicted_team")
+
+    book.active.column_dimensions[get_column_letter(header.index("prediction_note") + 1)].hidden = True
+    book.active["C3"] = None
+    book.save("out.xlsx")
+    assert re.search(r"qzrow 1\b", trained_text("out.xlsx", *COLUMNS))
+
+
 def test_results_keep_a_column_that_is_named():
     write_records("chats.jsonl", [{"prompt": f"{i}?", "response": "Yes.", "id": i, "owner": "me"} for i in range(40)])
     rhea("finetune", "base", "chats.jsonl", *COMMON, "validation.share=0.25", "dataset.columns=id", "job.dump_folder=run")
@@ -273,6 +335,8 @@ def test_results_keep_a_column_that_is_named():
     [
         ("sk-1", "would go to both"),
         ("{one}=sk-1 sk-2", "one key, or a list"),
+        ("sk-1 {two}=sk-2", "one key, or a list"),
+        ("{one}=sk-1;{two}=sk-2", ["Bearer sk-1", "Bearer sk-2"]),
         ("{one}/v1=sk-1==,{two}=sk-2", ["Bearer sk-1==", "Bearer sk-2"]),
         ("{two}=sk-2", [None, "Bearer sk-2"]),
     ],
@@ -306,6 +370,7 @@ def public(tmp_path):
         Path("base").symlink_to(tmp_path / "base")
         Path("data").mkdir()
         write_records("data/chats.jsonl", [{"prompt": f"qzrow {i}?", "response": "Yes."} for i in range(40)])
+        write_records("public.jsonl", [{"prompt": f"{i}?", "response": "No."} for i in range(8)])
         yield
     os.umask(previous)
     subprocess.run(["rm", "-r", folder], check=True)
@@ -324,14 +389,36 @@ def test_outputs_are_as_readable_as_their_data(public, path, mode, readers):
     rhea("report", "run")
     rhea("tokenize", "base", "data", "--text-key", "prompt", "--output", "shards")
     rhea("pretrain", *tiny(".", dataset__path="data", dataset__text_key="prompt", training__steps=1, job__dump_folder="pre"))
-    outputs = ["run", "cache", "own", "scores", "other-cache", "out.jsonl", "report.html", "shards", "pre"]
+    rhea("finetune", "run", "public.jsonl", *COMMON, "job.dump_folder=second")
+    outputs = ["run", "own", "scores", "out.jsonl", "report.html", "shards", "pre", "second"]
+    outputs += [min(Path(cache).rglob("*.tokens"), key=os.path.getmtime).parent for cache in ("cache", "other-cache")]
+    assert Path("cache").stat().st_mode & 0o777 == 0o755
     assert {name: Path(name).stat().st_mode & 0o044 for name in outputs} == dict.fromkeys(outputs, readers)
+
+
+def test_a_run_stays_private_when_it_leaves_its_private_folder():
+    write_records("chats.jsonl", [{"prompt": f"{i}?", "response": "Yes."} for i in range(8)])
+    Path("chats.jsonl").chmod(0o600)
+    rhea("finetune", "base", "chats.jsonl", *COMMON, "job.dump_folder=run")
+    assert Path("run").stat().st_mode & 0o077 == 0
+
+
+def test_the_mask_of_an_acl_is_not_the_group(public):
+    unnamed = 2**32 - 1
+    entries = [(1, 6, unnamed), (2, 4, 2001), (4, 0, unnamed), (16, 4, unnamed), (32, 0, unnamed)]  # setfacl -m u:2001:r
+    acl = struct.pack("<I", 2) + b"".join(struct.pack("<HHI", *entry) for entry in entries)
+    try:
+        os.setxattr("data/chats.jsonl", "system.posix_acl_access", acl)
+    except OSError:
+        pytest.skip("the file system has no ACLs")
+    rhea("finetune", "base", "data", *COMMON, "job.dump_folder=run")
+    assert Path("run").stat().st_mode & 0o077 == 0
 
 
 def test_a_folder_for_everyone_is_not_taken_away(public):
     Path("data/chats.jsonl").chmod(0o600)
-    Path("cache").mkdir()
-    Path("cache").chmod(0o1777)
+    Path("run").mkdir()
+    Path("run").chmod(0o1777)
     require_error(rhea("finetune", "base", "data", *COMMON, "job.dump_folder=run", check=False), "cannot read the data")
-    assert stat.S_IMODE(Path("cache").stat().st_mode) == 0o1777
-    assert not list(Path("cache").glob("*.tokens"))
+    assert stat.S_IMODE(Path("run").stat().st_mode) == 0o1777
+    assert not list(Path("run").iterdir())

@@ -1,11 +1,14 @@
 #include "rhea/data/files/data_permissions.h"
 
-#include "rhea/core/permissions.h"
+#include "rhea/core/storage.h"
+#include "rhea/data/cache/cache_folder.h"
 #include "rhea/hub/settings.h"
+
+#include <unistd.h>
 
 namespace rhea {
 
-void limit_readers_to(std::span<const SourceFile> files, const std::filesystem::path& output) {
+std::vector<std::filesystem::path> local_files_of(std::span<const SourceFile> files) {
   const std::string downloads = read_hub_settings().cache / "";
   std::vector<std::filesystem::path> paths;
   for (const SourceFile& file : files) {
@@ -13,11 +16,20 @@ void limit_readers_to(std::span<const SourceFile> files, const std::filesystem::
       paths.push_back(file.path);
     }
   }
-  limit_readers(output, paths);
+  return paths;
 }
 
-void limit_readers_to(std::span<const std::string> dataset_paths, const std::filesystem::path& output) {
-  limit_readers(output, local_files_of(dataset_paths));
+std::filesystem::path cache_for(std::span<const std::filesystem::path> files, const std::filesystem::path& cache_folder) {
+  if (file_type_of(cache_folder) != std::filesystem::file_type::directory) {
+    prepare_cache(cache_folder);
+  }
+  if (!has_more_readers(cache_folder, files)) {
+    return cache_folder;
+  }
+  std::filesystem::path own = cache_folder / ("private-" + std::to_string(geteuid()));
+  prepare_cache(own);
+  limit_readers(own, files);
+  return own;
 }
 
 }  // namespace rhea

@@ -1,13 +1,18 @@
-// Applies limit_readers() to what is derived from a dataset. Datasets on the hub do not count as private.
+// Keeps what is derived from a dataset as private as its files (core/permissions.h). Datasets on the hub do not count as private.
 #pragma once
 
+#include "rhea/core/permissions.h"
 #include "rhea/data/files/find_sources.h"
 
 #include <span>
 
 namespace rhea {
 
-void limit_readers_to(std::span<const SourceFile> files, const std::filesystem::path& output);
-void limit_readers_to(std::span<const std::string> dataset_paths, const std::filesystem::path& output);
+// Leaves out the downloads from the hub.
+std::vector<std::filesystem::path> local_files_of(std::span<const SourceFile> files);
+
+// Returns the cache's folder, or if that has more readers than the files, the user's own folder inside it. Runs share a cache, so
+// its own permissions stay.
+std::filesystem::path cache_for(std::span<const std::filesystem::path> files, const std::filesystem::path& cache_folder);
 
 }  // namespace rhea

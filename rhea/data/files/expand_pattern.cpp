@@ -2,7 +2,6 @@
 
 #include "rhea/core/error.h"
 #include "rhea/core/storage.h"
-#include "rhea/data/files/git_ignore.h"
 
 #include <glob.h>
 
@@ -122,16 +121,12 @@ bool is_written_by_runs(const fs::path& folder) {
          (fs::exists(folder / "config.toml") && fs::exists(folder / "metrics.jsonl"));
 }
 
-std::vector<fs::path> expand_pattern(const std::string& pattern, const ReaderRules& rules, bool warns) {
-  const bool is_recursive = rules.has(ReaderRule::kRecursivePatterns);
-  std::vector<fs::path> paths = is_recursive ? expand_double_stars(pattern) : glob_paths(pattern);
-  if (is_recursive) {
-    remove_nested_matches(paths);
+std::vector<fs::path> expand_pattern(const std::string& pattern, const ReaderRules& rules) {
+  if (!rules.has(ReaderRule::kRecursivePatterns)) {
+    return glob_paths(pattern);
   }
-  if (!paths.empty()) {
-    const fs::path top = fs::path(pattern.substr(0, pattern.find_first_of("*?[\\"))).parent_path();
-    remove_git_ignored(pattern, top, paths, warns);
-  }
+  std::vector<fs::path> paths = expand_double_stars(pattern);
+  remove_nested_matches(paths);
   return paths;
 }
 

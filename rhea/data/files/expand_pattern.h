@@ -6,8 +6,8 @@
 namespace rhea {
 
 // Returns them in no order. A part of the path that is ** stands for any number of folders, also none. It does not enter hidden
-// folders, or what runs have written. Leaves out what git ignores, and with `warns` names it.
-std::vector<std::filesystem::path> expand_pattern(const std::string& pattern, const ReaderRules& rules, bool warns);
+// folders, or what runs have written.
+std::vector<std::filesystem::path> expand_pattern(const std::string& pattern, const ReaderRules& rules);
 
 // Runs may write beside the data that they read: their folders, and caches.
 bool is_written_by_runs(const std::filesystem::path& folder);

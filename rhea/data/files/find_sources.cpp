@@ -75,8 +75,8 @@ bool skips_unfinished(const fs::path& file) {
   fail_usage("{}: this is a file, but only folders have splits. Name the folder, or leave out the split \"{}\"", path, split);
 }
 
-// The files in a folder and its subfolders, without hidden and ignored ones, sorted. Throws for incomplete shards among them.
-std::vector<fs::path> files_in(const fs::path& folder, bool warns) {
+// The files in a folder and its subfolders, without hidden ones, sorted. Throws for incomplete shards among them.
+std::vector<fs::path> files_in(const fs::path& folder) {
   std::vector<fs::path> files;
   require_complete_shards(folder);
   std::error_code error;
@@ -95,9 +95,37 @@ std::vector<fs::path> files_in(const fs::path& folder, bool warns) {
   if (error) {
     fail_io(error.value(), fmt::format("{}: {}", folder.string(), error.message()));
   }
-  remove_git_ignored(folder.string(), folder, files, warns);
   sort_files(files);
   return files;
+}
+
+using Matches = std::map<fs::path, std::vector<fs::path>>;
+
+// Returns each file or folder that a local path matches, with its files. A file that is named itself is read whatever git says.
+Matches local_matches(const std::string& path, const ReaderRules& rules, bool warns) {
+  const bool is_pattern = !fs::exists(path);
+  std::vector<fs::path> found = {path};
+  if (is_pattern) {
+    found = expand_pattern(path, rules);
+    std::erase_if(found, skips_unfinished);
+  }
+  sort_files(found);
+  Matches matches;
+  std::vector<fs::path> all;
+  for (const fs::path& one : found) {
+    matches[one] = fs::is_directory(one) ? files_in(one) : std::vector{one};
+    all.insert(all.end(), matches[one].begin(), matches[one].end());
+  }
+  if (all.empty() || !(is_pattern || fs::is_directory(path))) {
+    return matches;
+  }
+  const fs::path top = is_pattern ? fs::path(path.substr(0, path.find_first_of("*?[\\"))).parent_path() : fs::path(path);
+  remove_git_ignored(path, top, all, warns);
+  std::ranges::sort(all);
+  for (auto& [one, files] : matches) {
+    std::erase_if(files, [&all](const fs::path& file) { return !std::ranges::binary_search(all, file); });
+  }
+  return matches;
 }
 
 // The subset and split to take from each folder.
@@ -185,21 +213,17 @@ std::vector<fs::path> expand(const std::string& path, const std::string& commit,
     dataset->download(files);
     return files;
   }
-  std::vector<fs::path> found = {path};
-  if (!fs::exists(path)) {
-    found = expand_pattern(path, selection.rules, selection.names_stray_files && log_rank() == 0);
-    std::erase_if(found, skips_unfinished);
-  }
-  sort_files(found);
-  if (found.empty()) {
+  Matches matches = local_matches(path, selection.rules, selection.names_stray_files && log_rank() == 0);
+  if (matches.empty()) {
     fail_usage("{}: no such file or folder{}, and no file matches this pattern", path, looked_for(path));
   }
   std::vector<fs::path> files;
-  for (const fs::path& one : found) {
-    std::vector<fs::path> inside = {one};
+  for (auto& [one, inside] : matches) {
+    if (inside.empty()) {
+      continue;
+    }
     if (fs::is_directory(one)) {
-      inside = files_in(one, selection.names_stray_files && log_rank() == 0);
-      inside = inside.empty() ? inside : selection.choose({.path = one, .name = one.string()}, inside);
+      inside = selection.choose({.path = one, .name = one.string()}, inside);
     } else if (!selection.split.empty() && selection.splits_files && has_record_format(one)) {
       selection.split_files.insert(one);
     } else if (!selection.split.empty()) {
@@ -324,10 +348,8 @@ std::vector<fs::path> local_files_of(std::span<const std::string> paths) {
     if (path.empty() || is_hub_dataset(path)) {
       continue;
     }
-    for (const fs::path& found :
-         fs::exists(path) ? std::vector<fs::path>{path} : expand_pattern(path, ReaderRules(), /*warns=*/false)) {
-      std::ranges::move(fs::is_directory(found) ? files_in(found, /*warns=*/false) : std::vector{found},
-                        std::back_inserter(files));
+    for (const auto& [one, inside] : local_matches(path, ReaderRules(), /*warns=*/false)) {
+      files.insert(files.end(), inside.begin(), inside.end());
     }
   }
   return files;

@@ -1,11 +1,13 @@
 #include "rhea/data/files/git_ignore.h"
 
 #include "rhea/core/error.h"
+#include "rhea/core/lower_case.h"
 #include "rhea/core/process/outcome.h"
 #include "rhea/core/process/spawn.h"
 #include "rhea/core/storage.h"
 #include "rhea/data/files/data_formats.h"
 #include "rhea/data/files/unsupported_files.h"
+#include "rhea/data/files/working_folder.h"
 
 #include <algorithm>
 #include <map>
@@ -76,8 +78,18 @@ class IgnoredPaths {
     }
   }
 
-  // Returns the ignored file or folder that the path lies in; empty if there is none.
+  // Returns the ignored file or folder that the file lies in, or links to; empty if there is none.
   fs::path ignored_part(const fs::path& relative) {
+    fs::path part = first_ignored(relative);
+    if (part.empty() && !ignored_.empty() && fs::is_symlink(top_ / relative)) {
+      const fs::path target = fs::weakly_canonical(top_ / relative).lexically_relative(top_);
+      return *target.begin() == ".." || first_ignored(target).empty() ? fs::path() : relative;
+    }
+    return part;
+  }
+
+ private:
+  fs::path first_ignored(const fs::path& relative) {
     fs::path path = top_;
     bool has_rules = is_in_work_tree_;
     for (const fs::path& name : relative) {
@@ -90,7 +102,6 @@ class IgnoredPaths {
     return {};
   }
 
- private:
   // Returns whether rules apply inside the folder.
   bool enter(const fs::path& folder, bool has_rules) {
     const auto [entry, is_new] = entered_.try_emplace(folder, has_rules);
@@ -107,40 +118,66 @@ class IgnoredPaths {
   std::map<fs::path, bool> entered_;
 };
 
-// A .json file is more often settings or credentials.
-bool is_table_or_log(const fs::path& file) {
-  return has_record_format(file) && file.extension() != ".json";
+// A .json file is more often settings or credentials, and records further down belong to other packages.
+bool may_be_the_dataset(const fs::path& relative) {
+  return has_record_format(relative) && relative.extension() != ".json" && !relative.parent_path().has_parent_path();
+}
+
+bool is_notice(const fs::path& file) {
+  const std::string name = lower_case(file.filename().string());
+  return name.starts_with("readme") || name.starts_with("license");
+}
+
+std::uintmax_t bytes_of_records(std::span<const fs::path> files) {
+  std::uintmax_t bytes = 0;
+  for (const fs::path& file : files) {
+    bytes += has_record_format(file) ? fs::file_size(file) : 0;
+  }
+  return bytes;
+}
+
+// Tells whether the ignored records outweigh the others, in a folder that is no source repository.
+bool hides_dataset(const DatasetRoot& root, std::vector<fs::path> kept, std::span<const fs::path> ignored_records) {
+  if (bytes_of_records(ignored_records) <= bytes_of_records(kept)) {
+    return false;
+  }
+  kept.insert(kept.end(), ignored_records.begin(), ignored_records.end());
+  return !files_of_working_folder(root, kept, SourceOptions().text_field, /*warns=*/false);
 }
 
 }  // namespace
 
-void remove_git_ignored(const std::string& name, const fs::path& top, std::vector<fs::path>& paths, bool warns) {
+void remove_git_ignored(const std::string& name, const fs::path& top, std::vector<fs::path>& files, bool warns) {
   IgnoredPaths git(top);
   std::vector<fs::path> kept;
+  std::vector<fs::path> records;
   std::set<fs::path> parts;
-  for (const fs::path& path : paths) {
-    if (const fs::path part = git.ignored_part(path.lexically_relative(top)); part.empty()) {
-      kept.push_back(path);
-    } else {
-      parts.insert(top / part);
+  for (const fs::path& file : files) {
+    const fs::path relative = file.lexically_relative(top);
+    const fs::path part = git.ignored_part(relative);
+    if (part.empty()) {
+      kept.push_back(file);
+      continue;
+    }
+    parts.insert(top / part);
+    if (may_be_the_dataset(relative)) {
+      records.push_back(file);
     }
   }
-  const bool has_ignored_records = std::ranges::any_of(parts, is_table_or_log);
-  const bool keeps_only_notices = std::ranges::all_of(kept, is_readme_or_license);
-  if (parts.empty() || kept.empty() || (keeps_only_notices && has_ignored_records)) {
+  const bool keeps_only_notices = std::ranges::all_of(kept, is_notice);
+  if (parts.empty() || kept.empty() || (keeps_only_notices && !records.empty())) {
     return;
   }
-  const std::string ignored = some_file_names({.path = top, .name = name}, {parts.begin(), parts.end()});
-  if (keeps_only_notices || (has_ignored_records && std::ranges::all_of(kept, is_dataset_tooling))) {
-    fail_usage(
-        "{}: git ignores {}, and the rest is only scripts or a README. Name the files that you mean with a pattern, such as "
-        "'*.jsonl' or '**/*.py' within it",
-        name, ignored);
+  const DatasetRoot root{.path = top, .name = name};
+  const std::string ignored = some_file_names(root, {parts.begin(), parts.end()});
+  if (keeps_only_notices || (!records.empty() && hides_dataset(root, kept, records))) {
+    fail_usage("{}: this may mean what git ignores ({}), or the rest ({}). Name the files, or give a pattern for one of the two",
+               name, ignored, some_file_names(root, kept));
   }
   if (warns) {
     warn_about("data", "{}: skipping what git ignores: {}. To read such a file, name it", name, ignored);
   }
-  paths = std::move(kept);
+  files = std::move(kept);
 }
 
 }  // namespace rhea

@@ -97,15 +97,6 @@ bool is_tooling_file(const fs::path& file) {
   return is_job_marker(file) || is_stray_file(file, /*is_beside_records=*/true);
 }
 
-bool is_readme_or_license(const fs::path& file) {
-  const std::string name = file.filename().string();
-  return name.starts_with("README") || name.starts_with("LICENSE");
-}
-
-bool is_dataset_tooling(const fs::path& file) {
-  return is_tooling_file(file) || is_readme_or_license(file);
-}
-
 void skip_media_files(const DatasetRoot& root, std::vector<fs::path>& files) {
   std::set<std::string> media;
   const std::size_t skipped = std::erase_if(files, [&](const fs::path& file) {

@@ -26,8 +26,6 @@ bool is_image_folder_metadata(const std::filesystem::path& file);
 
 // Tells whether it is a script, a log or settings, which a dataset may have beside its records.
 bool is_tooling_file(const std::filesystem::path& file);
-bool is_readme_or_license(const std::filesystem::path& file);
-bool is_dataset_tooling(const std::filesystem::path& file);  // either of these
 
 // Returns "a.sh, b.sh, c.sh and 2 more".
 std::string some_file_names(const DatasetRoot& root, const std::vector<std::filesystem::path>& files);

@@ -124,6 +124,11 @@ bool has_split_files(const DatasetRoot& root, const FolderContents& contents) {
   return (training > 0 && training < splits.size()) || 2 * splits.size() > contents.texts.size();
 }
 
+bool is_dataset_tooling(const fs::path& file) {
+  const std::string name = file.filename().string();
+  return is_tooling_file(file) || name.starts_with("README") || name.starts_with("LICENSE");
+}
+
 bool has_records_to_train_on(const DatasetRoot& root, const FolderContents& contents, const std::string& text_field) {
   const bool has_only_tooling = std::ranges::all_of(contents.texts, is_dataset_tooling);
   std::size_t datasets = 0;

@@ -115,7 +115,7 @@ void WindowCache::pin(const StreamWindow& window) {
   }
   for (const FileSlice& slice : window) {
     if (const ListedFile& listed = stream_->files()[slice.file]; listed.hub == nullptr) {
-      limit_readers_to(std::span(&listed.file, 1), folder_);
+      limit_readers(folder_, local_files_of(std::span(&listed.file, 1)));
     }
   }
   pins_.push_back({.key = key, .lock = std::make_unique<FileLock>(path_of(key, pin_extension_))});

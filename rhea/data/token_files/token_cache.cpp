@@ -168,12 +168,13 @@ struct CorpusFile {
 };
 
 CorpusFile open_or_make(std::span<const SourceFile> files, const SourceOptions& options, const Tokenizer& tokenizer,
-                        const fs::path& folder, int threads, const ReaderRules& rules, bool stores_framing,
+                        const fs::path& cache_folder, int threads, const ReaderRules& rules, bool stores_framing,
                         std::int64_t passage_bytes = 0) {
   std::uint64_t key = tokens_key(files, options, tokenizer, rules, stores_framing);
   if (passage_bytes > 0) {
     key = hash_name(fmt::format("{} passages={}", key, passage_bytes));
   }
+  const fs::path folder = cache_for(local_files_of(files), cache_folder);
   const fs::path path = folder / fmt::format("{:016x}.tokens", key);
   const IndexCache cache(folder);
   FoundTokens found;
@@ -181,7 +182,6 @@ CorpusFile open_or_make(std::span<const SourceFile> files, const SourceOptions& 
     found = look_for_tokens(path, key, options, cache);
     return found.file != nullptr;
   });
-  limit_readers_to(files, folder);
   if (lock == nullptr) {
     return {std::move(found.file), cache.with_file(path)};
   }
@@ -257,9 +257,8 @@ fs::path find_or_train_tokenizer(const BpeTrainOptions& train, const SourceOptio
   }
   const std::uint64_t key = hash_name(fmt::format("{}{} {} {}", describe(files, sources, rules), train.vocab_size, train.pattern,
                                                   fmt::join(train.special_tokens, " ")));
-  const fs::path path = cache_folder / fmt::format("tokenizer-{:016x}.json", key);
+  const fs::path path = cache_for(local_files_of(files), cache_folder) / fmt::format("tokenizer-{:016x}.json", key);
   if (const auto lock = lock_unless_found_or_stopped(path, [&] { return path_exists(path); })) {
-    limit_readers_to(files, cache_folder);
     log_info("training a tokenizer with vocabulary size {} on {} into {}", train.vocab_size, name_of(sources), path.string());
     write_file_atomically(path, train_tokenizer(*open_documents(files, sources, rules), train));
   }

@@ -102,7 +102,8 @@ Candidate hosted_candidate(const std::string& address, const Candidate& local) {
 
 std::filesystem::path saved_replies_of(const EvalConfig& config) {
   const std::string command = fmt::format("{} {} {}", config.eval.models, config.eval.judge, config.dataset.path);
-  return std::filesystem::path(config.dataset.cache_folder) / fmt::format("replies-{:016x}.jsonl", xxh64(command));
+  return cache_for(local_files_of(config.dataset.path), config.dataset.cache_folder) /
+         fmt::format("replies-{:016x}.jsonl", xxh64(command));
 }
 
 // Of the commands that share their saved replies, tells those apart that ask for different ones.
@@ -259,7 +260,6 @@ std::vector<Candidate> build_candidates_with_hosted(const EvalConfig& config) {
 
 HostedOptions hosted_options_of(const EvalConfig& config, const std::string& address) {
   prepare_cache(config.dataset.cache_folder);
-  limit_readers_to(config.dataset.path, config.dataset.cache_folder);
   const std::filesystem::path saved = saved_replies_of(config);
   if (are_replies_older(saved, std::chrono::weeks(1))) {
     log_info("the replies in {} are more than a week old, and are asked for again", saved.string());

@@ -10,6 +10,7 @@
 #include "rhea/core/process/nothing_to_do.h"
 #include "rhea/core/shell_word.h"
 #include "rhea/core/storage.h"
+#include "rhea/data/files/data_permissions.h"
 #include "rhea/data/loader/token_hash.h"
 #include "rhea/data/loader/trained_examples.h"
 #include "rhea/distributed/world.h"
@@ -128,7 +129,9 @@ at::Tensor compute_states(ClassifierRun& run) {
   const std::string identity =
       fmt::format("{} {} {} {}", plan.base_fingerprint, write_config(args, "", {}, plan.base.source.family), parts.precision,
                   prompt_of_rows(plan.prompt_rows));
-  const fs::path folder = fs::path(parts.config->dataset.cache_folder) / fmt::format("states-{:016x}", xxh64(identity));
+  const DatasetConfig& dataset = parts.config->dataset;
+  const fs::path folder =
+      cache_for(local_files_of(dataset.path), dataset.cache_folder) / fmt::format("states-{:016x}", xxh64(identity));
   return cached_last_states(*parts.model, plan.prompts, plan.depths, folder);
 }
 

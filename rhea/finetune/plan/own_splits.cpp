@@ -96,8 +96,7 @@ bool adopt_split_column(FinetuneConfig& config, bool chooses_training, bool choo
   const std::string train = training_split(values, reader_rules(config.dataset));
   const bool is_asked_for = validation.path.empty() && !validation.split.empty();
   const bool has_splits = chooses_training && !train.empty() && values.size() > 1;
-  const bool keeps_to_splits = is_asked_for || config.dependent_defaults.finds_length || config.job.recipe == "classifier";
-  if (!has_splits || !config.dataset.subset.empty() || !keeps_to_splits) {
+  if (!has_splits || !config.dataset.subset.empty()) {
     if (is_asked_for && values.contains(lower_case(validation.split))) {
       fail_usage(
           "the rows of validation.split would be trained on. The column {:?} has {:?}: name the training rows with "

@@ -15,6 +15,7 @@
 #include "rhea/finetune/plan/length_facts.h"
 #include "rhea/finetune/plan/own_splits.h"
 #include "rhea/finetune/plan/parent_model.h"
+#include "rhea/finetune/plan/unmapped_columns.h"
 #include "rhea/hub/hub.h"
 #include "rhea/pretrained/configured_model.h"
 #include "rhea/pretrained/described_model.h"
@@ -115,6 +116,9 @@ void resolve_new_finetune(FinetuneConfig& config, const KeyTable& keys, const Ea
   survey_dataset(config.dataset);
   if (!earlier.position && adopt_own_splits(config, keys)) {
     survey_dataset(config.dataset);
+  }
+  if (keys.is_given("dataset.column_map")) {
+    reject_unmapped_prompt_columns(config.dataset);
   }
   check_unseen_pictures(config.dataset, sees_pictures);
   if (teacher) {

@@ -105,7 +105,7 @@ bool AddedColumns::is_taken(const std::string& name) const {
   const auto has_it = [&name](const std::vector<std::string>& names) {
     return std::ranges::count(names, canonical_field_name(name), canonical_field_name) > 0;
   };
-  return has_it(rows_->columns()) || has_it(names_);
+  return has_it(rows_->columns()) || has_it(rows_->hidden_columns_) || has_it(names_);
 }
 
 void AddedColumns::add(std::string name, CellType type) {

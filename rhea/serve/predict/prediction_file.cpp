@@ -215,7 +215,7 @@ PredictionFile::PredictionFile(const PredictConfig& config, const std::string& j
     table_ = std::make_shared<const TableCopy>(rows, *added_, kind);
   }
   require_writable_folder(folder_, "predict.output");
-  limit_readers_to(rows.files(), folder_);
+  limit_readers(folder_, local_files_of(rows.files()));
   lock_ = FileLock::try_lock(folder_ / ".lock");
   if (!lock_) {
     fail_usage("another process is writing {}", path_.string());
@@ -340,7 +340,7 @@ void PredictionFile::finish() {
     write_file_atomically(folder_ / kOutputsName, listed_outputs(folder_) + output_version(finished, fingerprint_));
   }
   rename_path(finished, path_);
-  limit_readers_to(rows_->files(), path_);
+  limit_readers(path_, local_files_of(rows_->files()));
   sync_folder(fs::absolute(path_).parent_path());
   close_folder(folder_, std::move(lock_), lacks_replies);
   if (progress_.cut_off > 0) {

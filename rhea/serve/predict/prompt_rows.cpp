@@ -183,6 +183,10 @@ PromptRows::PromptRows(const PredictConfig& config) : per_file_(config.per_file)
   choose_files(config, task);
   const bool writes_records = config.output.ends_with(".jsonl") || (keeps_earlier_output_ && config.output.ends_with(".csv"));
   copies_sheet_ = files_.size() == 1 && is_sheet(files_.front().kind) && !writes_records;
+  if (copies_sheet_ && files_.front().kind == SourceKind::kXlsx && config.output.ends_with(".xlsx")) {
+    (void)open(files_.front(),
+               [this](const TableRow& row, RowRole /*role*/) { hidden_columns_ = row.hidden_cells; });  // up to the header
+  }
 
   std::string first;
   std::string place;

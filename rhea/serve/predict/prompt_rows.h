@@ -71,6 +71,7 @@ class PromptRows {
   std::shared_ptr<const PromptReader> reader_;
   std::int64_t size_ = 0;
   std::vector<std::string> columns_;
+  std::vector<std::string> hidden_columns_;  // that the output keeps
 };
 
 }  // namespace rhea

@@ -67,7 +67,12 @@ void require_input_survives(const TrainConfig& config, std::string_view key, con
 void limit_readers_of_run(const TrainConfig& config, const fs::path& folder) {
   std::vector<std::string> paths = config.dataset.path;
   paths.push_back(config.validation.path);
-  limit_readers_to(paths, folder);
+  std::vector<fs::path> inputs = local_files_of(paths);
+  const fs::path base = config.base_model();
+  if (path_exists(base) && (path_exists(base / "config.toml") || path_exists(base / "../config.toml"))) {
+    inputs.push_back(base);  // the run scores examples of the earlier round too
+  }
+  limit_readers(folder, inputs);
 }
 
 void protect_inputs(const TrainConfig& config) {

@@ -34,9 +34,10 @@ class OwnFolder : public ::testing::Test {
 
 TEST_F(OwnFolder, DoubleStarMatchesAtEveryDepthOnce) {
   write_files({"n/1.md", "n/a/2.md", "n/a/b[1]/3.md", "n/a/4.txt", "n/.git/5.md", "n/node_modules/x/6.md", "n/d.md/7.md"});
+  write_files({"n/.gitignore"}, "node_modules/\n");
   std::filesystem::create_directory_symlink(folder_ / "n/a", folder_ / "n/link");
   EXPECT_EQ(found("n/**/*.md"), (Names{"n/1.md", "n/a/2.md", "n/a/b[1]/3.md", "n/d.md/7.md"}));
-  test::expect_has(log_, "does not enter*node_modules");
+  test::expect_has(log_, "git ignores: node_modules");
   write_files({"m/1.md", "outside/2.md"});
   std::filesystem::create_directory_symlink(folder_ / "outside", folder_ / "m/link");
   std::filesystem::create_directory_symlink(folder_ / "m", folder_ / "outside/back");
@@ -49,6 +50,7 @@ TEST_F(OwnFolder, DoubleStarMatchesAtEveryDepthOnce) {
 TEST_F(OwnFolder, ARepositoryTrainsAsItIs) {
   write_files({"r/a.py", "r/train.py", "r/tests/test_a.py", "r/tests/test_b.py", "r/README.md", "r/uv.lock", "r/paper.pdf"});
   write_files({"r/__pycache__/a.pyc", "r/a.out"}, std::string("\177ELF\0\0\0", 7));
+  write_files({"r/.gitignore"}, "*.lock\n");
   write_files({"r/settings.json"}, R"({"currency": "EUR"})");
   write_files({"r/tests/rows.csv"}, "a,b\n1,2\n3,4\n");
   EXPECT_EQ(found("r"), (Names{"r/README.md", "r/a.py", "r/tests/test_a.py", "r/tests/test_b.py", "r/train.py"}));

@@ -152,9 +152,9 @@ TEST_F(XlsxFile, TextsBooleansAndFormulas) {
 
 TEST_F(XlsxFile, RowsAndCellsKeepTheirPlaces) {
   const std::string header = row({"q", "<c r='Z1'/>", "a", "b"});
-  set_sheet("A", header + row({"x", "<c r='AB9'><v>1</v></c>"}, "r='9' hidden='1'"));
+  set_sheet("A", header + row({"x", "<c r='AB9'><v>1</v></c>"}, "r='9'") + row({"y"}, "r='11' hidden='1'"));
   EXPECT_EQ(read(), "x,,1");
-  expect_has(warnings_, "row 9: hidden and filtered rows are read too");
+  expect_has(warnings_, "row 11: hidden and filtered rows are skipped");
 }
 
 TEST_F(XlsxFile, GroupTitlesAreNoHeader) {

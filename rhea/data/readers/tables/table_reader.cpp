@@ -4,6 +4,7 @@
 #include "rhea/core/text.h"
 #include "rhea/data/readers/field_advice.h"
 #include "rhea/data/readers/field_names.h"
+#include "rhea/data/readers/split_records.h"
 #include "rhea/data/readers/tables/csv_text.h"
 
 #include <algorithm>
@@ -109,6 +110,7 @@ class TableReader : public RecordReader {
       ++above;
     }
     above = find_named_header(leading_, options.names, above);
+    keep_named_columns(leading_[above], options);
     for (std::ptrdiff_t i = 0; i <= above; ++i) {
       next_row();
       report(i < above ? RowRole::kTitle : RowRole::kHeader);
@@ -158,12 +160,46 @@ class TableReader : public RecordReader {
   }
 
   bool next_row() {
-    if (leading_.empty()) {
-      return rows_->next(row_);
+    if (!leading_.empty()) {
+      row_ = std::move(leading_.front());
+      leading_.pop_front();
+    } else if (!rows_->next(row_)) {
+      return false;
     }
-    row_ = std::move(leading_.front());
-    leading_.pop_front();
+    remove_hidden_columns();
     return true;
+  }
+
+  // The last two names say how to read a row, and are never trained on.
+  void keep_named_columns(const TableRow& header, const TableOptions& options) {
+    std::vector<std::string> named = options.names;
+    named.insert(named.end(), options.other_names.begin(), options.other_names.end());
+    named.insert(named.end(), {kSplitColumn, "prediction_note"});
+    for (std::size_t i = 0; i < header.cells.size(); ++i) {
+      is_left_out_.push_back(rows_->hides_column(i) && count_named_columns(std::span(&header.cells[i], 1), named) == 0);
+      if (is_left_out_.back() && is_filled(header.cells[i])) {
+        warnings_.push_back(fmt::format("{}: the hidden column {:?} is skipped. To use it, name it as in dataset.inputs",
+                                        header.place, header.cells[i]));
+      }
+    }
+  }
+
+  void remove_hidden_columns() {
+    while (is_left_out_.size() < row_.cells.size()) {
+      is_left_out_.push_back(rows_->hides_column(is_left_out_.size()));
+    }
+    if (std::ranges::count(is_left_out_, true) == 0) {
+      return;
+    }
+    std::vector<std::string> cells = std::exchange(row_.cells, {});
+    const auto numbers = std::exchange(row_.numbers, {});
+    for (std::size_t i = 0; i < cells.size(); ++i) {
+      if (!is_left_out_[i] && numbers.contains(i)) {
+        row_.numbers[row_.cells.size()] = numbers.at(i);
+      }
+      std::vector<std::string>& kept = is_left_out_[i] ? row_.hidden_cells : row_.cells;
+      kept.push_back(std::move(cells[i]));
+    }
   }
 
   // Trackers export a list as several columns of one name, which matters only if it is read.
@@ -231,6 +267,7 @@ class TableReader : public RecordReader {
   LeadingRows leading_;  // read ahead to find the header
   TableRow row_;
   std::vector<std::string> header_, names_, warnings_;
+  std::vector<bool> is_left_out_;  // by column
   bool has_repeated_header_ = false;
   bool unguards_cells_ = false;
 };

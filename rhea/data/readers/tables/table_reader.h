@@ -1,4 +1,5 @@
-// Turns the rows of a CSV file or a worksheet into records: finds the header, and skips titles and blank rows and columns.
+// Turns the rows of a CSV file or a worksheet into records: finds the header, and skips titles, blank rows and columns,
+// and the hidden columns that are not named.
 #pragma once
 
 #include "rhea/data/files/input_buffer.h"
@@ -33,6 +34,7 @@ struct TableRow {
   std::uint32_t number = 0;                          // from 1
   std::map<std::size_t, StoredNumber> numbers = {};  // by column, from 0
   bool has_formula = false;
+  std::vector<std::string> hidden_cells = {};  // which `cells` leaves out
 };
 
 enum class RowRole : std::uint8_t { kTitle, kHeader, kRecord, kSkipped };
@@ -60,6 +62,7 @@ class TableRows {
   virtual bool is_ragged() const { return false; }
   // Tells whether a row of titles that each span several columns may stand above the header.
   [[nodiscard]] virtual bool may_group_columns() const { return false; }
+  [[nodiscard]] virtual bool hides_column(std::size_t /*column*/) const { return false; }
   virtual std::vector<std::string> warnings() const { return {}; }
 };
 

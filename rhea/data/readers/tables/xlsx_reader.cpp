@@ -4,7 +4,6 @@
 #include "rhea/data/files/reader_version.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/readers/record_formats.h"
-#include "rhea/data/readers/split_records.h"
 #include "rhea/data/readers/tables/table_reader.h"
 #include "rhea/data/readers/tables/xlsx_edit.h"
 
@@ -282,8 +281,6 @@ struct Workbook {
   bool reads_as_shown;  // fills merged cells, and keeps leading zeros
 };
 
-constexpr std::size_t kWorksheetColumns = 16384;
-
 class WorksheetRows : public TableRows {
  public:
   WorksheetRows(std::shared_ptr<const Workbook> book, const Worksheet& sheet)
@@ -296,28 +293,15 @@ class WorksheetRows : public TableRows {
     }
   }
 
-  // Leaves out the hidden columns from now on, except for `columns`. Keeps a hidden row that has the names of `header`.
-  void skip_hidden_columns(std::span<const std::string> header, std::span<const std::string> columns) {
-    for (const pugi::xml_node range : document_.child("worksheet").child("cols").children("col")) {
-      const std::size_t last = range.attribute("hidden").as_bool() ? range.attribute("max").as_uint() : 0;
-      hidden_columns_.resize(std::max(hidden_columns_.size(), std::min(last, kWorksheetColumns)));
-      for (std::size_t i = std::max(range.attribute("min").as_uint(), 1U); i <= std::min(last, kWorksheetColumns); ++i) {
-        hidden_columns_[i - 1] = true;
-      }
-    }
-    std::size_t seen = 0;
-    for (pugi::xml_node node = next_; !node.empty() && seen < kHeaderSearchRows; node = node.next_sibling("row")) {
-      TableRow row;
-      read_cells(node, row);
-      seen += row.cells.empty() ? 0 : 1;
-      for (std::size_t i = 0; i < std::min(row.cells.size(), hidden_columns_.size()); ++i) {
-        hidden_columns_[i] = hidden_columns_[i] && count_named_columns(std::span(&row.cells[i], 1), columns) == 0;
-      }
-      if (named_header_.empty() && !header.empty() && count_named_columns(row.cells, header) == std::ssize(header)) {
-        named_header_ = node;
-      }
-    }
-    warnings_.clear();
+  // Keeps the first row although it is hidden, if it has these names.
+  void name_header(std::span<const std::string> names) { header_names_.assign(names.begin(), names.end()); }
+
+  [[nodiscard]] bool hides_column(std::size_t column) const override {
+    const auto hides = [column](const pugi::xml_node range) {
+      return range.attribute("hidden").as_bool() && range.attribute("min").as_uint() <= column + 1 &&
+             column < range.attribute("max").as_uint();
+    };
+    return !document_.child("worksheet").child("cols").find_child(hides).empty();
   }
 
   [[nodiscard]] bool may_group_columns() const override { return book_->reads_as_shown; }
@@ -334,7 +318,7 @@ class WorksheetRows : public TableRows {
       const pugi::xml_node node = std::exchange(next_, next_.next_sibling("row"));
       read_cells(node, row);
       fill_merged_cells(row.cells);
-      remove_hidden_cells(node, row);
+      clear_if_hidden(node, row);
     }
     return true;
   }
@@ -428,29 +412,15 @@ class WorksheetRows : public TableRows {
     }
   }
 
-  void remove_hidden_cells(pugi::xml_node node, TableRow& row) {
-    if (!row.cells.empty() && node.attribute("hidden").as_bool() && node != named_header_) {
+  void clear_if_hidden(pugi::xml_node node, TableRow& row) {
+    if (row.cells.empty() || !node.attribute("hidden").as_bool()) {
+      return;
+    }
+    const bool is_header = node.previous_sibling("row").empty() && count_named_columns(row.cells, header_names_) > 0;
+    if (!is_header) {
       warn("hidden and filtered rows are skipped. To use them, show them and save the file");
       row.cells.clear();
       row.numbers.clear();
-    }
-    if (hidden_columns_.empty()) {
-      return;
-    }
-    std::vector<std::string> cells = std::exchange(row.cells, {});
-    const auto numbers = std::exchange(row.numbers, {});
-    for (std::size_t i = 0; i < cells.size(); ++i) {
-      if (i >= hidden_columns_.size() || !hidden_columns_[i]) {
-        if (numbers.contains(i)) {
-          row.numbers[row.cells.size()] = numbers.at(i);
-        }
-        row.cells.push_back(std::move(cells[i]));
-      } else if (!cells[i].empty()) {
-        warn("hidden columns are skipped, unless a setting such as dataset.inputs names them");
-      }
-    }
-    while (!row.cells.empty() && row.cells.back().empty()) {
-      row.cells.pop_back();
     }
   }
 
@@ -509,8 +479,7 @@ class WorksheetRows : public TableRows {
   pugi::xml_document document_;
   pugi::xml_node next_;
   unsigned number_ = 0;
-  std::vector<bool> hidden_columns_;
-  pugi::xml_node named_header_;
+  std::vector<std::string> header_names_;
   std::multimap<unsigned, MergedRange> merged_;  // by their first row
   std::map<std::string, std::string> warnings_;  // with the first place of each
 };
@@ -597,10 +566,7 @@ std::unique_ptr<RecordReader> open_xlsx(const std::string& path, const std::stri
                                         const TableOptions& options) {
   const auto book = std::make_shared<const Workbook>(path, rules);
   auto rows = sheet.empty() ? open_default_sheet(book, options.names) : open_named_sheet(book, sheet);
-  std::vector<std::string> columns = options.names;
-  columns.insert(columns.end(), options.other_names.begin(), options.other_names.end());
-  columns.emplace_back(kSplitColumn);  // or test rows would be trained on
-  rows->skip_hidden_columns(options.names, columns);
+  rows->name_header(options.names);
   return open_table(path, std::move(rows), options);
 }
 
