@@ -1,8 +1,13 @@
 #include "cli/commands.h"
+#include "cli/report/html.h"
 #include "cli/report/sections.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/permissions.h"
+#include "rhea/tokenizers/text/pattern.h"
+
+#include <algorithm>
+#include <optional>
 
 namespace rhea::cli {
 namespace {
@@ -15,7 +20,7 @@ constexpr std::string_view kReportUsage =
     "folder, finished or not, or the output folder of rhea eval.\n\n"
     "  rhea report outputs/mine --output mine.html\n\n"
     "  --output FILE   where to write it (default: report.html); replaces an earlier report, but no other file\n"
-    "  --examples N    how many examples to show per run, wrong ones first (default: 100; 0 leaves them out)\n";
+    "  --examples N    how many examples to show per run, wrong ones first (default: 100; 0 leaves them and messages out)\n";
 
 // Together, the two checks keep a report from replacing any input, present or yet to be written.
 void check_output(const fs::path& output) {
@@ -27,6 +32,32 @@ void check_output(const fs::path& output) {
   }
 }
 
+// Messages may quote rows.
+void remove_messages(std::vector<report::Run>& runs) {
+  constexpr const char* kElsewhere = "The run's log has the text.";
+  for (report::Run& run : runs) {
+    if (run.outcome) {
+      std::ranges::fill(run.outcome->errors, kElsewhere);
+      for (CommandWarning& warning : run.outcome->warnings) {
+        warning.text = kElsewhere;
+      }
+    }
+  }
+}
+
+// Returns the deepest folder that holds all models with an absolute path, as "/home/me/runs/"; empty if there is none. Their
+// names stand in sentences all over the page, and stay distinct without it.
+std::string folder_of_models(const report::Evaluation& evaluation) {
+  std::optional<std::string> common;
+  for (const report::ModelScores& model : evaluation.models) {
+    if (model.name.starts_with('/')) {
+      const std::string name = model.name.substr(0, model.name.find_last_not_of('/') + 1);
+      common = common ? std::string(name.begin(), std::ranges::mismatch(name, *common).in1) : name;
+    }
+  }
+  return common && common->rfind('/') > 0 ? common->substr(0, common->rfind('/') + 1) : "";
+}
+
 int write_report(Arguments& arguments) {
   const fs::path output = take_option(arguments, "--output", "report.html");
   const std::int64_t examples = parse_integer("--examples", take_option(arguments, "--examples", "100"), 0, 1'000'000);
@@ -36,8 +67,17 @@ int write_report(Arguments& arguments) {
   }
   check_output(output);
   const std::vector<fs::path> folders(arguments.begin(), arguments.end());
-  const std::vector<report::Run> runs = report::read_runs(folders);
-  write_file_atomically(output, report::render_page(runs, static_cast<std::size_t>(examples)));
+  std::vector<report::Run> runs = report::read_runs(folders);
+  if (examples == 0) {
+    remove_messages(runs);
+  }
+  std::string page = report::render_page(runs, static_cast<std::size_t>(examples));
+  for (const report::Run& run : runs) {
+    if (const std::string folder = run.evaluation ? folder_of_models(*run.evaluation) : ""; !folder.empty()) {
+      replace_all(page, report::text(folder), "");
+    }
+  }
+  write_file_atomically(output, page);
   limit_readers(output, folders);
   return print(fmt::format("wrote {}\n", output.string()));
 }

@@ -74,7 +74,12 @@ std::string long_table(std::string_view classes, const Row& header, const std::v
 
 std::string without_folders(const std::string& message) {
   std::string shown;
-  std::istringstream words(without_credentials(message));
+  std::string rest = without_credentials(message);
+  if (rest.starts_with('/')) {  // a path that begins the text may have spaces
+    const std::size_t end = std::min({rest.find(": "), rest.find(", "), rest.find(" ("), rest.size()});
+    rest.erase(0, rest.rfind('/', rest.find_last_not_of('/', end - 1)) + 1);
+  }
+  std::istringstream words(rest);
   for (std::string word; words >> word;) {
     const std::size_t slash = word.rfind('/', word.find_last_not_of("/:,.;)\"'"));
     if (slash != std::string::npos && word.find("://") == std::string::npos) {

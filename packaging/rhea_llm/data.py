@@ -132,6 +132,7 @@ def paths_of(data: Data, folder: Path) -> list[str]:
         with open(written, "rb") as file:
             path = folder / (hashlib.file_digest(file, "sha256").hexdigest()[:16] + written.suffix)
         if not path.exists():
+            written.chmod(0o600)  # only this process could read the records, and the run follows the file
             written.rename(path)
     (folder / ".picture_root").write_bytes(os.getcwdb())  # where the records' paths of pictures start from
     return [os.fspath(path)]

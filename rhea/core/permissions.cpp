@@ -137,6 +137,8 @@ void limit_readers(const fs::path& output, std::span<const fs::path> inputs) {
     const mode_t withheld = allowed.includes(grantees_of(output, status)) ? S_IRWXO : S_IRWXG | S_IRWXO;
     if (chmod(output.c_str(), status.st_mode & ALLPERMS & ~withheld) != 0) {
       log_warning("the file system of {} keeps no permissions, so its mount decides who can read it", output.string());
+    } else if (S_ISDIR(status.st_mode)) {
+      log_info("{} is now closed to users who cannot read the data", output.string());
     }
   } else if (!allowed.includes(reach_of(std::span(&output, 1)))) {
     fail_usage("{} is open to users who cannot read the data, and is not yours alone. Name a new folder instead",

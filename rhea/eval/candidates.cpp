@@ -7,7 +7,6 @@
 #include "rhea/core/log_filter.h"
 #include "rhea/core/permissions.h"
 #include "rhea/core/process/outcome.h"
-#include "rhea/data/files/data_permissions.h"
 #include "rhea/data/loader/leaked_examples.h"
 #include "rhea/data/loader/trained_examples.h"
 #include "rhea/data/pictures/picture_datasets.h"
@@ -18,6 +17,7 @@
 #include "rhea/eval/constraints/forbidden_answers.h"
 #include "rhea/eval/hosted/hosted_candidate.h"
 #include "rhea/eval/pictures/picture_choice.h"
+#include "rhea/eval/private_inputs.h"
 #include "rhea/eval/run_data.h"
 #include "rhea/eval/run_settings.h"
 #include "rhea/eval/scores/teacher_kl.h"
@@ -401,12 +401,7 @@ fs::path make_results_folder(const EvalConfig& config) {
     fail_usage("eval.output = {}: its results.json or examples.jsonl would be replaced. Choose another folder", folder.string());
   }
   require_writable_folder(folder, "eval.output");
-  limit_readers(folder, local_files_of(config.dataset.path));
-  for (const std::string& model : config.eval.models) {
-    if (const fs::path run = model; config.dataset.path.empty() && fs::exists(run)) {  // its held-out examples are scored
-      limit_readers(folder, std::span(&run, 1));
-    }
-  }
+  limit_readers(folder, private_inputs_of(config));
   keep_own_scores(folder);
   return folder;
 }

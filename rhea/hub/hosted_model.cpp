@@ -48,6 +48,9 @@ std::string key_listed_for(const std::string& url, std::string list) {
       fail_usage("RHEA_API_KEY must be one key, or a list such as 'https://one.example=KEY http://localhost:8080=KEY'");
     }
     if (origin_of_url(entry.substr(0, sign)) == origin_of_url(url)) {
+      if (!key.empty()) {
+        fail_usage("RHEA_API_KEY has two keys for {}, but a server can have only one", origin_of_url(url));
+      }
       key = entry.substr(sign + 1);
     }
   }

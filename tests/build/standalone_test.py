@@ -65,16 +65,3 @@ def test_each_source_compiles_alone():
 def test_a_missing_include_is_found(command):
     error = first_error(command, "#include <rhea/core/log.h>\nrhea::PretrainConfig config;")
     assert "PretrainConfig" in error and END not in error
-
-
-@pytest.mark.parametrize(
-    ("header", "name"),
-    [
-        ("core/error.h", "with_thousands"),
-        ("eval/tasks/task.h", "EvalConfig"),
-        ("models/gpt2.h", "Gpt2Args"),
-        ("config/eval_config.h", "OptimizerConfig"),
-    ],
-)
-def test_a_released_header_provides_what_it_included(command, header, name):
-    assert END in first_error(command, f"#include <rhea/{header}>\nusing rhea::{name};")

@@ -252,7 +252,7 @@ def test_the_best_of_three_is_tested_against_the_second(root):
     assert said.stdout.count("fields with the most errors of") == 3
     warnings = [line.partition(" WARN ")[2] for line in warnings_of(said, "")]
     assert warnings and len(set(warnings)) == len(warnings)
-    assert [error["id"] for error in errors_of(root / "out")] == [error["id"] for error in errors_of(root / "run")]
+    assert [error["prompt"] for error in errors_of(root / "out")] == [error["prompt"] for error in errors_of(root / "run")]
     assert "copy is not clearly better than run" in evaluate(root, "base", "copy", "run", "eval.max_examples=10")[2].stdout
 
 

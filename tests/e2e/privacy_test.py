@@ -2,6 +2,7 @@
 
 import contextlib
 import csv
+import json
 import os
 import re
 import stat
@@ -12,6 +13,7 @@ from pathlib import Path
 
 import openpyxl
 import pytest
+import rhea_llm
 from grpo_setup import write_records
 from hosted_mock import hosted_mock
 from openpyxl.utils import get_column_letter
@@ -259,11 +261,33 @@ def test_a_repository_or_a_larger_dataset_leaves_ignored_records_out():
     assert (words_trained("project"), words_trained("data")) == ({"a", "b", "notes"}, {"row"})
 
 
-@pytest.mark.parametrize("names", [("Train", "Test"), ("faq", "test"), ("faq", "DEV/part")])
-def test_a_file_that_is_named_as_held_out_is_not_trained_on(names):
-    for name, word in zip(names, ["trained", "held"], strict=True):
-        write(f"data/{name}.csv", f"prompt,response\nword_{word},Yes.\n")
-    assert words_trained("data") == {"trained"}
+def test_a_file_that_is_named_as_held_out_is_not_trained_on():
+    for name in "splits/Train", "splits/Test", "one/faq", "one/test", "two/faq", "two/faq_test", "three/faq", "three/DEV/part":
+        write(f"{name}.csv", f"prompt,response\nword_{Path(name).stem},Yes.\n")
+    assert words_trained("splits") == {"Train"}
+    for path in "one", "one/*.csv", "two", "three":
+        require_error(rhea("data", "inspect", "finetune", "base", path, check=False), "says that it is held out")
+    assert words_trained("dataset.path=two/faq.csv,two/faq_test.csv") == {"faq", "faq_test"}
+    rhea("eval", "base", "one", "eval.output=scores", COMMON[3])
+    assert len(read_lines("scores/examples.jsonl")) == 2
+
+
+@pytest.mark.parametrize(("ignored", "other"), [("train.json", "test.json"), ("input.txt", "prepare.py")])
+def test_ignored_json_or_text_may_be_the_dataset_too(ignored, other):
+    write("data/.gitignore", f"{ignored}\n")
+    for name, count in (ignored, 20), (other, 2):
+        write(f"data/{name}", json.dumps([{"prompt": f"{i}?", "response": "Yes."} for i in range(count)]))
+    require_error(rhea("data", "inspect", "finetune", "base", "data", check=False), f"what git ignores ({ignored})")
+
+
+def test_a_report_has_no_folders_and_on_request_no_rows():
+    rows = [f"ticket {i},{'qzrow' if i == 3 else i}" for i in range(40)]
+    write("my qzpath files/rows.csv", "\n".join(["ticket,team", *rows]))
+    model, table = os.path.abspath("my qzpath files/model"), os.path.abspath("my qzpath files/rows.csv")
+    assert "qzrow" in rhea("finetune", "base", table, *COLUMNS, *COMMON, f"job.dump_folder={model}").stderr
+    rhea("eval", model, os.path.abspath("my qzpath files/model/adapter"), table, "eval.output=scores", COMMON[3])
+    rhea("report", model, "scores", "--examples", 0)
+    assert not re.findall("qzpath|qzrow", Path("report.html").read_text())
 
 
 @pytest.mark.parametrize("recipe", ["dpo", "distill", "grpo"])
@@ -290,6 +314,8 @@ def test_a_hidden_column_is_used_only_by_its_name():
     write_workbook("sheet.xlsx")
     everything = trained_text("sheet.xlsx", "dataset.inputs=ticket", "dataset.outputs=*")
     assert "qzunused 1" in everything and "qzhidden" not in everything
+    template = ["dataset.format=instruct", "dataset.prompt_template={{ salary }}: ", "dataset.column_map=output=team"]
+    assert "qzhidden1" in trained_text("sheet.xlsx", *template)
     named = trained_text("sheet.xlsx", "dataset.inputs=ticket,salary", "dataset.outputs=team")
     assert set(re.findall(r"qzhidden ?(\d+)", named)) == {str(i) for i in range(48) if i % 6} - {"3"}
 
@@ -335,6 +361,7 @@ def test_results_keep_a_column_that_is_named():
     [
         ("sk-1", "would go to both"),
         ("{one}=sk-1 sk-2", "one key, or a list"),
+        ("{one}/a=sk-1 {one}/b=sk-2", "two keys"),
         ("sk-1 {two}=sk-2", "one key, or a list"),
         ("{one}=sk-1;{two}=sk-2", ["Bearer sk-1", "Bearer sk-2"]),
         ("{one}/v1=sk-1==,{two}=sk-2", ["Bearer sk-1==", "Bearer sk-2"]),
@@ -400,6 +427,11 @@ def test_a_run_stays_private_when_it_leaves_its_private_folder():
     write_records("chats.jsonl", [{"prompt": f"{i}?", "response": "Yes."} for i in range(8)])
     Path("chats.jsonl").chmod(0o600)
     rhea("finetune", "base", "chats.jsonl", *COMMON, "job.dump_folder=run")
+    assert Path("run").stat().st_mode & 0o077 == 0
+
+
+def test_rows_from_python_are_private(public):
+    rhea_llm.classifier("base", [{"text": f"{'xy'[i % 2] * 9} {i}", "label": "ab"[i % 2]} for i in range(20)], "run")
     assert Path("run").stat().st_mode & 0o077 == 0
 
 

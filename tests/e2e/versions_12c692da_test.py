@@ -139,10 +139,14 @@ def test_a_classifier_predicts(workspace, model):
 
 
 def test_a_classifier_knows_its_rows_and_finds_its_states(workspace):
-    assert "holds 9 of the training rows" in workspace.rhea("export", "classifier", "exported").stderr
-    assert "nothing to do" in workspace.rhea(*CLASSIFY, "job.dump_folder=classifier").stderr
+    export = ["export", "classifier", "exported"]
+    refused = subprocess.run(workspace.mounted(BIN / "rhea", *export), capture_output=True, text=True, check=False)
+    require_error(refused, "holds 9 of the training rows")
+    workspace.rhea(*export, "--with-training-rows")
+    same_prompt = [*CLASSIFY, "classifier.prompt_file=labels.csv", "classifier.prompt_rows=9"]
+    assert "nothing to do" in workspace.rhea(*same_prompt, "job.dump_folder=classifier").stderr
     before = inodes(workspace.folder, "states/states-*/*.safetensors")
-    workspace.rhea(*CLASSIFY, "job.dump_folder=again")
+    workspace.rhea(*same_prompt, "job.dump_folder=again")
     assert before and inodes(workspace.folder, "states/states-*/*.safetensors") == before
     assert predicted(workspace, "again", "new_labels.csv") == near(expected_of(workspace, "classifier"))
 

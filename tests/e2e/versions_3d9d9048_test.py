@@ -52,6 +52,8 @@ def predict_table(workspace, model, output):
 def scored_responses(evaluation):
     names = ["text", "correct", "confidence", "field_confidence"]
     examples = read_lines(evaluation / "examples.jsonl")
+    for example in examples:
+        example["columns"].pop("id", None)  # the release also wrote this unused column
     return [[each["columns"], each["reference"], *(each["outputs"][-1][name] for name in names)] for each in examples]
 
 
@@ -99,7 +101,10 @@ def test_a_table_run_keeps_its_columns_and_calibration(workspace, model):
 
 
 def test_a_table_run_scores_the_same_held_out_rows(workspace):
-    assert evaluate_table(workspace) == near(expected_of(workspace, "table"))
+    expected = expected_of(workspace, "table")
+    for columns, *_ in expected:
+        del columns["id"]
+    assert evaluate_table(workspace) == near(expected)
 
 
 def test_the_mistakes_of_a_table_run_open(workspace):

@@ -27,6 +27,7 @@ def test_it_fails_without_a_gpu(tmp_path):
     assert result.returncode == 1 and "there is no GPU to test" in result.stderr and not report
 
 
+@pytest.mark.long
 def test_a_failure_names_its_op_and_no_path(tmp_path):
     result, report = accept(
         tmp_path, "--mock", "-R", "^DDP$|family gpt2", MOCK_CUDA_GPUS="1", MOCK_CUDA_WRONG="aten::native_layer_norm"
@@ -54,6 +55,7 @@ def test_the_report_hides_hosts_addresses_and_folders(monkeypatch):
     assert {line: anonymous(line, "/scratch/t") for line in lines} == lines
 
 
+@pytest.mark.long
 def test_an_interrupted_test_fails_and_leaves_its_report(tmp_path):
     command = [
         sys.executable,

@@ -12,7 +12,7 @@ import pytest
 import tiny_base
 from devices import MOCK, mock_device, programs_with_nccl
 from inputs import Inputs
-from program import BIN, LONG, ROOT, logged_step, rhea, tensors, wait_until_step
+from program import BIN, ROOT, logged_step, rhea, tensors, wait_until_step
 from server import edit_json
 from side import CaseError, Side
 
@@ -166,8 +166,8 @@ def rhea_before_the_mock(folder, mock):
     return programs
 
 
-@pytest.mark.scalable
-@pytest.mark.parametrize("gpus", ["1", "2"] if LONG else ["1"])
+@pytest.mark.long
+@pytest.mark.parametrize("gpus", ["1", "2"])
 def test_the_commands_of_the_readme_work(mock, foreign, tmp_path, gpus):
     programs = rhea_before_the_mock(tmp_path / "clone", mock)
     tiny_base.prepare(tmp_path)

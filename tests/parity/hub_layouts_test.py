@@ -160,7 +160,7 @@ def test_names_that_only_contain_a_split_do_not_split_a_collection(publish):
 @pytest.mark.parametrize(
     ("names", "words"),
     [
-        ("faq.jsonl Test.jsonl", "leaving out Test.jsonl"),
+        ("Train.jsonl Test.jsonl", "split train of test, train"),
         ("data/train-00000-of-00001.jsonl data/train-extra.jsonl", "leaving out data/train-extra.jsonl"),
     ],
 )

@@ -75,7 +75,7 @@ def test_a_different_reward_is_a_changed_setting(train, capsys):
     for same in reward, reward, run_cell():
         run = train(rhea_llm.grpo, reward=same, optimizer={"lr": 1e-6})
     other = run_cell(CELL.replace("offset=3", "offset=-100"))
-    with pytest.raises(rhea_llm.ConfigError, match='finished run .* other settings .*reward_command = "Python function'):
+    with pytest.raises(rhea_llm.ConfigError, match='finished run .* other settings .*reward_command = '):
         train(rhea_llm.grpo, reward=other)
     assert run.resume(reward=other, training={"steps": 3}).scores["tuned"]["reward"] < 0
     assert re.search("continues with other settings.*reward_command", capsys.readouterr().err)

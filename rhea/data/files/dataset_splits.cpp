@@ -170,27 +170,6 @@ bool forms_splits(const SplitFiles& groups, std::size_t num_files) {
   return std::ranges::any_of(train->second, is_named_as_split) || 2 * groups.others.size() < num_files;
 }
 
-// Tells whether the records' file or folder has no other name than that of a held-out split, as test.csv does.
-bool is_marked_as_held_out(const DatasetRoot& root, const fs::path& file) {
-  const auto is_keyword = [](const fs::path& part) {
-    const std::string name = lower_case(part.string().substr(0, part.string().find('.')));
-    const std::string split = split_keyword(name);
-    return !split.empty() && split != "train" && name.find_first_of("-_ ") == std::string::npos;
-  };
-  return has_record_format(file) && std::ranges::any_of(file.lexically_relative(root.path), is_keyword);
-}
-
-void skip_held_out_files(const DatasetRoot& root, Paths& files) {
-  const auto held_out =
-      std::ranges::stable_partition(files, [&](const fs::path& file) { return !is_marked_as_held_out(root, file); });
-  if (!held_out.empty() && std::any_of(files.begin(), held_out.begin(), has_record_format)) {
-    log_info("{}: leaving out {}, which is held out by its name", root.name,
-             some_file_names(root, {held_out.begin(), held_out.end()}));
-    files.erase(held_out.begin(), held_out.end());
-  }
-  std::ranges::sort(files);
-}
-
 Paths local_split(const DatasetRoot& root, Paths files, const std::string& split) {
   const SplitFiles groups = group_by_split(root, files);
   if (!split.empty() || forms_splits(groups, files.size())) {
@@ -204,14 +183,12 @@ Paths local_split(const DatasetRoot& root, Paths files, const std::string& split
       std::ranges::any_of(files, [](const fs::path& file) { return !is_not_data(file) && has_record_format(file); });
   if (has_records) {
     std::erase_if(files, is_not_data);
-    skip_held_out_files(root, files);
   }
-  const SplitFiles rest = group_by_split(root, files);
-  if (rest.by_split.size() > 1 || (has_records && !rest.by_split.empty() && !rest.others.empty())) {
+  if (groups.by_split.size() > 1 || (has_records && !groups.by_split.empty() && !groups.others.empty())) {
     warn_about(
         "data",
         "{}: some files belong to no split, so all files are read, not only those of {}. To read one split, set dataset.split",
-        root.name, fmt::join(rest.names(), ", "));
+        root.name, fmt::join(groups.names(), ", "));
   }
   return files;
 }

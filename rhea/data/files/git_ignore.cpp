@@ -118,30 +118,37 @@ class IgnoredPaths {
   std::map<fs::path, bool> entered_;
 };
 
-// A .json file is more often settings or credentials, and records further down belong to other packages.
-bool may_be_the_dataset(const fs::path& relative) {
-  return has_record_format(relative) && relative.extension() != ".json" && !relative.parent_path().has_parent_path();
-}
-
 bool is_notice(const fs::path& file) {
   const std::string name = lower_case(file.filename().string());
   return name.starts_with("readme") || name.starts_with("license");
 }
 
-std::uintmax_t bytes_of_records(std::span<const fs::path> files) {
+// A .json file is as often settings or credentials.
+bool is_surely_records(const fs::path& file) {
+  return has_record_format(file) && file.extension() != ".json";
+}
+
+std::uintmax_t bytes_of_files(std::span<const fs::path> files, const std::function<bool(const fs::path&)>& counts) {
   std::uintmax_t bytes = 0;
   for (const fs::path& file : files) {
-    bytes += has_record_format(file) ? fs::file_size(file) : 0;
+    bytes += counts(file) ? fs::file_size(file) : 0;
   }
   return bytes;
 }
 
-// Tells whether the ignored records outweigh the others, in a folder that is no source repository.
-bool hides_dataset(const DatasetRoot& root, std::vector<fs::path> kept, std::span<const fs::path> ignored_records) {
-  if (bytes_of_records(ignored_records) <= bytes_of_records(kept)) {
+// Tells whether ignored data outweighs the scripts that made it, or the other records in a folder that is no source repository.
+bool hides_dataset(const DatasetRoot& root, std::vector<fs::path> kept, std::span<const fs::path> ignored) {
+  const auto is_script = [](const fs::path& file) { return is_notice(file) || is_tooling_file(file); };
+  const auto is_top_data = [&root](const fs::path& file) {
+    return has_data_format(file) && !file.lexically_relative(root.path).has_parent_path();
+  };
+  if (std::ranges::all_of(kept, is_script) && bytes_of_files(ignored, is_top_data) > bytes_of_files(kept, is_script)) {
+    return true;
+  }
+  if (bytes_of_files(ignored, has_record_format) <= bytes_of_files(kept, has_record_format)) {
     return false;
   }
-  kept.insert(kept.end(), ignored_records.begin(), ignored_records.end());
+  std::ranges::copy_if(ignored, std::back_inserter(kept), has_record_format);
   return !files_of_working_folder(root, kept, SourceOptions().text_field, /*warns=*/false);
 }
 
@@ -150,7 +157,7 @@ bool hides_dataset(const DatasetRoot& root, std::vector<fs::path> kept, std::spa
 void remove_git_ignored(const std::string& name, const fs::path& top, std::vector<fs::path>& files, bool warns) {
   IgnoredPaths git(top);
   std::vector<fs::path> kept;
-  std::vector<fs::path> records;
+  std::vector<fs::path> near_top;  // ignored files further down belong to other packages
   std::set<fs::path> parts;
   for (const fs::path& file : files) {
     const fs::path relative = file.lexically_relative(top);
@@ -160,17 +167,17 @@ void remove_git_ignored(const std::string& name, const fs::path& top, std::vecto
       continue;
     }
     parts.insert(top / part);
-    if (may_be_the_dataset(relative)) {
-      records.push_back(file);
+    if (!relative.parent_path().has_parent_path()) {
+      near_top.push_back(file);
     }
   }
   const bool keeps_only_notices = std::ranges::all_of(kept, is_notice);
-  if (parts.empty() || kept.empty() || (keeps_only_notices && !records.empty())) {
+  if (parts.empty() || kept.empty() || (keeps_only_notices && std::ranges::any_of(near_top, is_surely_records))) {
     return;
   }
   const DatasetRoot root{.path = top, .name = name};
   const std::string ignored = some_file_names(root, {parts.begin(), parts.end()});
-  if (keeps_only_notices || (!records.empty() && hides_dataset(root, kept, records))) {
+  if (keeps_only_notices || hides_dataset(root, kept, near_top)) {
     fail_usage("{}: this may mean what git ignores ({}), or the rest ({}). Name the files, or give a pattern for one of the two",
                name, ignored, some_file_names(root, kept));
   }

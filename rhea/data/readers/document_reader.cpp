@@ -43,7 +43,7 @@ class FilesReader : public DocumentReader {
       return open_text_field(file, options_, rules_);
     }
     return open_text_field(file, options_, rules_, [&](const std::string& column) {
-      auto records = open_records(file, column, rules_, {.names = options_.format->named_columns()});
+      auto records = open_records(file, column, rules_, table_options_of(options_));
       return with_pictures(batches_.joined(file, std::move(records)), rules_);
     });
   }

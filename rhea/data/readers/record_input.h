@@ -14,6 +14,9 @@ namespace rhea {
 std::unique_ptr<RecordReader> open_stored_records(const SourceFile& file, std::unique_ptr<ByteStream> stored,
                                                   const TableOptions& options = {});
 
+// Returns the columns that the options and their format name.
+TableOptions table_options_of(const SourceOptions& options);
+
 struct ParquetInput {
   std::uint64_t size = 0;
   std::function<void(std::uint64_t offset, std::span<char> out)> read;  // fills `out`, which ends within the file

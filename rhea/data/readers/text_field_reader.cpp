@@ -203,9 +203,17 @@ class TextFieldReader : public DocumentReader {
 
 }  // namespace
 
+TableOptions table_options_of(const SourceOptions& options) {
+  TableOptions table{.other_names = options.columns};
+  if (options.format) {
+    table.names = options.format->named_columns();
+    std::ranges::move(options.format->template_columns(), std::back_inserter(table.other_names));
+  }
+  return table;
+}
+
 std::unique_ptr<DocumentReader> open_text_field(const SourceFile& file, const SourceOptions& options, const ReaderRules& rules) {
-  const TableOptions table{.names = options.format ? options.format->named_columns() : std::vector<std::string>(),
-                           .other_names = options.columns};
+  const TableOptions table = table_options_of(options);
   return open_text_field(file, options, rules,
                          [&](const std::string& column) { return open_records(file, column, rules, table); });
 }

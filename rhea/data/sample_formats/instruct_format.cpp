@@ -48,6 +48,12 @@ class InstructFormat : public SampleFormat {
     variables_.emplace("output");
   }
 
+  [[nodiscard]] std::vector<std::string> template_columns() const override {
+    std::vector<std::string> names = inputs_;
+    names.emplace_back(columns_.column_of("output"));
+    return names;
+  }
+
   void add_samples(const JsonView& row, std::vector<Sample>& samples) const override {
     const std::string_view output = columns_.require(row, "output").string();
     ContentFindings findings =

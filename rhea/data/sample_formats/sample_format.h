@@ -40,6 +40,8 @@ class SampleFormat {
   virtual void hash_prompt(const JsonView& /*row*/, PromptHashes& /*hashes*/) const {}
   // Returns the columns that the user has named, by which a table's header is told from its title.
   [[nodiscard]] virtual std::vector<std::string> named_columns() const { return {}; }
+  // Returns those that a template reads. They choose no header, but are read even if they are hidden.
+  [[nodiscard]] virtual std::vector<std::string> template_columns() const { return {}; }
   const std::string& description() const { return description_; }
 
  private:

@@ -17,6 +17,7 @@
 #include "rhea/eval/hosted/task_briefing.h"
 #include "rhea/eval/matching/json_answer.h"
 #include "rhea/eval/pictures/picture_task.h"
+#include "rhea/eval/private_inputs.h"
 #include "rhea/eval/run_data.h"
 #include "rhea/eval/scores/column_scores.h"
 #include "rhea/eval/scores/judge.h"
@@ -102,8 +103,7 @@ Candidate hosted_candidate(const std::string& address, const Candidate& local) {
 
 std::filesystem::path saved_replies_of(const EvalConfig& config) {
   const std::string command = fmt::format("{} {} {}", config.eval.models, config.eval.judge, config.dataset.path);
-  return cache_for(local_files_of(config.dataset.path), config.dataset.cache_folder) /
-         fmt::format("replies-{:016x}.jsonl", xxh64(command));
+  return cache_for(private_inputs_of(config), config.dataset.cache_folder) / fmt::format("replies-{:016x}.jsonl", xxh64(command));
 }
 
 // Of the commands that share their saved replies, tells those apart that ask for different ones.

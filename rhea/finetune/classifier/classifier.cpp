@@ -111,6 +111,7 @@ ClassifierRun::Parts::Parts(const ClassifierConfig& of_run, const World& world)
   integers = use_scoring_precision(*model, plan.labelled.description.dataset);
   precision = integers ? integer_precision_name("auto") : precision_name(*model);
   folder.begin(/*step=*/0);
+  limit_readers(of_run.job.dump_folder, local_files_of(std::span(&of_run.classifier.prompt_file, 1)));
   write_run_files(of_run, plan, provenance, folder.spec());
   log_info("{} rows with {} labels, behind a prompt of {} rows", with_thousands(plan.task.size), plan.labels.size(),
            plan.prompt_rows.size());

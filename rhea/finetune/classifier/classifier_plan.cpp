@@ -10,6 +10,7 @@
 #include "rhea/core/log.h"
 #include "rhea/core/printable.h"
 #include "rhea/core/random.h"
+#include "rhea/data/files/data_permissions.h"
 #include "rhea/data/table/derive_schema.h"
 #include "rhea/data/table/label_checks.h"
 #include "rhea/eval/run_data.h"
@@ -122,7 +123,8 @@ void plan_prompt(const ClassifierConfig& config, ClassifierPlan& plan) {
 
   plan.labelled = plan.base;
   Pretrained& source = plan.labelled.source;
-  plan.first_label_token = adopt_label_prompt(source, prompt_of_rows(plan.prompt_rows), plan.labels, dataset.cache_folder);
+  const auto cache = cache_for(local_files_of(std::span(&config.classifier.prompt_file, 1)), dataset.cache_folder);
+  plan.first_label_token = adopt_label_prompt(source, prompt_of_rows(plan.prompt_rows), plan.labels, cache);
   copy_prompt_settings(PromptSettings{.chat_date = dataset.chat_date, .thinking = kThinkingOfTemplate}, source);
   plan.labelled.description = {.recipe = "classifier",
                                .dataset = as_trained(config.dataset, spec),

@@ -1,6 +1,7 @@
 #include "rhea/finetune/plan/own_splits.h"
 
 #include "rhea/config/run_config.h"
+#include "rhea/config/spec/dataset_spec.h"
 #include "rhea/core/log.h"
 #include "rhea/core/lower_case.h"
 #include "rhea/core/printable.h"
@@ -10,6 +11,8 @@
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/data/sample_formats/column_map.h"
 #include "rhea/data/table/table_records.h"
+#include "rhea/hub/hub.h"
+#include "rhea/hub/split_names.h"
 
 #include <fmt/ranges.h>
 
@@ -122,7 +125,32 @@ bool adopt_split_column(FinetuneConfig& config, bool chooses_training, bool choo
   return true;
 }
 
+// The file's name ends with the split's, or the folder that it lies in has only that name.
+bool is_named_as_held_out(const SourceFile& file) {
+  const auto is_held_out = [](const std::string& word) { return !split_keyword(word).empty() && split_keyword(word) != "train"; };
+  const std::string name = lower_case(file.path.filename().string());
+  const std::string stem = name.substr(0, name.find('.'));
+  const std::string folder = lower_case(file.folder().filename().string());
+  return is_records(file.kind) && (is_held_out(stem.substr(stem.find_last_of("-_ ") + 1)) ||
+                                   (folder.find_first_of("-_ .") == std::string::npos && is_held_out(folder)));
+}
+
 }  // namespace
+
+void reject_held_out_files(const DatasetConfig& dataset) {
+  for (const std::string& path : dataset.path) {
+    if (spec_of(dataset).stamp == 0 || !dataset.split.empty() || is_hub_dataset(path) || std::filesystem::is_regular_file(path)) {
+      continue;
+    }
+    const std::vector<SourceFile> files = dataset_files(dataset, {path});
+    const auto held_out = std::ranges::find_if(files, is_named_as_held_out);
+    const auto is_other = [](const SourceFile& file) { return is_records(file.kind) && !is_named_as_held_out(file); };
+    if (held_out != files.end() && std::ranges::any_of(files, is_other)) {
+      fail_usage("{} includes {}, whose name says that it is held out. List the files to train on in dataset.path, with commas",
+                 path, held_out->path.string());
+    }
+  }
+}
 
 bool adopt_own_splits(FinetuneConfig& config, const KeyTable& keys) {
   const DatasetConfig& dataset = config.dataset;

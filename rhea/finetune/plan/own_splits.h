@@ -10,4 +10,8 @@ namespace rhea {
 // UsageError if validation.split names rows that would be trained on.
 bool adopt_own_splits(FinetuneConfig& config, const KeyTable& keys);
 
+// Throws UsageError if a folder or a pattern would have a file such as test.csv or chats_test.jsonl trained on with other
+// records.
+void reject_held_out_files(const DatasetConfig& dataset);
+
 }  // namespace rhea

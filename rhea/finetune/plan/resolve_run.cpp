@@ -117,6 +117,7 @@ void resolve_new_finetune(FinetuneConfig& config, const KeyTable& keys, const Ea
   if (!earlier.position && adopt_own_splits(config, keys)) {
     survey_dataset(config.dataset);
   }
+  reject_held_out_files(config.dataset);
   if (keys.is_given("dataset.column_map")) {
     reject_unmapped_prompt_columns(config.dataset);
   }
