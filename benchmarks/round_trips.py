@@ -96,6 +96,7 @@ def main() -> None:
             [start(i, [RHEA, "finetune", *settings, "job.dump_folder=ddp"], 2) for i in range(2)], "ddp/metrics.jsonl"
         )
         pytorch = step_seconds([start(i, [sys.executable, "-c", PYTORCH], 2) for i in range(2)], "pytorch-0.jsonl")
+        os.environ.setdefault("RHEA_JOB_TOKEN", "benchmark")
         stack.callback(start(0, [RHEA, "lighthouse", "--min_replicas=2", "--bind=10.79.0.1:29510"]).kill)
         started = [start(i, [*replica, f"fault_tolerance.replica_id={i}", f"job.dump_folder={i}"]) for i in range(2)]
         replicas = step_seconds(started, "0/metrics.jsonl")

@@ -78,6 +78,8 @@ class Job:
         self.processes = [self.start(number) for number in range(groups if started is None else started)]
 
     def start_lighthouse(self):
+        if self.host not in ("localhost", "127.0.0.1"):
+            os.environ.setdefault("RHEA_JOB_TOKEN", "a secret")
         """At the port that it had before."""
         if self.restarts_lighthouse:
             self.port = self.port or reserve_port()
