@@ -4,10 +4,12 @@
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/permissions.h"
+#include "rhea/core/storage.h"
 #include "rhea/tokenizers/text/pattern.h"
 
 #include <algorithm>
 #include <optional>
+#include <ranges>
 
 namespace rhea::cli {
 namespace {
@@ -58,6 +60,24 @@ std::string folder_of_models(const report::Evaluation& evaluation) {
   return common && common->rfind('/') > 0 ? common->substr(0, common->rfind('/') + 1) : "";
 }
 
+// Returns the folders that the report has read, and the pictures that it may show.
+std::vector<fs::path> sources_of(const std::vector<fs::path>& folders, const std::vector<report::Run>& runs) {
+  std::vector<fs::path> sources = folders;
+  for (const fs::path& folder : folders) {
+    std::ranges::move(report::replica_folders(folder), std::back_inserter(sources));
+  }
+  for (const report::Run& run : runs) {
+    if (!run.evaluation) {
+      continue;
+    }
+    for (const report::Example& example : run.evaluation->examples) {
+      std::ranges::copy(std::views::values(example.picture_files), std::back_inserter(sources));
+    }
+  }
+  std::erase_if(sources, [](const fs::path& source) { return !path_exists(source); });
+  return sources;
+}
+
 int write_report(Arguments& arguments) {
   const fs::path output = take_option(arguments, "--output", "report.html");
   const std::int64_t examples = parse_integer("--examples", take_option(arguments, "--examples", "100"), 0, 1'000'000);
@@ -78,7 +98,7 @@ int write_report(Arguments& arguments) {
     }
   }
   write_file_atomically(output, page);
-  limit_readers(output, folders);
+  limit_readers(output, sources_of(folders, runs));
   return print(fmt::format("wrote {}\n", output.string()));
 }
 

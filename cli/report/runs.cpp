@@ -7,6 +7,7 @@
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
+#include "rhea/core/text.h"
 #include "rhea/metrics/own_scores.h"
 #include "rhea/metrics/run_files.h"
 

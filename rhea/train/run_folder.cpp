@@ -254,7 +254,8 @@ void RunFolder::begin(std::int64_t step) {
   }
   if (world_.rank() == 0) {
     limit_readers_of_run(config_, folder_);
-    if (fs::exists(checkpoints_)) {  // replicas share one outside their own folders
+    if (config_.checkpoint.enable && !lies_within(fs::absolute(checkpoints_).parent_path(), folder_)) {
+      make_folder(checkpoints_);  // as the one that replicas share
       limit_readers_of_run(config_, checkpoints_);
     }
     if (start_.resumes) {

@@ -226,6 +226,22 @@ def test_git_decides_which_files_are_read(is_repository):
     assert words_trained("project/key.pem") == {"key"}
 
 
+def test_a_link_is_judged_where_it_leads():
+    write("project/.gitignore", "*.pem\n")
+    write_words("project/src/lib.py", "project/src/key.pem", "project/top.pem")
+    Path("project/src/settings.py").symlink_to("../top.pem")
+    Path("corpus").mkdir()
+    Path("corpus/src").symlink_to("../project/src")
+    assert words_trained("corpus") == words_trained("project/src") == {"lib"}
+
+
+def test_ignored_records_count_at_any_depth():
+    write("data/.gitignore", "2024/\n")
+    write("data/sample.csv", "prompt,response\nHello,Hi\n")
+    write("data/2024/01/all.csv", "prompt,response\n" + "Hello,Hi\n" * 9)
+    require_error(rhea("data", "inspect", "finetune", "base", "data", check=False), "what git ignores (2024)")
+
+
 def test_each_repository_in_a_folder_has_its_own_rules():
     for name in "one", "two":
         git("init", f"clones/{name}")
@@ -264,6 +280,9 @@ def test_a_repository_or_a_larger_dataset_leaves_ignored_records_out():
 def test_a_file_that_is_named_as_held_out_is_not_trained_on():
     for name in "splits/Train", "splits/Test", "one/faq", "one/test", "two/faq", "two/faq_test", "three/faq", "three/DEV/part":
         write(f"{name}.csv", f"prompt,response\nword_{Path(name).stem},Yes.\n")
+    for name in "faq", "blood_test":
+        write(f"topics/{name}.csv", f"prompt,response\nword_{name},Yes.\n")
+    assert words_trained("topics") == {"faq", "blood_test"}
     assert words_trained("splits") == {"Train"}
     for path in "one", "one/*.csv", "two", "three":
         require_error(rhea("data", "inspect", "finetune", "base", path, check=False), "says that it is held out")
@@ -428,6 +447,13 @@ def test_a_run_stays_private_when_it_leaves_its_private_folder():
     Path("chats.jsonl").chmod(0o600)
     rhea("finetune", "base", "chats.jsonl", *COMMON, "job.dump_folder=run")
     assert Path("run").stat().st_mode & 0o077 == 0
+
+
+def test_replicas_close_their_shared_checkpoints_and_their_report(public):
+    Path("data/chats.jsonl").chmod(0o600)
+    train_two_replicas("pretrain_fault_tolerant", *tiny(".", dataset__path="data", dataset__text_key="prompt", training__steps=2))
+    rhea("report", "job-0")
+    assert [Path(name).stat().st_mode & 0o077 for name in ("job-0/checkpoint", "job-0/replica-0", "report.html")] == [0, 0, 0]
 
 
 def test_rows_from_python_are_private(public):

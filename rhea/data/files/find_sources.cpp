@@ -119,8 +119,7 @@ Matches local_matches(const std::string& path, const ReaderRules& rules, bool wa
   if (all.empty() || !(is_pattern || fs::is_directory(path))) {
     return matches;
   }
-  const fs::path top = is_pattern ? fs::path(path.substr(0, path.find_first_of("*?[\\"))).parent_path() : fs::path(path);
-  remove_git_ignored(path, top, all, warns);
+  remove_git_ignored(path, all, warns);
   std::ranges::sort(all);
   for (auto& [one, files] : matches) {
     std::erase_if(files, [&all](const fs::path& file) { return !std::ranges::binary_search(all, file); });

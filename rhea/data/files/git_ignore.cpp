@@ -78,18 +78,8 @@ class IgnoredPaths {
     }
   }
 
-  // Returns the ignored file or folder that the file lies in, or links to; empty if there is none.
+  // Returns the ignored file or folder that the path lies in; empty if there is none.
   fs::path ignored_part(const fs::path& relative) {
-    fs::path part = first_ignored(relative);
-    if (part.empty() && !ignored_.empty() && fs::is_symlink(top_ / relative)) {
-      const fs::path target = fs::weakly_canonical(top_ / relative).lexically_relative(top_);
-      return *target.begin() == ".." || first_ignored(target).empty() ? fs::path() : relative;
-    }
-    return part;
-  }
-
- private:
-  fs::path first_ignored(const fs::path& relative) {
     fs::path path = top_;
     bool has_rules = is_in_work_tree_;
     for (const fs::path& name : relative) {
@@ -102,6 +92,7 @@ class IgnoredPaths {
     return {};
   }
 
+ private:
   // Returns whether rules apply inside the folder.
   bool enter(const fs::path& folder, bool has_rules) {
     const auto [entry, is_new] = entered_.try_emplace(folder, has_rules);
@@ -116,6 +107,28 @@ class IgnoredPaths {
   bool is_in_work_tree_ = false;
   std::set<fs::path> ignored_;
   std::map<fs::path, bool> entered_;
+};
+
+// Judges a file that links lead to by the repository in which it really lies.
+class IgnoredTargets {
+ public:
+  explicit IgnoredTargets(const fs::path& top) : top_(fs::canonical(top / ".")) {}
+
+  bool contains(const fs::path& relative) {
+    const fs::path path = top_ / relative;
+    const auto [folder, is_new] = real_folders_.try_emplace(path.parent_path());
+    if (is_new) {
+      folder->second = fs::weakly_canonical(path.parent_path());
+    }
+    const fs::path target = fs::is_symlink(path) ? fs::weakly_canonical(path) : folder->second / path.filename();
+    const fs::path tree = target == path ? fs::path() : enclosing_work_tree(target.parent_path());
+    return !tree.empty() && !trees_.try_emplace(tree, tree).first->second.ignored_part(target.lexically_relative(tree)).empty();
+  }
+
+ private:
+  fs::path top_;
+  std::map<fs::path, fs::path> real_folders_;
+  std::map<fs::path, IgnoredPaths> trees_;
 };
 
 bool is_notice(const fs::path& file) {
@@ -154,22 +167,31 @@ bool hides_dataset(const DatasetRoot& root, std::vector<fs::path> kept, std::spa
 
 }  // namespace
 
-void remove_git_ignored(const std::string& name, const fs::path& top, std::vector<fs::path>& files, bool warns) {
+void remove_git_ignored(const std::string& name, std::vector<fs::path>& files, bool warns) {
+  const fs::path top =
+      fs::is_directory(name) ? fs::path(name) : fs::path(name.substr(0, name.find_first_of("*?[\\"))).parent_path();
   IgnoredPaths git(top);
+  IgnoredTargets targets(top);
   std::vector<fs::path> kept;
-  std::vector<fs::path> near_top;  // ignored files further down belong to other packages
+  std::vector<fs::path> near_top;
+  std::vector<fs::path> far_down;  // in a source repository, these belong to other packages
   std::set<fs::path> parts;
   for (const fs::path& file : files) {
     const fs::path relative = file.lexically_relative(top);
-    const fs::path part = git.ignored_part(relative);
+    fs::path part = git.ignored_part(relative);
+    if (part.empty() && targets.contains(relative)) {
+      part = relative;
+    }
     if (part.empty()) {
       kept.push_back(file);
       continue;
     }
     parts.insert(top / part);
-    if (!relative.parent_path().has_parent_path()) {
-      near_top.push_back(file);
-    }
+    std::vector<fs::path>& ignored = relative.parent_path().has_parent_path() ? far_down : near_top;
+    ignored.push_back(file);
+  }
+  if (std::ranges::any_of(kept, is_surely_records)) {
+    std::ranges::copy_if(far_down, std::back_inserter(near_top), is_surely_records);
   }
   const bool keeps_only_notices = std::ranges::all_of(kept, is_notice);
   if (parts.empty() || kept.empty() || (keeps_only_notices && std::ranges::any_of(near_top, is_surely_records))) {

@@ -7,13 +7,12 @@
 
 namespace rhea {
 
-// Removes the ignored ones from all the files that `name` stands for, which lie below the folder `top`. With `warns`, it names
+// Removes the ignored ones from all the files that `name`, a folder or a pattern, stands for. With `warns`, it names
 // them. A .gitignore also counts outside a repository.
 //
 // Datasets are often ignored themselves, and naming them is what selects them. So all stay if all are ignored, or if only a
 // README is left beside ignored records. Throws UsageError if the ignored records may be the dataset that is meant, or if git
 // fails.
-void remove_git_ignored(const std::string& name, const std::filesystem::path& top, std::vector<std::filesystem::path>& files,
-                        bool warns);
+void remove_git_ignored(const std::string& name, std::vector<std::filesystem::path>& files, bool warns);
 
 }  // namespace rhea

@@ -57,8 +57,7 @@ std::string read_cached_text(const fs::path& path) {
 void write_cached_text(const fs::path& path, std::string_view text) {
   if (!path_exists(path.parent_path())) {
     require_writable_folder(path.parent_path(), "the cache of pictures, which XDG_CACHE_HOME moves");
-    std::error_code keeps_no_permissions;
-    fs::permissions(picture_cache_folder(), fs::perms::owner_all, keeps_no_permissions);
+    picture_cache_folder();  // closes it
   }
   write_file_atomically(path, text);
 }
@@ -125,7 +124,10 @@ std::string path_of_picture(const Picture& picture) {
 }  // namespace
 
 fs::path picture_cache_folder() {
-  return user_cache_folder() / "rhea/pictures";
+  fs::path folder = user_cache_folder() / "rhea/pictures";
+  std::error_code is_missing;
+  fs::permissions(folder, fs::perms::owner_all, is_missing);
+  return folder;
 }
 
 // The Python package writes records into a folder of its own, and there names the directory that their paths start from.

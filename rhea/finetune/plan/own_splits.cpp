@@ -125,14 +125,21 @@ bool adopt_split_column(FinetuneConfig& config, bool chooses_training, bool choo
   return true;
 }
 
-// The file's name ends with the split's, or the folder that it lies in has only that name.
-bool is_named_as_held_out(const SourceFile& file) {
-  const auto is_held_out = [](const std::string& word) { return !split_keyword(word).empty() && split_keyword(word) != "train"; };
+std::string lower_case_stem(const SourceFile& file) {
   const std::string name = lower_case(file.path.filename().string());
-  const std::string stem = name.substr(0, name.find('.'));
-  const std::string folder = lower_case(file.folder().filename().string());
-  return is_records(file.kind) && (is_held_out(stem.substr(stem.find_last_of("-_ ") + 1)) ||
-                                   (folder.find_first_of("-_ .") == std::string::npos && is_held_out(folder)));
+  return name.substr(0, name.find('.'));
+}
+
+// The file or its folder has only a split's name, or the file adds that to another file's name.
+bool is_named_as_held_out(const SourceFile& file, const std::set<std::string>& stems) {
+  const auto is_held_out = [](const std::string& word) {
+    return word.find_first_of("-_ .") == std::string::npos && !split_keyword(word).empty() && split_keyword(word) != "train";
+  };
+  const std::string stem = lower_case_stem(file);
+  const std::size_t gap = stem.find_last_of("-_ ");
+  const bool has_twin = stems.contains(stem.substr(0, gap)) || stems.contains(stem.substr(0, gap + 1) + "train");
+  return is_records(file.kind) &&
+         ((has_twin && is_held_out(stem.substr(gap + 1))) || is_held_out(lower_case(file.folder().filename().string())));
 }
 
 }  // namespace
@@ -143,8 +150,11 @@ void reject_held_out_files(const DatasetConfig& dataset) {
       continue;
     }
     const std::vector<SourceFile> files = dataset_files(dataset, {path});
-    const auto held_out = std::ranges::find_if(files, is_named_as_held_out);
-    const auto is_other = [](const SourceFile& file) { return is_records(file.kind) && !is_named_as_held_out(file); };
+    std::set<std::string> stems;
+    std::ranges::transform(files, std::inserter(stems, stems.end()), lower_case_stem);
+    const auto is_held_out = [&stems](const SourceFile& file) { return is_named_as_held_out(file, stems); };
+    const auto held_out = std::ranges::find_if(files, is_held_out);
+    const auto is_other = [&is_held_out](const SourceFile& file) { return is_records(file.kind) && !is_held_out(file); };
     if (held_out != files.end() && std::ranges::any_of(files, is_other)) {
       fail_usage("{} includes {}, whose name says that it is held out. List the files to train on in dataset.path, with commas",
                  path, held_out->path.string());

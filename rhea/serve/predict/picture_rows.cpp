@@ -4,6 +4,7 @@
 #include "rhea/core/log.h"
 #include "rhea/core/pictures/picture_format.h"
 #include "rhea/data/files/expand_pattern.h"
+#include "rhea/data/files/git_ignore.h"
 #include "rhea/data/files/unsupported_files.h"
 #include "rhea/data/pictures/picture_records.h"
 #include "rhea/data/sample_formats/column_map.h"
@@ -73,7 +74,11 @@ std::vector<SourceFile> find_picture_files(const std::vector<std::string>& paths
         })) {
       return {};
     }
-    for (const fs::path& file : files) {
+    std::vector<fs::path> listed(files.begin(), files.end());
+    if (!fs::is_regular_file(path)) {
+      remove_git_ignored(path, listed, /*warns=*/true);
+    }
+    for (const fs::path& file : listed) {
       pictures.push_back(
           {.path = file, .size = fs::file_size(file), .modified = fs::last_write_time(file).time_since_epoch().count()});
     }

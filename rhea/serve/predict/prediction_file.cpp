@@ -12,6 +12,7 @@
 #include "rhea/core/storage.h"
 #include "rhea/core/text.h"
 #include "rhea/data/files/data_permissions.h"
+#include "rhea/data/pictures/picture_store.h"
 #include "rhea/data/readers/tables/csv_text.h"
 #include "rhea/eval/hosted/saved_replies.h"
 #include "rhea/serve/predict/prompt_reader.h"
@@ -201,6 +202,14 @@ void close_folder(const fs::path& folder, std::unique_ptr<FileLock> lock, bool k
   }
 }
 
+std::vector<fs::path> private_inputs_of(const PromptRows& rows, const TrainedTask& task) {
+  std::vector<fs::path> inputs = local_files_of(rows.files());
+  if (task.takes_pictures && path_exists(picture_cache_folder())) {
+    inputs.push_back(picture_cache_folder());  // pictures count as the user's alone
+  }
+  return inputs;
+}
+
 }  // namespace
 
 PredictionFile::PredictionFile(const PredictConfig& config, const std::string& json_schema, const PromptRows& rows)
@@ -215,7 +224,7 @@ PredictionFile::PredictionFile(const PredictConfig& config, const std::string& j
     table_ = std::make_shared<const TableCopy>(rows, *added_, kind);
   }
   require_writable_folder(folder_, "predict.output");
-  limit_readers(folder_, local_files_of(rows.files()));
+  limit_readers(folder_, private_inputs_of(rows, rows.reader().task()));
   lock_ = FileLock::try_lock(folder_ / ".lock");
   if (!lock_) {
     fail_usage("another process is writing {}", path_.string());
@@ -340,7 +349,7 @@ void PredictionFile::finish() {
     write_file_atomically(folder_ / kOutputsName, listed_outputs(folder_) + output_version(finished, fingerprint_));
   }
   rename_path(finished, path_);
-  limit_readers(path_, local_files_of(rows_->files()));
+  limit_readers(path_, private_inputs_of(*rows_, rows_->reader().task()));
   sync_folder(fs::absolute(path_).parent_path());
   close_folder(folder_, std::move(lock_), lacks_replies);
   if (progress_.cut_off > 0) {

@@ -1,9 +1,11 @@
 #include "rhea/train/run/protect_inputs.h"
 
+#include "rhea/config/spec/dataset_spec.h"
 #include "rhea/config/train_config.h"
 #include "rhea/core/error.h"
 #include "rhea/core/storage.h"
 #include "rhea/data/files/data_permissions.h"
+#include "rhea/data/pictures/picture_store.h"
 #include "rhea/pretrained/result_step.h"
 
 #include <array>
@@ -71,6 +73,9 @@ void limit_readers_of_run(const TrainConfig& config, const fs::path& folder) {
   const fs::path base = config.base_model();
   if (path_exists(base) && (path_exists(base / "config.toml") || path_exists(base / "../config.toml"))) {
     inputs.push_back(base);  // the run scores examples of the earlier round too
+  }
+  if (reads_pictures(config.dataset) && path_exists(picture_cache_folder())) {
+    inputs.push_back(picture_cache_folder());  // pictures count as the user's alone
   }
   limit_readers(folder, inputs);
 }
