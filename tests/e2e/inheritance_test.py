@@ -104,9 +104,9 @@ def test_runs_with_other_inputs_compare_on_the_rows_that_both_held_out(tmp_path,
     evaluate("parent", tmp_path)
     assert scored_rows("scores") == scored_rows("parent/eval") & scored_rows(tmp_path / "eval")
     assert len(scored_rows("scores")) >= 14
-    own = {each["columns"]["body"]: each["outputs"][1]["logprob"] for each in read_lines(tmp_path / "eval/examples.jsonl")}
+    own = {each["columns"]["subject"]: each["outputs"][1]["logprob"] for each in read_lines(tmp_path / "eval/examples.jsonl")}
     for example in read_lines("scores/examples.jsonl"):
-        assert example["outputs"][1]["logprob"] == pytest.approx(own[example["columns"]["body"]], rel=1e-3)
+        assert example["outputs"][1]["logprob"] == pytest.approx(own[example["columns"]["subject"]], rel=1e-3)
 
 
 def test_eval_reads_renamed_columns_as_the_trained_ones():
