@@ -80,12 +80,16 @@ std::string without_folders(const std::string& message) {
     rest.erase(0, rest.rfind('/', rest.find_last_not_of('/', end - 1)) + 1);
   }
   std::istringstream words(rest);
+  bool is_in_quotes = false;  // where the user's text stands, which stays as it is
   for (std::string word; words >> word;) {
-    const std::size_t slash = word.rfind('/', word.find_last_not_of("/:,.;)\"'"));
-    if (slash != std::string::npos && word.find("://") == std::string::npos) {
-      const std::size_t start = word.find_last_of("=(\"'", word.find('/')) + 1;
+    const std::size_t slash = word.rfind('/', word.find_last_not_of("/:,.;)'"));
+    const bool may_be_path =
+        !is_in_quotes && word.find_first_of("\"<>") == std::string::npos && word.find("://") == std::string::npos;
+    if (may_be_path && slash != std::string::npos) {
+      const std::size_t start = word.find_last_of("=('", word.find('/')) + 1;
       word.erase(start, slash + 1 - start);
     }
+    is_in_quotes = is_in_quotes != (std::ranges::count(word, '"') % 2 == 1);
     shown += (shown.empty() ? "" : " ") + word;
   }
   return shown;
