@@ -7,6 +7,7 @@ import atexit
 import json
 import pathlib
 import random
+import shutil
 
 import numpy as np
 import pytest
@@ -79,7 +80,8 @@ def require_result_of_finetune(folder, job, settings, result="adapter/adapter_mo
         require(max(losses(run)) == max(expected), f"{run} ended at step {max(losses(run))}, not {max(expected)}")
         history, of_alone = read_lines(run / "eval/history.jsonl"), read_lines(alone / "eval/history.jsonl")
         require([entry["step"] for entry in history] == [entry["step"] for entry in of_alone], f"{history}\n{of_alone}")
-        require([path.name for path in run.glob("best/*")] == [path.name for path in alone.glob("best/*")], "other best weights")
+        best = [sorted(path.name for path in each.glob("best/*")) for each in (run, alone)]
+        require(best[0] == best[1], f"other best weights: {best}")
         weights, wanted = load_file(run / result), load_file(alone / result)
         require(all(np.allclose(weights[name], wanted[name], atol=1e-4) for name in wanted), f"{run}: other weights")
         require((run / "eval/results.json").exists(), f"{run} was not evaluated")
@@ -106,6 +108,24 @@ def kills_do_not_change_the_result(folder):
         job.wait_for_the_end()
     heals = sum(job.log(number).count("got the state") for number in range(3))
     require(heals >= kills, f"only {heals} heals")
+    require_result_of_finetune(folder, job, settings)
+
+
+def test_a_heal_removes_the_former_best_weights_that_a_kill_has_left(folder):
+    """A replica writes new best weights and then removes the former. Putting those back stands for a kill between the two."""
+    settings = [*prepare(folder), "optimizer.lr=2e-4", "dataset.epochs=0", "training.steps=200"]
+    settings += ["eval.freq=10", "eval.keep_best=true"]
+    job = FinetuneJob(folder, "between", settings, replicas=2)
+    best, former = job.run(1) / "best", pathlib.Path(folder, "former")
+    job.wait_for(lambda: list(best.glob("step-*0")) and list(job.run(1).glob("checkpoint/step-*[0-9]/index.json")), "saves")
+    job.kill(1)
+    shutil.copytree(best, former)
+    job.heal(1)
+    job.wait_for(lambda: not any((best / path.name).exists() for path in former.iterdir()), "better weights")
+    job.kill(1)
+    shutil.copytree(former, best, dirs_exist_ok=True)
+    job.heal(1)
+    job.wait_for_the_end()
     require_result_of_finetune(folder, job, settings)
 
 

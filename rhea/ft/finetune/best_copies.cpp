@@ -53,10 +53,12 @@ void copy_best_files(const fs::path& state, const fs::path& folder) {
   }
 }
 
-void remove_other_steps(const fs::path& best, const fs::path& kept) {
-  for (const std::int64_t step : list_steps(best)) {
-    const fs::path path = best / step_folder_name(step);
-    if (path != kept && !fs::exists(keep_marker(path))) {
+// Also those that a restart has set aside or a kill has left unfinished, so that all replicas choose among the same weights.
+void remove_other_weights(const fs::path& best, const fs::path& kept) {
+  for (const std::string& name : names_in(best)) {
+    const fs::path path = best / name;
+    const bool is_marker = path == keep_marker(fs::path(path).replace_extension());
+    if (path != kept && !is_marker && !fs::exists(keep_marker(path))) {
       fs::remove_all(path);
     }
   }
@@ -99,7 +101,7 @@ void adopt_best_weights(const fs::path& state, const fs::path& run, const World&
       finish_folder(unfinished, target);
     }
     if (world.rank() == 0) {
-      remove_other_steps(run / kBestName, target);
+      remove_other_weights(run / kBestName, target);
     }
   });
 }
