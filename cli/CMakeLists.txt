@@ -1,5 +1,5 @@
 # rhea itself never sees libtorch; the programs in torch/ do, and are started by it.
-file(GLOB cli_sources CONFIGURE_DEPENDS *.cpp correction/*.cpp own_recipe/*.cpp report/*.cpp)
+file(GLOB cli_sources CONFIGURE_DEPENDS *.cpp own_recipe/*.cpp report/*.cpp)
 list(REMOVE_ITEM cli_sources ${CMAKE_CURRENT_SOURCE_DIR}/main.cpp)
 rhea_module_units(cli ${cli_sources})
 add_library(rhea_cli STATIC ${units})

@@ -1,4 +1,4 @@
-// The table of commands, from which the help, the corrections and the completion are made.
+// The table of commands, from which the help, the suggestions and the completion are made.
 #pragma once
 
 #include "cli/commands.h"

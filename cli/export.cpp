@@ -1,9 +1,10 @@
 #include "cli/commands.h"
-#include "cli/correction/guess.h"
 #include "cli/installation.h"
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
+#include "rhea/core/lower_case.h"
 
+#include <cctype>
 #include <filesystem>
 
 namespace rhea::cli {
@@ -24,6 +25,12 @@ constexpr std::string_view kExportUsage =
     "  --with-training-rows export a classifier although its chat template holds training rows\n\n"
     "Beside a GGUF file lies a .Modelfile for `ollama create`.\n";
 
+// Such as gguf or q4_k_m.
+bool is_named_like_gguf_type(const std::string& name) {
+  const bool is_quantized = name.size() > 1 && name[0] == 'q' && std::isdigit(static_cast<unsigned char>(name[1])) != 0;
+  return name == "gguf" || (is_quantized && name.find_first_of("./") == std::string::npos);
+}
+
 int export_model(Arguments& arguments) {
   const std::string type = take_option(arguments, "--type");
   const std::string calibration = take_option(arguments, "--calibration");
@@ -34,7 +41,7 @@ int export_model(Arguments& arguments) {
   if (std::filesystem::exists(arguments[1])) {
     fail_usage("{} exists already; name a new file or folder, which Rhea will make", arguments[1]);
   }
-  if (const std::string name = plain_name(arguments[1]); name == "gguf" || (name.starts_with('q') && looks_like_type(name))) {
+  if (is_named_like_gguf_type(lower_case(arguments[1]))) {
     log_warning("{} will be an unquantized Hugging Face folder. For a GGUF file, write NAME.gguf, and give its type with --type",
                 arguments[1]);
   }

@@ -2,19 +2,17 @@
 // that this one starts.
 #include "cli/command_table.h"
 #include "cli/commands.h"
-#include "cli/correction/correction.h"
 #include "cli/installation.h"
 #include "cli/own_recipe/own_recipe.h"
 #include "cli/recipes.h"
+#include "cli/suggestions.h"
 #include "rhea/config/finetune_recipes.h"
 #include "rhea/config/parse.h"
 #include "rhea/core/did_you_mean.h"
 #include "rhea/core/error.h"
-#include "rhea/core/secrets.h"
 
 #include <algorithm>
 #include <cstdio>
-#include <cstdlib>
 #include <filesystem>
 #include <utility>
 
@@ -53,7 +51,7 @@ std::string help() {
     fail_usage("expected a command before \"{}\" (rhea --help lists the commands)", word);
   }
   if (names_config(word)) {
-    fail_usage("{} is a configuration, not a command", word);
+    fail_usage("{0} is a configuration, not a command; write --config {0} after a command", word);
   }
   const Arguments meant = commands_meant(word);
   fail_usage("there is no command \"{}\"{}", word, meant.empty() ? " (rhea --help lists the commands)" : suggestion(meant));
@@ -101,22 +99,16 @@ int dispatch(Arguments arguments) {
   refuse(arguments[0]);
 }
 
-// A program that reads the outcome, such as the Python package, has no use for a line to paste.
 int run_command_line(const Arguments& typed) {
-  const bool is_for_person = std::getenv("RHEA_OUTCOME_FILE") == nullptr;
-  std::string correction;
-  const int status = report_errors([&] {
+  const int status = report_errors([&typed] {
     hide_other_libtorch();
-    try {
-      const int result = dispatch(typed);
-      std::fflush(stdout);
-      return result;
-    } catch (const UsageError& error) {
-      correction = is_for_person ? correction_of(typed, error.what()) : "";
-      throw;
-    }
+    const int result = dispatch(typed);
+    std::fflush(stdout);
+    return result;
   });
-  std::fputs(without_credentials(correction).c_str(), stderr);
+  if (status == kExitUsage) {
+    suggest_for(typed);
+  }
   return status;
 }
 

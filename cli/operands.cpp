@@ -58,6 +58,13 @@ void name_operands_with(const KeyTable& keys, Arguments& arguments) {
   }
 }
 
+bool lacks_hub_prefix(const std::string& path) {
+  std::error_code ignored;
+  const std::size_t slash = path.find('/');
+  return slash != std::string::npos && slash == path.rfind('/') && parse_model_name(path) && !has_data_format(path) &&
+         !std::filesystem::exists(path.substr(0, slash), ignored);
+}
+
 }  // namespace
 
 bool names_data(const std::string& word) {
@@ -86,18 +93,11 @@ bool sets_key(const Arguments& arguments, std::string_view key) {
   });
 }
 
-bool lacks_hub_prefix(const std::string& path) {
-  std::error_code ignored;
-  const std::size_t slash = path.find('/');
-  return slash != std::string::npos && slash == path.rfind('/') && parse_model_name(path) && !has_data_format(path) &&
-         !std::filesystem::exists(path.substr(0, slash), ignored);
-}
-
 void reject_bare_hub_datasets(const Arguments& arguments) {
   for (const std::string& argument : arguments) {
     const std::string path = argument.substr(argument.find('=') + 1);
     if ((sets_key({argument}, "dataset.path") || sets_key({argument}, "validation.path")) && lacks_hub_prefix(path)) {
-      fail_usage("{0}: no such file or folder{1}. A dataset on the hub is written {2}{0}", path, looked_for(path), kHubDatasets);
+      fail_usage("{0}: no such file or folder{1}. A dataset on the hub is written hf://datasets/{0}", path, looked_for(path));
     }
   }
 }

@@ -16,10 +16,8 @@ bool is_operand(const std::string& word, const KeyTable& keys);
 // Whether the arguments give this key a value.
 bool sets_key(const Arguments& arguments, std::string_view key);
 
-constexpr std::string_view kHubDatasets = "hf://datasets/";
-// Whether a dataset's path is ORG/NAME, and nothing on this machine.
-bool lacks_hub_prefix(const std::string& path);
-// Throws UsageError if a setting gives such a path. The recipe would notice only after it has fetched the model.
+// Throws UsageError if a dataset's path is ORG/NAME, and nothing on this machine. The recipe would notice only after it has
+// fetched the model.
 void reject_bare_hub_datasets(const Arguments& arguments);
 
 // Returns KEY=LIST.

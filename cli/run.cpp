@@ -1,9 +1,9 @@
-#include "cli/commands.h"
+#include "cli/run.h"
+
 #include "cli/installation.h"
 #include "cli/launcher.h"
 #include "cli/operands.h"
 #include "cli/own_recipe/own_recipe.h"
-#include "cli/recipes.h"
 #include "rhea/config/file_readers.h"
 #include "rhea/config/parse.h"
 #include "rhea/core/did_you_mean.h"
@@ -78,7 +78,7 @@ int shown_rank() {
 
 std::filesystem::path program_of(const std::string& recipe) {
   if (names_config(recipe)) {
-    fail_usage("{} is a configuration, not a recipe", recipe);
+    fail_usage("{0} is a configuration, not a recipe; write --config {0}", recipe);
   }
   if (is_recipe_file(recipe)) {
     return program_of_file(recipe);
@@ -217,9 +217,21 @@ int finetune(Arguments& arguments) {
 
 }  // namespace
 
+LaunchCounts take_launch_counts(Arguments& arguments) {
+  return {.ranks = static_cast<int>(parse_integer("--nproc", take_option(arguments, "--nproc", "1"), 1, kMostRanks)),
+          .restarts = static_cast<int>(parse_integer("--restarts", take_option(arguments, "--restarts", "0"), 0, kMostRestarts))};
+}
+
+void prepare_settings(const Recipe& recipe, Arguments& arguments) {
+  resolve_configs(arguments, /*for_recipe=*/true);
+  refuse_config_without_option(arguments);
+  name_model_and_data(recipe.program.name, arguments);
+  check_settings(recipe, arguments);
+  reject_bare_hub_datasets(arguments);
+}
+
 int run(Arguments& arguments) {
-  const int ranks = static_cast<int>(parse_integer("--nproc", take_option(arguments, "--nproc", "1"), 1, kMostRanks));
-  const int restarts = static_cast<int>(parse_integer("--restarts", take_option(arguments, "--restarts", "0"), 0, kMostRestarts));
+  const auto [ranks, restarts] = take_launch_counts(arguments);
   if (arguments.empty() || asks_for_help(std::span(arguments).first(1))) {
     print(kRunUsage);
     return arguments.empty() ? kExitUsage : kExitDone;
@@ -229,17 +241,13 @@ int run(Arguments& arguments) {
   arguments.erase(arguments.begin());
   const Recipe* builtin = find_recipe(recipe);
   const bool wants_help = asks_for_help(arguments);
-  if (!wants_help) {
-    resolve_configs(arguments, !is_program_file(recipe));
+  if (builtin != nullptr && wants_help) {
+    return print(builtin->help(arguments));
   }
   if (builtin != nullptr) {
-    refuse_config_without_option(arguments);
-    if (wants_help) {
-      return print(builtin->help(arguments));
-    }
-    name_model_and_data(recipe, arguments);
-    check_settings(*builtin, arguments);
-    reject_bare_hub_datasets(arguments);
+    prepare_settings(*builtin, arguments);
+  } else if (!wants_help) {
+    resolve_configs(arguments, !is_program_file(recipe));
   }
   const std::filesystem::path program = builtin != nullptr ? sibling_program(recipe) : program_of(recipe);
   // OpenMP's default is to spin for milliseconds, which takes the cores from other busy processes. In training, threads spin

@@ -19,15 +19,20 @@ __all__ += ["classifier", "distill", "dpo", "evaluate", "finetune", "grpo", "pre
 
 
 class RheaError(RuntimeError):
-    """A command has failed, or has not finished. The message gives its advice as Python arguments and calls.
+    """A command has failed, or has not finished.
 
     Attributes:
         output: The end of the log, as the program wrote it.
         ending: How the command ended, such as "failed" or "stopped".
+        suggested_settings: What the arguments that Rhea does not know may mean, such as `{"dataset.epochs": 3}` for `epochs=3`.
     """
 
     output: str = ""
     ending: str = "failed"
+
+    def __init__(self, *args: object) -> None:
+        super().__init__(*args)
+        self.suggested_settings: dict[str, object] = {}
 
 
 class ConfigError(RheaError, ValueError):

@@ -12,7 +12,6 @@ from pathlib import Path
 from typing import Any
 
 from rhea_llm import launcher
-from rhea_llm.advice import documented_sections, log_line_in_python_terms
 from rhea_llm.outcome import Outcome
 
 # The progress bar is a line between these two, and an empty one takes it away.
@@ -21,7 +20,7 @@ ERROR_HEAD = re.compile(r"\[rhea\] \S+ \S+ ERROR ")
 
 
 class View:
-    """Writes to stderr, with advice in Python's terms. It holds back errors, which the caller raises."""
+    """Writes to stderr. It holds back errors, which the caller raises."""
 
     def __init__(self, quiet: bool, has_bar: bool) -> None:
         self.quiet = quiet
@@ -31,8 +30,6 @@ class View:
         self.shown_warnings: set[str] = set()
         self.held_errors: list[str] = []
         self.is_in_error = False
-        self.begun_command = ""
-        self.sections = documented_sections()
 
     def feed(self, text: str, outcome: Outcome) -> None:
         """`outcome` must have been read after the text: a program records an error before it prints it."""
@@ -52,16 +49,13 @@ class View:
         self.is_in_error = continues_error or bool(outcome.errors and ERROR_HEAD.match(line))
         if self.is_in_error:
             self.held_errors.append(line)
-        elif line.endswith(" \\") and (self.begun_command or " rhea " in line):
-            self.begun_command += line + "\n"
         else:
-            self.show_line(log_line_in_python_terms(self.begun_command + line, self.sections))
-            self.begun_command = ""
+            self.show_line(line)
 
     def show_held_errors(self) -> None:
         """Is called if no exception will tell of them."""
         for line in self.held_errors:
-            print(log_line_in_python_terms(line, self.sections), file=sys.stderr, flush=True)
+            print(line, file=sys.stderr, flush=True)
 
     def text(self) -> str:
         return "\n".join([*self.lines, self.unfinished])
@@ -78,7 +72,7 @@ class View:
         for warning in outcome.warnings:
             if self.quiet and warning["text"] not in self.shown_warnings:
                 self.shown_warnings.add(warning["text"])
-                print(log_line_in_python_terms(f"[rhea] WARN  {warning['text']}", self.sections), file=sys.stderr, flush=True)
+                print(f"[rhea] WARN  {warning['text']}", file=sys.stderr, flush=True)
 
     def refresh(self, is_running: bool) -> None:
         """Is called several times a second, and at the end."""

@@ -17,6 +17,7 @@ class Outcome:
     reason: str = ""
     errors: list[str] = dataclasses.field(default_factory=list)
     warnings: list[dict[str, str]] = dataclasses.field(default_factory=list)
+    suggested_settings: dict[str, object] = dataclasses.field(default_factory=dict)
 
     def add(self, event: dict[str, Any]) -> None:
         match event:
@@ -24,6 +25,8 @@ class Outcome:
                 self.warnings.append({"kind": kind, "text": text})
             case {"event": "error", "text": text} if text not in self.errors:
                 self.errors.append(text)
+            case {"event": "suggestion", "settings": settings}:
+                self.suggested_settings = settings
             case {"event": "end", "ending": ending, "reason": reason}:
                 ending = ending if ending in ENDINGS else "failed"
                 if ENDINGS.index(ending) > ENDINGS.index(self.ending) or (ending == self.ending and not self.reason):

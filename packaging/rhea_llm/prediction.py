@@ -74,8 +74,8 @@ def predicted_records(
             with kept_replies(output, asked) if is_hosted else contextlib.nullcontext():
                 rhea("run", "predict", *overrides(given), quiet=True)
         except ConfigError as error:
-            if isinstance(data, str) and data in str(error) and not names_files(data):
-                error.args = (f"{error}. If it is a prompt, put it into a list: {[data]!r}",)
+            if isinstance(data, str) and not names_files(data):
+                error.args = (f"{error}. If the data is a prompt, put it into a list: {[data]!r}",)
             raise
         except RheaError as error:
             if not output.exists():

@@ -14,12 +14,12 @@ from pathlib import Path
 from typing import Any
 
 from rhea_llm import ConfigError, RheaError, launcher, run_files
-from rhea_llm.advice import in_python_terms
 from rhea_llm.callbacks import Callbacks
 from rhea_llm.display import View, choose_view
 from rhea_llm.outcome import Outcome, OutcomeFile
 from rhea_llm.reward import COMMAND
 from rhea_llm.reward_server import RewardServer
+from rhea_llm.settings import as_arguments
 
 EXIT_UNFINISHED = 75
 PR_SET_PDEATHSIG = 1
@@ -27,7 +27,7 @@ PR_SET_PDEATHSIG = 1
 
 def describe_ending(outcome: Outcome, status: int, output: str) -> str:
     if outcome.errors:
-        message = "\n".join(in_python_terms(error.strip()) for error in outcome.errors)
+        message = "\n".join(error.strip() for error in outcome.errors)
         return message.replace(COMMAND.replace('"', r'\"') + " # ", "")
     if outcome.ending == "stopped":
         return f"rhea stopped early ({outcome.reason or 'a signal asked it to'})"
@@ -45,8 +45,11 @@ def describe_exception(cause: Exception, run: Path | None) -> str:
 def error_of(outcome: Outcome, status: int, output: str, cause: Exception | None = None, run: Path | None = None) -> RheaError:
     """`cause`: what a function of the caller's has raised."""
     message = describe_exception(cause, run) if cause else describe_ending(outcome, status, output)
+    if outcome.suggested_settings:
+        message += f"\nIn Python: {as_arguments(outcome.suggested_settings)}"
     error = ConfigError(message) if outcome.ending == "usage_error" else RheaError(message)
     error.output = output
+    error.suggested_settings = outcome.suggested_settings
     error.ending = "failed" if outcome.ending == "finished" else outcome.ending
     return error
 

@@ -10,6 +10,9 @@ Section: TypeAlias = Mapping[str, Any]  # the settings of one section of the con
 Columns: TypeAlias = str | Sequence[str]
 Schema: TypeAlias = type | Mapping[str, Any] | str | os.PathLike[str]  # a pydantic class, a JSON schema, or its path
 
+# The keys for which the training functions have a parameter.
+PARAMETERS = {"model.path": "model", "dataset.path": "data", "job.dump_folder": "output", "validation.path": "validation_data"}
+
 # Arguments of TRL's and transformers' trainers that hold objects. The native programs know their names for plain settings.
 TRAINER_ARGUMENTS = {
     "train_dataset": "pass the training examples as `data`, the argument after the model",
@@ -59,6 +62,20 @@ def flatten(sections: Mapping[str, Any], **arguments: object) -> dict[str, objec
         if value is not None and keys.setdefault(key, value) is not value:
             raise TypeError(f"{key} is given twice")
     return keys
+
+
+def as_arguments(keys: Mapping[str, object]) -> str:
+    """Writes {"dataset.epochs": 3, "job.dump_folder": "a"} as `dataset={'epochs': 3}, output='a'`."""
+    sections: dict[str, dict[str, object]] = {}
+    parameters: dict[str, object] = {}
+    has_model_section = any(key.startswith("model.") and key != "model.path" for key in keys)
+    for key, value in keys.items():
+        section, _, name = key.partition(".")
+        if key in PARAMETERS and not (section == "model" and has_model_section):
+            parameters[PARAMETERS[key]] = value
+        else:
+            sections.setdefault(section, {})[name] = value
+    return ", ".join(f"{name}={value!r}" for name, value in (sections | parameters).items())
 
 
 def overrides(keys: Mapping[str, object]) -> list[str]:

@@ -110,9 +110,9 @@ def config_files(folder):
 def commands(folder):
     yield Case("an unknown command", USAGE, r'there is no command "resum"; did you mean "resume"', ["resum"])
     yield Case("a command of another trainer", USAGE, r'there is no command "train"; did you mean "finetune" or "pretrain"', ["train"])
-    yield Case("no command", USAGE, r'expected a command before "--config".*\nTry:\n  rhea pretrain .*--config llama3/small', ["--config", "llama3/small"])
-    yield Case("a configuration as command", USAGE, r'not a command\nTry:\n  rhea pretrain .*--config llama3/small', ["llama3/small"])
-    yield Case("a configuration as recipe", USAGE, r'not a recipe\nTry:\n  rhea pretrain .*--config llama3/small', ["run", "llama3/small"])
+    yield Case("no command", USAGE, r'expected a command before "--config"', ["--config", "llama3/small"])
+    yield Case("a configuration as command", USAGE, r'not a command; write --config llama3/small', ["llama3/small"])
+    yield Case("a configuration as recipe", USAGE, r'not a recipe; write --config llama3/small', ["run", "llama3/small"])
     yield Case("to resume nothing", USAGE, r"nothing: there is no such run; usage: rhea resume RUN", ["resume", f"{folder}/nothing"])
     yield Case("to resume what is no run", USAGE, r"no config\.toml in it; usage: rhea resume RUN", ["resume", folder])
     write(f"{folder}/unsaved_ranks/config.toml", "# rhea run pretrain --nproc 2\n")

@@ -1,7 +1,6 @@
-"""What a script, IPython and a notebook show: each error once, and advice as calls that run."""
+"""What a script, IPython and a notebook show: each error once, and the log as it is."""
 
 import os
-import re
 import subprocess
 import sys
 
@@ -38,7 +37,7 @@ def shown_by(front):
 def test_an_error_appears_once(front):
     shown = shown_by(front)
     assert (shown.count("is not a setting"), shown.count("has no key")) == (1, 1), shown
-    assert "dataset.epochs" not in shown
+    assert "In Python: " in shown
 
 
 def test_an_error_without_an_exception_is_shown(capsys):
@@ -49,27 +48,13 @@ def test_an_error_without_an_exception_is_shown(capsys):
     assert capsys.readouterr().err.endswith("ERROR a\nb\n")
 
 
-def test_a_command_of_several_lines_is_one_call(capsys):
-    View(quiet=False, has_bar=False).feed("Again:  rhea resume a/b \\\n  training.steps=2\n", Outcome())
-    assert capsys.readouterr().err == "Again:  rhea_llm.Run('a/b').resume(training={'steps': 2})\n"
-
-
-@pytest.mark.parametrize("is_terminal", [False, True])
-def test_the_closing_advice_runs(capsys, monkeypatch, is_terminal):
-    monkeypatch.setattr(sys.stderr, "isatty", lambda: is_terminal)
-    columns = {"q": [f"Is {i} fine?" for i in range(60)], "a": ["a", "b"] * 30}
-    run = rhea_llm.finetune("./base", columns, "my run", inputs="q", outputs="a", training={"steps": 4, "seq_len": 128})
-    shown = capsys.readouterr().err
-    assert f"Verdict: {run.verdict.partition('.')[0]}." in shown and not re.search(r"\brhea [a-z]", shown)
-    calls = re.findall(r"rhea_llm\.\w+\('my run'.*", shown)
-    assert len(calls) >= 2, shown
-    (data,) = run.folder.glob("data/*.jsonl")
-    for call in calls:
-        assert eval(call.replace("FILE", str(data))) is not None
+def test_the_log_is_shown_as_it_is(capsys):
+    log = "Again:  rhea resume a/b \\\n  training.steps=2\n"
+    View(quiet=False, has_bar=False).feed(log, Outcome())
+    assert capsys.readouterr().err == log
 
 
 def test_a_saved_config_names_the_model_and_the_data():
-    """The advice to repeat a run has this form."""
     first = rhea_llm.finetune("./base", "chats.jsonl", "a", training={"steps": 1, "seq_len": 128}, result={"answers": 0})
     second = rhea_llm.finetune(model=None, data=None, output="b", config="a/config.toml", optimizer={"lr": 0.5})
     assert second.config["dataset"]["path"] == first.config["dataset"]["path"] and second.config["optimizer"]["lr"] == 0.5
