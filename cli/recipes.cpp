@@ -11,7 +11,6 @@
 #include "rhea/config/recipe_name.h"
 #include "rhea/config/recipes/predict_config.h"
 #include "rhea/config/serve_config.h"
-#include "rhea/config/spec/reader_rules.h"
 #include "rhea/ft/config/finetune_replica_config.h"
 
 #include <fmt/ranges.h>
@@ -257,7 +256,7 @@ std::string config_documentation() {
   for (const DocumentedKeys& section : group_keys(keys, &DocumentedKey::section)) {
     text += section_documentation(section);
   }
-  text += child_run_documentation() + reader_rules_markdown();
+  text += child_run_documentation();
   text += "\n## What cannot be combined\n\n| setting or recipe | cannot be used with | note |\n|---|---|---|\n";
   return text + rules_markdown(training_rules()) + rules_markdown(replica_rules());
 }

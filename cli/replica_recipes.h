@@ -17,8 +17,8 @@ struct CheckedReplicas : WithReplicas<Base> {
   }
 };
 
-using DpoReplicaConfig = CheckedReplicas<TunedDpoConfig>;
+using DpoReplicaConfig = CheckedReplicas<DpoConfig>;
 using DistillReplicaConfig = CheckedReplicas<DistillConfig>;
-using GrpoReplicaConfig = CheckedReplicas<TunedGrpoConfig>;
+using GrpoReplicaConfig = CheckedReplicas<GrpoConfig>;
 
 }  // namespace rhea::cli

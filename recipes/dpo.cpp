@@ -49,7 +49,7 @@ void dpo(const DpoConfig& config) {
 
 int main(int argc, char** argv) {
   run_program([&] {
-    TunedDpoConfig config;
+    DpoConfig config;
     if (parse_config_for_data(config, {"dpo", "train a model on preference pairs (DPO, IPO, SimPO or ORPO)"}, argc, argv)) {
       check(config);
       dpo(config);

@@ -13,7 +13,7 @@ using namespace rhea;
 
 namespace {
 
-void dpo(const WithReplicas<TunedDpoConfig>& given) {
+void dpo(const WithReplicas<DpoConfig>& given) {
   const World world = build_world(given);
   const auto config = for_this_replica(given, world.size());
   const FinetunePlan plan(config, world);
@@ -53,7 +53,7 @@ void dpo(const WithReplicas<TunedDpoConfig>& given) {
 
 int main(int argc, char** argv) {
   run_program([&] {
-    WithReplicas<TunedDpoConfig> config;
+    WithReplicas<DpoConfig> config;
     if (parse_config_for_data(config, {"dpo", "DPO with replicas that may fail and rejoin"}, argc, argv)) {
       dpo(config);
     }

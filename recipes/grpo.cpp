@@ -61,7 +61,7 @@ void grpo(const GrpoConfig& config) {
 
 int main(int argc, char** argv) {
   run_program([&] {
-    TunedGrpoConfig config;
+    GrpoConfig config;
     if (parse_config_for_data(config, {"grpo", "train a model on rewards for its own completions (GRPO)"}, argc, argv)) {
       check(config);
       grpo(config);

@@ -18,7 +18,7 @@ using namespace rhea;
 
 namespace {
 
-void grpo(const WithReplicas<TunedGrpoConfig>& given) {
+void grpo(const WithReplicas<GrpoConfig>& given) {
   const World world = build_world(given);
   const auto config = for_this_replica(given, world.size());
   const Reward reward = build_reward(config.grpo);
@@ -65,7 +65,7 @@ void grpo(const WithReplicas<TunedGrpoConfig>& given) {
 
 int main(int argc, char** argv) {
   run_program([&] {
-    WithReplicas<TunedGrpoConfig> config;
+    WithReplicas<GrpoConfig> config;
     if (parse_config_for_data(config, {"grpo", "GRPO with replicas that may fail and rejoin"}, argc, argv)) {
       grpo(config);
     }

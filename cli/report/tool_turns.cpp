@@ -17,12 +17,6 @@ namespace {
 
 using Messages = std::span<const jinja::Value>;
 
-// Later rules would open every picture that a record names.
-ChatRecordReader reader_of_text() {
-  const int version = kReaderRules.at(static_cast<std::size_t>(ReaderRule::kPictures)).first_version - 1;
-  return ChatRecordReader({}, /*reads_prompts=*/false, ReaderRules(version));
-}
-
 bool is_from(const jinja::Value& message, std::string_view role) {
   return string_field(message, "role") == role;
 }
@@ -87,7 +81,7 @@ std::vector<Turn> turns_since_request(Messages messages) {
 std::vector<Turn> tool_turns_before(const JsonView& record, std::string_view prompt, std::string_view reference) {
   std::vector<Turn> turns;
   failure_of([&] {  // a record that needs its dataset.column_map keeps the saved prompt
-    const std::vector<jinja::Value> messages = reader_of_text().read_with_findings(record).messages;
+    const std::vector<jinja::Value> messages = ChatRecordReader({}).read_with_findings(record).messages;
     const std::vector<std::size_t> places = fitting_responses(messages, prompt, reference);
     if (places.size() == 1 && is_from(messages[places[0] - 1], "tool")) {
       turns = turns_since_request(Messages(messages).first(places[0]));

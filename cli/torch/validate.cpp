@@ -184,11 +184,11 @@ PlannedSteps check_loaders(const TrainingPlan& plan, const Model& model, const D
 void check_first_documents(const DatasetConfig& dataset) {
   constexpr std::size_t kMostMegabytes = 64;
   const SourceOptions options = source_options(dataset, dataset.path);
-  const std::vector<SourceFile> files = find_sources(options, reader_rules(dataset));
+  const std::vector<SourceFile> files = find_sources(options);
   if (files.front().kind == SourceKind::kTokenShard) {
     return;
   }
-  const auto documents = open_documents(files, options, reader_rules(dataset));
+  const auto documents = open_documents(files, options, read_options(dataset));
   DocumentPart part;
   for (std::size_t bytes = 0; documents->next(part);) {
     bytes += part.text.size() + 1;

@@ -78,8 +78,7 @@ void append_struct(const arrow::StructArray& array, std::int64_t row, std::strin
     append_json_string(name, json);
     json += ':';
     const ClassLabels* labels = options.labels != nullptr ? options.labels->find(name) : nullptr;
-    append_json(*array.field(i), row, json,
-                {.labels = labels, .nulls = options.nulls, .converts_extensions = options.converts_extensions});
+    append_json(*array.field(i), row, json, {.labels = labels, .nulls = options.nulls});
     if (options.nulls == NullMembers::kDrop && json.ends_with(":null") && (!keeps_content || name != "content")) {
       json.resize(member);
     }
@@ -123,11 +122,11 @@ void append_uuid(std::string_view bytes, std::string& json) {
 void append_extension(const arrow::ExtensionArray& array, std::int64_t row, std::string& json, CellOptions options) {
   const std::string name = array.extension_type()->extension_name();
   const arrow::Array& storage = *array.storage();
-  if (name == "arrow.json" && options.converts_extensions) {
+  if (name == "arrow.json") {
     append_json_cell(storage, row, json);
   } else if (name == "arrow.uuid") {
     append_uuid(as<arrow::FixedSizeBinaryArray>(storage).GetView(row), json);
-  } else if (name == "arrow.bool8" && options.converts_extensions) {
+  } else if (name == "arrow.bool8") {
     json += as<arrow::Int8Array>(storage).Value(row) != 0 ? "true" : "false";
   } else {
     append_json(storage, row, json, options);

@@ -31,7 +31,6 @@ enum class NullMembers : std::uint8_t { kKeep, kDropInChats, kDropExceptContent,
 struct CellOptions {
   const ClassLabels* labels = nullptr;  // integers become these names, and negative ones null
   NullMembers nulls = NullMembers::kKeep;
-  bool converts_extensions = true;  // false: JSON and bool8 are written as they are stored
 };
 
 // Whether all that a column of this type holds can be written.

@@ -3,11 +3,11 @@
 #include "rhea/arrow/class_labels.h"
 #include "rhea/arrow/open_batches.h"
 #include "rhea/arrow/picture_cells.h"
+#include "rhea/config/read_options.h"
 #include "rhea/core/error.h"
 #include "rhea/core/json_string.h"
 #include "rhea/core/storage.h"
 #include "rhea/core/text.h"
-#include "rhea/data/files/reader_version.h"
 #include "rhea/data/readers/stored_records.h"
 
 #include <arrow/array.h>
@@ -38,9 +38,9 @@ void throw_if_storage_fault(const std::string& path, std::string_view message) {
 class ArrowReader : public ArrowRecordReader {
  public:
   ArrowReader(const std::string& path, SourceKind kind, const std::string& column, const ParquetInput* input,
-              const ReaderRules& rules)
-      : path_(path), converts_(rules.has(ReaderRule::kTypedCells)) {
-    const bool with_pictures = rules.has(ReaderRule::kPictures);
+              const ReadOptions& rules)
+      : path_(path) {
+    const bool with_pictures = rules.reads_pictures;
     try {
       batches_ =
           kind == SourceKind::kParquet ? open_parquet(path, column, with_pictures, input) : open_ipc(path, column, with_pictures);
@@ -51,9 +51,7 @@ class ArrowReader : public ArrowRecordReader {
       fail("{}: not a valid {} file: {}", path_, kind == SourceKind::kParquet ? "Parquet" : "Arrow", error.what());
     }
     rows_ = batches_.rows_before;
-    if (converts_) {
-      labels_ = read_class_labels(path, *batches_.full_schema);
-    }
+    labels_ = read_class_labels(path, *batches_.full_schema);
     for (const std::string& name : batches_.schema->field_names()) {
       std::string& key = keys_.emplace_back(keys_.empty() ? "{" : ",");
       append_json_string(name, key);
@@ -76,7 +74,7 @@ class ArrowReader : public ArrowRecordReader {
     }
     ++rows_;
     ++row_in_batch_;
-    write_row(labels_, converts_ ? NullMembers::kDropInChats : NullMembers::kKeep, json);
+    write_row(labels_, NullMembers::kDropInChats, json);
     return true;
   }
 
@@ -102,8 +100,7 @@ class ArrowReader : public ArrowRecordReader {
           append_picture_cell(*column, row_in_batch_ - 1, json);
           continue;
         }
-        append_json(*column, row_in_batch_ - 1, json,
-                    {.labels = labels.find(name), .nulls = nulls, .converts_extensions = converts_});
+        append_json(*column, row_in_batch_ - 1, json, {.labels = labels.find(name), .nulls = nulls});
       } catch (const std::exception& error) {
         fail("{}: column \"{}\": {}", place(), name, error.what());
       }
@@ -138,7 +135,6 @@ class ArrowReader : public ArrowRecordReader {
   }
 
   std::string path_;
-  bool converts_;
   Batches batches_;
   ClassLabels labels_;
   std::vector<std::string> warnings_;
@@ -157,6 +153,6 @@ extern "C" __attribute__((visibility("default"))) rhea::RecordReader* rhea_open_
                                                                                              rhea::SourceKind kind,
                                                                                              const std::string& column,
                                                                                              const rhea::ParquetInput* input,
-                                                                                             const rhea::ReaderRules& rules) {
+                                                                                             const rhea::ReadOptions& rules) {
   return new rhea::ArrowReader(path, kind, column, input, rules);
 }

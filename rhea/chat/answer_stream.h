@@ -39,7 +39,7 @@ class AnswerStream {
   std::string answer_;
 };
 
-// Internal: returns what a stream shows as the thoughts of this response.
+// Returns what a stream shows as the thoughts of this response.
 std::string thoughts_of(std::string_view response);
 
 }  // namespace rhea

@@ -21,7 +21,6 @@ namespace rhea {
 
 class Tokenizer;
 
-// Internal
 namespace harmony {
 
 inline constexpr std::string_view kStart = "<|start|>assistant";

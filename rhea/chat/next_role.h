@@ -11,12 +11,11 @@
 
 namespace rhea {
 
-// Internal.
 inline constexpr std::string_view kUserRoleToken = "<|user|>";
 bool ends_turns_with_next_role(const ChatTemplate& chat);
 bool is_next_role_token(std::string_view token);
 
-// Internal: appends that token if the chat's last message is a response, and extends each target over the one that follows it.
+// Appends that token if the chat's last message is a response, and extends each target over the one that follows it.
 void add_next_roles(const jinja::Value& last_message, std::string& text, std::vector<TextSpan>* targets);
 
 }  // namespace rhea

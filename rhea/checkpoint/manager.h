@@ -45,7 +45,7 @@ class CheckpointManager {
   // Returns once everything is safe on disk; throws Error otherwise.
   void wait();
 
-  // Internal: frees the host memory that is kept for the next save.
+  // Frees the host memory that is kept for the next save.
   void free_copy();
 
  private:

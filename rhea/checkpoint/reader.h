@@ -22,7 +22,7 @@ void check_files(const std::filesystem::path& step_folder, const CompactIndex& i
 // Opens only the files that hold an element of `into`.
 void copy_tensors(const std::filesystem::path& step_folder, const CompactIndex& index, const Snapshot& into);
 
-// Internal: returns a function that reads one of the model's tensors in its full shape, and verifies the files that it opens.
+// Returns a function that reads one of the model's tensors in its full shape, and verifies the files that it opens.
 std::function<at::Tensor(const std::string& name)> open_checkpoint_model(const std::filesystem::path& step_folder);
 
 // Writes the model's tensors, with their full shapes, as one safetensors file that is complete or absent. It holds one tensor at

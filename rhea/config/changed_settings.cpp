@@ -30,9 +30,7 @@ bool is_same_in_effect(const ChangedSetting& change) {
   // Earlier releases did not save the recipe, and had no format detection.
   const bool was_unnamed = change.name == "job.recipe" && change.old_value == R"("")";
   const bool was_chat = change.name == "dataset.format" && change.value == R"("auto")" && change.old_value == R"("chat")";
-  const bool was_pairs_v1 = change.name == "dataset.format" && change.value.ends_with("_v1\"") &&
-                            change.old_value == change.value.substr(0, change.value.rfind('_')) + '"';
-  return was_unnamed || was_chat || was_pairs_v1 || change.name == "job.dump_folder";
+  return was_unnamed || was_chat || change.name == "job.dump_folder";
 }
 
 }  // namespace

@@ -43,7 +43,6 @@ struct DatasetConfig {
   std::string weight_column = {};
   bool streaming = false;
   std::int64_t streaming_window_mb = 256;
-  std::int64_t reader_version = 5;
   std::vector<std::string> inputs = {};
   std::vector<std::string> outputs = {};
   std::string table_schema = {};  // has no key: a trained model's, as JSON; empty: derived from the data

@@ -111,9 +111,6 @@ void resolve_defaults(FinetuneConfig& config, const KeyTable& keys, const std::o
 // Writes what resolve_defaults() gives in typical cases into the table, for the help.
 void describe_defaults(FinetuneConfig& config, KeyTable& keys);
 
-// Returns the config of the fine-tune in `folder`, if there is one with checkpoints to resume from.
-std::optional<FinetuneConfig> resumed_config(const std::filesystem::path& folder);
-
 // Returns whether the file configures one of the recipes of finetune_recipes.h.
 bool configures_finetuning(const std::filesystem::path& config);
 

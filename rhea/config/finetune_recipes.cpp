@@ -28,9 +28,9 @@ FinetuneRecipe recipe_row(std::string_view name, std::string_view summary, std::
 std::span<const FinetuneRecipe> finetune_recipes() {
   static const std::array recipes = {
       recipe_row("finetune", "fine-tune a pretrained model (LoRA or full)", make_config<SftConfig>),
-      recipe_row("dpo", "train a model on preference pairs (DPO, IPO, SimPO or ORPO)", make_config<TunedDpoConfig>),
+      recipe_row("dpo", "train a model on preference pairs (DPO, IPO, SimPO or ORPO)", make_config<DpoConfig>),
       recipe_row("distill", "train a model to imitate a teacher model (knowledge distillation)", make_config<DistillConfig>),
-      recipe_row("grpo", "train a model on rewards for its own completions (GRPO)", make_config<TunedGrpoConfig>),
+      recipe_row("grpo", "train a model on rewards for its own completions (GRPO)", make_config<GrpoConfig>),
       recipe_row("classifier", "fit a classifier on a frozen model, for one column of labels", make_config<ClassifierConfig>),
   };
   return recipes;

@@ -22,6 +22,7 @@
 #include "rhea/config/help/usage_errors.h"
 #include "rhea/config/recipe_name.h"
 #include "rhea/config/spec/earlier_runs.h"
+#include "rhea/config/spec/migrate.h"
 #include "rhea/config/spec/resolve.h"
 #include "rhea/config/translate/translate.h"
 
@@ -187,7 +188,7 @@ bool parse_arguments(KeyTable& keys, const Program& program, std::span<const std
   for (const std::string& path : take_values(rest, "--config")) {
     const std::string file = std::filesystem::exists(path) ? path : find_config(path).string();
     const bool is_saved = training != nullptr && run_folder_of(file);
-    const ConfigFile config = is_saved ? saved_run(training->job, file)->config : load_config_file(file);
+    const ConfigFile config = is_saved ? saved_run(training->job, file)->config : migrate_copied_config(load_config_file(file));
     if (!errors.attempt([&] { read_config_file(keys, config); })) {
       reject_foreign_config(config);
     }

@@ -48,10 +48,6 @@ std::string declared_recipe(const ConfigFile& config) {
   return job.recipe;
 }
 
-bool config_sets(const std::filesystem::path& config, const std::string& name) {
-  return read_config_names(config).contains(name);
-}
-
 void settle_recipe(KeyTable& keys, const std::string& program) {
   if (!keys.has_key("job.recipe")) {
     return;

@@ -271,14 +271,6 @@ TableSchema parse_table_schema(std::string json) {
   return parse_table_spec(std::move(json)).schema();
 }
 
-std::string describe_table(const TableSchema& schema) {
-  return describe_table_spec({schema});
-}
-
-std::string response_schema(const TableSchema& schema) {
-  return table_spec_response_schema({schema, NullSlots()});  // which suits both layouts
-}
-
 CellType type_of_text(std::string_view text) {
   constexpr double kLargestExactNumber = 1e15;  // in a spreadsheet
   constexpr auto kBooleans = std::to_array<std::string_view>({"true", "false", "True", "False", "TRUE", "FALSE"});

@@ -32,13 +32,6 @@ std::string table_schema_json(const TableSchema& schema);
 // Throws Error for a malformed schema.
 TableSchema parse_table_schema(std::string json);
 
-// Returns one line for the log.
-std::string describe_table(const TableSchema& schema);
-
-// Returns the JSON schema under which responses are decoded; empty for a single column of free text. It enforces the keys and the
-// closed sets. A numeric column also takes a string, because a number that is forced would be wrong.
-std::string response_schema(const TableSchema& schema);
-
 // Returns the narrowest type in which a cell's text stays as it is: 02138 and 1.10 are text.
 CellType type_of_text(std::string_view text);
 

@@ -1,7 +1,7 @@
 #include "rhea/config/train_config.h"
 
+#include "rhea/config/read_options.h"
 #include "rhea/config/schema_help.h"
-#include "rhea/config/spec/reader_rules.h"
 
 namespace rhea {
 namespace {
@@ -58,10 +58,8 @@ void DatasetConfig::declare(KeyTable& keys) {
       "auto: detect chat or text from the first record of each path; text: plain text; chat: OpenAI messages, ShareGPT, Alpaca, "
       "prompt/completion or question/answer, rendered with the chat template; instruct: prompt_template and a response, "
       "without the chat template; preference: chosen and rejected conversations, for rhea dpo; preference_text: the same as "
-      "plain text, without the chat template; prompt: as chat, but the response is an optional reference answer, for rhea grpo; "
-      "preference_v1, preference_text_v1: pairs as earlier releases read them, to resume their runs",
-      one_of({"text", "instruct", "chat", "preference", "preference_text", "prompt", "auto", "preference_v1",
-              "preference_text_v1"}));
+      "plain text, without the chat template; prompt: as chat, but the response is an optional reference answer, for rhea grpo",
+      one_of({"text", "instruct", "chat", "preference", "preference_text", "prompt", "auto"}));
   keys.add(kOwn, "text_key", &text_key, "format=text: the field that holds the text");
   keys.add(kOwn, "document_start", &document_start,
            "a regular expression: a new document starts at each match in a text file; empty: each file is one document");
@@ -113,7 +111,7 @@ void DatasetConfig::declare(KeyTable& keys) {
       kOwn, "thinking", &thinking,
       "whether prompts ask a reasoning model to think first. auto: if the data has reasoning, and in evaluation and GRPO as the "
       "model was fine-tuned; false also leaves the data's reasoning out; template: the chat template's default; verbatim: "
-      "chats as the template renders finished ones, as in runs of earlier releases",
+      "chats as the template renders finished ones",
       one_of({"auto", "true", "false", "template", "verbatim"}));
   keys.add(kOwn, "train_on", &train_on,
            "instruct, chat and preference: which tokens to learn. assistant: everything the assistant says; last: only its last "
@@ -151,14 +149,7 @@ void DatasetConfig::declare(KeyTable& keys) {
            "streaming: MB of files, as stored, whose documents are shuffled together; the "
            "cache holds the tokens of four",
            between(1, 1 << 20));
-  keys.add(kForSameData, "reader_version", &reader_version,
-           "the rules by which files are read (docs/config.md lists them); a run keeps its version. Rhea chooses 7 if the data "
-           "has pictures and the model sees them. With dataset.outputs, it is at least 2",
-           between(1, kReaderWithPictures));
-  std::vector<std::string> optional_rules;
-  for (const ReaderRule rule : kOptionalReaderRules) {
-    optional_rules.emplace_back(name_of(rule));
-  }
+  const std::vector<std::string> optional_rules(kReaderRuleNames.begin(), kReaderRuleNames.end());
   keys.add(kForSameData, "disabled_rules", &disabled_rules,
            "to use data on purpose that would be skipped or read otherwise. body_check: raw API bodies and errors are text; "
            "media_check: names of pictures and other media are text; pictures: a vision model gets the data of a text model",

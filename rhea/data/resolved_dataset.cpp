@@ -69,7 +69,7 @@ DatasetLayout detect_layout(DatasetConfig dataset) {
   }
   dataset.path = layout.paths;
   require_chats_in_all_paths_or_none(dataset);
-  layout.format = detect_format(dataset_files(dataset, dataset.path), dataset.column_map, reader_rules(dataset));
+  layout.format = detect_format(dataset_files(dataset, dataset.path), dataset.column_map, read_options(dataset));
   return layout;
 }
 
@@ -105,7 +105,7 @@ std::uint64_t stamp_of(const DatasetConfig& dataset) {
   const bool has_template = dataset.prompt_template != DatasetConfig().prompt_template;
   std::string text = fmt::format("{} {} {} {} {} {:?} {:?} {:?} {}", may_be_detected ? "" : dataset.format, has_template,
                                  dataset.column_map, dataset.inputs, dataset.outputs, dataset.text_key, dataset.document_start,
-                                 dataset.weight_column, ReaderRules(dataset).identity());
+                                 dataset.weight_column, reading_identity(dataset));
   text += dataset.empty_rows + dataset.picture_folder;
   text += dataset.response_form == "json" ? "" : dataset.response_form;
   for (const std::string& path : dataset.path) {
@@ -139,7 +139,9 @@ ResolvedDataset resolve_dataset(const DatasetConfig& dataset) {
     config.text_key = DatasetConfig().text_key;
     config.document_start.clear();
     if (const DatasetSpec* whole = current_spec(dataset)) {
-      set_spec(config, {.stamp = stamp_of(config), .format = whole->format, .thinking = whole->thinking});
+      set_spec(
+          config,
+          {.stamp = stamp_of(config), .format = whole->format, .thinking = whole->thinking, .has_pictures = whole->has_pictures});
     }
   }
   check_dataset(config);
@@ -155,9 +157,9 @@ std::vector<AnswerList> answer_lists_of(const DatasetConfig& dataset) {
   if (chats.format != "chat" || is_table(chats)) {
     return {};
   }
-  std::vector<AnswerList> lists = read_answer_lists(dataset_files(chats, chats.path), chats.column_map, reader_rules(dataset));
+  std::vector<AnswerList> lists = read_answer_lists(dataset_files(chats, chats.path), chats.column_map, read_options(dataset));
   if (!layout.unmapped.empty()) {
-    std::ranges::move(read_answer_lists(dataset_files(dataset, layout.unmapped), {}, reader_rules(dataset)),
+    std::ranges::move(read_answer_lists(dataset_files(dataset, layout.unmapped), {}, read_options(dataset)),
                       std::back_inserter(lists));
   }
   return lists;
@@ -180,12 +182,7 @@ SourceOptions source_options(const DatasetConfig& dataset, const std::vector<std
 }
 
 std::vector<SourceFile> dataset_files(const DatasetConfig& dataset, const std::vector<std::string>& paths) {
-  return find_sources(source_options(dataset, paths), reader_rules(dataset), /*names_stray_files=*/false);
-}
-
-ReaderRules reader_rules(const DatasetConfig& dataset) {
-  constexpr int kFirstWithTables = 2;
-  return ReaderRules(dataset).at_least(is_table(dataset) ? kFirstWithTables : 1);
+  return find_sources(source_options(dataset, paths), /*names_stray_files=*/false);
 }
 
 }  // namespace rhea

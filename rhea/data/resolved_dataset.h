@@ -2,8 +2,8 @@
 #pragma once
 
 #include "rhea/config/dataset_config.h"
+#include "rhea/config/read_options.h"
 #include "rhea/config/spec/dataset_spec.h"
-#include "rhea/data/files/reader_version.h"
 #include "rhea/data/sample_formats/detect_format.h"
 
 namespace rhea {
@@ -40,7 +40,5 @@ SourceOptions source_options(const DatasetConfig& dataset, const std::vector<std
                              std::shared_ptr<const SampleFormat> format = nullptr);
 
 std::vector<SourceFile> dataset_files(const DatasetConfig& dataset, const std::vector<std::string>& paths);
-
-ReaderRules reader_rules(const DatasetConfig& dataset);
 
 }  // namespace rhea

@@ -41,7 +41,7 @@ c10::intrusive_ptr<c10d::Backend> make_gloo_backend(const std::shared_ptr<c10d::
 std::shared_ptr<ProcessGroup> make_gloo_group(const std::shared_ptr<c10d::Store>& store, const std::string& name, int rank,
                                               int size, const GlooOptions& options);
 
-// Internal: if the store lives as long as the job, two ranks of a large group connect only once they have a message.
+// If the store lives as long as the job, two ranks of a large group connect only once they have a message.
 enum class StoreLifetime : std::uint8_t { kSetup, kJob };
 std::shared_ptr<ProcessGroup> make_gloo_group(const std::shared_ptr<c10d::Store>& store, const std::string& name, int rank,
                                               int size, const GlooOptions& options, StoreLifetime lifetime);

@@ -24,7 +24,7 @@ class Ranks {
   Ranks(std::shared_ptr<c10d::Store> store, int rank, int size, GlooOptions gloo, std::chrono::seconds to_meet,
         std::optional<at::Device> native = std::nullopt);
 
-  // Internal: the same, for a store that may outlive the setup.
+  // The same, for a store that may outlive the setup.
   Ranks(std::shared_ptr<c10d::Store> store, StoreLifetime lifetime, int rank, int size, GlooOptions gloo,
         std::chrono::seconds to_meet, std::optional<at::Device> native);
 

@@ -121,7 +121,7 @@ Task build_corpus_task(const EvalConfig& config, const Pretrained& source, const
     options.eos_id = tokenizer.eos_id();
     add_answer_end({.token = options.eos_id, .text = {}}, end_tokens, matching);
   }
-  const ScoredResponses responses = format == "prompt" ? ScoredResponses::kLast : ScoredResponses::kTrained;
+  const ScoredResponses responses = scored_responses(format);
   Task task = config.held_out ? held_out_task(dataset, options, tokenizer, config.eval, end_tokens, responses)
                               : document_task(dataset.corpora, options, tokenizer, config.eval, end_tokens,
                                               {.framing = TextFraming::kLmEval, .responses = responses});

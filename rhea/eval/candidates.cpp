@@ -198,8 +198,8 @@ void add_start(std::vector<Candidate>& candidates, EvalConfig config, const Data
 }
 
 EvalConfig with_picture_reader(EvalConfig config, std::span<const DescribedModel> models) {
-  if (config.dataset.reader_version == DatasetConfig().reader_version && shows_pictures_to(models, config.dataset)) {
-    config.dataset.reader_version = kReaderWithPictures;
+  if (shows_pictures_to(models, config.dataset)) {
+    set_has_pictures(config.dataset, true);
   }
   return config;
 }
@@ -277,7 +277,7 @@ void require_same_answers(const Candidate& a, const Candidate& b, const DatasetC
     require_same_references(a, b, "on different columns of this data, so");
   } else if (of_a.column_map != of_b.column_map) {
     require_same_references(a, b, "on different columns of this data. Set dataset.column_map, or");
-  } else if (ReaderRules(of_a).identity() != ReaderRules(of_b).identity()) {
+  } else if (reading_identity(of_a) != reading_identity(of_b)) {
     require_same_references(a, b, "on different responses, because they read the data by different rules, so");
   }
 }

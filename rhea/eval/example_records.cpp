@@ -143,7 +143,7 @@ std::vector<SourceRecord> records_of_chats(const Task& task, const DatasetConfig
   SourceOptions options = source_options(dataset, chats.path, format);
   options.columns = {"*"};
   options.weight_column.clear();
-  const auto rows = open_documents(dataset_files(dataset, chats.path), options, reader_rules(dataset));
+  const auto rows = open_documents(dataset_files(dataset, chats.path), options, read_options(dataset));
   JsonParser parser;
   for (DocumentPart row; !wanted.empty() && rows->next(row);) {
     for (auto [example, end] = wanted.equal_range(xxh64(row.text)); example != end; example = wanted.erase(example)) {

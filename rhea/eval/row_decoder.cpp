@@ -51,14 +51,14 @@ std::int64_t tokens_to_close(const TableSpec& table) {
 RowDecoder RowDecoder::of_table(const TableSpec& table, bool constrains_copies, const DatasetSpec& spec) {
   RowDecoder decoder{.schema = table_spec_response_schema(table),
                      .copied = constrains_copies ? table.copied : std::vector<std::string>(),
-                     .greedy = {.columns = table.output_names(), .forgives_repairs = spec.has_robust_confidence},
+                     .greedy = {.columns = table.output_names()},
                      .longest = spec.longest,
                      .label_tokens = table.rules.empty() ? 0 : longest_labels(table),
                      .closing_tokens = tokens_to_close(table)};
   if (table.outputs.size() > 1) {
     for (const std::string& name : table.output_names()) {
       const ColumnRule& rule = table.rule(name);
-      if (rule.kind == ColumnKind::kProse && (rule.is_declared || !spec.has_robust_confidence)) {
+      if (rule.kind == ColumnKind::kProse && (rule.is_declared || spec.rates_guessed_kinds)) {
         decoder.prose.push_back(name);
       } else {
         decoder.fields.push_back(name);

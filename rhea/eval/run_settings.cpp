@@ -157,11 +157,12 @@ std::optional<EvalConfig> config_of_run(const std::string& run, const Descriptio
   if (!trained.is_finetune()) {
     return std::nullopt;
   }
-  if (!reads_pictures(config.dataset) || reads_pictures(trained.dataset)) {
-    config.dataset.reader_version = std::min(config.dataset.reader_version, trained.dataset.reader_version);
+  const bool shows_pictures = reads_pictures(config.dataset);
+  if (!shows_pictures || reads_pictures(trained.dataset)) {
     std::ranges::copy(trained.dataset.disabled_rules, std::back_inserter(config.dataset.disabled_rules));
   }
   DatasetSpec spec = spec_of(trained.dataset);  // which holds if this is its data
+  spec.has_pictures = shows_pictures;
   spec.table = trained_table(trained.dataset);  // an export has it only there, and chats are scored in its form
   spec.passage_bytes = 0;                       // all models are scored on the same documents
   spec.chat_tokens = 0;

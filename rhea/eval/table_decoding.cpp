@@ -32,15 +32,11 @@ std::size_t length_of_frame(const Iterator& text, const Iterator& text_end, Iter
 }
 
 // The scored file may lack some of the model's labels, so it does not decide the choices.
-void adopt_column_kinds(Task& task, const ScoringConfig& scoring, const TableSpec& table, const DatasetConfig& dataset) {
+void adopt_column_kinds(Task& task, const ScoringConfig& scoring, const TableSpec& table) {
   const OutputColumn& first = table.outputs.front();
   const ColumnRule& rule = table.rule(first.name);
-  // The runs of earlier releases keep the names of their scores.
-  const bool goes_by_table = spec_of(dataset).decides_answers && table.outputs.size() == 1;
-  const bool has_found_labels =
-      !goes_by_table && task.kind == TaskKind::kLabels && reader_rules(dataset).has(ReaderRule::kFoundLabels);
-  const bool has_class_numbers =
-      rule.kind == ColumnKind::kAmount && !rule.is_declared && (!first.values.empty() || has_found_labels);
+  const bool goes_by_table = table.outputs.size() == 1;
+  const bool has_class_numbers = rule.kind == ColumnKind::kAmount && !rule.is_declared && !first.values.empty();
   const bool is_one_label = table.outputs.size() == 1 && (rule.kind == ColumnKind::kLabel || has_class_numbers);
   const bool has_partial_credit = !table.outputs_of_kind(ColumnKind::kSet).empty() ||
                                   !table.outputs_of_kind(ColumnKind::kAmount).empty() ||
@@ -67,6 +63,12 @@ std::string_view row_of_prompt(const TableTask& task, std::string_view prompt) {
   }
   prompt.remove_suffix(suffix);
   return prompt;
+}
+
+void cut_off_labels(Task& task) {
+  TableTask own = *task.matching.table;
+  own.decoder.closing_tokens = 0;
+  task.matching.table = std::make_shared<const TableTask>(std::move(own));
 }
 
 // No special token sets a classifier's row off from the rows of its prompt.
@@ -110,20 +112,12 @@ void set_table_decoding(Task& task, const ScoringConfig& scoring, const DatasetC
     take_rows_as_questions(task, tokenizer);
   }
   if (!table->rules.empty() && has_responses(task)) {
-    adopt_column_kinds(task, scoring, *table, dataset);
+    adopt_column_kinds(task, scoring, *table);
   }
   if (scoring.max_new_tokens == 0 && has_responses(task)) {
     set_row_limits(task, task.matching.table->decoder);
   } else {
     cut_off_labels(task);
-  }
-}
-
-void cut_off_labels(Task& task) {
-  if (task.matching.table != nullptr) {
-    TableTask own = *task.matching.table;
-    own.decoder.closing_tokens = 0;
-    task.matching.table = std::make_shared<const TableTask>(std::move(own));
   }
 }
 
@@ -148,7 +142,7 @@ void declare_column_kinds(Task& task, const ScoringConfig& scoring, const Datase
     rule.is_declared = true;
   }
   task.matching.table = std::make_shared<const TableTask>(std::move(own));
-  adopt_column_kinds(task, scoring, task.matching.table->table, dataset);
+  adopt_column_kinds(task, scoring, task.matching.table->table);
 }
 
 void set_row_limits(Task& task, const RowDecoder& decoder, std::optional<std::int64_t> otherwise) {

@@ -28,9 +28,6 @@ void declare_column_kinds(Task& task, const ScoringConfig& scoring, const Datase
 // Gives the examples the decoder's length limit. If it has none, they get `otherwise`, or else what their references need.
 void set_row_limits(Task& task, const RowDecoder& decoder, std::optional<std::int64_t> otherwise = {});
 
-// Makes the length limit cut off even a response of labels, which is otherwise closed there.
-void cut_off_labels(Task& task);
-
 // Returns the task as other programs run it.
 Task without_constraints(Task task);
 

@@ -40,6 +40,7 @@
 #include "rhea/train/builders/dataset.h"
 #include "rhea/train/checks/same_job.h"
 #include "rhea/train/run/protect_inputs.h"
+#include "rhea/train/run/read_differently.h"
 #include "rhea/train/run/run_changes.h"
 #include "rhea/train/run_folder.h"
 
@@ -146,13 +147,6 @@ void require_same_parent(const FinetuneConfig& config, const Pretrained& base, S
   }
 }
 
-std::string earlier_pairs_advice(const std::string& format) {
-  if (format != "preference" && format != "preference_text") {
-    return {};
-  }
-  return fmt::format(". If the data is the same and an earlier release of Rhea began the run, add dataset.format={}_v1", format);
-}
-
 void record_prompt_settings(const DatasetConfig& config, const Dataset& dataset, const Tokenizer& tokenizer, Pretrained& base) {
   base.chat_date = config.chat_date;
   if (base.thinking.empty()) {
@@ -195,8 +189,8 @@ void require_same_data(const FinetuneConfig& config, const Provenance& recorded,
     fail_usage(
         "the data or its template has changed since the run in {0} was trained. For a new run, choose another job.dump_folder, "
         "and with model.path={0} it starts from this one and is compared with it; to continue this one on the new data, add "
-        "checkpoint.exclude_from_loading=data{1}",
-        config.job.dump_folder, earlier_pairs_advice(config.dataset.format));
+        "checkpoint.exclude_from_loading=data",
+        config.job.dump_folder);
   }
 }
 
@@ -311,7 +305,9 @@ Provenance plan_finetune_without_text(const FinetuneConfig& config, const RunFol
     const Provenance recorded = recorded_provenance(checkpoint, provenance.base);
     require_recorded_base(recorded, checkpoint, base, config.model.path, provenance.base_fingerprint);
     if (folder.start().resumes) {
-      require_same_data(config, recorded, provenance);
+      if (!is_read_differently(checkpoint, config)) {
+        require_same_data(config, recorded, provenance);
+      }
       require_same_qat(config, recorded, provenance);
     }
     provenance.trained_tokens = recorded.trained_tokens;

@@ -23,7 +23,7 @@ Pretrained open_base_model(const FinetuneConfig& config, const RunFolder& folder
 Provenance plan_finetune(const FinetuneConfig& config, const RunFolder& folder, Pretrained& base, const Dataset& dataset,
                          const Tokenizer& tokenizer, const std::string& fingerprint);
 
-// Internal: the part of it that needs no dataset.
+// The part of it that needs no dataset.
 Provenance plan_finetune_without_text(const FinetuneConfig& config, const RunFolder& folder, Pretrained& base,
                                       const std::string& fingerprint, const std::string& data_fingerprint = {});
 

@@ -150,9 +150,7 @@ DatasetConfig with_answers(DatasetConfig dataset, const ShippedAnswers& answers)
 }
 
 void apply_shipped_answers(const ShippedAnswers& answers, Pretrained& tuned, ResultRecord& record) {
-  if (answers.are_measured) {
-    record.settings[kExactAnswersSetting] = fmt::to_string(answers.are_exact);
-  }
+  record.settings[kExactAnswersSetting] = fmt::to_string(answers.are_exact);
   if (answers.are_exact) {
     tuned.generation = {.temperature = 0, .top_p = {}, .repetition_penalty = 1, .top_k = {}};
     log_info("the answers are exact, so the model decodes greedily by default, as it is scored");
@@ -183,15 +181,6 @@ void make_trainable(Model& model, const LoraConfig& config, std::uint64_t seed) 
   } else {
     add_configured_lora(model, config, seed);
   }
-}
-
-void save_finetuned(const FinetuneConfig& config, Model& model, const Pretrained& base, std::int64_t step) {
-  save_results(config, model, base, {.step = step});
-}
-
-void save_results(const FinetuneConfig& config, Model& model, const Pretrained& base, ResultRecord record) {
-  save_results(config, model, base, std::move(record), ShippedAnswers(), config.dataset);
-  write_result_checksums(config.job.dump_folder);
 }
 
 void save_results(const FinetuneConfig& config, Model& model, const Pretrained& base, ResultRecord record,

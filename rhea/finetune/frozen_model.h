@@ -15,16 +15,16 @@ struct Pretrained;
 std::unique_ptr<Model> load_frozen_model(const Pretrained& base, const Model& trained,
                                          std::span<const std::int32_t> trained_tokens = {});
 
-// Internal: the same, but sharded like `trained` if its run shards frozen models. It then shares the shards under an adapter.
+// The same, but sharded like `trained` if its run shards frozen models. It then shares the shards under an adapter.
 // All ranks run the result together, or in lockstep.
 std::unique_ptr<Model> load_sharded_reference(const Pretrained& base, const Model& trained,
                                               std::span<const std::int32_t> trained_tokens = {});
 
-// Internal: one of these two, as the memory plan has decided for evaluations. A collective.
+// One of these two, as the memory plan has decided for evaluations. A collective.
 std::unique_ptr<Model> load_base_to_evaluate(const Pretrained& base, const Model& trained,
                                              std::span<const std::int32_t> trained_tokens = {});
 
-// Internal: load_frozen_model() for other weights than those under the adapter of `trained`.
+// Load_frozen_model() for other weights than those under the adapter of `trained`.
 std::unique_ptr<Model> load_unshared_model(const Pretrained& source, const Model& trained);
 
 }  // namespace rhea

@@ -10,7 +10,7 @@ namespace rhea {
 // model's adapter is merged afterwards.
 void write_results(const FinetuneConfig& config, const Pretrained& base, const FinetuneParts& parts, HeldOutEvaluator& evaluator);
 
-// Internal: writes the model alone. `best_step` is that of its weights in best/, or 0 for those of the last checkpoint.
+// Writes the model alone. `best_step` is that of its weights in best/, or 0 for those of the last checkpoint.
 void write_unscored_results(const FinetuneConfig& config, const Pretrained& base, const FinetuneParts& parts,
                             std::int64_t best_step);
 

@@ -76,11 +76,10 @@ ModelUse use_in_evaluation(const EvalConfig& config, const DatasetConfig& traine
           .constrains_copies = data.constrain_copies};
 }
 
-// A calibration predicts whether a row is right, and declared kinds change what that means. Earlier releases graded by guessed
-// kinds too.
+// A calibration predicts whether a row is right, and declared kinds change what that means.
 bool is_graded_as_trained(const Task& task, const DatasetConfig& trained) {
   std::optional<TableSpec> table = trained_table(trained);
-  if (table && !spec_of(trained).has_robust_confidence) {
+  if (table && spec_of(trained).rates_guessed_kinds) {
     for (auto& [name, rule] : table->rules) {
       rule.is_declared = true;
     }

@@ -6,13 +6,6 @@
 
 namespace rhea {
 
-void resolve_model_defaults(FinetuneConfig& config, KeyTable& keys) {
-  provide_model_facts(config);
-  const bool fits_length = std::exchange(config.dependent_defaults.fits_sequence_length, false);
-  resolve_run(keys);
-  config.dependent_defaults.fits_sequence_length = fits_length;
-}
-
 bool parse_finetune_config(FinetuneConfig& config, const Program& program, int argc, char** argv) {
   config.dependent_defaults.tunes_lora = true;
   return parse_config_for_data(config, program, argc, argv);

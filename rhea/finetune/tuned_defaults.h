@@ -6,10 +6,6 @@
 
 namespace rhea {
 
-// Resolves the defaults again, now that the base model's config can be read. `keys` is the table that `config` was parsed
-// through.
-void resolve_model_defaults(FinetuneConfig& config, KeyTable& keys);
-
 // Parses and checks the arguments, with the tuned defaults.
 bool parse_finetune_config(FinetuneConfig& config, const Program& program, int argc, char** argv);
 

@@ -1,5 +1,4 @@
 rhea_module(hub LINK rhea_core ${CMAKE_DL_LIBS})
-pkg_check_modules(crypto REQUIRED IMPORTED_TARGET GLOBAL libcrypto)
 target_link_libraries(rhea_hub PRIVATE PkgConfig::crypto)
 # Only its headers: the library is loaded by the first download (http.cpp).
 target_include_directories(rhea_hub PRIVATE ${curl_INCLUDE_DIRS})

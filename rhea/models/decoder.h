@@ -39,7 +39,7 @@ class Decoder : public Model {
   std::deque<Experts>& experts() { return experts_; }
   RouterStatistics* router_statistics() const { return router_statistics_.get(); }  // internal; null for a dense model
 
-  // Internal: see moe_linear.h and moe_split.h.
+  // See moe_linear.h and moe_split.h.
   MoeSplit& moe_split() { return *moe_split_; }
   const std::vector<std::shared_ptr<MoeLinear>>& moe_linears() const { return moe_linears_; }
 

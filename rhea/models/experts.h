@@ -12,7 +12,7 @@
 
 namespace rhea {
 
-// Internal: ends the name of MoeArgs::has_choice_bias. It stays in fp32, since rounding it would change which experts are chosen.
+// Ends the name of MoeArgs::has_choice_bias. It stays in fp32, since rounding it would change which experts are chosen.
 inline constexpr std::string_view kChoiceBias = "moe.choice.bias";
 
 struct Experts {
@@ -27,7 +27,7 @@ struct Experts {
   // If set, the layer calls this in place of compute(), with the counts of all experts. For expert parallelism.
   std::function<at::Tensor(const ops::Recomputable& tokens, std::span<const std::int64_t> counts)> dispatch = {};
 
-  // Internal: is called before the experts run, with tokens [batch, seq, dim] and their choices [batch, seq, top_k].
+  // Is called before the experts run, with tokens [batch, seq, dim] and their choices [batch, seq, top_k].
   std::function<void(const at::Tensor& tokens, const at::Tensor& chosen)> before_run = {};
 };
 

@@ -97,7 +97,7 @@ class Model {
   Outputs forward(const ModelInputs& inputs);
   at::Tensor hidden_states(const ModelInputs& inputs) { return forward(inputs).hidden_states; }
 
-  // Internal: tells whether ModelInputs::share_prefixes applies.
+  // Tells whether ModelInputs::share_prefixes applies.
   bool can_share_prefixes(const ModelInputs& inputs) const;
 
   // Hidden states of the next tokens [batch, new] after those in the cache, which grows by them. No gradients.
@@ -107,7 +107,7 @@ class Model {
   // with positions and sequence_ids. No gradients.
   at::Tensor hidden_states_cached(const ModelInputs& inputs, PagedKvCache& cache, PagedKvCache::Sequences sequences);
 
-  // Internal: the frozen image encoder, which may be null, and the same two passes on ids that `pictures` has numbered.
+  // The frozen image encoder, which may be null, and the same two passes on ids that `pictures` has numbered.
   PictureFeatures* image_encoder() const { return image_encoder_.get(); }
   void set_image_encoder(std::shared_ptr<PictureFeatures> encoder) { image_encoder_ = std::move(encoder); }
   at::Tensor hidden_states_with(std::shared_ptr<const PassPictures> pictures, const at::Tensor& tokens, KeyValueCache& cache);
@@ -136,7 +136,7 @@ class Model {
   bool is_training() const { return is_training_; }
   void set_training(bool is_training) { is_training_ = is_training; }
 
-  // Internal: true only within validate().
+  // True only within validate().
   bool is_validating() const { return is_validating_; }
   void set_validating(bool is_validating) { is_validating_ = is_validating; }
 
@@ -151,7 +151,7 @@ class Model {
   // Tells whether a parameter that was frozen then has been replaced or written to since.
   bool was_edited(const Parameter& parameter) const;
 
-  // Internal: what a training loop freezes or unfreezes is state of its run, by parameter name. The code before the loop runs
+  // What a training loop freezes or unfreezes is state of its run, by parameter name. The code before the loop runs
   // again when the run resumes, so restored changes take effect only at begin_loop(), of which only the first call counts.
   using FreezingChanges = std::map<std::string, bool>;
   void begin_loop();
@@ -240,7 +240,7 @@ class Model {
   std::vector<Hooks>& hooks() { return hooks_; }  // each runs inside those before it
   bool has_hooks() const { return !hooks_.empty(); }
 
-  // Internal: how ranks share the model (rhea/parallel/sharding.h). Null: they do not.
+  // How ranks share the model (rhea/parallel/sharding.h). Null: they do not.
   Sharding* sharding() const { return sharding_.get(); }
   void set_sharding(std::shared_ptr<Sharding> sharding) { sharding_ = std::move(sharding); }
 

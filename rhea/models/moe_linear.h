@@ -16,7 +16,7 @@ namespace rhea {
 
 class Model;
 
-// Internal. Gate and up are one layer, as in transformers, so their adapters share the matrix A.
+// Gate and up are one layer, as in transformers, so their adapters share the matrix A.
 struct MoeLinear {
   std::string name;               // "layers.0.moe.experts.gate_up_proj"
   std::vector<Parameter*> parts;  // of the output. Each is [experts, out, in], or a router's [out, in]
@@ -32,17 +32,17 @@ struct MoeLinear {
   [[nodiscard]] std::int64_t out() const { return part_rows() * std::ssize(parts); }
 };
 
-// Internal: the first tells whether a parameter's name is that of a weight or bias of experts, and the second of a bias.
+// The first tells whether a parameter's name is that of a weight or bias of experts, and the second of a bias.
 bool is_of_experts(std::string_view parameter);
 bool is_expert_bias(std::string_view parameter);
 
-// Internal: empty for a dense model.
+// Empty for a dense model.
 std::span<const std::shared_ptr<MoeLinear>> moe_linears(const Model& model);
 
-// Internal: returns the layer that the parameter is a part of, or null.
+// Returns the layer that the parameter is a part of, or null.
 const MoeLinear* moe_linear_of(const Model& model, const Parameter& parameter);
 
-// Internal: the first tells whether an expert or a router has an adapter, and the second whether any layer has.
+// The first tells whether an expert or a router has an adapter, and the second whether any layer has.
 bool has_moe_adapter(const Model& model);
 bool has_adapted_layers(const Model& model);
 

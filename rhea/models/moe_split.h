@@ -7,7 +7,6 @@
 
 namespace rhea {
 
-// Internal.
 struct MoeSplit {
   // Tensor parallelism: each rank routes all tokens, and returns the partial sum of its own experts.
   int tensor_rank = 0;

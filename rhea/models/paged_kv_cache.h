@@ -26,7 +26,7 @@ class PagedKvCache {
   at::Tensor attend(std::int64_t layer, const at::Tensor& query, const at::Tensor& key, const at::Tensor& value,
                     std::int64_t window);
 
-  // Internal: the same with sinks [heads] (ops/sinks.h), which may be undefined.
+  // The same with sinks [heads] (ops/sinks.h), which may be undefined.
   at::Tensor attend(std::int64_t layer, const at::Tensor& query, const at::Tensor& key, const at::Tensor& value,
                     std::int64_t window, const at::Tensor& sinks);
 

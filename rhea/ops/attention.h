@@ -24,7 +24,7 @@ at::Tensor causal_attention(const at::Tensor& query, const at::Tensor& key, cons
 // key, value [batch, cached + new, kv_heads, head_dim]. Returns [batch, new, heads, head_dim].
 at::Tensor cached_attention(const at::Tensor& query, const at::Tensor& key, const at::Tensor& value, std::int64_t window = 0);
 
-// Internal: the same with sinks [heads] (sinks.h), which may be undefined.
+// The same with sinks [heads] (sinks.h), which may be undefined.
 at::Tensor causal_attention(const at::Tensor& query, const at::Tensor& key, const at::Tensor& value,
                             const at::Tensor& document_starts, std::int64_t window, const at::Tensor& sinks);
 at::Tensor cached_attention(const at::Tensor& query, const at::Tensor& key, const at::Tensor& value, std::int64_t window,

@@ -28,7 +28,7 @@ at::Tensor paged_attention(const at::Tensor& query, const at::Tensor& keys, cons
                            std::span<const PagedSegment> segments, std::int64_t window = 0,
                            std::shared_ptr<VarlenBatch>* layout = nullptr);
 
-// Internal: the same with sinks [heads] (sinks.h), which may be undefined.
+// The same with sinks [heads] (sinks.h), which may be undefined.
 at::Tensor paged_attention(const at::Tensor& query, const at::Tensor& keys, const at::Tensor& values,
                            std::span<const PagedSegment> segments, std::int64_t window, std::shared_ptr<VarlenBatch>* layout,
                            const at::Tensor& sinks);

@@ -16,7 +16,7 @@ constexpr bool can_quantize(GgmlType type) {
 // Q4_0, the bits are those of llama.cpp's Python package gguf. The other types search for their scales.
 at::Tensor quantize(const at::Tensor& rows, GgmlType type);
 
-// Internal: the same for a quantized type, but each value takes the level above or below it at random, so that its mean is the
+// The same for a quantized type, but each value takes the level above or below it at random, so that its mean is the
 // value. Small changes to values that lie on the levels then survive.
 at::Tensor quantize_stochastically(const at::Tensor& rows, GgmlType type);
 

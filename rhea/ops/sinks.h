@@ -8,10 +8,10 @@
 
 namespace rhea::ops {
 
-// Internal: throws Error unless the sinks are undefined, or fp32 [heads] for query [..., heads, head_dim].
+// Throws Error unless the sinks are undefined, or fp32 [heads] for query [..., heads, head_dim].
 void check_sinks(const at::Tensor& sinks, const at::Tensor& query);
 
-// Internal: returns the gradient of the sinks. `probabilities` [..., heads] are the sinks' own. `output` and its gradient are
+// Returns the gradient of the sinks. `probabilities` [..., heads] are the sinks' own. `output` and its gradient are
 // [..., heads, head_dim].
 at::Tensor sink_gradient(const at::Tensor& probabilities, const at::Tensor& output, const at::Tensor& grad_output);
 

@@ -3,7 +3,7 @@
 
 namespace rhea::ops {
 
-// Internal: while one lives, is_inference() (gradient.h) is false on its thread.
+// While one lives, is_inference() (gradient.h) is false on its thread.
 class TrainingKernels {
  public:
   TrainingKernels();

@@ -16,7 +16,7 @@ class MatmulGroup {
   at::Tensor sum(std::span<const Matmul> matmuls, at::ScalarType dtype);
   at::Tensor multiply(const Matmul& matmul, at::ScalarType dtype) { return sum({&matmul, 1}, dtype); }
 
-  // Internal: writes the sum to `result`, which has contiguous rows.
+  // Writes the sum to `result`, which has contiguous rows.
   void sum_into(const at::Tensor& result, std::span<const Matmul> matmuls);
 
   // Returns scale x for a matrix x, contiguous and in `dtype`.

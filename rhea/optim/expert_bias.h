@@ -5,10 +5,9 @@
 
 namespace rhea {
 
-// Internal.
 bool is_balancing_bias(const NamedTensor& parameter);
 
-// Internal: subtracts `rate` times the centered signs of the gradient. The learning rate and weight decay do not apply.
+// Subtracts `rate` times the centered signs of the gradient. The learning rate and weight decay do not apply.
 std::shared_ptr<const UpdateRule> expert_bias_rule(double rate);
 bool is_expert_bias_rule(const UpdateRule& rule);
 

@@ -13,7 +13,7 @@ namespace rhea {
 // Returns the tensor of `rows` rows of which each rank passes its own (core/row_range.h). Backward: reduce-scatter.
 at::Tensor all_gather_rows(const at::Tensor& own, std::int64_t rows, ProcessGroup& group);
 
-// Internal: tells whether a gradient is the result of that backward pass.
+// Tells whether a gradient is the result of that backward pass.
 bool is_reduce_scattered(const at::Tensor& gradient);
 
 // The same along any dimension, whose full size is `extent`.

@@ -99,7 +99,7 @@ void end_microbatch(const Layout& layout, Model& model, bool is_last);
 // weights and gradients stay unsharded in between.
 void begin_pipelined_step(const Layout& layout);
 
-// Internal: runs a microbatch without a backward pass, on all ranks.
+// Runs a microbatch without a backward pass, on all ranks.
 void run_without_gradients(const Layout& layout, const std::function<void()>& passes);
 
 // Forgets a microbatch in which another rank was lost, whose messages will not come. For callers that go on without it.

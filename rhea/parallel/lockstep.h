@@ -11,13 +11,13 @@ namespace rhea {
 
 class Model;
 
-// Internal: calls `work`, in which each rank may run the models as if it had them whole. It returns, or throws what `work` threw,
+// Calls `work`, in which each rank may run the models as if it had them whole. It returns, or throws what `work` threw,
 // once no rank needs this one's shards. Models that are null, not sharded or gathered are left as they are.
 //
 // A collective, which may be nested. `work` must not call another collective after a pass, except by way of a nested call.
 void run_in_lockstep(std::span<Model* const> models, const std::function<void()>& work);
 
-// Internal: tells whether the model's matrices have values only while their layers compute.
+// Tells whether the model's matrices have values only while their layers compute.
 bool is_in_lockstep(const Model& model);
 
 }  // namespace rhea

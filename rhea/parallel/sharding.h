@@ -9,7 +9,6 @@ namespace rhea {
 
 class Lockstep;
 
-// Internal.
 struct Sharding {
   Layout layout;
   ParallelGroups groups;
@@ -21,11 +20,11 @@ struct Sharding {
   Lockstep* lockstep = nullptr;  // within run_in_lockstep()
 };
 
-// Internal: shards a model that is loaded on the host, and moves this rank's part to the device. Nothing is communicated. A
+// Shards a model that is loaded on the host, and moves this rank's part to the device. Nothing is communicated. A
 // matrix that `owner` has the same shard of takes no memory.
 void shard_frozen_model(Model& model, const ParallelGroups& groups, at::Device device, const Model* owner = nullptr);
 
-// Internal: calls gather_weights(), unless the memory plan has no room for that. A collective.
+// Calls gather_weights(), unless the memory plan has no room for that. A collective.
 void gather_to_evaluate(const Model& model, const Layout& layout);
 bool stays_sharded_to_evaluate(const Model& model);
 

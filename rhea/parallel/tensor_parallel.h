@@ -26,7 +26,7 @@ std::map<const Parameter*, std::int64_t> tensor_parallel_dims(const Model& model
 // Sets the placements and adds the hooks. The group lives as long as the model.
 void apply_tensor_parallel(Model& model, ProcessGroup& group);
 
-// Internal: returns what Model::replace_head_matmul() takes, so that ranks all-gather their logits instead of the head.
+// Returns what Model::replace_head_matmul() takes, so that ranks all-gather their logits instead of the head.
 std::function<at::Tensor(const at::Tensor&)> gathering_head_matmul(const Model& model, ProcessGroup& group);
 
 // Returns the shape of the hidden states of [batch, seq] tokens between two blocks.

@@ -15,17 +15,17 @@
 
 namespace rhea {
 
-// Internal: tells whether PEFT adapts this as a parameter, and not as a module.
+// Tells whether PEFT adapts this as a parameter, and not as a module.
 bool is_target_parameter(std::string_view name);
 
-// Internal: returns the modules with the names and the shapes of the file.
+// Returns the modules with the names and the shapes of the file.
 std::vector<AdapterModule> to_stored_form(std::vector<AdapterModule> modules);
 
-// Internal: the inverse. Modules whose shapes do not fit so many experts keep them.
+// The inverse. Modules whose shapes do not fit so many experts keep them.
 std::vector<AdapterModule> from_stored_form(std::vector<AdapterModule> modules, std::span<const std::string> target_parameters,
                                             std::int64_t experts);
 
-// Internal: stacks the modules of single experts, whose matrices have these sizes. Missing ones become zeros, and gate and up
+// Stacks the modules of single experts, whose matrices have these sizes. Missing ones become zeros, and gate and up
 // each get their own part of the rank. Modules that do not fit stay as they are.
 struct ExpertSizes {
   std::int64_t experts = 0;

@@ -8,10 +8,10 @@ namespace rhea {
 class Model;
 struct Parameter;
 
-// Internal: tells whether merge_lora() would remove the parameter.
+// Tells whether merge_lora() would remove the parameter.
 bool is_adapter_parameter(const Parameter& parameter);
 
-// Internal: returns what merge_lora() would make of any other. Without an adapter, that is the stored weight.
+// Returns what merge_lora() would make of any other. Without an adapter, that is the stored weight.
 ops::Weight merged_parameter(const Model& model, const Parameter& parameter, at::ScalarType dtype);
 
 }  // namespace rhea

@@ -10,25 +10,25 @@
 
 namespace rhea {
 
-// Internal: tells whether a target of LoraOptions names these experts, as "experts" and "experts.down_proj" do. Routers stay
+// Tells whether a target of LoraOptions names these experts, as "experts" and "experts.down_proj" do. Routers stay
 // frozen.
 bool is_expert_target(const MoeLinear& layer, const std::string& target);
 
-// Internal: returns the rank of a layer's new adapter, or 0 if it gets none. An `expert_rank` of 0 stands for rank / top_k on
+// Returns the rank of a layer's new adapter, or 0 if it gets none. An `expert_rank` of 0 stands for rank / top_k on
 // the experts that the targets name. Any other also adapts all experts if the targets name none.
 std::int64_t expert_lora_rank(const Model& model, const MoeLinear& layer, const LoraOptions& options, std::int64_t expert_rank);
 
-// Internal: add_lora() with a rank for the experts. They get the scale of the other layers. With the same alpha instead,
+// Add_lora() with a rank for the experts. They get the scale of the other layers. With the same alpha instead,
 // their lower rank would make them unstable at the usual learning rate.
 void add_lora(Model& model, const LoraOptions& options, std::int64_t expert_rank, std::uint64_t seed);
 
-// Internal: as attach_lora() of a Linear.
+// As attach_lora() of a Linear.
 void attach_lora(Model& model, MoeLinear& layer, std::int64_t rank, double scale, std::optional<std::uint64_t> seed);
 
-// Internal: returns one expert's matrix, or a router's, with the layer's adapter if it has one. It is rounded once to `dtype`.
+// Returns one expert's matrix, or a router's, with the layer's adapter if it has one. It is rounded once to `dtype`.
 at::Tensor merged_expert(const MoeLinear& layer, const Parameter& part, std::int64_t expert, at::ScalarType dtype);
 
-// Internal: returns the whole part, merged one expert at a time.
+// Returns the whole part, merged one expert at a time.
 at::Tensor merged_part(const MoeLinear& layer, const Parameter& part, at::ScalarType dtype);
 
 }  // namespace rhea

@@ -31,7 +31,7 @@ bool has_token_rows(const Model& model);
 // Writes the trained rows into their matrices, in `dtype`. merge_lora() calls this and removes the parameters.
 void merge_token_rows(Model& model, at::ScalarType dtype);
 
-// Internal: returns what that makes of one matrix that has token rows.
+// Returns what that makes of one matrix that has token rows.
 at::Tensor merged_token_rows(const Parameter& matrix, at::ScalarType dtype);
 
 }  // namespace rhea

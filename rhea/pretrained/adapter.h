@@ -26,7 +26,7 @@ void save_adapter(const std::filesystem::path& folder, const Model& model, const
 // Throws UsageError for GPT-2 models, which Rhea does not write as GGUF.
 void save_gguf_adapter(const std::filesystem::path& path, const Model& model, const Pretrained& source);
 
-// Internal: tells whether PEFT and llama.cpp would compute another model from this fine-tune's adapter and its base.
+// Tells whether PEFT and llama.cpp would compute another model from this fine-tune's adapter and its base.
 bool needs_merging(const Pretrained& tuned);
 
 }  // namespace rhea

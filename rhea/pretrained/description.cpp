@@ -5,7 +5,7 @@
 #include "rhea/config/finetune_recipes.h"
 #include "rhea/config/recipe_name.h"
 #include "rhea/config/run_config.h"
-#include "rhea/config/spec/upgrade.h"
+#include "rhea/config/spec/migrate.h"
 #include "rhea/core/files.h"
 #include "rhea/core/gguf.h"
 #include "rhea/core/json_text.h"
@@ -34,7 +34,7 @@ namespace fs = std::filesystem;
 constexpr auto kSharedKeys = std::to_array<std::string_view>(
     {"result.recipe", "result.step", "result.seq_len", "dataset.format", "dataset.column_map", "dataset.prompt_template",
      "dataset.add_bos", "validation.share", "validation.split_by", "validation.max_examples", "eval.kind", "eval.max_examples",
-     "eval.max_new_tokens", "eval.constrain", "dataset.reader_version", "dataset.disabled_rules"});
+     "eval.max_new_tokens", "eval.constrain", "dataset.disabled_rules"});
 
 constexpr const char* kExactAnswersKey = "result.exact_answers";
 constexpr const char* kSpecKey = "result.spec";
@@ -77,7 +77,10 @@ void set_from_json(Key& key, const JsonView& value) {
   }
 }
 
-void read_shared_keys(const JsonView& json, Description& description) {
+void read_shared_keys(const JsonView& stored, Description& description) {
+  std::string text = migrate_description(stored);
+  JsonParser parser;
+  const JsonView json = parser.parse(stored.file(), text);
   description.has_exact_answers = json.boolean(kExactAnswersKey, false);
   if (json.has(kCalibrationKey)) {
     description.calibration = json[kCalibrationKey].to_json();
@@ -92,16 +95,15 @@ void read_shared_keys(const JsonView& json, Description& description) {
     description.dataset.table_schema = table_spec_json(*table);
   }
   description.validation.enable = description.validation.enable || json.has("validation.share");
-  if (description.run.empty() && !description.recipe.empty()) {
-    set_spec(description.dataset,
-             json.has(kSpecKey) ? parse_dataset_spec(json[kSpecKey]) : upgrade_description(description.dataset));
-  } else if (json.has(kSpecKey)) {  // the run saved its own spec before it chose these
-    const DatasetSpec shipped = parse_dataset_spec(json[kSpecKey]);
-    DatasetSpec spec = spec_of(description.dataset);
-    spec.answer_kind = shipped.answer_kind;
-    spec.main_metric = shipped.main_metric;
-    set_spec(description.dataset, std::move(spec));
+  if (!json.has(kSpecKey)) {
+    return;
   }
+  const DatasetSpec shipped = parse_dataset_spec(json[kSpecKey]);
+  DatasetSpec spec = description.run.empty() ? shipped : spec_of(description.dataset);
+  spec.answer_kind = shipped.answer_kind;  // the run saved its own spec before it chose these
+  spec.main_metric = shipped.main_metric;
+  spec.rates_guessed_kinds = shipped.rates_guessed_kinds;
+  set_spec(description.dataset, std::move(spec));
 }
 
 // Other programs leave a config.toml beside a model too.

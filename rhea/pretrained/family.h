@@ -84,7 +84,7 @@ std::vector<const Family*> export_candidates(const ModelArgs& args, std::string_
 // Returns a test that only decoders can pass.
 ModelTest decoder_with(bool (*test)(const DecoderArgs&));
 
-// Internal: a TensorTest for the layers of multi-token prediction, in a folder or a GGUF file.
+// A TensorTest for the layers of multi-token prediction, in a folder or a GGUF file.
 bool is_after_last_layer(std::string_view name, const ModelArgs& args);
 
 // Throws Error for a model of another class.

@@ -28,7 +28,7 @@ void set_layer_kinds(DecoderArgs& args, const KindOf& kind_of) {
   args.kinds = std::move(kinds);
 }
 
-// Internal: in a mixture of experts, the first layers may have an MLP.
+// In a mixture of experts, the first layers may have an MLP.
 inline void set_dense_layers(DecoderArgs& args, std::int64_t count) {
   const DecoderArgs before = args;
   set_layer_kinds(args, [&](std::size_t i) {
@@ -38,7 +38,6 @@ inline void set_dense_layers(DecoderArgs& args, std::int64_t count) {
   });
 }
 
-// Internal.
 inline std::int64_t count_dense_layers(const DecoderArgs& args) {
   std::int64_t count = 0;
   while (count < args.layers && args.kind(count).is_dense) {

@@ -48,9 +48,9 @@ std::string frozen_fingerprint(const Model& model, bool with_checkpointed);
 // Returns the part of a weight that frozen_fingerprint() reads.
 at::Tensor fingerprinted_values(const at::Tensor& weight);
 
-// Internal: records what identifies the base. `fingerprint` is that of its weights.
+// Records what identifies the base. `fingerprint` is that of its weights.
 void record_base(const Pretrained& base, const std::string& fingerprint, Provenance& provenance);
-// Internal: returns that as lines of "NAME = VALUE", for ranks and replicas to compare.
+// Returns that as lines of "NAME = VALUE", for ranks and replicas to compare.
 std::string describe_base(const Provenance& provenance);
 
 // Throws Error unless `base`, which is called `name` and has weights with this fingerprint, is what `folder` recorded.

@@ -9,6 +9,7 @@
 #include "rhea/core/gguf.h"
 #include "rhea/core/json_text.h"
 #include "rhea/data/resolved_dataset.h"
+#include "rhea/data/sample_formats/build_format.h"
 #include "rhea/data/sample_formats/detect_format.h"
 #include "rhea/data/sample_formats/sample_format.h"
 #include "rhea/data/table/table_dataset.h"
@@ -49,7 +50,7 @@ std::string thinking_of_model(const fs::path& tokenizer) {
 
 std::vector<SourceFile> files_of(const DatasetConfig& dataset) {
   return find_sources({.paths = dataset.path, .split = dataset.split, .subset = dataset.subset, .subset_must_apply = false},
-                      reader_rules(dataset), /*names_stray_files=*/false);
+                      /*names_stray_files=*/false);
 }
 
 // Data that cannot be read is reported by whoever trains on it.

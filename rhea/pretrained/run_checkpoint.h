@@ -32,9 +32,9 @@ bool is_run(const std::filesystem::path& path);
 // Takes best_or_newest(). Throws UsageError if there is no complete checkpoint.
 Pretrained open_run(const std::filesystem::path& path);
 
-// Internal: tells whether the folder's last command was stopped, failed, or is still running; of a job, that of every replica.
+// Tells whether the folder's last command was stopped, failed, or is still running; of a job, that of every replica.
 bool is_unfinished_run(const std::filesystem::path& run);
-// Internal: throws UsageError, because a run's name means its finished result. `advice` ends the message.
+// Throws UsageError, because a run's name means its finished result. `advice` ends the message.
 [[noreturn]] void reject_unfinished_run(const std::filesystem::path& run, const std::filesystem::path& checkpoint,
                                         const std::string& advice = "");
 

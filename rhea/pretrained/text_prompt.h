@@ -13,7 +13,7 @@ struct Description;
 // field of the prompt template, or is the whole prompt if that has several.
 void apply_text_prompts(const Description& trained, Pretrained& source);
 
-// Internal: returns the template that `asked` names, as the setting `key` does, else that one, else the tokenizer's.
+// Returns the template that `asked` names, as the setting `key` does, else that one, else the tokenizer's.
 ChatTemplate chat_template_of(const Pretrained& source, const std::string& asked, std::string_view key);
 
 }  // namespace rhea

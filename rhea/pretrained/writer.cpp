@@ -29,10 +29,6 @@ GenerateOptions generate_options(const WriterConfig& config, const Pretrained& s
   return options;
 }
 
-ChatTemplate build_chat_template(const ChatConfig& config, const Pretrained& source) {
-  return build_chat_template(config, source, describe_model(source));
-}
-
 ChatTemplate build_chat_template(const ChatConfig& config, const Pretrained& source, const Description& trained) {
   warn_of_prompt_template(trained.dataset);
   Pretrained prompted = source;

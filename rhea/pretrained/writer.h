@@ -25,6 +25,5 @@ GenerateOptions generate_options(const WriterConfig& config, const Pretrained& s
 // Returns the template that chat.template names, else the model's own, with the prompt settings of its fine-tuning
 // unless the config overrides them.
 ChatTemplate build_chat_template(const ChatConfig& config, const Pretrained& source, const Description& trained);
-ChatTemplate build_chat_template(const ChatConfig& config, const Pretrained& source);
 
 }  // namespace rhea

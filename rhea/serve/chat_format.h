@@ -34,7 +34,7 @@ class ChatFormat {
     return tool_call_format(template_.tool_use() != nullptr ? template_.tool_use()->source() : source());
   }
 
-  // Internal: the table whose rows the model takes as messages; null for any other model.
+  // The table whose rows the model takes as messages; null for any other model.
   [[nodiscard]] const TrainedTask* table() const { return table_.get(); }
   void set_table(std::shared_ptr<const TrainedTask> table) { table_ = std::move(table); }
 

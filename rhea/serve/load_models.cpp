@@ -205,10 +205,6 @@ std::vector<ServedModel> load_models(const ServeConfig& config, at::Device devic
   return models;
 }
 
-ServedModel load_one_model(const ServeConfig& config, const Pretrained& source, at::Device device) {
-  return load_described_model(config, with_description(source), device);
-}
-
 ServedModel load_described_model(const ServeConfig& config, const DescribedModel& model, at::Device device) {
   return std::move(load_sources(config, {{.name = model.source.name, .model = model}}, device, /*template_key=*/"").front());
 }

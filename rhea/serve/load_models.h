@@ -14,7 +14,4 @@ namespace rhea::serve {
 // adapters share one copy of the weights.
 std::vector<ServedModel> load_models(const ServeConfig& config, at::Device device);
 
-// Loads `source` instead, without its base.
-ServedModel load_one_model(const ServeConfig& config, const Pretrained& source, at::Device device);
-
 }  // namespace rhea::serve

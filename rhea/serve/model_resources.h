@@ -13,7 +13,7 @@ struct DescribedModel;
 
 namespace rhea::serve {
 
-// Does what load_one_model() does.
+// Loads one model, with its tokenizer and its chat format.
 ServedModel load_described_model(const ServeConfig& config, const DescribedModel& model, c10::Device device);
 
 // Makes the model compute in integers if infers_in_integers() says so. With little memory, "auto" warns and keeps fp32.

@@ -71,7 +71,7 @@ class Tokenizer {
   const std::string& file() const;                                  // that it was loaded from
   std::uint64_t hash() const;                                       // of everything that encode depends on
 
-  // Internal. With one, encode_located() and decode() also convert pictures. Null: the model reads only text.
+  // With one, encode_located() and decode() also convert pictures. Null: the model reads only text.
   [[nodiscard]] const ImageProcessor* image_processor() const;
 
  private:

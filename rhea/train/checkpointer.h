@@ -38,11 +38,11 @@ class Checkpointer {
   // Returns what load() loads.
   const StartingPoint& start() const;
   const RunIdentity& identity() const;
-  const RunSpec& spec() const;  // internal
+  const RunSpec& spec() const;
   // Returns the weight_checksum() of the run's newest checkpoint on this rank.
   std::int64_t saved_weights() const { return saved_weights_; }
 
-  // Internal: the step and the checksum of the weights that end_run() has loaded from best/.
+  // The step and the checksum of the weights that end_run() has loaded from best/.
   void note_best_weights(std::int64_t step, std::int64_t checksum) { best_weights_ = {step, checksum}; }
   [[nodiscard]] std::pair<std::int64_t, std::int64_t> best_weights() const { return best_weights_; }
 
@@ -61,7 +61,7 @@ class Checkpointer {
   // Adds a file to every checkpoint from now on.
   void add_file(const std::string& name, std::string contents);
 
-  // Internal: replaces a derived setting in the run's folder, and in every checkpoint from now on.
+  // Replaces a derived setting in the run's folder, and in every checkpoint from now on.
   void correct_setting(const std::string& name, const std::string& value, const std::string& config_toml);
 
   // Sets how long save_if_due() waits before it retries a failed save.

@@ -20,6 +20,7 @@
 #include "rhea/train/progress.h"
 #include "rhea/train/run/mirror.h"
 #include "rhea/train/run/protect_inputs.h"
+#include "rhea/train/run/read_differently.h"
 #include "rhea/train/run/run_changes.h"
 #include "rhea/train/run/verify_checkpoints.h"
 #include "rhea/train/training_state.h"
@@ -102,6 +103,7 @@ RunFolder::RunFolder(const TrainConfig& config, const World& world, RequireSameM
       folder_(config.job.dump_folder),
       checkpoints_((folder_ / config.checkpoint.folder).lexically_normal()),
       request_(describe_request(config.checkpoint)) {
+  identity_.accept_tokens_if([&config](const fs::path& checkpoint) { return is_read_differently(checkpoint, config); });
   if (access == Access::kWrite) {
     set_exits_as_unfinished(config.job.fail_if_unfinished);  // for recipes that do not call build_world()
     set_log_file({});                                        // an earlier run of this process may have set one

@@ -83,7 +83,7 @@ class RunFolder {
   // Of the run that is starting. Its parts are set as they become known, before Checkpointer::load().
   RunIdentity& identity() { return identity_; }
   const RunIdentity& identity() const { return identity_; }
-  RunSpec& spec() const { return *spec_; }  // internal
+  RunSpec& spec() const { return *spec_; }
   // Looks for it again, on all ranks together. Other processes may write into checkpoint.folder too, and delete old checkpoints.
   void look_again();
 

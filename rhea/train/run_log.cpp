@@ -183,9 +183,14 @@ void log_into_folder(const TrainConfig& config) {
   save_outcome_in(config.job.dump_folder);
 }
 
+// Puts back the settings of a run whose resume is rejected.
 class RunLog::ConfigRollback {
  public:
-  ConfigRollback(fs::path folder, std::shared_ptr<const RunSpec> saved) : folder_(std::move(folder)), saved_(std::move(saved)) {}
+  explicit ConfigRollback(const fs::path& folder) {
+    for (const fs::path& file : {folder / "config.toml", folder / kRunSpecName}) {
+      saved_[file] = fs::exists(file) ? std::optional(read_file(file)) : std::nullopt;
+    }
+  }
   ConfigRollback(const ConfigRollback&) = delete;
   ConfigRollback& operator=(const ConfigRollback&) = delete;
   ~ConfigRollback() {
@@ -193,11 +198,12 @@ class RunLog::ConfigRollback {
       return;
     }
     try {
-      write_file_atomically(folder_ / "config.toml", saved_->config.text);
-      if (std::error_code ignored; saved_->version == 0) {
-        fs::remove(folder_ / kRunSpecName, ignored);
-      } else {
-        write_file_atomically(folder_ / kRunSpecName, run_spec_json(*saved_));
+      for (const auto& [file, text] : saved_) {
+        if (std::error_code ignored; !text) {
+          fs::remove(file, ignored);
+        } else {
+          write_file_atomically(file, *text);
+        }
       }
     } catch (const Error& error) {
       log_warning("{}", error.what());
@@ -205,8 +211,7 @@ class RunLog::ConfigRollback {
   }
 
  private:
-  fs::path folder_;
-  std::shared_ptr<const RunSpec> saved_;
+  std::map<fs::path, std::optional<std::string>> saved_;
 };
 
 RunLog::RunLog(const TrainConfig& config, const World& world, const Model& model, const Tokenizer& tokenizer,
@@ -223,8 +228,8 @@ RunLog::RunLog(const TrainConfig& config, const World& world, const Model& model
   if (world.rank() == 0) {
     require_writable_folder(config.job.dump_folder, "job.dump_folder");
     const fs::path folder = config.job.dump_folder;
-    if (auto saved = resumed_step ? find_saved_run(config.job, folder) : nullptr) {
-      config_rollback_ = std::make_shared<ConfigRollback>(folder, std::move(saved));
+    if (resumed_step && find_saved_run(config.job, folder) != nullptr) {
+      config_rollback_ = std::make_shared<ConfigRollback>(folder);
     }
     write_file_atomically(folder / "config.toml", run_config_text(config));
     for (const auto& [name, contents] : tokenizer_files_of_run(config, tokenizer)) {

@@ -44,14 +44,14 @@ class RunLog {
   void log(const Progress& progress, const StepTotals& totals, double lr);
   void log(const Progress& progress, const ValidationResult& validation);
 
-  // Internal: with it, validations are also logged in bits per byte. Null before it is set.
+  // With it, validations are also logged in bits per byte. Null before it is set.
   [[nodiscard]] const HeldOutText* held_out_text() const { return held_out_text_.get(); }
   void set_held_out_text(const HeldOutText& text);
 
-  // Internal: the validation loss is not a cross entropy.
+  // The validation loss is not a cross entropy.
   void omit_perplexity() { has_perplexity_ = false; }
 
-  // Internal: what the run has said about replay at its start, for its end. Empty: nothing.
+  // What the run has said about replay at its start, for its end. Empty: nothing.
   [[nodiscard]] const std::string& replay_line() const { return replay_line_; }
   void set_replay_line(std::string line) { replay_line_ = std::move(line); }
 

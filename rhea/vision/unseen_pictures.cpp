@@ -90,7 +90,7 @@ std::string way_to_show(const UnseenPicture& picture, const DatasetConfig& datas
 
 // Returns what the field names; empty if that is no picture, or if the check of the content reports it.
 std::string warning_of_field(const JsonView& field, const DatasetConfig& dataset, bool model_sees_pictures) {
-  const ReaderRules rules = reader_rules(dataset);
+  const ReadOptions rules = read_options(dataset);
   const fs::path folder = folder_of_pictures(field, rules);
   const bool is_input = dataset.inputs.empty() || std::ranges::count(dataset.inputs, field.key()) > 0;
   const bool lacks_pictures = model_sees_pictures && !reads_pictures(dataset);
@@ -123,8 +123,8 @@ bool warn_of_unseen_pictures(const DatasetConfig& dataset, bool model_sees_pictu
     }
     return !has_warned && ++records < kMostRecords;
   };
-  const ReaderRules rules = reader_rules(dataset);
-  const bool wants_text = !rules.at_least(kReaderWithPictures).has(ReaderRule::kPictures) || !rules.has(ReaderRule::kMediaCheck);
+  const ReadOptions rules = read_options(dataset);
+  const bool wants_text = disables(dataset, ReaderRule::kPictures) || !rules.checks_media;
   if (wants_text && !reads_pictures(dataset)) {
     return false;
   }

@@ -82,7 +82,7 @@ def test_the_python_reference_has_every_public_name(site):
 def test_the_cpp_reference_has_every_function_of_the_public_headers(site):
     words = set(re.findall(r"\w+", text_of(site.glob("reference/cpp/*.html"))))
     headers = re.findall(r"^\w.*", (ROOT / "cmake/public_headers.txt").read_text(), re.MULTILINE)
-    code = re.sub(r"// Internal.*(\n.+)*|//.*", "", "".join((ROOT / "rhea" / header).read_text() for header in headers))
+    code = re.sub(r"//.*", "", "".join((ROOT / "rhea" / header).read_text() for header in headers))
     functions = set(re.findall(r"^[A-Za-z][^(\n=]* (\w+)\(.*;$", code, re.MULTILINE))
     assert len(functions) > 200
     assert functions - words == set()
@@ -93,10 +93,10 @@ def test_the_cpp_reference_has_the_types_that_public_declarations_use(site):
     assert "struct OptimizerConfig" in text and "struct Initializer" in text
 
 
-def test_the_cpp_reference_has_comments_but_nothing_internal_or_private(site):
+def test_the_cpp_reference_has_comments_but_nothing_private(site):
     text = text_of(site.glob("reference/cpp/*.html"))
     assert "Returns the index of each example, as [examples] int64 on the CPU." in text
-    assert [hidden for hidden in ("Internal", "load_unshared_model", "free_copy", "trained_modules_") if hidden in text] == []
+    assert [hidden for hidden in ("free_copy", "trained_modules_") if hidden in text] == []
 
 
 @pytest.mark.parametrize(

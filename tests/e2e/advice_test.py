@@ -303,13 +303,6 @@ def follow_to_step(folder, step, after, *arguments, start=run):
     require(logged_step(f"{folder}/run") == step, f"{after}: the run did not go on")
 
 
-def advice_on_earlier_pairs(folder):
-    data = write(folder, "a.jsonl", [{"prompt": "Tea?", "context": "It is five.", "chosen": "Yes.", "rejected": "No."}])
-    settings = [data, "job.dump_folder=run", "dataset.epochs=0", "result.answers=0"]
-    run(folder, "dpo", *settings, "dataset.format=preference_v1", "training.steps=1")
-    follow_to_step(folder, 2, "an earlier release", "dpo", *settings, "dataset.format=preference")
-
-
 def advice_on_changed_pretraining(folder):
     def pretrain(folder, *settings, check=True):
         return rhea("pretrain", *tiny(folder, tokenizer__path=f"{folder}/base"), *settings, check=check)

@@ -238,7 +238,6 @@ def test_what_cannot_be_combined_is_rejected_at_the_start():
     require_error(classifier("child", "train.csv", "model.path=tuned", check=False), "is a fine-tune")
     require_error(classifier("tuned", "train.csv", check=False), "another recipe")
     require_error(classifier("ranks", "train.csv", "--nproc", "2", check=False), "one process")
-    require_error(classifier("seeing", "train.csv", "dataset.reader_version=6", check=False), "reads only text")
     require_error(classifier("rate", "train.csv", "optimizer.lr=1e-3", check=False), "optimizer")
     assert "120, with 4 labels" in rhea("validate", "job.recipe=classifier", "model.path=base", *table).stdout
 

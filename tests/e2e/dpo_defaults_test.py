@@ -45,14 +45,6 @@ def test_one_key_gives_plain_dpo_and_its_run_keeps_it(root):
     assert (saved(root)["dpo"]["loss"], saved(root)["optimizer"]["lr"]) == ("sigmoid", 1e-4)
 
 
-@pytest.mark.parametrize("overrides", [[], ["dpo.beta=0.2"]])
-@pytest.mark.parametrize(("first_line", "loss"), [("", "sigmoid_sft"), ("# Translated from torchtune.", "sigmoid")])
-def test_only_an_earlier_translation_means_plain_dpo_wherever_beta_is_set(root, first_line, loss, overrides):
-    (root / "mine.toml").write_text(f"{first_line}\n[dpo]\nbeta = 0.1\n[adapter]\nrank = 4\n")
-    rhea("dpo", "--config", root / "mine.toml", *settings(root, "training.steps=1", "eval.enable=false", *overrides))
-    assert saved(root)["dpo"]["loss"] == loss
-
-
 def test_a_pair_is_scored_from_where_its_sides_part(root):
     def side(item):
         call = {"type": "function", "function": {"name": "f", "arguments": {"a": item}}}
@@ -72,4 +64,3 @@ def test_a_pair_is_scored_from_where_its_sides_part(root):
         return re.sub("(?s)\u2039.*?\u203a", "", rhea("data", "inspect", "job.recipe=dpo", *own, "--tokens", "999").stdout)
 
     assert all(word in targets() for word in ["rope", "soap", "Four"]) and "Hello" not in targets()
-    assert "soap" not in targets("dataset.reader_version=3")

@@ -5,7 +5,6 @@ import json
 import pathlib
 
 import pytest
-import xxhash
 from grpo_setup import write_records
 from hosted_mock import hosted_mock
 from program import rhea
@@ -53,24 +52,11 @@ def test_a_closing_line_is_not_the_score(root):
     assert scored("out") == examples
 
 
-def as_of_an_earlier_release(checkpoint):
-    """Renames the member of the spec, which is then unknown, and keeps the checksums right."""
-    before = (checkpoint / "run_spec.json").read_bytes()
-    after = before.replace(b"scores_every_response", b"SCORES_EVERY_RESPONSE")
-    (checkpoint / "run_spec.json").write_bytes(after)
-    index = (checkpoint / "index.json").read_text().partition("\n")[2]
-    index = index.replace(xxhash.xxh64_hexdigest(before), xxhash.xxh64_hexdigest(after))
-    (checkpoint / "index.json").write_text(f'{{"checksum": "{xxhash.xxh64_hexdigest(index.encode())}",\n{index}')
-
-
 def test_a_run_resumes_on_the_responses_that_it_began_with(root):
     write_orders()
     for steps in (2, 4):
         finetune(root, "validation.share=0.3", BRIEF, f"training.steps={steps}")
     assert len({entry["examples"] for entry in read_lines("run/eval/history.jsonl")}) == 1
-    as_of_an_earlier_release(root / "run/checkpoint/step-4")
-    finetune(root, "validation.share=0.3", BRIEF, "training.steps=6")
-    assert "valid_label" in json.dumps(read_lines("run/eval/history.jsonl")[-1])
 
 
 def test_a_hosted_model_gets_the_turns_before_each_response(root):

@@ -49,7 +49,7 @@ SETTINGS = {
     VALIDATION_FILE: "validation.enable=true validation.path=DATA",
     "an adapter": "adapter.kind=lora",
     "adapter.replay": "adapter.replay=1",
-    "pictures": "dataset.reader_version=7",
+    "pictures": "model.path=seeing",
     "adapter.dropout": "adapter.dropout=0.1",
     "adapter.targets or adapter.rank_stabilized": "adapter.rank_stabilized=true",
     EXPERT_ADAPTERS: "adapter.expert_rank=2",

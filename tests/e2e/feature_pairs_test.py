@@ -76,8 +76,7 @@ def model_settings(names):
     has_experts = table.EXPERT in names or table.EXPERT_ADAPTERS in names
     if "fine-tuning" in table.implied(names):
         tokens = "<|im_end|>" if "optimizer.embedding_lr_ratio" in names else "none"
-        dense = "seeing" if "pictures" in names else "wide"
-        return f"model.path={'exported_experts' if has_experts else dense} adapter.train_tokens={tokens} result.answers=0"
+        return f"model.path={'exported_experts' if has_experts else 'wide'} adapter.train_tokens={tokens} result.answers=0"
     family = "qwen3_moe" if has_experts else "llama3"
     flavor = "debugmodel" if {table.TENSOR, "optimizer.name=AdamW8bit"} <= names else "debugmodel_tiny"
     return f"model.name={family} model.flavor={flavor} model.vocab_size=272 tokenizer.path=narrow"
@@ -95,7 +94,7 @@ def command_of(names, folder):
     if plain == "grpo" and len(names) % 2 and names.isdisjoint({"dataset.columns", "dataset.streaming", table.TENSOR}):
         words += EPISODES
     words += ["fault_tolerance.group_size=1"] * has_replicas(recipe)
-    data = {"dpo": "pairs", "pretrain": "texts"}.get(recipe.partition("_")[0], "pictures" if "pictures" in names else "chats")
+    data = "pictures" if "pictures" in names else {"dpo": "pairs", "pretrain": "texts"}.get(recipe.partition("_")[0], "chats")
     return recipe, [word.replace("DATA", f"{data}.jsonl") for word in words] + [f"job.dump_folder={folder}"]
 
 

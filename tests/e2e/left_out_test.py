@@ -47,11 +47,6 @@ def test_a_conversation_is_held_out_as_a_whole(recipe):
     assert len(chats) == 2 and len(scored("run/eval")) == 12
 
 
-def test_an_earlier_reader_keeps_its_split_and_warns():
-    log = write_log("log.jsonl", [window for chat in range(10) for window in windows(chat)])
-    assert warnings_of(train("run", "base", log, BRIEF, "dataset.reader_version=2"), "holds too, so their scores are too")
-
-
 def test_one_conversation_cannot_validate_itself():
     log = write_log("log.jsonl", windows(0)[1:])
     require_error(train("run", "base", log, BRIEF, check=False), "none can be scored")

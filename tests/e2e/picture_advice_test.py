@@ -193,8 +193,6 @@ def test_a_file_is_a_picture_whatever_its_name(rows):
     plain = [{"key": shutil.copy(row["image"], f"blob {i}"), "color": row["color"]} for i, row in enumerate(rows)]
     require_seen(write_rows("t.csv", plain), *COLUMNS, "dataset.inputs=key")
     assert losses("run") == expected
-    earlier = attempt("t.csv", *COLUMNS, "dataset.inputs=key", "dataset.reader_version=6")
-    assert " 0 pictures of" in earlier.stderr and warnings_of(earlier, "gets 0 of them")
 
 
 def test_a_vision_model_without_pictures_is_told_so():

@@ -146,7 +146,7 @@ def test_a_bad_picture_is_named_before_training(rows, name, words, tmp_path):
         ("dataset.packing=concat", "would cut"),
         ("dataset.train_on=all", "cannot be used with pictures"),
         ("model.image_tokens=3", "at least 4"),
-        ("dataset.reader_version=5 model.image_tokens=4", "no effect"),
+        ("dataset.disabled_rules=pictures model.image_tokens=4", "no effect"),
         ("dataset.inputs= dataset.outputs= dataset.text_key=color", "only chats and tables"),
     ],
 )
@@ -212,7 +212,10 @@ def test_an_absent_picture_is_noticed(rows, tmp_path):
 
 @pytest.mark.parametrize(
     "columns",
-    [[*COLUMNS, "dataset.reader_version=4"], ["dataset.column_map=prompt=title,response=color", "dataset.reader_version=5"]],
+    [
+        [*COLUMNS, "dataset.disabled_rules=pictures,media_check"],
+        ["dataset.column_map=prompt=title,response=color", "dataset.disabled_rules=pictures"],
+    ],
 )
 def test_a_text_run_reads_its_columns_as_in_training(rows, columns, tmp_path):
     data = write_rows("shop.csv", [row | {"title": f"item {i}"} for i, row in enumerate(rows[:4])])
@@ -338,7 +341,7 @@ def test_text_that_mentions_pictures_stays_text(tmp_path):
     texts = ["What does the SVG <image> tag do?", "screenshot.png", *(f"ticket {i}" for i in range(9))]
     data = write_rows("tickets.jsonl", [{"prompt": text, "response": "Yes."} for text in texts])
     train("qwen", data, tmp_path, "dataset.inputs=prompt", "dataset.outputs=response")
-    assert "reader_version = 5" in (tmp_path / "config.toml").read_text()
+    assert '"has_pictures": false' in (tmp_path / "run_spec.json").read_text()
     rhea_predict(
         "qwen",
         f"dataset.path={data}",

@@ -83,17 +83,6 @@ def a_text_that_only_stops_earlier_is_a_pair(folder):
     require(all(f"It is\u203a {rest}<|endoftext|>\n" in result.stdout for rest in ("hot", "hot and bad")), result.stdout)
 
 
-def earlier_pair_runs_keep_their_tokens(folder):
-    records = [{"question": f"Tea {i}?", "context": "At six.", **PAIR} for i in range(4)]
-    require_pairs(inspect_pairs(folder, records, "dataset.format=preference_v1"), [[user(f"Tea {i}?")] for i in range(4)])
-    settings = ["dataset.path=pairs.jsonl", "job.dump_folder=run", "dataset.epochs=0", "result.answers=0", "metrics.log_freq=1"]
-    run(folder, "dpo", *settings, "training.steps=1", "dataset.format=preference_v1")
-    refused = run(folder, "dpo", *settings, "training.steps=2", check=False)
-    require_error(refused, "add dataset.format=preference_v1")
-    resumed = run(folder, "dpo", *settings, "training.steps=2", refused.stderr.split()[-1])
-    require(metrics(f"{folder}/run")[-1]["step"] == 2, resumed.stderr)
-
-
 @pytest.mark.core
 def unpaired_preferences_are_named(folder):
     data = write(folder, "kto.jsonl", [{"prompt": "Tea?", "completion": f"{i}.", "label": i > 0} for i in range(3)])

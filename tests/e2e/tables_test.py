@@ -302,7 +302,7 @@ def test_a_table_saved_as_text_is_not_read_as_prompts(root, tmp_path):
     settings = ["dataset.inputs=b", "dataset.outputs=team", "training.steps=1", "validation.enable=false"]
     train(root, root / "t.csv", tmp_path / "run", *settings)
     for text, suffix in ("id\tB\r\n1\tm1", ".tsv"), ("b\nm1", ".tsv"), ("id,b\n1,m1", ".csv"), ("b;id\nm1;1", ".csv"):
-        (tmp_path / "sheet.txt").write_text(text, encoding="utf-16")
+        (tmp_path / "sheet.txt").write_text(text)
         result = predict(tmp_path / "run", tmp_path / "sheet.txt", tmp_path / "out.csv", check=False)
         assert result.returncode == 2 and f"rename the file to {suffix}" in result.stderr
     (tmp_path / "lines.txt").write_text("plan b, please\nb\n")

@@ -71,14 +71,14 @@ def csv_variants(folder):
     for name, content, warning in [
         ("semicolons, final.CSV", "\ufeff" + semicolons, ""),
         ("declared.csv.GZ", gzip.compress(f"sep=;\n{semicolons}".replace(";", "|").encode()), ""),
-        ("utf16.csv", semicolons.replace(";", "\t").encode("utf-16"), ""),
         ("errors.csv", CLEAN + "Why?,#REF!\nHow?,\n", "1 of 4 examples: skipped, because the response is the spreadsheet error"),
     ]:
         result = run(folder, write(folder, name, content))
         require(sequences(result) == expected and ("WARN" in result.stderr) == bool(warning), f"{name}: {result}")
         says(result.stderr, "detected dataset format: question/answer", warning)
     for name, content, error in [
-        ("cut.csv", CLEAN.encode("utf-16")[:-1], "truncated"),
+        ("wide.csv", CLEAN.encode("utf-16"), "wide.csv:1: the text is UTF-16, not UTF-8. Convert it: iconv -f utf-16"),
+        ("czech.csv", "question,answer\nKde?,U \u0159eky\n".encode("cp1250"), "czech.csv:2: the text is not UTF-8"),
         ("table.txt", CLEAN, "Rename it to .csv"),
     ]:
         says(run(folder, write(folder, name, content), fails=True).stderr, error)
@@ -128,7 +128,7 @@ def proposed_column_maps_work(folder):
 
 @pytest.mark.core
 def plain_text(folder):
-    for name, content in [("TEXTS.JSONL", '{"id": 1, "text": "Open at ten."}'), ("a.txt", "Open at ten.".encode("utf-16"))]:
+    for name, content in [("TEXTS.JSONL", '{"id": 1, "text": "Open at ten."}'), ("a.txt", "Open at ten.".encode("utf-8-sig"))]:
         says(sequences(run(folder, write(folder, name, content))), "\u203aOpen at ten.<|end_of_text|>")
     says(run(folder, "a.txt", "dataset.train_on=last", fails=True).stderr, "dataset.train_on")
 

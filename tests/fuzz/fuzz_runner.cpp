@@ -14,6 +14,7 @@
 #include "rhea/data/pictures/picture_store.h"
 #include "rhea/data/readers/document_reader.h"
 #include "rhea/data/readers/record_reader.h"
+#include "rhea/data/sample_formats/build_format.h"
 #include "rhea/data/token_files/encode_corpus.h"
 #include "rhea/data/token_files/llmc_shard.h"
 #include "rhea/data/token_files/megatron.h"

@@ -27,18 +27,6 @@ def text_of(node: Node | None) -> str:
     return (node.text or b"").decode() if node else ""
 
 
-def internal_rows(header: str) -> set[int]:
-    """Returns the lines that a marker covers, as CONTRIBUTING.md defines it."""
-    rows, is_covered, previous = set(), False, ""
-    for row, line in enumerate(map(str.strip, header.split("\n"))):
-        is_marker = bool(re.match(r"// *Internal\b", line)) and not previous.startswith("//")
-        is_covered = bool(line) and (is_covered or is_marker)
-        if is_covered:
-            rows.add(row)
-        previous = line
-    return rows
-
-
 def subject_of(node: Node) -> Node:
     """Looks through a template, and through the field that a nested type is parsed as."""
     if node.type == "template_declaration":
@@ -63,12 +51,10 @@ def code_of(node: Node) -> str:
     return code.replace("\n" + " " * node.start_point.column, "\n") + ("" if subject.type in RECORDS else ";")
 
 
-def is_shown(node: Node, internal: set[int]) -> bool:
-    """A pure virtual function is never internal, because derived classes must define it."""
+def is_shown(node: Node) -> bool:
     subject = subject_of(node)
     is_forward = subject.type in TYPES and not subject.child_by_field_name("body")
-    is_pure = re.match(r"virtual .*= 0;$", text_of(node), re.DOTALL)
-    return not (node.type.startswith(SKIPPED) or is_forward or (node.start_point.row in internal and not is_pure))
+    return not (node.type.startswith(SKIPPED) or is_forward)
 
 
 def visible_children(body: Node) -> Iterator[Node]:
@@ -104,40 +90,40 @@ def begins_entry(group: list[Node], node: Node) -> bool:
     return not continues_comment and (node.type == "comment" or is_scope(node) or is_scope(declarations[-1]))
 
 
-def read_entry(nodes: list[Node], internal: set[int], prefix: str) -> Entry:
+def read_entry(nodes: list[Node], prefix: str) -> Entry:
     entry, comments_code = Entry(), False
     for node in nodes:
-        if node.type != "comment" and (comments_code := is_shown(node, internal)):
-            add_declaration(entry, node, internal, prefix)
+        if node.type != "comment" and (comments_code := is_shown(node)):
+            add_declaration(entry, node, prefix)
         elif node.type == "comment" and comments_code:
             entry.code[-1] += f"  {text_of(node)}"
-        elif node.type == "comment" and node.start_point.row not in internal and not entry.code:
+        elif node.type == "comment" and not entry.code:
             entry.comment.append(text_of(node)[3:])
     return entry
 
 
-def add_declaration(entry: Entry, node: Node, internal: set[int], prefix: str) -> None:
+def add_declaration(entry: Entry, node: Node, prefix: str) -> None:
     subject = subject_of(node)
     entry.names.append(prefix + name_of(subject))
     entry.code.append(code_of(node))
     if subject.type in RECORDS and (body := subject.child_by_field_name("body")):
-        entry.members = list(read_entries(body, internal))
+        entry.members = list(read_entries(body))
 
 
-def read_entries(body: Node, internal: set[int], prefix: str = "") -> Iterator[Entry]:
+def read_entries(body: Node, prefix: str = "") -> Iterator[Entry]:
     for nodes in paragraphs(body):
         namespace = next((node for node in nodes if node.type == "namespace_definition"), None)
         if namespace and (inner := namespace.child_by_field_name("body")):
             name = f"{prefix}{text_of(namespace.child_by_field_name('name'))}::".removeprefix("rhea::")
-            if "detail::" not in name and is_shown(namespace, internal):
-                yield from read_entries(inner, internal, name)
-        elif (entry := read_entry(nodes, internal, prefix)).code or (entry.comment and nodes[-1].type == "comment"):
+            if "detail::" not in name and is_shown(namespace):
+                yield from read_entries(inner, name)
+        elif (entry := read_entry(nodes, prefix)).code or (entry.comment and nodes[-1].type == "comment"):
             yield entry
 
 
 def read_header(header: str) -> list[Entry]:
     """The first entry is the comment at the top."""
     top, _, rest = header.partition("#pragma once\n")
-    rest = re.sub(r"^(//.*\n)*#.*", "", rest, flags=re.MULTILINE)  # tree-sitter cannot parse __has_include
-    entries = read_entries(PARSER.parse(rest.encode()).root_node, internal_rows(rest))
+    rest = re.sub(r"^(//.*\n)*#.*", "", rest, flags=re.MULTILINE)
+    entries = read_entries(PARSER.parse(rest.encode()).root_node)
     return [Entry(comment=[line[3:] for line in top.splitlines()]), *entries]

@@ -45,8 +45,7 @@ void add_rejected(RecipeGuide& guide, std::initializer_list<std::string_view> se
 }
 
 void reject_pairs_and_prompts(RecipeGuide& guide) {
-  add_rejected(guide, {"dataset.format=preference", "dataset.format=preference_text", "dataset.format=preference_v1",
-                       "dataset.format=preference_text_v1", "dataset.format=prompt"});
+  add_rejected(guide, {"dataset.format=preference", "dataset.format=preference_text", "dataset.format=prompt"});
   guide.meanings.push_back(
       {"dataset.format",
        "auto: detect chat or text from the first record of each path; text: plain text; chat: OpenAI messages, ShareGPT, Alpaca, "
@@ -119,18 +118,16 @@ RecipeGuide sft_guide() {
 }
 
 RecipeGuide dpo_guide() {
-  RecipeGuide guide =
-      finetuning_guide<TunedDpoConfig>("dpo", {{"dataset.path", "required: records with prompt, chosen and rejected"},
-                                               {"dpo.loss", "sigmoid_sft, sigmoid (plain DPO), ipo, simpo or orpo"},
-                                               {"dpo.beta", "scales the rewards; 0: 0.1, or 2 for simpo"},
-                                               kEpochsNote});
+  RecipeGuide guide = finetuning_guide<DpoConfig>("dpo", {{"dataset.path", "required: records with prompt, chosen and rejected"},
+                                                          {"dpo.loss", "sigmoid_sft, sigmoid (plain DPO), ipo, simpo or orpo"},
+                                                          {"dpo.beta", "scales the rewards; 0: 0.1, or 2 for simpo"},
+                                                          kEpochsNote});
   guide.examples = {"model.path=outputs/mine dataset.path=pairs.jsonl job.dump_folder=outputs/dpo"};
   guide.rule_subjects.emplace_back("rhea dpo");
   guide.meanings.push_back(kFittedLengthMeaning);
   guide.meanings.push_back(kFixedEpochsMeaning);
-  guide.meanings.push_back({"dataset.format",
-                            "preference: chosen and rejected conversations; preference_text: the same without the chat template; "
-                            "preference_v1, preference_text_v1: as earlier releases read them, to resume their runs"});
+  guide.meanings.push_back(
+      {"dataset.format", "preference: chosen and rejected conversations; preference_text: the same without the chat template"});
   add_rejected(guide,
                {"dataset.format=text", "dataset.format=instruct", "dataset.format=chat", "dataset.format=prompt",
                 "dataset.format=auto", "dataset.packing=concat", "dataset.overlong=split", "dataset.text_key",
@@ -156,12 +153,12 @@ RecipeGuide distill_guide() {
 
 RecipeGuide grpo_guide() {
   RecipeGuide guide =
-      finetuning_guide<TunedGrpoConfig>("grpo", {{"dataset.path", "required: prompts, with optional reference answers"},
-                                                 {"grpo.rewards", "exact_match, number, regex, json or program"},
-                                                 {"grpo.reward_command", "the shell command of the program reward"},
-                                                 {"grpo.group_size", "completions per prompt"},
-                                                 {"grpo.max_new_tokens", "longest completion; 0: measured"},
-                                                 kStepsNote});
+      finetuning_guide<GrpoConfig>("grpo", {{"dataset.path", "required: prompts, with optional reference answers"},
+                                            {"grpo.rewards", "exact_match, number, regex, json or program"},
+                                            {"grpo.reward_command", "the shell command of the program reward"},
+                                            {"grpo.group_size", "completions per prompt"},
+                                            {"grpo.max_new_tokens", "longest completion; 0: measured"},
+                                            kStepsNote});
   guide.examples = {"model.path=outputs/mine dataset.path=sums.jsonl grpo.rewards=number job.dump_folder=outputs/grpo"};
   guide.rule_subjects.emplace_back("rhea grpo");
   guide.meanings.insert(

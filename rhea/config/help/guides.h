@@ -25,7 +25,7 @@ struct RecipeGuide {
 // Recognizes the recipe by its keys, since a copy may have any name. Returns an empty guide for other programs.
 RecipeGuide guide_for(const KeyTable& keys);
 
-// Internal. For a trainer that is built from the parts, and so has only some keys of the built-in recipes.
+// For a trainer that is built from the parts, and so has only some keys of the built-in recipes.
 RecipeGuide own_trainer_guide();
 
 }  // namespace rhea

@@ -19,6 +19,7 @@ struct PreferenceLossConfig {
   [[nodiscard]] bool is_supervised() const { return loss == "sigmoid_sft"; }
 };
 
+// A new run takes dpo.loss=sigmoid_sft, with the defaults of post_training_defaults.cpp.
 struct DpoConfig : FinetuneConfig {
   PreferenceLossConfig dpo;
 
@@ -27,11 +28,6 @@ struct DpoConfig : FinetuneConfig {
   [[nodiscard]] std::unique_ptr<TrainConfig> with_defaults() const override { return std::make_unique<DpoConfig>(); }
   void check_recipe() const override;
   [[nodiscard]] UnshardedModels unsharded_models() const override;
-};
-
-// The config of `rhea dpo`: a new run takes dpo.loss=sigmoid_sft, with the defaults of post_training_defaults.cpp.
-struct TunedDpoConfig : DpoConfig {
-  [[nodiscard]] std::unique_ptr<TrainConfig> with_defaults() const override { return std::make_unique<TunedDpoConfig>(); }
 };
 
 }  // namespace rhea

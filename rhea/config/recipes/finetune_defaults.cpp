@@ -157,7 +157,7 @@ void resolve_search_limits(FinetuneConfig& config, const KeyTable& keys, const s
 // A narrow model is no assistant, and the weights of an initial checkpoint are not those that replay would keep.
 bool replays_by_default(const FinetuneConfig& config, const KeyTable& keys) {
   const FinetuneDefaults& defaults = config.dependent_defaults;
-  const bool is_tuned = defaults.tunes_lora || dynamic_cast<const TunedDpoConfig*>(&config) != nullptr;
+  const bool is_tuned = defaults.tunes_lora || dynamic_cast<const DpoConfig*>(&config) != nullptr;
   return is_tuned && !keys.is_given("optimizer.lr") && !config.adapter.is_none() && config.dataset.outputs.empty() &&
          config.checkpoint.initial_load_path.empty() && defaults.hidden_size && defaults.hidden_size() > kWidestNarrowModel;
 }

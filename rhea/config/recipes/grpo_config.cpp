@@ -27,12 +27,6 @@ void check_rewards(const GrpoSection& grpo) {
 
 void check_episodes(const GrpoConfig& config) {
   const GrpoSection& grpo = config.grpo;
-  const bool needs_sampler = grpo.max_turns > 1 || grpo.probe_size > 0 || grpo.max_new_tokens == 0;
-  if (needs_sampler && dynamic_cast<const TunedGrpoConfig*>(&config) == nullptr) {
-    fail_usage(
-        "this recipe has no EpisodeSampler, so it cannot probe prompts, play turns or measure the length of completions. "
-        "Copy the recipe again with rhea cp");
-  }
   if (grpo.probe_size == 1 || grpo.probe_size >= grpo.group_size) {
     fail_usage("grpo.probe_size = {} must be 0, or at least 2 and less than grpo.group_size = {}", grpo.probe_size,
                grpo.group_size);
@@ -118,9 +112,6 @@ GrpoConfig::GrpoConfig() {
   validation.local_batch_size = 64;
   metrics.log_freq = 5;
   metrics.final_plot = false;  // the loss shows no progress
-}
-
-TunedGrpoConfig::TunedGrpoConfig() {
   dependent_defaults.fits_sequence_length = true;
 }
 

@@ -31,6 +31,7 @@ struct GrpoSection {
   void declare(KeyTable& keys);
 };
 
+// A new run takes the defaults of post_training_defaults.cpp.
 struct GrpoConfig : FinetuneConfig {
   GrpoSection grpo;
 
@@ -42,12 +43,6 @@ struct GrpoConfig : FinetuneConfig {
   [[nodiscard]] EvaluatorConfig resolved_eval() const override;
   // Returns grpo.max_new_tokens, or the bound of the limit that the run measures.
   [[nodiscard]] std::int64_t longest_completion() const;
-};
-
-// The config of `rhea grpo`, for recipes with an EpisodeSampler. A new run takes the defaults of post_training_defaults.cpp.
-struct TunedGrpoConfig : GrpoConfig {
-  TunedGrpoConfig();
-  [[nodiscard]] std::unique_ptr<TrainConfig> with_defaults() const override { return std::make_unique<TunedGrpoConfig>(); }
 };
 
 }  // namespace rhea

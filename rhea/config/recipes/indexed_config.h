@@ -26,7 +26,7 @@ inline bool is_indexed(const TrainConfig& config) {
   return dynamic_cast<const IndexedConfig*>(&config) != nullptr || dynamic_cast<const IndexedFinetuneConfig*>(&config) != nullptr;
 }
 
-// Internal: tells whether the run trains a Module, and so has no tokenizer.
+// Tells whether the run trains a Module, and so has no tokenizer.
 inline bool trains_module(const TrainConfig& config) {
   return dynamic_cast<const IndexedConfig*>(&config) != nullptr;
 }

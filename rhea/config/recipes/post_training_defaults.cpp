@@ -1,14 +1,11 @@
-// The defaults of `rhea dpo` and `rhea grpo` that earlier releases, and so their runs and copied recipes, do not have.
-// benchmarks/README.md has the measurements behind them.
+// The defaults of `rhea dpo` and `rhea grpo` for a new run. benchmarks/README.md has the measurements behind them.
 #include "rhea/config/recipes/dpo_config.h"
 #include "rhea/config/recipes/grpo_config.h"
 #include "rhea/config/rules/rules.h"
 #include "rhea/config/run_config.h"
 #include "rhea/config/spec/resolve.h"
-#include "rhea/core/files.h"
 
 #include <algorithm>
-#include <filesystem>
 
 namespace rhea {
 namespace {
@@ -42,18 +39,6 @@ void hold_out(ValidationConfig& validation, const KeyTable& keys, double share, 
   }
 }
 
-// Earlier releases translated torchtune's configs without a dpo.loss, and meant plain DPO. Their first line marks these files.
-bool is_from_torchtune(const Key& key) {
-  if (origin_of(key) != ValueOrigin::kFile) {
-    return false;
-  }
-  const std::filesystem::path path = key.origin.substr(0, key.origin.rfind(':'));
-  if (!std::filesystem::is_regular_file(path)) {  // a pipe cannot be read again
-    return false;
-  }
-  return read_file(path).starts_with("# Translated from torchtune.");
-}
-
 void resolve_dpo(DpoConfig& config, const KeyTable& keys, const EarlierRuns& earlier, const std::function<double()>& rate) {
   constexpr double kRateFraction = 0.5;
   constexpr std::int64_t kEpochs = 1;
@@ -69,7 +54,7 @@ void resolve_dpo(DpoConfig& config, const KeyTable& keys, const EarlierRuns& ear
     return;
   }
   hold_out(config.validation, keys, kHeldOutShare, EvaluatorConfig().max_examples);
-  if (!keys.is_given("dpo.loss") && std::ranges::none_of(keys.keys(), is_from_torchtune)) {
+  if (!keys.is_given("dpo.loss")) {
     config.dpo.loss = "sigmoid_sft";
   }
   if (config.dpo.is_supervised()) {
@@ -130,15 +115,15 @@ void resolve_grpo(GrpoConfig& config, const KeyTable& keys, const EarlierRuns& e
 }  // namespace
 
 bool counts_pairs(const FinetuneConfig& config) {
-  const auto* dpo = dynamic_cast<const TunedDpoConfig*>(&config);
+  const auto* dpo = dynamic_cast<const DpoConfig*>(&config);
   return dpo != nullptr && dpo->dpo.is_supervised();
 }
 
 void resolve_post_training(FinetuneConfig& config, const KeyTable& keys, const EarlierRuns& earlier,
                            const std::function<double()>& finetuning_rate) {
-  if (auto* dpo = dynamic_cast<TunedDpoConfig*>(&config)) {
+  if (auto* dpo = dynamic_cast<DpoConfig*>(&config)) {
     resolve_dpo(*dpo, keys, earlier, finetuning_rate);
-  } else if (auto* grpo = dynamic_cast<TunedGrpoConfig*>(&config)) {
+  } else if (auto* grpo = dynamic_cast<GrpoConfig*>(&config)) {
     resolve_grpo(*grpo, keys, earlier, finetuning_rate);
   }
 }

@@ -1,7 +1,7 @@
 #include "rhea/config/recipes/predict_config.h"
 
+#include "rhea/config/read_options.h"
 #include "rhea/config/schema_help.h"
-#include "rhea/config/spec/reader_rules.h"
 #include "rhea/core/error.h"
 #include "rhea/core/model_address.h"
 

@@ -29,7 +29,6 @@ const FeatureRules& training_rules() {
   static const FeatureRules rules = {
       {"pre-training", {kInt16, kInt8}, "that applies to frozen weights, and there are none. Use auto"},
       {"pre-training", {kLoraPlus}, "it has no LoRA adapter"},
-      {"pre-training", {kPictures}, "only rhea finetune trains on them"},
       {"fine-tuning", {kStreaming}, "streaming is for pre-training on plain text"},
       {"rhea dpo", {kExampleWeights}, "repeat or remove records instead"},
       {"rhea dpo", {kFindLength}, "only finetune trains on the held-out loss. Use eval.patience"},

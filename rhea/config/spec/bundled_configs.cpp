@@ -2,7 +2,6 @@
 
 #include "rhea/config/run_config.h"
 #include "rhea/config/shipped_files.h"
-#include "rhea/config/spec/upgrade.h"
 #include "rhea/config/train_config.h"
 #include "rhea/core/files.h"
 #include "rhea/core/hash.h"
@@ -90,10 +89,19 @@ bool may_be_next_experiment(const KeyTable& keys, const RunSpec& saved) {
   return saved.bundled_configs->empty() || std::ranges::none_of(keys_unlike_run(keys, saved), is_new_limit);
 }
 
+// Replicas differ in their own section, and those of DiLoCo save the batch size of a whole round.
+bool can_take_saved_value(const Key& key, const RunSpec& saved) {
+  if (key.full_name() == "training.global_batch_size") {
+    const std::string sync_steps = saved.setting("fault_tolerance.sync_steps");
+    return sync_steps.empty() || sync_steps == "1";
+  }
+  return key.saved != Saved::kNever && key.section != "fault_tolerance";
+}
+
 bool stays_with_run(const Key& key, const RunSpec& saved) {
   const bool matters = key.affects != Affects::kNothing || key.section == "training" || key.section == "validation";
   const bool is_known = key.is_given || saved.settings.contains(key.full_name());
-  return matters && is_known && can_restore_after_upgrade(key, saved) && !is_set_by_user(key);
+  return matters && is_known && can_take_saved_value(key, saved) && !is_set_by_user(key);
 }
 
 std::string value_in_run(const Key& key, const RunSpec& saved) {

@@ -6,8 +6,8 @@
 namespace rhea {
 namespace {
 
-constexpr auto kDataFormatNames = std::to_array<std::string_view>(
-    {"auto", "text", "instruct", "chat", "prompt", "preference", "preference_text", "preference_v1", "preference_text_v1"});
+constexpr auto kDataFormatNames =
+    std::to_array<std::string_view>({"auto", "text", "instruct", "chat", "prompt", "preference", "preference_text"});
 
 }  // namespace
 
@@ -49,6 +49,16 @@ std::optional<TableSpec> trained_table(const DatasetConfig& dataset) {
     return std::nullopt;
   }
   return parse_table_spec(dataset.table_schema);
+}
+
+bool reads_pictures(const DatasetConfig& dataset) {
+  return dataset.spec != nullptr && dataset.spec->has_pictures && !disables(dataset, ReaderRule::kPictures);
+}
+
+void set_has_pictures(DatasetConfig& dataset, bool has_pictures) {
+  DatasetSpec spec = spec_of(dataset);
+  spec.has_pictures = has_pictures;
+  set_spec(dataset, std::move(spec));
 }
 
 bool refines_task(const DatasetConfig& dataset) {

@@ -1,12 +1,12 @@
 // What a run has decided about its data, beyond the keys of [dataset]. It travels in DatasetConfig::spec, because the public
 // functions take only that config.
 //
-// To add a decision: give it a member whose default holds for earlier runs, list it in spec_json.cpp, and set it in
-// data/survey.cpp. Training, a resume, and the Description of every result and export then have it.
+// To add a decision: give it a member, list it in spec_json.cpp, and set it in data/survey.cpp. Training, a resume, and the
+// Description of every result and export then have it. If its default does not hold for stored runs, set it in migrate.cpp.
 #pragma once
 
 #include "rhea/config/dataset_config.h"
-#include "rhea/config/spec/reader_rules.h"
+#include "rhea/config/read_options.h"
 #include "rhea/config/spec/table_spec.h"
 
 namespace rhea {
@@ -14,17 +14,7 @@ namespace rhea {
 class TableRecords;
 
 // The values of dataset.format. kAuto: not known.
-enum class DataFormat : std::uint8_t {
-  kAuto,
-  kText,
-  kInstruct,
-  kChat,
-  kPrompt,
-  kPreference,
-  kPreferenceText,
-  kPreferenceV1,
-  kPreferenceTextV1
-};
+enum class DataFormat : std::uint8_t { kAuto, kText, kInstruct, kChat, kPrompt, kPreference, kPreferenceText };
 
 std::string name_of(DataFormat format);
 DataFormat data_format_named(std::string_view name);
@@ -61,24 +51,18 @@ struct DatasetSpec {
   std::vector<PathRole> roles = {};  // empty: all paths are usual
   ThinkingChoice thinking = ThinkingChoice::kOpen;
 
+  bool has_pictures = false;                        // which the model sees
   std::optional<TableSpec> table = {};              // that the model fills in. A run on pairs or prompts has its parent's
   std::vector<std::string> parent_column_map = {};  // of such a run without its own, for the files that it predicts
   std::vector<std::vector<std::uint64_t>> rare_labels = {};  // the prompts of each, of which one must be trained on
-  bool describes_columns = false;                            // by their kinds
   std::vector<std::uint64_t> leaked_records = {};            // of the validation set: data/loader/leaked_examples.h
   std::int64_t passage_bytes = 0;                            // data/readers/passages.h; 0: text files are not cut
   std::int64_t chat_tokens = 0;          // data/sample_formats/values/long_chats.h; 0: chats are not shortened
   std::int64_t budget_milliseconds = 0;  // the training.max_seconds that model.flavor=auto has made steps of
   EpochChoice epochs = {};
-  bool has_lower_epoch_cap = false;    // than earlier releases: train/builders/epochs.h
   bool knows_trained_examples = true;  // of all runs that the weights have been through
-  bool measures_answers = true;        // exact ones then decode greedily, and get a calibrated confidence
-  bool has_robust_confidence = false;  // else its raw value and its fit are those of earlier releases
-  bool scores_every_response = false;  // finetune/selection/earlier_scoring.h
-  bool checks_prompt_columns = true;   // in the files that the model predicts
+  bool rates_guessed_kinds = false;    // a model's confidence was fitted as if all kinds of its table were declared
   bool scores_in_int16 = false;        // where that gains: see pretrained/integer_inference.h
-  bool decides_answers = false;        // by its training data; else each scored file does
-  bool replays_alternately = false;    // in every second step: finetune/replay/replay_plan.cpp
   std::string answer_kind = "auto";    // as eval.kind. Only the Description of a result has these two
   std::string main_metric = {};        // of the responses; empty: not chosen
   RowLengths longest = {};
@@ -107,8 +91,7 @@ std::optional<TableSpec> trained_table(const DatasetConfig& dataset);
 // Tells whether the data holds pairs or prompts, which refine a model's task instead of giving it one.
 bool refines_task(const DatasetConfig& dataset);
 
-inline bool reads_pictures(const DatasetConfig& dataset) {
-  return ReaderRules(dataset).has(ReaderRule::kPictures);
-}
+bool reads_pictures(const DatasetConfig& dataset);
+void set_has_pictures(DatasetConfig& dataset, bool has_pictures);
 
 }  // namespace rhea

@@ -139,10 +139,6 @@ std::int64_t saved_batch_size(const fs::path& checkpoint) {
   }
 }
 
-std::optional<FinetuneConfig> resumed_config(const fs::path& folder) {
-  return resumable_finetune(JobConfig(), folder);
-}
-
 void resolve_defaults(FinetuneConfig& config, const KeyTable& keys, const std::optional<FinetuneConfig>& saved) {
   resolve_settings(config, keys, earlier_runs_with(config, saved));
 }

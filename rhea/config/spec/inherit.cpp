@@ -5,7 +5,6 @@
 #include "rhea/config/run_config.h"
 #include "rhea/config/spec/earlier_runs.h"
 #include "rhea/config/spec/resolve.h"
-#include "rhea/config/spec/upgrade.h"
 #include "rhea/core/error.h"
 #include "rhea/core/process/launched_ranks.h"
 
@@ -51,9 +50,6 @@ void add_earlier_table(EarlierTable& earlier, const TableSpec& table, const Data
 void keep_reading_rules(KeyTable& keys, const DatasetConfig& saved, const std::string& origin) {
   if (!keys.is_given("dataset.thinking") && saved.thinking == "verbatim") {
     keys.require_key("dataset", "thinking", origin).set(saved.thinking, origin);
-  }
-  if (!keys.is_given("dataset.reader_version") && saved.reader_version != DatasetConfig().reader_version) {
-    keys.require_key("dataset", "reader_version", origin).set(saved.reader_version, origin);
   }
   if (!keys.is_given("dataset.disabled_rules") && !saved.disabled_rules.empty()) {
     keys.require_key("dataset", "disabled_rules", origin).set(saved.disabled_rules, origin);
@@ -131,7 +127,6 @@ void adopt_loaded_run(TrainConfig& config, KeyTable& keys, const LoadedRun& load
     inherit_model(config, keys, *loaded.spec);
     if (loaded.resumes) {
       keep_reading_rules(keys, saved, loaded.spec->config.path.string());
-      keep_earlier_arithmetic(keys, *loaded.spec);
       keep_batch_size(config, keys, *loaded.spec);
       spec = loaded.spec->data;
       spec.is_resumed = true;
@@ -142,13 +137,7 @@ void adopt_loaded_run(TrainConfig& config, KeyTable& keys, const LoadedRun& load
     spec.knows_trained_examples = loaded.spec->data.knows_trained_examples;
     add_earlier_table(spec.earlier, loaded.spec->data.table.value_or(TableSpec()), as_trained(saved, loaded.spec->data));
   }
-  spec.describes_columns = spec.describes_columns || !spec.is_resumed;
   if (!spec.is_resumed) {
-    spec.has_robust_confidence = true;
-    spec.has_lower_epoch_cap = true;
-    spec.scores_every_response = true;
-    spec.decides_answers = true;
-    spec.replays_alternately = true;
     spec.scores_in_int16 = !config.result_name().empty() && config.training.mixed_precision_param != "float32";
   }
   spec.writes_nulls = !config.result_name().empty();

@@ -56,7 +56,7 @@ void resolve_empty_share(ValidationConfig& validation);
 // Sets the defaults that depend on other settings, on the model's size and on earlier runs. Calling it again is harmless.
 void resolve_settings(FinetuneConfig& config, const KeyTable& keys, const EarlierRuns& earlier);
 
-// The last part of resolve_settings(), for TunedDpoConfig and TunedGrpoConfig. `finetuning_rate` returns the tuned learning rate
+// The last part of resolve_settings(), for DpoConfig and GrpoConfig. `finetuning_rate` returns the tuned learning rate
 // of a supervised LoRA run on this model, or 0 while that is not known.
 void resolve_post_training(FinetuneConfig& config, const KeyTable& keys, const EarlierRuns& earlier,
                            const std::function<double()>& finetuning_rate);

@@ -1,28 +1,16 @@
 #include "rhea/config/spec/run_spec.h"
 
 #include "rhea/config/run_config.h"
+#include "rhea/config/spec/migrate.h"
 #include "rhea/config/spec/recipe_files.h"
-#include "rhea/config/spec/upgrade.h"
 #include "rhea/config/train_config.h"
-#include "rhea/core/json_view.h"
+#include "rhea/core/error.h"
 #include "rhea/core/storage.h"
 
 #include <sys/stat.h>
 
 namespace rhea {
 namespace {
-
-void read_spec_file(const std::filesystem::path& path, RunSpec& spec) {
-  try {
-    parse_run_spec(JsonFile(path).top(), spec);
-  } catch (const InputError& error) {
-    fail("{}. Each of the run's checkpoints has a copy of {}", error.what(), kRunSpecName);
-  }
-  if (spec.version > kRunSpecVersion) {
-    fail("{} has version {}, but this release reads up to version {}: upgrade Rhea", path.string(), spec.version,
-         kRunSpecVersion);
-  }
-}
 
 // A config.toml gives every key, so what a resume takes from it is as derived as it was before.
 SavedSettings derived_settings(const JobConfig& job) {
@@ -58,21 +46,15 @@ std::string RunSpec::setting(const std::string& name) const {
 }
 
 RunSpec read_run_spec(const std::filesystem::path& config_toml) {
-  RunSpec spec{.version = 0, .config = load_config_file(config_toml)};
-  if (config_toml.extension() == ".toml") {
-    spec.settings = read_toml_values(config_toml.string(), spec.config.text);
+  RunSpec spec{.config = load_config_file(config_toml)};
+  const bool is_saved = config_toml.filename() == "config.toml" && path_exists(config_toml.parent_path() / kRunSpecName);
+  if (is_saved && spec.config.text.empty()) {
+    fail("{} is empty. Replace it with the copy in one of the run's checkpoints, or delete it if there are none",
+         config_toml.string());
   }
-  if (const auto file = config_toml.parent_path() / kRunSpecName; std::filesystem::exists(file)) {
-    if (spec.config.text.empty() && config_toml.filename() == "config.toml") {
-      fail("{} is empty. Replace it with the copy in one of the run's checkpoints, or delete it if there are none",
-           config_toml.string());
-    }
-    read_spec_file(file, spec);
-  }
+  read_stored_run(spec);
   if (spec.settings.contains("classifier.prompt_rows")) {
     spec.implied = settings_without_classifier_keys();
-  } else if (needs_upgrade(spec)) {
-    upgrade_run(spec);
   }
   return spec;
 }

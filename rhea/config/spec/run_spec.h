@@ -12,7 +12,6 @@ class JsonView;
 struct JobConfig;
 
 inline constexpr const char* kRunSpecName = "run_spec.json";
-inline constexpr std::int64_t kRunSpecVersion = 1;
 
 using ConfigHashes = std::map<std::string, std::uint64_t>;  // by short name
 
@@ -37,22 +36,22 @@ inline constexpr const char* kResumeVariable = "RHEA_RESUMED_RUN";
 inline constexpr const char* kNamedRecipeVariable = "RHEA_NAMED_RECIPE";
 
 struct RunSpec {
-  std::int64_t version = kRunSpecVersion;  // as stored; 0: the folder has no run_spec.json
   ConfigFile config = {};
   SavedSettings settings = {};  // of that file, with the implied ones
-  SavedSettings implied = {};   // what the run had for the keys that its release lacked
+  SavedSettings implied = {};   // what the run had for the keys that its file lacks
   SavedSettings derived = {};   // the defaults that were resolved for it
   DatasetSpec data = {};
   std::map<std::string, std::int64_t> architecture = {};  // the sizes that the model's tensors do not show
-  std::optional<ConfigHashes> bundled_configs = {};       // that it began with; earlier releases do not say
+  std::optional<ConfigHashes> bundled_configs = {};       // that it began with; absent: not recorded
   std::string recipe = {};                                // from recipe_identity(); empty: not recorded
   std::vector<RecordedChange> changes = {};               // oldest first
+  bool may_be_read_differently = false;                   // its files may give other tokens today, although they are unchanged
 
   // Returns a value as TOML; empty if the run has no such key.
   [[nodiscard]] std::string setting(const std::string& name) const;
 };
 
-// Reads the spec that this config.toml belongs to, whichever release wrote it. Throws UsageError for a bad config, and Error for
+// Reads the spec that this config.toml belongs to, through migrate.h. Throws UsageError for a bad config, and Error for
 // a bad run_spec.json.
 RunSpec read_run_spec(const std::filesystem::path& config_toml);
 

@@ -1,7 +1,7 @@
 // run_spec.json. A member that is missing keeps its default, and an unknown one is ignored.
 
+#include "rhea/config/spec/migrate.h"
 #include "rhea/config/spec/run_spec.h"
-#include "rhea/config/spec/upgrade.h"
 #include "rhea/core/json_string.h"
 #include "rhea/core/json_view.h"
 #include "rhea/core/text.h"
@@ -17,11 +17,9 @@ namespace {
 // Each of these lists the saved members of a type once, for writing and reading.
 void visit_shared_members(auto& data, const auto& visit) {
   visit("parent_column_map", data.parent_column_map);
-  visit("measures_answers", data.measures_answers);
-  visit("has_robust_confidence", data.has_robust_confidence);
-  visit("checks_prompt_columns", data.checks_prompt_columns);
+  visit("has_pictures", data.has_pictures);
+  visit("rates_guessed_kinds", data.rates_guessed_kinds);
   visit("scores_in_int16", data.scores_in_int16);
-  visit("decides_answers", data.decides_answers);
   visit("answer_kind", data.answer_kind);
   visit("main_metric", data.main_metric);
   visit("longest_prompt", data.longest.prompt);
@@ -32,7 +30,6 @@ void visit_shared_members(auto& data, const auto& visit) {
 void visit_members(DatasetSpec& data, const auto& visit) {
   visit_shared_members(data, visit);
   visit("knows_trained_examples", data.knows_trained_examples);
-  visit("replays_alternately", data.replays_alternately);
   visit("stamp", data.stamp);
   visit("format", data.format);
   visit("format_description", data.format_description);
@@ -41,10 +38,7 @@ void visit_members(DatasetSpec& data, const auto& visit) {
   visit("epochs_basis", data.epochs.basis);
   visit("fixed_epochs", data.epochs.fixed);
   visit("most_epochs", data.epochs.most);
-  visit("has_lower_epoch_cap", data.has_lower_epoch_cap);
-  visit("scores_every_response", data.scores_every_response);
   visit("earlier_paths", data.earlier.paths);
-  visit("describes_columns", data.describes_columns);
   visit("rare_labels", data.rare_labels);
   visit("leaked_records", data.leaked_records);
   visit("passage_bytes", data.passage_bytes);
@@ -173,29 +167,26 @@ std::string run_spec_json(const RunSpec& spec) {
       spec.bundled_configs ? fmt::format("\"bundled_configs\": {},\n", map_json(*spec.bundled_configs)) : "";
   const std::string history =
       fmt::format("\"recipe\": {},\n\"changes\": {},\n", json_string(spec.recipe), member_json(spec.changes));
-  return fmt::format("{{\"version\": {},\n\"derived\": {},\n\"architecture\": {},\n{}{}\"data\": {}}}\n", kRunSpecVersion,
+  return fmt::format("{{\"version\": {},\n\"derived\": {},\n\"architecture\": {},\n{}{}\"data\": {}}}\n", kFormatVersion,
                      map_json(spec.derived), map_json(spec.architecture), bundled, history, data.text());
 }
 
 void parse_run_spec(const JsonView& json, RunSpec& spec) {
-  read_member(json["version"], spec.version);
-  if (spec.version <= kRunSpecVersion) {
-    read_member(json["derived"], spec.derived);
-    read_member(json["architecture"], spec.architecture);
-    if (json.has("bundled_configs")) {
-      read_member(json["bundled_configs"], spec.bundled_configs.emplace());
-    }
-    spec.recipe = json.string("recipe", "");
-    if (json.has("changes")) {
-      read_member(json["changes"], spec.changes);
-    }
-    spec.data = parse_dataset_spec(json["data"]);
-    upgrade_declared_kinds(spec);
+  read_member(json["derived"], spec.derived);
+  read_member(json["architecture"], spec.architecture);
+  if (json.has("bundled_configs")) {
+    read_member(json["bundled_configs"], spec.bundled_configs.emplace());
   }
+  spec.recipe = json.string("recipe", "");
+  if (json.has("changes")) {
+    read_member(json["changes"], spec.changes);
+  }
+  spec.data = parse_dataset_spec(json["data"]);
 }
 
 std::string shared_spec_json(const DatasetSpec& spec) {
   SpecObject object;
+  object.add("version", kFormatVersion);
   visit_shared_members(spec, [&object](std::string_view name, const auto& value) { object.add(name, value); });
   return object.text();
 }

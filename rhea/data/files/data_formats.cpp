@@ -57,11 +57,6 @@ std::string format_suffix(const fs::path& file) {
   return suffix.find("-of-") == std::string::npos ? suffix : suffix.substr(0, suffix.find('-'));
 }
 
-bool has_numbered_suffix(const fs::path& file) {
-  const fs::path name = is_compressed_suffix(file.extension().string()) ? file.stem() : file;
-  return format_suffix(name) != lower_case(name.extension().string());
-}
-
 void keep_data_formats(std::vector<fs::path>& files) {
   if (std::ranges::any_of(files, has_data_format)) {
     std::erase_if(files, std::not_fn(has_data_format));

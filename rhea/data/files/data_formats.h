@@ -10,9 +10,6 @@ namespace rhea {
 // Returns the last extension in lower case, without the shard number that Apache Beam appends: ".jsonl-00000-of-00002".
 std::string format_suffix(const std::filesystem::path& file);
 
-// Tells whether the name has such a number after an extension.
-bool has_numbered_suffix(const std::filesystem::path& file);
-
 // Removes the files without the extension of a data format, unless that would leave none.
 void keep_data_formats(std::vector<std::filesystem::path>& files);
 

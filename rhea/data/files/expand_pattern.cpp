@@ -2,6 +2,7 @@
 
 #include "rhea/core/error.h"
 #include "rhea/core/storage.h"
+#include "rhea/data/files/find_sources.h"
 
 #include <glob.h>
 
@@ -121,10 +122,7 @@ bool is_written_by_runs(const fs::path& folder) {
          (fs::exists(folder / "config.toml") && fs::exists(folder / "metrics.jsonl"));
 }
 
-std::vector<fs::path> expand_pattern(const std::string& pattern, const ReaderRules& rules) {
-  if (!rules.has(ReaderRule::kRecursivePatterns)) {
-    return glob_paths(pattern);
-  }
+std::vector<fs::path> expand_pattern(const std::string& pattern) {
   std::vector<fs::path> paths = expand_double_stars(pattern);
   remove_nested_matches(paths);
   return paths;

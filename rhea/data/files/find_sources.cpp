@@ -13,7 +13,6 @@
 #include "rhea/data/files/dataset_splits.h"
 #include "rhea/data/files/expand_pattern.h"
 #include "rhea/data/files/git_ignore.h"
-#include "rhea/data/files/reader_version.h"
 #include "rhea/data/files/unsupported_files.h"
 #include "rhea/data/files/working_folder.h"
 #include "rhea/data/token_files/shard_record.h"
@@ -30,13 +29,9 @@ namespace {
 
 namespace fs = std::filesystem;
 
-SourceKind kind_in_version(const fs::path& path, const ReaderRules& rules) {
-  return !rules.has(ReaderRule::kStrayFiles) && has_numbered_suffix(path) ? SourceKind::kText : kind_of(path);
-}
-
-SourceFile describe(const fs::path& path, const ReaderRules& rules) {
+SourceFile describe(const fs::path& path) {
   std::error_code error;
-  SourceFile file{path, kind_in_version(path, rules), fs::file_size(path, error), 0};
+  SourceFile file{path, kind_of(path), fs::file_size(path, error), 0};
   if (error) {
     fail_io(error.value(), fmt::format("{}: {}", path.string(), error.message()));
   }
@@ -102,11 +97,11 @@ std::vector<fs::path> files_in(const fs::path& folder) {
 using Matches = std::map<fs::path, std::vector<fs::path>>;
 
 // Returns each file or folder that a local path matches, with its files. A file that is named itself is read whatever git says.
-Matches local_matches(const std::string& path, const ReaderRules& rules, bool warns) {
+Matches local_matches(const std::string& path, bool warns) {
   const bool is_pattern = !fs::exists(path);
   std::vector<fs::path> found = {path};
   if (is_pattern) {
-    found = expand_pattern(path, rules);
+    found = expand_pattern(path);
     std::erase_if(found, skips_unfinished);
   }
   sort_files(found);
@@ -130,7 +125,6 @@ Matches local_matches(const std::string& path, const ReaderRules& rules, bool wa
 // The subset and split to take from each folder.
 struct FolderSelection {
   std::string subset, split;
-  ReaderRules rules = {};
   bool names_stray_files = true;
   bool found_subsets = false;
   bool splits_files = false;  // into sheets, or by their column "split"
@@ -144,20 +138,20 @@ struct FolderSelection {
     }
     const auto declared = choose_files_by_card(root, files, subset, split);
     found_subsets = found_subsets || declared;
-    if (!declared && rules.has(ReaderRule::kWorkingFolders) && split.empty() && !is_hub_dataset(root.name)) {
+    if (!declared && split.empty() && !is_hub_dataset(root.name)) {
       if (auto texts = files_of_working_folder(root, files, text_field, names_stray_files && log_rank() == 0)) {
         return std::move(*texts);
       }
     }
     std::vector<fs::path> chosen = declared ? *declared : choose_by_names(root, files);
-    if (!declared && rules.has(ReaderRule::kStrayFiles)) {
+    if (!declared) {
       skip_stray_files(root, chosen, names_stray_files && log_rank() == 0);
     }
     return chosen;
   }
 
   [[nodiscard]] std::vector<fs::path> choose_by_names(const DatasetRoot& root, std::vector<fs::path> files) const {
-    if (!rules.has(ReaderRule::kTitledNotes) || !split.empty() || !are_titled_notes(root, files)) {
+    if (!split.empty() || !are_titled_notes(root, files)) {
       return choose_data_files(root, files, split);
     }
     log_info("{}: all files are read, because their names are titles. To read a split, set dataset.split", root.name);
@@ -212,7 +206,7 @@ std::vector<fs::path> expand(const std::string& path, const std::string& commit,
     dataset->download(files);
     return files;
   }
-  Matches matches = local_matches(path, selection.rules, selection.names_stray_files && log_rank() == 0);
+  Matches matches = local_matches(path, selection.names_stray_files && log_rank() == 0);
   if (matches.empty()) {
     fail_usage("{}: no such file or folder{}, and no file matches this pattern", path, looked_for(path));
   }
@@ -284,18 +278,13 @@ SourceKind kind_of(const fs::path& path) {
   return kind;
 }
 
-std::vector<SourceFile> find_sources(const SourceOptions& options) {
-  return find_sources(options, ReaderRules());
-}
-
-std::vector<SourceFile> find_sources(const SourceOptions& options, const ReaderRules& rules, bool names_stray_files) {
+std::vector<SourceFile> find_sources(const SourceOptions& options, bool names_stray_files) {
   if (options.paths.empty()) {
     fail_usage("the dataset has no path: name files, folders or patterns");
   }
   std::vector<SourceFile> files;
   FolderSelection selection{.subset = options.subset,
                             .split = options.split,
-                            .rules = rules,
                             .names_stray_files = names_stray_files,
                             .splits_files = true,
                             .text_field = options.text_field};
@@ -303,7 +292,7 @@ std::vector<SourceFile> find_sources(const SourceOptions& options, const ReaderR
   for (const std::string& path : options.paths) {
     const std::string commit = options.hub_commits.contains(path) ? options.hub_commits.at(path) : "";
     for (const fs::path& file : expand(path, commit, selection)) {
-      files.push_back(describe(file, rules));
+      files.push_back(describe(file));
       files.back().weight_column = options.weight_column;
       if (selection.split_files.contains(file)) {
         files.back().sheet = options.split;
@@ -347,37 +336,28 @@ std::vector<fs::path> local_files_of(std::span<const std::string> paths) {
     if (path.empty() || is_hub_dataset(path)) {
       continue;
     }
-    for (const auto& [one, inside] : local_matches(path, ReaderRules(), /*warns=*/false)) {
+    for (const auto& [one, inside] : local_matches(path, /*warns=*/false)) {
       files.insert(files.end(), inside.begin(), inside.end());
     }
   }
   return files;
 }
 
-std::vector<ListedFile> list_sources(const SourceOptions& options, const Revisions& pinned) {
-  return list_sources(options, pinned, ReaderRules());
-}
-
-std::vector<ListedFile> list_sources(const SourceOptions& options, const Revisions& pinned, const ReaderRules& rules,
-                                     bool names_stray_files) {
+std::vector<ListedFile> list_sources(const SourceOptions& options, const Revisions& pinned, bool names_stray_files) {
   std::vector<ListedFile> files;
-  FolderSelection selection{.subset = options.subset,
-                            .split = options.split,
-                            .rules = rules,
-                            .names_stray_files = names_stray_files,
-                            .text_field = options.text_field};
+  FolderSelection selection{
+      .subset = options.subset, .split = options.split, .names_stray_files = names_stray_files, .text_field = options.text_field};
   for (const std::string& path : options.paths) {
     if (!is_hub_dataset(path)) {
       for (const fs::path& file : expand(path, /*commit=*/"", selection)) {
-        files.push_back({.file = describe(file, rules)});
+        files.push_back({.file = describe(file)});
       }
       continue;
     }
     const auto hub = list_subset(path, pinned.contains(path) ? pinned.at(path) : "", options.subset);
     for (const fs::path& file : choose_hub_files(*hub, selection)) {
-      files.push_back({.file = {.path = file, .kind = kind_in_version(file, rules), .size = hub->size(file)},
-                       .hub = hub,
-                       .checksum = hub->checksum(file)});
+      files.push_back(
+          {.file = {.path = file, .kind = kind_of(file), .size = hub->size(file)}, .hub = hub, .checksum = hub->checksum(file)});
     }
   }
   if (files.empty()) {

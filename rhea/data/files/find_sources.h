@@ -88,7 +88,7 @@ SourceKind kind_of(const std::filesystem::path& path);
 
 // The files of each path in turn, sorted (those of a saved data set in its own order). Throws UsageError for a path without
 // files, for incomplete shards, and for a mixture of text and shards.
-std::vector<SourceFile> find_sources(const SourceOptions& options);
+std::vector<SourceFile> find_sources(const SourceOptions& options, bool names_stray_files = true);
 
 // Returns all files on this machine that the paths may stand for, whatever their split. Ignores a path without any.
 std::vector<std::filesystem::path> local_files_of(std::span<const std::string> paths);
@@ -103,6 +103,6 @@ struct ListedFile {
 using Revisions = std::map<std::string, std::string>;  // the commit of each path on the hub
 
 // Returns the same files without downloading them. A path in `pinned` is listed at that commit.
-std::vector<ListedFile> list_sources(const SourceOptions& options, const Revisions& pinned = {});
+std::vector<ListedFile> list_sources(const SourceOptions& options, const Revisions& pinned = {}, bool names_stray_files = true);
 
 }  // namespace rhea

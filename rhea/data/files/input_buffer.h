@@ -3,6 +3,7 @@
 
 #include "rhea/core/text.h"
 #include "rhea/data/files/byte_stream.h"
+#include "rhea/data/files/utf8_only.h"
 
 #include <algorithm>
 #include <cstdint>
@@ -35,11 +36,10 @@ class InputBuffer {
     }
     return false;
   }
-  // Some programs put these three bytes before UTF-8.
-  void skip_byte_order_mark() {
-    constexpr std::string_view kMark = "\xEF\xBB\xBF";
-    if (refill() && rest().starts_with(kMark)) {
-      use(kMark.size());
+  // Some programs put three such bytes before UTF-8.
+  void skip_byte_order_mark(const std::filesystem::path& path) {
+    if (refill()) {
+      use(byte_order_mark_size(rest(), path));
     }
   }
   std::string_view rest() const { return {buffer_.data() + begin_, end_ - begin_}; }

@@ -5,7 +5,6 @@
 #include "rhea/core/stop_signal.h"
 #include "rhea/data/files/byte_stream.h"
 #include "rhea/data/files/data_formats.h"
-#include "rhea/data/files/text_encoding.h"
 #include "rhea/data/files/unsupported_files.h"
 #include "rhea/data/readers/passages.h"
 #include "rhea/data/sample_formats/detect_format.h"
@@ -30,15 +29,15 @@ bool passes_if_readable(const std::function<bool()>& test) {
   }
 }
 
-std::string first_bytes_as_utf8(const fs::path& file) {
+std::string first_bytes_of(const fs::path& file) {
   constexpr std::size_t kLooked = 8000;  // as by the reader of text
   std::string bytes(kLooked, '\0');
-  bytes.resize(open_utf8_stream(file)->read(bytes));
+  bytes.resize(open_byte_stream(file)->read(bytes));
   return bytes;
 }
 
 bool is_binary_file(const fs::path& file) {
-  return passes_if_readable([&file] { return first_bytes_as_utf8(file).find('\0') != std::string::npos; });
+  return passes_if_readable([&file] { return first_bytes_of(file).find('\0') != std::string::npos; });
 }
 
 bool is_below(const DatasetRoot& root, const fs::path& file, const std::function<bool(const fs::path&)>& is_wanted) {

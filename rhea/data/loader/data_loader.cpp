@@ -403,6 +403,18 @@ void DataLoader::seek(DataPosition position) {
   has_ended_ = rows_->ended();
 }
 
+void DataLoader::seek_same_point(const DataPosition& position) {
+  pin_revisions(position);
+  prefetcher_.reset();
+  rows_->seek_same_point(places_of(position), is_streaming());
+  position_.corpora = rows_->places();
+  position_.rows = position.rows;
+  if (is_streaming()) {
+    position_.files_read = hash_of_files_read(position_.corpora);
+  }
+  has_ended_ = rows_->ended();
+}
+
 std::optional<std::int64_t> DataLoader::steps_left() const {
   if (options_.epochs == 0) {
     return std::nullopt;

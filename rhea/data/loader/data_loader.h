@@ -47,7 +47,7 @@ class DataLoader {
   // Throws UsageError for impossible options, and for a split without a document or a target.
   DataLoader(const Corpora& corpora, const DataLoaderOptions& options);
   DataLoader(std::shared_ptr<const TokenCorpus> corpus, const DataLoaderOptions& options);
-  // Internal: with an augmentation, or null. It needs a packing of whole documents.
+  // With an augmentation, or null. It needs a packing of whole documents.
   DataLoader(const Corpora& corpora, const DataLoaderOptions& options, const std::shared_ptr<const Augmentation>& augmentation);
   // Reads streams instead of corpora (rhea/data/streaming/file_stream.h). It holds out no documents.
   DataLoader(std::vector<std::shared_ptr<const FileStream>> streams, const DataLoaderOptions& options);
@@ -60,7 +60,7 @@ class DataLoader {
 
   // This rank's microbatches, or nothing when the epochs are over.
   std::optional<std::vector<Batch>> next_step();
-  // Internal: returns ExampleRecord::document of each example of that step, and stays where it is. Of a corpus of indices, it
+  // Returns ExampleRecord::document of each example of that step, and stays where it is. Of a corpus of indices, it
   // includes the skipped microbatches.
   std::vector<std::int64_t> next_documents();
 
@@ -80,6 +80,8 @@ class DataLoader {
   // epoch is under way. Throws Error if data, seed, shuffling, framing, packing or split are not those of the position, or there
   // is no such place; the loader then stays where it is.
   void seek(DataPosition position);
+  // Continues at the same point of the epoch, in data whose tokens have changed.
+  void seek_same_point(const DataPosition& position);
   void rewind() { seek({}); }  // to the beginning: another validation pass
 
   // Until the epochs are over; of packed rows, about. Nothing: they never are, or a stream has not reached its end.

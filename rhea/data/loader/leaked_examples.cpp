@@ -89,7 +89,7 @@ LeakedExamples find_leaked_examples(const HeldOutSet& validation, const Corpora&
 
 }  // namespace
 
-HeldOutSet without_leaked_examples(const HeldOutSet& validation, const Corpora& training, bool keeps_all) {
+HeldOutSet without_leaked_examples(const HeldOutSet& validation, const Corpora& training) {
   const LeakedExamples leaked = find_leaked_examples(validation, training);
   if (leaked.documents.empty()) {
     return validation;
@@ -102,14 +102,14 @@ HeldOutSet without_leaked_examples(const HeldOutSet& validation, const Corpora& 
   const std::string finding =
       fmt::format("{} of {} validation examples end in an exchange{} that a training record holds too", all - rest.num_examples(),
                   all, leaked.with_other_response.empty() ? "" : " or have a prompt");
-  if (!keeps_all && !rest.corpora.empty()) {
+  if (!rest.corpora.empty()) {
     warn_about("overlap", "{}, so they are not scored", finding);
     return rest;
   }
   if (leaked.are_duplicates) {
     return validation;  // which have a warning of their own
   }
-  if (!keeps_all && validation.options.split == Split::kHeldOut) {
+  if (validation.options.split == Split::kHeldOut) {
     fail_usage("{}, so none can be scored. Name other conversations with validation.path, or set validation.enable=false",
                finding);
   }

@@ -7,9 +7,9 @@
 
 namespace rhea {
 
-// Returns the set without them, and warns of their number. A set that has no others stays whole, as does any with `keeps_all`.
+// Returns the set without them, and warns of their number. A set that has no others stays whole.
 // Throws UsageError if the training data's own split has no others, unless they are plain duplicates.
-HeldOutSet without_leaked_examples(const HeldOutSet& validation, const Corpora& training, bool keeps_all);
+HeldOutSet without_leaked_examples(const HeldOutSet& validation, const Corpora& training);
 
 // Returns the set with a loss that leaves out the earlier responses of a chat, as far as they are trained on. Warns of those
 // chats.

@@ -241,9 +241,7 @@ std::vector<std::uint64_t> split_hashes_of(const TokenCorpus& corpus, const Data
   if (options.prompt_texts->splits_by_row() && !options.pairs) {
     replace_by_row_hashes(corpus, hashes);
   }
-  if (options.prompt_texts->splits_by_conversation()) {
-    replace_by_conversation_hashes(corpus, item_size, hashes);
-  }
+  replace_by_conversation_hashes(corpus, item_size, hashes);
   for (const auto& [item, hash] : picture_hashes_of(corpus, item_size)) {
     hashes[item] = hash;
   }

@@ -21,10 +21,6 @@ class PromptTexts {
   void split_by_row(std::vector<std::vector<std::uint64_t>> rare_labels);
   [[nodiscard]] const std::vector<std::vector<std::uint64_t>>& rare_labels() const { return rare_labels_; }
 
-  // Keeps the records of one conversation in one split (shared_exchanges.h), which the runs of earlier releases do not.
-  void split_by_conversation() { splits_by_conversation_ = true; }
-  [[nodiscard]] bool splits_by_conversation() const { return splits_by_conversation_; }
-
   [[nodiscard]] bool lacks_mask() const { return lacks_mask_; }
   [[nodiscard]] bool splits_by_hash() const { return splits_by_hash_; }
   [[nodiscard]] bool splits_by_row() const { return splits_by_row_; }
@@ -44,7 +40,6 @@ class PromptTexts {
   bool lacks_mask_;
   bool splits_by_hash_;
   bool splits_by_row_ = false;
-  bool splits_by_conversation_ = false;
   std::vector<std::vector<std::uint64_t>> rare_labels_;
 };
 

@@ -10,6 +10,17 @@
 #include <utility>
 
 namespace rhea {
+namespace {
+
+// Returns how many rows lead from the start of the place's epoch to its count of rows, or else to that epoch's last row.
+std::int64_t rows_into_epoch(const RowSource& corpus, const RowPlace& place) {
+  if (place.document == 0 && place.token == 0 && place.served == 0) {
+    return 0;
+  }
+  return std::min(place.rows, corpus.rows_in(place.epoch + 1) - 1) - corpus.rows_in(place.epoch);
+}
+
+}  // namespace
 
 RowMixture::RowMixture(std::vector<std::unique_ptr<RowSource>> corpora, std::vector<double> weights)
     : corpora_(std::move(corpora)), weights_(std::move(weights)), rows_(corpora_.size(), 0) {
@@ -41,6 +52,20 @@ void RowMixture::seek(std::span<const RowPlace> places) {
     }
     corpora_[i]->seek(places[i]);
     total_ += rows_[i];
+  }
+}
+
+void RowMixture::seek_same_point(std::span<const RowPlace> places, bool are_streams) {
+  std::vector<RowPlace> beginnings;
+  for (const RowPlace& place : places) {
+    beginnings.push_back({.epoch = place.epoch, .rows = place.rows, .window = place.window});
+  }
+  seek(beginnings);
+  for (std::size_t i = 0; i < corpora_.size(); ++i) {
+    const std::int64_t rows = are_streams ? places[i].served : rows_into_epoch(*corpora_[i], places[i]);
+    for (std::int64_t row = 0; row < rows; ++row) {
+      corpora_[i]->skip_row();
+    }
   }
 }
 

@@ -24,6 +24,8 @@ class RowMixture {
   std::vector<RowPlace> places() const;
   // Throws Error if these corpora do not have such places.
   void seek(std::span<const RowPlace> places);
+  // Does so for the places of other rows: each corpus goes to the same epoch and window, and as near as it can to the same count.
+  void seek_same_point(std::span<const RowPlace> places, bool are_streams);
 
   // Until the first corpus has ended, or without weights all have; of packed rows, about.
   std::int64_t num_rows(std::int64_t epochs) const;

@@ -25,7 +25,7 @@ namespace {
 // kNamed may also be a text that ends in a file's name.
 enum class PictureEvidence : std::uint8_t { kNone, kNamed, kAvailable };
 
-PictureEvidence evidence_in_cell(const JsonView& record, const std::string& column, const ReaderRules& rules) {
+PictureEvidence evidence_in_cell(const JsonView& record, const std::string& column, const ReadOptions& rules) {
   const auto cell = find_field(record, column);
   if (!cell) {
     return PictureEvidence::kNone;
@@ -38,7 +38,7 @@ PictureEvidence evidence_in_cell(const JsonView& record, const std::string& colu
   return !references.empty() || is_media_file(text) ? PictureEvidence::kNamed : PictureEvidence::kNone;
 }
 
-bool is_picture_column(const TableRecords& rows, const std::string& column, const ReaderRules& rules) {
+bool is_picture_column(const TableRecords& rows, const std::string& column, const ReadOptions& rules) {
   std::map<PictureEvidence, std::int64_t> counts;
   rows.visit([&](const JsonView& record) {
     if (const std::string text = field_text(record, column); !trimmed(text).empty() && text != "[]") {
@@ -65,7 +65,7 @@ PictureInputs picture_inputs(const DatasetConfig& dataset) {
   PictureInputs inputs;
   for (std::size_t i = 0; i < names.size(); ++i) {
     if (std::ranges::count(known, names[i]) > 0 ||
-        is_picture_column(*table_records(dataset), in_file[i], reader_rules(dataset))) {
+        is_picture_column(*table_records(dataset), in_file[i], read_options(dataset))) {
       inputs.names.push_back(names[i]);
       inputs.in_file.push_back(in_file[i]);
     }
@@ -73,7 +73,7 @@ PictureInputs picture_inputs(const DatasetConfig& dataset) {
   return inputs;
 }
 
-void check_picture_column(const TableRecords& rows, const std::string& column, const ReaderRules& rules) {
+void check_picture_column(const TableRecords& rows, const std::string& column, const ReadOptions& rules) {
   std::vector<std::string> empty;
   rows.visit([&](const JsonView& record) {
     require_picture_cell(record, column, rules);
@@ -88,8 +88,10 @@ void check_picture_column(const TableRecords& rows, const std::string& column, c
 }
 
 // Asking whether data has pictures takes the rules that would read them.
-ReaderRules rules_with_pictures(const DatasetConfig& dataset) {
-  return reads_pictures(dataset) ? reader_rules(dataset) : reader_rules(dataset).at_least(kReaderWithPictures);
+ReadOptions rules_with_pictures(const DatasetConfig& dataset) {
+  ReadOptions rules = read_options(dataset);
+  rules.reads_pictures = !disables(dataset, ReaderRule::kPictures);
+  return rules;
 }
 
 void visit_untagged_records(const DatasetConfig& dataset, const std::function<bool(const JsonView&)>& visit) {
@@ -107,7 +109,7 @@ void visit_untagged_records(const DatasetConfig& dataset, const std::function<bo
 }
 
 // A text may name a file too, so only a picture that exists counts here.
-bool has_picture_in_prompt(const JsonView& record, const DatasetConfig& dataset, const ReaderRules& rules) {
+bool has_picture_in_prompt(const JsonView& record, const DatasetConfig& dataset, const ReadOptions& rules) {
   const auto holds_picture = [&](std::string_view column) {
     return evidence_in_cell(record, std::string(column), rules) == PictureEvidence::kAvailable;
   };
@@ -119,7 +121,7 @@ bool has_picture_in_prompt(const JsonView& record, const DatasetConfig& dataset,
          std::ranges::any_of(dataset.column_map, maps_picture);
 }
 
-PictureEvidence evidence_in_record(const JsonView& record, const DatasetConfig& dataset, const ReaderRules& rules) {
+PictureEvidence evidence_in_record(const JsonView& record, const DatasetConfig& dataset, const ReadOptions& rules) {
   PictureEvidence evidence = PictureEvidence::kNone;
   std::vector<std::string> columns = dataset.inputs;
   if (columns.empty() && has_picture_in_prompt(record, dataset, rules)) {
@@ -146,8 +148,8 @@ PictureEvidence evidence_in_record(const JsonView& record, const DatasetConfig& 
 }  // namespace
 
 bool refers_to_pictures(const DatasetConfig& dataset) {
-  const ReaderRules rules = rules_with_pictures(dataset);
-  if (dataset.format == "text" || !rules.has(ReaderRule::kPictures)) {
+  const ReadOptions rules = rules_with_pictures(dataset);
+  if (dataset.format == "text" || !rules.reads_pictures) {
     return false;
   }
   PictureEvidence evidence = PictureEvidence::kNone;
@@ -161,7 +163,7 @@ bool refers_to_pictures(const DatasetConfig& dataset) {
 }
 
 std::vector<std::string> require_readable_pictures(const DatasetConfig& dataset) {
-  UnreadablePictures unreadable(reader_rules(dataset));
+  UnreadablePictures unreadable(read_options(dataset));
   PictureInputs inputs;
   if (is_table(dataset)) {
     inputs = picture_inputs(dataset);
@@ -186,7 +188,7 @@ void check_pictures(const DatasetConfig& dataset) {
   }
   const auto rows = table_records(dataset);
   for (const std::string& column : picture_inputs(dataset).in_file) {
-    check_picture_column(*rows, column, reader_rules(dataset));
+    check_picture_column(*rows, column, read_options(dataset));
   }
   rows->visit([outputs = with_file_columns(table_spec_of(dataset), dataset).output_names()](const JsonView& record) {
     for (const std::string& output : outputs) {
@@ -199,7 +201,7 @@ void check_pictures(const DatasetConfig& dataset) {
 }
 
 std::uint64_t hash_with_pictures(std::span<const SourceFile> files, const std::vector<std::string>& columns,
-                                 const ReaderRules& rules) {
+                                 const ReadOptions& rules) {
   Xxh64 hash;
   const auto add = [&hash](const JsonView& record) {
     const std::string json = record.to_json();

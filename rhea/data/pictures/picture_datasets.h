@@ -2,7 +2,7 @@
 #pragma once
 
 #include "rhea/config/dataset_config.h"
-#include "rhea/config/spec/reader_rules.h"
+#include "rhea/config/read_options.h"
 #include "rhea/core/pictures/picture.h"
 #include "rhea/data/files/find_sources.h"
 #include "rhea/data/token_files/token_corpus.h"
@@ -21,7 +21,7 @@ void check_pictures(const DatasetConfig& dataset);
 
 // Returns a hash of the records with their pictures, which are in the store afterwards. `columns` tell a table's header.
 std::uint64_t hash_with_pictures(std::span<const SourceFile> files, const std::vector<std::string>& columns,
-                                 const ReaderRules& rules);
+                                 const ReadOptions& rules);
 
 std::vector<PictureInTokens> pictures_of_document(const TokenCorpus& corpus, std::int64_t document);
 

@@ -50,7 +50,7 @@ bool is_shown_field(const JsonView& record, const JsonView& field) {
   return has_usual ? is_one_of_fields(field.key(), kUsual) : is_picture_field(field);
 }
 
-void require_picture_fields(const JsonView& record, const ReaderRules& rules) {
+void require_picture_fields(const JsonView& record, const ReadOptions& rules) {
   constexpr auto kOfPictures = std::to_array<std::string_view>({"image", "images", "image_path", "image_file", "file_name"});
   for (const auto& [name, field] : record.fields()) {
     if (!is_needed_picture_field(record, field)) {
@@ -63,7 +63,7 @@ void require_picture_fields(const JsonView& record, const ReaderRules& rules) {
   }
 }
 
-std::vector<Picture> take_attached_pictures(const JsonView& record, const ReaderRules& rules, ChatRecord& chat) {
+std::vector<Picture> take_attached_pictures(const JsonView& record, const ReadOptions& rules, ChatRecord& chat) {
   std::vector<Picture> pictures;
   for (const std::string& name : std::exchange(chat.unused_fields, {})) {
     const JsonView field = record[name];
@@ -135,7 +135,7 @@ bool is_needed_picture_field(const JsonView& record, const JsonView& field) {
 
 void check_media_names(const JsonView& record, const ChatSchema& schema, ChatRecord& chat) {
   warn_of_media_name(record, schema.input, chat);
-  if (!schema.rules.has(ReaderRule::kPictures) || has_picture(record.to_json())) {
+  if (!schema.rules.reads_pictures || has_picture(record.to_json())) {
     return;
   }
   warn_of_media_name(record, schema.prompt, chat);
@@ -153,7 +153,7 @@ std::string with_text_or_picture(const std::string& prompt, const std::string& i
   return input + without_placeholders(std::array{prompt, input}).front();
 }
 
-void place_pictures(const JsonView& record, const ReaderRules& rules, ChatRecord& chat) {
+void place_pictures(const JsonView& record, const ReadOptions& rules, ChatRecord& chat) {
   require_picture_fields(record, rules);
   const std::vector<Picture> pictures = take_attached_pictures(record, rules, chat);
   const std::size_t placeholders = fill_placeholders(chat.messages, pictures);

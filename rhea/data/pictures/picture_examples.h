@@ -7,7 +7,7 @@ namespace rhea {
 
 // The pictures of a field such as "images" replace the placeholders in turn. Without any, they begin the first user message.
 // Throws Error that names the record.
-void place_pictures(const JsonView& record, const ReaderRules& rules, ChatRecord& chat);
+void place_pictures(const JsonView& record, const ReadOptions& rules, ChatRecord& chat);
 
 // Tells whether a chat needs the pictures that this field of its record names.
 bool is_needed_picture_field(const JsonView& record, const JsonView& field);

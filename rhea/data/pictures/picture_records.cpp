@@ -80,7 +80,7 @@ void require_rising_indices(const JsonView& value, double& last) {
 }
 
 // A sentence may end in a file's name, and a file's name may have spaces, or no suffix.
-bool names_picture(const JsonView& field, const std::string& text, const ReaderRules& rules) {
+bool names_picture(const JsonView& field, const std::string& text, const ReadOptions& rules) {
   constexpr std::size_t kLongestPath = 1024;
   if (is_media_reference(text)) {
     return true;
@@ -88,7 +88,7 @@ bool names_picture(const JsonView& field, const std::string& text, const ReaderR
   if (text.empty() || text.size() > kLongestPath) {
     return false;
   }
-  if (rules.has(ReaderRule::kPictureFiles) && is_picture_file(picture_path(text, folder_of_pictures(field, rules)))) {
+  if (rules.reads_pictures && is_picture_file(picture_path(text, folder_of_pictures(field, rules)))) {
     return true;
   }
   const bool has_suffix = ends_like_picture(text);
@@ -99,7 +99,7 @@ bool names_picture(const JsonView& field, const std::string& text, const ReaderR
   return (has_suffix || names_media(field.key())) && is_available_picture(text, field, rules);
 }
 
-std::string tags_of_field(const JsonView& field, const ReaderRules& rules) {
+std::string tags_of_field(const JsonView& field, const ReadOptions& rules) {
   std::string tags;
   for (const std::string& reference : picture_references(field, rules)) {
     tags += store_picture(reference, folder_of_pictures(field, rules)).tag();
@@ -109,7 +109,7 @@ std::string tags_of_field(const JsonView& field, const ReaderRules& rules) {
 
 class PictureRecords : public ArrowRecordReader {
  public:
-  PictureRecords(std::unique_ptr<RecordReader> records, ReaderRules rules)
+  PictureRecords(std::unique_ptr<RecordReader> records, ReadOptions rules)
       : records_(std::move(records)), rules_(std::move(rules)) {}
 
   bool next(std::string& json) override {
@@ -137,7 +137,7 @@ class PictureRecords : public ArrowRecordReader {
 
  private:
   std::unique_ptr<RecordReader> records_;
-  ReaderRules rules_;
+  ReadOptions rules_;
   JsonParser parser_;
   std::string untagged_;
 };
@@ -149,11 +149,11 @@ bool ends_like_picture(std::string_view name) {
   return is_media_file(name) || suffix == ".jfif" || suffix == ".avif" || suffix == ".pdf";
 }
 
-std::filesystem::path folder_of_pictures(const JsonView& place, const ReaderRules& rules) {
-  return std::filesystem::path(rules.picture_folder().empty() ? place.file() : rules.picture_folder() + "/").parent_path();
+std::filesystem::path folder_of_pictures(const JsonView& place, const ReadOptions& rules) {
+  return std::filesystem::path(rules.picture_folder.empty() ? place.file() : rules.picture_folder + "/").parent_path();
 }
 
-bool is_available_picture(std::string_view reference, const JsonView& place, const ReaderRules& rules) {
+bool is_available_picture(std::string_view reference, const JsonView& place, const ReadOptions& rules) {
   return is_encoded_media(reference) ||
          !failure_of([&] { find_picture_file(std::string(reference), folder_of_pictures(place, rules)); });
 }
@@ -189,7 +189,7 @@ std::string with_tagged_parts(const JsonView& value, const FindPicture& find) {
   return fmt::format("{{{}}}", fmt::join(items, ","));
 }
 
-std::vector<std::string> picture_references(const JsonView& field, const ReaderRules& rules) {
+std::vector<std::string> picture_references(const JsonView& field, const ReadOptions& rules) {
   JsonParser parser;
   const JsonView value = as_structure(field, parser).value_or(field);  // a cell may spell a list
   std::vector<std::string> references;
@@ -203,7 +203,7 @@ std::vector<std::string> picture_references(const JsonView& field, const ReaderR
   return references;
 }
 
-std::string with_tagged_pictures(const JsonView& record, const ReaderRules& rules) {
+std::string with_tagged_pictures(const JsonView& record, const ReadOptions& rules) {
   if (!record.is_object()) {
     return record.to_json();
   }
@@ -237,13 +237,13 @@ std::vector<std::string> without_placeholders(std::span<const std::string> input
   return cells;
 }
 
-void require_tagged(const JsonView& field, const ReaderRules& rules) {
+void require_tagged(const JsonView& field, const ReadOptions& rules) {
   if (!picture_references(field, rules).empty()) {
     field.refuse("{}", failure_of([&] { tags_of_field(field, rules); }).value_or("a picture needs a column of its own"));
   }
 }
 
-void require_picture_cell(const JsonView& record, const std::string& column, const ReaderRules& rules) {
+void require_picture_cell(const JsonView& record, const std::string& column, const ReadOptions& rules) {
   const std::string text(trimmed(field_text(record, column)));
   if (text.empty() || text == "[]" || has_picture(text)) {
     return;
@@ -254,8 +254,8 @@ void require_picture_cell(const JsonView& record, const std::string& column, con
   cell.refuse("{}", failure.value_or("the name of a picture must have its suffix, such as .png"));
 }
 
-std::unique_ptr<RecordReader> with_pictures(std::unique_ptr<RecordReader> records, const ReaderRules& rules) {
-  if (!rules.has(ReaderRule::kPictures)) {
+std::unique_ptr<RecordReader> with_pictures(std::unique_ptr<RecordReader> records, const ReadOptions& rules) {
+  if (!rules.reads_pictures) {
     return records;
   }
   return std::make_unique<PictureRecords>(std::move(records), rules);

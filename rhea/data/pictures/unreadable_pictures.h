@@ -1,7 +1,7 @@
 // One error for all pictures of a dataset that cannot be read.
 #pragma once
 
-#include "rhea/config/spec/reader_rules.h"
+#include "rhea/config/read_options.h"
 #include "rhea/core/json_view.h"
 
 #include <map>
@@ -11,7 +11,7 @@ namespace rhea {
 
 class UnreadablePictures {
  public:
-  explicit UnreadablePictures(ReaderRules rules) : rules_(std::move(rules)) {}
+  explicit UnreadablePictures(ReadOptions rules) : rules_(std::move(rules)) {}
 
   // Takes the pictures in these columns of a table's row.
   void add_row(const JsonView& record, std::span<const std::string> columns);
@@ -24,7 +24,7 @@ class UnreadablePictures {
  private:
   void add(const std::string& reference, const JsonView& record);
 
-  ReaderRules rules_;
+  ReadOptions rules_;
   std::int64_t count_ = 0;
   std::map<std::string, std::vector<std::string>> listed_;  // by the beginning of their cause
   std::string advice_;                                      // for the first that is missing

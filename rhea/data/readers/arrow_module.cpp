@@ -9,9 +9,9 @@ namespace rhea {
 namespace {
 
 std::unique_ptr<RecordReader> open_in_arrow_module(const SourceFile& file, const std::string& column, const ParquetInput* input,
-                                                   const ReaderRules& rules) {
+                                                   const ReadOptions& rules) {
   using Open = RecordReader*(const char* path, SourceKind kind, const std::string& column, const ParquetInput* input,
-                             const ReaderRules& rules);  // arrow_reader.cpp
+                             const ReadOptions& rules);  // arrow_reader.cpp
   static void* const module = load_module("arrow");
   if (module == nullptr) {
     fail(
@@ -29,16 +29,12 @@ std::unique_ptr<RecordReader> open_in_arrow_module(const SourceFile& file, const
 
 }  // namespace
 
-std::unique_ptr<RecordReader> open_arrow_records(const SourceFile& file, const std::string& column) {
-  return open_arrow_records(file, column, ReaderRules());
-}
-
-std::unique_ptr<RecordReader> open_arrow_records(const SourceFile& file, const std::string& column, const ReaderRules& rules) {
+std::unique_ptr<RecordReader> open_arrow_records(const SourceFile& file, const std::string& column, const ReadOptions& rules) {
   return open_in_arrow_module(file, column, nullptr, rules);
 }
 
 std::unique_ptr<RecordReader> open_parquet_records(const SourceFile& file, const std::string& column, const ParquetInput& input,
-                                                   const ReaderRules& rules) {
+                                                   const ReadOptions& rules) {
   return open_in_arrow_module(file, column, &input, rules);
 }
 

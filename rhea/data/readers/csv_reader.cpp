@@ -390,15 +390,11 @@ class CsvReader : public TableRows {
 
 }  // namespace
 
-std::unique_ptr<RecordReader> open_csv(std::string path, InputBuffer input, char separator, std::size_t largest_row) {
-  return open_csv(std::move(path), std::move(input), separator, TableOptions(), largest_row);
-}
-
 std::unique_ptr<RecordReader> open_csv(std::string path, InputBuffer input, char separator, const TableOptions& options,
                                        std::size_t largest_row) {
   const std::string name = path;
   auto rows = std::make_unique<CsvReader>(std::move(path), std::move(input), separator, options, largest_row);
-  return with_windows_1252_fallback(open_table(name, std::move(rows), options));
+  return only_utf8(open_table(name, std::move(rows), options));
 }
 
 }  // namespace rhea

@@ -14,7 +14,7 @@ namespace {
 
 class FilesReader : public DocumentReader {
  public:
-  FilesReader(std::span<const SourceFile> files, const SourceOptions& options, const ReaderRules& rules,
+  FilesReader(std::span<const SourceFile> files, const SourceOptions& options, const ReadOptions& rules,
               std::int64_t passage_bytes)
       : files_(files.begin(), files.end()), options_(options), rules_(rules), passage_bytes_(passage_bytes) {}
 
@@ -58,10 +58,10 @@ class FilesReader : public DocumentReader {
   std::vector<std::string> warnings_;
   std::vector<SourceFile> files_;
   SourceOptions options_;
-  ReaderRules rules_;
+  ReadOptions rules_;
   std::int64_t passage_bytes_;
   std::uint64_t corpus_bytes_ = total_bytes(files_);
-  BatchJoin batches_{files_, rules_};
+  BatchJoin batches_{files_};
   std::size_t opened_ = 0;
   std::unique_ptr<DocumentReader> reader_;
 };
@@ -69,7 +69,7 @@ class FilesReader : public DocumentReader {
 }  // namespace
 
 std::unique_ptr<DocumentReader> open_documents(std::span<const SourceFile> files, const SourceOptions& options,
-                                               const ReaderRules& rules, std::int64_t passage_bytes) {
+                                               const ReadOptions& rules, std::int64_t passage_bytes) {
   return std::make_unique<FilesReader>(files, options, rules, passage_bytes);
 }
 

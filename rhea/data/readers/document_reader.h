@@ -4,8 +4,8 @@
 // Memory: a part of a document (about 4 MB) of a text file, else what record_reader.h says. One thread at a time.
 #pragma once
 
+#include "rhea/config/read_options.h"
 #include "rhea/data/files/find_sources.h"
-#include "rhea/data/files/reader_version.h"
 
 #include <memory>
 #include <span>
@@ -36,11 +36,11 @@ class DocumentReader {
 
 // With `passage_bytes`, it cuts large text files as passages.h says.
 std::unique_ptr<DocumentReader> open_documents(std::span<const SourceFile> files, const SourceOptions& options,
-                                               const ReaderRules& rules = {}, std::int64_t passage_bytes = 0);
+                                               const ReadOptions& rules = {}, std::int64_t passage_bytes = 0);
 
 // What that opens for each file: text_reader.cpp and text_field_reader.cpp.
 std::unique_ptr<DocumentReader> open_text(const SourceFile& file, const std::string& document_start);
-std::unique_ptr<DocumentReader> open_text_field(const SourceFile& file, const SourceOptions& options, const ReaderRules& rules);
+std::unique_ptr<DocumentReader> open_text_field(const SourceFile& file, const SourceOptions& options, const ReadOptions& rules);
 
 // Skips documents, or all if there are fewer.
 void skip_documents(DocumentReader& reader, std::int64_t count);

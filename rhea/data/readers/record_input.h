@@ -25,12 +25,12 @@ struct ParquetInput {
 
 // Reads the footer, and then one column's pages as they are needed, from the row group of the first row on.
 std::unique_ptr<RecordReader> open_parquet_records(const SourceFile& file, const std::string& column, const ParquetInput& input,
-                                                   const ReaderRules& rules);
+                                                   const ReadOptions& rules);
 
 using OpenRecords = std::function<std::unique_ptr<RecordReader>(const std::string& column)>;
 
 // Calls `open` in place of open_records(), before it returns.
-std::unique_ptr<DocumentReader> open_text_field(const SourceFile& file, const SourceOptions& options, const ReaderRules& rules,
+std::unique_ptr<DocumentReader> open_text_field(const SourceFile& file, const SourceOptions& options, const ReadOptions& rules,
                                                 const OpenRecords& open);
 
 }  // namespace rhea

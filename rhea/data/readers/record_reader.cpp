@@ -9,7 +9,7 @@
 namespace rhea {
 namespace {
 
-std::unique_ptr<RecordReader> open_sheet(const SourceFile& file, const std::string& column, const ReaderRules& rules,
+std::unique_ptr<RecordReader> open_sheet(const SourceFile& file, const std::string& column, const ReadOptions& rules,
                                          const TableOptions& options) {
   if (file.kind == SourceKind::kParquet || file.kind == SourceKind::kArrow) {
     return open_arrow_records(file, column, rules);
@@ -21,15 +21,12 @@ std::unique_ptr<RecordReader> open_sheet(const SourceFile& file, const std::stri
         with_own.other_names.push_back(name);
       }
     }
-    return open_xlsx(file.path.string(), file.sheet, rules, with_own);
+    return open_xlsx(file.path.string(), file.sheet, with_own);
   }
-  TableOptions of_version = options;
-  of_version.unguards_mistakes = rules.has(ReaderRule::kUnguardedMistakes);
-  of_version.unguards_predictions = rules.has(ReaderRule::kUnguardedPredictions);
-  return open_stored_records(file, open_plain_stream(file.path), of_version);
+  return open_stored_records(file, open_plain_stream(file.path), options);
 }
 
-bool has_split_column(const SourceFile& file, const ReaderRules& rules, const TableOptions& options) {
+bool has_split_column(const SourceFile& file, const ReadOptions& rules, const TableOptions& options) {
   const std::string path = file.path.string();
   std::string json;
   try {
@@ -41,15 +38,11 @@ bool has_split_column(const SourceFile& file, const ReaderRules& rules, const Ta
 
 }  // namespace
 
-std::unique_ptr<RecordReader> open_records(const SourceFile& file, const std::string& column) {
-  return open_records(file, column, ReaderRules());
-}
-
-std::unique_ptr<RecordReader> open_records(const SourceFile& file, const std::string& column, const ReaderRules& rules) {
+std::unique_ptr<RecordReader> open_records(const SourceFile& file, const std::string& column, const ReadOptions& rules) {
   return open_records(file, column, rules, TableOptions());
 }
 
-std::unique_ptr<RecordReader> open_records(const SourceFile& file, const std::string& column, const ReaderRules& rules,
+std::unique_ptr<RecordReader> open_records(const SourceFile& file, const std::string& column, const ReadOptions& rules,
                                            const TableOptions& options) {
   if (file.sheet.empty()) {
     return open_sheet(file, column, rules, options);
@@ -69,7 +62,7 @@ std::unique_ptr<RecordReader> open_records(const SourceFile& file, const std::st
     fail_usage("{}: this command reads whole sheets, and only folders have splits for it: leave out {:?}", file.path.string(),
                file.sheet);
   }
-  return only_split(file, open_sheet(whole, "", rules, options), rules);
+  return only_split(file, open_sheet(whole, "", rules, options));
 }
 
 std::unique_ptr<RecordReader> open_stored_records(const SourceFile& file, std::unique_ptr<ByteStream> stored,
@@ -77,12 +70,12 @@ std::unique_ptr<RecordReader> open_stored_records(const SourceFile& file, std::u
   if (is_compressed_suffix(file.path.extension().string())) {
     stored = decompress_stream(file.path, std::move(stored));
   }
-  InputBuffer input(convert_stream_to_utf8(file.path, std::move(stored)));
-  input.skip_byte_order_mark();
+  InputBuffer input(std::move(stored));
+  input.skip_byte_order_mark(file.path);
   if (file.kind == SourceKind::kCsv || file.kind == SourceKind::kTsv) {
     return open_csv(file.path.string(), std::move(input), file.kind == SourceKind::kCsv ? ',' : '\t', options);
   }
-  auto records = with_windows_1252_fallback(open_json(file.path.string(), std::move(input), /*may_be_array=*/true));
+  auto records = only_utf8(open_json(file.path.string(), std::move(input), /*may_be_array=*/true));
   return with_json_variants(std::move(records), /*may_be_wrapped=*/file.kind == SourceKind::kJson);
 }
 

@@ -7,6 +7,7 @@
 // MiB of rows of Parquet; a batch of Arrow). One thread at a time.
 #pragma once
 
+#include "rhea/config/read_options.h"
 #include "rhea/core/error.h"
 #include "rhea/data/files/find_sources.h"
 
@@ -45,6 +46,6 @@ class RecordReader {
 
 // The file's kind must be one of rows: is_records(file.kind). Of Parquet and Arrow files, which store columns apart, only
 // `column` is read if it is named (MissingColumn if it is not there), else all whose values have a form in JSON.
-std::unique_ptr<RecordReader> open_records(const SourceFile& file, const std::string& column = {});
+std::unique_ptr<RecordReader> open_records(const SourceFile& file, const std::string& column = {}, const ReadOptions& rules = {});
 
 }  // namespace rhea

@@ -11,15 +11,14 @@ namespace {
 
 class SplitRecords : public RecordReader {
  public:
-  SplitRecords(SourceFile file, std::unique_ptr<RecordReader> records, const ReaderRules& rules)
-      : file_(std::move(file)), records_(std::move(records)), rules_(rules) {}
+  SplitRecords(SourceFile file, std::unique_ptr<RecordReader> records) : file_(std::move(file)), records_(std::move(records)) {}
 
   bool next(std::string& json) override {
     while (records_->next(json)) {
       const std::string where = place();
       std::string padded = json;
       const JsonView record = parser_.parse(where, padded);
-      if (is_in_split(record, file_.sheet, rules_)) {
+      if (is_in_split(record, file_.sheet)) {
         has_rows_ = true;
         return true;
       }
@@ -39,7 +38,6 @@ class SplitRecords : public RecordReader {
  private:
   SourceFile file_;
   std::unique_ptr<RecordReader> records_;
-  ReaderRules rules_;
   JsonParser parser_;
   std::map<std::string, std::int64_t> other_splits_;
   bool has_rows_ = false;
@@ -59,15 +57,14 @@ bool is_training_split(const std::string& split) {
   return split_of(lower_case(split) + ".csv") == "train";
 }
 
-bool is_in_split(const JsonView& record, const std::string& split, const ReaderRules& rules) {
+bool is_in_split(const JsonView& record, const std::string& split) {
   const std::optional<std::string> own = split_of_record(record);
-  const bool is_marked = own && (!own->empty() || !rules.has(ReaderRule::kEmptySplit));
+  const bool is_marked = own && !own->empty();
   return is_marked ? *own == lower_case(split) : is_training_split(split);
 }
 
-std::unique_ptr<RecordReader> only_split(const SourceFile& file, std::unique_ptr<RecordReader> records,
-                                         const ReaderRules& rules) {
-  return std::make_unique<SplitRecords>(file, std::move(records), rules);
+std::unique_ptr<RecordReader> only_split(const SourceFile& file, std::unique_ptr<RecordReader> records) {
+  return std::make_unique<SplitRecords>(file, std::move(records));
 }
 
 std::map<std::string, std::int64_t> count_other_splits(RecordReader& records) {

@@ -2,7 +2,6 @@
 #pragma once
 
 #include "rhea/core/json_view.h"
-#include "rhea/data/files/reader_version.h"
 #include "rhea/data/readers/record_reader.h"
 
 namespace rhea {
@@ -13,11 +12,11 @@ inline constexpr const char* kSplitColumn = "split";
 std::optional<std::string> split_of_record(const JsonView& record);
 
 // A record without a value there is for training.
-bool is_in_split(const JsonView& record, const std::string& split, const ReaderRules& rules = {});
+bool is_in_split(const JsonView& record, const std::string& split);
 bool is_training_split(const std::string& split);
 
 // Passes on the records of the split file.sheet. Throws UsageError if there is none.
-std::unique_ptr<RecordReader> only_split(const SourceFile& file, std::unique_ptr<RecordReader> records, const ReaderRules& rules);
+std::unique_ptr<RecordReader> only_split(const SourceFile& file, std::unique_ptr<RecordReader> records);
 
 // Reads all records, and counts by their split those that only_split() passes over. Returns none for any other reader.
 std::map<std::string, std::int64_t> count_other_splits(RecordReader& records);

@@ -62,12 +62,11 @@ void reject_media_columns(const SourceFile& file, const RecordReader& records) {
 
 class TextFieldReader : public DocumentReader {
  public:
-  TextFieldReader(const SourceFile& file, const SourceOptions& options, const ReaderRules& rules, const OpenRecords& open)
+  TextFieldReader(const SourceFile& file, const SourceOptions& options, const ReadOptions& rules, const OpenRecords& open)
       : options_(options),
         field_(options.text_field),
         takes_rows_(options.format != nullptr),
-        is_arrow_(file.kind == SourceKind::kParquet || file.kind == SourceKind::kArrow),
-        drops_all_nulls_(is_arrow_ && !rules.has(ReaderRule::kTypedCells)) {
+        is_arrow_(file.kind == SourceKind::kParquet || file.kind == SourceKind::kArrow) {
     try {
       records_ = open(takes_rows_ || keeps_columns(options) ? "" : field_);
     } catch (const MissingColumn& missing) {
@@ -77,7 +76,7 @@ class TextFieldReader : public DocumentReader {
       }
       records_ = open(*column);
     }
-    if (takes_rows_ && rules.has(ReaderRule::kMediaCheck) && options.format->named_columns().empty()) {
+    if (takes_rows_ && rules.checks_media && options.format->named_columns().empty()) {
       reject_media_columns(file, *records_);
     }
   }
@@ -86,9 +85,7 @@ class TextFieldReader : public DocumentReader {
     if (!next_record(part)) {
       return false;
     }
-    if (takes_rows_ && drops_all_nulls_) {
-      part.text = without_schema_nulls(json_);
-    } else if (takes_rows_) {
+    if (takes_rows_) {
       std::swap(part.text, json_);
     } else {
       const JsonView row = parser_.parse(part.place, json_);
@@ -188,7 +185,6 @@ class TextFieldReader : public DocumentReader {
   SourceOptions options_;
   std::string field_;
   bool takes_rows_, is_arrow_;
-  bool drops_all_nulls_;  // inside lists, also those of responses
   std::unique_ptr<RecordReader> records_;
   std::string json_;
   JsonParser parser_;
@@ -212,13 +208,13 @@ TableOptions table_options_of(const SourceOptions& options) {
   return table;
 }
 
-std::unique_ptr<DocumentReader> open_text_field(const SourceFile& file, const SourceOptions& options, const ReaderRules& rules) {
+std::unique_ptr<DocumentReader> open_text_field(const SourceFile& file, const SourceOptions& options, const ReadOptions& rules) {
   const TableOptions table = table_options_of(options);
   return open_text_field(file, options, rules,
                          [&](const std::string& column) { return open_records(file, column, rules, table); });
 }
 
-std::unique_ptr<DocumentReader> open_text_field(const SourceFile& file, const SourceOptions& options, const ReaderRules& rules,
+std::unique_ptr<DocumentReader> open_text_field(const SourceFile& file, const SourceOptions& options, const ReadOptions& rules,
                                                 const OpenRecords& open) {
   return std::make_unique<TextFieldReader>(file, options, rules, open);
 }

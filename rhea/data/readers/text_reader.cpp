@@ -4,8 +4,9 @@
 // a place, as in Chinese, it is split before a line or a character, and one token there may differ.
 #include "rhea/core/error.h"
 #include "rhea/core/utf8.h"
-#include "rhea/data/files/text_encoding.h"
+#include "rhea/data/files/byte_stream.h"
 #include "rhea/data/files/unsupported_files.h"
+#include "rhea/data/files/utf8_only.h"
 #include "rhea/data/readers/document_reader.h"
 #include "rhea/tokenizers/text/regex.h"
 
@@ -80,7 +81,7 @@ bool resembles_json_lines(std::string_view text) {
 class TextReader : public DocumentReader {
  public:
   TextReader(const SourceFile& file, const std::string& document_start)
-      : path_(file.path.string()), stream_(open_utf8_stream(file.path)) {
+      : path_(file.path.string()), stream_(open_byte_stream(file.path)) {
     try {
       if (!document_start.empty()) {
         pattern_.emplace(document_start, Regex::Lines::kMultiline);
@@ -89,12 +90,9 @@ class TextReader : public DocumentReader {
       fail_usage("dataset.document_start: {}", error.what());
     }
     fill();
+    begin_ = offset_ = byte_order_mark_size(buffer_, path_);
     check_is_text(buffer_, path_);
     check_is_utf8(buffer_, path_);
-    constexpr std::string_view kByteOrderMark = "\xEF\xBB\xBF";
-    if (buffer_.starts_with(kByteOrderMark)) {
-      begin_ = offset_ = kByteOrderMark.size();
-    }
     if (resembles_json_lines(std::string_view(buffer_).substr(begin_))) {
       warnings_.push_back(path_ +
                           ": this file looks like JSON lines, but is read as raw text. To read its records, rename it to .jsonl");

@@ -3,11 +3,11 @@
 #include "rhea/chat/messages.h"
 #include "rhea/chat/normalize/message_fields.h"
 #include "rhea/data/readers/field_names.h"
+#include "rhea/data/sample_formats/build_format.h"
 #include "rhea/data/sample_formats/chat_record.h"
 #include "rhea/data/sample_formats/logs/record_samples.h"
 #include "rhea/data/sample_formats/prompt_hashes.h"
 #include "rhea/data/sample_formats/sample_format.h"
-#include "rhea/data/sample_formats/values/versioned_formats.h"
 
 #include <fmt/ranges.h>
 
@@ -16,7 +16,7 @@ namespace {
 
 class ChatFormat : public LogFormat {
  public:
-  ChatFormat(const FormatOptions& options, ChatRenderer renderer, const ReaderRules& rules, const ChatLines& lines,
+  ChatFormat(const FormatOptions& options, ChatRenderer renderer, const ReadOptions& rules, const ChatLines& lines,
              const ChatLimit& limit)
       : LogFormat(fmt::format("{}, columns {}, {}", options.name == "prompt" ? "prompts and references" : "chat",
                               fmt::join(options.column_map, " "), renderer.describe() + lines.describe() + limit.describe())),
@@ -25,7 +25,6 @@ class ChatFormat : public LogFormat {
         renderer_(std::move(renderer)),
         lines_(lines),
         limit_(limit),
-        checks_prompts_(reader_.reads_prompts() && rules.has(ReaderRule::kRenderedPrompts)),
         rules_(rules) {}
 
   void add_samples(const JsonView& row, std::vector<Sample>& samples) const override {
@@ -37,16 +36,16 @@ class ChatFormat : public LogFormat {
     if (!chat.defect.empty()) {
       return {.samples = {skipped_sample(chat.defect)}};
     }
-    if (checks_prompts_) {
+    if (reader_.reads_prompts()) {
       reject_rendered_prompt(row);
     }
     RecordSamples read{.hashes = hash_messages(chat.messages)};
-    if (rules_.has(ReaderRule::kBodyCheck) && !is_whole_chat(row, chat)) {
+    if (rules_.checks_bodies && !is_whole_chat(row, chat)) {
       const bool lacks_reference = reader_.reads_prompts() && content_text(chat.messages.back()).empty();
       const int envelopes = (chat.origin.has_request ? 1 : 0) + (chat.origin.has_reply ? 1 : 0);
       read.envelopes = lacks_reference ? std::nullopt : std::optional(envelopes);
     }
-    lines_.rewrite_reference(chat.messages, rules_);
+    lines_.rewrite_reference(chat.messages);
     const auto render = [&](std::vector<jinja::Value> messages) {
       return renderer_.render(std::move(messages), chat.tools, row.file());
     };
@@ -92,14 +91,13 @@ class ChatFormat : public LogFormat {
   ChatRenderer renderer_;
   ChatLines lines_;
   ChatLimit limit_;
-  bool checks_prompts_;
-  ReaderRules rules_;
+  ReadOptions rules_;
 };
 
 }  // namespace
 
 std::shared_ptr<const SampleFormat> build_chat_format(const FormatOptions& options, ChatRenderer renderer,
-                                                      const ReaderRules& rules, const ChatLines& lines, const ChatLimit& limit) {
+                                                      const ReadOptions& rules, const ChatLines& lines, const ChatLimit& limit) {
   return std::make_shared<ChatFormat>(options, std::move(renderer), rules, lines, limit);
 }
 

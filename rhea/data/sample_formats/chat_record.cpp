@@ -82,10 +82,10 @@ std::string response_cell(const JsonView& record, const ChatSchema& schema, cons
                           std::set<std::string>& warnings) {
   const std::string_view field = schema.response;
   const auto value = find_field(record, field);
-  if (schema.rules.has(ReaderRule::kUnguardedMistakes) && field == "response" && has_predicted_response(record)) {
+  if (field == "response" && has_predicted_response(record)) {
     return with_formula(field_text(record, field));
   }
-  if (!value || !value->is_array() || is_list_response(record, field, schema.rules)) {
+  if (!value || !value->is_array() || is_list_response(record, field)) {
     return field_text(record, field);
   }
   const std::string advice =
@@ -103,22 +103,14 @@ std::string response_cell(const JsonView& record, const ChatSchema& schema, cons
   return value->items().empty() ? "" : field_text(record, field);
 }
 
-bool reads_logs(const ChatSchema& schema) {
-  return schema.rules.has(ReaderRule::kLogs);
-}
-
-bool reads_shapes(const ChatSchema& schema) {
-  return schema.rules.has(ReaderRule::kLogShapes);
-}
-
 // After messages, a list of content parts is no task's answer.
 ChatRecord reply_of_record(const JsonView& record, const ChatSchema& schema) {
   const auto field = find_field(record, schema.response);
-  if (!field || (reads_shapes(schema) && schema.response.ends_with(kWholeList))) {
+  if (!field || schema.response.ends_with(kWholeList)) {
     return {};
   }
-  const bool is_no_data = field->is_array() && !is_list_response(record, schema.response, schema.rules);
-  return read_logged_reply(*field, schema.rules, /*may_be_parts=*/is_no_data || schema.has_request || !schema.messages.empty());
+  const bool is_no_data = field->is_array() && !is_list_response(record, schema.response);
+  return read_logged_reply(*field, /*may_be_parts=*/is_no_data || schema.has_request || !schema.messages.empty());
 }
 
 void append_prompt(const JsonView& record, const ChatSchema& schema, const ColumnMap& columns, const std::string& text,
@@ -127,7 +119,7 @@ void append_prompt(const JsonView& record, const ChatSchema& schema, const Colum
   if (is_list_prompt(record, schema.prompt)) {
     messages.push_back(make_message("user", text));
   } else if (text_list(field).empty()) {
-    append_turn(field, "user", text, messages, schema.rules);
+    append_turn(field, "user", text, messages);
   } else {
     field.refuse("expected a text or messages, not a list of texts. If the whole list is the prompt, add {}",
                  whole_list_setting(columns, kMappedPromptNames, "prompt", schema.prompt));
@@ -143,8 +135,8 @@ void append_response(const JsonView& record, const ChatSchema& schema, const std
   } else if (!logged.messages.empty()) {
     chat.messages.insert(chat.messages.end(), logged.messages.begin(), logged.messages.end());
     chat.origin.has_reply = true;
-  } else if (text_list(field).empty() && !is_list_response(record, schema.response, schema.rules)) {
-    append_turn(field, "assistant", text, chat.messages, schema.rules);
+  } else if (text_list(field).empty() && !is_list_response(record, schema.response)) {
+    append_turn(field, "assistant", text, chat.messages);
   } else {
     chat.messages.push_back(make_message("assistant", text));
   }
@@ -161,12 +153,12 @@ void mask_prompt(std::span<jinja::Value> messages) {
 // is more often a reference for the whole trace.
 void append_separate_response(const JsonView& record, const ColumnMap& columns, ChatSchema& schema, ChatRecord& chat) {
   claim_field(record, schema, schema.response, std::to_array<std::string_view>({columns.column_of("response"), "completion"}));
-  if (schema.response.empty() && reads_shapes(schema)) {
+  if (schema.response.empty()) {
     schema.response = find_reply_to_messages(record, schema.messages);
   }
   if (field_text(record, schema.response).empty()) {
     schema.response = {};
-    if (reads_shapes(schema) && (names_member(record, {"response", "completion"}) || reports_api_error(record))) {
+    if (names_member(record, {"response", "completion"}) || reports_api_error(record)) {
       chat = {.defect = "the logged call has no response"};
     }
     return;
@@ -178,13 +170,6 @@ void append_separate_response(const JsonView& record, const ColumnMap& columns, 
   }
   mask_prompt(chat.messages);
   append_response(record, schema, response, chat);
-}
-
-bool has_error_status(const JsonView& record) {
-  return std::ranges::any_of(std::array{"status", "status_code", "http_status"}, [&record](const char* name) {
-    const int status = parse_number<int>(field_text(record, name)).value_or(0);
-    return status >= 400 && status < 600;
-  });
 }
 
 ChatRecord read_exchange(const JsonView& record, const ChatSchema& schema, const ColumnMap& columns, bool reads_prompts) {
@@ -202,9 +187,7 @@ ChatRecord read_exchange(const JsonView& record, const ChatSchema& schema, const
     }
   }
   check_input(input, chat.warnings);
-  if (reads_shapes(schema)) {
-    check_media_names(record, schema, chat);
-  }
+  check_media_names(record, schema, chat);
   if (is_one_of_fields(prompt, kTotalRowNames)) {
     chat.warnings.emplace("the record looks like the total row of a spreadsheet, but is read as an example. Remove it");
   }
@@ -216,26 +199,12 @@ ChatRecord read_exchange(const JsonView& record, const ChatSchema& schema, const
     append_history(field_at(record, schema.history), chat.messages);
   }
   const std::size_t history = chat.messages.size();
-  const bool has_key_lists = schema.rules.has(ReaderRule::kLogKeys);
-  const auto request = has_key_lists ? read_version4_request(field_at(record, schema.prompt)) : std::nullopt;
-  if (request && !request->defect.empty()) {
-    return *request;
-  }
-  if (request) {
-    chat.messages.insert(chat.messages.end(), request->messages.begin(), request->messages.end());
-    chat.tools = request->tools;
-  } else {
-    append_prompt(record, schema, columns, prompt, chat.messages);
-  }
+  append_prompt(record, schema, columns, prompt, chat.messages);
   mask_prompt(std::span(chat.messages).subspan(history));
   if (!reads_prompts) {
     append_response(record, schema, response, chat);
   } else if (is_assistant(chat.messages.back())) {
     return {.defect = "the prompt ends with an assistant message, and prefilled responses are not supported"};
-  }
-  const bool is_raw = !reads_prompts && !chat.messages.empty() && content_text(chat.messages.back()) == response;
-  if (request && is_raw && (resembles_api_output(response) || has_error_status(record))) {
-    return {.defect = kUnreadableReply};
   }
   return chat;
 }
@@ -307,8 +276,8 @@ std::size_t append_reference(const JsonView& record, const ChatSchema& schema, C
   } else if (!logged.defect.empty()) {
     messages.push_back(make_message("assistant", ""));  // it is no reference
     chat.warnings.insert("there is no reference answer, because " + logged.defect);
-  } else if (has_key_text(reference, "role") && !is_list_response(record, schema.response, schema.rules)) {
-    append_turn(field_at(record, schema.response), "assistant", reference, messages, schema.rules);
+  } else if (has_key_text(reference, "role") && !is_list_response(record, schema.response)) {
+    append_turn(field_at(record, schema.response), "assistant", reference, messages);
   } else {
     messages.push_back(make_message("assistant", reference));
   }
@@ -336,7 +305,7 @@ std::vector<std::string> fields_outside(const JsonView& record, const ChatSchema
 void check_meaning(const JsonView& record, const ChatSchema& schema, const ColumnMap& columns, bool reads_prompts,
                    ChatRecord& chat) {
   if (const auto response = find_field(record, schema.response);
-      response && resembles_answer_list(*response) && !is_list_response(record, schema.response, schema.rules)) {
+      response && resembles_answer_list(*response) && !is_list_response(record, schema.response)) {
     chat.warnings.emplace(kLiteralListWarning);
   }
   if (reads_prompts) {
@@ -358,7 +327,7 @@ void check_meaning(const JsonView& record, const ChatSchema& schema, const Colum
 // OpenAI's former API and BFCL call tools functions.
 void claim_tools(const JsonView& record, const ColumnMap& columns, ChatSchema& schema) {
   claim_field(record, schema, schema.tools, std::array{columns.column_of("tools")});
-  if (!schema.rules.has(ReaderRule::kToolConventions) || columns.column_of("tools") != "tools") {
+  if (columns.column_of("tools") != "tools") {
     return;
   }
   for (const std::string_view name : {"functions", "function"}) {
@@ -408,7 +377,7 @@ void warn_of_replaced_answer(const JsonView& record, const ChatSchema& schema, C
 // The note is about the column that `rhea predict` has added, not about the record's own answer.
 bool reads_cut_off_prediction(const JsonView& record, const ChatSchema& schema, std::string_view mapped) {
   const std::string_view response = mapped.empty() ? schema.response : mapped;
-  if (!reads_shapes(schema) || response.empty() || !record.has(response) || trimmed(field_text(record, response)).empty()) {
+  if (response.empty() || !record.has(response) || trimmed(field_text(record, response)).empty()) {
     return is_cut_off_prediction(record);
   }
   return record.find("prediction_note") && labelled_cells(record, std::vector{std::string(response)}).front().empty();
@@ -422,7 +391,7 @@ ChatRecord read_whole_chat(const JsonView& record, const ChatSchema& schema) {
   if (is_glaive_schema(record, schema)) {
     return read_glaive_record(record);
   }
-  return {.messages = read_conversation(field_at(record, schema.messages), schema.rules)};
+  return {.messages = read_conversation(field_at(record, schema.messages))};
 }
 
 // Without a response, a request may also be the prompt of a pair, or a whole chat in a wrapper.
@@ -448,7 +417,7 @@ ChatRecord read_messages_of(const JsonView& record, const ChatSchema& schema, co
     }
     return schema.messages.empty() ? read_exchange(record, schema, columns, reads_prompts) : read_whole_chat(record, schema);
   } catch (const Error&) {
-    if (!reads_shapes(schema) || (!schema.has_request && find_reply_field(record, schema.messages).empty())) {
+    if (!schema.has_request && find_reply_field(record, schema.messages).empty()) {
       throw;
     }
     return {.defect = kUnreadableCall};
@@ -471,7 +440,7 @@ bool ChatSchema::uses(std::string_view field) const {
   return std::ranges::find(fields, field) != fields.end();
 }
 
-ChatRecordReader::ChatRecordReader(const std::vector<std::string>& column_map, bool reads_prompts, const ReaderRules& rules)
+ChatRecordReader::ChatRecordReader(const std::vector<std::string>& column_map, bool reads_prompts, const ReadOptions& rules)
     : columns_(column_map, kMappableChatFields), reads_prompts_(reads_prompts), rules_(rules) {}
 
 std::string_view ChatRecordReader::mapped_field(const JsonView& record, std::span<const std::string_view> names) const {
@@ -513,12 +482,12 @@ std::optional<ChatSchema> ChatRecordReader::find_schema(const JsonView& record) 
   claim(schema.system, {columns_.column_of("system")});
   claim_tools(record, columns_, schema);
   for (const std::string_view name : kMessagesNames) {
-    const bool may_have_response = schema.response.empty() || reads_prompts_ || (reads_logs(schema) && !has_prompt_field(record));
+    const bool may_have_response = schema.response.empty() || reads_prompts_ || !has_prompt_field(record);
     if (schema.messages.empty() && schema.prompt.empty() && may_have_response && columns_.find(record, name)) {
       claim(schema.messages, {name});
     }
   }
-  if (reads_logs(schema) && !reads_prompts_ && has_predicted_response(record)) {
+  if (!reads_prompts_ && has_predicted_response(record)) {
     claim(schema.response, {"response"});
   }
   if (reads_prompts_) {
@@ -531,20 +500,14 @@ std::optional<ChatSchema> ChatRecordReader::find_schema(const JsonView& record) 
   if (columns_.column_of("input") != "input") {
     claim(schema.input, {columns_.column_of("input")});
   }
-  if (reads_shapes(schema)) {
-    claim(schema.response, {reply_beside_output(record)});
-    claim_field(record, schema, schema.response, kResponseNames);
-    find_logged_call(record, schema);
-  }
+  claim(schema.response, {reply_beside_output(record)});
+  claim_field(record, schema, schema.response, kResponseNames);
+  find_logged_call(record, schema);
   if (schema.has_request) {
     return !reads_prompts_ && is_other_than_call(record, schema) ? std::nullopt : std::optional(schema);
   }
-  const bool has_key_lists = rules_.has(ReaderRule::kLogKeys);
-  if (has_key_lists && record.has("request") && read_version4_request(record["request"])) {
-    claim(schema.prompt, {"request"});
-  }
   claim_field(record, schema, schema.prompt, kPromptNames);
-  if (reads_logs(schema) && has_predicted_response(record) && record.names().size() == 3) {
+  if (has_predicted_response(record) && record.names().size() == 3) {
     claim_field(record, schema, schema.prompt, std::span<const std::string_view>(record.names()).first(1));  // the only input
   }
   claim_field(record, schema, schema.response, kResponseNames);
@@ -559,14 +522,8 @@ std::optional<ChatSchema> ChatRecordReader::find_schema(const JsonView& record) 
     const bool is_gemini = !schema.messages.empty() && is_gemini_chat(record[schema.messages]);
     return is_gemini ? std::optional(messages_schema(record, schema)) : std::nullopt;
   }
-  if (const auto request = has_key_lists ? read_version4_request(field_at(record, schema.prompt)) : std::nullopt) {
-    const bool has_system = !request->messages.empty() && string_field(request->messages.front(), "role") == "system";
-    schema.system = has_system ? "" : schema.system;
-    schema.input = {};
-    return schema;  // the request is the whole prompt
-  }
   for (const std::string_view name : kInputNames) {
-    if (!columns_.column_of("input").empty() && !(reads_shapes(schema) && is_taken_apart(record, schema, name))) {
+    if (!columns_.column_of("input").empty() && !is_taken_apart(record, schema, name)) {
       claim(schema.input, {name});
     }
   }
@@ -577,7 +534,7 @@ std::optional<ChatSchema> ChatRecordReader::find_schema(const JsonView& record) 
   if (seeks_system) {
     claim_field(record, schema, schema.system, std::span(kSystemNames).subspan(1));
   }
-  if (seeks_system && reads_logs(schema) && schema.prompt == "input") {
+  if (seeks_system && schema.prompt == "input") {
     claim(schema.system, {"instructions"});  // OpenAI's Responses API
   }
   if (field_at(record, schema.prompt).is_array() && !is_list_prompt(record, schema.prompt)) {
@@ -609,7 +566,7 @@ ChatRecord ChatRecordReader::read(const JsonView& record) const {
 
 ChatRecord ChatRecordReader::read_with_findings(const JsonView& record) const {
   ChatRecord chat = read_unchecked(record);
-  if (!rules_.has(ReaderRule::kLogShapes) || !chat.defect.empty()) {
+  if (!chat.defect.empty()) {
     return chat;
   }
   const bool is_predicted =
@@ -618,7 +575,7 @@ ChatRecord ChatRecordReader::read_with_findings(const JsonView& record) const {
   if (std::string defect = is_call && !reads_prompts_ ? failed_call_defect(record) : ""; !defect.empty()) {
     return {.defect = std::move(defect)};
   }
-  if (rules_.has(ReaderRule::kPictures)) {
+  if (rules_.reads_pictures) {
     place_pictures(record, rules_, chat);
   }
   chat.origin.has_named_columns = !columns_.entries().empty();
@@ -636,15 +593,14 @@ ChatRecord ChatRecordReader::read_unchecked(const JsonView& record) const {
   try {
     schema = require_schema(record);
   } catch (const Error&) {
-    if (!rules_.has(ReaderRule::kLogShapes) || reads_prompts_ ||
-        !(reports_api_error(record) || maps_response_into_error(record, columns_))) {
+    if (reads_prompts_ || !(reports_api_error(record) || maps_response_into_error(record, columns_))) {
       throw;
     }
     return {.defect = "the logged call has failed"};  // its error stands in place of the response's field
   }
   ChatRecord chat = read_messages_of(record, schema, columns_, reads_prompts_);
   const bool lacks_response = !schema.messages.empty() && !chat.messages.empty() && !is_assistant(chat.messages.back());
-  const bool reads_answers = reads_logs(schema) && !reads_prompts_;
+  const bool reads_answers = !reads_prompts_;
   std::string_view mapped = reads_answers && !schema.messages.empty() ? mapped_field(record, kResponseNames) : "";
   if (reads_answers && reads_cut_off_prediction(record, schema, mapped)) {
     return {.defect = "its prediction_note says that the response was cut off"};
@@ -661,7 +617,7 @@ ChatRecord ChatRecordReader::read_unchecked(const JsonView& record) const {
   if (!chat.defect.empty()) {
     return chat;
   }
-  if (reads_answers && reads_shapes(schema)) {
+  if (reads_answers) {
     if (std::string defect = enclosing_reply_defect(record, schema.response); !defect.empty()) {
       return {.defect = std::move(defect)};
     }
@@ -675,14 +631,11 @@ ChatRecord ChatRecordReader::read_unchecked(const JsonView& record) const {
     const bool is_gemini = !schema.messages.empty() && is_gemini_chat(field_at(record, schema.messages));
     chat.tools = is_gemini ? with_gemini_functions(read_tools_cell(*tools)) : read_tools_cell(*tools);
   }
-  if (rules_.has(ReaderRule::kLogs)) {
-    chat.tools = with_nested_functions(chat.tools);
-    interpret_messages(chat.messages, chat.warnings);
-  }
-  if (rules_.has(ReaderRule::kToolConventions)) {
-    convert_tool_conventions(chat, /*may_list_calls=*/(schema.messages.empty() || (reads_answers && !schema.response.empty())) &&
-                                       !reads_prompts_ && !schema.response.ends_with(kWholeList));
-  }
+  chat.tools = with_nested_functions(chat.tools);
+  interpret_messages(chat.messages, chat.warnings);
+  const bool has_response_field = schema.messages.empty() || !schema.response.empty();
+  convert_tool_conventions(chat,
+                           /*may_list_calls=*/reads_answers && has_response_field && !schema.response.ends_with(kWholeList));
   chat.unused_fields = fields_outside(record, schema);
   if (const std::string column = reasoning_column_of(record, schema.response);
       reads_answers && std::erase(chat.unused_fields, column) > 0) {

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "rhea/chat/jinja/value.h"
-#include "rhea/data/files/reader_version.h"
+#include "rhea/config/read_options.h"
 #include "rhea/data/sample_formats/checks/content_check.h"
 #include "rhea/data/sample_formats/column_map.h"
 
@@ -14,7 +14,7 @@ namespace rhea {
 // The record's name or path for each field that is read; empty if it has none. Valid as long as the record and its reader.
 struct ChatSchema {
   std::string_view messages = {}, prompt = {}, input = {}, response = {}, history = {}, system = {}, tools = {};
-  ReaderRules rules = {};
+  ReadOptions rules = {};
   bool has_request = false;  // the prompt is a logged request. Its call may lack a response
 
   bool uses(std::string_view field) const;  // as a whole
@@ -36,7 +36,7 @@ class ChatRecordReader {
   // Throws UsageError for a malformed dataset.column_map.
   // With reads_prompts, the last response is a reference answer: any JSON value, or missing, and then read as empty.
   explicit ChatRecordReader(const std::vector<std::string>& column_map, bool reads_prompts = false,
-                            const ReaderRules& rules = {});
+                            const ReadOptions& rules = {});
 
   bool reads_prompts() const { return reads_prompts_; }
 
@@ -58,7 +58,7 @@ class ChatRecordReader {
 
   ColumnMap columns_;
   bool reads_prompts_;
-  ReaderRules rules_;
+  ReadOptions rules_;
 };
 
 // Returns "question/answer (prompt: "Question", response: "Answer")" or the like.

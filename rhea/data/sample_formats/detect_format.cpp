@@ -4,7 +4,6 @@
 #include "rhea/core/printable.h"
 #include "rhea/core/process/outcome.h"
 #include "rhea/data/files/input_buffer.h"
-#include "rhea/data/files/text_encoding.h"
 #include "rhea/data/pictures/picture_records.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/readers/kept_columns.h"
@@ -45,8 +44,8 @@ bool is_left_out(const JsonView& record, const SourceFile& file) {
 
 // Conversations saved as .txt would otherwise be trained on as raw JSON.
 void reject_records_named_as_text(const SourceFile& file) {
-  InputBuffer input(open_utf8_stream(file.path));
-  input.skip_byte_order_mark();
+  InputBuffer input(open_byte_stream(file.path));
+  input.skip_byte_order_mark(file.path);
   const std::string_view beginning = input.skip_space() ? input.rest() : "";
   const std::string_view line = beginning.substr(0, beginning.find_first_of("\r\n"));
   const std::size_t separator = line.find_first_of(",;\t");
@@ -61,8 +60,8 @@ void reject_records_named_as_text(const SourceFile& file) {
 
 // Agents save their trajectories under endings of their own.
 void reject_indented_chat(const SourceFile& file) {
-  InputBuffer input(open_utf8_stream(file.path));
-  input.skip_byte_order_mark();
+  InputBuffer input(open_byte_stream(file.path));
+  input.skip_byte_order_mark(file.path);
   const std::string beginning(input.skip_space() ? input.rest() : "");
   const std::size_t key = beginning.find_first_not_of("[{ \t\r\n");
   const bool is_json = key != std::string::npos && beginning[key] == '"' && beginning.find('{') < key;
@@ -84,12 +83,12 @@ bool renders_reasoning(const SampleFormat& format, const JsonView& record) {
 
 // Of a pair, the reader returns the chosen chat.
 std::function<ChatRecord(const JsonView&)> chat_reader(const std::vector<std::string>& column_map, std::string_view format,
-                                                       const ReaderRules& reading) {
+                                                       const ReadOptions& reading) {
   if (!format.starts_with("preference")) {
     return std::bind_front(&ChatRecordReader::read, ChatRecordReader(column_map, format == "prompt", reading));
   }
-  return [columns = pair_columns(column_map), rules = pair_rules(format), reading](const JsonView& record) {
-    const PairRecord pair = read_pair(record, columns, rules, reading);
+  return [columns = pair_columns(column_map), reading](const JsonView& record) {
+    const PairRecord pair = read_pair(record, columns, reading);
     return pair.defect.empty() ? ChatRecord{.messages = pair.chats[0], .tools = pair.tools} : ChatRecord();
   };
 }
@@ -107,10 +106,10 @@ void warn_of_transcript(const JsonView& record) {
   }
 }
 
-void visit_each_record(std::span<const SourceFile> files, const std::vector<std::string>& columns, const ReaderRules& reading,
+void visit_each_record(std::span<const SourceFile> files, const std::vector<std::string>& columns, const ReadOptions& reading,
                        bool as_stored, const std::function<bool(const JsonView&)>& visit) {
   JsonParser parser;
-  BatchJoin batches(files, reading);
+  BatchJoin batches(files);
   for (const SourceFile& file : files) {
     if (!is_records(file.kind)) {
       continue;
@@ -132,25 +131,23 @@ void visit_each_record(std::span<const SourceFile> files, const std::vector<std:
 }  // namespace
 
 void visit_records(std::span<const SourceFile> files, const std::function<bool(const JsonView&)>& visit) {
-  visit_each_record(files, {}, ReaderRules(), /*as_stored=*/false, visit);
+  visit_each_record(files, {}, ReadOptions(), /*as_stored=*/false, visit);
 }
 
 void visit_records(std::span<const SourceFile> files, const std::vector<std::string>& columns,
-                   const std::function<bool(const JsonView&)>& visit, const ReaderRules& reading) {
+                   const std::function<bool(const JsonView&)>& visit, const ReadOptions& reading) {
   visit_each_record(files, columns, reading, /*as_stored=*/false, visit);
 }
 
 void visit_stored_records(std::span<const SourceFile> files, const std::function<bool(const JsonView&)>& visit) {
-  visit_each_record(files, {}, ReaderRules(), /*as_stored=*/true, visit);
+  visit_each_record(files, {}, ReadOptions(), /*as_stored=*/true, visit);
 }
 
 DetectedFormat detect_format(std::span<const SourceFile> files, const std::vector<std::string>& column_map,
-                             const ReaderRules& reading) {
+                             const ReadOptions& reading) {
   if (!files.empty() && files.front().kind == SourceKind::kText) {
     reject_records_named_as_text(files.front());
-    if (reading.has(ReaderRule::kLogs)) {
-      reject_indented_chat(files.front());
-    }
+    reject_indented_chat(files.front());
   }
   const ChatRecordReader reader(column_map, /*reads_prompts=*/false, reading);
   DetectedFormat detected{"text", "plain text"};
@@ -164,7 +161,7 @@ DetectedFormat detect_format(std::span<const SourceFile> files, const std::vecto
         detected = {"chat", describe_schema(reader.require_schema(record)) + ", rendered with the chat template"};
       } catch (const Error&) {
         first_failure = first_failure ? first_failure : std::current_exception();
-        return reading.has(ReaderRule::kLogShapes) && reports_api_error(record);
+        return reports_api_error(record);
       }
       first_failure = nullptr;
       return false;
@@ -202,13 +199,13 @@ bool holds_text(std::span<const SourceFile> files, const std::vector<std::string
 }
 
 std::vector<AnswerList> read_answer_lists(std::span<const SourceFile> files, const std::vector<std::string>& column_map,
-                                          const ReaderRules& reading) {
+                                          const ReadOptions& reading) {
   const ChatRecordReader reader(column_map, /*reads_prompts=*/false, reading);
   std::vector<AnswerList> lists;
   std::int64_t number = -1;
   visit_each_record(files, mapped_columns(column_map), reading, /*as_stored=*/false, [&](const JsonView& record) {
     ++number;
-    if (reading.has(ReaderRule::kLogShapes) && reports_api_error(record) && !reader.read(record).defect.empty()) {
+    if (reports_api_error(record) && !reader.read(record).defect.empty()) {
       return true;
     }
     const auto schema = reader.find_schema(record);
@@ -216,7 +213,7 @@ std::vector<AnswerList> read_answer_lists(std::span<const SourceFile> files, con
       return false;  // texts, or chats as messages
     }
     const auto response = find_field(record, schema->response);
-    if (!response || text_list(*response).empty() || is_list_response(record, schema->response, reading)) {
+    if (!response || text_list(*response).empty() || is_list_response(record, schema->response)) {
       return true;
     }
     const std::vector<jinja::Value> messages = reader.read(record).messages;
@@ -289,7 +286,7 @@ std::string system_prompt_of_chat(const ChatRecord& chat) {
 }
 
 std::optional<std::string> find_common_text(std::span<const SourceFile> files, const std::vector<std::string>& column_map,
-                                            std::string_view format, const TextOfChat& text_of, const ReaderRules& reading) {
+                                            std::string_view format, const TextOfChat& text_of, const ReadOptions& reading) {
   std::optional<std::string> common;
   visit_chats(files, column_map, format, reading, [&](const ChatRecord& chat) {
     const std::string own = text_of(chat);
@@ -300,7 +297,7 @@ std::optional<std::string> find_common_text(std::span<const SourceFile> files, c
 }
 
 void visit_chats(std::span<const SourceFile> files, const std::vector<std::string>& column_map, std::string_view format,
-                 const ReaderRules& reading, const std::function<bool(const ChatRecord&)>& visit) {
+                 const ReadOptions& reading, const std::function<bool(const ChatRecord&)>& visit) {
   const auto read = chat_reader(column_map, format, reading);
   visit_each_record(files, mapped_columns(column_map), reading, /*as_stored=*/false, [&](const JsonView& record) {
     const ChatRecord chat = read(record);

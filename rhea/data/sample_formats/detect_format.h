@@ -2,9 +2,9 @@
 #pragma once
 
 #include "rhea/chat/jinja/value.h"
+#include "rhea/config/read_options.h"
 #include "rhea/core/json_view.h"
 #include "rhea/data/files/find_sources.h"
-#include "rhea/data/files/reader_version.h"
 
 #include <functional>
 #include <span>
@@ -15,7 +15,7 @@ namespace rhea {
 void visit_records(std::span<const SourceFile> files, const std::function<bool(const JsonView&)>& visit);
 // Finds the header of each table by the names of these columns.
 void visit_records(std::span<const SourceFile> files, const std::vector<std::string>& columns,
-                   const std::function<bool(const JsonView&)>& visit, const ReaderRules& reading = {});
+                   const std::function<bool(const JsonView&)>& visit, const ReadOptions& reading = {});
 
 struct DetectedFormat {
   std::string name;         // "chat" or "text", a value of dataset.format
@@ -24,7 +24,7 @@ struct DetectedFormat {
 
 // Decides by the first record. Throws UsageError that proposes a column map if its fields match no schema.
 DetectedFormat detect_format(std::span<const SourceFile> files, const std::vector<std::string>& column_map,
-                             const ReaderRules& reading = {});
+                             const ReadOptions& reading = {});
 
 // Tells whether `format` renders reasoning for any of the first records of the first files. Skips records that it rejects.
 bool begins_with_reasoning(std::span<const SourceFile> files, const SampleFormat& format);
@@ -43,7 +43,7 @@ struct AnswerList {
 };
 
 std::vector<AnswerList> read_answer_lists(std::span<const SourceFile> files, const std::vector<std::string>& column_map,
-                                          const ReaderRules& reading);
+                                          const ReadOptions& reading);
 
 // Throws UsageError if the records are not pairs, but single responses that are marked as good or bad.
 void reject_unpaired_preferences(std::span<const SourceFile> files, const std::vector<std::string>& column_map);
@@ -57,10 +57,10 @@ std::string system_prompt_of_chat(const ChatRecord& chat);
 
 // Returns the text that every chat or pair in this dataset.format has, unless it is empty. Stops at the first that differs.
 std::optional<std::string> find_common_text(std::span<const SourceFile> files, const std::vector<std::string>& column_map,
-                                            std::string_view format, const TextOfChat& text_of, const ReaderRules& reading = {});
+                                            std::string_view format, const TextOfChat& text_of, const ReadOptions& reading = {});
 
 // Calls `visit` with each chat, or the chosen one of each pair, until it returns false.
 void visit_chats(std::span<const SourceFile> files, const std::vector<std::string>& column_map, std::string_view format,
-                 const ReaderRules& reading, const std::function<bool(const ChatRecord&)>& visit);
+                 const ReadOptions& reading, const std::function<bool(const ChatRecord&)>& visit);
 
 }  // namespace rhea

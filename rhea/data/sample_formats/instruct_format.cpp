@@ -4,6 +4,7 @@
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/data/readers/field_names.h"
+#include "rhea/data/sample_formats/build_format.h"
 #include "rhea/data/sample_formats/checks/content_check.h"
 #include "rhea/data/sample_formats/column_map.h"
 #include "rhea/data/sample_formats/logs/record_samples.h"
@@ -11,7 +12,6 @@
 #include "rhea/data/sample_formats/prompt_template_error.h"
 #include "rhea/data/sample_formats/sample_format.h"
 #include "rhea/data/sample_formats/template_variables.h"
-#include "rhea/data/sample_formats/values/versioned_formats.h"
 
 #include <fmt/ranges.h>
 #include <algorithm>
@@ -32,7 +32,7 @@ constexpr std::string_view kAlpaca =
 
 class InstructFormat : public SampleFormat {
  public:
-  InstructFormat(const FormatOptions& options, ChatTemplate prompt, const ReaderRules& rules)
+  InstructFormat(const FormatOptions& options, ChatTemplate prompt, const ReadOptions& rules)
       : SampleFormat(fmt::format("instruct, columns {}, train on {}, prompt template {:016x}", fmt::join(options.column_map, " "),
                                  name_of(options.train_on), prompt.hash())),
         train_on_(options.train_on),
@@ -127,7 +127,7 @@ class InstructFormat : public SampleFormat {
   ChatTemplate prompt_;
   std::set<std::string> variables_;
   std::vector<std::string> inputs_;  // their columns
-  ReaderRules rules_;
+  ReadOptions rules_;
 };
 
 }  // namespace
@@ -149,7 +149,7 @@ ChatTemplate read_prompt_template(const std::string& asked) {
   return {is_file ? asked : "dataset.prompt_template", source};
 }
 
-std::shared_ptr<const SampleFormat> build_instruct_format(const FormatOptions& options, const ReaderRules& rules) {
+std::shared_ptr<const SampleFormat> build_instruct_format(const FormatOptions& options, const ReadOptions& rules) {
   return std::make_shared<InstructFormat>(options, read_prompt_template(options.prompt_template), rules);
 }
 

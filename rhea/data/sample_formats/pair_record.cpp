@@ -38,14 +38,11 @@ constexpr auto kPairLayouts = std::to_array<PairPaths>({
     {"messages", "rejected_messages"},
     {"response", "rejected_response"},
 });
-constexpr auto kVersion1PromptNames =
-    std::to_array<std::string_view>({"prompt", "messages", "conversations", "instruction", "question", "input"});
 
 // The fields of one record, and which of them have been read.
 class PairFields {
  public:
-  PairFields(const JsonView& record, const ColumnMap& columns, PairRules rules)
-      : record_(&record), columns_(&columns), is_current_(rules == PairRules::kCurrent) {}
+  PairFields(const JsonView& record, const ColumnMap& columns) : record_(&record), columns_(&columns) {}
 
   // Returns the path of the first of the fields that is there, not null and not taken yet; empty if there is none.
   std::string_view take(std::span<const std::string_view> names) {
@@ -75,9 +72,6 @@ class PairFields {
 
   // A prompt whose cell is null is found too, so that the record is skipped like one whose cell is empty.
   std::string_view take_prompt() {
-    if (!is_current_) {
-      return take(kVersion1PromptNames);
-    }
     std::vector<std::string_view> names = {"prompt", "input.messages"};
     names.insert(names.end(), kMessagesNames.begin(), kMessagesNames.end());
     names.insert(names.end(), kPromptNames.begin(), kPromptNames.end());
@@ -97,12 +91,9 @@ class PairFields {
     return null == names.end() ? "" : *null;
   }
 
-  std::string take_input() { return field_text(*record_, is_current_ ? take(kInputNames) : take("input")); }
+  std::string take_input() { return field_text(*record_, take(kInputNames)); }
 
   std::string take_system() {
-    if (!is_current_) {
-      return system_text(*record_, take("system"));
-    }
     const std::string_view path = take(kSystemNames);
     return system_text(*record_, path.empty() ? take(kGeminiSystemNames) : path);
   }
@@ -140,7 +131,6 @@ class PairFields {
 
   const JsonView* record_;
   const ColumnMap* columns_;
-  bool is_current_;
   std::set<std::string> taken_;       // paths, in the record's spelling
   std::set<std::string_view> roots_;  // the fields in which they begin
 };
@@ -155,25 +145,24 @@ std::string response_defect(const JsonView& record, const PairPaths& paths) {
   return {};
 }
 
-void append_pair_field(const JsonView& field, std::string_view role, const std::string& text, PairChat& messages,
-                       const ReaderRules& reading) {
+void append_pair_field(const JsonView& field, std::string_view role, const std::string& text, PairChat& messages) {
   if (is_gemini_message(field)) {
     std::ranges::move(read_gemini_message(field), std::back_inserter(messages));
   } else if (field.is_object()) {
     messages.push_back(read_message(field));
   } else {
-    append_turn(field, role, text, messages, reading);
+    append_turn(field, role, text, messages);
   }
 }
 
 class PairReader {
  public:
-  PairReader(const JsonView& record, const ColumnMap& columns, PairRules rules, const ReaderRules& reading)
-      : record_(&record), fields_(record, columns, rules), is_current_(rules == PairRules::kCurrent), reading_(reading) {}
+  PairReader(const JsonView& record, const ColumnMap& columns, const ReadOptions& reading)
+      : record_(&record), fields_(record, columns), reading_(&reading) {}
 
   PairRecord read() && {
     const PairPaths paths = fields_.take_responses();
-    pair_.defect = is_current_ ? response_defect(*record_, paths) : "";
+    pair_.defect = response_defect(*record_, paths);
     if (pair_.defect.empty()) {
       read_chats(paths);
     }
@@ -185,11 +174,9 @@ class PairReader {
     if (const std::string_view tools = fields_.take(kToolsNames); !tools.empty()) {
       pair_.tools = read_tools_cell(field_at(*record_, tools));
     }
-    if (reads_logs()) {
-      pair_.tools = with_nested_functions(pair_.tools);
-      for (PairChat& chat : pair_.chats) {
-        interpret_messages(chat, pair_.warnings);
-      }
+    pair_.tools = with_nested_functions(pair_.tools);
+    for (PairChat& chat : pair_.chats) {
+      interpret_messages(chat, pair_.warnings);
     }
     if (std::ranges::any_of(pair_.chats,
                             [](const PairChat& chat) { return !chat.empty() && lists_calls_as_text(chat.back()); })) {
@@ -208,7 +195,7 @@ class PairReader {
     for (std::size_t side = 0; side < pair_.chats.size(); ++side) {
       const ContentOrigin origin{
           .has_request = has_request_, .has_reply = has_reply_.at(side), .has_named_columns = fields_.are_named()};
-      ContentFindings findings = check_content(*record_, pair_.chats.at(side), pair_.unused_fields, origin, reading_);
+      ContentFindings findings = check_content(*record_, pair_.chats.at(side), pair_.unused_fields, origin, *reading_);
       if (std::string defect = findings.defect(); !defect.empty()) {
         return defect;
       }
@@ -217,12 +204,10 @@ class PairReader {
     return {};
   }
 
-  [[nodiscard]] bool reads_logs() const { return reading_.has(ReaderRule::kLogs); }
-
   void read_chats(const PairPaths& paths) {
     for (std::size_t side = 0; side < paths.size(); ++side) {
       const std::string_view path = paths.at(side);
-      const ChatRecord logged = read_logged_reply(field_at(*record_, path), reading_, /*may_be_parts=*/false);
+      const ChatRecord logged = read_logged_reply(field_at(*record_, path), /*may_be_parts=*/false);
       if (!logged.defect.empty()) {
         pair_.defect = logged.defect;
         return;
@@ -230,7 +215,7 @@ class PairReader {
       pair_.chats.at(side) = logged.messages;
       has_reply_.at(side) = !logged.messages.empty();
       if (logged.messages.empty()) {
-        append_pair_field(field_at(*record_, path), "assistant", field_text(*record_, path), pair_.chats.at(side), reading_);
+        append_pair_field(field_at(*record_, path), "assistant", field_text(*record_, path), pair_.chats.at(side));
       }
     }
     const auto is_response = [](const PairChat& chat) { return is_assistant(chat.front()); };
@@ -238,7 +223,7 @@ class PairReader {
       return;
     }
     const PairChat& chosen = pair_.chats.front();
-    const bool shares_prompt = is_current_ && !is_response(chosen) && is_assistant(chosen.back());
+    const bool shares_prompt = !is_response(chosen) && is_assistant(chosen.back());
     const PairChat prompt = shares_prompt ? PairChat(chosen.begin(), chosen.end() - 1) : read_prompt(paths.front());
     for (PairChat& chat : pair_.chats) {
       if (is_response(chat)) {
@@ -261,8 +246,7 @@ class PairReader {
       append_history(field_at(*record_, history), messages);
     }
     const JsonView field = field_at(*record_, path);
-    const auto request = read_logged_request(field, find_field(*record_, chosen), reading_);
-    if (request && (request->defect.empty() || reading_.has(ReaderRule::kLogShapes))) {
+    if (const auto request = read_logged_request(field, find_field(*record_, chosen))) {
       has_request_ = true;
       pair_.defect = request->defect;
       pair_.warnings.insert(request->warnings.begin(), request->warnings.end());
@@ -272,15 +256,11 @@ class PairReader {
     }
     const std::string input = field.is_array() || field.is_object() ? "" : fields_.take_input();
     const std::string text = with_input(field_text(*record_, path), input);
-    if (!is_current_) {
-      append_pair_field(field, "user", text, messages, reading_);
-      return messages;
-    }
     pair_.defect = cell_defect("prompt", text);
     check_input(input, pair_.warnings);
     if (!append_transcript(text, messages)) {
       const auto enclosed = field.is_object() ? field.find("messages") : std::nullopt;
-      append_pair_field(enclosed.value_or(field), "user", text, messages, reading_);
+      append_pair_field(enclosed.value_or(field), "user", text, messages);
     }
     drop_repeated_response(messages);
     return messages;
@@ -325,8 +305,7 @@ class PairReader {
 
   const JsonView* record_;
   PairFields fields_;
-  bool is_current_;
-  ReaderRules reading_;
+  const ReadOptions* reading_;
   PairRecord pair_;
   bool has_request_ = false;
   std::array<bool, 2> has_reply_ = {};
@@ -358,10 +337,6 @@ std::string plain_cell(const JsonView& record, std::string_view path) {
 
 }  // namespace
 
-PairRules pair_rules(std::string_view format) {
-  return format.ends_with("_v1") ? PairRules::kVersion1 : PairRules::kCurrent;
-}
-
 ColumnMap pair_columns(const std::vector<std::string>& column_map) {
   return ColumnMap(column_map, std::vector<std::string>{"prompt", "messages", "conversations", "instruction", "question",
                                                         "chosen", "rejected", "tools", "system", "input", "history"});
@@ -379,27 +354,24 @@ std::optional<PairPaths> find_pair_fields(const JsonView& record, const ColumnMa
   if (const auto* layout = std::ranges::find_if(kPairLayouts, has_both); layout != kPairLayouts.end()) {
     return *layout;
   }
-  const auto ranked = find_field(record, "output");  // earlier versions of LLaMA-Factory
+  const auto ranked = find_field(record, "output");  // as LLaMA-Factory once had it
   const bool is_ranked = ranked && text_list(*ranked).size() == 2;
   return is_ranked ? std::optional(PairPaths{"output[0]", "output[1]"}) : find_scored_completions(record);
 }
 
-PairRecord read_pair(const JsonView& record, const ColumnMap& columns, PairRules rules, const ReaderRules& reading) {
-  return PairReader(record, columns, rules, reading).read();
+PairRecord read_pair(const JsonView& record, const ColumnMap& columns, const ReadOptions& reading) {
+  return PairReader(record, columns, reading).read();
 }
 
-TextPair read_text_pair(const JsonView& record, const ColumnMap& columns, PairRules rules) {
-  const bool is_current = rules == PairRules::kCurrent;
-  PairFields fields(record, columns, rules);
+TextPair read_text_pair(const JsonView& record, const ColumnMap& columns) {
+  PairFields fields(record, columns);
   const PairPaths paths = fields.take_responses();
   TextPair pair{.responses = {plain_cell(record, paths[0]), plain_cell(record, paths[1])}};
-  if (const std::string_view prompt = is_current ? fields.take_prompt() : fields.take("prompt"); !prompt.empty()) {
-    pair.prompt = with_input(plain_cell(record, prompt), is_current ? fields.take_input() : "");
+  if (const std::string_view prompt = fields.take_prompt(); !prompt.empty()) {
+    pair.prompt = with_input(plain_cell(record, prompt), fields.take_input());
   }
-  if (is_current) {
-    pair.defect = response_defect(record, paths);
-  }
-  if (is_current && pair.defect.empty() && pair.prompt) {
+  pair.defect = response_defect(record, paths);
+  if (pair.defect.empty() && pair.prompt) {
     pair.defect = cell_defect("prompt", *pair.prompt);
   }
   pair.unused_fields = fields.unused();

@@ -6,17 +6,13 @@
 #pragma once
 
 #include "rhea/chat/jinja/value.h"
-#include "rhea/data/files/reader_version.h"
+#include "rhea/config/read_options.h"
 #include "rhea/data/sample_formats/column_map.h"
 
 #include <array>
 #include <set>
 
 namespace rhea {
-
-// kVersion1 gives runs of earlier releases their tokens: it knows fewer names, keeps empty cells and takes prompts as they are.
-enum class PairRules { kCurrent, kVersion1 };
-PairRules pair_rules(std::string_view format);  // of a dataset.format
 
 struct PairRecord {
   std::array<std::vector<jinja::Value>, 2> chats = {};  // chosen, rejected
@@ -40,8 +36,7 @@ ColumnMap pair_columns(const std::vector<std::string>& column_map);
 std::optional<std::array<std::string_view, 2>> find_pair_fields(const JsonView& record, const ColumnMap& columns);
 
 // Both throw Error that begins with the record's place.
-PairRecord read_pair(const JsonView& record, const ColumnMap& columns, PairRules rules = PairRules::kCurrent,
-                     const ReaderRules& reading = {});
-TextPair read_text_pair(const JsonView& record, const ColumnMap& columns, PairRules rules);
+PairRecord read_pair(const JsonView& record, const ColumnMap& columns, const ReadOptions& reading = {});
+TextPair read_text_pair(const JsonView& record, const ColumnMap& columns);
 
 }  // namespace rhea

@@ -4,12 +4,12 @@
 #include "rhea/chat/chat_renderer.h"
 #include "rhea/chat/messages.h"
 #include "rhea/chat/normalize/message_fields.h"
+#include "rhea/data/sample_formats/build_format.h"
 #include "rhea/data/sample_formats/checks/content_check.h"
 #include "rhea/data/sample_formats/logs/record_samples.h"
 #include "rhea/data/sample_formats/pair_record.h"
 #include "rhea/data/sample_formats/prompt_hashes.h"
 #include "rhea/data/sample_formats/sample_format.h"
-#include "rhea/data/sample_formats/values/versioned_formats.h"
 #include "rhea/tokenizers/text/unicode.h"
 
 #include <fmt/ranges.h>
@@ -41,24 +41,23 @@ bool mask_shared_messages(PairRecord& pair) {
 
 class PreferenceFormat : public SampleFormat {
  public:
-  PreferenceFormat(const FormatOptions& options, ChatRenderer renderer, const ReaderRules& reading, const ChatLines& lines)
+  PreferenceFormat(const FormatOptions& options, ChatRenderer renderer, const ReadOptions& reading, const ChatLines& lines)
       : SampleFormat(fmt::format("{} pairs, columns {}, {}", options.name, fmt::join(options.column_map, " "),
                                  renderer.describe() + lines.describe())),
         columns_(pair_columns(options.column_map)),
-        rules_(pair_rules(options.name)),
         renderer_(std::move(renderer)),
-        scores_from_parting_(options.train_on == TrainOn::kLast && reading.has(ReaderRule::kPartingPairs)),
+        scores_from_parting_(options.train_on == TrainOn::kLast),
         reading_(reading),
         lines_(lines) {}
 
   void add_samples(const JsonView& row, std::vector<Sample>& samples) const override {
-    PairRecord pair = read_pair(row, columns_, rules_, reading_);
+    PairRecord pair = read_pair(row, columns_, reading_);
     if (!pair.defect.empty()) {
       samples.push_back(skipped_sample(pair.defect));
       return;
     }
-    lines_.rewrite_response(pair.chats[0], reading_);
-    lines_.rewrite_response(pair.chats[1], reading_);
+    lines_.rewrite_response(pair.chats[0]);
+    lines_.rewrite_response(pair.chats[1]);
     const bool has_rounds = scores_from_parting_ && mask_shared_messages(pair);
     const auto render = [&](std::vector<jinja::Value>& chat) {
       return has_rounds ? renderer_.render_all_responses(std::move(chat), pair.tools, row.file())
@@ -75,15 +74,14 @@ class PreferenceFormat : public SampleFormat {
   }
 
   void hash_prompt(const JsonView& row, PromptHashes& hashes) const override {
-    hashes = hash_messages(read_pair(row, columns_, rules_, reading_).chats[0]);
+    hashes = hash_messages(read_pair(row, columns_, reading_).chats[0]);
   }
 
  private:
   ColumnMap columns_;
-  PairRules rules_;
   ChatRenderer renderer_;
   bool scores_from_parting_;
-  ReaderRules reading_;
+  ReadOptions reading_;
   ChatLines lines_;
 };
 
@@ -108,16 +106,15 @@ std::size_t before_last_word(std::string_view text) {
 
 class PreferenceTextFormat : public SampleFormat {
  public:
-  PreferenceTextFormat(const FormatOptions& options, const ReaderRules& reading)
+  PreferenceTextFormat(const FormatOptions& options, const ReadOptions& reading)
       : SampleFormat(fmt::format("{}, columns {}, train on {}", options.name, fmt::join(options.column_map, " "),
                                  name_of(options.train_on))),
         columns_(options.column_map, std::vector<std::string>{"prompt", "input", "chosen", "rejected"}),
-        rules_(pair_rules(options.name)),
         trains_on_prompt_(options.train_on == TrainOn::kAll),
         reading_(reading) {}
 
   void add_samples(const JsonView& row, std::vector<Sample>& samples) const override {
-    TextPair pair = read_text_pair(row, columns_, rules_);
+    TextPair pair = read_text_pair(row, columns_);
     ContentFindings findings = check(row, pair);
     if (pair.defect.empty()) {
       pair.defect = findings.defect();
@@ -130,7 +127,7 @@ class PreferenceTextFormat : public SampleFormat {
     const std::string chosen = prompt + pair.responses[0];
     const std::string rejected = prompt + pair.responses[1];
     std::size_t begin = pair.prompt ? prompt.size() : implicit_prompt_size(chosen, rejected);
-    if (rules_ == PairRules::kCurrent && begin == std::min(chosen.size(), rejected.size())) {
+    if (begin == std::min(chosen.size(), rejected.size())) {
       begin = before_last_word(std::string_view(chosen).substr(0, begin));
     }
     for (const std::string& text : {chosen, rejected}) {
@@ -141,7 +138,7 @@ class PreferenceTextFormat : public SampleFormat {
   }
 
   void hash_prompt(const JsonView& row, PromptHashes& hashes) const override {
-    const TextPair pair = read_text_pair(row, columns_, rules_);
+    const TextPair pair = read_text_pair(row, columns_);
     const auto& [chosen, rejected] = pair.responses;
     hashes = hash_exchange(pair.prompt.value_or(chosen.substr(0, implicit_prompt_size(chosen, rejected))), chosen);
   }
@@ -154,19 +151,18 @@ class PreferenceTextFormat : public SampleFormat {
   }
 
   ColumnMap columns_;
-  PairRules rules_;
   bool trains_on_prompt_;
-  ReaderRules reading_;
+  ReadOptions reading_;
 };
 
 }  // namespace
 
-std::shared_ptr<const SampleFormat> build_preference_text_format(const FormatOptions& options, const ReaderRules& reading) {
+std::shared_ptr<const SampleFormat> build_preference_text_format(const FormatOptions& options, const ReadOptions& reading) {
   return std::make_shared<PreferenceTextFormat>(options, reading);
 }
 
 std::shared_ptr<const SampleFormat> build_preference_format(const FormatOptions& options, ChatRenderer renderer,
-                                                            const ReaderRules& reading, const ChatLines& lines) {
+                                                            const ReadOptions& reading, const ChatLines& lines) {
   return std::make_shared<PreferenceFormat>(options, std::move(renderer), reading, lines);
 }
 

@@ -122,24 +122,19 @@ std::string system_text(const JsonView& value) {
   return is_gemini_message(value) ? content_text(read_gemini_message(value).back()) : std::string(value.string());
 }
 
-std::vector<jinja::Value> read_conversation(const JsonView& field, const ReaderRules& rules) {
+std::vector<jinja::Value> read_conversation(const JsonView& field) {
   JsonParser parser;
   const JsonView list = parsed_cell(field, parser);
   if (const std::vector<JsonView> items = list.items(); items.size() == 1 && items.front().is_array()) {
-    return read_conversation(items.front(), rules);  // BFCL has a list of messages per turn
-  }
-  const bool reads_logs = rules.has(ReaderRule::kLogs);
-  if (reads_logs && !is_gemini_chat(list)) {
-    const std::vector<jinja::Value> messages =
-        has_response_items(list) ? read_response_items(list) : read_messages_with_lists(list);
-    return join_split_turns(rules.has(ReaderRule::kLogShapes) ? without_commentary(messages) : messages);
+    return read_conversation(items.front());  // BFCL has a list of messages per turn
   }
   if (!is_gemini_chat(list)) {
-    return !rules.has(ReaderRule::kLists) ? read_messages(list) : read_messages_with_lists(list);
+    return join_split_turns(
+        without_commentary(has_response_items(list) ? read_response_items(list) : read_messages_with_lists(list)));
   }
   std::vector<jinja::Value> messages;
   for (const JsonView& message : list.items()) {
-    std::ranges::move(read_gemini_message(message, /*reads_part_types=*/reads_logs), std::back_inserter(messages));
+    std::ranges::move(read_gemini_message(message, /*reads_part_types=*/true), std::back_inserter(messages));
   }
   return messages;
 }
@@ -185,13 +180,11 @@ bool has_key_text(const std::string& text, std::string_view key) {
   return text.find(fmt::format("\"{}\":", key)) != std::string::npos || text.find(fmt::format("'{}':", key)) != std::string::npos;
 }
 
-void append_turn(const JsonView& field, std::string_view role, const std::string& text, std::vector<jinja::Value>& messages,
-                 const ReaderRules& rules) {
+void append_turn(const JsonView& field, std::string_view role, const std::string& text, std::vector<jinja::Value>& messages) {
   const bool has_messages = has_key_text(text, "role") && has_key_text(text, "content");
-  const bool has_calls =
-      rules.has(ReaderRule::kLogs) && has_key_text(text, "call_id") && text.find("\"function_call") != std::string::npos;
+  const bool has_calls = has_key_text(text, "call_id") && text.find("\"function_call") != std::string::npos;
   const bool is_list = field.is_array() || (trimmed(text).starts_with("[{") && (has_messages || has_calls));
-  const auto added = is_list ? read_conversation(field, rules) : std::vector{make_message(role, text)};
+  const auto added = is_list ? read_conversation(field) : std::vector{make_message(role, text)};
   messages.insert(messages.end(), added.begin(), added.end());
 }
 

@@ -3,7 +3,6 @@
 
 #include "rhea/chat/jinja/value.h"
 #include "rhea/core/json_view.h"
-#include "rhea/data/files/reader_version.h"
 
 #include <string>
 #include <string_view>
@@ -46,7 +45,7 @@ std::string system_text(const JsonView& record, std::string_view path);
 std::string system_text(const JsonView& value);
 
 // Reads a list of messages in the form of OpenAI's APIs, ShareGPT or Gemini, or the JSON text of one.
-std::vector<jinja::Value> read_conversation(const JsonView& field, const ReaderRules& rules);
+std::vector<jinja::Value> read_conversation(const JsonView& field);
 
 // Returns the turns of "Human: ... Assistant: ... Human: ... Assistant:", a prompt of Anthropic's HH-RLHF. Empty for other text.
 std::vector<jinja::Value> transcript_turns(std::string_view prompt);
@@ -58,7 +57,6 @@ void append_history(const JsonView& cell, std::vector<jinja::Value>& messages);
 bool has_key_text(const std::string& text, std::string_view key);
 
 // Appends `text` as one message of `role`, unless the field is a list of messages, as in TRL's conversational datasets.
-void append_turn(const JsonView& field, std::string_view role, const std::string& text, std::vector<jinja::Value>& messages,
-                 const ReaderRules& rules);
+void append_turn(const JsonView& field, std::string_view role, const std::string& text, std::vector<jinja::Value>& messages);
 
 }  // namespace rhea

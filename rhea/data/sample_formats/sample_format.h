@@ -61,16 +61,4 @@ struct FormatOptions {
   std::string tools = {};                    // a JSON array, for chats without tools
 };
 
-// Null for text. tokenizer_path: what the tokenizer was loaded from; its chat template lies beside it. Throws UsageError or Error
-// for a template that is missing or wrong, and for a wrong column map or date.
-std::shared_ptr<const SampleFormat> build_sample_format(const FormatOptions& options, const Tokenizer& tokenizer,
-                                                        const std::filesystem::path& tokenizer_path);
-
-// What that chooses from: a .cpp file each.
-class ChatRenderer;
-std::shared_ptr<const SampleFormat> build_instruct_format(const FormatOptions& options);
-std::shared_ptr<const SampleFormat> build_preference_text_format(const FormatOptions& options);
-std::shared_ptr<const SampleFormat> build_chat_format(const FormatOptions& options, ChatRenderer renderer);
-std::shared_ptr<const SampleFormat> build_preference_format(const FormatOptions& options, ChatRenderer renderer);
-
 }  // namespace rhea

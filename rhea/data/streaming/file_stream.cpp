@@ -21,7 +21,7 @@ constexpr const char* kWindowRevision = "stream windows";
 FileStream::FileStream(StreamOptions options, const Tokenizer& tokenizer, const Revisions& pinned)
     : options_(std::move(options)),
       tokenizer_(&tokenizer),
-      files_(list_sources(options_.sources, pinned, options_.rules, /*names_stray_files=*/pinned.empty())) {
+      files_(list_sources(options_.sources, pinned, /*names_stray_files=*/pinned.empty())) {
   for (const ListedFile& listed : files_) {
     if (listed.file.kind == SourceKind::kTokenShard) {
       fail_usage("{} holds tokens, which are memory-mapped where they are: leave out dataset.streaming",
@@ -67,10 +67,8 @@ std::string FileStream::description() const {
 
 std::string FileStream::identity_of(const std::vector<StreamWindow>& windows) const {
   const SourceOptions& sources = options_.sources;
-  std::string identity = fmt::format("{} {} {}", sources.text_field, sources.document_start, options_.window_bytes);
-  if (options_.rules.has(ReaderRule::kTypedCells)) {
-    identity += " version 2";  // later ones read a stream alike
-  }
+  // Stored runs hold the hash of this text.
+  std::string identity = fmt::format("{} {} {} version 2", sources.text_field, sources.document_start, options_.window_bytes);
   for (const ListedFile& listed : files_) {
     identity += " " + listed.file.path.filename().string();
   }

@@ -3,8 +3,8 @@
 // window_plan.h cuts the files into windows, window_reader.h reads their documents, and window_cache.h keeps their tokens.
 #pragma once
 
+#include "rhea/config/read_options.h"
 #include "rhea/data/files/find_sources.h"
-#include "rhea/data/files/reader_version.h"
 
 namespace rhea {
 
@@ -14,7 +14,7 @@ struct StreamOptions {
   SourceOptions sources;
   std::filesystem::path cache_folder;
   std::uint64_t window_bytes = 0;  // of files as they are stored
-  ReaderRules rules = {};
+  ReadOptions rules = {};
 };
 
 // The records that belong to the stored bytes [begin, end) of a file; slice_reader.h says which these are.

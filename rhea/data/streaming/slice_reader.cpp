@@ -121,7 +121,7 @@ class SequentialSlices final : public RecordReader {
 
 class ParquetSlices final : public RecordReader {
  public:
-  ParquetSlices(SlicedFile& file, const std::string& column, const ReaderRules& rules) : file_(&file) {
+  ParquetSlices(SlicedFile& file, const std::string& column, const ReadOptions& rules) : file_(&file) {
     const auto read = [&file](std::uint64_t offset, std::span<char> out) { file.read(offset, out); };
     const auto first_row = [this](std::int64_t num_rows) {
       num_rows_ = num_rows;

@@ -14,30 +14,29 @@ std::string ChatLines::describe() const {
   return table == nullptr ? "" : ", as lines of " + table_spec_json(*table);
 }
 
-void ChatLines::rewrite_response(std::vector<jinja::Value>& messages, const ReaderRules& rules) const {
+void ChatLines::rewrite_response(std::vector<jinja::Value>& messages) const {
   if (table == nullptr || messages.empty()) {
     return;
   }
-  const std::string json = json_in_response(messages.back(), rules);
+  const std::string json = json_in_response(messages.back());
   if (std::string lines = lines_of_json(*table, json); lines != json) {
     messages.back() = with_field(messages.back(), "content", jinja::Value(std::move(lines)));
   }
 }
 
-void ChatLines::rewrite_reference(std::vector<jinja::Value>& messages, const ReaderRules& rules) const {
+void ChatLines::rewrite_reference(std::vector<jinja::Value>& messages) const {
   if (table == nullptr || messages.empty()) {
     return;
   }
-  const std::string json = json_in_response(messages.back(), rules);
+  const std::string json = json_in_response(messages.back());
   const std::string again = json_of_lines(*table, lines_of_json(*table, json));
   if (is_valid_json(json) && is_valid_json(again) && parse_json(json) == parse_json(again)) {
-    rewrite_response(messages, rules);
+    rewrite_response(messages);
   }
 }
 
-std::string json_in_response(const jinja::Value& message, const ReaderRules& rules) {
-  const std::string text = content_text(message);
-  return rules.has(ReaderRule::kCodeFences) ? std::string(without_code_fence(trimmed(text))) : text;
+std::string json_in_response(const jinja::Value& message) {
+  return std::string(without_code_fence(trimmed(content_text(message))));
 }
 
 }  // namespace rhea

@@ -3,7 +3,6 @@
 #pragma once
 
 #include "rhea/chat/jinja/value.h"
-#include "rhea/data/files/reader_version.h"
 
 #include <memory>
 
@@ -17,12 +16,12 @@ struct ChatLines {
   // Returns what this adds to the description of a SampleFormat.
   [[nodiscard]] std::string describe() const;
   // Rewrites the last message if it is a JSON object.
-  void rewrite_response(std::vector<jinja::Value>& messages, const ReaderRules& rules) const;
+  void rewrite_response(std::vector<jinja::Value>& messages) const;
   // Does so only if the lines give that object again, since a reward may read any kind of reference.
-  void rewrite_reference(std::vector<jinja::Value>& messages, const ReaderRules& rules) const;
+  void rewrite_reference(std::vector<jinja::Value>& messages) const;
 };
 
-// Returns the text, by ReaderRule::kCodeFences without the code fence that other models put around JSON.
-std::string json_in_response(const jinja::Value& message, const ReaderRules& rules);
+// Returns the text without the code fence that other models put around JSON.
+std::string json_in_response(const jinja::Value& message);
 
 }  // namespace rhea

@@ -91,7 +91,7 @@ std::map<std::string, ColumnKind> declared_kinds(const DatasetConfig& dataset, c
 // The cell of a skipped row must not become a label. Throws UsageError if all rows are skipped.
 void visit_understood_rows(const TableRecords& rows, const DatasetConfig& dataset, const ColumnNames& outputs,
                            const std::function<void(const JsonView&, const SourceFile&)>& visit) {
-  const ReaderRules rules = reader_rules(dataset);
+  const ReadOptions rules = read_options(dataset);
   std::string first_defect;
   bool has_rows = false;
   for (std::size_t file = 0; file < rows.files().size(); ++file) {
@@ -125,15 +125,12 @@ TableSpec derive_table_spec(const DatasetConfig& dataset, const std::set<std::ui
     return column != nullptr && column->may_be_empty;  // JSON records may all leave it out
   });
   require_columns_in(*rows, std::nullopt, unknown, "dataset.outputs");
-  const bool describes = known.describes_columns || !dataset.output_kinds.empty();
   TableSurvey survey(inputs, names);
   visit_understood_rows(*rows, dataset, names, [&](const JsonView& record, const SourceFile& file) {
-    survey.add(record, /*has_types=*/!is_sheet(file.kind), describes, held_out);
+    survey.add(record, /*has_types=*/!is_sheet(file.kind), held_out);
   });
   TableSpec table = survey.spec(earlier, known.writes_nulls);
-  if (describes) {
-    survey.describe_columns(table, earlier, declared_kinds(dataset, names, earlier));
-  }
+  survey.describe_columns(table, earlier, declared_kinds(dataset, names, earlier));
   apply_empty_rows(dataset.empty_rows, table);
   table.writes_lines = dataset.response_form == "lines";
   if (table.writes_lines && names.size() == 1) {
@@ -184,7 +181,6 @@ std::vector<OutputColumn> unseen_labels(const TableRecords& rows, const TableSch
 ColumnNames expand_outputs(const TableRecords& rows, const DatasetConfig& dataset) {
   const ColumnNames& inputs = dataset.inputs;
   ColumnNames outputs = dataset.outputs;
-  const bool describes = spec_of(dataset).describes_columns;
   constexpr std::size_t kMostOutputs = 512;
   if (std::erase(outputs, "*") > 0) {
     const ColumnNames excluded =
@@ -193,8 +189,7 @@ ColumnNames expand_outputs(const TableRecords& rows, const DatasetConfig& datase
     rows.visit([&](const JsonView& record) {
       has_rows = true;
       outputs =
-          joined_names(outputs, other_columns(record, joined_names(joined_names(excluded, outputs),
-                                                                   describes ? prediction_columns(record) : ColumnNames())));
+          joined_names(outputs, other_columns(record, joined_names(joined_names(excluded, outputs), prediction_columns(record))));
       return outputs.size() <= kMostOutputs;
     });
     if (!has_rows) {

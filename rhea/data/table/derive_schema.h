@@ -17,7 +17,9 @@ namespace rhea {
 // Throws UsageError for a column that is missing or named twice.
 TableSpec derive_table_spec(const DatasetConfig& dataset, const std::set<std::uint64_t>& held_out = {});
 
-// As table_schema_of() and trained_table_schema() in table_dataset.h.
+// The first returns the schema that a trained model has put into `dataset`, or else derives one from all rows. The second derives
+// a run's, whose closed sets know only the documents that a loader with `training` reads. Both throw UsageError if a file lacks a
+// column.
 TableSpec table_spec_of(const DatasetConfig& dataset);
 TableSpec trained_table_spec(const DatasetConfig& dataset, const Corpora& corpora, const DataLoaderOptions& training);
 

@@ -3,9 +3,9 @@
 #include "rhea/core/error.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/resolved_dataset.h"
+#include "rhea/data/sample_formats/build_format.h"
 #include "rhea/data/sample_formats/column_map.h"
 #include "rhea/data/sample_formats/sample_format.h"
-#include "rhea/data/sample_formats/values/versioned_formats.h"
 
 #include <fmt/ranges.h>
 
@@ -96,7 +96,7 @@ bool has_mapped_columns(const DatasetConfig& dataset) {
     has_all = std::ranges::all_of(columns, [&record](const std::string& name) { return find_field(record, name).has_value(); });
     if (dataset.format == "instruct" || dataset.prompt_template != DatasetConfig().prompt_template) {
       std::vector<Sample> samples;
-      build_instruct_format({.prompt_template = dataset.prompt_template, .column_map = dataset.column_map}, reader_rules(dataset))
+      build_instruct_format({.prompt_template = dataset.prompt_template, .column_map = dataset.column_map}, read_options(dataset))
           ->add_samples(record, samples);
     }
     return false;

@@ -37,7 +37,7 @@ ExchangeCounts visit_exchanges(const DatasetConfig& dataset, const TableSpec& ta
     }
     const std::string prompt = content_text(chat.messages[chat.messages.size() - 2]);
     const jinja::Value& last = chat.messages.back();
-    const std::string response(trimmed(table.writes_lines ? json_in_response(last, reader_rules(dataset)) : content_text(last)));
+    const std::string response(trimmed(table.writes_lines ? json_in_response(last) : content_text(last)));
     ++counts.all;
     counts.other_prompts += is_row_prompt(table, prompt) ? 0 : 1;
     if (const auto cells = cells_of_response(table, table.writes_lines ? json_of_lines(table, response) : response)) {
@@ -47,7 +47,7 @@ ExchangeCounts visit_exchanges(const DatasetConfig& dataset, const TableSpec& ta
     }
     return true;
   };
-  visit_chats(dataset_files(dataset, dataset.path), dataset.column_map, dataset.format, reader_rules(dataset), add);
+  visit_chats(dataset_files(dataset, dataset.path), dataset.column_map, dataset.format, read_options(dataset), add);
   return counts;
 }
 

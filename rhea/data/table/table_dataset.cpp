@@ -40,20 +40,8 @@ std::vector<std::string> constrained_copies(const DatasetConfig& dataset) {
   return parse_table_spec(dataset.table_schema).copied;
 }
 
-TableSchema table_schema_of(const DatasetConfig& dataset) {
-  return table_spec_of(dataset).schema();
-}
-
-TableSchema trained_table_schema(const DatasetConfig& dataset, const Corpora& corpora, const DataLoaderOptions& training) {
-  return trained_table_spec(dataset, corpora, training).schema();
-}
-
 std::string read_table_schema(const std::filesystem::path& folder) {
   return std::filesystem::exists(folder / kTableSchemaName) ? read_file(folder / kTableSchemaName) : "";
-}
-
-std::string response_schema_of(const std::string& table_schema) {
-  return table_schema.empty() ? "" : table_spec_response_schema(parse_table_spec(table_schema));
 }
 
 std::string table_prompt_layout(const DatasetConfig& dataset) {

@@ -13,18 +13,8 @@ inline bool is_table(const DatasetConfig& dataset) {
   return !dataset.outputs.empty();
 }
 
-// Returns the schema that a trained model has put into `dataset`, or else derives one from all rows. Throws UsageError if a file
-// lacks a column.
-TableSchema table_schema_of(const DatasetConfig& dataset);
-
-// Derives the schema of a run, whose closed sets know only the documents that a loader with `training` reads.
-TableSchema trained_table_schema(const DatasetConfig& dataset, const Corpora& corpora, const DataLoaderOptions& training);
-
 // Returns the schema in the folder of a run or checkpoint as JSON; empty if there is none.
 std::string read_table_schema(const std::filesystem::path& folder);
-
-// Returns the response_schema() of a schema in JSON; empty for an empty one.
-std::string response_schema_of(const std::string& table_schema);
 
 // Returns the outputs of a trained model that decoding restricts to text of the input.
 std::vector<std::string> constrained_copies(const DatasetConfig& dataset);

@@ -2,8 +2,8 @@
 #pragma once
 
 #include "rhea/chat/chat_renderer.h"
+#include "rhea/config/read_options.h"
 #include "rhea/config/spec/table_spec.h"
-#include "rhea/data/files/reader_version.h"
 #include "rhea/data/sample_formats/checks/content_check.h"
 #include "rhea/data/sample_formats/sample_format.h"
 
@@ -23,7 +23,7 @@ using VisitRows = std::function<void(const RowVisitor&)>;  // makes one pass ove
 class TableFormat : public SampleFormat {
  public:
   // `in_file` is the same table under the names that the records have.
-  TableFormat(TableSpec spec, const TableSchema& in_file, ChatRenderer renderer, const ReaderRules& rules);
+  TableFormat(TableSpec spec, const TableSchema& in_file, ChatRenderer renderer, const ReadOptions& rules);
 
   void add_samples(const JsonView& record, std::vector<Sample>& samples) const override;
   void hash_prompt(const JsonView& record, PromptHashes& hashes) const override;
@@ -48,7 +48,7 @@ class TableFormat : public SampleFormat {
   std::vector<std::string> inputs_;
   std::vector<std::string> outputs_;
   ChatRenderer renderer_;
-  ReaderRules rules_;
+  ReadOptions rules_;
 };
 
 }  // namespace rhea

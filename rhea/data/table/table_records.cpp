@@ -30,7 +30,7 @@ void TableRecords::Close::operator()(std::FILE* file) const {
 }
 
 TableRecords::TableRecords(const DatasetConfig& dataset, Reads reads)
-    : files_(dataset_files(dataset, dataset.path)), header_(dataset.inputs), rules_(reader_rules(dataset)) {
+    : files_(dataset_files(dataset, dataset.path)), header_(dataset.inputs), rules_(read_options(dataset)) {
   header_.insert(header_.end(), dataset.outputs.begin(), dataset.outputs.end());
   std::erase(header_, "*");
   std::int64_t bytes = 0;

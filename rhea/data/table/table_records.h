@@ -2,8 +2,8 @@
 #pragma once
 
 #include "rhea/config/dataset_config.h"
+#include "rhea/config/read_options.h"
 #include "rhea/core/json_view.h"
-#include "rhea/data/files/reader_version.h"
 
 #include <cstdio>
 #include <functional>
@@ -34,7 +34,7 @@ class TableRecords {
 
   std::vector<SourceFile> files_;
   std::vector<std::string> header_;
-  ReaderRules rules_;
+  ReadOptions rules_;
   std::unique_ptr<std::FILE, Close> copy_;
   std::vector<std::int64_t> offsets_ = {0};  // of each file in the copy, and its end
 };

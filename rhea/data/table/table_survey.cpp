@@ -40,6 +40,19 @@ void open_oversized_sets(std::vector<OutputColumn>& columns) {
   }
 }
 
+// Such values are responses, which may be private. Labels are part of a model's interface, and are shared with it.
+bool are_sentences(const ValueCounts& values) {
+  constexpr std::size_t kSpacesOfSentence = 8;
+  constexpr std::size_t kBytesOfSentence = 120;  // in a script without spaces
+  std::size_t spaces = 0;
+  std::size_t bytes = 0;
+  for (const auto& [value, count] : values) {
+    spaces += static_cast<std::size_t>(std::ranges::count(value, ' '));
+    bytes += value.size();
+  }
+  return spaces > kSpacesOfSentence * values.size() || bytes > kBytesOfSentence * values.size();
+}
+
 }  // namespace
 
 void TableSurvey::CellCounts::add(bool is_quoted) {
@@ -63,7 +76,7 @@ bool TableSurvey::Column::is_closed() const {
     return entry.first.find_first_not_of("0123456789.,:/-%$ ") == std::string::npos;
   };
   const auto needed = std::max({kRowsOfEvidence, kRowsPerValue * std::ssize(values), kRowsPerSingleton * singletons});
-  return trained.filled >= needed && !trained.is_extracted() && !std::ranges::all_of(values, is_amount);
+  return trained.filled >= needed && !trained.is_extracted() && !std::ranges::all_of(values, is_amount) && !are_sentences(values);
 }
 
 bool TableSurvey::Column::stays_closed(const OutputColumn& earlier) const {
@@ -85,10 +98,10 @@ std::vector<std::string> TableSurvey::Column::values_with(std::span<const std::s
 TableSurvey::TableSurvey(std::vector<std::string> inputs, std::vector<std::string> outputs)
     : inputs_(std::move(inputs)), outputs_(std::move(outputs)), columns_(outputs_.size()), slots_(outputs_.size()) {}
 
-void TableSurvey::add(const JsonView& record, bool has_types, bool reads_predictions, const std::set<std::uint64_t>& held_out) {
-  const std::vector<std::string> columns = reads_predictions ? labelled_columns(record, outputs_) : outputs_;
+void TableSurvey::add(const JsonView& record, bool has_types, const std::set<std::uint64_t>& held_out) {
+  const std::vector<std::string> columns = labelled_columns(record, outputs_);
   const auto is_text = [&](std::size_t output) { return has_types && field_at(record, columns[output]).is_string(); };
-  const std::vector<std::string> cells = reads_predictions ? labelled_cells(record, columns) : table_cells(record, columns);
+  const std::vector<std::string> cells = labelled_cells(record, columns);
   add_row(table_prompt(inputs_, table_cells(record, inputs_)), cells, is_text, held_out);
 }
 

@@ -19,7 +19,7 @@ class TableSurvey {
   TableSurvey(std::vector<std::string> inputs, std::vector<std::string> outputs);
 
   // In a file with types, a string is text whatever it spells, unless all cells of a new column spell JSON objects.
-  void add(const JsonView& record, bool has_types, bool reads_predictions, const std::set<std::uint64_t>& held_out);
+  void add(const JsonView& record, bool has_types, const std::set<std::uint64_t>& held_out);
   void add_row(const std::string& prompt, std::span<const std::string> cells, const std::function<bool(std::size_t)>& is_text,
                const std::set<std::uint64_t>& held_out);
 

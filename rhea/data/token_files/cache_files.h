@@ -9,7 +9,7 @@ namespace rhea {
 
 // Returns a hash of everything that the tokens of these files depend on.
 std::uint64_t tokens_key(std::span<const SourceFile> files, const SourceOptions& options, const Tokenizer& tokenizer,
-                         const ReaderRules& rules, bool stores_framing = false);
+                         const ReadOptions& rules, bool stores_framing = false);
 
 // Returns null if the file is missing or corrupt.
 std::unique_ptr<const TokenFile> find_tokens(const std::filesystem::path& path, std::uint64_t key, const SourceOptions& options);

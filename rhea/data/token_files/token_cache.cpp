@@ -46,14 +46,14 @@ bool has_columns_file(const SourceOptions& options) {
 }
 
 // Everything that the documents depend on.
-std::string describe(std::span<const SourceFile> files, const SourceOptions& options, const ReaderRules& rules) {
+std::string describe(std::span<const SourceFile> files, const SourceOptions& options, const ReadOptions& rules) {
   std::string text = fmt::format("text_field={} document_start={} format={} bos={} eos={}\n", options.text_field,
                                  options.document_start, options.format != nullptr ? options.format->description() : "text",
                                  options.bos_id.value_or(-1), options.eos_id.value_or(-1));
+  const std::string reading = fmt::format("{} {} {}", rules.checks_bodies, rules.checks_media, rules.reads_pictures);
   for (const SourceFile& file : files) {
     text += fmt::format("{} {} {}\n", fs::absolute(file.path).lexically_normal().string(), file.size, file.modified);
-    text +=
-        is_records(file.kind) ? fmt::format("version={}.{} sheet={}\n", kRecordReadingVersion, rules.identity(), file.sheet) : "";
+    text += is_records(file.kind) ? fmt::format("version={} {} sheet={}\n", kRecordReadingVersion, reading, file.sheet) : "";
   }
   if (has_columns_file(options)) {
     text += fmt::format("columns={} weight_column={} with prompt, cell, record and exchange hashes\n", options.columns,
@@ -63,12 +63,12 @@ std::string describe(std::span<const SourceFile> files, const SourceOptions& opt
 }
 
 std::string describe_pictures(std::span<const SourceFile> files, const SourceOptions& options, const Tokenizer& tokenizer,
-                              const ReaderRules& rules) {
+                              const ReadOptions& rules) {
   const ImageProcessor* processor = tokenizer.image_processor();
   if (processor == nullptr) {
     return {};
   }
-  const bool has_pictures = rules.has(ReaderRule::kPictures) && options.format != nullptr;
+  const bool has_pictures = rules.reads_pictures && options.format != nullptr;
   return fmt::format(" pictures={} in {} {} {} {} {}",
                      has_pictures ? hash_with_pictures(files, options.format->named_columns(), rules) : 0, processor->cell_pixels,
                      processor->cell_tokens, processor->tiles_per_edge, processor->fewest_pixels, processor->most_pixels);
@@ -168,7 +168,7 @@ struct CorpusFile {
 };
 
 CorpusFile open_or_make(std::span<const SourceFile> files, const SourceOptions& options, const Tokenizer& tokenizer,
-                        const fs::path& cache_folder, int threads, const ReaderRules& rules, bool stores_framing,
+                        const fs::path& cache_folder, int threads, const ReadOptions& rules, bool stores_framing,
                         std::int64_t passage_bytes = 0) {
   std::uint64_t key = tokens_key(files, options, tokenizer, rules, stores_framing);
   if (passage_bytes > 0) {
@@ -246,8 +246,8 @@ std::shared_ptr<const TokenCorpus> corpus_of(std::string name, const Tokenizer& 
 }
 
 fs::path find_or_train_tokenizer(const BpeTrainOptions& train, const SourceOptions& sources, const fs::path& cache_folder,
-                                 const ReaderRules& rules) {
-  const std::vector<SourceFile> files = find_sources(sources, rules, /*names_stray_files=*/false);
+                                 const ReadOptions& rules) {
+  const std::vector<SourceFile> files = find_sources(sources, /*names_stray_files=*/false);
   if (files.front().kind == SourceKind::kTokenShard) {
     const std::string path = read_shard_record(files.front().folder()).value_or(ShardRecord()).tokenizer.path;
     fail_usage(
@@ -268,7 +268,7 @@ fs::path find_or_train_tokenizer(const BpeTrainOptions& train, const SourceOptio
 }  // namespace
 
 std::uint64_t tokens_key(std::span<const SourceFile> files, const SourceOptions& options, const Tokenizer& tokenizer,
-                         const ReaderRules& rules, bool stores_framing) {
+                         const ReadOptions& rules, bool stores_framing) {
   return hash_name(fmt::format("{}tokenizer={:x}{}{}", describe(files, options, rules), tokenizer.hash(),
                                stores_framing ? " framed" : "", describe_pictures(files, options, tokenizer, rules)));
 }
@@ -286,9 +286,9 @@ std::unique_ptr<const TokenFile> write_tokens(const fs::path& path, std::uint64_
 }
 
 std::shared_ptr<const TokenCorpus> open_corpus(const SourceOptions& options, const Tokenizer& tokenizer,
-                                               const fs::path& cache_folder, int threads, const ReaderRules& rules,
+                                               const fs::path& cache_folder, int threads, const ReadOptions& rules,
                                                std::int64_t passage_bytes) {
-  const std::vector<SourceFile> sources = find_sources(options, rules);
+  const std::vector<SourceFile> sources = find_sources(options);
   std::vector<CorpusFile> files;
   if (sources.front().kind == SourceKind::kTokenShard) {
     files = open_shards(sources, tokenizer, IndexCache(cache_folder));
@@ -300,11 +300,11 @@ std::shared_ptr<const TokenCorpus> open_corpus(const SourceOptions& options, con
 }
 
 std::shared_ptr<const TokenCorpus> open_mixed_corpus(std::span<const SourceOptions> parts, const Tokenizer& tokenizer,
-                                                     const fs::path& cache_folder, const ReaderRules& rules) {
+                                                     const fs::path& cache_folder, const ReadOptions& rules) {
   std::vector<std::string> names;
   std::vector<CorpusFile> files;
   for (const SourceOptions& part : parts) {
-    const std::vector<SourceFile> sources = find_sources(part, rules);
+    const std::vector<SourceFile> sources = find_sources(part);
     if (sources.front().kind == SourceKind::kTokenShard) {
       fail_usage("{}: tokens cannot be mixed with chats. Name the text that they were made of", name_of(part));
     }
@@ -327,13 +327,13 @@ std::string train_tokenizer(DocumentReader& documents, const BpeTrainOptions& op
 }
 
 fs::path find_or_train_tokenizer(std::int64_t vocab_size, const SourceOptions& sources, const fs::path& cache_folder, int threads,
-                                 const ReaderRules& rules) {
+                                 const ReadOptions& rules) {
   return find_or_train_tokenizer({.vocab_size = vocab_size, .threads = threads}, sources, cache_folder, rules);
 }
 
 // Documents end with the token that ends a response, so pre-training already teaches it.
 fs::path find_or_train_chat_tokenizer(std::int64_t vocab_size, const SourceOptions& sources, const fs::path& cache_folder,
-                                      const ReaderRules& rules) {
+                                      const ReadOptions& rules) {
   const BpeTrainOptions train{.vocab_size = vocab_size, .special_tokens = {"<|begin_of_text|>", "<|im_end|>", "<|im_start|>"}};
   const fs::path trained = find_or_train_tokenizer(train, sources, cache_folder, rules);
   fs::path folder = fs::path(trained).replace_extension();

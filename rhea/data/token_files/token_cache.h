@@ -4,8 +4,8 @@
 // documents depend on, and the tokenizer: if one of them changes, a new file is made (token_file.h describes the format).
 #pragma once
 
+#include "rhea/config/read_options.h"
 #include "rhea/data/files/find_sources.h"
-#include "rhea/data/files/reader_version.h"
 #include "rhea/data/readers/document_reader.h"
 #include "rhea/data/token_files/token_corpus.h"
 #include "rhea/tokenizers/tokenizer.h"
@@ -23,16 +23,16 @@ namespace rhea {
 // are, and indexed once into cache_folder. `passage_bytes` is that of open_documents().
 std::shared_ptr<const TokenCorpus> open_corpus(const SourceOptions& options, const Tokenizer& tokenizer,
                                                const std::filesystem::path& cache_folder, int threads = 0,
-                                               const ReaderRules& rules = {}, std::int64_t passage_bytes = 0);
+                                               const ReadOptions& rules = {}, std::int64_t passage_bytes = 0);
 
 // The path of a data set's own tokenizer: CACHE_FOLDER/tokenizer-HASH.json, which is trained first if it is not there.
 std::filesystem::path find_or_train_tokenizer(std::int64_t vocab_size, const SourceOptions& sources,
                                               const std::filesystem::path& cache_folder, int threads = 0,
-                                              const ReaderRules& rules = {});
+                                              const ReadOptions& rules = {});
 
 // Does the same for a tokenizer that also has ChatML's tokens and template. Returns its folder.
 std::filesystem::path find_or_train_chat_tokenizer(std::int64_t vocab_size, const SourceOptions& sources,
-                                                   const std::filesystem::path& cache_folder, const ReaderRules& rules);
+                                                   const std::filesystem::path& cache_folder, const ReadOptions& rules);
 
 // Trains a tokenizer on documents, reading them to their end. Returns the contents of a tokenizer.json. Throws as train_bpe().
 std::string train_tokenizer(DocumentReader& documents, const BpeTrainOptions& options);

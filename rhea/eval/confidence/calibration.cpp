@@ -48,30 +48,29 @@ void add_samples(const GradedConfidence& graded, SampleGroups& groups) {
   }
 }
 
-PlattCurves fit_platt_curves(std::span<const GradedConfidence> responses, PlattMethod method,
-                             const std::function<bool(std::uint64_t)>& is_used) {
-  SampleGroups groups = method == PlattMethod::kRobust ? groups_by_field(responses) : SampleGroups();
+PlattCurves fit_platt_curves(std::span<const GradedConfidence> responses, const std::function<bool(std::uint64_t)>& is_used) {
+  SampleGroups groups = groups_by_field(responses);
   for (const GradedConfidence& graded : responses) {
     if (is_used(graded.example)) {
       add_samples(graded, groups);
     }
   }
-  PlattCurves curves{.response = fit_platt_curve(groups.response, method),
-                     .present_field = fit_platt_curve(groups.present_field, method),
-                     .absent_field = fit_platt_curve(groups.absent_field, method)};
+  PlattCurves curves{.response = fit_platt_curve(groups.response),
+                     .present_field = fit_platt_curve(groups.present_field),
+                     .absent_field = fit_platt_curve(groups.absent_field)};
   for (const auto& [name, samples] : groups.fields) {
-    curves.fields[name] = fit_platt_curve(samples, method);
+    curves.fields[name] = fit_platt_curve(samples);
   }
   return curves;
 }
 
-Confidence apply_platt_curves(const PlattCurves& curves, PlattMethod method, Confidence confidence) {
+Confidence apply_platt_curves(const PlattCurves& curves, bool has_ceiling, Confidence confidence) {
   if (confidence.response > 0) {
-    confidence.response = apply_platt_curve(curves.response, confidence.response, method);
+    confidence.response = apply_platt_curve(curves.response, confidence.response, has_ceiling);
   }
   for (FieldConfidence& field : confidence.fields) {
     if (field.value > 0) {
-      field.value = std::max(confidence.response, apply_platt_curve(group_of(curves, field), field.value, method));
+      field.value = std::max(confidence.response, apply_platt_curve(group_of(curves, field), field.value, has_ceiling));
     }
   }
   return confidence;
@@ -110,18 +109,17 @@ PlattCurves read_platt_curves(const JsonView& json) {
 
 }  // namespace
 
-Calibration Calibration::fit(std::span<const GradedConfidence> responses, PlattMethod method) {
+Calibration Calibration::fit(std::span<const GradedConfidence> responses) {
   const auto is_complete = [](const GradedConfidence& graded) { return graded.confidence.response > 0; };
   Calibration calibration;
   calibration.examples_ = std::ranges::count_if(responses, is_complete);
   if (calibration.examples_ < kFewestCalibrationExamples) {
     return {};
   }
-  calibration.method_ = method;
-  calibration.curves_ = fit_platt_curves(responses, method, [](std::uint64_t) { return true; });
+  calibration.curves_ = fit_platt_curves(responses, [](std::uint64_t) { return true; });
   for (std::size_t fold = 0; fold < kFolds; ++fold) {
     const auto is_in_other_fold = [fold](std::uint64_t example) { return example % kFolds != fold; };
-    calibration.without_fold_.at(fold) = fit_platt_curves(responses, method, is_in_other_fold);
+    calibration.without_fold_.at(fold) = fit_platt_curves(responses, is_in_other_fold);
   }
   return calibration;
 }
@@ -135,7 +133,7 @@ Calibration Calibration::from_json(std::string json, const std::string& model) {
   JsonParser parser;
   const JsonView top = parser.parse(place, json);
   calibration.examples_ = top["examples"].integer(1, std::numeric_limits<std::int64_t>::max());
-  calibration.method_ = top.boolean("robust", false) ? PlattMethod::kRobust : PlattMethod::kPlain;
+  calibration.has_ceiling_ = top.boolean("robust", false);
   calibration.curves_ = read_platt_curves(top["curves"]);
   const std::vector<JsonView> folds = top["without_fold"].items();
   if (folds.size() != kFolds) {
@@ -152,7 +150,7 @@ std::string Calibration::json() const {
   std::array<std::string, kFolds> folds;
   std::ranges::transform(without_fold_, folds.begin(), platt_curves_json);
   return fmt::format(R"({{"examples":{},"curves":{},"without_fold":[{}]{}}})", examples_, platt_curves_json(curves_),
-                     fmt::join(folds, ","), method_ == PlattMethod::kRobust ? R"(,"robust":true)" : "");
+                     fmt::join(folds, ","), has_ceiling_ ? R"(,"robust":true)" : "");
 }
 
 std::string Calibration::text() const {
@@ -160,11 +158,11 @@ std::string Calibration::text() const {
 }
 
 Confidence Calibration::apply(Confidence raw) const {
-  return is_raw() ? raw : apply_platt_curves(curves_, method_, std::move(raw));
+  return is_raw() ? raw : apply_platt_curves(curves_, has_ceiling_, std::move(raw));
 }
 
 Confidence Calibration::apply_without(std::uint64_t example, Confidence raw) const {
-  return is_raw() ? raw : apply_platt_curves(without_fold_.at(example % kFolds), method_, std::move(raw));
+  return is_raw() ? raw : apply_platt_curves(without_fold_.at(example % kFolds), has_ceiling_, std::move(raw));
 }
 
 }  // namespace rhea

@@ -35,7 +35,7 @@ class Calibration {
  public:
   Calibration() = default;  // is raw
   // Fits greedy responses to held-out examples. The result is raw if they are too few.
-  static Calibration fit(std::span<const GradedConfidence> responses, PlattMethod method = PlattMethod::kRobust);
+  static Calibration fit(std::span<const GradedConfidence> responses);
   // Reads a json(), such as Description::calibration. Throws Error naming `model` if it is malformed.
   static Calibration from_json(std::string json, const std::string& model);
 
@@ -54,7 +54,7 @@ class Calibration {
   static constexpr std::size_t kFolds = 5;
 
   std::int64_t examples_ = 0;
-  PlattMethod method_ = PlattMethod::kPlain;
+  bool has_ceiling_ = true;  // stored as "robust"
   PlattCurves curves_;
   std::array<PlattCurves, kFolds> without_fold_;
 };

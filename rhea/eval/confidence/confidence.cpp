@@ -220,9 +220,7 @@ Confidence raw_confidence(const Tokenizer& tokenizer, const Completion& completi
                             [&](const DecodedToken& token) { return forces_value(response, cells, cell, token); })) {
       confidence.forced.push_back(cell.name);
     }
-    if (row.forgives_repairs) {
-      forgive_repairs(cells, cell, response);
-    }
+    forgive_repairs(cells, cell, response);
   }
   const std::optional<FieldSpans> object = fields.empty() ? std::nullopt : locate_fields(response.text, form);
   if (object) {

@@ -34,7 +34,6 @@ struct Confidence {
 // Describes a table's response that was decoded greedily, so that any token but the likeliest was forced.
 struct GreedyRow {
   std::vector<std::string> columns = {};  // none: it is no such response
-  bool forgives_repairs = false;
 };
 
 enum class ResponseForm : std::uint8_t { kJson, kLines };

@@ -63,30 +63,26 @@ void limit_leverage(std::span<WeightedTarget> targets) {
   }
 }
 
-// The prior is normal around the identity. The robust intercept's is narrow with Huber's tails, which allow a large shift.
-PlattCurve prior_gradient(const PlattCurve& curve, PlattMethod method) {
+// The prior is normal around the identity. The intercept's is narrow with Huber's tails, which allow a large shift.
+PlattCurve prior_gradient(const PlattCurve& curve) {
   constexpr double kSlopeVariance = 0.25;
-  constexpr double kWideVariance = 4;
   constexpr double kNarrowVariance = 0.1;
   constexpr double kLargestPull = 1.5;  // in samples
   const double huber = std::clamp(curve.intercept / kNarrowVariance, -kLargestPull, kLargestPull);
-  return {.slope = (curve.slope - 1) / kSlopeVariance,
-          .intercept = method == PlattMethod::kRobust ? huber : curve.intercept / kWideVariance};
+  return {.slope = (curve.slope - 1) / kSlopeVariance, .intercept = huber};
 }
 
 }  // namespace
 
 // Minimizes the cross entropy under the prior. That is convex, so bisection finds each slope's best intercept, and the best
 // slope.
-PlattCurve fit_platt_curve(std::span<const PlattSample> samples, PlattMethod method) {
+PlattCurve fit_platt_curve(std::span<const PlattSample> samples) {
   constexpr double kLargestParameter = 20;
-  const double least_slope = method == PlattMethod::kRobust ? 0.25 : 0.05;
+  constexpr double kLeastSlope = 0.25;
   std::vector<WeightedTarget> targets = smoothed_targets(samples);
-  if (method == PlattMethod::kRobust) {
-    limit_leverage(targets);
-  }
+  limit_leverage(targets);
   const auto gradient = [&](const PlattCurve& curve) {
-    PlattCurve sum = prior_gradient(curve, method);
+    PlattCurve sum = prior_gradient(curve);
     for (const auto& [logit, target, weight] : targets) {
       const double residual = weight * (platt_value(curve, logit) - target);
       sum.slope += residual * logit;
@@ -99,16 +95,16 @@ PlattCurve fit_platt_curve(std::span<const PlattSample> samples, PlattMethod met
     return PlattCurve{.slope = slope, .intercept = bisect(-kLargestParameter, kLargestParameter, derivative)};
   };
   const auto derivative = [&](double slope) { return gradient(best_with(slope)).slope; };
-  const PlattCurve best = best_with(bisect(least_slope, kLargestParameter, derivative));
+  const PlattCurve best = best_with(bisect(kLeastSlope, kLargestParameter, derivative));
   const auto rounded = [](double value) { return static_cast<double>(std::lround(1000 * value)) / 1000; };
   return {.slope = rounded(best.slope), .intercept = rounded(best.intercept)};
 }
 
-double apply_platt_curve(const PlattCurve& curve, double raw, PlattMethod method) {
+double apply_platt_curve(const PlattCurve& curve, double raw, bool has_ceiling) {
   constexpr PlattCurve kCeiling{.slope = 1, .intercept = 3};
   const double logit = bounded_logit(raw);
   const double value = platt_value(curve, logit);
-  return method == PlattMethod::kRobust ? std::min(value, platt_value(kCeiling, logit)) : value;
+  return has_ceiling ? std::min(value, platt_value(kCeiling, logit)) : value;
 }
 
 }  // namespace rhea

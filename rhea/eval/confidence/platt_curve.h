@@ -6,13 +6,6 @@
 
 namespace rhea {
 
-// kRobust differs from the kPlain of earlier runs in four ways:
-// - A sample weighs less the more extreme its raw value is, so that a few surprises cannot flatten the curve.
-// - The intercept stays near 0 unless more than a sample or two speak against that.
-// - The slope is at least 1/4.
-// - No odds are raised more than twentyfold. A very low raw value often means an input unlike all the samples.
-enum class PlattMethod : std::uint8_t { kPlain, kRobust };
-
 struct PlattSample {
   double raw = 0;
   bool is_right = false;
@@ -23,9 +16,13 @@ struct PlattCurve {
   double intercept = 0;
 };
 
-// Returns the identity if there are no samples.
-PlattCurve fit_platt_curve(std::span<const PlattSample> samples, PlattMethod method);
+// Returns the identity if there are no samples. The fit is robust in three ways:
+// - A sample weighs less the more extreme its raw value is, so that a few surprises cannot flatten the curve.
+// - The intercept stays near 0 unless more than a sample or two speak against that.
+// - The slope is at least 1/4.
+PlattCurve fit_platt_curve(std::span<const PlattSample> samples);
 
-double apply_platt_curve(const PlattCurve& curve, double raw, PlattMethod method);
+// With `has_ceiling`, no odds are raised more than twentyfold: a very low raw value often means an input unlike all the samples.
+double apply_platt_curve(const PlattCurve& curve, double raw, bool has_ceiling);
 
 }  // namespace rhea

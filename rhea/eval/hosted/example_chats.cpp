@@ -35,7 +35,7 @@ ChatOfRecord table_reader(const DatasetConfig& dataset) {
 // In a mixture, dataset.column_map applies only to the paths that have its columns.
 ChatRecord read_chat_record(const JsonView& record, const DatasetConfig& dataset) {
   const auto read = [&](const std::vector<std::string>& column_map) {
-    return ChatRecordReader(column_map, /*reads_prompts=*/dataset.format == "prompt", reader_rules(dataset)).read(record);
+    return ChatRecordReader(column_map, /*reads_prompts=*/dataset.format == "prompt", read_options(dataset)).read(record);
   };
   try {
     return read(dataset.column_map);

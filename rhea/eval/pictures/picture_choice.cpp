@@ -30,7 +30,7 @@ bool has_learned_columns_as_text(const Description& trained, const DatasetConfig
   if (!trained.is_finetune()) {
     return false;
   }
-  return !reader_rules(trained.dataset).has(ReaderRule::kMediaCheck) || trained_table(trained.dataset).has_value() ||
+  return !read_options(trained.dataset).checks_media || trained_table(trained.dataset).has_value() ||
          trained.has_text_prompts() || is_read_by_trained_map(trained.dataset, data);
 }
 

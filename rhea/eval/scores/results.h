@@ -33,15 +33,12 @@ class Results {
 
   [[nodiscard]] const ResultDetails& details() const;
   void set_details(ResultDetails details);
-  [[nodiscard]] Scoreboard scoreboard() const;  // internal
+  [[nodiscard]] Scoreboard scoreboard() const;
 
   [[nodiscard]] const std::vector<ModelResults>& models() const { return models_; }
 
   // Returns the scores with their uncertainty, the paired differences, confusions, and what may distort them.
   [[nodiscard]] std::string table() const;
-
-  // Returns the same without the differences, and with only a recipe's metrics, the task's first, `wanted` and the loss.
-  [[nodiscard]] std::string brief_table(std::string_view wanted) const;
 
   // Compares the last model with the first: "Better than its base. Its accuracy is better: 71.0 % instead of 2.0 %". The findings
   // follow. Of several models that `rhea eval` names, it compares the best with the second.

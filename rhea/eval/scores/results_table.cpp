@@ -274,17 +274,6 @@ std::string Results::table() const {
   return table_with(score_lines(models_, [](const Metric& /*metric*/) { return true; }), comparisons);
 }
 
-std::string Results::brief_table(std::string_view wanted) const {
-  const std::vector<Metric>& metrics = models_.at(0).metrics;
-  const auto of_task = std::ranges::find(metrics, false, [](const Metric& metric) { return metric.direction.has_value(); });
-  const auto is_shown = [&](const Metric& metric) {
-    const bool is_of_column = metric.name.find('.') != std::string::npos;
-    return is_of_column || metric.direction || metric.name == of_task->name || metric.name == wanted ||
-           &metric == response_metric(models_.front(), kind_) || metric.name.ends_with("loss");
-  };
-  return table_with(score_lines(models_, is_shown), "");
-}
-
 std::string Results::table_with(const std::string& scores, const std::string& comparisons) const {
   std::string caveats;
   for (const ModelResults& model : models_) {

@@ -269,9 +269,4 @@ Task corpus_task(const Corpora& corpora, const DataLoaderOptions& options, const
                        {.framing = TextFraming::kLmEval, .responses = ScoredResponses::kLast});
 }
 
-Task validation_task(const Corpora& corpora, const DataLoaderOptions& options, const Tokenizer& tokenizer,
-                     const ScoringConfig& config, std::vector<std::int32_t> end_tokens) {
-  return document_task(corpora, options, tokenizer, config, std::move(end_tokens), {.responses = ScoredResponses::kLast});
-}
-
 }  // namespace rhea

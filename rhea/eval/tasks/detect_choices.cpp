@@ -153,8 +153,8 @@ bool answers_name_numbered_columns(const ChoiceLayout& layout) {
 // The first record decides. A later one may have more columns of choices.
 std::optional<ChoiceLayout> detect_choice_layout(const DatasetConfig& dataset, const TaskConfig& task) {
   const ColumnMap columns(dataset.column_map);
-  const auto files = find_sources({.paths = dataset.path, .split = dataset.split, .subset = dataset.subset},
-                                  reader_rules(dataset), /*names_stray_files=*/false);
+  const auto files =
+      find_sources({.paths = dataset.path, .split = dataset.split, .subset = dataset.subset}, /*names_stray_files=*/false);
   if (!is_records(files.front().kind)) {
     return std::nullopt;
   }

@@ -1,5 +1,4 @@
-// Builds the tasks of runs and of `rhea eval` from tokenized documents. The public corpus_task() and validation_task() keep one
-// example per document, which their callers rely on.
+// Builds the tasks of runs and of `rhea eval` from tokenized documents.
 #pragma once
 
 #include "rhea/eval/tasks/task.h"
@@ -13,6 +12,11 @@ enum class TextFraming : std::uint8_t { kLmEval, kLoader };
 //   - A pair's Example::scored has its chosen and rejected responses in turn, beginning with the first that differ. Empty ones
 //     pad the shorter chat.
 enum class ScoredResponses : std::uint8_t { kLast, kTrained };
+
+// A prompt has one reference.
+inline ScoredResponses scored_responses(std::string_view format) {
+  return format == "prompt" ? ScoredResponses::kLast : ScoredResponses::kTrained;
+}
 
 struct DocumentScoring {
   TextFraming framing = TextFraming::kLoader;

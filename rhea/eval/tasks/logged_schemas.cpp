@@ -92,8 +92,7 @@ std::string LoggedSchemas::enforced_for(const Example& example, GrammarCompiler&
 }
 
 void use_logged_schemas(Task& task, const DatasetConfig& dataset, const Corpora& corpora, const Tokenizer& tokenizer) {
-  const bool is_earlier_run = !reader_rules(dataset).has(ReaderRule::kLogShapes);
-  if (!has_responses(task) || task.constrain || is_earlier_run || dataset.streaming || is_table(dataset) ||
+  if (!has_responses(task) || task.constrain || dataset.streaming || is_table(dataset) ||
       resolve_format(dataset).format != "chat") {
     return;
   }

@@ -45,7 +45,7 @@ class LoggedSchemas {
   EnforcedSchemas enforced_;
 };
 
-// Makes run_task() decode each response of a log under its request's schema. Runs of earlier releases keep their scores.
+// Makes run_task() decode each response of a log under its request's schema.
 void use_logged_schemas(Task& task, const DatasetConfig& dataset, const Corpora& corpora, const Tokenizer& tokenizer);
 
 }  // namespace rhea

@@ -63,10 +63,6 @@ inline bool has_responses(const Task& task) {
 Task corpus_task(const Corpora& corpora, const DataLoaderOptions& options, const Tokenizer& tokenizer,
                  const ScoringConfig& config, std::vector<std::int32_t> end_tokens);
 
-// Builds the task of a validation set. Unlike corpus_task(), it frames texts as the loader does, with exactly its BOS and EOS.
-Task validation_task(const Corpora& corpora, const DataLoaderOptions& options, const Tokenizer& tokenizer,
-                     const ScoringConfig& config, std::vector<std::int32_t> end_tokens);
-
 // The rest is for code that builds tasks.
 
 // Returns `most` of the indices below `size` in ascending order: always the same random sample. 0: all.

@@ -103,7 +103,7 @@ class RecordTemplates {
     return defect.empty() ? cells_defect(row, "answer", answer_names_) : defect;
   }
 
-  [[nodiscard]] ContentFindings check(const JsonView& row, const ReaderRules& rules) const {
+  [[nodiscard]] ContentFindings check(const JsonView& row, const ReadOptions& rules) const {
     const auto columns_of = [this](const std::set<std::string>& names) {
       std::vector<std::string> columns;
       for (const std::string& name : names) {
@@ -195,7 +195,7 @@ class TaskRecordReader {
  public:
   TaskRecordReader(const DatasetConfig& dataset, const TaskConfig& task) : templates_(dataset, task) {}
 
-  void read(const SourceFile& file, const ReaderRules& rules) {
+  void read(const SourceFile& file, const ReadOptions& rules) {
     if (!is_records(file.kind)) {
       fail_usage("{}: the templates of [task] need records with fields, such as JSONL, CSV or Parquet", file.path.string());
     }
@@ -223,7 +223,7 @@ class TaskRecordReader {
   }
 
  private:
-  void add(const JsonView& row, const ReaderRules& rules) {
+  void add(const JsonView& row, const ReadOptions& rules) {
     ++rows_;
     const ContentFindings content = templates_.check(row, rules);
     for (const std::string& defect : {templates_.defect(row), content.defect()}) {
@@ -261,7 +261,7 @@ class TaskRecordReader {
 std::vector<TaskRecord> read_task_records(const DatasetConfig& dataset, const TaskConfig& task) {
   TaskRecordReader reader(dataset, task);
   for (const SourceFile& file : find_sources({.paths = dataset.path, .split = dataset.split, .subset = dataset.subset})) {
-    reader.read(file, reader_rules(dataset));
+    reader.read(file, read_options(dataset));
   }
   std::vector<TaskRecord> records = std::move(reader).finish(task);
   if (records.empty()) {

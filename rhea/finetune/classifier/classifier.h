@@ -23,7 +23,7 @@ class ClassifierRun {
   ClassifierRun& operator=(const ClassifierRun&) = delete;
   ~ClassifierRun();
 
-  struct Parts;  // internal
+  struct Parts;
   [[nodiscard]] Parts& parts() const { return *parts_; }
 
  private:
@@ -34,7 +34,7 @@ class LabelHead {
  public:
   explicit LabelHead(std::shared_ptr<const FittedHead> fitted) : fitted_(std::move(fitted)) {}
 
-  [[nodiscard]] const FittedHead& fitted() const { return *fitted_; }  // internal
+  [[nodiscard]] const FittedHead& fitted() const { return *fitted_; }
 
  private:
   std::shared_ptr<const FittedHead> fitted_;

@@ -234,9 +234,6 @@ ClassifierPlan::ClassifierPlan(const ClassifierConfig& config, int ranks) {
   if (ranks > 1) {
     fail_usage("rhea classifier runs in one process, which uses all cores: leave out --nproc");
   }
-  if (reads_pictures(config.dataset)) {
-    fail_usage("rhea classifier reads only text. To label pictures, use rhea finetune");
-  }
   check_dataset(config.dataset);
   warn_of_unseen_pictures(config.dataset, /*model_sees_pictures=*/false);
   base = open_frozen_base(config);

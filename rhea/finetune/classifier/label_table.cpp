@@ -186,7 +186,7 @@ void resolve_label_table(ClassifierConfig& config, const KeyTable& keys) {
     choose_columns(config);
   }
   survey_dataset(dataset);
-  if (adopt_own_splits(config, keys)) {
+  if (adopt_own_splits(config, keys, /*may_choose_validation=*/false)) {
     survey_dataset(dataset);
   }
   const TableSpec guessed = derive_table_spec(dataset);

@@ -16,7 +16,6 @@
 #include "rhea/finetune/advice/next_run.h"
 #include "rhea/finetune/comparison/checks.h"
 #include "rhea/finetune/grpo/reward_control.h"
-#include "rhea/finetune/selection/earlier_scoring.h"
 #include "rhea/finetune/selection/held_out_scorer.h"
 #include "rhea/inference/cache_size.h"
 #include "rhea/parallel/layout.h"
@@ -85,7 +84,7 @@ class RunHost : public ModelHost {
     sample.max_examples = is_small_and_local(trained) ? 0 : kMostNearestExamples;
     Task task = refines_task(trained)
                     ? document_task(loader.corpora(), loader.options(), parts_->tokenizer, sample, tuned.task.end_tokens,
-                                    {.responses = scored_responses_of_run(*config_, *parts_)})
+                                    {.responses = scored_responses(config_->dataset.format)})
                     : sample_of_training(*config_, *parts_, tuned.task.end_tokens, sample.max_examples);
     score_lines_as_json(task, sample, trained, loader.corpora(), parts_->tokenizer);
     return task;

@@ -16,7 +16,7 @@ namespace rhea {
 class World;
 struct Candidate;
 
-// Internal: all are loaded at once, because rank 0 alone decides which of them its checks run.
+// All are loaded at once, because rank 0 alone decides which of them its checks run.
 class ShardedModels {
  public:
   // A collective. It loads nothing if each rank can have the largest model whole.

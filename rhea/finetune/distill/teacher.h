@@ -35,7 +35,7 @@ std::string checked_fingerprint(const Pretrained& teacher, const RunFolder& fold
 // loaded count as 16-bit.
 std::int64_t teacher_bytes(const Model& teacher);
 
-// Internal: enters the memory of a teacher that is not sharded yet into the config.
+// Enters the memory of a teacher that is not sharded yet into the config.
 void plan_teacher_memory(const Model& teacher, FinetuneConfig& config);
 
 // The KL divergence per target token. Its metrics are both directions. The teacher must outlive the objective.

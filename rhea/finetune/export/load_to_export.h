@@ -8,7 +8,7 @@
 
 namespace rhea {
 
-// Internal: as load_model() in fp32 on the CPU. Weights that are not mapped from their files, such as those of a checkpoint or of
+// As load_model() in fp32 on the CPU. Weights that are not mapped from their files, such as those of a checkpoint or of
 // a base that is quantized on load, wait in temporary files on the disk of `destination`.
 std::unique_ptr<Model> load_to_export(const Pretrained& source, const std::filesystem::path& destination);
 

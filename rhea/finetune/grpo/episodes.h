@@ -23,7 +23,7 @@ class Episodes {
   // A recipe may change their rewards and advantages, but not their tokens or their order. `tokens` includes those of the
   // replies.
   [[nodiscard]] std::span<Rollout> rollouts() const;
-  [[nodiscard]] const EpisodeBatch& batch() const { return *batch_; }  // internal
+  [[nodiscard]] const EpisodeBatch& batch() const { return *batch_; }
 
  private:
   std::shared_ptr<EpisodeBatch> batch_;

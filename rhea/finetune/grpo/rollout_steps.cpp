@@ -65,10 +65,6 @@ bool check_references(const Task& task, const Reward& reward, bool warns) {
   return std::ranges::count(references, "") < std::ssize(references);
 }
 
-bool check_references(const DataLoader& loader, const Reward& reward, const Tokenizer& tokenizer, const Pretrained& base) {
-  return check_loaded_references(loader, reward, tokenizer, base, DatasetConfig());
-}
-
 RolloutOptions rollout_options(const GrpoSection& config, const Pretrained& base, const RunContext& run) {
   return {.group_size = config.group_size,
           .max_new_tokens = config.max_new_tokens,
@@ -77,18 +73,6 @@ RolloutOptions rollout_options(const GrpoSection& config, const Pretrained& base
           .engine = {.max_requests = config.rollout_batch_size,
                      .idle_tokens = run.config.training.seq_len,
                      .vocab_size = run.tokenizer.vocab_size()}};
-}
-
-std::vector<Rollout> sample_rollouts(RunContext& run, std::span<const Batch> prompts, const RolloutOptions& options) {
-  const std::vector<Rollout> own = prompts_of_step(run, prompts, options.end_tokens);
-  std::vector<Rollout> rollouts;
-  with_sampling_model(run, [&](Model& model, std::uint64_t seed) {
-    RolloutOptions sized = options;
-    sized.engine = sampling_engine(run, options.engine);
-    rollouts = complete_prompts(model, run.tokenizer, own, sized, seed);
-  });
-  show_lines_as_json(run, rollouts);
-  return rollouts;
 }
 
 void score_rollouts(RunContext& run, std::span<Rollout> rollouts, const Reward& reward, const DataPosition& position) {

@@ -19,20 +19,14 @@ struct EpisodeBatch;
 struct Pretrained;
 struct Task;
 
-// Returns whether the examples have reference answers. Throws UsageError for one that the reward cannot use, and warns of one
-// that suggests another reward.
-bool check_references(const DataLoader& loader, const Reward& reward, const Tokenizer& tokenizer, const Pretrained& base);
-
-// Checks both loaders, and answers for the validation set.
+// Returns whether the validation examples have reference answers. Throws UsageError for one in either loader that the reward
+// cannot use, and warns of one that suggests another reward.
 bool check_references(const FinetunePlan& plan, const DataLoaders& loaders, const Reward& reward);
 // Does the same for the examples of a task.
 bool check_references(const Task& task, const Reward& reward, bool warns);
 
 // Gives the KV cache the memory that the plan has for activations: the two never exist at once.
 RolloutOptions rollout_options(const GrpoSection& config, const Pretrained& base, const RunContext& run);
-
-// Samples this rank's groups for the batches of begin_step().
-std::vector<Rollout> sample_rollouts(RunContext& run, std::span<const Batch> prompts, const RolloutOptions& options);
 
 // Sets the rewards. If the reward function fails on any rank, saves a checkpoint that resumes at `position`, and throws Error.
 void score_rollouts(RunContext& run, std::span<Rollout> rollouts, const Reward& reward, const DataPosition& position);

@@ -44,10 +44,4 @@ std::vector<Rollout> read_prompts(const Microbatch& sequences, std::int64_t firs
   return prompts;
 }
 
-std::vector<Rollout> complete_prompts(Model& model, const Tokenizer& tokenizer, std::span<const Rollout> prompts,
-                                      const RolloutOptions& options, std::uint64_t seed) {
-  EpisodePlayer player(model, tokenizer, options, /*environment=*/nullptr);
-  return player.play(prompts, {.end = options.group_size}, seed).rollouts;
-}
-
 }  // namespace rhea

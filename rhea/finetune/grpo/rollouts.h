@@ -44,11 +44,6 @@ void decode_completion(Rollout& rollout, const Tokenizer& tokenizer, std::span<c
 std::vector<Rollout> read_prompts(const Microbatch& sequences, std::int64_t first_group, const Tokenizer& tokenizer,
                                   std::span<const std::int32_t> end_tokens);
 
-// Returns group_size consecutive completions of each prompt, which is prefilled once. Their random numbers depend only on `seed`,
-// the group and the place in it. Under FSDP, call gather_weights() first.
-std::vector<Rollout> complete_prompts(Model& model, const Tokenizer& tokenizer, std::span<const Rollout> prompts,
-                                      const RolloutOptions& options, std::uint64_t seed);
-
 // Splits rollouts into their groups.
 template <class T>
 std::vector<std::span<T>> groups_of(std::span<T> rollouts) {

@@ -128,11 +128,6 @@ Reward reward_of_command(const std::string& command, const Task& task, std::span
 
 }  // namespace
 
-std::optional<Reward> build_run_reward(const EvalConfig& config, const Task& task) {
-  SavedRuns runs;
-  return build_run_reward(config, task, runs);
-}
-
 std::optional<Reward> build_run_reward(const EvalConfig& config, const Task& task, SavedRuns& runs) {
   const std::vector<GrpoRun> grpo_runs = find_grpo_runs(config, runs);
   if (!config.eval.reward_command.empty()) {
@@ -143,10 +138,6 @@ std::optional<Reward> build_run_reward(const EvalConfig& config, const Task& tas
     require_references(task);
   }
   return reward;
-}
-
-void add_reward_scores(const Reward& reward, const Task& task, const Tokenizer& tokenizer, std::span<Outcome> outcomes) {
-  add_reward_scores(reward, task, tokenizer, outcomes, /*is_hosted=*/false);
 }
 
 void add_reward_scores(const Reward& reward, const Task& task, const Tokenizer& tokenizer, std::span<Outcome> outcomes,

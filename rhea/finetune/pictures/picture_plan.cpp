@@ -97,18 +97,17 @@ void warn_of_no_pictures(const DatasetConfig& dataset) {
 
 }  // namespace
 
-bool choose_picture_reader(FinetuneConfig& config, bool keeps_reader) {
+bool choose_picture_reader(FinetuneConfig& config) {
   DatasetConfig& dataset = config.dataset;
-  const bool may_read_pictures = reader_rules(dataset).at_least(kReaderWithPictures).has(ReaderRule::kPictures);
-  if (config.model.path.empty() || !may_read_pictures || (keeps_reader && !reads_pictures(dataset))) {
+  if (config.model.path.empty() || disables(dataset, ReaderRule::kPictures)) {
     return false;
   }
   bool sees_pictures = false;
   failure_of([&] {  // loading the model and the data reports it
     const LogFilter said_by_the_plan(LogFilter::Drops::kAll);
     sees_pictures = base_sees_pictures(config);
-    if (sees_pictures && !keeps_reader && refers_to_pictures(dataset)) {
-      dataset.reader_version = kReaderWithPictures;
+    if (sees_pictures && refers_to_pictures(dataset)) {
+      set_has_pictures(dataset, true);
     }
   });
   if (reads_pictures(dataset)) {

@@ -7,7 +7,7 @@ namespace rhea {
 
 // Chooses the reader of pictures for a new run, if the model sees pictures and the data has some. Throws Error if some cannot be
 // read. Returns whether the run could show pictures.
-bool choose_picture_reader(FinetuneConfig& config, bool keeps_reader);
+bool choose_picture_reader(FinetuneConfig& config);
 
 // Warns of pictures that the data names but does not show, and of a vision model that gets none.
 void check_unseen_pictures(const DatasetConfig& dataset, bool model_sees_pictures);

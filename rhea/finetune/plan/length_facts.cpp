@@ -53,8 +53,7 @@ ExampleLengths measure_records(const DatasetConfig& dataset, std::int64_t most_t
   if (is_table(dataset)) {
     table_records(dataset)->visit(add);
   } else {
-    visit_records(dataset_files(dataset, dataset.path), mapped_columns(dataset.column_map), add,
-                  reader_rules(dataset).at_least(kReaderOfText));
+    visit_records(dataset_files(dataset, dataset.path), mapped_columns(dataset.column_map), add, read_options(dataset));
   }
   std::ranges::sort(sizes, std::greater());
   lengths.usual_maximum = sizes[reads_pictures(dataset) ? 0 : sizes.size() / 100];  // a picture is never cut

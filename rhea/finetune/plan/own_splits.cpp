@@ -21,6 +21,11 @@
 namespace rhea {
 namespace {
 
+// False if the survey could not read it, or for a stream.
+bool is_surveyed(const DatasetConfig& dataset) {
+  return spec_of(dataset).format != DataFormat::kAuto;
+}
+
 bool has_validation_files(const DatasetConfig& dataset) {
   DatasetConfig validation = dataset;
   validation.split = "validation";
@@ -69,10 +74,10 @@ std::string value_that_means(const std::set<std::string>& values, std::string_vi
 }
 
 // A file may mark only its validation or test rows.
-std::string training_split(const std::set<std::string>& values, const ReaderRules& rules) {
+std::string training_split(const std::set<std::string>& values) {
   const std::string train = value_that_means(values, "train");
   const bool marks_others = !value_that_means(values, "validation").empty() || !value_that_means(values, "test").empty();
-  return train.empty() && marks_others && values.contains("") && rules.has(ReaderRule::kEmptySplit) ? "train" : train;
+  return train.empty() && marks_others && values.contains("") ? "train" : train;
 }
 
 void log_other_splits(const DatasetConfig& dataset) {
@@ -81,7 +86,7 @@ void log_other_splits(const DatasetConfig& dataset) {
     if (file.sheet != dataset.split) {
       continue;
     }
-    for (const auto& [split, rows] : count_other_splits(*open_records(file, "", reader_rules(dataset), {.names = header}))) {
+    for (const auto& [split, rows] : count_other_splits(*open_records(file, "", read_options(dataset), {.names = header}))) {
       const std::string text = fmt::format("{}: {} rows are not trained on, because their split is {:?} instead of {:?}",
                                            file.path.string(), with_thousands(rows), split, dataset.split);
       if (split_of(split + ".csv").empty() || is_training_split(split)) {
@@ -93,10 +98,10 @@ void log_other_splits(const DatasetConfig& dataset) {
   }
 }
 
-bool adopt_split_column(FinetuneConfig& config, bool chooses_training, bool chooses_validation) {
+bool adopt_split_column(TrainConfig& config, bool chooses_training, bool chooses_validation) {
   const auto [values, paths] = read_split_column(config.dataset);
   ValidationConfig& validation = config.validation;
-  const std::string train = training_split(values, reader_rules(config.dataset));
+  const std::string train = training_split(values);
   const bool is_asked_for = validation.path.empty() && !validation.split.empty();
   const bool has_splits = chooses_training && !train.empty() && values.size() > 1;
   if (!has_splits || !config.dataset.subset.empty()) {
@@ -146,7 +151,7 @@ bool is_named_as_held_out(const SourceFile& file, const std::set<std::string>& s
 
 void reject_held_out_files(const DatasetConfig& dataset) {
   for (const std::string& path : dataset.path) {
-    if (spec_of(dataset).stamp == 0 || !dataset.split.empty() || is_hub_dataset(path) || std::filesystem::is_regular_file(path)) {
+    if (!is_surveyed(dataset) || !dataset.split.empty() || is_hub_dataset(path) || std::filesystem::is_regular_file(path)) {
       continue;
     }
     const std::vector<SourceFile> files = dataset_files(dataset, {path});
@@ -162,15 +167,15 @@ void reject_held_out_files(const DatasetConfig& dataset) {
   }
 }
 
-bool adopt_own_splits(FinetuneConfig& config, const KeyTable& keys) {
+bool adopt_own_splits(TrainConfig& config, const KeyTable& keys, bool may_choose_validation) {
   const DatasetConfig& dataset = config.dataset;
   const bool is_chosen =
       keys.is_given("validation.split") || keys.is_given("validation.share") || keys.is_given("validation.split_by");
-  const bool chooses = config.dependent_defaults.finds_length && holds_out_examples(config.validation) && !is_chosen;
+  const bool chooses = may_choose_validation && holds_out_examples(config.validation) && !is_chosen;
   const auto is_folder = [](const std::string& path) { return std::filesystem::is_directory(path); };
   const auto is_file = [](const std::string& path) { return std::filesystem::is_regular_file(path); };
-  if (spec_of(dataset).stamp == 0) {
-    return false;  // the survey could not read it
+  if (!is_surveyed(dataset)) {
+    return false;
   }
   bool has_changed = false;
   if (chooses && std::ranges::all_of(dataset.path, is_folder) && has_validation_files(dataset)) {

@@ -105,8 +105,7 @@ void resolve_new_finetune(FinetuneConfig& config, const KeyTable& keys, const Ea
   if (earlier.parent) {
     inherit_keys(InChild::kForSameData, earlier.parent->dataset, keys, config.dataset);
   }
-  const bool keeps_reader = keys.is_given("dataset.reader_version") || config.dataset.reader_version != kReaderOfText;
-  const bool sees_pictures = choose_picture_reader(config, keeps_reader);
+  const bool sees_pictures = choose_picture_reader(config);
   resolve_settings(config, keys, earlier);
   for (const std::optional<ParentModel>& model : {teacher, parent}) {
     if (model) {
@@ -114,7 +113,7 @@ void resolve_new_finetune(FinetuneConfig& config, const KeyTable& keys, const Ea
     }
   }
   survey_dataset(config.dataset);
-  if (!earlier.position && adopt_own_splits(config, keys)) {
+  if (!earlier.position && adopt_own_splits(config, keys, config.dependent_defaults.finds_length)) {
     survey_dataset(config.dataset);
   }
   reject_held_out_files(config.dataset);
@@ -133,8 +132,7 @@ void resolve_new_finetune(FinetuneConfig& config, const KeyTable& keys, const Ea
 
 // The oldest exchange may have the picture that all later ones are about.
 bool shortens_chats(const DatasetConfig& dataset) {
-  return !reads_pictures(dataset) && dataset.overlong == "auto" && dataset.packing != "concat" &&
-         reader_rules(dataset).has(ReaderRule::kShortenedChats);
+  return !reads_pictures(dataset) && dataset.overlong == "auto" && dataset.packing != "concat";
 }
 
 void limit_chats(DatasetConfig& dataset, std::int64_t tokens) {
@@ -161,6 +159,25 @@ void resolve_finetune(FinetuneConfig& config, const KeyTable& keys, const RunPla
   if (shortens_chats(config.dataset)) {
     limit_chats(config.dataset, config.training.seq_len + 1);  // the last token is only a label
   }
+}
+
+// A run that loads a data position keeps the split that it began with.
+void survey_pretraining_data(TrainConfig& config, const KeyTable& keys) {
+  const LoadedRun loaded = find_loaded_run(config);
+  const bool has_position = loaded.resumes || (loaded.spec != nullptr && !config.checkpoint.initial_load_model_only);
+  if (has_position && loaded.spec != nullptr && keys.has_key("dataset.split") && !keys.is_given("dataset.split")) {
+    DatasetConfig saved;
+    read_saved_config(saved, *loaded.spec);
+    config.dataset.split = loaded.spec->derived.contains("dataset.split") ? saved.split : config.dataset.split;
+  }
+  survey_dataset(config.dataset);
+  if (has_position || !keys.has_key("dataset.split")) {
+    return;
+  }
+  if (adopt_own_splits(config, keys, /*may_choose_validation=*/false)) {
+    survey_dataset(config.dataset);
+  }
+  reject_held_out_files(config.dataset);
 }
 
 void resolve_pretraining(PretrainConfig& config, const KeyTable& keys, const RunPlace* place) {
@@ -194,7 +211,7 @@ void resolve_run(KeyTable& keys, const RunPlace* place) {
   } else if (auto* finetune = dynamic_cast<FinetuneConfig*>(config)) {
     resolve_finetune(*finetune, keys, place);
   } else if (config != nullptr) {
-    survey_dataset(config->dataset);
+    survey_pretraining_data(*config, keys);
   }
   if (auto* pretrain = dynamic_cast<PretrainConfig*>(config)) {
     resolve_pretraining(*pretrain, keys, place);

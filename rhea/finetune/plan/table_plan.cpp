@@ -95,11 +95,6 @@ void warn_of_unseen_labels(const FinetuneConfig& config, const RunFolder& folder
   }
 }
 
-// A run of an earlier release decodes as it did, also if its files were touched.
-bool keeps_constraints(const FinetuneConfig& config, const RunFolder& folder) {
-  return folder.start().resumes && !reader_rules(config.dataset).has(ReaderRule::kFoundLabels);
-}
-
 class SplitTable {
  public:
   SplitTable(const FinetuneConfig& config, const Dataset& dataset, const Tokenizer& tokenizer)
@@ -111,12 +106,12 @@ class SplitTable {
         trained_(example_hashes(corpora_, training_)),
         checker_(tokenizer) {}
 
-  TableSpec derive_from_training_rows(bool fits_constraints) {
+  TableSpec derive_from_training_rows() {
     TableSpec table = trained_table_spec(config_->dataset, corpora_, training_);
     if (table.outputs.size() == 1 && (format_ == nullptr || !format_->has_bare_responses(*tokenizer_))) {
       table.copied.clear();  // the whole response would have to be a copy
     }
-    if (fits_constraints && format_ != nullptr) {
+    if (format_ != nullptr) {
       fit_constraints(table, own_rows(Split::kTraining), checker_);
     }
     return table;
@@ -228,7 +223,7 @@ void log_repeated_inputs(const Corpora& corpora) {
 void plan_table(const FinetuneConfig& config, const RunFolder& folder, const Dataset& dataset, const Tokenizer& tokenizer) {
   const std::optional<TableSpec> resumed = resumed_table(config, folder);
   SplitTable rows(config, dataset, tokenizer);
-  const TableSpec table = resumed ? *resumed : rows.derive_from_training_rows(!keeps_constraints(config, folder));
+  const TableSpec table = resumed ? *resumed : rows.derive_from_training_rows();
   if (config.validation.enable) {
     rows.check_held_out_rows(table);
   }
@@ -256,7 +251,7 @@ void plan_table(const FinetuneConfig& config, const RunFolder& folder, const Dat
 
 void plan_refined_table(const FinetuneConfig& config, const RunFolder& folder, const Tokenizer& tokenizer) {
   std::optional<TableSpec>& table = folder.spec().data.table;
-  if (!table || !refines_task(config.dataset) || keeps_constraints(config, folder)) {
+  if (!table || !refines_task(config.dataset)) {
     return;
   }
   AnswerChecker checker(tokenizer);

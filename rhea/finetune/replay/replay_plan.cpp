@@ -102,17 +102,16 @@ std::string_view reason_for_zero(const FinetunePlan& plan) {
 // memory plan holds. A longer chat is left out.
 ReplayPlan pack_general_chats(const FinetunePlan& plan, const QuestionPrompts& prompts) {
   const TrainingConfig& training = plan.config().training;
-  const bool alternates = plan.folder().spec().data.replays_alternately;
-  const std::size_t chats_per_step = alternates ? 4 : 3;
+  constexpr std::size_t kChatsPerStep = 4;
   if (prompts.end_tokens().empty()) {
     fail("the model has no token that ends a response");
   }
-  ReplayPlan replay{.period = alternates ? 2 : 1};
+  ReplayPlan replay{.period = 2};
   for (std::size_t i = 0; i < general_chats().size(); ++i) {
     const GeneralChat& chat = general_chats()[i];
     std::vector<std::int32_t> tokens = prompts.encode(chat.prompt, chat.response);
     tokens.push_back(prompts.end_tokens().back());
-    if (append_chat(replay.batches, tokens, std::ssize(prompts.encode(chat.prompt)), training.seq_len, i % chats_per_step == 0)) {
+    if (append_chat(replay.batches, tokens, std::ssize(prompts.encode(chat.prompt)), training.seq_len, i % kChatsPerStep == 0)) {
       replay.batches.back().share_prefixes = training.share_prefixes;
     }
   }

@@ -15,7 +15,6 @@
 #include "rhea/eval/tasks/logged_schemas.h"
 #include "rhea/eval/tasks/response_end.h"
 #include "rhea/finetune/frozen_model.h"
-#include "rhea/finetune/selection/earlier_scoring.h"
 #include "rhea/finetune/selection/held_out_scorer.h"
 #include "rhea/finetune/selection/shipped_answers.h"
 #include "rhea/finetune/stop_tokens.h"
@@ -63,12 +62,11 @@ Task task_with_trained_labels(const FinetuneConfig& config, const Pretrained& ba
   EvaluatorConfig scoring = config.resolved_eval();
   const auto build = [&] {
     return held_out_task(scoring, base, *parts.validation, parts.tokenizer, keeps_prompts,
-                         scored_responses_of_run(config, parts));
+                         scored_responses(config.dataset.format));
   };
   Task task = build();
-  const bool decides =
-      spec_of(config.dataset).decides_answers && !is_table(config.dataset) && !holds_out_examples(config.validation);
-  if (!has_responses(task) || !(decides || task.constrain) || keeps_earlier_scoring(config, parts)) {
+  const bool decides = !is_table(config.dataset) && !holds_out_examples(config.validation);
+  if (!has_responses(task) || !(decides || task.constrain)) {
     return task;
   }
   const Task training = task_of_training(config, parts, base.end_tokens);
@@ -86,7 +84,7 @@ EvaluatorSetup evaluator_setup(const FinetuneConfig& config, const Pretrained& b
   EvaluatorSetup setup{.config = config.resolved_eval(), .metric = std::move(metric)};
   const DatasetConfig trained = as_trained(config.dataset, parts.checkpointer.spec().data);
   const std::string end_text = template_answer_end(config.dataset, parts.tokenizer).text;
-  const ScoredResponses responses = scored_responses_of_run(config, parts);
+  const ScoredResponses responses = scored_responses(config.dataset.format);
   if (can_evaluate(config, parts)) {
     Task task = task_with_trained_labels(config, base, parts, keeps_prompts);
     end_responses_with_text(task, end_text);
@@ -95,9 +93,6 @@ EvaluatorSetup evaluator_setup(const FinetuneConfig& config, const Pretrained& b
     set_table_decoding(*setup.task, setup.config, trained, parts.tokenizer);
     use_logged_schemas(*setup.task, validation_dataset(config.dataset, config.validation), parts.validation->corpora(),
                        parts.tokenizer);
-    if (keeps_earlier_scoring(config, parts)) {
-      cut_off_labels(*setup.task);
-    }
     if (setup.task->constrain) {
       log_warning(
           "eval.constrain limits responses to the answers of the scored data. The model has no such limit in use, so it may "

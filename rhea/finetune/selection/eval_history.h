@@ -16,7 +16,7 @@ namespace rhea {
 // The training loss on all held-out data. An entry has it where "loss", that of the task, omits texts or earlier responses.
 inline constexpr const char* kValidationLossMetric = "validation_loss";
 
-// Internal: the recipe's own objective on the held-out data. An entry has it where that objective selects the weights.
+// The recipe's own objective on the held-out data. An entry has it where that objective selects the weights.
 inline constexpr const char* kObjectiveMetric = "validation_objective";
 
 struct EvalEntry {

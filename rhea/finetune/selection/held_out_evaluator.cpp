@@ -131,19 +131,6 @@ bool HeldOutEvaluator::is_out_of_patience() const {
   return best_->is_out_of_patience();
 }
 
-void HeldOutEvaluator::score_base(Model& base) {
-  scorer_->score_base(base);
-}
-
-std::string HeldOutEvaluator::compare_with_base() {
-  return compare_with_base(GeneralAnswers());
-}
-
-std::string HeldOutEvaluator::compare_with_base(const GeneralAnswers& general) {
-  Results results = compare_run(*scorer_, *answers_, nullptr, {.general = general});
-  return conclude_run(results, *scorer_, *best_, length_->searches());
-}
-
 bool HeldOutEvaluator::compare_and_print(const RunModels& models) {
   Results results = compare_run(*scorer_, *answers_, &models, {});
   run_in_lockstep(models.both(), [&] {
@@ -165,14 +152,6 @@ const std::optional<Task>& HeldOutEvaluator::task() const {
 
 std::int64_t HeldOutEvaluator::restored_step() const {
   return best_->selected_step();
-}
-
-std::span<const Outcome> HeldOutEvaluator::outcomes() const {
-  return scorer_->latest().outcomes;
-}
-
-std::span<const Outcome> HeldOutEvaluator::base_outcomes() const {
-  return scorer_->base().outcomes;
 }
 
 }  // namespace rhea

@@ -54,7 +54,7 @@ class HeldOutEvaluator {
   // `training` must outlive the evaluator. Throws UsageError if neither the task nor the recipe has the metric that is asked for.
   HeldOutEvaluator(const TrainConfig& training, EvaluatorSetup setup, const FinetuneParts& parts);
 
-  // Internal: lets the objective of the run's validation decide, whenever that is not cross entropy. It must outlive the
+  // Lets the objective of the run's validation decide, whenever that is not cross entropy. It must outlive the
   // evaluator.
   void follow_objective(const Objective& objective);
 
@@ -83,13 +83,8 @@ class HeldOutEvaluator {
   void validate_if_due();
   void validate_last_step();
 
-  // Scores the starting model, unless that was done.
-  void score_base(Model& base);
-
-  // Writes eval/, which compares the selected weights with the base, and returns the text to print.
-  std::string compare_with_base();
-  std::string compare_with_base(const GeneralAnswers& general);
-  // Internal: does so with all checks, and prints it. Returns false if a signal came. write_results() calls it.
+  // Writes eval/, which compares the selected weights with the base, and prints it. Returns false if a signal came.
+  // write_results() calls it.
   bool compare_and_print(const RunModels& models);
 
   [[nodiscard]] const FinetuneParts& parts() const { return parts_; }
@@ -98,9 +93,6 @@ class HeldOutEvaluator {
   [[nodiscard]] bool was_interrupted() const { return was_interrupted_; }
   // Returns the step whose weights restore_best() has loaded; 0: the model has the last ones.
   [[nodiscard]] std::int64_t restored_step() const;
-  // Return the outcomes of the selected weights and of the base; none before they are scored.
-  [[nodiscard]] std::span<const Outcome> outcomes() const;
-  [[nodiscard]] std::span<const Outcome> base_outcomes() const;
 
  private:
   void score_if_due();

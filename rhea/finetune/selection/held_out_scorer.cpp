@@ -149,20 +149,13 @@ HeldOutScorer::HeldOutScorer(const TrainConfig& training, EvaluatorSetup setup, 
   }
   is_continued_ = find_continued_examples(*task());
   id_ = identify_scorer(*task(), metric(), training);
-  if (trains_on_loss() && task()->kind != TaskKind::kText && parts.validation != nullptr && !resumes_on_task_loss()) {
+  if (trains_on_loss() && task()->kind != TaskKind::kText && parts.validation != nullptr) {
     omitted_ = find_omitted_targets(*parts.validation);
   }
   if (omitted_.any()) {
     id_.scorer = fmt::format("{:016x}", xxh64(fmt::format("{} {} {}", id_.scorer, hash_of_tokens(parts.validation->corpora()),
                                                           training.validation.steps)));
   }
-}
-
-// A run of an earlier release keeps deciding by the loss that its history has.
-bool HeldOutScorer::resumes_on_task_loss() const {
-  const auto history = read_eval_entries(std::filesystem::path(training_->job.dump_folder) / kHistoryName);
-  return parts_.checkpointer.start().resumes && !history.empty() &&
-         (history.back().scorer == id_.scorer || history.back().scorer.empty());
 }
 
 void HeldOutScorer::use_weights(Model& model, const std::function<void()>& work) {

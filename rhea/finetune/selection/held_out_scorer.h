@@ -80,7 +80,6 @@ class HeldOutScorer {
   TaskResponses run(Model& model, const Task& task, const std::string& title, bool generates = true);
   bool add_validation_loss(ScoredWeights& scores, Model& model, const Layout& layout);
   bool add_objective(ScoredWeights& scores);
-  [[nodiscard]] bool resumes_on_task_loss() const;
 
   const TrainConfig* training_;
   EvaluatorSetup setup_;

@@ -13,10 +13,8 @@
 #include "rhea/eval/scores/main_metric.h"
 #include "rhea/eval/scores/nearest_example.h"
 #include "rhea/eval/scores/results.h"
-#include "rhea/finetune/selection/earlier_scoring.h"
 #include "rhea/finetune/selection/exact_answers.h"
 #include "rhea/finetune/selection/held_out_scorer.h"
-#include "rhea/pretrained/result_step.h"
 #include "rhea/train/checkpointer.h"
 #include "rhea/train/training_state.h"
 
@@ -51,16 +49,12 @@ Results grade_held_out(const HeldOutScorer& scorer, const Task& task, bool are_e
   return graded;
 }
 
-// A run of an earlier release keeps its calibration, unless the repeats are enough to mislead.
-Calibration fit_on_held_out(const Task& task, const Results& graded, std::span<const Confidence> confidences,
-                            const DatasetSpec& spec) {
+Calibration fit_on_held_out(const Task& task, const Results& graded, std::span<const Confidence> confidences) {
   if (confidences.empty() || task.constrain) {  // the model is not used under that constraint
     return {};
   }
   const std::vector<GradedConfidence> all = grade_confidences(graded.models().front().outcomes, confidences);
-  const std::vector<std::int64_t> inputs = spec.describes_columns ? number_inputs(task) : repeated_inputs(task);
-  return Calibration::fit(first_of_each_input(all, inputs),
-                          spec.has_robust_confidence ? PlattMethod::kRobust : PlattMethod::kPlain);
+  return Calibration::fit(first_of_each_input(all, number_inputs(task)));
 }
 
 // The columns of a table have kinds of their own. A validation file may have other answers than the model has learned.
@@ -82,7 +76,7 @@ Task documents_of_training(const TrainConfig& training, const FinetuneParts& par
     return {};
   }
   return document_task(loader.corpora(), loader.options(), parts.tokenizer, config, end_tokens,
-                       {.responses = scored_responses_of_run(training, parts)});
+                       {.responses = scored_responses(training.dataset.format)});
 }
 
 }  // namespace
@@ -110,26 +104,18 @@ Task sample_of_training(const TrainConfig& training, const FinetuneParts& parts,
 }
 
 ShippedAnswers measure_answers(HeldOutScorer& scorer, const Pretrained& base) {
-  const DatasetSpec spec = spec_of(scorer.training().dataset);
-  if (!spec.measures_answers) {
-    return {};
-  }
-  ShippedAnswers answers{.are_measured = true, .are_exact = run_has_exact_answers(scorer, base)};
-  if (spec.decides_answers) {
-    answers.kind = kind_of_answers(scorer, base);
-  }
+  ShippedAnswers answers{.are_exact = run_has_exact_answers(scorer, base), .kind = kind_of_answers(scorer, base)};
   if (const std::optional<Task>& task = scorer.task(); task && has_responses(*task) && !scorer.latest().outcomes.empty()) {
     const Results graded = grade_held_out(scorer, *task, answers.are_exact);
     const bool has_same_kind = answers.kind == "auto" || answers.kind == name_of(task->kind);
-    if (spec.decides_answers && has_same_kind && !refines_task(scorer.training().dataset)) {
+    if (has_same_kind && !refines_task(scorer.training().dataset)) {
       answers.main_metric = choose_main_metric(graded.scoreboard());
     }
     if (answers.are_exact) {
-      answers.calibration = fit_on_held_out(*task, graded, scorer.latest_with_confidence().confidences, spec);
+      answers.calibration = fit_on_held_out(*task, graded, scorer.latest_with_confidence().confidences);
     }
   }
-  const std::optional<ResultRecord> earlier = read_result_record(scorer.training().job.dump_folder);
-  return earlier && !earlier->settings.contains(kExactAnswersSetting) ? ShippedAnswers() : answers;
+  return answers;
 }
 
 }  // namespace rhea

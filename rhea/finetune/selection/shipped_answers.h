@@ -15,11 +15,10 @@ struct Pretrained;
 struct ResultRecord;
 struct TrainConfig;
 
-// Among the settings of result.json: "true" or "false". A run whose results lack it is of an earlier release.
+// Among the settings of result.json: "true" or "false".
 inline constexpr const char* kExactAnswersSetting = "measured.exact_answers";
 
 struct ShippedAnswers {
-  bool are_measured = false;  // not in a run of an earlier release, which keeps its headline and decoding
   bool are_exact = false;
   std::string kind = "auto";  // as eval.kind
   std::string main_metric = {};
@@ -37,7 +36,9 @@ Task task_of_training(const TrainConfig& training, const FinetuneParts& parts, c
 // Measures the scorer's latest weights. A collective, whose result counts on rank 0.
 ShippedAnswers measure_answers(HeldOutScorer& scorer, const Pretrained& base);
 
-// Does what the save_results() of finetuned_model.h does. Exact answers get greedy decoding as their default.
+// Writes atomically what other programs open, and says how to use it: adapter/ and adapter.gguf, and model/ if all weights were
+// trained or result.merged_model is set. Completes `record` for result.json, in which the caller lists the results that it writes
+// afterwards: a resumed run writes all results again while one is missing. Exact answers get greedy decoding as their default.
 void save_results(const FinetuneConfig& config, Model& model, const Pretrained& base, ResultRecord record,
                   const ShippedAnswers& answers, const DatasetConfig& trained_on);
 

@@ -89,9 +89,6 @@ void DilocoConfig::declare(KeyTable& keys) {
   keys.add("outer_lr", &outer_lr, "learning rate of the outer optimizer; 1 with outer_momentum=0: Local SGD", greater_than(0));
   keys.add("outer_momentum", &outer_momentum, "Nesterov momentum of the outer optimizer",
            {.least = 0, .most = 1, .below_most = true});
-  keys.add("fragment_by", &fragment_by,
-           "whether fragments are balanced by bytes or by number of tensors. A tensor is never split",
-           one_of({"bytes", "tensors"}));
   keys.add("fragment_sync_delay", &fragment_sync_delay,
            "inner steps at the end of a round that overlap its all-reduce. Their changes are averaged in a later round, so a "
            "checkpoint lacks them",
@@ -111,10 +108,6 @@ std::size_t microbatches_of_local_step(const DilocoConfig& config, int ranks) {
   const std::int64_t steps =
       config.fault_tolerance.sync_steps * config.fault_tolerance.group_size * data_parallel_ranks(config, ranks);
   return static_cast<std::size_t>(std::max<std::int64_t>(of_round / steps, 1));
-}
-
-std::string shared_settings(const FaultTolerantConfig& config) {
-  return learning_settings(config);
 }
 
 namespace {

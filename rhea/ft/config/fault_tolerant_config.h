@@ -34,7 +34,6 @@ struct DilocoConfig : FaultTolerantConfig {
   std::int64_t num_fragments = 1;
   double outer_lr = 0.7;
   double outer_momentum = 0.9;
-  std::string fragment_by = "bytes";
   std::int64_t fragment_sync_delay = 0;
   bool should_quantize = false;
   void declare(KeyTable& keys) override;
@@ -47,8 +46,7 @@ std::size_t microbatches_of_local_step(const DilocoConfig& config, int ranks);
 
 // What all groups of a job must have alike, as "section.key = value" on each line: all that changes what the model learns, but no
 // paths.
-std::string shared_settings(const FaultTolerantConfig& config);
-std::string learning_settings(const TrainConfig& config);  // the same of any recipe
+std::string learning_settings(const TrainConfig& config);
 // Only those of the optimizer's updates: replicas of torchft may differ in their data, batches and seeds.
 std::string update_settings(const TrainConfig& config);
 

@@ -24,8 +24,4 @@ FinetuneReplicaConfig for_this_replica(FinetuneReplicaConfig config, int ranks) 
   return config;
 }
 
-std::string shared_settings(const FinetuneReplicaConfig& config) {
-  return learning_settings(config) + evaluation_settings(config);
-}
-
 }  // namespace rhea

@@ -18,7 +18,4 @@ struct FinetuneReplicaConfig : SftConfig {
 // for several ranks.
 FinetuneReplicaConfig for_this_replica(FinetuneReplicaConfig config, int ranks);
 
-// Also has the settings of evaluation, which decide when the run ends and which weights it keeps.
-std::string shared_settings(const FinetuneReplicaConfig& config);
-
 }  // namespace rhea

@@ -1,4 +1,4 @@
-// Internal parts that the configs of all replicas share.
+// Parts that the configs of all replicas share.
 #pragma once
 
 #include "rhea/config/finetune_config.h"

@@ -1,4 +1,4 @@
-// Adds [fault_tolerance] to the config of any recipe: WithReplicas<TunedDpoConfig>, or WithReplicas<MyConfig>.
+// Adds [fault_tolerance] to the config of any recipe: WithReplicas<DpoConfig>, or WithReplicas<MyConfig>.
 #pragma once
 
 #include "rhea/ft/config/fault_tolerant_config.h"

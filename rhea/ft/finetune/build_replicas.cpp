@@ -1,4 +1,3 @@
-// Has the overloads of earlier releases too, which differ only in how they get the parts.
 #include "rhea/ft/build_replicas.h"
 
 #include "rhea/config/spec/recipe_files.h"
@@ -142,15 +141,6 @@ std::unique_ptr<Replicas> build_replicas(const FaultTolerantConfig& config, RunC
                                          std::function<Update(const StepTotals&)> update) {
   return connect_replicas({.config = &config.fault_tolerance, .run = &run, .mesh = &mesh},
                           step_functions(run, schedule, std::move(compute), std::move(update)));
-}
-
-std::unique_ptr<Replicas> build_replicas(const FinetuneReplicaConfig& config, const Provenance& plan, RunContext& run,
-                                         ReplicaMesh& mesh, LrSchedule& schedule, ReplicaEvaluator& evaluator,
-                                         std::function<StepTotals(std::span<const Microbatch>)> compute,
-                                         std::function<Update(const StepTotals&)> update) {
-  const ReplicaParts parts{
-      .config = &config.fault_tolerance, .run = &run, .mesh = &mesh, .base = describe_base(plan), .evaluator = &evaluator};
-  return connect_replicas(parts, step_functions(run, schedule, std::move(compute), std::move(update)));
 }
 
 }  // namespace rhea

@@ -41,12 +41,6 @@ ReplicaEvaluator::ReplicaEvaluator(const FinetunePlan& plan, TrainingRun& run, R
   resume();
 }
 
-ReplicaEvaluator::ReplicaEvaluator(const FinetuneReplicaConfig& config, const Pretrained& base, const FinetuneParts& parts,
-                                   RunFolder& folder, ReplicaMesh& mesh)
-    : config_(&config), base_(&base), parts_(parts), folder_(&folder), mesh_(&mesh) {
-  resume();
-}
-
 void ReplicaEvaluator::resume() {
   mesh_->alone([this] {
     evaluator_ = std::make_unique<HeldOutEvaluator>(build_held_out_evaluator(*config_, *base_, parts_, metric_));

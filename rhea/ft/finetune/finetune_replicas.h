@@ -17,8 +17,6 @@ class ReplicaEvaluator {
  public:
   // Builds and resumes a HeldOutEvaluator, as build_evaluator() does. The plan, the run and the mesh must outlive this object.
   ReplicaEvaluator(const FinetunePlan& plan, TrainingRun& run, ReplicaMesh& mesh, RecipeMetric metric = {});
-  ReplicaEvaluator(const FinetuneReplicaConfig& config, const Pretrained& base, const FinetuneParts& parts, RunFolder& folder,
-                   ReplicaMesh& mesh);
 
   // Evaluates without the other replicas, and sets Progress::stopped_early. In GRPO it validates too.
   void evaluate_if_due();
@@ -46,11 +44,5 @@ class ReplicaEvaluator {
 
 // Ends the run as in replica_steps.h. In GRPO it validates the last step too.
 void end_run(RunContext& run, std::unique_ptr<Replicas> replicas, ReplicaEvaluator& evaluator);
-
-// The overload of build_replicas.h, for a recipe without a FinetunePlan.
-std::unique_ptr<Replicas> build_replicas(const FinetuneReplicaConfig& config, const Provenance& plan, RunContext& run,
-                                         ReplicaMesh& mesh, LrSchedule& schedule, ReplicaEvaluator& evaluator,
-                                         std::function<StepTotals(std::span<const Microbatch>)> compute,
-                                         std::function<Update(const StepTotals&)> update);
 
 }  // namespace rhea

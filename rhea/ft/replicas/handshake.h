@@ -13,8 +13,8 @@ class World;
 struct Layout;
 struct TrainingState;
 
-// Returns lines to append to shared_settings(): hashes of the tokenizer in this folder, the dataset and the current weights, if
-// `compares_weights`. Collective over the ranks of one replica.
+// Returns lines to append to ReplicaOptions::settings: hashes of the tokenizer in this folder, the dataset and the current
+// weights, if `compares_weights`. Collective over the ranks of one replica.
 std::string describe_inputs(const std::filesystem::path& tokenizer, const TrainingState& state, const World& world,
                             const Layout& layout, bool compares_weights);
 

@@ -67,7 +67,7 @@ std::vector<std::int64_t> assign_fragments(const Model& model, const DilocoConfi
   std::vector<std::int64_t> totals(config.num_fragments);
   for (const auto& [size, index] : sizes_and_indices) {
     const std::int64_t smallest = std::ranges::min_element(totals) - totals.begin();
-    fragment_of[index] = config.fragment_by == "bytes" ? smallest : index * config.num_fragments / std::ssize(fragment_of);
+    fragment_of[index] = smallest;
     totals[fragment_of[index]] += size;
   }
   return fragment_of;

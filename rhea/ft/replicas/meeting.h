@@ -41,7 +41,7 @@ std::unique_ptr<MetRanks> meet_ranks(const MeetingPlace& place, const std::funct
 std::unique_ptr<MetRanks> meet_counterparts(const MeetingPlace& place, const std::function<void()>& require_living, int stride,
                                             std::chrono::seconds timeout);
 
-// Internal: the same, but also connects the ranks of `workers` among themselves, if this rank is one of them. They are the
+// The same, but also connects the ranks of `workers` among themselves, if this rank is one of them. They are the
 // replicas that compute while others heal.
 struct MetQuorum {
   std::unique_ptr<MetRanks> all;

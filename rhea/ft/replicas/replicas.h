@@ -65,7 +65,7 @@ struct TrainConfig;
 struct ReplicaOptions {
   std::string lighthouse;                // "http://host:port"
   std::string name;                      // of this group, for people
-  std::string settings;                  // shared_settings()
+  std::string settings;                  // that all replicas must share
   std::int64_t microbatches;             // of a step, of all groups
   std::filesystem::path folder;          // for copies of the state that other groups ask for
   std::chrono::seconds timeout;          // after which a group that hangs counts as lost

@@ -8,7 +8,7 @@
 
 namespace rhea {
 
-// Internal: what a layer attends with. The tensors are [batch, seq, heads, head_dim].
+// What a layer attends with. The tensors are [batch, seq, heads, head_dim].
 struct AttentionCall {
   std::int64_t layer = 0;
   at::Tensor query;
@@ -18,7 +18,7 @@ struct AttentionCall {
   at::Tensor sinks = {};  // [heads]; undefined: none
 };
 
-// Internal: a value for Context::attention that also gets the sinks.
+// A value for Context::attention that also gets the sinks.
 struct PassAttention {
   std::function<at::Tensor(const AttentionCall&)> run;
 
@@ -28,7 +28,7 @@ struct PassAttention {
   }
 };
 
-// Internal: returns [batch, seq, heads * head_dim]. Throws UsageError if there are sinks that Context::attention would skip.
+// Returns [batch, seq, heads * head_dim]. Throws UsageError if there are sinks that Context::attention would skip.
 at::Tensor attend_in_context(const AttentionCall& call, const Model::Context& context);
 
 }  // namespace rhea

@@ -41,7 +41,6 @@ class LayerBuilder {
   [[nodiscard]] Experts& experts() const { return decoder_->experts_.emplace_back(); }
   [[nodiscard]] RouterStatistics& router_statistics() const;
 
-  // Internal.
   [[nodiscard]] const MoeLinear& moe_linear(const std::string& name, std::vector<Parameter*> parts,
                                             bool has_biases = false) const;
   [[nodiscard]] const MoeSplit& moe_split() const { return *decoder_->moe_split_; }
@@ -69,7 +68,6 @@ ops::Recomputable apply_gate(Gate activation, const at::Tensor& gate, const at::
 DecoderBlock build_mlp(const LayerBuilder& builder);
 DecoderBlock build_moe(const LayerBuilder& builder);
 
-// Internal.
 DecoderBlock build_latent_attention(const LayerBuilder& builder);
 DecoderBlock build_named_mlp(const LayerBuilder& builder, const std::string& name, std::int64_t hidden_dim);
 

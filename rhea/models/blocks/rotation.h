@@ -5,7 +5,7 @@
 
 namespace rhea {
 
-// Internal: `heads` are queries or keys, [batch, seq, heads, head_dim].
+// `heads` are queries or keys, [batch, seq, heads, head_dim].
 at::Tensor rotate_heads(const at::Tensor& heads, const RopeTables& tables, ops::RopeLayout layout, const Model::Context& context);
 
 }  // namespace rhea

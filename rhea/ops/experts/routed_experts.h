@@ -15,7 +15,7 @@
 
 namespace rhea::ops {
 
-// Internal: a linear layer of each expert. The parts of its output have one shape, [experts, out, in] or [experts * out, in].
+// A linear layer of each expert. The parts of its output have one shape, [experts, out, in] or [experts * out, in].
 struct StackedProjection {
   std::vector<Weight> parts;
   std::optional<LowRank> adapter = {};  // down [experts, rank, in] and up [experts, parts * out, rank]; no dropout or DoRA
@@ -23,7 +23,6 @@ struct StackedProjection {
   std::vector<at::Tensor> biases = {};  // [experts, out] for each part; empty: none
 };
 
-// Internal.
 struct ExpertWeights {
   std::int64_t experts = 0;
   StackedProjection gate_up;
@@ -31,10 +30,10 @@ struct ExpertWeights {
   GatedActivation activation = GatedActivation::kSilu;
 };
 
-// Internal: tells whether routed_experts() takes these activations.
+// Tells whether routed_experts() takes these activations.
 bool has_routed_experts(const at::Tensor& x);
 
-// Internal: x is [..., dim]. `chosen` (int64) and `weights` (fp32) are [..., top_k]. Returns the weighted sum of each token's
+// X is [..., dim]. `chosen` (int64) and `weights` (fp32) are [..., top_k]. Returns the weighted sum of each token's
 // experts, in the shape and dtype of x. An expert without tokens gets a zero gradient.
 at::Tensor routed_experts(const Recomputable& x, const ExpertWeights& experts, const at::Tensor& chosen,
                           const at::Tensor& weights);

@@ -9,7 +9,7 @@
 
 namespace rhea::ops {
 
-// Internal: the rows of one expert among the sorted choices.
+// The rows of one expert among the sorted choices.
 struct ExpertRows {
   std::int64_t expert = 0;
   std::int64_t first = 0;
@@ -17,7 +17,6 @@ struct ExpertRows {
   [[nodiscard]] at::Tensor of(const at::Tensor& sorted) const { return sorted.narrow(0, first, count); }
 };
 
-// Internal.
 class Routing {
  public:
   // `chosen` is [tokens, top_k], on the CPU. `weights_per_expert` tells whether threads pay.

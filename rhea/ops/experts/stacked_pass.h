@@ -11,7 +11,7 @@ namespace rhea::ops {
 
 class MatmulGroup;
 
-// Internal: different experts may run at the same time. With an adapter, u = x down^T and v = scale grad up.
+// Different experts may run at the same time. With an adapter, u = x down^T and v = scale grad up.
 class StackedPass {
  public:
   StackedPass(const StackedProjection& layer, std::int64_t experts, at::ScalarType dtype);

@@ -42,7 +42,7 @@ void read_gguf_experts(GgufKeys& keys, DecoderArgs& args, bool normalize);
 void read_gguf_experts_beside_mlps(GgufKeys& keys, DecoderArgs& args);  // normalized, and with a width of their own
 void add_experts(const ArchitectureWriter& out, const DecoderArgs& args);
 
-// Internal: the last blocks may be for multi-token prediction, which generation does not need.
+// The last blocks may be for multi-token prediction, which generation does not need.
 void drop_prediction_blocks(GgufKeys& keys, DecoderArgs& args);
 
 // Accepts the image and audio encoders that Ollama keeps in the same file.

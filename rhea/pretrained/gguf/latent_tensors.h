@@ -11,11 +11,11 @@
 
 namespace rhea {
 
-// Internal: the ends of the names of the parameter and of its two tensors.
+// The ends of the names of the parameter and of its two tensors.
 inline constexpr std::string_view kLatentExpansion = "mla.wkv_b.weight";
 inline constexpr std::array<std::string_view, 2> kLatentHalves = {"attn_k_b.weight", "attn_v_b.weight"};
 
-// Internal: both take unquantized values. The first returns views. The second returns nothing for shapes that do not fit
+// Both take unquantized values. The first returns views. The second returns nothing for shapes that do not fit
 // together.
 std::array<at::Tensor, 2> split_latent_expansion(const at::Tensor& matrix, const DecoderArgs& args);
 at::Tensor join_latent_expansion(const at::Tensor& keys, const at::Tensor& values);

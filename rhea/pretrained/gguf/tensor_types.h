@@ -31,11 +31,11 @@ using TensorTypes = std::map<std::string, GgmlType>;  // by parameter name
 // Returns the type of each of the model's parameters, other than its adapter's, in a file of this type.
 TensorTypes gguf_tensor_types(const Pretrained& source, GgmlType type);
 
-// Internal: tells whether this parameter has an adapter and a base that `type` can hold exactly. Rounded to the nearest value,
+// Tells whether this parameter has an adapter and a base that `type` can hold exactly. Rounded to the nearest value,
 // the merged weights would be those of the base.
 bool could_round_back(const Model& model, const Parameter& parameter, GgmlType type);
 
-// Internal: gguf_tensor_types() for a loaded model. Experts in MXFP4 that no adapter changes stay so, except in an F32 file.
+// Gguf_tensor_types() for a loaded model. Experts in MXFP4 that no adapter changes stay so, except in an F32 file.
 TensorTypes exported_tensor_types(const Model& model, const Pretrained& source, GgmlType type);
 
 }  // namespace rhea

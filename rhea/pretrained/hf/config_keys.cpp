@@ -61,8 +61,4 @@ void ConfigKeys::expect(std::string_view name, std::string_view json) const {
   }
 }
 
-void ConfigKeys::ignore(const std::vector<std::string_view>& prefixes) {
-  ignored_.insert(ignored_.end(), prefixes.begin(), prefixes.end());
-}
-
 }  // namespace rhea

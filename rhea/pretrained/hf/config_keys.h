@@ -28,9 +28,6 @@ class ConfigKeys {
   // Refuses every value but this one, given as JSON: models with another one compute something that Rhea does not.
   void expect(std::string_view name, std::string_view json) const;
 
-  // Keys that start with one of these count as missing from now on, also for a reader that the family shares with others.
-  void ignore(const std::vector<std::string_view>& prefixes);
-
  private:
   JsonView object_;
   std::vector<std::string> ignored_;

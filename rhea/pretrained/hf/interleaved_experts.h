@@ -16,27 +16,27 @@
 
 namespace rhea {
 
-// Internal: what follows the name of a matrix in MXFP4.
+// What follows the name of a matrix in MXFP4.
 inline constexpr std::string_view kMxfp4Blocks = "_blocks";
 inline constexpr std::string_view kMxfp4Scales = "_scales";
 
-// Internal: tells whether config.json has a quantization_config for MXFP4.
+// Tells whether config.json has a quantization_config for MXFP4.
 bool declares_mxfp4(const JsonView& config);
 
-// Internal: returns a copy of our part of their matrix or bias. A tensor of another shape than expected comes back whole.
+// Returns a copy of our part of their matrix or bias. A tensor of another shape than expected comes back whole.
 at::Tensor from_interleaved(const at::Tensor& theirs, const TensorRule& rule);
 
-// Internal: returns our part of a matrix in MXFP4 as ggml's blocks, [experts, out, bytes of a row]. Throws Error unless both
+// Returns our part of a matrix in MXFP4 as ggml's blocks, [experts, out, bytes of a row]. Throws Error unless both
 // tensors have the expected shapes.
 at::Tensor from_interleaved_mxfp4(const at::Tensor& blocks, const at::Tensor& scales, const TensorRule& rule);
 
-// Internal: returns their tensor, given the one or two parameters that it holds.
+// Returns their tensor, given the one or two parameters that it holds.
 at::Tensor to_interleaved(const std::vector<at::Tensor>& parts, std::int64_t experts);
 
-// Internal: returns the rows of gate and up, one below the other, in the order in which they alternate.
+// Returns the rows of gate and up, one below the other, in the order in which they alternate.
 at::Tensor interleaved_order(std::int64_t rows_of_each);
 
-// Internal: if a folder has its experts in MXFP4, gives those of a model without weights that type and its size.
+// If a folder has its experts in MXFP4, gives those of a model without weights that type and its size.
 void plan_mxfp4_experts(Model& shapes, const Pretrained& source);
 
 }  // namespace rhea

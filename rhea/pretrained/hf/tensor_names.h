@@ -32,11 +32,11 @@ struct TensorRule {
 // One for each parameter, in the model's order.
 std::vector<TensorRule> tensor_rules(const Model& model, const HfFormat& format);
 
-// Internal: fused experts are [experts, 2 * hidden_dim, dim], with the gate's rows first. Returns 0 for the gate, 1 for the up
+// Fused experts are [experts, 2 * hidden_dim, dim], with the gate's rows first. Returns 0 for the gate, 1 for the up
 // projection, and nothing for any other parameter.
 std::optional<int> half_of_fused_experts(std::string_view parameter);
 
-// Internal: returns the names that a router or a stack of experts may have in the modules of transformers.
+// Returns the names that a router or a stack of experts may have in the modules of transformers.
 std::vector<std::string> names_in_memory(std::string_view parameter, const HfFormat& format);
 
 // Tells whether the rows of a parameter are the numbers of heads that are rotated.

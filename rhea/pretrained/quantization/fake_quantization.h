@@ -13,7 +13,7 @@ void require_finer_weights(const Model& model, const TensorTypes& types);
 // The model's weights are not sharded, and its adapter has no dropout. Throws UsageError for DoRA, and if nothing is quantized.
 void add_fake_quantization(Model& model, const TensorTypes& types);
 
-// Internal: throws UsageError if the model has an adapter that add_fake_quantization() does not take.
+// Throws UsageError if the model has an adapter that add_fake_quantization() does not take.
 void check_adapter_for_qat(const Model& model);
 
 }  // namespace rhea

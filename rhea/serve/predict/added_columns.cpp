@@ -8,7 +8,6 @@
 #include "rhea/eval/confidence/confidence.h"
 #include "rhea/pretrained/recorded_prompt.h"
 #include "rhea/serve/predict/prompt_reader.h"
-#include "rhea/serve/predict/unfinished_output.h"
 
 #include <fmt/ranges.h>
 
@@ -54,7 +53,6 @@ AddedColumns::AddedColumns(const PredictConfig& config, const PromptRows& rows) 
   const bool may_have_other_fields = !config.schema.empty() && task.table.outputs.size() > 1;
   has_response_ = !rows.reader().fills_table() || may_have_other_fields || config.column != PredictConfig().column;
   has_outputs_ = rows.reader().fills_table() && (!has_response_ || task.table.outputs.size() > 1);
-  names_forced_ = spec_of(task.description.dataset).has_robust_confidence;
   if (has_response_ && is_taken(config.column)) {
     fail_usage("the rows have a column {:?} already. Name another, as in predict.column=prediction", config.column);
   }
@@ -73,13 +71,8 @@ AddedColumns::AddedColumns(const PredictConfig& config, const PromptRows& rows) 
       add(field + "_confidence", CellType::kNumber);
     }
   }
-  has_note_ =
-      task.has_confidence || task.is_table() || is_model_address(config.model) || !was_begun_without(config.output, "has_notes");
-  if (has_note_) {
-    add("prediction_note", CellType::kText);
-  }
-  completes_drafts_ = !was_begun_without(config.output, "completes_drafts");
-  if (completes_drafts_ && !task.is_table() && !is_model_address(config.model)) {
+  add("prediction_note", CellType::kText);
+  if (!task.is_table() && !is_model_address(config.model)) {
     add_columns_of_drafts();
   }
 }
@@ -149,13 +142,11 @@ std::vector<std::optional<std::string>> AddedColumns::cells(const ScoredPredicti
       append(probability_cell(field.value));
     }
   }
-  if (has_note_) {
-    row.resize(names_.size() - 1 - (has_reasoning_ ? 1 : 0) - (has_tools_ ? 1 : 0));
-    if (about_outputs.empty() && completes_drafts_ && !has_reasoning_ && !scored.reasoning_.empty()) {
-      about_outputs = "its reasoning is left out";
-    }
-    append(prediction_note(prediction, about_outputs, names_forced_ ? confidence : nullptr));
+  row.resize(names_.size() - 1 - (has_reasoning_ ? 1 : 0) - (has_tools_ ? 1 : 0));
+  if (about_outputs.empty() && !has_reasoning_ && !scored.reasoning_.empty()) {
+    about_outputs = "its reasoning is left out";
   }
+  append(prediction_note(prediction, about_outputs, confidence));
   if (has_reasoning_) {
     append(scored.reasoning_);
   }

@@ -15,11 +15,6 @@ class AddedColumns {
 
   [[nodiscard]] const std::vector<std::string>& names() const { return names_; }
   [[nodiscard]] CellType type(std::size_t column) const { return types_[column]; }
-  // Only an output that an earlier release has begun may lack prediction_note.
-  [[nodiscard]] bool has_note() const { return has_note_; }
-
-  // Such an output may also lack the columns for drafts.
-  [[nodiscard]] bool completes_drafts() const { return completes_drafts_; }
 
   // Returns a cell per column, or nothing where it has no value.
   [[nodiscard]] std::vector<std::optional<std::string>> cells(const ScoredPrediction& scored) const;
@@ -33,11 +28,8 @@ class AddedColumns {
   const PromptRows* rows_;
   bool has_outputs_ = false;
   bool has_response_ = false;
-  bool has_note_ = false;
-  bool completes_drafts_ = false;
   bool has_reasoning_ = false;
   bool has_tools_ = false;
-  bool names_forced_ = false;  // a run of an earlier release keeps predicting the same file
   std::vector<std::string> names_;
   std::vector<CellType> types_;
 };

@@ -55,7 +55,7 @@ void reject_nested_messages(const JsonView& record, std::string_view field) {
   }
 }
 
-std::string doubt_about_prompt(const JsonView& record, const ChatSchema& schema, bool may_reject) {
+std::string doubt_about_prompt(const JsonView& record, const ChatSchema& schema) {
   const auto spaces = [&record](std::string_view name) { return std::ranges::count(field_text(record, name), ' '); };
   std::vector<std::string_view> texts;
   for (const auto& [name, value] : record.fields()) {
@@ -67,7 +67,7 @@ std::string doubt_about_prompt(const JsonView& record, const ChatSchema& schema,
   if (texts.empty() || schema.prompt.empty()) {
     return {};
   }
-  if (may_reject && canonical_field_name(schema.prompt) == "user" && spaces(schema.prompt) < 2) {
+  if (canonical_field_name(schema.prompt) == "user" && spaces(schema.prompt) < 2) {
     fail_usage("{}: {:?} looks like a name or an id, not a prompt. Name the columns that the model reads, as in {}",
                record.file(), schema.prompt, columns_setting("dataset.inputs", texts));
   }

@@ -12,8 +12,8 @@ void require_prompt_columns(const JsonView& header, std::span<const std::string>
 void reject_nested_messages(const JsonView& record, std::string_view field);
 
 // For a prompt that was found by its column's name: returns advice if an ignored column holds text. Throws UsageError instead
-// with `may_reject`, if the prompt looks like a user's id.
-std::string doubt_about_prompt(const JsonView& record, const ChatSchema& schema, bool may_reject);
+// if the prompt looks like a user's id.
+std::string doubt_about_prompt(const JsonView& record, const ChatSchema& schema);
 
 std::vector<std::string> columns_of_prompt(const ChatSchema& schema);
 

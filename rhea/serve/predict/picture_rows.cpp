@@ -56,7 +56,7 @@ void add_files_within(const fs::path& path, std::set<fs::path>& files) {
 std::set<fs::path> files_named_by(const std::string& path) {
   std::error_code error;
   std::set<fs::path> files;
-  for (const fs::path& match : fs::exists(path, error) ? std::vector<fs::path>{path} : expand_pattern(path, {})) {
+  for (const fs::path& match : fs::exists(path, error) ? std::vector<fs::path>{path} : expand_pattern(path)) {
     add_files_within(match, files);
   }
   return files;

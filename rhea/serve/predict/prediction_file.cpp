@@ -1,6 +1,7 @@
 #include "rhea/serve/predict/prediction_file.h"
 
 #include "rhea/chat/normalize/message_fields.h"
+#include "rhea/config/spec/migrate.h"
 #include "rhea/core/files.h"
 #include "rhea/core/hash.h"
 #include "rhea/core/json_string.h"
@@ -80,7 +81,7 @@ std::string fingerprint_of(const PredictConfig& config, const std::string& json_
     add_picture_versions(rows, versions);
   }
   std::vector<std::string> texts = {config.column, json_schema, config.system, config.dtype};
-  if (!config.inputs.empty() || config.per_file || task.has_confidence) {  // else as in the releases without these keys
+  if (!config.inputs.empty() || config.per_file || task.has_confidence) {
     texts.push_back(fmt::format("{} {} {} {}", config.inputs, config.per_file, task.has_confidence, task.calibration.json()));
   }
   if (!config.extra_body.empty()) {
@@ -232,7 +233,12 @@ PredictionFile::PredictionFile(const PredictConfig& config, const std::string& j
   if (is_model_address(config.model) && fs::exists(saved_replies_in(folder_)) && has_stale_rows(folder_, fingerprint_)) {
     discard_rows(folder_);
   }
-  if (fs::exists(folder_ / kPredictionProgressName)) {
+  const fs::path progress = folder_ / kPredictionProgressName;
+  if (fs::exists(progress) && !can_continue_prediction(JsonFile(progress).top())) {
+    log_info("{} holds rows in another layout, so they are predicted again", folder_.string());
+    discard_rows(folder_);
+  }
+  if (fs::exists(progress)) {
     resume();
   }
 }
@@ -262,10 +268,6 @@ void PredictionFile::count(const PromptRow& row, const Prediction& prediction) {
   if (prediction.is_cut_off && ++progress_.cut_off <= kWarnedRows) {
     log_warning("{}: the response is cut off", row.place);
   }
-}
-
-void PredictionFile::append(const std::vector<PromptRow>& rows, const std::vector<Prediction>& predictions) {
-  append_scored(rows, {predictions.begin(), predictions.end()});
 }
 
 std::string PredictionFile::line_of(const PromptRow& row, const ScoredPrediction& prediction) const {
@@ -298,10 +300,8 @@ void PredictionFile::commit(const std::string& text) {
   progress_.bytes += std::ssize(text);
   write_file_atomically(
       folder_ / kPredictionProgressName,
-      fmt::format(
-          R"({{"fingerprint":"{}","rows":{},"bytes":{},"unanswered":{},"cut_off":{},"keeps_layout":{},"has_notes":{},"completes_drafts":{}}})",
-          fingerprint_, progress_.rows, progress_.bytes, progress_.unanswered, progress_.cut_off, !rows_->keeps_earlier_output_,
-          added_->has_note(), added_->completes_drafts()));
+      fmt::format(R"({{"version":{},"fingerprint":"{}","rows":{},"bytes":{},"unanswered":{},"cut_off":{}}})", kFormatVersion,
+                  fingerprint_, progress_.rows, progress_.bytes, progress_.unanswered, progress_.cut_off));
 }
 
 fs::path PredictionFile::write_table() const {

@@ -23,7 +23,6 @@ class PredictionFile {
   [[nodiscard]] std::int64_t rows_done() const { return progress_.rows; }
 
   // The batch is on disk when this returns. Warns of the first rows whose response is missing or cut off.
-  void append(const std::vector<PromptRow>& rows, const std::vector<Prediction>& predictions);
   void append_scored(const std::vector<PromptRow>& rows, const std::vector<ScoredPrediction>& predictions);
   // Moves the file into place, and logs the totals. Throws Error if no row has a response.
   void finish();

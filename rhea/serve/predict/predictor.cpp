@@ -256,17 +256,6 @@ ScoredPrediction Predictor::finish_row(OpenRow& open, const Completion& completi
   return scored;
 }
 
-std::optional<std::vector<Prediction>> Predictor::predict(const std::vector<PromptRow>& rows,
-                                                          const std::function<void()>& on_row) const {
-  const auto scored = predict_scored(rows, on_row);
-  if (!scored) {
-    return std::nullopt;
-  }
-  std::vector<Prediction> predictions;
-  std::ranges::transform(*scored, std::back_inserter(predictions), &ScoredPrediction::prediction);
-  return predictions;
-}
-
 std::optional<std::vector<ScoredPrediction>> Predictor::predict_scored(const std::vector<PromptRow>& rows,
                                                                        const std::function<void()>& on_row) const {
   if (hosted_) {

@@ -47,8 +47,6 @@ class Predictor {
 
   // Returns nothing if the program was asked to stop. The result depends on no earlier batch, so a resumed run has the same
   // responses. on_row is called for each row that is done.
-  std::optional<std::vector<Prediction>> predict(const std::vector<PromptRow>& rows, const std::function<void()>& on_row) const;
-  // Does the same, with the confidences of predict.confidence.
   std::optional<std::vector<ScoredPrediction>> predict_scored(const std::vector<PromptRow>& rows,
                                                               const std::function<void()>& on_row) const;
 

@@ -8,10 +8,10 @@
 #include "rhea/data/pictures/picture_records.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/resolved_dataset.h"
+#include "rhea/data/sample_formats/build_format.h"
 #include "rhea/data/sample_formats/chat_record.h"
 #include "rhea/data/sample_formats/prompt_template_error.h"
 #include "rhea/data/sample_formats/record_fields.h"
-#include "rhea/data/sample_formats/values/versioned_formats.h"
 #include "rhea/data/table/file_columns.h"
 #include "rhea/data/table/table_example.h"
 #include "rhea/serve/predict/column_checks.h"
@@ -41,7 +41,7 @@ bool maps_response(const std::string& entry) {
 }
 
 // A record need not have the response column. If it has, the map keeps that column out of the prompt.
-ChatRecordReader reader_for(const JsonView& record, MapEntries map, const ReaderRules& rules = {}) {
+ChatRecordReader reader_for(const JsonView& record, MapEntries map, const ReadOptions& rules = {}) {
   std::erase_if(map, [&](const std::string& entry) { return maps_response(entry) && !find_field(record, mapped_column(entry)); });
   return ChatRecordReader(map, /*reads_prompts=*/true, rules);
 }
@@ -138,12 +138,12 @@ bool holds_chats_instead(const PredictConfig& config, const std::vector<std::str
 }
 
 // The input is a part of the user message, which the model has never seen without it.
-void check_trained_input(const TrainedTask& task, const MapEntries& map, const ChatSchema& schema, const JsonView& header) {
+void check_trained_input(const MapEntries& map, const ChatSchema& schema, const JsonView& header) {
   const auto input = std::ranges::find(map, "input", mapped_name);
   if (input == map.end() || mapped_column(*input).empty() || schema.prompt.empty() || find_field(header, mapped_column(*input))) {
     return;
   }
-  if (!task.checks_columns() || header.names() == std::vector<std::string_view>{"prompt"}) {
+  if (header.names() == std::vector<std::string_view>{"prompt"}) {
     log_warning("the model was trained with the column {:?}, which the rows lack", mapped_column(*input));
     return;
   }
@@ -173,10 +173,9 @@ void PromptReader::choose_template(const PredictConfig& config, const JsonView& 
   if (!config.inputs.empty()) {
     fail_usage("dataset.inputs would have no effect: the model's template {:?} makes its prompts", dataset.prompt_template);
   }
-  constexpr int kLastUncheckedReader = 4;
   template_ = build_instruct_format(
       {.prompt_template = dataset.prompt_template, .column_map = template_columns(config.column_map, dataset.column_map)},
-      ReaderRules(kLastUncheckedReader));  // read_chat() checks the content
+      {.checks_bodies = false, .checks_media = false});  // read_chat() checks the content
   setting_of_columns_ = shell_setting("dataset.column_map", "output=output");
   log_info("prompts are made by the model's template {:?}", dataset.prompt_template);
   if (const ChatRecord chat = apply_prompt_template(*template_, first); chat.defect.empty()) {
@@ -204,23 +203,20 @@ void PromptReader::choose_chat(const PredictConfig& config, const JsonView& firs
   const MapEntries& trained = task_.description.dataset.column_map;
   column_map_ =
       config.column_map.empty() ? choose_chat_columns(first, trained) : with_trained_response(config.column_map, trained);
-  const ChatRecordReader reader = reader_for(first, column_map_, reader_rules(task_.description.dataset));
+  const ChatRecordReader reader = reader_for(first, column_map_, read_options(task_.description.dataset));
   const ChatSchema schema = reader.require_schema(first);
-  const bool may_reject = task_.checks_columns();
-  if (may_reject) {
-    MapEntries given = config.column_map;
-    std::erase_if(given, maps_response);
-    require_prompt_columns(header, mapped_columns(given), "Correct dataset.column_map");
-    if (!schema.prompt.empty() && !schema.has_request) {
-      reject_nested_messages(first, schema.prompt);
-    }
+  MapEntries given = config.column_map;
+  std::erase_if(given, maps_response);
+  require_prompt_columns(header, mapped_columns(given), "Correct dataset.column_map");
+  if (!schema.prompt.empty() && !schema.has_request) {
+    reject_nested_messages(first, schema.prompt);
   }
-  check_trained_input(task_, column_map_, schema, header);
+  check_trained_input(column_map_, schema, header);
   const bool has_messages = !schema.messages.empty();
   setting_of_columns_ =
       ColumnMap(column_map_)
           .setting_with({{has_messages ? "messages" : "prompt", std::string(has_messages ? schema.messages : schema.prompt)}});
-  const std::string doubt = std::ranges::all_of(column_map_, maps_response) ? doubt_about_prompt(first, schema, may_reject) : "";
+  const std::string doubt = std::ranges::all_of(column_map_, maps_response) ? doubt_about_prompt(first, schema) : "";
   log_info("reading the rows as {}", describe_schema(schema));
   std::vector<std::string> used = columns_of_prompt(schema);
   for (const auto& [name, field] : header.fields()) {
@@ -257,7 +253,7 @@ ChatRecord PromptReader::read_chat(const JsonView& record) const {
 }
 
 ChatRecord PromptReader::read_tagged_chat(const JsonView& record) const {
-  const ReaderRules& rules = task_.rules;
+  const ReadOptions& rules = task_.rules;
   if (template_) {
     ChatRecord chat = apply_prompt_template(*template_, record);
     if (chat.defect.empty()) {

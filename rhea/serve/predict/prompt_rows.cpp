@@ -6,7 +6,6 @@
 #include "rhea/core/process/outcome.h"
 #include "rhea/core/text.h"
 #include "rhea/data/files/input_buffer.h"
-#include "rhea/data/files/text_encoding.h"
 #include "rhea/data/pictures/unreadable_pictures.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/readers/record_formats.h"
@@ -15,7 +14,6 @@
 #include "rhea/serve/predict/column_checks.h"
 #include "rhea/serve/predict/picture_rows.h"
 #include "rhea/serve/predict/prompt_reader.h"
-#include "rhea/serve/predict/unfinished_output.h"
 #include "rhea/serve/predict/xlsx_writer.h"
 
 #include <algorithm>
@@ -35,8 +33,8 @@ void require_row_size(std::size_t bytes, std::string_view place) {
 // A text file as rows with the one column "prompt".
 class LineRecords : public RecordReader {
  public:
-  explicit LineRecords(const SourceFile& file) : path_(file.path.string()), input_(open_utf8_stream(file.path)) {
-    input_.skip_byte_order_mark();
+  explicit LineRecords(const SourceFile& file) : path_(file.path.string()), input_(open_byte_stream(file.path)) {
+    input_.skip_byte_order_mark(path_);
   }
 
   bool next(std::string& json) override {
@@ -82,9 +80,9 @@ class FileRecord : public RecordReader {
     if (std::exchange(is_read_, true)) {
       return false;
     }
-    InputBuffer input(open_utf8_stream(path_));
+    InputBuffer input(open_byte_stream(path_));
     std::string text;
-    for (input.skip_byte_order_mark(); input.refill(); input.use(input.rest().size())) {
+    for (input.skip_byte_order_mark(path_); input.refill(); input.use(input.rest().size())) {
       text += input.rest();
       require_row_size(text.size(), path_);
     }
@@ -176,13 +174,9 @@ class FindingCounts {
 
 PromptRows::PromptRows(const PredictConfig& config) : per_file_(config.per_file) {
   TrainedTask task = open_trained_task(config);
-  const bool has_first_reader =
-      task.description.is_finetune() && !reader_rules(task.description.dataset).has(ReaderRule::kTypedCells);
-  keeps_earlier_output_ = has_first_reader || was_begun_by_earlier_release(config.output);
   named_columns_ = columns_named_for(config, task);
   choose_files(config, task);
-  const bool writes_records = config.output.ends_with(".jsonl") || (keeps_earlier_output_ && config.output.ends_with(".csv"));
-  copies_sheet_ = files_.size() == 1 && is_sheet(files_.front().kind) && !writes_records;
+  copies_sheet_ = files_.size() == 1 && is_sheet(files_.front().kind) && !config.output.ends_with(".jsonl");
   if (copies_sheet_ && files_.front().kind == SourceKind::kXlsx && config.output.ends_with(".xlsx")) {
     (void)open(files_.front(),
                [this](const TableRow& row, RowRole /*role*/) { hidden_columns_ = row.hidden_cells; });  // up to the header
@@ -224,13 +218,12 @@ PromptRows::PromptRows(const PredictConfig& config) : per_file_(config.per_file)
 }
 
 void PromptRows::choose_files(const PredictConfig& config, const TrainedTask& task) {
-  const ReaderRules of_files = keeps_earlier_output_ ? ReaderRules(1) : ReaderRules();
-  rules_ = std::make_shared<const ReaderRules>(task.takes_pictures ? task.rules : of_files);
+  rules_ = task.takes_pictures ? task.rules : ReadOptions();
   if (!config.picture_folder.empty() && (!task.takes_pictures || !task.picture_files.empty())) {
     fail_usage("dataset.picture_folder would have no effect: it needs a table that names pictures, and a model that sees them");
   }
   if (task.picture_files.empty()) {
-    files_ = find_sources({.paths = config.paths, .split = config.split, .subset = config.subset}, of_files);
+    files_ = find_sources({.paths = config.paths, .split = config.split, .subset = config.subset});
     check_text_files(files_, per_file_);
   } else {
     picture_column_ = column_of_picture_files(task);
@@ -239,7 +232,7 @@ void PromptRows::choose_files(const PredictConfig& config, const TrainedTask& ta
 }
 
 void PromptRows::require_readable_pictures() const {
-  UnreadablePictures unreadable(*rules_);
+  UnreadablePictures unreadable(rules_);
   visit_rows([&](const std::string& /*json*/, const JsonView& record) {
     reader_->add_unreadable_pictures(record, unreadable);
     return true;
@@ -253,15 +246,15 @@ std::unique_ptr<RecordReader> PromptRows::open(const SourceFile& file,
     fail_usage("{}: token shards hold no prompts. Name the files that they were made from", file.path.string());
   }
   if (is_records(file.kind)) {
-    return open_records(file, "", *rules_, {.names = named_columns_, .on_row = on_row});
+    return open_records(file, "", rules_, {.names = named_columns_, .on_row = on_row});
   }
   if (!picture_column_.empty()) {
     return open_picture_row(file, picture_column_);
   }
   if (per_file_) {
-    return with_windows_1252_fallback(std::make_unique<FileRecord>(file));
+    return only_utf8(std::make_unique<FileRecord>(file));
   }
-  return std::make_unique<LineRecords>(file);
+  return only_utf8(std::make_unique<LineRecords>(file));
 }
 
 void PromptRows::visit_rows(const VisitRow& visit, bool warns) const {
@@ -275,7 +268,7 @@ void PromptRows::visit_rows(const VisitRow& visit, bool warns) const {
     BlankRows empty;
     const std::unique_ptr<RecordReader> records = open(file, std::bind_front(&BlankRows::see, &empty));
     for (std::string json; records->next(json);) {
-      for (; empty.count > 0 && !copies_sheet_ && !keeps_earlier_output_; --empty.count) {
+      for (; empty.count > 0 && !copies_sheet_; --empty.count) {
         if (!visit_json("{}", empty.place)) {
           return;
         }

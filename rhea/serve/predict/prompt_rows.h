@@ -2,6 +2,7 @@
 #pragma once
 
 #include "rhea/chat/jinja/value.h"
+#include "rhea/config/read_options.h"
 #include "rhea/config/recipes/predict_config.h"
 #include "rhea/data/files/find_sources.h"
 
@@ -14,7 +15,6 @@ namespace rhea {
 
 class JsonView;
 class PromptReader;
-class ReaderRules;
 class RecordReader;
 struct TableRow;
 struct TrainedTask;
@@ -62,9 +62,8 @@ class PromptRows {
   void add_columns(const std::vector<std::string_view>& names);
 
   bool per_file_ = false;
-  bool keeps_earlier_output_ = false;  // for a run or an unfinished output of an earlier release
-  bool copies_sheet_ = false;          // with its title and blank rows
-  std::shared_ptr<const ReaderRules> rules_;
+  bool copies_sheet_ = false;  // with its title and blank rows
+  ReadOptions rules_;
   std::string picture_column_;  // empty: the files are no pictures
   std::vector<std::string> named_columns_;
   std::vector<SourceFile> files_;

@@ -5,7 +5,7 @@
 #include "rhea/core/lower_case.h"
 #include "rhea/core/storage.h"
 #include "rhea/core/utf8.h"
-#include "rhea/data/files/text_encoding.h"
+#include "rhea/data/files/utf8_only.h"
 #include "rhea/data/readers/tables/csv_text.h"
 #include "rhea/serve/predict/xlsx_writer.h"
 #include "rhea/tokenizers/text/unicode.h"
@@ -111,7 +111,9 @@ void TableCopy::survey(const TableRow& row, RowRole role) {
   sheet_ = row.sheet;
   has_semicolons_ = row.separator == ';';
   has_formulas_ = has_formulas_ || row.has_formula;
-  is_utf8_ = is_utf8_ && valid_utf8_prefix(row.text) == row.text.size();
+  if (valid_utf8_prefix(row.text) < row.text.size()) {  // a title is no record, but is copied
+    reject_encoding(row.place);
+  }
   if (role == RowRole::kTitle) {
     return;
   }
@@ -132,18 +134,6 @@ bool TableCopy::keeps_dialect() const {
   return rows_->copies_sheet() && rows_->files().front().kind == output_;
 }
 
-// The reader accepts no other legacy encoding, and a response need not fit into this one.
-std::string TableCopy::as_utf8(std::string text) const {
-  if (is_utf8_ || valid_utf8_prefix(text) == text.size()) {
-    return text;
-  }
-  std::string utf8;
-  if (!Transcoder("WINDOWS-1252").convert(text, utf8)) {
-    fail("{}: the text is neither UTF-8 nor Windows-1252", rows_->files().front().path.string());
-  }
-  return utf8;
-}
-
 std::string TableCopy::csv_line(const TableRow& row, const Cells& added) const {
   char separator = output_ == SourceKind::kTsv ? '\t' : ',';
   std::string line;
@@ -158,7 +148,6 @@ std::string TableCopy::csv_line(const TableRow& row, const Cells& added) const {
       line.append(i > 0 ? 1 : 0, separator).append(csv_cell(stays ? row.cells[i] : as_text_cell(row.cells[i])));
     }
   }
-  line = as_utf8(line);
   if (!added.empty()) {
     line.append(widths_.size() - std::max<std::size_t>(row.cells.size(), 1), separator);
   }
@@ -183,7 +172,7 @@ TableCopy::Cells TableCopy::as_csv_cells(Cells added) const {
 void TableCopy::write_csv(const std::filesystem::path& path, const std::function<Cells()>& next_cells) const {
   std::ofstream file(path, std::ios::binary);
   const SourceFile& source = rows_->files().front();
-  if (source.kind == SourceKind::kXlsx || (keeps_dialect() && (!is_utf8_ || has_byte_order_mark(source.path)))) {
+  if (source.kind == SourceKind::kXlsx || (keeps_dialect() && has_byte_order_mark(source.path))) {
     file << kUtf8Mark;
   }
   std::int64_t records = 0;
@@ -246,9 +235,9 @@ void TableCopy::write_xlsx(const std::filesystem::path& path, const std::functio
       if (row.numbers.contains(i)) {
         writer.write_number(lines - 1, i, row.numbers.at(i));
       } else if (role == RowRole::kRecord && !row.text.empty()) {  // CSV has no types
-        write_typed_cell(writer, lines - 1, i, CellType::kNumber, as_utf8(row.cells[i]));
+        write_typed_cell(writer, lines - 1, i, CellType::kNumber, row.cells[i]);
       } else {
-        writer.write_text(lines - 1, i, as_utf8(row.cells[i]), role == RowRole::kHeader);
+        writer.write_text(lines - 1, i, row.cells[i], role == RowRole::kHeader);
       }
     }
     for (std::size_t i = 0; role == RowRole::kHeader && i < added_->names().size(); ++i) {

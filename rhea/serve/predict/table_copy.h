@@ -26,7 +26,6 @@ class TableCopy {
   void visit_records_as_rows(const VisitRow& visit) const;
   void survey(const TableRow& row, RowRole role);
   [[nodiscard]] bool keeps_dialect() const;
-  [[nodiscard]] std::string as_utf8(std::string text) const;
   [[nodiscard]] std::string csv_line(const TableRow& row, const Cells& added) const;
   [[nodiscard]] Cells as_csv_cells(Cells added) const;
   void write_csv(const std::filesystem::path& path, const std::function<Cells()>& next_cells) const;
@@ -42,7 +41,6 @@ class TableCopy {
   std::string sheet_;
   bool has_formulas_ = false;
   bool has_semicolons_ = false;
-  bool is_utf8_ = true;
   std::int64_t decimal_commas_ = 0;  // minus the decimal points
 };
 

@@ -38,13 +38,13 @@ bool can_see_rows_pictures(const TrainedTask& task, const PredictConfig& config)
   return has_pictures;
 }
 
-ReaderRules rules_of_prompts(DatasetConfig trained, bool takes_pictures, const PredictConfig& config) {
+ReadOptions rules_of_prompts(DatasetConfig trained, bool takes_pictures, const PredictConfig& config) {
   trained.picture_folder = config.picture_folder;
   if (takes_pictures && !reads_pictures(trained)) {
-    trained.reader_version = kReaderWithPictures;
+    set_has_pictures(trained, true);
     trained.disabled_rules.clear();
   }
-  return reader_rules(trained);
+  return read_options(trained);
 }
 
 }  // namespace
@@ -83,14 +83,10 @@ bool TrainedTask::is_picture_column(const std::string& input) const {
   return spec != nullptr && std::ranges::count(spec->picture_columns, input) > 0;
 }
 
-bool TrainedTask::checks_columns() const {
-  return !description.is_finetune() || spec_of(description.dataset).checks_prompt_columns;
-}
-
 void warn_of_rows_pictures(const PredictConfig& config, const TrainedTask& task, const std::vector<std::string>& inputs) {
   DatasetConfig rows = dataset_of_rows(config);
   rows.inputs = inputs;
-  rows.reader_version = task.takes_pictures ? kReaderWithPictures : kReaderOfText;
+  set_has_pictures(rows, task.takes_pictures);
   rows.disabled_rules = task.takes_pictures ? rows.disabled_rules : task.description.dataset.disabled_rules;
   const bool can_see = !is_model_address(config.model) && open_image_encoder(task.source) != nullptr;
   if (can_see && task.picture_files.empty()) {

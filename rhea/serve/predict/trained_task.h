@@ -1,9 +1,9 @@
 // What `rhea predict` and the server take from the model's description.
 #pragma once
 
+#include "rhea/config/read_options.h"
 #include "rhea/config/recipes/predict_config.h"
 #include "rhea/config/spec/table_spec.h"
-#include "rhea/data/files/reader_version.h"
 #include "rhea/eval/confidence/calibration.h"
 #include "rhea/eval/row_decoder.h"
 #include "rhea/pretrained/described_model.h"
@@ -14,7 +14,6 @@ struct TrainedTask : DescribedModel {
   TrainedTask(const PredictConfig& config, DescribedModel model, const std::string& chat_template = {});
 
   [[nodiscard]] bool is_table() const { return !table.outputs.empty(); }
-  [[nodiscard]] bool checks_columns() const;
   [[nodiscard]] bool is_picture_column(const std::string& input) const;
 
   TableSpec table;
@@ -22,7 +21,7 @@ struct TrainedTask : DescribedModel {
   TokenLimit limit;
   std::vector<SourceFile> picture_files;  // if those are the rows
   bool takes_pictures = false;
-  ReaderRules rules;  // by which a row becomes a chat
+  ReadOptions rules;  // by which a row becomes a chat
   bool has_confidence = false;
   Calibration calibration;  // raw if the settings change what the run's own responses were
 };

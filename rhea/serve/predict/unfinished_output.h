@@ -1,7 +1,8 @@
 // The folder OUTPUT.unfinished of `rhea predict`.
 #pragma once
 
-#include "rhea/core/json_view.h"
+#include <filesystem>
+#include <string>
 
 namespace rhea {
 
@@ -13,16 +14,6 @@ inline std::filesystem::path unfinished_folder_of(const std::string& output) {
 
 inline std::filesystem::path saved_replies_in(const std::filesystem::path& folder) {
   return folder / ".replies";
-}
-
-inline bool was_begun_without(const std::string& output, std::string_view feature) {
-  const std::filesystem::path progress = unfinished_folder_of(output) / kPredictionProgressName;
-  return std::filesystem::exists(progress) && !JsonFile(progress).top().boolean(feature, false);
-}
-
-// Such a folder holds whole rows in one dialect, without the blank ones, and has to be finished in the same way.
-inline bool was_begun_by_earlier_release(const std::string& output) {
-  return was_begun_without(output, "keeps_layout");
 }
 
 }  // namespace rhea

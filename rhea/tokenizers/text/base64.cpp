@@ -1,30 +1,24 @@
 #include "rhea/tokenizers/text/base64.h"
 
-#include <cstdint>
+#include <openssl/evp.h>
+
+#include <climits>
+#include <vector>
 
 namespace rhea {
 
 std::optional<std::string> decode_base64(std::string_view text) {
-  constexpr std::string_view kDigits = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-  std::string bytes;
-  std::uint32_t bits = 0;
-  int count = 0;
-  while (text.ends_with('=')) {
-    text.remove_suffix(1);
+  text = text.substr(0, text.find_last_not_of('=') + 1);
+  if (text.size() > INT_MAX - 3 || text.find_first_of("-= \t\r\n") != std::string_view::npos) {  // OpenSSL passes over these
+    return std::nullopt;
   }
-  for (const char c : text) {
-    const std::size_t digit = kDigits.find(c);
-    if (digit == std::string_view::npos) {
-      return std::nullopt;
-    }
-    bits = (bits << 6) | static_cast<std::uint32_t>(digit);
-    count += 6;
-    if (count >= 8) {
-      count -= 8;
-      bytes += static_cast<char>((bits >> count) & 0xFF);
-    }
+  std::vector<unsigned char> digits(text.begin(), text.end());
+  digits.resize((text.size() + 3) / 4 * 4, 'A');
+  std::vector<unsigned char> bytes(digits.size());
+  if (!text.empty() && EVP_DecodeBlock(bytes.data(), digits.data(), static_cast<int>(digits.size())) < 0) {
+    return std::nullopt;
   }
-  return bytes;
+  return std::string(bytes.begin(), bytes.begin() + (std::ssize(text) * 3 / 4));
 }
 
 }  // namespace rhea

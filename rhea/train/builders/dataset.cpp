@@ -8,10 +8,10 @@
 #include "rhea/core/process/outcome.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/data/pictures/picture_datasets.h"
+#include "rhea/data/sample_formats/build_format.h"
 #include "rhea/data/sample_formats/chat_record.h"
 #include "rhea/data/sample_formats/mixed_layouts.h"
 #include "rhea/data/sample_formats/sample_format.h"
-#include "rhea/data/sample_formats/values/versioned_formats.h"
 #include "rhea/data/streaming/file_stream.h"
 #include "rhea/data/table/derive_schema.h"
 #include "rhea/data/table/file_columns.h"
@@ -98,7 +98,7 @@ Dataset build_mixed_dataset(const DatasetConfig& config, const DatasetConfig& ch
   texts.format = "text";
   FormatOptions options = format_options(chats, tokenizer);
   const auto build = [&] {
-    return build_sample_format(options, tokenizer, tokenizer.file(), reader_rules(config), {}, chat_limit(config, tokenizer));
+    return build_sample_format(options, tokenizer, tokenizer.file(), read_options(config), {}, chat_limit(config, tokenizer));
   };
   const auto format = build();
   options.column_map.clear();
@@ -113,7 +113,7 @@ Dataset build_mixed_dataset(const DatasetConfig& config, const DatasetConfig& ch
       parts.back().subset_must_apply = false;
     }
     std::ranges::stable_partition(parts, [](const SourceOptions& part) { return part.format != nullptr; });
-    return open_mixed_corpus(parts, tokenizer, config.cache_folder, reader_rules(config));
+    return open_mixed_corpus(parts, tokenizer, config.cache_folder, read_options(config));
   };
   return {.corpora = open_or_explain(config, open), .framing = framing(chats, tokenizer), .format = format};
 }
@@ -126,7 +126,7 @@ Dataset build_streamed_dataset(const DatasetConfig& config, const Tokenizer& tok
     const StreamOptions options{.sources = framed_sources(config, paths, tokenizer, nullptr),
                                 .cache_folder = config.cache_folder,
                                 .window_bytes = static_cast<std::uint64_t>(config.streaming_window_mb) * kBytesPerMb,
-                                .rules = reader_rules(config)};
+                                .rules = read_options(config)};
     dataset.streams.push_back(std::make_shared<const FileStream>(options, tokenizer));
     log_info("{}: {}", fmt::join(paths, ", "), dataset.streams.back()->description());
   };
@@ -134,7 +134,7 @@ Dataset build_streamed_dataset(const DatasetConfig& config, const Tokenizer& tok
     add(config.path);
     return dataset;
   }
-  list_sources(source_options(config, config.path), {}, reader_rules(config),
+  list_sources(source_options(config, config.path), {},
                /*names_stray_files=*/false);  // rejects a subset that none of the paths has
   for (const std::string& path : config.path) {
     add({path});
@@ -152,9 +152,9 @@ std::optional<std::string> common_to_chats(const DatasetConfig& config, const Te
     return text.empty() ? std::nullopt : std::optional(text);
   }
   auto common =
-      find_common_text(dataset_files(config, chats.path), chats.column_map, chats.format, text_of, reader_rules(config));
+      find_common_text(dataset_files(config, chats.path), chats.column_map, chats.format, text_of, read_options(config));
   if (!layout.unmapped.empty() &&
-      find_common_text(dataset_files(config, layout.unmapped), {}, chats.format, text_of, reader_rules(config)) != common) {
+      find_common_text(dataset_files(config, layout.unmapped), {}, chats.format, text_of, read_options(config)) != common) {
     return std::nullopt;
   }
   return common;
@@ -182,9 +182,9 @@ std::shared_ptr<const SampleFormat> build_format(const DatasetConfig& dataset, c
   if (is_table(dataset)) {
     const TableSpec table = table_spec_of(dataset);
     return std::make_shared<TableFormat>(table, with_file_columns(table, dataset),
-                                         build_chat_renderer(options, tokenizer, tokenizer.file()), reader_rules(dataset));
+                                         build_chat_renderer(options, tokenizer, tokenizer.file()), read_options(dataset));
   }
-  return build_sample_format(options, tokenizer, tokenizer.file(), reader_rules(dataset), {.table = table_of_lines(dataset)},
+  return build_sample_format(options, tokenizer, tokenizer.file(), read_options(dataset), {.table = table_of_lines(dataset)},
                              chat_limit(dataset, tokenizer));
 }
 
@@ -227,7 +227,7 @@ Dataset build_dataset(const DatasetConfig& config, const Tokenizer& tokenizer) {
   }
   const auto open = [&](const std::vector<std::string>& paths) {
     return open_corpus(framed_sources(config, paths, tokenizer, format), tokenizer, config.cache_folder, /*threads=*/0,
-                       reader_rules(config), format == nullptr ? spec_of(config).passage_bytes : 0);
+                       read_options(config), format == nullptr ? spec_of(config).passage_bytes : 0);
   };
   return {.corpora = open_or_explain(config, open), .framing = framing(config, tokenizer), .format = format};
 }
@@ -237,8 +237,7 @@ DatasetConfig resolve_format(const DatasetConfig& config) {
 }
 
 bool uses_chat_template(const DatasetConfig& config) {
-  return config.format == "chat" || config.format == "preference" || config.format == "preference_v1" ||
-         config.format == "prompt";
+  return config.format == "chat" || config.format == "preference" || config.format == "prompt";
 }
 
 bool has_preference_pairs(const DatasetConfig& config) {
@@ -287,8 +286,7 @@ DataPlan plan_data(const TrainConfig& config) {
     plan.bytes += file.size;
   };
   if (config.dataset.streaming) {
-    std::ranges::for_each(list_sources(sources, {}, reader_rules(config.dataset), /*names_stray_files=*/false), count,
-                          &ListedFile::file);
+    std::ranges::for_each(list_sources(sources, {}, /*names_stray_files=*/false), count, &ListedFile::file);
   } else {
     std::ranges::for_each(dataset_files(config.dataset, config.dataset.path), count);
   }

@@ -41,17 +41,13 @@ std::int64_t fixed_epochs(const DatasetSize& size, std::int64_t small_dataset_ep
 
 std::int64_t most_epochs(const DatasetSize& size, std::int64_t small_dataset_epochs) {
   if (!has_short_answers(size)) {
-    return most_epochs_of_earlier_runs(size, small_dataset_epochs);  // a small table still gains from its last epochs
+    constexpr std::int64_t kFewestTableSteps = 200;  // a small table still gains from its last epochs
+    return std::max(epochs_within_steps(kUsualEpochs, kFewestTableSteps, size), fixed_epochs(size, small_dataset_epochs));
   }
   constexpr std::int64_t kFewestSteps = 100;
   constexpr std::int64_t kShortAnswerEpochs = 5;
   const std::int64_t least = fixed_epochs(size, small_dataset_epochs > 0 ? small_dataset_epochs : kFewestEpochs);
   return std::max(epochs_within_steps(kShortAnswerEpochs, kFewestSteps, size), least);
-}
-
-std::int64_t most_epochs_of_earlier_runs(const DatasetSize& size, std::int64_t small_dataset_epochs) {
-  constexpr std::int64_t kFewestSteps = 200;
-  return std::max(epochs_within_steps(kUsualEpochs, kFewestSteps, size), fixed_epochs(size, small_dataset_epochs));
 }
 
 }  // namespace rhea

@@ -21,7 +21,4 @@ std::int64_t fixed_epochs(const DatasetSize& size, std::int64_t small_dataset_ep
 // Returns the cap of eval.find_length. Most small datasets reach it, because too few examples are held out to end them earlier.
 std::int64_t most_epochs(const DatasetSize& size, std::int64_t small_dataset_epochs);
 
-// Returns the higher cap of release 51d3e38b and earlier ones, under which their runs resume.
-std::int64_t most_epochs_of_earlier_runs(const DatasetSize& size, std::int64_t small_dataset_epochs);
-
 }  // namespace rhea

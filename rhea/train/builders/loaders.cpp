@@ -101,9 +101,7 @@ void warn_of_clipped_weights(const TrainConfig& config, const DataLoader& loader
 std::unique_ptr<DataLoader> loader_without_leaks(HeldOutSet set, const DatasetConfig& config, const Dataset& dataset,
                                                  const Tokenizer& tokenizer) {
   if (dataset.format != nullptr) {
-    set = without_leaked_examples(set, dataset.corpora, /*keeps_all=*/!reader_rules(config).has(ReaderRule::kConversations));
-  }
-  if (dataset.format != nullptr && reader_rules(config).has(ReaderRule::kUntrainedTurns)) {
+    set = without_leaked_examples(set, dataset.corpora);
     set = without_trained_turns(std::move(set), dataset.corpora);
   }
   warn_of_leakage(config, dataset, set.corpora, tokenizer, set.options);
@@ -135,8 +133,7 @@ EpochChoice choose_epochs(const DatasetConfig& dataset, const Corpora& corpora, 
   if (spec.epochs.basis == basis) {
     return spec.epochs;
   }
-  const std::int64_t most = spec.has_lower_epoch_cap ? most_epochs(size, asked) : most_epochs_of_earlier_runs(size, asked);
-  return {.basis = basis, .fixed = fixed_epochs(size, asked), .most = most};
+  return {.basis = basis, .fixed = fixed_epochs(size, asked), .most = most_epochs(size, asked)};
 }
 
 DataLoaderOptions with_split(DataLoaderOptions options, Split split, const DatasetConfig& dataset,
@@ -153,9 +150,6 @@ DataLoaderOptions with_split(DataLoaderOptions options, Split split, const Datas
     const auto texts = std::make_shared<PromptTexts>(tokenizer, lacks_mask, by_hash);
     if (by_row && !options.pairs) {
       texts->split_by_row(spec_of(dataset).rare_labels);
-    }
-    if (reader_rules(dataset).has(ReaderRule::kConversations)) {
-      texts->split_by_conversation();
     }
     options.prompt_texts = texts;
   }
@@ -218,11 +212,11 @@ std::unique_ptr<DataLoader> build_validation_loader(const TrainConfig& config, c
                      tokenizer, dataset.format);
   sources.split = section.split;
   sources.weight_column.clear();  // validation is unweighted
-  const auto own = open_corpus(sources, tokenizer, config.dataset.cache_folder, /*threads=*/0, reader_rules(config.dataset));
+  const auto own = open_corpus(sources, tokenizer, config.dataset.cache_folder, /*threads=*/0, read_options(config.dataset));
   if (dataset.streams.empty()) {
     return loader_without_leaks({{own}, options}, config.dataset, dataset, tokenizer);
   }
-  warn_of_streamed_files(dataset, find_sources(sources, reader_rules(config.dataset), /*names_stray_files=*/false));
+  warn_of_streamed_files(dataset, find_sources(sources, /*names_stray_files=*/false));
   return build_validation_loader({own}, tokenizer, dataset.framing, options);
 }
 

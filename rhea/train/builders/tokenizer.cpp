@@ -43,10 +43,10 @@ std::unique_ptr<Tokenizer> build_tokenizer(const PretrainConfig& config, const s
   const SourceOptions sources = source_options(config.dataset, config.dataset.path);
   if (has_auto_flavor(config)) {
     return load_tokenizer(
-        find_or_train_chat_tokenizer(entries, sources, config.dataset.cache_folder, reader_rules(config.dataset)));
+        find_or_train_chat_tokenizer(entries, sources, config.dataset.cache_folder, read_options(config.dataset)));
   }
   return load_tokenizer(
-      find_or_train_tokenizer(entries, sources, config.dataset.cache_folder, /*threads=*/0, reader_rules(config.dataset)));
+      find_or_train_tokenizer(entries, sources, config.dataset.cache_folder, /*threads=*/0, read_options(config.dataset)));
 }
 
 std::unique_ptr<Tokenizer> build_tokenizer(const TokenizerConfig& config, const std::filesystem::path& of_model) {

@@ -7,17 +7,16 @@
 
 namespace rhea {
 
-// Internal.
 struct InferencePlan {
   bool has_shards = false;
   bool gathers_to_sample = true;  // in GRPO's steps
   bool gathers_to_evaluate = true;
 };
 
-// Internal: decides by parallelism.inference_weights and the free memory. `base` is not yet trainable.
+// Decides by parallelism.inference_weights and the free memory. `base` is not yet trainable.
 InferencePlan plan_inference(const FinetuneConfig& config, const Model& base, const RunPlace& place);
 
-// Internal: says it in a sentence, for a plan that has shards.
+// Says it in a sentence, for a plan that has shards.
 std::string describe_inference(const InferencePlan& plan, const FinetuneConfig& config);
 
 }  // namespace rhea

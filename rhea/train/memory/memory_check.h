@@ -45,7 +45,7 @@ MemoryPlan plan_finetuning(const FinetuneConfig& config, Model& model, int ranks
 void check_memory(const FinetuneConfig& config, Model& model, const RunPlace& place);
 void check_memory(const FinetuneConfig& config, Model& model, const World& world);
 
-// Internal: returns the least memory that a rank has for the model, which may be loaded already. A collective.
+// Returns the least memory that a rank has for the model, which may be loaded already. A collective.
 RunPlace place_of_model(const World& world, const Model& model);
 
 }  // namespace rhea

@@ -36,7 +36,7 @@ class TrainingPlan {
   TrainingPlan(const TrainConfig& config, const World& world, const DryRun* dry_run);
   void check_model(const Model& shapes);
 
-  // Internal: makes the dataset these indices.
+  // Makes the dataset these indices.
   void plan_indices(std::int64_t examples, std::uint64_t content_hash);
 
   const TrainConfig* config_;

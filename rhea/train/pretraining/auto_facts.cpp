@@ -44,7 +44,7 @@ double text_bytes(const DatasetConfig& dataset, const std::vector<std::string>& 
   if (!is_text || total_bytes(files) > kSmall) {
     return std::transform_reduce(files.begin(), files.end(), 0.0, std::plus(), text_bytes_by_size);
   }
-  const auto documents = open_documents(files, source_options(dataset, paths), reader_rules(dataset));
+  const auto documents = open_documents(files, source_options(dataset, paths), read_options(dataset));
   double bytes = 0;
   for (DocumentPart part; documents->next(part);) {
     bytes += static_cast<double>(part.text.size());

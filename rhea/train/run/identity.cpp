@@ -107,6 +107,10 @@ std::string RunIdentity::describe() const {
   return lines;
 }
 
+void RunIdentity::accept_tokens_if(std::function<bool(const std::filesystem::path&)> is_same_data) {
+  is_same_data_ = std::move(is_same_data);
+}
+
 RunIdentity::Check RunIdentity::check(Part part, const RunIdentity& saved) const {
   const std::string name = name_of_part(part);
   if (!parts_.contains(name) || !saved.parts_.contains(name)) {
@@ -120,8 +124,8 @@ bool RunIdentity::has_other_data_than(const std::filesystem::path& checkpoint) c
     return false;
   }
   const RunIdentity saved = of_checkpoint(checkpoint);
-  return check(Part::kData, saved) == Check::kFailed || check(Part::kTargets, saved) == Check::kFailed ||
-         !changed_input(saved).empty();
+  const bool has_other_tokens = check(Part::kData, saved) == Check::kFailed || check(Part::kTargets, saved) == Check::kFailed;
+  return (has_other_tokens && !(is_same_data_ && is_same_data_(checkpoint))) || !changed_input(saved).empty();
 }
 
 std::string RunIdentity::json() const {

@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <filesystem>
+#include <functional>
 #include <map>
 #include <string>
 
@@ -30,6 +31,9 @@ class RunIdentity {
   // replicas do not train together, if it differs. Call it before the TrainingRun is made.
   void add_input(const std::string& name, std::uint64_t hash);
 
+  // The tokens and targets of a checkpoint for which `is_same_data` holds count as this run's, whatever their hashes.
+  void accept_tokens_if(std::function<bool(const std::filesystem::path&)> is_same_data);
+
   [[nodiscard]] Check check(Part part, const RunIdentity& saved) const;
   // Tells whether the weights in this checkpoint were last trained on different data.
   [[nodiscard]] bool has_other_data_than(const std::filesystem::path& checkpoint) const;
@@ -46,6 +50,7 @@ class RunIdentity {
 
  private:
   std::map<std::string, std::string> parts_;
+  std::function<bool(const std::filesystem::path&)> is_same_data_;
 };
 
 }  // namespace rhea

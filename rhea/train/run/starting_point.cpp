@@ -25,6 +25,7 @@
 #include "rhea/train/pretraining/best_module.h"
 #include "rhea/train/run/first_rank.h"
 #include "rhea/train/run/reached_limit.h"
+#include "rhea/train/run/read_differently.h"
 #include "rhea/train/run/run_changes.h"
 #include "rhea/train/run/verify_checkpoints.h"
 #include "rhea/train/run_folder.h"
@@ -384,9 +385,17 @@ std::vector<std::string> RunFolder::seek(DataLoader& loader) const {
   if (contains(start_.exclude, "data")) {
     return start_.exclude;
   }
+  const fs::path& checkpoint = start_.checkpoints.front();
+  const DataPosition position = data_position_from_json(dump_json(parse_json(index_of(checkpoint)->values_json).at("data")));
+  if (position.stream != loader.position().stream && is_read_differently(checkpoint, config_)) {
+    loader.seek_same_point(position);
+    log_info("this release reads the run's unchanged files differently, so the run continues at the same point of its epoch");
+    std::vector<std::string> excluded = start_.exclude;
+    excluded.emplace_back("data");
+    return excluded;
+  }
   try {
-    const auto values = parse_json(index_of(start_.checkpoints.front())->values_json);
-    loader.seek(data_position_from_json(dump_json(values.at("data"))));
+    loader.seek(position);
   } catch (const UsageError&) {
     throw;
   } catch (const InputError&) {

@@ -3,7 +3,7 @@
 #include "rhea/config/parse.h"
 #include "rhea/config/pretrain_config.h"
 #include "rhea/config/recipes/dpo_config.h"
-#include "rhea/config/spec/upgrade.h"
+#include "rhea/config/spec/migrate.h"
 #include "rhea/core/json_view.h"
 
 #include <gtest/gtest.h>
@@ -57,7 +57,7 @@ TEST(Resolve, TheSequenceLengthFollowsTheDataWithinMemory) {
 
 TEST(Resolve, ReplayIsForNewAdaptersAtTheDefaultRate) {
   EXPECT_EQ(Resolving().config.adapter.replay, -1);
-  EXPECT_EQ(Resolving<TunedDpoConfig>().config.adapter.replay, -1);
+  EXPECT_EQ(Resolving<DpoConfig>().config.adapter.replay, -1);
   for (const char* setting : {"optimizer.lr=1e-3", "adapter.kind=none", "adapter.replay=0", "dataset.outputs=b"}) {
     EXPECT_EQ(Resolving({setting}).config.adapter.replay, 0) << setting;
   }
@@ -162,8 +162,8 @@ TEST(RunSpecFile, ReadsBackWhatItWrites) {
                               .format = DataFormat::kChat,
                               .roles = {PathRole::kText, PathRole::kUsual},
                               .thinking = ThinkingChoice::kOn,
-                              .table = ticket_table(),
-                              .measures_answers = false},
+                              .has_pictures = true,
+                              .table = ticket_table()},
                      .architecture = {{"heads", 3}}};
   const std::string name = kRunSpecName;
   std::string text = run_spec_json(spec);
@@ -174,14 +174,33 @@ TEST(RunSpecFile, ReadsBackWhatItWrites) {
   EXPECT_EQ(read.data.roles, spec.data.roles);
 }
 
-TEST(RunSpecFile, AnEarlierRunGetsWhatItsReleaseDid) {
-  RunSpec spec{.version = 0, .config = {.path = "none/config.toml", .text = "[dataset]\nformat = 'preference'\nprefetch = 4\n"}};
-  spec.settings = read_toml_values("config.toml", spec.config.text);
-  upgrade_run(spec);
+RunSpec stored_run(const std::string& config) {
+  RunSpec spec{.config = {.path = "none/config.toml", .text = config}};
+  read_stored_run(spec);
+  return spec;
+}
+
+TEST(Migration, ARunWithoutASpecKeepsItsPromptsAndItsSplit) {
+  const RunSpec spec = stored_run("[dataset]\nformat = 'preference'\nprefetch = 4\n");
   EXPECT_EQ(spec.setting("dataset.thinking"), R"("verbatim")");
   EXPECT_EQ(spec.setting("validation.split_by"), R"("position")");
-  EXPECT_EQ(spec.data.format, DataFormat::kPreferenceV1);
-  EXPECT_FALSE(spec.data.measures_answers);
+  EXPECT_TRUE(spec.may_be_read_differently);
+}
+
+TEST(Migration, RemovedKeysLeaveTheConfigAndItsLinesKeepTheirNumbers) {
+  const RunSpec spec =
+      stored_run("[dataset]\nformat = \"preference_v1\"\nreader_version = 7\n[fault_tolerance]\nfragment_by = \"tensors\"\n");
+  EXPECT_EQ(spec.config.text, "[dataset]\nformat = \"preference\"\n\n[fault_tolerance]\n\n");
+  EXPECT_FALSE(spec.settings.contains("dataset.reader_version"));
+  EXPECT_TRUE(spec.data.has_pictures);
+  EXPECT_TRUE(spec.may_be_read_differently);
+  EXPECT_FALSE(stored_run("[dataset]\nreader_version = 5\n").may_be_read_differently);
+}
+
+TEST(Migration, ACopiedConfigLosesOnlyWhatChangesNothing) {
+  EXPECT_EQ(migrate_copied_config({.path = "a.toml", .text = "[dataset]\r\nreader_version = 5\r\n"}).text, "[dataset]\r\n\r\n");
+  const std::string other_reader = "[dataset]\nreader_version = 2\n";
+  EXPECT_EQ(migrate_copied_config({.path = "a.toml", .text = other_reader}).text, other_reader);
 }
 
 }  // namespace

@@ -128,13 +128,5 @@ TEST_F(ApiLogs, FlagsOfOtherTrainersMaskAResponse) {
   EXPECT_THAT_SAYS(log_, "unknown key \"skip\"");
 }
 
-TEST(ApiLogsOfEarlierRuns, KeepTheirReading) {
-  const std::string name = "log";
-  std::string text = R"({"prompt":"Hi","response":{"role":"assistant","content":"Yes."}})";
-  JsonParser parser;
-  const ChatRecord chat = ChatRecordReader({}, /*reads_prompts=*/false, ReaderRules(3)).read(parser.parse(name, text));
-  EXPECT_THAT_SAYS(jinja::to_text(chat.messages.back()), R"({"role": "assistant")");
-}
-
 }  // namespace
 }  // namespace rhea

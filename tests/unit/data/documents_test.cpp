@@ -210,7 +210,7 @@ TEST(Documents, BrokenJsonLinesAreNamedByLine) {
                    "a.jsonl:2: the object has no field \"text\"; it has \"txt\", \"id\"");
   EXPECT_THAT_SAYS(read("{\"text\": 5}"), "a.jsonl:1: the field \"text\" is not a string");
   EXPECT_THAT_SAYS(read("[\"text\"]"), "a.jsonl: element 1: expected a JSON object");
-  EXPECT_THAT_SAYS(read("{\"text\": \"\x81\"}"), "a.jsonl:1: the text is neither UTF-8 nor Windows-1252");
+  EXPECT_THAT_SAYS(read("{\"text\": \"\x81\"}"), "a.jsonl:1: the text is not UTF-8");
   EXPECT_THAT_SAYS(read(std::string("{\"text\": \"one\"}\n\0\0", 18)), "a.jsonl:2: not valid JSON");
 }
 

@@ -1,6 +1,7 @@
 // From rows of prompts, chats and pairs to documents with the tokens marked that are trained on.
 #include "rhea/data/sample_formats/sample_format.h"
 
+#include "rhea/data/sample_formats/build_format.h"
 #include "rhea/data/token_files/token_cache.h"
 #include "rhea/tokenizers/training/train_bpe.h"
 #include "tests/unit/data/fixtures.h"

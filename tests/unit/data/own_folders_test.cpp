@@ -1,4 +1,4 @@
-#include "rhea/data/files/reader_version.h"
+#include "rhea/config/read_options.h"
 #include "rhea/data/readers/passages.h"
 #include "tests/unit/core/messages.h"
 #include "tests/unit/data/fixtures.h"
@@ -18,10 +18,10 @@ class OwnFolder : public ::testing::Test {
     }
   }
 
-  Names found(const std::string& path, const ReaderRules& rules = {}) {
+  Names found(const std::string& path) {
     Names names;
     log_ = test::messages_of([&] {
-      for (const SourceFile& file : find_sources({.paths = {(folder_ / path).string()}}, rules)) {
+      for (const SourceFile& file : find_sources({.paths = {(folder_ / path).string()}})) {
         names.push_back(file.path.lexically_relative(folder_.path()).string());
       }
     });
@@ -44,7 +44,6 @@ TEST_F(OwnFolder, DoubleStarMatchesAtEveryDepthOnce) {
   EXPECT_EQ(found("m/**/*.md"), (Names{"m/1.md", "m/link/2.md"}));
   EXPECT_EQ(found("**/a/**/*.md"), (Names{"n/a/2.md", "n/a/b[1]/3.md"}));
   EXPECT_EQ(found("n/a/**"), (Names{"n/a/2.md", "n/a/4.txt", "n/a/b[1]/3.md"}));
-  EXPECT_EQ(found("n/a/**/*.md", ReaderRules(3)), Names{"n/a/b[1]/3.md"});
 }
 
 TEST_F(OwnFolder, ARepositoryTrainsAsItIs) {
@@ -57,7 +56,6 @@ TEST_F(OwnFolder, ARepositoryTrainsAsItIs) {
   for (const char* skipped : {"uv.lock", "a.pyc", "a.out", "paper.pdf", "settings.json", "rows.csv"}) {
     test::expect_has(log_, skipped);
   }
-  EXPECT_NE(found("r", ReaderRules(3)), found("r"));
 }
 
 TEST_F(OwnFolder, ADatasetBesideScriptsStaysADataset) {
@@ -66,9 +64,10 @@ TEST_F(OwnFolder, ADatasetBesideScriptsStaysADataset) {
   write_files({"c/chats.jsonl"}, "{\"prompt\": \"a\", \"completion\": \"b\"}\n");
   write_files({"t/train.txt", "t/test.txt", "t/prepare.py", "t/README.md", "j/a.R", "j/b.R", "j/c.R", "j/d.R"});
   write_files({"j/train.jsonl", "j/test.jsonl"}, "{\"text\": \"a\"}\n");
-  for (const char* folder : {"d", "c", "s", "t", "j"}) {
-    EXPECT_EQ(found(folder), found(folder, ReaderRules(3))) << folder;
-  }
+  EXPECT_EQ(found("c"), Names{"c/chats.jsonl"});
+  EXPECT_EQ(found("s"), Names{"s/train/1.txt"});
+  EXPECT_EQ(found("t"), Names{"t/train.txt"});
+  EXPECT_EQ(found("j"), Names{"j/train.jsonl"});
   EXPECT_EQ(found("d"), Names{"d/data/rows.csv"});
 }
 
@@ -85,7 +84,7 @@ TEST_F(OwnFolder, PassagesKeepEveryByteAndWholeCharacters) {
   for (const std::string unit : {"Line #.\n", "word # ", "\u7ef3\u5b50"}) {
     const std::string text = test::numbered(unit, 900'000);  // more than one part of the reader
     const SourceOptions options{.paths = {folder_.write("book.txt", text)}};
-    const auto reader = open_documents(find_sources(options), options, ReaderRules(), /*passage_bytes=*/4001);
+    const auto reader = open_documents(find_sources(options), options, ReadOptions(), /*passage_bytes=*/4001);
     std::string joined;
     for (DocumentPart part; reader->next(part);) {
       ASSERT_TRUE(part.ends_document && !part.continues && part.offset == joined.size());

@@ -1,6 +1,7 @@
 // Which messages, tools and identity a record has, in each layout.
 #include "rhea/chat/normalize/message_fields.h"
 #include "rhea/core/hash.h"
+#include "rhea/data/sample_formats/build_format.h"
 #include "rhea/data/sample_formats/chat_record.h"
 #include "rhea/data/sample_formats/pair_record.h"
 #include "rhea/data/sample_formats/prompt_hashes.h"
@@ -42,7 +43,7 @@ std::string outline_of(const std::vector<jinja::Value>& messages) {
 }
 
 ChatRecord chat_in(const std::string& json, bool reads_prompts = false, const std::vector<std::string>& columns = {}) {
-  return ChatRecordReader(columns, reads_prompts, ReaderRules()).read(ParsedJson(with_messages(json)).top());
+  return ChatRecordReader(columns, reads_prompts, ReadOptions()).read(ParsedJson(with_messages(json)).top());
 }
 
 PromptHashes hashes_in(const FormatOptions& options, const std::string& json) {
@@ -160,7 +161,7 @@ TEST(PairRecords, BothResponsesFollowThePrompt) {
            {R"({"messages": [@user(A), @assistant(B)], "chosen": "Y", "rejected": "N"})", "u:A a:B"},
        }) {
     const ParsedJson record(with_messages(json));
-    const PairRecord pair = read_pair(record.top(), pair_columns({}), PairRules::kCurrent, ReaderRules());
+    const PairRecord pair = read_pair(record.top(), pair_columns({}));
     EXPECT_EQ(outline_of(pair.chats[0]), std::string(prompt) + " a:Y") << json;
     EXPECT_EQ(outline_of(pair.chats[1]), std::string(prompt) + " a:N") << json;
   }

@@ -111,7 +111,7 @@ TEST(Records, BrokenCsvIsNamedByLine) {
   EXPECT_THAT_SAYS(read("a,b\n\"x\ny\",2\n1,\"2\n3,4\n"),
                    "a.csv:4: a quoted field begins here, but its closing quote is missing");
   EXPECT_THAT_SAYS(read("a,b\n\"1\"2,3\n"), "a.csv:2: field 1 has text after its closing quote");
-  EXPECT_THAT_SAYS(read("a,b\n1,\x81\n"), "a.csv:2: the text is neither UTF-8 nor Windows-1252");
+  EXPECT_THAT_SAYS(read("a,b\n1,\x81\n"), "a.csv:2: the text is not UTF-8");
   EXPECT_THAT_SAYS(read(std::string("a,b\n1,2\n\"x\0y\",2\n", 16)),
                    "a.csv:3: field 1 has a NUL byte: the file is corrupt, or is UTF-16 and must be converted to UTF-8");
   EXPECT_THAT_SAYS(read("a\r\"x\ry\r\n\"\"\r\nz\"\r\"open\r"),
@@ -132,7 +132,7 @@ TEST(Records, LargeCsvRowsAreRefusedHoweverTheyAreMade) {
   const Folder folder;
   const auto read = [&](const std::string& bytes) {
     const std::string path = folder.write("a.csv", "a,b,c\n" + bytes);
-    const auto reader = open_csv(path, InputBuffer(open_byte_stream(path)), ',', /*largest_row=*/100);
+    const auto reader = open_csv(path, InputBuffer(open_byte_stream(path)), ',', {}, /*largest_row=*/100);
     for (std::string json; reader->next(json);) {
     }
   };

@@ -119,6 +119,31 @@ class Mixtures : public testing::TestWithParam<Packing> {
   DataLoaderOptions options_;
 };
 
+TEST_P(Mixtures, TheSamePointInTheSameTokensIsTheSavedPlace) {
+  std::vector<DataPosition> positions;
+  const std::vector<Row> rows = global_rows(corpora_, options_, kAllSteps, &positions);
+  for (std::size_t step = 0; step + 1 < positions.size(); ++step) {
+    DataLoader loader(corpora_, options_);
+    loader.seek_same_point(positions[step]);
+    EXPECT_EQ(test::rows_of(loader.next_step().value().front()).front(), rows[step + 1]) << step;
+  }
+}
+
+TEST_P(Mixtures, TheSamePointInFewerTokensIsInTheSameEpoch) {
+  options_.weights.clear();
+  std::vector<DataPosition> positions;
+  global_rows(corpora_[0], options_, kAllSteps, &positions);
+  const Folder folder;
+  const auto fewer = test::make_corpus(folder, test::distinct_documents(20, 0, 30), kVocab);
+  for (const DataPosition& saved : positions) {
+    DataLoader loader(fewer, options_);
+    loader.seek_same_point(saved);
+    EXPECT_EQ(loader.position().corpora.front().epoch, saved.corpora.front().epoch);
+    EXPECT_EQ(loader.position().rows, saved.rows);
+    DataLoader(fewer, options_).seek(loader.position());
+  }
+}
+
 TEST_P(Mixtures, EachCorpusGivesItsOwnRowsInTurn) {
   const auto rows = global_rows(corpora_, options_, kAllSteps);
   std::vector<std::vector<Row>> of_corpus(3);

@@ -3,6 +3,7 @@
 
 #include "rhea/data/loader/data_report.h"
 #include "rhea/data/loader/prompts.h"
+#include "rhea/data/sample_formats/build_format.h"
 #include "rhea/data/sample_formats/prompt_hashes.h"
 #include "rhea/data/sample_formats/sample_format.h"
 #include "rhea/data/token_files/token_cache.h"

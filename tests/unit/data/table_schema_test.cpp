@@ -24,7 +24,7 @@ class DerivedTable : public ::testing::Test {
 
   TableSpec derive(const std::string& content, const std::string& name = "t.csv") {
     dataset_.path = {folder_.write(name, content)};
-    set_spec(dataset_, {.describes_columns = true, .writes_nulls = true, .earlier = {.table = earlier_}});
+    set_spec(dataset_, {.writes_nulls = true, .earlier = {.table = earlier_}});
     return derive_table_spec(dataset_, held_out_);
   }
 
@@ -295,8 +295,6 @@ TEST_F(DerivedTable, AnEmptySplitCellTrainsExceptInEarlierRuns) {
   const std::string csv = "q,n,split\na,1,train\nb,3,\nc,9,test\n";
   dataset_.split = "train";
   EXPECT_EQ(derive(csv).rule("n").median, 2);
-  dataset_.reader_version = 2;
-  EXPECT_EQ(derive(csv).rule("n").median, 1);
 }
 
 TEST_F(DerivedTable, WeightsAndOutputsAreNoKey) {

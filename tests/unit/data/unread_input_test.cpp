@@ -128,7 +128,7 @@ class UnreadInput : public test::UserData {
     return targets + text_;
   }
 
-  static ChatRecord chat_of(std::string_view literal, const ReaderRules& rules = {}) {
+  static ChatRecord chat_of(std::string_view literal, const ReadOptions& rules = {}) {
     JsonParser parser;
     return ChatRecordReader({}, /*reads_prompts=*/false, rules).read(parse_structure(literal, parser).value());
   }
@@ -195,7 +195,7 @@ TEST_F(UnreadInput, ARecordAboutMediaIsSkippedExceptInEarlierRuns) {
         "'prompt': 'data:image/png;base64,AAAA'", "'messages': [{'role': 'user', 'content': 'Which?', 'images': ['AAAA']}]"}) {
     const std::string record = fmt::format("{{{}, 'response': 'Yes.'}}", fields);
     EXPECT_THAT_SAYS(chat_of(record).defect, "the model would not see");
-    EXPECT_EQ(chat_of(record, ReaderRules(4)).messages.size(), 2) << record;
+    EXPECT_EQ(chat_of(record, {.checks_media = false}).messages.size(), 2) << record;
   }
   const ChatRecord beside = chat_of("{'prompt': 'Rope?', 'response': 'Yes.', 'avatar': 'ann.png', 'image': 'debian:12'}");
   EXPECT_EQ(beside.defect, "");
@@ -232,7 +232,7 @@ TEST_F(UnreadInput, BatchFilesAreJoinedByTheirIds) {
   };
   const auto exchanges = [this] {
     std::string all;
-    visit_chats(find_sources({.paths = {folder_ / "batch"}}), {}, "chat", ReaderRules(), [&all](const ChatRecord& chat) {
+    visit_chats(find_sources({.paths = {folder_ / "batch"}}), {}, "chat", ReadOptions(), [&all](const ChatRecord& chat) {
       all += content_text(chat.messages.front()) + content_text(chat.messages.back());
       return true;
     });
@@ -254,7 +254,6 @@ TEST_F(UnreadInput, TitlesOfNotesAreNoSplits) {
     folder_.write(name, "Text.");
   }
   EXPECT_EQ(find_sources({.paths = {folder_ / "notes"}}).size(), 3);
-  EXPECT_EQ(find_sources({.paths = {folder_ / "notes"}}, ReaderRules(4)).size(), 1);
   EXPECT_EQ(find_sources({.paths = {folder_ / "set"}}).size(), 1);
 }
 
@@ -262,9 +261,7 @@ TEST_F(UnreadInput, FencedJsonBecomesLinesToo) {
   const TableSchema table{.inputs = {"q"}, .outputs = {{.name = "a"}, {.name = "b"}}};
   const ChatLines lines{.table = std::make_shared<TableSpec>(parse_table_spec(table_schema_json(table)))};
   std::vector messages = {make_message("assistant", "```json\n{\"a\": \"x\", \"b\": \"y\"}\n```\n")};
-  lines.rewrite_response(messages, ReaderRules(4));
-  EXPECT_THAT_SAYS(content_text(messages.back()), "```");
-  lines.rewrite_response(messages, ReaderRules());
+  lines.rewrite_response(messages);
   EXPECT_THAT_SAYS(content_text(messages.back()), "a: x\nb: y");
 }
 

@@ -1,6 +1,7 @@
 // A fixture that takes a user's file through format detection, a published chat template and the token cache.
 #pragma once
 
+#include "rhea/data/sample_formats/build_format.h"
 #include "rhea/data/sample_formats/detect_format.h"
 #include "rhea/data/sample_formats/sample_format.h"
 #include "rhea/data/token_files/token_cache.h"

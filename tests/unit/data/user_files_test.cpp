@@ -19,7 +19,6 @@ TEST_F(UserData, VariantsOfCsvAreTheSameChats) {
   for (const UserFile& file : std::initializer_list<UserFile>{
            {"spaced.csv", "Question , ANSWER\nTea?, \"Yes \u2013 here, in the café.\"\nWhen?, At ten."},
            {"blanks.csv", ";;\n;question;;answer;\n;Tea?;;Yes \u2013 here, in the café.;\n;;;;\n \n;When?;;At ten.;\n"},
-           {"cp1252.csv", "question,answer\nTea?,\"Yes \x96 here, in the caf\xe9.\"\nWhen?,At ten.\n", "read as Windows-1252"},
            {"title.csv", "Our shop\nExported;today\n\n" + semicolons, "title.csv:4: this row is the header"},
            {"appended.csv", tea + "question,answer\nWhen?,At ten.\n", "repeat the header"},
        }) {

@@ -1,5 +1,7 @@
 // The cells of an .xlsx file are read as a spreadsheet program shows them.
 #include "rhea/data/readers/tables/table_reader.h"
+
+#include "rhea/data/readers/record_formats.h"
 #include "tests/unit/core/messages.h"
 #include "tests/unit/core/parsed_json.h"
 #include "tests/unit/data/fixtures.h"
@@ -27,8 +29,8 @@ class XlsxFile : public ::testing::Test {
   }
 
   // Sets warnings_, and returns the cells with "," between them and "|" between the records.
-  std::string read(const std::string& sheet = "", const ReaderRules& rules = {}) {
-    const auto reader = open_xlsx(save(), sheet, rules, options_);
+  std::string read(const std::string& sheet = "") {
+    const auto reader = open_xlsx(save(), sheet, options_);
     std::vector<std::string> records;
     for (std::string json; reader->next(json);) {
       const ParsedJson record(json);
@@ -88,7 +90,6 @@ TEST_F(XlsxFile, AMergedCellFillsExactlyItsRows) {
   const std::string rows = row({"q", "team"}) + row({"a", "x"}) + row({"b"}) + row({}) + row({"c", "own"}) + row({"d"});
   set_sheet("A", rows + row({"e"}) + row({"f", "y"}) + row({"", "z"}), "<mergeCell ref='B2:B6'/><mergeCell ref='A8:A9'/>");
   EXPECT_EQ(read(), "a,x|b,x|c,own|d,x|e,|f,y|f,z");
-  EXPECT_EQ(read("", ReaderRules(1)), "a,x|b,|c,own|d,|e,|f,y|,z");
 }
 
 TEST_F(XlsxFile, BuiltInNumberFormats) {
@@ -120,7 +121,6 @@ TEST_F(XlsxFile, CustomNumberFormats) {
                                           {2138, "00000", "02138"}}) {
     EXPECT_EQ(shown(value, 164, code), text) << code;
   }
-  EXPECT_EQ(read("", ReaderRules(1)), "2138");
 }
 
 TEST_F(XlsxFile, BothDateSystems) {

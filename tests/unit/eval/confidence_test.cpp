@@ -4,6 +4,7 @@
 #include "rhea/eval/scores/judge.h"
 #include "rhea/eval/tasks/answers.h"
 #include "rhea/inference/engine.h"
+#include "rhea/tokenizers/text/pattern.h"
 #include "tests/unit/tokenizers/fixtures.h"
 
 #include <cmath>
@@ -93,25 +94,23 @@ TEST(RawConfidence, ForgivesARepairedSpellingButNotAnotherValue) {
                                                                             {{{{"Oh", 1e-4}, {" Ohio", 0.8}}, {{"io", 1}}}, 0.4},
                                                                             {{{{"thanks", 1e-4}, {"none", 0.8}}}, 1e-4}};
   for (auto [steps, expected] : values) {
-    const Confidence alone = confidence_of_steps(steps, {}, {.columns = {"a"}, .forgives_repairs = true});
+    const Confidence alone = confidence_of_steps(steps, {}, {.columns = {"a"}});
     EXPECT_EQ(alone.forced, std::vector<std::string>{"a"});
     steps.insert(steps.begin(), DecodingStep{{R"({"a": ")", 1}});
     steps.push_back({{R"("})", 1}});
-    const Confidence row = confidence_of_steps(steps, {"a"}, {.columns = {"a", "b"}, .forgives_repairs = true});
-    const Confidence earlier = confidence_of_steps(steps, {"a"}, {.columns = {"a", "b"}});
-    expect_confidences({alone.response, row.response, row.fields.at(0).value, earlier.response},
-                       {expected, expected, expected, 1e-4});
+    const Confidence row = confidence_of_steps(steps, {"a"}, {.columns = {"a", "b"}});
+    expect_confidences({alone.response, row.response, row.fields.at(0).value}, {expected, expected, expected});
   }
 }
 
-TEST(RawConfidence, LeavesOutGuessedProseOnlyInEarlierRuns) {
+TEST(RawConfidence, LeavesOutGuessedProseOnlyIfItsCalibrationDid) {
   TableSpec table;
   table.outputs = {{.name = "guessed"}, {.name = "declared"}};
   table.rules = {{"guessed", {.kind = ColumnKind::kProse}}, {"declared", {.kind = ColumnKind::kProse, .is_declared = true}}};
-  const RowDecoder decoder = RowDecoder::of_table(table, true, {.has_robust_confidence = true});
+  const RowDecoder decoder = RowDecoder::of_table(table, true, {});
   EXPECT_EQ(decoder.fields, std::vector<std::string>{"guessed"});
   EXPECT_EQ(decoder.prose, std::vector<std::string>{"declared"});
-  EXPECT_EQ(RowDecoder::of_table(table, true, {}).prose, table.output_names());
+  EXPECT_EQ(RowDecoder::of_table(table, true, {.rates_guessed_kinds = true}).prose, table.output_names());
 }
 
 TEST(RawConfidence, SkipsReasoningAndDistrustsBrokenResponses) {
@@ -188,25 +187,21 @@ TEST(ConfidenceCalibration, IsNotFlattenedByAFewOutliers) {
   for (const double outlier : {1e-10, 1.0}) {
     std::vector<GradedConfidence> responses = honest_responses();
     responses.insert(responses.end(), 3, {.confidence = {.response = outlier}, .is_right = outlier < 0.5});
-    const auto spread = [&responses](PlattMethod method) {
-      const Calibration calibration = Calibration::fit(responses, method);
-      return calibration.apply({.response = 0.95}).response - calibration.apply({.response = 0.5}).response;
-    };
-    EXPECT_GT(spread(PlattMethod::kRobust), 0.35);  // of the true 0.45
-    EXPECT_LT(spread(PlattMethod::kPlain), 0.1);
+    const Calibration calibration = Calibration::fit(responses);
+    const double spread = calibration.apply({.response = 0.95}).response - calibration.apply({.response = 0.5}).response;
+    EXPECT_GT(spread, 0.35);  // of the true 0.45
   }
 }
 
-TEST(ConfidenceCalibration, KeepsAVeryLowConfidenceLowUnlessItIsAnEarlierRuns) {
+TEST(ConfidenceCalibration, KeepsAVeryLowConfidenceLowUnlessItIsStoredWithoutACeiling) {
   std::vector<GradedConfidence> responses;
   for (int i = 0; i < 400; ++i) {
     responses.push_back({.confidence = {.response = i < 200 ? 0.5 : 0.99}, .is_right = i % 10 > 0});
   }
-  const auto of_nonsense = [&responses](PlattMethod method) {
-    return Calibration::from_json(Calibration::fit(responses, method).json(), "model").apply({.response = 0.002}).response;
-  };
-  EXPECT_LT(of_nonsense(PlattMethod::kRobust), 0.05);
-  EXPECT_GT(of_nonsense(PlattMethod::kPlain), 0.8);
+  std::string json = Calibration::fit(responses).json();
+  EXPECT_LT(Calibration::from_json(json, "model").apply({.response = 0.002}).response, 0.05);
+  replace_all(json, R"(,"robust":true)", "");
+  EXPECT_GT(Calibration::from_json(json, "model").apply({.response = 0.002}).response, 0.1);
 }
 
 TEST(ConfidenceCalibration, AFieldThatIsNeverRightDoesNotLowerTheOthers) {

@@ -32,10 +32,5 @@ TEST(Epochs, TheCapLeavesATinyDatasetAHundredSteps) {
   EXPECT_EQ(most_epochs(examples_with_targets(48, 12), 0), 20);
 }
 
-TEST(Epochs, EarlierRunsKeepTheirCap) {
-  EXPECT_EQ(most_epochs_of_earlier_runs(examples_with_targets(300, 12), 0), 10);
-  EXPECT_EQ(most_epochs_of_earlier_runs(examples_with_targets(1000, 12), 0), 6);
-}
-
 }  // namespace
 }  // namespace rhea

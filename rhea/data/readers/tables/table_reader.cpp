@@ -116,8 +116,7 @@ class TableReader : public RecordReader {
       report(i < above ? RowRole::kTitle : RowRole::kHeader);
     }
     adopt_header(options.names);
-    unguards_cells_ = (options.unguards_mistakes && is_header_of_mistakes(header_)) ||
-                      (options.unguards_predictions && std::ranges::count(header_, "prediction_note") > 0);
+    unguards_cells_ = is_header_of_mistakes(header_) || std::ranges::count(header_, "prediction_note") > 0;
     if (names_.size() == 1 && resembles_sentence(names_.front())) {
       warnings_.push_back(fmt::format(
           "{}: this row is read as the column's name. If it is data, add a header row above it, such as prompt or text",

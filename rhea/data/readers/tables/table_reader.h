@@ -2,8 +2,8 @@
 // and the hidden columns that are not named.
 #pragma once
 
+#include "rhea/config/read_options.h"
 #include "rhea/data/files/input_buffer.h"
-#include "rhea/data/files/reader_version.h"
 #include "rhea/data/readers/record_reader.h"
 
 #include <functional>
@@ -42,8 +42,6 @@ enum class RowRole : std::uint8_t { kTitle, kHeader, kRecord, kSkipped };
 struct TableOptions {
   std::vector<std::string> names = {};  // of columns that the user has named: they choose the sheet, separator and header row
   std::function<void(const TableRow&, RowRole)> on_row = {};  // sees each row in order, when the reader passes it
-  bool unguards_mistakes = false;     // the cells of an evaluation's mistakes.csv lose the apostrophes of without_formula()
-  bool unguards_predictions = false;  // so do those of a file that rhea predict has written
   std::vector<std::string> other_names = {};  // of named columns that choose nothing, but are read even if they are hidden
 };
 
@@ -70,12 +68,7 @@ class TableRows {
 // column names, and rows that do not match the header.
 std::unique_ptr<RecordReader> open_table(const std::string& path, std::unique_ptr<TableRows> rows, const TableOptions& options);
 
-// The public functions of these names have no options.
-std::unique_ptr<RecordReader> open_records(const SourceFile& file, const std::string& column, const ReaderRules& rules,
+std::unique_ptr<RecordReader> open_records(const SourceFile& file, const std::string& column, const ReadOptions& rules,
                                            const TableOptions& options);
-std::unique_ptr<RecordReader> open_csv(std::string path, InputBuffer input, char separator, const TableOptions& options,
-                                       std::size_t largest_row = std::size_t{1} << 30);
-std::unique_ptr<RecordReader> open_xlsx(const std::string& path, const std::string& sheet, const ReaderRules& rules,
-                                        const TableOptions& options);
 
 }  // namespace rhea

@@ -1,7 +1,6 @@
 // Excel workbooks (ECMA-376): libzip unpacks the parts, and pugixml parses them. A worksheet is loaded into memory as a whole.
 #include "rhea/core/lower_case.h"
 #include "rhea/core/storage.h"
-#include "rhea/data/files/reader_version.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/readers/record_formats.h"
 #include "rhea/data/readers/tables/table_reader.h"
@@ -249,8 +248,7 @@ struct Worksheet {
 };
 
 struct Workbook {
-  Workbook(const std::string& file, const ReaderRules& rules)
-      : path(file), archive(file), reads_as_shown(rules.has(ReaderRule::kTypedCells)) {
+  explicit Workbook(const std::string& file) : path(file), archive(file) {
     std::map<std::string, std::string> parts;
     const pugi::xml_document links = archive.load("xl/_rels/workbook.xml.rels"), book = archive.load("xl/workbook.xml");
     for (const pugi::xml_node link : links.child("Relationships").children("Relationship")) {
@@ -278,7 +276,6 @@ struct Workbook {
   std::vector<std::string> strings;
   std::vector<NumberFormat> styles;
   bool uses_1904_dates = false;
-  bool reads_as_shown;  // fills merged cells, and keeps leading zeros
 };
 
 class WorksheetRows : public TableRows {
@@ -304,7 +301,7 @@ class WorksheetRows : public TableRows {
     return !document_.child("worksheet").child("cols").find_child(hides).empty();
   }
 
-  [[nodiscard]] bool may_group_columns() const override { return book_->reads_as_shown; }
+  [[nodiscard]] bool may_group_columns() const override { return true; }
 
   bool next(TableRow& row) override {
     if (!next_) {
@@ -352,7 +349,7 @@ class WorksheetRows : public TableRows {
       return parse_number<unsigned>(cell.substr(cell.find_last_not_of("0123456789") + 1)).value_or(0);
     };
     const std::string_view first = range.substr(0, range.find(':'));
-    if (book_->reads_as_shown && row_of(range) > row_of(first)) {
+    if (row_of(range) > row_of(first)) {
       merged_.emplace(row_of(first), MergedRange{.column = column_number(first, 1), .last_row = row_of(range)});
     }
   }
@@ -465,7 +462,7 @@ class WorksheetRows : public TableRows {
 
   std::string number_text(double number, std::size_t style_index) {
     const auto [style, digits, id, code] = number_format(style_index);
-    if (book_->reads_as_shown && digits > 0 && number >= 0 && number == std::floor(number)) {
+    if (digits > 0 && number >= 0 && number == std::floor(number)) {
       return fmt::format("{:0{}.0f}", number, digits);
     }
     if (style == NumberStyle::kDecorated) {
@@ -558,20 +555,15 @@ std::unique_ptr<WorksheetRows> open_default_sheet(const std::shared_ptr<const Wo
 
 }  // namespace
 
-std::unique_ptr<RecordReader> open_xlsx(const std::string& path, const std::string& sheet) {
-  return open_xlsx(path, sheet, ReaderRules(), TableOptions());
-}
-
-std::unique_ptr<RecordReader> open_xlsx(const std::string& path, const std::string& sheet, const ReaderRules& rules,
-                                        const TableOptions& options) {
-  const auto book = std::make_shared<const Workbook>(path, rules);
+std::unique_ptr<RecordReader> open_xlsx(const std::string& path, const std::string& sheet, const TableOptions& options) {
+  const auto book = std::make_shared<const Workbook>(path);
   auto rows = sheet.empty() ? open_default_sheet(book, options.names) : open_named_sheet(book, sheet);
   rows->name_header(options.names);
   return open_table(path, std::move(rows), options);
 }
 
 std::optional<WorksheetPart> read_worksheet_part(const std::string& path, const std::string& sheet) {
-  const Workbook book(path, ReaderRules());
+  const Workbook book(path);
   const auto found = std::ranges::find(book.sheets, sheet, &Worksheet::name);
   return found == book.sheets.end() ? std::nullopt : std::optional(WorksheetPart{found->part, book.archive.unpack(found->part)});
 }

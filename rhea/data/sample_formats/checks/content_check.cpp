@@ -214,9 +214,9 @@ class ContentChecker {
     }
   }
 
-  ContentFindings take_findings(const ReaderRules& rules) {
-    ContentFindings found = rules.has(ReaderRule::kBodyCheck) ? std::move(findings_) : ContentFindings();
-    if (!rules.has(ReaderRule::kMediaCheck)) {
+  ContentFindings take_findings(const ReadOptions& rules) {
+    ContentFindings found = rules.checks_bodies ? std::move(findings_) : ContentFindings();
+    if (!rules.checks_media) {
       return found;
     }
     found.warnings.merge(media_.warnings);
@@ -277,8 +277,8 @@ std::string ContentFindings::defect() const {
 }
 
 ContentFindings check_content(const JsonView& record, std::span<const jinja::Value> messages,
-                              std::span<const std::string> unused_fields, const ContentOrigin& origin, const ReaderRules& rules) {
-  if (!rules.has(ReaderRule::kBodyCheck) && !rules.has(ReaderRule::kMediaCheck)) {
+                              std::span<const std::string> unused_fields, const ContentOrigin& origin, const ReadOptions& rules) {
+  if (!rules.checks_bodies && !rules.checks_media) {
     return {};
   }
   ContentChecker checker(origin);
@@ -305,7 +305,7 @@ ContentFindings check_content(const JsonView& record, std::span<const jinja::Val
 }
 
 ContentFindings check_cells(const JsonView& record, std::span<const std::string> inputs, std::span<const std::string> outputs,
-                            const ReaderRules& rules, bool has_named_columns) {
+                            const ReadOptions& rules, bool has_named_columns) {
   std::vector<jinja::Value> messages;
   std::vector<std::string> file_columns;  // beside other inputs, a file's name may be all that the model needs of it
   std::vector<std::string> texts(inputs.size());
@@ -326,12 +326,12 @@ ContentFindings check_cells(const JsonView& record, std::span<const std::string>
   used.insert(used.end(), outputs.begin(), outputs.end());
   ContentFindings findings =
       check_content(record, messages, other_columns(record, used), {.has_named_columns = has_named_columns}, rules);
-  for (const std::string& column : rules.has(ReaderRule::kBodyCheck) ? outputs : outputs.first(0)) {
+  for (const std::string& column : rules.checks_bodies ? outputs : outputs.first(0)) {
     if (std::string defect = enclosing_reply_defect(record, column); !defect.empty()) {
       findings.response = std::move(defect);
     }
   }
-  if (!rules.has(ReaderRule::kMediaCheck)) {
+  if (!rules.checks_media) {
     return findings;
   }
   for (const std::string& column : file_columns) {
@@ -347,7 +347,7 @@ ContentFindings check_cells(const JsonView& record, std::span<const std::string>
 }
 
 ContentFindings check_template_cells(const JsonView& record, std::vector<std::string> inputs, std::vector<std::string> outputs,
-                                     const ReaderRules& rules, bool has_named_columns) {
+                                     const ReadOptions& rules, bool has_named_columns) {
   const auto lacks_text = [&record](const std::string& column) {
     const auto cell = find_field(record, column);
     return !cell || !cell->is_string();

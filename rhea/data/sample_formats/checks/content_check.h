@@ -3,7 +3,7 @@
 #pragma once
 
 #include "rhea/chat/jinja/value.h"
-#include "rhea/config/spec/reader_rules.h"
+#include "rhea/config/read_options.h"
 #include "rhea/core/json_view.h"
 
 #include <set>
@@ -29,15 +29,15 @@ struct ContentOrigin {
 };
 
 ContentFindings check_content(const JsonView& record, std::span<const jinja::Value> messages,
-                              std::span<const std::string> unused_fields, const ContentOrigin& origin, const ReaderRules& rules);
+                              std::span<const std::string> unused_fields, const ContentOrigin& origin, const ReadOptions& rules);
 
 // Does the same for the columns that a table reads.
 ContentFindings check_cells(const JsonView& record, std::span<const std::string> inputs, std::span<const std::string> outputs,
-                            const ReaderRules& rules, bool has_named_columns = true);
+                            const ReadOptions& rules, bool has_named_columns = true);
 
 // A template may take an object or a list apart, so only the columns with text count.
 ContentFindings check_template_cells(const JsonView& record, std::vector<std::string> inputs, std::vector<std::string> outputs,
-                                     const ReaderRules& rules, bool has_named_columns);
+                                     const ReadOptions& rules, bool has_named_columns);
 
 // Appends the way to use such a record on purpose.
 std::string with_way_to_keep(std::string_view finding, ReaderRule rule);

@@ -12,21 +12,6 @@
 namespace rhea {
 namespace {
 
-// The view lives as long as the field and the parser.
-std::optional<JsonView> as_object(const JsonView& field, JsonParser& parser) {
-  if (field.is_object()) {
-    return field;
-  }
-  if (!field.is_string() || !trimmed(field.string()).starts_with('{')) {
-    return std::nullopt;
-  }
-  try {
-    return parser.parse(field);
-  } catch (const Error&) {
-    return std::nullopt;  // a text that begins with a brace
-  }
-}
-
 bool has_string(const JsonView& object, std::string_view path, std::string_view text) {
   const auto value = find_field(object, path);
   return value && value->is_string() && value->string() == text;
@@ -82,29 +67,6 @@ bool is_request(const JsonView& object) {
          (object.has("input") && object["input"].is_string() && has_only_keys(object, kKeys));
 }
 
-// Returns the reason why the model did not finish, if the response has one.
-std::string unfinished_reason(const JsonView& response) {
-  constexpr auto kFinished = std::to_array<std::string_view>(
-      {"", "stop", "tool_calls", "function_call", "end_turn", "tool_use", "stop_sequence", "completed"});
-  for (const std::string_view path : {"choices.0.finish_reason", "stop_reason", "status"}) {
-    if (std::string reason = field_text(response, path); std::ranges::count(kFinished, reason) == 0) {
-      return reason;
-    }
-  }
-  return field_text(response, "choices.0.message.refusal").empty() ? "" : "refusal";
-}
-
-// Returns its message, or the list of its items.
-std::optional<JsonView> output_of_response(const JsonView& body) {
-  if (is_message_of(body, "assistant")) {
-    return body;
-  }
-  if (has_string(body, "choices.0.message.role", "assistant")) {
-    return find_field(body, "choices.0.message");
-  }
-  return has_string(body, "object", "response") ? body.find("output") : std::nullopt;
-}
-
 jinja::Value nested_function(const jinja::Value& tool) {
   const bool is_anthropic = !get_field(tool, "input_schema").is_none();
   const bool is_flat = string_field(tool, "type") == "function" && !string_field(tool, "name").empty();
@@ -124,47 +86,6 @@ jinja::Value nested_function(const jinja::Value& tool) {
 
 bool has_only_request_members(const JsonView& object) {
   return is_message_of(object, "user") || is_request(object);
-}
-
-std::optional<ChatRecord> read_version4_request(const JsonView& field) {
-  JsonParser parser;
-  const std::optional<JsonView> body = as_object(field, parser);
-  if (body && is_message_of(*body, "user")) {
-    return ChatRecord{.messages = {read_message(*body)}};
-  }
-  if (!body || !is_request(*body)) {
-    return std::nullopt;
-  }
-  if (body->has("previous_response_id")) {
-    return ChatRecord{.defect = "the logged request lacks its earlier turns (previous_response_id)"};
-  }
-  const bool is_chat = has_dialogue(*body, "messages");
-  ChatRecord request;
-  if (const std::string system = system_text(*body, is_chat ? "system" : "instructions"); !system.empty()) {
-    request.messages.push_back(make_message("system", system));
-  }
-  const std::string_view key = is_chat ? "messages" : "input";
-  append_turn((*body)[key], "user", field_text(*body, key), request.messages, ReaderRules(4));
-  if (is_assistant(request.messages.back())) {
-    return ChatRecord{.defect = "the logged request ends with a prefilled response"};
-  }
-  if (const std::string_view tools = body->has("tools") ? "tools" : "functions"; body->has(tools)) {
-    request.tools = read_tools((*body)[tools]);
-  }
-  return request;
-}
-
-ChatRecord read_version4_response(const JsonView& field) {
-  JsonParser parser;
-  const std::optional<JsonView> body = as_object(field, parser);
-  const std::optional<JsonView> output = body ? output_of_response(*body) : std::nullopt;
-  if (!body || !output) {
-    return {};
-  }
-  if (const std::string reason = unfinished_reason(*body); !reason.empty()) {
-    return {.defect = fmt::format("the logged response was cut off or refused ({})", reason)};
-  }
-  return {.messages = output->is_object() ? std::vector{read_message(*output)} : read_conversation(*output, ReaderRules(4))};
 }
 
 bool resembles_api_output(const std::string& text) {

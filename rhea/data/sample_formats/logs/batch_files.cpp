@@ -104,7 +104,7 @@ class BatchJoin::Reader : public RecordReader {
 };
 
 std::unique_ptr<RecordReader> BatchJoin::joined(const SourceFile& file, std::unique_ptr<RecordReader> records) {
-  if (!rules_.has(ReaderRule::kLogShapes) || !may_be_batch_file(file)) {
+  if (!may_be_batch_file(file)) {
     return records;
   }
   return std::make_unique<Reader>(*this, std::move(records));
@@ -120,7 +120,7 @@ const BatchJoin::Call& BatchJoin::call_of(const JsonView& record) {
 }
 
 void BatchJoin::add_file(const SourceFile& file) {
-  const auto records = may_be_batch_file(file) ? open_records(file, "", rules_) : nullptr;
+  const auto records = may_be_batch_file(file) ? open_records(file, "") : nullptr;
   JsonParser parser;
   bool is_first = true;
   for (std::string json; records != nullptr && records->next(json); is_first = false) {

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "rhea/core/json_view.h"
-#include "rhea/data/files/reader_version.h"
+#include "rhea/data/files/find_sources.h"
 #include "rhea/data/readers/record_reader.h"
 
 #include <span>
@@ -20,7 +20,7 @@ inline constexpr const char* kHalfOfBatch =
 class BatchJoin {
  public:
   // `files` must outlive this, and this the readers.
-  BatchJoin(std::span<const SourceFile> files, const ReaderRules& rules) : files_(files), rules_(rules) {}
+  explicit BatchJoin(std::span<const SourceFile> files) : files_(files) {}
 
   // Returns a reader that adds each result to its request, and leaves that result out. Other records stay as they are. It throws
   // UsageError if an id stands for two calls.
@@ -39,7 +39,6 @@ class BatchJoin {
   void add_record(const JsonView& record, bool is_request);
 
   std::span<const SourceFile> files_;
-  ReaderRules rules_;
   std::unordered_map<std::string, Call> calls_;
 };
 

@@ -68,7 +68,7 @@ std::string_view request_field(const JsonView& record, const ChatSchema& schema)
   const std::optional<JsonView> response = find_field(record, schema.response);
   const auto is_request = [&](std::string_view path) {
     const auto field = find_field(record, path);
-    return field && path != schema.response && is_logged_request(*field, response, schema.rules);
+    return field && path != schema.response && is_logged_request(*field, response);
   };
   if (!schema.prompt.empty()) {
     return is_request(schema.prompt) ? schema.prompt : "";

@@ -10,7 +10,6 @@
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/sample_formats/checks/raw_bodies.h"
 #include "rhea/data/sample_formats/column_map.h"
-#include "rhea/data/sample_formats/logs/api_bodies.h"
 #include "rhea/data/sample_formats/logs/logged_request.h"
 #include "rhea/data/sample_formats/record_fields.h"
 #include "rhea/hub/api_reply.h"
@@ -70,10 +69,7 @@ bool is_list_of_one_reply(const JsonView& list, bool may_be_parts) {
 
 }  // namespace
 
-ChatRecord read_logged_reply(const JsonView& field, const ReaderRules& rules, bool may_be_parts) {
-  if (!rules.has(ReaderRule::kLogShapes)) {
-    return rules.has(ReaderRule::kLogKeys) ? read_version4_response(field) : ChatRecord();
-  }
+ChatRecord read_logged_reply(const JsonView& field, bool may_be_parts) {
   JsonParser parser;
   const std::optional<JsonView> body = as_structure(field, parser);
   const ApiReply reply = body ? read_api_reply(*body) : ApiReply();

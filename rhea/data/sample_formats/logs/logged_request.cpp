@@ -126,7 +126,7 @@ jinja::Value tools_of_request(const JsonView& body) {
 // Unlike in a dataset, a list in a message that was sent always holds content parts, and never data.
 std::vector<jinja::Value> read_sent_messages(const JsonView& list) {
   if (!list.is_array() || is_gemini_chat(list) || has_response_items(list)) {
-    return read_conversation(list, ReaderRules());
+    return read_conversation(list);
   }
   return join_split_turns(without_commentary(read_messages(list)));
 }
@@ -234,20 +234,13 @@ ChatRecord LoggedRequest::read() const {
   }
 }
 
-bool is_logged_request(const JsonView& field, const std::optional<JsonView>& response, const ReaderRules& rules) {
-  if (!rules.has(ReaderRule::kLogShapes)) {
-    return read_logged_request(field, response, rules).has_value();
-  }
+bool is_logged_request(const JsonView& field, const std::optional<JsonView>& response) {
   const LoggedRequest request(field);
   return request.is_certain() || (request.is_possible() && response && holds_api_output(*response));
 }
 
-std::optional<ChatRecord> read_logged_request(const JsonView& field, const std::optional<JsonView>& response,
-                                              const ReaderRules& rules) {
-  if (!rules.has(ReaderRule::kLogShapes)) {
-    return rules.has(ReaderRule::kLogKeys) ? read_version4_request(field) : std::nullopt;
-  }
-  return is_logged_request(field, response, rules) ? std::optional(LoggedRequest(field).read()) : std::nullopt;
+std::optional<ChatRecord> read_logged_request(const JsonView& field, const std::optional<JsonView>& response) {
+  return is_logged_request(field, response) ? std::optional(LoggedRequest(field).read()) : std::nullopt;
 }
 
 bool has_generation_setting(const JsonView& object) {

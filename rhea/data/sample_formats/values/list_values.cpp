@@ -78,15 +78,12 @@ bool is_plain_prompt(const JsonView& message) {
 
 }  // namespace
 
-bool is_list_response(const JsonView& record, std::string_view path, const ReaderRules& rules) {
+bool is_list_response(const JsonView& record, std::string_view path) {
   constexpr auto kCollections =
       std::to_array<std::string_view>({"tags", "labels", "entities", "keywords", "categories", "topics"});
   const auto field = find_field(record, path);
   if (!field || !field->is_array()) {
     return false;
-  }
-  if (!rules.has(ReaderRule::kLists)) {
-    return path.ends_with(kWholeList);
   }
   if (path.ends_with(kWholeList) || is_one_of_fields(last_word_of(path), kCollections)) {
     return true;

@@ -3,7 +3,6 @@
 
 #include "rhea/chat/jinja/value.h"
 #include "rhea/core/json_view.h"
-#include "rhea/data/files/reader_version.h"
 
 namespace rhea {
 
@@ -11,7 +10,7 @@ namespace rhea {
 inline constexpr std::string_view kWholeList = "[]";
 
 // Tell whether the field at `path` is a list to be written as one JSON array.
-bool is_list_response(const JsonView& record, std::string_view path, const ReaderRules& rules = {});
+bool is_list_response(const JsonView& record, std::string_view path);
 bool is_list_prompt(const JsonView& record, std::string_view path);
 
 // Does what read_messages() does, but writes content that is a list of data as JSON.

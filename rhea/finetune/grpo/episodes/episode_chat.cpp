@@ -12,7 +12,7 @@
 #include "rhea/chat/tool_formats/text_parameters.h"
 #include "rhea/config/spec/dataset_spec.h"
 #include "rhea/core/error.h"
-#include "rhea/data/sample_formats/values/versioned_formats.h"
+#include "rhea/data/sample_formats/build_format.h"
 #include "rhea/eval/tasks/answers.h"
 #include "rhea/train/builders/dataset.h"
 
@@ -116,7 +116,7 @@ std::string messages_json(std::span<const jinja::Value> messages) {
 EpisodeChat::EpisodeChat(const DatasetConfig& dataset, const Tokenizer& tokenizer, std::vector<std::int32_t> end_tokens)
     : tokenizer_(&tokenizer),
       end_tokens_(std::move(end_tokens)),
-      reader_(dataset.column_map, /*reads_prompts=*/true, reader_rules(dataset)),
+      reader_(dataset.column_map, /*reads_prompts=*/true, read_options(dataset)),
       renderer_(build_chat_renderer(format_options(dataset, tokenizer), tokenizer, tokenizer.file())),
       default_tools_(read_default_tools(dataset.tools, "dataset.tools")) {
   if (!dataset.outputs.empty()) {

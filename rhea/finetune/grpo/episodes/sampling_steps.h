@@ -1,4 +1,4 @@
-// The parts of a GRPO step that sample_rollouts() and the EpisodeSampler share.
+// The parts of a GRPO step that the EpisodeSampler is made of.
 #pragma once
 
 #include "rhea/data/loader/data_position.h"

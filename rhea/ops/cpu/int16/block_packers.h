@@ -9,7 +9,7 @@
 
 namespace rhea::ops::cpu {
 
-// Internal: as Int16Kernels::PackChunk, for a weight whose rows are a multiple of 32. A block of `range` holds whole blocks of
+// As Int16Kernels::PackChunk, for a weight whose rows are a multiple of 32. A block of `range` holds whole blocks of
 // the weight's rows.
 struct BlockPackers {
   using Pack = void (*)(const WeightRows& weight, std::int64_t first, std::int64_t count, const InnerRange& range,
@@ -18,7 +18,7 @@ struct BlockPackers {
   Pack columns;
 };
 
-// Internal: returns null if the type is not quantized or the CPU has no supported SIMD instructions.
+// Returns null if the type is not quantized or the CPU has no supported SIMD instructions.
 const BlockPackers* block_packers(GgmlType type);
 
 }  // namespace rhea::ops::cpu

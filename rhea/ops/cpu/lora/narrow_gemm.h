@@ -7,10 +7,10 @@
 
 namespace rhea::ops::cpu {
 
-// Internal: tells whether add_narrow_gemm() takes the matmul, for an fp32 result.
+// Tells whether add_narrow_gemm() takes the matmul, for an fp32 result.
 bool is_narrow(const Matmul& matmul);
 
-// Internal: adds the tasks of result = a b.
+// Adds the tasks of result = a b.
 void add_narrow_gemm(MatmulRegion& region, const MatrixView& a, const MatrixView& b, const MatrixView& result);
 
 }  // namespace rhea::ops::cpu

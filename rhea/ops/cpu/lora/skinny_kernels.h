@@ -27,7 +27,7 @@ void multiply_by_panel(const MatrixPart<at::BFloat16>& x, const float* panel, fl
 void multiply_transposed_by_panel(const MatrixPart<float>& x, const float* panel, float* sums);
 void multiply_transposed_by_panel(const MatrixPart<at::BFloat16>& x, const float* panel, float* sums);
 
-// Internal: sums [x.columns] = the sum of x's rows, each times its weight. The weights lie `step` apart, and the columns are a
+// Sums [x.columns] = the sum of x's rows, each times its weight. The weights lie `step` apart, and the columns are a
 // multiple of kSummedColumns.
 inline constexpr std::int64_t kSummedColumns = 32;
 void sum_weighted_rows(const MatrixPart<float>& x, const float* weights, std::int64_t step, float* sums);

@@ -1,14 +1,13 @@
-#include "rhea/data/sample_formats/sample_format.h"
+#include "rhea/data/sample_formats/build_format.h"
 
 #include "rhea/chat/chat_renderer.h"
 #include "rhea/core/error.h"
-#include "rhea/data/sample_formats/values/versioned_formats.h"
 #include "rhea/data/table/table_format.h"
 
 namespace rhea {
 
 std::shared_ptr<const SampleFormat> build_sample_format(const FormatOptions& options, const Tokenizer& tokenizer,
-                                                        const std::filesystem::path& tokenizer_path, const ReaderRules& rules,
+                                                        const std::filesystem::path& tokenizer_path, const ReadOptions& rules,
                                                         const ChatLines& lines, const ChatLimit& limit) {
   if (options.name == "text") {
     return nullptr;
@@ -16,7 +15,7 @@ std::shared_ptr<const SampleFormat> build_sample_format(const FormatOptions& opt
   if (options.name == "instruct") {
     return build_instruct_format(options, rules);
   }
-  if (options.name.starts_with("preference_text")) {
+  if (options.name == "preference_text") {
     return build_preference_text_format(options, rules);
   }
   ChatRenderer renderer = build_chat_renderer(options, tokenizer, tokenizer_path);
@@ -27,31 +26,10 @@ std::shared_ptr<const SampleFormat> build_sample_format(const FormatOptions& opt
   if (options.name == "chat" || options.name == "prompt") {
     return build_chat_format(options, std::move(renderer), rules, lines, options.name == "chat" ? limit : ChatLimit());
   }
-  if (options.name == "preference" || options.name == "preference_v1") {
+  if (options.name == "preference") {
     return build_preference_format(options, std::move(renderer), rules, lines);
   }
   fail_usage("dataset.format = \"{}\": expected text, instruct, chat, prompt or preference", options.name);
-}
-
-std::shared_ptr<const SampleFormat> build_sample_format(const FormatOptions& options, const Tokenizer& tokenizer,
-                                                        const std::filesystem::path& tokenizer_path) {
-  return build_sample_format(options, tokenizer, tokenizer_path, ReaderRules());
-}
-
-std::shared_ptr<const SampleFormat> build_chat_format(const FormatOptions& options, ChatRenderer renderer) {
-  return build_chat_format(options, std::move(renderer), ReaderRules());
-}
-
-std::shared_ptr<const SampleFormat> build_preference_format(const FormatOptions& options, ChatRenderer renderer) {
-  return build_preference_format(options, std::move(renderer), ReaderRules());
-}
-
-std::shared_ptr<const SampleFormat> build_instruct_format(const FormatOptions& options) {
-  return build_instruct_format(options, ReaderRules());
-}
-
-std::shared_ptr<const SampleFormat> build_preference_text_format(const FormatOptions& options) {
-  return build_preference_text_format(options, ReaderRules());
 }
 
 ChatRenderer build_chat_renderer(const FormatOptions& options, const Tokenizer& tokenizer,
