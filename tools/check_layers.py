@@ -23,7 +23,7 @@ LAYERS = [
 LEVEL = {module: level for level, modules in enumerate(LAYERS) for module in modules}
 INCLUDE = re.compile(r'#include\s+[<"]rhea/([a-z_]+)/')
 # They convert the keys of earlier runs and of another trainer, whatever their recipe.
-READERS_OF_ANY_CONFIG = {"rhea/config/spec/upgrade.cpp", "rhea/config/translate/torchtitan.cpp"}
+READERS_OF_ANY_CONFIG = {"rhea/config/spec/bundled_configs.cpp", "rhea/config/spec/migrate.cpp", "rhea/config/translate/torchtitan.cpp"}
 FAULT_TOLERANCE = re.compile(r"\b(lighthouse|quorum|torchft|fault_tolerance)\b", re.IGNORECASE)
 
 

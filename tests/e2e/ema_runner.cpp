@@ -79,7 +79,7 @@ void train(const FinetuneReplicaConfig& config) {
   const auto optimizer = build_optimizer(config.optimizer, trained_parameters(*model));
   TrainingRun run(plan, loaders, model, *optimizer);
   Ema ema(run, *model);
-  ReplicaEvaluator evaluator(config, plan.base(), finetune_parts(run), plan.folder(), mesh);
+  ReplicaEvaluator evaluator(plan, run, mesh);
   StepLosses losses;
   const auto compute = [&](std::span<const Microbatch> microbatches) {
     losses = compute_gradients(run, microbatches, cross_entropy);
@@ -90,7 +90,7 @@ void train(const FinetuneReplicaConfig& config) {
     ema.update();
     return outcome;
   };
-  auto replicas = build_replicas(config, plan.provenance(), run, mesh, run.schedule(), evaluator, compute, update);
+  auto replicas = build_replicas(config.fault_tolerance, plan, run, mesh, compute, update, &evaluator);
   while (const auto totals = compute_with_quorum(run, *replicas, run.schedule())) {
     end_step(run, *replicas, mesh, losses, *totals, update(*totals), run.learning_rate());
   }

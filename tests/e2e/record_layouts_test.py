@@ -4,7 +4,7 @@ import json
 import pathlib
 
 import pytest
-from program import metrics, require, rhea, tiny
+from program import require, rhea, tiny
 from record_files import assistant, chatml, run, scores, shown_documents, user, write
 from tiny_base import require_error, warnings_of
 

@@ -12,12 +12,23 @@
 namespace rhea {
 namespace {
 
-// Returns how many rows lead from the start of the place's epoch to its count of rows, or else to that epoch's last row.
-std::int64_t rows_into_epoch(const RowSource& corpus, const RowPlace& place) {
+// Returns how many rows lead from the start of the place's epoch to its count of rows, or else to that epoch's last row. It moves
+// the corpus, because only a walk counts packed rows exactly.
+std::int64_t count_rows_into_epoch(RowSource& corpus, const RowPlace& place) {
   if (place.document == 0 && place.token == 0 && place.served == 0) {
     return 0;
   }
-  return std::min(place.rows, corpus.rows_in(place.epoch + 1) - 1) - corpus.rows_in(place.epoch);
+  corpus.seek({});
+  std::int64_t rows = 0;
+  for (std::int64_t row = 0; row < place.rows && !corpus.ended(); ++row) {
+    const bool is_in_epoch = corpus.place().epoch == place.epoch;
+    corpus.skip_row();
+    if (corpus.place().epoch > place.epoch) {
+      break;
+    }
+    rows += is_in_epoch ? 1 : 0;
+  }
+  return rows;
 }
 
 }  // namespace
@@ -62,7 +73,8 @@ void RowMixture::seek_same_point(std::span<const RowPlace> places, bool are_stre
   }
   seek(beginnings);
   for (std::size_t i = 0; i < corpora_.size(); ++i) {
-    const std::int64_t rows = are_streams ? places[i].served : rows_into_epoch(*corpora_[i], places[i]);
+    const std::int64_t rows = are_streams ? places[i].served : count_rows_into_epoch(*corpora_[i], places[i]);
+    corpora_[i]->seek(beginnings[i]);
     for (std::int64_t row = 0; row < rows; ++row) {
       corpora_[i]->skip_row();
     }

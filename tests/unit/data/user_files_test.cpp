@@ -47,8 +47,8 @@ TEST_F(UserData, VariantsOfJsonAreTheSameChats) {
 
 TEST_F(UserData, UnreadableChatsGetAdvice) {
   for (const UserFile& file : std::initializer_list<UserFile>{
-           {"cp1251.csv", "question,answer\nHi,\xcf\xf0\xe8\xe2\xe5\xf2\n", "cp1251.csv:2: the text is neither UTF-8 nor"},
-           {"mixed.csv", "question,answer\nHi,café\nHi,caf\xe9\n", "mixes encodings"},
+           {"cp1251.csv", "question,answer\nHi,\xcf\xf0\xe8\xe2\xe5\xf2\n", "cp1251.csv:2: the text is not UTF-8"},
+           {"mixed.csv", "question,answer\nHi,café\nHi,caf\xe9\n", "mixed.csv:3: the text is not UTF-8"},
            {"log.csv", "conversation_id,role,content\n1,user,Hi\n", "one message per record"},
            {"fenced.jsonl", "```json\n{\"text\": \"a\"}\n```\n",
             "fenced.jsonl:1: not valid JSON: remove this Markdown code fence"},

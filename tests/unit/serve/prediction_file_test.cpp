@@ -26,7 +26,7 @@ class Predictions : public ::testing::Test {
     PredictionFile file(config_, "", rows);
     std::size_t saved = 0;
     rows.for_each_batch(file.rows_done(), 1, [&](const std::vector<PromptRow>& batch) {
-      file.append(batch, {{.response = responses[saved], .problem = batch.front().defect}});
+      file.append_scored(batch, {ScoredPrediction({.response = responses[saved], .problem = batch.front().defect})});
       return ++saved < responses.size();
     });
     if (file.rows_done() < rows.size()) {
@@ -52,8 +52,7 @@ TEST_F(Predictions, ACsvKeepsItsRowsAndDialect) {
   for (const auto& [input, output] : {
            std::pair{"\ufeffNr;question\r\n\"01\";Größe?\r\n;\r\n2;\"a\nb\"",
                      "\ufeffNr;question;response;prediction_note\r\n\"01\";Größe?;7;\r\n;;;\r\n2;\"a\nb\";8;"},
-           {"sep=|\nTitle\n\nid|question\n1|Gr\366\337e\n",
-            "\ufeffsep=|\nTitle\n\nid|question|response|prediction_note\n1|Größe|7|\n"},
+           {"sep=|\nTitle\n\nid|question\n1|Größe\n", "sep=|\nTitle\n\nid|question|response|prediction_note\n1|Größe|7|\n"},
            {"question\nA?\n\nB?\n\n", "question,response,prediction_note\nA?,7,\n,,\nB?,8,\n\n"},
        }) {
     use_files("in.csv", input, "out.csv");
