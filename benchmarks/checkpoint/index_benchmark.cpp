@@ -30,10 +30,10 @@ Slice fsdp_part(const std::vector<std::int64_t>& shape, int rank, int ranks) {
   return part;
 }
 
-CompactIndex index_of_rank(const Model& model, int rank, int ranks) {
+CheckpointIndex index_of_rank(const Model& model, int rank, int ranks) {
   const std::string weights = fmt::format("model-rank{}-00001-of-00001.safetensors", rank);
   const std::string moments = fmt::format("optimizer-rank{}-00001-of-00001.safetensors", rank);
-  CompactIndex index{.files = {{weights, {}}, {moments, {}}}};
+  CheckpointIndex index{.files = {{weights, {}}, {moments, {}}}};
   SlicePool pool;
   for (const Parameter& parameter : model.parameters()) {
     Slice part = fsdp_part(parameter.shape, rank, ranks);
@@ -52,7 +52,7 @@ CompactIndex index_of_rank(const Model& model, int rank, int ranks) {
 
 void write_index(const std::filesystem::path& folder, int ranks) {
   const auto model = build_model(ModelOptions{.flavor = "405B"});
-  CompactIndex index;
+  CheckpointIndex index;
   for (int rank = 0; rank < ranks; ++rank) {
     merge_index(index, index_of_rank(*model, rank, ranks));
   }
@@ -63,7 +63,7 @@ void write_index(const std::filesystem::path& folder, int ranks) {
 }
 
 void find_files(const std::filesystem::path& folder, int ranks) {
-  const CompactIndex index = read_compact_index(folder);
+  const CheckpointIndex index = read_checkpoint_index(folder);
   std::set<std::string> files;
   std::size_t slices = 0;
   for (const SavedTensors* tensors : {&index.model, &index.optimizer}) {

@@ -1,6 +1,5 @@
 #include "rhea/checkpoint/index.h"
 
-#include "rhea/checkpoint/compact_index.h"
 #include "rhea/core/error.h"
 #include "rhea/core/hash.h"
 #include "rhea/core/json_string.h"
@@ -200,7 +199,7 @@ class TensorParser {
 
 }  // namespace
 
-std::string to_text(const CompactIndex& index) {
+std::string to_text(const CheckpointIndex& index) {
   WrittenShardings shardings;
   const auto json_of = [&shardings](const SavedTensor& tensor) { return tensor_json(tensor, shardings); };
   const std::string model = to_lines(index.model, json_of);
@@ -214,7 +213,7 @@ std::string to_text(const CompactIndex& index) {
   return first_line(body) + body;
 }
 
-CompactIndex parse_compact_index(std::string text, const std::string& place, bool is_part) {
+CheckpointIndex parse_index(std::string text, const std::string& place, bool is_part) {
   if (text.size() > kMaxIndexBytes) {
     fail("{}: an index has at most {} bytes, but this one has {}", place, kMaxIndexBytes, text.size());
   }
@@ -234,7 +233,7 @@ CompactIndex parse_compact_index(std::string text, const std::string& place, boo
   if (const std::int64_t version = size_of(top["version"]); version > kVersion) {
     fail("{}: format version {} was written by a newer Rhea; this one reads versions up to {}", place, version, kVersion);
   }
-  CompactIndex index{.step = size_of(top["step"]), .files = parse_files(top["files"])};
+  CheckpointIndex index{.step = size_of(top["step"]), .files = parse_files(top["files"])};
   TensorParser tensors(top, index.files, is_part);
   index.model = tensors.parse(top["model"]);
   index.optimizer = tensors.parse(top["optimizer"]);
@@ -243,14 +242,6 @@ CompactIndex parse_compact_index(std::string text, const std::string& place, boo
   }
   index.values_json = top["values"].to_json();
   return index;
-}
-
-std::string to_text(const CheckpointIndex& index) {
-  return to_text(compact_index(index));
-}
-
-CheckpointIndex parse_index(std::string_view text, const std::string& place, bool is_part) {
-  return expand_index(parse_compact_index(std::string(text), place, is_part));
 }
 
 }  // namespace rhea

@@ -26,7 +26,7 @@ namespace {
 
 namespace fs = std::filesystem;
 
-void check_hash(const fs::path& folder, const std::string& name, const CompactIndex& index, std::uint64_t found) {
+void check_hash(const fs::path& folder, const std::string& name, const CheckpointIndex& index, std::uint64_t found) {
   const auto record = index.files.find(name);
   if (record == index.files.end()) {
     fail("{}: \"files\" does not list {}; the file is corrupt", (folder / kIndexName).string(), name);
@@ -68,7 +68,7 @@ ShapeMap shapes_of(const TensorMap& tensors, const Snapshot& snapshot) {
 class TensorFiles {
  public:
   // `is_checked`: by check_files(); else each file is when it is opened.
-  TensorFiles(fs::path folder, const CompactIndex& index, bool is_checked)
+  TensorFiles(fs::path folder, const CheckpointIndex& index, bool is_checked)
       : folder_(std::move(folder)), index_(&index), is_checked_(is_checked) {}
 
   // Each file says what it has, which must be what the index says. Only then are the sizes believed: the files are as large.
@@ -117,7 +117,7 @@ class TensorFiles {
   }
 
   fs::path folder_;
-  const CompactIndex* index_;
+  const CheckpointIndex* index_;
   bool is_checked_;
   std::map<std::string, SafetensorsFile> files_;
 };
@@ -139,7 +139,7 @@ at::Tensor converted_weights(const std::string& name, const at::Tensor& saved, a
 }
 
 // Returns the text files, and the files of the tensors that the index lists.
-std::set<std::string> files_in_use(const CompactIndex& index) {
+std::set<std::string> files_in_use(const CheckpointIndex& index) {
   std::set<std::string> names = {kConfigName};
   for (const auto& [name, record] : index.files) {
     if (!name.ends_with(".safetensors")) {
@@ -188,9 +188,9 @@ int writer_of_file(std::string_view name) {
 
 }  // namespace
 
-CompactIndex read_compact_index(const fs::path& step_folder) {
+CheckpointIndex read_checkpoint_index(const fs::path& step_folder) {
   const fs::path path = step_folder / kIndexName;
-  CompactIndex index = parse_compact_index(read_file(path, kMaxIndexBytes), path.string());
+  CheckpointIndex index = parse_index(read_file(path, kMaxIndexBytes), path.string());
   if (const auto named = step_of(step_folder.filename().string()); named && *named != index.step) {
     fail("{0}: this is the checkpoint of step {1}, but its folder has another name; rename the folder back to step-{1}",
          path.string(), index.step);
@@ -198,8 +198,8 @@ CompactIndex read_compact_index(const fs::path& step_folder) {
   return index;
 }
 
-CompactIndex read_complete_index(const fs::path& step_folder) {
-  CompactIndex index = read_compact_index(step_folder);
+CheckpointIndex read_complete_index(const fs::path& step_folder) {
+  CheckpointIndex index = read_checkpoint_index(step_folder);
   for (const auto& [name, record] : index.files) {
     const std::uint64_t found = size_of_listed_file(step_folder / name);
     if (found != record.bytes) {
@@ -220,7 +220,7 @@ std::string why_incomplete(const fs::path& step_folder) {
 }
 
 TensorMap read_checkpoint_model(const fs::path& step_folder) {
-  const CompactIndex index = read_complete_index(step_folder);
+  const CheckpointIndex index = read_complete_index(step_folder);
   TensorFiles files(step_folder, index, /*is_checked=*/false);
   TensorMap tensors;
   for (const auto& [name, record] : index.model) {
@@ -235,7 +235,7 @@ std::function<at::Tensor(const std::string&)> open_checkpoint_model(const fs::pa
         : folder(std::move(path)), index(read_complete_index(folder)), files(folder, index, /*is_checked=*/false) {}
 
     fs::path folder;
-    CompactIndex index;
+    CheckpointIndex index;
     TensorFiles files;
   };
   return [opened = std::make_shared<Opened>(step_folder)](const std::string& name) {
@@ -244,7 +244,7 @@ std::function<at::Tensor(const std::string&)> open_checkpoint_model(const fs::pa
 }
 
 void write_checkpoint_model(const fs::path& step_folder, const fs::path& file, std::optional<at::ScalarType> dtype) {
-  const CompactIndex index = read_complete_index(step_folder);
+  const CheckpointIndex index = read_complete_index(step_folder);
   TensorFiles files(step_folder, index, /*is_checked=*/false);
   std::vector<NamedTensor> shapes;
   for (const auto& [name, record] : index.model) {
@@ -257,7 +257,7 @@ void write_checkpoint_model(const fs::path& step_folder, const fs::path& file, s
   write_whole_file(file, [&](const fs::path& unfinished) { stream_safetensors(unfinished, shapes, values_of); });
 }
 
-void check_files(const fs::path& step_folder, const CompactIndex& index, int reader, int readers) {
+void check_files(const fs::path& step_folder, const CheckpointIndex& index, int reader, int readers) {
   const std::set<std::string> names = files_in_use(index);
   const int last_writer = writer_of_file(std::ranges::max(names, {}, writer_of_file));
   int number = 0;
@@ -270,7 +270,7 @@ void check_files(const fs::path& step_folder, const CompactIndex& index, int rea
   }
 }
 
-void copy_tensors(const fs::path& step_folder, const CompactIndex& index, const Snapshot& into) {
+void copy_tensors(const fs::path& step_folder, const CheckpointIndex& index, const Snapshot& into) {
   const c10::NoGradGuard no_grad;
   TensorFiles files(step_folder, index, /*is_checked=*/true);
   const auto copy = [&](const SavedTensors& records, const TensorMap& tensors) {
@@ -284,18 +284,6 @@ void copy_tensors(const fs::path& step_folder, const CompactIndex& index, const 
     copy(index.optimizer, into.optimizer);
   }
   copy(index.model, into.model);
-}
-
-CheckpointIndex read_checkpoint_index(const fs::path& step_folder) {
-  return expand_index(read_complete_index(step_folder));
-}
-
-void check_files(const fs::path& step_folder, const CheckpointIndex& index, int reader, int readers) {
-  check_files(step_folder, compact_index(index), reader, readers);
-}
-
-void copy_tensors(const fs::path& step_folder, const CheckpointIndex& index, const Snapshot& into) {
-  copy_tensors(step_folder, compact_index(index), into);
 }
 
 }  // namespace rhea

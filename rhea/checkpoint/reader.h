@@ -1,26 +1,28 @@
-// The reading functions of store.h for a CompactIndex, which is what the library itself uses. All throw Error.
+// Reads and verifies the checkpoints that store.h writes. All functions throw Error.
 #pragma once
 
 #include <functional>
-#include "rhea/checkpoint/compact_index.h"
+#include "rhea/checkpoint/index.h"
 #include "rhea/checkpoint/store.h"
 
 namespace rhea {
 
 // Reads index.json, and touches no other file.
-CompactIndex read_compact_index(const std::filesystem::path& step_folder);
+CheckpointIndex read_checkpoint_index(const std::filesystem::path& step_folder);
 
 // Also checks the size of every file. There are two or more for each writer, so one rank should do it for all.
-CompactIndex read_complete_index(const std::filesystem::path& step_folder);
+CheckpointIndex read_complete_index(const std::filesystem::path& step_folder);
 
 // Returns the error of read_complete_index(), or an empty string.
 std::string why_incomplete(const std::filesystem::path& step_folder);
 
-// With as many readers as there were writers, each verifies the files of its own rank, which it is about to load.
-void check_files(const std::filesystem::path& step_folder, const CompactIndex& index, int reader = 0, int readers = 1);
+// Verifies the checksums. Of several readers, each checks its share: with as many as there were writers, the files of its own
+// rank, which it is about to load.
+void check_files(const std::filesystem::path& step_folder, const CheckpointIndex& index, int reader = 0, int readers = 1);
 
-// Opens only the files that hold an element of `into`.
-void copy_tensors(const std::filesystem::path& step_folder, const CompactIndex& index, const Snapshot& into);
+// Copies saved tensors into those of `into`, whose other members say which of them are sharded; a section that is empty there is
+// left out. Opens only the files that it needs, and relies on check_files(). Compares all shapes before anything is copied.
+void copy_tensors(const std::filesystem::path& step_folder, const CheckpointIndex& index, const Snapshot& into);
 
 // Returns a function that reads one of the model's tensors in its full shape, and verifies the files that it opens.
 std::function<at::Tensor(const std::string& name)> open_checkpoint_model(const std::filesystem::path& step_folder);

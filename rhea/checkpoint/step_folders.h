@@ -19,7 +19,7 @@ std::optional<std::int64_t> step_of(std::string_view name);
 // Steps that have a folder "step-N" (see step_of), ascending, complete or not. None if `folder` does not exist.
 std::vector<std::int64_t> list_steps(const std::filesystem::path& folder);
 
-// As list_steps, without those that read_checkpoint_index refuses.
+// As list_steps, without those that read_complete_index refuses.
 std::vector<std::int64_t> list_complete_steps(const std::filesystem::path& folder);
 
 // Removes all but the newest `keep` (0: all) of the complete checkpoints up to `step`, and the unfinished folders up to `step`

@@ -1,7 +1,7 @@
 // Writes checkpoints; reader.cpp reads them.
 #include "rhea/checkpoint/store.h"
 
-#include "rhea/checkpoint/compact_index.h"
+#include "rhea/checkpoint/index.h"
 #include "rhea/checkpoint/shard_place.h"
 #include "rhea/checkpoint/step_folders.h"
 #include "rhea/checkpoint/write_folder.h"
@@ -70,7 +70,7 @@ FileRecord write_text(const fs::path& path, std::string_view text) {
 }
 
 // Everything but the tensors, and the index last.
-void write_texts(const fs::path& folder, const Snapshot& snapshot, CompactIndex& index) {
+void write_texts(const fs::path& folder, const Snapshot& snapshot, CheckpointIndex& index) {
   index.files[kConfigName] = write_text(folder / kConfigName, snapshot.config_toml);
   for (const auto& [name, contents] : snapshot.files) {
     if (name == kIndexName || (name.ends_with(".safetensors") && index.files.contains(name))) {
@@ -79,7 +79,7 @@ void write_texts(const fs::path& folder, const Snapshot& snapshot, CompactIndex&
     index.files[name] = write_text(folder / name, contents);
   }
   const std::string text = to_text(index);
-  parse_compact_index(text, (folder / kIndexName).string());  // an index that readers would reject fails the save
+  parse_index(text, (folder / kIndexName).string());  // an index that readers would reject fails the save
   write_file(folder / kIndexName, text);
 }
 
@@ -120,7 +120,7 @@ std::vector<std::string> work_together(ProcessGroup& writers, const std::functio
 }
 
 // The tensors of one of several writers.
-CompactIndex write_part(const fs::path& folder, std::int64_t step, const Snapshot& snapshot, int writer) {
+CheckpointIndex write_part(const fs::path& folder, std::int64_t step, const Snapshot& snapshot, int writer) {
   if (!path_exists(folder)) {
     fail("{}: rank 0 has made this folder, but it is not here: job.dump_folder must be on a disk that all ranks share",
          folder.string());
@@ -132,7 +132,7 @@ CompactIndex write_part(const fs::path& folder, std::int64_t step, const Snapsho
     });
     return tensors;
   };
-  CompactIndex part{.step = step};
+  CheckpointIndex part{.step = step};
   part.model = write_tensors(folder, fmt::format("model-rank{}", writer), written_here(snapshot.model), snapshot, part.files);
   part.optimizer =
       write_tensors(folder, fmt::format("optimizer-rank{}", writer), written_here(snapshot.optimizer), snapshot, part.files);
@@ -155,7 +155,7 @@ std::string receive_text(ProcessGroup& group, int from) {
 }
 
 // Merges the writers' indexes into that of rank 0 along a binomial tree, so that no rank parses more than log2(writers) of them.
-void reduce_along_tree(ProcessGroup& writers, CompactIndex& index) {
+void reduce_along_tree(ProcessGroup& writers, CheckpointIndex& index) {
   std::exception_ptr failure;  // thrown later, since other ranks wait for this one
   for (int distance = 1; distance < writers.size(); distance *= 2) {
     if (writers.rank() % (2 * distance) != 0) {
@@ -167,7 +167,7 @@ void reduce_along_tree(ProcessGroup& writers, CompactIndex& index) {
     }
     const std::string text = receive_text(writers, writers.rank() + distance);
     try {
-      merge_index(index, parse_compact_index(text, "a rank's part of the checkpoint", /*is_part=*/true));
+      merge_index(index, parse_index(text, "a rank's part of the checkpoint", /*is_part=*/true));
     } catch (const Error&) {
       failure = std::current_exception();
     }
@@ -180,14 +180,14 @@ void reduce_along_tree(ProcessGroup& writers, CompactIndex& index) {
   });
 }
 
-void reduce_index(ProcessGroup& writers, CompactIndex& index) {
+void reduce_index(ProcessGroup& writers, CheckpointIndex& index) {
   try {
     reduce_along_tree(writers, index);
   } catch (const NoMessages&) {  // on every rank, before anything was merged
     const std::vector<std::string> parts = all_gather(writers, to_text(index));
     for (int rank = 0; rank < writers.size(); ++rank) {
       if (rank != writers.rank()) {
-        merge_index(index, parse_compact_index(parts[rank], "a rank's part of the checkpoint", /*is_part=*/true));
+        merge_index(index, parse_index(parts[rank], "a rank's part of the checkpoint", /*is_part=*/true));
       }
     }
   }
@@ -207,7 +207,7 @@ std::uint64_t bytes_of(const Snapshot& snapshot) {
 
 void write_checkpoint(const fs::path& folder, std::int64_t step, const Snapshot& snapshot) {
   write_folder(folder / step_folder_name(step), [&](const fs::path& unfinished) {
-    CompactIndex index{.step = step, .values_json = snapshot.values_json};
+    CheckpointIndex index{.step = step, .values_json = snapshot.values_json};
     index.model = write_tensors(unfinished, "model", snapshot.model, snapshot, index.files);
     index.optimizer = write_tensors(unfinished, "optimizer", snapshot.optimizer, snapshot, index.files);
     write_texts(unfinished, snapshot, index);
@@ -223,7 +223,7 @@ void write_checkpoint(const fs::path& folder, std::int64_t step, const Snapshot&
   const bool is_first = writers.rank() == 0;
   fs::path unfinished;
   const auto write = [&] {
-    CompactIndex index;
+    CheckpointIndex index;
     work_together(writers, [&] {
       index = write_part(unfinished, step, snapshot, writers.rank());
       return "";

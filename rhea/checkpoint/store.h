@@ -45,18 +45,7 @@ void write_checkpoint(const std::filesystem::path& folder, std::int64_t step, co
 // When one cannot write, all throw Error that says which and why.
 void write_checkpoint(const std::filesystem::path& folder, std::int64_t step, const Snapshot& snapshot, ProcessGroup& writers);
 
-// Throws Error unless the index is well-formed and every file that it lists has the listed size. Reads no tensor.
-CheckpointIndex read_checkpoint_index(const std::filesystem::path& step_folder);
-
 // The model's tensors; no other tensor file is opened. Throws Error if a size or a checksum is wrong.
 TensorMap read_checkpoint_model(const std::filesystem::path& step_folder);
-
-// Reads the files of the tensors in the index, and throws Error if a checksum is wrong. Of several readers, each checks its
-// share.
-void check_files(const std::filesystem::path& step_folder, const CheckpointIndex& index, int reader = 0, int readers = 1);
-
-// Copies saved tensors into those of `into`, whose other members say which of them are sharded; a section that is empty there is
-// left out. Takes no memory of its own, and relies on check_files(). Throws as require_same_shapes(), before anything is copied.
-void copy_tensors(const std::filesystem::path& step_folder, const CheckpointIndex& index, const Snapshot& into);
 
 }  // namespace rhea

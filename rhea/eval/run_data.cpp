@@ -2,7 +2,7 @@
 
 #include "rhea/checkpoint/index.h"
 #include "rhea/config/run_config.h"
-#include "rhea/config/table_schema.h"
+#include "rhea/config/spec/table_spec.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
@@ -33,7 +33,7 @@ namespace {
 namespace fs = std::filesystem;
 
 bool has_same_columns(const DatasetConfig& a, const DatasetConfig& b) {
-  const auto outputs = [](const DatasetConfig& dataset) { return parse_table_schema(dataset.table_schema).output_names(); };
+  const auto outputs = [](const DatasetConfig& dataset) { return parse_table_spec(dataset.table_schema).output_names(); };
   return !a.table_schema.empty() && !b.table_schema.empty() && a.inputs == b.inputs &&
          std::ranges::is_permutation(outputs(a), outputs(b));
 }

@@ -61,7 +61,7 @@ bool is_table_of(const DatasetConfig& trained, const DatasetConfig& given) {
 
 // Several models may read different ones of the inputs that are named.
 void adopt_table(const std::string& run, const DatasetConfig& trained, DatasetConfig& given) {
-  const TableSchema table = parse_table_schema(trained.table_schema);
+  const TableSpec table = parse_table_spec(trained.table_schema);
   const auto is_named = [&given](const std::string& input) { return std::ranges::count(given.inputs, input) > 0; };
   const bool has_own_inputs = given.inputs.empty() || std::ranges::all_of(table.inputs, is_named);
   if (is_table(given) && given.outputs.size() < table.outputs.size() && std::ranges::count(given.outputs, "*") == 0) {

@@ -16,7 +16,7 @@ DescribedModel open_described_model(const std::string& name,
                                     const std::shared_ptr<SavedRuns>& runs = std::make_shared<SavedRuns>());
 DescribedModel with_description(Pretrained source, const std::shared_ptr<SavedRuns>& runs = std::make_shared<SavedRuns>());
 
-// These do what their public namesakes do, and read each run through `runs`.
+// These read each run through `runs`, and so only once.
 Pretrained open_pretrained(const std::string& model, SavedRuns& runs);
 std::optional<Pretrained> open_base_model(const Pretrained& source, SavedRuns& runs);
 Description describe_run(const std::filesystem::path& model, SavedRuns& runs);

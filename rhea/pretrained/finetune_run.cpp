@@ -39,7 +39,7 @@ std::string current_model_path(const fs::path& checkpoint, SavedRuns& runs) {
 
 Pretrained open_finetune_checkpoint(const fs::path& checkpoint, SavedRuns& runs) {
   reject_custom_model(checkpoint);
-  CompactIndex text_files = read_complete_index(checkpoint);  // tensors are verified when they are read
+  CheckpointIndex text_files = read_complete_index(checkpoint);  // tensors are verified when they are read
   text_files.model.clear();
   text_files.optimizer.clear();
   check_files(checkpoint, text_files);
@@ -229,7 +229,7 @@ void load_checkpoint_adapter(Model& model, const fs::path& checkpoint, bool veri
     load_adapter(model, start, verifies_base);
   }
   const auto provenance = read_provenance(checkpoint);
-  if (!provenance && read_compact_index(checkpoint).values_json.find(frozen_fingerprint(model)) == std::string::npos) {
+  if (!provenance && read_checkpoint_index(checkpoint).values_json.find(frozen_fingerprint(model)) == std::string::npos) {
     fail("{} belongs to another model: the weights of {} have changed since it was trained", checkpoint.string(), start.name);
   }
   for (Parameter* matrix : token_matrices(model)) {

@@ -27,7 +27,7 @@
 #include <vector>
 #include "rhea/config/spec/recipe_files.h"
 #include "rhea/config/spec/run_spec.h"
-#include "rhea/config/table_schema.h"
+#include "rhea/config/spec/table_spec.h"
 #include "rhea/core/files.h"
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/optim/optimizer.h"

@@ -193,11 +193,11 @@ void RunFolder::verify_initial_checkpoint() {
   indexes_[checkpoint] = verified.index;
 }
 
-std::shared_ptr<const CompactIndex> RunFolder::index_of(const fs::path& checkpoint) const {
+std::shared_ptr<const CheckpointIndex> RunFolder::index_of(const fs::path& checkpoint) const {
   if (const auto found = indexes_.find(checkpoint); found != indexes_.end()) {
     return found->second;
   }
-  return std::make_shared<const CompactIndex>(read_compact_index(checkpoint));
+  return std::make_shared<const CheckpointIndex>(read_checkpoint_index(checkpoint));
 }
 
 RunFolder::~RunFolder() {

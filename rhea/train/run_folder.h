@@ -32,7 +32,7 @@ namespace rhea {
 
 class DataLoader;
 class World;
-struct CompactIndex;
+struct CheckpointIndex;
 struct FinetuneConfig;
 struct PretrainConfig;
 struct Progress;
@@ -79,7 +79,7 @@ class RunFolder {
   Access access() const { return access_; }
   const World& world() const { return world_; }
   // Returns the index that was verified at the start, for restore(). Reads that of any other checkpoint.
-  std::shared_ptr<const CompactIndex> index_of(const std::filesystem::path& checkpoint) const;
+  std::shared_ptr<const CheckpointIndex> index_of(const std::filesystem::path& checkpoint) const;
   // Of the run that is starting. Its parts are set as they become known, before Checkpointer::load().
   RunIdentity& identity() { return identity_; }
   const RunIdentity& identity() const { return identity_; }
@@ -137,7 +137,7 @@ class RunFolder {
   bool made_folder_ = false, made_lock_ = false, began_ = false;
   std::unique_ptr<FileLock> lock_;
   StartingPoint start_;
-  std::map<std::filesystem::path, std::shared_ptr<const CompactIndex>> indexes_;  // of the verified checkpoints
+  std::map<std::filesystem::path, std::shared_ptr<const CheckpointIndex>> indexes_;  // of the verified checkpoints
   std::int64_t newest_ = -1;  // checkpoint that was there; replica groups that share the folder may have written later ones since
 };
 

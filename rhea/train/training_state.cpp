@@ -115,7 +115,7 @@ void require_same_base(const TrainingState& state, const std::string& values_jso
 }
 
 // Returns the tensors to restore. Earlier releases did not save what a recipe had frozen.
-Snapshot destination_for(const TrainingState& state, const CompactIndex& index, bool model_only) {
+Snapshot destination_for(const TrainingState& state, const CheckpointIndex& index, bool model_only) {
   Snapshot snapshot = gather(state, {}, model_only);
   for (const Parameter& parameter : state.model.parameters()) {
     if (!parameter.is_trained() && !index.model.contains(parameter.name)) {
@@ -126,7 +126,7 @@ Snapshot destination_for(const TrainingState& state, const CompactIndex& index, 
 }
 
 // Earlier releases trained a parameter that was frozen before it was materialized.
-void drop_state_of_frozen(const TrainingState& state, CompactIndex& index) {
+void drop_state_of_frozen(const TrainingState& state, CheckpointIndex& index) {
   const TensorMap own = state.optimizer.state();
   for (const Parameter& parameter : state.model.parameters()) {
     const auto is_unwanted = [&](const auto& entry) {
@@ -228,13 +228,13 @@ std::string request_of(const std::string& values_json) {
 }
 
 void restore(const TrainingState& state, const std::filesystem::path& checkpoint, const std::vector<std::string>& exclude) {
-  restore(state, checkpoint, read_compact_index(checkpoint), exclude);
+  restore(state, checkpoint, read_checkpoint_index(checkpoint), exclude);
 }
 
-void restore(const TrainingState& state, const std::filesystem::path& checkpoint, const CompactIndex& index,
+void restore(const TrainingState& state, const std::filesystem::path& checkpoint, const CheckpointIndex& index,
              const std::vector<std::string>& exclude) {
   const bool keeps_optimizer = std::find(exclude.begin(), exclude.end(), "optimizer") != exclude.end();
-  CompactIndex wanted = index;
+  CheckpointIndex wanted = index;
   if (state.optimizer.recipe_state().empty()) {  // register_state() restores it later
     std::erase_if(wanted.optimizer, [](const auto& entry) { return entry.first.find(kRecipeStateMark) != std::string::npos; });
   }
@@ -257,16 +257,16 @@ Snapshot gather_part(const TrainingState& state) {
 }
 
 void restore_part(const TrainingState& state, const std::filesystem::path& checkpoint) {
-  const CompactIndex index = read_compact_index(checkpoint);
+  const CheckpointIndex index = read_checkpoint_index(checkpoint);
   copy_tensors(checkpoint, index, gather_part(state));
   with_values(index.values_json, [&](const json& values) { restore_values(state, values, {}); });
 }
 
 void restore_model(const TrainingState& state, const std::filesystem::path& checkpoint) {
-  restore_model(state, checkpoint, read_compact_index(checkpoint));
+  restore_model(state, checkpoint, read_checkpoint_index(checkpoint));
 }
 
-void restore_model(const TrainingState& state, const std::filesystem::path& checkpoint, const CompactIndex& index) {
+void restore_model(const TrainingState& state, const std::filesystem::path& checkpoint, const CheckpointIndex& index) {
   require_same_base(state, index.values_json, checkpoint.string());
   copy_tensors(checkpoint, index, destination_for(state, index, /*model_only=*/true));
 }

@@ -14,7 +14,7 @@ class MixedPrecision;
 class Model;
 class Optimizer;
 class OutlierGuard;
-struct CompactIndex;
+struct CheckpointIndex;
 struct Progress;
 
 // Precedes the name that a recipe has given to state of its own, among the optimizer's tensors.
@@ -60,8 +60,8 @@ void restore_part(const TrainingState& state, const std::filesystem::path& check
 void restore_model(const TrainingState& state, const std::filesystem::path& checkpoint);
 
 // As above, without reading the index again: see RunFolder::index_of().
-void restore(const TrainingState& state, const std::filesystem::path& checkpoint, const CompactIndex& index,
+void restore(const TrainingState& state, const std::filesystem::path& checkpoint, const CheckpointIndex& index,
              const std::vector<std::string>& exclude);
-void restore_model(const TrainingState& state, const std::filesystem::path& checkpoint, const CompactIndex& index);
+void restore_model(const TrainingState& state, const std::filesystem::path& checkpoint, const CheckpointIndex& index);
 
 }  // namespace rhea

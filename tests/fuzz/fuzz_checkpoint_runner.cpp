@@ -5,6 +5,7 @@
 //
 // KIND: safetensors; checkpoint, whose FILE is the index.json of a step's folder; mended_checkpoint, whose checksum is made
 // right before.
+#include "rhea/checkpoint/reader.h"
 #include "rhea/checkpoint/safetensors.h"
 #include "rhea/checkpoint/store.h"
 #include "rhea/core/files.h"
@@ -35,7 +36,7 @@ Snapshot small_snapshot() {
 // As a program that wants the model, and as a run that goes on.
 void read_both_ways(const fs::path& folder) {
   (void)read_checkpoint_model(folder);
-  const CheckpointIndex index = read_checkpoint_index(folder);
+  const CheckpointIndex index = read_complete_index(folder);
   check_files(folder, index);
   copy_tensors(folder, index, small_snapshot());
 }

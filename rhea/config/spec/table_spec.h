@@ -1,16 +1,32 @@
-// All that a table run knows of its columns: the public TableSchema, the layout of its responses, and what they copy.
+// The columns of a table run (dataset.inputs and dataset.outputs), what its data shows about each output, and the layout of its
+// responses.
 #pragma once
 
 #include "rhea/config/spec/column_kind.h"
-#include "rhea/config/table_schema.h"
 
+#include <cstdint>
 #include <filesystem>
 #include <map>
 #include <optional>
 #include <set>
 #include <span>
+#include <string>
+#include <string_view>
+#include <vector>
 
 namespace rhea {
+
+inline constexpr const char* kTableSchemaName = "table_schema.json";  // in a run's folder and its checkpoints
+
+enum class CellType : std::uint8_t { kText, kInteger, kNumber, kBoolean, kJson };
+
+struct OutputColumn {
+  std::string name;
+  CellType type = CellType::kText;
+  bool is_slot = false;  // sometimes empty, and otherwise copied from the inputs
+  bool may_be_empty = true;
+  std::vector<std::string> values = {};  // of a closed set, or the spellings of booleans; empty: open
+};
 
 // The slots that a response writes as null if they are empty, so that the model decides about each in turn. They depend on the
 // row's label, which keeps the responses of a wide table short.
@@ -30,7 +46,10 @@ struct RowKey {
 // A classifier's template removes carriage returns from its inputs, so no input is ever read as a label's token.
 inline constexpr const char* kLabelEnd = "\r\n";
 
-struct TableSpec : TableSchema {
+struct TableSpec {
+  std::vector<std::string> inputs = {};
+  std::vector<OutputColumn> outputs = {};
+  bool skips_empty_rows = true;          // a row without any output is unlabelled, and no example of {}
   std::optional<NullSlots> nulls = {};   // none, as in earlier releases: slots follow the prompt's order, and no null is written
   std::vector<std::string> copied = {};  // the outputs whose values the training rows take from their inputs
   RowKey key = {};
@@ -42,7 +61,7 @@ struct TableSpec : TableSchema {
   std::optional<std::int64_t> rows_in_template = {};
 
   [[nodiscard]] bool is_of_classifier() const { return rows_in_template.has_value(); }
-  [[nodiscard]] const TableSchema& schema() const { return *this; }
+  [[nodiscard]] std::vector<std::string> output_names() const;
   // Returns null if there is no such output.
   [[nodiscard]] const OutputColumn* find_output(std::string_view name) const;
   [[nodiscard]] const ColumnRule& rule(const std::string& output) const;
@@ -54,12 +73,19 @@ struct TableSpec : TableSchema {
   void mark_declared(const std::vector<std::string>& output_kinds);
 };
 
-// These do what their namesakes in table_schema.h do, for the same file.
+// Returns the text of table_schema.json.
 std::string table_spec_json(const TableSpec& schema);
 // Writes that as the table_schema.json of a run's folder, which may not exist yet.
 void write_table_schema(const std::filesystem::path& run, const TableSpec& schema);
+// Throws Error for a malformed schema.
 TableSpec parse_table_spec(std::string json);
 std::string describe_table_spec(const TableSpec& schema);
 std::string table_spec_response_schema(const TableSpec& schema);
+
+// Returns the narrowest type in which a cell's text stays as it is: 02138 and 1.10 are text.
+CellType type_of_text(std::string_view text);
+
+// Returns the cell as a JSON value of this type, or as a string if it has another.
+std::string cell_json(CellType type, const std::string& text);
 
 }  // namespace rhea

@@ -1,5 +1,5 @@
 // Identifies an example by the text of its record, whatever the template and the tokenizer. Saved runs are split by these hashes,
-// so other ones need another value of validation.split_by or dataset.reader_version.
+// so other ones need another value of validation.split_by.
 #pragma once
 
 #include "rhea/chat/jinja/value.h"

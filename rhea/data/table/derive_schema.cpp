@@ -140,7 +140,7 @@ TableSpec derive_table_spec(const DatasetConfig& dataset, const std::set<std::ui
   return table;
 }
 
-ColumnNames empty_inputs(const TableRecords& rows, const TableSchema& schema) {
+ColumnNames empty_inputs(const TableRecords& rows, const TableSpec& schema) {
   ColumnNames empty = schema.inputs;
   rows.visit([&empty](const JsonView& record) {
     std::erase_if(empty, [&record](const std::string& name) { return !table_cell(record, name).empty(); });
@@ -149,7 +149,7 @@ ColumnNames empty_inputs(const TableRecords& rows, const TableSchema& schema) {
   return empty;
 }
 
-void require_table_columns(const TableRecords& rows, const TableSchema& schema) {
+void require_table_columns(const TableRecords& rows, const TableSpec& schema) {
   for (std::size_t file = 0; file < rows.files().size(); ++file) {
     ColumnNames needed;
     for (const OutputColumn& column : schema.outputs) {
@@ -162,7 +162,7 @@ void require_table_columns(const TableRecords& rows, const TableSchema& schema) 
   }
 }
 
-std::vector<OutputColumn> unseen_labels(const TableRecords& rows, const TableSchema& schema) {
+std::vector<OutputColumn> unseen_labels(const TableRecords& rows, const TableSpec& schema) {
   std::vector<OutputColumn> columns = schema.outputs;
   const auto has_none = [](const OutputColumn& column) { return column.values.empty(); };
   const ColumnNames outputs = schema.output_names();

@@ -24,13 +24,13 @@ TableSpec table_spec_of(const DatasetConfig& dataset);
 TableSpec trained_table_spec(const DatasetConfig& dataset, const Corpora& corpora, const DataLoaderOptions& training);
 
 // Throws UsageError if a file lacks a column. JSON records may leave out their empty outputs.
-void require_table_columns(const TableRecords& rows, const TableSchema& schema);
+void require_table_columns(const TableRecords& rows, const TableSpec& schema);
 
 // Returns the input columns that have no value in any row.
-std::vector<std::string> empty_inputs(const TableRecords& rows, const TableSchema& schema);
+std::vector<std::string> empty_inputs(const TableRecords& rows, const TableSpec& schema);
 
 // Returns the closed outputs with those of their values that no row has.
-std::vector<OutputColumn> unseen_labels(const TableRecords& rows, const TableSchema& schema);
+std::vector<OutputColumn> unseen_labels(const TableRecords& rows, const TableSpec& schema);
 
 // Replaces "*" by all other columns.
 std::vector<std::string> expand_outputs(const TableRecords& rows, const DatasetConfig& dataset);

@@ -64,8 +64,8 @@ std::vector<std::string> renamed_outputs(const std::vector<std::string>& given, 
   return columns;
 }
 
-TableSchema with_file_columns(const TableSchema& trained, const DatasetConfig& dataset) {
-  TableSchema schema = trained;
+TableSpec with_file_columns(const TableSpec& trained, const DatasetConfig& dataset) {
+  TableSpec schema = trained;
   schema.inputs = renamed_inputs(dataset.inputs, trained.inputs);
   const std::vector<std::string> outputs = renamed_outputs(dataset.outputs, trained.output_names());
   for (std::size_t i = 0; i < outputs.size(); ++i) {
@@ -74,7 +74,7 @@ TableSchema with_file_columns(const TableSchema& trained, const DatasetConfig& d
   return schema;
 }
 
-bool has_table_columns(const DatasetConfig& dataset, const TableSchema& trained) {
+bool has_table_columns(const DatasetConfig& dataset, const TableSpec& trained) {
   constexpr int kSampledRecords = 100;
   const std::vector<std::string> outputs = trained.output_names();
   bool has_inputs = false;
@@ -104,7 +104,7 @@ bool has_mapped_columns(const DatasetConfig& dataset) {
   return has_all;
 }
 
-bool names_table_columns(const DatasetConfig& dataset, const TableSchema& trained) {
+bool names_table_columns(const DatasetConfig& dataset, const TableSpec& trained) {
   const std::vector<std::string> outputs = renamed_outputs(dataset.outputs, trained.output_names());
   bool is_same_task = !outputs.empty() && dataset.inputs.size() >= trained.inputs.size();
   if (!is_same_task || dataset.path.empty()) {

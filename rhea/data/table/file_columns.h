@@ -12,17 +12,17 @@ std::vector<std::string> renamed_inputs(const std::vector<std::string>& given, c
 std::vector<std::string> renamed_outputs(const std::vector<std::string>& given, const std::vector<std::string>& trained);
 
 // Returns the schema under the names that the dataset has for its columns.
-TableSchema with_file_columns(const TableSchema& trained, const DatasetConfig& dataset);
+TableSpec with_file_columns(const TableSpec& trained, const DatasetConfig& dataset);
 
 // Tells whether a dataset that names no columns is a table of this schema. Data without its columns is another task. If only some
 // are missing, reading it fails.
-bool has_table_columns(const DatasetConfig& dataset, const TableSchema& trained);
+bool has_table_columns(const DatasetConfig& dataset, const TableSpec& trained);
 
 // Tells whether the first record has the columns of dataset.column_map. Throws Error if it lacks a field of the prompt template.
 bool has_mapped_columns(const DatasetConfig& dataset);
 
 // Tells whether the columns that a dataset names stand for the trained ones: none is left out, and none replaces an output that
 // the file has too.
-bool names_table_columns(const DatasetConfig& dataset, const TableSchema& trained);
+bool names_table_columns(const DatasetConfig& dataset, const TableSpec& trained);
 
 }  // namespace rhea

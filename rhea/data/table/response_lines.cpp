@@ -62,7 +62,7 @@ std::string line_value(const std::string& text) {
   return survives_in_line(text) && !decoded_json_string(text) ? text : json_string(text);
 }
 
-std::string write_lines(const TableSchema& table, std::span<const NamedCell> cells) {
+std::string write_lines(const TableSpec& table, std::span<const NamedCell> cells) {
   std::vector<std::string> lines;
   for (const auto& [name, text] : cells) {
     lines.push_back(line_key(name) + (text.empty() ? "" : " " + line_value(text)));

@@ -34,7 +34,7 @@ std::string line_key(std::string_view name);
 std::string line_value(const std::string& text);
 
 // A row without cells gets an empty line for the table's first output.
-std::string write_lines(const TableSchema& table, std::span<const NamedCell> cells);
+std::string write_lines(const TableSpec& table, std::span<const NamedCell> cells);
 // Skips blank lines. Returns nothing if there is no other line, or one has no key.
 std::optional<std::vector<ResponseLine>> read_lines(std::string_view text);
 

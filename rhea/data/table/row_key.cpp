@@ -32,7 +32,7 @@ bool is_wording(std::string_view cell) {
          (is_unspaced_script || ((has_letter || !is_ascii) && cell.find(' ') != std::string_view::npos));
 }
 
-std::vector<KeyCandidate> find_key_candidates(const TableRecords& rows, const TableSchema& schema) {
+std::vector<KeyCandidate> find_key_candidates(const TableRecords& rows, const TableSpec& schema) {
   constexpr std::size_t kMostColumns = 256;
   std::vector<std::string> excluded = schema.output_names();
   excluded.push_back(rows.files().front().weight_column);
@@ -64,7 +64,7 @@ std::size_t count_distinct_rows(const TableRecords& rows, std::span<const std::s
   return hashes.size() - hashes.count(0);
 }
 
-RowKey new_row_key(const TableRecords& rows, const TableSchema& schema, std::size_t prompts) {
+RowKey new_row_key(const TableRecords& rows, const TableSpec& schema, std::size_t prompts) {
   std::vector<KeyCandidate> candidates = find_key_candidates(rows, schema);
   std::vector<std::string> all;
   std::ranges::transform(candidates, std::back_inserter(all), &KeyCandidate::name);
@@ -84,7 +84,7 @@ RowKey new_row_key(const TableRecords& rows, const TableSchema& schema, std::siz
 
 }  // namespace
 
-RowKey choose_row_key(const TableRecords& rows, const TableSchema& schema, const TableSpec& earlier) {
+RowKey choose_row_key(const TableRecords& rows, const TableSpec& schema, const TableSpec& earlier) {
   const std::size_t prompts = count_distinct_rows(rows, schema.inputs);
   const auto is_filled = [&rows](const std::string& name) { return count_distinct_rows(rows, std::span(&name, 1)) > 0; };
   if (2 * count_distinct_rows(rows, earlier.key.columns) > prompts && std::ranges::all_of(earlier.key.columns, is_filled)) {

@@ -11,7 +11,7 @@
 namespace rhea {
 
 // Keeps the key of the `earlier` table if these rows have it, and it tells them apart.
-RowKey choose_row_key(const TableRecords& rows, const TableSchema& schema, const TableSpec& earlier);
+RowKey choose_row_key(const TableRecords& rows, const TableSpec& schema, const TableSpec& earlier);
 
 // Ignores what saving a file again may change: spaces, the spelling of numbers, and the composition of accents. Returns 0 if the
 // record has no value in these columns.

@@ -18,7 +18,7 @@ void SlotSurvey::Group::add(std::span<const std::string> cells) {
   }
 }
 
-std::set<std::string> SlotSurvey::Group::frequent_slots(const TableSchema& schema) const {
+std::set<std::string> SlotSurvey::Group::frequent_slots(const TableSpec& schema) const {
   std::set<std::string> names;
   for (const auto& [output, count] : filled) {
     if (schema.outputs[output].is_slot && kRowsPerFilledSlot * count >= rows) {
@@ -29,7 +29,7 @@ std::set<std::string> SlotSurvey::Group::frequent_slots(const TableSchema& schem
 }
 
 // Gini's, of whether each slot is filled, summed over the rows.
-double SlotSurvey::Group::impurity(const TableSchema& schema) const {
+double SlotSurvey::Group::impurity(const TableSpec& schema) const {
   double sum = 0;
   for (const auto& [output, count] : filled) {
     if (schema.outputs[output].is_slot) {
@@ -48,7 +48,7 @@ void SlotSurvey::add(std::span<const std::string> cells) {
   }
 }
 
-NullSlots SlotSurvey::null_slots(const TableSchema& schema) const {
+NullSlots SlotSurvey::null_slots(const TableSpec& schema) const {
   constexpr double kBeyondChance = 0.85;  // random groups of ten rows reach 0.9
   NullSlots nulls{.otherwise = all_.frequent_slots(schema)};
   double lowest = kBeyondChance * all_.impurity(schema);

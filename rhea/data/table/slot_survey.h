@@ -11,7 +11,7 @@ class SlotSurvey {
 
   void add(std::span<const std::string> cells);
   // Takes as the label the column that best predicts which slots are filled, if one does.
-  [[nodiscard]] NullSlots null_slots(const TableSchema& schema) const;
+  [[nodiscard]] NullSlots null_slots(const TableSpec& schema) const;
 
  private:
   struct Group {
@@ -19,8 +19,8 @@ class SlotSurvey {
     std::map<std::size_t, std::int64_t> filled = {};  // by output
 
     void add(std::span<const std::string> cells);
-    [[nodiscard]] std::set<std::string> frequent_slots(const TableSchema& schema) const;
-    [[nodiscard]] double impurity(const TableSchema& schema) const;
+    [[nodiscard]] std::set<std::string> frequent_slots(const TableSpec& schema) const;
+    [[nodiscard]] double impurity(const TableSpec& schema) const;
   };
 
   Group all_;

@@ -28,7 +28,7 @@ std::vector<Mention> find_mentions(const TableExample& row) {
 }
 
 // A label is a column whose values recur, even if the prompt happens to contain them.
-std::set<std::size_t> find_label_columns(const TableSchema& schema, const SwappableRows& rows) {
+std::set<std::size_t> find_label_columns(const TableSpec& schema, const SwappableRows& rows) {
   constexpr std::size_t kRowsPerLabel = 5;
   std::set<std::size_t> labels;
   for (std::size_t i = 0; i < schema.outputs.size(); ++i) {
@@ -61,7 +61,7 @@ bool is_mentioned_again(const std::string& value, const std::string& context) {
   return recurs(value);
 }
 
-void mark_mentions(const TableSchema& schema, const std::set<std::size_t>& labels, SwappableRow& each) {
+void mark_mentions(const TableSpec& schema, const std::set<std::size_t>& labels, SwappableRow& each) {
   each.labels = each.row.cells;
   each.context = each.row.prompt;
   const std::vector<Mention> mentions = find_mentions(each.row);
@@ -135,7 +135,7 @@ bool context_predicts_label(const SwappableRows& rows, std::size_t output) {
 
 }  // namespace
 
-void find_swappable_mentions(const TableSchema& schema, SwappableRows& rows) {
+void find_swappable_mentions(const TableSpec& schema, SwappableRows& rows) {
   const std::set<std::size_t> labels = find_label_columns(schema, rows);
   for (auto& [hash, each] : rows) {
     mark_mentions(schema, labels, each);

@@ -26,6 +26,6 @@ struct SwappableRow {
 using SwappableRows = std::map<std::uint64_t, SwappableRow>;  // by PromptHashes::example, and so in a random order
 
 // Sets the other members from each `row`.
-void find_swappable_mentions(const TableSchema& schema, SwappableRows& rows);
+void find_swappable_mentions(const TableSpec& schema, SwappableRows& rows);
 
 }  // namespace rhea

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "rhea/config/dataset_config.h"
-#include "rhea/config/table_schema.h"
+#include "rhea/config/spec/table_spec.h"
 #include "rhea/data/loader/data_loader_options.h"
 
 #include <filesystem>

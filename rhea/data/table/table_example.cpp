@@ -118,7 +118,7 @@ std::string written_response(const TableSpec& schema, std::string_view prompt, s
   return write_lines(schema, named);
 }
 
-std::optional<std::vector<std::string>> cells_of_response(const TableSchema& schema, std::string response) {
+std::optional<std::vector<std::string>> cells_of_response(const TableSpec& schema, std::string response) {
   if (schema.outputs.size() == 1) {
     return std::vector{with_trained_spelling(schema.outputs.front(), response)};
   }

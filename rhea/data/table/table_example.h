@@ -23,7 +23,7 @@ std::string table_response(const TableSpec& schema, std::string_view prompt, std
 std::string written_response(const TableSpec& schema, std::string_view prompt, std::span<const std::string> cells);
 
 // Returns a cell per output; nothing if the response is not the JSON object that it should be.
-std::optional<std::vector<std::string>> cells_of_response(const TableSchema& schema, std::string response);
+std::optional<std::vector<std::string>> cells_of_response(const TableSpec& schema, std::string response);
 
 // Returns where the prompt has the cell's text, other than inside a word; npos if nowhere.
 std::size_t find_quotation(std::string_view prompt, std::string_view cell, std::size_t from = 0);

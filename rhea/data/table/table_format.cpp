@@ -33,7 +33,7 @@ std::string describe_table_layout(TableSpec spec) {
 
 }  // namespace
 
-TableFormat::TableFormat(TableSpec spec, const TableSchema& in_file, ChatRenderer renderer, const ReadOptions& rules)
+TableFormat::TableFormat(TableSpec spec, const TableSpec& in_file, ChatRenderer renderer, const ReadOptions& rules)
     : SampleFormat(fmt::format("table {} from {} and {}, {}", describe_table_layout(spec), in_file.inputs, in_file.output_names(),
                                renderer.describe())),
       spec_(std::move(spec)),

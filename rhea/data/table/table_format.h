@@ -23,7 +23,7 @@ using VisitRows = std::function<void(const RowVisitor&)>;  // makes one pass ove
 class TableFormat : public SampleFormat {
  public:
   // `in_file` is the same table under the names that the records have.
-  TableFormat(TableSpec spec, const TableSchema& in_file, ChatRenderer renderer, const ReadOptions& rules);
+  TableFormat(TableSpec spec, const TableSpec& in_file, ChatRenderer renderer, const ReadOptions& rules);
 
   void add_samples(const JsonView& record, std::vector<Sample>& samples) const override;
   void hash_prompt(const JsonView& record, PromptHashes& hashes) const override;

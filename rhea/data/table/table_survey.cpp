@@ -182,7 +182,7 @@ std::vector<std::string> TableSurvey::copied_columns(const TableSpec& spec, cons
 
 TableSpec TableSurvey::spec(const TableSpec& earlier, bool writes_nulls) const {
   const bool keeps_layout = std::ranges::is_permutation(earlier.output_names(), outputs_);
-  TableSpec result{{.inputs = inputs_}};
+  TableSpec result{.inputs = inputs_};
   for (std::size_t i = 0; i < outputs_.size(); ++i) {
     const OutputColumn* known = earlier.find_output(outputs_[i]);
     result.outputs.push_back(known == nullptr ? new_column(i) : widened_column(i, *known, keeps_layout));

@@ -44,25 +44,19 @@ void lower_rewards_of_cut_offs(std::span<Rollout> rollouts) {
   }
 }
 
-EpisodeBatch merge_groups(EpisodeBatch first, EpisodeBatch rest) {
-  EpisodeBatch merged;
-  std::size_t next = 0;
-  for (std::size_t i = 0; i < first.size(); ++i) {
-    const std::int64_t group = first.rollouts[i].group;
-    const bool ends_group = i + 1 == first.size() || first.rollouts[i + 1].group != group;
-    merged.add(std::move(first.rollouts[i]), std::move(first.details[i]));
-    for (; ends_group && next < rest.size() && rest.rollouts[next].group == group; ++next) {
-      merged.add(std::move(rest.rollouts[next]), std::move(rest.details[next]));
+std::vector<Rollout> merge_groups(std::vector<Rollout> first, std::vector<Rollout> rest) {
+  std::vector<Rollout> merged;
+  auto next = rest.begin();
+  for (const std::span<Rollout> group : groups_of(std::span(first))) {
+    std::ranges::move(group, std::back_inserter(merged));
+    for (; next != rest.end() && next->group == merged.back().group; ++next) {
+      merged.push_back(std::move(*next));
     }
   }
   return merged;
 }
 
 }  // namespace
-
-std::span<Rollout> Episodes::rollouts() const {
-  return batch_->rollouts;
-}
 
 EpisodeSampler::EpisodeSampler(const FinetunePlan& plan, TrainingRun& run, const Reward& reward)
     : plan_(&plan),
@@ -92,25 +86,25 @@ EpisodeSampler::EpisodeSampler(const FinetunePlan& plan, TrainingRun& run, const
 
 EpisodeSampler::~EpisodeSampler() = default;
 
-EpisodeBatch EpisodeSampler::play_and_score(Model& model, std::span<const Rollout> prompts, std::uint64_t seed) const {
+std::vector<Rollout> EpisodeSampler::play_and_score(Model& model, std::span<const Rollout> prompts, std::uint64_t seed) const {
   const GrpoSection& grpo = config_->grpo;
   RolloutOptions options = options_;
   options.engine = sampling_engine(*run_, options.engine);
   EpisodePlayer player(model, plan_->tokenizer(), options, environment_.get());
   const auto play = [&](std::span<const Rollout> chosen, GroupMembers members) {
-    EpisodeBatch batch = player.play(chosen, members, seed);
-    show_lines_as_json(*run_, batch.rollouts);
+    std::vector<Rollout> batch = player.play(chosen, members, seed);
+    show_lines_as_json(*run_, batch);
     score_once_per_group(run_->context().layout, *reward_, batch);
     return batch;
   };
-  const auto penalize_cut_offs = [this](EpisodeBatch& batch) {
+  const auto penalize_cut_offs = [this](std::span<Rollout> batch) {
     if (options_.max_new_tokens < config_->longest_completion()) {
-      lower_rewards_of_cut_offs(batch.rollouts);
+      lower_rewards_of_cut_offs(batch);
     }
   };
-  EpisodeBatch batch = play(prompts, {.end = grpo.probe_size > 0 ? grpo.probe_size : grpo.group_size});
+  std::vector<Rollout> batch = play(prompts, {.end = grpo.probe_size > 0 ? grpo.probe_size : grpo.group_size});
   penalize_cut_offs(batch);
-  const std::vector<Rollout> promising = prompts_with_signal(prompts, batch.rollouts);
+  const std::vector<Rollout> promising = prompts_with_signal(prompts, batch);
   if (grpo.probe_size > 0 && !promising.empty()) {
     batch = merge_groups(std::move(batch), play(promising, {.first = grpo.probe_size, .end = grpo.group_size}));
     penalize_cut_offs(batch);
@@ -130,18 +124,19 @@ bool EpisodeSampler::is_kl_due() const {
 
 Episodes EpisodeSampler::sample(std::span<const Batch> prompts, const DataPosition& position) {
   const std::vector<Rollout> own = prompts_of_step(*run_, prompts, options_.end_tokens);
-  const auto batch = std::make_shared<EpisodeBatch>();
+  std::vector<Rollout> batch;
   std::string problem;
   with_sampling_model(*run_, [&](Model& model, std::uint64_t seed) {
     if (!own.empty()) {
-      problem = problem_of([&] { *batch = play_and_score(model, own, seed); });
+      problem = problem_of([&] { batch = play_and_score(model, own, seed); });
     }
   });
   stop_on_problem(*run_, problem, position);
+  std::optional<double> kl_sum;
   if (is_kl_due()) {
-    batch->kl_sum = measure_kl_sum(*plan_, run_->context().state.model, *batch, options_.engine);
+    kl_sum = measure_kl_sum(*plan_, run_->context().state.model, batch, options_.engine);
   }
-  return Episodes(batch);
+  return Episodes(std::move(batch), kl_sum);
 }
 
 }  // namespace rhea

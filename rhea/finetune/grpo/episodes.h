@@ -14,19 +14,21 @@ class FinetunePlan;
 class TrainingRun;
 struct Batch;
 struct Environment;
-struct EpisodeBatch;
 
 class Episodes {
  public:
-  explicit Episodes(std::shared_ptr<EpisodeBatch> batch) : batch_(std::move(batch)) {}
+  explicit Episodes(std::vector<Rollout> rollouts, std::optional<double> kl_sum = std::nullopt)
+      : rollouts_(std::make_shared<std::vector<Rollout>>(std::move(rollouts))), kl_sum_(kl_sum) {}
 
   // A recipe may change their rewards and advantages, but not their tokens or their order. `tokens` includes those of the
   // replies.
-  [[nodiscard]] std::span<Rollout> rollouts() const;
-  [[nodiscard]] const EpisodeBatch& batch() const { return *batch_; }
+  [[nodiscard]] std::span<Rollout> rollouts() const { return *rollouts_; }
+  // Over the sampled tokens, in the steps that measure it.
+  [[nodiscard]] std::optional<double> kl_sum() const { return kl_sum_; }
 
  private:
-  std::shared_ptr<EpisodeBatch> batch_;
+  std::shared_ptr<std::vector<Rollout>> rollouts_;
+  std::optional<double> kl_sum_;
 };
 
 // All functions are collectives.
@@ -44,7 +46,7 @@ class EpisodeSampler {
   Episodes sample(std::span<const Batch> prompts, const DataPosition& position);
 
  private:
-  EpisodeBatch play_and_score(Model& model, std::span<const Rollout> prompts, std::uint64_t seed) const;
+  std::vector<Rollout> play_and_score(Model& model, std::span<const Rollout> prompts, std::uint64_t seed) const;
   [[nodiscard]] bool is_kl_due() const;
 
   const FinetunePlan* plan_;

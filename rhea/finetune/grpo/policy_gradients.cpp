@@ -5,7 +5,7 @@
 #include "rhea/data/loader/batch.h"
 #include "rhea/finetune/frozen_model.h"
 #include "rhea/finetune/grpo/episodes.h"
-#include "rhea/finetune/grpo/episodes/episode_batch.h"
+#include "rhea/finetune/grpo/rollouts.h"
 #include "rhea/ops/cross_entropy.h"
 #include "rhea/ops/device/host_copy.h"
 #include "rhea/pretrained/provenance.h"
@@ -21,12 +21,7 @@
 namespace rhea {
 namespace {
 
-struct MaskedRollout {
-  const Rollout* rollout;
-  const EpisodeDetails* details;
-};
-
-using RolloutPart = std::vector<MaskedRollout>;
+using RolloutPart = std::vector<const Rollout*>;
 
 // The last token of a completion is only a label.
 std::int64_t positions_of(const Rollout& rollout) {
@@ -34,9 +29,9 @@ std::int64_t positions_of(const Rollout& rollout) {
 }
 
 // Returns what the rollout adds to the divisor of the step's loss.
-std::int64_t items_of(const EpisodeDetails& details, const GrpoConfig& config) {
+std::int64_t items_of(const Rollout& rollout, const GrpoConfig& config) {
   if (config.grpo.loss == "dapo") {
-    return sampled_tokens(details);
+    return sampled_tokens(rollout);
   }
   return config.grpo.loss == "grpo" ? 1 : config.longest_completion();
 }
@@ -51,13 +46,13 @@ bool fits_budget(const RolloutPart& part, std::int64_t budget, bool shares_promp
   constexpr std::int64_t kMostSharing = 8;  // the final hidden states exist for each row, shared or not
   std::int64_t width = 0, shared = 0;
   for (std::size_t i = 0; i < part.size(); ++i) {
-    const Rollout& rollout = *part[i].rollout;
+    const Rollout& rollout = *part[i];
     width = std::max(width, positions_of(rollout));
-    const bool follows_same_prompt = i > 0 && has_same_prompt(rollout, *part[i - 1].rollout);
+    const bool follows_same_prompt = i > 0 && has_same_prompt(rollout, *part[i - 1]);
     shared += follows_same_prompt ? std::ssize(rollout.tokens) - 1 : positions_of(rollout);
   }
   if (computes_padding) {  // the longest padding, of which all others are prefixes
-    const auto positions = [](const MaskedRollout& each) { return positions_of(*each.rollout); };
+    const auto positions = [](const Rollout* each) { return positions_of(*each); };
     shared += width - positions(std::ranges::min(part, {}, positions));
   }
   const std::int64_t padded = width * std::ssize(part);
@@ -65,16 +60,16 @@ bool fits_budget(const RolloutPart& part, std::int64_t budget, bool shares_promp
 }
 
 // Returns at least one part, which may be empty.
-std::vector<RolloutPart> split_rollouts(const EpisodeBatch& batch, const GrpoConfig& config, const Model& model) {
+std::vector<RolloutPart> split_rollouts(std::span<const Rollout> batch, const GrpoConfig& config, const Model& model) {
   const bool shares_prompts = config.training.share_prefixes && model.supports_positions() && !model.shape().is_recurrent &&
                               (model.device().is_cuda() || model.compute_dtype() != at::kHalf);
   const bool computes_padding = model.device().is_cuda() && config.grpo.temperature != 1;  // see logprobs_at()
   std::vector<RolloutPart> parts(1);
   for (std::size_t i = 0; i < batch.size(); ++i) {
-    if (batch.rollouts[i].advantage == 0 && config.grpo.beta == 0) {
+    if (batch[i].advantage == 0 && config.grpo.beta == 0) {
       continue;
     }
-    const MaskedRollout rollout{.rollout = &batch.rollouts[i], .details = &batch.details[i]};
+    const Rollout* rollout = &batch[i];
     parts.back().push_back(rollout);
     if (parts.back().size() > 1 && !fits_budget(parts.back(), config.training.local_batch_size * config.training.seq_len,
                                                 shares_prompts, computes_padding)) {
@@ -89,27 +84,27 @@ std::vector<RolloutPart> split_rollouts(const EpisodeBatch& batch, const GrpoCon
 // memory for each document, so there the padding of a sequence is one.
 Microbatch pack_rollouts(const RolloutPart& part, const GrpoConfig& config, at::Device device) {
   std::int64_t width = 1;
-  for (const MaskedRollout& each : part) {
-    width = std::max(width, positions_of(*each.rollout));
+  for (const Rollout* each : part) {
+    width = std::max(width, positions_of(*each));
   }
   const std::int64_t rows = std::max<std::int64_t>(1, std::ssize(part));  // FSDP runs the model on all ranks
   const at::Tensor tokens = at::zeros({rows, width}, at::kLong), labels = at::full({rows, width}, kIgnoredLabel, at::kLong);
   const at::Tensor starts = at::arange(width, at::kInt).repeat({rows, 1});
   Microbatch microbatch;
   for (std::int64_t row = 0; row < std::ssize(part); ++row) {
-    const auto [rollout, details] = part[row];
+    const Rollout* rollout = part[row];
     const auto &prompt = rollout->prompt_tokens, &completion = rollout->tokens;
     std::int64_t* after_prompt = std::ranges::copy(prompt, tokens[row].mutable_data_ptr<std::int64_t>()).out;
     std::copy(completion.begin(), completion.end() - 1, after_prompt);
     std::int64_t* targets = labels[row].mutable_data_ptr<std::int64_t>() + prompt.size() - 1;
     for (std::size_t i = 0; i < completion.size(); ++i) {
-      targets[i] = details->is_sampled.at(i) ? completion[i] : kIgnoredLabel;
+      targets[i] = rollout->is_sampled.at(i) ? completion[i] : kIgnoredLabel;
     }
     if (device.is_cuda()) {
       starts[row].fill_(positions_of(*rollout));
     }
     std::fill_n(starts[row].mutable_data_ptr<std::int32_t>(), positions_of(*rollout), 0);
-    microbatch.valid_labels += items_of(*details, config);
+    microbatch.valid_labels += items_of(*rollout, config);
   }
   microbatch.inputs = {.tokens = ops::to_device(tokens, device),
                        .document_starts = ops::to_device(starts, device),
@@ -131,7 +126,7 @@ ObjectiveSums policy_loss(Model& model, Model* reference, const Microbatch& batc
                           const GrpoSection& config) {
   at::Tensor advantages = at::zeros({batch.labels.size(0), 1});
   std::ranges::transform(part, advantages.mutable_data_ptr<float>(),
-                         [](const MaskedRollout& each) { return static_cast<float>(each.rollout->advantage); });
+                         [](const Rollout* each) { return static_cast<float>(each->advantage); });
   advantages = ops::to_device(advantages, model.device());
   const at::Tensor is_completion = batch.labels.ne(kIgnoredLabel).to(at::kFloat);
   at::Tensor weights = is_completion;
@@ -156,18 +151,18 @@ ObjectiveSums policy_loss(Model& model, Model* reference, const Microbatch& batc
 }
 
 // The KL metric is divided by the loss's items, which only dapo counts in completion tokens.
-void rescale_metrics_per_token(StepLosses& losses, const EpisodeBatch& batch, const Layout& layout) {
+void rescale_metrics_per_token(StepLosses& losses, std::span<const Rollout> batch, const Layout& layout) {
   std::int64_t tokens = 0;
-  for (const EpisodeDetails& details : batch.details) {
-    tokens += sampled_tokens(details);
+  for (const Rollout& rollout : batch) {
+    tokens += sampled_tokens(rollout);
   }
   tokens = all_reduce(*layout.ranks, layout.reports_loss() ? tokens : 0, ReduceOp::kSum);
   losses.metrics.front().second *= static_cast<double>(losses.global_valid_labels) / static_cast<double>(tokens);
 }
 
-void require_same_rollouts(const EpisodeBatch& episodes, ProcessGroup& tensor) {
+void require_same_rollouts(std::span<const Rollout> episodes, ProcessGroup& tensor) {
   Xxh64 hash;
-  for (const Rollout& rollout : episodes.rollouts) {
+  for (const Rollout& rollout : episodes) {
     hash.update(rollout.tokens.data(), std::span(rollout.tokens).size_bytes());
     hash.update(&rollout.advantage, sizeof(rollout.advantage));
   }
@@ -177,17 +172,28 @@ void require_same_rollouts(const EpisodeBatch& episodes, ProcessGroup& tensor) {
   }
 }
 
-StepLosses gradients_of_episodes(Model& model, Model* reference, const EpisodeBatch& episodes, const GrpoConfig& config,
-                                 const Layout& layout, MixedPrecision& precision) {
-  if (layout.tensor != nullptr) {
-    require_same_rollouts(episodes, *layout.tensor);
+}  // namespace
+
+std::unique_ptr<Model> load_reference_model(const GrpoSection& config, const Pretrained& base, const Provenance& plan,
+                                            const Model& policy) {
+  if (config.beta == 0) {
+    return nullptr;
   }
-  std::vector<RolloutPart> parts = split_rollouts(episodes, config, model);
+  return load_sharded_reference(base, policy, plan.trained_tokens);
+}
+
+StepLosses compute_policy_gradients(Model& model, Model* reference, const Episodes& episodes, const GrpoConfig& config,
+                                    const Layout& layout, MixedPrecision& precision) {
+  const std::span<const Rollout> rollouts = episodes.rollouts();
+  if (layout.tensor != nullptr) {
+    require_same_rollouts(rollouts, *layout.tensor);
+  }
+  std::vector<RolloutPart> parts = split_rollouts(rollouts, config, model);
   parts.resize(all_reduce(*layout.ranks, static_cast<std::int64_t>(parts.size()), ReduceOp::kMax));
   std::int64_t skipped_items = 0, tokens = 0;
-  for (std::size_t i = 0; i < episodes.size(); ++i) {
-    skipped_items += items_of(episodes.details[i], config);
-    tokens += positions_of(episodes.rollouts[i]) + 1;
+  for (const Rollout& rollout : rollouts) {
+    skipped_items += items_of(rollout, config);
+    tokens += positions_of(rollout) + 1;
   }
   std::vector<Microbatch> microbatches;
   for (const RolloutPart& part : parts) {
@@ -203,31 +209,11 @@ StepLosses gradients_of_episodes(Model& model, Model* reference, const EpisodeBa
   };
   StepLosses losses = compute_gradients(model, microbatches, layout, precision, objective);
   if (reference != nullptr) {
-    rescale_metrics_per_token(losses, episodes, layout);
+    rescale_metrics_per_token(losses, rollouts, layout);
   }
   losses.tokens = losses.computed_tokens = layout.reports_loss() ? tokens : 0;
   losses.activation_bytes = 0;  // of a microbatch that may be far from full
   return losses;
-}
-
-}  // namespace
-
-std::unique_ptr<Model> load_reference_model(const GrpoSection& config, const Pretrained& base, const Provenance& plan,
-                                            const Model& policy) {
-  if (config.beta == 0) {
-    return nullptr;
-  }
-  return load_sharded_reference(base, policy, plan.trained_tokens);
-}
-
-StepLosses compute_policy_gradients(Model& model, Model* reference, std::span<const Rollout> rollouts, const GrpoConfig& config,
-                                    const Layout& layout, MixedPrecision& precision) {
-  return gradients_of_episodes(model, reference, batch_of(rollouts), config, layout, precision);
-}
-
-StepLosses compute_policy_gradients(Model& model, Model* reference, const Episodes& episodes, const GrpoConfig& config,
-                                    const Layout& layout, MixedPrecision& precision) {
-  return gradients_of_episodes(model, reference, episodes.batch(), config, layout, precision);
 }
 
 }  // namespace rhea

@@ -10,7 +10,6 @@
 #include "rhea/train/gradients.h"
 
 #include <memory>
-#include <span>
 
 namespace rhea {
 
@@ -25,11 +24,8 @@ std::unique_ptr<Model> load_reference_model(const GrpoSection& config, const Pre
 
 // Leaves the step's gradients in the model, as compute_gradients() does. A collective; ranks may have different numbers of
 // rollouts. Microbatches are filled up to local_batch_size x seq_len computed tokens, of which a group's prompt counts once.
-// Completions without a gradient are counted, but not computed. With a reference, the metric "kl" is its term's mean per
-// completion token, whatever the loss.
-StepLosses compute_policy_gradients(Model& model, Model* reference, std::span<const Rollout> rollouts, const GrpoConfig& config,
-                                    const Layout& layout, MixedPrecision& precision);
-// Does the same for the sampled tokens of episodes.
+// Only sampled tokens are trained on. Completions without a gradient are counted, but not computed. With a reference, the metric
+// "kl" is its term's mean per completion token, whatever the loss.
 StepLosses compute_policy_gradients(Model& model, Model* reference, const Episodes& episodes, const GrpoConfig& config,
                                     const Layout& layout, MixedPrecision& precision);
 

@@ -39,10 +39,10 @@ std::vector<Outcome> score_borrowed_completions(const Reward& reward, const Task
                         .is_cut_off = other.is_cut_off,
                         .generated = other.generated});
   }
-  EpisodeBatch batch = batch_of(rollouts_of_outcomes(task, borrowed, tokenizer, is_hosted));
+  std::vector<Rollout> batch = rollouts_of_outcomes(task, borrowed, tokenizer, is_hosted);
   score_batch(reward, batch);
   for (std::size_t i = 0; i < borrowed.size(); ++i) {
-    borrowed[i].scores["reward"] = batch.rollouts[i].reward;
+    borrowed[i].scores["reward"] = batch[i].reward;
   }
   return borrowed;
 }

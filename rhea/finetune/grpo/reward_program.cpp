@@ -52,10 +52,10 @@ std::string in_directory(const std::string& directory, const std::string& comman
   return fmt::format("CDPATH= cd -- '{}' || exit\n{}", quoted, command);
 }
 
-std::string request_members(const Rollout& rollout, const EpisodeDetails& details, bool is_final) {
-  std::string members = rollout_json_members(rollout, details);
-  if (details.episode > 0) {
-    members += fmt::format(R"(, "episode": {}, "final": {})", details.episode, is_final);
+std::string request_members(const Rollout& rollout, bool is_final) {
+  std::string members = rollout_json_members(rollout);
+  if (rollout.episode > 0) {
+    members += fmt::format(R"(, "episode": {}, "final": {})", rollout.episode, is_final);
   }
   return members;
 }
@@ -86,19 +86,19 @@ RewardProgram::~RewardProgram() {
   waitpid(watchdog_, nullptr, 0);
 }
 
-std::vector<EpisodeScore> RewardProgram::score(const EpisodeBatch& batch) {
+std::vector<EpisodeScore> RewardProgram::score(std::span<const Rollout> batch) {
   constexpr double kPollSeconds = 0.02;
   std::ignore = receive(0);  // a line that is left from the last call would give every completion its neighbor's reward
-  const auto unscored = std::ranges::count_if(batch.details, [](const EpisodeDetails& each) { return !each.score_of_program; });
+  const auto unscored = std::ranges::count_if(batch, [](const Rollout& each) { return !each.score_of_program; });
   std::vector<EpisodeScore> scores(batch.size());
   std::map<std::int64_t, std::size_t> asked;
   for (std::size_t i = 0; i < batch.size(); ++i) {
-    const EpisodeDetails& details = batch.details[i];
-    if (details.score_of_program) {
-      scores[i] = *details.score_of_program;
+    const Rollout& rollout = batch[i];
+    if (rollout.score_of_program) {
+      scores[i] = *rollout.score_of_program;
       continue;
     }
-    const std::string members = request_members(batch.rollouts[i], details, /*is_final=*/true);
+    const std::string members = request_members(rollout, /*is_final=*/true);
     asked[send(fmt::format(R"({}, "batch_size": {})", members, unscored), /*is_turn=*/false)] = i;
   }
   for (double last_line = monotonic_seconds(); !asked.empty(); require_reply_since(last_line)) {
@@ -115,11 +115,11 @@ std::vector<EpisodeScore> RewardProgram::score(const EpisodeBatch& batch) {
   return scores;
 }
 
-std::int64_t RewardProgram::ask_for_turn(const Rollout& rollout, const EpisodeDetails& details) {
+std::int64_t RewardProgram::ask_for_turn(const Rollout& rollout) {
   if (open_.empty()) {
     std::ignore = receive(0);
   }
-  return send(request_members(rollout, details, /*is_final=*/false), /*is_turn=*/true);
+  return send(request_members(rollout, /*is_final=*/false), /*is_turn=*/true);
 }
 
 std::int64_t RewardProgram::send(const std::string& members, bool is_turn) {

@@ -26,7 +26,7 @@
 #pragma once
 
 #include "rhea/core/descriptor.h"
-#include "rhea/finetune/grpo/episodes/episode_batch.h"
+#include "rhea/finetune/grpo/rollouts.h"
 
 #include <deque>
 #include <span>
@@ -36,7 +36,7 @@
 namespace rhea {
 
 // Returns the members of a request line that describe the rollout, without braces.
-std::string rollout_json_members(const Rollout& rollout, const EpisodeDetails& details);
+std::string rollout_json_members(const Rollout& rollout);
 
 struct ProgramReply {
   std::int64_t request = 0;  // 0: it names none
@@ -60,11 +60,11 @@ class RewardProgram {
   ~RewardProgram();
 
   // Asks for the scores that the program has not given yet. Throws Error if it prints no line for timeout_seconds.
-  std::vector<EpisodeScore> score(const EpisodeBatch& batch);
+  std::vector<EpisodeScore> score(std::span<const Rollout> batch);
 
   std::int64_t next_episode() { return ++last_episode_; }
   // Queues the request, and returns its number.
-  std::int64_t ask_for_turn(const Rollout& rollout, const EpisodeDetails& details);
+  std::int64_t ask_for_turn(const Rollout& rollout);
   // Sends and reads as far as the pipes allow, and waits at most this long for either.
   std::vector<ProgramReply> receive(double seconds);
   // Throws Error if timeout_seconds have passed since that time.

@@ -64,16 +64,16 @@ void read_turn(const JsonView& answer, ProgramReply& reply) {
 
 }  // namespace
 
-std::string rollout_json_members(const Rollout& rollout, const EpisodeDetails& details) {
-  const bool is_episode = details.episode > 0;
+std::string rollout_json_members(const Rollout& rollout) {
+  const bool is_episode = rollout.episode > 0;
   std::string members = fmt::format(
       R"("prompt": {}, "completion": {}, "response": {}, "reference": {}, "truncated": {}, "tokens": [{}], "columns": {}, )"
       R"("messages": {})",
       json_string(rollout.prompt), json_string(rollout.completion), json_string(rollout.response), json_string(rollout.reference),
       rollout.is_truncated, fmt::join(rollout.tokens, ", "), rollout.record.columns,
-      messages_json(is_episode ? details.messages : std::vector{parse_response(rollout.completion)}));
+      messages_json(is_episode ? rollout.messages : std::vector{parse_response(rollout.completion)}));
   if (is_episode) {
-    members += fmt::format(R"(, "prompt_messages": {}, "turn": {})", messages_json(details.prompt_messages), details.turns);
+    members += fmt::format(R"(, "prompt_messages": {}, "turn": {})", messages_json(rollout.prompt_messages), rollout.turns);
   }
   return members;
 }

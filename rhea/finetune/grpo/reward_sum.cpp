@@ -17,10 +17,10 @@ std::vector<EpisodeScore> unnamed_scores(const std::vector<double>& rewards) {
 
 }  // namespace
 
-std::vector<EpisodeScore> RewardSum::scores(const EpisodeBatch& batch) const {
+std::vector<EpisodeScore> RewardSum::scores(std::span<const Rollout> batch) const {
   std::vector<EpisodeScore> sums(batch.size());
   for (const Part& part : parts) {
-    const auto own = part.reward.score ? unnamed_scores(part.reward.score(batch.rollouts)) : program->score(batch);
+    const auto own = part.reward.score ? unnamed_scores(part.reward.score(batch)) : program->score(batch);
     for (std::size_t i = 0; i < sums.size(); ++i) {
       sums[i].reward = add_reward(sums[i].reward, part.weight * own[i].reward);
       sums[i].parts.insert(sums[i].parts.end(), own[i].parts.begin(), own[i].parts.end());
@@ -34,7 +34,7 @@ std::vector<EpisodeScore> RewardSum::scores(const EpisodeBatch& batch) const {
 
 std::vector<double> RewardSum::operator()(std::span<const Rollout> rollouts) const {
   std::vector<double> rewards(rollouts.size());
-  std::ranges::transform(scores(batch_of(rollouts)), rewards.begin(), &EpisodeScore::reward);
+  std::ranges::transform(scores(rollouts), rewards.begin(), &EpisodeScore::reward);
   return rewards;
 }
 
@@ -43,11 +43,11 @@ bool plays_episodes(const Reward& reward) {
   return sum != nullptr && sum->max_turns > 1;
 }
 
-void score_batch(const Reward& reward, EpisodeBatch& batch) {
+void score_batch(const Reward& reward, std::span<Rollout> batch) {
   const auto* sum = reward.score.target<RewardSum>();
   std::vector<EpisodeScore> scores;
   try {
-    scores = sum != nullptr ? sum->scores(batch) : unnamed_scores(reward.score(batch.rollouts));
+    scores = sum != nullptr ? sum->scores(batch) : unnamed_scores(reward.score(batch));
   } catch (const std::exception& error) {
     fail("the reward function failed: {}", error.what());
   }
@@ -58,8 +58,8 @@ void score_batch(const Reward& reward, EpisodeBatch& batch) {
     fail("the reward function did not return one finite number per completion");
   }
   for (std::size_t i = 0; i < batch.size(); ++i) {
-    batch.rollouts[i].reward = scores[i].reward;
-    batch.details[i].rewards = std::move(scores[i].parts);
+    batch[i].reward = scores[i].reward;
+    batch[i].rewards = std::move(scores[i].parts);
   }
 }
 

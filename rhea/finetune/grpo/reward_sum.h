@@ -2,8 +2,8 @@
 // plays episodes. A recipe's own Reward has neither.
 #pragma once
 
-#include "rhea/finetune/grpo/episodes/episode_batch.h"
 #include "rhea/finetune/grpo/rewards.h"
+#include "rhea/finetune/grpo/rollouts.h"
 
 #include <memory>
 
@@ -24,13 +24,13 @@ struct RewardSum {
   double turn_timeout_seconds = 0;
   std::int64_t context = 0;  // of an episode, where that is less than the model's; 0: it is not
 
-  [[nodiscard]] std::vector<EpisodeScore> scores(const EpisodeBatch& batch) const;
+  [[nodiscard]] std::vector<EpisodeScore> scores(std::span<const Rollout> batch) const;
   std::vector<double> operator()(std::span<const Rollout> rollouts) const;
 };
 
 bool plays_episodes(const Reward& reward);
 
 // Sets the batch's rewards, and their parts. Throws Error if the reward function fails.
-void score_batch(const Reward& reward, EpisodeBatch& batch);
+void score_batch(const Reward& reward, std::span<Rollout> batch);
 
 }  // namespace rhea

@@ -86,26 +86,26 @@ std::string metric_of_reward(std::string name) {
   return "reward_" + name;
 }
 
-void add_episode(const Rollout& rollout, const EpisodeDetails& details, double weight, RolloutMeans& means) {
+void add_episode(const Rollout& rollout, double weight, RolloutMeans& means) {
   if (!std::isnan(rollout.reward)) {
     means.add("reward", weight * rollout.reward, weight);
   }
-  for (const auto& [name, reward] : details.rewards) {
+  for (const auto& [name, reward] : rollout.rewards) {
     if (!std::isnan(reward)) {
       means.add(metric_of_reward(name), weight * reward, weight);
     }
   }
-  const auto tokens = static_cast<double>(sampled_tokens(details));
+  const auto tokens = static_cast<double>(sampled_tokens(rollout));
   means.add("length", tokens);
   means.add("truncated", rollout.is_truncated ? 1 : 0);
   means.add("unscored", std::isnan(rollout.reward) ? 1 : 0);
   means.add(kUnclosedThoughts, !rollout.is_truncated && has_unfinished_reasoning(rollout.response) ? 1 : 0);
-  means.add("timed_out", details.has_timed_out ? 1 : 0);
-  if (!details.logprobs.empty()) {
-    means.add("entropy", -std::accumulate(details.logprobs.begin(), details.logprobs.end(), 0.0), tokens);
+  means.add("timed_out", rollout.has_timed_out ? 1 : 0);
+  if (!rollout.logprobs.empty()) {
+    means.add("entropy", -std::accumulate(rollout.logprobs.begin(), rollout.logprobs.end(), 0.0), tokens);
   }
-  if (details.episode > 0) {
-    means.add("turns", static_cast<double>(details.turns));
+  if (rollout.episode > 0) {
+    means.add("turns", static_cast<double>(rollout.turns));
   }
 }
 
@@ -116,21 +116,20 @@ bool nulls_hide_signal(std::span<const Rollout> group) {
   return std::ranges::any_of(group, is_null) && std::ranges::any_of(group, is_nonzero);
 }
 
-RolloutMeans means_of(const EpisodeBatch& batch, ProcessGroup& ranks) {
+RolloutMeans means_of(std::span<const Rollout> batch, std::optional<double> kl_sum, ProcessGroup& ranks) {
   RolloutMeans means;
-  std::size_t index = 0;
   std::int64_t tokens = 0;
-  for (const std::span<const Rollout> group : groups_of(std::span(batch.rollouts))) {
+  for (const std::span<const Rollout> group : groups_of(batch)) {
     const bool has_gradient = std::ranges::any_of(group, [](const Rollout& rollout) { return rollout.advantage != 0; });
     means.add("no_signal", has_gradient ? 0 : 1);
     means.add(kHiddenSignal, nulls_hide_signal(group) ? 1 : 0);
     for (const Rollout& rollout : group) {
-      tokens += sampled_tokens(batch.details[index]);
-      add_episode(rollout, batch.details[index++], 1 / static_cast<double>(group.size()), means);
+      tokens += sampled_tokens(rollout);
+      add_episode(rollout, 1 / static_cast<double>(group.size()), means);
     }
   }
-  if (batch.kl_sum && tokens > 0) {
-    means.add("kl", *batch.kl_sum, static_cast<double>(tokens));
+  if (kl_sum && tokens > 0) {
+    means.add("kl", *kl_sum, static_cast<double>(tokens));
   }
   means.add_all_ranks(ranks);
   return means;
@@ -166,18 +165,18 @@ std::string reward_json(double reward) {
   return std::isnan(reward) ? "null" : fmt::to_string(reward);
 }
 
-std::string saved_line(const Rollout& rollout, const EpisodeDetails& details) {
+std::string saved_line(const Rollout& rollout) {
   std::string members = fmt::format(R"("group": {}, "reward": {}, "advantage": {}, {})", rollout.group,
-                                    reward_json(rollout.reward), rollout.advantage, rollout_json_members(rollout, details));
+                                    reward_json(rollout.reward), rollout.advantage, rollout_json_members(rollout));
   std::vector<std::string> rewards;
-  for (const auto& [name, reward] : details.rewards) {
+  for (const auto& [name, reward] : rollout.rewards) {
     rewards.push_back(json_string(name) + ": " + reward_json(reward));
   }
   if (!rewards.empty()) {
     members += fmt::format(R"(, "rewards": {{{}}})", fmt::join(rewards, ", "));
   }
-  if (details.episode > 0) {
-    const std::vector<int> mask(details.is_sampled.begin(), details.is_sampled.end());
+  if (rollout.episode > 0) {
+    const std::vector<int> mask(rollout.is_sampled.begin(), rollout.is_sampled.end());
     members += fmt::format(R"(, "sampled": [{}])", fmt::join(mask, ", "));
   }
   return "{" + members + "}\n";
@@ -197,30 +196,21 @@ RolloutLog::RolloutLog(const GrpoSection& config, RunContext& run) : save_freq_(
   }
 }
 
-void RolloutLog::add(std::span<const Rollout> rollouts, StepTotals& totals) {
-  add(batch_of(rollouts), totals);
-}
-
 void RolloutLog::add(const Episodes& episodes, StepTotals& totals) {
-  add(episodes.batch(), totals);
-}
-
-void RolloutLog::add(const EpisodeBatch& of_group, StepTotals& totals) {
   constexpr std::int64_t kFirstWarning = 3;
   constexpr std::int64_t kWarningInterval = 50;
   constexpr std::int64_t kMostNullSteps = 10;
-  const EpisodeBatch none;
-  const EpisodeBatch& batch = run_->layout.reports_loss() ? of_group : none;
+  const std::span<const Rollout> batch = run_->layout.reports_loss() ? episodes.rollouts() : std::span<Rollout>();
   save(batch);
   ProcessGroup& ranks = *run_->layout.ranks;
-  const RolloutMeans means = means_of(batch, ranks);
+  const RolloutMeans means = means_of(batch, episodes.kl_sum(), ranks);
   NamedMetrics metrics = means.in_order();
   std::erase_if(metrics, [](const auto& metric) {
     const bool is_rare = metric.first == "unscored" || metric.first == "timed_out";
     return (is_rare && metric.second == 0) || metric.first == kUnclosedThoughts || metric.first == kHiddenSignal;
   });
   totals.metrics.insert(totals.metrics.begin(), metrics.begin(), metrics.end());
-  const bool is_first = run_->state.progress.step == 0 && batch.size() > 0;
+  const bool is_first = run_->state.progress.step == 0 && !batch.empty();
   if (is_first) {
     report_first_step(means, *run_);
   }
@@ -255,14 +245,14 @@ void RolloutLog::add(const EpisodeBatch& of_group, StepTotals& totals) {
   }
 }
 
-void RolloutLog::save(const EpisodeBatch& batch) const {
+void RolloutLog::save(std::span<const Rollout> batch) const {
   const std::int64_t step = run_->state.progress.step + 1;
-  if (save_freq_ == 0 || step % save_freq_ != 0 || batch.size() == 0) {
+  if (save_freq_ == 0 || step % save_freq_ != 0 || batch.empty()) {
     return;
   }
   std::string lines;
-  for (std::size_t i = 0; i < batch.size(); ++i) {
-    lines += saved_line(batch.rollouts[i], batch.details[i]);
+  for (const Rollout& rollout : batch) {
+    lines += saved_line(rollout);
   }
   const std::filesystem::path folder = std::filesystem::path(run_->config.job.dump_folder) / "completions";
   write_file_atomically(folder / fmt::format("step-{}-rank-{}.jsonl", step, run_->world.rank()), lines);

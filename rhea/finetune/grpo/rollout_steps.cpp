@@ -76,9 +76,7 @@ RolloutOptions rollout_options(const GrpoSection& config, const Pretrained& base
 }
 
 void score_rollouts(RunContext& run, std::span<Rollout> rollouts, const Reward& reward, const DataPosition& position) {
-  EpisodeBatch batch = batch_of(rollouts);
-  stop_on_problem(run, problem_of([&] { score_batch(reward, batch); }), position);
-  std::ranges::move(batch.rollouts, rollouts.begin());
+  stop_on_problem(run, problem_of([&] { score_batch(reward, rollouts); }), position);
 }
 
 bool check_references(const FinetunePlan& plan, const DataLoaders& loaders, const Reward& reward) {

@@ -15,7 +15,6 @@ class DataLoaders;
 class Episodes;
 class FinetunePlan;
 class HeldOutEvaluator;
-struct EpisodeBatch;
 struct Pretrained;
 struct Task;
 
@@ -40,14 +39,11 @@ class RolloutLog {
   RolloutLog(const GrpoSection& config, RunContext& run);
 
   // Puts the step's mean reward, fraction of groups without a signal, completion length and truncated fraction before its
-  // metrics.
-  void add(std::span<const Rollout> rollouts, StepTotals& totals);
-  // Also adds each reward by its name, the entropy, and what else the episodes have measured.
+  // metrics, with each reward by its name, the entropy, and what else the episodes have measured.
   void add(const Episodes& episodes, StepTotals& totals);
 
  private:
-  void add(const EpisodeBatch& of_group, StepTotals& totals);
-  void save(const EpisodeBatch& batch) const;
+  void save(std::span<const Rollout> batch) const;
 
   std::int64_t save_freq_;
   RunContext* run_;

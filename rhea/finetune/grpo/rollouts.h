@@ -1,17 +1,41 @@
 // Samples completions from the model that is being trained.
 #pragma once
 
+#include "rhea/chat/jinja/value.h"
 #include "rhea/inference/engine.h"
 #include "rhea/train/microbatch.h"
 
+#include <algorithm>
+#include <cmath>
 #include <cstdint>
+#include <limits>
+#include <optional>
 #include <span>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace rhea {
 
 class Tokenizer;
+
+// A reward that is null. It takes no part in its group's mean, and its advantage is 0.
+inline constexpr double kNoReward = std::numeric_limits<double>::quiet_NaN();
+
+// Adds as if a null were absent.
+inline double add_reward(double sum, double reward) {
+  if (std::isnan(reward)) {
+    return sum;
+  }
+  return std::isnan(sum) ? reward : sum + reward;
+}
+
+using NamedRewards = std::vector<std::pair<std::string, double>>;
+
+struct EpisodeScore {
+  double reward = kNoReward;
+  NamedRewards parts = {};  // before their weights
+};
 
 struct Rollout {
   std::int64_t group = 0;  // the number of its prompt within the step, over all ranks
@@ -24,8 +48,31 @@ struct Rollout {
   bool is_truncated = false;
   double reward = 0;  // NaN: every reward was null
   double advantage = 0;
-  ExampleRecord record = {};  // of the prompt, with the columns that dataset.columns keeps
+  ExampleRecord record = {};          // of the prompt, with the columns that dataset.columns keeps
+  std::vector<bool> is_sampled = {};  // of each token; false for those of the replies
+  std::vector<float> logprobs = {};   // of each token when it was sampled, before the temperature
+  NamedRewards rewards = {};
+
+  // The rest is set only with an environment.
+  std::int64_t episode = 0;  // counts from 1 for as long as the program runs
+  std::int64_t turns = 0;
+  std::vector<jinja::Value> prompt_messages = {};
+  std::vector<jinja::Value> messages = {};  // that follow them
+  jinja::Value tools = {};
+  std::optional<EpisodeScore> score_of_program = {};  // with which it has ended the episode
+  bool has_timed_out = false;
 };
+
+inline std::int64_t sampled_tokens(const Rollout& rollout) {
+  return std::ranges::count(rollout.is_sampled, true);
+}
+
+// Tells whether two completions of the group have different rewards.
+inline bool has_signal(std::span<const Rollout> group) {
+  const auto first = std::ranges::find_if(group, [](const Rollout& rollout) { return !std::isnan(rollout.reward); });
+  const auto differs = [first](const Rollout& rollout) { return !std::isnan(rollout.reward) && rollout.reward != first->reward; };
+  return std::any_of(first, group.end(), differs);
+}
 
 struct RolloutOptions {
   std::int64_t group_size = 8;

@@ -1,5 +1,6 @@
 #include "rhea/ft/finetune/best_copies.h"
 
+#include "rhea/checkpoint/reader.h"
 #include "rhea/checkpoint/step_folders.h"
 #include "rhea/checkpoint/store.h"
 #include "rhea/checkpoint/write_folder.h"
@@ -73,7 +74,7 @@ std::map<std::string, std::string> files_of_best_weights(const fs::path& run, co
     return files;
   }
   const fs::path best = run / kBestName / step_folder_name(std::ranges::max(steps));
-  for (const auto& [name, record] : read_checkpoint_index(best).files) {
+  for (const auto& [name, record] : read_complete_index(best).files) {
     if (carrier_of(name, world.size()) == world.rank()) {
       files.emplace(best_copy_name(name), read_file(best / name, record.bytes));
     }

@@ -1,5 +1,6 @@
 #include "rhea/ft/replicas/state_download.h"
 
+#include "rhea/checkpoint/reader.h"
 #include "rhea/checkpoint/step_folders.h"
 #include "rhea/checkpoint/store.h"
 #include "rhea/core/error.h"
@@ -66,7 +67,7 @@ void StateDownload::fetch(const std::vector<std::string>& addresses) {
   if (!pieces_ || !pieces_->empty()) {
     fail("{}", fmt::join(problems_, "; "));
   }
-  check_files(folder_, read_checkpoint_index(folder_));
+  check_files(folder_, read_complete_index(folder_));
 }
 
 void StateDownload::fetch_from(const std::string& address) {

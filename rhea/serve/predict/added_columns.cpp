@@ -23,7 +23,7 @@ std::string probability_cell(double probability) {
 }
 
 // Numbers are not enforced, so a cell may lack its column's type.
-std::string note_on_types(const TableSchema& schema, const std::vector<std::string>& cells) {
+std::string note_on_types(const TableSpec& schema, const std::vector<std::string>& cells) {
   for (std::size_t i = 0; i < cells.size(); ++i) {
     const OutputColumn& column = schema.outputs[i];
     if (column.type != CellType::kText && !cells[i].empty() && cell_json(column.type, cells[i]).starts_with('"')) {

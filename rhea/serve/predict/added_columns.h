@@ -2,7 +2,7 @@
 // training needs to read a draft as it was written comes last: its reasoning, and the tools that the model had.
 #pragma once
 
-#include "rhea/config/table_schema.h"
+#include "rhea/config/spec/table_spec.h"
 #include "rhea/serve/predict/predictor.h"
 
 namespace rhea {

@@ -1,6 +1,6 @@
 #include "rhea/train/plan/plan.h"
 
-#include "rhea/checkpoint/compact_index.h"
+#include "rhea/checkpoint/index.h"
 #include "rhea/config/rules/rules.h"
 #include "rhea/core/error.h"
 #include "rhea/core/stop_signal.h"

@@ -39,7 +39,7 @@ Budget budget_of(const TrainConfig& config, const Model& model, const DataLoader
 bool restore_recipe_state(const TrainingState& state, const RunFolder& folder, const std::string& suffix) {
   const auto is_other = [&suffix](const auto& entry) { return !entry.first.ends_with(suffix); };
   const std::filesystem::path& checkpoint = folder.start().checkpoints.front();
-  CompactIndex index = *folder.index_of(checkpoint);
+  CheckpointIndex index = *folder.index_of(checkpoint);
   index.model.clear();
   std::erase_if(index.optimizer, is_other);
   if (index.optimizer.empty()) {

@@ -101,7 +101,7 @@ bool may_train_again(const fs::path& checkpoint, const TrainConfig& config) {
 }
 
 // Returns the key that would let a finished run continue.
-std::string limiting_key(const CompactIndex& last, const TrainConfig& config) {
+std::string limiting_key(const CheckpointIndex& last, const TrainConfig& config) {
   Progress progress = progress_of(last.values_json);
   progress.stopped_early = true;  // which counts only if no other limit is reached
   return reached_limit(progress, build_budget(config.training)).key;
@@ -115,7 +115,7 @@ void replace_unfinished_outcome(const fs::path& run) {
 }
 
 // Only the last checkpoint of a complete run can lack the optimizer.
-bool has_only_weights(const CompactIndex& index) {
+bool has_only_weights(const CheckpointIndex& index) {
   return index.optimizer.empty();
 }
 

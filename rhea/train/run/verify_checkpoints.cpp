@@ -22,7 +22,7 @@ VerifiedCheckpoint broadcast_index(const fs::path& checkpoint, const World& worl
   VerifiedCheckpoint found;
   const std::string text = on_first_rank(world, [&] {
     try {
-      found.index = std::make_shared<const CompactIndex>(read_complete_index(checkpoint));
+      found.index = std::make_shared<const CheckpointIndex>(read_complete_index(checkpoint));
       return to_text(*found.index);  // compact, even if the file is of version 1
     } catch (const InputError& error) {
       found.problem = error.what();
@@ -30,12 +30,12 @@ VerifiedCheckpoint broadcast_index(const fs::path& checkpoint, const World& worl
     }
   });
   if (world.rank() > 0 && !text.empty()) {
-    found.index = std::make_shared<const CompactIndex>(parse_compact_index(text, (checkpoint / kIndexName).string()));
+    found.index = std::make_shared<const CheckpointIndex>(parse_index(text, (checkpoint / kIndexName).string()));
   }
   return found;
 }
 
-std::string find_wrong_checksum(const fs::path& checkpoint, CompactIndex index, const World& world, bool model_only) {
+std::string find_wrong_checksum(const fs::path& checkpoint, CheckpointIndex index, const World& world, bool model_only) {
   if (model_only) {
     index.optimizer.clear();
   }

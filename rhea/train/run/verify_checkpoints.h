@@ -11,20 +11,20 @@
 namespace rhea {
 
 class World;
-struct CompactIndex;
+struct CheckpointIndex;
 
 struct VerifiedCheckpoint {
-  std::string problem;                        // empty: it is intact
-  std::shared_ptr<const CompactIndex> index;  // of an intact one
+  std::string problem;                           // empty: it is intact
+  std::shared_ptr<const CheckpointIndex> index;  // of an intact one
 };
 
 // Rank 0 reads the index, checks the sizes of the files and broadcasts the index. Then each rank verifies some of the checksums.
 VerifiedCheckpoint verify_checkpoint(const std::filesystem::path& checkpoint, const World& world, bool model_only);
 
 struct VerifiedSteps {
-  std::vector<std::int64_t> intact;                                              // newest first
-  std::vector<std::string> problems;                                             // one for each corrupt checkpoint
-  std::map<std::filesystem::path, std::shared_ptr<const CompactIndex>> indexes;  // of the intact ones
+  std::vector<std::int64_t> intact;                                                 // newest first
+  std::vector<std::string> problems;                                                // one for each corrupt checkpoint
+  std::map<std::filesystem::path, std::shared_ptr<const CheckpointIndex>> indexes;  // of the intact ones
 };
 
 // Verifies the checkpoints of a folder from the newest down to the first that can be resumed, and `load_step` if it is there.

@@ -14,8 +14,9 @@ using testing::message_of;
 CheckpointIndex example() {
   CheckpointIndex index{.step = 3, .values_json = R"({"progress":{"seconds":0.1,"step":3}})"};
   index.files["model.safetensors"] = {.bytes = 16, .xxh64 = 7};
-  index.model["weight"] = {
-      .dtype = at::kFloat, .shape = {2, 2}, .slices = {{.file = "model.safetensors", .offset = {0, 0}, .shape = {2, 2}}}};
+  index.model["weight"] = {.dtype = at::kFloat,
+                           .shape = {2, 2},
+                           .slices = SlicePool().intern({{.file = "model.safetensors", .offset = {0, 0}, .shape = {2, 2}}})};
   return index;
 }
 

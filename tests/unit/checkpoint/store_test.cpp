@@ -3,6 +3,7 @@
 
 #include "../core/temporary_folder.h"
 #include "rhea/checkpoint/manager.h"
+#include "rhea/checkpoint/reader.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 
@@ -34,7 +35,7 @@ TEST(Checkpoint, HoldsTheTokenizerBesideTheModel) {
   write_checkpoint(folder.path(), 3, snapshot_of(1.5));
   EXPECT_EQ(read_file(folder / "step-3/tokenizer.json"), "{}");
   EXPECT_TRUE(at::equal(read_checkpoint_model(folder / "step-3").at("weight"), at::full({4, 3}, 1.5, at::kFloat)));
-  EXPECT_FALSE(read_checkpoint_index(folder / "step-3").optimizer.empty());
+  EXPECT_FALSE(read_complete_index(folder / "step-3").optimizer.empty());
 }
 
 TEST(Checkpoint, IsNotWrittenIfItCouldNotBeRead) {
@@ -56,16 +57,16 @@ TEST(Checkpoint, PutsTheSlicesOfATensorTogether) {
   const fs::path step = folder / "step-3";
   const at::Tensor whole = at::arange(12, at::kFloat).reshape({4, 3});
   CheckpointIndex index = parse_index(read_file(step / kIndexName), "index");
-  TensorRecord& record = index.model["weight"];
-  record.slices.clear();
+  std::vector<Slice> slices;
   // Corners of unlike sizes.
   const std::int64_t parts[][4] = {{0, 0, 1, 2}, {0, 2, 1, 1}, {1, 0, 3, 2}, {1, 2, 3, 1}};
   for (const auto& [row, column, rows, columns] : parts) {
     const std::string file = fmt::format("model-{}-{}.safetensors", row, column);
     const at::Tensor part = whole.narrow(0, row, rows).narrow(1, column, columns).contiguous();
     index.files[file] = write_safetensors(step / file, {{"weight", part}});
-    record.slices.push_back({.file = file, .offset = {row, column}, .shape = {rows, columns}});
+    slices.push_back({.file = file, .offset = {row, column}, .shape = {rows, columns}});
   }
+  index.model["weight"].slices = SlicePool().intern(slices);
   write_file_atomically(step / kIndexName, to_text(index));
   EXPECT_TRUE(at::equal(read_checkpoint_model(step).at("weight"), whole));
 }

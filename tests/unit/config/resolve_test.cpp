@@ -36,7 +36,7 @@ struct Resolving {
 };
 
 TableSpec ticket_table() {
-  TableSpec table{{.inputs = {"subject", "body"}, .outputs = {{.name = "team", .values = {"pay", "post"}}}}};
+  TableSpec table{.inputs = {"subject", "body"}, .outputs = {{.name = "team", .values = {"pay", "post"}}}};
   table.key.columns = {"body"};
   return table;
 }

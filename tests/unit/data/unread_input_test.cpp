@@ -119,8 +119,8 @@ class UnreadInput : public test::UserData {
  protected:
   void use_format(const std::string& format) {
     format_ = format;
-    const TableSchema table{.inputs = {"question"}, .outputs = {{.name = "answer"}}};
-    options_.prompt_template = format == "table" ? table_schema_json(table) : "alpaca";
+    const TableSpec table{.inputs = {"question"}, .outputs = {{.name = "answer"}}};
+    options_.prompt_template = format == "table" ? table_spec_json(table) : "alpaca";
   }
 
   std::string tokens_of(const std::string& lines) {
@@ -258,8 +258,8 @@ TEST_F(UnreadInput, TitlesOfNotesAreNoSplits) {
 }
 
 TEST_F(UnreadInput, FencedJsonBecomesLinesToo) {
-  const TableSchema table{.inputs = {"q"}, .outputs = {{.name = "a"}, {.name = "b"}}};
-  const ChatLines lines{.table = std::make_shared<TableSpec>(parse_table_spec(table_schema_json(table)))};
+  const TableSpec table{.inputs = {"q"}, .outputs = {{.name = "a"}, {.name = "b"}}};
+  const ChatLines lines{.table = std::make_shared<TableSpec>(parse_table_spec(table_spec_json(table)))};
   std::vector messages = {make_message("assistant", "```json\n{\"a\": \"x\", \"b\": \"y\"}\n```\n")};
   lines.rewrite_response(messages);
   EXPECT_THAT_SAYS(content_text(messages.back()), "a: x\nb: y");

@@ -224,7 +224,7 @@ TEST(Metrics, OfATeacherAreMeansOverTokens) {
 }
 
 TableSpec scored_table() {
-  TableSpec table{{.outputs = {{.name = "sum"}, {.name = "tags"}, {.name = "say"}}}};
+  TableSpec table{.outputs = {{.name = "sum"}, {.name = "tags"}, {.name = "say"}}};
   table.rules["sum"] = {.kind = ColumnKind::kAmount, .median = 5, .is_declared = true};
   table.rules["tags"] = {.kind = ColumnKind::kSet, .separator = ";", .is_declared = true};
   table.rules["say"] = {.kind = ColumnKind::kProse, .is_declared = true};

@@ -19,7 +19,7 @@ namespace {
 using LineCells = std::vector<std::string>;
 
 TableSpec lines_table(std::vector<OutputColumn> outputs) {
-  TableSpec table{{.inputs = {"q"}, .outputs = std::move(outputs)}};
+  TableSpec table{.inputs = {"q"}, .outputs = std::move(outputs)};
   table.writes_lines = true;
   return table;
 }

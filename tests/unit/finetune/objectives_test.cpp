@@ -2,6 +2,7 @@
 #include "rhea/finetune/distill/teacher.h"
 #include "rhea/finetune/dpo/pair_batch.h"
 #include "rhea/finetune/dpo/preference_objective.h"
+#include "rhea/finetune/grpo/episodes.h"
 #include "rhea/finetune/grpo/policy_gradients.h"
 #include "rhea/finetune/grpo/rewards.h"
 #include "rhea/train/mixed_precision.h"
@@ -148,6 +149,10 @@ TEST(Grpo, EachLossHasItsPolicyGradient) {
   const std::vector<Rollout> rollouts = {{.prompt_tokens = {1, 2}, .tokens = {3, 4, 5}, .advantage = 1},
                                          {.prompt_tokens = {1, 2}, .tokens = {6}, .advantage = -0.5},
                                          {.group = 1, .prompt_tokens = {7}, .tokens = {8, 9}, .advantage = 0}};
+  const Episodes episodes(rollouts);
+  for (Rollout& rollout : episodes.rollouts()) {
+    rollout.is_sampled.assign(rollout.tokens.size(), true);
+  }
   const auto model = tiny_model("llama");
   const auto reference = tiny_model("odd_heads");
   const auto rank = single_rank_group();
@@ -161,7 +166,7 @@ TEST(Grpo, EachLossHasItsPolicyGradient) {
       config.grpo.loss = loss;
       config.grpo.beta = beta;
       config.grpo.temperature = temperature;
-      compute_policy_gradients(*model, beta > 0 ? reference.get() : nullptr, rollouts, config, *rank, precision);
+      compute_policy_gradients(*model, beta > 0 ? reference.get() : nullptr, episodes, config, *rank, precision);
       const at::Tensor expected = plain_policy_gradient(rollouts, *reference, config.grpo);
       EXPECT_LT((model->output_weight().tensor.grad() - expected).abs().max().item<double>(), kSummationError)
           << loss << " " << beta;

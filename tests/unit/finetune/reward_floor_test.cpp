@@ -3,8 +3,8 @@
 
 #include "rhea/core/error.h"
 #include "rhea/eval/scores/unscored.h"
-#include "rhea/finetune/grpo/episodes/episode_batch.h"
 #include "rhea/finetune/grpo/reward_metric.h"
+#include "rhea/finetune/grpo/rollouts.h"
 #include "rhea/finetune/selection/model_selection.h"
 
 #include <gtest/gtest.h>

@@ -157,7 +157,7 @@ TEST_F(Replies, ARowIsPromptedAsInTrainingAndComesBackAsCells) {
 }
 
 TEST(ClientClass, ACopiedPriceIsANumberAndAGuessedSetKeepsItsOrder) {
-  TableSpec table{{.outputs = {{.name = "price"}, {.name = "tags"}}}};
+  TableSpec table{.outputs = {{.name = "price"}, {.name = "tags"}}};
   table.rules["price"] = {.kind = ColumnKind::kCopy, .has_numbers = true};
   table.rules["tags"] = {.kind = ColumnKind::kSet, .separator = "; "};
   const auto client =
@@ -166,9 +166,9 @@ TEST(ClientClass, ACopiedPriceIsANumberAndAGuessedSetKeepsItsOrder) {
 }
 
 TEST(ClientClass, ArrangesTheCellsIfItAllowsAllOfThem) {
-  const TableSpec table{{.outputs = {{.name = "team", .may_be_empty = false, .values = {"law", "post"}},
+  const TableSpec table{.outputs = {{.name = "team", .may_be_empty = false, .values = {"law", "post"}},
                                      {.name = "n", .type = CellType::kInteger},
-                                     {.name = "note"}}}};
+                                     {.name = "note"}}};
   const auto filled = [&table](const std::string& properties) {
     const auto client = ClientClass::of_schema(body_with(R"("type": "object", "properties": {)" + properties + "}").top(), table);
     return client ? serialize(client->fill(table, {"post", "3", ""}, 0.5)) : "no class";

@@ -124,7 +124,7 @@ EpisodeChat::EpisodeChat(const DatasetConfig& dataset, const Tokenizer& tokenize
   }
 }
 
-void EpisodeChat::read_prompt(const Rollout& rollout, EpisodeDetails& details) const {
+void EpisodeChat::read_prompt(Rollout& rollout) const {
   if (rollout.record.columns == "{}") {
     fail_usage("an episode reads its first messages from the whole record: add dataset.columns='*'");
   }
@@ -133,22 +133,22 @@ void EpisodeChat::read_prompt(const Rollout& rollout, EpisodeDetails& details) c
   JsonParser parser;
   ChatRecord chat = reader_.read(parser.parse(place, text, /*has_long_integers=*/true));
   chat.messages.resize(chat.messages.size() - chat.reference_messages);
-  details.prompt_messages.clear();
-  std::ranges::transform(chat.messages, std::back_inserter(details.prompt_messages), without_weight);
-  details.tools = chat.tools.is_none() ? default_tools_ : chat.tools;
+  rollout.prompt_messages.clear();
+  std::ranges::transform(chat.messages, std::back_inserter(rollout.prompt_messages), without_weight);
+  rollout.tools = chat.tools.is_none() ? default_tools_ : chat.tools;
 }
 
-void EpisodeChat::render_prompt(const EpisodeDetails& details, Rollout& rollout) const {
-  rollout.prompt_tokens = tokenizer_->encode_with_special_tokens(renderer_.render_prompt(details.prompt_messages, details.tools));
+void EpisodeChat::render_prompt(Rollout& rollout) const {
+  rollout.prompt_tokens = tokenizer_->encode_with_special_tokens(renderer_.render_prompt(rollout.prompt_messages, rollout.tools));
   rollout.prompt = last_user_message(*tokenizer_, rollout.prompt_tokens);
 }
 
-void EpisodeChat::require_tools_in_prompt(const EpisodeDetails& details, const Rollout& rollout) const {
-  if (!details.tools.truth()) {
+void EpisodeChat::require_tools_in_prompt(const Rollout& rollout) const {
+  if (!rollout.tools.truth()) {
     return;
   }
   const std::string prompt = tokenizer_->decode(rollout.prompt_tokens);
-  for (const jinja::Value& tool : jinja::iterate(details.tools)) {
+  for (const jinja::Value& tool : jinja::iterate(rollout.tools)) {
     const jinja::Value function = function_of(tool);
     if (prompt.find(string_field(function, "name")) == std::string::npos) {
       fail("the chat template does not show the tool {:?} to the model. Use a model or a dataset.chat_template that has tools",
@@ -157,17 +157,17 @@ void EpisodeChat::require_tools_in_prompt(const EpisodeDetails& details, const R
   }
 }
 
-std::string EpisodeChat::text_after_response(const EpisodeDetails& details, std::span<const jinja::Value> replies) const {
+std::string EpisodeChat::text_after_response(const Rollout& rollout, std::span<const jinja::Value> replies) const {
   std::vector<jinja::Value> chat = {make_message("user", "?"), jinja::Value()};
   for (std::size_t i = 0; i < replies.size(); ++i) {
     const bool lacks_id = string_field(replies[i], "role") == "tool" && get_field(replies[i], "tool_call_id").is_none();
     chat.push_back(lacks_id ? with_field(replies[i], "tool_call_id", tool_call_id(i)) : replies[i]);
   }
   std::string problem = "it drops earlier responses";
-  for (const jinja::Value& stand_in : stand_ins_for(details.messages.back())) {
+  for (const jinja::Value& stand_in : stand_ins_for(rollout.messages.back())) {
     chat[1] = stand_in;
     try {
-      const std::string text = renderer_.render_prompt(chat, details.tools);
+      const std::string text = renderer_.render_prompt(chat, rollout.tools);
       if (const std::size_t mark = text.rfind(kResponseMark); mark != std::string::npos) {
         return text.substr(mark + kResponseMark.size());
       }
@@ -178,19 +178,19 @@ std::string EpisodeChat::text_after_response(const EpisodeDetails& details, std:
   fail("the chat template cannot continue an episode: {}", problem);
 }
 
-std::vector<std::int32_t> EpisodeChat::reply_tokens(const EpisodeDetails& details, std::span<const jinja::Value> replies,
+std::vector<std::int32_t> EpisodeChat::reply_tokens(const Rollout& rollout, std::span<const jinja::Value> replies,
                                                     std::int32_t stop_token) const {
   std::vector<jinja::Value> marked;
   for (const jinja::Value& reply : replies) {
     marked.push_back(with_field(reply, "content", fmt::format("{}{}.", kReplyMark, marked.size())));
   }
-  const std::string probe = text_after_response(details, marked);
+  const std::string probe = text_after_response(rollout, marked);
   for (const jinja::Value& reply : marked) {
     if (probe.find(string_field(reply, "content")) == std::string::npos) {
       fail("the chat template drops a reply with the role {:?}, so the model would not see it", string_field(reply, "role"));
     }
   }
-  std::vector<std::int32_t> tokens = tokenizer_->encode_with_special_tokens(text_after_response(details, replies));
+  std::vector<std::int32_t> tokens = tokenizer_->encode_with_special_tokens(text_after_response(rollout, replies));
   const auto ends_turn = [this](std::int32_t id) {
     return tokenizer_->is_special(id) && std::ranges::count(end_tokens_, id) > 0;
   };

@@ -5,7 +5,7 @@
 #include "rhea/chat/chat_renderer.h"
 #include "rhea/config/dataset_config.h"
 #include "rhea/data/sample_formats/chat_record.h"
-#include "rhea/finetune/grpo/episodes/episode_batch.h"
+#include "rhea/finetune/grpo/rollouts.h"
 
 #include <span>
 
@@ -23,21 +23,21 @@ class EpisodeChat {
   EpisodeChat(const DatasetConfig& dataset, const Tokenizer& tokenizer, std::vector<std::int32_t> end_tokens);
 
   // Sets the prompt's messages and tools from its record.
-  void read_prompt(const Rollout& rollout, EpisodeDetails& details) const;
+  void read_prompt(Rollout& rollout) const;
 
   // Sets the rollout's prompt from those.
-  void render_prompt(const EpisodeDetails& details, Rollout& rollout) const;
+  void render_prompt(Rollout& rollout) const;
 
   // Throws Error if the episode has tools that its prompt does not name.
-  void require_tools_in_prompt(const EpisodeDetails& details, const Rollout& rollout) const;
+  void require_tools_in_prompt(const Rollout& rollout) const;
 
   // Returns the tokens from the stop token of the episode's last response, without it, to the beginning of the next response.
   // Throws Error if the template drops a reply.
-  [[nodiscard]] std::vector<std::int32_t> reply_tokens(const EpisodeDetails& details, std::span<const jinja::Value> replies,
+  [[nodiscard]] std::vector<std::int32_t> reply_tokens(const Rollout& rollout, std::span<const jinja::Value> replies,
                                                        std::int32_t stop_token) const;
 
  private:
-  [[nodiscard]] std::string text_after_response(const EpisodeDetails& details, std::span<const jinja::Value> replies) const;
+  [[nodiscard]] std::string text_after_response(const Rollout& rollout, std::span<const jinja::Value> replies) const;
 
   const Tokenizer* tokenizer_;
   std::vector<std::int32_t> end_tokens_;

@@ -41,23 +41,23 @@ Rollout prompt_of_example(const Example& example, std::int64_t place) {
           .record = {.document = example.index, .columns = example.columns}};
 }
 
-void set_played(Outcome& outcome, const Rollout& rollout, const EpisodeDetails& details) {
-  outcome.text = transcript_of(details.messages);
+void set_played(Outcome& outcome, const Rollout& rollout) {
+  outcome.text = transcript_of(rollout.messages);
   outcome.generated = rollout.tokens;
   outcome.is_cut_off = rollout.is_truncated;
   outcome.scores["reward"] = rollout.reward;
-  if (details.has_timed_out) {
+  if (rollout.has_timed_out) {
     outcome.scores[kUnscored] = 1;
   }
 }
 
-std::vector<ResponseTokens> responses_of_episode(const Rollout& rollout, const EpisodeDetails& details) {
+std::vector<ResponseTokens> responses_of_episode(const Rollout& rollout) {
   std::vector<ResponseTokens> responses;
   for (std::size_t i = 0; i < rollout.tokens.size(); ++i) {
-    if (!details.is_sampled[i]) {
+    if (!rollout.is_sampled[i]) {
       continue;
     }
-    if (i == 0 || !details.is_sampled[i - 1]) {
+    if (i == 0 || !rollout.is_sampled[i - 1]) {
       responses.emplace_back();
     }
     responses.back().push_back(rollout.tokens[i]);
@@ -101,13 +101,13 @@ PlayedTask play_task(Model& model, const Tokenizer& tokenizer, const Task& task,
   const auto at_once = static_cast<std::size_t>(options.batch_size);  // each may hold an environment of the program
   std::vector<std::vector<ResponseTokens>> responses(outcomes.size());
   for (std::size_t begin = 0; begin < prompts.size(); begin += at_once) {
-    EpisodeBatch batch =
+    std::vector<Rollout> batch =
         player.play(std::span(prompts).subspan(begin, std::min(at_once, prompts.size() - begin)), {}, /*seed=*/0);
     score_batch(reward, batch);
     for (std::size_t i = 0; i < batch.size(); ++i) {
-      const Rollout& rollout = batch.rollouts[i];
-      set_played(outcomes[rollout.group], rollout, batch.details[i]);
-      responses[rollout.group] = responses_of_episode(rollout, batch.details[i]);
+      const Rollout& rollout = batch[i];
+      set_played(outcomes[rollout.group], rollout);
+      responses[rollout.group] = responses_of_episode(rollout);
     }
   }
   warn_of_overdue_replies(outcomes);

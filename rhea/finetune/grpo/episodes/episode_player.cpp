@@ -71,27 +71,26 @@ EpisodePlayer::EpisodePlayer(Model& model, const Tokenizer& tokenizer, const Rol
       overrides_(std::move(overrides)),
       engine_(model, engine_options_for(model, options.engine, /*keeps_finished=*/environment != nullptr)) {}
 
-EpisodeBatch EpisodePlayer::play(std::span<const Rollout> prompts, GroupMembers members, std::uint64_t seed) {
+std::vector<Rollout> EpisodePlayer::play(std::span<const Rollout> prompts, GroupMembers members, std::uint64_t seed) {
   batch_ = {};
   members_ = members;
   seed_ = seed;
   waits_for_replies_ = true;
   stalled_since_.reset();
-  for (const Rollout& prompt : prompts) {
-    EpisodeDetails details;
+  for (Rollout prompt : prompts) {
     if (environment_ != nullptr) {
-      environment_->chat.read_prompt(prompt, details);
+      environment_->chat.read_prompt(prompt);
     }
     for (std::int64_t member = members.first; member < members.end; ++member) {
-      batch_.add(prompt, details);
+      batch_.push_back(prompt);
     }
   }
   for (std::size_t index = 0; index < batch_.size(); ++index) {
     if (environment_ == nullptr) {
       generate(index);
     } else {
-      batch_.details[index].episode = environment_->program->next_episode();
-      show_lines_as_json(environment_->lines.get(), batch_.rollouts[index]);
+      batch_[index].episode = environment_->program->next_episode();
+      show_lines_as_json(environment_->lines.get(), batch_[index]);
       ask(index);
     }
   }
@@ -117,16 +116,16 @@ std::int64_t EpisodePlayer::max_new_tokens(const Rollout& rollout) const {
 }
 
 void EpisodePlayer::generate(std::size_t index) {
-  const Rollout& rollout = batch_.rollouts[index];
+  const Rollout& rollout = batch_[index];
   const std::int64_t most = std::min(max_new_tokens(rollout), context() + 1 - std::ssize(rollout.prompt_tokens));
   const std::int64_t limit = std::max<std::int64_t>(1, most - std::ssize(rollout.tokens));
   if (overrides_.script) {
-    const ResponseTokens response = overrides_.script(rollout.group, batch_.details[index].turns);
+    const ResponseTokens response = overrides_.script(rollout.group, rollout.turns);
     end_turn(index, scripted_completion(response, limit, options_.end_tokens));
     return;
   }
   const std::uint64_t member = members_.first + (index % (members_.end - members_.first));
-  const auto turn = static_cast<std::uint64_t>(batch_.details[index].turns);
+  const auto turn = static_cast<std::uint64_t>(rollout.turns);
   const PhiloxBlock bits = philox(seed_, rollout.group, (turn << 32U) | member);
   engine_.submit({.prompt = tokens_so_far(rollout),
                   .max_new_tokens = limit,
@@ -137,13 +136,12 @@ void EpisodePlayer::generate(std::size_t index) {
 }
 
 void EpisodePlayer::end_turn(std::size_t index, const Completion& completion) {
-  Rollout& rollout = batch_.rollouts[index];
-  EpisodeDetails& details = batch_.details[index];
+  Rollout& rollout = batch_[index];
   const std::string_view opening = thought_opened_by(tokenizer_->decode(tokens_so_far(rollout)));
   for (const ScoredToken& token : completion.tokens) {
     rollout.tokens.push_back(token.id);
-    details.is_sampled.push_back(true);
-    details.logprobs.push_back(token.logprob);
+    rollout.is_sampled.push_back(true);
+    rollout.logprobs.push_back(token.logprob);
   }
   rollout.is_truncated = completion.reason != FinishReason::kEndToken;
   decode_completion(rollout, *tokenizer_, options_.end_tokens);
@@ -154,15 +152,15 @@ void EpisodePlayer::end_turn(std::size_t index, const Completion& completion) {
   rollout.response = response_text(*tokenizer_, turn, options_.end_tokens, opening);
   const std::string text = to_valid_text(tokenizer_->decode(turn.first(turn.size() - (rollout.is_truncated ? 0 : 1))));
   const TableSpec* lines = environment_->lines.get();
-  details.messages.push_back(parse_response(with_response_as_json(lines, rollout, std::string(opening) + text), details.tools));
+  rollout.messages.push_back(parse_response(with_response_as_json(lines, rollout, std::string(opening) + text), rollout.tools));
   show_lines_as_json(lines, rollout);
-  if (++details.turns < environment_->max_turns && !rollout.is_truncated) {
+  if (++rollout.turns < environment_->max_turns && !rollout.is_truncated) {
     ended_turns_.push_back(index);
   }
 }
 
 void EpisodePlayer::ask(std::size_t index) {
-  const std::int64_t request = environment_->program->ask_for_turn(batch_.rollouts[index], batch_.details[index]);
+  const std::int64_t request = environment_->program->ask_for_turn(batch_[index]);
   waiting_[request] = {.index = index, .since = monotonic_seconds()};
 }
 
@@ -199,7 +197,7 @@ void EpisodePlayer::take_replies() {
     for (auto later = waiting_.erase(waiting_.find(request)); later != waiting_.end(); ++later) {
       later->second.since = monotonic_seconds();  // the program may answer one request after the other
     }
-    if (batch_.details[index].turns == 0) {
+    if (batch_[index].turns == 0) {
       begin_episode(index, reply);
     } else {
       continue_episode(index, reply);
@@ -213,13 +211,13 @@ void EpisodePlayer::end_overdue_episodes() {
   const double now = monotonic_seconds();
   bool is_behind_overdue = false;
   for (auto& [request, waiting] : waiting_) {
-    EpisodeDetails& details = batch_.details[waiting.index];
-    if (details.turns == 0) {
+    Rollout& rollout = batch_[waiting.index];
+    if (rollout.turns == 0) {
       environment_->program->require_reply_since(waiting.since);
     } else if (is_behind_overdue) {
       waiting.since = now;
     } else if (now > waiting.since + environment_->turn_timeout_seconds) {
-      details.has_timed_out = true;
+      rollout.has_timed_out = true;
       is_behind_overdue = !waiting.is_overtaken;
       if (is_behind_overdue && stalled_since_) {
         environment_->program->require_reply_since(*stalled_since_);
@@ -228,26 +226,25 @@ void EpisodePlayer::end_overdue_episodes() {
       }
     }
   }
-  std::erase_if(waiting_, [this](const auto& entry) { return batch_.details[entry.second.index].has_timed_out; });
+  std::erase_if(waiting_, [this](const auto& entry) { return batch_[entry.second.index].has_timed_out; });
 }
 
 void EpisodePlayer::begin_episode(std::size_t index, const ProgramReply& reply) {
-  Rollout& rollout = batch_.rollouts[index];
-  EpisodeDetails& details = batch_.details[index];
+  Rollout& rollout = batch_[index];
   if (reply.score) {
     environment_->program->report(R"(gave a reward before the first response. Answer a request whose "turn" is 0 with {})");
   }
   if (!reply.prompt.empty()) {
-    details.prompt_messages = reply.prompt;
+    rollout.prompt_messages = reply.prompt;
   }
-  details.prompt_messages.insert(details.prompt_messages.end(), reply.messages.begin(), reply.messages.end());
+  rollout.prompt_messages.insert(rollout.prompt_messages.end(), reply.messages.begin(), reply.messages.end());
   if (!reply.tools.is_none()) {
-    details.tools = reply.tools;
+    rollout.tools = reply.tools;
   }
   if (!reply.prompt.empty() || !reply.messages.empty() || !reply.tools.is_none()) {
-    environment_->chat.render_prompt(details, rollout);
+    environment_->chat.render_prompt(rollout);
   }
-  environment_->chat.require_tools_in_prompt(details, rollout);
+  environment_->chat.require_tools_in_prompt(rollout);
   if (std::ssize(rollout.prompt_tokens) > context()) {
     fail("an episode begins with {} tokens, but the context has {}. Raise training.seq_len", rollout.prompt_tokens.size(),
          context());
@@ -257,26 +254,24 @@ void EpisodePlayer::begin_episode(std::size_t index, const ProgramReply& reply) 
 
 // As in TRL, replies that leave no room for a response are dropped, and the episode ends before them.
 void EpisodePlayer::continue_episode(std::size_t index, const ProgramReply& reply) {
-  Rollout& rollout = batch_.rollouts[index];
-  EpisodeDetails& details = batch_.details[index];
+  Rollout& rollout = batch_[index];
   if (!reply.prompt.empty() || !reply.tools.is_none() || (reply.score && !reply.messages.empty())) {
     environment_->program->report(R"(must answer a response with either "messages" or rewards)");
   }
-  details.score_of_program = reply.score;
+  rollout.score_of_program = reply.score;
   if (reply.messages.empty()) {
     return;
   }
-  const std::vector<std::int32_t> tokens =
-      environment_->chat.reply_tokens(details, reply.messages, batch_.rollouts[index].tokens.back());
+  const std::vector<std::int32_t> tokens = environment_->chat.reply_tokens(rollout, reply.messages, rollout.tokens.back());
   const std::int64_t length = std::ssize(rollout.tokens) + std::ssize(tokens);
   if (length >= max_new_tokens(rollout) || std::ssize(rollout.prompt_tokens) + length >= context()) {
     rollout.is_truncated = true;
     return;
   }
   rollout.tokens.insert(rollout.tokens.end(), tokens.begin(), tokens.end());
-  details.is_sampled.resize(rollout.tokens.size(), false);
-  details.logprobs.resize(rollout.tokens.size(), 0);
-  details.messages.insert(details.messages.end(), reply.messages.begin(), reply.messages.end());
+  rollout.is_sampled.resize(rollout.tokens.size(), false);
+  rollout.logprobs.resize(rollout.tokens.size(), 0);
+  rollout.messages.insert(rollout.messages.end(), reply.messages.begin(), reply.messages.end());
   generate(index);
 }
 

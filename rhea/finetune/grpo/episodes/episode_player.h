@@ -53,7 +53,7 @@ class EpisodePlayer {
 
   // Returns consecutive episodes of each prompt, without rewards. Their random numbers depend only on `seed`, the group, the
   // place in it and the turn. Throws Error if the program fails.
-  EpisodeBatch play(std::span<const Rollout> prompts, GroupMembers members, std::uint64_t seed);
+  std::vector<Rollout> play(std::span<const Rollout> prompts, GroupMembers members, std::uint64_t seed);
 
   // Returns the most tokens of a prompt with its episode.
   [[nodiscard]] std::int64_t context() const;
@@ -83,7 +83,7 @@ class EpisodePlayer {
   bool has_warned_of_cache_ = false;
 
   // Of one call of play().
-  EpisodeBatch batch_;
+  std::vector<Rollout> batch_;
   GroupMembers members_;
   std::uint64_t seed_ = 0;
   std::vector<std::size_t> ended_turns_;

@@ -56,18 +56,18 @@ std::int64_t usual_length(Engine& engine, std::vector<std::vector<std::int32_t>>
   return most;
 }
 
-double kl_sum_against(Model& reference, const EpisodeBatch& batch, EngineOptions options) {
+double kl_sum_against(Model& reference, std::span<const Rollout> batch, EngineOptions options) {
   options.cache_tokens = training_cache_tokens(reference, options);
   Engine engine(reference, options);
   std::vector<double> sums(batch.size());
   for (std::size_t i = 0; i < batch.size(); ++i) {
-    const Rollout& rollout = batch.rollouts[i];
+    const Rollout& rollout = batch[i];
     Request request{.prompt = rollout.prompt_tokens, .score_from = std::ssize(rollout.prompt_tokens)};
     request.prompt.insert(request.prompt.end(), rollout.tokens.begin(), rollout.tokens.end());
-    request.on_finish = [&sum = sums[i], &details = batch.details[i]](const Completion& completion) {
+    request.on_finish = [&sum = sums[i], &rollout](const Completion& completion) {
       for (std::size_t token = 0; token < completion.prompt.size(); ++token) {
-        const double difference = completion.prompt[token].logprob - details.logprobs[token];
-        sum += details.is_sampled[token] ? std::expm1(difference) - difference : 0;
+        const double difference = completion.prompt[token].logprob - rollout.logprobs[token];
+        sum += rollout.is_sampled[token] ? std::expm1(difference) - difference : 0;
       }
     };
     engine.submit(std::move(request));
@@ -93,7 +93,7 @@ std::int64_t measure_completion_limit(RunContext& run, const RolloutOptions& opt
   return std::min(most, std::max(kShortest, ((2 * usual) + kMultiple - 1) / kMultiple * kMultiple));
 }
 
-double measure_kl_sum(const FinetunePlan& plan, const Model& policy, const EpisodeBatch& batch, EngineOptions options) {
+double measure_kl_sum(const FinetunePlan& plan, const Model& policy, std::span<const Rollout> batch, EngineOptions options) {
   const LogFilter said_at_the_start(LogFilter::Drops::kAll);
   const auto reference = load_base_to_evaluate(plan.base(), policy, plan.provenance().trained_tokens);
   double sum = 0;

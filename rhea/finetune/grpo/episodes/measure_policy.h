@@ -1,7 +1,7 @@
 // What a GRPO run measures of its model besides the rewards.
 #pragma once
 
-#include "rhea/finetune/grpo/episodes/episode_batch.h"
+#include "rhea/finetune/grpo/rollouts.h"
 
 namespace rhea {
 
@@ -14,6 +14,6 @@ std::int64_t measure_completion_limit(RunContext& run, const RolloutOptions& opt
 
 // Returns the sum over the sampled tokens of the estimate of the KL divergence from the starting model that policy_gradients.h
 // uses. A collective.
-double measure_kl_sum(const FinetunePlan& plan, const Model& policy, const EpisodeBatch& batch, EngineOptions options);
+double measure_kl_sum(const FinetunePlan& plan, const Model& policy, std::span<const Rollout> batch, EngineOptions options);
 
 }  // namespace rhea

@@ -129,7 +129,7 @@ EngineOptions sampling_engine(const RunContext& run, EngineOptions options) {
   return options;
 }
 
-void score_once_per_group(const Layout& layout, const Reward& reward, EpisodeBatch& batch) {
+void score_once_per_group(const Layout& layout, const Reward& reward, std::span<Rollout> batch) {
   if (layout.tensor == nullptr) {
     score_batch(reward, batch);
     return;
@@ -138,12 +138,12 @@ void score_once_per_group(const Layout& layout, const Reward& reward, EpisodeBat
   if (const std::string problem = all_gather(*layout.tensor, own).front(); !problem.empty()) {
     fail("{}", problem);
   }
-  at::Tensor rewards = at::empty({std::ssize(batch.rollouts)}, at::kDouble);
+  at::Tensor rewards = at::empty({std::ssize(batch)}, at::kDouble);
   const std::span values(rewards.mutable_data_ptr<double>(), batch.size());
-  std::ranges::transform(batch.rollouts, values.begin(), &Rollout::reward);
+  std::ranges::transform(batch, values.begin(), &Rollout::reward);
   layout.tensor->broadcast(rewards, /*root=*/0);
   for (std::size_t i = 0; i < batch.size(); ++i) {
-    batch.rollouts[i].reward = values[i];
+    batch[i].reward = values[i];
   }
 }
 

@@ -2,8 +2,8 @@
 #pragma once
 
 #include "rhea/data/loader/data_position.h"
-#include "rhea/finetune/grpo/episodes/episode_batch.h"
 #include "rhea/finetune/grpo/rewards.h"
+#include "rhea/finetune/grpo/rollouts.h"
 
 #include <functional>
 
@@ -35,6 +35,6 @@ void stop_on_problem(RunContext& run, const std::string& problem, const DataPosi
 EngineOptions sampling_engine(const RunContext& run, EngineOptions options);
 
 // As score_batch(). Of a tensor-parallel group, the first rank scores for all.
-void score_once_per_group(const Layout& layout, const Reward& reward, EpisodeBatch& batch);
+void score_once_per_group(const Layout& layout, const Reward& reward, std::span<Rollout> batch);
 
 }  // namespace rhea

@@ -1,4 +1,4 @@
-#include "rhea/checkpoint/compact_index.h"
+#include "rhea/checkpoint/index.h"
 
 #include "rhea/core/error.h"
 
@@ -36,23 +36,6 @@ void merge_tensors(SavedTensors& tensors, const SavedTensors& others) {
   }
 }
 
-SavedTensors compact_tensors(const TensorRecords& records) {
-  SlicePool pool;
-  SavedTensors tensors;
-  for (const auto& [name, record] : records) {
-    tensors[name] = {.dtype = record.dtype, .shape = record.shape, .slices = pool.intern(record.slices)};
-  }
-  return tensors;
-}
-
-TensorRecords expand_tensors(const SavedTensors& tensors) {
-  TensorRecords records;
-  for (const auto& [name, tensor] : tensors) {
-    records[name] = {.dtype = tensor.dtype, .shape = tensor.shape, .slices = *tensor.slices};
-  }
-  return records;
-}
-
 }  // namespace
 
 bool SlicePool::ByContent::operator()(const SharedSlices& a, const SharedSlices& b) const {
@@ -84,26 +67,10 @@ std::vector<const Slice*> slices_of_part(const SavedTensor& tensor, const Slice&
   return found;
 }
 
-void merge_index(CompactIndex& index, const CompactIndex& other) {
+void merge_index(CheckpointIndex& index, const CheckpointIndex& other) {
   index.files.insert(other.files.begin(), other.files.end());
   merge_tensors(index.model, other.model);
   merge_tensors(index.optimizer, other.optimizer);
-}
-
-CompactIndex compact_index(const CheckpointIndex& index) {
-  return {.step = index.step,
-          .files = index.files,
-          .model = compact_tensors(index.model),
-          .optimizer = compact_tensors(index.optimizer),
-          .values_json = index.values_json};
-}
-
-CheckpointIndex expand_index(const CompactIndex& index) {
-  return {.step = index.step,
-          .files = index.files,
-          .model = expand_tensors(index.model),
-          .optimizer = expand_tensors(index.optimizer),
-          .values_json = index.values_json};
 }
 
 }  // namespace rhea

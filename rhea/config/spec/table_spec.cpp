@@ -1,6 +1,5 @@
-#include "rhea/config/table_schema.h"
-
 #include "rhea/config/spec/table_spec.h"
+
 #include "rhea/core/files.h"
 #include "rhea/core/json_string.h"
 #include "rhea/core/json_view.h"
@@ -129,7 +128,7 @@ bool is_json_container(std::string_view text) {
 
 }  // namespace
 
-std::vector<std::string> TableSchema::output_names() const {
+std::vector<std::string> TableSpec::output_names() const {
   std::vector<std::string> names;
   std::ranges::transform(outputs, std::back_inserter(names), &OutputColumn::name);
   return names;
@@ -213,7 +212,7 @@ TableSpec parse_table_spec(std::string json) {
   const std::string name = kTableSchemaName;
   JsonParser parser;
   const JsonView top = parser.parse(name, json);
-  TableSpec schema{{.inputs = texts_of_array(top["inputs"]), .skips_empty_rows = top["skips_empty_rows"].boolean()}};
+  TableSpec schema{.inputs = texts_of_array(top["inputs"]), .skips_empty_rows = top["skips_empty_rows"].boolean()};
   std::ranges::transform(top["outputs"].items(), std::back_inserter(schema.outputs), parse_output_column);
   if (schema.inputs.empty() || schema.outputs.empty()) {
     top.refuse("expected at least one input and one output");
@@ -261,14 +260,6 @@ std::string describe_table_spec(const TableSpec& schema) {
     groups[i] += fmt::format(" ({})", kinds[i]);
   }
   return fmt::format("{} -> {}", fmt::join(schema.inputs, ", "), fmt::join(groups, "; "));
-}
-
-std::string table_schema_json(const TableSchema& schema) {
-  return table_spec_json({schema});
-}
-
-TableSchema parse_table_schema(std::string json) {
-  return parse_table_spec(std::move(json)).schema();
 }
 
 CellType type_of_text(std::string_view text) {
