@@ -37,6 +37,7 @@
 #include "rhea/train/checks/replicated_weights.h"
 #include "rhea/train/checks/trained_tensors.h"
 #include "rhea/train/run/complete_spec.h"
+#include "rhea/train/run/read_differently.h"
 
 namespace rhea {
 namespace {
@@ -206,7 +207,8 @@ void Checkpointer::restore_from(const TrainingState& state, const fs::path& chec
     return;
   }
   const bool may_restart_data = std::ranges::count(config_.checkpoint.exclude_from_loading, "data") > 0;
-  restore(state, checkpoint, *index, may_restart_data ? folder_.seek(state.loader) : start.exclude);
+  const bool seeks_first = may_restart_data || is_read_differently(checkpoint, config_);
+  restore(state, checkpoint, *index, seeks_first ? folder_.seek(state.loader) : start.exclude);
   log_info("{} from {} after step {}", start.resumes ? "resumed" : "started", checkpoint.string(), state.progress.step);
 }
 

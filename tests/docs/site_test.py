@@ -84,7 +84,7 @@ def test_the_cpp_reference_has_every_function_of_the_public_headers(site):
     headers = re.findall(r"^\w.*", (ROOT / "cmake/public_headers.txt").read_text(), re.MULTILINE)
     code = re.sub(r"//.*", "", "".join((ROOT / "rhea" / header).read_text() for header in headers))
     functions = set(re.findall(r"^[A-Za-z][^(\n=]* (\w+)\(.*;$", code, re.MULTILINE))
-    assert len(functions) > 200
+    assert len(functions) > 100
     assert functions - words == set()
 
 

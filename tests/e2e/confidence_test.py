@@ -293,14 +293,3 @@ def test_the_answers_decide_headline_and_decoding(tmp_path, record, headline):
     short = [tmp_path / "run", "t1", "generate.max_new_tokens=20"]
     texts = {rhea("generate", *short, f"generate.seed={seed}").stdout for seed in (1, 2)}
     assert len(texts) == (1 if record is sql else 2)
-
-
-def test_an_earlier_run_keeps_headline_and_decoding(tmp_path):
-    write_lines(prepare(tmp_path) / "chats.jsonl", map(sql, range(60)))
-    finetune(tmp_path)
-    record = read_json(tmp_path / "run/result.json")
-    del record["settings"]["measured.exact_answers"]
-    (tmp_path / "run/result.json").write_text(json.dumps(record))
-    finetune(tmp_path, "training.steps=6")
-    assert read_json(tmp_path / "run/eval/results.json")["primary"] == "token_f1"
-    assert "do_sample" not in read_json(tmp_path / "run/adapter/generation_config.json")

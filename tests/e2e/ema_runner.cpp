@@ -1,5 +1,6 @@
 // A fine-tuning recipe with an EMA of its weights, for own_state_test.py. The environment variable EMA selects a variant.
 
+#include <rhea/ft/build_replicas.h>
 #include <rhea/ft/finetune/finetune_replicas.h>
 #include <rhea/recipe.h>
 

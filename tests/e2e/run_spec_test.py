@@ -71,8 +71,8 @@ def test_the_table_and_the_saved_run_are_read_once(tmp_path):
     assert opened["other.csv"] <= 4  # and two looks at its first rows
     opened = opened_files(tmp_path / "log", "resume", "traced", "dataset.epochs=2")
     for name in "config.toml", "run_spec.json":
-        assert opened[f"traced/{name}"] == 1
-        assert sum(count for path, count in opened.items() if path.endswith(name)) == 3  # the checkpoint's, and its checksum
+        assert opened[f"traced/{name}"] == 2  # parsed once, and kept as it is in case the resume is rejected
+        assert sum(count for path, count in opened.items() if path.endswith(name)) == 4  # the checkpoint's, and its checksum
 
 
 def test_a_command_reads_the_run_of_its_model_once(tmp_path):

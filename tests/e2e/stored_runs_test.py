@@ -223,13 +223,11 @@ def ends_as_recorded(workspace, name):
         assert labels(workspace.predict(name, "new.csv")) == labels({key: [row[key] for row in rows] for key in rows[0]})
 
 
-def ends_as_the_whole_table(workspace, name):
-    run, whole = workspace / name, workspace / "table"
+def ends_as_well_as_the_whole_table(workspace, name):
     yield
-    assert sorted(history(run)) == sorted(history(whole))
-    assert read_json(run / "eval/results.json")["step"] == read_json(whole / "eval/results.json")["step"]
+    found, whole = ([entry["metrics"]["loss"]["value"] for entry in history(workspace / run).values()] for run in (name, "table"))
+    assert min(found) < 1.05 * min(whole)
     found = workspace.predict(name, "new.csv")
-    assert labels(found) == labels(read_json(RELEASED)["3d9d9048/table"]["rows"])
     assert "confidence_kind" not in found  # which marks a raw confidence
 
 
@@ -287,11 +285,12 @@ class Resume(enum.Enum):
     EXACT = "reaches the recorded losses"
     CONTINUES = "trains on by today's algorithm, with the recorded learning rates"
     REREAD = "continues on data that today's reader tokenizes differently, and says so"
+    RESCORED = "scores its weights again by today's rules, which then decide its length"
     FINISHED = "has nothing left to do, and changes nothing"
     NONE = "cannot train on"
 
 
-EXACT, CONTINUES, REREAD, FINISHED, NONE = Resume
+EXACT, CONTINUES, REREAD, RESCORED, FINISHED, NONE = Resume
 
 
 @dataclasses.dataclass(frozen=True)
@@ -375,8 +374,8 @@ RUNS = [
     Run("3d9d9048", "sliced", EXACT, **PRETRAINED),
     Run("3d9d9048", "table", FINISHED, **OLD_TABLE, exports=BOTH, settings=()),
     Run("3d9d9048", "table", FINISHED, command=FIRST_TABLE, settings=()),
-    Run("3d9d9048", "stopped_table", EXACT, **OLD_TABLE, **TO_ITS_END, also=(ends_as_the_whole_table,)),
-    Run("3d9d9048", "stopped_table", EXACT, command=FIRST_TABLE, **TO_ITS_END),
+    Run("3d9d9048", "stopped_table", RESCORED, **OLD_TABLE, settings=(), also=(ends_as_well_as_the_whole_table,)),
+    Run("3d9d9048", "stopped_table", RESCORED, command=FIRST_TABLE, settings=()),
     Run("51d3e38b", "int8", EXACT if HAS_INT8 else NONE, tolerance=2e-2),
     Run("51d3e38b", "own_shape", EXACT, **PRETRAINED),
     Run("51d3e38b", "diloco", EXACT, **PRETRAINED, tolerance=2e-3),
@@ -561,13 +560,17 @@ def test_a_run_resumes(workspace, run):
 
     assert f"after step {stopped_at}" in log
     recorded = recorded_losses(workspace, run)
-    assert found.keys() == recorded.keys() and len(found) > len(before)
+    assert len(found) > len(before)
+    if run.resume is RESCORED:
+        found = {step: found[step] for step in before}
+    else:
+        assert found.keys() == recorded.keys()
     for step, values in found.items():
         if step <= (run.exact_until if run.resume is EXACT else stopped_at):
             # GRPO's loss is a sum of terms of size 1 that nearly cancel.
             assert values == pytest.approx(recorded[step], rel=run.tolerance, abs=1e-5), f"step {step}"
         assert all(map(math.isfinite, values)) and values[2] == pytest.approx(recorded[step][2], rel=1e-5), f"step {step}"
-    assert run.settings or not list(folder.rglob("*earlier*"))
+    assert run.settings or bool(list(folder.rglob("*earlier*"))) == (run.resume is RESCORED)
     assert ("same point of its epoch" in log) == (run.resume is REREAD)
     for check in checks:
         with contextlib.suppress(StopIteration):
@@ -577,22 +580,25 @@ def test_a_run_resumes(workspace, run):
 # Stored data other than the weights and the progress of a run.
 
 
-def test_unfinished_predictions_resume(workspace):
+def test_unfinished_predictions_in_a_former_layout_are_completed(workspace):
     workspace.open("ead3562")
     settings = ["predict.max_new_tokens=3", "predict.batch_size=2", "predict.dtype=float32"]
     log = workspace.rhea("predict", "base", "dataset.path=questions.jsonl", "--output", "answers.jsonl", *settings).stderr
-    found = {"resumed": re.findall(r"resuming after (\d+)", log), "rows": (workspace / "answers.jsonl").read_text()}
-    assert found == workspace.expected("predict")
+    assert "predicted again" in log
+    expected = [json.loads(line) for line in workspace.expected("predict")["rows"].splitlines()]
+    assert [{name: row[name] for name in expected[0]} for row in read_lines(workspace / "answers.jsonl")] == expected
 
 
-def test_an_unfinished_workbook_resumes(workspace):
+def test_an_unfinished_workbook_in_a_former_layout_is_completed(workspace):
     workspace.open("3d9d9048")
     settings = ["predict.batch_size=2", "predict.dtype=float32"]
     log = workspace.rhea("predict", "table", "dataset.path=new.xlsx", "--output", "filled.xlsx", *settings).stderr
+    assert "predicted again" in log
     sheet = openpyxl.load_workbook(workspace / "filled.xlsx").active
     rows = [[f"{cell.value} as {cell.number_format}" if cell.is_date else cell.value for cell in row] for row in sheet]
-    found = {"resumed": int(re.search(r"resuming after (\d+)", log)[1]), "rows": rows}
-    assert found == near(workspace.expected("workbook"), OLD_TABLE["confidence"])
+    expected = workspace.expected("workbook")["rows"]
+    columns = [rows[0].index(name) for name in expected[0]]
+    assert [[row[column] for column in columns] for row in rows] == near(expected, OLD_TABLE["confidence"])
     assert not (workspace / "filled.xlsx.unfinished").exists()
 
 

@@ -4,6 +4,7 @@
 #include "rhea/config/read_options.h"
 #include "rhea/config/recipes/predict_config.h"
 #include "rhea/config/spec/table_spec.h"
+#include "rhea/data/files/find_sources.h"
 #include "rhea/eval/confidence/calibration.h"
 #include "rhea/eval/row_decoder.h"
 #include "rhea/pretrained/described_model.h"

@@ -13,11 +13,11 @@ namespace {
 using Cells = std::vector<std::string>;
 
 TableSpec trip_table() {
-  return {{.inputs = {"text"},
-           .outputs = {{.name = "to", .is_slot = true},
-                       {.name = "from", .is_slot = true},
-                       {.name = "seats", .type = CellType::kInteger},
-                       {.name = "paid", .type = CellType::kBoolean, .values = {"FALSE", "TRUE"}}}}};
+  return {.inputs = {"text"},
+          .outputs = {{.name = "to", .is_slot = true},
+                      {.name = "from", .is_slot = true},
+                      {.name = "seats", .type = CellType::kInteger},
+                      {.name = "paid", .type = CellType::kBoolean, .values = {"FALSE", "TRUE"}}}};
 }
 
 TEST(TableCells, AreTheSameFromEveryKindOfFile) {

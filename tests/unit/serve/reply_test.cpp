@@ -141,7 +141,7 @@ TEST_F(Replies, ARowIsPromptedAsInTrainingAndComesBackAsCells) {
   const auto rows = [this](const std::string& members) { return parse_rows_request(body_with(members).top(), models_); };
   expect_has(rejection_of([&] { rows(R"("row": {})"); }), "400*not trained on a table");
   const auto task = std::make_shared<TrainedTask>(PredictConfig(), open_described_model(folder_.path()));
-  task->table = {{.inputs = {"a", "b"}, .outputs = {{.name = "team", .may_be_empty = false, .values = {"post"}}}}};
+  task->table = {.inputs = {"a", "b"}, .outputs = {{.name = "team", .may_be_empty = false, .values = {"post"}}}};
   task->decoder = RowDecoder::of_table(task->table, true);
   models_.front().chat->set_table(task);
 
@@ -167,8 +167,8 @@ TEST(ClientClass, ACopiedPriceIsANumberAndAGuessedSetKeepsItsOrder) {
 
 TEST(ClientClass, ArrangesTheCellsIfItAllowsAllOfThem) {
   const TableSpec table{.outputs = {{.name = "team", .may_be_empty = false, .values = {"law", "post"}},
-                                     {.name = "n", .type = CellType::kInteger},
-                                     {.name = "note"}}};
+                                    {.name = "n", .type = CellType::kInteger},
+                                    {.name = "note"}}};
   const auto filled = [&table](const std::string& properties) {
     const auto client = ClientClass::of_schema(body_with(R"("type": "object", "properties": {)" + properties + "}").top(), table);
     return client ? serialize(client->fill(table, {"post", "3", ""}, 0.5)) : "no class";
