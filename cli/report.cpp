@@ -34,10 +34,16 @@ void check_output(const fs::path& output) {
   }
 }
 
-// Messages may quote rows.
-void remove_messages(std::vector<report::Run>& runs) {
+// Messages, the majority baseline and the confusions may quote rows.
+void remove_quotations(std::vector<report::Run>& runs) {
   constexpr const char* kElsewhere = "The run's log has the text.";
   for (report::Run& run : runs) {
+    if (run.evaluation) {
+      run.evaluation->majority.reset();
+      for (report::ModelScores& model : run.evaluation->models) {
+        model.confusions.clear();
+      }
+    }
     if (run.outcome) {
       std::ranges::fill(run.outcome->errors, kElsewhere);
       for (CommandWarning& warning : run.outcome->warnings) {
@@ -89,7 +95,7 @@ int write_report(Arguments& arguments) {
   const std::vector<fs::path> folders(arguments.begin(), arguments.end());
   std::vector<report::Run> runs = report::read_runs(folders);
   if (examples == 0) {
-    remove_messages(runs);
+    remove_quotations(runs);
   }
   std::string page = report::render_page(runs, static_cast<std::size_t>(examples));
   for (const report::Run& run : runs) {

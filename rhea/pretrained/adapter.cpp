@@ -21,6 +21,7 @@
 #include "rhea/core/files.h"
 #include "rhea/models/moe_linear.h"
 #include "rhea/pretrained/finetune_run.h"
+#include "rhea/pretrained/home_paths.h"
 #include "rhea/pretrained/provenance.h"
 #include "rhea/pretrained/quantization/quantize_model.h"
 
@@ -31,15 +32,19 @@ namespace fs = std::filesystem;
 
 constexpr std::string_view kWeight = ".weight";
 
-// As PEFT names it, which does not know GGUF files on the hub.
-void name_base(const std::string& base, AdapterConfig& config) {
+// As PEFT names it, which does not know GGUF files on the hub. Returns where a relative path starts.
+std::string name_base(const std::string& base, AdapterConfig& config) {
+  if (fs::exists(base)) {
+    const SharedPath shared = without_home(base);
+    config.base_model = shared.path;
+    return shared.start;
+  }
   config.base_model = base;
-  if (fs::exists(base)) {  // a path would mean something else from another folder
-    config.base_model = fs::absolute(base).lexically_normal().string();
-  } else if (const auto name = parse_model_name(base); name && name->path.empty() && name->quantisation.empty()) {
+  if (const auto name = parse_model_name(base); name && name->path.empty() && name->quantisation.empty()) {
     config.base_model = name->repository;
     config.base_revision = name->revision == "main" ? "" : name->revision;
   }
+  return {};
 }
 
 // Only adapter_config.json holds the path of a local base, which PEFT needs.
@@ -172,8 +177,9 @@ void save_adapter(const fs::path& folder, const Model& model, const Pretrained& 
   }
   config.needs_merging = needs_merging(source);
   const bool is_pinned_on_hub = !source.pinned_base.empty() && !fs::exists(source.pinned_base);
-  name_base(is_pinned_on_hub ? source.pinned_base : source.base, config);
-  Provenance provenance = pin_base(config.base_model, source.pinned_base);
+  const std::string start = name_base(is_pinned_on_hub ? source.pinned_base : source.base, config);
+  Provenance provenance = pin_base(with_home({.path = config.base_model, .start = start}), source.pinned_base);
+  provenance.base_start = start;
   record_base(source, source.weights ? weights_fingerprint(source, /*with_adapter=*/false) : "", provenance);
   provenance.quantization = source.quantization;
   save_adapter(folder, model, names, config, [&](const fs::path& unfinished) {

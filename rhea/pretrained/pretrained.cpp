@@ -30,6 +30,7 @@
 #include "rhea/hub/ollama_store.h"
 #include "rhea/pretrained/custom_model.h"
 #include "rhea/pretrained/finetune_run.h"
+#include "rhea/pretrained/home_paths.h"
 #include "rhea/pretrained/provenance.h"
 #include "rhea/pretrained/recorded_prompt.h"
 #include "rhea/pretrained/result_step.h"
@@ -61,7 +62,18 @@ void grow_for_adapter(Pretrained& source) {
   }
 }
 
-// An adapter names its base as it was given: a name on the hub, a path, or a path from its own folder.
+// A relative path starts where the adapter says. After a move, it may start in the working directory or the adapter's folder.
+std::string locate_adapter_base(const fs::path& folder, const std::string& base) {
+  const std::string start = read_provenance(folder).value_or(Provenance()).base_start;
+  for (const fs::path& path : {with_home({.path = base, .start = start}), fs::path(base), folder / base}) {
+    if (fs::exists(path)) {
+      return path;
+    }
+  }
+  return base;
+}
+
+// An adapter names its base as it was given: a name on the hub, or a path.
 Pretrained open_adapter(const fs::path& folder) {
   reject_mlx_adapter(folder);
   const JsonFile config(folder / kAdapterConfig);
@@ -70,9 +82,7 @@ Pretrained open_adapter(const fs::path& folder) {
     fail("{}: the adapter does not say what its base is. Write its folder or its name on the hub after \"{}\"",
          (folder / kAdapterConfig).string(), "base_model_name_or_path");
   }
-  if (!fs::exists(base) && fs::exists(folder / base)) {
-    base = (folder / base).string();
-  }
+  base = locate_adapter_base(folder, base);
   if (fs::exists(fs::path(base) / kAdapterConfig) && !has_merged_adapter(base)) {
     config.top()["base_model_name_or_path"].refuse("{} is an adapter itself; merge it into its base first", base);
   }

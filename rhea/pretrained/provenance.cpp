@@ -113,6 +113,7 @@ std::string provenance_json(const Provenance& provenance) {
   };
   add("base", provenance.base);
   add("pinned_base", provenance.pinned_base);
+  add("base_start", provenance.base_start);
   add("base_fingerprint", provenance.base_fingerprint);
   add("base_architecture", provenance.base_architecture);
   add("encoder_fingerprint", provenance.encoder_fingerprint);
@@ -153,7 +154,8 @@ std::optional<Provenance> read_provenance(const fs::path& folder) {
                     .tools = text("tools"),
                     .qat_type = text("qat_type"),
                     .base_architecture = text("base_architecture"),
-                    .encoder_fingerprint = text("encoder_fingerprint")};
+                    .encoder_fingerprint = text("encoder_fingerprint"),
+                    .base_start = text("base_start")};
 }
 
 void apply_provenance(const Provenance& provenance, Pretrained& source) {

@@ -30,6 +30,7 @@ struct Provenance {
   std::string qat_type = {};
   std::string base_architecture = {};    // as a config.json; empty: not checked
   std::string encoder_fingerprint = {};  // of the base's image encoder, if the run shows it pictures
+  std::string base_start = {};           // where the relative path in adapter_config.json starts (home_paths.h)
 };
 
 std::string provenance_json(const Provenance& provenance);

@@ -238,6 +238,7 @@ def test_a_link_is_judged_where_it_leads():
 def test_ignored_records_count_at_any_depth():
     write("data/.gitignore", "2024/\n")
     write("data/sample.csv", "prompt,response\nHello,Hi\n")
+    write("data/lengths.png", "no data" * 999)
     write("data/2024/01/all.csv", "prompt,response\n" + "Hello,Hi\n" * 9)
     require_error(rhea("data", "inspect", "finetune", "base", "data", check=False), "what git ignores (2024)")
 
@@ -270,7 +271,8 @@ def test_ignored_records_that_outweigh_the_rest_are_ambiguous(other):
 def test_a_repository_or_a_larger_dataset_leaves_ignored_records_out():
     for name in "project", "data":
         write(f"{name}/.gitignore", "private.*\n")
-    write_words("project/a.py", "project/b.c", "project/notes.md")
+    write_words("project/a.py", "project/b.py", "project/notes.md")
+    write("project/README.md", "A project.\n" * 9)
     write("project/private.csv", "name,salary\nword_private,1\n")
     write_records("data/private.jsonl", [{"prompt": "word_private?", "response": "Yes."}])
     write_records("data/faq.jsonl", [{"prompt": f"word_row {i}?", "response": "Yes."} for i in range(8)])
@@ -297,6 +299,117 @@ def test_ignored_json_or_text_may_be_the_dataset_too(ignored, other):
     for name, count in (ignored, 20), (other, 2):
         write(f"data/{name}", json.dumps([{"prompt": f"{i}?", "response": "Yes."} for i in range(count)]))
     require_error(rhea("data", "inspect", "finetune", "base", "data", check=False), f"what git ignores ({ignored})")
+
+
+@pytest.mark.parametrize("corpus", ["raw/book.txt", "raw/2024/chats.jsonl"])
+def test_an_ignored_corpus_is_not_dropped_for_its_download_script(corpus):
+    git("init", ".")
+    write(".gitignore", "raw/\nnode_modules/\n")
+    write_words("data/download.py", "data/urls.md", "web/main.js")
+    write(f"data/{corpus}", '{"prompt": "Hello", "response": "Hi"}\n' * 99)
+    require_error(rhea("data", "inspect", "finetune", "base", "data", check=False), "what git ignores (raw)")
+    write("web/node_modules/left/README.md", "word_package\n" * 99)
+    write("web/node_modules/left/index.js", "word_package\n" * 999)
+    assert words_trained("web") == {"main"}
+
+
+@pytest.mark.parametrize("suffix", ["yaml", "txt"])
+def test_a_pattern_for_a_kind_of_file_does_not_name_a_secret(suffix):
+    git("init", "project")
+    write("project/.gitignore", "secrets.*\n")
+    write_words(f"project/src/secrets.{suffix}")
+    write("project/src/a.py", "word_a\n" * 99)
+    for other in "project/src/**/*.py", "project/src", "project/src/a.py":
+        paths = f"dataset.path={other},project/src/**/*.{suffix}"
+        require_error(rhea("data", "inspect", "finetune", "base", paths, check=False), "git ignores all that this matches")
+
+
+def test_the_root_of_a_repository_follows_git():
+    git("init", "project")
+    write("project/.gitignore", "data/\n")
+    write_words("project/a.py", "project/b.py")
+    write("project/data/train.jsonl", '{"prompt": "word_row?", "response": "Yes."}\n' * 99)
+    assert words_trained("project") == {"a", "b"}
+
+
+def test_an_ignored_table_does_not_bring_the_secrets_beside_it():
+    git("init", ".")
+    write(".gitignore", "*.csv\n*.pem\nprivate/\n")
+    write("data/README.md", "The data.\n")
+    write("data/faq.csv", "text\n" + "".join(f"word_row {i}\n" for i in range(20)))
+    write_words("data/server.pem", "data/private/diary.txt")
+    require_error(rhea("data", "inspect", "finetune", "base", "data", check=False), "not all of it is one dataset")
+    assert words_trained("data/*.csv") == {"row"}
+
+
+@pytest.mark.parametrize("secret", ["secrets.yaml", "secrets.txt"])
+def test_a_folder_of_secrets_is_not_read_beside_the_code(secret):
+    git("init", ".")
+    write(".gitignore", "secrets.*\n")
+    write_words("src/a.py", f"config/{secret}")
+    require_error(rhea("data", "inspect", "finetune", "base", "dataset.path=src,config", check=False), "git ignores all")
+
+
+def test_the_default_text_key_names_no_hidden_column():
+    book = openpyxl.Workbook()
+    for row in [("text", "redacted"), *((f"qzhidden {i}", f"clean {i}") for i in range(20))]:
+        book.active.append(row)
+    book.active.column_dimensions["A"].hidden = True
+    book.save("rows.xlsx")
+    result = rhea("data", "inspect", "finetune", "base", "rows.xlsx", "dataset.format=text", check=False)
+    assert result.returncode != 0 and "qzhidden" not in result.stdout + result.stderr
+
+
+def test_a_report_without_examples_quotes_no_recurring_response():
+    write_records("chats.jsonl", [{"prompt": f"{i}?", "response": f"Call qzrow {i % 4}."} for i in range(60)])
+    rhea("finetune", "base", "chats.jsonl", *COMMON, "validation.share=0.4", "job.dump_folder=run")
+    rhea("report", "run", "--examples", 0)
+    assert "qzrow" not in Path("report.html").read_text()
+
+
+def test_recurring_sentences_are_no_labels_to_share():
+    reply = "qzrow tells the customer number {} that the order has left our warehouse today"
+    write("rows.csv", "\n".join(["ticket,team", *(f"ticket {i},{reply.format('abc'[i % 3])}" for i in range(60))]))
+    rhea("finetune", "base", "rows.csv", *COLUMNS, *COMMON, "job.dump_folder=run")
+    assert [path for path in Path("run").glob("adapter*/*") if b"qzrow" in path.read_bytes()] == []
+
+
+@pytest.mark.parametrize(("working_folder", "name"), [("qzpath/project", "../models/base"), (".", "./models/base")])
+def test_an_adapter_does_not_name_the_home_folder(working_folder, name):
+    home = {"HOME": os.path.abspath("qzpath")}
+    write_records("chats.jsonl", [{"prompt": f"{i}?", "response": "Yes."} for i in range(8)])
+    Path("qzpath/project").mkdir(parents=True)
+    make_base("qzpath/models/base")
+    base, data = os.path.abspath("qzpath/models/base"), os.path.abspath("chats.jsonl")
+    adapter = Path("elsewhere/run/adapter").absolute()
+    with contextlib.chdir(working_folder):
+        rhea("finetune", base, data, *COMMON, f"job.dump_folder={adapter.parent}", env=home)
+    assert json.loads((adapter / "adapter_config.json").read_text())["base_model_name_or_path"] == name
+    assert [path for path in adapter.iterdir() if b"qzpath" in path.read_bytes()] == []
+    for model in adapter, adapter.parent:
+        rhea("generate", model, "Hello", "generate.max_new_tokens=1", env=home)
+
+
+def test_the_labels_of_a_private_file_stay_private_in_the_cache():
+    write("rows.csv", "\n".join(["ticket,team", *(f"case {i % 2} {i},qzrow {i % 2}" for i in range(30))]))
+    Path("rows.csv").chmod(0o600)
+    rhea("classifier", "base", "rows.csv", "job.dump_folder=outputs/run", "dataset.cache_folder=outputs/cache")
+    public = ["find", "outputs", "-type", "d", "!", "-perm", "-o+x", "-prune", "-o", "-type", "f", "-perm", "-o+r", "-print"]
+    assert [name for name in subprocess.check_output(public, text=True).split() if b"qzrow" in Path(name).read_bytes()] == []
+
+
+def test_pre_training_keeps_to_the_marks_of_held_out_text():
+    def words(path):
+        command = ["pretrain", *tiny(".", dataset__path=path, tokenizer__path="base")]
+        return rhea("data", "inspect", *command, "--rows", 100, "--tokens", 10000, check=False)
+
+    write_records("rows.jsonl", [{"text": f"word_{split} {i}", "split": split} for split in ("train", "test") for i in range(40)])
+    assert set(re.findall(r"word_(train|test)", words("rows.jsonl").stdout)) == {"train"}
+    for name in "faq", "test":
+        write(f"files/{name}.csv", f"text\nword_{name}\n")
+    require_error(words("files/*.csv"), "says that it is held out")
+    for steps in 1, 2:
+        rhea("pretrain", *tiny(".", dataset__path="rows.jsonl", tokenizer__path="base", training__steps=steps))
 
 
 def test_a_report_has_no_folders_and_on_request_no_rows():

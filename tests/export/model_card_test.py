@@ -47,6 +47,8 @@ def make_base_of_kind(kind, folder, hub):
         files = {path.name: path.read_bytes() for path in (folder / "base").iterdir()}
         repository = hub.repositories["models/test/base"] = Repository(files)
         return f"test/base@{repository.commit}"
+    if kind == "in_home":
+        return folder / "base"
     if kind == "multimodal":
         from peft_adapters_test import write_multimodal
 
@@ -66,11 +68,14 @@ def make_base_of_kind(kind, folder, hub):
 LONG_KINDS = [pytest.param(kind, marks=pytest.mark.long) for kind in ("multimodal", "local_gguf", "lora_run", "checkpoint")]
 
 
-@pytest.mark.parametrize("kind", ["revision", "hub_gguf", "scaled_gguf", *LONG_KINDS])
-def test_the_example_loads_the_tuned_model(kind, tmp_path):
+@pytest.mark.parametrize("kind", ["revision", "in_home", "hub_gguf", "scaled_gguf", *LONG_KINDS])
+def test_the_example_loads_the_tuned_model(kind, tmp_path, monkeypatch):
     folder = prepare(tmp_path)
     hub = Hub({})
     variables = hub_variables(hub, folder)
+    if kind in ("in_home", "local_gguf"):
+        monkeypatch.setenv("HOME", str(folder))
+        variables["HOME"] = str(folder)
     base = make_base_of_kind(kind, folder, hub)
     finetune(folder, f"model.path={base}", "optimizer.lr=0.02", "eval.enable=false", env=variables)
     rhea("export", folder / "run", folder / "merged", "--type", "F32", env=variables)

@@ -96,22 +96,34 @@ std::vector<fs::path> files_in(const fs::path& folder) {
 
 using Matches = std::map<fs::path, std::vector<fs::path>>;
 
-// Returns each file or folder that a local path matches, with its files. A file that is named itself is read whatever git says.
-Matches local_matches(const std::string& path, bool warns) {
-  const bool is_pattern = !fs::exists(path);
+// Returns each file or folder that a local path matches, with its files.
+Matches matches_with_ignored(const std::string& path) {
   std::vector<fs::path> found = {path};
-  if (is_pattern) {
+  if (!fs::exists(path)) {
     found = expand_pattern(path);
     std::erase_if(found, skips_unfinished);
   }
   sort_files(found);
   Matches matches;
-  std::vector<fs::path> all;
   for (const fs::path& one : found) {
     matches[one] = fs::is_directory(one) ? files_in(one) : std::vector{one};
-    all.insert(all.end(), matches[one].begin(), matches[one].end());
   }
-  if (all.empty() || !(is_pattern || fs::is_directory(path))) {
+  return matches;
+}
+
+std::vector<fs::path> files_of_matches(const Matches& matches) {
+  std::vector<fs::path> all;
+  for (const auto& [one, files] : matches) {
+    all.insert(all.end(), files.begin(), files.end());
+  }
+  return all;
+}
+
+// A file that is named itself is read whatever git says.
+Matches local_matches(const std::string& path, bool warns) {
+  Matches matches = matches_with_ignored(path);
+  std::vector<fs::path> all = files_of_matches(matches);
+  if (all.empty() || (fs::exists(path) && !fs::is_directory(path))) {
     return matches;
   }
   remove_git_ignored(path, all, warns);
@@ -120,6 +132,25 @@ Matches local_matches(const std::string& path, bool warns) {
     std::erase_if(files, [&all](const fs::path& file) { return !std::ranges::binary_search(all, file); });
   }
   return matches;
+}
+
+// Beside sources that git keeps, a folder or a pattern does not name the secrets that happen to be its only files.
+void require_sources_alike(std::vector<std::string> paths) {
+  std::erase_if(paths, [](const std::string& path) {
+    return is_hub_dataset(path) || (fs::is_regular_file(path) && has_record_format(path));
+  });
+  if (paths.size() < 2) {
+    return;
+  }
+  const auto is_all_ignored = [](const std::string& path) {
+    std::vector<fs::path> files = files_of_matches(matches_with_ignored(path));
+    return !files.empty() && !fs::is_regular_file(path) && remove_git_ignored(path, files, /*warns=*/false);
+  };
+  const auto others = std::ranges::stable_partition(paths, is_all_ignored);
+  if (!others.empty() && others.size() < paths.size()) {
+    fail_usage("{}: git ignores all that this matches, unlike {}. Leave it out, or name its files", paths.front(),
+               others.front());
+  }
 }
 
 // The subset and split to take from each folder.
@@ -282,6 +313,7 @@ std::vector<SourceFile> find_sources(const SourceOptions& options, bool names_st
   if (options.paths.empty()) {
     fail_usage("the dataset has no path: name files, folders or patterns");
   }
+  require_sources_alike(options.paths);
   std::vector<SourceFile> files;
   FolderSelection selection{.subset = options.subset,
                             .split = options.split,
@@ -344,6 +376,7 @@ std::vector<fs::path> local_files_of(std::span<const std::string> paths) {
 }
 
 std::vector<ListedFile> list_sources(const SourceOptions& options, const Revisions& pinned, bool names_stray_files) {
+  require_sources_alike(options.paths);
   std::vector<ListedFile> files;
   FolderSelection selection{
       .subset = options.subset, .split = options.split, .names_stray_files = names_stray_files, .text_field = options.text_field};

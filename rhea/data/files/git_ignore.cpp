@@ -1,16 +1,18 @@
 #include "rhea/data/files/git_ignore.h"
 
 #include "rhea/core/error.h"
+#include "rhea/core/log.h"
 #include "rhea/core/lower_case.h"
 #include "rhea/core/process/outcome.h"
 #include "rhea/core/process/spawn.h"
 #include "rhea/core/storage.h"
 #include "rhea/data/files/data_formats.h"
 #include "rhea/data/files/unsupported_files.h"
-#include "rhea/data/files/working_folder.h"
+#include "rhea/data/pictures/picture_records.h"
 
 #include <algorithm>
 #include <map>
+#include <ranges>
 #include <set>
 #include <sstream>
 
@@ -21,25 +23,38 @@ namespace fs = std::filesystem;
 
 // Without a repository, an empty one stands in. An explicit --git-dir also opens another user's repository, whose settings must
 // therefore start no program.
-constexpr const char* kListIgnored = R"(
-list() { git -C "$0" --git-dir="$1" --work-tree=. -c core.fsmonitor=false ls-files -z --others --ignored --exclude-standard --directory; }
+constexpr const char* kRunGit = R"(
+run() { git -C "$0" --work-tree=. -c core.fsmonitor=false "$@" || [ $? = 1 ]; }
 exec </dev/null
 unset GIT_DIR GIT_WORK_TREE GIT_INDEX_FILE
-list .git 2>/dev/null && exit
+run --git-dir=.git "$@" 2>/dev/null && exit
 empty=$(mktemp -d) || exit
 trap 'rm -rf "$empty"' EXIT
-git init --quiet --bare --template= "$empty" 2>/dev/null && list "$empty"
+git init --quiet --bare --template= "$empty" 2>/dev/null && run --git-dir="$empty" "$@"
 )";
 
-std::set<fs::path> ignored_in(const fs::path& work_tree) {
-  const std::optional<std::string> listing = output_of({"/bin/sh", "-c", kListIgnored, work_tree});
-  if (!listing) {
+std::string output_of_git(const fs::path& work_tree, std::vector<std::string> command) {
+  command.insert(command.begin(), {"/bin/sh", "-c", kRunGit, work_tree.string()});
+  std::optional<std::string> output = output_of(command);
+  if (!output) {
     fail_usage(
         "{}: git must say which of its files are ignored, but it fails or is not installed. Install git, or name each file",
         work_tree.string());
   }
+  return std::move(*output);
+}
+
+// Tells whether a rule such as data/ or data/* ignores the folder as a whole.
+bool has_rule_for_folder(const fs::path& work_tree, const fs::path& folder) {
+  const std::string name = "./" + folder.lexically_relative(work_tree).string();
+  return !output_of_git(work_tree, {"check-ignore", "--no-index", name, name + "/"}).empty();
+}
+
+// It also lists a folder whose files merely happen to be all ignored.
+std::set<fs::path> ignored_in(const fs::path& work_tree) {
   std::set<fs::path> ignored;
-  std::istringstream names(*listing);
+  std::istringstream names(
+      output_of_git(work_tree, {"ls-files", "-z", "--others", "--ignored", "--exclude-standard", "--directory"}));
   for (std::string name; std::getline(names, name, '\0');) {
     ignored.insert(work_tree / name.substr(0, name.find_last_not_of('/') + 1));
   }
@@ -71,7 +86,8 @@ class IgnoredPaths {
     ignored_ = ignored_in(tree);
     is_in_work_tree_ = true;
     for (fs::path folder = top_; folder != tree; folder = folder.parent_path()) {
-      if (ignored_.contains(folder)) {  // it was named, so only the marks inside it count
+      if (ignored_.contains(folder)) {
+        ignores_all_ = !has_rule_for_folder(tree, top_);  // else it was named, so only the marks inside it count
         ignored_.clear();
         is_in_work_tree_ = false;
       }
@@ -85,7 +101,7 @@ class IgnoredPaths {
     for (const fs::path& name : relative) {
       has_rules = enter(path, has_rules);
       path /= name;
-      if (ignored_.contains(path)) {
+      if (ignores_all_ || ignored_.contains(path)) {
         return path.lexically_relative(top_);
       }
     }
@@ -105,6 +121,7 @@ class IgnoredPaths {
 
   fs::path top_;
   bool is_in_work_tree_ = false;
+  bool ignores_all_ = false;
   std::set<fs::path> ignored_;
   std::map<fs::path, bool> entered_;
 };
@@ -141,6 +158,13 @@ bool is_surely_records(const fs::path& file) {
   return has_record_format(file) && file.extension() != ".json";
 }
 
+// Tells whether the files are one kind of data, records or text, apart from pictures and notices.
+bool is_one_dataset(std::vector<fs::path> files) {
+  std::erase_if(files, [](const fs::path& file) { return ends_like_picture(file.string()) || is_notice(file); });
+  const auto is_text = [](const fs::path& file) { return has_data_format(file) && !has_record_format(file); };
+  return std::ranges::all_of(files, has_record_format) || std::ranges::all_of(files, is_text);
+}
+
 std::uintmax_t bytes_of_files(std::span<const fs::path> files, const std::function<bool(const fs::path&)>& counts) {
   std::uintmax_t bytes = 0;
   for (const fs::path& file : files) {
@@ -149,33 +173,32 @@ std::uintmax_t bytes_of_files(std::span<const fs::path> files, const std::functi
   return bytes;
 }
 
-// Tells whether ignored data outweighs the scripts that made it, or the other records in a folder that is no source repository.
-bool hides_dataset(const DatasetRoot& root, std::vector<fs::path> kept, std::span<const fs::path> ignored) {
-  const auto is_script = [](const fs::path& file) { return is_notice(file) || is_tooling_file(file); };
-  const auto is_top_data = [&root](const fs::path& file) {
-    return has_data_format(file) && !file.lexically_relative(root.path).has_parent_path();
-  };
-  if (std::ranges::all_of(kept, is_script) && bytes_of_files(ignored, is_top_data) > bytes_of_files(kept, is_script)) {
-    return true;
+using IgnoredParts = std::map<fs::path, std::vector<fs::path>>;  // the files of each ignored file or folder
+
+// Tells whether the parts that are mostly data, unlike installed packages and builds, outweigh what would be read instead.
+bool is_mostly_ignored_data(const IgnoredParts& parts, std::span<const fs::path> kept) {
+  const auto any_file = [](const fs::path& /*file*/) { return true; };
+  std::uintmax_t bytes = 0;
+  for (const auto& [part, files] : parts) {
+    const std::uintmax_t data = bytes_of_files(files, has_data_format);
+    bytes += 2 * data > bytes_of_files(files, any_file) ? data : 0;
   }
-  if (bytes_of_files(ignored, has_record_format) <= bytes_of_files(kept, has_record_format)) {
-    return false;
+  if (std::ranges::any_of(kept, is_surely_records)) {
+    return bytes > bytes_of_files(kept, has_record_format);
   }
-  std::ranges::copy_if(ignored, std::back_inserter(kept), has_record_format);
-  return !files_of_working_folder(root, kept, SourceOptions().text_field, /*warns=*/false);
+  return bytes > bytes_of_files(kept, [](const fs::path& file) { return !ends_like_picture(file.string()); });
 }
 
 }  // namespace
 
-void remove_git_ignored(const std::string& name, std::vector<fs::path>& files, bool warns) {
+bool remove_git_ignored(const std::string& name, std::vector<fs::path>& files, bool warns) {
   const fs::path top =
       fs::is_directory(name) ? fs::path(name) : fs::path(name.substr(0, name.find_first_of("*?[\\"))).parent_path();
   IgnoredPaths git(top);
   IgnoredTargets targets(top);
   std::vector<fs::path> kept;
-  std::vector<fs::path> near_top;
-  std::vector<fs::path> far_down;  // in a source repository, these belong to other packages
-  std::set<fs::path> parts;
+  bool ignores_records_near_top = false;
+  IgnoredParts parts;
   for (const fs::path& file : files) {
     const fs::path relative = file.lexically_relative(top);
     fs::path part = git.ignored_part(relative);
@@ -186,20 +209,29 @@ void remove_git_ignored(const std::string& name, std::vector<fs::path>& files, b
       kept.push_back(file);
       continue;
     }
-    parts.insert(top / part);
-    std::vector<fs::path>& ignored = relative.parent_path().has_parent_path() ? far_down : near_top;
-    ignored.push_back(file);
+    parts[top / part].push_back(file);
+    ignores_records_near_top |= !relative.parent_path().has_parent_path() && is_surely_records(file);
   }
-  if (std::ranges::any_of(kept, is_surely_records)) {
-    std::ranges::copy_if(far_down, std::back_inserter(near_top), is_surely_records);
-  }
-  const bool keeps_only_notices = std::ranges::all_of(kept, is_notice);
-  if (parts.empty() || kept.empty() || (keeps_only_notices && std::ranges::any_of(near_top, is_surely_records))) {
-    return;
+  if (parts.empty()) {
+    return false;
   }
   const DatasetRoot root{.path = top, .name = name};
-  const std::string ignored = some_file_names(root, {parts.begin(), parts.end()});
-  if (keeps_only_notices || hides_dataset(root, kept, near_top)) {
+  const auto names = std::views::keys(parts);
+  const std::string ignored = some_file_names(root, {names.begin(), names.end()});
+  const bool keeps_only_notices = std::ranges::all_of(
+      kept, [&top](const fs::path& file) { return is_notice(file) && !file.lexically_relative(top).has_parent_path(); });
+  if (kept.empty() || (keeps_only_notices && ignores_records_near_top)) {
+    if (!is_one_dataset(files)) {
+      fail_usage(
+          "{}: git ignores all that this matches ({}), and not all of it is one dataset. Name the files, or give a pattern", name,
+          ignored);
+    }
+    if (warns) {
+      log_info("{}: it has only data that git ignores, which is read: {}", name, ignored);
+    }
+    return true;
+  }
+  if (keeps_only_notices || (!path_exists(top / ".git") && is_mostly_ignored_data(parts, kept))) {
     fail_usage("{}: this may mean what git ignores ({}), or the rest ({}). Name the files, or give a pattern for one of the two",
                name, ignored, some_file_names(root, kept));
   }
@@ -207,6 +239,7 @@ void remove_git_ignored(const std::string& name, std::vector<fs::path>& files, b
     warn_about("data", "{}: skipping what git ignores: {}. To read such a file, name it", name, ignored);
   }
   files = std::move(kept);
+  return false;
 }
 
 }  // namespace rhea

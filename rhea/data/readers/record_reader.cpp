@@ -17,7 +17,7 @@ std::unique_ptr<RecordReader> open_sheet(const SourceFile& file, const std::stri
   if (file.kind == SourceKind::kXlsx) {
     TableOptions with_own = options;
     for (const std::string& name : {column, file.weight_column}) {
-      if (!name.empty()) {
+      if (!name.empty() && name != SourceOptions().text_field) {  // a default names no hidden column
         with_own.other_names.push_back(name);
       }
     }

@@ -123,7 +123,9 @@ void plan_prompt(const ClassifierConfig& config, ClassifierPlan& plan) {
 
   plan.labelled = plan.base;
   Pretrained& source = plan.labelled.source;
-  const auto cache = cache_for(local_files_of(std::span(&config.classifier.prompt_file, 1)), dataset.cache_folder);
+  std::vector<std::string> inputs = dataset.path;  // its labels become tokens
+  inputs.push_back(config.classifier.prompt_file);
+  const auto cache = cache_for(local_files_of(inputs), dataset.cache_folder);
   plan.first_label_token = adopt_label_prompt(source, prompt_of_rows(plan.prompt_rows), plan.labels, cache);
   copy_prompt_settings(PromptSettings{.chat_date = dataset.chat_date, .thinking = kThinkingOfTemplate}, source);
   plan.labelled.description = {.recipe = "classifier",

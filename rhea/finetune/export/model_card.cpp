@@ -26,7 +26,9 @@
 #include "rhea/pretrained/adapter.h"
 #include "rhea/pretrained/description.h"
 #include "rhea/pretrained/hf/hf_folder.h"
+#include "rhea/pretrained/home_paths.h"
 #include "rhea/pretrained/pretrained.h"
+#include "rhea/pretrained/provenance.h"
 #include "rhea/pretrained/result_step.h"
 #include "rhea/tokenizers/text/pattern.h"
 #include "rhea/train/build.h"
@@ -117,6 +119,17 @@ bool transformers_reads_gguf(const std::string& file, const Pretrained& base) {
   return file.ends_with(".gguf") && file.find("-00001-of-") == std::string::npos;
 }
 
+// PEFT reads a relative path from the working directory. `start` is empty if the base has no such path.
+LoadingCode load_from(const std::string& start, LoadingCode code) {
+  if (start.empty()) {
+    return code;
+  }
+  return {.imports = code.imports.starts_with("import os") ? code.imports : "import os\n\n" + code.imports,
+          .statements = fmt::format("path, here = os.path.abspath(path), os.getcwd()\n"
+                                    "os.chdir(os.path.expanduser({}))  # the path of the base starts there\n{}os.chdir(here)\n",
+                                    json_string(start), code.statements)};
+}
+
 LoadingCode loading_code(const std::filesystem::path& folder, const Pretrained& base) {
   if (!std::filesystem::exists(folder / "adapter_config.json")) {
     LoadingCode code{.imports = kTransformersImport, .statements = "model = AutoModelForCausalLM.from_pretrained(path)\n"};
@@ -127,14 +140,16 @@ LoadingCode loading_code(const std::filesystem::path& folder, const Pretrained& 
     return code;
   }
   const std::string name(JsonFile(folder / "adapter_config.json").top().string("base_model_name_or_path", ""));
+  const std::string start = read_provenance(folder).value_or(Provenance()).base_start;
+  const std::filesystem::path local = with_home({.path = name, .start = start});
   const auto on_hub = std::filesystem::exists(base.pinned_base) ? std::nullopt : parse_model_name(name);
-  if (!needs_merging(base) && (on_hub ? on_hub->path.empty() : std::filesystem::exists(name + "/config.json"))) {
+  if (!needs_merging(base) && (on_hub ? on_hub->path.empty() : std::filesystem::exists(local / "config.json"))) {
     // This class takes the base, its revision and its class from adapter_config.json.
-    return {.imports = "from peft import AutoPeftModelForCausalLM\nfrom transformers import AutoTokenizer\n",
-            .statements = "model = AutoPeftModelForCausalLM.from_pretrained(path)\n"};
+    return load_from(start, {.imports = "from peft import AutoPeftModelForCausalLM\nfrom transformers import AutoTokenizer\n",
+                             .statements = "model = AutoPeftModelForCausalLM.from_pretrained(path)\n"});
   }
   if (!needs_merging(base) && transformers_reads_gguf(name, base)) {
-    return load_onto_gguf(on_hub);
+    return load_from(start, load_onto_gguf(on_hub));
   }
   return {.imports = std::string("import subprocess\nimport tempfile\n\n") + kTransformersImport,
           .statements =
