@@ -153,16 +153,16 @@ run_tier() {
 }
 
 start_tidy() {
+  rm -f build/tidy.passed
   # A background job would ignore Ctrl-C.
-  env --default-signal=INT chrt --idle 0 tools/lint.sh --tidy >build/tidy.log 2>&1 &
-  tidy=$!
+  { env --default-signal=INT chrt --idle 0 tools/lint.sh --tidy && touch build/tidy.passed; } >build/tidy.log 2>&1 &
 }
 
+# Bash may forget the status of a job that ended long ago, so a file holds it.
 finish_tidy() {
-  local status=0
-  wait "$tidy" || status=$?
+  wait
   cat build/tidy.log
-  return "$status"
+  [ -e build/tidy.passed ]
 }
 
 phase setup tools/setup.sh

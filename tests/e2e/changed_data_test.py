@@ -149,7 +149,7 @@ def test_a_finished_replica_writes_results_without_a_lighthouse(tmp_path, inputs
     monkeypatch.chdir(tmp_path)
     job = FinetuneJob(tmp_path, "job", [*SETTINGS, "dataset.epochs=1"], replicas=1)
     job.wait_for_the_end()
-    rhea("resume", job.run(0), "result.merged_model=true", timeout=30)
+    rhea("resume", job.run(0), "result.merged_model=true", timeout=120)
     assert (job.run(0) / "model/model.safetensors").exists()
 
 

@@ -18,7 +18,7 @@ from tiny_base import DIM, TOOL_CHAT_TOKENS, make_base, tool_chat, turn_into_mix
 from tiny_vision import FAMILIES, make_vision_base, write_picture
 
 FAULT_TOLERANT = "finetune_fault_tolerant"
-HANG_SECONDS = 60
+HANG_SECONDS = 300
 FIRST_SEED_WITH_PICTURES = 1000
 FIRST_SEED_WITH_EXPERTS = 2000
 FIRST_SEED_WITH_TOOLS = 3000

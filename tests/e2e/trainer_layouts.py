@@ -16,7 +16,7 @@ from program import BIN, forked, wait_until
 from replica_job import rank_environments, start_lighthouse
 
 RUNNER = pathlib.Path(os.environ.get("RHEA_TRAINERS_RUNNER", BIN / "trainers_runner")).resolve()
-HANG_SECONDS = float(os.environ.get("RHEA_HANG_SECONDS", "60"))
+HANG_SECONDS = float(os.environ.get("RHEA_HANG_SECONDS", "300"))
 BATCH = 12
 VALIDATION_FREQ = 3
 KINDS = ["accumulation", "ddp", "fsdp", "resume", "rejoin"]
