@@ -260,6 +260,22 @@ def test_an_ignored_dataset_is_read_when_it_is_named(rule):
     assert words_trained("data") == words_trained("data/*.jsonl") == {"row"}
 
 
+@pytest.mark.parametrize("folder", ["data", "data/raw [é] *"])
+def test_other_rules_hold_inside_an_ignored_folder_that_is_named(folder):
+    git("init", ".")
+    write(".gitignore", "data/\n*.pem\n/data/**/diary.txt\n")
+    write_words(f"{folder}/server.pem", f"{folder}/deep/diary.txt")
+    write(f"{folder}/book.txt", "word_book\n" * 9)
+    assert words_trained(folder) == {"book"}
+
+
+def test_ignored_records_in_two_formats_are_not_one_dataset():
+    write("data/.gitignore", "*\n")
+    write_records("data/train.jsonl", [{"prompt": "word_row?", "response": "Yes."}])
+    write_records("data/private.json", [{"prompt": "word_private?", "response": "Yes."}])
+    require_error(rhea("data", "inspect", "finetune", "base", "data", check=False), "not all of it is one dataset")
+
+
 @pytest.mark.parametrize("other", ["download.py", "sample.jsonl", "train.jsonl.dvc"])
 def test_ignored_records_that_outweigh_the_rest_are_ambiguous(other):
     write("data/.gitignore", "train.jsonl\n")

@@ -44,17 +44,26 @@ std::string output_of_git(const fs::path& work_tree, std::vector<std::string> co
   return std::move(*output);
 }
 
-// Tells whether a rule such as data/ or data/* ignores the folder as a whole.
-bool has_rule_for_folder(const fs::path& work_tree, const fs::path& folder) {
-  const std::string name = "./" + folder.lexically_relative(work_tree).string();
-  return !output_of_git(work_tree, {"check-ignore", "--no-index", name, name + "/"}).empty();
+// Returns the rules that take a folder, and those above it, out of what is ignored. All other rules still hold inside it.
+std::vector<std::string> exceptions_for(const fs::path& named_folder) {
+  std::vector<std::string> options;
+  std::string rule = "--exclude=!";
+  for (const fs::path& name : named_folder) {
+    rule += '/';
+    for (const char byte : name.string()) {
+      rule += {'\\', byte};
+    }
+    options.push_back(rule);
+  }
+  return options;
 }
 
 // It also lists a folder whose files merely happen to be all ignored.
-std::set<fs::path> ignored_in(const fs::path& work_tree) {
+std::set<fs::path> ignored_in(const fs::path& work_tree, const fs::path& named_folder = {}) {
+  std::vector<std::string> command = exceptions_for(named_folder);
+  command.insert(command.begin(), {"ls-files", "-z", "--others", "--ignored", "--exclude-standard", "--directory"});
   std::set<fs::path> ignored;
-  std::istringstream names(
-      output_of_git(work_tree, {"ls-files", "-z", "--others", "--ignored", "--exclude-standard", "--directory"}));
+  std::istringstream names(output_of_git(work_tree, std::move(command)));
   for (std::string name; std::getline(names, name, '\0');) {
     ignored.insert(work_tree / name.substr(0, name.find_last_not_of('/') + 1));
   }
@@ -83,14 +92,10 @@ class IgnoredPaths {
     if (tree.empty() || tree == top_) {
       return;
     }
-    ignored_ = ignored_in(tree);
+    ignored_ = ignored_in(tree, top_.lexically_relative(tree));
     is_in_work_tree_ = true;
     for (fs::path folder = top_; folder != tree; folder = folder.parent_path()) {
-      if (ignored_.contains(folder)) {
-        ignores_all_ = !has_rule_for_folder(tree, top_);  // else it was named, so only the marks inside it count
-        ignored_.clear();
-        is_in_work_tree_ = false;
-      }
+      ignores_all_ = ignores_all_ || ignored_.contains(folder);
     }
   }
 
@@ -158,11 +163,11 @@ bool is_surely_records(const fs::path& file) {
   return has_record_format(file) && file.extension() != ".json";
 }
 
-// Tells whether the files are one kind of data, records or text, apart from pictures and notices.
+// Tells whether the files are data in one format, apart from pictures and notices.
 bool is_one_dataset(std::vector<fs::path> files) {
   std::erase_if(files, [](const fs::path& file) { return ends_like_picture(file.string()) || is_notice(file); });
-  const auto is_text = [](const fs::path& file) { return has_data_format(file) && !has_record_format(file); };
-  return std::ranges::all_of(files, has_record_format) || std::ranges::all_of(files, is_text);
+  return std::ranges::all_of(
+      files, [&files](const fs::path& file) { return has_data_format(file) && file.extension() == files.front().extension(); });
 }
 
 std::uintmax_t bytes_of_files(std::span<const fs::path> files, const std::function<bool(const fs::path&)>& counts) {
