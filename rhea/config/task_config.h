@@ -2,16 +2,12 @@
 #pragma once
 
 #include <cstdint>
-#include <memory>
 #include <string>
 #include <vector>
 
 namespace rhea {
 
 class KeyTable;
-class LoggedSchemas;
-struct TableTask;
-struct TaskOrigin;
 
 // The keys of [eval] that `rhea eval` and fine-tuning both have.
 struct ScoringConfig {
@@ -36,10 +32,6 @@ struct TaskConfig {
   std::vector<std::string> stop, ignore, replace;
   std::string extract, extract_last;
   bool ignore_case = false;
-  std::string response_schema = {};               // has no key: the JSON schema under which a table run decodes
-  std::shared_ptr<const TableTask> table = {};    // has no key, and is internal
-  std::shared_ptr<const TaskOrigin> origin = {};  // likewise
-  std::shared_ptr<LoggedSchemas> schemas = {};    // likewise
   void declare(KeyTable& keys);
 };
 

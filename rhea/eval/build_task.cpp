@@ -128,7 +128,7 @@ Task build_corpus_task(const EvalConfig& config, const Pretrained& source, const
   log_identical_pairs(dataset.corpora, options);
   task.matching = std::move(matching);
   end_responses_with_text(task, end.text);
-  task.matching.origin = std::make_shared<const TaskOrigin>(TaskOrigin{.dataset = data, .corpora = dataset.corpora});
+  task.origin = std::make_shared<const TaskOrigin>(TaskOrigin{.dataset = data, .corpora = dataset.corpora});
   score_lines_as_json(task, config.eval, config.dataset, dataset.corpora, tokenizer);
   set_table_decoding(task, config.eval, config.dataset, tokenizer);
   task.keeps_prompts = format == "prompt";  // as in rollouts

@@ -42,18 +42,17 @@ namespace {
 namespace fs = std::filesystem;
 
 const DescribedModel& model_of(const Candidate& candidate) {
-  return *candidate.task.matching.origin->model;
+  return *candidate.task.origin->model;
 }
 
 std::optional<std::vector<bool>> trained_examples_of(const Candidate& candidate) {
-  return find_trained_examples(model_of(candidate), candidate.task.matching.origin->training.get(), candidate.task,
-                               *candidate.tokenizer);
+  return find_trained_examples(model_of(candidate), candidate.task.origin->training.get(), candidate.task, *candidate.tokenizer);
 }
 
 // Finds the rows of a table also under other columns, and in the training of the model's ancestors. Finds the exchanges of
 // chats also in the history of a training record.
 std::vector<bool> find_trained_rows(const Candidate& candidate) {
-  const TaskOrigin& origin = *candidate.task.matching.origin;
+  const TaskOrigin& origin = *candidate.task.origin;
   const std::optional<TrainedExamples> recorded = recorded_examples(candidate.name, *origin.model->runs);
   if ((!recorded && checkpoint_behind(candidate.name, *origin.model->runs).empty()) || candidate.task.kind == TaskKind::kText ||
       origin.corpora.empty()) {
@@ -64,7 +63,7 @@ std::vector<bool> find_trained_rows(const Candidate& candidate) {
   if (is_table(origin.dataset)) {
     trained = trained_documents({.corpora = origin.corpora, .options = {}}, record, {});
   } else if (origin.training != nullptr) {
-    trained = leaked_documents(origin.corpora, origin.training->all.matching.origin->corpora, record);
+    trained = leaked_documents(origin.corpora, origin.training->all.origin->corpora, record);
   }
   return find_documents(candidate.task, trained);
 }
@@ -84,7 +83,7 @@ bool names_training_file(const DatasetConfig& scored, const DatasetConfig& train
 }
 
 void mark_trained_examples(Candidate& candidate, const EvalConfig& config) {
-  TaskOrigin origin = *candidate.task.matching.origin;
+  TaskOrigin origin = *candidate.task.origin;
   std::vector<bool>& marks = origin.is_trained = find_trained_rows(candidate);
   if (const auto same = trained_examples_of(candidate)) {
     std::transform(marks.begin(), marks.end(), same->begin(), marks.begin(), std::logical_or<>());
@@ -98,7 +97,7 @@ void mark_trained_examples(Candidate& candidate, const EvalConfig& config) {
                config.dataset.path.front());
     marks.flip();
   }
-  candidate.task.matching.origin = std::make_shared<const TaskOrigin>(std::move(origin));
+  candidate.task.origin = std::make_shared<const TaskOrigin>(std::move(origin));
 }
 
 // Keeps the examples that all runs have held out.
@@ -175,7 +174,7 @@ Candidate build_candidate(const std::string& name, const DescribedModel& model, 
   if (const auto table = trained_table(config.dataset); table && is_table(config.dataset)) {
     warn_of_forbidden_rows(config.dataset, *table, *candidate.tokenizer);
   }
-  std::shared_ptr<const TaskOrigin>& built = candidate.task.matching.origin;
+  std::shared_ptr<const TaskOrigin>& built = candidate.task.origin;
   TaskOrigin origin = built != nullptr ? *built : TaskOrigin{.dataset = config.dataset};
   origin.model = model;
   origin.training = find_training_data(model, *candidate.tokenizer, config.dataset.cache_folder);
@@ -207,7 +206,7 @@ EvalConfig with_picture_reader(EvalConfig config, std::span<const DescribedModel
 // Where a table has no limit of its own, only the models that were trained on it get predict's. Others would use all of it.
 void limit_rows_as_predict(Candidate& candidate, const EvalSection& eval) {
   const DatasetConfig& trained = model_of(candidate).description.dataset;
-  if (eval.max_new_tokens == 0 && candidate.task.matching.table && has_responses(candidate.task) && trained_table(trained)) {
+  if (eval.max_new_tokens == 0 && candidate.task.table && has_responses(candidate.task) && trained_table(trained)) {
     set_row_limits(candidate.task, RowDecoder::of_model(trained).with_schema(eval.schema), PredictConfig().max_new_tokens);
   }
 }
@@ -216,7 +215,7 @@ void limit_rows_as_predict(Candidate& candidate, const EvalSection& eval) {
 std::map<std::string, ColumnRule> with_all_declarations(std::map<std::string, ColumnRule> rules,
                                                         std::span<const Candidate> candidates) {
   for (const Candidate& candidate : candidates) {
-    const TableTask* own = candidate.task.matching.table.get();
+    const TableTask* own = candidate.task.table.get();
     for (auto& [name, rule] : rules) {
       if (own != nullptr && !rule.is_declared && own->table.rule(name).is_declared) {
         rule = own->table.rule(name);
@@ -228,17 +227,15 @@ std::map<std::string, ColumnRule> with_all_declarations(std::map<std::string, Co
 
 // Each table model decodes by its own description, but all are scored by the same kinds.
 void share_column_kinds(std::vector<Candidate>& candidates) {
-  const auto has_kinds = [](const Candidate& each) {
-    return each.task.matching.table && !each.task.matching.table->table.rules.empty();
-  };
+  const auto has_kinds = [](const Candidate& each) { return each.task.table && !each.task.table->table.rules.empty(); };
   const auto first = std::ranges::find_if(candidates, has_kinds);
   if (first == candidates.end()) {
     return;
   }
   Task scored = first->task;
-  TableTask shared = *scored.matching.table;
+  TableTask shared = *scored.table;
   shared.table.rules = with_all_declarations(shared.table.rules, candidates);
-  scored.matching.table = std::make_shared<const TableTask>(std::move(shared));
+  scored.table = std::make_shared<const TableTask>(std::move(shared));
   for (Candidate& candidate : candidates) {
     grade_like(candidate.task, scored);
   }

@@ -144,7 +144,7 @@ std::optional<TrainedTexts> trained_texts(const RunExamples& data, const std::op
 }
 
 DataLoaderOptions options_of_split(const RunExamples& data, Split split, const Tokenizer& tokenizer) {
-  const TaskOrigin& origin = *data.all.matching.origin;
+  const TaskOrigin& origin = *data.all.origin;
   DataLoaderOptions options;
   options.pairs = origin.dataset.format.starts_with("preference");
   return with_split(options, split, origin.dataset, data.validation, origin.corpora, tokenizer);
@@ -155,15 +155,15 @@ std::set<std::uint64_t> with_trained_prompts(const RunExamples& data, const Trai
   if (!holds_out_examples(data.validation)) {
     return {};
   }
-  const Corpora& corpora = data.all.matching.origin->corpora;
+  const Corpora& corpora = data.all.origin->corpora;
   const TrainedExamples now = trained_examples("", corpora, options_of_split(data, Split::kTraining, tokenizer));
   return without_trained({corpora, options_of_split(data, Split::kHeldOut, tokenizer)}, record, now).options.excluded;
 }
 
 // A picture that was saved again is another one, and may have moved to the other side of the split.
 bool has_changed_pictures(const RunExamples& data, const TrainedExamples& record, const Task& task) {
-  const DatasetConfig& trained = data.all.matching.origin->dataset;
-  if (!reads_pictures(trained) || task.matching.origin == nullptr || task.matching.origin->dataset.path != trained.path) {
+  const DatasetConfig& trained = data.all.origin->dataset;
+  if (!reads_pictures(trained) || task.origin == nullptr || task.origin->dataset.path != trained.path) {
     return false;
   }
   std::set<std::uint64_t> missing(record.hashes.begin(), record.hashes.end());
@@ -175,11 +175,11 @@ bool has_changed_pictures(const RunExamples& data, const TrainedExamples& record
 
 // The record has the passages of such files, which are no examples of the task.
 bool is_cut_in_training_only(const Task& task, const Task& trained) {
-  if (task.matching.origin == nullptr) {
+  if (task.origin == nullptr) {
     return false;
   }
-  const DatasetConfig& scored = task.matching.origin->dataset;
-  const DatasetConfig& of_run = trained.matching.origin->dataset;
+  const DatasetConfig& scored = task.origin->dataset;
+  const DatasetConfig& of_run = trained.origin->dataset;
   return spec_of(of_run).passage_bytes > 0 && spec_of(scored).passage_bytes == 0 && has_same_files(scored, of_run);
 }
 
@@ -295,7 +295,7 @@ RunExamples read_training_data(const DescribedModel& model, const Tokenizer& tok
   }
   const DataLoaderOptions options = options_of_split(data, Split::kHeldOut, tokenizer);
   const std::int64_t per_example = options.pairs ? 2 : 1;
-  for (const auto& corpus : data.all.matching.origin->corpora) {
+  for (const auto& corpus : data.all.origin->corpora) {
     const CorpusSplit split(corpus, options);
     for (std::int64_t document = 0; document < corpus->num_documents(); document += per_example) {
       if (split.contains(document)) {
@@ -355,12 +355,12 @@ void grade_like(Task& task, const Task& scored) {
   if (!has_responses(task)) {
     return;
   }
-  const TableTask* table = scored.matching.table.get();
-  if (table != nullptr && task.matching.table != nullptr &&
-      std::ranges::is_permutation(task.matching.table->table.output_names(), table->table.output_names())) {
-    TableTask own = *task.matching.table;
+  const TableTask* table = scored.table.get();
+  if (table != nullptr && task.table != nullptr &&
+      std::ranges::is_permutation(task.table->table.output_names(), table->table.output_names())) {
+    TableTask own = *task.table;
     own.table.rules = table->table.rules;
-    task.matching.table = std::make_shared<const TableTask>(std::move(own));
+    task.table = std::make_shared<const TableTask>(std::move(own));
   }
   if (!task.constrain) {
     task.kind = scored.kind;

@@ -51,8 +51,7 @@ RunExamples read_training_data(const DescribedModel& model, const Tokenizer& tok
 std::shared_ptr<const RunExamples> find_training_data(const DescribedModel& model, const Tokenizer& tokenizer,
                                                       const std::string& cache_folder);
 
-// What build_task() has read, for the later steps of an evaluation. It travels in TaskConfig::origin, because the public
-// functions hand on only a Candidate.
+// What build_task() has read, for the later steps of an evaluation.
 struct TaskOrigin {
   DatasetConfig dataset;
   Corpora corpora = {};                      // none if templates make the examples

@@ -41,7 +41,7 @@ void adopt_column_kinds(Task& task, const ScoringConfig& scoring, const TableSpe
   const bool has_partial_credit = !table.outputs_of_kind(ColumnKind::kSet).empty() ||
                                   !table.outputs_of_kind(ColumnKind::kAmount).empty() ||
                                   !table.outputs_of_kind(ColumnKind::kProse).empty();
-  task.constrain = task.constrain && !task.matching.table->decoder.is_constrained();
+  task.constrain = task.constrain && !task.table->decoder.is_constrained();
   if ((has_partial_credit || goes_by_table) && !is_one_label && scoring.kind == "auto" && !task.constrain) {
     task.kind = TaskKind::kGeneration;
   } else if (is_one_label && scoring.kind != "generation") {
@@ -66,14 +66,14 @@ std::string_view row_of_prompt(const TableTask& task, std::string_view prompt) {
 }
 
 void cut_off_labels(Task& task) {
-  TableTask own = *task.matching.table;
+  TableTask own = *task.table;
   own.decoder.closing_tokens = 0;
-  task.matching.table = std::make_shared<const TableTask>(std::move(own));
+  task.table = std::make_shared<const TableTask>(std::move(own));
 }
 
 // No special token sets a classifier's row off from the rows of its prompt.
 void take_rows_as_questions(Task& task, const Tokenizer& tokenizer) {
-  task.example = [read = std::move(task.example), table = task.matching.table, &tokenizer](std::int64_t i, std::int64_t context) {
+  task.example = [read = std::move(task.example), table = task.table, &tokenizer](std::int64_t i, std::int64_t context) {
     Example example = read(i, context);
     const std::string prompt = to_valid_text(tokenizer.decode(example.prompt));
     example.question = trimmed(row_of_prompt(*table, prompt));
@@ -84,7 +84,7 @@ void take_rows_as_questions(Task& task, const Tokenizer& tokenizer) {
 }  // namespace
 
 bool is_task_of_classifier(const Task& task) {
-  return task.matching.table != nullptr && task.matching.table->table.is_of_classifier();
+  return task.table != nullptr && task.table->table.is_of_classifier();
 }
 
 std::string row_of_classifier_prompt(std::string_view text) {
@@ -106,8 +106,8 @@ void set_table_decoding(Task& task, const ScoringConfig& scoring, const DatasetC
     const auto format = build_format(resolve_format(dataset), tokenizer);
     std::tie(own.text_before_row, own.text_after_row) = dynamic_cast<const TableFormat&>(*format).text_around_prompt();
   }
-  task.matching.response_schema = own.decoder.schema;
-  task.matching.table = std::make_shared<const TableTask>(std::move(own));
+  task.response_schema = own.decoder.schema;
+  task.table = std::make_shared<const TableTask>(std::move(own));
   if (table->is_of_classifier()) {
     take_rows_as_questions(task, tokenizer);
   }
@@ -115,7 +115,7 @@ void set_table_decoding(Task& task, const ScoringConfig& scoring, const DatasetC
     adopt_column_kinds(task, scoring, *table);
   }
   if (scoring.max_new_tokens == 0 && has_responses(task)) {
-    set_row_limits(task, task.matching.table->decoder);
+    set_row_limits(task, task.table->decoder);
   } else {
     cut_off_labels(task);
   }
@@ -126,7 +126,7 @@ void declare_column_kinds(Task& task, const ScoringConfig& scoring, const Datase
     fail_usage("dataset.output_kinds would have no effect: it needs a table model, or dataset.inputs and dataset.outputs");
   }
   const TableSpec scored = derive_table_spec(dataset);
-  TableTask own = task.matching.table != nullptr ? *task.matching.table : TableTask{.table = scored, .decoder = {}};
+  TableTask own = task.table != nullptr ? *task.table : TableTask{.table = scored, .decoder = {}};
   const std::vector<std::string> in_file = with_file_columns(own.table, dataset).output_names();
   for (std::size_t i = 0; i < in_file.size(); ++i) {
     const ColumnRule& declared = scored.rule(in_file[i]);
@@ -141,8 +141,8 @@ void declare_column_kinds(Task& task, const ScoringConfig& scoring, const Datase
     }
     rule.is_declared = true;
   }
-  task.matching.table = std::make_shared<const TableTask>(std::move(own));
-  adopt_column_kinds(task, scoring, task.matching.table->table);
+  task.table = std::make_shared<const TableTask>(std::move(own));
+  adopt_column_kinds(task, scoring, task.table->table);
 }
 
 void set_row_limits(Task& task, const RowDecoder& decoder, std::optional<std::int64_t> otherwise) {
@@ -155,16 +155,16 @@ void set_row_limits(Task& task, const RowDecoder& decoder, std::optional<std::in
 }
 
 Task without_constraints(Task task) {
-  TableTask own = *task.matching.table;
+  TableTask own = *task.table;
   own.decoder.copied.clear();
-  task.matching.response_schema.clear();
-  task.matching.table = std::make_shared<const TableTask>(std::move(own));
+  task.response_schema.clear();
+  task.table = std::make_shared<const TableTask>(std::move(own));
   return task;
 }
 
 RowPrompt row_prompt(const Task& task, const Example& example, const Tokenizer& tokenizer) {
   RowPrompt prompt{.tokens = example.prompt, .text = tokenizer.decode(example.prompt)};
-  if (const TableTask* table = task.matching.table.get()) {
+  if (const TableTask* table = task.table.get()) {
     prompt.row = row_of_prompt(*table, prompt.text);
     prompt.template_text = table->text_after_row;
   }

@@ -74,10 +74,9 @@ void score_lines_as_json(Task& task, const ScoringConfig& scoring, const Dataset
   if (table == nullptr) {
     return;
   }
-  TaskOrigin origin =
-      task.matching.origin != nullptr ? *task.matching.origin : TaskOrigin{.dataset = dataset, .corpora = corpora};
+  TaskOrigin origin = task.origin != nullptr ? *task.origin : TaskOrigin{.dataset = dataset, .corpora = corpora};
   origin.lines = table;
-  task.matching.origin = std::make_shared<const TaskOrigin>(std::move(origin));
+  task.origin = std::make_shared<const TaskOrigin>(std::move(origin));
   task.example = [in_lines = std::move(task.example), table](std::int64_t i, std::int64_t context) {
     Example example = in_lines(i, context);
     example.reference = json_of_lines(*table, example.reference);
@@ -95,7 +94,7 @@ void score_lines_as_json(Task& task, const ScoringConfig& scoring, const Dataset
 }
 
 std::shared_ptr<const TableSpec> table_of_lines(const Task& task) {
-  return task.matching.origin != nullptr ? task.matching.origin->lines : nullptr;
+  return task.origin != nullptr ? task.origin->lines : nullptr;
 }
 
 std::string scored_response(const Task& task, const std::string& response, bool is_cut_off) {

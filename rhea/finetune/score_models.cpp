@@ -84,7 +84,7 @@ bool is_graded_as_trained(const Task& task, const DatasetConfig& trained) {
       rule.is_declared = true;
     }
   }
-  return !table || task.matching.table == nullptr || forgiving_kinds(*table) == forgiving_kinds(task.matching.table->table);
+  return !table || task.table == nullptr || forgiving_kinds(*table) == forgiving_kinds(task.table->table);
 }
 
 ReportedConfidence confidence_of_model(const EvalConfig& config, const std::string& name, const Description& trained,
@@ -98,7 +98,7 @@ ReportedConfidence confidence_of_model(const EvalConfig& config, const std::stri
 
 // A candidate may have the task of another, as an export does. It is then described here, for the first time.
 DescribedModel described_candidate(const Candidate& candidate) {
-  const TaskOrigin* origin = candidate.task.matching.origin.get();
+  const TaskOrigin* origin = candidate.task.origin.get();
   if (origin == nullptr || !origin->model) {
     return with_description(candidate.source);
   }
@@ -118,8 +118,8 @@ ComparedModel compared_model(const EvalConfig& config, const Candidate& candidat
   if (config.eval.kind == "labels") {
     compared.comparison.scoring.kind = config.eval.kind;  // declares a classifier, as in a run
   }
-  if (compared.task.matching.origin == nullptr) {
-    compared.task.matching.origin = std::make_shared<const TaskOrigin>(TaskOrigin{.dataset = config.dataset});
+  if (compared.task.origin == nullptr) {
+    compared.task.origin = std::make_shared<const TaskOrigin>(TaskOrigin{.dataset = config.dataset});
   }
   return compared;
 }
@@ -129,7 +129,7 @@ bool repeats_run(const EvalConfig& config, std::span<const ComparedModel> models
   const ComparedModel& tuned = models.back();
   return config.eval.with_base && models.size() > config.eval.models.size() && !has_task_templates(config) &&
          tuned.task.kind != TaskKind::kMultipleChoice &&
-         refines_task(tuned.task.matching.origin->dataset) == refines_task(tuned.model.description.dataset);
+         refines_task(tuned.task.origin->dataset) == refines_task(tuned.model.description.dataset);
 }
 
 // Returns none if the user declares what the answers are, or if the runs differ in it.
@@ -243,7 +243,7 @@ class LoadingHost : public ModelHost {
   }
 
   std::optional<Task> training_sample(const ComparedModel& model) override {
-    const RunExamples* training = model.task.matching.origin->training.get();
+    const RunExamples* training = model.task.origin->training.get();
     const Description& trained = model.model.description;
     if (training != nullptr) {
       require_same_data_if_overlapping(trained);
@@ -259,11 +259,11 @@ class LoadingHost : public ModelHost {
     if (const auto record = recorded_examples(model.name, *model.model.runs)) {
       return *record;
     }
-    const RunExamples* training = model.task.matching.origin->training.get();
+    const RunExamples* training = model.task.origin->training.get();
     if (training == nullptr) {
       fail("{} has no record of what it was trained on", model.name);
     }
-    return trained_examples("", training->all.matching.origin->corpora, {});
+    return trained_examples("", training->all.origin->corpora, {});
   }
 
   [[nodiscard]] const Reward* reward() const override { return reward_ ? &*reward_ : nullptr; }
@@ -392,15 +392,15 @@ Results score_models(const EvalConfig& config, std::span<const Candidate> candid
 
 void add_details_of_data(const EvalConfig& config, std::span<const Candidate> candidates, Results& results) {
   const std::span<const Candidate> named = candidates.last(config.eval.models.size());
-  const TaskOrigin* origin = named.front().task.matching.origin.get();
+  const TaskOrigin* origin = named.front().task.origin.get();
   if (origin == nullptr || !has_responses(named.front().task) || has_task_templates(config)) {
     return;
   }
   ResultDetails details = results.details();
   DatasetConfig dataset = origin->dataset;
   for (const Candidate& other : named.subspan(1)) {  // results show the columns that any of the models reads
-    if (other.task.matching.table != nullptr) {
-      std::ranges::copy(other.task.matching.table->table.inputs, std::back_inserter(dataset.columns));
+    if (other.task.table != nullptr) {
+      std::ranges::copy(other.task.table->table.inputs, std::back_inserter(dataset.columns));
     }
   }
   details.records = records_of_examples(named.front().task, dataset, *named.front().tokenizer, origin->corpora);

@@ -57,7 +57,7 @@ bool adopt_chat_template_of(const DescribedModel& start, const Tokenizer& tuned,
 // Returns the places in `all` of those wanted examples that it has, with the same references. The question tells the responses of
 // a chat apart, and the records of several files.
 std::vector<std::int64_t> places_of_examples(const Task& all, const Task& wanted) {
-  const bool has_one_file = all.matching.origin == nullptr || all.matching.origin->corpora.size() == 1;
+  const bool has_one_file = all.origin == nullptr || all.origin->corpora.size() == 1;
   const auto key_of = [](const Example& example) { return std::pair(example.index, comparable_reference(example.reference)); };
   std::map<std::pair<std::int64_t, std::string>, std::vector<std::int64_t>> alike;
   for (std::int64_t i = 0; i < all.size; ++i) {
@@ -107,7 +107,7 @@ std::optional<Task> task_as_read(const Candidate& start, const DatasetConfig& da
 // models on the very same prompts.
 bool give_own_task(Candidate& candidate, const DescribedModel& start, const TunedTask& tuned) {
   const LogFilter said_before(LogFilter::Drops::kAll);
-  DatasetConfig scored = tuned.task.matching.origin->dataset;
+  DatasetConfig scored = tuned.task.origin->dataset;
   std::unique_ptr<Tokenizer> tokenizer;
   failure_of([&] { tokenizer = load_tokenizer(start.source.tokenizer); });  // the run may have brought the only one
   const bool lacks_tokens = tokenizer != nullptr && tokenizer->vocab_size() != tuned.tokenizer.vocab_size();
@@ -160,8 +160,8 @@ Candidate start_candidate(const DescribedModel& start, const TunedTask& tuned) {
   bool has_own_task = false;
   const std::optional<std::string> failure = failure_of([&] { has_own_task = give_own_task(candidate, start, tuned); });
 
-  const std::shared_ptr<const TaskOrigin>& built = candidate.task.matching.origin;
-  TaskOrigin origin = built != nullptr ? *built : TaskOrigin{.dataset = tuned.task.matching.origin->dataset};
+  const std::shared_ptr<const TaskOrigin>& built = candidate.task.origin;
+  TaskOrigin origin = built != nullptr ? *built : TaskOrigin{.dataset = tuned.task.origin->dataset};
   origin.model = start;
   origin.training = nullptr;
   origin.is_trained.clear();
@@ -172,7 +172,7 @@ Candidate start_candidate(const DescribedModel& start, const TunedTask& tuned) {
   if (failure) {
     origin.findings.push_back({.text = "The base got the fine-tune's tokens and prompts instead of its own: " + *failure});
   }
-  candidate.task.matching.origin = std::make_shared<const TaskOrigin>(std::move(origin));
+  candidate.task.origin = std::make_shared<const TaskOrigin>(std::move(origin));
   return candidate;
 }
 

@@ -115,7 +115,7 @@ std::vector<AskedChat> chats_of_texts(const Task& task, const Tokenizer& tokeniz
 }  // namespace
 
 std::vector<AskedChat> chats_of_examples(const Task& task, const Tokenizer& tokenizer) {
-  const TaskOrigin* origin = task.matching.origin.get();
+  const TaskOrigin* origin = task.origin.get();
   const bool has_chats =
       has_responses(task) && origin != nullptr && !origin->corpora.empty() && uses_chat_template(resolve_format(origin->dataset));
   std::vector<AskedChat> chats = has_chats ? chats_of_records(task, *origin, tokenizer) : chats_of_texts(task, tokenizer);

@@ -72,7 +72,7 @@ std::vector<Candidate> local_candidates(EvalConfig config) {
 
 // The scored examples may lack some of the labels, which would make the hosted model's choice easier than the local one's.
 void add_trained_labels(Task& task) {
-  const std::shared_ptr<const RunExamples>& training = task.matching.origin->training;
+  const std::shared_ptr<const RunExamples>& training = task.origin->training;
   if (task.kind == TaskKind::kLabels && training != nullptr) {
     task.labels.insert(training->all.labels.begin(), training->all.labels.end());
   }
@@ -90,13 +90,13 @@ Candidate hosted_candidate(const std::string& address, const Candidate& local) {
   Candidate candidate{
       .name = address, .source = local.source, .tokenizer = load_tokenizer(local.source.tokenizer), .task = local.task};
   add_trained_labels(candidate.task);
-  TaskOrigin origin = *local.task.matching.origin;
+  TaskOrigin origin = *local.task.origin;
   origin.lines = nullptr;
   origin.training = nullptr;
   origin.is_trained.clear();
-  candidate.task.matching.origin = std::make_shared<const TaskOrigin>(std::move(origin));
-  if (candidate.task.matching.response_schema.empty()) {
-    candidate.task.matching.response_schema = schema_of_table_rows(local.task);  // under which a null equals a missing key
+  candidate.task.origin = std::make_shared<const TaskOrigin>(std::move(origin));
+  if (candidate.task.response_schema.empty()) {
+    candidate.task.response_schema = schema_of_table_rows(local.task);  // under which a null equals a missing key
   }
   return candidate;
 }
@@ -177,7 +177,7 @@ Outcome outcome_of_reply(const Candidate& candidate, const Judge& judge, std::in
 
 // Unlike a fine-tuned model, a hosted one has seen no example of the form.
 bool has_other_form(const Task& task, const Outcome& outcome) {
-  if (task.matching.table != nullptr && has_unreadable_amount(task.matching.table->table, outcome)) {
+  if (task.table != nullptr && has_unreadable_amount(task.table->table, outcome)) {
     return true;
   }
   const bool lacks_json = outcome.scores.contains("valid_json") && outcome.scores.at("valid_json") == 0;

@@ -22,10 +22,10 @@ struct TaskBriefing {
 };
 
 std::optional<TableSpec> briefed_table(const Task& task) {
-  if (task.matching.table != nullptr) {
-    return task.matching.table->table;
+  if (task.table != nullptr) {
+    return task.table->table;
   }
-  const DatasetConfig& dataset = task.matching.origin->dataset;
+  const DatasetConfig& dataset = task.origin->dataset;
   return is_table(dataset) ? std::optional(table_spec_of(dataset)) : std::nullopt;
 }
 
@@ -93,7 +93,7 @@ std::string schema_of_table_rows(const Task& task) {
 }
 
 void add_task_briefing(const Task& task, std::span<AskedChat> chats) {
-  if (task.matching.origin->corpora.empty() || !(task.matching.extract + task.matching.extract_last).empty()) {
+  if (task.origin->corpora.empty() || !(task.matching.extract + task.matching.extract_last).empty()) {
     return;
   }
   TaskBriefing briefing = briefing_of_task(task);

@@ -51,8 +51,7 @@ Metric character_error_rate(std::span<const Outcome> outcomes) {
 bool are_transcriptions(const Task& task, std::span<const ModelResults> models) {
   constexpr double kRateOfOtherWording = 0.4;
   constexpr std::int64_t kFewWords = 4;
-  if (const TableTask* own = task.matching.table.get();
-      own != nullptr && own->table.rule(own->table.outputs[0].name).is_declared) {
+  if (const TableTask* own = task.table.get(); own != nullptr && own->table.rule(own->table.outputs[0].name).is_declared) {
     return false;
   }
   const std::vector<Outcome>& outcomes = models.back().outcomes;

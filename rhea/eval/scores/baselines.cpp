@@ -86,8 +86,8 @@ std::vector<Baseline> score_constants_and_echoes(const Task& task, std::span<con
     add(BaselineKind::kMajority, strongest_pattern(task, outcomes, BaselineKind::kMajority));
   }
   add(BaselineKind::kEcho, [texts = echoed_inputs(outcomes)](std::size_t example) { return texts[example]; });
-  if (task.matching.table != nullptr) {
-    add(BaselineKind::kEcho, echo_of_columns(task.matching.table->table, outcomes));
+  if (task.table != nullptr) {
+    add(BaselineKind::kEcho, echo_of_columns(task.table->table, outcomes));
   } else if (scores.contains("json_match")) {
     add(BaselineKind::kEcho, strongest_pattern(task, outcomes, BaselineKind::kEcho));
   }

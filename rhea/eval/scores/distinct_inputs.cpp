@@ -32,7 +32,7 @@ std::vector<std::int64_t> renumbered(std::vector<std::int64_t> inputs) {
 std::vector<std::int64_t> number_inputs(const Task& task) {
   std::map<std::uint64_t, std::int64_t> numbers;
   std::vector<std::int64_t> inputs;
-  const bool goes_by_prompt = task.matching.table != nullptr || task.kind == TaskKind::kPreference;
+  const bool goes_by_prompt = task.table != nullptr || task.kind == TaskKind::kPreference;
   for (std::int64_t i = 0; i < task.size; ++i) {
     const Example example = task.example(i, kUnlimitedContext);
     const std::string input = fmt::format("{} {}", example.prompt, goes_by_prompt ? "" : example.reference);

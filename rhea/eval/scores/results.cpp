@@ -226,7 +226,7 @@ void Results::add(std::string name, const Task& task, std::vector<Outcome> outco
   std::vector<Metric> metrics = compute_metrics(task, outcomes);
   count_by_input(metrics, inputs_);
   grade_by_number(outcomes, metrics);
-  table_ = task.matching.table;
+  table_ = task.table;
   std::optional<ResponseChecks> checks = check_responses(task, outcomes, inputs_);
   checks_.push_back(checks ? std::make_shared<const ResponseChecks>(std::move(*checks)) : nullptr);
   models_.push_back({.name = std::move(name), .outcomes = std::move(outcomes), .metrics = std::move(metrics)});

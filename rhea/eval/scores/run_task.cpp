@@ -41,12 +41,12 @@ struct TaskRunOptions : RunTaskOptions {
 };
 
 RowDecoder decoder_of(const Task& task, const TaskRunOptions& options) {
-  RowDecoder decoder = task.matching.table != nullptr ? task.matching.table->decoder : RowDecoder();
-  if (options.has_confidence && (task.matching.table == nullptr || task.matching.table->table.outputs.size() == 1)) {
+  RowDecoder decoder = task.table != nullptr ? task.table->decoder : RowDecoder();
+  if (options.has_confidence && (task.table == nullptr || task.table->table.outputs.size() == 1)) {
     decoder.fields = confidence_fields(task);
   }
   decoder.lines = table_of_lines(task);  // also on chats, pairs and prompts
-  decoder.schema = task.constrain ? "" : task.matching.response_schema;
+  decoder.schema = task.constrain ? "" : task.response_schema;
   if (task.constrain) {
     decoder.copied.clear();
   }
@@ -140,8 +140,8 @@ class TaskRun {
     const auto open = std::make_shared<OpenExample>(OpenExample{.place = place, .example = std::move(example)});
     const bool generates = options_.generates && open->example.max_new_tokens > 0;
     open->results.logprobs.resize(open->example.scored.size());
-    if (generates && task_->matching.schemas != nullptr && !decoder_.is_constrained() && decoder_.lines == nullptr) {
-      open->logged_schema = task_->matching.schemas->enforced_for(open->example, grammars_);
+    if (generates && task_->schemas != nullptr && !decoder_.is_constrained() && decoder_.lines == nullptr) {
+      open->logged_schema = task_->schemas->enforced_for(open->example, grammars_);
     }
     if (generates && takes_drafts_ && open->logged_schema.empty() && reference_follows_prompt(open->example)) {
       open->requests = 1;
@@ -333,7 +333,7 @@ std::optional<TaskResponses> run_on_ranks(Model& model, const Tokenizer& tokeniz
 std::optional<TaskResponses> run_and_score(Model& model, const Tokenizer& tokenizer, const Task& task, ProcessGroup& ranks,
                                            const TaskRunOptions& options) {
   if (!options.json_schema.empty() &&
-      (!(task.kind == TaskKind::kGeneration || (has_responses(task) && task.matching.table)) || task.constrain)) {
+      (!(task.kind == TaskKind::kGeneration || (has_responses(task) && task.table)) || task.constrain)) {
     fail_usage("eval.schema constrains generated responses, but this task is scored as {}", name_of(task.kind));
   }
   auto responses = run_on_ranks(model, tokenizer, task, ranks, options);

@@ -182,8 +182,8 @@ std::vector<Metric> compute_metrics(TaskKind kind, std::span<const Outcome> outc
 
 std::vector<Metric> compute_metrics(const Task& task, std::span<const Outcome> outcomes) {
   std::vector<Metric> metrics = compute_metrics(task.kind, outcomes);
-  if (task.matching.table != nullptr && !task.matching.table->table.rules.empty()) {
-    const TableSpec& table = task.matching.table->table;
+  if (task.table != nullptr && !task.table->table.rules.empty()) {
+    const TableSpec& table = task.table->table;
     if (!is_all_declared_prose(table)) {
       prefer_exact_match(metrics);
     }

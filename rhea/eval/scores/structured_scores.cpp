@@ -99,11 +99,11 @@ void score_tool_calls(AnswerStructure structure, Outcome& outcome) {
 }
 
 bool has_several_outputs(const Task& task) {
-  return task.matching.table != nullptr && task.matching.table->table.outputs.size() > 1;
+  return task.table != nullptr && task.table->table.outputs.size() > 1;
 }
 
 std::optional<JsonAnswer> json_of_task(const Task& task, std::string_view text) {
-  return task.matching.response_schema.empty() && !has_several_outputs(task) ? read_json_answer(text) : read_json_cells(text);
+  return task.response_schema.empty() && !has_several_outputs(task) ? read_json_answer(text) : read_json_cells(text);
 }
 
 std::optional<JsonAnswer> json_reference(const Task& task, const std::string& reference) {
@@ -126,10 +126,10 @@ void score_json(const Task& task, Outcome& outcome) {
 
 // A single output of prose or of JSON is scored like any such response.
 bool is_scored_by_kinds(const Task& task) {
-  if (!has_responses(task) || task.matching.table == nullptr || !(task.matching.extract + task.matching.extract_last).empty()) {
+  if (!has_responses(task) || task.table == nullptr || !(task.matching.extract + task.matching.extract_last).empty()) {
     return false;
   }
-  const TableSpec& table = task.matching.table->table;
+  const TableSpec& table = task.table->table;
   const ColumnKind kind = table.rule(table.outputs.front().name).kind;
   const bool is_ordinary =
       kind == ColumnKind::kProse || (table.outputs.front().type == CellType::kJson && kind != ColumnKind::kSet);
@@ -137,7 +137,7 @@ bool is_scored_by_kinds(const Task& task) {
 }
 
 void score_row(const Task& task, Outcome& outcome) {
-  const TableSpec& table = task.matching.table->table;
+  const TableSpec& table = task.table->table;
   Outcome row{.reference = comparable_row(table, outcome.reference), .text = comparable_row(table, outcome.text)};
   if (table.outputs.size() > 1) {
     score_json(task, row);

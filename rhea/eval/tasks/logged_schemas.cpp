@@ -67,7 +67,7 @@ bool EnforcedSchemas::has(const std::string& schema, GrammarCompiler& compiler) 
 }
 
 LoggedSchemas::Schemas LoggedSchemas::read() const {
-  const DatasetConfig& dataset = task_.matching.origin->dataset;
+  const DatasetConfig& dataset = task_.origin->dataset;
   Schemas schemas;
   try {
     if (std::ranges::none_of(dataset_files(dataset, dataset.path), begins_with_logged_schemas)) {
@@ -97,8 +97,8 @@ void use_logged_schemas(Task& task, const DatasetConfig& dataset, const Corpora&
     return;
   }
   Task whole = task;
-  whole.matching.origin = std::make_shared<const TaskOrigin>(TaskOrigin{.dataset = dataset, .corpora = corpora});
-  task.matching.schemas = std::make_shared<LoggedSchemas>(std::move(whole), tokenizer);
+  whole.origin = std::make_shared<const TaskOrigin>(TaskOrigin{.dataset = dataset, .corpora = corpora});
+  task.schemas = std::make_shared<LoggedSchemas>(std::move(whole), tokenizer);
 }
 
 }  // namespace rhea

@@ -66,7 +66,7 @@ ItemSource<Item> items_of_task(const Task& task, const Tokenizer& tokenizer,
 // The rows of a classifier's prompt need not be training rows, but the model sees their labels too. It holds only the beginning
 // of a long row, which gives nothing away if different texts share it.
 void mark_rows_of_prompt(const Task& training, const Task& scored, std::vector<bool>& copies) {
-  const std::string& prompt = scored.matching.table->text_before_row;
+  const std::string& prompt = scored.table->text_before_row;
   std::map<std::string, std::set<std::string>> texts_by_row;
   for (const Task* task : {&training, &scored}) {
     for (std::int64_t i = 0; i < task->size; ++i) {

@@ -8,10 +8,15 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <memory>
 #include <string>
 #include <vector>
 
 namespace rhea {
+
+class LoggedSchemas;
+struct TableTask;
+struct TaskOrigin;
 
 enum class TaskKind { kText, kGeneration, kLabels, kMultipleChoice, kCompletion, kPreference };
 std::string_view name_of(TaskKind kind);
@@ -44,10 +49,14 @@ struct Task {
   std::map<std::string, std::vector<std::int32_t>> labels = {};  // each with its tokens, up to and including an end token
   bool constrain = false;                                        // decoding to these labels
   std::vector<std::int32_t> end_tokens = {};
-  TaskConfig matching = {};                     // only stop, extract*, ignore* and those without a key are read
+  TaskConfig matching = {};                     // only stop, extract* and ignore* are read
   bool keeps_prompts = false;                   // where both do not fit the context, the response is cut instead of the prompt
   std::map<std::string, bool> own_scores = {};  // that a recipe adds to each outcome, and whether higher is better
   bool has_literal_references = false;          // else one that is a JSON array of strings accepts any of them
+  std::string response_schema = {};             // the JSON schema under which a table run decodes
+  std::shared_ptr<const TableTask> table = {};
+  std::shared_ptr<const TaskOrigin> origin = {};
+  std::shared_ptr<LoggedSchemas> schemas = {};
 };
 
 // For Task::example() where no model will see the example.

@@ -46,7 +46,7 @@ void reject_trained_run(const TrainConfig& /*before*/, const std::string& folder
 // The tokens include the prompt. A label is only an id in them, and the columns' names are absent.
 std::uint64_t hash_of_data(const ClassifierPlan& plan) {
   const std::string table = table_spec_json(spec_of(plan.labelled.description.dataset).table.value());
-  return xxh64(fmt::format("{} {} {}", hash_of_tokens(plan.task.matching.origin->corpora), table, plan.labels));
+  return xxh64(fmt::format("{} {} {}", hash_of_tokens(plan.task.origin->corpora), table, plan.labels));
 }
 
 Provenance provenance_of(const ClassifierConfig& config, const ClassifierPlan& plan) {
@@ -78,7 +78,7 @@ void write_run_files(const ClassifierConfig& config, const ClassifierPlan& plan,
   write_file_atomically(run / kProvenanceName, provenance_json(provenance));
   write_file_atomically(run / kMetricsFile, "");
   write_file_atomically(run / kHistoryName, "");
-  for (const auto& [name, contents] : trained_examples_files(trained_examples("", plan.task.matching.origin->corpora, {}))) {
+  for (const auto& [name, contents] : trained_examples_files(trained_examples("", plan.task.origin->corpora, {}))) {
     write_file_atomically(run / "eval" / name, contents);
   }
   write_table_schema(run, spec.data.table.value());

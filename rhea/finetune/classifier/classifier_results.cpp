@@ -51,7 +51,7 @@ std::string remarks_on_classifier(const ClassifierPlan& plan, const Results& res
       "rows is {}. Verdict: {}.",
       plan.labels.size(), with_thousands(std::ssize(folds.outcomes)), number_text(folds.metrics.front()),
       headline_of(results.scoreboard(), verdict_of(results.scoreboard())));
-  if (const std::int64_t rows = plan.task.matching.table->table.rows_in_template.value_or(0); rows > 0) {
+  if (const std::int64_t rows = plan.task.table->table.rows_in_template.value_or(0); rows > 0) {
     text += fmt::format(" The chat template holds {} of the training rows.", rows);
   }
   return text;

@@ -73,7 +73,7 @@ Results compare_with_base(const ClassifierRun::Parts& run, const Task& scored, s
   const std::vector<std::int64_t> rows = sample_indices(scored.size, sample_size);
   const Task sample = with_examples(scored, rows);
   const Candidate base = start_candidate(plan.base, {plan.labelled, *plan.tokenizer, sample, EvalConfig()});
-  details.findings = base.task.matching.origin->findings;
+  details.findings = base.task.origin->findings;
   std::vector<Outcome> own;
   std::ranges::transform(rows, std::back_inserter(own), [outcomes](std::int64_t row) { return outcomes[row]; });
   Results results;
@@ -101,7 +101,7 @@ Results score_folds(const ClassifierRun::Parts& run, const FittedHead& head) {
   Task scored = with_examples(plan.task, rows);
   scored.dataset += " (cross-validated)";
   const TaskResponses responses = responses_of_folds(plan, scored, head.discriminant.probabilities);
-  const TaskOrigin& origin = *scored.matching.origin;
+  const TaskOrigin& origin = *scored.origin;
   ResultDetails details{.records = records_of_examples(scored, origin.dataset, *plan.tokenizer, origin.corpora)};
   details.confidence[0] = calibrate_folds(scored, responses);
   details.precisions[0] = run.precision;

@@ -89,7 +89,7 @@ class ComparisonChecks {
  private:
   void add_nearest(const ComparedModel& model, const Task& training) {
     const Description& trained = model.model.description;
-    const bool has_templates = model.task.matching.origin->corpora.empty();
+    const bool has_templates = model.task.origin->corpora.empty();
     if (trained.is_finetune() && !refines_task(trained.dataset) && !has_templates) {
       const Task sample = with_examples(training, sample_indices(training.size, kMostNearestExamples));
       details_.nearest = copy_nearest_examples(sample, model.task);
@@ -98,7 +98,7 @@ class ComparisonChecks {
 
   // The record of a run also knows the examples of its earlier files and of its ancestors.
   void check_training_data() {
-    details_.overlap = judged_->task.matching.origin->is_trained;
+    details_.overlap = judged_->task.origin->is_trained;
     details_.overlap.resize(judged_->task.size);
     if (const std::optional<Task> training = host_->training_sample(*judged_)) {
       add_near_copies(*training, *judged_, details_);
@@ -196,10 +196,10 @@ Task sample_as_trained(const RunExamples& training, const TrainedExamples& recor
 }
 
 std::vector<bool> find_predicted_references(const Task& task, std::span<const SourceRecord> records) {
-  if (task.matching.table == nullptr) {
+  if (task.table == nullptr) {
     return {};
   }
-  const TableSpec& table = task.matching.table->table;
+  const TableSpec& table = task.table->table;
   const std::vector<std::string> outputs = table.output_names();
   std::vector<bool> marks;
   JsonParser parser;
@@ -227,7 +227,7 @@ Results execute_comparison(std::span<const ComparedModel> models, ModelHost& hos
   if (has_responses(models.back().task) && std::ranges::any_of(details.are_rivals ? models : models.last(1), has_exact_answers)) {
     results.lead_with_exact_match();
   }
-  std::ranges::copy(models.front().task.matching.origin->findings, std::back_inserter(details.findings));
+  std::ranges::copy(models.front().task.origin->findings, std::back_inserter(details.findings));
   results.set_details(std::move(details));
   try {
     if (options.runs_checks) {

@@ -56,7 +56,7 @@ void add_copies_of_round(const DescribedModel& round, const ComparedModel& tuned
   const LogFilter said_by_its_run(LogFilter::Drops::kAll);
   const std::filesystem::path& run = round.description.run;
   const auto tokenizer = load_tokenizer(round.source.tokenizer.empty() ? run / "tokenizer" : round.source.tokenizer);
-  const auto data = find_training_data(round, *tokenizer, tuned.task.matching.origin->dataset.cache_folder);
+  const auto data = find_training_data(round, *tokenizer, tuned.task.origin->dataset.cache_folder);
   if (data == nullptr) {
     fail("it is too large or not at hand");
   }

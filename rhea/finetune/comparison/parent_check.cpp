@@ -34,7 +34,7 @@ EvalConfig parent_examples(const Description& parent, const ComparedModel& tuned
   examples.eval.kind = parent.eval.kind == "auto" ? spec_of(parent.dataset).answer_kind : parent.eval.kind;
   examples.eval.constrain = parent.eval.constrain;
   examples.eval.max_new_tokens = parent.eval.max_new_tokens;
-  examples.dataset.cache_folder = tuned.task.matching.origin->dataset.cache_folder;
+  examples.dataset.cache_folder = tuned.task.origin->dataset.cache_folder;
   examples = with_prompt_of_finetune(on_validation_sets(examples, {parent}).front(), tuned.model.source, {tuned.model.source});
   const std::optional<TableSpec> before = trained_table(examples.dataset);
   std::optional<TableSpec> now = trained_table(tuned.model.description.dataset);
@@ -69,7 +69,7 @@ void require_scored_prompts(const Description& parent, const Task& task) {
 Task untrained_sample(Task task, const Description& parent, const ComparedModel& tuned, ModelHost& host) {
   TrainedExamples record = host.trained_record(tuned);
   record.add(recorded_examples(parent.run, *tuned.model.runs).value_or(TrainedExamples()));
-  task = without_examples(task, find_documents(task, trained_documents({task.matching.origin->corpora, {}}, record, {})));
+  task = without_examples(task, find_documents(task, trained_documents({task.origin->corpora, {}}, record, {})));
   return with_examples(task, sample_indices(task.size, EvaluatorConfig().max_examples));
 }
 
@@ -117,7 +117,7 @@ Finding score_parent_task(const Description& parent, const ComparedModel& start,
   if (examples.dataset.inputs == parent.dataset.inputs) {
     require_scored_prompts(parent, task);
   }
-  if (!details.are_rivals && is_scored_already(held_out, tuned.task.matching.origin->dataset)) {
+  if (!details.are_rivals && is_scored_already(held_out, tuned.task.origin->dataset)) {
     return {FindingKind::kParentTask, FindingLevel::kNote, "Its base was scored on this file too"};
   }
   task = untrained_sample(task, parent, tuned, host);

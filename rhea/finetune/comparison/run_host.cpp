@@ -100,7 +100,7 @@ class RunHost : public ModelHost {
 
  private:
   std::vector<Outcome> score_start(const ComparedModel& start) {
-    const bool has_own_tokens = start.task.matching.origin->has_own_tokens;
+    const bool has_own_tokens = start.task.origin->has_own_tokens;
     if (models_ != nullptr && !has_own_tokens) {
       scorer_->score_base(models_->untuned);
     }
@@ -164,7 +164,7 @@ Task task_with_origin(const HeldOutScorer& scorer, const ComparedModel& tuned, M
     const std::vector<std::uint64_t> hashes = host.trained_record(tuned).hashes;
     origin.is_trained = find_documents(task, {hashes.begin(), hashes.end()});
   }
-  task.matching.origin = std::make_shared<const TaskOrigin>(std::move(origin));
+  task.origin = std::make_shared<const TaskOrigin>(std::move(origin));
   return task;
 }
 
@@ -178,7 +178,7 @@ Candidate start_beside(const ComparedModel& tuned, const RecipeMetric& metric, c
 
 void add_details_of_run(const ComparedModel& tuned, const ScoredWeights& scores, const ShippedAnswers& answers,
                         ResultDetails& details) {
-  const TaskOrigin& origin = *tuned.task.matching.origin;
+  const TaskOrigin& origin = *tuned.task.origin;
   details.records = records_of_examples(tuned.task, origin.dataset, *tuned.tokenizer, origin.corpora);
   if (!holds_out_examples(tuned.model.description.validation)) {
     details.predicted = find_predicted_references(tuned.task, details.records);
@@ -239,7 +239,7 @@ Results compare_run(HeldOutScorer& scorer, const ShippedAnswers& answers, const 
   const auto prepare = [&] {
     if (models != nullptr) {
       own = start_beside(tuned, scorer.metric(), *models, details);
-      start = {.name = kStartName, .model = *own.task.matching.origin->model, .tokenizer = own.tokenizer.get(), .task = own.task};
+      start = {.name = kStartName, .model = *own.task.origin->model, .tokenizer = own.tokenizer.get(), .task = own.task};
     }
     if (world.rank() == 0) {
       add_details_of_run(tuned, scorer.latest(), answers, details);

@@ -125,7 +125,7 @@ void check_wordy_baseline(const ComparedModel& baseline, const Scoreboard& board
   const ModelResults& judged = board.models[board.judged_model()];
   const Metric& main = judged.metrics.front();
   const Metric* written = response_metric(judged, board.kind);
-  const bool is_constrained = task.constrain || !task.matching.response_schema.empty();
+  const bool is_constrained = task.constrain || !task.response_schema.empty();
   if (!has_responses(task) || board.is_prose() || written == nullptr || (is_constrained && !is_model_address(baseline.name))) {
     return;
   }

@@ -63,10 +63,10 @@ ResponseTokens borrowed_turn(const PlayedTask& played, std::span<const std::int6
 
 std::vector<Outcome> score_borrowed_episodes(const Reward& reward, const Task& task, const Tokenizer& tokenizer, Model* model,
                                              const RunTaskOptions& options) {
-  if (model == nullptr || task.matching.origin == nullptr) {
+  if (model == nullptr || task.origin == nullptr) {
     fail("episodes can be replayed only for a local model, on a dataset's own prompts");
   }
-  const auto environment = find_environment(reward, task.matching.origin->dataset, tokenizer, task.end_tokens);
+  const auto environment = find_environment(reward, task.origin->dataset, tokenizer, task.end_tokens);
   const PlayedTask played = play_task(*model, tokenizer, task, reward, *environment, options);
   const std::vector<std::int64_t> lenders = choose_lenders(task.size);
   const auto borrow = [&](std::int64_t example, std::int64_t turn) { return borrowed_turn(played, lenders, example, turn); };

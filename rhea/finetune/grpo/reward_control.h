@@ -13,7 +13,7 @@ const Reward* reward_of(const RecipeMetric& metric);
 // Returns the control's outcomes in the task's order, as `outcomes` are, with the score "reward". Null rewards get the floor of
 // both (reward_floor.h) without a warning, also if all are null. A single example keeps its own response.
 //
-// `model` is null for a hosted one. Episodes need it, because they are played again, and task.matching.origin->dataset. Runs on
+// `model` is null for a hosted one. Episodes need it, because they are played again, and task.origin->dataset. Runs on
 // one rank, without collectives. Throws Error if the program fails.
 std::vector<Outcome> score_borrowed_responses(const Reward& reward, const Task& task, const Tokenizer& tokenizer,
                                               std::span<const Outcome> outcomes, Model* model, const RunTaskOptions& options);

@@ -152,10 +152,10 @@ void add_reward_scores(const Reward& reward, const Task& task, const Tokenizer& 
 
 std::vector<Outcome> play_run_episodes(const Reward& reward, const Task& task, const Tokenizer& tokenizer, Model& model,
                                        const RunTaskOptions& options) {
-  if (task.matching.origin == nullptr || !options.json_schema.empty() || options.teacher != nullptr || task.constrain) {
+  if (task.origin == nullptr || !options.json_schema.empty() || options.teacher != nullptr || task.constrain) {
     fail_usage("episodes are played on a dataset's own prompts, without templates, a schema, a constraint or a teacher");
   }
-  const auto environment = find_environment(reward, task.matching.origin->dataset, tokenizer, task.end_tokens);
+  const auto environment = find_environment(reward, task.origin->dataset, tokenizer, task.end_tokens);
   std::vector<Outcome> outcomes = play_task(model, tokenizer, task, reward, *environment, options).outcomes;
   fill_null_rewards(outcomes);
   return outcomes;

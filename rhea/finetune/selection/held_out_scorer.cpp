@@ -48,7 +48,7 @@ ScorerId identify_scorer(const Task& task, const RecipeMetric& metric, const Tra
       scorer += example.columns;  // a recipe's metric may read them
     }
   }
-  if (const auto& own = task.matching.table) {
+  if (const auto& own = task.table) {
     scorer += fmt::to_string(fmt::join(own->decoder.copied, " "));
     for (const auto& [name, rule] : own->table.rules) {
       scorer += name_of(rule.kind);

@@ -95,7 +95,7 @@ class FooledVerdict : public ::testing::TestWithParam<FooledTask> {
       table.rules[name] = {.kind = kind, .separator = ";"};
     }
     if (!table.outputs.empty()) {
-      task.matching.table = std::make_shared<const TableTask>(TableTask{.table = table, .decoder = {}});
+      task.table = std::make_shared<const TableTask>(TableTask{.table = table, .decoder = {}});
     }
     return task;
   }

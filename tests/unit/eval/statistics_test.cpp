@@ -286,7 +286,7 @@ TEST(ColumnScores, RowsMatchWhateverTheirSpellingAndProse) {
 // Returns the leading metric of one row.
 Metric row_headline(const TableSpec& table, const char* reference, const char* response) {
   Task task{.kind = TaskKind::kGeneration, .has_literal_references = true};
-  task.matching.table = std::make_shared<const TableTask>(TableTask{.table = table, .decoder = {}});
+  task.table = std::make_shared<const TableTask>(TableTask{.table = table, .decoder = {}});
   std::vector<Outcome> rows = {{.reference = reference, .text = response}};
   add_structured_scores(task, rows);
   return compute_metrics(task, rows).at(0);

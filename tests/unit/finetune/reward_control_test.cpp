@@ -35,7 +35,7 @@ class RewardControl : public testing::Test {
     write_file(folder.path() / "chat_template.jinja", "{% for m in messages %}{{ m.content }}<end>{% endfor %}");
     TaskOrigin origin;
     origin.dataset.format = "prompt";
-    task.matching.origin = std::make_shared<const TaskOrigin>(origin);
+    task.origin = std::make_shared<const TaskOrigin>(origin);
     task.example = [this](std::int64_t i, std::int64_t /*context*/) { return examples.at(i); };
     std::iota(task.end_tokens.begin(), task.end_tokens.end(), 0);  // so a response is one token
   }
