@@ -148,10 +148,6 @@ double FinetuneConfig::result_bytes(double parameters, double trained_parameters
   return bytes;
 }
 
-bool configures_finetuning(const std::filesystem::path& config) {
-  return finetune_recipe_of(config) != nullptr;
-}
-
 void check(const FinetuneConfig& config) {
   check_dataset(config.dataset);
   check_plan(config);

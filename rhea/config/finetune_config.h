@@ -111,9 +111,6 @@ void resolve_defaults(FinetuneConfig& config, const KeyTable& keys, const std::o
 // Writes what resolve_defaults() gives in typical cases into the table, for the help.
 void describe_defaults(FinetuneConfig& config, KeyTable& keys);
 
-// Returns whether the file configures one of the recipes of finetune_recipes.h.
-bool configures_finetuning(const std::filesystem::path& config);
-
 // Checks that the values fit together. Throws UsageError naming the keys and numbers.
 void check(const FinetuneConfig& config);
 // The same, but dataset.path may be empty: for planning a run.

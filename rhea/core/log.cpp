@@ -3,7 +3,6 @@
 #include "rhea/core/descriptor.h"
 #include "rhea/core/log_details.h"
 #include "rhea/core/log_filter.h"
-#include "rhea/core/log_interruptions.h"
 #include "rhea/core/printable.h"
 #include "rhea/core/process/outcome.h"
 #include "rhea/core/progress_bar.h"
@@ -223,11 +222,6 @@ void set_log_rank(int rank) {
 int log_rank() {
   const std::lock_guard lock(state().mutex);
   return state().rank;
-}
-
-void set_log_interruption(LogInterruption interruption) {
-  const std::lock_guard lock(state().mutex);
-  state().interruptions = {interruption};
 }
 
 void add_log_interruption(LogInterruption interruption) {

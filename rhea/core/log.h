@@ -25,14 +25,15 @@ void print_wrapped(std::string_view text);
 void set_log_rank(int rank);
 int log_rank();
 
-// How a progress bar removes itself before each log line and redraws itself after it. Both functions run under the log's lock;
-// null functions unregister them.
+// How a progress bar removes itself before each log line and redraws itself after it. Both functions run under the log's lock.
 struct LogInterruption {
   void (*before)(void* context) = nullptr;
   void (*after)(void* context) = nullptr;
   void* context = nullptr;
 };
-void set_log_interruption(LogInterruption interruption);
+// They run in the order in which they were added.
+void add_log_interruption(LogInterruption interruption);
+void remove_log_interruption(const void* context);
 
 template <class... Args>
 void log_info(fmt::format_string<Args...> format, Args&&... args) {

@@ -1,6 +1,6 @@
 #include "rhea/core/progress_bar.h"
 
-#include "rhea/core/log_interruptions.h"
+#include "rhea/core/log.h"
 #include "rhea/core/printable.h"
 
 #include <fmt/format.h>

@@ -162,10 +162,6 @@ bool is_hub_dataset(const std::string& path) {
   return path.starts_with(kDatasets);
 }
 
-HubDataset::HubDataset(const std::string& path) : HubDataset(path, "") {}
-
-HubDataset::HubDataset(const std::string& path, const std::string& commit) : HubDataset(path, commit, {}) {}
-
 HubDataset::HubDataset(const std::string& path, const std::string& commit, const PatternsOfCard& patterns_of)
     : snapshot_(list_dataset(dataset_at(path, commit), patterns_of)) {
   const HubName& name = snapshot_->name();

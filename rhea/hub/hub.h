@@ -58,11 +58,9 @@ bool is_hub_dataset(const std::string& path);
 // A data set's files, which need not be on disk yet: so only those of one split have to be downloaded.
 class HubDataset {
  public:
-  explicit HubDataset(const std::string& path);
-  HubDataset(const std::string& path, const std::string& commit);  // empty: the path's revision
   // Returns the patterns of the files that are needed, given the path of the dataset's README.md; none: all files.
   using PatternsOfCard = std::function<std::vector<std::string>(const std::filesystem::path&)>;
-  // Lists only the folders of these patterns, so files() may lack other files.
+  // Lists only the folders of these patterns, so files() may lack other files. An empty commit: the path's revision.
   HubDataset(const std::string& path, const std::string& commit, const PatternsOfCard& patterns_of);
   ~HubDataset();
 

@@ -105,10 +105,6 @@ void Logger::record(const StepMetrics& metrics) {
   writers_->write(metrics);
 }
 
-void Logger::log(const ValidationMetrics& metrics) {
-  log(metrics, std::nullopt);
-}
-
 void Logger::log(const ValidationMetrics& metrics, std::optional<double> bits_per_byte) {
   if (writers_ && writers_->console) {
     const std::string of_text = bits_per_byte ? fmt::format("  bits_per_byte: {:.4f}", *bits_per_byte) : "";
@@ -134,10 +130,6 @@ void Logger::count_examples() {
 
 bool Logger::has_bar() const {
   return writers_ && writers_->bar;
-}
-
-void Logger::show_progress(std::int64_t step, std::int64_t total_steps, double share) {
-  show_progress(step, total_steps, share, {});
 }
 
 void Logger::show_progress(std::int64_t step, std::int64_t total_steps, double share, TimeRange time_left) {

@@ -38,8 +38,7 @@ class Logger {
 
   // From one thread. A file that cannot be written (a full disk) is a warning, so that training continues.
   void log(const StepMetrics& metrics);
-  void log(const ValidationMetrics& metrics);
-  void log(const ValidationMetrics& metrics, std::optional<double> bits_per_byte);
+  void log(const ValidationMetrics& metrics, std::optional<double> bits_per_byte = {});
   // Does the same without a line on the console.
   void record(const StepMetrics& metrics);
 
@@ -47,9 +46,8 @@ class Logger {
   void count_examples();
 
   // Moves the bar: `share` of the run is done, 0 to 1. total_steps: 0 where nobody knows yet. Cheap.
-  void show_progress(std::int64_t step, std::int64_t total_steps, double share);
-  // The same with the caller's estimate of the time left. If that is a range, total_steps is an upper limit.
-  void show_progress(std::int64_t step, std::int64_t total_steps, double share, TimeRange time_left);
+  // If the estimate of the time left is a range, total_steps is an upper limit.
+  void show_progress(std::int64_t step, std::int64_t total_steps, double share, TimeRange time_left = {});
 
   [[nodiscard]] bool has_bar() const;
   // Shows "validating 40%" in the bar until the next show_progress().

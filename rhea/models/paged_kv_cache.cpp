@@ -97,11 +97,6 @@ void PagedKvCache::store(at::Tensor& pool, const at::Tensor& rows) const {
 }
 
 at::Tensor PagedKvCache::attend(std::int64_t layer, const at::Tensor& query, const at::Tensor& key, const at::Tensor& value,
-                                std::int64_t window) {
-  return attend(layer, query, key, value, window, /*sinks=*/{});
-}
-
-at::Tensor PagedKvCache::attend(std::int64_t layer, const at::Tensor& query, const at::Tensor& key, const at::Tensor& value,
                                 std::int64_t window, const at::Tensor& sinks) {
   keys_.resize(std::max<std::size_t>(keys_.size(), layer + 1));
   values_.resize(keys_.size());

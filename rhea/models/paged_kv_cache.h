@@ -23,12 +23,9 @@ class PagedKvCache {
   void begin_pass(Sequences sequences, const at::Tensor& sequence_ids, const at::Tensor& positions);
 
   // Stores a layer's keys and values [1, tokens, kv_heads, head_dim], then attends. Returns query's shape.
+  // sinks [heads] (ops/sinks.h) may be undefined.
   at::Tensor attend(std::int64_t layer, const at::Tensor& query, const at::Tensor& key, const at::Tensor& value,
-                    std::int64_t window);
-
-  // The same with sinks [heads] (ops/sinks.h), which may be undefined.
-  at::Tensor attend(std::int64_t layer, const at::Tensor& query, const at::Tensor& key, const at::Tensor& value,
-                    std::int64_t window, const at::Tensor& sinks);
+                    std::int64_t window, const at::Tensor& sinks = {});
 
   // Returns the recurrent states that the pass continues, and drops those of sequences that are no longer among `sequences`. A
   // state belongs to the slot of its sequence's first token, so these sequences may not share slots.

@@ -155,10 +155,6 @@ void load_adapter(Model& model, const Pretrained& source, bool verifies_base) {
   });
 }
 
-void save_adapter(const fs::path& folder, const Model& model, const Pretrained& source, double dropout) {
-  save_adapter(folder, model, source, dropout, /*description=*/"");
-}
-
 void save_adapter(const fs::path& folder, const Model& model, const Pretrained& source, double dropout,
                   const std::string& description) {
   ModuleNames names = transformers_names(model, source);

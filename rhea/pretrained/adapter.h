@@ -19,8 +19,9 @@ void load_adapter(Model& model, const Pretrained& source);
 std::unique_ptr<Model> load_model(const Pretrained& source, at::ScalarType dtype, at::Device device, std::int64_t context = 0);
 
 // Writes the model's adapter as PEFT does, complete or not at all, with source's tokenizer and end tokens. dropout: that it was
-// trained with.
-void save_adapter(const std::filesystem::path& folder, const Model& model, const Pretrained& source, double dropout = 0);
+// trained with. description: a description_json().
+void save_adapter(const std::filesystem::path& folder, const Model& model, const Pretrained& source, double dropout = 0,
+                  const std::string& description = {});
 
 // Writes the model's adapter as a GGUF file for llama.cpp's --lora and Ollama's ADAPTER line, complete or not at all, in fp32.
 // Throws UsageError for GPT-2 models, which Rhea does not write as GGUF.

@@ -18,6 +18,8 @@ DescribedModel with_description(Pretrained source, const std::shared_ptr<SavedRu
 
 // These read each run through `runs`, and so only once.
 Pretrained open_pretrained(const std::string& model, SavedRuns& runs);
+// Opens the model under an adapter, or the model that a full fine-tuning run started from. Returns nothing for other models.
+// Throws Error if the base is gone.
 std::optional<Pretrained> open_base_model(const Pretrained& source, SavedRuns& runs);
 Description describe_run(const std::filesystem::path& model, SavedRuns& runs);
 

@@ -45,12 +45,6 @@ std::string description_json(Description description, const Pretrained& source);
 // Returns the rhea.json of a result: `base`, with the prompt settings of `source` and a description_json().
 std::string result_provenance_json(Provenance base, const Pretrained& source, const std::string& description);
 
-// Write a folder as the functions of these names do, with a description_json().
-void save_adapter(const std::filesystem::path& folder, const Model& model, const Pretrained& source, double dropout,
-                  const std::string& description);
-void save_pretrained(const std::filesystem::path& folder, const Model& model, const Pretrained& source, at::ScalarType dtype,
-                     const std::string& description);
-
 // Tells whether dataset.prompt_template makes the prompts, as it may with dataset.format=auto too.
 bool has_prompt_template(const DatasetConfig& dataset);
 

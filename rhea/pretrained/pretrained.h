@@ -97,6 +97,7 @@ void train_weights(Model& model);
 // Writes a Hugging Face folder that transformers, llama.cpp and vLLM read: config.json, safetensors in `dtype`, the tokenizer's
 // files, chat template and generation_config.json. It is complete or absent; a model that was there before is replaced. Throws
 // Error.
-void save_pretrained(const std::filesystem::path& folder, const Model& model, const Pretrained& source, at::ScalarType dtype);
+void save_pretrained(const std::filesystem::path& folder, const Model& model, const Pretrained& source, at::ScalarType dtype,
+                     const std::string& description = {});
 
 }  // namespace rhea

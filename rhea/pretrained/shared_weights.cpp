@@ -36,11 +36,6 @@ Pretrained renamed(Pretrained source, const std::string& name) {
 
 }  // namespace
 
-std::optional<Pretrained> open_base_model(const Pretrained& source) {
-  SavedRuns runs;
-  return open_base_model(source, runs);
-}
-
 std::optional<Pretrained> open_base_model(const Pretrained& source, SavedRuns& runs) {
   if (!source.adapter.empty()) {
     Pretrained base = renamed(open_pretrained(source.pinned_base, runs), source.base);

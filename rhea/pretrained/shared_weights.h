@@ -8,10 +8,6 @@
 
 namespace rhea {
 
-// Opens the model under an adapter, or the model that a full fine-tuning run started from. Returns nothing for other models.
-// Throws Error if the base is gone.
-std::optional<Pretrained> open_base_model(const Pretrained& source);
-
 // Tells whether both have the same weights under their adapters.
 bool has_same_base_weights(const Pretrained& a, const Pretrained& b);
 

@@ -62,8 +62,7 @@ class RunFolder {
   enum class Access : std::uint8_t { kWrite, kRead, kIgnore };
 
   // All ranks together. Rank 0 takes the lock, and waits some seconds for a run that is just ending.
-  RunFolder(const PretrainConfig& config, const World& world);
-  RunFolder(const PretrainConfig& config, const World& world, Access access);
+  RunFolder(const PretrainConfig& config, const World& world, Access access = Access::kWrite);
   // For another recipe. RequireSameModel throws UsageError unless a run with the configuration `before` trains the same model as
   // this one; `folder` holds that run, and `advice` ends the message.
   using RequireSameModel = std::function<void(const TrainConfig& before, const std::string& folder, std::string_view advice)>;

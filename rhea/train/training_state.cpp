@@ -227,10 +227,6 @@ std::string request_of(const std::string& values_json) {
   return with_values(values_json, [](const json& values) { return values.value("request", ""); });
 }
 
-void restore(const TrainingState& state, const std::filesystem::path& checkpoint, const std::vector<std::string>& exclude) {
-  restore(state, checkpoint, read_checkpoint_index(checkpoint), exclude);
-}
-
 void restore(const TrainingState& state, const std::filesystem::path& checkpoint, const CheckpointIndex& index,
              const std::vector<std::string>& exclude) {
   const bool keeps_optimizer = std::find(exclude.begin(), exclude.end(), "optimizer") != exclude.end();
@@ -269,19 +265,6 @@ void restore_model(const TrainingState& state, const std::filesystem::path& chec
 void restore_model(const TrainingState& state, const std::filesystem::path& checkpoint, const CheckpointIndex& index) {
   require_same_base(state, index.values_json, checkpoint.string());
   copy_tensors(checkpoint, index, destination_for(state, index, /*model_only=*/true));
-}
-
-void restore(const TrainingState& state, const Snapshot& snapshot, const std::vector<std::string>& exclude,
-             const std::string& source) {
-  const bool keeps_optimizer = std::ranges::find(exclude, "optimizer") != exclude.end();
-  if (snapshot.optimizer.empty() && !keeps_optimizer) {
-    fail("{} has no optimizer state; add checkpoint.exclude_from_loading=optimizer", source);
-  }
-  check_and_copy(snapshot.model, named_parameters(state.model), source + ", model");
-  if (!keeps_optimizer) {
-    state.optimizer.load_state(snapshot.optimizer);
-  }
-  with_values(snapshot.values_json, [&](const json& values) { restore_values(state, values, exclude); });
 }
 
 }  // namespace rhea

@@ -49,7 +49,8 @@ std::string request_of(const std::string& values_json);
 // Puts back what a checkpoint holds, of a sharded model this rank's part; check_files() comes first. `exclude` names what keeps
 // its present state: "optimizer", "lr_scheduler" (starts at step 0), "data". Throws Error listing what does not fit, also when
 // the weights belong to other frozen ones.
-void restore(const TrainingState& state, const std::filesystem::path& checkpoint, const std::vector<std::string>& exclude);
+void restore(const TrainingState& state, const std::filesystem::path& checkpoint, const CheckpointIndex& index,
+             const std::vector<std::string>& exclude);
 
 // The same for a rank that gives its state to another one, which has the same part of a sharded model: the checkpoint holds it as
 // if it were the whole.
@@ -60,8 +61,6 @@ void restore_part(const TrainingState& state, const std::filesystem::path& check
 void restore_model(const TrainingState& state, const std::filesystem::path& checkpoint);
 
 // As above, without reading the index again: see RunFolder::index_of().
-void restore(const TrainingState& state, const std::filesystem::path& checkpoint, const CheckpointIndex& index,
-             const std::vector<std::string>& exclude);
 void restore_model(const TrainingState& state, const std::filesystem::path& checkpoint, const CheckpointIndex& index);
 
 }  // namespace rhea

@@ -84,12 +84,6 @@ std::string_view token_or_nothing(const Tokenizer& tokenizer, std::int32_t id) {
 }  // namespace
 
 void require_same_vocabulary(const std::string& teacher, const Tokenizer& teacher_tokenizer, const std::string& student,
-                             const Tokenizer& tokenizer) {
-  require_same_vocabulary(teacher, teacher_tokenizer, student, tokenizer,
-                          std::max(tokenizer.vocab_size(), teacher_tokenizer.vocab_size()));
-}
-
-void require_same_vocabulary(const std::string& teacher, const Tokenizer& teacher_tokenizer, const std::string& student,
                              const Tokenizer& tokenizer, std::int64_t size) {
   const auto shown = [](std::string_view token) { return token.empty() ? "unused" : '"' + printable(token) + '"'; };
   for (std::int32_t id = 0; id < size; ++id) {

@@ -10,10 +10,7 @@
 
 namespace rhea {
 
-// Throws UsageError unless each token id means the same to the teacher as to `tokenizer`, that of the model `student`.
-void require_same_vocabulary(const std::string& teacher, const Tokenizer& teacher_tokenizer, const std::string& student,
-                             const Tokenizer& tokenizer);
-// Compares only the ids below `size`.
+// Throws UsageError unless each id below `size` means the same to the teacher as to `tokenizer`, that of the model `student`.
 void require_same_vocabulary(const std::string& teacher, const Tokenizer& teacher_tokenizer, const std::string& student,
                              const Tokenizer& tokenizer, std::int64_t size);
 

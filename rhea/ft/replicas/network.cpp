@@ -61,9 +61,6 @@ std::string unique_id(const std::string& name) {
   return fmt::format("{}:{:08x}{:08x}", name, random(), random());
 }
 
-Network::Network(std::string lighthouse, const std::filesystem::path& folder, bool speaks)
-    : Network(std::move(lighthouse), folder, speaks, std::chrono::minutes(1)) {}
-
 Network::Network(std::string lighthouse, const std::filesystem::path& folder, bool speaks, std::chrono::seconds timeout)
     : lighthouse_address_(std::move(lighthouse)),
       host_(wait_for_own_address(parse_address(lighthouse_address_), timeout)),

@@ -29,9 +29,9 @@ std::string unique_id(const std::string& name);
 class Network {
  public:
   // Serves the checkpoints in `folder`. `speaks`: this rank speaks for its group. Throws Error.
-  Network(std::string lighthouse, const std::filesystem::path& folder, bool speaks);
   // `timeout` limits the lookup of the lighthouse, a stalled download, and the wait for a replica that hangs.
-  Network(std::string lighthouse, const std::filesystem::path& folder, bool speaks, std::chrono::seconds timeout);
+  Network(std::string lighthouse, const std::filesystem::path& folder, bool speaks,
+          std::chrono::seconds timeout = std::chrono::minutes(1));
   ~Network();  // its ports close, which tells the lighthouse
   Network(const Network&) = delete;
   Network& operator=(const Network&) = delete;

@@ -363,10 +363,6 @@ void write_tokenizer(const fs::path& folder, const Pretrained& source) {
   write_chat_templates(folder, source);
 }
 
-void save_pretrained(const fs::path& folder, const Model& model, const Pretrained& source, at::ScalarType dtype) {
-  save_pretrained(folder, model, source, dtype, /*description=*/"");
-}
-
 void save_pretrained(const fs::path& folder, const Model& model, const Pretrained& source, at::ScalarType dtype,
                      const std::string& description) {
   refuse_other_files(folder);

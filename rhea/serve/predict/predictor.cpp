@@ -122,9 +122,6 @@ struct Predictor::OpenRow {
   std::string checked_schema;  // a logged one that no grammar enforces
 };
 
-Predictor::Predictor(const PredictConfig& config, std::string json_schema, c10::Device device)
-    : Predictor(config, std::move(json_schema), device, open_trained_task(config)) {}
-
 Predictor::Predictor(const PredictConfig& config, std::string json_schema, c10::Device device, const PromptRows& rows)
     : Predictor(config, std::move(json_schema), device, rows.reader().task()) {}
 

@@ -40,9 +40,8 @@ class ScoredPrediction {
 
 class Predictor {
  public:
-  // Loads the model. `json_schema` constrains the responses; if it is empty, a table run's own schema does.
-  Predictor(const PredictConfig& config, std::string json_schema, c10::Device device);
-  // Takes the model that `rows` have opened.
+  // Loads the model that `rows` have opened. `json_schema` constrains the responses; if it is empty, a table run's own schema
+  // does.
   Predictor(const PredictConfig& config, std::string json_schema, c10::Device device, const PromptRows& rows);
 
   // Returns nothing if the program was asked to stop. The result depends on no earlier batch, so a resumed run has the same

@@ -282,10 +282,6 @@ RunPlace place_of_model(const World& world, const Model& model) {
   return place_of(world, allocated_weight_bytes(model, world.device()));
 }
 
-void check_memory(const FinetuneConfig& config, Model& model, const World& world) {
-  check_memory(config, model, place_of_model(world, model));
-}
-
 void check_memory(const FinetuneConfig& config, Model& model, const RunPlace& place) {
   const Planned<FinetuneConfig> planned = [&](FinetuneConfig candidate) {
     if (candidate.parallelism.inference_weights == "auto") {

@@ -43,7 +43,6 @@ void check_memory(const PretrainConfig& config, const World& world);
 // For a model whose weights are loaded and frozen, before an adapter is added or they are made trainable.
 MemoryPlan plan_finetuning(const FinetuneConfig& config, Model& model, int ranks, at::Device device);
 void check_memory(const FinetuneConfig& config, Model& model, const RunPlace& place);
-void check_memory(const FinetuneConfig& config, Model& model, const World& world);
 
 // Returns the least memory that a rank has for the model, which may be loaded already. A collective.
 RunPlace place_of_model(const World& world, const Model& model);

@@ -34,8 +34,6 @@ void require_same_pretrained(const TrainConfig& config_before, const PretrainCon
 
 }  // namespace
 
-RunFolder::RunFolder(const PretrainConfig& config, const World& world) : RunFolder(config, world, Access::kWrite) {}
-
 RunFolder::RunFolder(const PretrainConfig& config, const World& world, Access access)
     : RunFolder(
           config, world,

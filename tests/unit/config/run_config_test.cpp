@@ -3,6 +3,7 @@
 
 #include "../core/temporary_folder.h"
 #include "rhea/config/finetune_config.h"
+#include "rhea/config/finetune_recipes.h"
 #include "rhea/config/parse.h"
 #include "rhea/config/pretrain_config.h"
 #include "rhea/core/files.h"
@@ -75,7 +76,7 @@ TEST(RunConfig, TellsFineTuningFromPretraining) {
   const testing::TemporaryFolder folder;
   const auto configures = [&](const std::string& name, const std::string& text) {
     write_file_atomically(folder / name, text);
-    return configures_finetuning(folder / name);
+    return finetune_recipe_of(folder / name) != nullptr;
   };
   EXPECT_TRUE(configures("a.toml", "[model]\npath = \"hf:a\"\n"));
   EXPECT_TRUE(configures("a.toml", "[training]\nsteps = 1\n[adapter]\nrank = 4\n"));

@@ -46,11 +46,11 @@ TEST(Log, OtherRanksSpeakOnlyOfTrouble) {
 TEST(Log, StepsAroundAStatusLine) {
   std::string calls;
   const std::string text = logged([&calls] {
-    set_log_interruption({.before = [](void* context) { *static_cast<std::string*>(context) += "before "; },
+    add_log_interruption({.before = [](void* context) { *static_cast<std::string*>(context) += "before "; },
                           .after = [](void* context) { *static_cast<std::string*>(context) += "after "; },
                           .context = &calls});
     log_info("x");
-    set_log_interruption({});
+    remove_log_interruption(&calls);
     log_info("y");
   });
   EXPECT_EQ(calls, "before after ");

@@ -247,7 +247,7 @@ TEST_F(UsedFolder, ATableRunPredictsItsOutputsBesideTheUsersLabels) {
             "b,a,team,predicted_team,predicted_n,confidence,confidence_kind,team_confidence,n_confidence,prediction_note\n"
             "y,x,law,post,4,0.1235,raw,0.5,0.25,\n"
             "y,z,,,,,,,,cut off\n");
-  expect_has(messages_of([&] { Predictor(config, "", at::kCPU).show_prompt(rows); }), R"(user\na: x\nb: y<|im_end|>)");
+  expect_has(messages_of([&] { Predictor(config, "", at::kCPU, rows).show_prompt(rows); }), R"(user\na: x\nb: y<|im_end|>)");
   config.inputs = {"team", "a"};
   expect_has(messages_of([&] { const PromptRows renamed(config); }), R"(exit 2*"a" would be read as "b")");
 }

@@ -41,7 +41,10 @@ class Predictions : public ::testing::Test {
   }
 
   std::string shown_prompt() {
-    return messages_of([this] { Predictor(config_, "", at::kCPU).show_prompt(PromptRows(config_)); });
+    return messages_of([this] {
+      const PromptRows rows(config_);
+      Predictor(config_, "", at::kCPU, rows).show_prompt(rows);
+    });
   }
 
   testing::TemporaryFolder folder_;
