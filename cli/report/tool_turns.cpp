@@ -81,7 +81,8 @@ std::vector<Turn> turns_since_request(Messages messages) {
 std::vector<Turn> tool_turns_before(const JsonView& record, std::string_view prompt, std::string_view reference) {
   std::vector<Turn> turns;
   failure_of([&] {  // a record that needs its dataset.column_map keeps the saved prompt
-    const std::vector<jinja::Value> messages = ChatRecordReader({}).read_with_findings(record).messages;
+    const std::vector<jinja::Value> messages =
+        ChatRecordReader({}, /*reads_prompts=*/false, {.checks_media = false}).read(record).messages;
     const std::vector<std::size_t> places = fitting_responses(messages, prompt, reference);
     if (places.size() == 1 && is_from(messages[places[0] - 1], "tool")) {
       turns = turns_since_request(Messages(messages).first(places[0]));

@@ -52,7 +52,7 @@ struct DatasetConfig {
   std::string empty_rows = "auto";
   std::shared_ptr<const DatasetSpec> spec = {};  // has no key, and is internal: what parsing has decided about the data
   std::string response_form = "json";
-  std::vector<std::string> disabled_rules = {};
+  bool read_pictures = true;
   std::string picture_folder = {};
   void declare(KeyTable& keys);
 };

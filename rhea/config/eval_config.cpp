@@ -18,7 +18,7 @@ void declare_evaluation_data(DatasetConfig& dataset, KeyTable& keys) {
   constexpr std::array kShared = {
       "path",          "subset",    "format",       "text_key",     "document_start",   "column_map",           "prompt_template",
       "chat_template", "chat_date", "cache_folder", "thinking",     "system_prompt",    "chat_template_kwargs", "tools",
-      "inputs",        "outputs",   "columns",      "output_kinds", "constrain_copies", "disabled_rules",       "picture_folder"};
+      "inputs",        "outputs",   "columns",      "output_kinds", "constrain_copies", "read_pictures",        "picture_folder"};
   keys.section("dataset", "The examples to evaluate on");
   const KeyTable all = key_table_of(dataset);
   for (const Key& key : all.keys()) {

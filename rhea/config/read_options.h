@@ -1,8 +1,6 @@
 // What a run may choose about how files become records and chats.
 #pragma once
 
-#include <array>
-#include <cstdint>
 #include <string>
 #include <string_view>
 
@@ -10,21 +8,11 @@ namespace rhea {
 
 struct DatasetConfig;
 
-// What dataset.disabled_rules may name.
-enum class ReaderRule : std::uint8_t { kBodyCheck, kMediaCheck, kPictures };
-inline constexpr auto kReaderRuleNames = std::to_array<std::string_view>({"body_check", "media_check", "pictures"});
-
-bool disables(const DatasetConfig& dataset, ReaderRule rule);
-
-// Returns "dataset.disabled_rules=NAME".
-std::string setting_to_disable(ReaderRule rule);
-
 inline constexpr std::string_view kPictureFolderHelp =
     "the folder in which relative names of pictures start; empty: that of the file which names them";
 
 struct ReadOptions {
-  bool checks_bodies = true;        // skips records with raw API bodies, errors or cut-off responses
-  bool checks_media = true;         // skips records that refer to media which the model does not see
+  bool checks_media = true;         // skips records that need media which the model does not see
   bool reads_pictures = false;      // replaces the names of pictures by their tags
   std::string picture_folder = {};  // where relative names start; empty: in the folder of the file that has them
 };

@@ -149,11 +149,8 @@ void DatasetConfig::declare(KeyTable& keys) {
            "streaming: MB of files, as stored, whose documents are shuffled together; the "
            "cache holds the tokens of four",
            between(1, 1 << 20));
-  const std::vector<std::string> optional_rules(kReaderRuleNames.begin(), kReaderRuleNames.end());
-  keys.add(kForSameData, "disabled_rules", &disabled_rules,
-           "to use data on purpose that would be skipped or read otherwise. body_check: raw API bodies and errors are text; "
-           "media_check: names of pictures and other media are text; pictures: a vision model gets the data of a text model",
-           one_of(optional_rules));
+  keys.add(kForSameData, "read_pictures", &read_pictures,
+           "false: show the model no pictures, and read their names and placeholders as text");
   keys.add(kForSameData, "picture_folder", &picture_folder, std::string(kPictureFolderHelp), {}, Saved::kAbsolutePath);
   keys.add(kOwn, "prefetch", &prefetch, "steps of data to prepare in advance; a larger number hides a slow disk but takes memory",
            between(1, 1024));

@@ -159,7 +159,7 @@ std::optional<EvalConfig> config_of_run(const std::string& run, const Descriptio
   }
   const bool shows_pictures = reads_pictures(config.dataset);
   if (!shows_pictures || reads_pictures(trained.dataset)) {
-    std::ranges::copy(trained.dataset.disabled_rules, std::back_inserter(config.dataset.disabled_rules));
+    config.dataset.read_pictures = config.dataset.read_pictures && trained.dataset.read_pictures;
   }
   DatasetSpec spec = spec_of(trained.dataset);  // which holds if this is its data
   spec.has_pictures = shows_pictures;

@@ -34,7 +34,7 @@ namespace fs = std::filesystem;
 constexpr auto kSharedKeys = std::to_array<std::string_view>(
     {"result.recipe", "result.step", "result.seq_len", "dataset.format", "dataset.column_map", "dataset.prompt_template",
      "dataset.add_bos", "validation.share", "validation.split_by", "validation.max_examples", "eval.kind", "eval.max_examples",
-     "eval.max_new_tokens", "eval.constrain", "dataset.disabled_rules"});
+     "eval.max_new_tokens", "eval.constrain", "dataset.read_pictures"});
 
 constexpr const char* kExactAnswersKey = "result.exact_answers";
 constexpr const char* kSpecKey = "result.spec";

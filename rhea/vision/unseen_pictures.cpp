@@ -3,12 +3,10 @@
 #include "rhea/config/spec/dataset_spec.h"
 #include "rhea/core/failure.h"
 #include "rhea/core/pictures/picture_format.h"
-#include "rhea/core/process/outcome.h"
 #include "rhea/core/text.h"
 #include "rhea/data/pictures/picture_records.h"
 #include "rhea/data/pictures/picture_store.h"
 #include "rhea/data/resolved_dataset.h"
-#include "rhea/data/sample_formats/checks/media_references.h"
 #include "rhea/data/sample_formats/column_map.h"
 #include "rhea/data/sample_formats/detect_format.h"
 #include "rhea/data/table/table_dataset.h"
@@ -88,13 +86,13 @@ std::string way_to_show(const UnseenPicture& picture, const DatasetConfig& datas
   return steps.empty() ? "give the files their suffix, such as .png" : fmt::to_string(fmt::join(steps, ", and "));
 }
 
-// Returns what the field names; empty if that is no picture, or if the check of the content reports it.
+// Returns what the field names; empty if that is no picture.
 std::string warning_of_field(const JsonView& field, const DatasetConfig& dataset, bool model_sees_pictures) {
   const ReadOptions rules = read_options(dataset);
   const fs::path folder = folder_of_pictures(field, rules);
   const bool is_input = dataset.inputs.empty() || std::ranges::count(dataset.inputs, field.key()) > 0;
   const bool lacks_pictures = model_sees_pictures && !reads_pictures(dataset);
-  if (!lacks_pictures && (!is_input || holds_media(field))) {
+  if (!lacks_pictures && !is_input) {
     return {};
   }
   const bool may_be_chance = !model_sees_pictures && dataset.inputs.empty();  // as with an id, or code that saves a plot
@@ -109,24 +107,25 @@ std::string warning_of_field(const JsonView& field, const DatasetConfig& dataset
 
 }  // namespace
 
-bool warn_of_unseen_pictures(const DatasetConfig& dataset, bool model_sees_pictures) {
+UnseenFinding find_unseen_picture(const DatasetConfig& dataset, bool model_sees_pictures) {
   constexpr int kMostRecords = 50;
   int records = 0;
-  bool has_warned = false;
+  UnseenFinding found;
+  const ReadOptions rules = read_options(dataset);
   const auto search = [&](const JsonView& record) {
     for (const auto& [name, field] : record.fields()) {
-      const std::string warning = has_warned ? "" : warning_of_field(field, dataset, model_sees_pictures);
-      if (!warning.empty()) {
-        warn_about("data", "{}: {:?} names {}", record.file(), name, warning);
-        has_warned = true;
+      if (const std::string what = warning_of_field(field, dataset, model_sees_pictures); !what.empty()) {
+        const bool is_input = std::ranges::count(dataset.inputs, name) > 0 || name == "prompt";
+        const std::string cell = field.is_string() ? std::string(trimmed(field.string())) : "";
+        found = {.text = fmt::format("{}: {:?} names {}", record.file(), name, what),
+                 .is_certain = is_input && is_picture_file(picture_path(cell, folder_of_pictures(field, rules)))};
+        return false;
       }
     }
-    return !has_warned && ++records < kMostRecords;
+    return ++records < kMostRecords;
   };
-  const ReadOptions rules = read_options(dataset);
-  const bool wants_text = disables(dataset, ReaderRule::kPictures) || !rules.checks_media;
-  if (wants_text && !reads_pictures(dataset)) {
-    return false;
+  if (!dataset.read_pictures) {
+    return found;
   }
   failure_of([&] {  // building the dataset reports it, with advice
     if (is_table(dataset)) {
@@ -136,7 +135,22 @@ bool warn_of_unseen_pictures(const DatasetConfig& dataset, bool model_sees_pictu
                     dataset.inputs.empty() ? mapped_columns(dataset.column_map) : dataset.inputs, search, rules);
     }
   });
-  return has_warned;
+  return found;
+}
+
+void reject_folder_of_pictures(const DatasetConfig& dataset) {
+  for (const std::string& path : dataset.path) {
+    std::error_code error;  // also for a path that is no folder
+    for (const fs::directory_entry& entry :
+         fs::recursive_directory_iterator(path, fs::directory_options::skip_permission_denied, error)) {
+      if (ends_like_picture(entry.path().filename().string()) && is_picture_file(entry.path())) {
+        fail_usage(
+            "the model can see pictures, but would get none of those in {}, such as {}. List them in a table with a column "
+            "\"image\". To train on the text alone, add dataset.read_pictures=false",
+            path, entry.path().string());
+      }
+    }
+  }
 }
 
 void reject_captions_beside_pictures(const DatasetConfig& dataset) {
@@ -158,8 +172,9 @@ void reject_captions_beside_pictures(const DatasetConfig& dataset) {
   fail_usage(
       "each of these {} texts lies beside a picture, which the model would not see. Make a table of them:\n  python3 -c '{}' > "
       "captions.jsonl\n"
-      "Then give dataset.path=captions.jsonl dataset.inputs=image dataset.outputs=text. For the texts alone, add {}",
-      files.size(), script, setting_to_disable(ReaderRule::kPictures));
+      "Then give dataset.path=captions.jsonl dataset.inputs=image dataset.outputs=text. For the texts alone, add "
+      "dataset.read_pictures=false",
+      files.size(), script);
 }
 
 }  // namespace rhea

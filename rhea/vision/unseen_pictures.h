@@ -5,8 +5,16 @@
 
 namespace rhea {
 
-// Looks at the first records, and tells whether it has warned. Only a file that exists is evidence.
-bool warn_of_unseen_pictures(const DatasetConfig& dataset, bool model_sees_pictures);
+struct UnseenFinding {
+  std::string text = {};    // with its place and what to do; empty: there is none
+  bool is_certain = false;  // the model needs that picture
+};
+
+// Looks at the first records. Only a file that exists is evidence.
+UnseenFinding find_unseen_picture(const DatasetConfig& dataset, bool model_sees_pictures);
+
+// Throws UsageError if a folder of the dataset has pictures.
+void reject_folder_of_pictures(const DatasetConfig& dataset);
 
 // Throws UsageError if each file is a text beside a picture of its name, since that picture would not be shown.
 void reject_captions_beside_pictures(const DatasetConfig& dataset);

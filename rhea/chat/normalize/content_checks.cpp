@@ -8,14 +8,6 @@
 #include <algorithm>
 
 namespace rhea {
-namespace {
-
-bool is_missing_value(std::string_view text) {
-  constexpr std::string_view kMissing[] = {"NaN", "nan", "NA", "N/A", "n/a", "<NA>", "NULL", "null", "None", "undefined"};
-  return is_spreadsheet_error(text) || std::ranges::find(kMissing, trimmed(text)) != std::end(kMissing);
-}
-
-}  // namespace
 
 bool is_spreadsheet_error(std::string_view text) {
   constexpr std::string_view kErrors[] = {"#REF!", "#N/A",   "#VALUE!", "#DIV/0!", "#NAME?",
@@ -24,18 +16,8 @@ bool is_spreadsheet_error(std::string_view text) {
 }
 
 void check_response(std::string_view response, std::set<std::string>& warnings) {
-  response = trimmed(response);
-  if (response.empty()) {
+  if (trimmed(response).empty()) {
     warnings.emplace("a response is empty, which trains the model to say nothing");
-  } else if (is_missing_value(response)) {
-    warnings.insert(fmt::format("the response {:?} looks like a missing value, but is trained on", response));
-  }
-}
-
-void check_input(std::string_view input, std::set<std::string>& warnings) {
-  if (is_missing_value(input)) {
-    warnings.insert(fmt::format(
-        "the input {:?} looks like a missing value, but is added to the prompt; leave the field empty instead", trimmed(input)));
   }
 }
 

@@ -13,11 +13,8 @@ namespace rhea {
 // Tells whether the text is what a failed formula leaves in a cell, such as #REF!.
 bool is_spreadsheet_error(std::string_view text);
 
-// Adds a warning if the response is empty or a placeholder for a missing value.
+// Adds a warning if the response is empty.
 void check_response(std::string_view response, std::set<std::string>& warnings);
-
-// Adds a warning if the optional input of an Alpaca record is a placeholder for a missing value, such as pandas' "nan".
-void check_input(std::string_view input, std::set<std::string>& warnings);
 
 class MessageChecker {
  public:

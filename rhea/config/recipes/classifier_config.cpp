@@ -12,7 +12,7 @@ bool is_for_gradient_training(const Key& key) {
   constexpr auto kKept = std::to_array<std::string_view>(
       {"job.dump_folder", "job.description", "job.device", "job.recipe", "job.fail_if_unfinished", "model.path", "dataset.path",
        "dataset.subset", "dataset.split", "dataset.inputs", "dataset.outputs", "dataset.output_kinds", "dataset.cache_folder",
-       "dataset.disabled_rules", "debug.seed"});
+       "dataset.read_pictures", "debug.seed"});
   return std::ranges::count(kKept, key.full_name()) == 0;
 }
 

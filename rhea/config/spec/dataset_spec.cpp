@@ -52,7 +52,7 @@ std::optional<TableSpec> trained_table(const DatasetConfig& dataset) {
 }
 
 bool reads_pictures(const DatasetConfig& dataset) {
-  return dataset.spec != nullptr && dataset.spec->has_pictures && !disables(dataset, ReaderRule::kPictures);
+  return dataset.spec != nullptr && dataset.spec->has_pictures && dataset.read_pictures;
 }
 
 void set_has_pictures(DatasetConfig& dataset, bool has_pictures) {

@@ -51,8 +51,8 @@ void keep_reading_rules(KeyTable& keys, const DatasetConfig& saved, const std::s
   if (!keys.is_given("dataset.thinking") && saved.thinking == "verbatim") {
     keys.require_key("dataset", "thinking", origin).set(saved.thinking, origin);
   }
-  if (!keys.is_given("dataset.disabled_rules") && !saved.disabled_rules.empty()) {
-    keys.require_key("dataset", "disabled_rules", origin).set(saved.disabled_rules, origin);
+  if (!keys.is_given("dataset.read_pictures") && !saved.read_pictures) {
+    keys.require_key("dataset", "read_pictures", origin).set(saved.read_pictures, origin);
   }
 }
 

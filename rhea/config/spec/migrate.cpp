@@ -16,7 +16,7 @@ namespace rhea {
 namespace {
 
 constexpr const char* kReaderVersion = "dataset.reader_version";
-constexpr std::int64_t kReaderOfToday = 5;
+constexpr const char* kDisabledRules = "dataset.disabled_rules";
 constexpr std::int64_t kFirstReaderOfPictures = 6;
 
 void require_known_version(std::int64_t version, std::string_view file) {
@@ -86,23 +86,34 @@ void run_from_version_0(RunSpec& spec) {
 }
 
 // Pairs had a reader of their own, whose formats end in _v1.
-bool replace_first_pair_format(RunSpec& spec) {
+void replace_first_pair_format(RunSpec& spec) {
   const std::string stored = spec.setting("dataset.format");
   if (!stored.ends_with("_v1\"")) {
-    return false;
+    return;
   }
   const std::string format = stored.substr(0, stored.rfind('_')) + '"';
   replace_config_line(spec.config.text, "format = " + stored, "format = " + format);
   spec.settings["dataset.format"] = format;
-  return true;
+}
+
+bool keeps_pictures_as_text(std::string_view disabled_rules) {
+  return disabled_rules.find("pictures") != std::string_view::npos;
+}
+
+void replace_disabled_rules(RunSpec& spec) {
+  const std::string stored = spec.setting(kDisabledRules);
+  if (keeps_pictures_as_text(stored)) {
+    replace_config_line(spec.config.text, "disabled_rules = " + stored, "read_pictures = false");
+    spec.settings["dataset.read_pictures"] = "false";
+  }
+  remove_setting(spec, kDisabledRules);
 }
 
 void run_from_version_1(RunSpec& spec) {
-  const std::int64_t without_key = spec.settings.contains("dataset.disabled_rules") ? kReaderOfToday : 1;
-  const std::int64_t reader = parse_number<std::int64_t>(spec.setting(kReaderVersion)).value_or(without_key);
-  const bool had_first_pair_format = replace_first_pair_format(spec);
-  spec.may_be_read_differently = had_first_pair_format || reader < kReaderOfToday || reader == kFirstReaderOfPictures;
-  spec.data.has_pictures = reader >= kFirstReaderOfPictures;
+  replace_first_pair_format(spec);
+  replace_disabled_rules(spec);
+  spec.may_be_read_differently = true;
+  spec.data.has_pictures = parse_number<std::int64_t>(spec.setting(kReaderVersion)) >= kFirstReaderOfPictures;
   remove_setting(spec, kReaderVersion);
   remove_setting(spec, "fault_tolerance.fragment_by");
   if (spec.data.table) {
@@ -140,6 +151,9 @@ void description_from_version_1(const JsonView& stored, nlohmann::ordered_json& 
   const std::optional<JsonView> spec = stored.find("result.spec");
   json["result.spec"]["has_pictures"] = stored.has(kReaderVersion) && stored[kReaderVersion].number() >= kFirstReaderOfPictures;
   json["result.spec"]["rates_guessed_kinds"] = !spec || !spec->boolean("has_robust_confidence", false);
+  if (stored.has(kDisabledRules) && keeps_pictures_as_text(stored[kDisabledRules].to_json())) {
+    json["dataset.read_pictures"] = false;
+  }
   if (const std::string format(stored.string("dataset.format", "")); format.ends_with("_v1")) {
     json["dataset.format"] = format.substr(0, format.rfind('_'));
   }
@@ -161,7 +175,7 @@ void read_stored_run(RunSpec& spec) {
 }
 
 ConfigFile migrate_copied_config(ConfigFile config) {
-  for (const char* line : {"reader_version = 5", "reader_version = 7", R"(fragment_by = "bytes")"}) {
+  for (const char* line : {"reader_version = 5", "reader_version = 7", "disabled_rules = []", R"(fragment_by = "bytes")"}) {
     replace_config_line(config.text, line, "");
   }
   return config;

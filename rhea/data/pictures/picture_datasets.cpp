@@ -90,7 +90,7 @@ void check_picture_column(const TableRecords& rows, const std::string& column, c
 // Asking whether data has pictures takes the rules that would read them.
 ReadOptions rules_with_pictures(const DatasetConfig& dataset) {
   ReadOptions rules = read_options(dataset);
-  rules.reads_pictures = !disables(dataset, ReaderRule::kPictures);
+  rules.reads_pictures = dataset.read_pictures;
   return rules;
 }
 

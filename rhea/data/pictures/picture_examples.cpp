@@ -3,9 +3,9 @@
 #include "rhea/chat/messages.h"
 #include "rhea/chat/normalize/message_fields.h"
 #include "rhea/core/text.h"
+#include "rhea/data/pictures/media_references.h"
 #include "rhea/data/pictures/picture_records.h"
 #include "rhea/data/readers/field_names.h"
-#include "rhea/data/sample_formats/checks/media_references.h"
 #include "rhea/data/sample_formats/record_fields.h"
 
 #include <algorithm>
@@ -37,7 +37,7 @@ void warn_of_empty_picture_field(const JsonView& record, ChatRecord& chat) {
   for (const auto& [name, field] : record.fields()) {
     const std::string text = field_text(record, name);
     if (is_picture_field(field) && (trimmed(text).empty() || text == "[]")) {
-      chat.findings.warnings.insert(fmt::format("there is no picture in {:?}, so the model gets only the text", name));
+      chat.warnings.insert(fmt::format("there is no picture in {:?}, so the model gets only the text", name));
       std::erase(chat.unused_fields, name);
     }
   }
@@ -79,8 +79,7 @@ std::vector<Picture> take_attached_pictures(const JsonView& record, const ReadOp
       chat.unused_fields.push_back(name);
     }
     if (!own.empty()) {
-      chat.findings.warnings.insert(
-          fmt::format(R"(the model does not see the picture in {:?}. To show it, list it in "images")", name));
+      chat.warnings.insert(fmt::format(R"(the model does not see the picture in {:?}. To show it, list it in "images")", name));
     }
   }
   return pictures;
@@ -116,14 +115,6 @@ void prepend_pictures(const JsonView& record, std::span<jinja::Value> messages, 
   *user = with_field(*user, "content", tags + content_text(*user));
 }
 
-// A name with spaces may also be a sentence that ends in one, so it gets only a warning.
-void warn_of_media_name(const JsonView& record, std::string_view column, ChatRecord& chat) {
-  const std::string text(trimmed(field_text(record, column)));
-  if (is_media_reference(text) || (text.find('\n') == std::string::npos && ends_like_picture(text))) {
-    chat.findings.warnings.insert(fmt::format("{:?} names a picture or other media, but the model sees only that name", column));
-  }
-}
-
 }  // namespace
 
 // Beside the picture itself, a field such as "image_url" only says where it came from.
@@ -133,12 +124,10 @@ bool is_needed_picture_field(const JsonView& record, const JsonView& field) {
   return is_shown_field(record, field) && !(is_one_of_fields(field.key(), kOfOrigin) && has_picture(record.to_json()));
 }
 
-void check_media_names(const JsonView& record, const ChatSchema& schema, ChatRecord& chat) {
-  warn_of_media_name(record, schema.input, chat);
+void check_media_names(const JsonView& record, const ChatSchema& schema) {
   if (!schema.rules.reads_pictures || has_picture(record.to_json())) {
     return;
   }
-  warn_of_media_name(record, schema.prompt, chat);
   for (const std::string_view column : {schema.prompt, schema.input}) {
     if (const auto cell = find_field(record, column)) {
       require_tagged(*cell, schema.rules);

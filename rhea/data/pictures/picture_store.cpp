@@ -6,8 +6,8 @@
 #include "rhea/core/printable.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/core/storage.h"
+#include "rhea/data/pictures/media_references.h"
 #include "rhea/data/pictures/picture_codec.h"
-#include "rhea/data/sample_formats/checks/media_references.h"
 #include "rhea/hub/settings.h"
 #include "rhea/tokenizers/text/base64.h"
 

@@ -44,7 +44,7 @@ std::string advice_on_missing_picture(const std::string& name, const fs::path& r
     }
   }
   return ". If the pictures are in another folder, add dataset.picture_folder=FOLDER. A fine-tune reads such names as text with "
-         "dataset.disabled_rules=pictures,media_check";
+         "dataset.read_pictures=false";
 }
 
 }  // namespace

@@ -1,14 +1,13 @@
 // Documents of a file of rows: the field of each row that holds the text, or the whole row if a format makes samples of it.
 #include "rhea/core/json_view.h"
 #include "rhea/core/printable.h"
+#include "rhea/data/pictures/media_references.h"
 #include "rhea/data/readers/document_reader.h"
 #include "rhea/data/readers/field_advice.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/readers/kept_columns.h"
 #include "rhea/data/readers/record_input.h"
 #include "rhea/data/readers/stored_records.h"
-#include "rhea/data/sample_formats/checks/content_check.h"
-#include "rhea/data/sample_formats/checks/media_references.h"
 #include "rhea/data/sample_formats/column_advice.h"
 #include "rhea/data/sample_formats/sample_format.h"
 
@@ -49,13 +48,15 @@ std::string without_schema_nulls(std::string_view json) {
   return result;
 }
 
-// The records lack these columns, so the check of their content cannot find them.
+// The records lack these columns, so nothing else can find them.
 void reject_media_columns(const SourceFile& file, const RecordReader& records) {
   const auto* arrow = dynamic_cast<const ArrowRecordReader*>(&records);
   for (const std::string& name : arrow != nullptr ? arrow->binary_columns() : std::vector<std::string>()) {
     if (names_media(name)) {
-      fail_usage("{}: the column {:?} {}", file.path.string(), name,
-                 with_way_to_keep("holds pictures or other media, which the model would not see", ReaderRule::kMediaCheck));
+      fail_usage(
+          "{}: the column {:?} holds pictures or other media, which the model would not see. To train without them, add "
+          "dataset.read_pictures=false",
+          file.path.string(), name);
     }
   }
 }

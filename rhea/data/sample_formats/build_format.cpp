@@ -13,15 +13,15 @@ std::shared_ptr<const SampleFormat> build_sample_format(const FormatOptions& opt
     return nullptr;
   }
   if (options.name == "instruct") {
-    return build_instruct_format(options, rules);
+    return build_instruct_format(options);
   }
   if (options.name == "preference_text") {
-    return build_preference_text_format(options, rules);
+    return build_preference_text_format(options);
   }
   ChatRenderer renderer = build_chat_renderer(options, tokenizer, tokenizer_path);
   if (options.name == "table") {
     const TableSpec table = parse_table_spec(options.prompt_template);
-    return std::make_shared<TableFormat>(table, table, std::move(renderer), rules);
+    return std::make_shared<TableFormat>(table, table, std::move(renderer));
   }
   if (options.name == "chat" || options.name == "prompt") {
     return build_chat_format(options, std::move(renderer), rules, lines, options.name == "chat" ? limit : ChatLimit());

@@ -22,8 +22,8 @@ std::shared_ptr<const SampleFormat> build_chat_format(const FormatOptions& optio
                                                       const ChatLimit& limit = {});
 std::shared_ptr<const SampleFormat> build_preference_format(const FormatOptions& options, ChatRenderer renderer,
                                                             const ReadOptions& rules = {}, const ChatLines& lines = {});
-std::shared_ptr<const SampleFormat> build_instruct_format(const FormatOptions& options, const ReadOptions& rules = {});
-std::shared_ptr<const SampleFormat> build_preference_text_format(const FormatOptions& options, const ReadOptions& rules = {});
+std::shared_ptr<const SampleFormat> build_instruct_format(const FormatOptions& options);
+std::shared_ptr<const SampleFormat> build_preference_text_format(const FormatOptions& options);
 
 ChatRenderer build_chat_renderer(const FormatOptions& options, const Tokenizer& tokenizer,
                                  const std::filesystem::path& tokenizer_path);

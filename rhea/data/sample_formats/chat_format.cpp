@@ -24,8 +24,7 @@ class ChatFormat : public LogFormat {
         reader_(options.column_map, /*reads_prompts=*/options.name == "prompt", rules),
         renderer_(std::move(renderer)),
         lines_(lines),
-        limit_(limit),
-        rules_(rules) {}
+        limit_(limit) {}
 
   void add_samples(const JsonView& row, std::vector<Sample>& samples) const override {
     samples.push_back(std::move(read_samples(row).samples.front()));
@@ -40,7 +39,7 @@ class ChatFormat : public LogFormat {
       reject_rendered_prompt(row);
     }
     RecordSamples read{.hashes = hash_messages(chat.messages)};
-    if (rules_.checks_bodies && !is_whole_chat(row, chat)) {
+    if (!is_whole_chat(row, chat)) {
       const bool lacks_reference = reader_.reads_prompts() && content_text(chat.messages.back()).empty();
       const int envelopes = (chat.origin.has_request ? 1 : 0) + (chat.origin.has_reply ? 1 : 0);
       read.envelopes = lacks_reference ? std::nullopt : std::optional(envelopes);
@@ -91,7 +90,6 @@ class ChatFormat : public LogFormat {
   ChatRenderer renderer_;
   ChatLines lines_;
   ChatLimit limit_;
-  ReadOptions rules_;
 };
 
 }  // namespace

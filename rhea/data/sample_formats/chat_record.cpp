@@ -8,7 +8,6 @@
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/readers/tables/csv_text.h"
 #include "rhea/data/sample_formats/blank_record.h"
-#include "rhea/data/sample_formats/checks/raw_bodies.h"
 #include "rhea/data/sample_formats/column_advice.h"
 #include "rhea/data/sample_formats/gemini_record.h"
 #include "rhea/data/sample_formats/logs/api_bodies.h"
@@ -35,8 +34,7 @@ const std::vector<std::string> kMappableChatFields = {"messages", "conversations
                                                       "response", "input",         "history",   "instruction", "output",
                                                       "question", "answer",        "completion"};
 constexpr std::string_view kMappedPromptNames[] = {"prompt", "instruction", "question"};
-constexpr const char* kUnreadableReply = "the logged response is an error, a stream, or has a layout that Rhea does not read";
-constexpr auto kTotalRowNames = std::to_array<std::string_view>({"total", "totals", "subtotal", "grand_total"});
+constexpr const char* kFailedReply = "the logged response is an error";
 
 // Returns the record's spelling of a field, or a path into it as it is; empty if it has neither.
 std::string_view own_path(const JsonView& record, std::string_view path) {
@@ -78,8 +76,7 @@ std::string whole_list_setting(const ColumnMap& columns, std::span<const std::st
 }
 
 // Of several right answers, the first is trained on.
-std::string response_cell(const JsonView& record, const ChatSchema& schema, const ColumnMap& columns,
-                          std::set<std::string>& warnings) {
+std::string response_cell(const JsonView& record, const ChatSchema& schema, const ColumnMap& columns) {
   const std::string_view field = schema.response;
   const auto value = find_field(record, field);
   if (field == "response" && has_predicted_response(record)) {
@@ -88,15 +85,12 @@ std::string response_cell(const JsonView& record, const ChatSchema& schema, cons
   if (!value || !value->is_array() || is_list_response(record, field)) {
     return field_text(record, field);
   }
-  const std::string advice =
-      "If the whole list is the response, add " + whole_list_setting(columns, kResponseNames, "response", field);
   if (resembles_answer_list(*value)) {
-    value->refuse(R"(a list of alternative responses must hold only strings, as in ["8", "eight"]. {})", advice);
+    value->refuse(
+        R"(a list of alternative responses must hold only strings, as in ["8", "eight"]. If the whole list is the response, add {})",
+        whole_list_setting(columns, kResponseNames, "response", field));
   }
   const std::vector<std::string> answers = text_list(*value);
-  if (answers.size() > 1) {
-    warnings.insert("the response is a list of texts, of which only the first is trained on. " + advice);
-  }
   if (!answers.empty()) {
     return answers.front();
   }
@@ -149,6 +143,12 @@ void mask_prompt(std::span<jinja::Value> messages) {
   }
 }
 
+// A call that ended normally may have an error as its answer.
+bool is_failed_reply(const JsonView& record, const ChatSchema& schema) {
+  return is_error_envelope(field_at(record, schema.response)) && !has_predicted_response(record) &&
+         stated_ending(record) != ReplyEnding::kNormal;
+}
+
 // Messages that end without a response may have it in a field of its own, which the schema then names. A field such as "answer"
 // is more often a reference for the whole trace.
 void append_separate_response(const JsonView& record, const ColumnMap& columns, ChatSchema& schema, ChatRecord& chat) {
@@ -163,34 +163,33 @@ void append_separate_response(const JsonView& record, const ColumnMap& columns, 
     }
     return;
   }
-  const std::string response = response_cell(record, schema, columns, chat.warnings);
-  if (std::string defect = cell_defect("response", response); !defect.empty()) {
+  const std::string response = response_cell(record, schema, columns);
+  if (std::string defect = response_defect(response); !defect.empty()) {
     chat = {.defect = std::move(defect)};
     return;
   }
   mask_prompt(chat.messages);
   append_response(record, schema, response, chat);
+  if (is_failed_reply(record, schema)) {
+    chat = {.defect = kFailedReply};
+  }
 }
 
 ChatRecord read_exchange(const JsonView& record, const ChatSchema& schema, const ColumnMap& columns, bool reads_prompts) {
   ChatRecord chat;
-  const std::string input = field_text(record, schema.input);
+  const std::string input = without_missing_value(field_text(record, schema.input));
   const std::string prompt = with_text_or_picture(field_text(record, schema.prompt), input);
-  const std::string response = reads_prompts ? "" : response_cell(record, schema, columns, chat.warnings);
+  const std::string response = reads_prompts ? "" : response_cell(record, schema, columns);
   if (!reads_prompts && response.empty() && field_text(record, schema.response) == "[]") {
     return {.defect = "the response is empty. To train on [], add " +
                       whole_list_setting(columns, kResponseNames, "response", schema.response)};
   }
-  for (const std::string& defect : {reads_prompts ? "" : cell_defect("response", response), cell_defect("prompt", prompt)}) {
+  for (const std::string& defect : {reads_prompts ? "" : response_defect(response), cell_defect("prompt", prompt)}) {
     if (!defect.empty()) {
       return {.defect = defect};
     }
   }
-  check_input(input, chat.warnings);
-  check_media_names(record, schema, chat);
-  if (is_one_of_fields(prompt, kTotalRowNames)) {
-    chat.warnings.emplace("the record looks like the total row of a spreadsheet, but is read as an example. Remove it");
-  }
+  check_media_names(record, schema);
   if (!transcript_turns(prompt).empty()) {
     chat.warnings.emplace(
         "the prompt is a transcript that ends in Assistant:, but is read as one user message. Write it as messages");
@@ -219,20 +218,14 @@ std::string missing_response_defect(const JsonView& record, const ColumnMap& col
 
 // Some logs keep only the text of a reply.
 void append_logged_text(const JsonView& record, const ChatSchema& schema, const ColumnMap& columns, ChatRecord& chat) {
-  const std::string text = response_cell(record, schema, columns, chat.warnings);
-  if (std::string defect = cell_defect("response", text); !defect.empty()) {
-    chat = {.defect = schema.response.empty() ? missing_response_defect(record, columns) : std::move(defect)};
+  const std::string text = response_cell(record, schema, columns);
+  if (std::string defect = response_defect(text); !defect.empty()) {
+    chat = {.defect = schema.response.empty() ? missing_pair_defect(record, columns) : std::move(defect)};
     return;
   }
   append_response(record, schema, text, chat);
-  const bool is_answer = has_predicted_response(record) ||
-                         (stated_ending(record) == ReplyEnding::kNormal && read_api_reply(text).ending == ReplyEnding::kError);
-  if (content_text(chat.messages.back()) == text && !is_answer && is_trace_of_failure(text)) {
-    chat = {.defect = kUnreadableReply};
-  } else if (field_at(record, schema.response).is_object()) {
-    chat.warnings.emplace("the logged response is an object, but no reply that Rhea knows, so it is trained as JSON");
-  } else if (stated_ending(record) == ReplyEnding::kNotAReply && !has_predicted_response(record)) {
-    chat.warnings.emplace("the log has only the response's text, so a call that failed or was cut off may go unnoticed");
+  if (is_failed_reply(record, schema)) {
+    chat = {.defect = kFailedReply};
   }
 }
 
@@ -314,12 +307,6 @@ void check_meaning(const JsonView& record, const ChatSchema& schema, const Colum
     }
     if (is_spreadsheet_error(field_text(record, schema.response))) {
       chat.warnings.emplace("the reference answer is a spreadsheet error, but rewards compare with it. Correct or remove it");
-    }
-    return;
-  }
-  for (const std::string& name : chat.unused_fields) {
-    if (is_one_of_fields(name, kPreferenceLabelNames) && preference_label(record) == false) {
-      chat.warnings.insert(unused_label_warning(name));
     }
   }
 }
@@ -434,6 +421,16 @@ void prepend_system_prompt(const JsonView& record, ChatSchema& schema, ChatRecor
 }
 
 }  // namespace
+
+std::string settings_for_list(const std::vector<std::string>& column_map, std::string_view field) {
+  std::vector<std::string> others = column_map;
+  std::erase_if(others,
+                [](const std::string& entry) { return is_one_of_fields(entry.substr(0, entry.find('=')), kResponseNames); });
+  const ColumnMap columns(others);
+  return fmt::format("If the whole list is the response, add {}. If each item alone is a right answer, add {}",
+                     columns.setting_with({{"response", fmt::format("{}{}", field, kWholeList)}}),
+                     columns.setting_with({{"answer", std::string(field)}}));
+}
 
 bool ChatSchema::uses(std::string_view field) const {
   const std::array fields = {messages, prompt, input, response, history, system, tools};
@@ -556,33 +553,22 @@ ChatSchema ChatRecordReader::require_schema(const JsonView& record) const {
 }
 
 ChatRecord ChatRecordReader::read(const JsonView& record) const {
-  ChatRecord chat = read_with_findings(record);
-  if (std::string defect = chat.findings.defect(); !defect.empty()) {
-    return {.defect = std::move(defect)};
-  }
-  chat.warnings.merge(chat.findings.warnings);
-  return chat;
-}
-
-ChatRecord ChatRecordReader::read_with_findings(const JsonView& record) const {
   ChatRecord chat = read_unchecked(record);
   if (!chat.defect.empty()) {
     return chat;
   }
   const bool is_predicted =
       has_predicted_response(record) || (!chat.messages.empty() && is_predicted_text(record, content_text(chat.messages.back())));
-  const bool is_call = (chat.origin.has_request || chat.origin.has_reply) && !is_predicted;
-  if (std::string defect = is_call && !reads_prompts_ ? failed_call_defect(record) : ""; !defect.empty()) {
-    return {.defect = std::move(defect)};
-  }
   if (rules_.reads_pictures) {
     place_pictures(record, rules_, chat);
   }
   chat.origin.has_named_columns = !columns_.entries().empty();
-  ContentFindings findings = check_content(record, chat.messages, chat.unused_fields, chat.origin, rules_);
-  findings.warnings.merge(chat.findings.warnings);
-  chat.findings = std::move(findings);
-  return chat;
+  std::string defect = rules_.checks_media ? media_defect(record, chat.unused_fields, chat.messages) : "";
+  if (defect.empty() && !reads_prompts_ && !is_predicted) {
+    defect = chat.origin.has_request || chat.origin.has_reply ? failed_call_defect(record) : "";
+    defect = defect.empty() ? chat_defect(record, chat.unused_fields, chat.messages, chat.origin) : defect;
+  }
+  return defect.empty() ? std::move(chat) : ChatRecord{.defect = std::move(defect)};
 }
 
 ChatRecord ChatRecordReader::read_unchecked(const JsonView& record) const {

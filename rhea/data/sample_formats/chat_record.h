@@ -4,8 +4,8 @@
 
 #include "rhea/chat/jinja/value.h"
 #include "rhea/config/read_options.h"
-#include "rhea/data/sample_formats/checks/content_check.h"
 #include "rhea/data/sample_formats/column_map.h"
+#include "rhea/data/sample_formats/record_marks.h"
 
 #include <set>
 
@@ -27,8 +27,7 @@ struct ChatRecord {
   std::string defect = {};  // why the record must be skipped; then there are no messages
   std::set<std::string> warnings = {};
   std::size_t reference_messages = 0;  // with reads_prompts: how many of the last messages are the reference answer
-  ContentOrigin origin = {};
-  ContentFindings findings = {};  // only from read_with_findings()
+  ChatOrigin origin = {};
 };
 
 class ChatRecordReader {
@@ -45,10 +44,8 @@ class ChatRecordReader {
   // Throws Error that proposes a column map instead.
   ChatSchema require_schema(const JsonView& record) const;
 
-  // A record that fails the content check gets a defect.
+  // A record whose structure speaks against it gets a defect: see record_marks.h.
   ChatRecord read(const JsonView& record) const;
-  // Leaves that decision to the caller.
-  [[nodiscard]] ChatRecord read_with_findings(const JsonView& record) const;
 
  private:
   [[nodiscard]] ChatRecord read_unchecked(const JsonView& record) const;
@@ -60,6 +57,9 @@ class ChatRecordReader {
   bool reads_prompts_;
   ReadOptions rules_;
 };
+
+// Returns two sentences with the column map for each meaning of a response that is a list of texts.
+std::string settings_for_list(const std::vector<std::string>& column_map, std::string_view field);
 
 // Returns "question/answer (prompt: "Question", response: "Answer")" or the like.
 std::string describe_schema(const ChatSchema& schema);

@@ -2,9 +2,9 @@
 
 #include "rhea/chat/normalize/normalize_message.h"
 #include "rhea/core/lower_case.h"
+#include "rhea/data/pictures/media_references.h"
 #include "rhea/data/readers/field_advice.h"
 #include "rhea/data/readers/field_names.h"
-#include "rhea/data/sample_formats/checks/media_references.h"
 #include "rhea/data/sample_formats/record_fields.h"
 #include "rhea/data/sample_formats/values/list_values.h"
 #include "rhea/data/table/predicted_sheet.h"
@@ -118,7 +118,8 @@ std::string nested_response_advice(const JsonView& record, const ColumnMap& colu
     return fmt::format(". The response in {:?} is nested: dataset.column_map takes paths, such as answers.text or output.0",
                        name);
   }
-  return fmt::format(". The response in {:?} is nested: add {}", name, columns.setting_with({{"response", path}}));
+  return fmt::format(". The response in {:?} is nested: add {}", name,
+                     columns.setting_with({{text_list(field_at(record, path)).empty() ? "response" : "answer", path}}));
 }
 
 std::string plain_text_advice(const JsonView& record, std::string_view otherwise) {
@@ -223,13 +224,6 @@ std::string_view preference_label_field(const JsonView& record) {
 std::optional<bool> preference_label(const JsonView& record) {
   const std::string_view field = preference_label_field(record);
   return field.empty() ? std::nullopt : std::optional(lower_case(field_text(record, field)) == "true");
-}
-
-std::string unused_label_warning(std::string_view field) {
-  return fmt::format(
-      "{0:?} is false, so these look like unpaired preferences (KTO) and the response is marked as bad, but it "
-      "is trained on. To leave out such records, add dataset.weight_column={0}",
-      field);
 }
 
 bool is_metadata_field(std::string_view name) {

@@ -24,8 +24,6 @@ inline constexpr auto kPreferenceLabelNames = std::to_array<std::string_view>({"
 std::optional<bool> preference_label(const JsonView& record);
 // Returns the field that it is read from; empty if there is none.
 std::string_view preference_label_field(const JsonView& record);
-// Returns the warning for a response that this field marks as bad, while nothing reads the field.
-std::string unused_label_warning(std::string_view field);
 
 // Tells whether the name is that of an id, a date, a URL or the like.
 bool is_metadata_field(std::string_view name);

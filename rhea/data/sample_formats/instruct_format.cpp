@@ -5,11 +5,12 @@
 #include "rhea/core/files.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/sample_formats/build_format.h"
-#include "rhea/data/sample_formats/checks/content_check.h"
 #include "rhea/data/sample_formats/column_map.h"
 #include "rhea/data/sample_formats/logs/record_samples.h"
 #include "rhea/data/sample_formats/prompt_hashes.h"
 #include "rhea/data/sample_formats/prompt_template_error.h"
+#include "rhea/data/sample_formats/record_fields.h"
+#include "rhea/data/sample_formats/record_marks.h"
 #include "rhea/data/sample_formats/sample_format.h"
 #include "rhea/data/sample_formats/template_variables.h"
 
@@ -32,14 +33,13 @@ constexpr std::string_view kAlpaca =
 
 class InstructFormat : public SampleFormat {
  public:
-  InstructFormat(const FormatOptions& options, ChatTemplate prompt, const ReadOptions& rules)
+  InstructFormat(const FormatOptions& options, ChatTemplate prompt)
       : SampleFormat(fmt::format("instruct, columns {}, train on {}, prompt template {:016x}", fmt::join(options.column_map, " "),
                                  name_of(options.train_on), prompt.hash())),
         train_on_(options.train_on),
         columns_(options.column_map),
         prompt_(std::move(prompt)),
-        variables_(names_in_tags(prompt_.source())),
-        rules_(rules) {
+        variables_(names_in_tags(prompt_.source())) {
     for (const std::string& name : variables_) {
       if (name != "output") {
         inputs_.emplace_back(columns_.column_of(name));
@@ -56,13 +56,19 @@ class InstructFormat : public SampleFormat {
 
   void add_samples(const JsonView& row, std::vector<Sample>& samples) const override {
     const std::string_view output = columns_.require(row, "output").string();
-    ContentFindings findings =
-        check_template_cells(row, inputs_, {std::string(columns_.column_of("output"))}, rules_, !columns_.entries().empty());
-    if (const std::string defect = findings.defect(); !defect.empty()) {
-      samples.push_back(skipped_sample(defect));
-      return;
+    Sample sample{.text = ""};
+    for (const std::string_view name : row.names()) {
+      if (row.has(name) && !uses_field(row, name)) {
+        sample.unused_fields.emplace_back(name);
+      }
     }
-    Sample sample{.text = "", .warnings = std::move(findings.warnings)};
+    if (!output.empty()) {  // a row to predict has none
+      const std::string defect = response_defect(std::string(output)) + marked_defect(row, sample.unused_fields);
+      if (!defect.empty()) {
+        samples.push_back(skipped_sample(defect));
+        return;
+      }
+    }
     try {
       sample.text = render_prompt(row, sample.warnings);
     } catch (const Error& error) {
@@ -73,14 +79,6 @@ class InstructFormat : public SampleFormat {
     }
     sample.text += output;
     check_response(output, sample.warnings);
-    if (const auto input = columns_.find(row, "input"); input && input->is_string() && variables_.contains("input")) {
-      check_input(input->string(), sample.warnings);
-    }
-    for (const std::string_view name : row.names()) {
-      if (row.has(name) && !uses_field(row, name)) {
-        sample.unused_fields.emplace_back(name);
-      }
-    }
     samples.push_back(std::move(sample));
   }
 
@@ -127,7 +125,6 @@ class InstructFormat : public SampleFormat {
   ChatTemplate prompt_;
   std::set<std::string> variables_;
   std::vector<std::string> inputs_;  // their columns
-  ReadOptions rules_;
 };
 
 }  // namespace
@@ -149,8 +146,8 @@ ChatTemplate read_prompt_template(const std::string& asked) {
   return {is_file ? asked : "dataset.prompt_template", source};
 }
 
-std::shared_ptr<const SampleFormat> build_instruct_format(const FormatOptions& options, const ReadOptions& rules) {
-  return std::make_shared<InstructFormat>(options, read_prompt_template(options.prompt_template), rules);
+std::shared_ptr<const SampleFormat> build_instruct_format(const FormatOptions& options) {
+  return std::make_shared<InstructFormat>(options, read_prompt_template(options.prompt_template));
 }
 
 }  // namespace rhea

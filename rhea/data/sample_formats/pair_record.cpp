@@ -91,14 +91,12 @@ class PairFields {
     return null == names.end() ? "" : *null;
   }
 
-  std::string take_input() { return field_text(*record_, take(kInputNames)); }
+  std::string take_input() { return without_missing_value(field_text(*record_, take(kInputNames))); }
 
   std::string take_system() {
     const std::string_view path = take(kSystemNames);
     return system_text(*record_, path.empty() ? take(kGeminiSystemNames) : path);
   }
-
-  [[nodiscard]] bool are_named() const { return !columns_->entries().empty(); }
 
   [[nodiscard]] std::vector<std::string> unused() const {
     std::vector<std::string> names;
@@ -135,9 +133,9 @@ class PairFields {
   std::set<std::string_view> roots_;  // the fields in which they begin
 };
 
-std::string response_defect(const JsonView& record, const PairPaths& paths) {
+std::string pair_defect(const JsonView& record, const PairPaths& paths) {
   for (std::size_t side = 0; side < paths.size(); ++side) {
-    const std::string text = field_text(record, paths.at(side));
+    const std::string text = without_missing_value(field_text(record, paths.at(side)));
     if (std::string defect = cell_defect(fmt::format("{} response", kSideNames.at(side)), text); !defect.empty()) {
       return defect;
     }
@@ -162,7 +160,7 @@ class PairReader {
 
   PairRecord read() && {
     const PairPaths paths = fields_.take_responses();
-    pair_.defect = response_defect(*record_, paths);
+    pair_.defect = pair_defect(*record_, paths);
     if (pair_.defect.empty()) {
       read_chats(paths);
     }
@@ -192,16 +190,8 @@ class PairReader {
 
  private:
   std::string check_chats() {
-    for (std::size_t side = 0; side < pair_.chats.size(); ++side) {
-      const ContentOrigin origin{
-          .has_request = has_request_, .has_reply = has_reply_.at(side), .has_named_columns = fields_.are_named()};
-      ContentFindings findings = check_content(*record_, pair_.chats.at(side), pair_.unused_fields, origin, *reading_);
-      if (std::string defect = findings.defect(); !defect.empty()) {
-        return defect;
-      }
-      pair_.warnings.merge(findings.warnings);
-    }
-    return {};
+    const std::string defect = reading_->checks_media ? media_defect(*record_, pair_.unused_fields, pair_.chats.front()) : "";
+    return defect.empty() ? ending_defect(*record_, pair_.unused_fields) : defect;
   }
 
   void read_chats(const PairPaths& paths) {
@@ -213,7 +203,6 @@ class PairReader {
         return;
       }
       pair_.chats.at(side) = logged.messages;
-      has_reply_.at(side) = !logged.messages.empty();
       if (logged.messages.empty()) {
         append_pair_field(field_at(*record_, path), "assistant", field_text(*record_, path), pair_.chats.at(side));
       }
@@ -247,7 +236,6 @@ class PairReader {
     }
     const JsonView field = field_at(*record_, path);
     if (const auto request = read_logged_request(field, find_field(*record_, chosen))) {
-      has_request_ = true;
       pair_.defect = request->defect;
       pair_.warnings.insert(request->warnings.begin(), request->warnings.end());
       messages.insert(messages.end(), request->messages.begin(), request->messages.end());
@@ -257,7 +245,6 @@ class PairReader {
     const std::string input = field.is_array() || field.is_object() ? "" : fields_.take_input();
     const std::string text = with_input(field_text(*record_, path), input);
     pair_.defect = cell_defect("prompt", text);
-    check_input(input, pair_.warnings);
     if (!append_transcript(text, messages)) {
       const auto enclosed = field.is_object() ? field.find("messages") : std::nullopt;
       append_pair_field(enclosed.value_or(field), "user", text, messages);
@@ -307,8 +294,6 @@ class PairReader {
   PairFields fields_;
   const ReadOptions* reading_;
   PairRecord pair_;
-  bool has_request_ = false;
-  std::array<bool, 2> has_reply_ = {};
 };
 
 // Gemini's preference tuning lists two completions with their scores.
@@ -370,7 +355,7 @@ TextPair read_text_pair(const JsonView& record, const ColumnMap& columns) {
   if (const std::string_view prompt = fields.take_prompt(); !prompt.empty()) {
     pair.prompt = with_input(plain_cell(record, prompt), fields.take_input());
   }
-  pair.defect = response_defect(record, paths);
+  pair.defect = pair_defect(record, paths);
   if (pair.defect.empty() && pair.prompt) {
     pair.defect = cell_defect("prompt", *pair.prompt);
   }

@@ -5,10 +5,10 @@
 #include "rhea/chat/messages.h"
 #include "rhea/chat/normalize/message_fields.h"
 #include "rhea/data/sample_formats/build_format.h"
-#include "rhea/data/sample_formats/checks/content_check.h"
 #include "rhea/data/sample_formats/logs/record_samples.h"
 #include "rhea/data/sample_formats/pair_record.h"
 #include "rhea/data/sample_formats/prompt_hashes.h"
+#include "rhea/data/sample_formats/record_marks.h"
 #include "rhea/data/sample_formats/sample_format.h"
 #include "rhea/tokenizers/text/unicode.h"
 
@@ -106,18 +106,16 @@ std::size_t before_last_word(std::string_view text) {
 
 class PreferenceTextFormat : public SampleFormat {
  public:
-  PreferenceTextFormat(const FormatOptions& options, const ReadOptions& reading)
+  explicit PreferenceTextFormat(const FormatOptions& options)
       : SampleFormat(fmt::format("{}, columns {}, train on {}", options.name, fmt::join(options.column_map, " "),
                                  name_of(options.train_on))),
         columns_(options.column_map, std::vector<std::string>{"prompt", "input", "chosen", "rejected"}),
-        trains_on_prompt_(options.train_on == TrainOn::kAll),
-        reading_(reading) {}
+        trains_on_prompt_(options.train_on == TrainOn::kAll) {}
 
   void add_samples(const JsonView& row, std::vector<Sample>& samples) const override {
     TextPair pair = read_text_pair(row, columns_);
-    ContentFindings findings = check(row, pair);
     if (pair.defect.empty()) {
-      pair.defect = findings.defect();
+      pair.defect = ending_defect(row, pair.unused_fields);
     }
     if (!pair.defect.empty()) {
       samples.push_back(skipped_sample(pair.defect));
@@ -134,7 +132,6 @@ class PreferenceTextFormat : public SampleFormat {
       samples.push_back({.text = text, .targets = std::vector{TextSpan{trains_on_prompt_ ? 0 : begin, text.size()}}});
     }
     samples.back().unused_fields = std::move(pair.unused_fields);
-    samples.back().warnings = std::move(findings.warnings);
   }
 
   void hash_prompt(const JsonView& row, PromptHashes& hashes) const override {
@@ -144,21 +141,14 @@ class PreferenceTextFormat : public SampleFormat {
   }
 
  private:
-  [[nodiscard]] ContentFindings check(const JsonView& row, const TextPair& pair) const {
-    const std::array messages = {make_message("user", pair.prompt.value_or("")), make_message("assistant", pair.responses[0]),
-                                 make_message("assistant", pair.responses[1])};
-    return check_content(row, messages, pair.unused_fields, {.has_named_columns = !columns_.entries().empty()}, reading_);
-  }
-
   ColumnMap columns_;
   bool trains_on_prompt_;
-  ReadOptions reading_;
 };
 
 }  // namespace
 
-std::shared_ptr<const SampleFormat> build_preference_text_format(const FormatOptions& options, const ReadOptions& reading) {
-  return std::make_shared<PreferenceTextFormat>(options, reading);
+std::shared_ptr<const SampleFormat> build_preference_text_format(const FormatOptions& options) {
+  return std::make_shared<PreferenceTextFormat>(options);
 }
 
 std::shared_ptr<const SampleFormat> build_preference_format(const FormatOptions& options, ChatRenderer renderer,

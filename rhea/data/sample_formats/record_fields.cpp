@@ -79,6 +79,16 @@ std::string cell_defect(std::string_view what, std::string_view text) {
   return is_spreadsheet_error(text) ? fmt::format("the {} is the spreadsheet error {}", what, trimmed(text)) : "";
 }
 
+std::string without_missing_value(std::string text) {
+  const std::string_view value = trimmed(text);
+  return value == "NaN" || value == "nan" || value == "<NA>" ? "" : std::move(text);
+}
+
+std::string response_defect(const std::string& text) {
+  return without_missing_value(text) == text ? cell_defect("response", text)
+                                             : fmt::format("the response is the missing value {}", trimmed(text));
+}
+
 std::string with_input(std::string prompt, std::string_view input) {
   if (!trimmed(input).empty()) {
     prompt += prompt.empty() ? "" : "\n\n";

@@ -26,6 +26,11 @@ std::string field_text(const JsonView& record, std::string_view path);
 // Returns why a record with this prompt or response is skipped: "the WHAT is empty". Empty if it is not.
 std::string cell_defect(std::string_view what, std::string_view text);
 
+// Returns an empty text for what pandas writes in place of a missing value.
+std::string without_missing_value(std::string text);
+// As cell_defect(), and such a value counts as empty.
+std::string response_defect(const std::string& text);
+
 // Returns the prompt followed by Alpaca's input, if that is not blank.
 std::string with_input(std::string prompt, std::string_view input);
 

@@ -6,13 +6,13 @@
 #include "rhea/data/readers/split_records.h"
 #include "rhea/data/readers/tables/table_reader.h"
 #include "rhea/data/resolved_dataset.h"
-#include "rhea/data/sample_formats/checks/content_check.h"
 #include "rhea/data/sample_formats/column_map.h"
 #include "rhea/data/sample_formats/detect_format.h"
 #include "rhea/data/sample_formats/record_fields.h"
 #include "rhea/data/table/predicted_sheet.h"
 #include "rhea/data/table/row_key.h"
 #include "rhea/data/table/table_example.h"
+#include "rhea/data/table/table_format.h"
 #include "rhea/data/table/table_survey.h"
 
 #include <fmt/ranges.h>
@@ -91,12 +91,11 @@ std::map<std::string, ColumnKind> declared_kinds(const DatasetConfig& dataset, c
 // The cell of a skipped row must not become a label. Throws UsageError if all rows are skipped.
 void visit_understood_rows(const TableRecords& rows, const DatasetConfig& dataset, const ColumnNames& outputs,
                            const std::function<void(const JsonView&, const SourceFile&)>& visit) {
-  const ReadOptions rules = read_options(dataset);
   std::string first_defect;
   bool has_rows = false;
   for (std::size_t file = 0; file < rows.files().size(); ++file) {
     rows.visit_file(file, [&](const JsonView& record) {
-      const std::string defect = check_cells(record, dataset.inputs, outputs, rules).defect();
+      const std::string defect = mark_of_row(record, dataset.inputs, outputs);
       if (defect.empty()) {
         has_rows = true;
         visit(record, rows.files()[file]);
@@ -107,7 +106,7 @@ void visit_understood_rows(const TableRecords& rows, const DatasetConfig& datase
     });
   }
   if (!has_rows && !first_defect.empty()) {
-    fail_usage("{}. If this is a log of API calls, leave out dataset.inputs and dataset.outputs", first_defect);
+    fail_usage("{}, as in all other rows", first_defect);
   }
 }
 

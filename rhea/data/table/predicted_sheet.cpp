@@ -3,6 +3,7 @@
 #include "rhea/core/text.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/readers/tables/csv_text.h"
+#include "rhea/data/sample_formats/record_fields.h"
 #include "rhea/data/table/table_example.h"
 
 #include <algorithm>
@@ -115,6 +116,7 @@ std::vector<std::string> labelled_cells(const JsonView& record, std::span<const 
     return {""};
   }
   for (std::string& cell : cells) {
+    cell = without_missing_value(std::move(cell));
     if (cell.starts_with('\'') && is_predicted_row(record)) {
       cell = with_formula(cell);
     }

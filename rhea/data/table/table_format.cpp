@@ -4,9 +4,11 @@
 #include "rhea/chat/normalize/content_checks.h"
 #include "rhea/core/text.h"
 #include "rhea/data/readers/split_records.h"
+#include "rhea/data/sample_formats/logs/logged_reply.h"
 #include "rhea/data/sample_formats/logs/record_samples.h"
 #include "rhea/data/sample_formats/prompt_hashes.h"
 #include "rhea/data/sample_formats/record_fields.h"
+#include "rhea/data/sample_formats/record_marks.h"
 #include "rhea/data/table/predicted_sheet.h"
 #include "rhea/data/table/row_key.h"
 #include "rhea/data/table/table_example.h"
@@ -33,14 +35,26 @@ std::string describe_table_layout(TableSpec spec) {
 
 }  // namespace
 
-TableFormat::TableFormat(TableSpec spec, const TableSpec& in_file, ChatRenderer renderer, const ReadOptions& rules)
+std::string mark_of_row(const JsonView& record, std::vector<std::string> inputs, std::span<const std::string> outputs) {
+  for (const std::string& column : outputs) {
+    if (std::string defect = enclosing_reply_defect(record, column); !defect.empty()) {
+      return defect;
+    }
+    if (is_predicted_text(record, field_text(record, column))) {
+      return {};
+    }
+    inputs.push_back(column);
+  }
+  return ending_defect(record, other_columns(record, inputs));
+}
+
+TableFormat::TableFormat(TableSpec spec, const TableSpec& in_file, ChatRenderer renderer)
     : SampleFormat(fmt::format("table {} from {} and {}, {}", describe_table_layout(spec), in_file.inputs, in_file.output_names(),
                                renderer.describe())),
       spec_(std::move(spec)),
       inputs_(in_file.inputs),
       outputs_(in_file.output_names()),
-      renderer_(std::move(renderer)),
-      rules_(rules) {}
+      renderer_(std::move(renderer)) {}
 
 void TableFormat::add_samples(const JsonView& record, std::vector<Sample>& samples) const {
   const TableExample row = read(record);
@@ -49,7 +63,6 @@ void TableFormat::add_samples(const JsonView& record, std::vector<Sample>& sampl
     return;
   }
   Sample& sample = samples.emplace_back(render(row, record.file()));
-  sample.warnings.insert(row.findings.warnings.begin(), row.findings.warnings.end());
   std::vector<std::string> known = named_columns();
   known.emplace_back(kSplitColumn);
   std::ranges::move(prediction_columns(record), std::back_inserter(known));
@@ -90,7 +103,7 @@ std::vector<std::string> TableFormat::output_columns(const JsonView& record) con
 
 TableExample TableFormat::read(const JsonView& record) const {
   TableExample row = read_cells(record);
-  row.findings = check_cells(record, inputs_, output_columns(record), rules_);
+  row.mark = mark_of_row(record, inputs_, output_columns(record));
   return row;
 }
 
@@ -132,8 +145,8 @@ Sample TableFormat::render_exchange(std::string_view prompt, std::string_view re
 }
 
 std::string TableFormat::defect_of(const TableExample& row) const {
-  if (std::string defect = row.findings.defect(); !defect.empty()) {
-    return defect;
+  if (!row.mark.empty()) {
+    return row.mark;
   }
   if (const auto error = std::ranges::find_if(row.cells, is_spreadsheet_error); error != row.cells.end()) {
     return cell_defect("output", *error);

@@ -2,9 +2,7 @@
 #pragma once
 
 #include "rhea/chat/chat_renderer.h"
-#include "rhea/config/read_options.h"
 #include "rhea/config/spec/table_spec.h"
-#include "rhea/data/sample_formats/checks/content_check.h"
 #include "rhea/data/sample_formats/sample_format.h"
 
 #include <functional>
@@ -14,8 +12,11 @@ namespace rhea {
 struct TableExample {
   std::string prompt;
   std::vector<std::string> cells;  // one per output
-  ContentFindings findings = {};
+  std::string mark = {};           // why its other columns say that it is skipped
 };
+
+// Returns why a finish reason beside or around the outputs speaks against the row; empty if none does.
+std::string mark_of_row(const JsonView& record, std::vector<std::string> inputs, std::span<const std::string> outputs);
 
 using RowVisitor = std::function<void(const TableExample& row, const std::string& place)>;
 using VisitRows = std::function<void(const RowVisitor&)>;  // makes one pass over some rows
@@ -23,7 +24,7 @@ using VisitRows = std::function<void(const RowVisitor&)>;  // makes one pass ove
 class TableFormat : public SampleFormat {
  public:
   // `in_file` is the same table under the names that the records have.
-  TableFormat(TableSpec spec, const TableSpec& in_file, ChatRenderer renderer, const ReadOptions& rules);
+  TableFormat(TableSpec spec, const TableSpec& in_file, ChatRenderer renderer);
 
   void add_samples(const JsonView& record, std::vector<Sample>& samples) const override;
   void hash_prompt(const JsonView& record, PromptHashes& hashes) const override;
@@ -48,7 +49,6 @@ class TableFormat : public SampleFormat {
   std::vector<std::string> inputs_;
   std::vector<std::string> outputs_;
   ChatRenderer renderer_;
-  ReadOptions rules_;
 };
 
 }  // namespace rhea

@@ -8,7 +8,6 @@
 #include "rhea/core/stop_signal.h"
 #include "rhea/core/utf8.h"
 #include "rhea/data/readers/field_names.h"
-#include "rhea/data/sample_formats/column_advice.h"
 #include "rhea/data/sample_formats/logs/record_samples.h"
 #include "rhea/data/token_files/document_columns.h"
 
@@ -237,11 +236,6 @@ class Encoding {
     for (const Sample& sample : samples) {
       example.warnings.insert(sample.warnings.begin(), sample.warnings.end());
       example.unused_fields.insert(example.unused_fields.end(), sample.unused_fields.begin(), sample.unused_fields.end());
-    }
-    for (const std::string& field : example.unused_fields) {
-      if (!example.warnings.empty() && is_kept(field)) {  // so it is in use, as a label is that weights its example
-        example.warnings.erase(unused_label_warning(field));
-      }
     }
     constexpr std::size_t kMostFields = 32, kLongestName = 80;
     const std::lock_guard lock(write_mutex_);

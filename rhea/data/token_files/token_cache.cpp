@@ -39,7 +39,7 @@ std::string name_of(const SourceOptions& options) {
 }
 
 // Increase it whenever the same records can give different tokens or warnings.
-constexpr int kRecordReadingVersion = 7;
+constexpr int kRecordReadingVersion = 8;
 
 bool has_columns_file(const SourceOptions& options) {
   return options.format != nullptr || keeps_columns(options);
@@ -50,7 +50,7 @@ std::string describe(std::span<const SourceFile> files, const SourceOptions& opt
   std::string text = fmt::format("text_field={} document_start={} format={} bos={} eos={}\n", options.text_field,
                                  options.document_start, options.format != nullptr ? options.format->description() : "text",
                                  options.bos_id.value_or(-1), options.eos_id.value_or(-1));
-  const std::string reading = fmt::format("{} {} {}", rules.checks_bodies, rules.checks_media, rules.reads_pictures);
+  const std::string reading = fmt::format("{} {}", rules.checks_media, rules.reads_pictures);
   for (const SourceFile& file : files) {
     text += fmt::format("{} {} {}\n", fs::absolute(file.path).lexically_normal().string(), file.size, file.modified);
     text += is_records(file.kind) ? fmt::format("version={} {} sheet={}\n", kRecordReadingVersion, reading, file.sheet) : "";

@@ -30,8 +30,8 @@ bool has_learned_columns_as_text(const Description& trained, const DatasetConfig
   if (!trained.is_finetune()) {
     return false;
   }
-  return !read_options(trained.dataset).checks_media || trained_table(trained.dataset).has_value() ||
-         trained.has_text_prompts() || is_read_by_trained_map(trained.dataset, data);
+  return !trained.dataset.read_pictures || trained_table(trained.dataset).has_value() || trained.has_text_prompts() ||
+         is_read_by_trained_map(trained.dataset, data);
 }
 
 }  // namespace

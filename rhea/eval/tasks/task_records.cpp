@@ -7,7 +7,6 @@
 #include "rhea/data/readers/record_reader.h"
 #include "rhea/data/readers/stored_records.h"
 #include "rhea/data/resolved_dataset.h"
-#include "rhea/data/sample_formats/checks/content_check.h"
 #include "rhea/data/sample_formats/record_fields.h"
 #include "rhea/data/sample_formats/template_variables.h"
 #include "rhea/eval/tasks/gold_choices.h"
@@ -103,17 +102,6 @@ class RecordTemplates {
     return defect.empty() ? cells_defect(row, "answer", answer_names_) : defect;
   }
 
-  [[nodiscard]] ContentFindings check(const JsonView& row, const ReadOptions& rules) const {
-    const auto columns_of = [this](const std::set<std::string>& names) {
-      std::vector<std::string> columns;
-      for (const std::string& name : names) {
-        columns.emplace_back(columns_.column_of(name));
-      }
-      return columns;
-    };
-    return check_template_cells(row, columns_of(prompt_names_), columns_of(answer_names_), rules, !columns_.entries().empty());
-  }
-
   [[nodiscard]] bool has_literal_list(const JsonView& row) const {
     const auto answer = answer_json_ ? columns_.find(row, answer_field_) : std::nullopt;
     return answer && resembles_answer_list(*answer);
@@ -204,7 +192,7 @@ class TaskRecordReader {
     for (std::string json; reader->next(json);) {
       const std::string place = reader->place();
       json = stored_record(*reader, json);
-      add(parser.parse(place, json), rules);
+      add(parser.parse(place, json));
     }
     for (const std::string& warning : reader->warnings()) {
       log_warning("{}", warning);
@@ -223,17 +211,11 @@ class TaskRecordReader {
   }
 
  private:
-  void add(const JsonView& row, const ReadOptions& rules) {
+  void add(const JsonView& row) {
     ++rows_;
-    const ContentFindings content = templates_.check(row, rules);
-    for (const std::string& defect : {templates_.defect(row), content.defect()}) {
-      if (!defect.empty()) {
-        findings_["skipped, because " + defect].push_back(row.file());
-        return;
-      }
-    }
-    for (const std::string& warning : content.warnings) {
-      findings_[warning].push_back(row.file());
+    if (const std::string defect = templates_.defect(row); !defect.empty()) {
+      findings_["skipped, because " + defect].push_back(row.file());
+      return;
     }
     try {
       records_.push_back(templates_.render(row, sources_.emplace_back(ChoiceSource{.place = row.file()})));

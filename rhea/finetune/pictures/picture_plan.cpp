@@ -10,7 +10,6 @@
 #include "rhea/data/pictures/picture_datasets.h"
 #include "rhea/data/pictures/picture_store.h"
 #include "rhea/data/resolved_dataset.h"
-#include "rhea/data/sample_formats/checks/media_references.h"
 #include "rhea/data/table/table_dataset.h"
 #include "rhea/eval/run_data.h"
 #include "rhea/eval/scores/task_progress.h"
@@ -87,19 +86,11 @@ std::set<TiledPicture> share_of_pictures(const std::set<TiledPicture>& pictures,
   return share;
 }
 
-void warn_of_no_pictures(const DatasetConfig& dataset) {
-  const auto column = std::ranges::find_if(dataset.inputs, names_media);
-  warn_about(
-      "data", "the model can see pictures, but gets 0 of them{}. If you mean to train on text alone, {} says so",
-      column == dataset.inputs.end() ? "" : fmt::format(": the column {:?} names no picture files, and is read as text", *column),
-      setting_to_disable(ReaderRule::kPictures));
-}
-
 }  // namespace
 
 bool choose_picture_reader(FinetuneConfig& config) {
   DatasetConfig& dataset = config.dataset;
-  if (config.model.path.empty() || disables(dataset, ReaderRule::kPictures)) {
+  if (config.model.path.empty() || !dataset.read_pictures) {
     return false;
   }
   bool sees_pictures = false;
@@ -118,14 +109,19 @@ bool choose_picture_reader(FinetuneConfig& config) {
 }
 
 void check_unseen_pictures(const DatasetConfig& dataset, bool model_sees_pictures) {
-  const bool has_warned = !dataset.streaming && warn_of_unseen_pictures(dataset, model_sees_pictures);
-  if (!model_sees_pictures || reads_pictures(dataset) || has_warned) {
+  if (dataset.streaming) {
     return;
   }
-  if (!dataset.streaming) {
+  const bool gets_none = model_sees_pictures && !reads_pictures(dataset);
+  if (const UnseenFinding unseen = find_unseen_picture(dataset, model_sees_pictures); !unseen.text.empty()) {
+    if (unseen.is_certain || gets_none) {
+      fail_usage("{}. To train on the text alone, add dataset.read_pictures=false", unseen.text);
+    }
+    warn_about("data", "{}", unseen.text);
+  } else if (gets_none) {
     reject_captions_beside_pictures(dataset);
+    reject_folder_of_pictures(dataset);
   }
-  warn_of_no_pictures(dataset);
 }
 
 void apply_image_tokens(const FinetuneConfig& config, Pretrained& base) {
@@ -154,7 +150,7 @@ void check_picture_settings(const FinetuneConfig& config) {
   if (resolve_format(dataset).format != "chat") {
     fail_usage(
         "{} has pictures, which only chats and tables show to the model. Name the columns, as in dataset.inputs=file_name "
-        "dataset.outputs=text. To train without the pictures, add dataset.disabled_rules=pictures",
+        "dataset.outputs=text. To train without the pictures, add dataset.read_pictures=false",
         dataset.path.front());
   }
   if (dataset.packing == "concat" || dataset.overlong == "split" || !dataset.document_mask) {

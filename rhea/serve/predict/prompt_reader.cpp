@@ -63,6 +63,17 @@ MapEntries with_trained_response(MapEntries map, const MapEntries& trained) {
   return map;
 }
 
+// Such a row would get no response.
+void reject_sentence_as_header(const JsonView& record) {
+  const std::string_view name = trimmed(record.names().front());
+  if (record.names().size() == 1 && (std::ranges::count(name, ' ') > 1 || name.find_last_of("?.!") + 1 == name.size())) {
+    fail_usage(
+        "{}: the first row, {:?}, may be a prompt or the name of the column. If it is a prompt, add a row \"prompt\" above it. "
+        "If it is the name, add {}",
+        record.file(), name, ColumnMap({}).setting_with({{"prompt", std::string(name)}}));
+  }
+}
+
 MapEntries choose_chat_columns(const JsonView& record, MapEntries trained) {
   std::erase_if(trained, [](const std::string& entry) { return entry.starts_with("chosen=") || entry.starts_with("rejected="); });
   if (has_prompt_columns(reader_for(record, trained), record)) {
@@ -81,6 +92,7 @@ MapEntries choose_chat_columns(const JsonView& record, MapEntries trained) {
         "{}: which of the columns {} is the prompt? Add dataset.column_map=prompt=COLUMN, or for several dataset.inputs=A,B",
         record.file(), list_fields(record));
   }
+  reject_sentence_as_header(record);
   return {fmt::format("prompt={}", record.names().front())};
 }
 
@@ -121,6 +133,7 @@ std::vector<std::string> find_table_inputs(const PredictConfig& config, std::vec
   if (inputs.size() == 1 && config.column_map.empty() && !find_field(header, inputs.front())) {
     const auto only = header.names().size() == 1 ? header.names().front() : match_field(header, "prompt");
     if (only && *only != "prompt") {
+      reject_sentence_as_header(header);
       log_warning("the rows lack the column {:?}, so the model reads {:?} instead", inputs.front(), *only);
     }
     return {std::string(only.value_or(inputs.front()))};
@@ -155,7 +168,7 @@ void check_trained_input(const MapEntries& map, const ChatSchema& schema, const 
 }  // namespace
 
 PromptReader::PromptReader(const PredictConfig& config, TrainedTask task, const JsonView& first, const JsonView& header)
-    : task_(std::move(task)), system_(config.system), has_named_columns_(!config.inputs.empty() || !config.column_map.empty()) {
+    : task_(std::move(task)), system_(config.system) {
   if (task_.description.has_text_prompts() && !system_.empty()) {
     fail_usage("predict.system would have no effect: {} was trained without a chat template", config.model);
   }
@@ -174,9 +187,7 @@ void PromptReader::choose_template(const PredictConfig& config, const JsonView& 
     fail_usage("dataset.inputs would have no effect: the model's template {:?} makes its prompts", dataset.prompt_template);
   }
   template_ = build_instruct_format(
-      {.prompt_template = dataset.prompt_template, .column_map = template_columns(config.column_map, dataset.column_map)},
-      {.checks_bodies = false, .checks_media = false});  // read_chat() checks the content
-  setting_of_columns_ = shell_setting("dataset.column_map", "output=output");
+      {.prompt_template = dataset.prompt_template, .column_map = template_columns(config.column_map, dataset.column_map)});
   log_info("prompts are made by the model's template {:?}", dataset.prompt_template);
   if (const ChatRecord chat = apply_prompt_template(*template_, first); chat.defect.empty()) {
     log_prompt_columns(first, other_columns(first, chat.unused_fields));
@@ -196,7 +207,6 @@ void PromptReader::choose_inputs(const PredictConfig& config, const JsonView& he
       fmt::format("The prompt is made of {:?}. If your columns have other names, list them in this order in dataset.inputs",
                   fmt::join(input_names_, ", ")));
   log_prompt_columns(header, inputs_);
-  setting_of_columns_ = columns_setting("dataset.inputs", std::vector<std::string_view>(inputs_.begin(), inputs_.end()));
 }
 
 void PromptReader::choose_chat(const PredictConfig& config, const JsonView& first, const JsonView& header) {
@@ -212,10 +222,6 @@ void PromptReader::choose_chat(const PredictConfig& config, const JsonView& firs
     reject_nested_messages(first, schema.prompt);
   }
   check_trained_input(column_map_, schema, header);
-  const bool has_messages = !schema.messages.empty();
-  setting_of_columns_ =
-      ColumnMap(column_map_)
-          .setting_with({{has_messages ? "messages" : "prompt", std::string(has_messages ? schema.messages : schema.prompt)}});
   const std::string doubt = std::ranges::all_of(column_map_, maps_response) ? doubt_about_prompt(first, schema) : "";
   log_info("reading the rows as {}", describe_schema(schema));
   std::vector<std::string> used = columns_of_prompt(schema);
@@ -247,20 +253,14 @@ ChatRecord PromptReader::read_chat(const JsonView& record) const {
   ChatRecord chat = read_tagged_chat(tagged);
   if (reads_pictures(task_.description.dataset) && chat.defect.empty() &&
       std::ranges::none_of(chat.messages, has_picture, content_text)) {
-    chat.findings.warnings.emplace(kLacksPicture);
+    chat.warnings.emplace(kLacksPicture);
   }
   return chat;
 }
 
 ChatRecord PromptReader::read_tagged_chat(const JsonView& record) const {
-  const ReadOptions& rules = task_.rules;
   if (template_) {
-    ChatRecord chat = apply_prompt_template(*template_, record);
-    if (chat.defect.empty()) {
-      const bool was_mapped = !task_.description.dataset.column_map.empty();
-      chat.findings = check_template_cells(record, other_columns(record, chat.unused_fields), {}, rules, was_mapped);
-    }
-    return chat;
+    return apply_prompt_template(*template_, record);
   }
   if (!inputs_.empty()) {
     const std::string prompt = table_prompt(input_names_, table_cells(record, inputs_));
@@ -268,10 +268,10 @@ ChatRecord PromptReader::read_tagged_chat(const JsonView& record) const {
     if (!defect.empty()) {
       return {.defect = defect};
     }
-    return {.messages = {make_message("user", prompt)}, .findings = check_cells(record, inputs_, {}, rules)};
+    return {.messages = {make_message("user", prompt)}};
   }
-  const ChatRecordReader reader = reader_for(record, column_map_, rules);
-  return has_prompt_columns(reader, record) ? reader.read_with_findings(record) : ChatRecord();
+  const ChatRecordReader reader = reader_for(record, column_map_, task_.rules);
+  return has_prompt_columns(reader, record) ? reader.read(record) : ChatRecord();
 }
 
 void PromptReader::add_unreadable_pictures(const JsonView& record, UnreadablePictures& unreadable) const {
@@ -287,14 +287,10 @@ void PromptReader::add_unreadable_pictures(const JsonView& record, UnreadablePic
   }
 }
 
-ContentFindings PromptReader::check(const JsonView& record) const {
-  return read_chat(record).findings;
-}
-
-PromptRow PromptReader::read(const JsonView& record) const {
+PromptRow PromptReader::read(const JsonView& record, std::set<std::string>* warnings) const {
   ChatRecord chat = read_chat(record);
-  if (!chat.findings.prompt.empty() && !has_named_columns_) {
-    chat = {.defect = chat.findings.prompt};
+  if (warnings != nullptr && task_.takes_pictures) {
+    warnings->merge(chat.warnings);
   }
   chat.messages.resize(chat.messages.size() - chat.reference_messages);
   const std::string* first_role = chat.messages.empty() ? nullptr : role_of(chat.messages.front());

@@ -15,13 +15,8 @@ class PromptReader {
   // is missing, or if it cannot tell which holds the prompt.
   PromptReader(const PredictConfig& config, TrainedTask task, const JsonView& first, const JsonView& header);
 
-  // The text of a prompt template becomes the only message.
-  [[nodiscard]] PromptRow read(const JsonView& record) const;
-  // Returns what the check of its content says of the prompt. read() gives such a row a defect, unless the command names its
-  // columns.
-  [[nodiscard]] ContentFindings check(const JsonView& record) const;
-  [[nodiscard]] bool has_named_columns() const { return has_named_columns_; }
-  [[nodiscard]] const std::string& setting_of_columns() const { return setting_of_columns_; }
+  // The text of a prompt template becomes the only message. `warnings` gets those about its pictures.
+  [[nodiscard]] PromptRow read(const JsonView& record, std::set<std::string>* warnings = nullptr) const;
 
   [[nodiscard]] const TrainedTask& task() const { return task_; }
   [[nodiscard]] const std::vector<std::string>& inputs() const { return inputs_; }
@@ -39,8 +34,6 @@ class PromptReader {
 
   TrainedTask task_;
   std::string system_;
-  bool has_named_columns_;
-  std::string setting_of_columns_;  // names those that are read anyway
   std::vector<std::string> column_map_;
   std::vector<std::string> inputs_;               // as the rows call them
   std::vector<std::string> input_names_;          // as the prompt does

@@ -137,39 +137,6 @@ void check_text_files(const std::vector<SourceFile>& files, bool per_file) {
   }
 }
 
-class FindingCounts {
- public:
-  void add(const PromptReader& reader, const JsonView& record) {
-    ContentFindings found = reader.check(record);
-    if (!found.prompt.empty() && reader.has_named_columns()) {
-      found.warnings.insert(found.prompt);
-    } else if (!found.prompt.empty()) {
-      const std::string text = fmt::format("{}. To answer the text as it is, add {}", found.prompt, reader.setting_of_columns());
-      found.warnings.insert("not answered, because " + text);
-      if (unanswered_++ == 0) {
-        first_unanswered_ = fmt::format("{}: {}", record.file(), text);
-      }
-    }
-    for (const std::string& warning : found.warnings) {
-      ++warnings_.try_emplace(warning, 0, record.file()).first->second.first;
-    }
-  }
-
-  void report(std::int64_t rows) const {
-    if (unanswered_ == rows) {
-      fail_usage("{}", first_unanswered_);
-    }
-    for (const auto& [warning, found] : warnings_) {
-      warn_about("data", "{} of {} rows: {} (see {})", found.first, rows, warning, found.second);
-    }
-  }
-
- private:
-  std::map<std::string, std::pair<std::int64_t, std::string>> warnings_;  // their number and first place
-  std::int64_t unanswered_ = 0;
-  std::string first_unanswered_;
-};
-
 }  // namespace
 
 PromptRows::PromptRows(const PredictConfig& config) : per_file_(config.per_file) {
@@ -302,14 +269,19 @@ void PromptRows::require_inputs_in(const SourceFile& file) const {
 // Throws for a malformed row.
 void PromptRows::check_rows(const std::string& system) const {
   std::int64_t with_other_system = 0;
-  FindingCounts findings;
+  std::map<std::string, std::pair<std::int64_t, std::string>> findings;  // their number and first place
   visit_rows([&](const std::string& /*json*/, const JsonView& record) {
-    const PromptRow row = reader_->read(record);
-    findings.add(*reader_, record);
+    std::set<std::string> warnings;
+    const PromptRow row = reader_->read(record, &warnings);
+    for (const std::string& warning : warnings) {
+      ++findings.try_emplace(warning, 0, record.file()).first->second.first;
+    }
     with_other_system += !system.empty() && !row.messages.empty() && content_text(row.messages.front()) != system ? 1 : 0;
     return true;
   });
-  findings.report(size_);
+  for (const auto& [warning, found] : findings) {
+    warn_about("data", "{} of {} rows: {} (see {})", found.first, size_, warning, found.second);
+  }
   if (with_other_system > 0) {
     log_warning(
         "predict.system does not reach {} of {} rows, which have a system prompt of their own. If that column means something "

@@ -1,6 +1,7 @@
 #include "rhea/serve/predict/trained_task.h"
 
 #include "rhea/core/failure.h"
+#include "rhea/core/process/outcome.h"
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/data/table/derive_schema.h"
 #include "rhea/data/table/table_dataset.h"
@@ -42,7 +43,7 @@ ReadOptions rules_of_prompts(DatasetConfig trained, bool takes_pictures, const P
   trained.picture_folder = config.picture_folder;
   if (takes_pictures && !reads_pictures(trained)) {
     set_has_pictures(trained, true);
-    trained.disabled_rules.clear();
+    trained.read_pictures = true;
   }
   return read_options(trained);
 }
@@ -87,13 +88,13 @@ void warn_of_rows_pictures(const PredictConfig& config, const TrainedTask& task,
   DatasetConfig rows = dataset_of_rows(config);
   rows.inputs = inputs;
   set_has_pictures(rows, task.takes_pictures);
-  rows.disabled_rules = task.takes_pictures ? rows.disabled_rules : task.description.dataset.disabled_rules;
+  rows.read_pictures = task.takes_pictures || task.description.dataset.read_pictures;
   const bool can_see = !is_model_address(config.model) && open_image_encoder(task.source) != nullptr;
   if (can_see && task.picture_files.empty()) {
     warn_of_skipped_pictures(config.paths);
   }
-  if (task.picture_files.empty()) {
-    warn_of_unseen_pictures(rows, can_see);
+  if (const std::string unseen = task.picture_files.empty() ? find_unseen_picture(rows, can_see).text : ""; !unseen.empty()) {
+    warn_about("data", "{}", unseen);
   }
 }
 

@@ -4,6 +4,7 @@
 #include "rhea/config/spec/run_spec.h"
 #include "rhea/config/train_config.h"
 #include "rhea/data/files/find_sources.h"
+#include "rhea/hub/hub.h"
 
 #include <algorithm>
 

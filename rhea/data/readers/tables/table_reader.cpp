@@ -77,11 +77,6 @@ std::ptrdiff_t find_named_header(const LeadingRows& rows, std::span<const std::s
   return header;
 }
 
-bool resembles_sentence(std::string_view cell) {
-  cell = trimmed(cell);
-  return std::ranges::count(cell, ' ') > 1 || cell.ends_with('?') || cell.ends_with('.') || cell.ends_with('!');
-}
-
 // The file's own columns get the prefix rhea_ where the table has such names too.
 bool is_header_of_mistakes(const std::vector<std::string>& names) {
   const auto has = [&names](const std::string& own) {
@@ -117,11 +112,6 @@ class TableReader : public RecordReader {
     }
     adopt_header(options.names);
     unguards_cells_ = is_header_of_mistakes(header_) || std::ranges::count(header_, "prediction_note") > 0;
-    if (names_.size() == 1 && resembles_sentence(names_.front())) {
-      warnings_.push_back(fmt::format(
-          "{}: this row is read as the column's name. If it is data, add a header row above it, such as prompt or text",
-          row_.place));
-    }
     if (above > 0) {
       warnings_.push_back(fmt::format("{}: this row is the header; the title rows above it are skipped", row_.place));
     }

@@ -88,15 +88,6 @@ bool has_only_request_members(const JsonView& object) {
   return is_message_of(object, "user") || is_request(object);
 }
 
-bool resembles_api_output(const std::string& text) {
-  constexpr auto kKeys =
-      std::to_array<std::string_view>({"error", "choices", "status_code", "finish_reason", "delta", "role", "call_id"});
-  const bool has_blocks = trimmed(text).starts_with('[') && has_key_text(text, "type") && has_key_text(text, "text");
-  const bool has_key = std::ranges::any_of(kKeys, [&text](std::string_view key) { return has_key_text(text, key); });
-  const bool is_stream = trimmed(text).starts_with("data: {") || trimmed(text).starts_with("event: ");
-  return has_blocks || (has_key && (is_stream || trimmed(text).starts_with('{') || trimmed(text).starts_with('[')));
-}
-
 jinja::Value with_nested_functions(const jinja::Value& tools) {
   if (!tools.is_list_or_tuple()) {
     return tools;

@@ -8,9 +8,6 @@ namespace rhea {
 // Tells whether the object is a user's message, or a request with no keys but those of the APIs.
 bool has_only_request_members(const JsonView& object);
 
-// Tells whether a text is what an API returns in another layout: an error, a stream, or a part of a response.
-bool resembles_api_output(const std::string& text);
-
 // Returns the tools in the form of chat completions, which the server's clients send.
 jinja::Value with_nested_functions(const jinja::Value& tools);
 

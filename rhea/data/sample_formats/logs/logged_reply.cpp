@@ -8,7 +8,6 @@
 #include "rhea/core/printable.h"
 #include "rhea/core/text.h"
 #include "rhea/data/readers/field_names.h"
-#include "rhea/data/sample_formats/checks/raw_bodies.h"
 #include "rhea/data/sample_formats/column_map.h"
 #include "rhea/data/sample_formats/logs/logged_request.h"
 #include "rhea/data/sample_formats/record_fields.h"
@@ -88,8 +87,29 @@ ChatRecord read_logged_reply(const JsonView& field, bool may_be_parts) {
   }
 }
 
+bool is_error_envelope(const JsonView& field) {
+  JsonParser parser;
+  std::optional<JsonView> body = as_structure(field, parser);
+  if (body && body->is_array()) {
+    const std::vector<JsonView> items = body->items();
+    body = items.size() == 1 ? std::optional(items.front()) : std::nullopt;
+  }
+  const auto is_of_envelope = [](std::string_view name) {
+    return is_spelling_of(name, {"error", "errors", "type", "object", "status", "status_code", "code", "message", "detail",
+                                 "param", "id", "request_id", "body", "headers", "model"});
+  };
+  if (!body || !body->is_object() ||
+      (read_api_reply(*body).ending != ReplyEnding::kError && !names_member(*body, {"status_code"}))) {
+    return false;
+  }
+  const auto error = find_member(*body, {"error"});
+  return (error && names_member(*error, {"message"}) && names_member(*error, {"code", "type"})) ||
+         (!read_api_reply(*body).has_envelope && std::ranges::all_of(body->names(), is_of_envelope));
+}
+
 bool holds_api_output(const JsonView& field) {
-  return body_in_response(field.is_string() ? std::string(field.string()) : field.to_json(), /*prompt=*/"").is_certain;
+  const ApiReply reply = read_api_reply(field);
+  return (reply.ending != ReplyEnding::kNotAReply && reply.ending != ReplyEnding::kError) || is_error_envelope(field);
 }
 
 // Of two replies, only the user knows which is meant.

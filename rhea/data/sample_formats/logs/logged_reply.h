@@ -8,8 +8,11 @@ namespace rhea {
 class ColumnMap;
 
 // Returns one message, or a defect if the model did not finish it. Returns neither for any other value, also for an error, which
-// may be a task's answer (checks/raw_bodies.h). A bare list of content parts is a reply only if `may_be_parts`.
+// may be a task's answer. A bare list of content parts is a reply only if `may_be_parts`.
 ChatRecord read_logged_reply(const JsonView& field, bool may_be_parts);
+
+// Tells whether the field is a provider's error. A task's answer that reports an error has members of its own.
+bool is_error_envelope(const JsonView& field);
 
 // Tells whether an API has written the field: a reply, or a provider's error.
 bool holds_api_output(const JsonView& field);

@@ -5,7 +5,7 @@
 #include "rhea/chat/normalize/response_items.h"
 #include "rhea/core/lower_case.h"
 #include "rhea/core/text.h"
-#include "rhea/data/sample_formats/checks/media_references.h"
+#include "rhea/data/pictures/media_references.h"
 #include "rhea/data/sample_formats/gemini_record.h"
 #include "rhea/data/sample_formats/logs/api_bodies.h"
 #include "rhea/data/sample_formats/logs/logged_messages.h"

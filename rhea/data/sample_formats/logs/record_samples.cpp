@@ -1,7 +1,5 @@
 #include "rhea/data/sample_formats/logs/record_samples.h"
 
-#include "rhea/data/sample_formats/checks/content_check.h"
-
 #include <algorithm>
 
 namespace rhea {
@@ -29,9 +27,8 @@ void skip_text_among_envelopes(std::span<RecordSamples> records) {
   }
   for (RecordSamples& record : records) {
     if (record.envelopes.value_or(usual) < usual) {
-      record = {.samples = {skipped_sample(with_way_to_keep(
-                    "it has bare text where the other records have an API's request or reply, as a failed call does",
-                    ReaderRule::kBodyCheck))}};
+      record = {.samples = {skipped_sample(
+                    "it has bare text where the other records have an API's request or reply, as a failed call does")}};
     }
   }
 }

@@ -1,4 +1,4 @@
-#include "rhea/data/sample_formats/checks/media_references.h"
+#include "rhea/data/pictures/media_references.h"
 
 #include "rhea/core/text.h"
 #include "rhea/data/files/unsupported_files.h"

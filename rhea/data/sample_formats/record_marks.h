@@ -1,0 +1,32 @@
+// What a record's own structure says against training on it. The words of a prompt or a response never count.
+//
+// Each function returns why the record is skipped, or an empty text. `unused` are the fields that are not read as its example.
+#pragma once
+
+#include "rhea/chat/jinja/value.h"
+#include "rhea/core/json_view.h"
+
+#include <span>
+
+namespace rhea {
+
+struct ChatOrigin {
+  bool has_request = false;        // the prompt was taken out of an envelope
+  bool has_reply = false;          // likewise the response
+  bool has_named_columns = false;  // the user has chosen the response
+};
+
+// A finish reason says that the response was cut off or refused.
+std::string ending_defect(const JsonView& record, std::span<const std::string> unused);
+
+// Also a status that says that the call has failed, and a label that marks the response as bad.
+std::string marked_defect(const JsonView& record, std::span<const std::string> unused);
+
+// Also what the messages and a reply beside them say. Throws UsageError if the record has two responses.
+std::string chat_defect(const JsonView& record, std::span<const std::string> unused, std::span<const jinja::Value> messages,
+                        const ChatOrigin& origin);
+
+// A prompt holds a medium, or has a place for one that the record names.
+std::string media_defect(const JsonView& record, std::span<const std::string> unused, std::span<const jinja::Value> messages);
+
+}  // namespace rhea
