@@ -2,7 +2,6 @@
 
 #include "rhea/chat/normalize/message_fields.h"
 #include "rhea/core/printable.h"
-#include "rhea/core/process/outcome.h"
 #include "rhea/data/files/input_buffer.h"
 #include "rhea/data/pictures/picture_records.h"
 #include "rhea/data/readers/field_names.h"
@@ -93,15 +92,14 @@ std::function<ChatRecord(const JsonView&)> chat_reader(const std::vector<std::st
   };
 }
 
-void warn_of_transcript(const JsonView& record) {
+void reject_transcript(const JsonView& record) {
   const auto text = find_field(record, "text");
   for (const char* mark : {"### Assistant:", "### Response:", "<|im_start|>assistant", "[/INST]", "<|assistant|>"}) {
     if (text && text->is_string() && text->string().find(mark) != std::string_view::npos) {
-      warn_about("data",
-                 "{}: this text is a chat written out ({:?}), but is trained on as plain text, prompts included and without the "
-                 "model's chat template. To train a chat model, give the columns prompt and response, or messages",
-                 record.file(), mark);
-      return;
+      fail_usage(
+          "{}: this text is a chat written out ({:?}). To train a chat model, give the columns prompt and response, or messages. "
+          "To train on it as plain text, prompts included and without the chat template, add dataset.format=text",
+          record.file(), mark);
     }
   }
 }
@@ -166,7 +164,7 @@ DetectedFormat detect_format(std::span<const SourceFile> files, const std::vecto
       first_failure = nullptr;
       return false;
     }
-    warn_of_transcript(record);
+    reject_transcript(record);
     if (record.names().size() > 1) {
       detected.description += fmt::format(" (of the fields {}, only \"text\" is used)", printable(list_fields(record)));
     }

@@ -175,16 +175,6 @@ void warn_of_reasoning_marks(const TableSpec& table, const std::string& column, 
   }
 }
 
-void warn_of_unfinished_column(const std::string& column, const SeenLabels& seen) {
-  constexpr std::int64_t kFewestRows = 20;
-  if (seen.last_empty_cells >= kFewestRows && seen.last_empty_cells == seen.empty_cells && seen.cells > 0) {
-    warn_about("data",
-               "the column {:?} is empty in its last {} rows and no others. The model learns that as their answer, so remove "
-               "them if they are not labelled yet",
-               column, seen.empty_cells);
-  }
-}
-
 }  // namespace
 
 void warn_of_dirty_cells(const TableRecords& rows, const TableSpec& table) {
@@ -204,7 +194,19 @@ void warn_of_dirty_cells(const TableRecords& rows, const TableSpec& table) {
       warn_of_decimal_marks(name, seen);
     }
     warn_of_reasoning_marks(table, name, seen);
-    warn_of_unfinished_column(name, seen);
+  }
+}
+
+void reject_unfinished_columns(const TableRecords& rows, const TableSpec& table) {
+  constexpr std::int64_t kFewestRows = 20;
+  for (const auto& [name, seen] : see_labels(rows, table)) {
+    if (seen.last_empty_cells >= kFewestRows && seen.last_empty_cells == seen.empty_cells && seen.cells > 0 &&
+        !table.find_output(name)->is_slot) {
+      fail_usage(
+          "the column {:?} is empty in its last {} rows and no others. If they are not labelled yet, remove them, or leave the "
+          "column out of dataset.outputs. If nothing is their right answer, add dataset.empty_rows=answer",
+          name, seen.empty_cells);
+    }
   }
 }
 

@@ -9,6 +9,9 @@ namespace rhea {
 // Names the first row of each likely typo, second spelling, missing value such as NaN, text among numbers and </think>.
 void warn_of_dirty_cells(const TableRecords& rows, const TableSpec& table);
 
+// Throws UsageError if the labelling of a column may have stopped.
+void reject_unfinished_columns(const TableRecords& rows, const TableSpec& table);
+
 // For a table whose empty rows are answers. Throws UsageError if they are nearly all rows, or a block that chance cannot explain.
 void reject_unlabelled_rows(const TableRecords& rows, const TableSpec& table);
 

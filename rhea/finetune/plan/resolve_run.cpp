@@ -12,6 +12,7 @@
 #include "rhea/data/survey.h"
 #include "rhea/finetune/classifier/label_table.h"
 #include "rhea/finetune/pictures/picture_plan.h"
+#include "rhea/finetune/plan/chat_survey.h"
 #include "rhea/finetune/plan/length_facts.h"
 #include "rhea/finetune/plan/own_splits.h"
 #include "rhea/finetune/plan/parent_model.h"
@@ -120,11 +121,13 @@ void resolve_new_finetune(FinetuneConfig& config, const KeyTable& keys, const Ea
   if (keys.is_given("dataset.column_map")) {
     reject_unmapped_prompt_columns(config.dataset);
   }
+  reject_listed_responses(config.dataset);
   check_unseen_pictures(config.dataset, sees_pictures);
   if (teacher) {
     require_form_of_teacher(config.dataset, *teacher);
   }
   inherit_prompts(config.dataset, keys, teacher, parent);
+  add_tools_if_needed(config, keys);
   if (parent) {
     inherit_history(config, *parent);
   }

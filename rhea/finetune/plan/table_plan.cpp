@@ -200,6 +200,9 @@ void check_labels(const DatasetConfig& dataset, const TableSpec& table) {
   if (!table.skips_empty_rows && dataset.empty_rows == "auto" && !table.rules.empty()) {
     reject_unlabelled_rows(*rows, table);
   }
+  if (dataset.empty_rows != "answer" && table.outputs.size() > 1) {
+    reject_unfinished_columns(*rows, table);
+  }
   warn_of_dirty_cells(*rows, table);
 }
 
