@@ -38,7 +38,7 @@ struct ParentModel {
 
 // In tokens, of the first examples.
 struct ExampleLengths {
-  std::int64_t usual_maximum = 0;  // the 99th percentile: a longer sequence means fewer steps, so an outlier must not decide
+  std::int64_t needed = 0;  // by the longest of all, with a separator after each document
   std::int64_t longest = 0;
   std::int64_t examples = 0;
   std::int64_t tokens = 0;

@@ -45,8 +45,8 @@ std::int64_t length_of_new_run(const FinetuneConfig& config, const KeyTable& key
   const bool may_grow = config.dataset.overlong == "auto" && !config.dataset.streaming;
   const bool may_shrink = may_shorten_steps(config, keys);
   const ExampleLengths lengths = may_grow || may_shrink ? facts.measure() : ExampleLengths();
-  if (may_grow && lengths.usual_maximum > usual) {
-    return std::max(usual, facts.longest_that_fits(lengths.usual_maximum));
+  if (may_grow && lengths.needed > usual) {
+    return std::max(usual, facts.longest_that_fits(lengths.needed));
   }
   const std::int64_t small = may_shrink ? length_of_small_steps(lengths, config) : usual;
   if (small >= usual) {

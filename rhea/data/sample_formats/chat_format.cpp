@@ -49,6 +49,10 @@ class ChatFormat : public LogFormat {
       return renderer_.render(std::move(messages), chat.tools, row.file());
     };
     Sample& sample = read.samples.emplace_back(render_within(limit_, chat.messages, render));
+    if (!reader_.reads_prompts() && !keeps_targets(limit_, sample)) {
+      return {.samples = {skipped_sample(fmt::format(
+                  "its response would be cut at training.seq_len = {}. To keep such examples, raise that", limit_.tokens - 1))}};
+    }
     sample.unused_fields = std::move(chat.unused_fields);
     sample.warnings.merge(chat.warnings);
     return read;

@@ -26,6 +26,7 @@
 #include "rhea/train/mixed_precision.h"
 
 #include <algorithm>
+#include <map>
 
 namespace rhea {
 namespace {
@@ -33,30 +34,43 @@ namespace {
 // The size of one record, and how many documents it has.
 using MeasureRecord = std::function<std::pair<std::int64_t, std::int64_t>(const JsonView&)>;
 
-// The percentile is of the first records, with a separator after each document. The rest is of the first `most_tokens`.
+// Measures the first records, up to `most_tokens`, and of the others those with the most bytes.
 ExampleLengths measure_records(const DatasetConfig& dataset, std::int64_t most_tokens, const MeasureRecord& measure) {
-  constexpr std::size_t kMeasuredRecords = 1000;
-  std::vector<std::int64_t> sizes = {0};
+  constexpr std::int64_t kFirstRecords = 1000;
+  constexpr std::size_t kLargestRecords = 200;
   ExampleLengths lengths;
-  const auto add = [&](const JsonView& record) {
+  std::int64_t records = 0;
+  std::multimap<std::size_t, std::pair<std::string, std::string>> largest;  // their places and texts
+  const auto add_measured = [&](const JsonView& record) {
     const auto [size, documents] = measure(record);
-    if (sizes.size() <= kMeasuredRecords) {
-      sizes.push_back(size + documents);
-    }
+    lengths.needed = std::max(lengths.needed, size + documents);
     if (size > 0 && lengths.tokens < most_tokens) {
       ++lengths.examples;
       lengths.tokens += size;
       lengths.longest = std::max(lengths.longest, size);
     }
-    return sizes.size() <= kMeasuredRecords || lengths.tokens < most_tokens;
+  };
+  const auto add = [&](const JsonView& record) {
+    if (++records <= kFirstRecords || lengths.tokens < most_tokens) {
+      add_measured(record);
+    } else if (std::string json = record.to_json(); largest.size() < kLargestRecords || json.size() > largest.begin()->first) {
+      const std::size_t bytes = json.size();
+      largest.emplace(bytes, std::pair(record.file(), std::move(json)));
+    }
+    if (largest.size() > kLargestRecords) {
+      largest.erase(largest.begin());
+    }
+    return true;
   };
   if (is_table(dataset)) {
     table_records(dataset)->visit(add);
   } else {
     visit_records(dataset_files(dataset, dataset.path), mapped_columns(dataset.column_map), add, read_options(dataset));
   }
-  std::ranges::sort(sizes, std::greater());
-  lengths.usual_maximum = sizes[reads_pictures(dataset) ? 0 : sizes.size() / 100];  // a picture is never cut
+  JsonParser parser;
+  for (auto& [bytes, record] : largest) {
+    add_measured(parser.parse(record.first, record.second));
+  }
   return lengths;
 }
 
@@ -66,7 +80,7 @@ bool may_exceed(const DatasetConfig& dataset, std::int64_t seq_len) {
     return false;
   }
   const auto bytes_of = [](const JsonView& record) { return std::pair(std::ssize(record.to_json()), 0); };
-  const std::int64_t bytes = measure_records(dataset, /*most_tokens=*/0, bytes_of).usual_maximum;
+  const std::int64_t bytes = measure_records(dataset, /*most_tokens=*/0, bytes_of).needed;
   const std::int64_t copies = dataset.format.starts_with("preference") ? 2 : 1;  // of the prompt
   return copies * (bytes + std::ssize(dataset.system_prompt) + std::ssize(dataset.tools)) >= seq_len;
 }

@@ -48,11 +48,11 @@ ParentModel ticket_model() {
 }
 
 TEST(Resolve, TheSequenceLengthFollowsTheDataWithinMemory) {
-  EXPECT_EQ(Resolving().length_for({.usual_maximum = 900}), 1024);
-  EXPECT_EQ(Resolving().length_for({.usual_maximum = 1280}), 1280);
-  EXPECT_EQ(Resolving<DpoConfig>().length_for({.usual_maximum = 5000}), 3000);
-  EXPECT_EQ(Resolving({"training.seq_len=1024"}).length_for({.usual_maximum = 1280}), 1024);
-  EXPECT_EQ(Resolving<FinetuneConfig>().length_for({.usual_maximum = 1280}), 1024);
+  EXPECT_EQ(Resolving().length_for({.needed = 900}), 1024);
+  EXPECT_EQ(Resolving().length_for({.needed = 1280}), 1280);
+  EXPECT_EQ(Resolving<DpoConfig>().length_for({.needed = 5000}), 3000);
+  EXPECT_EQ(Resolving({"training.seq_len=1024"}).length_for({.needed = 1280}), 1024);
+  EXPECT_EQ(Resolving<FinetuneConfig>().length_for({.needed = 1280}), 1024);
 }
 
 TEST(Resolve, ReplayIsForNewAdaptersAtTheDefaultRate) {
@@ -68,19 +68,19 @@ TEST(Resolve, ReplayIsForNewAdaptersAtTheDefaultRate) {
 
 TEST(Resolve, ADataPositionKeepsItsLength) {
   const EarlierRuns earlier{.position = PositionSettings{.dataset = {}, .seq_len = 1280}};
-  EXPECT_EQ(Resolving().length_for({.usual_maximum = 2000}, earlier), 1280);
+  EXPECT_EQ(Resolving().length_for({.needed = 2000}, earlier), 1280);
 }
 
 TEST(Resolve, SmallStepsLowerTheRate) {
   Resolving table(std::vector<std::string>{"dataset.inputs=a", "dataset.outputs=b"});
-  EXPECT_EQ(table.length_for({.usual_maximum = 50, .longest = 50, .examples = 100, .tokens = 4000}), 256);
+  EXPECT_EQ(table.length_for({.needed = 50, .longest = 50, .examples = 100, .tokens = 4000}), 256);
   EXPECT_DOUBLE_EQ(table.config.optimizer.lr, 1e-3);
 }
 
 TEST(Resolve, SmallStepsFitAShortContext) {
   Resolving table(std::vector<std::string>{"dataset.inputs=a", "dataset.outputs=b"});
   table.context = 256;
-  EXPECT_EQ(table.length_for({.usual_maximum = 90, .longest = 90, .examples = 100, .tokens = 9000}), 256);
+  EXPECT_EQ(table.length_for({.needed = 90, .longest = 90, .examples = 100, .tokens = 9000}), 256);
 }
 
 TEST(Resolve, AResumeKeepsWhatWasDerivedUnlessItIsGiven) {

@@ -64,12 +64,6 @@ bool is_within(const ChatLimit& limit, std::string_view text) {
   return std::ssize(text) < limit.tokens || std::ssize(limit.tokenizer->encode_located(text)) <= limit.tokens;
 }
 
-// What follows the last target is truncated without a loss.
-bool keeps_targets(const ChatLimit& limit, const Sample& sample) {
-  const bool has_spans = sample.targets && !sample.targets->empty();
-  return is_within(limit, std::string_view(sample.text).substr(0, has_spans ? sample.targets->back().end : std::string::npos));
-}
-
 bool begins_last_target(const ChatLimit& limit, const Sample& sample) {
   const bool has_spans = sample.targets && !sample.targets->empty();
   return has_spans && is_within(limit, std::string_view(sample.text).substr(0, sample.targets->back().begin + 1));
@@ -79,6 +73,13 @@ bool begins_last_target(const ChatLimit& limit, const Sample& sample) {
 
 std::string ChatLimit::describe() const {
   return tokens > 0 ? fmt::format(", shortened to {} tokens", tokens) : "";
+}
+
+// What follows the last target is truncated without a loss.
+bool keeps_targets(const ChatLimit& limit, const Sample& sample) {
+  const bool has_spans = sample.targets && !sample.targets->empty();
+  return limit.tokens == 0 ||
+         is_within(limit, std::string_view(sample.text).substr(0, has_spans ? sample.targets->back().end : std::string::npos));
 }
 
 Sample render_within(const ChatLimit& limit, const std::vector<jinja::Value>& messages, const RenderChat& render) {

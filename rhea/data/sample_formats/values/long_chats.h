@@ -19,6 +19,8 @@ struct ChatLimit {
   [[nodiscard]] std::string describe() const;
 };
 
+bool keeps_targets(const ChatLimit& limit, const Sample& sample);
+
 using RenderChat = std::function<Sample(std::vector<jinja::Value> messages)>;
 
 // Renders the longest such chat that fits. If none does, the shortest, unless none of its targets would fit.
