@@ -88,16 +88,35 @@ void mark_trained_examples(Candidate& candidate, const EvalConfig& config) {
   if (const auto same = trained_examples_of(candidate)) {
     std::transform(marks.begin(), marks.end(), same->begin(), marks.begin(), std::logical_or<>());
   }
-  const DatasetConfig& trained = origin.model->description.dataset;
-  if (const auto count = std::ranges::count(marks, true); count > 0) {
-    warn_about("overlap", "{} was trained on {} of these {} examples, so its scores are too optimistic", candidate.name, count,
-               marks.size());
-  } else if (names_training_file(config.dataset, trained)) {
-    warn_about("overlap", "{} was trained on {}, so its scores there are too optimistic", candidate.name,
-               config.dataset.path.front());
+  if (std::ranges::count(marks, true) == 0 && names_training_file(config.dataset, origin.model->description.dataset)) {
     marks.flip();
   }
   candidate.task.origin = std::make_shared<const TaskOrigin>(std::move(origin));
+}
+
+// If no example would be left, all are scored as training data.
+void drop_marked_examples(std::vector<Candidate>& candidates) {
+  std::vector<bool> is_trained(candidates.front().task.size);
+  for (const Candidate& candidate : candidates) {
+    std::transform(is_trained.begin(), is_trained.end(), candidate.task.origin->is_trained.begin(), is_trained.begin(),
+                   std::logical_or<>());
+  }
+  const auto count = std::ranges::count(is_trained, true);
+  const bool is_all = count == std::ssize(is_trained);
+  if (count > 0) {
+    warn_about("overlap", "{} was trained on {} of these {} examples, so they are {}",
+               candidates.size() == 1 ? candidates.front().name : "one of the models", count, is_trained.size(),
+               is_all ? "scored as training data, without a verdict" : "left out");
+  }
+  for (Candidate& candidate : candidates) {
+    TaskOrigin origin = *candidate.task.origin;
+    origin.is_trained.clear();
+    origin.is_training_data = is_all;
+    candidate.task.origin = std::make_shared<const TaskOrigin>(std::move(origin));
+    if (count > 0 && !is_all) {
+      candidate.task = without_examples(std::move(candidate.task), is_trained);
+    }
+  }
 }
 
 // Keeps the examples that all runs have held out.
@@ -353,6 +372,9 @@ std::vector<Candidate> build_candidates(const EvalConfig& config, std::vector<De
     } else if (!spec_of(descriptions[i].dataset).knows_trained_examples) {
       log_warning("{}: {}", candidates[i].name, kUncheckedHeldOut);
     }
+  }
+  if (!configs.front().held_out) {
+    drop_marked_examples(candidates);
   }
   if (config.eval.with_base && candidates.size() == 1) {
     add_start(candidates, configs.front(), config.dataset);

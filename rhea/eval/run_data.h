@@ -59,6 +59,7 @@ struct TaskOrigin {
   std::shared_ptr<const RunExamples> training = {};
   std::shared_ptr<const TableSpec> lines = {};  // the table, if the responses are its lines
   std::vector<bool> is_trained = {};            // whether the model was trained on each example; empty: on none
+  bool is_training_data = false;                // each example was trained on by one of the models
   bool has_own_tokens = false;                  // of a start whose task is not that of its fine-tune
   std::vector<Finding> findings = {};           // about how the model gets its examples
 };

@@ -19,6 +19,7 @@ struct ResultDetails {
   std::string main_metric = {};            // that the run has chosen; empty: the scores decide
   std::vector<std::string> advice = {};
   bool compares_with_base = false;  // which is then the first model
+  bool is_training_data = false;    // so that the scores get no verdict
   GeneralAnswers general = {};
   std::map<std::size_t, std::string> precisions = {};  // by model
   std::vector<std::string> caveats = {};

@@ -39,7 +39,8 @@ std::string headline_of_rivals(Standing standing, const std::string& best, const
 
 std::string headline_of(const Scoreboard& board, const Verdict& verdict) {
   if (verdict.standing == Standing::kScored) {
-    return "Scored alone, without a model to compare with";
+    return board.details.is_training_data ? "Scored on training data, without a verdict"
+                                          : "Scored alone, without a model to compare with";
   }
   if (board.details.are_rivals) {
     return headline_of_rivals(verdict.standing, board.models[verdict.model].name, board.models[verdict.other].name);

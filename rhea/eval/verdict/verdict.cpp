@@ -169,7 +169,7 @@ bool is_held_back_by_limit(const Scoreboard& board) {
 }
 
 Standing standing_of(const Scoreboard& board, const Verdict& verdict, bool has_other_gain) {
-  if (board.models.size() == 1 && board.details.beside_start == nullptr) {
+  if (board.details.is_training_data || (board.models.size() == 1 && board.details.beside_start == nullptr)) {
     return Standing::kScored;
   }
   const bool has_gain = verdict.main.trend == Trend::kBetter;

@@ -12,7 +12,7 @@ enum class Standing : std::uint8_t {
   kUnclear,   // it is within noise, and there is no harm
   kMixed,     // there are a gain and harm
   kWorse,
-  kScored  // there is only one model
+  kScored  // there is only one model, or only training data
 };
 
 std::string_view name_of(Standing standing);

@@ -99,7 +99,8 @@ class ComparisonChecks {
   // The record of a run also knows the examples of its earlier files and of its ancestors.
   void check_training_data() {
     details_.overlap = judged_->task.origin->is_trained;
-    details_.overlap.resize(judged_->task.size);
+    details_.is_training_data = judged_->task.origin->is_training_data;
+    details_.overlap.resize(judged_->task.size, details_.is_training_data);
     if (const std::optional<Task> training = host_->training_sample(*judged_)) {
       add_near_copies(*training, *judged_, details_);
       add_nearest(*judged_, *training);
