@@ -33,7 +33,7 @@ Interval cluster_interval(double proportion, std::span<const std::int64_t> input
   return wilson_interval(proportion * examples, examples);
 }
 
-bool is_within_noise(const RatioScore& before, const RatioScore& after, std::span<const std::int64_t> inputs) {
+bool is_within_noise(const RatioScore& before, const RatioScore& after, std::span<const std::int64_t> inputs, std::size_t tests) {
   const auto mean_denominator = [](const RatioScore& score) {
     return std::reduce(score.denominators.begin(), score.denominators.end()) / static_cast<double>(score.denominators.size());
   };
@@ -52,7 +52,7 @@ bool is_within_noise(const RatioScore& before, const RatioScore& after, std::spa
     second.push_back((after.deviations[i] * mean_after) + (after.value * sizes_after[i]) -
                      (pooled * (sizes_after[i] - sizes_before[i])));
   }
-  return is_within_noise(first, second);
+  return is_within_noise(first, second, tests);
 }
 
 }  // namespace rhea

@@ -27,6 +27,7 @@ struct RatioScore {
 
 // Makes the sign-flip test on what each cluster has beyond the score of both models together. A cluster that has not changed then
 // counts for neither, however much the others move the score.
-bool is_within_noise(const RatioScore& before, const RatioScore& after, std::span<const std::int64_t> inputs);
+bool is_within_noise(const RatioScore& before, const RatioScore& after, std::span<const std::int64_t> inputs,
+                     std::size_t tests = 1);
 
 }  // namespace rhea

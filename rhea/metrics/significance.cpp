@@ -40,18 +40,18 @@ double sum_with_random_signs(const std::vector<double>& sizes, std::mt19937_64& 
   return 2 * sum;
 }
 
-bool is_reached_by_chance(const std::vector<double>& sizes, double sum) {
+bool is_reached_by_chance(const std::vector<double>& sizes, double sum, double level) {
   constexpr int kDraws = 10'000;
   const double squares = std::inner_product(sizes.begin(), sizes.end(), sizes.begin(), 0.0);
-  if (2 * std::exp(-sum * sum / (2 * squares)) < kSignificance) {
+  if (2 * std::exp(-sum * sum / (2 * squares)) < level) {
     return false;  // Hoeffding's bound spares the draws
   }
   std::mt19937_64 random(sizes.size());
   int reached = 0;
-  for (int draw = 0; draw < kDraws && reached < kSignificance * kDraws; ++draw) {
+  for (int draw = 0; draw < kDraws && reached < level * kDraws; ++draw) {
     reached += std::abs(sum_with_random_signs(sizes, random)) >= std::abs(sum) - (kNoSpread * sizes.back()) ? 1 : 0;
   }
-  return reached >= kSignificance * kDraws;
+  return reached >= level * kDraws;
 }
 
 }  // namespace
@@ -72,7 +72,8 @@ double standard_error_of_mean(std::span<const double> values) {
   return std::sqrt(squares / (count - 1) / count);
 }
 
-bool is_within_noise(std::span<const double> before, std::span<const double> after) {
+bool is_within_noise(std::span<const double> before, std::span<const double> after, std::size_t tests) {
+  const double level = kSignificance / static_cast<double>(tests);
   std::vector<double> sizes;
   double sum = 0;
   std::int64_t wins = 0;
@@ -89,9 +90,9 @@ bool is_within_noise(std::span<const double> before, std::span<const double> aft
   }
   std::ranges::sort(sizes);  // so that the order of the examples does not matter
   if (sizes.back() - sizes.front() < kAbsoluteRounding) {
-    return p_of_equal_sizes(wins, std::ssize(sizes) - wins) >= kSignificance;
+    return p_of_equal_sizes(wins, std::ssize(sizes) - wins) >= level;
   }
-  return is_reached_by_chance(sizes, sum);
+  return is_reached_by_chance(sizes, sum, level);
 }
 
 }  // namespace rhea

@@ -24,6 +24,7 @@ inline bool is_binary_score(double score) {
 // Returns whether p >= 0.05 in the two-sided sign-flip test (Fisher's randomization test): how often the differences would add up
 // to as much if each had a random sign. The spans have two models' scores of the same examples, or of the same clusters. For
 // right and wrong answers, this is the exact sign test. One wild value neither makes nor hides a difference.
-bool is_within_noise(std::span<const double> before, std::span<const double> after);
+// As one of several `tests`, it gets its share of that 0.05 (Bonferroni's correction).
+bool is_within_noise(std::span<const double> before, std::span<const double> after, std::size_t tests = 1);
 
 }  // namespace rhea

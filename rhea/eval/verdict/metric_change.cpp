@@ -39,9 +39,9 @@ RatioScore ratio_score(const Metric& metric, std::span<const Outcome> outcomes, 
 }
 
 bool is_change_within_noise(const Metric& before, const Metric& after, const PairedExamples& examples) {
-  const auto& [inputs, of_before, of_after] = examples;
+  const auto& [inputs, of_before, of_after, tests] = examples;
   return is_within_noise(ratio_score(as_ratio(before), of_before, inputs.size()),
-                         ratio_score(as_ratio(after), of_after, inputs.size()), inputs) ||
+                         ratio_score(as_ratio(after), of_after, inputs.size()), inputs, tests) ||
          (after.name == "macro_f1" && is_macro_f1_within_noise(of_before, of_after));
 }
 

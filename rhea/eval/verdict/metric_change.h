@@ -15,6 +15,7 @@ struct PairedExamples {
   std::span<const std::int64_t> inputs = {};  // those of repeated_inputs()
   std::span<const Outcome> before = {};
   std::span<const Outcome> after = {};
+  std::size_t tests = 1;  // how many are made on them, any of which would be reported
 };
 
 // One metric of two models, on the same examples.

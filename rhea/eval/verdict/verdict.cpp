@@ -20,10 +20,20 @@
 namespace rhea {
 namespace {
 
+// Among many measures, one is often worse by chance.
+MetricChanges clear_harms(const MetricChanges& changes) {
+  MetricChanges harms = with_trend(changes, Trend::kWorse);
+  std::erase_if(harms, [&changes](const MetricChange& harm) {
+    PairedExamples examples = harm.examples;
+    examples.tests = changes.size();
+    return MetricChange::between(*harm.before, *harm.after, examples).trend != Trend::kWorse;
+  });
+  return harms;
+}
+
 // What merely follows the main score is no news.
 void add_changes(const Scoreboard& board, const MetricChanges& others, Verdict& verdict) {
-  for (const MetricChange& change :
-       verdict.main.trend == Trend::kWorse ? MetricChanges{verdict.main} : with_trend(others, Trend::kWorse)) {
+  for (const MetricChange& change : verdict.main.trend == Trend::kWorse ? MetricChanges{verdict.main} : clear_harms(others)) {
     verdict.findings.push_back({FindingKind::kWorseMeasure, FindingLevel::kHarm, "Its " + change.text(board.kind)});
   }
   const MetricChanges better = with_trend(others, Trend::kBetter);
@@ -48,10 +58,12 @@ void add_lost_fields(const Scoreboard& board, Verdict& verdict) {
     return;
   }
   const std::vector<Outcome>& other = board.models[verdict.other].outcomes;
-  for (const FieldCounts& counts : counts_by_field(other)) {
+  const auto fields = counts_by_field(other);
+  for (const FieldCounts& counts : fields) {
     const Metric before = share_with_right_field(board, counts.name, other);
     const Metric after = share_with_right_field(board, counts.name, board.models[verdict.model].outcomes);
-    if (MetricChange::between(before, after, {board.inputs}).with_tolerance().trend == Trend::kWorse) {
+    if (MetricChange::between(before, after, {.inputs = board.inputs, .tests = fields.size()}).trend == Trend::kWorse &&
+        MetricChange::between(before, after, {board.inputs}).with_tolerance().trend == Trend::kWorse) {
       verdict.findings.push_back({FindingKind::kWorseMeasure, FindingLevel::kHarm,
                                   fmt::format("Its share of answers with the right {:?} is worse: {} instead of {}", counts.name,
                                               number_text(after), number_text(before))});
