@@ -87,6 +87,12 @@ bool matches_number(std::string_view response, std::string_view reference) {
   });
 }
 
+bool drops_written_zero(std::string_view response, std::string_view reference) {
+  static const Regex ends_in_zero(R"(\A\d+\.\d*[1-9]0+\z)");
+  reference = trimmed(reference);
+  return ends_in_zero.find(to_valid_text(reference), 0) && response.find(reference) == std::string_view::npos;
+}
+
 bool has_final_number(std::string_view reference) {
   return !reference_numbers(reference).empty();
 }

@@ -24,6 +24,8 @@ std::vector<std::string> accepted_answers(std::string_view reference);
 
 // Tells whether the final_number() of the response equals that of the reference, or of one of its listed answers.
 bool matches_number(std::string_view response, std::string_view reference);
+// Tells whether the reference is only a number such as 3.10, which may be a version, and the response does not spell it so.
+bool drops_written_zero(std::string_view response, std::string_view reference);
 
 // Tells whether matches_number() can be true for this reference.
 bool has_final_number(std::string_view reference);

@@ -111,7 +111,8 @@ void Judge::judge_text(Outcome& outcome) const {
   outcome.correct = matches(answers.front());
   const bool extracts = !(task_->matching.extract + task_->matching.extract_last).empty();
   if (!extracts && is_numeric_reference(reference)) {
-    outcome.scores["number_match"] = matches_number(outcome.text, reference) ? 1 : 0;
+    outcome.scores["number_match"] =
+        matches_number(outcome.text, reference) && !drops_written_zero(outcome.text, reference) ? 1 : 0;
   }
   if (task_->kind == TaskKind::kLabels) {
     judge_label(outcome);
