@@ -101,18 +101,11 @@ Candidate hosted_candidate(const std::string& address, const Candidate& local) {
   return candidate;
 }
 
+// Only the same command finds them.
 std::filesystem::path saved_replies_of(const EvalConfig& config) {
-  const std::string command = fmt::format("{} {} {}", config.eval.models, config.eval.judge, config.dataset.path);
-  return cache_for(private_inputs_of(config), config.dataset.cache_folder) / fmt::format("replies-{:016x}.jsonl", xxh64(command));
-}
-
-// Of the commands that share their saved replies, tells those apart that ask for different ones.
-std::string claimant_of(const EvalConfig& config) {
   const EvalSection& eval = config.eval;
-  const std::vector<std::string> texts = {eval.system,     eval.schema,          eval.criterion,
-                                          eval.extra_body, config.dataset.split, config.task.prompt};
-  const std::string all = fmt::format("{} {} {} {}", texts, config.dataset.column_map, eval.max_examples, eval.max_new_tokens);
-  return fmt::format("{:016x}", xxh64(all));
+  const std::string command = fmt::format("{} {} {} {}", eval.models, eval.judge, config.dataset.path, eval.output);
+  return cache_for(private_inputs_of(config), config.dataset.cache_folder) / fmt::format("replies-{:016x}.jsonl", xxh64(command));
 }
 
 void replace_system_prompt(const std::string& system, AskedChat& chat) {
@@ -265,23 +258,16 @@ HostedOptions hosted_options_of(const EvalConfig& config, const std::string& add
     log_info("the replies in {} are more than a week old, and are asked for again", saved.string());
     std::filesystem::remove(saved);
   }
-  claim_replies(saved, claimant_of(config));
   return {.address = address,
           .saved_replies = saved,
           .concurrency = config.eval.batch_size,
-          .request = {.extra_body = read_extra_body(config.eval.extra_body, "eval.extra_body")},
-          .warns_of_reuse = true};
+          .request = {.extra_body = read_extra_body(config.eval.extra_body, "eval.extra_body")}};
 }
 
 void forget_replies(const EvalConfig& config) {
-  if (take_incomplete_mark(saved_replies_of(config))) {
-    log_info("the same command asks only for the replies that have failed");
-    return;
-  }
-  if (release_replies(saved_replies_of(config), claimant_of(config))) {
-    std::error_code ignored;
-    std::filesystem::remove(saved_replies_of(config), ignored);
-  }
+  std::error_code ignored;
+  take_incomplete_mark(saved_replies_of(config));
+  std::filesystem::remove(saved_replies_of(config), ignored);
 }
 
 HostedOutcomes run_hosted_task(const EvalConfig& config, const Candidate& candidate, const std::string& json_schema) {

@@ -123,24 +123,9 @@ std::string HostedClient::key_of(const AskedChat& chat) const {
   return fmt::format("{}-{:016x}", chat.index, xxh64(model_.url() + request));
 }
 
-// An earlier release sent no instruction and no logged schema. Its reply counts if it is seen to fit the task all the same.
 std::optional<ChatReply> HostedClient::saved_reply(const AskedChat& chat) const {
-  const auto reply_to = [&](const AskedChat& sent) {
-    return read_chat_reply(chat, saved_ ? reply_saved_under(key_of(sent), *saved_) : ApiReply());
-  };
-  if (ChatReply reply = reply_to(chat); !reply.is_worth_repeating) {
-    return reply;
-  }
-  if (chat.json_schema.empty() && chat.labels.empty()) {
-    return std::nullopt;
-  }
-  for (const std::string& schema : {chat.json_schema, std::string()}) {
-    ChatReply reply = reply_to({.index = chat.index, .messages = chat.messages, .tools = chat.tools, .json_schema = schema});
-    if (reply.problem.empty() && !reply.is_cut_off) {
-      return reply;
-    }
-  }
-  return std::nullopt;
+  ChatReply reply = read_chat_reply(chat, saved_ ? reply_saved_under(key_of(chat), *saved_) : ApiReply());
+  return reply.is_worth_repeating ? std::nullopt : std::optional(std::move(reply));
 }
 
 ChatReply HostedClient::accept(const AskedChat& chat, const HostedAnswer& answer) {

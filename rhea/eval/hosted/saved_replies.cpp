@@ -17,10 +17,6 @@ std::filesystem::path incomplete_mark_of(const std::filesystem::path& file) {
   return file.string() + ".incomplete";
 }
 
-std::filesystem::path claims_of(const std::filesystem::path& file) {
-  return file.parent_path() / ("claims-on-" + file.stem().string());
-}
-
 }  // namespace
 
 std::map<std::string, std::string> read_saved_replies(const std::filesystem::path& file) {
@@ -57,22 +53,6 @@ bool are_replies_older(const std::filesystem::path& file, std::chrono::days age)
   std::error_code error;
   const auto written = std::filesystem::last_write_time(file, error);
   return !error && written + age < std::filesystem::file_time_type::clock::now();
-}
-
-void claim_replies(const std::filesystem::path& file, const std::string& command) {
-  std::error_code error;
-  if (std::filesystem::file_size(file, error) == 0 || error) {
-    std::filesystem::remove_all(claims_of(file), error);  // there is nothing to keep for them
-  }
-  std::filesystem::create_directory(claims_of(file), error);
-  write_file(claims_of(file) / command, "");
-}
-
-bool release_replies(const std::filesystem::path& file, const std::string& command) {
-  std::error_code ignored;
-  std::filesystem::remove(claims_of(file) / command, ignored);
-  std::filesystem::remove(claims_of(file), ignored);  // only if it is empty
-  return !std::filesystem::exists(claims_of(file), ignored);
 }
 
 void mark_replies_incomplete(const std::filesystem::path& file) {

@@ -15,11 +15,6 @@ void save_reply(const std::filesystem::path& file, const std::string& key, const
 // Goes by the last of them. Is false without the file.
 bool are_replies_older(const std::filesystem::path& file, std::chrono::days age);
 
-// Commands with different settings may share a file. Each claims it under a name of its own until it has all its replies.
-void claim_replies(const std::filesystem::path& file, const std::string& command);
-// Returns whether no other command has a claim.
-bool release_replies(const std::filesystem::path& file, const std::string& command);
-
 // Notes beside the file that requests have failed, so that it must outlast the command.
 void mark_replies_incomplete(const std::filesystem::path& file);
 // Removes that note, and returns whether it was there.
