@@ -78,7 +78,8 @@ void DatasetConfig::declare(KeyTable& keys) {
       "right, and in training also how the column is decoded. The kinds are label, set, copy, amount, exact and prose");
   keys.add(kForTables, "response_form", &response_form,
            "tables with several outputs: whether the model writes a JSON object, or lines of \"name: value\", which it learns "
-           "faster. Rhea returns the same cells and JSON for both, but other programs get the lines from an export",
+           "faster. A new fine-tune takes lines. Rhea returns the same cells and JSON for both, but other programs get the lines "
+           "from an export",
            one_of({"json", "lines"}));
   keys.add(kForSameOutputs, "empty_rows", &empty_rows,
            "tables: whether a row without any output is not labelled yet (skip), or shows that nothing is the answer; auto: the "

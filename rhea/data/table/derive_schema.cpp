@@ -131,8 +131,8 @@ TableSpec derive_table_spec(const DatasetConfig& dataset, const std::set<std::ui
   TableSpec table = survey.spec(earlier, known.writes_nulls);
   survey.describe_columns(table, earlier, declared_kinds(dataset, names, earlier));
   apply_empty_rows(dataset.empty_rows, table);
-  table.writes_lines = dataset.response_form == "lines";
-  if (table.writes_lines && names.size() == 1) {
+  table.writes_lines = dataset.response_form == "lines" && names.size() > 1;
+  if (dataset.response_form == "lines" && names.size() == 1 && std::ranges::count(dataset.outputs, "*") == 0) {
     fail_usage("dataset.response_form=lines needs several outputs, since a single one is written as plain text. Set it to json");
   }
   table.key = choose_row_key(*rows, table, earlier);

@@ -6,6 +6,7 @@
 #include "rhea/config/recipes/indexed_config.h"
 #include "rhea/config/run_config.h"
 #include "rhea/config/spec/earlier_runs.h"
+#include "rhea/config/spec/resolve.h"
 #include "rhea/core/log.h"
 #include "rhea/core/process/launched_ranks.h"
 #include "rhea/data/resolved_dataset.h"
@@ -108,6 +109,9 @@ void resolve_new_finetune(FinetuneConfig& config, const KeyTable& keys, const Ea
   }
   const bool sees_pictures = choose_picture_reader(config);
   resolve_settings(config, keys, earlier);
+  if (config.dataset.outputs.size() > 1 || std::ranges::count(config.dataset.outputs, "*") > 0) {
+    set_default(keys, "dataset.response_form", config.dataset.response_form, std::string("lines"));
+  }
   for (const std::optional<ParentModel>& model : {teacher, parent}) {
     if (model) {
       inherit_table(config, keys, *model);

@@ -174,16 +174,9 @@ void log_guessed_kinds(const DatasetConfig& dataset, const TableSpec& table) {
 
 void advise_on_response_form(const FinetuneConfig& config, const TableSpec& table) {
   const TableSpec earlier = spec_of(config.dataset).earlier.table;
-  const auto origin = config.job.origins.find("dataset.response_form");
-  const bool is_chosen = origin != config.job.origins.end() && origin->second >= ValueOrigin::kFile;
-  if (table.outputs.size() == 1) {
-    return;
-  }
-  if (earlier.outputs.size() > 1 && earlier.writes_lines != table.writes_lines) {
+  if (table.outputs.size() > 1 && earlier.outputs.size() > 1 && earlier.writes_lines != table.writes_lines) {
     log_warning("the base has not learned dataset.response_form={}, so it will score lower here than in its own form",
                 config.dataset.response_form);
-  } else if (earlier.outputs.empty() && !table.writes_lines && !is_chosen) {
-    log_info("a model usually learns several outputs faster with dataset.response_form=lines, and Rhea still returns JSON");
   }
 }
 
