@@ -232,6 +232,12 @@ void RolloutLog::add(const Episodes& episodes, StepTotals& totals) {
   if (blames_nulls && has_never_learned && steps_without_signal_ >= kMostNullSteps) {
     fail_usage("{}", null_reward_advice(steps_without_signal_, means));
   }
+  if (has_never_learned && steps_without_signal_ >= kMostNullSteps && means.of("reward") == 0) {
+    fail_usage(
+        "in {} steps, no completion has earned a reward, so there is nothing to learn from. Check that grpo.rewards fits the "
+        "answers; then use easier prompts or a partial reward{}",
+        steps_without_signal_, means.of("truncated") > 0.5 ? ". Most completions reach grpo.max_new_tokens" : "");
+  }
   const bool is_last = run_->state.progress.step + 1 == run_->state.progress.planned_steps;
   if (blames_nulls && (is_stuck || (has_never_learned && is_last))) {
     warn_about("training", "{}", null_reward_advice(steps_without_signal_, means));
