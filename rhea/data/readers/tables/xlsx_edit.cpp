@@ -30,6 +30,17 @@ std::size_t last_column_of(std::string_view reference) {
   return number;
 }
 
+// Moves the right end of an element's "ref", such as A1:B6.
+void extend_range(pugi::xml_node element, std::size_t last_column) {
+  const std::string range = element.attribute("ref").value();
+  const std::size_t colon = range.find(':');
+  const std::size_t row = range.find_first_of("0123456789", colon + 1);
+  if (row != std::string::npos && last_column_of(range) < last_column) {
+    element.attribute("ref").set_value(
+        fmt::format("{}:{}{}", range.substr(0, colon), column_letters(last_column), range.substr(row)).c_str());
+  }
+}
+
 std::string cell_text_xml(const std::string& text) {
   std::string xml;
   for (const char c : escape_cell_text(text)) {
@@ -70,11 +81,8 @@ class SheetEditor {
     prefix_ = root.substr(0, root.find(':') + 1);
   }
 
-  [[nodiscard]] bool has_filter() const {
-    return !section("autoFilter").empty() || !children(section("tableParts"), "tablePart").empty();
-  }
-
-  void add(const AddedRows& rows) {
+  // Returns the number of the first added column.
+  std::size_t add(const AddedRows& rows) {
     const std::size_t count = rows.begin()->second.size();
     const std::size_t first = first_free_column(count);
     if (first + count - 1 > kXlsxColumns) {
@@ -91,6 +99,45 @@ class SheetEditor {
     pugi::xml_attribute range = section("dimension").attribute("ref");
     range.set_value(
         fmt::format("A1:{}{}", column_letters(std::max(last_column_of(range.value()), first + count - 1)), number).c_str());
+    extend_range(section("autoFilter"), first + count - 1);
+    return first;
+  }
+
+  // For the part of a table instead of a sheet. Excel needs a name for each column, so it tells whether they adjoin the table.
+  bool add_to_table(const AddedRows& rows, std::size_t first) {
+    const pugi::xml_node table = document_.document_element();
+    const std::string_view range = table.attribute("ref").value();
+    const auto& [header_row, header] = *rows.begin();
+    if (last_column_of(range) + 1 != first || !range.substr(0, range.find(':')).ends_with(std::to_string(header_row))) {
+      return false;
+    }
+    pugi::xml_node columns = section("tableColumns");
+    unsigned id = 0;
+    for (const pugi::xml_node column : children(columns, "tableColumn")) {
+      id = std::max(id, column.attribute("id").as_uint());
+    }
+    for (const AddedCell& cell : header) {
+      std::string name = cell_text_xml(cell.text);
+      replace_all(name, "\"", "&quot;");
+      pugi::xml_node column = append(columns, "tableColumn");
+      column.append_attribute("id").set_value(++id);
+      column.append_attribute("name").set_value(name.c_str());
+    }
+    columns.attribute("count").set_value(children(columns, "tableColumn").size());
+    extend_range(table, first + header.size() - 1);
+    extend_range(section("autoFilter"), first + header.size() - 1);
+    return true;
+  }
+
+  // For the part with a sheet's relationships.
+  [[nodiscard]] std::vector<std::string> table_targets() const {
+    std::vector<std::string> targets;
+    for (const pugi::xml_node link : children(document_.document_element(), "Relationship")) {
+      if (std::string_view(link.attribute("Type").value()).ends_with("/table")) {
+        targets.emplace_back(link.attribute("Target").value());
+      }
+    }
+    return targets;
   }
 
   [[nodiscard]] std::string xml() const {
@@ -246,13 +293,21 @@ void copy_xlsx_with_columns(const std::filesystem::path& source, const std::stri
     fail("{} no longer has the sheet {:?}", source.string(), sheet);
   }
   SheetEditor editor(part->xml);
-  editor.add(rows);
-  if (editor.has_filter()) {
-    warn_about("data",
-               "the sheet's filter or table does not cover the added columns: extend it before you sort, or they stay behind");
-  }
+  const std::size_t first = editor.add(rows);
   write_file(copy, read_file(source, std::filesystem::file_size(source)));
   replace_archive_part(copy, part->name, editor.xml());
+  const std::filesystem::path name = part->name;
+  const std::string links =
+      read_archive_part(source.string(), name.parent_path() / "_rels" / (name.filename().string() + ".rels"));
+  for (const std::string& target : SheetEditor(links).table_targets()) {
+    const std::string table_name = (name.parent_path() / target).lexically_normal().relative_path();
+    SheetEditor table(read_archive_part(source.string(), table_name));
+    if (table.add_to_table(rows, first)) {
+      replace_archive_part(copy, table_name, table.xml());
+    } else {
+      warn_about("data", "the added columns do not adjoin a table of the sheet: extend it before you sort, or they stay behind");
+    }
+  }
 }
 
 }  // namespace rhea

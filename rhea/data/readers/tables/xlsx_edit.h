@@ -18,6 +18,8 @@ struct WorksheetPart {
 
 // Returns nothing if there is no such sheet.
 std::optional<WorksheetPart> read_worksheet_part(const std::string& path, const std::string& sheet);
+// Returns an empty text if there is no such part.
+std::string read_archive_part(const std::string& path, const std::string& name);
 
 std::string escape_cell_text(std::string text);
 

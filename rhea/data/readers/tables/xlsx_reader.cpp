@@ -164,6 +164,8 @@ class XlsxArchive {
     fail("{}: not a readable .xlsx file: {}. Save it again as .xlsx or as \"CSV UTF-8\"", path_, reason);
   }
 
+  [[nodiscard]] bool has(const std::string& part) const { return ::zip_name_locate(zip_.get(), part.c_str(), ZIP_FL_NOCASE) >= 0; }
+
   std::string unpack(const std::string& part) const {
     if (zip_stat_t stated = {};
         ::zip_stat(zip_.get(), part.c_str(), ZIP_FL_NOCASE, &stated) == 0 && stated.size > kLargestXlsxPart) {
@@ -560,6 +562,11 @@ std::unique_ptr<RecordReader> open_xlsx(const std::string& path, const std::stri
   auto rows = sheet.empty() ? open_default_sheet(book, options.names) : open_named_sheet(book, sheet);
   rows->name_header(options.names);
   return open_table(path, std::move(rows), options);
+}
+
+std::string read_archive_part(const std::string& path, const std::string& name) {
+  const Workbook book(path);
+  return book.archive.has(name) ? book.archive.unpack(name) : "";
 }
 
 std::optional<WorksheetPart> read_worksheet_part(const std::string& path, const std::string& sheet) {
