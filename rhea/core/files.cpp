@@ -216,7 +216,8 @@ void sync_folder(const fs::path& path) {
 std::string looked_for(const fs::path& path) {
   std::error_code error;  // the working directory itself may be gone
   const fs::path absolute = fs::absolute(path, error).lexically_normal();
-  return error || path.empty() || path.is_absolute() ? "" : fmt::format(" (looked for {})", absolute.string());
+  const bool is_url = path.string().find("://") != std::string::npos;  // whose password the log would no longer recognize
+  return error || path.empty() || path.is_absolute() || is_url ? "" : fmt::format(" (looked for {})", absolute.string());
 }
 
 FileWriter::FileWriter(const fs::path& path)

@@ -65,6 +65,8 @@ HubSettings read_hub_settings() {
   settings.endpoint = variable({"HF_ENDPOINT"});
   if (settings.endpoint.empty()) {
     settings.endpoint = "https://huggingface.co";
+  } else if (settings.endpoint.find("://") == std::string::npos) {
+    settings.endpoint.insert(0, "https://");
   }
   settings.endpoint.erase(settings.endpoint.find_last_not_of('/') + 1);
   settings.is_offline = is_true(variable({"HF_HUB_OFFLINE", "TRANSFORMERS_OFFLINE"}));

@@ -320,4 +320,19 @@ void HubSnapshot::download(const std::vector<RepositoryFile>& files) const {
   std::for_each(unlinked.begin(), unlinked.end(), [this](const RepositoryFile& file) { link(file); });
 }
 
+std::vector<fs::path> downloads_of(const HubName& name) {
+  fs::path folder = fs::absolute(read_hub_settings().cache) / folder_name(name) / "snapshots";
+  std::vector<fs::path> files;
+  std::error_code ignored;
+  for (const fs::directory_entry& entry : fs::recursive_directory_iterator(folder, ignored)) {
+    if (entry.is_regular_file(ignored)) {
+      files.push_back(entry.path());
+    }
+  }
+  while (!fs::exists(folder, ignored) && folder.has_relative_path()) {
+    folder = folder.parent_path();
+  }
+  return files.empty() ? std::vector{folder} : files;
+}
+
 }  // namespace rhea

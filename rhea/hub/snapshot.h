@@ -58,4 +58,7 @@ class HubSnapshot {
   bool is_fully_listed_ = false;
 };
 
+// Returns the files that the cache has of a repository. If it has none, returns the nearest folder above them that exists.
+std::vector<std::filesystem::path> downloads_of(const HubName& name);
+
 }  // namespace rhea

@@ -2,20 +2,16 @@
 
 #include "rhea/core/storage.h"
 #include "rhea/data/cache/cache_folder.h"
-#include "rhea/hub/settings.h"
 
 #include <unistd.h>
+
+#include <algorithm>
 
 namespace rhea {
 
 std::vector<std::filesystem::path> local_files_of(std::span<const SourceFile> files) {
-  const std::string downloads = read_hub_settings().cache / "";
   std::vector<std::filesystem::path> paths;
-  for (const SourceFile& file : files) {
-    if (!file.path.string().starts_with(downloads)) {
-      paths.push_back(file.path);
-    }
-  }
+  std::ranges::transform(files, std::back_inserter(paths), &SourceFile::path);
   return paths;
 }
 

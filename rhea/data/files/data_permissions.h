@@ -1,4 +1,4 @@
-// Keeps what is derived from a dataset as private as its files (core/permissions.h). Datasets on the hub do not count as private.
+// Keeps what is derived from a dataset as private as its files (core/permissions.h).
 #pragma once
 
 #include "rhea/core/permissions.h"
@@ -8,7 +8,6 @@
 
 namespace rhea {
 
-// Leaves out the downloads from the hub.
 std::vector<std::filesystem::path> local_files_of(std::span<const SourceFile> files);
 
 // Returns the cache's folder, or if that has more readers than the files, the user's own folder inside it. Runs share a cache, so

@@ -17,6 +17,7 @@
 #include "rhea/data/files/working_folder.h"
 #include "rhea/data/token_files/shard_record.h"
 #include "rhea/hub/hub.h"
+#include "rhea/hub/snapshot.h"
 
 #include <algorithm>
 #include <array>
@@ -365,6 +366,9 @@ std::vector<fs::path> local_files_of(std::span<const std::string> paths) {
   const LogFilter said_when_read(LogFilter::Drops::kAll);
   std::vector<fs::path> files;
   for (const std::string& path : paths) {
+    if (is_hub_dataset(path)) {
+      std::ranges::move(downloads_of(parse_dataset_name(path)), std::back_inserter(files));
+    }
     if (path.empty() || is_hub_dataset(path)) {
       continue;
     }

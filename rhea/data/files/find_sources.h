@@ -91,6 +91,7 @@ SourceKind kind_of(const std::filesystem::path& path);
 std::vector<SourceFile> find_sources(const SourceOptions& options, bool names_stray_files = true);
 
 // Returns all files on this machine that the paths may stand for, whatever their split. Ignores a path without any.
+// For a dataset on the hub, see downloads_of().
 std::vector<std::filesystem::path> local_files_of(std::span<const std::string> paths);
 
 // A file of a dataset that need not be on disk yet.

@@ -114,9 +114,9 @@ void WindowCache::pin(const StreamWindow& window) {
     make_folder(folder_);
   }
   for (const FileSlice& slice : window) {
-    if (const ListedFile& listed = stream_->files()[slice.file]; listed.hub == nullptr) {
-      limit_readers(folder_, local_files_of(std::span(&listed.file, 1)));
-    }
+    const ListedFile& listed = stream_->files()[slice.file];
+    limit_readers(folder_,
+                  listed.hub == nullptr ? std::vector{listed.file.path} : local_files_of(stream_->options().sources.paths));
   }
   pins_.push_back({.key = key, .lock = std::make_unique<FileLock>(path_of(key, pin_extension_))});
   if (pins_.size() > kPinnedWindows) {

@@ -42,15 +42,14 @@ void open_oversized_sets(std::vector<OutputColumn>& columns) {
 
 // Such values are responses, which may be private. Labels are part of a model's interface, and are shared with it.
 bool are_sentences(const ValueCounts& values) {
-  constexpr std::size_t kSpacesOfSentence = 8;
+  constexpr std::ptrdiff_t kSpacesOfSentence = 8;
   constexpr std::size_t kBytesOfSentence = 120;  // in a script without spaces
-  std::size_t spaces = 0;
-  std::size_t bytes = 0;
-  for (const auto& [value, count] : values) {
-    spaces += static_cast<std::size_t>(std::ranges::count(value, ' '));
-    bytes += value.size();
-  }
-  return spaces > kSpacesOfSentence * values.size() || bytes > kBytesOfSentence * values.size();
+  return std::ranges::any_of(values, [](const auto& entry) {
+    const auto& [value, count] = entry;
+    const std::ptrdiff_t spaces = std::ranges::count(value, ' ');
+    const bool may_be_text = count == 1 || value.find_last_of(".?!") + 1 == value.size();
+    return spaces > (may_be_text ? 2 : kSpacesOfSentence) || value.size() > kBytesOfSentence;
+  });
 }
 
 }  // namespace
@@ -84,7 +83,10 @@ bool TableSurvey::Column::stays_closed(const OutputColumn& earlier) const {
   const auto is_new_singleton = [&earlier](const auto& entry) {
     return entry.second == 1 && std::ranges::count(earlier.values, entry.first) == 0;
   };
-  return !earlier.values.empty() && trained.filled >= kRowsPerAddedLabel * (std::ranges::count_if(values, is_new_singleton) - 1);
+  ValueCounts added = values;
+  std::erase_if(added, [&earlier](const auto& entry) { return std::ranges::count(earlier.values, entry.first) > 0; });
+  return !earlier.values.empty() && !are_sentences(added) &&
+         trained.filled >= kRowsPerAddedLabel * (std::ranges::count_if(values, is_new_singleton) - 1);
 }
 
 std::vector<std::string> TableSurvey::Column::values_with(std::span<const std::string> earlier) const {

@@ -18,7 +18,9 @@ bool is_read_differently(const std::filesystem::path& checkpoint, const TrainCon
     return false;
   }
   const DatasetConfig& dataset = config.dataset;
-  std::vector<fs::path> files = local_files_of(dataset.path);
+  std::vector<std::string> paths = dataset.path;
+  std::erase_if(paths, is_hub_dataset);  // a run pins their commits
+  std::vector<fs::path> files = local_files_of(paths);
   files.insert(files.end(), {dataset.chat_template, dataset.prompt_template, dataset.tools});
   const fs::file_time_type saved_at = fs::last_write_time(checkpoint / kIndexName);
   return std::ranges::none_of(files, [saved_at](const fs::path& file) {
