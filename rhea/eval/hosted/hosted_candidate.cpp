@@ -5,9 +5,11 @@
 #include "rhea/chat/normalize/message_fields.h"
 #include "rhea/config/recipes/predict_config.h"
 #include "rhea/core/error.h"
+#include "rhea/core/files.h"
 #include "rhea/core/hash.h"
 #include "rhea/core/log.h"
 #include "rhea/core/printable.h"
+#include "rhea/core/storage.h"
 #include "rhea/core/text.h"
 #include "rhea/data/cache/cache_folder.h"
 #include "rhea/data/files/data_permissions.h"
@@ -101,11 +103,20 @@ Candidate hosted_candidate(const std::string& address, const Candidate& local) {
   return candidate;
 }
 
-// Only the same command finds them.
 std::filesystem::path saved_replies_of(const EvalConfig& config) {
-  const EvalSection& eval = config.eval;
-  const std::string command = fmt::format("{} {} {} {}", eval.models, eval.judge, config.dataset.path, eval.output);
+  const std::string command = fmt::format("{} {} {}", config.eval.models, config.eval.judge, config.dataset.path);
   return cache_for(private_inputs_of(config), config.dataset.cache_folder) / fmt::format("replies-{:016x}.jsonl", xxh64(command));
+}
+
+// Has the eval.output of an evaluation that has ended with failed requests. Only that one may use the other replies again.
+std::filesystem::path owner_of_replies(const EvalConfig& config) {
+  return saved_replies_of(config).replace_filename("output-of-" + saved_replies_of(config).stem().string());
+}
+
+void remove_replies(const EvalConfig& config) {
+  std::error_code ignored;
+  std::filesystem::remove(saved_replies_of(config), ignored);
+  std::filesystem::remove(owner_of_replies(config), ignored);
 }
 
 void replace_system_prompt(const std::string& system, AskedChat& chat) {
@@ -256,18 +267,24 @@ HostedOptions hosted_options_of(const EvalConfig& config, const std::string& add
   const std::filesystem::path saved = saved_replies_of(config);
   if (are_replies_older(saved, std::chrono::weeks(1))) {
     log_info("the replies in {} are more than a week old, and are asked for again", saved.string());
-    std::filesystem::remove(saved);
+    remove_replies(config);
+  } else if (path_exists(owner_of_replies(config)) && read_file(owner_of_replies(config)) != config.eval.output) {
+    remove_replies(config);
   }
   return {.address = address,
           .saved_replies = saved,
           .concurrency = config.eval.batch_size,
-          .request = {.extra_body = read_extra_body(config.eval.extra_body, "eval.extra_body")}};
+          .request = {.extra_body = read_extra_body(config.eval.extra_body, "eval.extra_body")},
+          .warns_of_reuse = true};
 }
 
 void forget_replies(const EvalConfig& config) {
-  std::error_code ignored;
-  take_incomplete_mark(saved_replies_of(config));
-  std::filesystem::remove(saved_replies_of(config), ignored);
+  if (take_incomplete_mark(saved_replies_of(config))) {
+    log_info("the same command asks only for the replies that have failed");
+    write_file(owner_of_replies(config), config.eval.output);
+  } else {
+    remove_replies(config);
+  }
 }
 
 HostedOutcomes run_hosted_task(const EvalConfig& config, const Candidate& candidate, const std::string& json_schema) {
