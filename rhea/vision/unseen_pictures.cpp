@@ -115,10 +115,11 @@ UnseenFinding find_unseen_picture(const DatasetConfig& dataset, bool model_sees_
   const auto search = [&](const JsonView& record) {
     for (const auto& [name, field] : record.fields()) {
       if (const std::string what = warning_of_field(field, dataset, model_sees_pictures); !what.empty()) {
-        const bool is_input = std::ranges::count(dataset.inputs, name) > 0 || name == "prompt";
+        const bool is_input = std::ranges::count(dataset.inputs, name) > 0 || name == "prompt" || name == "input";
         const std::string cell = field.is_string() ? std::string(trimmed(field.string())) : "";
         found = {.text = fmt::format("{}: {:?} names {}", record.file(), name, what),
-                 .is_certain = is_input && is_picture_file(picture_path(cell, folder_of_pictures(field, rules)))};
+                 .is_certain = !reads_pictures(dataset) && (is_input || model_sees_pictures) &&
+                               is_picture_file(picture_path(cell, folder_of_pictures(field, rules)))};
         return false;
       }
     }

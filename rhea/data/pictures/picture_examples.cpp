@@ -124,13 +124,18 @@ bool is_needed_picture_field(const JsonView& record, const JsonView& field) {
   return is_shown_field(record, field) && !(is_one_of_fields(field.key(), kOfOrigin) && has_picture(record.to_json()));
 }
 
-void check_media_names(const JsonView& record, const ChatSchema& schema) {
+void check_media_names(const JsonView& record, const ChatSchema& schema, ChatRecord& chat) {
   if (!schema.rules.reads_pictures || has_picture(record.to_json())) {
     return;
   }
   for (const std::string_view column : {schema.prompt, schema.input}) {
     if (const auto cell = find_field(record, column)) {
       require_tagged(*cell, schema.rules);
+    }
+    // A name with spaces may also be a sentence that ends in one.
+    if (const std::string text(trimmed(field_text(record, column)));
+        text.find('\n') == std::string::npos && (is_media_reference(text) || ends_like_picture(text))) {
+      chat.warnings.insert(fmt::format("{:?} names a picture or other media, but the model sees only that name", column));
     }
   }
 }

@@ -17,10 +17,10 @@
 #include "rhea/eval/table_decoding.h"
 #include "rhea/finetune/classifier/chat_model.h"
 #include "rhea/finetune/classifier/label_prompt.h"
+#include "rhea/finetune/pictures/picture_plan.h"
 #include "rhea/pretrained/recorded_prompt.h"
 #include "rhea/pretrained/vocabulary/grow_vocabulary.h"
 #include "rhea/train/run/protect_inputs.h"
-#include "rhea/vision/unseen_pictures.h"
 
 #include <fmt/ranges.h>
 
@@ -237,7 +237,7 @@ ClassifierPlan::ClassifierPlan(const ClassifierConfig& config, int ranks) {
     fail_usage("rhea classifier runs in one process, which uses all cores: leave out --nproc");
   }
   check_dataset(config.dataset);
-  warn_of_unseen_pictures(config.dataset, /*model_sees_pictures=*/false);
+  check_unseen_pictures(config.dataset, /*model_sees_pictures=*/false);
   base = open_frozen_base(config);
   base_fingerprint = weights_fingerprint(base.source, /*with_adapter=*/true);
   plan_prompt(config, *this);

@@ -112,13 +112,12 @@ void check_unseen_pictures(const DatasetConfig& dataset, bool model_sees_picture
   if (dataset.streaming) {
     return;
   }
-  const bool gets_none = model_sees_pictures && !reads_pictures(dataset);
   if (const UnseenFinding unseen = find_unseen_picture(dataset, model_sees_pictures); !unseen.text.empty()) {
-    if (unseen.is_certain || gets_none) {
+    if (unseen.is_certain) {
       fail_usage("{}. To train on the text alone, add dataset.read_pictures=false", unseen.text);
     }
     warn_about("data", "{}", unseen.text);
-  } else if (gets_none) {
+  } else if (model_sees_pictures && !reads_pictures(dataset)) {
     reject_captions_beside_pictures(dataset);
     reject_folder_of_pictures(dataset);
   }
@@ -173,7 +172,9 @@ void prepare_pictures(const FinetunePlan& plan, bool encodes) {
   const ImageProcessor& processor = *plan.tokenizer().image_processor();
   log_info("{} pictures of at most {} tokens each (model.image_tokens)", pictures.size(), processor.trained_tokens);
   if (pictures.empty()) {
-    warn_of_no_pictures(config.dataset);
+    fail_usage(
+        "the data names pictures, but no example shows one to the model. To train on the text alone, add "
+        "dataset.read_pictures=false");
   }
   if (config.model.image_tokens == 0) {
     warn_of_shrunken_pictures(pictures, processor);

@@ -9,7 +9,8 @@ namespace rhea {
 // read. Returns whether the run could show pictures.
 bool choose_picture_reader(FinetuneConfig& config);
 
-// Warns of pictures that the data names but does not show, and of a vision model that gets none.
+// Throws UsageError if an input is a picture that the model cannot see, or if a vision model would get none of the data's. Warns
+// of other pictures that the data names but does not show.
 void check_unseen_pictures(const DatasetConfig& dataset, bool model_sees_pictures);
 
 // Applies model.image_tokens to the base's tokenizer.
