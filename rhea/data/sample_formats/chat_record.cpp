@@ -189,7 +189,7 @@ ChatRecord read_exchange(const JsonView& record, const ChatSchema& schema, const
       return {.defect = defect};
     }
   }
-  check_media_names(record, schema);
+  check_media_names(record, schema, chat);
   if (!transcript_turns(prompt).empty()) {
     chat.warnings.emplace(
         "the prompt is a transcript that ends in Assistant:, but is read as one user message. Write it as messages");
@@ -220,12 +220,19 @@ std::string missing_response_defect(const JsonView& record, const ColumnMap& col
 void append_logged_text(const JsonView& record, const ChatSchema& schema, const ColumnMap& columns, ChatRecord& chat) {
   const std::string text = response_cell(record, schema, columns);
   if (std::string defect = response_defect(text); !defect.empty()) {
-    chat = {.defect = schema.response.empty() ? missing_pair_defect(record, columns) : std::move(defect)};
+    chat = {.defect = schema.response.empty() ? missing_response_defect(record, columns) : std::move(defect)};
     return;
   }
   append_response(record, schema, text, chat);
   if (is_failed_reply(record, schema)) {
     chat = {.defect = kFailedReply};
+  } else if (is_broken_structure(text) && stated_ending(record) != ReplyEnding::kNormal) {
+    chat = {.defect = "the logged response is JSON that is cut short"};
+  } else if (field_at(record, schema.response).is_object() && columns.entries().empty() && !has_predicted_response(record)) {
+    chat = {.defect =
+                fmt::format("the logged response is an object, but no reply that Rhea knows. To train on it as JSON, add {}, "
+                            "or name the path to its text there",
+                            columns.setting_with({{"response", std::string(schema.response)}}))};
   }
 }
 

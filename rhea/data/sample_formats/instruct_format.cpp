@@ -96,6 +96,11 @@ class InstructFormat : public SampleFormat {
   // A null is undefined, for `default` and `is defined`. If the template needs its value, it is empty like a cell of a table.
   std::string render_prompt(const JsonView& row, std::set<std::string>& warnings) const {
     TemplateVariables variables = template_variables(row, columns_);
+    for (auto& [name, value] : variables) {
+      if (name == "input" && value.is_string()) {
+        value = without_missing_value(*value.string());
+      }
+    }
     try {
       return prompt_.render_prompt(variables);
     } catch (const Error&) {

@@ -190,6 +190,10 @@ class PairReader {
 
  private:
   std::string check_chats() {
+    const auto is_cut = [](const jinja::Value& message) { return is_broken_structure(content_text(message)); };
+    if (is_logged_ && std::ranges::any_of(pair_.chats.front(), is_cut)) {
+      return "a logged body is cut short";
+    }
     const std::string defect = reading_->checks_media ? media_defect(*record_, pair_.unused_fields, pair_.chats.front()) : "";
     return defect.empty() ? ending_defect(*record_, pair_.unused_fields) : defect;
   }
@@ -203,6 +207,7 @@ class PairReader {
         return;
       }
       pair_.chats.at(side) = logged.messages;
+      is_logged_ = is_logged_ || !logged.messages.empty();
       if (logged.messages.empty()) {
         append_pair_field(field_at(*record_, path), "assistant", field_text(*record_, path), pair_.chats.at(side));
       }
@@ -236,6 +241,7 @@ class PairReader {
     }
     const JsonView field = field_at(*record_, path);
     if (const auto request = read_logged_request(field, find_field(*record_, chosen))) {
+      is_logged_ = true;
       pair_.defect = request->defect;
       pair_.warnings.insert(request->warnings.begin(), request->warnings.end());
       messages.insert(messages.end(), request->messages.begin(), request->messages.end());
@@ -294,6 +300,7 @@ class PairReader {
   PairFields fields_;
   const ReadOptions* reading_;
   PairRecord pair_;
+  bool is_logged_ = false;  // a part of it came in an envelope
 };
 
 // Gemini's preference tuning lists two completions with their scores.

@@ -56,6 +56,11 @@ bool begins_as_structure(std::string_view text) {
   return opens_object && (key == std::string_view::npos || text[key] == '"' || text[key] == '\'');
 }
 
+bool is_broken_structure(std::string_view text) {
+  JsonParser parser;
+  return begins_as_structure(text) && !parse_structure(text, parser);
+}
+
 JsonView field_at(const JsonView& record, std::string_view path) {
   auto value = find_field(record, path);
   if (!value) {

@@ -16,6 +16,8 @@ jinja::Value read_tools_cell(const JsonView& cell);
 
 // Tells whether the text begins as a JSON object or a Python dict does, or a list of them.
 bool begins_as_structure(std::string_view text);
+// Tells whether it also fails to parse.
+bool is_broken_structure(std::string_view text);
 
 // Returns the value at a path (find_field). Throws Error if it is missing.
 JsonView field_at(const JsonView& record, std::string_view path);

@@ -64,6 +64,9 @@ std::string defect_of_response(const jinja::Value& message) {
     return "a response says that it was cut off or refused";
   }
   const std::string text = content_text(message);
+  if (without_missing_value(text) != text) {
+    return response_defect(text);
+  }
   return read_api_reply(text).has_envelope ? "the response is an API's whole reply, not the text of a message" : "";
 }
 
@@ -86,8 +89,7 @@ std::string defect_by_reply(const JsonView& field, std::string_view response, co
   if (!is_own && origin.has_request && !origin.has_named_columns) {
     fail_usage(
         "{0}: the response is not the logged reply in {1:?}. To train on that reply, add dataset.column_map=response={1}. To "
-        "keep "
-        "the response, name its column there instead",
+        "keep the response, name its column there instead",
         field.file(), field.key());
   }
   return is_own ? fmt::format("the messages end with a prefill, not with the reply in {:?}", field.key()) : "";
@@ -119,6 +121,13 @@ bool has_media_part(std::string_view text) {
   JsonParser parser;
   const std::optional<JsonView> list = text.starts_with('[') ? parse_structure(text, parser) : std::nullopt;
   return list && std::ranges::any_of(list->items(), is_media_part);
+}
+
+// Inside a sentence, <video> and <img> are more often HTML.
+bool has_place_for_medium(std::string_view text) {
+  const Placeholder found = find_placeholder(text);
+  return found == Placeholder::kApart || (found == Placeholder::kInSentence && (text.find("<image") != std::string_view::npos ||
+                                                                                text.find("<|") != std::string_view::npos));
 }
 
 }  // namespace
@@ -166,7 +175,7 @@ std::string media_defect(const JsonView& record, std::span<const std::string> un
   const auto needs_medium = [&](const jinja::Value& message) {
     const std::string text = is_assistant(message) ? "" : content_text(message);
     return is_encoded_media(text) || has_media_part(text) || (!is_assistant(message) && has_attached_media(message)) ||
-           (find_placeholder(text) != Placeholder::kNone && std::ranges::any_of(unused, is_medium));
+           (has_place_for_medium(text) && std::ranges::any_of(unused, is_medium));
   };
   return std::ranges::none_of(messages, needs_medium)
              ? ""

@@ -64,9 +64,10 @@ void reject_listed_responses(const DatasetConfig& dataset) {
       std::ranges::any_of(dataset.column_map, names_answers)) {
     return;
   }
+  const ChatRecordReader reader(dataset.column_map);
   std::string message;
   visit_surveyed_chats(dataset, [&](const JsonView& record) {
-    const std::optional<ChatSchema> schema = ChatRecordReader(dataset.column_map).find_schema(record);
+    const std::optional<ChatSchema> schema = reader.find_schema(record);
     const auto response = schema ? find_field(record, schema->response) : std::nullopt;
     if (response && text_list(*response).size() > 1 && !is_list_response(record, schema->response)) {
       message = fmt::format("{}: the response is a list of texts. {}", record.file(),

@@ -164,7 +164,9 @@ class XlsxArchive {
     fail("{}: not a readable .xlsx file: {}. Save it again as .xlsx or as \"CSV UTF-8\"", path_, reason);
   }
 
-  [[nodiscard]] bool has(const std::string& part) const { return ::zip_name_locate(zip_.get(), part.c_str(), ZIP_FL_NOCASE) >= 0; }
+  [[nodiscard]] bool has(const std::string& part) const {
+    return ::zip_name_locate(zip_.get(), part.c_str(), ZIP_FL_NOCASE) >= 0;
+  }
 
   std::string unpack(const std::string& part) const {
     if (zip_stat_t stated = {};

@@ -46,8 +46,7 @@ std::string_view damaged_request_field(const JsonView& record, const std::option
   if (has_reply) {
     return begins_as_structure(text) ? name : "";
   }
-  JsonParser parser;
-  return begins_as_structure(text) && !parse_structure(text, parser) ? name : "";
+  return is_broken_structure(text) ? name : "";
 }
 
 // Beside what was sent and its reply, a field such as "prompt" or "query" is a template's name, or only a part of the request.
