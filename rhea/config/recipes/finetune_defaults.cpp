@@ -82,6 +82,9 @@ void keep_inherited_settings(FinetuneConfig& config, const KeyTable& keys, const
       keep_derived(keys, earlier, {key.full_name()});
     }
   }
+  if (!may_have_several_outputs(config.dataset)) {
+    set_default(keys, "dataset.response_form", config.dataset.response_form, DatasetConfig().response_form);
+  }
   keep_derived(keys, earlier, {"dataset.split"});
   if (config.validation.path.empty()) {
     keep_derived(keys, earlier, {"validation.split", "validation.path"});

@@ -51,6 +51,10 @@ std::optional<TableSpec> trained_table(const DatasetConfig& dataset) {
   return parse_table_spec(dataset.table_schema);
 }
 
+bool may_have_several_outputs(const DatasetConfig& dataset) {
+  return dataset.outputs.size() > 1 || std::ranges::count(dataset.outputs, "*") > 0;
+}
+
 bool reads_pictures(const DatasetConfig& dataset) {
   return dataset.spec != nullptr && dataset.spec->has_pictures && dataset.read_pictures;
 }

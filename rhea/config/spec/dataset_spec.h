@@ -91,6 +91,8 @@ std::optional<TableSpec> trained_table(const DatasetConfig& dataset);
 // Tells whether the data holds pairs or prompts, which refine a model's task instead of giving it one.
 bool refines_task(const DatasetConfig& dataset);
 
+bool may_have_several_outputs(const DatasetConfig& dataset);
+
 bool reads_pictures(const DatasetConfig& dataset);
 void set_has_pictures(DatasetConfig& dataset, bool has_pictures);
 

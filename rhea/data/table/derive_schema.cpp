@@ -132,7 +132,7 @@ TableSpec derive_table_spec(const DatasetConfig& dataset, const std::set<std::ui
   survey.describe_columns(table, earlier, declared_kinds(dataset, names, earlier));
   apply_empty_rows(dataset.empty_rows, table);
   table.writes_lines = dataset.response_form == "lines" && names.size() > 1;
-  if (dataset.response_form == "lines" && names.size() == 1 && std::ranges::count(dataset.outputs, "*") == 0) {
+  if (dataset.response_form == "lines" && !may_have_several_outputs(dataset)) {
     fail_usage("dataset.response_form=lines needs several outputs, since a single one is written as plain text. Set it to json");
   }
   table.key = choose_row_key(*rows, table, earlier);

@@ -109,13 +109,13 @@ void resolve_new_finetune(FinetuneConfig& config, const KeyTable& keys, const Ea
   }
   const bool sees_pictures = choose_picture_reader(config);
   resolve_settings(config, keys, earlier);
-  if (config.dataset.outputs.size() > 1 || std::ranges::count(config.dataset.outputs, "*") > 0) {
-    set_default(keys, "dataset.response_form", config.dataset.response_form, std::string("lines"));
-  }
   for (const std::optional<ParentModel>& model : {teacher, parent}) {
     if (model) {
       inherit_table(config, keys, *model);
     }
+  }
+  if (may_have_several_outputs(config.dataset) && spec_of(config.dataset).earlier.table.outputs.size() < 2) {
+    set_default(keys, "dataset.response_form", config.dataset.response_form, std::string("lines"));
   }
   survey_dataset(config.dataset);
   if (!earlier.position && adopt_own_splits(config, keys, config.dependent_defaults.finds_length)) {
