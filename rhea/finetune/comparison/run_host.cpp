@@ -163,6 +163,7 @@ Task task_with_origin(const HeldOutScorer& scorer, const ComparedModel& tuned, M
       !scorer.parts().state.loader.is_streaming()) {
     const std::vector<std::uint64_t> hashes = host.trained_record(tuned).hashes;
     origin.is_trained = find_documents(task, {hashes.begin(), hashes.end()});
+    origin.is_training_data = std::ranges::count(origin.is_trained, false) == 0;
   }
   task.origin = std::make_shared<const TaskOrigin>(std::move(origin));
   return task;
