@@ -83,7 +83,7 @@ std::map<std::string, SeenLabels> see_labels(const TableRecords& rows, const Tab
     for (std::size_t i = 0; i < cells.size(); ++i) {
       const OutputColumn& column = table.outputs[i];
       const ColumnRule& rule = table.rule(column.name);
-      const std::string& cell = cells[i];
+      const std::string cell = label_of_cell(column, cells[i]);
       if (cell.empty()) {
         ++columns[column.name].empty_cells;
         ++columns[column.name].last_empty_cells;
@@ -105,7 +105,7 @@ bool holds_labels(const TableSpec& table, const std::string& name, const SeenLab
   return kind == ColumnKind::kLabel || kind == ColumnKind::kSet || has_classes || has_long_tail;
 }
 
-// As 0 and 0.0, two encodings of an accent, or full-width letters. They look equal, but a model learns both.
+// As 0 and 0.0, or full-width letters. They look equal, but a model learns both.
 std::optional<std::string> equal_plainer_label(const std::string& value, const ValueCounts& counts) {
   const std::string plain = to_normal_form(NormalForm::kNfkc, value.ends_with(".0") ? value.substr(0, value.size() - 2) : value);
   return plain != value && counts.contains(plain) ? std::optional(plain) : std::nullopt;

@@ -1,5 +1,6 @@
 #include "rhea/data/table/predicted_sheet.h"
 
+#include "rhea/core/error.h"
 #include "rhea/core/text.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/readers/tables/csv_text.h"
@@ -122,6 +123,21 @@ std::vector<std::string> labelled_cells(const JsonView& record, std::span<const 
     }
   }
   return cells;
+}
+
+void reject_unplaced_draft(const JsonView& record, const std::string& column) {
+  const std::vector<std::string_view> names = record.names();
+  const auto note = std::ranges::find_if(
+      names, [](std::string_view name) { return name.ends_with("ote") && canonical_field_name(name) == "prediction_note"; });
+  if (note == names.end() || table_cell(record, *note) != "cut off" || table_cell(record, column).empty() ||
+      is_cut_off_column(record, column)) {
+    return;
+  }
+  const auto is_draft = [](std::string_view name) { return name == "response" || name.starts_with(kPredictedPrefix); };
+  if (*note != "prediction_note" || std::ranges::none_of(names, is_draft)) {
+    fail_usage("{}: {:?} says that a draft was cut off. If that is {:?}, delete the row. Otherwise remove the column {:?}",
+               record.file(), *note, column, *note);
+  }
 }
 
 bool has_unused_prediction(const JsonView& record, std::span<const std::string> columns) {

@@ -35,4 +35,7 @@ std::vector<std::string> labelled_cells(const JsonView& record, std::span<const 
 // Tells whether one of the columns differs from a value that is predicted beside it.
 bool has_unused_prediction(const JsonView& record, std::span<const std::string> columns);
 
+// Throws UsageError if a note says that a draft was cut off, and the column may or may not be that draft.
+void reject_unplaced_draft(const JsonView& record, const std::string& column);
+
 }  // namespace rhea

@@ -8,6 +8,7 @@
 #include "rhea/data/sample_formats/record_fields.h"
 #include "rhea/data/table/response_lines.h"
 #include "rhea/tokenizers/text/pattern.h"
+#include "rhea/tokenizers/text/unicode.h"
 
 #include <fmt/ranges.h>
 
@@ -73,6 +74,28 @@ std::vector<std::string> table_cells(const JsonView& record, std::span<const std
     cells.push_back(table_cell(record, column));
   }
   return cells;
+}
+
+std::string plain_label(std::string_view cell) {
+  std::string label;
+  for_each_character(cell, [&label](const Character& character) {
+    if (character.code == '\n' || !is_white_space(character.code)) {
+      label += character.bytes;
+    } else if (!label.ends_with(' ')) {
+      label += ' ';
+    }
+  });
+  return to_normal_form(NormalForm::kNfc, trimmed(label));
+}
+
+// A stored model may have learned another spelling than the plain one.
+std::string label_of_cell(const OutputColumn& column, const std::string& cell) {
+  if (column.values.empty() || cell.empty() || std::ranges::find(column.values, cell) != column.values.end()) {
+    return cell;
+  }
+  const std::string plain = plain_label(cell);
+  const auto found = std::ranges::find(column.values, plain, plain_label);
+  return found == column.values.end() ? plain : *found;
 }
 
 std::string table_prompt(std::span<const std::string> names, std::span<const std::string> cells) {

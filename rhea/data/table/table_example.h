@@ -13,6 +13,11 @@ namespace rhea {
 std::string table_cell(const JsonView& record, std::string_view column);
 std::vector<std::string> table_cells(const JsonView& record, std::span<const std::string> columns);
 
+// Returns the spelling that all labels share which differ only in Unicode form, or in the kinds and number of their spaces.
+std::string plain_label(std::string_view cell);
+// Returns the label that a cell stands for; the cell itself if the column has no labels.
+std::string label_of_cell(const OutputColumn& column, const std::string& cell);
+
 // Returns the only input as it is, or a line "name: value" for each of several that is not empty.
 std::string table_prompt(std::span<const std::string> names, std::span<const std::string> cells);
 

@@ -26,7 +26,10 @@ constexpr std::string_view kProbedCells = "RheaProbeCells";
 // Leaves out what only decoding uses, so that training and evaluation share their cached tokens.
 std::string describe_table_layout(TableSpec spec) {
   for (OutputColumn& column : spec.outputs) {
-    column = {.name = column.name, .type = column.type, .is_slot = column.is_slot};
+    std::vector<std::string> spellings = column.values;  // only what label_of_cell() depends on
+    std::erase_if(spellings, [](const std::string& value) { return value == plain_label(value); });
+    spellings.resize(spellings.size() + (column.values.empty() ? 0 : 1), "any label");
+    column = {.name = column.name, .type = column.type, .is_slot = column.is_slot, .values = std::move(spellings)};
   }
   spec.copied.clear();
   const bool reads_predictions = !std::exchange(spec.rules, {}).empty();
@@ -44,6 +47,9 @@ std::string mark_of_row(const JsonView& record, std::vector<std::string> inputs,
       return {};
     }
     inputs.push_back(column);
+  }
+  if (outputs.size() == 1) {
+    reject_unplaced_draft(record, outputs.front());
   }
   return ending_defect(record, other_columns(record, inputs));
 }
@@ -108,8 +114,10 @@ TableExample TableFormat::read(const JsonView& record) const {
 }
 
 TableExample TableFormat::read_cells(const JsonView& record) const {
-  return {.prompt = table_prompt(spec_.inputs, table_cells(record, inputs_)),
-          .cells = spec_.rules.empty() ? table_cells(record, outputs_) : labelled_cells(record, output_columns(record))};
+  std::vector<std::string> cells =
+      spec_.rules.empty() ? table_cells(record, outputs_) : labelled_cells(record, output_columns(record));
+  std::ranges::transform(spec_.outputs, cells, cells.begin(), label_of_cell);
+  return {.prompt = table_prompt(spec_.inputs, table_cells(record, inputs_)), .cells = std::move(cells)};
 }
 
 Sample TableFormat::render(const TableExample& row, const std::string& place) const {

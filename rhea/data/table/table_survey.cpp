@@ -61,7 +61,7 @@ void TableSurvey::CellCounts::add(bool is_quoted) {
 
 void TableSurvey::Column::add_trained(const std::string& cell, bool is_quoted) {
   trained.add(is_quoted);
-  if (value_bytes <= kClosedSetBytes && ++values[cell] == 1) {
+  if (value_bytes <= kClosedSetBytes && ++values[plain_label(cell)] == 1) {
     value_bytes += cell.size() + kBytesAroundValue;
   }
 }
@@ -69,12 +69,11 @@ void TableSurvey::Column::add_trained(const std::string& cell, bool is_quoted) {
 // The fraction of values seen once estimates how often the next one is new (Good 1953). What is copied from the prompt, and any
 // amount or date, can always be new.
 bool TableSurvey::Column::is_closed() const {
-  constexpr std::int64_t kRowsPerValue = 5;
   const auto singletons = std::ranges::count_if(values, [](const auto& entry) { return entry.second == 1; });
   const auto is_amount = [](const auto& entry) {
     return entry.first.find_first_not_of("0123456789.,:/-%$ ") == std::string::npos;
   };
-  const auto needed = std::max({kRowsOfEvidence, kRowsPerValue * std::ssize(values), kRowsPerSingleton * singletons});
+  const auto needed = std::max(kRowsOfEvidence, kRowsPerSingleton * singletons);
   return trained.filled >= needed && !trained.is_extracted() && !std::ranges::all_of(values, is_amount) && !are_sentences(values);
 }
 
@@ -91,8 +90,12 @@ bool TableSurvey::Column::stays_closed(const OutputColumn& earlier) const {
 
 std::vector<std::string> TableSurvey::Column::values_with(std::span<const std::string> earlier) const {
   std::set<std::string> both(earlier.begin(), earlier.end());
+  std::set<std::string> known;
+  std::ranges::transform(earlier, std::inserter(known, known.end()), plain_label);
   for (const auto& [value, count] : values) {
-    both.insert(value);
+    if (!known.contains(value)) {
+      both.insert(value);
+    }
   }
   return {both.begin(), both.end()};
 }
