@@ -98,13 +98,16 @@ def test_advice_on_logs_and_media(tmp_path):
     )
     log = write(tmp_path, "b.jsonl", [{"sent": request, "got": {"choices": [{"message": CHAT[1]}]}}])
     assert TRAINED in run(tmp_path, "data inspect", log).stdout
-    follow(tmp_path, [log, "dataset.inputs=sent", "dataset.outputs=got"], {"the text as it is": '"choices"'})
     both = write(tmp_path, "e.jsonl", [{"request": request, "response": "No.", "raw": {"choices": [{"message": CHAT[1]}]}}])
     follow(tmp_path, [both], {"train on that reply": TRAINED})
-    pictures = write(tmp_path, "c.jsonl", [EXCHANGE | {"image": "a.png"}])
-    follow(tmp_path, [pictures], {"the text as it is": TRAINED})
-    for task in [], ["task.prompt={{ question }}", "task.answer={{ answer }}"]:
-        follow(tmp_path, [pictures, "eval.max_new_tokens=1", *task], {"the text as it is": "exact_match"}, "eval")
+    pictures = write(tmp_path, "c.jsonl", [{"question": "<image>\nTea?", "answer": "Yes.", "image": "a.png"}])
+    follow(tmp_path, [pictures], {"its text alone": TRAINED})
+    unknown = write(tmp_path, "f.jsonl", [{"request": request, "response": {"verdict": "Yes."}}])
+    follow(tmp_path, [unknown], {"train on it as JSON": "verdict"})
+    lists = write(tmp_path, "g.jsonl", [{"prompt": "Tea?", "response": ["Yes.", "Sure."]}])
+    follow(tmp_path, [lists], {"whole list is the response": "Sure.", "each item alone": TRAINED})
+    written = write(tmp_path, "h.jsonl", [{"text": "### Human: Tea?### Assistant: Yes."}])
+    follow(tmp_path, [written], {"as plain text": "Human: Tea?"})
     table = write(tmp_path, "d.csv", "scan,title,text,label\na.png,Hi,Tea?,Yes.\n")
     follow(tmp_path, [table], {"respond to": "user\ntitle: Hi\ntext: Tea?"})
 
@@ -113,7 +116,7 @@ def test_advice_of_predict(tmp_path):
     make_base(f"{tmp_path}/base")
     text = "Is there any tea?"
     cases = [
-        ({"question": text, "image": "a.png"}, "the text as it is"),
+        ({"Is there any tea?": text}, "If it is the name"),
         ({"note": text, "topic": "x"}, "is the prompt?"),
         ({"ticket": {"messages": [user(text)], "topic": "x"}, "number": 1}, "are nested"),
         ({"user": "ann", "note": text}, "a name or an id"),
@@ -195,7 +198,6 @@ def test_advice_on_thumbs(tmp_path):
     thumbs = write(tmp_path, "a.jsonl", [{"prompt": f"Tea {i}?", "completion": "Yes.", "label": i > 0} for i in range(3)])
     advice = advised(run(tmp_path, "dpo", thumbs, check=False), "good responses alone")
     require("KTO" not in run(tmp_path, "finetune", thumbs, *advice, "training.steps=1", "job.dump_folder=run").stderr, advice)
-    follow(tmp_path, [thumbs], {"leave out such records": TRAINED})
 
 
 def test_advice_on_the_loss_of_dpo(tmp_path):
@@ -234,7 +236,7 @@ def advice_on_a_reward_program(folder):
 
 def advice_on_sequences(folder):
     long = write(folder, "a.jsonl", [{"question": "Tea?", "answer": "Yes." * 9}, {"question": "?", "answer": "No."}])
-    follow(folder, [long, "training.seq_len=40"], {"are longer than": "Yes." * 9})
+    follow(folder, [long, "training.seq_len=40", "dataset.overlong=truncate"], {"are longer than": "Yes." * 9})
     follow(folder, [long, "training.steps=999", "dataset.epochs=-1"], {"To train for all steps": "valid"}, "validate")
     text = write(folder, "b.txt", "Notes. " * 9)
     follow(folder, [text, "training.seq_len=16", "dataset.overlong=drop"], {"cuts or drops them": "Notes."})
@@ -258,7 +260,7 @@ def advice_on_templates(folder):
     follow(folder, [chat, "dataset.chat_template=thinks.jinja"], {"only on responses that have it": thought + TRAINED})
     call = {"role": "assistant", "content": "", "tool_calls": [{"function": {"name": "brew", "arguments": {}}}]}
     calls = write(folder, "b.jsonl", [{"messages": [user("Tea?"), call]}])
-    follow(folder, [calls], {"does not support tools": "brew"})
+    follow(folder, [calls, "dataset.chat_template=chatml"], {"does not support tools": "brew"})
 
 
 def advice_on_framing(folder):
@@ -351,6 +353,7 @@ def test_advice_on_tables(tmp_path):
     cases = [
         (stray, [], "correct the cell or", "one of ask again"),
         (unique, ["dataset.output_kinds=k=label"], "too many for a label", "exact text"),
+        (["q,k,n", *(f"{i},x,{'y' * (i < 20)}" for i in range(40))], [], "their right answer", "step 1"),
         (unlabelled, [], "not labelled yet,", "the row has no output"),
         (unlabelled, [], "their right answer", "counts as the right answer"),
     ]

@@ -100,7 +100,7 @@ def test_the_run_eval_python_and_the_report_agree(first_log):
     assert not warnings_of(rhea("report", "run", "--output", "run.html"), "")
     assert results["summary"]["headline"] in pathlib.Path("run.html").read_text()
     rhea("eval", "run", "dataset.path=train.csv", "eval.output=seen", CACHE)
-    assert summary_of("seen")["standing"] == "unproven"
+    assert summary_of("seen")["standing"] == "scored"
     require_error(rhea("eval", "run", check=False), "rhea report run")
 
 

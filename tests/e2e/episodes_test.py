@@ -193,7 +193,7 @@ def test_only_a_prompt_with_a_signal_gets_its_whole_group(root):
 
 
 def test_a_default_run_measures_its_limit_and_stops_when_the_reward_stalls(root):
-    said = with_defaults(root, "grpo.rewards=regex", "grpo.regex=never").stderr
+    said = with_defaults(root, "grpo.rewards=regex", "grpo.regex=.").stderr
     assert "in the first step, 0 % of the prompts gave a signal" in said and "eval.patience" in said
     assert logged_step(root / "run") < 200 and len(completions(root / "run", 1)) == 32
     limit = int(said.split("cut off after ")[1].split()[0])

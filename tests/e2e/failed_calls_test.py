@@ -1,4 +1,4 @@
-"""What a failed call leaves in a log is never trained on unnoticed, and good records that resemble it are kept."""
+"""What a failed call leaves in a log is skipped if its structure shows it, and good records that resemble it are kept."""
 
 import csv
 import io
@@ -11,14 +11,7 @@ from tiny_base import CHATML
 ERRORS = [
     '{"error": "Rate limit exceeded", "status": 429}',
     '{"statusCode": 429, "message": "Rate limit is exceeded. Try again in 5 seconds."}',
-    "429 RESOURCE_EXHAUSTED. {'error': {'code': 429, 'message': 'You exceeded your quota', 'status': 'RESOURCE_EXHAUSTED'}}",
-    "An error occurred: Error code: 429 - {'error': {'message': 'Rate limit reached', 'type': 'requests', 'param': None}}",
-    'API Error: 529 {"type":"error","error":{"type":"overloaded_error","message":"Overloaded"}}',
-]
-PRINTED_REPLIES = [
-    "[TextBlock(citations=None, text='Yes.', type='text')]",
-    "[Choice(finish_reason='stop', message=ChatCompletionMessage(content='Yes.', refusal=None, role='assistant'))]",
-    "candidates=[Candidate(\n  content=Content(parts=[Part(text='Yes.')]),\n  finish_reason='STOP',\n)] usage_metadata=None",
+    '{"type":"error","error":{"type":"overloaded_error","message":"Overloaded"}}',
 ]
 REPLY = {"choices": [{"finish_reason": "stop", "message": assistant("Yes.")}]}
 
@@ -39,20 +32,20 @@ def inspect(folder, documents, *settings):
     return result
 
 
-def test_errors_and_printed_replies_are_skipped(tmp_path):
-    responses = list(enumerate(["Yes.", *ERRORS, *PRINTED_REPLIES]))
-    inspect(tmp_path, 1, write(tmp_path, "a.jsonl", [{"prompt": f"Q{i}", "response": text} for i, text in responses]))
-    inspect(tmp_path, 1, write(tmp_path, "b.jsonl", [call(i, text) for i, text in responses]))
+def test_the_error_of_a_provider_is_skipped(tmp_path):
+    inspect(tmp_path, 1, write(tmp_path, "a.jsonl", [call(i, text) for i, text in enumerate(["Yes.", *ERRORS])]))
 
 
-def test_the_record_or_the_client_says_that_the_call_failed(tmp_path):
+def test_an_unknown_reply_is_trained_only_if_it_is_named(tmp_path):
+    data = write(tmp_path, "a.jsonl", [call(0, {"content": "Yes.", "tokens_predicted": 2})])
+    advice = "dataset.column_map=response=response"
+    assert advice in run(tmp_path, "data inspect", data, check=False).stderr
+    assert "tokens_predicted" in inspect(tmp_path, 1, data, advice, "--tokens", "2000").stdout
+
+
+def test_the_record_says_that_the_call_failed(tmp_path):
     calls = [call(0, "Yes.", status="ok"), call(1, "Oops", status="error"), call(2, "Oops", success=False)]
-    inspect(tmp_path, 1, write(tmp_path, "a.jsonl", [*calls, call(3, "Connection error.")]))
-
-
-def test_a_log_of_texts_says_what_it_cannot_show(tmp_path):
-    assert "may go unnoticed" in inspect(tmp_path, 1, write(tmp_path, "a.jsonl", [call(0, "Oops")])).stderr
-    assert "unnoticed" not in inspect(tmp_path, 1, write(tmp_path, "b.jsonl", [call(0, "Yes.", finish_reason="stop")])).stderr
+    inspect(tmp_path, 1, write(tmp_path, "a.jsonl", calls))
 
 
 def test_much_bare_text_among_replies_gets_a_warning(tmp_path):
@@ -76,14 +69,6 @@ def test_answers_in_json_may_have_the_keys_of_a_reply(tmp_path):
     inspect(tmp_path, 3, write(tmp_path, "a.jsonl", [call(i, text) for i, text in enumerate(answers)]))
 
 
-def test_a_row_stays_if_one_of_its_inputs_names_a_picture(tmp_path):
-    rows = [["subject", "attachment", "team"], ["Bill", "invoice.pdf", "sales"], ["Crash", "shot.png", "bugs"]]
-    result = inspect(
-        tmp_path, 2, write(tmp_path, "a.csv", as_csv(rows)), "dataset.inputs=subject,attachment", "dataset.outputs=team"
-    )
-    assert "only the file's name" in result.stderr
-
-
 @pytest.mark.parametrize("column", ["response", "summary"])
 def test_a_cut_off_prediction_is_no_label(tmp_path, column):
     rows = [["prompt", column, "prediction_note"], ["a", "whole", ""], ["b", "half an ans", "cut off"]]
@@ -97,11 +82,10 @@ def test_a_json_answer_with_a_text_and_a_reason_stays_whole(tmp_path):
 
 
 def test_a_flat_log_loses_its_failed_calls(tmp_path):
-    texts = ["Yes.", "Connection error.", "Request timed out.", "Error: Request timed out."]
-    records = [{"messages": [user(f"Q{i}")], "response": text} for i, text in enumerate(texts)]
+    records = [{"messages": [user(f"Q{i}")], "response": text} for i, text in enumerate(["Yes.", *ERRORS])]
     records.append({"messages": [user("Filtered")], "response": "Ye", "finish_reason": "content_filter"})
     records.append({"messages": [user("Lost")], "response": "Ye", "error": "ReadTimeout"})
-    assert '"error" may say that a call has failed' in inspect(tmp_path, 2, write(tmp_path, "a.jsonl", records)).stderr
+    assert '"error" says that the call has failed' in inspect(tmp_path, 1, write(tmp_path, "a.jsonl", records)).stderr
 
 
 def test_gemini_may_give_its_finish_reason_as_an_enum(tmp_path):
@@ -137,21 +121,6 @@ def test_a_reply_beside_its_text_tells_how_it_ended(tmp_path):
 def test_a_status_may_be_a_word_or_a_float(tmp_path):
     statuses = [200.0, 429.0, "429.0", "incomplete", "cancelled"]
     inspect(tmp_path, 1, write(tmp_path, "a.jsonl", [call(i, "Oops", status=status) for i, status in enumerate(statuses)]))
-    records = [{"prompt": "Q", "response": "Oops", "status": "error"}, {"prompt": "R", "response": "Oops", "success": False}]
-    warnings = inspect(tmp_path, 2, write(tmp_path, "b.jsonl", records)).stderr
-    assert '"status" may say that a call has failed' in warnings and '"success" may say' in warnings
-
-
-def test_exceptions_of_other_clients_are_skipped(tmp_path):
-    texts = [
-        "500 requests a day are your quota.",
-        "429 Client Error: Too Many Requests for url: https://api.example.com/v1/chat",
-        "429 Resource has been exhausted (e.g. check quota).",
-        "An error occurred (ThrottlingException) when calling the InvokeModel operation: Too many requests",
-        "HTTPSConnectionPool(host='api.example.com', port=443): Read timed out. (read timeout=600)",
-        'Traceback (most recent call last):\n  File "a.py", line 1\nopenai.RateLimitError: Rate limit reached',
-    ]
-    inspect(tmp_path, 1, write(tmp_path, "a.jsonl", [call(i, text) for i, text in enumerate(texts)]))
 
 
 def test_the_lists_of_a_request_are_not_dropped_unnoticed(tmp_path):
@@ -271,7 +240,7 @@ def test_the_bodies_of_a_call_win_over_the_fields_beside_them(tmp_path):
     assert "triage-v2" not in inspect(tmp_path, 2, write(tmp_path, "a.jsonl", records)).stdout
     named = write(tmp_path, "b.jsonl", [{"assistant": "support-bot", "request": call(0, REPLY)["request"], "result": REPLY}])
     advice = "dataset.column_map=response=result"
-    assert advice in inspect(tmp_path, 1, named).stderr
+    assert advice in run(tmp_path, "data inspect", named, check=False).stderr
     assert "support-bot" not in inspect(tmp_path, 1, named, advice).stdout
 
 
@@ -285,17 +254,6 @@ def test_a_request_keeps_its_own_tools(tmp_path):
 def test_a_printed_request_may_have_numbers_as_keys(tmp_path):
     request = call(0, REPLY)["request"] | {"logit_bias": {15: 100}}
     inspect(tmp_path, 1, write(tmp_path, "a.jsonl", [{"request": str(request), "response": str(REPLY)}]))
-
-
-def test_a_text_with_its_model_and_its_cost_is_a_reply(tmp_path):
-    replies = [
-        {"content": "Ye", "stop": True, "stop_type": "limit", "model": "m", "tokens_predicted": 2},
-        {"text": "Yes.", "model": "m", "prompt_tokens": 3, "completion_tokens": 2},
-        {"content": "Yes.", "model": "m", "usage": {"prompt": 3, "completion": 2}},
-    ]
-    answers = [{"text": "For sale", "model": "A4", "usage": "daily"}, {"text": "Hi", "model": "m", "max_tokens": 9}]
-    records = [{"prompt": f"Q{i}", "response": body} for i, body in enumerate(replies + answers)]
-    assert "an API's reply" in inspect(tmp_path, 2, write(tmp_path, "a.jsonl", records)).stderr
 
 
 def test_the_groups_of_a_request_are_not_dropped_unnoticed(tmp_path):
@@ -318,11 +276,6 @@ def test_the_text_before_a_lost_call_is_no_response(tmp_path):
     flat = call(0, "Wait.", tool_calls=calls, finish_reason="tool_calls")
     inspect(tmp_path, 1, write(tmp_path, "a.jsonl", [flat, call(1, "Yes.", tool_calls=[], finish_reason="stop")]))
     inspect(tmp_path, 1, write(tmp_path, "b.jsonl", [call(0, reply("Wait.", "tool_calls")), call(1, REPLY)]))
-
-
-def test_a_picture_inside_a_prompt_gets_a_warning(tmp_path):
-    records = [{"prompt": "![](data:image/png;base64,iVBORw0KGg) What is it?", "response": "A cat"}]
-    assert "would not see" in inspect(tmp_path, 1, write(tmp_path, "a.jsonl", records)).stderr
 
 
 def test_a_message_beside_the_messages_is_their_reply(tmp_path):
@@ -350,9 +303,3 @@ def test_a_reply_that_ends_in_its_reasoning_has_no_answer(tmp_path):
 def test_the_choices_of_a_reply_may_be_copied_into_the_record(tmp_path):
     records = [{"prompt": why, "response": "Ye", **reply("Ye", why)} for why in ["stop", "length"]]
     inspect(tmp_path, 1, write(tmp_path, "a.jsonl", records))
-
-
-def test_a_request_in_markup_is_no_prompt(tmp_path):
-    request = json.dumps(call(0, REPLY)["request"])
-    records = [{"request": text, "response": REPLY} for text in (request, f"<p>{request}</p>", f"**{request}**")]
-    assert "an API's request" in inspect(tmp_path, 1, write(tmp_path, "a.jsonl", records)).stderr

@@ -74,7 +74,7 @@ def test_advice_makes_a_list_of_texts_the_response(work, prompt, response):
     lists = [["Oslo", "Bergen"], []]
     records = [{prompt: ["We", "left"] if prompt == "tokens" else "?", response: value} for value in lists]
     advice = re.search(r"add (\S*column_map\S*|dataset.inputs=\S+ \S+)", inspect(work, records, check=False).stderr)
-    settings = shlex.split(advice[1])
+    settings = shlex.split(advice[1].removesuffix("."))
     assert targets(inspect(work, records, *settings)) == as_json(lists)
     examples = scores(work, "dataset.path=a.jsonl", *settings, "eval.max_new_tokens=1")
     assert sorted(example["reference"] for example in examples) == as_json(lists)
@@ -150,12 +150,12 @@ def test_a_folder_with_stray_files(work):
     assert result.stderr.count("b.jsonl.sha256, get.sh") == 1
 
 
-def test_doubtful_files_give_a_warning(work):
+def test_doubtful_files_are_named(work):
     write(work, "a.data", [{"text": "Tea."}])
     assert "looks like JSON lines" in inspect(work, "a.data", "dataset.format=text").stderr
     prompts = write(work, "a.csv", "Tea?\nCoffee?\n")
-    result = rhea("predict", "./base", prompts, "--output", "b.csv", "predict.max_new_tokens=1", cwd=work)
-    assert "a.csv:1: this row is read as the column's name" in result.stderr
+    result = rhea("predict", "./base", prompts, "--output", "b.csv", "predict.max_new_tokens=1", cwd=work, check=False)
+    assert result.returncode == 2 and "may be a prompt or the name of the column" in result.stderr
 
 
 @pytest.mark.core
@@ -222,8 +222,8 @@ def test_the_default_length_fits_the_data(work):
     assert "training.seq_len = 1536, because" in log_of("data inspect")
     assert "training.seq_len = 2048, because" in log_of("validate", tokens=[1400, 3000])
     for settings in ["training.seq_len=1024"], ["--memory", 0.01]:
-        assert "longer than 1024 tokens" in log_of("validate", *settings, tokens=[1, 1400])
-    assert "longer than 1024 tokens" in log_of("validate", tokens=[1] * 200 + [1400])
+        assert "cut at training.seq_len = 1024" in log_of("validate", *settings, tokens=[1, 1400])
+    assert "training.seq_len = 1536, because" in log_of("validate", tokens=[1] * 200 + [1400])
     for steps in 1, 2:
         assert "0.00 % of the target tokens" in log_of("finetune", f"training.steps={steps}")
     assert (work / "run/checkpoint/step-2").exists()

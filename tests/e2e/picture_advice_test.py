@@ -1,7 +1,6 @@
 """Follows the advice of each message about pictures, and then checks that the model sees them."""
 
 import contextlib
-import json
 import re
 import shutil
 import subprocess
@@ -109,7 +108,7 @@ def test_the_command_converts_a_file(name, tool, count):
     require_seen(write_rows("t.csv", [{"image": page, "color": "red"} for page in Path().glob("page*")]), *COLUMNS, count=count)
 
 
-def test_names_that_are_not_shown_get_a_warning(rows):
+def test_names_that_are_not_shown_are_reported(rows):
     ids = write_rows("ids.csv", renamed(rows, lambda name: name.removesuffix(".png")))
     assert warnings_of(
         attempt(write_rows("n.csv", [{"id": "pictures/0", "color": "red"}]), *COLUMNS, "dataset.inputs=id"), "add .png"
@@ -118,21 +117,21 @@ def test_names_that_are_not_shown_get_a_warning(rows):
     require_seen(write_rows("t.csv", rows), *COLUMNS)
 
     wide = write_rows("wide.csv", [row | {"note": "Hi"} for row in rows])
-    assert warnings_of(attempt(wide, *COLUMNS, "dataset.inputs=note"), "add that column to dataset.inputs")
+    require_error(attempt(wide, *COLUMNS, "dataset.inputs=note"), "add that column to dataset.inputs")
     require_seen(wide, *COLUMNS, "dataset.inputs=note,image")
 
     marked = [{"messages": exchange(f"See <|a|>{row['image']}<|b|>", row["color"])} for row in rows]
     assert warnings_of(attempt(write_rows("c.jsonl", marked)), 'into a field "image"')
     for field in ("scan", "image"):
         chats = write_rows("c.jsonl", [{"messages": exchange("See", row["color"]), field: row["image"]} for row in rows])
-        assert bool(warnings_of(attempt(chats), 'rename that field to "image"')) == (field == "scan")
+        assert ('rename that field to "image"' in attempt(chats).stderr) == (field == "scan")
     require_seen(chats)
 
 
 def test_a_child_sees_the_column_that_its_parent_left_out(rows):
     wide = write_rows("wide.csv", [row | {"note": "Hi"} for row in rows])
-    train("base", wide, "blind", *COLUMNS, "dataset.inputs=note")
-    assert " 6 pictures of" in train("blind", wide, "child", *COLUMNS, "dataset.inputs=note,image").stderr
+    train("base", wide, "blind", *COLUMNS, "dataset.inputs=note", "dataset.read_pictures=false")
+    assert " 6 pictures of" in train("blind", wide, "child", *COLUMNS, "dataset.inputs=note,image", "dataset.read_pictures=true").stderr
 
 
 def test_a_folder_with_other_files_gets_a_pattern(rows):
@@ -172,18 +171,19 @@ def test_a_prediction_says_which_pictures_are_not_shown(rows):
         assert warnings_of(rhea(*command), "which the model does not see")
 
 
-def test_other_media_as_text_leave_the_pictures(rows):
+def test_other_media_leave_the_pictures(rows):
     chats = [{"messages": exchange("What?", row["color"]), "image": row["image"]} for row in rows]
     data = write_rows("t.jsonl", [*chats, {"messages": exchange("What?", "red"), "video": "a.mp4"}])
-    require_seen(data, *advised(attempt(data), "would not see"))
+    require_seen(data)
 
 
 def test_a_text_model_says_that_it_sees_only_names(rows):
     names = [write_picture(f"Shot at 9.41.{i}.png", seed=i) for i in range(12)]
     data = write_rows("t.csv", [{"file": name, "color": "ab"[i % 2]} for i, name in enumerate(names)])
     columns = ["dataset.inputs=file", "dataset.outputs=color"]
-    assert warnings_of(attempt(data, *columns, model=make_base("text")), "fine-tune a vision model")
-    assert warnings_of(rhea("classifier", "model.path=text", f"dataset.path={data}"), "fine-tune a vision model")
+    require_error(attempt(data, *columns, model=make_base("text")), "fine-tune a vision model")
+    require_error(rhea("classifier", "model.path=text", f"dataset.path={data}", check=False), "fine-tune a vision model")
+    assert attempt(data, *columns, "dataset.read_pictures=false", model="text").returncode == 0
     require_seen(data, *columns, count=12)
 
 
@@ -195,10 +195,9 @@ def test_a_file_is_a_picture_whatever_its_name(rows):
     assert losses("run") == expected
 
 
-def test_a_vision_model_without_pictures_is_told_so():
-    data = write_rows("t.jsonl", [{"prompt": "Tea?", "response": "Yes."}])
-    first = attempt(data)
-    assert first.returncode == 0 and not warnings_of(attempt(data, *advised(first, "on text alone")), "picture")
+def test_a_vision_model_trains_on_text_alone():
+    done = attempt(write_rows("t.jsonl", [{"prompt": "Tea?", "response": "Yes."}]))
+    assert done.returncode == 0 and not warnings_of(done, "picture")
 
 
 def test_captions_become_a_table(rows):
@@ -235,21 +234,6 @@ def test_picture_files_are_predicted_as_their_table_is(rows):
     require_error(blind, "this model cannot see")
     alone = rhea("predict", "./base", "dataset.path=pictures/0.png", "--output", "x.csv", "predict.max_new_tokens=2")
     assert warnings_of(alone, "only a picture") and "<|picture:" in alone.stderr
-
-
-def test_each_check_is_disabled_alone():
-    body = json.dumps({"error": {"message": "Rate limit reached", "type": "rate_limit_error", "code": 429}})
-    records = [
-        {"prompt": "Tea?", "response": "Yes."},
-        {"prompt": "Body?", "response": body},
-        {"prompt": "a.wav", "response": "Hum."},
-    ]
-    inspect = ["data", "inspect", f"model.path={make_base('text')}", f"dataset.path={write_rows('t.jsonl', records)}"]
-    inspect += ["validation.enable=false", "training.seq_len=256", "--tokens", "600"]
-    first = rhea(*inspect)
-    for after, shown in ("not the text of a message", (True, False)), ("would not see", (False, True)):
-        text = rhea(*inspect, *advised(first, after)).stdout
-        assert ("Body?" in text, "Hum." in text) == shown
 
 
 def test_all_advice_is_followed(whole_file):

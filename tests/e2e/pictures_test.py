@@ -146,7 +146,7 @@ def test_a_bad_picture_is_named_before_training(rows, name, words, tmp_path):
         ("dataset.packing=concat", "would cut"),
         ("dataset.train_on=all", "cannot be used with pictures"),
         ("model.image_tokens=3", "at least 4"),
-        ("dataset.disabled_rules=pictures model.image_tokens=4", "no effect"),
+        ("dataset.read_pictures=false model.image_tokens=4", "no effect"),
         ("dataset.inputs= dataset.outputs= dataset.text_key=color", "only chats and tables"),
     ],
 )
@@ -184,7 +184,7 @@ def test_an_input_may_be_the_picture(rows, tmp_path):
     for data, *columns in ([chats], [alpaca], [table, "dataset.column_map=input=file"]):
         train("smolvlm", data, tmp_path / data, *columns)
         assert losses(tmp_path / data) == losses(tmp_path / chats), data
-    assert "sees only that name" in train(make_base(tmp_path / "text"), alpaca, tmp_path / "blind").stderr
+    require_error(train(make_base(tmp_path / "text"), alpaca, tmp_path / "blind", check=False), "fine-tune a vision model")
 
 
 @pytest.mark.parametrize(("column", "others"), [("input", {"instruction": "Color?"}), ("prompt", {})])
@@ -213,8 +213,8 @@ def test_an_absent_picture_is_noticed(rows, tmp_path):
 @pytest.mark.parametrize(
     "columns",
     [
-        [*COLUMNS, "dataset.disabled_rules=pictures,media_check"],
-        ["dataset.column_map=prompt=title,response=color", "dataset.disabled_rules=pictures"],
+        [*COLUMNS, "dataset.read_pictures=false"],
+        ["dataset.column_map=prompt=title,response=color", "dataset.read_pictures=false"],
     ],
 )
 def test_a_text_run_reads_its_columns_as_in_training(rows, columns, tmp_path):
@@ -355,7 +355,7 @@ def test_text_that_mentions_pictures_stays_text(tmp_path):
 
 def test_pictures_in_a_field_that_is_not_shown_get_advice(rows, tmp_path):
     data = write_rows("named.jsonl", [{"messages": exchange("Color?", row["color"]), "filename": row["image"]} for row in rows])
-    assert 'To show such pictures, rename that field to "image"' in train("smolvlm", data, tmp_path).stderr
+    require_error(train("smolvlm", data, tmp_path, check=False), 'To show such pictures, rename that field to "image"')
 
 
 def test_common_slips_get_advice(rows, unseen, tmp_path):
@@ -395,8 +395,8 @@ def test_no_response_is_blind_or_about_another_picture_without_a_word(unseen, tm
 
 def test_a_renamed_copy_is_a_leak(rows, unseen, tmp_path):
     copies = [row | {"image": shutil.copy(row["image"], tmp_path / f"copy {i}.png")} for i, row in enumerate(rows)]
-    rhea("eval", "tuned", f"dataset.path={write_rows('copies.csv', copies)}", f"eval.output={tmp_path}/eval")
-    assert "overlap" in findings(tmp_path / "eval")
+    result = rhea("eval", "tuned", f"dataset.path={write_rows('copies.csv', copies)}", f"eval.output={tmp_path}/eval")
+    assert "tuned was trained on" in result.stderr
 
 
 def test_a_text_model_is_not_scored_blind(unseen):

@@ -383,6 +383,24 @@ def test_a_report_without_examples_quotes_no_recurring_response():
     assert "qzrow" not in Path("report.html").read_text()
 
 
+def test_a_note_of_one_row_is_no_label_to_share():
+    notes = ["qzrow has moved to Leeds" if i == 7 else "none" for i in range(400)]
+    write("rows.csv", "\n".join(["ticket,team", *(f"ticket {i},{note}" for i, note in enumerate(notes))]))
+    rhea("finetune", "base", "rows.csv", *COLUMNS, *COMMON, "validation.share=0", "job.dump_folder=run")
+    assert [path for path in Path("run").glob("adapter*/*") if b"qzrow" in path.read_bytes()] == []
+
+
+def test_data_from_the_hub_is_as_private_as_its_cache():
+    repository = Path("home/hub/datasets--acme--private")
+    write(repository / "refs/main", "a" * 40)
+    write(repository / f"snapshots/{'a' * 40}/train.jsonl", '{"prompt": "qzrow?", "response": "Yes."}\n' * 9)
+    next(repository.rglob("*.jsonl")).chmod(0o600)
+    hub = {"HF_HUB_CACHE": os.path.abspath("home/hub"), "HF_HUB_OFFLINE": "1"}
+    rhea("finetune", "base", "hf://datasets/acme/private", *COMMON, "dataset.cache_folder=cache", "job.dump_folder=run", env=hub)
+    (tokens,) = Path("cache").rglob("*.tokens")
+    assert [stat.S_IMODE(folder.stat().st_mode) & 0o077 for folder in (Path("run"), tokens.parent)] == [0, 0]
+
+
 def test_recurring_sentences_are_no_labels_to_share():
     reply = "qzrow tells the customer number {} that the order has left our warehouse today"
     write("rows.csv", "\n".join(["ticket,team", *(f"ticket {i},{reply.format('abc'[i % 3])}" for i in range(60))]))

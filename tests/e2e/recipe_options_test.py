@@ -178,7 +178,7 @@ class Recipe:
         self.tested.add("validation.split_by")  # needs repeated prompts: leakage_test.py
         self.tested.add("training.merge_microbatches")  # needs a GPU: gpu_test.py
         self.tested.add("job.fail_if_unfinished")  # needs a signal: preemption_test.py
-        self.tested |= {"dataset.disabled_rules", "dataset.picture_folder"}  # picture_advice_test.py
+        self.tested |= {"dataset.read_pictures", "dataset.picture_folder"}  # picture_advice_test.py
         self.tested.add("dataset.streaming_window_mb")  # streaming_test.py
         self.tested |= {"metrics.enable_wandb", "metrics.enable_mlflow"}  # every recipe has a RunLog: trackers_test.py
         self.options = """dataset.path=texts.jsonl dataset.cache_folder=cache dataset.format=text dataset.packing=concat

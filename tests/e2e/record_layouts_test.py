@@ -86,7 +86,7 @@ def a_text_that_only_stops_earlier_is_a_pair(folder):
 @pytest.mark.core
 def unpaired_preferences_are_named(folder):
     data = write(folder, "kto.jsonl", [{"prompt": "Tea?", "completion": f"{i}.", "label": i > 0} for i in range(3)])
-    require(warnings_of(run(folder, "data inspect", data), '1 of 3 examples: "label" is false'), "no warning")
+    require(warnings_of(run(folder, "data inspect", data), '1 of 3 examples: skipped, because "label"'), "not skipped")
     require_error(run(folder, "dpo", data, check=False), "unpaired preferences (KTO): single responses, 1 of 3 marked as bad")
 
 

@@ -15,6 +15,7 @@ from tiny_base import make_base, read_lines
 TABLE = ["dataset.inputs=q", "dataset.outputs=team,n", "validation.share=0.3"]
 LINES = "dataset.response_form=lines"
 CELLS = [{"team": "pay", "n": 3}, {"team": "a:\nb"}]
+JSON = "dataset.response_form=json"
 HOW_TO_READ = "name: value"
 
 
@@ -49,7 +50,7 @@ def trained(tmp_path_factory):
     with contextlib.chdir(tmp_path_factory.mktemp("lines")):
         write_rows("test.jsonl", range(90, 96))
         table = write_rows("t.jsonl", range(80))
-        train("run", make_base("base", dim=64), table, *TABLE, LINES, "training.steps=120", "optimizer.lr=0.006")
+        train("run", make_base("base", dim=64), table, *TABLE, "training.steps=120", "optimizer.lr=0.006")
         yield
 
 
@@ -90,7 +91,7 @@ def test_eval_scores_lines_as_json_however_the_data_is_read():
 
 
 def test_models_of_both_forms_cannot_share_pairs():
-    train("in_json", "base", "t.jsonl", *TABLE, "eval.enable=false")
+    train("in_json", "base", "t.jsonl", *TABLE, JSON, "eval.enable=false")
     pairs = [{"prompt": prompt(2 * i), "chosen": json.dumps(CELLS[0]), "rejected": json.dumps(CELLS[1])} for i in range(50, 54)]
     data = f"dataset.path={write_records('scored_pairs.jsonl', pairs)}"
     for models in ["run", "in_json"], ["in_json", "run"]:
@@ -101,7 +102,7 @@ def test_models_of_both_forms_cannot_share_pairs():
 
 
 def test_eval_warns_of_a_teacher_in_another_form():
-    train("json_teacher", "base", "t.jsonl", *TABLE, "eval.enable=false")
+    train("json_teacher", "base", "t.jsonl", *TABLE, JSON, "eval.enable=false")
     words = "eval.teacher has learned another dataset.response_form"
     assert words in rhea("eval", "run", "eval.teacher=json_teacher", "eval.output=taught").stderr
     assert words not in rhea("eval", "run", "eval.teacher=run", "eval.output=taught").stderr
@@ -112,8 +113,8 @@ def test_a_teacher_that_writes_lines_rejects_chats():
     assert done.returncode == 2 and "responds in lines" in done.stderr
 
 
-def test_a_run_in_json_suggests_lines_and_compares_with_them():
-    assert LINES in train("json", "base", "t.jsonl", *TABLE).stderr
+def test_a_run_in_json_compares_with_one_in_lines():
+    train("json", "base", "t.jsonl", *TABLE, JSON)
     assert form_of("json") == "json"
     assert scored_rows("json/eval") == scored_rows("run/eval")
     assert metrics_of("json/eval").keys() == metrics_of("run/eval").keys()

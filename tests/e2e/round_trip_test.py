@@ -92,7 +92,8 @@ def test_responses_of_a_hosted_model(seed):
     with hosted_mock() as mock:
         mock.answer = answer
         questions = [write_rows("q.jsonl", rows), write_rows("q.csv", rows)]
-        require_round_trips(mock.address, "./base", questions, write_rows("chats.jsonl", chats), "dataset.chat_template=t.jinja")
+        settings = ["dataset.chat_template=t.jinja", "training.seq_len=1024"]
+        require_round_trips(mock.address, "./base", questions, write_rows("chats.jsonl", chats), *settings)
 
 
 def test_reasoning_and_the_tools_of_a_fine_tune():
@@ -124,13 +125,15 @@ def test_a_cut_off_draft_is_named_after_its_columns_have_changed(header):
     ]
     Path("drafts.csv").write_text("\n".join([header, *lines]))
     table = ["dataset.path=drafts.csv", "dataset.inputs=q", "dataset.outputs=text"]
-    assert warnings_of(rhea("data", "inspect", "model.path=base", *table, *COMMON), "cut off")
+    done = rhea("data", "inspect", "model.path=base", *table, *COMMON, check=False)
+    assert done.returncode == 2 and "says that a draft was cut off" in done.stderr
 
 
 @pytest.mark.parametrize("cells", [["[0]", "[1]"], ["{}", "Some text"]])
 def test_strings_are_json_only_if_all_are_objects(cells):
     data = write_rows("rows.jsonl", [{"q": f"{i}?", "a": cells[i % 2], "b": "x"} for i in range(6)])
-    assert f'"a": "{cells[0]}"' in trained_tokens("./base", data, "dataset.inputs=q", "dataset.outputs=a,b")[0]
+    table = ["dataset.inputs=q", "dataset.outputs=a,b", "dataset.response_form=json"]
+    assert f'"a": "{cells[0]}"' in trained_tokens("./base", data, *table)[0]
 
 
 @pytest.mark.parametrize("slip", ['[{"name": "f", "arguments": {"k": A}}]', '{"name": "f", "arguments": {}}', '[{"name": "f"}]'])

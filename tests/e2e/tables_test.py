@@ -15,6 +15,7 @@ from tiny_base import read_lines, require_error, warnings_of
 
 HEADER = ["id", "s", "b", "team", "n", "ok"]
 ROWS = [[i, "ab"[i % 2] * 6, f"m{i}", ["=pay", "post"][i % 2], [3, ""][i % 2], ["TRUE", "FALSE"][i % 2]] for i in range(80)]
+AS_JSON = "dataset.response_form=json"
 COLUMNS = ["dataset.inputs=s,b", "dataset.outputs=team,n,ok"]
 SEVEN = 'predict.schema={"const": 7}'
 
@@ -31,6 +32,7 @@ def train(root, table, run, *settings, **options):
 
 def inspect(root, table, *settings, **options):
     given = tiny_base.settings(root, f"dataset.path={table}", "validation.enable=false", "training.seq_len=256", *settings)
+    given.append(f"job.dump_folder={root}/new")
     return rhea("data", "inspect", "finetune/smollm2_135m_lora", *given, "--tokens", "500", **options)
 
 
@@ -46,7 +48,7 @@ def cells_of(path):
 def root(tmp_path_factory):
     folder = tiny_base.prepare(tmp_path_factory.mktemp("tables"), dim=64)
     table = write_csv(folder / "t.csv", [["Exported", "today"], HEADER, *ROWS])
-    settings = ["training.steps=120", "optimizer.lr=0.006", "checkpoint.interval=120", "validation.share=0.5"]
+    settings = ["training.steps=120", "optimizer.lr=0.006", "checkpoint.interval=120", "validation.share=0.5", AS_JSON]
     (folder / "log").write_text(train(folder, table, folder / "run", *COLUMNS, *settings).stderr)
     return folder
 
@@ -66,16 +68,16 @@ def test_a_row_becomes_one_exchange(root, tmp_path):
     rows = [["q", "r", "zip", "to", "from"], ["Rome to Oslo", "x", "02138", "Oslo", "Rome"], ["Hi", "", "10115", "", ""]]
     table = write_csv(tmp_path / "t.csv", [*rows, ["unlabelled", "", "", "", ""]])
     result = inspect(root, table, "dataset.inputs=q,r", "dataset.outputs=*")
-    assert '{"zip": "02138", "to": "Oslo", "from": "Rome"}' in result.stdout
-    assert '{"zip": "10115", "to": null, "from": null}' in result.stdout
+    assert "zip: 02138\nto: Oslo\nfrom: Rome" in result.stdout
+    assert "zip: 10115\nto:\nfrom:" in result.stdout
     assert "q: Hi<|im_end|>" in result.stdout
     assert warnings_of(result, "the row has no output")
-    assert '"zip"' not in inspect(root, table, "dataset.inputs=q,r", "dataset.outputs=zip").stdout, "stale tokens"
+    assert "zip:" not in inspect(root, table, "dataset.inputs=q,r", "dataset.outputs=zip").stdout, "stale tokens"
 
 
 def test_rows_without_any_slot_are_examples(root, tmp_path):
     rows = [["q", "day", "city"], ["Oslo 2025-02-03", "2025-02-03 00:00:00", "Oslo"], ["Hi", "", ""]]
-    result = inspect(root, write_csv(tmp_path / "t.csv", rows), "dataset.inputs=q", "dataset.outputs=*")
+    result = inspect(root, write_csv(tmp_path / "t.csv", rows), "dataset.inputs=q", "dataset.outputs=*", AS_JSON)
     assert '{"day": "2025-02-03", "city": "Oslo"}' in result.stdout
     assert '{"day": null, "city": null}<|im_end|>' in result.stdout
     assert warnings_of(result, "not labelled yet")

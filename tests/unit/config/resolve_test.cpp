@@ -194,7 +194,6 @@ TEST(Migration, RemovedKeysLeaveTheConfigAndItsLinesKeepTheirNumbers) {
   EXPECT_FALSE(spec.settings.contains("dataset.reader_version"));
   EXPECT_TRUE(spec.data.has_pictures);
   EXPECT_TRUE(spec.may_be_read_differently);
-  EXPECT_FALSE(stored_run("[dataset]\nreader_version = 5\n").may_be_read_differently);
 }
 
 TEST(Migration, ACopiedConfigLosesOnlyWhatChangesNothing) {

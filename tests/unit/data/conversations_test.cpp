@@ -54,14 +54,14 @@ TEST_F(Conversations, AlpacaFieldsAreUsedOrNamed) {
   EXPECT_THAT_SAYS(log_, "does not see: \"history\", \"id\", \"system\"\n");
 }
 
-TEST_F(Conversations, AnInputThatLooksMissingIsCounted) {
+TEST_F(Conversations, AMissingInputIsLeftOut) {
   for (const char* format : {"", "instruct"}) {
     format_ = format;
     read("instruction,input,output\nAdd.,1 2,3\nSpell.,banana,b\n", "data.csv");
     EXPECT_EQ(log_.find("WARN"), std::string::npos) << log_;
     read("instruction,input,output\nAdd.,1 2,3\nGreet.,nan,Hi\n", "data.csv");
-    EXPECT_THAT_SAYS(log_, "1 of 2 examples: the input \"nan\" looks like a missing value, but is added to the prompt");
-    EXPECT_THAT_SAYS(log_, "data.csv:3");
+    EXPECT_EQ(text_.find("nan\n"), std::string::npos) << text_;
+    EXPECT_EQ(text_.find("nan<"), std::string::npos) << text_;
   }
 }
 
@@ -139,7 +139,7 @@ TEST_F(Conversations, SuspiciousExamplesAreCounted) {
            {say("assistant", "<think>Twice.</think>Six."), "the chat template drops reasoning"},
            {say("assistant", ""), "a response is empty"},
            {say("user", " "), "a user message is empty"},
-           {say("assistant", "NaN"), "the response \"NaN\" looks like a missing value"},
+           {say("assistant", "NaN"), "skipped, because the response is the missing value NaN"},
            {say("assistant", "The <|im_end|> mark"), "a message contains \"<|im_end|>\""}}) {
     EXPECT_THAT_SAYS(read(chat({kUser, reasons}) + chat({kUser, message, kUser, kReply})), "Twice three.");
     EXPECT_THAT_SAYS(log_, "1 of 2 examples: " + warning);

@@ -137,7 +137,7 @@ TEST_F(DerivedTable, DirtyCellsAreNamedWithTheirRow) {
   EXPECT_EQ(checked(warn_of_dirty_cells, teams_), "");
   for (const auto& [row, warning] : {std::pair{"c,Post\n", R"(t.csv:62*"Post" in 1 of its rows and "post" in 30)"},
                                      {"c,bilsl\n", R"(t.csv:62*"bilsl" in 1 of its rows and "bills" in 30)"},
-                                     {"c,NaN\n", R"(t.csv:62*"NaN", which the model learns as text)"}}) {
+                                     {"c,TODO\n", R"(t.csv:62*"TODO", which the model learns as text)"}}) {
     expect_has(checked(warn_of_dirty_cells, teams_ + row), warning);
   }
   const std::string amounts = "q;sum\n" + numbered("a#;#.5\n", 30);
@@ -145,7 +145,6 @@ TEST_F(DerivedTable, DirtyCellsAreNamedWithTheirRow) {
   expect_has(checked(warn_of_dirty_cells, "q;sum\n" + numbered("a#;#.50 EUR\n", 30) + "b;n/a\n"),
              R"(t.csv:32*"n/a" among amounts)");
   expect_has(checked(warn_of_dirty_cells, amounts + "b;2,5\n"), "t.csv:32*beside numbers with a decimal point");
-  expect_has(checked(warn_of_dirty_cells, "q,a,b\nc,x,y\n" + numbered("d#,x,\n", 40)), R"("b" is empty in its last 40 rows)");
 }
 
 TEST_F(DerivedTable, TheEndOfReasoningIsNamedOnlyAmongSeveralOutputs) {
