@@ -626,8 +626,6 @@ def test_evaluations_and_python_find_their_saved_replies(workspace):
     assert workspace.asked_of_teacher(*evaluation, "eval.batch_size=1") == ["late", "last"]
     assert read_json(workspace / "hosted/results.json")["models"][-1]["metrics"]["exact_match"]["value"] == 1
     workspace.open("12c692da")
-    # This one deletes the replies that no stored evaluation claims.
-    assert "empty" not in workspace.asked_of_teacher(*evaluation, "eval.max_examples=1", "eval.output=other")
     assert workspace.asked_of_teacher(*evaluation) == ["empty"]
     code = f"import rhea_llm; assert rhea_llm.predict({TEACHER!r}, ['first', 'empty'])[0] == 'Re: first'"
     assert workspace.asked_of_teacher(sys.executable, "-c", code) == ["empty"]

@@ -103,20 +103,33 @@ Candidate hosted_candidate(const std::string& address, const Candidate& local) {
   return candidate;
 }
 
+// Tells the evaluations of the same models and data apart.
+std::string command_of(const EvalConfig& config) {
+  const EvalSection& eval = config.eval;
+  const std::vector<std::string> texts = {eval.output,     eval.system,          eval.schema,       eval.criterion,
+                                          eval.extra_body, config.dataset.split, config.task.prompt};
+  const std::string all = fmt::format("{} {} {} {}", texts, config.dataset.column_map, eval.max_examples, eval.max_new_tokens);
+  return fmt::format("{:016x}", xxh64(all));
+}
+
+// Names the command that has ended with failed requests. Only that one uses the other replies again.
+std::filesystem::path owner_of(const std::filesystem::path& replies) {
+  return replies.string() + ".owner";
+}
+
 std::filesystem::path saved_replies_of(const EvalConfig& config) {
-  const std::string command = fmt::format("{} {} {}", config.eval.models, config.eval.judge, config.dataset.path);
-  return cache_for(private_inputs_of(config), config.dataset.cache_folder) / fmt::format("replies-{:016x}.jsonl", xxh64(command));
+  const std::string subject = fmt::format("{} {} {}", config.eval.models, config.eval.judge, config.dataset.path);
+  const std::filesystem::path folder = cache_for(private_inputs_of(config), config.dataset.cache_folder);
+  const std::filesystem::path usual = folder / fmt::format("replies-{:016x}.jsonl", xxh64(subject));
+  const std::filesystem::path own = folder / fmt::format("replies-{:016x}.jsonl", xxh64(subject + command_of(config)));
+  const bool is_taken = path_exists(owner_of(usual)) && read_file(owner_of(usual)) != command_of(config);
+  return is_taken || path_exists(own) ? own : usual;
 }
 
-// Has the eval.output of an evaluation that has ended with failed requests. Only that one may use the other replies again.
-std::filesystem::path owner_of_replies(const EvalConfig& config) {
-  return saved_replies_of(config).replace_filename("output-of-" + saved_replies_of(config).stem().string());
-}
-
-void remove_replies(const EvalConfig& config) {
+void remove_replies(const std::filesystem::path& replies) {
   std::error_code ignored;
-  std::filesystem::remove(saved_replies_of(config), ignored);
-  std::filesystem::remove(owner_of_replies(config), ignored);
+  std::filesystem::remove(replies, ignored);
+  std::filesystem::remove(owner_of(replies), ignored);
 }
 
 void replace_system_prompt(const std::string& system, AskedChat& chat) {
@@ -267,9 +280,7 @@ HostedOptions hosted_options_of(const EvalConfig& config, const std::string& add
   const std::filesystem::path saved = saved_replies_of(config);
   if (are_replies_older(saved, std::chrono::weeks(1))) {
     log_info("the replies in {} are more than a week old, and are asked for again", saved.string());
-    remove_replies(config);
-  } else if (path_exists(owner_of_replies(config)) && read_file(owner_of_replies(config)) != config.eval.output) {
-    remove_replies(config);
+    remove_replies(saved);
   }
   return {.address = address,
           .saved_replies = saved,
@@ -279,11 +290,12 @@ HostedOptions hosted_options_of(const EvalConfig& config, const std::string& add
 }
 
 void forget_replies(const EvalConfig& config) {
-  if (take_incomplete_mark(saved_replies_of(config))) {
+  const std::filesystem::path saved = saved_replies_of(config);
+  if (take_incomplete_mark(saved)) {
     log_info("the same command asks only for the replies that have failed");
-    write_file(owner_of_replies(config), config.eval.output);
+    write_file(owner_of(saved), command_of(config));
   } else {
-    remove_replies(config);
+    remove_replies(saved);
   }
 }
 
