@@ -4,6 +4,7 @@
 #include "rhea/core/process/outcome.h"
 #include "rhea/core/text.h"
 #include "rhea/data/files/unsupported_files.h"
+#include "rhea/data/pictures/media_references.h"
 #include "rhea/data/pictures/picture_records.h"
 #include "rhea/data/pictures/unreadable_pictures.h"
 #include "rhea/data/readers/field_names.h"
@@ -129,7 +130,9 @@ PictureEvidence evidence_in_record(const JsonView& record, const DatasetConfig& 
   }
   if (columns.empty()) {
     for (const auto& [name, field] : record.fields()) {
-      if (is_picture_field(field) || std::ranges::count(dataset.column_map, fmt::format("prompt={}", name)) > 0) {
+      const bool is_file_as_prompt = name == "prompt" && field.is_string() && is_media_reference(field.string());
+      if (is_picture_field(field) || is_file_as_prompt ||
+          std::ranges::count(dataset.column_map, fmt::format("prompt={}", name)) > 0) {
         columns.emplace_back(name);
       }
     }
