@@ -59,6 +59,7 @@ def train_both(inputs, device, recipe, starts, data, *settings, layout=SHARDED):
     return runs
 
 
+@pytest.mark.long
 def test_no_rank_gathers_the_model(inputs, gpus):
     """A rank's shards are a quarter of a copy, so with a gathered model it would need more than 1.2."""
     teacher = f"distill.teacher={inputs.folder}/large-teacher"
