@@ -9,6 +9,8 @@ import pathlib
 import shlex
 import shutil
 
+import pyarrow as pa
+import pyarrow.parquet as pq
 from advice import ABOUT_PICTURES, Advice, messages_with_settings
 from common import finetune
 from left_out_test import windows
@@ -102,6 +104,8 @@ def test_advice_on_logs_and_media(tmp_path):
     follow(tmp_path, [both], {"train on that reply": TRAINED})
     pictures = write(tmp_path, "c.jsonl", [{"question": "<image>\nTea?", "answer": "Yes.", "image": "a.png"}])
     follow(tmp_path, [pictures], {"its text alone": TRAINED})
+    pq.write_table(pa.Table.from_pylist([EXCHANGE | {"image": b"\xff\xd8"}]), tmp_path / "i.parquet")
+    follow(tmp_path, ["dataset.path=i.parquet"], {"train without them": TRAINED})
     unknown = write(tmp_path, "f.jsonl", [{"request": request, "response": {"verdict": "Yes."}}])
     follow(tmp_path, [unknown], {"train on it as JSON": "verdict"})
     lists = write(tmp_path, "g.jsonl", [{"prompt": "Tea?", "response": ["Yes.", "Sure."]}])

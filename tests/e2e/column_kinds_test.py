@@ -57,7 +57,8 @@ def value_of(column, cell):
 
 
 def overlap(expected, predicted):
-    right, given = (collections.Counter(re.findall(r"[^\W_]+", text.lower())) for text in (expected, predicted))
+    word = r"(?:[^\W_]|(?<=\d)\.(?=\d))+"  # 2.5 is one
+    right, given = (collections.Counter(re.findall(word, text.lower())) for text in (expected, predicted))
     return 2 * (right & given).total() / (right + given).total()
 
 
@@ -89,7 +90,7 @@ def test_an_independent_scorer_agrees(seed):
     outputs = ["team", *draw.sample(list(KINDS)[1:], 2 + seed % 3)]
     rows = random_rows(draw, range(100, 260))
     dirty, *rare = draw.sample(range(len(rows)), 4)
-    rows[dirty]["team"] = draw.choice(["bilsl", "Post", "NaN"])
+    rows[dirty]["team"] = draw.choice(["bilsl", "Post", "TODO"])
     for index in rare:
         rows[index]["team"] = "law"
     test = write_rows("test.csv", random_rows(draw, range(300, 340)))
@@ -137,10 +138,12 @@ def test_unlabelled_rows_are_not_trained_as_empty_answers():
 def test_a_stray_cell_and_an_unfinished_column_are_named():
     rows = [{"text": f"m{i}", "team": "xz"[i % 2], "late": "yn"[i % 2] * (i < 40), "code": 4000 + i % 25} for i in range(99)]
     rows[5]["team"] = "ask again"
-    log = train("run", "base", write_rows("t.csv", rows), "dataset.inputs=text", "dataset.outputs=*")
-    assert warnings_of(log, 't.csv:7: the column "team"') and warnings_of(log, '"late" is empty in its last 59 rows')
+    table = [write_rows("t.csv", rows), "dataset.inputs=text", "dataset.outputs=*"]
+    assert '"late" is empty in its last 59 rows' in train("stopped", "base", *table, check=False).stderr
+    log = train("run", "base", *table, "dataset.empty_rows=answer")
+    assert warnings_of(log, 't.csv:7: the column "team"')
     assert "(amount" not in log.stderr
-    assert "team (one of ask again | x | z)" in train("next", "run", "t.csv", "dataset.output_kinds=team=label").stderr
+    assert "team (one of ask again | x | z" in train("next", "run", "t.csv", "dataset.output_kinds=team=label").stderr
 
 
 def test_runs_with_other_declarations_are_scored_alike_or_not_compared():

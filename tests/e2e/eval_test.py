@@ -14,9 +14,9 @@ from tiny_base import exported, finetune, make_base, prepare, same_weights, sett
 LEARN = ["training.steps=60", "optimizer.lr=1e-2", "validation.share=0.2"]
 
 
-def write_labels(path, count=60, flipped=False):
+def write_labels(path, count=60, flipped=False, first=0):
     """The first letter tells the label."""
-    rows = [f"{'abc'[i % 3] * 4} {i},{('yes', 'no', 'ok')[(i + flipped) % 3]}" for i in range(count)]
+    rows = [f"{'abc'[i % 3] * 4} {i},{('yes', 'no', 'ok')[(i + flipped) % 3]}" for i in range(first, first + count)]
     pathlib.Path(path).write_text("question,answer\n" + "\n".join(rows) + "\n")
     return path
 
@@ -65,10 +65,11 @@ def a_fine_tune_is_compared_with_its_base(folder):
     require([entry["step"] for entry in lines(f"{folder}/run/eval/history.jsonl")] == [0, 40, 60], "history")
 
     run = f"{folder}/run"
+    data = f"dataset.path={write_labels(f'{folder}/unseen.csv', first=60)}"
     results, examples, output = evaluate(folder, run, data)
     base, tuned = (model["metrics"] for model in results["models"])
     require(base["accuracy"]["value"] == 0 and tuned["accuracy"]["value"] > 0.9 and len(examples) == 60, output)
-    require(examples[1]["prompt"] == "bbbb 1" and examples[1]["reference"] == "no", examples[1])
+    require(examples[1]["prompt"] == "bbbb 61" and examples[1]["reference"] == "no", examples[1])
     check_statistics(results, examples, "accuracy")
     for count in (5, 6):  # five wins may be luck, six not
         few = evaluate(folder, run, data, f"eval.max_examples={count}")

@@ -12,7 +12,7 @@ import pytest
 from grpo_setup import write_records
 from hosted_mock import completion, hosted_mock
 from openpyxl.worksheet.table import Table
-from program import rhea
+from program import repeats, rhea
 from record_files import assistant, user
 from ticket_runs import read_json, train
 from tiny_base import make_base, read_lines, require_error, tool_chat
@@ -208,6 +208,7 @@ def test_a_version_is_no_amount():
     assert results["models"][0]["metrics"][results["primary"]]["value"] == 0
 
 
+@pytest.mark.scalable
 def test_chance_among_many_fields_is_no_harm():
     def reference(row):
         return {f"field{i}": f"{row}x{i}" for i in range(30)}
@@ -227,5 +228,6 @@ def test_chance_among_many_fields_is_no_harm():
     data = write("test.jsonl", [{"prompt": f"row{i}", "response": json.dumps(reference(f"row{i}"))} for i in range(100)])
     with hosted_mock() as mock:
         mock.answer = answer
-        assert sum(map(is_harmed, range(10))) <= 1
+        trials = repeats(2, 10)
+        assert sum(map(is_harmed, range(trials))) <= trials // 10
         assert is_harmed("harmed")

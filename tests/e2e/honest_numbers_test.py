@@ -4,6 +4,7 @@ import functools
 import json
 import os
 import pathlib
+import shutil
 
 import numpy as np
 from scipy import stats
@@ -28,6 +29,7 @@ def parrot():
     rhea("finetune", "model.path=base", "dataset.path=train.jsonl", "validation.path=train.jsonl", "dataset.cache_folder=cache",
          "job.dump_folder=run", "adapter.kind=none", "optimizer.lr=1e-2", "optimizer.beta2=0.95", "training.steps=150",
          "dataset.epochs=0", "training.seq_len=64", "training.mixed_precision_param=float32", "result.answers=0", cwd=root)
+    shutil.copytree(root / "run/model", root / "alone")  # which does not know its training data, so all of that is scored
     return root / "run"
 
 
@@ -38,7 +40,7 @@ def write_answers(folder, pairs):
 
 
 def evaluate(folder, pairs, *overrides):
-    output = rhea("eval", parrot() / "model", f"dataset.path={write_answers(folder, pairs)}", "dataset.cache_folder=cache",
+    output = rhea("eval", parrot().parent / "alone", f"dataset.path={write_answers(folder, pairs)}", "dataset.cache_folder=cache",
                   "eval.output=out", "eval.max_new_tokens=12", *overrides, cwd=folder).stdout
     examples = read_lines(f"{folder}/out/examples.jsonl")
     return json.loads(pathlib.Path(folder, "out/results.json").read_text()), [x["outputs"][0] for x in examples], output

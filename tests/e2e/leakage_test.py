@@ -167,7 +167,7 @@ def lists_of_answers_keep_the_split(folder):
     root = prepare(folder)
     records = [{"question": f"Who is {i}?", "answer": [f"Al {i}", f"Bo {i}"] if i != 2 else ""} for i in range(30)]
     write_records(root / "chats.jsonl", records)
-    finetune(root, "validation.share=0.3")
+    finetune(root, "validation.share=0.3", "dataset.column_map=answer=answer")
     evaluate(root, root / "run")
     require(prompts_of(root / "out") == prompts_of(root / "run/eval"), "rhea eval holds out other examples than the run")
     for results in ("out", "run/eval"):

@@ -35,7 +35,8 @@ def root(tmp_path_factory):
     with pytest.MonkeyPatch.context() as patch:
         patch.chdir(folder)
         tiny_base.make_base("base", dim=64)
-        columns = ["dataset.inputs=subject,body", "dataset.outputs=team,count", "validation.share=0.4"]
+        columns = ["dataset.inputs=subject,body", "dataset.outputs=team,count", "dataset.response_form=json"]
+        columns.append("validation.share=0.4")
         train("run", "base", write_table("t.csv", range(100)), *columns, "training.steps=120", "optimizer.lr=0.006")
         yield folder
 
@@ -127,9 +128,10 @@ def test_a_workbook_only_gains_columns(workbook):
         sizes = [dict(each) for each in (sheet.column_dimensions["C"], sheet.row_dimensions[3])]
         with zipfile.ZipFile(path) as archive:
             parts = {name: archive.read(name) for name in archive.namelist() if not name.endswith("/sheet1.xml")}
-        return cells, sizes, parts, sheet.views, sheet.auto_filter, sheet.data_validations
+        return cells, sizes, parts, sheet.views, sheet.data_validations
 
     assert contents(workbook) == contents("in.xlsx")
+    assert openpyxl.load_workbook(workbook).active.auto_filter.ref == "A1:J5"
     added = openpyxl.load_workbook(workbook).active["E2:F2"][0]
     assert [(cell.value, cell.data_type) for cell in added] == [("=pay", "s"), (3, "n")]
 

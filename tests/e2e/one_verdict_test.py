@@ -831,7 +831,7 @@ def test_the_main_metric_of_a_run_leads_where_another_would():
 
 
 def test_a_column_that_is_predicted_freely_is_not_scored_as_labels():
-    data = write_amounts("products.csv", range(100, 250), product=lambda i: free_text(i % 30))
+    data = write_amounts("products.csv", range(100, 250), product=lambda i: free_text(i % 20 if i > 104 else i))
     said = train("products", "base", data, "dataset.inputs=body dataset.outputs=product training.steps=2")
     assert "dataset.output_kinds=product=label" in said.stderr
     for results in read_json("products/eval/results.json"), evaluate("products", f"dataset.path={data}"):

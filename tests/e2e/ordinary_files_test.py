@@ -7,7 +7,7 @@ import pytest
 import tiny_base
 from program import rhea
 from ticket_runs import COLUMNS, read_json, scored_rows, train, write_tickets
-from tiny_base import read_lines, require_error, warnings_of
+from tiny_base import read_lines, require_error
 from tokenizers import Tokenizer
 
 
@@ -107,8 +107,8 @@ def test_nanogpt_tokens():
 def test_advice_on_files_of_other_trainers():
     require_error(train("ids", "base", write("i.jsonl", '{"input_ids": [1], "labels": [1]}'), check=False), "token ids")
     chats = write("c.csv", "text", *(f"### Human: {i}### Assistant: Yes" for i in range(20)))
-    assert warnings_of(train("run", "base", chats), "a chat written out")
+    require_error(train("run", "base", chats, check=False), "a chat written out")
     pointer = ["version https://git-lfs.github.com/spec/v1", "oid sha256:" + "0" * 64, "size 12345"]
     require_error(train("data", "base", write("p.parquet", *pointer), check=False), "git lfs pull")
     write("base/model.safetensors", *pointer)
-    require_error(train("model", "base", chats, check=False), "git lfs pull")
+    require_error(train("model", "base", chats, "dataset.format=text", check=False), "git lfs pull")

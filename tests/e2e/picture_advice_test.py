@@ -131,7 +131,8 @@ def test_names_that_are_not_shown_are_reported(rows):
 def test_a_child_sees_the_column_that_its_parent_left_out(rows):
     wide = write_rows("wide.csv", [row | {"note": "Hi"} for row in rows])
     train("base", wide, "blind", *COLUMNS, "dataset.inputs=note", "dataset.read_pictures=false")
-    assert " 6 pictures of" in train("blind", wide, "child", *COLUMNS, "dataset.inputs=note,image", "dataset.read_pictures=true").stderr
+    seeing = ["dataset.inputs=note,image", "dataset.read_pictures=true"]
+    assert " 6 pictures of" in train("blind", wide, "child", *COLUMNS, *seeing).stderr
 
 
 def test_a_folder_with_other_files_gets_a_pattern(rows):
@@ -198,6 +199,11 @@ def test_a_file_is_a_picture_whatever_its_name(rows):
 def test_a_vision_model_trains_on_text_alone():
     done = attempt(write_rows("t.jsonl", [{"prompt": "Tea?", "response": "Yes."}]))
     assert done.returncode == 0 and not warnings_of(done, "picture")
+
+
+def test_a_folder_of_pictures_that_no_record_shows_is_rejected():
+    write_rows("pictures/t.jsonl", [{"prompt": "Tea?", "response": "Yes."}])
+    assert attempt("pictures", *advised(attempt("pictures"), "would get none")).returncode == 0
 
 
 def test_captions_become_a_table(rows):

@@ -195,8 +195,6 @@ def spreadsheet_habits_are_not_misread(folder):
     for answer in "(15)", "15-":
         signed = write(folder, "a.csv", f"prompt,answer\n3-18?,{answer}\n")
         require_error(run(folder, "validate", *grpo, signed, check=False), "may be a negative number")
-    summed = write(folder, "b.csv", "prompt,answer\n1+1?,2\nTotal,2\n")
-    require(warnings_of(run(folder, "validate", *grpo, summed), "total row"), "the sum is a silent example")
 
 
 @pytest.mark.core

@@ -33,7 +33,7 @@ LEARN = ["adapter.kind=none", "optimizer.lr=4e-3", "training.steps=300", "result
 @pytest.fixture(autouse=True)
 def workshop(tmp_path):
     with contextlib.chdir(tmp_path):
-        make_base("base", dim=64)
+        make_base("base", dim=64, context=1024)
         Path("t.jinja").write_text(TEMPLATE)
         yield
 
@@ -57,7 +57,7 @@ def random_response(generator):
 
 def trained_tokens(model, data, *settings):
     """Returns the text of each sequence with its loss mask. The tokenizer has a token for each byte."""
-    shown = ["dataset.packing=none", "dataset.shuffle=false", "--rows", "100", "--tokens", "256"]
+    shown = ["dataset.packing=none", "dataset.shuffle=false", "--rows", "100", "--tokens", "1024"]
     result = rhea("data", "inspect", f"model.path={model}", f"dataset.path={data}", *COMMON, *settings, *shown)
     assert not warnings_of(result, "skipped") and not warnings_of(result, "as text")
     assert not warnings_of(result, "prediction_reasoning")

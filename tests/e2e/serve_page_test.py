@@ -95,9 +95,9 @@ def test_a_phone_keeps_its_screen_for_the_conversation(tmp_path):
 
 
 def markdown_and_history(folder):
-    folder = tiny_base.prepare(folder)
+    folder = tiny_base.prepare(folder, context=1024)
     tools = json.dumps([{"type": "function", "function": {"name": "now"}}])
-    tiny_base.finetune(folder, "dataset.system_prompt=Be <b>brief</b>.", f"dataset.tools={tools}")
+    tiny_base.finetune(folder, "dataset.system_prompt=Be <b>brief</b>.", f"dataset.tools={tools}", "training.seq_len=1024")
     bodies, forced = [], []
 
     def force_response(route):

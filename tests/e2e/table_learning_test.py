@@ -11,7 +11,7 @@ import tiny_base
 from program import rhea, tensors
 from tiny_base import read_lines, require_error
 
-COLUMNS = ["dataset.inputs=q", "dataset.outputs=*"]
+COLUMNS = ["dataset.inputs=q", "dataset.outputs=*", "dataset.response_form=json"]
 SWAPS = "dataset.swap_values=0.8"
 
 
@@ -42,7 +42,6 @@ def settings(root, table, run, *overrides, without=()):
 def trained_rows(root, table, *overrides):
     """Returns the prompt and the targets of each example that three epochs train on, in their order."""
     given = settings(root, table, table.parent / "none", "dataset.epochs=3", "validation.enable=false", *overrides)
-    given.append("dataset.response_form=json")
     shown = rhea("data", "inspect", "finetune/smollm2_135m_lora", *given, "--rows", "999", "--tokens", "999").stdout
     exchanges = re.findall(r"user\s*(.*?)<\|im_end\|>.*?\u203a(\{.*?\})<\|im_end\|>", shown.partition("\nrow ")[2], re.DOTALL)
     assert len(exchanges) > 2 * len(table.read_text().splitlines()), shown

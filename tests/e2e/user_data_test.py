@@ -159,7 +159,7 @@ def commands_agree(folder):
     """Two of three responses of equal length lie beyond the sequence."""
     path = write(folder, "a.csv", f"question,answer\n{'x' * 70},Yes\n{'y' * 70},Yes\n\x1b[31mRed?,Yes\n")
     settings = ["training.seq_len=64", "training.steps=1", "validation.enable=true", f"validation.path={path}",
-                "result.answers=0", "job.dump_folder=run", "--nproc", "1"]
+                "result.answers=0", "job.dump_folder=run", "dataset.overlong=truncate", "--nproc", "1"]
     broken = write(folder, "b.jsonl", '{"prompt": "a", "completion": "b"}\n{"messages": [{"role": "assistant"}]}\n')
     for command in (["finetune"], ["validate"], ["data", "inspect", "run/config.toml"]):
         log = run(folder, path, *settings, command=command).stderr

@@ -45,7 +45,7 @@ def trained(request, tmp_path_factory):
         "columns": ["dataset.column_map=prompt=body,response=input"],
         "template": [f"dataset.prompt_template={root}/prompt.jinja", "dataset.column_map=output=input"],
     }
-    training = ["training.steps=60", "optimizer.lr=0.02", "checkpoint.interval=60"]
+    training = ["training.steps=60", "optimizer.lr=0.02", "checkpoint.interval=60", "validation.share=0"]
     finetune(root, *reading[request.param], *training, "result.merged_model=true", "result.dtype=float32")
     expected = evaluated(root, "run")
     (root / "prompt.jinja").unlink()
@@ -92,7 +92,7 @@ def test_a_template_is_tokenized_as_in_training(root, monkeypatch):
     tiny_models.write_model(tiny_models.FAMILIES["llama3"], root / "llama3")
     write_records(root / "chats.jsonl", [{"n": i, "output": "assistant model"} for i in range(24)])
     (root / "prompt.jinja").write_text("{{ n }} user ")
-    finetune(root, f"model.path={root}/llama3", f"dataset.prompt_template={root}/prompt.jinja")
+    finetune(root, f"model.path={root}/llama3", f"dataset.prompt_template={root}/prompt.jinja", "validation.share=0")
     export(root / "run", root / "x.gguf", "F32")
     assert predict(root, "x.gguf")[0] == [response for _, response in evaluated(root, "run")]
     run, file = scores(root, root / "run", root / "x.gguf", f"dataset.path={root}/chats.jsonl")

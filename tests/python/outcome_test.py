@@ -53,7 +53,7 @@ def test_a_silent_program_is_judged_by_its_status(base, nproc):
 
 
 def test_a_finished_run_keeps_its_warnings(base):
-    records = [record | {"response": "NaN"} for record in PROMPTS]
+    records = [record | {"response": "Yes." if i else "NaN"} for i, record in enumerate(PROMPTS)]
     keys = BRIEF | {"nproc": 2, "validation.enable": False, "result.answers": 0}
     for _ in range(2):  # the second call has nothing to do
         run = rhea_llm.finetune(base, records, "run", **keys)
