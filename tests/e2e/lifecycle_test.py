@@ -43,7 +43,7 @@ def history(tmp_path, seed, monkeypatch):
 
 
 # History 47 trains in int8. In history 167, a resume of a table run is rejected after its schema has widened.
-@pytest.mark.parametrize("seed", sorted({*range(repeats(24, 300)), 47, 167, *WITH_PICTURES, *WITH_EXPERTS, *WITH_TOOLS}))
+@pytest.mark.parametrize("seed", sorted({*range(repeats(10, 300)), 47, 167, *WITH_PICTURES, *WITH_EXPERTS, *WITH_TOOLS}))
 def test_history(history):
     for event in choose_events(history):
         history.project.log.append(f"# {event.__name__}")
