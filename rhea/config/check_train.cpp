@@ -105,9 +105,6 @@ void check_table_keys(const DatasetConfig& dataset) {
   if (dataset.inputs.empty()) {
     return;
   }
-  if (dataset.swap_values > 0 && dataset.packing == "concat") {
-    fail_usage("dataset.swap_values needs whole examples: set dataset.packing=greedy or dataset.swap_values=0");
-  }
   if (!dataset.column_map.empty() || dataset.prompt_template != DatasetConfig().prompt_template) {
     fail_usage("dataset.inputs and dataset.outputs replace dataset.column_map and dataset.prompt_template: leave those out");
   }
@@ -189,8 +186,8 @@ void check_training(const TrainConfig& config, bool has_tokenizer) {
         "dataset.response_form is for tables: it needs dataset.inputs and dataset.outputs. A run on pairs or prompts keeps the "
         "form of its model");
   }
-  if (config.dataset.inputs.empty() && (config.dataset.swap_values > 0 || !config.dataset.constrain_copies)) {
-    fail_usage("dataset.swap_values and dataset.constrain_copies are for tables: they need dataset.inputs and dataset.outputs");
+  if (config.dataset.inputs.empty() && !config.dataset.constrain_copies) {
+    fail_usage("dataset.constrain_copies is for tables: it needs dataset.inputs and dataset.outputs");
   }
 }
 

@@ -46,7 +46,6 @@ struct DatasetConfig {
   std::vector<std::string> inputs = {};
   std::vector<std::string> outputs = {};
   std::string table_schema = {};  // has no key: a trained model's, as JSON; empty: derived from the data
-  double swap_values = 0;
   bool constrain_copies = true;
   std::vector<std::string> output_kinds = {};
   std::string empty_rows = "auto";

@@ -67,10 +67,6 @@ void DatasetConfig::declare(KeyTable& keys) {
            "the columns of a table that the model reads, as in subject,body; they become one user message");
   keys.add(kWithColumns, "outputs", &outputs,
            "the columns of a table that the model learns to fill in, as in team,priority; *: all others");
-  keys.add(kForSameOutputs, "swap_values", &swap_values,
-           "tables: after the first epoch, the probability that the value of an optional, copied output is replaced by another "
-           "row's, in the input too. That makes a row false if another cell depends on the value",
-           between(0, 1));
   keys.add(kForTables, "constrain_copies", &constrain_copies, std::string(kConstrainCopiesHelp));
   keys.add(
       kForTables, "output_kinds", &output_kinds,

@@ -31,8 +31,7 @@ EPISODES = [
     """grpo.reward_command=sed -u 's/.*"final": true.*/0/; s/^{.*/{}/'""",
 ]
 PARTS = 8
-# Unless dataset.epochs ends them, the steps reach the second epoch, which swaps values.
-TABLE = "dataset.inputs=q dataset.outputs=a,b dataset.swap_values=0.8 training.steps=5"
+TABLE = "dataset.inputs=q dataset.outputs=a,b"
 TOOLS = f"dataset.chat_template=with_tools training.seq_len={TOOL_CHAT_TOKENS}"
 
 

@@ -160,16 +160,3 @@ def test_a_student_is_prompted_as_its_teacher_was(tmp_path):
 
     assert distill("same") == ("Go", False)
     assert distill("other", "dataset.system_prompt=Stop") == ("Stop", True)
-
-
-def test_only_swapping_that_was_asked_for_is_handed_down():
-    def swapping(run, model, *settings):
-        train(run, model, "batch.csv", "eval.enable=false", *settings)
-        return tomllib.loads(pathlib.Path(run, "config.toml").read_text())["dataset"]["swap_values"]
-
-    assert swapping("asked", "parent", *COLUMNS, "dataset.swap_values=0.8") == 0.8
-    assert swapping("second", "asked") == swapping("second", "asked", "training.steps=3") == swapping("third", "second") == 0.8
-    spec = read_json("asked/run_spec.json")
-    spec["derived"]["dataset.swap_values"] = "0.8"  # as release 51d3e38b saved its default
-    pathlib.Path("asked/run_spec.json").write_text(json.dumps(spec))
-    assert swapping("unasked", "asked") == 0

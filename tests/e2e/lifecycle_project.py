@@ -119,7 +119,7 @@ class Project:
         self.settings |= {"dataset.inputs": "q", "dataset.outputs": "k,n", "training.seq_len": 160}
         self.settings["dataset.response_form"] = response_form
         if "dataset.epochs" in self.settings:
-            self.settings["dataset.epochs"] = 2  # the second swaps values
+            self.settings["dataset.epochs"] = 2
 
     def use_pictures(self, family):
         self.settings.pop("adapter.replay", None)

@@ -110,7 +110,6 @@ dataset.columns=nothing
 dataset.weight_column=nothing
 dataset.inputs=nothing
 dataset.outputs=nothing
-dataset.swap_values=0.5
 dataset.output_kinds=a=prose
 dataset.empty_rows=skip
 dataset.response_form=lines

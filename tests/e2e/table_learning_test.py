@@ -1,4 +1,4 @@
-"""What a table run does to learn more from its rows: null slots, swapped values, copied columns and small steps."""
+"""What a table run does to learn more from its rows: null slots, copied columns and small steps."""
 
 import csv
 import json
@@ -9,10 +9,9 @@ import tomllib
 import pytest
 import tiny_base
 from program import rhea, tensors
-from tiny_base import read_lines, require_error
+from tiny_base import read_lines
 
 COLUMNS = ["dataset.inputs=q", "dataset.outputs=*", "dataset.response_form=json"]
-SWAPS = "dataset.swap_values=0.8"
 
 
 def trip(i):
@@ -92,71 +91,21 @@ def test_a_null_is_no_field_in_the_scores(run):
     assert [field["expected"] for field in fields if field["name"] == "fro"] == [filled]
 
 
-@pytest.mark.core
-def test_swapped_rows_stay_true_and_know_no_held_out_value(root, tmp_path):
-    run = tmp_path / "run"
-    rhea("finetune", *settings(root, root / "trips.csv", run, "validation.share=0.3", "eval.max_new_tokens=1"))
-    rows = trained_rows(root, root / "trips.csv", SWAPS, "validation.enable=true", "validation.share=0.3")
-    held_out = {example["prompt"] for example in read_lines(run / "eval/examples.jsonl")}
-    training = [row for row in TRIPS if row["q"] not in held_out]
-    size = len(training)
-    first, second, third = ({prompt for prompt, _ in rows[i * size : (i + 1) * size]} for i in range(3))
-    assert first == {row["q"] for row in training}
-    assert len(second) == size and len(second & first) < size / 2 and len(second & third) < size / 2
-    for prompt, cells in rows:
-        assert re.findall(r"[FTH]\d+", prompt) == [cells[name] for name in ("fro", "to") if cells.get(name)]
-        assert (cells["to"] or "") in {row["to"] for row in training if row["k"] == cells["k"]}
-
-
-@pytest.mark.parametrize(
-    ("make_row", "overrides"),
-    [
-        (lambda i: (f"{i} at S{i}", f"S{i}", "x"), []),
-        (lambda i: (f"{i} at S{i % 5}", f"S{i % 5}", f"kind{i % 5}"), [SWAPS]),
-        (lambda i: (f"S{i}, yes S{i}", f"S{i}", "x"), [SWAPS]),
-        (lambda i: (f"Ms A{i} B{i}", f"A{i}", f"A{i} B{i}"), [SWAPS]),
-        (lambda i: (f"S{i} or S{i + 1}", f"S{i}", "x"), [SWAPS]),
-        (lambda i: (f"near or far? S{i}", f"S{i}", ["near", "far"][i % 2]), [SWAPS]),
-        (lambda i: (f"is {i} high?", f"{i}", str(i > 14)), [SWAPS]),
-        (lambda i: (f"Al{i} Bo{i} came. AL{i} pays", f"Al{i} Bo{i}", "x"), [SWAPS]),
-    ],
-    ids=["turned_off", "label_follows_value", "twice", "overlap", "choice", "quoted_label", "comparison", "first_name"],
-)
-@pytest.mark.core
-def test_values_stay_where_a_swap_could_be_untrue(root, tmp_path, make_row, overrides):
-    rows = [dict(zip("qab", row, strict=True)) for row in [*map(make_row, range(30)), ("none", "", "x")]]
-    found = trained_rows(root, write_table(tmp_path / "t.csv", rows), *overrides)
-    assert {prompt for prompt, _ in found} == {row["q"] for row in rows}
-
-
-def test_small_steps_with_swaps_resume_and_fork_bitwise(root, tmp_path):
+def test_small_steps_resume_and_fork_bitwise(root, tmp_path):
     def train(name, *overrides, **options):
         given = settings(root, root / "trips.csv", tmp_path / name, without=("training.steps", "training.seq_len"))
         common = ["dataset.epochs=3", "checkpoint.interval=17", "checkpoint.keep_latest_k=0", "eval.enable=false"]
         return rhea("finetune", *given, *common, *overrides, **options)
 
-    assert "swap their values of to, fro" in train("whole", SWAPS).stderr
+    train("whole")
     config = config_of(tmp_path / "whole")
     assert (config["training"]["seq_len"], config["optimizer"]["lr"]) == (384, 1.2e-3)
     shutil.copytree(tmp_path / "whole/checkpoint/step-17", tmp_path / "killed/checkpoint/step-17")
     shutil.copy(tmp_path / "whole/config.toml", tmp_path / "killed")
-    require_error(train("killed", "dataset.swap_values=0.5", check=False), "swap_values=0.8")
     train("killed")
     train("fork", f"checkpoint.initial_load_path={tmp_path}/whole/checkpoint/step-17", "checkpoint.initial_load_model_only=false")
-    train("unswapped")
-    whole, killed, fork, unswapped = (tensors(tmp_path / name / "adapter") for name in ("whole", "killed", "fork", "unswapped"))
-    assert whole == killed == fork != unswapped
-
-
-def test_two_ranks_swap_as_one_does(root, tmp_path):
-    def losses(name, setting):
-        given = settings(root, root / "trips.csv", tmp_path / name, "training.global_batch_size=16", "training.steps=9")
-        rhea("finetune", *given, "validation.enable=false", SWAPS, setting)
-        return [line["loss"] for line in read_lines(tmp_path / name / "metrics.jsonl")]
-
-    one = pytest.approx(losses("one", "--nproc=1"), rel=1e-4)
-    assert losses("two", "--nproc=2") == one
-    assert losses("unswapped", "dataset.swap_values=0") != one
+    whole, killed, fork = (tensors(tmp_path / name / "adapter") for name in ("whole", "killed", "fork"))
+    assert whole == killed == fork
 
 
 @pytest.mark.parametrize("key", ["dataset.path", "validation.path"])

@@ -131,7 +131,7 @@ RecipeGuide dpo_guide() {
   add_rejected(guide,
                {"dataset.format=text", "dataset.format=instruct", "dataset.format=chat", "dataset.format=prompt",
                 "dataset.format=auto", "dataset.packing=concat", "dataset.overlong=split", "dataset.text_key",
-                "dataset.document_start", "dataset.prompt_template", "dataset.inputs", "dataset.outputs", "dataset.swap_values",
+                "dataset.document_start", "dataset.prompt_template", "dataset.inputs", "dataset.outputs",
                 "dataset.output_kinds", "dataset.empty_rows", "dataset.response_form", "dataset.constrain_copies"});
   return guide;
 }
@@ -168,7 +168,7 @@ RecipeGuide grpo_guide() {
        {"eval.max_new_tokens", "generate at most this many tokens per example; 0: grpo.max_new_tokens"}});
   add_rejected(guide, {"dataset.format", "dataset.packing", "dataset.overlong", "dataset.train_on=all", "dataset.text_key",
                        "dataset.document_start", "dataset.prompt_template", "dataset.inputs", "dataset.outputs",
-                       "dataset.swap_values", "dataset.output_kinds", "dataset.empty_rows", "dataset.response_form",
+                       "dataset.output_kinds", "dataset.empty_rows", "dataset.response_form",
                        "dataset.constrain_copies", "dataset.small_dataset_epochs", "validation.max_overhead"});
   return guide;
 }

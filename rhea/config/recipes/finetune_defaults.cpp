@@ -173,14 +173,11 @@ void resolve_replay(FinetuneConfig& config, const KeyTable& keys, const std::opt
   }
 }
 
-// Earlier releases defaulted to best_fit, or to swapping values.
+// A position in the data holds only for the packing that it was saved under.
 void resolve_data_order(FinetuneConfig& config, const KeyTable& keys, const std::optional<PositionSettings>& earlier) {
   DatasetConfig& dataset = config.dataset;
   if (earlier && earlier->dataset.packing == "best_fit" && dataset.packing == "greedy") {
     set_default(keys, "dataset.packing", dataset.packing, earlier->dataset.packing);
-  }
-  if (earlier && !dataset.outputs.empty() && dataset.packing != "concat") {
-    set_default(keys, "dataset.swap_values", dataset.swap_values, earlier->dataset.swap_values);
   }
 }
 

@@ -116,6 +116,7 @@ void run_from_version_1(RunSpec& spec) {
   spec.data.has_pictures = parse_number<std::int64_t>(spec.setting(kReaderVersion)) >= kFirstReaderOfPictures;
   remove_setting(spec, kReaderVersion);
   remove_setting(spec, "fault_tolerance.fragment_by");
+  remove_setting(spec, "dataset.swap_values");
   if (spec.data.table) {
     spec.data.table->mark_declared(dataset_of_settings(spec.settings, "dataset.output_kinds").output_kinds);
   }
@@ -124,7 +125,7 @@ void run_from_version_1(RunSpec& spec) {
 // A release without run_spec.json may have started a run in the folder of a later one. Only runs on text have these keys.
 bool is_older_than_spec(const RunSpec& spec) {
   const bool is_classifier = spec.settings.contains("classifier.prompt_rows");
-  return !is_classifier && spec.settings.contains("dataset.path") && !spec.settings.contains("dataset.swap_values");
+  return !is_classifier && spec.settings.contains("dataset.path") && !spec.settings.contains("dataset.constrain_copies");
 }
 
 // Returns its version; 0: the config has no such file.
@@ -175,7 +176,7 @@ void read_stored_run(RunSpec& spec) {
 }
 
 ConfigFile migrate_copied_config(ConfigFile config) {
-  for (const char* line : {"reader_version = 5", "reader_version = 7", "disabled_rules = []", R"(fragment_by = "bytes")"}) {
+  for (const char* line : {"reader_version = 5", "reader_version = 7", "disabled_rules = []", "swap_values = 0.0", R"(fragment_by = "bytes")"}) {
     replace_config_line(config.text, line, "");
   }
   return config;

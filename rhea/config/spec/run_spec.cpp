@@ -21,9 +21,7 @@ SavedSettings derived_settings(const JobConfig& job) {
     const ValueOrigin origin = job.origins.contains(setting.name) ? job.origins.at(setting.name) : ValueOrigin::kFile;
     const bool is_default_rate = origin == ValueOrigin::kDefault && setting.name == "optimizer.lr";
     const bool was_derived = origin == ValueOrigin::kSavedRun && before[setting.name] == setting.value;
-    // Inherited swapping was asked for, unlike the default of an earlier release, which a child must be able to tell from it.
-    const bool was_asked_for = setting.name == "dataset.swap_values" && before[setting.name] != setting.value;
-    if ((origin == ValueOrigin::kDerived && !was_asked_for) || is_default_rate || was_derived) {
+    if (origin == ValueOrigin::kDerived || is_default_rate || was_derived) {
       derived[setting.name] = setting.value;
     }
   }

@@ -14,7 +14,7 @@ namespace {
 constexpr std::int64_t kRowsPerStep = 5;
 constexpr std::int64_t kPairsPerStep = 8;
 
-// The sequence length is also the context of evaluation, and swapped values lengthen rows, so it holds the longest row twice.
+// The sequence length is also the context of evaluation, whose rows may be longer, so it holds the longest row twice.
 std::int64_t length_of_small_steps(const ExampleLengths& rows, const FinetuneConfig& config) {
   constexpr std::int64_t kMultiple = 64;
   constexpr std::int64_t kShortest = 256;

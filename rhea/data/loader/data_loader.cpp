@@ -5,7 +5,6 @@
 #include "rhea/core/process/outcome.h"
 #include "rhea/core/random.h"
 #include "rhea/core/work_meter.h"
-#include "rhea/data/loader/augmentation.h"
 #include "rhea/data/loader/data_report.h"
 #include "rhea/data/loader/row_mixture.h"
 #include "rhea/data/streaming/streamed_rows.h"
@@ -151,17 +150,7 @@ DataLoader::DataLoader(const Corpora& corpora, const DataLoaderOptions& options)
   reset(corpora, options);
 }
 
-DataLoader::DataLoader(const Corpora& corpora, const DataLoaderOptions& options,
-                       const std::shared_ptr<const Augmentation>& augmentation) {
-  open_corpora(corpora, options, augmentation);
-}
-
 void DataLoader::reset(const Corpora& corpora, const DataLoaderOptions& options) {
-  open_corpora(corpora, options, nullptr);
-}
-
-void DataLoader::open_corpora(const Corpora& corpora, const DataLoaderOptions& options,
-                              const std::shared_ptr<const Augmentation>& augmentation) {
   check(options, corpora.size());
   prefetcher_.reset();
   options_ = options;
@@ -175,17 +164,13 @@ void DataLoader::open_corpora(const Corpora& corpora, const DataLoaderOptions& o
     FramedDocuments documents(corpora[i], options_of_source(i));
     num_documents_ += documents.split().num_documents();
     num_tokens_ += documents.split().num_tokens();
-    sources.push_back(augmentation != nullptr ? build_packed_rows(std::move(documents), options, augmentation)
-                                              : build_rows(std::move(documents), options));
+    sources.push_back(build_rows(std::move(documents), options));
     if (const std::string summary = sources.back()->summary(); !summary.empty()) {
       packing_summary_ += fmt::format("{}{}{}", packing_summary_.empty() ? "" : "; ",
                                       corpora.size() > 1 ? corpora[i]->name() + ": " : "", summary);
     }
   }
   position_ = {.seq_len = options.seq_len, .stream = describe_stream(corpora, options)};
-  if (augmentation != nullptr) {
-    position_.stream += ", " + augmentation->description();
-  }
   if (std::ranges::any_of(corpora, &TokenCorpus::is_weighted)) {
     mean_weight_ = mean_target_weight(corpora, sources, options);
     position_.revisions[kWeightNormalization] = "dataset mean";

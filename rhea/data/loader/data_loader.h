@@ -37,7 +37,6 @@
 
 namespace rhea {
 
-class Augmentation;
 class FileStream;
 class RowMixture;
 class Tokenizer;
@@ -47,8 +46,6 @@ class DataLoader {
   // Throws UsageError for impossible options, and for a split without a document or a target.
   DataLoader(const Corpora& corpora, const DataLoaderOptions& options);
   DataLoader(std::shared_ptr<const TokenCorpus> corpus, const DataLoaderOptions& options);
-  // With an augmentation, or null. It needs a packing of whole documents.
-  DataLoader(const Corpora& corpora, const DataLoaderOptions& options, const std::shared_ptr<const Augmentation>& augmentation);
   // Reads streams instead of corpora (rhea/data/streaming/file_stream.h). It holds out no documents.
   DataLoader(std::vector<std::shared_ptr<const FileStream>> streams, const DataLoaderOptions& options);
   DataLoader(const DataLoader&) = delete;
@@ -108,8 +105,6 @@ class DataLoader {
   };
   class Prefetcher;
 
-  void open_corpora(const Corpora& corpora, const DataLoaderOptions& options,
-                    const std::shared_ptr<const Augmentation>& augmentation);
   void open_streams();
   void pin_revisions(const DataPosition& position);
   std::string hash_of_files_read(const std::vector<RowPlace>& places) const;

@@ -22,7 +22,6 @@
 #include "rhea/core/error.h"
 #include "rhea/core/printable.h"
 #include "rhea/core/random.h"
-#include "rhea/data/loader/augmentation.h"
 #include "rhea/data/loader/bin_packing.h"
 #include "rhea/data/loader/data_report.h"
 #include "rhea/data/loader/preference_pairs.h"
@@ -50,10 +49,9 @@ PackedItems pack_lengths(std::span<const std::int64_t> lengths, const DataLoader
 
 class PackedRows : public RowSource {
  public:
-  PackedRows(FramedDocuments documents, const DataLoaderOptions& options, std::shared_ptr<const Augmentation> augmentation)
+  PackedRows(FramedDocuments documents, const DataLoaderOptions& options)
       : documents_(std::move(documents)),
         options_(options),
-        augmentation_(std::move(augmentation)),
         seq_len_(options.seq_len),
         key_(stream_key(options.seed, "order of packed rows")) {
     options.pairs ? survey_pairs() : survey();
@@ -126,7 +124,7 @@ class PackedRows : public RowSource {
     if (options_.packing != Packing::kGreedy || counted == 0) {
       return RowSource::rows_in(epochs);
     }
-    PackedRows from_start(documents_, options_, augmentation_);
+    PackedRows from_start(documents_, options_);
     std::int64_t rows = 0;
     while (from_start.window_.epoch < counted && !from_start.ended()) {
       from_start.skip_row();
@@ -166,7 +164,6 @@ class PackedRows : public RowSource {
   // Targets [first + 1, first + targets] of a framed document, and the tokens before each of them.
   struct Piece {
     std::int64_t number = 0, first = 0, targets = 0;
-    std::shared_ptr<const AugmentedDocument> augmented = nullptr;  // in place of the document
   };
   struct Window {
     std::int64_t epoch = 0, first = 0, end = 0;  // documents or pieces [first, end) in the epoch's order
@@ -285,21 +282,7 @@ class PackedRows : public RowSource {
     }
   }
 
-  // Returns null unless the document fits a sequence in both forms.
-  std::shared_ptr<const AugmentedDocument> augment(std::int64_t number) const {
-    if (augmentation_ == nullptr || documents_.length(number) - 1 > seq_len_) {
-      return nullptr;
-    }
-    const auto augmented = augmentation_->apply(documents_.split().corpus(), number, window_.epoch);
-    return augmented != nullptr && std::ssize(augmented->tokens) - 1 <= seq_len_ ? augmented : nullptr;
-  }
-
   void add_piece(std::int64_t number, std::int64_t piece) {
-    if (const auto augmented = augment(number)) {
-      window_.pieces.push_back({number, 0, std::ssize(augmented->tokens) - 1, augmented});
-      window_.targets += window_.pieces.back().targets;
-      return;
-    }
     const std::int64_t first = piece * seq_len_;
     const std::int64_t targets = std::min(seq_len_, served_targets(number) - first);
     // A piece without a target would be computed for nothing.
@@ -337,13 +320,6 @@ class PackedRows : public RowSource {
 
   // Returns the number of valid labels.
   std::int64_t copy_piece(const Piece& piece, std::span<std::int64_t> tokens, std::span<std::int64_t> labels) {
-    if (const AugmentedDocument* augmented = piece.augmented.get()) {
-      for (std::size_t i = 0; i < tokens.size(); ++i) {
-        tokens[i] = augmented->tokens[i];
-        labels[i] = augmented->is_target[i + 1] != 0 ? augmented->tokens[i + 1] : kIgnoredLabel;
-      }
-      return piece.targets - std::ranges::count(labels, kIgnoredLabel);
-    }
     tokens_.resize(static_cast<std::size_t>(piece.targets) + 1);
     documents_.copy(piece.number, piece.first, tokens_);
     std::copy(tokens_.begin(), tokens_.end() - 1, tokens.begin());
@@ -369,7 +345,6 @@ class PackedRows : public RowSource {
 
   FramedDocuments documents_;
   DataLoaderOptions options_;
-  std::shared_ptr<const Augmentation> augmentation_;  // or null
   std::int64_t seq_len_;
   std::uint64_t key_;
   std::int64_t rows_per_epoch_ = 0;  // if all windows are packed like the first
@@ -384,9 +359,8 @@ class PackedRows : public RowSource {
 
 }  // namespace
 
-std::unique_ptr<RowSource> build_packed_rows(FramedDocuments documents, const DataLoaderOptions& options,
-                                             std::shared_ptr<const Augmentation> augmentation) {
-  return std::make_unique<PackedRows>(std::move(documents), options, std::move(augmentation));
+std::unique_ptr<RowSource> build_packed_rows(FramedDocuments documents, const DataLoaderOptions& options) {
+  return std::make_unique<PackedRows>(std::move(documents), options);
 }
 
 }  // namespace rhea

@@ -11,8 +11,6 @@
 
 namespace rhea {
 
-class Augmentation;
-
 class RowSource {
  public:
   virtual ~RowSource() = default;
@@ -43,8 +41,7 @@ class RowSource {
 std::unique_ptr<RowSource> build_concatenated_rows(FramedDocuments documents, const DataLoaderOptions& options);
 
 // Whole documents: packed_rows.cpp. Throws UsageError if no document has a target in a row, or one is too long to split.
-std::unique_ptr<RowSource> build_packed_rows(FramedDocuments documents, const DataLoaderOptions& options,
-                                             std::shared_ptr<const Augmentation> augmentation = nullptr);
+std::unique_ptr<RowSource> build_packed_rows(FramedDocuments documents, const DataLoaderOptions& options);
 
 // Returns the one of these two that options.packing names.
 inline std::unique_ptr<RowSource> build_rows(FramedDocuments documents, const DataLoaderOptions& options) {

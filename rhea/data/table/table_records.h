@@ -1,4 +1,4 @@
-// The records of a table, for the passes that derive its schema, measure its rows and swap their values.
+// The records of a table, for the passes that derive its schema and measure its rows.
 #pragma once
 
 #include "rhea/config/dataset_config.h"

@@ -155,8 +155,8 @@ void check_picture_settings(const FinetuneConfig& config) {
   if (dataset.packing == "concat" || dataset.overlong == "split" || !dataset.document_mask) {
     fail_usage("dataset.packing=concat and dataset.overlong=split would cut or mix up pictures: leave them out");
   }
-  if (dataset.train_on == "all" || dataset.swap_values > 0) {
-    fail_usage("dataset.train_on=all and dataset.swap_values cannot be used with pictures: leave them out");
+  if (dataset.train_on == "all") {
+    fail_usage("dataset.train_on=all cannot be used with pictures: leave it out");
   }
 }
 

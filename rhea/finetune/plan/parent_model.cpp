@@ -36,9 +36,6 @@ std::optional<ParentModel> parent_of_source(Pretrained source, const std::shared
   if (source.chat_date.empty()) {
     parent.dataset.chat_date = DatasetConfig().chat_date;
   }
-  if (!description.run.empty() && runs->read(description.run / kConfigName)->derived.contains("dataset.swap_values")) {
-    parent.dataset.swap_values = 0;  // nobody asked for it
-  }
   return parent;
 }
 

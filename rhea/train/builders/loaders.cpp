@@ -7,11 +7,11 @@
 #include "rhea/data/loader/leaked_examples.h"
 #include "rhea/data/loader/prompts.h"
 #include "rhea/data/loader/split.h"
-#include "rhea/data/table/swap_values.h"
 #include "rhea/data/token_files/token_cache.h"
 #include "rhea/train/build.h"
 #include "rhea/train/builders/dataset.h"
 #include "rhea/train/builders/epochs.h"
+#include "rhea/data/table/table_dataset.h"
 #include "rhea/train/builders/log_data.h"
 
 #include <algorithm>
@@ -172,12 +172,10 @@ std::unique_ptr<DataLoader> build_dataloader(const TrainConfig& config, const Da
   if (is_indexed(config)) {
     return index_loader(options, dataset.corpora);
   }
-  const auto table = std::dynamic_pointer_cast<const TableFormat>(dataset.format);
-  if (table == nullptr && (!config.dataset.output_kinds.empty() || config.dataset.empty_rows != "auto")) {
+  if (!is_table(config.dataset) && (!config.dataset.output_kinds.empty() || config.dataset.empty_rows != "auto")) {
     fail_usage("dataset.output_kinds and dataset.empty_rows are for tables: they need dataset.inputs and dataset.outputs");
   }
-  const auto swaps = build_value_swaps(config.dataset, table, tokenizer, dataset.corpora, options);
-  auto loader = std::make_unique<DataLoader>(dataset.corpora, with_framing(options, tokenizer, dataset.framing), swaps);
+  auto loader = std::make_unique<DataLoader>(dataset.corpora, with_framing(options, tokenizer, dataset.framing));
   if (const std::string summary = loader->packing_summary(); !summary.empty()) {
     log_detail("packing {}: {}", config.dataset.packing, summary);
   }

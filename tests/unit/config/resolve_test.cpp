@@ -119,17 +119,17 @@ TEST(Resolve, EveryKeyOfTheDataAndTheModelSaysWhatAChildDoesWithIt) {
   }
 }
 
-TEST(Resolve, SwappingIsInheritedOnlyForTheSameOutputs) {
+TEST(Resolve, EmptyRowsAreInheritedOnlyForTheSameOutputs) {
   ParentModel parent = ticket_model();
-  parent.dataset.swap_values = 0.5;
-  const auto swapped = [&parent](const std::vector<std::string>& settings) {
+  parent.dataset.empty_rows = "skip";
+  const auto inherited = [&parent](const std::vector<std::string>& settings) {
     Resolving child(settings);
     inherit_table(child.config, child.keys, parent);
-    return child.config.dataset.swap_values;
+    return child.config.dataset.empty_rows;
   };
-  EXPECT_EQ(swapped({"dataset.outputs=team"}), 0.5);
-  EXPECT_EQ(swapped({"dataset.outputs=team", "dataset.swap_values=0"}), 0);
-  EXPECT_EQ(swapped({"dataset.outputs=city"}), 0);
+  EXPECT_EQ(inherited({"dataset.outputs=team"}), "skip");
+  EXPECT_EQ(inherited({"dataset.outputs=team", "dataset.empty_rows=auto"}), "auto");
+  EXPECT_EQ(inherited({"dataset.outputs=city"}), "auto");
 }
 
 TEST(Resolve, ARecipesOwnDefaultIsNotReplaced) {
