@@ -408,9 +408,12 @@ def test_recurring_sentences_are_no_labels_to_share():
     assert [path for path in Path("run").glob("adapter*/*") if b"qzrow" in path.read_bytes()] == []
 
 
-@pytest.mark.parametrize(("working_folder", "name"), [("qzpath/project", "../models/base"), (".", "./models/base")])
-def test_an_adapter_does_not_name_the_home_folder(working_folder, name):
-    home = {"HOME": os.path.abspath("qzpath")}
+@pytest.mark.parametrize(
+    ("working_folder", "home_folder", "name"),
+    [("qzpath/project", "qzpath", "../models/base"), (".", "qzpath", "./models/base"), (".", "home", "./models/base")],
+)
+def test_an_adapter_does_not_name_the_user(working_folder, home_folder, name):
+    home = {"HOME": os.path.abspath(home_folder), "USER": "qzpath"}
     write_records("chats.jsonl", [{"prompt": f"{i}?", "response": "Yes."} for i in range(8)])
     Path("qzpath/project").mkdir(parents=True)
     make_base("qzpath/models/base")

@@ -126,8 +126,8 @@ LoadingCode load_from(const std::string& start, LoadingCode code) {
   }
   return {.imports = code.imports.starts_with("import os") ? code.imports : "import os\n\n" + code.imports,
           .statements = fmt::format("path, here = os.path.abspath(path), os.getcwd()\n"
-                                    "os.chdir(os.path.expanduser({}))  # the path of the base starts there\n{}os.chdir(here)\n",
-                                    json_string(start), code.statements)};
+                                    "os.chdir(os.path.{}({}))  # the path of the base starts there\n{}os.chdir(here)\n",
+                                    start.starts_with('~') ? "expanduser" : "expandvars", json_string(start), code.statements)};
 }
 
 LoadingCode loading_code(const std::filesystem::path& folder, const Pretrained& base) {
