@@ -5,11 +5,9 @@
 #include "rhea/chat/normalize/message_fields.h"
 #include "rhea/config/recipes/predict_config.h"
 #include "rhea/core/error.h"
-#include "rhea/core/files.h"
 #include "rhea/core/hash.h"
 #include "rhea/core/log.h"
 #include "rhea/core/printable.h"
-#include "rhea/core/storage.h"
 #include "rhea/core/text.h"
 #include "rhea/data/cache/cache_folder.h"
 #include "rhea/data/files/data_permissions.h"
@@ -103,33 +101,17 @@ Candidate hosted_candidate(const std::string& address, const Candidate& local) {
   return candidate;
 }
 
-// Tells the evaluations of the same models and data apart.
-std::string command_of(const EvalConfig& config) {
-  const EvalSection& eval = config.eval;
-  const std::vector<std::string> texts = {eval.output,     eval.system,          eval.schema,       eval.criterion,
-                                          eval.extra_body, config.dataset.split, config.task.prompt};
-  const std::string all = fmt::format("{} {} {} {}", texts, config.dataset.column_map, eval.max_examples, eval.max_new_tokens);
-  return fmt::format("{:016x}", xxh64(all));
-}
-
-// Names the command that has ended with failed requests. Only that one uses the other replies again.
-std::filesystem::path owner_of(const std::filesystem::path& replies) {
-  return replies.string() + ".owner";
-}
-
+// Only the same command finds them. It takes over those that are stored under its models and data alone.
 std::filesystem::path saved_replies_of(const EvalConfig& config) {
-  const std::string subject = fmt::format("{} {} {}", config.eval.models, config.eval.judge, config.dataset.path);
+  const EvalSection& eval = config.eval;
   const std::filesystem::path folder = cache_for(private_inputs_of(config), config.dataset.cache_folder);
-  const std::filesystem::path usual = folder / fmt::format("replies-{:016x}.jsonl", xxh64(subject));
-  const std::filesystem::path own = folder / fmt::format("replies-{:016x}.jsonl", xxh64(subject + command_of(config)));
-  const bool is_taken = path_exists(owner_of(usual)) && read_file(owner_of(usual)) != command_of(config);
-  return is_taken || path_exists(own) ? own : usual;
-}
-
-void remove_replies(const std::filesystem::path& replies) {
-  std::error_code ignored;
-  std::filesystem::remove(replies, ignored);
-  std::filesystem::remove(owner_of(replies), ignored);
+  const auto file_of = [&folder](const std::string& text) { return folder / fmt::format("replies-{:016x}.jsonl", xxh64(text)); };
+  const std::string subject = fmt::format("{} {} {}", eval.models, eval.judge, config.dataset.path);
+  const std::vector<std::string> texts = {eval.output, eval.system, eval.schema, eval.criterion, eval.extra_body, config.dataset.split, config.task.prompt};
+  std::filesystem::path file = file_of(fmt::format("{} {} {} {} {}", subject, texts, config.dataset.column_map, eval.max_examples, eval.max_new_tokens));
+  std::error_code none_is_stored;
+  std::filesystem::rename(file_of(subject), file, none_is_stored);
+  return file;
 }
 
 void replace_system_prompt(const std::string& system, AskedChat& chat) {
@@ -280,7 +262,7 @@ HostedOptions hosted_options_of(const EvalConfig& config, const std::string& add
   const std::filesystem::path saved = saved_replies_of(config);
   if (are_replies_older(saved, std::chrono::weeks(1))) {
     log_info("the replies in {} are more than a week old, and are asked for again", saved.string());
-    remove_replies(saved);
+    std::filesystem::remove(saved);
   }
   return {.address = address,
           .saved_replies = saved,
@@ -293,9 +275,9 @@ void forget_replies(const EvalConfig& config) {
   const std::filesystem::path saved = saved_replies_of(config);
   if (take_incomplete_mark(saved)) {
     log_info("the same command asks only for the replies that have failed");
-    write_file(owner_of(saved), command_of(config));
   } else {
-    remove_replies(saved);
+    std::error_code ignored;
+    std::filesystem::remove(saved, ignored);
   }
 }
 
