@@ -108,7 +108,8 @@ class SheetEditor {
     const pugi::xml_node table = document_.document_element();
     const std::string_view range = table.attribute("ref").value();
     const auto& [header_row, header] = *rows.begin();
-    if (last_column_of(range) + 1 != first || !range.substr(0, range.find(':')).ends_with(std::to_string(header_row))) {
+    const std::string_view first_row = trimmed(range.substr(0, range.find(':')), "ABCDEFGHIJKLMNOPQRSTUVWXYZ");
+    if (last_column_of(range) + 1 != first || first_row != std::to_string(header_row)) {
       return false;
     }
     pugi::xml_node columns = section("tableColumns");
