@@ -73,6 +73,7 @@ struct SeenLabels {
 
 std::map<std::string, SeenLabels> see_labels(const TableRecords& rows, const TableSpec& table) {
   std::map<std::string, SeenLabels> columns;
+  const std::vector<LabelSpellings> spellings(table.outputs.begin(), table.outputs.end());
   const std::vector<std::string> outputs = table.output_names();
   rows.visit([&](const JsonView& record) {
     const std::uint64_t prompt = hash_exchange(table_prompt(table.inputs, table_cells(record, table.inputs)), "").prompt;
@@ -83,7 +84,7 @@ std::map<std::string, SeenLabels> see_labels(const TableRecords& rows, const Tab
     for (std::size_t i = 0; i < cells.size(); ++i) {
       const OutputColumn& column = table.outputs[i];
       const ColumnRule& rule = table.rule(column.name);
-      const std::string cell = label_of_cell(column, cells[i]);
+      const std::string cell = spellings[i].label_of(cells[i]);
       if (cell.empty()) {
         ++columns[column.name].empty_cells;
         ++columns[column.name].last_empty_cells;

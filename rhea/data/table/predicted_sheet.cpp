@@ -126,17 +126,15 @@ std::vector<std::string> labelled_cells(const JsonView& record, std::span<const 
 }
 
 void reject_unplaced_draft(const JsonView& record, const std::string& column) {
-  const std::vector<std::string_view> names = record.names();
-  const auto note = std::ranges::find_if(
-      names, [](std::string_view name) { return name.ends_with("ote") && canonical_field_name(name) == "prediction_note"; });
-  if (note == names.end() || table_cell(record, *note) != "cut off" || table_cell(record, column).empty() ||
-      is_cut_off_column(record, column)) {
-    return;
-  }
-  const auto is_draft = [](std::string_view name) { return name == "response" || name.starts_with(kPredictedPrefix); };
-  if (*note != "prediction_note" || std::ranges::none_of(names, is_draft)) {
-    fail_usage("{}: {:?} says that a draft was cut off. If that is {:?}, delete the row. Otherwise remove the column {:?}",
-               record.file(), *note, column, *note);
+  for (const auto& [note, value] : record.fields()) {
+    const bool is_cut_off = value.is_string() && value.string() == "cut off" && canonical_field_name(note) == "prediction_note";
+    if (!is_cut_off || table_cell(record, column).empty() || is_cut_off_column(record, column)) {
+      continue;
+    }
+    const auto is_draft = [](std::string_view name) { return name == "response" || name.starts_with(kPredictedPrefix); };
+    if (note != "prediction_note" || std::ranges::none_of(record.names(), is_draft)) {
+      fail_usage("{0}: {1:?} says that a draft was cut off. If that is {2:?}, delete the row. Otherwise remove the column {1:?}", record.file(), note, column);
+    }
   }
 }
 

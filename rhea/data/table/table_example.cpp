@@ -88,14 +88,29 @@ std::string plain_label(std::string_view cell) {
   return to_normal_form(NormalForm::kNfc, trimmed(label));
 }
 
-// A stored model may have learned another spelling than the plain one.
-std::string label_of_cell(const OutputColumn& column, const std::string& cell) {
-  if (column.values.empty() || cell.empty() || std::ranges::find(column.values, cell) != column.values.end()) {
-    return cell;
+LabelSpellings::LabelSpellings(const OutputColumn& column) : has_labels_(!column.values.empty()) {
+  for (const std::string& value : column.values) {
+    if (const std::string plain = plain_label(value); plain != value) {
+      others_[value] = value;
+      others_.try_emplace(plain, std::ranges::count(column.values, plain) > 0 ? plain : value);
+    }
+  }
+}
+
+std::string LabelSpellings::label_of(const std::string& cell) const {
+  if (!has_labels_ || others_.contains(cell)) {
+    return has_labels_ ? others_.at(cell) : cell;
   }
   const std::string plain = plain_label(cell);
-  const auto found = std::ranges::find(column.values, plain, plain_label);
-  return found == column.values.end() ? plain : *found;
+  return others_.contains(plain) ? others_.at(plain) : plain;
+}
+
+std::vector<std::string> LabelSpellings::identity() const {
+  std::vector<std::string> spellings(has_labels_ ? 1 : 0, "any label");
+  for (const auto& [spelling, label] : others_) {
+    spellings.push_back(label);
+  }
+  return spellings;
 }
 
 std::string table_prompt(std::span<const std::string> names, std::span<const std::string> cells) {

@@ -15,8 +15,21 @@ std::vector<std::string> table_cells(const JsonView& record, std::span<const std
 
 // Returns the spelling that all labels share which differ only in Unicode form, or in the kinds and number of their spaces.
 std::string plain_label(std::string_view cell);
-// Returns the label that a cell stands for; the cell itself if the column has no labels.
-std::string label_of_cell(const OutputColumn& column, const std::string& cell);
+
+// Gives the label that a cell stands for. A stored model may have learned another spelling than the plain one.
+class LabelSpellings {
+ public:
+  explicit LabelSpellings(const OutputColumn& column);
+
+  // Returns the cell itself if the column has no labels.
+  [[nodiscard]] std::string label_of(const std::string& cell) const;
+  // Returns all that label_of() depends on.
+  [[nodiscard]] std::vector<std::string> identity() const;
+
+ private:
+  bool has_labels_;
+  std::map<std::string, std::string> others_;  // the labels that are not plain, by their own and their plain spelling
+};
 
 // Returns the only input as it is, or a line "name: value" for each of several that is not empty.
 std::string table_prompt(std::span<const std::string> names, std::span<const std::string> cells);

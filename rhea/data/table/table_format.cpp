@@ -26,10 +26,7 @@ constexpr std::string_view kProbedCells = "RheaProbeCells";
 // Leaves out what only decoding uses, so that training and evaluation share their cached tokens.
 std::string describe_table_layout(TableSpec spec) {
   for (OutputColumn& column : spec.outputs) {
-    std::vector<std::string> spellings = column.values;  // only what label_of_cell() depends on
-    std::erase_if(spellings, [](const std::string& value) { return value == plain_label(value); });
-    spellings.resize(spellings.size() + (column.values.empty() ? 0 : 1), "any label");
-    column = {.name = column.name, .type = column.type, .is_slot = column.is_slot, .values = std::move(spellings)};
+    column = {.name = column.name, .type = column.type, .is_slot = column.is_slot, .values = LabelSpellings(column).identity()};
   }
   spec.copied.clear();
   const bool reads_predictions = !std::exchange(spec.rules, {}).empty();
@@ -60,6 +57,7 @@ TableFormat::TableFormat(TableSpec spec, const TableSpec& in_file, ChatRenderer 
       spec_(std::move(spec)),
       inputs_(in_file.inputs),
       outputs_(in_file.output_names()),
+      spellings_(spec_.outputs.begin(), spec_.outputs.end()),
       renderer_(std::move(renderer)) {}
 
 void TableFormat::add_samples(const JsonView& record, std::vector<Sample>& samples) const {
@@ -116,7 +114,7 @@ TableExample TableFormat::read(const JsonView& record) const {
 TableExample TableFormat::read_cells(const JsonView& record) const {
   std::vector<std::string> cells =
       spec_.rules.empty() ? table_cells(record, outputs_) : labelled_cells(record, output_columns(record));
-  std::ranges::transform(spec_.outputs, cells, cells.begin(), label_of_cell);
+  std::ranges::transform(spellings_, cells, cells.begin(), &LabelSpellings::label_of);
   return {.prompt = table_prompt(spec_.inputs, table_cells(record, inputs_)), .cells = std::move(cells)};
 }
 

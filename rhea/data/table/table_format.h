@@ -3,6 +3,7 @@
 
 #include "rhea/chat/chat_renderer.h"
 #include "rhea/config/spec/table_spec.h"
+#include "rhea/data/table/table_example.h"
 #include "rhea/data/sample_formats/sample_format.h"
 
 #include <functional>
@@ -48,6 +49,7 @@ class TableFormat : public SampleFormat {
   TableSpec spec_;
   std::vector<std::string> inputs_;
   std::vector<std::string> outputs_;
+  std::vector<LabelSpellings> spellings_;
   ChatRenderer renderer_;
 };
 

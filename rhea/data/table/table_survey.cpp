@@ -79,13 +79,12 @@ bool TableSurvey::Column::is_closed() const {
 
 bool TableSurvey::Column::stays_closed(const OutputColumn& earlier) const {
   constexpr std::int64_t kRowsPerAddedLabel = 10;  // the earlier rows count too
-  const auto is_new_singleton = [&earlier](const auto& entry) {
-    return entry.second == 1 && std::ranges::count(earlier.values, entry.first) == 0;
-  };
   ValueCounts added = values;
-  std::erase_if(added, [&earlier](const auto& entry) { return std::ranges::count(earlier.values, entry.first) > 0; });
-  return !earlier.values.empty() && !are_sentences(added) &&
-         trained.filled >= kRowsPerAddedLabel * (std::ranges::count_if(values, is_new_singleton) - 1);
+  for (const std::string& label : earlier.values) {
+    added.erase(plain_label(label));
+  }
+  const auto singletons = std::ranges::count(added, 1, &ValueCounts::value_type::second);
+  return !earlier.values.empty() && !are_sentences(added) && trained.filled >= kRowsPerAddedLabel * (singletons - 1);
 }
 
 std::vector<std::string> TableSurvey::Column::values_with(std::span<const std::string> earlier) const {
