@@ -1,6 +1,6 @@
 #include "rhea/pretrained/home_paths.h"
 
-#include "rhea/core/text.h"
+#include "rhea/tokenizers/text/pattern.h"
 
 #include <cstdlib>
 

@@ -2,7 +2,6 @@
 
 #include "rhea/chat/messages.h"
 #include "rhea/chat/normalize/message_fields.h"
-#include "rhea/chat/normalize/normalize_message.h"
 #include "rhea/core/text.h"
 
 #include <algorithm>
@@ -39,9 +38,6 @@ void MessageChecker::check(const jinja::Value& message, std::set<std::string>& w
   const std::string content = content_text(message);
   if (const std::string_view token = find_special_token(content); !token.empty()) {
     warnings.insert(fmt::format("a message contains {:?}, which is encoded as a special token, not as text", token));
-  }
-  if (const std::string_view role = string_field(message, "role"); canonical_role(role).empty() && role != "ipython") {
-    warnings.emplace("a message has a role other than system, user, assistant or tool, and does not count as a response");
   }
   if (string_field(message, "role") == "user" && trimmed(content).empty()) {
     warnings.emplace("a user message is empty");

@@ -109,7 +109,7 @@ SplitFiles group_by_split(const DatasetRoot& root, const Paths& files) {
   for (const fs::path& file : files) {
     if (!is_not_data(file)) {
       const std::string name = file.lexically_relative(root.path);
-      const std::string split = split_of(has_record_format(file) && !is_hub_dataset(root.name) ? lower_case(name) : name);
+      const std::string split = split_of(has_record_format(file) ? lower_case(name) : name);
       Paths& group = split.empty() ? groups.others : groups.by_split[split];
       group.push_back(file);
     }
@@ -193,20 +193,9 @@ Paths local_split(const DatasetRoot& root, Paths files, const std::string& split
   return files;
 }
 
-// The datasets library matches split names by case, and takes only the shards where there are some.
-void warn_of_surprises(const DatasetRoot& root, const Paths& all, const Paths& chosen) {
+// The datasets library takes only the shards where there are some.
+void warn_of_loose_files(const DatasetRoot& root, const Paths& all, const Paths& chosen) {
   const auto name_of_file = [&root](const fs::path& file) { return file.lexically_relative(root.path).string(); };
-  const auto is_held_out_by_name = [&](const fs::path& file) {
-    const std::string split = split_of(lower_case(name_of_file(file)));
-    return has_record_format(file) && !split.empty() && split != "train" && split_of(name_of_file(file)).empty();
-  };
-  if (const auto file = std::ranges::find_if(chosen, is_held_out_by_name);
-      is_hub_dataset(root.name) && chosen.size() > 1 && file != chosen.end()) {
-    warn_about(
-        "data",
-        "{}: {} is read too, because only names in lower case are splits. To leave it out, rename it or name the other files",
-        root.name, name_of_file(*file));
-  }
   const auto is_shard = [&](const fs::path& file) { return !sharded_split(name_of_file(file)).empty(); };
   const auto is_loose = [&](const fs::path& file) {
     return has_record_format(file) && !is_shard(file) && split_of(name_of_file(file)) == "train";
@@ -271,7 +260,7 @@ Paths choose_data_files(const DatasetRoot& root, Paths files, const std::string&
   Paths chosen = choose(root, std::move(files), split);
   reject_unsupported_files(root, chosen);
   if (split.empty() && log_rank() == 0) {
-    warn_of_surprises(root, all, chosen);
+    warn_of_loose_files(root, all, chosen);
   }
   return chosen;
 }

@@ -2,6 +2,7 @@
 #include "rhea/chat/chat_renderer.h"
 #include "rhea/chat/messages.h"
 #include "rhea/chat/normalize/message_fields.h"
+#include "rhea/chat/normalize/normalize_message.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/sample_formats/build_format.h"
 #include "rhea/data/sample_formats/chat_record.h"
@@ -13,6 +14,17 @@
 
 namespace rhea {
 namespace {
+
+void reject_unknown_roles(const JsonView& record, std::span<const jinja::Value> messages) {
+  for (const jinja::Value& message : messages) {
+    const std::string role(string_field(message, "role"));
+    if (canonical_role(role).empty() && role != "ipython" && !is_masked(message)) {
+      fail_usage(
+          R"({}: a message has the role {:?}. If it is a response, call it "assistant". If it is context, add "weight": 0 to it)",
+          record.file(), role);
+    }
+  }
+}
 
 class ChatFormat : public LogFormat {
  public:
@@ -37,6 +49,8 @@ class ChatFormat : public LogFormat {
     }
     if (reader_.reads_prompts()) {
       reject_rendered_prompt(row);
+    } else {
+      reject_unknown_roles(row, chat.messages);
     }
     RecordSamples read{.hashes = hash_messages(chat.messages)};
     if (!is_whole_chat(row, chat)) {
@@ -56,14 +70,6 @@ class ChatFormat : public LogFormat {
     sample.unused_fields = std::move(chat.unused_fields);
     sample.warnings.merge(chat.warnings);
     return read;
-  }
-
-  void add_speakers(const JsonView& row, std::set<std::string>& speakers) const override {
-    for (const jinja::Value& message : reader_.read(row).messages) {
-      if (const std::string* role = role_of(message)) {
-        speakers.insert(*role);
-      }
-    }
   }
 
   void hash_prompt(const JsonView& row, PromptHashes& hashes) const override {

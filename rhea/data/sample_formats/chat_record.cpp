@@ -190,18 +190,18 @@ ChatRecord read_exchange(const JsonView& record, const ChatSchema& schema, const
     }
   }
   check_media_names(record, schema, chat);
-  if (!transcript_turns(prompt).empty()) {
-    chat.warnings.emplace(
-        "the prompt is a transcript that ends in Assistant:, but is read as one user message. Write it as messages");
-  }
   if (!field_text(record, schema.history).empty()) {
     append_history(field_at(record, schema.history), chat.messages);
   }
   const std::size_t history = chat.messages.size();
-  append_prompt(record, schema, columns, prompt, chat.messages);
+  const std::vector<jinja::Value> turns = transcript_turns(prompt);
+  chat.messages.insert(chat.messages.end(), turns.begin(), turns.end());
+  if (turns.empty()) {
+    append_prompt(record, schema, columns, prompt, chat.messages);
+  }
   mask_prompt(std::span(chat.messages).subspan(history));
   if (!reads_prompts) {
-    append_response(record, schema, response, chat);
+    append_response(record, schema, turns.empty() ? response : std::string(trimmed(response)), chat);
   } else if (is_assistant(chat.messages.back())) {
     return {.defect = "the prompt ends with an assistant message, and prefilled responses are not supported"};
   }
@@ -625,7 +625,7 @@ ChatRecord ChatRecordReader::read_unchecked(const JsonView& record) const {
     chat.tools = is_gemini ? with_gemini_functions(read_tools_cell(*tools)) : read_tools_cell(*tools);
   }
   chat.tools = with_nested_functions(chat.tools);
-  interpret_messages(chat.messages, chat.warnings);
+  interpret_messages(chat.messages, record.file(), chat.warnings);
   const bool has_response_field = schema.messages.empty() || !schema.response.empty();
   convert_tool_conventions(chat,
                            /*may_list_calls=*/reads_answers && has_response_field && !schema.response.ends_with(kWholeList));

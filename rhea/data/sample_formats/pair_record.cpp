@@ -174,7 +174,7 @@ class PairReader {
     }
     pair_.tools = with_nested_functions(pair_.tools);
     for (PairChat& chat : pair_.chats) {
-      interpret_messages(chat, pair_.warnings);
+      interpret_messages(chat, record_->file(), pair_.warnings);
     }
     if (std::ranges::any_of(pair_.chats,
                             [](const PairChat& chat) { return !chat.empty() && lists_calls_as_text(chat.back()); })) {

@@ -34,8 +34,6 @@ class SampleFormat {
 
   // Appends the samples of a row. Any thread may call it. Throws Error beginning with the row's place, which is the view's file.
   virtual void add_samples(const JsonView& row, std::vector<Sample>& samples) const = 0;
-  // Adds the roles that speak in a chat, for messages about rows without anything to train on.
-  virtual void add_speakers(const JsonView& /*row*/, std::set<std::string>& /*speakers*/) const {}
   // Identifies a row that has samples, for validation.split_by=prompt_hash. By default, its samples are split like plain text.
   virtual void hash_prompt(const JsonView& /*row*/, PromptHashes& /*hashes*/) const {}
   // Returns the columns that the user has named, by which a table's header is told from its title.

@@ -166,23 +166,24 @@ void warn_of_decimal_marks(const std::string& column, const SeenLabels& seen) {
 }
 
 // The cell of a single output is the whole response, which may begin with reasoning.
-void warn_of_reasoning_marks(const TableSpec& table, const std::string& column, const SeenLabels& seen) {
+void reject_reasoning_marks(const TableSpec& table, const std::string& column, const SeenLabels& seen) {
   if (table.outputs.size() > 1 && !seen.first_end_of_reasoning.empty()) {
-    warn_about(
-        "data",
-        "{}: the column {:?} has a mark that ends reasoning, such as </think>. All of the row before it counts as reasoning, "
-        "and is neither scored nor predicted, so remove the mark",
+    fail_usage(
+        "{}: the column {:?} has a mark that ends reasoning, such as </think>. All of the row before it would count as "
+        "reasoning, so remove the mark",
         seen.first_end_of_reasoning, column);
   }
 }
 
 }  // namespace
 
-void warn_of_dirty_cells(const TableRecords& rows, const TableSpec& table) {
+void check_dirty_cells(const TableRecords& rows, const TableSpec& table) {
   for (const auto& [name, seen] : see_labels(rows, table)) {
-    if (const auto& [place, cell] = seen.first_missing; !place.empty()) {
-      warn_about("data", "{}: the column {:?} has {:?}, which the model learns as text. If the value is missing, empty the cell",
-                 place, name, cell);
+    if (const auto& [place, cell] = seen.first_missing; !place.empty() && !table.rule(name).is_declared) {
+      fail_usage(
+          "{0}: the column {1:?} has {2:?}. If the value is missing, empty the cell. If it is an answer, add "
+          "dataset.output_kinds={1}={3}",
+          place, name, cell, name_of(table.rule(name).kind));
     }
     warn_of_text_among_numbers(name, table.rule(name).kind, seen);
     if (holds_labels(table, name, seen) && table.find_output(name)->type != CellType::kBoolean) {
@@ -194,7 +195,7 @@ void warn_of_dirty_cells(const TableRecords& rows, const TableSpec& table) {
     if (table.rule(name).kind != ColumnKind::kCopy) {
       warn_of_decimal_marks(name, seen);
     }
-    warn_of_reasoning_marks(table, name, seen);
+    reject_reasoning_marks(table, name, seen);
   }
 }
 

@@ -6,8 +6,9 @@
 
 namespace rhea {
 
-// Names the first row of each likely typo, second spelling, missing value such as NaN, text among numbers and </think>.
-void warn_of_dirty_cells(const TableRecords& rows, const TableSpec& table);
+// Names the first row of each likely typo, second spelling and text among numbers. Throws UsageError for </think>, and for a
+// word such as TODO in a column of a guessed kind.
+void check_dirty_cells(const TableRecords& rows, const TableSpec& table);
 
 // Throws UsageError if the labelling of a column may have stopped.
 void reject_unfinished_columns(const TableRecords& rows, const TableSpec& table);

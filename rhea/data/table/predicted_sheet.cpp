@@ -133,7 +133,8 @@ void reject_unplaced_draft(const JsonView& record, const std::string& column) {
     }
     const auto is_draft = [](std::string_view name) { return name == "response" || name.starts_with(kPredictedPrefix); };
     if (note != "prediction_note" || std::ranges::none_of(record.names(), is_draft)) {
-      fail_usage("{0}: {1:?} says that a draft was cut off. If that is {2:?}, delete the row. Otherwise remove the column {1:?}", record.file(), note, column);
+      fail_usage("{0}: {1:?} says that a draft was cut off. If that is {2:?}, delete the row. Otherwise remove the column {1:?}",
+                 record.file(), note, column);
     }
   }
 }

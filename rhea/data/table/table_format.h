@@ -3,8 +3,8 @@
 
 #include "rhea/chat/chat_renderer.h"
 #include "rhea/config/spec/table_spec.h"
-#include "rhea/data/table/table_example.h"
 #include "rhea/data/sample_formats/sample_format.h"
+#include "rhea/data/table/table_example.h"
 
 #include <functional>
 

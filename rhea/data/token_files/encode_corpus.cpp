@@ -178,9 +178,6 @@ class Encoding {
         encoded.targets.resize(begin);
         encoded.ends.resize(document);
         note(result == MaskResult::kNoTarget ? without_target_ : without_mask_, row.place);
-        if (result == MaskResult::kNoTarget && !sample.text.empty()) {
-          note_speakers(parser.parse(row.place, row.text));
-        }
         return;
       }
       encoded.ends.push_back(encoded.ids.size());
@@ -268,18 +265,6 @@ class Encoding {
     return sentences;
   }
 
-  void note_speakers(const JsonView& row) {
-    constexpr std::size_t kMost = 8, kLongest = 40;
-    std::set<std::string> speakers;
-    options_.format->add_speakers(row, speakers);
-    const std::lock_guard lock(write_mutex_);
-    for (const std::string& speaker : speakers) {
-      if (speakers_left_out_.size() < kMost) {
-        speakers_left_out_.insert(shortened(speaker, kLongest));
-      }
-    }
-  }
-
   // Tokenizers keep such bytes, so a crawl goes on; but nobody should train on a text in Latin-1 without knowing.
   void check_utf8(const DocumentPart& part) {
     const std::size_t valid_bytes = valid_utf8_prefix(part.text);
@@ -341,12 +326,7 @@ class Encoding {
         sentences.push_back(fmt::format("{} records are left out: they {}. One of them is {}", rows.count, why, rows.example));
       }
     };
-    std::string no_target = "have nothing to train on";
-    if (!speakers_left_out_.empty()) {
-      no_target += fmt::format(" (their roles are \"{}\", but only the messages of \"assistant\" are trained on)",
-                               fmt::join(speakers_left_out_, "\", \""));
-    }
-    add(without_target_, no_target);
+    add(without_target_, "have nothing to train on");
     add(without_mask_,
         "do not show exactly where the text to train on begins or ends, because this tokenizer changes the text there");
     return sentences;
@@ -421,7 +401,6 @@ class Encoding {
   std::atomic<bool> failed_ = false;
   Finding not_utf8_, with_replacements_, with_separators_, changed_;  // texts, but of not_utf8_ bytes
   Finding without_target_, without_mask_;                             // rows
-  std::set<std::string> speakers_left_out_;                           // of some of the rows without a target
   std::map<std::string, Finding> example_warnings_;
   std::map<std::string, std::map<int, Finding>> by_envelopes_;  // the rows of each file that are trained on
   std::set<std::string> unused_fields_;

@@ -107,8 +107,10 @@ std::filesystem::path saved_replies_of(const EvalConfig& config) {
   const std::filesystem::path folder = cache_for(private_inputs_of(config), config.dataset.cache_folder);
   const auto file_of = [&folder](const std::string& text) { return folder / fmt::format("replies-{:016x}.jsonl", xxh64(text)); };
   const std::string subject = fmt::format("{} {} {}", eval.models, eval.judge, config.dataset.path);
-  const std::vector<std::string> texts = {eval.output, eval.system, eval.schema, eval.criterion, eval.extra_body, config.dataset.split, config.task.prompt};
-  std::filesystem::path file = file_of(fmt::format("{} {} {} {} {}", subject, texts, config.dataset.column_map, eval.max_examples, eval.max_new_tokens));
+  const std::vector<std::string> texts = {eval.output,     eval.system,          eval.schema,       eval.criterion,
+                                          eval.extra_body, config.dataset.split, config.task.prompt};
+  std::filesystem::path file =
+      file_of(fmt::format("{} {} {} {} {}", subject, texts, config.dataset.column_map, eval.max_examples, eval.max_new_tokens));
   std::error_code none_is_stored;
   std::filesystem::rename(file_of(subject), file, none_is_stored);
   return file;

@@ -130,10 +130,11 @@ void resolve_gold_choices(std::span<TaskRecord> records, std::span<const ChoiceS
     }
     remove_blank_choices(record, sources[i].place);
   }
-  constexpr std::size_t kEnoughToDoubtTemplate = 10;
-  const bool may_count_from_one = !computes_index(expression) || records.size() >= kEnoughToDoubtTemplate;
-  if (reading == &Readings::index && may_count_from_one && std::ranges::count(all, 0, &Readings::index) == 0) {
-    log_warning("the first choice is never the answer. Indices must count from 0{}", advice);
+  constexpr std::size_t kEnoughToMissNoChoice = 5;
+  if (reading == &Readings::index && !computes_index(expression) && records.size() >= kEnoughToMissNoChoice &&
+      std::ranges::count(all, 0, &Readings::index) == 0) {
+    fail_usage("the first choice is never the answer. If the answers count from 0: task.answer='{{{{ {} | int }}}}'{}",
+               expression, advice);
   }
 }
 

@@ -113,7 +113,10 @@ bool adopt_split_column(TrainConfig& config, bool chooses_training, bool chooses
           kSplitColumn, fmt::join(values, ", "));
     }
     if (has_splits) {
-      log_warning("all of the splits {:?} in the column {:?} are trained on", fmt::join(values, ", "), kSplitColumn);
+      fail_usage(
+          "the column {:?} has the splits {:?}, which dataset.subset cannot choose from. To train on all, add an empty "
+          "dataset.split=",
+          kSplitColumn, fmt::join(values, ", "));
     }
     return false;
   }

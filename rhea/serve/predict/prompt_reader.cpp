@@ -74,6 +74,16 @@ void reject_sentence_as_header(const JsonView& record) {
   }
 }
 
+// A column named "prompt" is meant as one. Another may be any part of the row.
+void require_same_prompt(const JsonView& record, const MapEntries& usual, const MapEntries& trained) {
+  const ChatSchema schema = reader_for(record, usual).require_schema(record);
+  if (schema.messages.empty() && !schema.has_request && schema.prompt != "prompt") {
+    fail_usage("{}: the rows lack the columns that the model was trained on: {}. To take the prompt from {:?}, add {}",
+               record.file(), fmt::join(trained, ","), schema.prompt,
+               ColumnMap({}).setting_with({{"prompt", std::string(schema.prompt)}}));
+  }
+}
+
 MapEntries choose_chat_columns(const JsonView& record, MapEntries trained) {
   std::erase_if(trained, [](const std::string& entry) { return entry.starts_with("chosen=") || entry.starts_with("rejected="); });
   if (has_prompt_columns(reader_for(record, trained), record)) {
@@ -82,7 +92,7 @@ MapEntries choose_chat_columns(const JsonView& record, MapEntries trained) {
   MapEntries usual = with_trained_response({}, trained);
   if (has_prompt_columns(reader_for(record, usual), record)) {
     if (record.names().size() > 1) {
-      log_warning("the rows lack the columns that the model was trained on: {}", fmt::join(trained, ","));
+      require_same_prompt(record, usual, trained);
     }
     return usual;
   }
@@ -134,7 +144,7 @@ std::vector<std::string> find_table_inputs(const PredictConfig& config, std::vec
     const auto only = header.names().size() == 1 ? header.names().front() : match_field(header, "prompt");
     if (only && *only != "prompt") {
       reject_sentence_as_header(header);
-      log_warning("the rows lack the column {:?}, so the model reads {:?} instead", inputs.front(), *only);
+      log_info("the rows' only prompt is {:?}, which the model reads as {:?}", *only, inputs.front());
     }
     return {std::string(only.value_or(inputs.front()))};
   }

@@ -282,11 +282,13 @@ void PromptRows::check_rows(const std::string& system) const {
   for (const auto& [warning, found] : findings) {
     warn_about("data", "{} of {} rows: {} (see {})", found.first, size_, warning, found.second);
   }
+  if (with_other_system > 0 && with_other_system == size_) {
+    fail_usage(
+        "predict.system would have no effect, since all rows have a system prompt of their own. If that column means something "
+        "else, name the columns to read with dataset.inputs");
+  }
   if (with_other_system > 0) {
-    log_warning(
-        "predict.system does not reach {} of {} rows, which have a system prompt of their own. If that column means something "
-        "else, name the columns to read with dataset.inputs",
-        with_other_system, size_);
+    log_info("{} of {} rows keep their own system prompt instead of predict.system", with_other_system, size_);
   }
 }
 

@@ -93,8 +93,12 @@ void warn_of_rows_pictures(const PredictConfig& config, const TrainedTask& task,
   if (can_see && task.picture_files.empty()) {
     warn_of_skipped_pictures(config.paths);
   }
-  if (const std::string unseen = task.picture_files.empty() ? find_unseen_picture(rows, can_see).text : ""; !unseen.empty()) {
-    warn_about("data", "{}", unseen);
+  const UnseenFinding unseen = task.picture_files.empty() ? find_unseen_picture(rows, can_see) : UnseenFinding();
+  if (unseen.is_certain && is_model_address(config.model)) {
+    fail_usage("{}. Rhea sends no pictures to a hosted model", unseen.text);
+  }
+  if (!unseen.text.empty()) {
+    warn_about("data", "{}", unseen.text);
   }
 }
 

@@ -7,11 +7,11 @@
 #include "rhea/data/loader/leaked_examples.h"
 #include "rhea/data/loader/prompts.h"
 #include "rhea/data/loader/split.h"
+#include "rhea/data/table/table_dataset.h"
 #include "rhea/data/token_files/token_cache.h"
 #include "rhea/train/build.h"
 #include "rhea/train/builders/dataset.h"
 #include "rhea/train/builders/epochs.h"
-#include "rhea/data/table/table_dataset.h"
 #include "rhea/train/builders/log_data.h"
 
 #include <algorithm>
@@ -214,7 +214,7 @@ std::unique_ptr<DataLoader> build_validation_loader(const TrainConfig& config, c
   if (dataset.streams.empty()) {
     return loader_without_leaks({{own}, options}, config.dataset, dataset, tokenizer);
   }
-  warn_of_streamed_files(dataset, find_sources(sources, /*names_stray_files=*/false));
+  reject_streamed_files(dataset, find_sources(sources, /*names_stray_files=*/false));
   return build_validation_loader({own}, tokenizer, dataset.framing, options);
 }
 

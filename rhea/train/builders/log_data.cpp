@@ -117,16 +117,15 @@ void warn_of_leakage(const DatasetConfig& config, const Dataset& dataset, const 
   }
 }
 
-void warn_of_streamed_files(const Dataset& dataset, const std::vector<SourceFile>& validation) {
+void reject_streamed_files(const Dataset& dataset, const std::vector<SourceFile>& validation) {
   const auto streamed = std::ranges::count_if(validation, [&dataset](const SourceFile& file) {
     return std::ranges::any_of(dataset.streams, [&file](const auto& stream) { return stream->reads(file); });
   });
-  if (streamed == 0) {
-    log_info("not checked for duplicates of validation examples: the stream. It reads none of the validation files");
-  } else if (log_rank() == 0) {
-    log_warning("{} of {} validation files are also streamed for training, so the validation loss is too optimistic", streamed,
-                validation.size());
+  if (streamed > 0) {
+    fail_usage("{} of {} validation files are also streamed for training. Leave them out of dataset.path, or validate on others",
+               streamed, validation.size());
   }
+  log_info("not checked for duplicates of validation examples: the stream. It reads none of the validation files");
 }
 
 }  // namespace rhea

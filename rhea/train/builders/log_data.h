@@ -17,7 +17,8 @@ void log_training_data(const DatasetConfig& config, const Dataset& dataset, cons
 void warn_of_leakage(const DatasetConfig& config, const Dataset& dataset, const Corpora& validation, const Tokenizer& tokenizer,
                      const DataLoaderOptions& options);
 
-// Warns of validation files that the dataset's streams read too. Their examples cannot be compared before they are fetched.
-void warn_of_streamed_files(const Dataset& dataset, const std::vector<SourceFile>& validation);
+// Throws UsageError for validation files that the dataset's streams read too. Their examples cannot be compared before they are
+// fetched.
+void reject_streamed_files(const Dataset& dataset, const std::vector<SourceFile>& validation);
 
 }  // namespace rhea

@@ -121,9 +121,8 @@ TEST_F(ApiLogs, FlagsOfOtherTrainersMaskAResponse) {
   expect_same(with_reply(R"("weight":0)"), {among_items});
   expect_same(with_reply(R"("weight":0)"), {with_reply(R"("loss":false)"), with_reply(R"("loss_weight":0.0)"),
                                             with_reply(R"("masked":true)"), with_reply(R"("train_detail":[{"train":false}])")});
-  expect_same(with_reply(R"("weight":1)"),
-              {with_reply(R"("loss":true)"), with_reply(R"("masked":false)"), with_reply(R"("loss":2.3)")});
-  EXPECT_THAT_SAYS(log_, "\"loss\" is neither true nor false");
+  expect_same(with_reply(R"("weight":1)"), {with_reply(R"("loss":true)"), with_reply(R"("masked":false)")});
+  EXPECT_THROW(read(with_reply(R"("loss":2.3)")), Error);
   read(with_reply(R"("skip":true)"));
   EXPECT_THAT_SAYS(log_, "unknown key \"skip\"");
 }

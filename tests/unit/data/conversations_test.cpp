@@ -127,7 +127,8 @@ TEST_F(Conversations, TurnsInAnyOrder) {
 
 TEST_F(Conversations, DroppedTextIsAnError) {
   use_template("qwen3");
-  EXPECT_SAYS(read(chat({kUser, say("narrator", "When?"), kReply})), "drops the text of message 2 (role \"narrator\")");
+  EXPECT_SAYS(read(chat({kUser, R"({"role":"narrator","content":"When?","weight":0})", kReply})),
+              "drops the text of message 2 (role \"narrator\")");
   EXPECT_SAYS(read(chat({R"({"role":"user","content":[{"type":"image_url"}]})", kReply})), "\"image_url\" has no text");
 }
 

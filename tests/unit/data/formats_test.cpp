@@ -163,19 +163,16 @@ TEST_F(FormatsTest, RowsWithoutATargetAreLeftOutAndCounted) {
                                 "\n";
   EXPECT_EQ(documents_of(only_user + good_row("chat") + "\n" + only_user, kChat), Texts{"[U]a.\n[A]<b.\n>"});
   const std::string warning = ::testing::internal::GetCapturedStderr();
-  EXPECT_THAT_SAYS(warning,
-                   "2 records are left out: they have nothing to train on (their roles are \"user\", but only the messages of "
-                   "\"assistant\" are trained on). One of them is " +
-                       (folder_ / "rows.jsonl").string() + ":");
+  EXPECT_THAT_SAYS(warning, "2 records are left out: they have nothing to train on. One of them is " +
+                                (folder_ / "rows.jsonl").string() + ":");
 }
 
 TEST_F(FormatsTest, ADataSetOfWhichNothingIsLeftSaysWhy) {
-  const std::string row = R"({"messages":[{"role":"user","content":"a"},{"role":"clerk","content":"b"}]})"
+  const std::string row = R"({"messages":[{"role":"user","content":"a"},{"role":"assistant","content":"b","weight":0}]})"
                           "\n";
   for (int time = 0; time < 2; ++time) {  // no empty cache stands in the way of the reason
     EXPECT_SAYS(documents_of(row + row, kChat),
-                "there is nothing to train on: 2 records are left out: they have nothing to train on (their "
-                "roles are \"clerk\", \"user\", but only the messages of \"assistant\" are trained on). One of them is " +
+                "there is nothing to train on: 2 records are left out: they have nothing to train on. One of them is " +
                     (folder_ / "rows.jsonl").string() + ":1");
   }
 }

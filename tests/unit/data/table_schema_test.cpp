@@ -134,23 +134,23 @@ TEST_F(DerivedTable, TheWildcardLeavesOutWeightsAndPredictions) {
 }
 
 TEST_F(DerivedTable, DirtyCellsAreNamedWithTheirRow) {
-  EXPECT_EQ(checked(warn_of_dirty_cells, teams_), "");
+  EXPECT_EQ(checked(check_dirty_cells, teams_), "");
   for (const auto& [row, warning] : {std::pair{"c,Post\n", R"(t.csv:62*"Post" in 1 of its rows and "post" in 30)"},
                                      {"c,bilsl\n", R"(t.csv:62*"bilsl" in 1 of its rows and "bills" in 30)"},
-                                     {"c,TODO\n", R"(t.csv:62*"TODO", which the model learns as text)"}}) {
-    expect_has(checked(warn_of_dirty_cells, teams_ + row), warning);
+                                     {"c,TODO\n", R"(t.csv:62*"TODO". If the value is missing)"}}) {
+    expect_has(checked(check_dirty_cells, teams_ + row), warning);
   }
   const std::string amounts = "q;sum\n" + numbered("a#;#.5\n", 30);
-  expect_has(checked(warn_of_dirty_cells, amounts + "b;ask\n"), R"(t.csv:32*"ask" among numbers)");
-  expect_has(checked(warn_of_dirty_cells, "q;sum\n" + numbered("a#;#.50 EUR\n", 30) + "b;n/a\n"),
+  expect_has(checked(check_dirty_cells, amounts + "b;ask\n"), R"(t.csv:32*"ask" among numbers)");
+  expect_has(checked(check_dirty_cells, "q;sum\n" + numbered("a#;#.50 EUR\n", 30) + "b;n/a\n"),
              R"(t.csv:32*"n/a" among amounts)");
-  expect_has(checked(warn_of_dirty_cells, amounts + "b;2,5\n"), "t.csv:32*beside numbers with a decimal point");
+  expect_has(checked(check_dirty_cells, amounts + "b;2,5\n"), "t.csv:32*beside numbers with a decimal point");
 }
 
 TEST_F(DerivedTable, TheEndOfReasoningIsNamedOnlyAmongSeveralOutputs) {
-  expect_has(checked(warn_of_dirty_cells, "q,a,b\nc,x,y\nd,x,y</think>z\n"), R"(t.csv:3*"b" has a mark that ends reasoning)");
-  EXPECT_EQ(checked(warn_of_dirty_cells, "q,a,b\nc,x,y\nd,x,y</thing>z\n"), "");
-  EXPECT_EQ(checked(warn_of_dirty_cells, "q,a\nc,x\nd,<think>y</think>z\n"), "");
+  expect_has(checked(check_dirty_cells, "q,a,b\nc,x,y\nd,x,y</think>z\n"), R"(t.csv:3*"b" has a mark that ends reasoning)");
+  EXPECT_EQ(checked(check_dirty_cells, "q,a,b\nc,x,y\nd,x,y</thing>z\n"), "");
+  EXPECT_EQ(checked(check_dirty_cells, "q,a\nc,x\nd,<think>y</think>z\n"), "");
 }
 
 TEST_F(DerivedTable, TheKeyIsTheColumnThatTellsRowsApart) {

@@ -139,7 +139,7 @@ TEST_F(Predictions, DoubtfulPromptsAreReported) {
   report_on(R"({"prompt": "Hi", "tools": [{"type": "function", "function": {"name": "f"}}]})");
   expect_has(shown_prompt(), "leaves them out");
   config_.system = "Be brief";
-  expect_has(report_on(R"({"System": "Mail", "Problem": "Full"})"), "does not reach 1 of 1 rows*wrote 1 rows");
+  expect_has(report_on(R"({"System": "Mail", "Problem": "Full"})"), "exit 2*predict.system would have no effect");
 }
 
 TEST_F(Predictions, ThePromptHasTheSystemMessageButNotTheAnswer) {

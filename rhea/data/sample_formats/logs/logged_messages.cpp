@@ -3,6 +3,7 @@
 #include "rhea/chat/messages.h"
 #include "rhea/chat/normalize/message_fields.h"
 #include "rhea/chat/normalize/normalize_message.h"
+#include "rhea/core/error.h"
 #include "rhea/core/text.h"
 
 #include <algorithm>
@@ -33,16 +34,21 @@ bool excludes_a_part(const jinja::Value& message, std::set<std::string>& warning
   return excluded > 0;
 }
 
+constexpr std::array kLossFlags = {std::pair("loss", false), std::pair("loss_weight", false),
+                                   std::pair("masked", true)};  // with the values that exclude
+
 bool is_excluded_by_flags(const jinja::Value& message, std::set<std::string>& warnings) {
-  bool is_excluded = excludes_a_part(message, warnings);
-  for (const auto& [key, excluding] : {std::pair("loss", false), std::pair("loss_weight", false), std::pair("masked", true)}) {
-    const jinja::Value value = get_field(message, key);
-    if (!value.is_none() && !as_flag(value)) {
-      warnings.insert(fmt::format("a response's {:?} is neither true nor false, so it is ignored", key));
+  const auto excludes = [&message](const auto& flag) { return as_flag(get_field(message, flag.first)) == flag.second; };
+  return excludes_a_part(message, warnings) || std::ranges::any_of(kLossFlags, excludes);
+}
+
+void require_boolean_flags(const jinja::Value& response, const std::string& place) {
+  for (const auto& [key, excluding] : kLossFlags) {
+    if (const jinja::Value value = get_field(response, key); !value.is_none() && !as_flag(value)) {
+      fail_usage("{}: a response's {:?} is neither true nor false. To weight whole records, use dataset.weight_column", place,
+                 key);
     }
-    is_excluded = is_excluded || as_flag(value) == excluding;
   }
-  return is_excluded;
 }
 
 bool continues_turn(const jinja::Value& before, const jinja::Value& message) {
@@ -138,12 +144,15 @@ std::vector<jinja::Value> without_commentary(const std::vector<jinja::Value>& me
   return kept;
 }
 
-void interpret_messages(std::vector<jinja::Value>& messages, std::set<std::string>& warnings) {
+void interpret_messages(std::vector<jinja::Value>& messages, const std::string& place, std::set<std::string>& warnings) {
   for (jinja::Value& message : messages) {
     for (const auto& [key, value] : message.dictionary()->items) {
       if (!value.is_none() && std::ranges::count(kKnownKeys, key) == 0) {
         warnings.insert(fmt::format("a message has the unknown key {:?}, which counts only if the chat template reads it", key));
       }
+    }
+    if (is_assistant(message)) {
+      require_boolean_flags(message, place);
     }
     if (is_assistant(message) && is_excluded_by_flags(message, warnings)) {
       message = with_field(message, "weight", 0);

@@ -15,6 +15,6 @@ std::vector<jinja::Value> without_commentary(const std::vector<jinja::Value>& me
 
 // Applies other trainers' flags that exclude a response from the loss, and writes the characters that a call's arguments have as
 // escapes. Adds a warning for each key that Rhea does not know.
-void interpret_messages(std::vector<jinja::Value>& messages, std::set<std::string>& warnings);
+void interpret_messages(std::vector<jinja::Value>& messages, const std::string& place, std::set<std::string>& warnings);
 
 }  // namespace rhea
