@@ -198,6 +198,8 @@ def test_a_default_run_measures_its_limit_and_stops_when_the_reward_stalls(root)
     assert logged_step(root / "run") < 200 and len(completions(root / "run", 1)) == 32
     limit = int(said.split("cut off after ")[1].split()[0])
     assert 32 <= limit < 128 and max(len(x["tokens"]) for step in range(1, 40) for x in completions(root / "run", step)) <= limit
+    cut_off = [x for step in range(1, 40) for x in completions(root / "run", step) if x["truncated"]]
+    assert cut_off and all(x["reward"] is None and x["advantage"] == 0 for x in cut_off)
 
 
 def test_the_measured_limit_lasts_through_a_resume(root):

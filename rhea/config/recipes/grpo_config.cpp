@@ -74,8 +74,7 @@ void GrpoSection::declare(KeyTable& keys) {
       "max_new_tokens", &max_new_tokens,
       "longest completion, with all turns of an episode; a truncated one is scored as it is. 0: half of training.seq_len, or for "
       "single turns twice the length of the base's usual responses if that is less. A completion that this measured "
-      "limit "
-      "truncates gets the lowest reward of its group",
+      "limit truncates is not trained on",
       at_least(0));
   keys.add("max_turns", &max_turns, "most responses in an episode; above 1, reward_command replies to the model between them",
            between(1, 65536));

@@ -28,18 +28,13 @@ std::vector<Rollout> prompts_with_signal(std::span<const Rollout> prompts, std::
   return kept;
 }
 
-// Under a limit that only training has, a completion that was cut off may earn a reward for what it would go on to contradict,
-// and the model then learns never to stop.
-void lower_rewards_of_cut_offs(std::span<Rollout> rollouts) {
-  for (const std::span<Rollout> group : groups_of(rollouts)) {
-    double lowest = kNoReward;
-    for (const Rollout& rollout : group) {
-      lowest = std::fmin(lowest, rollout.reward);
-    }
-    for (Rollout& rollout : group) {
-      if (rollout.is_truncated && !std::isnan(rollout.reward)) {
-        rollout.reward = lowest;
-      }
+// Under a limit that only training has, a cut-off completion says nothing about the model: its reward may be too high, for what
+// it would go on to contradict, or too low, for an answer that was still to come.
+void mask_cut_offs(std::span<Rollout> rollouts) {
+  for (Rollout& rollout : rollouts) {
+    if (rollout.is_truncated && !std::isnan(rollout.reward)) {
+      rollout.reward = kNoReward;
+      rollout.is_masked = true;
     }
   }
 }
@@ -95,19 +90,15 @@ std::vector<Rollout> EpisodeSampler::play_and_score(Model& model, std::span<cons
     std::vector<Rollout> batch = player.play(chosen, members, seed);
     show_lines_as_json(*run_, batch);
     score_once_per_group(run_->context().layout, *reward_, batch);
+    if (options_.max_new_tokens < config_->longest_completion()) {
+      mask_cut_offs(batch);
+    }
     return batch;
   };
-  const auto penalize_cut_offs = [this](std::span<Rollout> batch) {
-    if (options_.max_new_tokens < config_->longest_completion()) {
-      lower_rewards_of_cut_offs(batch);
-    }
-  };
   std::vector<Rollout> batch = play(prompts, {.end = grpo.probe_size > 0 ? grpo.probe_size : grpo.group_size});
-  penalize_cut_offs(batch);
   const std::vector<Rollout> promising = prompts_with_signal(prompts, batch);
   if (grpo.probe_size > 0 && !promising.empty()) {
     batch = merge_groups(std::move(batch), play(promising, {.first = grpo.probe_size, .end = grpo.group_size}));
-    penalize_cut_offs(batch);
   }
   return batch;
 }

@@ -86,6 +86,10 @@ std::string metric_of_reward(std::string name) {
   return "reward_" + name;
 }
 
+bool has_null_reward(const Rollout& rollout) {
+  return std::isnan(rollout.reward) && !rollout.is_masked;
+}
+
 void add_episode(const Rollout& rollout, double weight, RolloutMeans& means) {
   if (!std::isnan(rollout.reward)) {
     means.add("reward", weight * rollout.reward, weight);
@@ -98,7 +102,7 @@ void add_episode(const Rollout& rollout, double weight, RolloutMeans& means) {
   const auto tokens = static_cast<double>(sampled_tokens(rollout));
   means.add("length", tokens);
   means.add("truncated", rollout.is_truncated ? 1 : 0);
-  means.add("unscored", std::isnan(rollout.reward) ? 1 : 0);
+  means.add("unscored", has_null_reward(rollout) ? 1 : 0);
   means.add(kUnclosedThoughts, !rollout.is_truncated && has_unfinished_reasoning(rollout.response) ? 1 : 0);
   means.add("timed_out", rollout.has_timed_out ? 1 : 0);
   if (!rollout.logprobs.empty()) {
@@ -111,9 +115,8 @@ void add_episode(const Rollout& rollout, double weight, RolloutMeans& means) {
 
 // Tells whether the group has nulls beside a reward other than 0, and so would give a signal if they counted as 0.
 bool nulls_hide_signal(std::span<const Rollout> group) {
-  const auto is_null = [](const Rollout& rollout) { return std::isnan(rollout.reward); };
   const auto is_nonzero = [](const Rollout& rollout) { return std::abs(rollout.reward) > 0; };
-  return std::ranges::any_of(group, is_null) && std::ranges::any_of(group, is_nonzero);
+  return std::ranges::any_of(group, has_null_reward) && std::ranges::any_of(group, is_nonzero);
 }
 
 RolloutMeans means_of(std::span<const Rollout> batch, std::optional<double> kl_sum, ProcessGroup& ranks) {

@@ -61,6 +61,7 @@ struct Rollout {
   jinja::Value tools = {};
   std::optional<EpisodeScore> score_of_program = {};  // with which it has ended the episode
   bool has_timed_out = false;
+  bool is_masked = false;  // its reward was taken away, because the measured length limit has cut it off
 };
 
 inline std::int64_t sampled_tokens(const Rollout& rollout) {
