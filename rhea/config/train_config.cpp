@@ -122,7 +122,7 @@ void DatasetConfig::declare(KeyTable& keys) {
   keys.add(kOwn, "overlong", &overlong,
            "unless packing is concat: what to do with documents of more than seq_len + 1 tokens. split: train on the pieces "
            "separately; truncate: keep the beginning; drop: leave them out; auto: split texts, drop the oldest exchanges of "
-           "chats, skip a chat whose response would still be cut, and truncate the rest",
+           "chats, and skip any example whose response would still be cut",
            one_of({"auto", "split", "truncate", "drop"}));
   keys.add(kWithTemplate, "add_bos", &add_bos,
            "text and instruct: put a begin-of-text token before each document; auto: if the tokenizer has one, unless its "

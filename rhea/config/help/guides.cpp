@@ -128,11 +128,10 @@ RecipeGuide dpo_guide() {
   guide.meanings.push_back(kFixedEpochsMeaning);
   guide.meanings.push_back(
       {"dataset.format", "preference: chosen and rejected conversations; preference_text: the same without the chat template"});
-  add_rejected(guide,
-               {"dataset.format=text", "dataset.format=instruct", "dataset.format=chat", "dataset.format=prompt",
-                "dataset.format=auto", "dataset.packing=concat", "dataset.overlong=split", "dataset.text_key",
-                "dataset.document_start", "dataset.prompt_template", "dataset.inputs", "dataset.outputs",
-                "dataset.output_kinds", "dataset.empty_rows", "dataset.response_form", "dataset.constrain_copies"});
+  add_rejected(guide, {"dataset.format=text", "dataset.format=instruct", "dataset.format=chat", "dataset.format=prompt",
+                       "dataset.format=auto", "dataset.packing=concat", "dataset.overlong=split", "dataset.text_key",
+                       "dataset.document_start", "dataset.prompt_template", "dataset.inputs", "dataset.outputs",
+                       "dataset.output_kinds", "dataset.empty_rows", "dataset.response_form", "dataset.constrain_copies"});
   return guide;
 }
 
@@ -168,8 +167,8 @@ RecipeGuide grpo_guide() {
        {"eval.max_new_tokens", "generate at most this many tokens per example; 0: grpo.max_new_tokens"}});
   add_rejected(guide, {"dataset.format", "dataset.packing", "dataset.overlong", "dataset.train_on=all", "dataset.text_key",
                        "dataset.document_start", "dataset.prompt_template", "dataset.inputs", "dataset.outputs",
-                       "dataset.output_kinds", "dataset.empty_rows", "dataset.response_form",
-                       "dataset.constrain_copies", "dataset.small_dataset_epochs", "validation.max_overhead"});
+                       "dataset.output_kinds", "dataset.empty_rows", "dataset.response_form", "dataset.constrain_copies",
+                       "dataset.small_dataset_epochs", "validation.max_overhead"});
   return guide;
 }
 

@@ -75,6 +75,13 @@ bool is_asked_for(const KeyTable& keys, std::string_view name) {
   });
 }
 
+// Tells whether a column map only adds empty entries to another, as a new run does with the given one.
+bool completes(std::span<const std::string> map, std::span<const std::string> given) {
+  const auto is_empty = [](const std::string& entry) { return entry.ends_with('='); };
+  return !given.empty() && map.size() > given.size() && std::ranges::equal(map.first(given.size()), given) &&
+         std::ranges::all_of(map.subspan(given.size()), is_empty);
+}
+
 // The parent is not asked again when a run resumes: it may have been trained further.
 void keep_inherited_settings(FinetuneConfig& config, const KeyTable& keys, const EarlierRuns& earlier) {
   for (const Key& key : keys.keys()) {
@@ -86,6 +93,9 @@ void keep_inherited_settings(FinetuneConfig& config, const KeyTable& keys, const
     set_default(keys, "dataset.response_form", config.dataset.response_form, DatasetConfig().response_form);
   }
   keep_derived(keys, earlier, {"dataset.split"});
+  if (earlier.saved && completes(earlier.saved->dataset.column_map, config.dataset.column_map)) {
+    config.dataset.column_map = earlier.saved->dataset.column_map;
+  }
   if (config.validation.path.empty()) {
     keep_derived(keys, earlier, {"validation.split", "validation.path"});
   }
@@ -173,9 +183,12 @@ void resolve_replay(FinetuneConfig& config, const KeyTable& keys, const std::opt
   }
 }
 
-// A position in the data holds only for the packing that it was saved under.
+// A position in the data holds only for the packing that it was saved under, and the same examples.
 void resolve_data_order(FinetuneConfig& config, const KeyTable& keys, const std::optional<PositionSettings>& earlier) {
   DatasetConfig& dataset = config.dataset;
+  if (earlier && earlier->dataset.overlong == "drop" && dataset.overlong == "auto" && dataset.packing != "concat") {
+    set_default(keys, "dataset.overlong", dataset.overlong, earlier->dataset.overlong);
+  }
   if (earlier && earlier->dataset.packing == "best_fit" && dataset.packing == "greedy") {
     set_default(keys, "dataset.packing", dataset.packing, earlier->dataset.packing);
   }

@@ -176,7 +176,8 @@ void read_stored_run(RunSpec& spec) {
 }
 
 ConfigFile migrate_copied_config(ConfigFile config) {
-  for (const char* line : {"reader_version = 5", "reader_version = 7", "disabled_rules = []", "swap_values = 0.0", R"(fragment_by = "bytes")"}) {
+  for (const char* line :
+       {"reader_version = 5", "reader_version = 7", "disabled_rules = []", "swap_values = 0.0", R"(fragment_by = "bytes")"}) {
     replace_config_line(config.text, line, "");
   }
   return config;

@@ -93,8 +93,12 @@ RunSpec starting_spec(const TrainConfig& config) {
   RunSpec spec{.derived = derived_settings(config.job), .data = spec_of(config.dataset)};
   spec.recipe = recipe_identity();
   spec.bundled_configs = saved_runs_of(config.job)->bundled_configs().hashes;
-  for (const std::string& own : config.dataset.path) {
-    std::erase(spec.data.earlier.paths, std::filesystem::absolute(own).lexically_normal().string());
+  const auto saved = find_saved_run(config.job, config.job.dump_folder);
+  for (const std::string& own : config.dataset.path) {  // a resume counts the run's own files as earlier ones too
+    const std::string path = std::filesystem::absolute(own).lexically_normal().string();
+    if (saved != nullptr && std::ranges::count(saved->data.earlier.paths, path) == 0) {
+      std::erase(spec.data.earlier.paths, path);
+    }
   }
   return spec;
 }

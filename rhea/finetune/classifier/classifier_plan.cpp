@@ -214,7 +214,7 @@ void add_label_names(ClassifierPlan& plan) {
 void warn_of_table(const DatasetConfig& dataset) {
   const TableSpec table = trained_table(dataset).value();
   const auto records = table_records(dataset);
-  warn_of_dirty_cells(*records, table);
+  check_dirty_cells(*records, table);
   for (const std::string& name : empty_inputs(*records, table)) {
     log_warning("the input column {:?} is empty in every row", name);
   }

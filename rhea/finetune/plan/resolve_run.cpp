@@ -11,9 +11,11 @@
 #include "rhea/core/process/launched_ranks.h"
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/data/survey.h"
+#include "rhea/data/table/table_dataset.h"
 #include "rhea/finetune/classifier/label_table.h"
 #include "rhea/finetune/pictures/picture_plan.h"
 #include "rhea/finetune/plan/chat_survey.h"
+#include "rhea/finetune/plan/earlier_rows.h"
 #include "rhea/finetune/plan/length_facts.h"
 #include "rhea/finetune/plan/own_splits.h"
 #include "rhea/finetune/plan/parent_model.h"
@@ -118,12 +120,15 @@ void resolve_new_finetune(FinetuneConfig& config, const KeyTable& keys, const Ea
     set_default(keys, "dataset.response_form", config.dataset.response_form, std::string("lines"));
   }
   survey_dataset(config.dataset);
+  if (parent && !earlier.position) {
+    add_earlier_rows(config, keys, *parent);
+  }
   if (!earlier.position && adopt_own_splits(config, keys, config.dependent_defaults.finds_length)) {
     survey_dataset(config.dataset);
   }
   reject_held_out_files(config.dataset);
-  if (keys.is_given("dataset.column_map")) {
-    reject_unmapped_prompt_columns(config.dataset);
+  if (keys.is_given("dataset.column_map") && complete_column_map(config.dataset)) {
+    survey_dataset(config.dataset);
   }
   reject_listed_responses(config.dataset);
   check_unseen_pictures(config.dataset, sees_pictures);
@@ -148,6 +153,15 @@ void limit_chats(DatasetConfig& dataset, std::int64_t tokens) {
   set_spec(dataset, std::move(spec));
 }
 
+// A chat is shortened or skipped as it is read. Other examples have nothing to spare before their response.
+void drop_what_does_not_fit(DatasetConfig& dataset, const KeyTable& keys) {
+  const DataFormat format = spec_of(dataset).format;
+  const bool is_whole = is_table(dataset) || format == DataFormat::kInstruct || dataset.format.starts_with("preference");
+  if (is_whole && dataset.overlong == "auto" && dataset.packing != "concat") {
+    set_default(keys, "dataset.overlong", dataset.overlong, std::string("drop"));
+  }
+}
+
 void resolve_finetune(FinetuneConfig& config, const KeyTable& keys, const RunPlace* place) {
   if (takes_rate_from_model(config)) {
     provide_model_facts(config);
@@ -155,6 +169,9 @@ void resolve_finetune(FinetuneConfig& config, const KeyTable& keys, const RunPla
   const EarlierRuns earlier = read_earlier_runs(config);
   const bool has_local_base = !earlier.saved && std::filesystem::is_directory(config.model.path);
   resolve_narrow_base(config, keys, earlier, has_local_base ? find_saved_run(config.job, config.model.path).get() : nullptr);
+  if (earlier.saved) {
+    keep_earlier_rows(config, *earlier.saved);
+  }
   if (earlier.saved || config.dataset.path.empty()) {
     resolve_settings(config, keys, earlier);
     survey_dataset(config.dataset);
@@ -163,6 +180,9 @@ void resolve_finetune(FinetuneConfig& config, const KeyTable& keys, const RunPla
   }
   limit_chats(config.dataset, 0);  // their whole lengths choose training.seq_len
   resolve_sequence_length(config, keys, earlier, length_facts(config, place));
+  if (!earlier.saved && !earlier.position) {
+    drop_what_does_not_fit(config.dataset, keys);
+  }
   if (shortens_chats(config.dataset)) {
     limit_chats(config.dataset, config.training.seq_len + 1);  // the last token is only a label
   }

@@ -18,6 +18,7 @@
 #include "rhea/eval/constraints/fit_constraints.h"
 #include "rhea/eval/run_data.h"
 #include "rhea/eval/scores/column_scores.h"
+#include "rhea/finetune/plan/earlier_rows.h"
 #include "rhea/train/builders/dataset.h"
 #include "rhea/train/run_folder.h"
 
@@ -65,11 +66,10 @@ std::string other_given_settings(const FinetuneConfig& config) {
 }
 
 std::string command_for_both_tables(const FinetuneConfig& config, const RunFolder& folder) {
-  std::vector<std::string> paths = folder.spec().data.earlier.paths;
-  if (paths.empty()) {
-    paths = {"THE_MODELS_TRAINING_FILE"};
+  std::vector<std::string> paths = with_earlier_files(folder.spec().data.earlier.paths, config.dataset.path);
+  if (paths.size() == config.dataset.path.size()) {
+    paths.insert(paths.begin(), "THE_MODELS_TRAINING_FILE");
   }
-  paths.insert(paths.end(), config.dataset.path.begin(), config.dataset.path.end());
   const std::string& run = config.job.dump_folder;
   return fmt::format(
       "rhea {} {} {} {}{}", find_finetune_recipe(config.job.recipe) != nullptr ? config.job.recipe : "finetune",
@@ -196,7 +196,7 @@ void check_labels(const DatasetConfig& dataset, const TableSpec& table) {
   if (dataset.empty_rows != "answer" && table.outputs.size() > 1) {
     reject_unfinished_columns(*rows, table);
   }
-  warn_of_dirty_cells(*rows, table);
+  check_dirty_cells(*rows, table);
 }
 
 void log_repeated_inputs(const Corpora& corpora) {

@@ -1,13 +1,14 @@
 #include "rhea/finetune/plan/unmapped_columns.h"
 
 #include "rhea/config/spec/dataset_spec.h"
-#include "rhea/core/error.h"
+#include "rhea/core/log.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/data/sample_formats/column_map.h"
 #include "rhea/data/sample_formats/detect_format.h"
 
 #include <algorithm>
+#include <map>
 
 namespace rhea {
 namespace {
@@ -25,10 +26,10 @@ std::string part_of_prompt(std::string_view column) {
 
 }  // namespace
 
-void reject_unmapped_prompt_columns(const DatasetConfig& dataset) {
+bool complete_column_map(DatasetConfig& dataset) {
   const DataFormat format = spec_of(dataset).format;
   if (dataset.column_map.empty() || format == DataFormat::kInstruct || spec_of(dataset).stamp == 0) {
-    return;  // a template names its columns itself, and data that the survey could not read gets its error later
+    return false;  // a template names its columns itself, and data that the survey could not read gets its error later
   }
   const ColumnMap map(dataset.column_map);
   const auto names_own_prompt = [](const ColumnMap::Entry& entry) {
@@ -37,21 +38,26 @@ void reject_unmapped_prompt_columns(const DatasetConfig& dataset) {
            !is_one_of_fields(entry.second, kPromptNames);
   };
   if (std::ranges::none_of(map.entries(), names_own_prompt)) {
-    return;
+    return false;
   }
-  visit_records(dataset_files(dataset, dataset.path), mapped_columns(dataset.column_map), [&map](const JsonView& record) {
+  std::map<std::string, std::string> unmapped;  // by their parts
+  visit_records(dataset_files(dataset, dataset.path), mapped_columns(dataset.column_map), [&](const JsonView& record) {
     for (const std::string_view column : record.names()) {
       const std::string part = part_of_prompt(column);
       const auto mentions_it = [&](const ColumnMap::Entry& entry) {
         return entry.first == part || canonical_field_name(entry.second) == canonical_field_name(column);
       };
       if (!part.empty() && std::ranges::none_of(map.entries(), mentions_it)) {
-        fail_usage("the column {:?} may be a part of the prompt. To leave it out, set {}. To train on it, set {}", column,
-                   map.setting_with({{part, ""}}), map.setting_with({{part, std::string(column)}}));
+        unmapped.try_emplace(part, column);
       }
     }
     return false;
   });
+  for (const auto& [part, column] : unmapped) {
+    log_info("the column {:?} is no part of the prompt. To train on it, set {}", column, map.setting_with({{part, column}}));
+    dataset.column_map.push_back(part + "=");
+  }
+  return !unmapped.empty();
 }
 
 }  // namespace rhea

@@ -5,8 +5,8 @@ namespace rhea {
 
 struct DatasetConfig;
 
-// Throws UsageError if dataset.column_map takes the prompt from a column of the user's own, and another column would join that
-// prompt by its name alone. In such a table, "context" or "system" may mean anything.
-void reject_unmapped_prompt_columns(const DatasetConfig& dataset);
+// If dataset.column_map takes the prompt from a column of the user's own, adds an empty entry for each column that would join
+// that prompt by its name alone. In such a table, "context" or "system" may mean anything. Returns whether it has added any.
+bool complete_column_map(DatasetConfig& dataset);
 
 }  // namespace rhea

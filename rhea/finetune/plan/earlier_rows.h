@@ -1,0 +1,19 @@
+// A further round on a table also trains on the earlier rounds' rows if its own lack a label, which the model would forget.
+#pragma once
+
+#include "rhea/config/finetune_config.h"
+#include "rhea/config/spec/resolve.h"
+
+namespace rhea {
+
+// Returns the earlier files that are not given, and then the given ones.
+std::vector<std::string> with_earlier_files(std::vector<std::string> earlier, const std::vector<std::string>& given);
+
+// Puts the earlier rounds' files before dataset.path, which must be surveyed. Changes nothing if adapter.replay=0 is given, if
+// the user has chosen parts or proportions of the files, or if those cannot be read with today's columns.
+void add_earlier_rows(FinetuneConfig& config, const KeyTable& keys, const ParentModel& parent);
+
+// Gives a run that resumes the files that add_earlier_rows() has added.
+void keep_earlier_rows(FinetuneConfig& config, const FinetuneConfig& saved);
+
+}  // namespace rhea
