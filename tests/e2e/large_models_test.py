@@ -155,12 +155,15 @@ def test_a_rank_that_ends_while_decoding_hangs_no_other(tmp_path, number):
             rank.kill()
 
 
+ONE_SEQUENCE = ["training.steps=1", "training.local_batch_size=1", "training.seq_len=64", "validation.enable=false"]
+
+
 @pytest.fixture(scope="module")
 def adapted(tmp_path_factory):
     root = tiny_base.prepare(tmp_path_factory.mktemp("export"), dim=768, layers=24)
     weights = load_file(root / "base/model.safetensors")  # with the usual weights, 24 layers would magnify any rounding
     save_file({name: 0.1 * values for name, values in weights.items()}, root / "base/model.safetensors", {"format": "pt"})
-    tiny_base.finetune(root, "training.steps=1", "adapter.rank=2", "validation.enable=false", "checkpoint.enable=false")
+    tiny_base.finetune(root, *ONE_SEQUENCE, "adapter.rank=2", "checkpoint.enable=false")
     return root
 
 
@@ -186,8 +189,7 @@ def test_an_export_holds_one_tensor_at_a_time(adapted, tmp_path, target):
 
 @pytest.mark.parametrize("kind", ["adapter.kind=none", "model.quantize=q8_0"])
 def test_so_does_that_of_a_checkpoint(adapted, tmp_path, kind):
-    only_a_step = ["training.steps=1", "validation.enable=false", "optimizer.name=SGD", f"job.dump_folder={tmp_path}/run"]
-    tiny_base.finetune(adapted, kind, *only_a_step)
+    tiny_base.finetune(adapted, kind, *ONE_SEQUENCE, "optimizer.name=SGD", f"job.dump_folder={tmp_path}/run")
     program = peak_private_bytes("export", tiny_base.make_base(tmp_path / "small", dim=256), tmp_path / "of-small/")
     held = peak_private_bytes("export", tmp_path / "run/checkpoint/step-1", tmp_path / "merged/") - program
     assert held < 0.33 * (adapted / "base/model.safetensors").stat().st_size  # 0.08 of it is the pass that checks the export
