@@ -331,7 +331,8 @@ def advice_on_evaluation(folder):
         ("one.jsonl", [{"question": "?", "choices": ["cat", "dog"], "label": 2}], "count from 1", ["dog"]),
         ("index.csv", "question,A,B,answer\n?,1,0,1\n?,1,0,0\n", "could be indices", ["0", "1"]),
         ("letter.csv", "question,A,B,answer\n?,B,A,A\n?,B,A,B\n", "could be letters", ["B", "A"]),
-        ("never.csv", "question,A,B,C,answer\n" + "?,cat,dog,hen,1\n" * 2, "never the answer", ["cat"] * 2),
+        ("never.csv", "question,A,B,C,answer\n" + "?,cat,dog,hen,1\n" * 5, "count from 1", ["cat"] * 5),
+        ("zero.csv", "question,A,B,C,answer\n" + "?,cat,dog,hen,1\n" * 5, "count from 0", ["dog"] * 5),
     ):
         data = write(folder, name, content)
         examples = scores(folder, data, *advised(run(folder, "eval", data, check=False), after))
@@ -356,6 +357,7 @@ def test_advice_on_tables(tmp_path):
     unlabelled = ["q,k,n", *(f"a{i} b{i},a{i},b{i}" for i in range(20)), *(f"{i},," for i in range(20))]
     cases = [
         (stray, [], "correct the cell or", "one of ask again"),
+        (["q,k", "odd,TODO", *stray[2:]], [], "If it is an answer", "TODO"),
         (unique, ["dataset.output_kinds=k=label"], "too many for a label", "exact text"),
         (["q,k,n", *(f"{i},x,{'y' * (i < 20)}" for i in range(40))], [], "their right answer", "step 1"),
         (unlabelled, [], "not labelled yet,", "the row has no output"),
@@ -406,6 +408,14 @@ def test_advice_on_renamed_inputs(tmp_path):
         rhea(*command, "dataset.inputs=b,title", cwd=tmp_path, check=False), "pair them in", fill=["title", "b=b"]
     )
     assert "s: Ho" in rhea(*command, setting.replace("INPUT", "s"), cwd=tmp_path).stderr
+
+
+def test_advice_on_rows_without_the_trained_prompt(tmp_path):
+    table = [write(tmp_path, "t.csv", "mail,reply\nTea?,Yes.\n"), "dataset.column_map=prompt=mail,response=reply"]
+    run(tmp_path, "finetune", *table, "training.steps=1", "job.dump_folder=run")
+    command = ["predict", "run", write(tmp_path, "new.csv", "id,question\n1,Rum?\n"), "--output", "out.csv"]
+    advice = advised(rhea(*command, cwd=tmp_path, check=False), "take the prompt from")
+    assert "Rum?" in rhea(*command, *advice, cwd=tmp_path).stderr
 
 
 def test_advice_on_unclosed_thoughts(tmp_path):

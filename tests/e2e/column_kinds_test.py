@@ -90,7 +90,7 @@ def test_an_independent_scorer_agrees(seed):
     outputs = ["team", *draw.sample(list(KINDS)[1:], 2 + seed % 3)]
     rows = random_rows(draw, range(100, 260))
     dirty, *rare = draw.sample(range(len(rows)), 4)
-    rows[dirty]["team"] = draw.choice(["bilsl", "Post", "TODO"])
+    rows[dirty]["team"] = draw.choice(["bilsl", "Post", "psot"])
     for index in rare:
         rows[index]["team"] = "law"
     test = write_rows("test.csv", random_rows(draw, range(300, 340)))

@@ -131,11 +131,11 @@ def unusable_pairs_are_counted(folder):
     )
     _, *options = arguments("dpo", folder, "run", "validation.enable=false", "dataset.epochs=1", "training.steps=99")
     counts = "35 pairs; 1 left out because both responses are identical; {} left out because they do not fit training.seq_len=256"
-    shown = rhea("data", "inspect", "job.recipe=dpo", *options).stdout
+    shown = rhea("data", "inspect", "job.recipe=dpo", *options, "dataset.overlong=truncate").stdout
     require(counts.format(2) + "; 1 truncated" in shown and "-- rejected" in shown, shown)
-    log = rhea("dpo", *options).stderr
+    log = rhea("dpo", *options, "dataset.overlong=truncate").stderr
     require(counts.format(2) in log and "reference log-probs of 64 sequences" in log, log)
-    log = rhea("validate", "dpo.loss=ipo", *options, "dataset.overlong=drop", f"job.dump_folder={folder}/new").stderr
+    log = rhea("validate", "dpo.loss=ipo", *options, f"job.dump_folder={folder}/new").stderr
     require(counts.format(3) in log and "truncated" not in log, log)
     require_error(train("dpo", folder, "short", "training.seq_len=16", check=False), "no pair is left")
 

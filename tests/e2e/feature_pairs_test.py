@@ -19,6 +19,7 @@ pytestmark = pytest.mark.timing
 COMMON = """dataset.path=DATA dataset.cache_folder=cache training.steps=3 training.seq_len=64 training.local_batch_size=1
     training.global_batch_size=4 training.mixed_precision_param=float32 lr_scheduler.warmup_steps=1 metrics.final_plot=false"""
 OF_RECIPE = {
+    "dpo": "training.seq_len=128",
     "distill": "distill.teacher=narrow",
     "grpo": "grpo.rewards=regex grpo.regex=^[a-z0-9A-Z] grpo.max_new_tokens=2 grpo.temperature=9",
     "pretrain_diloco": "fault_tolerance.sync_steps=1",

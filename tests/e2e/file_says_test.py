@@ -131,6 +131,55 @@ def test_values_that_all_recur_are_labels():
     assert len(labels_of([{"text": f"photo {i}", "label": f"product{i % 31}"} for i in range(155)])) == 31
 
 
+def test_a_word_for_a_missing_value_is_ambiguous():
+    rows = [{"text": f"ticket {i}", "team": f"t{i % 3}" if i else "TODO"} for i in range(30)]
+    table = [write("sheet.csv", rows), "dataset.inputs=text", "dataset.outputs=team"]
+    refusal = inspect(*table, check=False)
+    require_error(refusal, 'sheet.csv:2: the column "team" has "TODO"')
+    assert "TODO" in inspect(*table, re.search(r"dataset.output_kinds=\S+", refusal.stderr)[0]).stdout
+
+
+def test_an_unknown_role_is_ambiguous():
+    def chats(**keys):
+        return write("roles.jsonl", [{"messages": [user("Tea?"), {"role": "Ann", "content": "No."} | keys, assistant("Yes.")]}])
+
+    require_error(inspect(chats(), check=False), 'a message has the role "Ann"')
+    assert "No." in inspect(chats(weight=0)).stdout
+
+
+def test_a_transcript_is_read_as_its_turns():
+    transcript = {"prompt": "\n\nHuman: Hi.\n\nAssistant: Hello.\n\nHuman: Tea?\n\nAssistant:", "response": " Yes."}
+    chat = {"messages": [user("Hi."), assistant("Hello.") | {"weight": 0}, user("Tea?"), assistant("Yes.")]}
+    first, second = (inspect(write("a.jsonl", [record])).stdout for record in (transcript, chat))
+    assert first == second and "Tea?" in first
+
+
+def test_a_column_map_is_complete_also_when_its_run_resumes():
+    data = write("t.csv", [{"ticket": f"ROW{i}", "fix": "restart", "system": "SAP", "context": "LEAK"} for i in range(9)])
+    for steps in 2, 3:
+        train("run", "base", data, "dataset.column_map=prompt=ticket,response=fix", f"training.steps={steps}")
+    shown = rhea("data", "inspect", "--config", "run/config.toml").stdout
+    assert "ROW" in shown and "SAP" not in shown and "LEAK" not in shown
+
+
+@pytest.mark.parametrize(
+    "columns", [["dataset.inputs=prompt", "dataset.outputs=chosen"], ["dataset.column_map=instruction=prompt,output=chosen"]]
+)
+def test_an_example_beyond_a_given_length_is_left_out_whole(columns):
+    rows = [{"prompt": f"ROW{i}", "chosen": "LONG" * 99 if i == 3 else "short"} for i in range(9)]
+    template = ["dataset.format=instruct"] if len(columns) == 1 else []
+    result = inspect(write("rows.jsonl", rows), *columns, *template, "training.seq_len=256")
+    assert "LONG" not in result.stdout and "short" in result.stdout and "1 of 9 examples are longer" in result.stderr
+
+
+def test_choices_that_may_count_from_one_are_ambiguous():
+    data = write("quiz.jsonl", [{"question": f"{i}?", "choices": ["cat", "dog", "hen"], "answer": 1 + i % 2} for i in range(6)])
+    refusal = rhea("eval", "base", data, check=False)
+    for setting, first in zip(re.findall(r"task.answer='(.*?)'", refusal.stderr), ["dog", "cat"], strict=True):
+        evaluate("base", data, f"task.answer={setting}", output=first, limit=())
+        assert read_lines(f"{first}/examples.jsonl")[0]["reference"] == first
+
+
 def test_a_chat_that_is_written_out_is_ambiguous():
     data = write("written.jsonl", [{"text": f"### Human: {i}?### Assistant: Yes."} for i in range(8)])
     require_error(inspect(data, check=False), "dataset.format=text")
@@ -167,6 +216,8 @@ def test_a_predicted_workbook_can_be_sorted(has_table):
         book.active.append(row)
     if has_table:
         book.active.add_table(Table(displayName="Rows", ref="A1:B6"))
+        book.active["A11"], book.active["B11"] = "id", "prompt"
+        book.active.add_table(Table(displayName="Below", ref="A11:B12"))
     else:
         book.active.auto_filter.ref = "A1:B6"
     book.save("sheet.xlsx")
@@ -174,11 +225,12 @@ def test_a_predicted_workbook_can_be_sorted(has_table):
     sheet = openpyxl.load_workbook("out.xlsx").active
     if has_table:
         assert sheet.tables["Rows"].column_names == [cell.value for cell in sheet[1]]
-    assert (sheet.tables["Rows"] if has_table else sheet.auto_filter).ref == sheet.dimensions != "A1:B6"
+        assert sheet.tables["Below"].ref == "A11:B12"
+    assert (sheet.tables["Rows"] if has_table else sheet.auto_filter).ref == f"A1:{sheet[1][-1].column_letter}6" != "A1:B6"
 
 
-def evaluate(*arguments, output="scores"):
-    rhea("eval", *arguments, f"eval.output={output}", "eval.max_new_tokens=2")
+def evaluate(*arguments, output="scores", limit=("eval.max_new_tokens=2",)):
+    rhea("eval", *arguments, f"eval.output={output}", *limit)
     return json.loads(Path(output, "results.json").read_text())
 
 

@@ -2,7 +2,6 @@
 
 import contextlib
 import json
-import os
 import pathlib
 import re
 import subprocess
@@ -112,7 +111,7 @@ def test_failed_requests_are_counted_and_a_kill_loses_no_reply(mock):
     prompts = ["fine", "refuse", "400", "429", "late", "last"]
     write_records("test.jsonl", [{"prompt": prompt, "response": f"Re: {prompt}"} for prompt in prompts])
     arguments = [mock.address, "dataset.path=test.jsonl", "eval.batch_size=1"]
-    with subprocess.Popen([BIN / "rhea", "eval", *arguments], stderr=subprocess.DEVNULL, env=os.environ) as process:
+    with subprocess.Popen([BIN / "rhea", "eval", *arguments, "eval.output=scores"], stderr=subprocess.DEVNULL) as process:
         wait_until(lambda: mock.asked["late"])
         process.kill()
     mock.released.set()

@@ -4,11 +4,10 @@ import contextlib
 import json
 import pathlib
 import shlex
-import tomllib
 
 import pytest
 from grpo_setup import write_records
-from program import rhea
+from program import rhea, tensors
 from ticket_runs import COLUMNS, read_json, scored_rows, train, write_tickets
 from tiny_base import make_base, read_lines, warnings_of
 
@@ -38,15 +37,23 @@ def test_a_child_keeps_columns_prompt_and_labels(tmp_path, form):
     result = train(tmp_path, form, "batch.csv")
     assert labels_of(tmp_path) == ["billing", "post", "tech"]
     assert read_json(tmp_path / "adapter/rhea.json")["system_prompt"] == "Go"
-    assert warnings_of(result, '(team: "tech")')
+    assert bool(warnings_of(result, '(team: "tech")')) == is_export
     assert bool(warnings_of(result, "not checked")) == is_export
     assert ("not checked" in str(read_json(tmp_path / "eval/results.json")["advice"])) == is_export
     assert (tmp_path / "eval/parent").exists() != is_export
     assert "nothing to do" in train(tmp_path, form, "batch.csv").stderr
 
 
+def test_a_round_that_lacks_a_label_trains_on_both_files():
+    train("added", "parent", "batch.csv")
+    train("added", "parent", "batch.csv", "training.steps=3")
+    train("named", "parent", "all.csv,batch.csv")
+    rhea("resume", "named", "training.steps=3")
+    assert tensors("added/adapter") == tensors("named/adapter")
+
+
 def test_the_printed_command_trains_on_both_files():
-    (warning,) = warnings_of(train("lacking", "parent", "batch.csv"), "lack labels")
+    (warning,) = warnings_of(train("lacking", "parent", "batch.csv", "adapter.replay=0"), "lack labels")
     command = shlex.split(warning.partition("both files: rhea ")[2])
     assert not warnings_of(rhea(*command), "lack labels")
     assert scored_rows("lacking-both/eval") <= scored_rows("parent/eval") | set(range(500, 540))

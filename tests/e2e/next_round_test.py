@@ -142,9 +142,9 @@ def test_libreoffice_opens_the_workbook(workbook):
     assert ",1.25,=pay,3," in workbook.with_suffix(".csv").read_text()
 
 
-def inspect_next_round(model, table):
+def inspect_next_round(model, table, *overrides):
     settings = [f"model.path={model}", f"dataset.path={table}", "dataset.cache_folder=cache", "validation.enable=false"]
-    return rhea("data", "inspect", *settings)
+    return rhea("data", "inspect", *settings, *overrides)
 
 
 @pytest.mark.parametrize(("value", "guard"), [("-5,00", ""), ("-1,299.00", ""), ("-1,5+2", "'")])
@@ -162,5 +162,5 @@ def test_a_negative_amount_stays_a_number(tmp_path, value, guard):
 def test_predicted_labels_are_not_missed():
     header = "subject,body,team,count,predicted_team,predicted_count,prediction_note"
     pathlib.Path("checked.csv").write_text(f"{header}\nm1,aaaaaa,,,'=pay,3,\nm2,aaaaaa,,,'=pay,3,\n")
-    (warning,) = tiny_base.warnings_of(inspect_next_round("run", "checked.csv"), "lack labels")
+    (warning,) = tiny_base.warnings_of(inspect_next_round("run", "checked.csv", "adapter.replay=0"), "lack labels")
     assert '(team: "<b>post")' in warning

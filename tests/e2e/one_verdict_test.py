@@ -234,7 +234,7 @@ def test_plain_text():
         ("tokens", "labels", FULL, f"{FULL} model.add_tokens=xxx,yyy,zzz"),
         ("prompt", "labels", FULL, f"{FULL} dataset.system_prompt=xxxxxxxx"),
         ("jinja", "labels", FULL, f"{FULL} dataset.chat_template=other.jinja"),
-        ("schema", "table", f"{FULL} {TABLE} dataset.response_form=lines", FULL),
+        ("schema", "table", f"{FULL} {TABLE} dataset.response_form=lines", f"{FULL} adapter.replay=0"),
     ],
 )
 def test_a_damaged_child_is_worse_than_its_parent(name, kind, first, second):

@@ -473,10 +473,9 @@ def test_a_column_map_decides_what_enters_the_prompt():
     write("tickets.csv", "ticket,fix,Context,system\n" + "word_ticket,word_fix,word_context,word_system\n" * 8)
     command = ["data", "inspect", "finetune", "base", "tickets.csv"]
     columns = "dataset.column_map=prompt=ticket,response=fix"
-    require_error(rhea(*command, columns, check=False), f"set {columns},input=. To train on it, set {columns},input=Context")
-    require_error(rhea(*command, f"{columns},input=", check=False), 'the column "system"')
-    for rest, used in {"input=,system=": set(), "input=Context,system=system": {"context", "system"}}.items():
-        assert set(re.findall(r"word_(\w+)", trained_text("tickets.csv", f"{columns},{rest}"))) == {"ticket", "fix"} | used
+    assert f"To train on it, set {columns},input=Context" in rhea(*command, columns).stderr
+    for rest, used in {"": set(), ",input=": set(), ",input=Context,system=system": {"context", "system"}}.items():
+        assert set(re.findall(r"word_(\w+)", trained_text("tickets.csv", columns + rest))) == {"ticket", "fix"} | used
 
 
 def test_a_hidden_column_is_used_only_by_its_name():

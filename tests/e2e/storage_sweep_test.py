@@ -21,7 +21,7 @@ COMMANDS = {
     "resume": ["resume", "run", "training.steps=6"],
     "pretrain": ["pretrain", *PRETRAINING],
     "sharded": SHARDED,
-    "dpo": ["dpo", *TUNING, "dataset.path=pairs.jsonl"],
+    "dpo": ["dpo", *TUNING, "dataset.path=pairs.jsonl", "dataset.overlong=truncate"],
     "grpo": ["grpo", *TUNING, "dataset.path=prompts.jsonl", "grpo.rewards=regex", "grpo.regex=[a-z]", "grpo.group_size=2",
              "grpo.max_new_tokens=4", "grpo.save_completions_freq=2"],
     "eval": ["eval", "run", "eval.output=scores", "dataset.cache_folder=cache"],

@@ -201,7 +201,8 @@ def stream(tmp_path):
 )
 def test_validation_files_are_compared_with_the_stream(stream, path, words):
     validation = ["validation.enable=true", f"validation.path={stream.folder}/data/train-00000-of-00002.jsonl"]
-    assert words in stream.train("run", f"dataset.path={path.format(stream.folder)}", "training.steps=1", *validation).stderr
+    result = stream.train("run", f"dataset.path={path.format(stream.folder)}", "training.steps=1", *validation, check=False)
+    assert words in result.stderr and (result.returncode == 0) == (words == "not checked")
 
 
 def test_a_finished_mixture_rejects_other_settings(stream):

@@ -185,7 +185,7 @@ def texts(folder, tokenizer):
     chats = write(f"{folder}/texts/chats.jsonl", '{"messages": [{"role": "user", "content": "x"}, {"role": "clerk", "content": "y"}]}\n' * 3)
     template = write(f"{folder}/texts/chat.jinja", "{% for m in messages %}{{ m.role }} {{ m.content }}.{% endfor %}{% if add_generation_prompt %}assistant {% endif %}")
     chat = dict(dataset__path=chats, dataset__format="chat", tokenizer__path=tokenizer)
-    yield pretrain("chats in which no assistant speaks", USAGE, r'nothing to train on: 3 records.*"clerk", "user"', folder, dataset__chat_template=template, **chat)
+    yield pretrain("chats in which no assistant speaks", USAGE, r'chats.jsonl:1: a message has the role "clerk"', folder, dataset__chat_template=template, **chat)
     yield pretrain("no chat template", USAGE, r"no chat template in this folder.*dataset\.chat_template=FILE\.jinja", folder, **chat)
     yield pretrain("a column that no chat has", USAGE, r'column_map: .*no field "verdict"', folder, dataset__chat_template=template, dataset__column_map="verdict=a", **chat)
     yield Case("chats to encode", FAILED, r"chats\.jsonl:1: .*This command encodes plain text only", ["tokenize", tokenizer, "--count", chats])
