@@ -19,7 +19,6 @@ pytestmark = pytest.mark.timing
 COMMON = """dataset.path=DATA dataset.cache_folder=cache training.steps=3 training.seq_len=64 training.local_batch_size=1
     training.global_batch_size=4 training.mixed_precision_param=float32 lr_scheduler.warmup_steps=1 metrics.final_plot=false"""
 OF_RECIPE = {
-    "dpo": "training.seq_len=128",
     "distill": "distill.teacher=narrow",
     "grpo": "grpo.rewards=regex grpo.regex=^[a-z0-9A-Z] grpo.max_new_tokens=2 grpo.temperature=9",
     "pretrain_diloco": "fault_tolerance.sync_steps=1",
@@ -61,6 +60,7 @@ def workshop(tmp_path_factory):
             text = "the quick brown fox " if name == "texts" else ""
             records = ({key: f"{text}{key[0]}{i}" for key in keys} | {"w": 1 + i % 2} for i in [*range(44), 0, 0, 1, 2])
             pathlib.Path(f"{name}.jsonl").write_text("".join(json.dumps(record) + "\n" for record in records))
+        write_rows("unstreamed.jsonl", [{"text": f"a lazy dog {i}"} for i in range(12)])
         write_tool_chats()
         rows = "".join(f"a{i} b{i},a{i},{f'b{i}' if i % 3 else ''},{1 + i % 2}\n" for i in range(16))
         pathlib.Path("table.csv").write_text("q,a,b,w\n" + rows)
@@ -93,6 +93,8 @@ def command_of(names, folder):
     words += [f"{key}={value}" for name in sorted(names - {recipe}) for key, value in table.settings_of(name).items()]
     if plain == "grpo" and len(names) % 2 and names.isdisjoint({"dataset.columns", "dataset.streaming", table.TENSOR}):
         words += EPISODES
+    if "dataset.streaming" in names:  # a stream must not read its validation file
+        words = [word.replace("validation.path=DATA", "validation.path=unstreamed.jsonl") for word in words]
     words += ["fault_tolerance.group_size=1"] * has_replicas(recipe)
     data = "pictures" if "pictures" in names else {"dpo": "pairs", "pretrain": "texts"}.get(recipe.partition("_")[0], "chats")
     return recipe, [word.replace("DATA", f"{data}.jsonl") for word in words] + [f"job.dump_folder={folder}"]
