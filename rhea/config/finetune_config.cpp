@@ -30,7 +30,8 @@ void BaseModelConfig::declare(KeyTable& keys) {
            "texts that become tokens of their own, as in `'<item>,</item>'`; the model gets and trains embeddings for them");
   keys.add(kOwn, "image_tokens", &image_tokens,
            "most tokens per picture: more show finer detail and take longer. SmolVLM-256M has steps at 64, 320, 640 and 1088. 0: "
-           "as in the fine-tune that this run starts from, or else one tile for SmolVLM and 256 for Qwen3.5",
+           "as in the fine-tune that this run starts from, or else enough for a typical picture to keep a third of each side, "
+           "and at least one tile for SmolVLM and 256 for Qwen3.5",
            between(0, 16384));
 }
 

@@ -10,9 +10,13 @@
 #include "rhea/data/pictures/picture_datasets.h"
 #include "rhea/data/pictures/picture_store.h"
 #include "rhea/data/resolved_dataset.h"
+#include "rhea/data/sample_formats/column_map.h"
+#include "rhea/data/sample_formats/detect_format.h"
 #include "rhea/data/table/table_dataset.h"
+#include "rhea/data/table/table_records.h"
 #include "rhea/eval/run_data.h"
 #include "rhea/eval/scores/task_progress.h"
+#include "rhea/finetune/plan/parent_model.h"
 #include "rhea/hub/hub.h"
 #include "rhea/pretrained/described_model.h"
 #include "rhea/pretrained/gguf/gguf_model.h"
@@ -64,17 +68,36 @@ void collect_pictures(const Corpora& corpora, const FinetuneConfig& config, std:
   }
 }
 
-void warn_of_shrunken_pictures(const std::set<TiledPicture>& pictures, const ImageProcessor& processor) {
-  constexpr int kMostShrinkage = 3;
-  const auto count = std::ranges::count_if(pictures, [limit = kMostShrinkage * processor.cell_pixels](const TiledPicture& tiled) {
-    return tiled.picture.width > limit * tiled.columns || tiled.picture.height > limit * tiled.rows;
-  });
-  if (count > 0) {
-    warn_about(
-        "data",
-        "{} of {} pictures shrink to less than a third of a side. If small details matter, raise model.image_tokens from {}",
-        count, pictures.size(), processor.trained_tokens);
+// Returns the picture of the median size.
+Picture typical_picture(const DatasetConfig& dataset) {
+  constexpr std::size_t kEnough = 1000;
+  std::vector<Picture> pictures;
+  const auto add = [&pictures](const JsonView& record) {
+    std::ranges::copy(pictures_in(record.to_json()), std::back_inserter(pictures));
+    return pictures.size() < kEnough;
+  };
+  if (is_table(dataset)) {
+    table_records(dataset)->visit(add);
+  } else {
+    visit_records(dataset_files(dataset, dataset.path), mapped_columns(dataset.column_map), add, read_options(dataset));
   }
+  std::ranges::sort(pictures, {}, [](const Picture& picture) { return picture.width * picture.height; });
+  return pictures.empty() ? Picture() : pictures[pictures.size() / 2];
+}
+
+// Returns the tokens at which the picture keeps a third of each side, up to the published resolution. 0: the default suffices.
+std::int64_t tokens_for(const Picture& picture, const ImageProcessor& published) {
+  constexpr int kMostShrinkage = 3;
+  const auto cells_of = [size = kMostShrinkage * published.cell_pixels](int pixels) {
+    return std::int64_t{(pixels + size - 1) / size};
+  };
+  if (published.kind == ImageProcessor::Kind::kTiles) {
+    const std::int64_t edge = std::min<std::int64_t>(cells_of(std::max(picture.width, picture.height)), published.tiles_per_edge);
+    return edge > 1 ? ((edge * edge) + 1) * published.cell_tokens : 0;
+  }
+  const auto most = static_cast<std::int64_t>(published.most_pixels) / published.cell_pixels / published.cell_pixels;
+  const std::int64_t tokens = std::min(cells_of(picture.width) * cells_of(picture.height), most);
+  return tokens > kUsualPatchTokens ? tokens : 0;
 }
 
 // Takes every `step`-th picture from `first` on.
@@ -121,6 +144,25 @@ void check_unseen_pictures(const DatasetConfig& dataset, bool model_sees_picture
     reject_captions_beside_pictures(dataset);
     reject_folder_of_pictures(dataset);
   }
+}
+
+void choose_image_tokens(FinetuneConfig& config, const KeyTable& keys) {
+  if (!reads_pictures(config.dataset) || keys.is_given("model.image_tokens")) {
+    return;
+  }
+  failure_of([&] {  // the plan reports what is wrong with the data or the model
+    const Pretrained header = open_model_header(config.model.path, /*needs_tokenizer=*/true, *saved_runs_of(config.job));
+    const auto published = read_image_processor(header.tokenizer);
+    if (published == nullptr || published->trained_tokens > 0) {
+      return;
+    }
+    const Picture picture = typical_picture(config.dataset);
+    config.model.image_tokens = tokens_for(picture, *published);
+    if (config.model.image_tokens > 0) {
+      log_info("model.image_tokens = {}, because the pictures are large ({} x {} pixels). Fewer are faster",
+               config.model.image_tokens, picture.width, picture.height);
+    }
+  });
 }
 
 void apply_image_tokens(const FinetuneConfig& config, Pretrained& base) {
@@ -175,9 +217,6 @@ void prepare_pictures(const FinetunePlan& plan, bool encodes) {
     fail_usage(
         "the data names pictures, but no example shows one to the model. To train on the text alone, add "
         "dataset.read_pictures=false");
-  }
-  if (config.model.image_tokens == 0) {
-    warn_of_shrunken_pictures(pictures, processor);
   }
   if (!encodes) {
     return;

@@ -13,6 +13,9 @@ bool choose_picture_reader(FinetuneConfig& config);
 // of other pictures that the data names but does not show.
 void check_unseen_pictures(const DatasetConfig& dataset, bool model_sees_pictures);
 
+// Gives a new run the model.image_tokens that its pictures need.
+void choose_image_tokens(FinetuneConfig& config, const KeyTable& keys);
+
 // Applies model.image_tokens to the base's tokenizer.
 void apply_image_tokens(const FinetuneConfig& config, Pretrained& base);
 

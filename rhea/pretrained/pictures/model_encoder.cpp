@@ -48,7 +48,6 @@ void limit_patches(const ImageProcessor& processor, std::int64_t tokens, nlohman
 }
 
 void limit_image_tokens(const ImageProcessor& processor, std::int64_t tokens, nlohmann::ordered_json& settings) {
-  constexpr std::int64_t kUsualPatchTokens = 256;
   const bool has_tiles = processor.kind == ImageProcessor::Kind::kTiles;
   if (tokens == 0) {
     tokens = has_tiles ? processor.cell_tokens : kUsualPatchTokens;

@@ -13,6 +13,7 @@ namespace rhea {
 inline constexpr const char* kImageProcessorName = "preprocessor_config.json";
 inline constexpr const char* kProcessorName = "processor_config.json";  // whose "image_processor" replaces that file
 inline constexpr const char* kTrainedImageTokensKey = "rhea_image_tokens";
+inline constexpr std::int64_t kUsualPatchTokens = 256;  // the default of model.image_tokens for small pictures
 
 struct PixelSize {
   int width = 0;
