@@ -125,7 +125,9 @@ void EvaluatorConfig::declare(KeyTable& keys) {
            "reward in grpo, else loss",
            one_of({"auto", "loss", "accuracy", "exact_match", "token_f1", "json_match", "tool_call_match", "reward_accuracy",
                    "kl", "reward"}));
-  keys.add("keep_best", &keep_best, "keep the weights of the best evaluation in best/, and write the results from them");
+  keys.add("keep_best", &keep_best,
+           "keep the weights of the best evaluation in best/, and write the results from them. Without freq, they are compared "
+           "after epochs, which a new run of several epochs does by default");
   keys.add(
       "patience", &patience,
       "stop early after this many evaluations in which neither the metric nor the loss improved; implies keep_best; 0: never",
@@ -228,7 +230,10 @@ void check(const EvaluatorConfig& config, const TrainConfig& training) {
   const bool trains_on_all = training.validation.share == 0;  // which repeats a run with all its other settings
   require_no_effect_lost(is_set && !trains_on_all && !(config.enable && training.validation.enable), "[eval]",
                          "eval.enable and validation.enable");
-  require_no_effect_lost(selects && config.freq == 0, "eval.keep_best or eval.patience", "eval.freq");
+  require_no_effect_lost(config.patience > 0 && config.freq == 0, "eval.patience", "eval.freq");
+  const bool has_epochs = training.dataset.epochs < 0 || training.dataset.epochs > 1;
+  require_no_effect_lost(config.keep_best && config.freq == 0 && !has_epochs, "eval.keep_best",
+                         "eval.freq or several dataset.epochs");
   require_no_effect_lost(config.metric != defaults.metric && !selects, "eval.metric", "eval.keep_best or eval.patience");
   require_no_effect_lost(config.kind == "completion", "eval.kind=completion", "task.prompt, which only rhea eval has");
 }

@@ -92,7 +92,7 @@ void keep_inherited_settings(FinetuneConfig& config, const KeyTable& keys, const
   if (!may_have_several_outputs(config.dataset)) {
     set_default(keys, "dataset.response_form", config.dataset.response_form, DatasetConfig().response_form);
   }
-  keep_derived(keys, earlier, {"dataset.split"});
+  keep_derived(keys, earlier, {"dataset.split", "model.image_tokens"});
   if (earlier.saved && completes(earlier.saved->dataset.column_map, config.dataset.column_map)) {
     config.dataset.column_map = earlier.saved->dataset.column_map;
   }
@@ -148,6 +148,21 @@ void resolve_find_length(FinetuneConfig& config, const KeyTable& keys, const std
   }
   if (!saved && finds_length && !keys.is_given("lr_scheduler.decay_ratio")) {
     config.lr_scheduler.decay_ratio = kTunedDecayRatio;
+  }
+}
+
+// Whoever counts steps wants the weights of the last one.
+void resolve_keep_best(FinetuneConfig& config, const KeyTable& keys, const EarlierRuns& earlier) {
+  const DatasetConfig& dataset = config.dataset;
+  const bool has_epochs = dataset.epochs > 1 || (dataset.epochs < 0 && dataset.small_dataset_epochs != 1);
+  const bool is_new_default = !earlier.saved && !keys.is_given("training.steps");
+  const bool is_wanted = is_new_default || earlier.derived.contains("eval.keep_best");
+  if (config.eval.freq > 0 || config.training.find_length || !is_wanted || is_asked_for(keys, "eval.keep_best")) {
+    return;
+  }
+  const bool can_keep = has_epochs && obstacle_to(RunFeature::kSelection, RunFeatures(config)).empty();
+  if (earlier.saved || !keys.is_given("eval.keep_best")) {
+    config.eval.keep_best = can_keep;
   }
 }
 
@@ -314,14 +329,15 @@ void resolve_settings(FinetuneConfig& config, const KeyTable& keys, const Earlie
   resolve_epochs(config, keys, saved);
   resolve_find_length(config, keys, saved);
   resolve_search_limits(config, keys, saved);
-  const bool selects = config.eval.keep_best || config.eval.patience > 0;
-  if (saved && !selects && config.eval.metric == saved->eval.metric) {
-    config.eval.metric = EvaluatorConfig().metric;  // selection is turned off, and its saved metric with it
-  }
   resolve_optimizer(config, keys, earlier);
   resolve_replay(config, keys, saved);
   const auto finetuning_rate = [&config] { return config.dependent_defaults.hidden_size ? tuned_learning_rate(config) : 0; };
   resolve_post_training(config, keys, earlier, finetuning_rate);
+  resolve_keep_best(config, keys, earlier);
+  const bool selects = config.eval.keep_best || config.eval.patience > 0;
+  if (saved && !selects && config.eval.metric == saved->eval.metric) {
+    config.eval.metric = EvaluatorConfig().metric;  // selection is turned off, and its saved metric with it
+  }
 }
 
 void resolve_narrow_base(FinetuneConfig& config, const KeyTable& keys, const EarlierRuns& earlier, const RunSpec* base) {

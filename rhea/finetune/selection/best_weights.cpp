@@ -19,16 +19,19 @@
 
 namespace rhea {
 
-BestWeights::BestWeights(HeldOutScorer& scorer, bool searches_length)
+BestWeights::BestWeights(HeldOutScorer& scorer, bool searches_length, bool checks_epochs)
     : scorer_(&scorer), training_(&scorer.training()), parts_(scorer.parts()), folder_(training_->job.dump_folder) {
   if (!scorer.task()) {
     return;
   }
   const EvaluatorConfig& config = scorer.config();
-  keeps_best_ = config.keep_best || config.patience > 0;  // the last weights of a run that stopped early are not its best
+  // The last weights of a run that stopped early are not its best.
+  keeps_best_ = (config.keep_best && config.freq > 0) || checks_epochs || config.patience > 0;
   task_rule_ = selection_rule(config.metric, *scorer.task(), scorer.metric(), training_->training.seq_len);
   // Training further must not lose the best weights that a search has found.
-  ranks_as_search_ = searches_length || (!training_->training.find_length && !keeps_best_ && has_best_of_search());
+  const bool has_metric = config.metric != "auto" || !scorer.metric().name.empty();
+  ranks_as_search_ = searches_length || (checks_epochs && !has_metric) ||
+                     (!training_->training.find_length && !keeps_best_ && has_best_of_search());
   if (ranks_as_search_) {
     task_rule_ = length_search_rule();
     keeps_best_ = training_->checkpoint.enable;

@@ -8,7 +8,10 @@ namespace rhea {
 // All non-const member functions are collectives.
 class BestWeights {
  public:
-  BestWeights(HeldOutScorer& scorer, bool searches_length);
+  BestWeights(HeldOutScorer& scorer, bool searches_length, bool checks_epochs);
+
+  // Tells whether the weights compete by the probabilities of the references, which takes no generation.
+  [[nodiscard]] bool ranks_as_search() const { return ranks_as_search_; }
 
   // Takes up what a run that resumes has on disk. The model is as before afterwards. Returns false if a signal came.
   bool resume();

@@ -35,7 +35,7 @@ bool can_evaluate(const FinetuneConfig& config, const FinetuneParts& parts) {
   if (parts.validation == nullptr) {
     if (config.unsharded_models().generates && !config.eval.keep_best && config.eval.patience > 0) {
       log_warning("no prompt is held out, so the run cannot stop when its reward stalls (eval.patience)");
-    } else if (config.eval.keep_best || config.eval.patience > 0) {
+    } else if (config.eval.freq > 0 && (config.eval.keep_best || config.eval.patience > 0)) {
       fail_usage("eval.keep_best and eval.patience need examples that the model was not trained on. Set validation.path");
     }
     return false;

@@ -24,7 +24,7 @@ HeldOutEvaluator::HeldOutEvaluator(const TrainConfig& training, EvaluatorSetup s
     : parts_(parts),
       scorer_(std::make_shared<HeldOutScorer>(training, std::move(setup), parts)),
       length_(std::make_shared<LengthFinder>(*scorer_)),
-      best_(std::make_shared<BestWeights>(*scorer_, length_->searches())),
+      best_(std::make_shared<BestWeights>(*scorer_, length_->searches(), length_->checks_epochs())),
       answers_(std::make_shared<ShippedAnswers>()) {}
 
 void HeldOutEvaluator::follow_objective(const Objective& objective) {
@@ -64,6 +64,8 @@ void HeldOutEvaluator::score_if_due() {
     scores = scorer_->score_once(progress.step);
   } else if (length_->is_check_due() || length_->is_probe_due(best_->history())) {
     scores = scorer_->score(progress.step, /*generates=*/false);
+  } else if (length_->is_epoch_check_due()) {
+    scores = scorer_->score(progress.step, /*generates=*/!best_->ranks_as_search());
   } else {
     return;
   }

@@ -85,7 +85,26 @@ LengthFinder::LengthFinder(HeldOutScorer& scorer) : scorer_(&scorer), training_(
     begin_length_search();
   } else {
     parts_.state.progress.found_last_step = 0;
+    plan_epoch_checks();
   }
+}
+
+// Only a model that sees its examples again can overfit them.
+void LengthFinder::plan_epoch_checks() {
+  constexpr std::int64_t kMostChecks = 8;
+  const EvaluatorConfig& config = scorer_->config();
+  const std::int64_t epochs = parts_.state.loader.options().epochs;
+  if (config.keep_best && config.freq == 0 && epochs > 1 && scorer_->task() &&
+      scorer_->num_documents() >= kFewestDecidingExamples) {
+    const std::int64_t checks = std::min(epochs, kMostChecks);
+    check_interval_ = std::max<std::int64_t>(1, (last_step_of_data(parts_.state) + checks - 1) / checks);
+  }
+}
+
+bool LengthFinder::is_epoch_check_due() const {
+  const std::int64_t step = parts_.state.progress.step;
+  return checks_epochs() && step % check_interval_ == 0 &&
+         step < std::min(last_step_of_data(parts_.state), training_->training.steps);
 }
 
 void LengthFinder::begin_length_search() {

@@ -21,7 +21,12 @@ class LengthFinder {
   void update_length(std::span<const EvalEntry> history);
   [[nodiscard]] ScoringCost expected_scoring() const;
 
+  // For a run of fixed length with eval.keep_best but without eval.freq.
+  [[nodiscard]] bool checks_epochs() const { return check_interval_ > 0; }
+  [[nodiscard]] bool is_epoch_check_due() const;
+
  private:
+  void plan_epoch_checks();
   [[nodiscard]] bool can_end_run(const EvalEntry& check) const;
   bool has_learned_task(const EvalEntry& check);
   void begin_length_search();
@@ -31,6 +36,7 @@ class LengthFinder {
   const TrainConfig* training_;
   FinetuneParts parts_;
   std::optional<LengthSearch> search_;
+  std::int64_t check_interval_ = 0;  // in steps
 };
 
 }  // namespace rhea
