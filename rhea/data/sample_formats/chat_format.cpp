@@ -8,9 +8,12 @@
 #include "rhea/data/sample_formats/chat_record.h"
 #include "rhea/data/sample_formats/logs/record_samples.h"
 #include "rhea/data/sample_formats/prompt_hashes.h"
+#include "rhea/data/sample_formats/record_fields.h"
 #include "rhea/data/sample_formats/sample_format.h"
 
 #include <fmt/ranges.h>
+
+#include <algorithm>
 
 namespace rhea {
 namespace {
@@ -24,6 +27,10 @@ void reject_unknown_roles(const JsonView& record, std::span<const jinja::Value> 
           record.file(), role);
     }
   }
+}
+
+bool is_structured_prompt(const jinja::Value& message) {
+  return !is_assistant(message) && begins_as_structure(content_text(message));
 }
 
 class ChatFormat : public LogFormat {
@@ -57,6 +64,7 @@ class ChatFormat : public LogFormat {
       const bool lacks_reference = reader_.reads_prompts() && content_text(chat.messages.back()).empty();
       const int envelopes = (chat.origin.has_request ? 1 : 0) + (chat.origin.has_reply ? 1 : 0);
       read.envelopes = lacks_reference ? std::nullopt : std::optional(envelopes);
+      read.has_plain_prompt = !chat.origin.has_request && std::ranges::none_of(chat.messages, is_structured_prompt);
     }
     lines_.rewrite_reference(chat.messages);
     const auto render = [&](std::vector<jinja::Value> messages) {

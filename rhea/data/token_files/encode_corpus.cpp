@@ -199,7 +199,7 @@ class Encoding {
   void note_envelopes(const RecordSamples& record, const DocumentPart& row) {
     if (record.envelopes) {
       const std::lock_guard lock(write_mutex_);
-      ++by_envelopes_[std::string(file_of_row(row))]
+      ++by_envelopes_[{std::string(file_of_row(row)), record.has_plain_prompt}]
             .try_emplace(*record.envelopes, Finding{.example = row.place})
             .first->second.count;
     }
@@ -402,7 +402,7 @@ class Encoding {
   Finding not_utf8_, with_replacements_, with_separators_, changed_;  // texts, but of not_utf8_ bytes
   Finding without_target_, without_mask_;                             // rows
   std::map<std::string, Finding> example_warnings_;
-  std::map<std::string, std::map<int, Finding>> by_envelopes_;  // the rows of each file that are trained on
+  std::map<std::pair<std::string, bool>, std::map<int, Finding>> by_envelopes_;  // trained rows, by file and kind of prompt
   std::set<std::string> unused_fields_;
   std::int64_t examples_ = 0, documents_written_ = 0;
 };

@@ -18,17 +18,20 @@ Sample skipped_sample(const std::string& defect) {
 }
 
 void skip_text_among_envelopes(std::span<RecordSamples> records) {
-  const auto count_with = [records](int least) {
-    return std::ranges::count_if(records, [least](const RecordSamples& record) { return record.envelopes >= least; });
-  };
-  int usual = 0;
-  while (3 * count_with(usual + 1) > 2 * count_with(0)) {
-    ++usual;
-  }
-  for (RecordSamples& record : records) {
-    if (record.envelopes.value_or(usual) < usual) {
-      record = {.samples = {skipped_sample(
-                    "it has bare text where the other records have an API's request or reply, as a failed call does")}};
+  for (const bool is_plain : {true, false}) {
+    const auto count_with = [&](int least) {
+      return std::ranges::count_if(
+          records, [&](const RecordSamples& record) { return record.has_plain_prompt == is_plain && record.envelopes >= least; });
+    };
+    int usual = 0;
+    while (3 * count_with(usual + 1) > 2 * count_with(0)) {
+      ++usual;
+    }
+    for (RecordSamples& record : records) {
+      if (record.has_plain_prompt == is_plain && record.envelopes.value_or(usual) < usual) {
+        record = {.samples = {skipped_sample(
+                      "it has bare text where the other records have an API's request or reply, as a failed call does")}};
+      }
     }
   }
 }

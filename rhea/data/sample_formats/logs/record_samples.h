@@ -12,6 +12,7 @@ struct RecordSamples {
   std::vector<Sample> samples = {};
   std::optional<PromptHashes> hashes = {};  // none: hash_prompt() gives them
   std::optional<int> envelopes = {};        // how many of prompt and response were an API's; none for a skipped record
+  bool has_plain_prompt = false;            // it is no request, and no remnant of one
 };
 
 // A format whose records may be logged calls.
@@ -26,7 +27,8 @@ RecordSamples read_record_samples(const SampleFormat& format, const JsonView& re
 Sample skipped_sample(const std::string& defect);
 
 // Takes neighboring records of one file. Where more than two thirds have an envelope, the bare text of another is what a failed
-// call has left, whatever its words. Skips those records.
+// call has left, whatever its words. Skips those records. A failed call keeps its request, so records with a plain prompt are
+// compared only with each other.
 void skip_text_among_envelopes(std::span<RecordSamples> records);
 
 }  // namespace rhea
