@@ -150,13 +150,13 @@ def test_reasoning_without_a_column_gets_a_note():
     assert json.loads(Path("out.jsonl").read_text())["prediction_note"] == "its reasoning is left out"
 
 
-def test_the_warning_of_calls_in_pairs_has_a_form_that_works():
+def test_calls_in_pairs_are_trained_as_calls():
     calls = [{"name": "f", "arguments": {}}]
     for chosen in json.dumps(calls), json.dumps([assistant("") | {"tool_calls": calls}]):
         data = write_rows("pairs.jsonl", [{"prompt": "Q?", "chosen": chosen, "rejected": "No.", "tools": [{"name": "f"}]}])
         settings = [f"dataset.path={data}", "dataset.format=preference", "dataset.chat_template=t.jinja", "--tokens", "256"]
         result = rhea("data", "inspect", "job.recipe=dpo", "model.path=base", *COMMON, *settings)
-        assert bool(warnings_of(result, "In pairs")) == ("<tool_call>" not in result.stdout) == ("role" not in chosen)
+        assert "<tool_call>" in result.stdout and not warnings_of(result, "trained as text")
 
 
 def test_an_earlier_reasoning_is_not_joined_to_a_new_response():

@@ -139,6 +139,9 @@ std::string pair_defect(const JsonView& record, const PairPaths& paths) {
     if (std::string defect = cell_defect(fmt::format("{} response", kSideNames.at(side)), text); !defect.empty()) {
       return defect;
     }
+    if (std::string defect = enclosing_reply_defect(record, paths.at(side)); !defect.empty()) {
+      return defect;
+    }
   }
   return {};
 }
@@ -176,11 +179,7 @@ class PairReader {
     for (PairChat& chat : pair_.chats) {
       interpret_messages(chat, record_->file(), pair_.warnings);
     }
-    if (std::ranges::any_of(pair_.chats,
-                            [](const PairChat& chat) { return !chat.empty() && lists_calls_as_text(chat.back()); })) {
-      pair_.warnings.emplace(
-          R"(a response lists tool calls, but is trained as text. In pairs, write [{"role": "assistant", "content": "", "tool_calls": [...]}])");
-    }
+    read_listed_calls(paths);
     pair_.unused_fields = fields_.unused();
     if (std::string defect = check_chats(); !defect.empty()) {
       return {.defect = std::move(defect)};
@@ -189,6 +188,16 @@ class PairReader {
   }
 
  private:
+  // A response that is written as a message keeps its text.
+  void read_listed_calls(const PairPaths& paths) {
+    for (std::size_t side = 0; side < paths.size(); ++side) {
+      PairChat& chat = pair_.chats.at(side);
+      if (!chat.empty() && string_field(chat.back(), "content") == field_text(*record_, paths.at(side))) {
+        convert_listed_calls(chat.back(), pair_.tools, pair_.warnings);
+      }
+    }
+  }
+
   std::string check_chats() {
     const auto is_cut = [](const jinja::Value& message) { return is_broken_structure(content_text(message)); };
     if (is_logged_ && std::ranges::any_of(pair_.chats.front(), is_cut)) {

@@ -165,24 +165,14 @@ jinja::Value with_listed_calls(const jinja::Value& response) {
   return message_with_calls("", std::move(calls));
 }
 
-void warn_of_calls_as_text(ChatRecord& chat) {
-  const jinja::Value& response = chat.messages.back();
+bool names_tool_as_json(const jinja::Value& response, const jinja::Value& tools) {
   const std::string text(trimmed(string_field(response, "content")));
-  if (text.find_first_of("[{") != 0) {
-    return;
-  }
   const auto is_named = [&text](const jinja::Value& tool) {
     const jinja::Value nested = get_field(tool, "function");
     return text.find(string_field(nested.is_none() ? tool : nested, "name")) != std::string::npos;
   };
-  if (chat.tools.is_none() && lists_calls_as_text(response)) {
-    chat.warnings.emplace(
-        R"(the response lists tool calls, but is trained as text. To train them as calls, give the record a field "tools")");
-  } else if (!chat.tools.is_none() && text.find("name") != std::string::npos &&
-             std::ranges::any_of(jinja::iterate(chat.tools), is_named)) {
-    chat.warnings.emplace(
-        R"(the response names a tool, but is trained as text. Write calls as valid JSON: [{"name": "f", "arguments": {}}])");
-  }
+  return text.find_first_of("[{") == 0 && text.find("name") != std::string::npos &&
+         std::ranges::any_of(jinja::iterate(tools), is_named);
 }
 
 bool system_defines_tools(const ChatRecord& chat) {
@@ -216,8 +206,20 @@ std::vector<jinja::Value> unwrapped_results(const jinja::Value& message) {
 
 }  // namespace
 
-bool lists_calls_as_text(const jinja::Value& response) {
-  return string_field(with_listed_calls(response), "content") != string_field(response, "content");
+void convert_listed_calls(jinja::Value& response, const jinja::Value& tools, std::set<std::string>& warnings) {
+  const jinja::Value converted = with_listed_calls(response);
+  if (tools.is_none()) {
+    if (string_field(converted, "content") != string_field(response, "content")) {
+      warnings.emplace(
+          R"(the response lists tool calls, but is trained as text. To train them as calls, give the record a field "tools")");
+    }
+    return;
+  }
+  response = converted;
+  if (names_tool_as_json(response, tools)) {
+    warnings.emplace(
+        R"(the response names a tool, but is trained as text. Write calls as valid JSON: [{"name": "f", "arguments": {}}])");
+  }
 }
 
 bool holds_functions(const JsonView& field) {
@@ -227,13 +229,10 @@ bool holds_functions(const JsonView& field) {
 }
 
 void convert_tool_conventions(ChatRecord& chat, bool may_list_calls) {
-  const bool has_tools = !chat.tools.is_none();
-  chat.tools = system_defines_tools(chat) ? jinja::Value() : with_parameter_schemas(chat.tools);
-  if (may_list_calls && !chat.tools.is_none()) {
-    chat.messages.back() = with_listed_calls(chat.messages.back());
-  }
-  if (may_list_calls && (!has_tools || !chat.tools.is_none())) {
-    warn_of_calls_as_text(chat);
+  const bool is_hermes = system_defines_tools(chat);
+  chat.tools = is_hermes ? jinja::Value() : with_parameter_schemas(chat.tools);
+  if (may_list_calls && !is_hermes) {
+    convert_listed_calls(chat.messages.back(), chat.tools, chat.warnings);
   }
   for (const jinja::Value& message : std::exchange(chat.messages, {})) {
     std::ranges::move(unwrapped_results(message), std::back_inserter(chat.messages));

@@ -17,7 +17,7 @@ void convert_tool_conventions(ChatRecord& chat, bool may_list_calls);
 bool is_glaive_record(const JsonView& record);
 ChatRecord read_glaive_record(const JsonView& record);
 
-// Tells whether the response's text is a JSON list of calls, as `rhea predict` writes them.
-bool lists_calls_as_text(const jinja::Value& response);
+// If there are tools, turns a text that is a JSON list of calls, as `rhea predict` writes them, into those calls.
+void convert_listed_calls(jinja::Value& response, const jinja::Value& tools, std::set<std::string>& warnings);
 
 }  // namespace rhea
