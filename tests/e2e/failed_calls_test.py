@@ -126,7 +126,7 @@ def test_a_status_may_be_a_word_or_a_float(tmp_path):
 def test_the_lists_of_a_request_are_not_dropped_unnoticed(tmp_path):
     members = [{"documents": [{"text": "We open at nine."}]}, {"history": [user("I am Ann.")]}, {"images": ["<omitted>"]}]
     calls = [{"request": {"model": "m", "prompt": f"Q{i}", **more}, "response": REPLY} for i, more in enumerate(members)]
-    warnings = inspect(tmp_path, 2, write(tmp_path, "a.jsonl", calls)).stderr
+    warnings = inspect(tmp_path, 1, write(tmp_path, "a.jsonl", [*calls, call(3, REPLY)])).stderr
     assert 'text in "documents"' in warnings and 'text in "history"' in warnings
 
 
@@ -259,7 +259,7 @@ def test_a_printed_request_may_have_numbers_as_keys(tmp_path):
 def test_the_groups_of_a_request_are_not_dropped_unnoticed(tmp_path):
     members = [{"config": {"cached_content": "cachedContents/a"}}, {"kwargs": {"system": "Be a pirate."}}]
     calls = [{"request": {"model": "m", "messages": [user("Q")], **more}, "response": REPLY} for more in members]
-    warnings = inspect(tmp_path, 1, write(tmp_path, "a.jsonl", calls)).stderr
+    warnings = inspect(tmp_path, 1, write(tmp_path, "a.jsonl", [*calls, call(2, REPLY)])).stderr
     assert "(cached_content)" in warnings and 'text in "kwargs"' in warnings
 
 

@@ -84,17 +84,34 @@ bool lists_prose(std::string_view name, const JsonView& value) {
   return value.is_array() && !is_spelling_of(name, {"tools", "functions", "stop", "stop_sequences"}) && holds_prose(value);
 }
 
-// Settings are numbers and single words. Other text may have been a part of the prompt.
+bool is_read_member(const JsonView& body, const JsonView& value) {
+  return value.key() == input_of_request(body).value_or(body).key() ||
+         value.key() == system_of_request(body).value_or(body).key();
+}
+
+// Settings are numbers and single words. Other text may have been a part of the prompt, or may be a date or a user's name.
 void warn_of_unread_members(const JsonView& body, std::set<std::string>& warnings) {
   for (const auto& [name, value] : body.fields()) {
-    if (value.is_string() ? !holds_prose(value) : !lists_prose(name, value)) {
-      continue;
-    }
-    if (value.key() != input_of_request(body).value_or(body).key() &&
-        value.key() != system_of_request(body).value_or(body).key()) {
+    if ((value.is_string() ? holds_prose(value) : lists_prose(name, value)) && !is_read_member(body, value)) {
       warnings.insert(fmt::format("the logged request has text in {:?}, which the model does not see", name));
     }
   }
+}
+
+// A list of mere strings may be tags.
+bool is_list_of_strings(const JsonView& value) {
+  return value.is_array() && std::ranges::all_of(value.items(), &JsonView::is_string);
+}
+
+// The reply may depend on documents, earlier turns or a system prompt that the example would lack.
+std::string unread_context_defect(const JsonView& body) {
+  for (const auto& [name, value] : body.fields()) {
+    if (lists_prose(name, value) && !is_list_of_strings(value) && !is_read_member(body, value)) {
+      return fmt::format("the logged request has text in {:?}, which Rhea does not read. Move it into the messages, or remove it",
+                         name);
+    }
+  }
+  return {};
 }
 
 // A logger may have replaced the bytes of a picture.
@@ -158,6 +175,9 @@ ChatRecord read_request_body(const JsonView& body) {
   const std::optional<JsonView> input = input_of_request(body);
   if (!input) {
     return {.messages = is_gemini_message(body) ? read_gemini_message(body) : std::vector{read_message(body)}};
+  }
+  if (std::string defect = unread_context_defect(body); !defect.empty()) {
+    return {.defect = std::move(defect)};
   }
   ChatRecord request{.tools = tools_of_request(body)};
   if (const std::string text = text_of_listed_parts(body); !text.empty() && !names_member(body, {"messages"})) {
