@@ -82,6 +82,9 @@ std::string finish_reason_of(const JsonView& object) {
     return reason.substr(kEnum.size());
   }
   const std::string own = scalar_member(object, {"finish_reason", "stop_reason", "done_reason", "completion_reason"});
+  if (reason.empty() && parse_number<double>(scalar_member(object, {"stop_reason"}))) {
+    return {};  // vLLM names the stop token by its id
+  }
   const auto details = own.empty() ? find_member(object, {"incomplete_details"}) : std::nullopt;
   return details ? scalar_member(*details, {"reason"}) : own;
 }
