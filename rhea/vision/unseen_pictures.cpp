@@ -108,22 +108,26 @@ std::string warning_of_field(const JsonView& field, const DatasetConfig& dataset
 }  // namespace
 
 UnseenFinding find_unseen_picture(const DatasetConfig& dataset, bool model_sees_pictures) {
-  constexpr int kMostRecords = 50;
-  int records = 0;
+  constexpr int kRecordsInDepth = 50;  // each of their fields costs a dozen calls to the file system
+  const bool reads_all = model_sees_pictures || !dataset.inputs.empty();
+  std::int64_t records = 0;
   UnseenFinding found;
   const ReadOptions rules = read_options(dataset);
   const auto search = [&](const JsonView& record) {
     for (const auto& [name, field] : record.fields()) {
+      const std::string cell = field.is_string() ? std::string(trimmed(field.string())) : "";
+      if (records >= kRecordsInDepth && !ends_like_picture(cell)) {
+        continue;
+      }
       if (const std::string what = warning_of_field(field, dataset, model_sees_pictures); !what.empty()) {
         const bool is_input = std::ranges::count(dataset.inputs, name) > 0 || name == "prompt" || name == "input";
-        const std::string cell = field.is_string() ? std::string(trimmed(field.string())) : "";
         found = {.text = fmt::format("{}: {:?} names {}", record.file(), name, what),
                  .is_certain = !reads_pictures(dataset) && (is_input || model_sees_pictures) &&
                                is_picture_file(picture_path(cell, folder_of_pictures(field, rules)))};
         return false;
       }
     }
-    return ++records < kMostRecords;
+    return ++records < kRecordsInDepth || reads_all;
   };
   if (!dataset.read_pictures) {
     return found;

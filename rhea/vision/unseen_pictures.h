@@ -10,7 +10,8 @@ struct UnseenFinding {
   bool is_certain = false;  // the model needs that picture
 };
 
-// Looks at the first records. Only a file that exists is evidence.
+// Searches the first records. For a table or a vision model, it also looks at each later cell that ends in a picture's suffix.
+// Only a file that exists is evidence.
 UnseenFinding find_unseen_picture(const DatasetConfig& dataset, bool model_sees_pictures);
 
 // Throws UsageError if a folder of the dataset has pictures.

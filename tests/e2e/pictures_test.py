@@ -196,8 +196,7 @@ def test_a_bad_picture_in_a_prompt_is_named(rows, column, others, tmp_path):
     Path("cut scan.png").write_bytes(Path(rows[0]["image"]).read_bytes()[:-300])
     require_error(run("cut scan.png"), "truncated")
     require_error(run("gone.png"), "there is no file")
-    unclear = run("my scan.png")
-    assert unclear.returncode == 0 and f'1 of 2 examples: "{column}" names a picture' in unclear.stderr
+    require_error(run("my scan.png"), f'{column}: "my scan.png" names no picture')
 
 
 def test_an_absent_picture_is_noticed(rows, tmp_path):
@@ -381,7 +380,7 @@ def test_a_missing_picture_is_named_where_a_text_may_stand(tmp_path):
 def test_a_missing_picture_with_a_rare_suffix_is_not_read_as_text_without_a_word(rows, tmp_path):
     names = ["gone.jfif", *(row["image"] for row in rows[:8])]
     data = write_rows("rare.jsonl", [{"instruction": "Color?", "input": name, "output": "red"} for name in names])
-    assert "sees only that name" in train("smolvlm", data, tmp_path).stderr
+    require_error(train("smolvlm", data, tmp_path, check=False), '"gone.jfif" names no picture')
 
 
 def test_no_response_is_blind_or_about_another_picture_without_a_word(unseen, tmp_path):

@@ -124,7 +124,7 @@ bool is_needed_picture_field(const JsonView& record, const JsonView& field) {
   return is_shown_field(record, field) && !(is_one_of_fields(field.key(), kOfOrigin) && has_picture(record.to_json()));
 }
 
-void check_media_names(const JsonView& record, const ChatSchema& schema, ChatRecord& chat) {
+void check_media_names(const JsonView& record, const ChatSchema& schema) {
   if (!schema.rules.reads_pictures || has_picture(record.to_json())) {
     return;
   }
@@ -135,7 +135,11 @@ void check_media_names(const JsonView& record, const ChatSchema& schema, ChatRec
     // A name with spaces may also be a sentence that ends in one.
     if (const std::string text(trimmed(field_text(record, column)));
         text.find('\n') == std::string::npos && (is_media_reference(text) || ends_like_picture(text))) {
-      chat.warnings.insert(fmt::format("{:?} names a picture or other media, but the model sees only that name", column));
+      field_at(record, column)
+          .refuse(
+              "{:?} names no picture that Rhea can read. If it is a file, correct its name. If it is a sentence, end it with "
+              "punctuation",
+              text);
     }
   }
 }

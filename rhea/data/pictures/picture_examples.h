@@ -13,7 +13,7 @@ void place_pictures(const JsonView& record, const ReadOptions& rules, ChatRecord
 bool is_needed_picture_field(const JsonView& record, const JsonView& field);
 
 // Checks a prompt or an input that names a file and has not become a picture. Throws Error if it is the record's only picture.
-void check_media_names(const JsonView& record, const ChatSchema& schema, ChatRecord& chat);
+void check_media_names(const JsonView& record, const ChatSchema& schema);
 
 // As with_input(), but a picture precedes its question, as in a chat.
 std::string with_text_or_picture(const std::string& prompt, const std::string& input);

@@ -189,7 +189,7 @@ ChatRecord read_exchange(const JsonView& record, const ChatSchema& schema, const
       return {.defect = defect};
     }
   }
-  check_media_names(record, schema, chat);
+  check_media_names(record, schema);
   if (!field_text(record, schema.history).empty()) {
     append_history(field_at(record, schema.history), chat.messages);
   }
@@ -609,6 +609,9 @@ ChatRecord ChatRecordReader::read_unchecked(const JsonView& record) const {
   }
   if (!chat.defect.empty()) {
     return chat;
+  }
+  if (reads_answers && !columns_.entries().empty() && !schema.response.empty() && record.has(schema.response)) {
+    reject_unplaced_draft(record, std::string(schema.response));
   }
   if (reads_answers) {
     if (std::string defect = enclosing_reply_defect(record, schema.response); !defect.empty()) {
