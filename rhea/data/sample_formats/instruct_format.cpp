@@ -70,7 +70,7 @@ class InstructFormat : public SampleFormat {
       }
     }
     try {
-      sample.text = render_prompt(row, sample.warnings);
+      sample.text = render_prompt(row);
     } catch (const Error& error) {
       throw PromptTemplateError(row, error);
     }
@@ -94,7 +94,7 @@ class InstructFormat : public SampleFormat {
 
  private:
   // A null is undefined, for `default` and `is defined`. If the template needs its value, it is empty like a cell of a table.
-  std::string render_prompt(const JsonView& row, std::set<std::string>& warnings) const {
+  std::string render_prompt(const JsonView& row) const {
     TemplateVariables variables = template_variables(row, columns_);
     for (auto& [name, value] : variables) {
       if (name == "input" && value.is_string()) {
@@ -112,7 +112,6 @@ class InstructFormat : public SampleFormat {
     for (const std::string& name : variables_) {
       if (const auto field = find_field(row, columns_.column_of(name)); field && field->is_null()) {
         variables.emplace_back(name, "");
-        warnings.insert(fmt::format("{:?} is null, and is left empty in the prompt", name));
       }
     }
     return prompt_.render_prompt(variables);
