@@ -2,6 +2,7 @@
 
 #include "rhea/core/error.h"
 #include "rhea/core/storage.h"
+#include "rhea/data/files/decode_stream.h"
 
 #include <cerrno>
 #include <cstdio>
@@ -44,7 +45,8 @@ std::unique_ptr<ByteStream> open_plain_stream(const std::filesystem::path& path)
 }
 
 std::unique_ptr<ByteStream> open_byte_stream(const std::filesystem::path& path) {
-  return is_compressed_suffix(path.extension().string()) ? open_decompressing_stream(path) : open_plain_stream(path);
+  return is_compressed_suffix(path.extension().string()) ? decompress_stream(path, open_plain_stream(path))
+                                                         : open_plain_stream(path);
 }
 
 }  // namespace rhea

@@ -21,9 +21,8 @@ class ByteStream {
 
 std::unique_ptr<ByteStream> open_byte_stream(const std::filesystem::path& path);
 
-// What that opens: the file as it is, or a compressed one (decompress.cpp).
+// Opens the file as it is stored.
 std::unique_ptr<ByteStream> open_plain_stream(const std::filesystem::path& path);
-std::unique_ptr<ByteStream> open_decompressing_stream(const std::filesystem::path& path);
 
 // Whether files with this ending (".gz") are compressed, and decompressed while they are read.
 bool is_compressed_suffix(std::string_view suffix);

@@ -155,10 +155,6 @@ bool is_compressed_suffix(std::string_view suffix) {
   return lower == ".gz" || lower == ".dz" || lower == ".zst" || lower == ".zstd" || lower == ".bz2";
 }
 
-std::unique_ptr<ByteStream> open_decompressing_stream(const std::filesystem::path& path) {
-  return decompress_stream(path, open_plain_stream(path));
-}
-
 std::unique_ptr<ByteStream> decompress_stream(const std::filesystem::path& path, std::unique_ptr<ByteStream> stored) {
   const std::string suffix = lower_case(path.extension().string());
   if (suffix == ".zst" || suffix == ".zstd") {
