@@ -183,6 +183,7 @@ Paths local_split(const DatasetRoot& root, Paths files, const std::string& split
       std::ranges::any_of(files, [](const fs::path& file) { return !is_not_data(file) && has_record_format(file); });
   if (has_records) {
     std::erase_if(files, is_not_data);
+    skip_attachments(root, files);
   }
   if (groups.by_split.size() > 1 || (has_records && !groups.by_split.empty() && !groups.others.empty())) {
     warn_about(

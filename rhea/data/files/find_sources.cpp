@@ -289,7 +289,7 @@ SourceKind kind_of(const fs::path& path) {
   }
   const bool compressed = is_compressed_suffix(path.extension().string());
   const std::string suffix = format_suffix(compressed ? path.stem() : path);
-  if (suffix == ".xls" || suffix == ".xlsb" || suffix == ".ods" || suffix == ".numbers") {
+  if (is_unsupported_spreadsheet(suffix)) {
     fail_usage("{}: {} files are not supported. Save the spreadsheet as .xlsx or as \"CSV UTF-8\"", path.string(), suffix);
   }
   if (is_unsupported_suffix(suffix)) {

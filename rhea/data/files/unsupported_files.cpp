@@ -5,6 +5,7 @@
 #include "rhea/core/process/outcome.h"
 #include "rhea/data/files/byte_stream.h"
 #include "rhea/data/files/data_formats.h"
+#include "rhea/data/files/find_sources.h"
 
 #include <fmt/ranges.h>
 
@@ -24,9 +25,11 @@ constexpr auto kMedia =
     std::to_array<std::string_view>({".avi", ".bmp", ".flac", ".gif", ".heic", ".ico",  ".jpeg", ".jpg", ".m4a",  ".mkv", ".mov",
                                      ".mp3", ".mp4", ".ogg",  ".png", ".svg",  ".tiff", ".tif",  ".wav", ".webm", ".webp"});
 
-constexpr auto kUnsupported = std::to_array<std::string_view>(
-    {".7z", ".doc", ".docx", ".epub", ".mobi", ".npy",         ".npz", ".odt",  ".pdf",     ".ppt", ".pptx",
-     ".pt", ".rar", ".tar",  ".tgz",  ".xls",  ".safetensors", ".ods", ".xlsb", ".numbers", ".xz",  ".zip"});
+constexpr auto kUnsupported =
+    std::to_array<std::string_view>({".7z", ".doc", ".docx", ".epub", ".mobi", ".npy", ".npz", ".odt", ".pdf", ".ppt", ".pptx",
+                                     ".pt", ".rar", ".tar", ".tgz", ".safetensors", ".xz", ".zip"});
+
+constexpr auto kUnsupportedSpreadsheets = std::to_array<std::string_view>({".numbers", ".ods", ".xls", ".xlsb"});
 
 bool contains(std::span<const std::string_view> suffixes, const std::string& suffix) {
   return std::find(suffixes.begin(), suffixes.end(), lower_case(suffix)) != suffixes.end();
@@ -55,6 +58,16 @@ std::string ending_of(const fs::path& file) {
   return is_compressed_suffix(suffix) ? file.stem().extension().string() + suffix : suffix;
 }
 
+// ".tar" for a.tar.gz
+std::string uncompressed_suffix(const fs::path& file) {
+  const std::string ending = ending_of(file);
+  return ending.substr(0, ending.find('.', 1));
+}
+
+bool holds_records(const fs::path& file) {
+  return has_record_format(file) && !is_stray_file(file, /*is_beside_records=*/true);
+}
+
 // "folder/*/*.txt" for folder/a/b.txt. A name without an ending stands for itself, and so does the file of a split, whose
 // pattern would match the other splits too.
 std::string pattern_of(const DatasetRoot& root, const fs::path& file) {
@@ -69,10 +82,32 @@ std::string pattern_of(const DatasetRoot& root, const fs::path& file) {
   return (pattern / (name.has_extension() ? "*" + ending_of(name) : name.filename().string())).string();
 }
 
+void reject_texts_beside_records(const DatasetRoot& root, const std::vector<fs::path>& files) {
+  std::vector<fs::path> texts;
+  std::set<std::string> of_records;
+  for (const fs::path& file : files) {
+    if (has_record_format(file)) {
+      of_records.insert(pattern_of(root, file));
+    } else if (kind_of(file) == SourceKind::kText) {
+      texts.push_back(file);
+    }
+  }
+  if (!texts.empty()) {
+    fail_usage(
+        "{}: the text beside the records may be data or only notes: {}. To read the records alone, name '{}'. To read the text "
+        "too, add its files or a pattern to that list",
+        root.name, some_file_names(root, texts), fmt::join(of_records, ","));
+  }
+}
+
 }  // namespace
 
 bool is_unsupported_suffix(const std::string& suffix) {
-  return contains(kUnsupported, suffix);
+  return contains(kUnsupported, suffix) || is_unsupported_spreadsheet(suffix);
+}
+
+bool is_unsupported_spreadsheet(const std::string& suffix) {
+  return contains(kUnsupportedSpreadsheets, suffix);
 }
 
 std::string some_file_names(const DatasetRoot& root, const std::vector<fs::path>& files) {
@@ -114,26 +149,34 @@ void skip_media_files(const DatasetRoot& root, std::vector<fs::path>& files) {
 
 void skip_stray_files(const DatasetRoot& root, std::vector<fs::path>& files, bool warns) {
   std::erase_if(files, is_job_marker);
-  const bool has_records = std::ranges::any_of(
-      files, [](const fs::path& file) { return has_record_format(file) && !is_stray_file(file, /*is_beside_records=*/true); });
+  const bool has_records = std::ranges::any_of(files, holds_records);
   std::vector<fs::path> skipped;
-  std::vector<fs::path> texts;
   for (const fs::path& file : std::exchange(files, {})) {
-    if (is_stray_file(file, has_records)) {
-      skipped.push_back(file);
-      continue;
-    }
-    files.push_back(file);
-    if (has_records && !has_record_format(file)) {
-      texts.push_back(file);
-    }
+    std::vector<fs::path>& list = is_stray_file(file, has_records) ? skipped : files;
+    list.push_back(file);
   }
   if (warns && !skipped.empty()) {
     warn_about("data", "{0}: skipping what does not look like data: {1}. To read every file, name '{0}/*'", root.name,
                some_file_names(root, skipped));
   }
-  if (warns && !texts.empty()) {
-    warn_about("data", "{}: beside the records, these files count as plain text: {}", root.name, some_file_names(root, texts));
+  if (has_records) {
+    reject_texts_beside_records(root, files);
+  }
+}
+
+void skip_attachments(const DatasetRoot& root, std::vector<fs::path>& files) {
+  if (std::ranges::none_of(files, holds_records)) {
+    return;
+  }
+  std::vector<fs::path> skipped;
+  for (const fs::path& file : std::exchange(files, {})) {
+    const bool is_attachment = contains(kUnsupported, uncompressed_suffix(file)) && !has_record_format(file) &&
+                               split_of(file.lexically_relative(root.path)).empty();
+    std::vector<fs::path>& list = is_attachment ? skipped : files;
+    list.push_back(file);
+  }
+  if (!skipped.empty()) {
+    warn_about("data", "{}: skipping files in formats that are not supported: {}", root.name, some_file_names(root, skipped));
   }
 }
 
@@ -141,9 +184,8 @@ void reject_unsupported_files(const DatasetRoot& root, const std::vector<fs::pat
   std::set<std::string> unsupported;
   std::set<std::string> patterns;
   for (const fs::path& file : files) {
-    const std::string ending = ending_of(file);
-    if (is_unsupported_suffix(ending.substr(0, ending.find('.', 1)))) {
-      unsupported.insert(ending);
+    if (is_unsupported_suffix(uncompressed_suffix(file))) {
+      unsupported.insert(ending_of(file));
     } else {
       patterns.insert(pattern_of(root, file));
     }

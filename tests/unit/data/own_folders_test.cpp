@@ -64,7 +64,8 @@ TEST_F(OwnFolder, ADatasetBesideScriptsStaysADataset) {
   write_files({"c/chats.jsonl"}, "{\"prompt\": \"a\", \"completion\": \"b\"}\n");
   write_files({"t/train.txt", "t/test.txt", "t/prepare.py", "t/README.md", "j/a.R", "j/b.R", "j/c.R", "j/d.R"});
   write_files({"j/train.jsonl", "j/test.jsonl"}, "{\"text\": \"a\"}\n");
-  EXPECT_EQ(found("c"), (Names{"c/1.md", "c/2.md", "c/3.md", "c/chats.jsonl"}));
+  test::expect_has(test::message_of([&] { find_sources({.paths = {(folder_ / "c").string()}}); }),
+                   "only notes: 1.md, 2.md, 3.md");
   EXPECT_EQ(found("s"), Names{"s/train/1.txt"});
   EXPECT_EQ(found("t"), Names{"t/train.txt"});
   EXPECT_EQ(found("j"), Names{"j/train.jsonl"});
