@@ -110,7 +110,7 @@ def workbooks(folder):
     faq += [["What?", f'<c r="C{row}" {kind}><v>{value}</v></c>'] for row, (kind, value, _) in enumerate(cells, 4)]
     result = run(folder, write_workbook(f"{folder}/a.xlsx", {"Notes": [["Read me"]], "FAQ": faq}))
     says(sequences(result), *(f"\u203a{text}<|im_end|>" for _, _, text in cells))
-    says(result.stderr, "only this sheet", "spreadsheet error #N/A", 'sheet "FAQ", row 3', "without their display format")
+    says(result.stderr, "only this sheet", "spreadsheet error #N/A", 'sheet "FAQ", row 3')
     both = write_workbook(f"{folder}/b.xlsx", {name: [["prompt", "completion"], ["Which?", name]] for name in ("Old", "New")})
     says(run(folder, both, fails=True).stderr, '"Old", "New"', "dataset.subset=NAME")
     for name in ("Old", "New"):

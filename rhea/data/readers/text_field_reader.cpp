@@ -205,6 +205,12 @@ TableOptions table_options_of(const SourceOptions& options) {
   if (options.format) {
     table.names = options.format->named_columns();
     std::ranges::move(options.format->template_columns(), std::back_inserter(table.other_names));
+    for (const auto names : std::initializer_list<std::span<const std::string_view>>{kMessagesNames, kPromptNames, kResponseNames,
+                                                                                     kInputNames, kSystemNames}) {
+      table.default_names.insert(table.default_names.end(), names.begin(), names.end());
+    }
+  } else {
+    table.default_names = {options.text_field};
   }
   return table;
 }

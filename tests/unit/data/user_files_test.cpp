@@ -20,7 +20,7 @@ TEST_F(UserData, VariantsOfCsvAreTheSameChats) {
            {"spaced.csv", "Question , ANSWER\nTea?, \"Yes \u2013 here, in the café.\"\nWhen?, At ten."},
            {"blanks.csv", ";;\n;question;;answer;\n;Tea?;;Yes \u2013 here, in the café.;\n;;;;\n \n;When?;;At ten.;\n"},
            {"title.csv", "Our shop\nExported;today\n\n" + semicolons, "title.csv:4: this row is the header"},
-           {"appended.csv", tea + "question,answer\nWhen?,At ten.\n", "repeat the header"},
+           {"appended.csv", tea + "question,answer\nWhen?,At ten.\n"},
        }) {
     read(file.content, file.name);
     EXPECT_EQ(text_, clean) << file.name;

@@ -107,7 +107,7 @@ TEST_F(XlsxFile, BuiltInNumberFormats) {
     EXPECT_EQ(warnings_, "");
   }
   EXPECT_EQ(shown(0.1 + 0.2, 4), "0.3");
-  expect_has(warnings_, "row 2: numbers are read without their display format");
+  EXPECT_EQ(warnings_, "");
 }
 
 TEST_F(XlsxFile, CustomNumberFormats) {

@@ -106,6 +106,7 @@ class TableReader : public RecordReader {
     }
     above = find_named_header(leading_, options.names, above);
     keep_named_columns(leading_[above], options);
+    find_used_columns(leading_[above], options);
     for (std::ptrdiff_t i = 0; i <= above; ++i) {
       next_row();
       report(i < above ? RowRole::kTitle : RowRole::kHeader);
@@ -119,7 +120,12 @@ class TableReader : public RecordReader {
 
   bool next(std::string& json) override {
     while (next_row()) {
-      if (is_blank() || skips_repeated_header()) {
+      if (row_.is_total) {
+        skip_total();
+        continue;
+      }
+      check_formulas();
+      if (is_blank() || (names_.size() > 1 && row_.cells == header_)) {
         report(RowRole::kSkipped);
         continue;
       }
@@ -138,6 +144,9 @@ class TableReader : public RecordReader {
   std::vector<std::string> warnings() const override {
     std::vector<std::string> all = rows_->warnings();
     all.insert(all.end(), warnings_.begin(), warnings_.end());
+    if (totals_ > 0) {
+      all.push_back(fmt::format("{}: rows of totals are skipped ({})", first_total_, totals_));
+    }
     return all;
   }
 
@@ -171,6 +180,38 @@ class TableReader : public RecordReader {
                                         header.place, header.cells[i]));
       }
     }
+  }
+
+  void find_used_columns(const TableRow& header, const TableOptions& options) {
+    std::vector<std::string> used = options.names.empty() ? options.default_names : options.names;
+    knows_used_columns_ = !used.empty();
+    used.insert(used.end(), options.other_names.begin(), options.other_names.end());
+    used.emplace_back(kSplitColumn);
+    for (std::size_t i = 0; i < header.cells.size(); ++i) {
+      if (!is_left_out_[i] && count_named_columns(std::span(&header.cells[i], 1), used) > 0) {
+        used_columns_[i] = header.cells[i];
+      }
+    }
+  }
+
+  void check_formulas() {
+    constexpr std::string_view kRemedy = "Open and save the file in a spreadsheet program";
+    for (const std::size_t column : row_.uncomputed) {
+      if (used_columns_.contains(column)) {
+        fail_usage("{}: the column {:?} has a formula without a stored result. {}", row_.place, used_columns_.at(column),
+                   kRemedy);
+      }
+      if (!knows_used_columns_ && !std::exchange(has_uncomputed_, true)) {
+        warnings_.push_back(fmt::format("{}: formulas without a stored result are read as empty cells. {}", row_.place, kRemedy));
+      }
+    }
+  }
+
+  void skip_total() {
+    if (totals_++ == 0) {
+      first_total_ = row_.place;
+    }
+    report(RowRole::kTitle);
   }
 
   void remove_hidden_columns() {
@@ -216,14 +257,6 @@ class TableReader : public RecordReader {
     return names_.size() > 1 && std::ranges::all_of(row_.cells, &std::string::empty);
   }
 
-  bool skips_repeated_header() {
-    const bool is_header = names_.size() > 1 && row_.cells == header_;
-    if (is_header && !std::exchange(has_repeated_header_, true)) {
-      warnings_.push_back(fmt::format("{}: rows that repeat the header are skipped", row_.place));
-    }
-    return is_header;
-  }
-
   void check_width() const {
     const std::size_t common = std::min(row_.cells.size(), names_.size());
     if (std::ranges::any_of(std::span(names_).subspan(common), is_filled)) {
@@ -256,8 +289,12 @@ class TableReader : public RecordReader {
   LeadingRows leading_;  // read ahead to find the header
   TableRow row_;
   std::vector<std::string> header_, names_, warnings_;
-  std::vector<bool> is_left_out_;  // by column
-  bool has_repeated_header_ = false;
+  std::vector<bool> is_left_out_;                    // by column
+  std::map<std::size_t, std::string> used_columns_;  // counting the hidden ones
+  bool knows_used_columns_ = false;
+  bool has_uncomputed_ = false;
+  std::int64_t totals_ = 0;
+  std::string first_total_;
   bool unguards_cells_ = false;
 };
 

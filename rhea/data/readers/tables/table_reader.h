@@ -1,5 +1,5 @@
-// Turns the rows of a CSV file or a worksheet into records: finds the header, and skips titles, blank rows and columns,
-// and the hidden columns that are not named.
+// Turns the rows of a CSV file or a worksheet into records: finds the header, and skips titles, totals, blank rows and
+// columns, and the hidden columns that are not named.
 #pragma once
 
 #include "rhea/config/read_options.h"
@@ -34,15 +34,19 @@ struct TableRow {
   std::uint32_t number = 0;                          // from 1
   std::map<std::size_t, StoredNumber> numbers = {};  // by column, from 0
   bool has_formula = false;
+  bool is_total = false;                       // of the rows above it
+  std::vector<std::size_t> uncomputed = {};    // the sheet's columns, from 0, with a formula whose result is not stored
   std::vector<std::string> hidden_cells = {};  // which `cells` leaves out
 };
 
+// kTitle: above the header, or a row of totals.
 enum class RowRole : std::uint8_t { kTitle, kHeader, kRecord, kSkipped };
 
 struct TableOptions {
   std::vector<std::string> names = {};  // of columns that the user has named: they choose the sheet, separator and header row
   std::function<void(const TableRow&, RowRole)> on_row = {};  // sees each row in order, when the reader passes it
-  std::vector<std::string> other_names = {};  // of named columns that choose nothing, but are read even if they are hidden
+  std::vector<std::string> other_names = {};    // of named columns that choose nothing, but are read even if they are hidden
+  std::vector<std::string> default_names = {};  // of columns that are read without being named
 };
 
 inline bool is_sheet(SourceKind kind) {
@@ -65,7 +69,7 @@ class TableRows {
 };
 
 // Each record is an object of strings; a column without a name is called "column N". Throws Error for an empty table, repeated
-// column names, and rows that do not match the header.
+// column names, rows that do not match the header, and a formula without a result in a column that `options` has.
 std::unique_ptr<RecordReader> open_table(const std::string& path, std::unique_ptr<TableRows> rows, const TableOptions& options);
 
 std::unique_ptr<RecordReader> open_records(const SourceFile& file, const std::string& column, const ReadOptions& rules,

@@ -130,17 +130,6 @@ class SheetEditor {
     return true;
   }
 
-  // For the part with a sheet's relationships.
-  [[nodiscard]] std::vector<std::string> table_targets() const {
-    std::vector<std::string> targets;
-    for (const pugi::xml_node link : children(document_.document_element(), "Relationship")) {
-      if (std::string_view(link.attribute("Type").value()).ends_with("/table")) {
-        targets.emplace_back(link.attribute("Target").value());
-      }
-    }
-    return targets;
-  }
-
   [[nodiscard]] std::string xml() const {
     std::ostringstream text;
     document_.save(text, "", pugi::format_raw | pugi::format_no_escapes, pugi::encoding_utf8);
@@ -297,11 +286,7 @@ void copy_xlsx_with_columns(const std::filesystem::path& source, const std::stri
   const std::size_t first = editor.add(rows);
   write_file(copy, read_file(source, std::filesystem::file_size(source)));
   replace_archive_part(copy, part->name, editor.xml());
-  const std::filesystem::path name = part->name;
-  const std::string links =
-      read_archive_part(source.string(), name.parent_path() / "_rels" / (name.filename().string() + ".rels"));
-  for (const std::string& target : SheetEditor(links).table_targets()) {
-    const std::string table_name = (name.parent_path() / target).lexically_normal().relative_path();
+  for (const std::string& table_name : part->tables) {
     SheetEditor table(read_archive_part(source.string(), table_name));
     if (table.add_to_table(rows, first)) {
       replace_archive_part(copy, table_name, table.xml());

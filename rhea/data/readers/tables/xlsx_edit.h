@@ -14,11 +14,11 @@ inline constexpr std::size_t kXlsxCellCharacters = 32'767;
 struct WorksheetPart {
   std::string name;  // in the archive
   std::string xml;
+  std::vector<std::string> tables;  // the names of their parts
 };
 
 // Returns nothing if there is no such sheet.
 std::optional<WorksheetPart> read_worksheet_part(const std::string& path, const std::string& sheet);
-// Returns an empty text if there is no such part.
 std::string read_archive_part(const std::string& path, const std::string& name);
 
 std::string escape_cell_text(std::string text);

@@ -1,6 +1,7 @@
 // Excel workbooks (ECMA-376): libzip unpacks the parts, and pugixml parses them. A worksheet is loaded into memory as a whole.
 #include "rhea/core/lower_case.h"
 #include "rhea/core/storage.h"
+#include "rhea/core/text.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/readers/record_formats.h"
 #include "rhea/data/readers/tables/table_reader.h"
@@ -15,14 +16,15 @@
 #include <chrono>
 #include <cmath>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 
 namespace rhea {
 namespace {
 
-// kDecorated: currencies, units and rounding, which are not applied.
-enum class NumberStyle { kPlain, kPercent, kDate, kTime, kDateOrTime, kDecorated };
+// Currencies, units and rounding are not applied.
+enum class NumberStyle { kPlain, kPercent, kDate, kTime, kDateOrTime };
 
 constexpr std::int64_t kSecondsPerDay = 86'400;
 
@@ -54,7 +56,7 @@ NumberStyle builtin_number_style(int id) {
   if ((id >= 27 && id <= 36) || (id >= 50 && id <= 58)) {  // East Asian: the locale decides which are times
     return NumberStyle::kDateOrTime;
   }
-  return id <= 1 || id == 49 ? NumberStyle::kPlain : NumberStyle::kDecorated;
+  return NumberStyle::kPlain;
 }
 
 std::string clock_time(std::int64_t seconds) {
@@ -84,10 +86,7 @@ NumberStyle classify_number_format(int id, std::string_view code) {
   if (has_any("hs")) {
     return NumberStyle::kTime;
   }
-  if (has_any("%")) {
-    return NumberStyle::kPercent;
-  }
-  return lower_case(std::string(code)) == "general" || code == "@" || code == "0" ? NumberStyle::kPlain : NumberStyle::kDecorated;
+  return has_any("%") ? NumberStyle::kPercent : NumberStyle::kPlain;
 }
 
 // Writes numbers with the 15 digits that spreadsheets show, and dates and times in ISO 8601.
@@ -274,6 +273,23 @@ struct Workbook {
     }
   }
 
+  [[nodiscard]] std::vector<std::string> table_parts(const Worksheet& sheet) const {
+    const std::filesystem::path own = sheet.part;
+    const std::string links_part = own.parent_path() / "_rels" / (own.filename().string() + ".rels");
+    if (!archive.has(links_part)) {
+      return {};
+    }
+    std::vector<std::string> tables;
+    const pugi::xml_document links = archive.load(links_part);
+    for (const pugi::xml_node link : links.child("Relationships").children("Relationship")) {
+      std::string part = (own.parent_path() / link.attribute("Target").value()).lexically_normal().relative_path();
+      if (std::string_view(link.attribute("Type").value()).ends_with("/table") && archive.has(part)) {
+        tables.push_back(std::move(part));
+      }
+    }
+    return tables;
+  }
+
   std::string path;
   XlsxArchive archive;
   std::vector<Worksheet> sheets;
@@ -281,6 +297,32 @@ struct Workbook {
   std::vector<NumberFormat> styles;
   bool uses_1904_dates = false;
 };
+
+// Returns 5 for "A5" or "A2:B5", and 0 if the reference does not end in a row.
+unsigned last_row_of(std::string_view reference) {
+  return parse_number<unsigned>(reference.substr(reference.find_last_not_of("0123456789") + 1)).value_or(0);
+}
+
+// Tells whether the formula is a SUM or SUBTOTAL over earlier rows of the cell's own column, as SUM(C2:C9) is in C10.
+bool sums_cells_above(pugi::xml_node cell, unsigned row) {
+  std::string formula = cell.child_value("f");
+  if ((!formula.starts_with("SUM(") && !formula.starts_with("SUBTOTAL(")) || !formula.ends_with(')')) {
+    return false;
+  }
+  formula.pop_back();
+  replace_all(formula, "$", "");
+  const std::string_view range = trimmed(std::string_view(formula).substr(formula.find_last_of("(,") + 1));
+  const auto letters_of = [](std::string_view reference) { return reference.substr(0, reference.find_first_of("0123456789")); };
+  const std::string_view column = letters_of(cell.attribute("r").value());
+  const std::size_t colon = range.find(':');
+  return colon != std::string_view::npos && letters_of(range) == column && letters_of(range.substr(colon + 1)) == column &&
+         last_row_of(range) < row;
+}
+
+// The type "str" marks a result that is text, which may be empty.
+bool lacks_result(pugi::xml_node cell) {
+  return !cell.child("f").empty() && cell.child("v").text().empty() && std::string_view(cell.attribute("t").value()) != "str";
+}
 
 class WorksheetRows : public TableRows {
  public:
@@ -291,6 +333,12 @@ class WorksheetRows : public TableRows {
         next_(document_.child("worksheet").child("sheetData").child("row")) {
     for (const pugi::xml_node merged : document_.child("worksheet").child("mergeCells").children("mergeCell")) {
       add_merged_range(merged.attribute("ref").value());
+    }
+    for (const std::string& part : book_->table_parts(sheet)) {
+      const pugi::xml_document table = book_->archive.load(part);
+      if (table.child("table").attribute("totalsRowCount").as_uint() > 0) {
+        totals_rows_.insert(last_row_of(table.child("table").attribute("ref").value()));
+      }
     }
   }
 
@@ -314,7 +362,7 @@ class WorksheetRows : public TableRows {
     const unsigned number = next_.attribute("r").as_uint(number_ + 1);
     const bool is_gap = number > number_ + 1;  // blank rows are not stored; one stands for all of them
     number_ = is_gap ? number - 1 : number;
-    row = {.cells = {}, .place = place(), .sheet = name_, .number = number_};
+    row = {.cells = {}, .place = place(), .sheet = name_, .number = number_, .is_total = totals_rows_.contains(number_)};
     if (!is_gap) {
       const pugi::xml_node node = std::exchange(next_, next_.next_sibling("row"));
       read_cells(node, row);
@@ -349,12 +397,9 @@ class WorksheetRows : public TableRows {
 
   // Reads a range such as "A2:A5".
   void add_merged_range(std::string_view range) {
-    const auto row_of = [](std::string_view cell) {
-      return parse_number<unsigned>(cell.substr(cell.find_last_not_of("0123456789") + 1)).value_or(0);
-    };
     const std::string_view first = range.substr(0, range.find(':'));
-    if (row_of(range) > row_of(first)) {
-      merged_.emplace(row_of(first), MergedRange{.column = column_number(first, 1), .last_row = row_of(range)});
+    if (last_row_of(range) > last_row_of(first)) {
+      merged_.emplace(last_row_of(first), MergedRange{.column = column_number(first, 1), .last_row = last_row_of(range)});
     }
   }
 
@@ -395,12 +440,16 @@ class WorksheetRows : public TableRows {
     return style_index < book_->styles.size() ? book_->styles[style_index] : NumberFormat();
   }
 
-  void read_cells(pugi::xml_node row, TableRow& read) {
+  void read_cells(pugi::xml_node row, TableRow& read) const {
     std::vector<std::string>& cells = read.cells;
     std::size_t column = 0, bytes = 0;
     for (const pugi::xml_node cell : row.children("c")) {
       column = column_number(cell.attribute("r").value(), column + 1);
       keep_number(cell, column - 1, read);
+      read.is_total = read.is_total || sums_cells_above(cell, number_);
+      if (lacks_result(cell)) {
+        read.uncomputed.push_back(column - 1);
+      }
       std::string text = cell_text(cell);
       bytes += text.size();
       if (bytes > kLargestXlsxPart / kHeaderSearchRows) {
@@ -414,7 +463,11 @@ class WorksheetRows : public TableRows {
   }
 
   void clear_if_hidden(pugi::xml_node node, TableRow& row) {
-    if (row.cells.empty() || !node.attribute("hidden").as_bool()) {
+    if (!node.attribute("hidden").as_bool()) {
+      return;
+    }
+    row.uncomputed.clear();
+    if (row.cells.empty()) {
       return;
     }
     const bool is_header = node.previous_sibling("row").empty() && count_named_columns(row.cells, header_names_) > 0;
@@ -438,11 +491,8 @@ class WorksheetRows : public TableRows {
     return number > 0 ? number : otherwise;
   }
 
-  std::string cell_text(pugi::xml_node cell) {
+  std::string cell_text(pugi::xml_node cell) const {
     const std::string_view type = cell.attribute("t").as_string("n"), value = cell.child_value("v");
-    if (value.empty() && type != "str" && !cell.child("f").empty()) {
-      warn("formulas without a stored result are read as empty cells. Open and save the file in a spreadsheet program");
-    }
     if (type == "inlineStr" || value.empty()) {
       return rich_text(cell.child("is"));
     }
@@ -464,13 +514,10 @@ class WorksheetRows : public TableRows {
     return book_->strings[*index];
   }
 
-  std::string number_text(double number, std::size_t style_index) {
+  std::string number_text(double number, std::size_t style_index) const {
     const auto [style, digits, id, code] = number_format(style_index);
     if (digits > 0 && number >= 0 && number == std::floor(number)) {
       return fmt::format("{:0{}.0f}", number, digits);
-    }
-    if (style == NumberStyle::kDecorated) {
-      warn("numbers are read without their display format (currency, rounding, separators). To keep it, save as \"CSV UTF-8\"");
     }
     return format_cell_number(number, style, book_->uses_1904_dates);
   }
@@ -481,6 +528,7 @@ class WorksheetRows : public TableRows {
   pugi::xml_node next_;
   unsigned number_ = 0;
   std::vector<std::string> header_names_;
+  std::set<unsigned> totals_rows_;               // as the sheet's tables declare them
   std::multimap<unsigned, MergedRange> merged_;  // by their first row
   std::map<std::string, std::string> warnings_;  // with the first place of each
 };
@@ -567,14 +615,16 @@ std::unique_ptr<RecordReader> open_xlsx(const std::string& path, const std::stri
 }
 
 std::string read_archive_part(const std::string& path, const std::string& name) {
-  const Workbook book(path);
-  return book.archive.has(name) ? book.archive.unpack(name) : "";
+  return XlsxArchive(path).unpack(name);
 }
 
 std::optional<WorksheetPart> read_worksheet_part(const std::string& path, const std::string& sheet) {
   const Workbook book(path);
   const auto found = std::ranges::find(book.sheets, sheet, &Worksheet::name);
-  return found == book.sheets.end() ? std::nullopt : std::optional(WorksheetPart{found->part, book.archive.unpack(found->part)});
+  if (found == book.sheets.end()) {
+    return std::nullopt;
+  }
+  return WorksheetPart{.name = found->part, .xml = book.archive.unpack(found->part), .tables = book.table_parts(*found)};
 }
 
 }  // namespace rhea
