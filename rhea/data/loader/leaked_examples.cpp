@@ -159,8 +159,9 @@ std::vector<std::uint64_t> excluded_records(const HeldOutSet& set) {
   whole.excluded.clear();
   std::set<std::uint64_t> records;
   visit_examples_of_split(set.corpora, whole, [&](const TokenCorpus& corpus, std::int64_t document) {
-    if (set.options.excluded.contains(document_hash(corpus, document))) {
-      records.insert(hash_of_record(corpus.prompt_hashes(document)));
+    const std::uint64_t record = hash_of_record(corpus.prompt_hashes(document));
+    if (record != 0 && set.options.excluded.contains(document_hash(corpus, document))) {
+      records.insert(record);
     }
   });
   return {records.begin(), records.end()};

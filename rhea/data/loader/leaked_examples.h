@@ -18,7 +18,7 @@ HeldOutSet without_trained_turns(HeldOutSet validation, const Corpora& training)
 // Returns the document_hash() of each such example. Only those documents of `training` count that the record has.
 std::set<std::uint64_t> leaked_documents(const Corpora& scored, const Corpora& training, const TrainedExamples& record);
 
-// Identifies the records that the set excludes, whatever their tokens.
+// Identifies the records that the set excludes, whatever their tokens. Plain texts have no such identity, and are not listed.
 std::vector<std::uint64_t> excluded_records(const HeldOutSet& set);
 
 // Makes `options` exclude such records, and logs how many. Throws UsageError if no example is left.

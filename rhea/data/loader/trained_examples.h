@@ -37,7 +37,7 @@ struct HeldOutSet {
 std::set<std::uint64_t> trained_documents(const HeldOutSet& set, const TrainedExamples& earlier, const TrainedExamples& now);
 
 // Returns the part of a held-out set that `earlier` does not cover. Duplicates of the training documents of `now` stay in it:
-// they are a property of the data, which the run warns of.
+// the validation loader has dealt with those.
 HeldOutSet without_trained(HeldOutSet set, const TrainedExamples& earlier, const TrainedExamples& now);
 
 // Returns the files for a checkpoint, by name.

@@ -1,13 +1,15 @@
-// Warns of validation texts that training has too, by the rules of tokenizers/overlap/near_copies.h.
+// Keeps the validation texts out of the loss that training has too.
 #pragma once
 
-#include "rhea/data/loader/split.h"
-#include "rhea/tokenizers/tokenizer.h"
+#include "rhea/data/loader/trained_examples.h"
+#include "rhea/train/build.h"
 
 namespace rhea {
 
-// Reads the training texts once, and caches the result. Of many validation texts it checks a sample.
-void warn_of_copied_texts(std::span<const CorpusSplit> training, std::span<const CorpusSplit> validation,
-                          const Tokenizer& tokenizer);
+// Returns the set without them, and warns of their number. Plain text follows the rules of tokenizers/overlap/near_copies.h, and
+// texts among chats count only as exact duplicates. A set that has no others, or of which only a sample can be checked, stays
+// whole. Also warns of examples whose prompt is trained on. All ranks get the same set.
+HeldOutSet without_copied_texts(HeldOutSet validation, const DatasetConfig& config, const Dataset& dataset,
+                                const Tokenizer& tokenizer);
 
 }  // namespace rhea

@@ -10,6 +10,7 @@
 #include "rhea/data/table/table_dataset.h"
 #include "rhea/data/token_files/token_cache.h"
 #include "rhea/train/build.h"
+#include "rhea/train/builders/copied_texts.h"
 #include "rhea/train/builders/dataset.h"
 #include "rhea/train/builders/epochs.h"
 #include "rhea/train/builders/log_data.h"
@@ -104,7 +105,7 @@ std::unique_ptr<DataLoader> loader_without_leaks(HeldOutSet set, const DatasetCo
     set = without_leaked_examples(set, dataset.corpora);
     set = without_trained_turns(std::move(set), dataset.corpora);
   }
-  warn_of_leakage(config, dataset, set.corpora, tokenizer, set.options);
+  set = without_copied_texts(std::move(set), config, dataset, tokenizer);
   return build_validation_loader(set.corpora, tokenizer, dataset.framing, set.options);
 }
 

@@ -1,12 +1,11 @@
 #include "rhea/train/builders/log_data.h"
 
+#include "rhea/core/error.h"
 #include "rhea/core/log_details.h"
 #include "rhea/core/printable.h"
 #include "rhea/data/loader/data_report.h"
-#include "rhea/data/loader/prompts.h"
 #include "rhea/data/loader/split.h"
 #include "rhea/data/streaming/file_stream.h"
-#include "rhea/train/builders/copied_texts.h"
 
 #include <algorithm>
 
@@ -70,50 +69,6 @@ void log_training_data(const DatasetConfig& config, const Dataset& dataset, cons
     } else {
       log_truncation({corpus, options}, options);
     }
-  }
-}
-
-// `options` are those of the validation loader.
-void warn_of_leakage(const DatasetConfig& config, const Dataset& dataset, const Corpora& validation, const Tokenizer& tokenizer,
-                     const DataLoaderOptions& options) {
-  const Corpora& training = dataset.corpora;
-  constexpr std::int64_t kMostTokens = 250'000'000;  // a pre-training corpus would have to be read from disk at every start
-  if (log_rank() != 0) {
-    return;
-  }
-  if (std::ranges::any_of(training, [](const auto& corpus) { return corpus->num_tokens() > kMostTokens; })) {
-    log_info("not checked for duplicates of validation examples: a dataset of over {} tokens", with_thousands(kMostTokens));
-    return;
-  }
-  DataLoaderOptions training_options = options;
-  training_options.split = options.split == Split::kHeldOut ? Split::kTraining : Split::kAll;
-  training_options.excluded.clear();
-  std::vector<CorpusSplit> trained, validated;
-  std::int64_t examples = 0;
-  for (const auto& corpus : training) {
-    trained.emplace_back(corpus, training_options);
-  }
-  for (const auto& corpus : validation) {
-    examples += validated.emplace_back(corpus, options).num_documents();
-  }
-  if (dataset.format == nullptr) {
-    warn_of_copied_texts(trained, validated, tokenizer);
-    return;
-  }
-  const std::int64_t size = options.pairs ? 2 : 1;
-  const std::string of_all =
-      fmt::format("of {} validation {}", with_thousands(examples / size), options.pairs ? "pairs" : "examples");
-  const std::int64_t duplicates = count_duplicates(trained, validated, options.pairs);
-  if (duplicates > 0) {
-    log_warning("{} {} are exact duplicates of training examples, so the validation loss is too optimistic",
-                with_thousands(duplicates), of_all);
-  }
-  const auto texts =
-      options.prompt_texts ? options.prompt_texts : std::make_shared<const PromptTexts>(tokenizer, config.train_on == "all");
-  const std::int64_t prompts = count_leaked(trained, validated, std::bind_front(&PromptTexts::hash_of_turns, texts)) / size;
-  if (prompts > duplicates) {
-    log_warning("{} {} have a prompt that is also trained on, so their scores do not show how the model does on new prompts",
-                with_thousands(prompts), of_all);
   }
 }
 

@@ -13,10 +13,6 @@ void log_held_out(const Corpora& corpora, const DataLoaderOptions& options);
 void log_training_data(const DatasetConfig& config, const Dataset& dataset, const Tokenizer& tokenizer,
                        const DataLoaderOptions& options);
 
-// Warns of validation examples that are also training examples, or have the prompt of one.
-void warn_of_leakage(const DatasetConfig& config, const Dataset& dataset, const Corpora& validation, const Tokenizer& tokenizer,
-                     const DataLoaderOptions& options);
-
 // Throws UsageError for validation files that the dataset's streams read too. Their examples cannot be compared before they are
 // fetched.
 void reject_streamed_files(const Dataset& dataset, const std::vector<SourceFile>& validation);
