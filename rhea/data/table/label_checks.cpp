@@ -18,6 +18,11 @@ namespace {
 
 constexpr std::size_t kRarePrompts = 12;
 
+bool ends_unopened_reasoning(std::string_view cell) {
+  const auto opens = [cell](const ThoughtMarks& marks) { return cell.starts_with(trimmed(marks.open)); };
+  return reasoning_length(cell) > 0 && !harmony::is_response(cell) && std::ranges::none_of(kThoughtMarks, opens);
+}
+
 struct SeenLabels {
   ValueCounts counts;
   std::map<std::string, std::string> first_places;
@@ -30,7 +35,8 @@ struct SeenLabels {
   std::pair<std::string, std::string> first_missing;  // likewise
   std::int64_t amounts = 0;                           // also with a unit or a decimal comma
   std::pair<std::string, std::string> first_without_amount;
-  std::string first_end_of_reasoning;  // the place of a cell with such a mark
+  std::string first_end_of_reasoning;    // the place of a cell with such a mark
+  std::string first_unopened_reasoning;  // likewise, if the cell does not begin with the opening mark
 
   [[nodiscard]] bool is_full() const { return counts.size() >= 2000; }
   [[nodiscard]] bool are_labels() const { return !is_full() && cells >= 5 * std::ssize(counts); }
@@ -51,6 +57,9 @@ struct SeenLabels {
     }
     if (first_end_of_reasoning.empty() && reasoning_length(label) > 0) {
       first_end_of_reasoning = place;
+    }
+    if (first_unopened_reasoning.empty() && ends_unopened_reasoning(label)) {
+      first_unopened_reasoning = place;
     }
     ++cells;
     last_empty_cells = 0;
@@ -172,6 +181,12 @@ void reject_reasoning_marks(const TableSpec& table, const std::string& column, c
         "{}: the column {:?} has a mark that ends reasoning, such as </think>. All of the row before it would count as "
         "reasoning, so remove the mark",
         seen.first_end_of_reasoning, column);
+  }
+  if (!seen.first_unopened_reasoning.empty()) {
+    fail_usage(
+        "{}: the column {:?} has a mark that ends reasoning, such as </think>, but none that begins it. If the text before it "
+        "is reasoning, begin the cell with <think>. If it is part of the answer, remove the mark",
+        seen.first_unopened_reasoning, column);
   }
 }
 

@@ -6,8 +6,8 @@
 
 namespace rhea {
 
-// Names the first row of each likely typo, second spelling and text among numbers. Throws UsageError for </think>, and for a
-// word such as TODO in a column of a guessed kind.
+// Names the first row of each likely typo, second spelling and text among numbers. Throws UsageError for a stray </think>, and
+// for a word such as TODO in a column of a guessed kind.
 void check_dirty_cells(const TableRecords& rows, const TableSpec& table);
 
 // Throws UsageError if the labelling of a column may have stopped.

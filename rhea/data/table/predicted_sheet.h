@@ -32,7 +32,7 @@ bool has_predicted_column(const JsonView& record, const std::string& output);
 // was cut off is empty.
 std::vector<std::string> labelled_cells(const JsonView& record, std::span<const std::string> columns);
 
-// Tells whether one of the columns differs from a value that is predicted beside it.
+// Tells whether one of the columns is empty beside a predicted value.
 bool has_unused_prediction(const JsonView& record, std::span<const std::string> columns);
 
 // Throws UsageError if a note says that a draft was cut off, and the column may or may not be that draft.

@@ -78,8 +78,7 @@ void TableFormat::add_samples(const JsonView& record, std::vector<Sample>& sampl
         "Remove rows that you have not checked, or the model is scored against itself");
   }
   if (has_unused_prediction(record, columns)) {
-    sample.warnings.emplace(
-        "an output differs from its predicted_NAME. The output counts as the right answer, even if it is empty");
+    sample.warnings.emplace("an output is empty beside its predicted_NAME. The empty cell counts as the right answer");
   }
   if (std::ranges::all_of(row.cells, &std::string::empty)) {
     sample.warnings.emplace("all outputs are empty, which counts as the right answer. Remove rows that are not labelled yet");
