@@ -2,7 +2,6 @@
 #include "rhea/eval/tasks/gold_choices.h"
 
 #include "rhea/core/error.h"
-#include "rhea/core/log.h"
 #include "rhea/core/lower_case.h"
 #include "rhea/core/text.h"
 
@@ -63,19 +62,30 @@ Reading commonest_reading(const std::vector<Readings>& all, std::string_view exp
   return *std::ranges::min_element(order, {}, misfits);
 }
 
-void warn_of_other_readings(const std::vector<Readings>& all, std::string_view expression) {
+// If the choices vary and yet have the text of each answer, as in arithmetic, that is no coincidence. If all records have the
+// same choices, it tells nothing.
+void require_one_reading(std::span<const TaskRecord> records, const std::vector<Readings>& all, std::string_view expression) {
+  const auto has_other_choices = [&](const TaskRecord& record) {
+    return !std::ranges::is_permutation(record.choices, records.front().choices);
+  };
+  if (expression.ends_with("| string") || expression.ends_with("|string") || std::ranges::any_of(records, has_other_choices)) {
+    return;
+  }
   const auto competes = [&](Reading reading) {
     return std::ranges::count(all, -1, reading) == 0 &&
            std::ranges::any_of(all, [&](const Readings& each) { return each.*reading != each.text; });
   };
   if (competes(&Readings::index)) {
-    log_warning(
-        "the answers could be indices, but are read as the texts of choices. For indices: task.answer='{{{{ {} | int }}}}'",
+    fail_usage(
+        "the answers could be indices, or the texts of choices. For indices: task.answer='{{{{ {0} | int }}}}'. For texts: "
+        "task.answer='{{{{ {0} | string }}}}'",
         expression);
-  } else if (competes(&Readings::label)) {
-    log_warning(
-        "the answers could be letters, but are read as the texts of choices. For letters: "
-        "task.answer='{{{{ (\"ABCDEFGHIJKLMNOPQRSTUVWXYZ\" | list).index({} | upper) }}}}'",
+  }
+  if (competes(&Readings::label)) {
+    fail_usage(
+        "the answers could be letters, or the texts of choices. For letters: "
+        "task.answer='{{{{ (\"ABCDEFGHIJKLMNOPQRSTUVWXYZ\" | list).index({0} | upper) }}}}'. For texts: "
+        "task.answer='{{{{ {0} | string }}}}'",
         expression);
   }
 }
@@ -118,7 +128,7 @@ void resolve_gold_choices(std::span<TaskRecord> records, std::span<const ChoiceS
   const Reading reading = commonest_reading(all, expression);
   const std::string advice = count_from_one_advice(records, expression);
   if (reading == &Readings::text) {
-    warn_of_other_readings(all, expression);
+    require_one_reading(records, all, expression);
   }
   for (std::size_t i = 0; i < records.size(); ++i) {
     TaskRecord& record = records[i];

@@ -14,7 +14,7 @@ struct ChoiceSource {
 };
 
 // Sets each record's gold, makes its answer that choice's text, and removes empty choices. `expression` is what task.answer
-// prints, for advice. Throws Error for an answer that means no choice.
+// prints, for advice. Throws Error for an answer that means no choice, and UsageError if two readings fit alike.
 void resolve_gold_choices(std::span<TaskRecord> records, std::span<const ChoiceSource> sources, std::string_view expression);
 
 }  // namespace rhea
