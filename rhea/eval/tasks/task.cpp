@@ -6,6 +6,7 @@
 #include "rhea/core/text.h"
 #include "rhea/data/loader/shuffle.h"
 #include "rhea/eval/matching/reference.h"
+#include "rhea/eval/scores/structured_scores.h"
 #include "rhea/tokenizers/text/unicode.h"
 
 #include <algorithm>
@@ -91,9 +92,9 @@ std::map<std::string, std::int64_t> find_labels(const ScoringConfig& config, std
   std::int64_t long_ones = 0;
   for (std::int64_t i = 0; i < size; ++i) {
     const std::string label = reference(i);
-    labels.try_emplace(label, i);
+    const bool is_new = labels.try_emplace(label, i).second;
     long_ones += count_characters(comparable_text(label)) > kMostCharacters || label.find('\n') != std::string::npos ? 1 : 0;
-    if (decides && (10 * long_ones > size || labels.size() > kMostLabels)) {
+    if (decides && (10 * long_ones > size || labels.size() > kMostLabels || (is_new && calls_a_tool(label)))) {
       return {};
     }
   }
