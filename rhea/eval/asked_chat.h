@@ -25,6 +25,7 @@ struct ChatReply {
   std::string problem = {};     // why there is no usable response
   bool is_cut_off = false;
   bool is_worth_repeating = false;  // the problem may pass, unlike a refusal
+  bool is_outage = false;           // the network or the server has failed, which tells nothing about the model
 
   // The model has answered, but outside the chat's schema or labels.
   [[nodiscard]] bool is_misfit() const { return !problem.empty() && !response.empty(); }

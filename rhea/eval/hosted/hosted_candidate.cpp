@@ -3,6 +3,7 @@
 #include "rhea/chat/messages.h"
 #include "rhea/chat/normalize/code_fence.h"
 #include "rhea/chat/normalize/message_fields.h"
+#include "rhea/chat/thought_marks.h"
 #include "rhea/config/recipes/predict_config.h"
 #include "rhea/core/error.h"
 #include "rhea/core/hash.h"
@@ -93,7 +94,6 @@ Candidate hosted_candidate(const std::string& address, const Candidate& local) {
   TaskOrigin origin = *local.task.origin;
   origin.lines = nullptr;
   origin.training = nullptr;
-  origin.is_trained.clear();
   candidate.task.origin = std::make_shared<const TaskOrigin>(std::move(origin));
   if (candidate.task.response_schema.empty()) {
     candidate.task.response_schema = schema_of_table_rows(local.task);  // under which a null equals a missing key
@@ -157,6 +157,11 @@ std::vector<ChatReply> ask_for_responses(const EvalConfig& config, const Candida
   if (!replies) {
     fail("the evaluation of {} was interrupted. The same command asks only for the missing responses", candidate.name);
   }
+  if (const auto first = std::ranges::find_if(*replies, &ChatReply::is_outage); first != replies->end()) {
+    take_incomplete_mark(saved_replies_of(config));  // the command that gets all replies removes them
+    fail("{} of {} requests to {} have failed ({}), which would lower its scores. The same command asks only for those",
+         std::ranges::count_if(*replies, &ChatReply::is_outage), replies->size(), candidate.name, first->problem);
+  }
   return std::move(*replies);
 }
 
@@ -164,6 +169,9 @@ Outcome outcome_of_reply(const Candidate& candidate, const Judge& judge, std::in
   const Task& task = candidate.task;
   Outcome outcome = judge.outcome(task.example(i, kUnlimitedContext), {});
   outcome.text = reply.response.substr(0, AnswerMatcher(task.matching).find_stop(reply.response));
+  if (const std::size_t length = reasoning_length(outcome.text); length > 0) {  // as response_text() reads the reference
+    outcome.text = std::string(trimmed(std::string_view(outcome.text).substr(length)));
+  }
   if (!reply.tool_calls.empty()) {
     outcome.text += "[TOOL_CALLS]" + reply.tool_calls;  // which makes it one of the formats of tool_calls.h
   }

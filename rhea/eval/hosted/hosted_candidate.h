@@ -30,7 +30,8 @@ struct HostedOutcomes {
   std::string caveat = {};  // about the requests that got no usable response
 };
 
-// An example without a usable response is marked with kUnscored. Throws Error if no request got any, or if a signal came.
+// An example without a usable response is marked with kUnscored. Throws Error if no request got any, if an
+// outage has left one without, or if a signal came.
 HostedOutcomes run_hosted_task(const EvalConfig& config, const Candidate& candidate, const std::string& json_schema);
 
 }  // namespace rhea

@@ -255,7 +255,9 @@ ChatReply HostedClient::ask_one(const AskedChat& chat, Worker& worker) {
   HostedAnswer answer = send_in_any_form(chat, worker, form);
   if (answer.failure != HostedFailure::kNone) {
     require_working_server(answer, worker.stop);
-    return {.problem = answer.problem, .is_worth_repeating = true};
+    return {.problem = answer.problem,
+            .is_worth_repeating = true,
+            .is_outage = answer.failure == HostedFailure::kTemporary || answer.failure == HostedFailure::kRateLimit};
   }
   ChatReply reply = accept(chat, answer);
   RequestForm telling = form;
