@@ -23,6 +23,7 @@
 #include "rhea/eval/scores/teacher_kl.h"
 #include "rhea/eval/table_decoding.h"
 #include "rhea/eval/table_lines.h"
+#include "rhea/eval/tasks/overlap.h"
 #include "rhea/metrics/own_scores.h"
 #include "rhea/pretrained/adapter.h"
 #include "rhea/pretrained/pictures/model_encoder.h"
@@ -82,40 +83,73 @@ bool names_training_file(const DatasetConfig& scored, const DatasetConfig& train
   return scored.split == trained.split && std::ranges::any_of(trained.path, has_named_file);
 }
 
-void mark_trained_examples(Candidate& candidate, const EvalConfig& config) {
-  TaskOrigin origin = *candidate.task.origin;
-  std::vector<bool>& marks = origin.is_trained = find_trained_rows(candidate);
+void add_marks(const std::vector<bool>& more, std::vector<bool>& marks) {
+  std::transform(marks.begin(), marks.end(), more.begin(), marks.begin(), std::logical_or<>());
+}
+
+std::vector<bool> find_seen_examples(const Candidate& candidate, const DatasetConfig& scored) {
+  const Task& task = candidate.task;
+  std::vector<bool> marks = find_trained_rows(candidate);
   if (const auto same = trained_examples_of(candidate)) {
-    std::transform(marks.begin(), marks.end(), same->begin(), marks.begin(), std::logical_or<>());
+    add_marks(*same, marks);
   }
-  if (std::ranges::count(marks, true) == 0 && names_training_file(config.dataset, origin.model->description.dataset)) {
+  if (std::ranges::count(marks, true) == 0 && names_training_file(scored, model_of(candidate).description.dataset)) {
     marks.flip();
   }
-  candidate.task.origin = std::make_shared<const TaskOrigin>(std::move(origin));
+  if (is_task_of_classifier(task)) {
+    mark_rows_of_prompt(task.origin->training != nullptr ? task.origin->training->all : task, task, marks);
+  }
+  return marks;
 }
 
 // If no example would be left, all are scored as training data.
-void drop_marked_examples(std::vector<Candidate>& candidates) {
+void drop_seen_examples(std::vector<Candidate>& candidates, const DatasetConfig& scored) {
   std::vector<bool> is_trained(candidates.front().task.size);
   for (const Candidate& candidate : candidates) {
-    std::transform(is_trained.begin(), is_trained.end(), candidate.task.origin->is_trained.begin(), is_trained.begin(),
-                   std::logical_or<>());
+    add_marks(find_seen_examples(candidate, scored), is_trained);
   }
   const auto count = std::ranges::count(is_trained, true);
-  const bool is_all = count == std::ssize(is_trained);
-  if (count > 0) {
-    warn_about("overlap", "{} was trained on {} of these {} examples, so they are {}",
-               candidates.size() == 1 ? candidates.front().name : "one of the models", count, is_trained.size(),
-               is_all ? "scored as training data, without a verdict" : "left out");
+  if (count == 0) {
+    return;
   }
+  const bool is_all = count == std::ssize(is_trained);
+  warn_about("overlap", "{} was trained on {} of these {} examples, so they are {}",
+             candidates.size() == 1 ? candidates.front().name : "one of the models", count, is_trained.size(),
+             is_all ? "scored as training data, without a verdict" : "left out");
   for (Candidate& candidate : candidates) {
-    TaskOrigin origin = *candidate.task.origin;
-    origin.is_trained.clear();
-    origin.is_training_data = is_all;
-    candidate.task.origin = std::make_shared<const TaskOrigin>(std::move(origin));
-    if (count > 0 && !is_all) {
+    if (is_all) {
+      TaskOrigin origin = *candidate.task.origin;
+      origin.is_training_data = true;
+      candidate.task.origin = std::make_shared<const TaskOrigin>(std::move(origin));
+    } else {
       candidate.task = without_examples(std::move(candidate.task), is_trained);
     }
+  }
+}
+
+// A classifier neither learns nor predicts a row that exceeds its context.
+void drop_long_rows(std::vector<Candidate>& candidates, const EvalSection& eval) {
+  constexpr std::int64_t kLabelTokens = 2;  // with the end token
+  std::vector<bool> is_long(candidates.front().task.size);
+  for (const Candidate& candidate : candidates) {
+    if (!is_task_of_classifier(candidate.task) || !model_of(candidate).description.is_finetune()) {
+      continue;
+    }
+    const std::int64_t context = eval.context > 0 ? eval.context : build_model(candidate.source)->shape().max_seq_len;
+    for (std::int64_t i = 0; i < candidate.task.size; ++i) {
+      is_long[i] = is_long[i] || std::ssize(candidate.task.example(i, kUnlimitedContext).prompt) + kLabelTokens > context;
+    }
+  }
+  const auto count = std::ranges::count(is_long, true);
+  if (count == 0) {
+    return;
+  }
+  if (count == std::ssize(is_long)) {
+    fail_usage("all {} rows exceed the classifier's context. Shorten them", count);
+  }
+  log_warning("{} of {} rows are left out, because they exceed the classifier's context", count, is_long.size());
+  for (Candidate& candidate : candidates) {
+    candidate.task = without_examples(std::move(candidate.task), is_long);
   }
 }
 
@@ -124,9 +158,12 @@ void drop_trained_examples(std::vector<Candidate>& candidates) {
   std::vector<bool> is_trained(candidates.front().task.size);
   for (const Candidate& candidate : candidates) {
     if (const auto own = trained_examples_of(candidate)) {
-      std::transform(is_trained.begin(), is_trained.end(), own->begin(), is_trained.begin(), std::logical_or<>());
+      add_marks(*own, is_trained);
     } else if (model_of(candidate).description.is_finetune()) {
       log_warning("not checked: whether {} was trained on these examples, because it has no record of its own", candidate.name);
+    }
+    if (!spec_of(model_of(candidate).description.dataset).knows_trained_examples) {
+      log_warning("{}: {}", candidate.name, kUncheckedHeldOut);
     }
   }
   const auto count = std::ranges::count(is_trained, true);
@@ -161,8 +198,7 @@ void require_same_split(const Candidate& a, const Candidate& b) {
 }
 
 void warn_of_unscored_texts(const EvalConfig& config, const Task& task) {
-  const bool scores_responses = task.kind == TaskKind::kGeneration || task.kind == TaskKind::kLabels;
-  if (scores_responses && !has_task_templates(config) && mixes_chats_and_text(config.dataset)) {
+  if (has_responses(task) && !has_task_templates(config) && mixes_chats_and_text(config.dataset)) {
     log_warning("only the chats of this mixture are scored. To score its plain text, name that alone in dataset.path");
   }
 }
@@ -363,18 +399,11 @@ std::vector<Candidate> build_candidates(const EvalConfig& config, std::vector<De
     require_same_answers(candidates.front(), candidates[i], datasets.front(), datasets[i]);
   }
   warn_of_unscored_texts(configs.front(), candidates.front().task);
+  drop_long_rows(candidates, config.eval);
   if (configs.front().held_out) {
     drop_trained_examples(candidates);
-  }
-  for (std::size_t i = 0; i < candidates.size(); ++i) {
-    if (!configs.front().held_out) {
-      mark_trained_examples(candidates[i], configs.front());
-    } else if (!spec_of(descriptions[i].dataset).knows_trained_examples) {
-      log_warning("{}: {}", candidates[i].name, kUncheckedHeldOut);
-    }
-  }
-  if (!configs.front().held_out) {
-    drop_marked_examples(candidates);
+  } else {
+    drop_seen_examples(candidates, configs.front().dataset);
   }
   if (config.eval.with_base && candidates.size() == 1) {
     add_start(candidates, configs.front(), config.dataset);

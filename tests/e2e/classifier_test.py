@@ -140,6 +140,9 @@ def test_rare_labels_long_texts_and_several_inputs():
     assert warnings_of(log, "1 of 101 rows are left out")
     test = write_table("rare-test.csv", [rows[0], rows[90], rows[98], rows[100]], header=("from", "body", "stars"))
     assert [row["predicted_stars"] for row in predicted("rare", test)] == ["0", "1", "2", "0"]
+    test = write_table("long-rows.csv", [["b", "new", "0"], ["b", "x" * 601, "0"]], header=("from", "body", "stars"))
+    log = rhea("eval", "rare", f"dataset.path={test}", "eval.output=long-rows", "eval.with_base=false", CACHE).stderr
+    assert warnings_of(log, "1 of 2 rows are left out") and read_json("long-rows/results.json")["examples"] == 1
 
 
 def test_the_prompt_can_hold_other_rows():
@@ -149,8 +152,8 @@ def test_the_prompt_can_hold_other_rows():
     template = pathlib.Path("private/model/chat_template.jinja").read_text()
     assert "invented" in template and "x" * 40 not in template
     rhea("export", "private", "private.gguf")
-    rhea("eval", "private", "dataset.path=shown.csv", "eval.output=in-prompt", CACHE)
-    assert any(each["kind"] == "overlap" and "2 of the 2" in each["text"] for each in summary_of("in-prompt")["findings"])
+    log = rhea("eval", "private", "dataset.path=shown.csv", "eval.output=in-prompt", CACHE).stderr
+    assert "2 of these 2 examples, so they are scored as training data" in log
     write_table("unknown.csv", [["invented", "other"]])
     require_error(classifier("unknown", "train.csv", "classifier.prompt_file=unknown.csv", check=False), '"other"')
 
@@ -170,8 +173,8 @@ def test_a_row_that_the_prompt_shortens_counts_as_seen():
     write_table("long.csv", [["w" + "é" * 301, "xx"]])
     classifier("shortened", "train.csv", "model.path=roomy", "classifier.prompt_file=long.csv")
     write_table("long-test.csv", [["w" + "é" * 301, "xx"], ["invented", "xx y"]])
-    rhea("eval", "shortened", "dataset.path=long-test.csv", "eval.output=long-scores", "eval.with_base=false", CACHE)
-    assert any(each["kind"] == "overlap" and "1 of the 2" in each["text"] for each in summary_of("long-scores")["findings"])
+    log = rhea("eval", "shortened", "dataset.path=long-test.csv", "eval.output=long-scores", "eval.with_base=false", CACHE).stderr
+    assert "1 of these 2 examples, so they are left out" in log and read_json("long-scores/results.json")["examples"] == 1
 
 
 def test_a_beginning_that_rows_share_is_no_overlap():

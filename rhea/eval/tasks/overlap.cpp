@@ -63,26 +63,6 @@ ItemSource<Item> items_of_task(const Task& task, const Tokenizer& tokenizer,
   };
 }
 
-// The rows of a classifier's prompt need not be training rows, but the model sees their labels too. It holds only the beginning
-// of a long row, which gives nothing away if different texts share it.
-void mark_rows_of_prompt(const Task& training, const Task& scored, std::vector<bool>& copies) {
-  const std::string& prompt = scored.table->text_before_row;
-  std::map<std::string, std::set<std::string>> texts_by_row;
-  for (const Task* task : {&training, &scored}) {
-    for (std::int64_t i = 0; i < task->size; ++i) {
-      const std::string text = task->example(i, kUnlimitedContext).question;
-      if (const std::string row = row_of_classifier_prompt(text); prompt.find(row) != std::string::npos) {
-        texts_by_row[row].insert(text);
-      }
-    }
-  }
-  for (std::int64_t i = 0; i < scored.size; ++i) {
-    if (texts_by_row[row_of_classifier_prompt(scored.example(i, kUnlimitedContext).question)].size() == 1) {
-      copies[i] = true;
-    }
-  }
-}
-
 }  // namespace
 
 std::vector<bool> find_near_copies(const Task& training, const Task& scored, const Tokenizer& tokenizer) {
@@ -95,10 +75,26 @@ std::vector<bool> find_near_copies(const Task& training, const Task& scored, con
   if (has_pictures(scored, tokenizer)) {
     mark_trained_pictures(training, scored, copies);
   }
-  if (is_task_of_classifier(scored)) {
-    mark_rows_of_prompt(training, scored, copies);
-  }
   return copies;
+}
+
+// The prompt holds only the beginning of a long row, which gives nothing away if different texts share it.
+void mark_rows_of_prompt(const Task& training, const Task& scored, std::vector<bool>& is_seen) {
+  const std::string& prompt = scored.table->text_before_row;
+  std::map<std::string, std::set<std::string>> texts_by_row;
+  for (const Task* task : {&training, &scored}) {
+    for (std::int64_t i = 0; i < task->size; ++i) {
+      const std::string text = task->example(i, kUnlimitedContext).question;
+      if (const std::string row = row_of_classifier_prompt(text); prompt.find(row) != std::string::npos) {
+        texts_by_row[row].insert(text);
+      }
+    }
+  }
+  for (std::int64_t i = 0; i < scored.size; ++i) {
+    if (texts_by_row[row_of_classifier_prompt(scored.example(i, kUnlimitedContext).question)].size() == 1) {
+      is_seen[i] = true;
+    }
+  }
 }
 
 }  // namespace rhea

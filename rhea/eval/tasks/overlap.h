@@ -9,4 +9,7 @@ namespace rhea {
 // have this tokenizer's tokens. A pair counts by its chosen response.
 std::vector<bool> find_near_copies(const Task& training, const Task& scored, const Tokenizer& tokenizer);
 
+// Marks the scored rows that a classifier's prompt shows with their labels. They need not be training rows.
+void mark_rows_of_prompt(const Task& training, const Task& scored, std::vector<bool>& is_seen);
+
 }  // namespace rhea
