@@ -94,12 +94,7 @@ void keep_common_examples(std::vector<Candidate>& candidates, std::span<const Da
           candidates.front().name, candidates[i].name);
     }
   }
-  if (2 * common.size() < std::ranges::min(names, {}, &std::vector<std::string>::size).size()) {
-    log_warning(
-        "the runs share only {} held-out examples, because their data or validation.split_by differ. For more, name a test file "
-        "with dataset.path",
-        common.size());
-  } else if (common.size() < names.front().size()) {
+  if (common.size() < names.front().size()) {
     log_info("{} of the {} held-out examples of {} were held out by all runs", common.size(), names.front().size(),
              candidates.front().name);
   }

@@ -65,8 +65,8 @@ void adopt_table(const std::string& run, const DatasetConfig& trained, DatasetCo
   const auto is_named = [&given](const std::string& input) { return std::ranges::count(given.inputs, input) > 0; };
   const bool has_own_inputs = given.inputs.empty() || std::ranges::all_of(table.inputs, is_named);
   if (is_table(given) && given.outputs.size() < table.outputs.size() && std::ranges::count(given.outputs, "*") == 0) {
-    log_warning("{} writes the outputs {} together, so all are scored. The table of fields shows each", run,
-                fmt::join(table.output_names(), ", "));
+    log_info("{} writes the outputs {} together, so all are scored. The table of fields shows each", run,
+             fmt::join(table.output_names(), ", "));
   }
   given.inputs = has_own_inputs ? table.inputs : renamed_inputs(given.inputs, table.inputs);
   given.outputs = renamed_outputs(given.outputs, table.output_names());

@@ -196,7 +196,7 @@ void adopt_scoring(std::vector<EvalConfig>& configs, std::span<const DescribedMo
     }
   }
   if (configs.front().eval.constrain && !was_constrained) {
-    log_warning("responses are limited to the labels, as in the run (eval.constrain). To leave them free, set eval.kind");
+    log_info("responses are limited to the labels, as in the run (eval.constrain). To leave them free, set eval.kind");
   }
 }
 
