@@ -28,6 +28,7 @@
 #include "rhea/finetune/distill/teacher.h"
 #include "rhea/finetune/grpo/reward_sum.h"
 #include "rhea/finetune/grpo/run_reward.h"
+#include "rhea/finetune/selection/recipe_metric.h"
 #include "rhea/finetune/selection/selection_files.h"
 #include "rhea/inference/grammar/response_shape.h"
 #include "rhea/metrics/own_scores.h"
@@ -194,6 +195,7 @@ class LoadingHost : public ModelHost {
     if (world.rank() == 0) {
       reward_ = build_run_reward(config, candidates.front().task, *models.front().model.runs);
     }
+    is_graded_ = all_reduce(world.group(), std::int64_t{reward_ || !config.eval.judge.empty() ? 1 : 0}, ReduceOp::kMax) > 0;
     has_episodes_ = all_reduce(world.group(), std::int64_t{reward_ && plays_episodes(*reward_) ? 1 : 0}, ReduceOp::kMax) > 0;
     if (has_episodes_ && std::ranges::any_of(candidates, is_hosted)) {
       fail_usage(
@@ -344,6 +346,12 @@ class LoadingHost : public ModelHost {
       return play_run_episodes(*reward_, task, *tokenizer, model, options);
     }
     auto responses = run_task_with_confidence(model, *tokenizer, task, world_->group(), options);
+    if (responses && config_->eval.max_new_tokens == 0) {
+      const Scoring scoring{*tokenizer, task, world_->group(), options};
+      if (const std::optional<Task> longer = task_with_room_to_finish(model, scoring, responses->outcomes, is_graded_)) {
+        responses = run_task_with_confidence(model, *tokenizer, *longer, world_->group(), options);
+      }
+    }
     if (!responses) {
       fail("the evaluation of {} was interrupted", name);
     }
@@ -364,6 +372,7 @@ class LoadingHost : public ModelHost {
   std::optional<std::string> teacher_failure_;
   std::string precision_;  // of the model that was loaded last
   std::optional<Reward> reward_;
+  bool is_graded_ = false;  // by a judge or a reward
   bool has_episodes_ = false;
 };
 

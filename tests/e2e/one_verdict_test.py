@@ -637,7 +637,8 @@ def test_a_model_that_was_only_cut_off_is_not_worse():
     unchecked = f"{FULL} validation.enable=false"
     train("bare-numbers", "base", write_data("numbers", "abb"), unchecked)
     train("working", "bare-numbers", write_data("wordy", "abc"), f"{unchecked} training.steps=250")
-    summary = evaluate("working", f"dataset.path={unseen('numbers')}", "eval.kind=generation")["summary"]
+    limited = ["eval.kind=generation", "eval.max_new_tokens=11"]
+    summary = evaluate("working", f"dataset.path={unseen('numbers')}", *limited)["summary"]
     assert facts_of(summary)[:3] == ("unclear", "number_match", [("doubt", "unanswered")])
 
 

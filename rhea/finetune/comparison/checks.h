@@ -7,6 +7,7 @@
 namespace rhea {
 
 struct RunExamples;
+struct Scoring;
 
 std::vector<Outcome> run_on_this_rank(Model& model, const Tokenizer& tokenizer, const Task& task, const RunTaskOptions& options);
 
@@ -34,6 +35,16 @@ void check_general_questions(const ComparedModel& start, const ComparedModel& tu
 // it, and is `tuned` or an earlier round.
 void check_parent_task(const ComparedModel& start, const ComparedModel& child, const ComparedModel& tuned, ModelHost& host,
                        ResultDetails& details);
+
+// Returns the places of the responses whose cut-off may have cost a score: a final number, or the answer after the reasoning. If
+// the task `is_graded` by a judge or a reward, any may have.
+std::vector<std::int64_t> find_cut_short(const Task& task, std::span<const Outcome> outcomes, bool is_graded);
+
+// The default length limit comes from the references, and a model may need more. Returns the task with the room that rhea predict
+// gives; nothing if no response was cut short, or if a sample shows that the model does not stop. A collective, unlike the
+// checks.
+std::optional<Task> task_with_room_to_finish(Model& model, const Scoring& scoring, std::span<const Outcome> outcomes,
+                                             bool is_graded);
 
 // A baseline may lose only because it answers in a sentence, which the length limit cuts off. This lets it finish, and looks for
 // the reference in both models' responses. That is a guess, so it changes no score.

@@ -47,16 +47,25 @@ class RunHost : public ModelHost {
 
   std::vector<ModelResults> score(std::span<const ComparedModel> models, ResultDetails& details) override {
     std::vector<Outcome> before = score_start(models.front());
-    if (before.empty() || scorer_->latest().outcomes.empty()) {
+    std::vector<Outcome> after = scorer_->latest().outcomes;
+    if (before.empty() || after.empty()) {
+      return {};
+    }
+    let_finish(models.front(), before);
+    const bool is_scored_again = let_finish(models.back(), after);
+    if (before.empty() || after.empty()) {
       return {};
     }
     if (scorer_->metric().compare) {
       scorer_->metric().compare(before, scorer_->base().outcomes);
+      if (is_scored_again) {
+        scorer_->metric().compare(after, scorer_->base().outcomes);
+      }
     }
     if (!scorer_->precision().empty()) {
       details.precisions = {{0, scorer_->precision()}, {1, scorer_->precision()}};
     }
-    return {{.name = kStartName, .outcomes = std::move(before)}, {.name = kTunedName, .outcomes = scorer_->latest().outcomes}};
+    return {{.name = kStartName, .outcomes = std::move(before)}, {.name = kTunedName, .outcomes = std::move(after)}};
   }
 
   void use_weights(const ComparedModel& compared, const Work& work) override {
@@ -107,12 +116,34 @@ class RunHost : public ModelHost {
     if (!has_own_tokens) {
       return scorer_->base().outcomes;
     }
-    std::optional<std::vector<Outcome>> outcomes;
+    std::vector<Outcome> outcomes;
     use_weights(start, [&](Model& model, const RunTaskOptions& options) {
-      const Scoring scoring{*start.tokenizer, start.task, *parts_->layout.ranks, options};
-      outcomes = scorer_->metric().score ? scorer_->metric().score(model, scoring) : scoring.run(model);
+      outcomes = score_by_metric(model, {*start.tokenizer, start.task, *parts_->layout.ranks, options});
     });
-    return outcomes.value_or(std::vector<Outcome>());
+    return outcomes;
+  }
+
+  // Returns none if a signal came.
+  std::vector<Outcome> score_by_metric(Model& model, const Scoring& scoring) const {
+    auto outcomes = scorer_->metric().score ? scorer_->metric().score(model, scoring) : scoring.run(model);
+    return std::move(outcomes).value_or(std::vector<Outcome>());
+  }
+
+  // Tells whether it has scored the model again. A run with a reward always has a limit of its own.
+  bool let_finish(const ComparedModel& compared, std::vector<Outcome>& outcomes) {
+    if (models_ == nullptr || scorer_->config().max_new_tokens > 0 ||
+        find_cut_short(compared.task, outcomes, /*is_graded=*/false).empty()) {
+      return false;
+    }
+    std::optional<Task> task;
+    use_weights(compared, [&](Model& model, const RunTaskOptions& options) {
+      ProcessGroup& ranks = *parts_->layout.ranks;
+      task = task_with_room_to_finish(model, {*compared.tokenizer, compared.task, ranks, options}, outcomes, /*is_graded=*/false);
+      if (task) {
+        outcomes = score_by_metric(model, {*compared.tokenizer, *task, ranks, options});
+      }
+    });
+    return task.has_value();
   }
 
   const TrainConfig* config_;

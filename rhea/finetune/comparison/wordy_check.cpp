@@ -1,10 +1,14 @@
 #include "rhea/chat/thought_marks.h"
+#include "rhea/config/recipes/predict_config.h"
 #include "rhea/core/model_address.h"
 #include "rhea/core/random.h"
 #include "rhea/data/loader/shuffle.h"
 #include "rhea/eval/run_data.h"
 #include "rhea/eval/tasks/answers.h"
 #include "rhea/finetune/comparison/checks.h"
+#include "rhea/finetune/selection/recipe_metric.h"
+
+#include <fmt/format.h>
 
 #include <algorithm>
 
@@ -38,11 +42,11 @@ bool states_answer(const Task& task, const Outcome& outcome) {
   return !may_be_echo && !has_other_label(words);
 }
 
-Task with_further_tokens(Task task) {
+Task with_further_tokens(Task task, std::int64_t tokens) {
   task.keeps_prompts = true;
-  task.example = [limited = std::move(task.example)](std::int64_t i, std::int64_t context) {
+  task.example = [limited = std::move(task.example), tokens](std::int64_t i, std::int64_t context) {
     Example example = limited(i, context);
-    example.max_new_tokens += kFurtherTokens;
+    example.max_new_tokens += tokens;
     return example;
   };
   return task;
@@ -54,7 +58,7 @@ void finish_responses(const ComparedModel& baseline, ModelHost& host, std::vecto
   if (places.empty() || is_model_address(baseline.name)) {
     return;
   }
-  const Task task = with_further_tokens(with_examples(baseline.task, places));
+  const Task task = with_further_tokens(with_examples(baseline.task, places), kFurtherTokens);
   host.use_weights(baseline, [&](Model& model, const RunTaskOptions& options) {
     std::vector<Outcome> finished = run_on_this_rank(model, *baseline.tokenizer, task, options);
     for (std::size_t i = 0; i < places.size(); ++i) {
@@ -93,6 +97,40 @@ std::vector<std::int64_t> cut_off_mistakes(std::span<const Outcome> outcomes) {
 }
 
 }  // namespace
+
+// More words than any reference has can match none, and hardly raise an overlap. A task from templates keeps lm-eval's limit.
+std::vector<std::int64_t> find_cut_short(const Task& task, std::span<const Outcome> outcomes, bool is_graded) {
+  if (!is_graded && (task.kind != TaskKind::kGeneration || task.origin == nullptr || task.origin->corpora.empty())) {
+    return {};
+  }
+  const bool scores_numbers =
+      std::ranges::all_of(outcomes, [](const Outcome& outcome) { return outcome.scores.contains("number_match"); });
+  std::vector<std::int64_t> places;
+  for (std::int64_t i = 0; i < std::ssize(outcomes); ++i) {
+    if (outcomes[i].is_cut_off && (is_graded || scores_numbers || has_unfinished_reasoning(outcomes[i].text))) {
+      places.push_back(i);
+    }
+  }
+  return places;
+}
+
+std::optional<Task> task_with_room_to_finish(Model& model, const Scoring& scoring, std::span<const Outcome> outcomes,
+                                             bool is_graded) {
+  std::vector<std::int64_t> places = find_cut_short(scoring.task, outcomes, is_graded);
+  if (places.empty()) {
+    return std::nullopt;
+  }
+  places.resize(std::min<std::int64_t>(std::ssize(places), kFirstSample));
+  const Task sample = with_further_tokens(with_examples(scoring.task, places), kFurtherTokens);
+  const auto tried = run_task(model, scoring.tokenizer, sample, scoring.ranks, scoring.options);
+  if (!tried || std::ranges::all_of(*tried, &Outcome::is_cut_off)) {
+    return std::nullopt;
+  }
+  Task task = with_further_tokens(scoring.task, PredictConfig().max_new_tokens);
+  // A prompt that fills the context must still leave room for a response.
+  task.keeps_prompts = scoring.task.keeps_prompts || std::ranges::none_of(outcomes, &Outcome::is_truncated);
+  return task;
+}
 
 void check_cut_off_answers(const ComparedModel& judged, const Scoreboard& board, ModelHost& host, ResultDetails& details) {
   const ModelResults& model = board.models[board.judged_model()];
