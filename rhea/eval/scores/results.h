@@ -53,7 +53,6 @@ class Results {
   [[nodiscard]] std::string example_line(std::size_t example) const;
   [[nodiscard]] nlohmann::ordered_json details_json() const;
   [[nodiscard]] std::string error_lines() const;
-  [[nodiscard]] std::string table_with(const std::string& scores, const std::string& comparisons) const;
 
   std::shared_ptr<const ResultDetails> details_;
   TaskKind kind_ = TaskKind::kText;

@@ -82,11 +82,11 @@ void add_model_rows(const ModelResults& model, std::span<const std::size_t> metr
   }
 }
 
-std::string score_lines(const std::vector<ModelResults>& models, const std::function<bool(const Metric&)>& is_shown) {
+std::string score_lines(const std::vector<ModelResults>& models) {
   TableRows rows = {{"model"}};
   std::vector<std::size_t> shown;
   for (std::size_t i = 0; i < models.at(0).metrics.size(); ++i) {
-    if (const Metric& metric = models.front().metrics[i]; is_shown(metric) && !metric.name.ends_with(kLiteralMatch)) {
+    if (const Metric& metric = models.front().metrics[i]; !metric.name.ends_with(kLiteralMatch)) {
       rows.front().push_back(metric.name);
       shown.push_back(i);
     }
@@ -271,10 +271,6 @@ std::string Results::table() const {
   if (table_ != nullptr) {
     comparisons += literal_match_lines(table_->table, models_);
   }
-  return table_with(score_lines(models_, [](const Metric& /*metric*/) { return true; }), comparisons);
-}
-
-std::string Results::table_with(const std::string& scores, const std::string& comparisons) const {
   std::string caveats;
   for (const ModelResults& model : models_) {
     caveats += cut_off_line(model);
@@ -293,8 +289,8 @@ std::string Results::table_with(const std::string& scores, const std::string& co
   const std::int64_t examples = std::ssize(models_.front().outcomes);
   return terminal_text(fmt::format("\n{}: {} example{}, scored as {} ([95 % interval], ± one standard error)\n{}{}{}{}{}",
                                    dataset_, with_thousands(examples), examples == 1 ? "" : "s", name_of(kind_),
-                                   scores + baseline_lines(scoreboard()) + style_lines(), comparisons, error_lines(),
-                                   caveats.empty() ? "" : "\n", caveats + best));
+                                   score_lines(models_) + baseline_lines(scoreboard()) + style_lines(), comparisons,
+                                   error_lines(), caveats.empty() ? "" : "\n", caveats + best));
 }
 
 }  // namespace rhea
