@@ -1,5 +1,6 @@
 #include "rhea/eval/verdict/baseline_checks.h"
 
+#include "rhea/eval/scores/column_scores.h"
 #include "rhea/eval/scores/label_metrics.h"
 #include "rhea/eval/scores/metric_traits.h"
 #include "rhea/eval/scores/ratio_metric.h"
@@ -125,6 +126,21 @@ class BaselineChecker {
         add(BaselineKind::kMedian, *median, amount);
       }
     }
+    if (claims_gain && is_column_score(own.name)) {
+      add_other_prose_columns(own);
+    }
+  }
+
+  // A column that a baseline gets entirely right, as a constant one, leaves nothing to beat.
+  void add_other_prose_columns(const Metric& main) {
+    for (const Metric& column : model_->metrics) {
+      if (&column != &main && column.name.ends_with(".token_f1") && board_->judges_responses(column)) {
+        add_responses(column, [&](const Baseline& baseline) {
+          const std::optional<Metric> metric = board_->metric_of(baseline.draws.front(), column.name);
+          return metric && metric->value == 1;
+        });
+      }
+    }
   }
 
   // A reward of 0 or 1 is taken to pay for the reference, so that the commonest one earns its share. Any other was asked what it
@@ -155,7 +171,7 @@ class BaselineChecker {
 std::string_view BaselineCheck::name() const {
   constexpr std::array kNames = {"always the commonest answer", "always the median",    "guessing",
                                  "copying the nearest example", "repeating the prompt", "its responses, shuffled",
-                                 "its responses, shuffled"};
+                                 "its phrases plus the prompt"};
   if (!has_commonest_answer) {
     return "always the same answer";
   }

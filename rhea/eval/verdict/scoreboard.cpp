@@ -1,5 +1,6 @@
 #include "rhea/eval/verdict/scoreboard.h"
 
+#include "rhea/eval/judging/judgement.h"
 #include "rhea/eval/scores/column_scores.h"
 #include "rhea/eval/scores/distinct_inputs.h"
 #include "rhea/eval/scores/metric_traits.h"
@@ -45,6 +46,20 @@ bool metric_judges(const Scoreboard& board, const Metric& metric) {
       return written == &model.metrics.front() && (board.table == nullptr || forgiving_kinds(board.table->table).empty());
     default: return true;
   }
+}
+
+bool has_number_in_other_words(const Outcome& outcome) {
+  const auto exact = outcome.scores.find("exact_match");
+  return outcome.correct && outcome.scores.contains("number_match") && exact != outcome.scores.end() && exact->second == 0;
+}
+
+// Tells whether the metric would only count against the model that it is right in other words than the references.
+bool measures_only_wording(const Metric& metric, const ModelResults& model, TaskKind kind) {
+  if (metric.name.ends_with("token_f1")) {
+    return model.metrics.front().name == kWinRate;
+  }
+  return traits_of(metric.name, kind).basis == MetricBasis::kTokenLoss &&
+         std::ranges::any_of(model.outcomes, has_number_in_other_words);
 }
 
 }  // namespace
@@ -100,8 +115,9 @@ MetricChange Scoreboard::main_change(std::size_t from, std::size_t to) const {
 MetricChanges Scoreboard::other_changes(std::size_t from, std::size_t to) const {
   MetricChanges changes;
   for (std::size_t i = 1; i < models[to].metrics.size(); ++i) {
-    if (const Metric& metric = models[to].metrics[i];
-        metric_judges(*this, metric) && is_comparable(metric.name, models[from], models[to])) {
+    const Metric& metric = models[to].metrics[i];
+    if (metric_judges(*this, metric) && !measures_only_wording(metric, models[to], kind) &&
+        is_comparable(metric.name, models[from], models[to])) {
       changes.push_back(change(from, to, i));
     }
   }

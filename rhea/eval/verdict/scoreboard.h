@@ -2,7 +2,8 @@
 //
 // Every metric judges, also one that this file has never heard of. The exceptions are a score that rests on a guessed kind of
 // column, the spelling of answers that are compared by value, and the loss where it is not what the model is judged by: with
-// another objective, or with columns that are declared to be right in other spellings.
+// another objective, with columns that are declared to be right in other spellings, or with right numbers in other words. A
+// judge's score replaces the word overlap.
 #pragma once
 
 #include "rhea/eval/scores/result_details.h"

@@ -45,7 +45,7 @@ TEST(Controls, AreTheMeanOverAllOtherExamples) {
 
 TEST(Controls, ExposeAPatternAroundThePrompt) {
   expect_has(results_of_responses("no", "w# noun of it").verdict(),
-             "does not clearly beat a baseline: its responses, shuffled (50.0 %)");
+             "does not clearly beat a baseline: its phrases plus the prompt (50.0 %)");
   EXPECT_EQ(results_of_responses("no", "w# noun x# it").verdict(),
             "Better than its base. Its word overlap is better: 75.0 % instead of 0.0 %. Word overlap does not check facts");
 }
