@@ -34,6 +34,21 @@ bool has_same_examples(const Evaluation& a, const Evaluation& b) {
   return a.primary == b.primary && a.declared_kinds == b.declared_kinds && std::ranges::equal(a.examples, b.examples, is_same);
 }
 
+// Returns what the primary score depends on, beside the model and the examples.
+std::vector<std::string> scorer_of(const Run& run) {
+  const std::map<std::string, std::vector<std::string>> keys = {
+      {"reward", {"grpo.rewards", "grpo.reward_weights", "grpo.regex", "grpo.reward_command", "grpo.max_turns"}},
+      {"kl", {"distill.teacher"}},
+      {"reward_accuracy", {"model.path"}}};
+  std::vector<std::string> values;
+  if (const auto found = keys.find(run.evaluation->primary); found != keys.end()) {
+    for (const std::string& key : found->second) {
+      values.push_back(run.settings.contains(key) ? run.settings.at(key) : "");
+    }
+  }
+  return values;
+}
+
 std::vector<std::int64_t> inputs_of(const Evaluation& evaluation) {
   std::vector<std::int64_t> inputs;
   for (const Example& example : evaluation.examples) {
@@ -80,8 +95,9 @@ std::vector<Comparison> compare_runs(std::span<const Run> runs) {
       continue;
     }
     const Evaluation& evaluation = *runs[i].evaluation;
-    const auto baseline = std::ranges::find_if(
-        baselines, [&](std::size_t other) { return has_same_examples(*runs[other].evaluation, evaluation); });
+    const auto baseline = std::ranges::find_if(baselines, [&](std::size_t other) {
+      return has_same_examples(*runs[other].evaluation, evaluation) && scorer_of(runs[other]) == scorer_of(runs[i]);
+    });
     if (baseline == baselines.end()) {
       baselines.push_back(i);
       continue;
