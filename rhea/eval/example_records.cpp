@@ -43,8 +43,7 @@ std::multimap<DocumentPlace, std::int64_t> examples_by_place(const Task& task, c
 }
 
 std::string used_columns_of(const JsonView& record, const SampleFormat& format, const DatasetConfig& dataset) {
-  std::vector<Sample> samples;
-  format.add_samples(record, samples);
+  const std::vector<Sample> samples = format.read_samples(record).samples;
   const auto is_used = [&](std::string_view name) {
     const auto ignores_it = [name](const Sample& sample) { return std::ranges::count(sample.unused_fields, name) > 0; };
     const auto keeps_it = [name](const std::string& column) { return column == "*" || column == name; };
@@ -108,9 +107,7 @@ std::vector<SourceRecord> records_of_table(const Task& task, const DatasetConfig
       return false;
     }
     const TokenCorpus& corpus = *corpora[next.first];
-    PromptHashes hashes;
-    format->hash_prompt(record, hashes);
-    if (hashes.example != corpus.prompt_hashes(next.second).example) {
+    if (format->hash_prompt(record).example != corpus.prompt_hashes(next.second).example) {
       return true;
     }
     for (auto [example, end] = examples.equal_range(next); example != end; ++example) {

@@ -6,7 +6,6 @@
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/sample_formats/build_format.h"
 #include "rhea/data/sample_formats/chat_record.h"
-#include "rhea/data/sample_formats/logs/record_samples.h"
 #include "rhea/data/sample_formats/prompt_hashes.h"
 #include "rhea/data/sample_formats/record_fields.h"
 #include "rhea/data/sample_formats/sample_format.h"
@@ -33,26 +32,22 @@ bool is_structured_prompt(const jinja::Value& message) {
   return !is_assistant(message) && begins_as_structure(content_text(message));
 }
 
-class ChatFormat : public LogFormat {
+class ChatFormat : public SampleFormat {
  public:
   ChatFormat(const FormatOptions& options, ChatRenderer renderer, const ReadOptions& rules, const ChatLines& lines,
              const ChatLimit& limit)
-      : LogFormat(fmt::format("{}, columns {}, {}", options.name == "prompt" ? "prompts and references" : "chat",
-                              fmt::join(options.column_map, " "), renderer.describe() + lines.describe() + limit.describe())),
+      : SampleFormat(fmt::format("{}, columns {}, {}", options.name == "prompt" ? "prompts and references" : "chat",
+                                 fmt::join(options.column_map, " "), renderer.describe() + lines.describe() + limit.describe())),
         columns_(mapped_columns(options.column_map)),
         reader_(options.column_map, /*reads_prompts=*/options.name == "prompt", rules),
         renderer_(std::move(renderer)),
         lines_(lines),
         limit_(limit) {}
 
-  void add_samples(const JsonView& row, std::vector<Sample>& samples) const override {
-    samples.push_back(std::move(read_samples(row).samples.front()));
-  }
-
   [[nodiscard]] RecordSamples read_samples(const JsonView& row) const override {
     ChatRecord chat = reader_.read(row);
     if (!chat.defect.empty()) {
-      return {.samples = {skipped_sample(chat.defect)}};
+      return skipped_record(chat.defect);
     }
     if (reader_.reads_prompts()) {
       reject_rendered_prompt(row);
@@ -72,16 +67,12 @@ class ChatFormat : public LogFormat {
     };
     Sample& sample = read.samples.emplace_back(render_within(limit_, chat.messages, render));
     if (!reader_.reads_prompts() && !keeps_targets(limit_, sample)) {
-      return {.samples = {skipped_sample(fmt::format(
-                  "its response would be cut at training.seq_len = {}. To keep such examples, raise that", limit_.tokens - 1))}};
+      return skipped_record(fmt::format("its response would be cut at training.seq_len = {}. To keep such examples, raise that",
+                                        limit_.tokens - 1));
     }
     sample.unused_fields = std::move(chat.unused_fields);
     sample.warnings.merge(chat.warnings);
     return read;
-  }
-
-  void hash_prompt(const JsonView& row, PromptHashes& hashes) const override {
-    hashes = hash_messages(reader_.read(row).messages);
   }
 
   [[nodiscard]] std::vector<std::string> named_columns() const override { return columns_; }

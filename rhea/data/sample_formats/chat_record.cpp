@@ -7,7 +7,6 @@
 #include "rhea/data/pictures/picture_examples.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/readers/tables/csv_text.h"
-#include "rhea/data/sample_formats/blank_record.h"
 #include "rhea/data/sample_formats/column_advice.h"
 #include "rhea/data/sample_formats/gemini_record.h"
 #include "rhea/data/sample_formats/logs/api_bodies.h"

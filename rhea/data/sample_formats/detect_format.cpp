@@ -9,7 +9,6 @@
 #include "rhea/data/readers/record_reader.h"
 #include "rhea/data/readers/stored_records.h"
 #include "rhea/data/readers/tables/table_reader.h"
-#include "rhea/data/sample_formats/blank_record.h"
 #include "rhea/data/sample_formats/chat_record.h"
 #include "rhea/data/sample_formats/column_advice.h"
 #include "rhea/data/sample_formats/logs/batch_files.h"
@@ -71,13 +70,11 @@ void reject_indented_chat(const SourceFile& file) {
 }
 
 bool renders_reasoning(const SampleFormat& format, const JsonView& record) {
-  std::vector<Sample> samples;
   try {
-    format.add_samples(record, samples);
+    return std::ranges::any_of(format.read_samples(record).samples, &Sample::has_reasoning);
   } catch (const Error&) {
     return false;
   }
-  return std::ranges::any_of(samples, &Sample::has_reasoning);
 }
 
 // Of a pair, the reader returns the chosen chat.

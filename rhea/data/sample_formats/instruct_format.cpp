@@ -6,9 +6,7 @@
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/sample_formats/build_format.h"
 #include "rhea/data/sample_formats/column_map.h"
-#include "rhea/data/sample_formats/logs/record_samples.h"
 #include "rhea/data/sample_formats/prompt_hashes.h"
-#include "rhea/data/sample_formats/prompt_template_error.h"
 #include "rhea/data/sample_formats/record_fields.h"
 #include "rhea/data/sample_formats/record_marks.h"
 #include "rhea/data/sample_formats/sample_format.h"
@@ -54,7 +52,7 @@ class InstructFormat : public SampleFormat {
     return names;
   }
 
-  void add_samples(const JsonView& row, std::vector<Sample>& samples) const override {
+  [[nodiscard]] RecordSamples read_samples(const JsonView& row) const override {
     const std::string_view output = columns_.require(row, "output").string();
     Sample sample{.text = ""};
     for (const std::string_view name : row.names()) {
@@ -65,8 +63,7 @@ class InstructFormat : public SampleFormat {
     if (!output.empty()) {  // a row to predict has none
       const std::string defect = response_defect(std::string(output)) + marked_defect(row, sample.unused_fields);
       if (!defect.empty()) {
-        samples.push_back(skipped_sample(defect));
-        return;
+        return skipped_record(defect);
       }
     }
     try {
@@ -79,20 +76,20 @@ class InstructFormat : public SampleFormat {
     }
     sample.text += output;
     check_response(output, sample.warnings);
-    samples.push_back(std::move(sample));
+    return {.samples = {std::move(sample)}, .hashes = hash_exchange(prompt_cells(row), output)};
   }
 
-  void hash_prompt(const JsonView& row, PromptHashes& hashes) const override {
+ private:
+  [[nodiscard]] std::string prompt_cells(const JsonView& row) const {
     std::string prompt;
     for (const std::string& name : variables_) {
       if (const auto field = columns_.find(row, name); field && name != "output") {
         prompt += field->is_string() ? std::string(field->string()) : field->to_json();
       }
     }
-    hashes = hash_exchange(prompt, columns_.require(row, "output").string());
+    return prompt;
   }
 
- private:
   // A null is undefined, for `default` and `is defined`. If the template needs its value, it is empty like a cell of a table.
   std::string render_prompt(const JsonView& row) const {
     TemplateVariables variables = template_variables(row, columns_);

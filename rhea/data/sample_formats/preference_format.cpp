@@ -5,7 +5,6 @@
 #include "rhea/chat/messages.h"
 #include "rhea/chat/normalize/message_fields.h"
 #include "rhea/data/sample_formats/build_format.h"
-#include "rhea/data/sample_formats/logs/record_samples.h"
 #include "rhea/data/sample_formats/pair_record.h"
 #include "rhea/data/sample_formats/prompt_hashes.h"
 #include "rhea/data/sample_formats/record_marks.h"
@@ -18,10 +17,6 @@
 
 namespace rhea {
 namespace {
-
-std::string_view text_before_targets(const Sample& sample) {
-  return std::string_view(sample.text).substr(0, sample.targets && !sample.targets->empty() ? sample.targets->front().begin : 0);
-}
 
 // Masks the messages that both chats begin with, if they part at a response that is not the last message of both.
 bool mask_shared_messages(PairRecord& pair) {
@@ -50,12 +45,12 @@ class PreferenceFormat : public SampleFormat {
         reading_(reading),
         lines_(lines) {}
 
-  void add_samples(const JsonView& row, std::vector<Sample>& samples) const override {
+  [[nodiscard]] RecordSamples read_samples(const JsonView& row) const override {
     PairRecord pair = read_pair(row, columns_, reading_);
     if (!pair.defect.empty()) {
-      samples.push_back(skipped_sample(pair.defect));
-      return;
+      return skipped_record(pair.defect);
     }
+    const PromptHashes hashes = hash_messages(pair.chats[0]);
     lines_.rewrite_response(pair.chats[0]);
     lines_.rewrite_response(pair.chats[1]);
     const bool has_rounds = scores_from_parting_ && mask_shared_messages(pair);
@@ -65,16 +60,9 @@ class PreferenceFormat : public SampleFormat {
     };
     Sample chosen = render(pair.chats[0]);
     Sample rejected = render(pair.chats[1]);
-    if (text_before_targets(chosen) != text_before_targets(rejected)) {
-      chosen.warnings.emplace("the chosen and the rejected chat already differ before the response that is scored");
-    }
     chosen.warnings.merge(pair.warnings);
     chosen.unused_fields = std::move(pair.unused_fields);
-    samples.insert(samples.end(), {std::move(chosen), std::move(rejected)});
-  }
-
-  void hash_prompt(const JsonView& row, PromptHashes& hashes) const override {
-    hashes = hash_messages(read_pair(row, columns_, reading_).chats[0]);
+    return {.samples = {std::move(chosen), std::move(rejected)}, .hashes = hashes};
   }
 
  private:
@@ -112,32 +100,27 @@ class PreferenceTextFormat : public SampleFormat {
         columns_(options.column_map, std::vector<std::string>{"prompt", "input", "chosen", "rejected"}),
         trains_on_prompt_(options.train_on == TrainOn::kAll) {}
 
-  void add_samples(const JsonView& row, std::vector<Sample>& samples) const override {
+  [[nodiscard]] RecordSamples read_samples(const JsonView& row) const override {
     TextPair pair = read_text_pair(row, columns_);
     if (pair.defect.empty()) {
       pair.defect = ending_defect(row, pair.unused_fields);
     }
     if (!pair.defect.empty()) {
-      samples.push_back(skipped_sample(pair.defect));
-      return;
+      return skipped_record(pair.defect);
     }
     const std::string prompt = pair.prompt.value_or("");
     const std::string chosen = prompt + pair.responses[0];
     const std::string rejected = prompt + pair.responses[1];
     std::size_t begin = pair.prompt ? prompt.size() : implicit_prompt_size(chosen, rejected);
+    RecordSamples read{.hashes = hash_exchange(chosen.substr(0, begin), pair.responses[0])};
     if (begin == std::min(chosen.size(), rejected.size())) {
       begin = before_last_word(std::string_view(chosen).substr(0, begin));
     }
     for (const std::string& text : {chosen, rejected}) {
-      samples.push_back({.text = text, .targets = std::vector{TextSpan{trains_on_prompt_ ? 0 : begin, text.size()}}});
+      read.samples.push_back({.text = text, .targets = std::vector{TextSpan{trains_on_prompt_ ? 0 : begin, text.size()}}});
     }
-    samples.back().unused_fields = std::move(pair.unused_fields);
-  }
-
-  void hash_prompt(const JsonView& row, PromptHashes& hashes) const override {
-    const TextPair pair = read_text_pair(row, columns_);
-    const auto& [chosen, rejected] = pair.responses;
-    hashes = hash_exchange(pair.prompt.value_or(chosen.substr(0, implicit_prompt_size(chosen, rejected))), chosen);
+    read.samples.back().unused_fields = std::move(pair.unused_fields);
+    return read;
   }
 
  private:

@@ -203,4 +203,13 @@ void append_turn(const JsonView& field, std::string_view role, const std::string
   messages.insert(messages.end(), added.begin(), added.end());
 }
 
+bool is_blank_record(const JsonView& record) {
+  if (!record.is_object()) {
+    return false;
+  }
+  const auto fields = record.fields();
+  const auto is_blank = [](const auto& field) { return field.second.is_null() || field.first == "prediction_note"; };
+  return !fields.empty() && std::ranges::all_of(fields, is_blank);
+}
+
 }  // namespace rhea

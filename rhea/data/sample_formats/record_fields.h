@@ -66,4 +66,7 @@ bool has_key_text(const std::string& text, std::string_view key);
 // Appends `text` as one message of `role`, unless the field is a list of messages, as in TRL's conversational datasets.
 void append_turn(const JsonView& field, std::string_view role, const std::string& text, std::vector<jinja::Value>& messages);
 
+// Tells whether the record is what `rhea predict` writes for a blank row: nulls, and perhaps its note.
+bool is_blank_record(const JsonView& record);
+
 }  // namespace rhea

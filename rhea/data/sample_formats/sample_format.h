@@ -12,6 +12,7 @@
 
 #include "rhea/chat/targets.h"
 #include "rhea/core/json_view.h"
+#include "rhea/data/sample_formats/prompt_hashes.h"
 #include "rhea/tokenizers/tokenizer.h"
 
 #include <filesystem>
@@ -24,7 +25,17 @@
 
 namespace rhea {
 
-struct PromptHashes;
+// All that tokenizing needs of a record, from one reading of it.
+struct RecordSamples {
+  std::vector<Sample> samples = {};
+  PromptHashes hashes = {};
+  std::optional<int> envelopes = {};  // how many of prompt and response were an API's; none if it is no logged call
+  bool has_plain_prompt = false;      // it is no request, and no remnant of one
+};
+
+inline RecordSamples skipped_record(const std::string& defect) {
+  return {.samples = {{.text = "", .warnings = {"skipped, because " + defect}}}};
+}
 
 class SampleFormat {
  public:
@@ -32,10 +43,9 @@ class SampleFormat {
   explicit SampleFormat(std::string description) : description_(std::move(description)) {}
   virtual ~SampleFormat() = default;
 
-  // Appends the samples of a row. Any thread may call it. Throws Error beginning with the row's place, which is the view's file.
-  virtual void add_samples(const JsonView& row, std::vector<Sample>& samples) const = 0;
-  // Identifies a row that has samples, for validation.split_by=prompt_hash. By default, its samples are split like plain text.
-  virtual void hash_prompt(const JsonView& /*row*/, PromptHashes& /*hashes*/) const {}
+  // Any thread may call it. Throws Error beginning with the row's place, which is the view's file.
+  [[nodiscard]] virtual RecordSamples read_samples(const JsonView& row) const = 0;
+  [[nodiscard]] virtual PromptHashes hash_prompt(const JsonView& row) const { return read_samples(row).hashes; }
   // Returns the columns that the user has named, by which a table's header is told from its title.
   [[nodiscard]] virtual std::vector<std::string> named_columns() const { return {}; }
   // Returns those that a template reads. They choose no header, but are read even if they are hidden.

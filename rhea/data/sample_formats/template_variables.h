@@ -3,6 +3,8 @@
 
 #include "rhea/chat/chat_template.h"
 #include "rhea/chat/jinja/value.h"
+#include "rhea/core/json_view.h"
+#include "rhea/core/printable.h"
 #include "rhea/data/sample_formats/column_map.h"
 
 #include <set>
@@ -20,5 +22,18 @@ std::set<std::string> names_in_tags(std::string_view source);
 
 // Takes a value of dataset.prompt_template. Throws UsageError.
 ChatTemplate read_prompt_template(const std::string& asked);
+
+// A prompt template has failed on a record. The message adds the record's fields to the problem.
+class PromptTemplateError : public InputError {
+ public:
+  PromptTemplateError(const JsonView& record, const Error& cause)
+      : InputError(fmt::format("{}: {}; the record has {}", record.file(), cause.what(), list_fields(record))),
+        problem_(fmt::format("{}: {}", printable(record.file()), cause.what())) {}
+
+  [[nodiscard]] const char* problem() const { return problem_.what(); }
+
+ private:
+  std::runtime_error problem_;  // unlike a string, it is copied without throwing
+};
 
 }  // namespace rhea

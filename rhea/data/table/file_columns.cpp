@@ -95,9 +95,8 @@ bool has_mapped_columns(const DatasetConfig& dataset) {
   visit_records(dataset_files(dataset, dataset.path), columns, [&](const JsonView& record) {
     has_all = std::ranges::all_of(columns, [&record](const std::string& name) { return find_field(record, name).has_value(); });
     if (dataset.format == "instruct" || dataset.prompt_template != DatasetConfig().prompt_template) {
-      std::vector<Sample> samples;
-      build_instruct_format({.prompt_template = dataset.prompt_template, .column_map = dataset.column_map})
-          ->add_samples(record, samples);
+      std::ignore = build_instruct_format({.prompt_template = dataset.prompt_template, .column_map = dataset.column_map})
+                        ->read_samples(record);
     }
     return false;
   });

@@ -139,11 +139,4 @@ void reject_unplaced_draft(const JsonView& record, const std::string& column) {
   }
 }
 
-bool has_unused_prediction(const JsonView& record, std::span<const std::string> columns) {
-  return is_predicted_row(record) && std::ranges::any_of(columns, [&record](const std::string& name) {
-           const std::vector<std::string> both = labelled_cells(record, std::vector{name, kPredictedPrefix + name});
-           return both.front().empty() && !both.back().empty();
-         });
-}
-
 }  // namespace rhea

@@ -32,9 +32,6 @@ bool has_predicted_column(const JsonView& record, const std::string& output);
 // was cut off is empty.
 std::vector<std::string> labelled_cells(const JsonView& record, std::span<const std::string> columns);
 
-// Tells whether one of the columns is empty beside a predicted value.
-bool has_unused_prediction(const JsonView& record, std::span<const std::string> columns);
-
 // Throws UsageError if a note says that a draft was cut off, and the column may or may not be that draft.
 void reject_unplaced_draft(const JsonView& record, const std::string& column);
 

@@ -5,10 +5,10 @@
 #include "rhea/core/text.h"
 #include "rhea/data/readers/split_records.h"
 #include "rhea/data/sample_formats/logs/logged_reply.h"
-#include "rhea/data/sample_formats/logs/record_samples.h"
 #include "rhea/data/sample_formats/prompt_hashes.h"
 #include "rhea/data/sample_formats/record_fields.h"
 #include "rhea/data/sample_formats/record_marks.h"
+#include "rhea/data/sample_formats/sample_format.h"
 #include "rhea/data/table/predicted_sheet.h"
 #include "rhea/data/table/row_key.h"
 #include "rhea/data/table/table_example.h"
@@ -60,37 +60,31 @@ TableFormat::TableFormat(TableSpec spec, const TableSpec& in_file, ChatRenderer 
       spellings_(spec_.outputs.begin(), spec_.outputs.end()),
       renderer_(std::move(renderer)) {}
 
-void TableFormat::add_samples(const JsonView& record, std::vector<Sample>& samples) const {
+RecordSamples TableFormat::read_samples(const JsonView& record) const {
   const TableExample row = read(record);
   if (const std::string defect = defect_of(row); !defect.empty()) {
-    samples.push_back(skipped_sample(defect));
-    return;
+    return skipped_record(defect);
   }
-  Sample& sample = samples.emplace_back(render(row, record.file()));
+  Sample sample = render(row, record.file());
   std::vector<std::string> known = named_columns();
   known.emplace_back(kSplitColumn);
   std::ranges::move(prediction_columns(record), std::back_inserter(known));
   sample.unused_fields = other_columns(record, known);
-  const std::vector<std::string> columns = output_columns(record);
-  if (columns != outputs_) {
+  if (output_columns(record) != outputs_) {
     sample.warnings.emplace(
         "outputs are missing, so their predicted_NAME count as the right answer. "
         "Remove rows that you have not checked, or the model is scored against itself");
   }
-  if (has_unused_prediction(record, columns)) {
-    sample.warnings.emplace("an output is empty beside its predicted_NAME. The empty cell counts as the right answer");
-  }
-  if (std::ranges::all_of(row.cells, &std::string::empty)) {
-    sample.warnings.emplace("all outputs are empty, which counts as the right answer. Remove rows that are not labelled yet");
-  }
+  return {.samples = {std::move(sample)}, .hashes = hash_prompt(record)};
 }
 
-void TableFormat::hash_prompt(const JsonView& record, PromptHashes& hashes) const {
+PromptHashes TableFormat::hash_prompt(const JsonView& record) const {
   const TableExample row = read_cells(record);
-  hashes = hash_exchange(row.prompt, table_response(spec_, row.prompt, row.cells));
+  PromptHashes hashes = hash_exchange(row.prompt, table_response(spec_, row.prompt, row.cells));
   hashes.row = hash_of_cells(record, spec_.key.columns);
   hashes.inputs = hash_of_cells(record, inputs_);
   hashes.text_key = spec_.key.is_text ? hashes.row : hashes.inputs;
+  return hashes;
 }
 
 std::vector<std::string> TableFormat::named_columns() const {

@@ -27,8 +27,8 @@ class TableFormat : public SampleFormat {
   // `in_file` is the same table under the names that the records have.
   TableFormat(TableSpec spec, const TableSpec& in_file, ChatRenderer renderer);
 
-  void add_samples(const JsonView& record, std::vector<Sample>& samples) const override;
-  void hash_prompt(const JsonView& record, PromptHashes& hashes) const override;
+  [[nodiscard]] RecordSamples read_samples(const JsonView& record) const override;
+  [[nodiscard]] PromptHashes hash_prompt(const JsonView& record) const override;
   [[nodiscard]] std::vector<std::string> named_columns() const override;
 
   [[nodiscard]] const TableSpec& spec() const { return spec_; }

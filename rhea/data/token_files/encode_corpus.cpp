@@ -8,7 +8,7 @@
 #include "rhea/core/stop_signal.h"
 #include "rhea/core/utf8.h"
 #include "rhea/data/readers/field_names.h"
-#include "rhea/data/sample_formats/logs/record_samples.h"
+#include "rhea/data/sample_formats/sample_format.h"
 #include "rhea/data/token_files/document_columns.h"
 
 #include <fmt/ranges.h>
@@ -35,6 +35,26 @@ bool begins_texts_with_space(const Tokenizer& tokenizer) {
 // A row's place ends with its number.
 std::string_view file_of_row(const DocumentPart& row) {
   return std::string_view(row.place).substr(0, row.place.find_last_not_of("0123456789"));
+}
+
+// Takes neighboring records of one file. Where more than two thirds have an envelope, the bare text of another is what a failed
+// call has left, whatever its words. A failed call keeps its request, so plain prompts are compared only with each other.
+void skip_text_among_envelopes(std::span<RecordSamples> records) {
+  for (const bool is_plain : {true, false}) {
+    const auto count_with = [&](int least) {
+      return std::ranges::count_if(
+          records, [&](const RecordSamples& record) { return record.has_plain_prompt == is_plain && record.envelopes >= least; });
+    };
+    int usual = 0;
+    while (3 * count_with(usual + 1) > 2 * count_with(0)) {
+      ++usual;
+    }
+    for (RecordSamples& record : records) {
+      if (record.has_plain_prompt == is_plain && record.envelopes.value_or(usual) < usual) {
+        record = skipped_record("it has bare text where the other records have an API's request or reply, as a failed call does");
+      }
+    }
+  }
 }
 
 // What a thread makes of a bundle of documents.
@@ -71,9 +91,9 @@ class Encoding {
         EncodedDocuments encoded{.turn = turn};
         const std::vector<RecordSamples> records = read_rows(parser, bundle);
         for (std::size_t i = 0; i < bundle.size(); ++i) {
-          DocumentPart& part = bundle[i];
+          const DocumentPart& part = bundle[i];
           if (options_.format != nullptr) {
-            encode_row(parser, part, records[i], encoded);
+            encode_row(part, records[i], encoded);
           } else {
             encode_text(part, encoded);
           }
@@ -158,7 +178,7 @@ class Encoding {
       if (!view.is_object()) {
         view.refuse("expected an object");
       }
-      records.push_back(read_record_samples(*options_.format, view));
+      records.push_back(options_.format->read_samples(view));
       if (i + 1 == rows.size() || file_of_row(rows[i]) != file_of_row(rows[i + 1])) {
         skip_text_among_envelopes(std::span(records).subspan(std::exchange(first_of_file, i + 1)));
       }
@@ -167,7 +187,7 @@ class Encoding {
   }
 
   // A document for each sample, or nothing if one of them has no target or no exact mask.
-  void encode_row(JsonParser& parser, DocumentPart& row, const RecordSamples& record, EncodedDocuments& encoded) {
+  void encode_row(const DocumentPart& row, const RecordSamples& record, EncodedDocuments& encoded) {
     const std::vector<Sample>& samples = record.samples;
     std::size_t begin = encoded.ids.size(), document = encoded.ends.size();
     note_warnings(samples, row.place);
@@ -187,10 +207,7 @@ class Encoding {
       check_text(sample.text, row.place, std::span(encoded.ids).subspan(begin, end - begin), encoded.turn);
       begin = end;
     }
-    PromptHashes hashes = record.hashes.value_or(PromptHashes());
-    if (!record.hashes) {
-      options_.format->hash_prompt(parser.parse(row.place, row.text), hashes);
-    }
+    PromptHashes hashes = record.hashes;
     hashes.record = xxh64(row.text);
     encoded.hashes.resize(encoded.ends.size(), hashes);
     note_envelopes(record, row);

@@ -116,8 +116,7 @@ ExampleLengths measure_examples(const FinetuneConfig& config) {
   const auto tokenizer = build_tokenizer(config.tokenizer, header.tokenizer);
   const auto format = build_format(dataset, *tokenizer);
   const auto tokens_of = [&](const JsonView& record) {
-    std::vector<Sample> samples;
-    format->add_samples(record, samples);
+    const std::vector<Sample> samples = format->read_samples(record).samples;
     std::int64_t tokens = 0;
     for (const Sample& sample : samples) {  // a pair shares one sequence
       tokens += room + count_sample_tokens(*tokenizer, room > 0 ? text_before_reference(sample) : sample.text);

@@ -133,9 +133,7 @@ class SplitTable {
  private:
   [[nodiscard]] VisitRows own_rows(Split split) const {
     return rows_of_table(table_records(config_->dataset), *format_, [this, split](const JsonView& record) {
-      PromptHashes hashes;
-      format_->hash_prompt(record, hashes);
-      return trained_.contains(hashes.example) == (split == Split::kTraining);
+      return trained_.contains(format_->hash_prompt(record).example) == (split == Split::kTraining);
     });
   }
 

@@ -10,8 +10,8 @@
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/data/sample_formats/build_format.h"
 #include "rhea/data/sample_formats/chat_record.h"
-#include "rhea/data/sample_formats/prompt_template_error.h"
 #include "rhea/data/sample_formats/record_fields.h"
+#include "rhea/data/sample_formats/template_variables.h"
 #include "rhea/data/table/file_columns.h"
 #include "rhea/data/table/table_example.h"
 #include "rhea/serve/predict/column_checks.h"
@@ -123,7 +123,7 @@ ChatRecord apply_prompt_template(const SampleFormat& format, const JsonView& rec
   std::string json = with_json_member(record.to_json(), kEmptyOutput, R"("")");
   std::vector<Sample> samples;
   try {
-    format.add_samples(JsonParser().parse(record.file(), json), samples);
+    samples = format.read_samples(JsonParser().parse(record.file(), json)).samples;
   } catch (const PromptTemplateError& error) {
     return {.defect = error.problem()};
   } catch (const Error& error) {

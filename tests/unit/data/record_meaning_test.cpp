@@ -49,9 +49,7 @@ ChatRecord chat_in(const std::string& json, bool reads_prompts = false, const st
 PromptHashes hashes_in(const FormatOptions& options, const std::string& json) {
   const Folder folder;
   const auto tokenizer = byte_tokenizer(folder);
-  PromptHashes hashes;
-  build_sample_format(options, *tokenizer, folder / "bytes")->hash_prompt(ParsedJson(with_messages(json)).top(), hashes);
-  return hashes;
+  return build_sample_format(options, *tokenizer, folder / "bytes")->hash_prompt(ParsedJson(with_messages(json)).top());
 }
 
 TEST(RecordHashes, AreTheSameInEveryFormat) {
