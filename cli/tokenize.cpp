@@ -62,7 +62,7 @@ Options parse(Arguments arguments) {
   options.count = take_flag(arguments, "--count");
   options.output = take_option(arguments, "--output");
   options.sources.text_field = take_option(arguments, "--text-key", "text");
-  options.sources.names = {.text_field = "--text-key ", .format = ""};
+  options.sources.text_field_option = "--text-key ";
   options.sources.split = take_option(arguments, "--split");
   options.sources.subset = take_option(arguments, "--subset");
   options.sources.document_start = take_option(arguments, "--document-start");

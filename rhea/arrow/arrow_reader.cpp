@@ -8,7 +8,7 @@
 #include "rhea/core/json_string.h"
 #include "rhea/core/storage.h"
 #include "rhea/core/text.h"
-#include "rhea/data/readers/stored_records.h"
+#include "rhea/data/readers/record_formats.h"
 
 #include <arrow/array.h>
 #include <arrow/record_batch.h>
@@ -35,7 +35,7 @@ void throw_if_storage_fault(const std::string& path, std::string_view message) {
   }
 }
 
-class ArrowReader : public ArrowRecordReader {
+class ArrowReader : public RecordReader {
  public:
   ArrowReader(const std::string& path, SourceKind kind, const std::string& column, const ParquetInput* input,
               const ReadOptions& rules)
@@ -78,7 +78,7 @@ class ArrowReader : public ArrowRecordReader {
     return true;
   }
 
-  [[nodiscard]] std::string stored() const override {
+  [[nodiscard]] std::string stored(const std::string& /*json*/) const override {
     std::string json;
     write_row({}, NullMembers::kKeep, json);
     return json;

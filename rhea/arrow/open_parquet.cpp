@@ -1,6 +1,6 @@
 #include "rhea/arrow/open_batches.h"
 
-#include "rhea/data/readers/record_input.h"
+#include "rhea/data/readers/record_formats.h"
 
 #include <arrow/buffer.h>
 #include <arrow/io/file.h>

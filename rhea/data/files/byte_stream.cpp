@@ -2,7 +2,6 @@
 
 #include "rhea/core/error.h"
 #include "rhea/core/storage.h"
-#include "rhea/data/files/decode_stream.h"
 
 #include <cerrno>
 #include <cstdio>

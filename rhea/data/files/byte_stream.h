@@ -27,4 +27,8 @@ std::unique_ptr<ByteStream> open_plain_stream(const std::filesystem::path& path)
 // Whether files with this ending (".gz") are compressed, and decompressed while they are read.
 bool is_compressed_suffix(std::string_view suffix);
 
+// Decompresses bytes that need not come from the disk. `path` tells the compression and names the file.
+// Reads more of `stored` only when all that the earlier bytes hold has been returned. Slices of streamed files rely on that.
+std::unique_ptr<ByteStream> decompress_stream(const std::filesystem::path& path, std::unique_ptr<ByteStream> stored);
+
 }  // namespace rhea

@@ -1,7 +1,7 @@
 // Files compressed with gzip, Zstandard or bzip2. Each is one member or several (streams, frames), one after the other.
 #include "rhea/core/error.h"
 #include "rhea/core/lower_case.h"
-#include "rhea/data/files/decode_stream.h"
+#include "rhea/data/files/byte_stream.h"
 #include "rhea/data/files/input_buffer.h"
 
 #include <bzlib.h>

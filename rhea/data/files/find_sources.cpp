@@ -356,9 +356,6 @@ std::vector<SourceFile> find_sources(const SourceOptions& options, bool names_st
         "to be detected",
         other->path.string());
   }
-  if (names_stray_files && log_rank() == 0) {
-    warn_of_dominating_file(files);
-  }
   return files;
 }
 

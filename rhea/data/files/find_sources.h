@@ -34,12 +34,6 @@ namespace rhea {
 class HubDataset;
 class SampleFormat;
 
-// What messages call the options that they advise to change, as typed before a value. A command may have names of its own.
-struct SourceOptionNames {
-  std::string text_field = "dataset.text_key=";
-  std::string format = "dataset.format=";  // empty: only text can be read
-};
-
 struct SourceOptions {
   std::vector<std::string> paths = {};
   // Of a folder that is a Hugging Face data set (dataset_splits.h). Empty: train, if it has splits.
@@ -52,7 +46,7 @@ struct SourceOptions {
   std::shared_ptr<const SampleFormat> format = {};
   // What will be put around the documents. Where one begins or ends with it already, that is left out.
   std::optional<std::int32_t> bos_id = {}, eos_id = {};
-  SourceOptionNames names = {};
+  std::string text_field_option = "dataset.text_key=";  // as messages advise to type it
   // A subset of a Hugging Face dataset (dataset_card.h) or a sheet of a workbook. Applies to the paths that have such.
   std::string subset = {};
   bool subset_must_apply = true;  // to at least one path

@@ -193,20 +193,4 @@ std::optional<FolderFiles> files_of_working_folder(const DatasetRoot& root, cons
   return contents.texts;
 }
 
-void warn_of_dominating_file(std::span<const SourceFile> files) {
-  constexpr std::size_t kManyFiles = 6;
-  constexpr double kLargePart = 0.4;
-  if (files.size() < kManyFiles) {
-    return;
-  }
-  const SourceFile& largest = *std::ranges::max_element(files, {}, &SourceFile::size);
-  const double part = static_cast<double>(largest.size) / static_cast<double>(total_bytes(files));
-  if (largest.kind == SourceKind::kText && part > kLargePart) {
-    warn_about(
-        "data",
-        "{} has {:.0f} % of the bytes of all {} files. If it is no text to learn, move it away or name the others with patterns",
-        largest.path.string(), 100 * part, files.size());
-  }
-}
-
 }  // namespace rhea

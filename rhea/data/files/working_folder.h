@@ -19,7 +19,4 @@ std::optional<std::vector<std::filesystem::path>> files_of_working_folder(const 
                                                                           const std::vector<std::filesystem::path>& files,
                                                                           const std::string& text_field, bool warns);
 
-// Warns if one of many text files has a large part of their bytes.
-void warn_of_dominating_file(std::span<const SourceFile> files);
-
 }  // namespace rhea

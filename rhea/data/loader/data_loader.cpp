@@ -158,12 +158,9 @@ void DataLoader::reset(const Corpora& corpora, const DataLoaderOptions& options)
   streams_.clear();
   skipped_.clear();
   packing_summary_.clear();
-  num_documents_ = num_tokens_ = 0;
   std::vector<std::unique_ptr<RowSource>> sources;
   for (std::size_t i = 0; i < corpora.size(); ++i) {
     FramedDocuments documents(corpora[i], options_of_source(i));
-    num_documents_ += documents.split().num_documents();
-    num_tokens_ += documents.split().num_tokens();
     sources.push_back(build_rows(std::move(documents), options));
     if (const std::string summary = sources.back()->summary(); !summary.empty()) {
       packing_summary_ += fmt::format("{}{}{}", packing_summary_.empty() ? "" : "; ",

@@ -121,9 +121,8 @@ class DataLoader {
   std::stop_source stop_streams_;
   std::string packing_summary_;
   std::unique_ptr<RowMixture> rows_;
-  std::int64_t num_rows_ = 0;                        // of all epochs
-  std::int64_t num_documents_ = 0, num_tokens_ = 0;  // of this split, without BOS and EOS
-  double mean_weight_ = 1;                           // of a target
+  std::int64_t num_rows_ = 0;  // of all epochs
+  double mean_weight_ = 1;     // of a target
   DataPosition position_;
   bool has_ended_ = false;  // at position_
   double waited_ = 0;

@@ -40,10 +40,10 @@ struct DataLoaderOptions {
   int prefetch = 2;         // steps prepared ahead, at least 1
   bool document_mask = false;
   Packing packing = Packing::kConcat;
-  Overlong overlong = Overlong::kSplit;  // another one needs a packing of whole documents
-  std::int64_t packing_window = 1024;    // rows' worth of documents that are packed at once
-  std::optional<std::int32_t> bos_id;    // put before each document; none: nothing
-  std::optional<std::int32_t> eos_id;    // put after each document; none: nothing
+  Overlong overlong = Overlong::kSplit;     // another one needs a packing of whole documents
+  std::int64_t packing_window = 1024;       // rows' worth of documents that are packed at once
+  std::optional<std::int32_t> bos_id = {};  // put before each document; none: nothing
+  std::optional<std::int32_t> eos_id = {};  // put after each document; none: nothing
   Split split = Split::kAll;
   double held_out_share = 0;                             // of the documents, for the splits other than kAll
   std::vector<double> weights = {};                      // of the corpora, above 0, in any unit; none: one corpus after the other

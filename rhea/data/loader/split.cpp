@@ -26,14 +26,6 @@ std::uint64_t split_key() {
   return stream_key(0, "held-out documents");
 }
 
-DataLoaderOptions split_options(Split split, double held_out_share, bool pairs) {
-  DataLoaderOptions options;
-  options.split = split;
-  options.held_out_share = held_out_share;
-  options.pairs = pairs;
-  return options;
-}
-
 // Returns the bound between two prompts' draws that comes closest to holding out `share` of the examples. Unless `is_exact`,
 // `share` itself is the bound if that misses by at most a quarter.
 double fitted_share(const std::vector<std::int64_t>& deciding, std::uint64_t key, double share, bool is_exact) {
@@ -58,9 +50,6 @@ double fitted_share(const std::vector<std::int64_t>& deciding, std::uint64_t key
 }
 
 }  // namespace
-
-CorpusSplit::CorpusSplit(std::shared_ptr<const TokenCorpus> corpus, Split split, double held_out_share, bool pairs)
-    : CorpusSplit(std::move(corpus), split_options(split, held_out_share, pairs)) {}
 
 IndexCache CorpusSplit::index_cache() const {
   return index_cache_of(split_);

@@ -11,8 +11,6 @@ namespace rhea {
 class CorpusSplit {
  public:
   // At least one document is held out, if there are two. Throws UsageError if that leaves one split without a document.
-  // With `pairs`, documents 2i and 2i + 1 stay together.
-  CorpusSplit(std::shared_ptr<const TokenCorpus> corpus, Split split, double held_out_share, bool pairs = false);
   // Takes the split that a loader with these options reads.
   CorpusSplit(std::shared_ptr<const TokenCorpus> corpus, const DataLoaderOptions& options);
 

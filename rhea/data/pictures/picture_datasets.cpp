@@ -8,7 +8,7 @@
 #include "rhea/data/pictures/picture_records.h"
 #include "rhea/data/pictures/unreadable_pictures.h"
 #include "rhea/data/readers/field_names.h"
-#include "rhea/data/readers/record_input.h"
+#include "rhea/data/readers/record_formats.h"
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/data/sample_formats/detect_format.h"
 #include "rhea/data/sample_formats/record_fields.h"

@@ -9,7 +9,7 @@
 #include "rhea/data/pictures/media_references.h"
 #include "rhea/data/pictures/picture_store.h"
 #include "rhea/data/readers/field_names.h"
-#include "rhea/data/readers/stored_records.h"
+#include "rhea/data/readers/record_formats.h"
 #include "rhea/data/sample_formats/record_fields.h"
 #include "rhea/hub/bodies/members.h"
 #include "rhea/tokenizers/text/pattern.h"
@@ -107,13 +107,13 @@ std::string tags_of_field(const JsonView& field, const ReadOptions& rules) {
   return tags;
 }
 
-class PictureRecords : public ArrowRecordReader {
+class PictureRecords : public RecordFilter {
  public:
   PictureRecords(std::unique_ptr<RecordReader> records, ReadOptions rules)
-      : records_(std::move(records)), rules_(std::move(rules)) {}
+      : RecordFilter(std::move(records)), rules_(std::move(rules)) {}
 
   bool next(std::string& json) override {
-    if (!records_->next(untagged_)) {
+    if (!source().next(untagged_)) {
       return false;
     }
     const std::string where = place();
@@ -121,22 +121,13 @@ class PictureRecords : public ArrowRecordReader {
     return true;
   }
 
-  [[nodiscard]] std::string place() const override { return records_->place(); }
-  [[nodiscard]] std::vector<std::string> warnings() const override { return records_->warnings(); }
-
-  [[nodiscard]] std::string stored() const override {
+  [[nodiscard]] std::string stored(const std::string& /*json*/) const override {
     const std::string where = place();
-    std::string json = stored_record(*records_, untagged_);
+    std::string json = source().stored(untagged_);
     return with_tagged_pictures(JsonParser().parse(where, json), rules_);
   }
 
-  [[nodiscard]] std::vector<std::string> binary_columns() const override {
-    const auto* arrow = dynamic_cast<const ArrowRecordReader*>(records_.get());
-    return arrow != nullptr ? arrow->binary_columns() : std::vector<std::string>();
-  }
-
  private:
-  std::unique_ptr<RecordReader> records_;
   ReadOptions rules_;
   JsonParser parser_;
   std::string untagged_;

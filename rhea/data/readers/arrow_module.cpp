@@ -1,7 +1,6 @@
 #include "rhea/core/error.h"
 #include "rhea/core/module.h"
 #include "rhea/data/readers/record_formats.h"
-#include "rhea/data/readers/record_input.h"
 
 #include <dlfcn.h>
 

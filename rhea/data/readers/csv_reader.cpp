@@ -206,10 +206,6 @@ class CsvReader : public TableRows {
     return true;
   }
 
-  std::vector<std::string> warnings() const override {
-    return merged_rows_.empty() ? std::vector<std::string>{} : std::vector{merged_rows_};
-  }
-
  private:
   void consume(std::size_t bytes) {
     if (keeps_text_) {
@@ -218,12 +214,13 @@ class CsvReader : public TableRows {
     input_.use(bytes);
   }
 
-  void check_merged_rows(const TableRow& row) {
+  void check_merged_rows(const TableRow& row) const {
     const auto is_merged = [&](const std::string& cell) { return swallows_tsv_rows(cell, row.cells.size()); };
-    if (dialect_.separator == '\t' && merged_rows_.empty() && std::ranges::any_of(row.cells, is_merged)) {
-      merged_rows_ = fmt::format(
+    if (dialect_.separator == '\t' && std::ranges::any_of(row.cells, is_merged)) {
+      fail_usage(
           "{}: a quote at the start of a field joins this line and the next into one record, but they look like separate rows. "
-          "If the quote is text, put the field in quotes and double the quotes inside it",
+          "If the quote is text, put the field in quotes and double the quotes inside it. If they are one record, save the file "
+          "as CSV",
           row.place);
     }
   }
@@ -385,7 +382,6 @@ class CsvReader : public TableRows {
   std::string row_;                     // the fields of the current row, joined
   std::vector<std::size_t> ends_;       // of the fields in row_
   std::uint64_t line_ = 1, first_ = 1;  // of the input, of the row
-  std::string merged_rows_;             // the warning about the first such row
 };
 
 }  // namespace

@@ -2,7 +2,7 @@
 
 #include "rhea/data/pictures/picture_records.h"
 #include "rhea/data/readers/passages.h"
-#include "rhea/data/readers/record_input.h"
+#include "rhea/data/readers/record_formats.h"
 #include "rhea/data/sample_formats/logs/batch_files.h"
 #include "rhea/data/sample_formats/sample_format.h"
 
@@ -39,11 +39,11 @@ class FilesReader : public DocumentReader {
 
  private:
   std::unique_ptr<DocumentReader> open_rows(const SourceFile& file) {
-    if (options_.format == nullptr) {
-      return open_text_field(file, options_, rules_);
-    }
     return open_text_field(file, options_, rules_, [&](const std::string& column) {
       auto records = open_records(file, column, rules_, table_options_of(options_));
+      if (options_.format == nullptr) {
+        return records;
+      }
       return with_pictures(batches_.joined(file, std::move(records)), rules_);
     });
   }

@@ -38,9 +38,8 @@ class DocumentReader {
 std::unique_ptr<DocumentReader> open_documents(std::span<const SourceFile> files, const SourceOptions& options,
                                                const ReadOptions& rules = {}, std::int64_t passage_bytes = 0);
 
-// What that opens for each file: text_reader.cpp and text_field_reader.cpp.
+// What that opens for a file of text.
 std::unique_ptr<DocumentReader> open_text(const SourceFile& file, const std::string& document_start);
-std::unique_ptr<DocumentReader> open_text_field(const SourceFile& file, const SourceOptions& options, const ReadOptions& rules);
 
 // Skips documents, or all if there are fewer.
 void skip_documents(DocumentReader& reader, std::int64_t count);

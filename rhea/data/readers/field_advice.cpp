@@ -10,60 +10,15 @@
 #include <string_view>
 
 namespace rhea {
-namespace {
 
-struct Look {
-  std::string_view what;  // "chats"
-  std::string options;    // "chat", with what else must be set
-};
-
-// The first of the names that is a field; empty if none is.
-std::string_view first_of(std::span<const std::string> fields, std::initializer_list<std::string_view> names) {
-  for (const std::string_view name : names) {
-    if (std::find(fields.begin(), fields.end(), name) != fields.end()) {
-      return name;
-    }
-  }
-  return {};
-}
-
-std::string instruct_options(std::string_view question, std::string_view answer) {
-  std::string map = answer == "output" ? "" : fmt::format("output={}", answer);
-  if (question != "instruction") {
-    map += fmt::format("{}instruction={}", map.empty() ? "" : ",", question);
-  }
-  return map.empty() ? "instruct" : fmt::format("instruct dataset.column_map={}", map);
-}
-
-std::optional<Look> look_of(std::span<const std::string> fields) {
-  if (!first_of(fields, {"messages", "conversations"}).empty()) {
-    return Look{"chats", "chat"};
-  }
-  const std::string_view question = first_of(fields, {"instruction", "prompt", "question"});
-  const std::string_view answer = first_of(fields, {"output", "response", "answer", "completion"});
-  if (!question.empty() && !answer.empty()) {
-    return Look{"prompts and answers", instruct_options(question, answer)};
-  }
-  return std::nullopt;
-}
-
-}  // namespace
-
-std::string text_field_advice(std::span<const std::string> fields, const SourceOptionNames& options) {
-  if (!first_of(fields, {"chosen"}).empty() && !first_of(fields, {"rejected"}).empty()) {
+std::string text_field_advice(std::span<const std::string> fields, std::string_view text_field_option) {
+  if (std::ranges::count(fields, "chosen") > 0 && std::ranges::count(fields, "rejected") > 0) {
     return ". The records look like preference pairs: use rhea dpo";
   }
-  const auto look = look_of(fields);
-  if (!look) {
-    return fmt::format(". Name the field that holds the text with {}...", options.text_field);
-  }
-  if (options.format.empty()) {
-    return fmt::format(
-        ". The records look like {}. This command encodes plain text only; to train on these records, use dataset.format={}",
-        look->what, look->options);
-  }
-  return fmt::format(". The records look like {}: use {}{}. For plain text, name the field that holds it with {}...", look->what,
-                     options.format, look->options, options.text_field);
+  const bool are_chats = is_chat_header(fields) || std::ranges::find_first_of(fields, kMessagesNames) != fields.end();
+  return fmt::format("{}. Name the field that holds the text with {}...",
+                     are_chats ? ". The records look like chats, which a run reads with dataset.format=auto" : "",
+                     text_field_option);
 }
 
 std::string layout_advice(const JsonView& row) {

@@ -9,9 +9,8 @@
 
 namespace rhea {
 
-// For a row without its text field: the dataset.format that its fields look like, or the option that names the field. Begins with
-// ". ".
-std::string text_field_advice(std::span<const std::string> fields, const SourceOptionNames& options);
+// For a row without its text field. Begins with ". ".
+std::string text_field_advice(std::span<const std::string> fields, std::string_view text_field_option);
 
 // For what may not be a row: an object around the array of rows, or a line of a CSV file with another separator. Begins with ".
 // "; empty if it looks like a row.

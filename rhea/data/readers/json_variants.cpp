@@ -54,10 +54,10 @@ std::optional<JsonView> enclosed_records(const JsonView& object) {
   return arrays.front();
 }
 
-class JsonVariants : public RecordReader {
+class JsonVariants : public RecordFilter {
  public:
   JsonVariants(std::unique_ptr<RecordReader> records, bool may_be_wrapped)
-      : records_(std::move(records)), may_be_wrapped_(may_be_wrapped) {}
+      : RecordFilter(std::move(records)), may_be_wrapped_(may_be_wrapped) {}
 
   bool next(std::string& json) override {
     if (std::exchange(may_be_wrapped_, false)) {
@@ -73,8 +73,7 @@ class JsonVariants : public RecordReader {
     return true;
   }
 
-  [[nodiscard]] std::string place() const override { return place_.empty() ? records_->place() : place_; }
-  [[nodiscard]] std::vector<std::string> warnings() const override { return records_->warnings(); }
+  [[nodiscard]] std::string place() const override { return place_.empty() ? source().place() : place_; }
 
  private:
   struct Record {
@@ -83,7 +82,7 @@ class JsonVariants : public RecordReader {
   };
 
   bool read(std::string& json) {
-    if (!records_->next(json)) {
+    if (!source().next(json)) {
       return false;
     }
     replace_non_finite_numbers(json);
@@ -98,7 +97,7 @@ class JsonVariants : public RecordReader {
     if (!read(json)) {
       return false;
     }
-    ahead_.push_back({.json = std::move(json), .place = records_->place()});
+    ahead_.push_back({.json = std::move(json), .place = source().place()});
     return true;
   }
 
@@ -119,7 +118,6 @@ class JsonVariants : public RecordReader {
     }
   }
 
-  std::unique_ptr<RecordReader> records_;
   bool may_be_wrapped_;
   std::deque<Record> ahead_;
   std::string place_;  // of a record that was read ahead

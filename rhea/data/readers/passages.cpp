@@ -21,8 +21,6 @@ class PassageReader : public DocumentReader {
     return size > 0;
   }
 
-  [[nodiscard]] std::vector<std::string> warnings() const override { return text_->warnings(); }
-
  private:
   void fill() {
     DocumentPart more;

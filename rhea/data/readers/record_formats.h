@@ -1,9 +1,13 @@
 // The formats of files of rows, one function each: open_records() chooses.
 #pragma once
 
+#include "rhea/data/files/byte_stream.h"
 #include "rhea/data/files/input_buffer.h"
+#include "rhea/data/readers/document_reader.h"
+#include "rhea/data/readers/record_reader.h"
 #include "rhea/data/readers/tables/table_reader.h"
 
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -30,5 +34,45 @@ std::unique_ptr<RecordReader> with_json_variants(std::unique_ptr<RecordReader> r
 // Parquet and Arrow, read by librhea_arrow.so (rhea/arrow), which is loaded for the first such file. It lies beside the program,
 // in ../lib of it, or beside librhea.so, and is built where the pyarrow wheel is (tools/setup.sh). `column` as in open_records().
 std::unique_ptr<RecordReader> open_arrow_records(const SourceFile& file, const std::string& column, const ReadOptions& rules);
+
+// A reader that changes or leaves out the records of another.
+class RecordFilter : public RecordReader {
+ public:
+  explicit RecordFilter(std::unique_ptr<RecordReader> records) : records_(std::move(records)) {}
+
+  [[nodiscard]] std::string place() const override { return records_->place(); }
+  [[nodiscard]] std::vector<std::string> warnings() const override { return records_->warnings(); }
+  [[nodiscard]] std::string stored(const std::string& json) const override { return records_->stored(json); }
+  [[nodiscard]] std::vector<std::string> binary_columns() const override { return records_->binary_columns(); }
+
+ protected:
+  [[nodiscard]] RecordReader& source() const { return *records_; }
+
+ private:
+  std::unique_ptr<RecordReader> records_;
+};
+
+// Reads JSON, CSV or TSV from the file's bytes as they are stored.
+std::unique_ptr<RecordReader> open_stored_records(const SourceFile& file, std::unique_ptr<ByteStream> stored,
+                                                  const TableOptions& options = {});
+
+// Returns the columns that the options and their format name.
+TableOptions table_options_of(const SourceOptions& options);
+
+struct ParquetInput {
+  std::uint64_t size = 0;
+  std::function<void(std::uint64_t offset, std::span<char> out)> read;  // fills `out`, which ends within the file
+  std::function<std::int64_t(std::int64_t num_rows)> first_row;         // called once, while opening
+};
+
+// Reads the footer, and then one column's pages as they are needed, from the row group of the first row on.
+std::unique_ptr<RecordReader> open_parquet_records(const SourceFile& file, const std::string& column, const ParquetInput& input,
+                                                   const ReadOptions& rules);
+
+using OpenRecords = std::function<std::unique_ptr<RecordReader>(const std::string& column)>;
+
+// The documents of a file of records. Calls `open` for those, before it returns.
+std::unique_ptr<DocumentReader> open_text_field(const SourceFile& file, const SourceOptions& options, const ReadOptions& rules,
+                                                const OpenRecords& open);
 
 }  // namespace rhea

@@ -1,9 +1,8 @@
 #include "rhea/data/readers/record_reader.h"
 
 #include "rhea/core/error.h"
-#include "rhea/data/files/decode_stream.h"
+#include "rhea/data/files/byte_stream.h"
 #include "rhea/data/readers/record_formats.h"
-#include "rhea/data/readers/record_input.h"
 #include "rhea/data/readers/split_records.h"
 
 namespace rhea {

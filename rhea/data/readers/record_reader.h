@@ -40,8 +40,14 @@ class RecordReader {
   // Of the row that next() returned last, for the beginning of messages: "data.jsonl:12", "data.json: element 12".
   virtual std::string place() const = 0;
 
-  // Returns what had to be guessed or skipped so far.
+  // Returns what was skipped so far.
   virtual std::vector<std::string> warnings() const { return {}; }
+
+  // For Parquet and Arrow, next() writes the names of class labels, and leaves out the nulls with which Arrow pads messages and
+  // tools. Returns the last row, which is `json`, without these conversions.
+  [[nodiscard]] virtual std::string stored(const std::string& json) const { return json; }
+  // Returns the columns that have no form in JSON, and are left out.
+  [[nodiscard]] virtual std::vector<std::string> binary_columns() const { return {}; }
 };
 
 // The file's kind must be one of rows: is_records(file.kind). Of Parquet and Arrow files, which store columns apart, only

@@ -5,16 +5,18 @@
 #include "rhea/core/text.h"
 #include "rhea/data/files/dataset_splits.h"
 #include "rhea/data/readers/field_names.h"
+#include "rhea/data/readers/record_formats.h"
 
 namespace rhea {
 namespace {
 
-class SplitRecords : public RecordReader {
+class SplitRecords : public RecordFilter {
  public:
-  SplitRecords(SourceFile file, std::unique_ptr<RecordReader> records) : file_(std::move(file)), records_(std::move(records)) {}
+  SplitRecords(SourceFile file, std::unique_ptr<RecordReader> records)
+      : RecordFilter(std::move(records)), file_(std::move(file)) {}
 
   bool next(std::string& json) override {
-    while (records_->next(json)) {
+    while (source().next(json)) {
       const std::string where = place();
       std::string padded = json;
       const JsonView record = parser_.parse(where, padded);
@@ -31,13 +33,10 @@ class SplitRecords : public RecordReader {
     return false;
   }
 
-  [[nodiscard]] std::string place() const override { return records_->place(); }
-  [[nodiscard]] std::vector<std::string> warnings() const override { return records_->warnings(); }
   [[nodiscard]] const std::map<std::string, std::int64_t>& other_splits() const { return other_splits_; }
 
  private:
   SourceFile file_;
-  std::unique_ptr<RecordReader> records_;
   JsonParser parser_;
   std::map<std::string, std::int64_t> other_splits_;
   bool has_rows_ = false;

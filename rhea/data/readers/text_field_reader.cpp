@@ -6,9 +6,9 @@
 #include "rhea/data/readers/field_advice.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/readers/kept_columns.h"
-#include "rhea/data/readers/record_input.h"
-#include "rhea/data/readers/stored_records.h"
+#include "rhea/data/readers/record_formats.h"
 #include "rhea/data/sample_formats/column_advice.h"
+#include "rhea/data/sample_formats/detect_format.h"
 #include "rhea/data/sample_formats/sample_format.h"
 
 #include <algorithm>
@@ -50,8 +50,7 @@ std::string without_schema_nulls(std::string_view json) {
 
 // The records lack these columns, so nothing else can find them.
 void reject_media_columns(const SourceFile& file, const RecordReader& records) {
-  const auto* arrow = dynamic_cast<const ArrowRecordReader*>(&records);
-  for (const std::string& name : arrow != nullptr ? arrow->binary_columns() : std::vector<std::string>()) {
+  for (const std::string& name : records.binary_columns()) {
     if (names_media(name)) {
       fail_usage(
           "{}: the column {:?} holds pictures or other media, which the model would not see. To train without them, add "
@@ -73,7 +72,7 @@ class TextFieldReader : public DocumentReader {
     } catch (const MissingColumn& missing) {
       const auto column = std::ranges::find(missing.columns(), canonical_field_name(field_), canonical_field_name);
       if (column == missing.columns().end()) {
-        fail("{}{}", missing.what(), text_field_advice(missing.columns(), options_.names));
+        fail("{}{}", missing.what(), text_field_advice(missing.columns(), options_.text_field_option));
       }
       records_ = open(*column);
     }
@@ -89,18 +88,13 @@ class TextFieldReader : public DocumentReader {
     if (takes_rows_) {
       std::swap(part.text, json_);
     } else {
-      const JsonView row = parser_.parse(part.place, json_);
-      part.text = text_of(row);
-      check_new_fields(row);
+      part.text = text_of(parser_.parse(part.place, json_));
     }
     return true;
   }
 
   std::vector<std::string> warnings() const override {
     std::vector<std::string> all = records_->warnings();
-    if (!new_field_warning_.empty()) {
-      all.push_back(new_field_warning_);
-    }
     if (unweighted_ > 0) {
       all.push_back(fmt::format("{}. Such records ({}) get the weight 1", first_unweighted_, unweighted_));
     }
@@ -117,7 +111,7 @@ class TextFieldReader : public DocumentReader {
     while (records_->next(json_)) {
       part = {.text = std::move(part.text), .place = records_->place()};
       if (keeps_columns(options_)) {
-        std::string copy = is_arrow_ ? without_schema_nulls(stored_record(*records_, json_)) : json_;
+        std::string copy = is_arrow_ ? without_schema_nulls(records_->stored(json_)) : json_;
         const JsonView record = parser_.parse(part.place, copy);
         part.columns = kept_columns(record, options_);
         part.weight = weight_of(record);
@@ -149,23 +143,6 @@ class TextFieldReader : public DocumentReader {
     return 1;
   }
 
-  // The format is detected from the first record, so nobody has decided to drop a field that appears only later.
-  void check_new_fields(const JsonView& row) {
-    const std::vector<std::string_view> names = row.names();
-    if (first_fields_.empty()) {
-      first_fields_ = {names.begin(), names.end()};
-    }
-    for (const std::string_view name : names) {
-      if (new_field_warning_.empty() && !first_fields_.contains(name) && row.has(name) && !is_metadata_field(name) &&
-          canonical_field_name(name) != canonical_field_name(field_)) {
-        new_field_warning_ = fmt::format(
-            "{}: this record has the field {:?}, which the first record lacks. The file is read as plain text, so the model sees "
-            "only {:?}. To train on other fields, move these records to a file of their own",
-            row.file(), shortened(std::string(name), 80), field_);
-      }
-    }
-  }
-
   std::string_view text_of(const JsonView& row) const {
     if (!row.is_object()) {
       fail("{}: expected a JSON object with the field \"{}\"", row.file(), field_);
@@ -175,7 +152,8 @@ class TextFieldReader : public DocumentReader {
       const std::string layout = layout_advice(row);
       const std::vector<std::string_view> names = row.names();
       fail("{}: the object has no field \"{}\"; it has {}{}", row.file(), field_, list_fields(row),
-           layout.empty() ? text_field_advice(std::vector<std::string>(names.begin(), names.end()), options_.names) : layout);
+           layout.empty() ? text_field_advice(std::vector<std::string>(names.begin(), names.end()), options_.text_field_option)
+                          : layout);
     }
     if (!text->is_string()) {
       fail("{}: the field \"{}\" is not a string", row.file(), field_);
@@ -189,8 +167,6 @@ class TextFieldReader : public DocumentReader {
   std::unique_ptr<RecordReader> records_;
   std::string json_;
   JsonParser parser_;
-  std::set<std::string, std::less<>> first_fields_;
-  std::string new_field_warning_;
   std::int64_t left_out_ = 0;
   std::string first_left_out_;
   bool has_weights_ = false;
@@ -205,20 +181,8 @@ TableOptions table_options_of(const SourceOptions& options) {
   if (options.format) {
     table.names = options.format->named_columns();
     std::ranges::move(options.format->template_columns(), std::back_inserter(table.other_names));
-    for (const auto names : std::initializer_list<std::span<const std::string_view>>{kMessagesNames, kPromptNames, kResponseNames,
-                                                                                     kInputNames, kSystemNames}) {
-      table.default_names.insert(table.default_names.end(), names.begin(), names.end());
-    }
-  } else {
-    table.default_names = {options.text_field};
   }
   return table;
-}
-
-std::unique_ptr<DocumentReader> open_text_field(const SourceFile& file, const SourceOptions& options, const ReadOptions& rules) {
-  const TableOptions table = table_options_of(options);
-  return open_text_field(file, options, rules,
-                         [&](const std::string& column) { return open_records(file, column, rules, table); });
 }
 
 std::unique_ptr<DocumentReader> open_text_field(const SourceFile& file, const SourceOptions& options, const ReadOptions& rules,

@@ -57,25 +57,14 @@ void check_is_utf8(std::string_view beginning, const std::string& path) {
     return;
   }
   std::size_t broken = 0, sound = 0;
-  bool is_windows = false;  // Latin-1 has no characters from 0x80 to 0x9F
   for_each_utf8_run(beginning, [&](std::string_view run, bool valid) {
     const auto starts = [](char c) { return static_cast<unsigned char>(c) >= 0xC0; };
-    const auto is_c1 = [](char c) { return static_cast<unsigned char>(c) < 0xA0; };
     broken += valid ? 0 : run.size();
     sound += valid ? static_cast<std::size_t>(std::count_if(run.begin(), run.end(), starts)) : 0;
-    is_windows = is_windows || (!valid && std::any_of(run.begin(), run.end(), is_c1));
   });
   if (broken >= kLeast && broken > sound && broken > beginning.size() / kBytesForEach) {
-    fail_usage(
-        "{}: the text is not UTF-8: {} of its first {} bytes are invalid, the first of them at byte {}. Convert it: iconv -f {} "
-        "-t utf-8 OLD > NEW (if the text has another encoding, name that one after -f)",
-        path, broken, beginning.size(), valid_utf8_prefix(beginning), is_windows ? "windows-1252" : "latin1");
+    reject_encoding(fmt::format("{}, byte {}", path, valid_utf8_prefix(beginning)));
   }
-}
-
-bool resembles_json_lines(std::string_view text) {
-  const std::string_view line = text.substr(0, text.find_first_of("\r\n"));
-  return line.starts_with("{\"") && line.ends_with('}');
 }
 
 class TextReader : public DocumentReader {
@@ -93,13 +82,7 @@ class TextReader : public DocumentReader {
     begin_ = offset_ = byte_order_mark_size(buffer_, path_);
     check_is_text(buffer_, path_);
     check_is_utf8(buffer_, path_);
-    if (resembles_json_lines(std::string_view(buffer_).substr(begin_))) {
-      warnings_.push_back(path_ +
-                          ": this file looks like JSON lines, but is read as raw text. To read its records, rename it to .jsonl");
-    }
   }
-
-  [[nodiscard]] std::vector<std::string> warnings() const override { return warnings_; }
 
   bool next(DocumentPart& part) override {
     fill();
@@ -202,7 +185,6 @@ class TextReader : public DocumentReader {
   }
 
   std::string path_;
-  std::vector<std::string> warnings_;
   std::unique_ptr<ByteStream> stream_;
   std::optional<Regex> pattern_;
   std::string buffer_;    // from begin_ on: read and not returned yet

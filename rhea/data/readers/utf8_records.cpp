@@ -5,12 +5,12 @@
 namespace rhea {
 namespace {
 
-class Utf8Records : public RecordReader {
+class Utf8Records : public RecordFilter {
  public:
-  explicit Utf8Records(std::unique_ptr<RecordReader> records) : records_(std::move(records)) {}
+  using RecordFilter::RecordFilter;
 
   bool next(std::string& json) override {
-    if (!records_->next(json)) {
+    if (!source().next(json)) {
       return false;
     }
     if (valid_utf8_prefix(json) < json.size()) {
@@ -18,12 +18,6 @@ class Utf8Records : public RecordReader {
     }
     return true;
   }
-
-  [[nodiscard]] std::string place() const override { return records_->place(); }
-  [[nodiscard]] std::vector<std::string> warnings() const override { return records_->warnings(); }
-
- private:
-  std::unique_ptr<RecordReader> records_;
 };
 
 }  // namespace

@@ -74,6 +74,11 @@ std::string whole_list_setting(const ColumnMap& columns, std::span<const std::st
   return columns.setting_with({{name, fmt::format("{}{}", field, kWholeList)}});
 }
 
+bool is_mixed_list(const JsonView& list) {
+  const std::vector<JsonView> items = list.items();
+  return !std::ranges::all_of(items, &JsonView::is_string) && std::ranges::none_of(items, &JsonView::is_object);
+}
+
 // Of several right answers, the first is trained on.
 std::string response_cell(const JsonView& record, const ChatSchema& schema, const ColumnMap& columns) {
   const std::string_view field = schema.response;
@@ -84,7 +89,7 @@ std::string response_cell(const JsonView& record, const ChatSchema& schema, cons
   if (!value || !value->is_array() || is_list_response(record, field)) {
     return field_text(record, field);
   }
-  if (resembles_answer_list(*value)) {
+  if (is_mixed_list(*value)) {
     value->refuse(
         R"(a list of alternative responses must hold only strings, as in ["8", "eight"]. If the whole list is the response, add {})",
         whole_list_setting(columns, kResponseNames, "response", field));
@@ -260,7 +265,10 @@ ChatRecord read_call(const JsonView& record, const ChatSchema& schema, const Col
 // The answer column wins over a response that the messages end with. Returns the number of the reference's messages.
 std::size_t append_reference(const JsonView& record, const ChatSchema& schema, ChatRecord& chat) {
   std::vector<jinja::Value>& messages = chat.messages;
-  const std::string reference = field_text(record, schema.response);
+  std::string reference = field_text(record, schema.response);
+  if (is_spreadsheet_error(reference)) {
+    reference.clear();
+  }
   if (!messages.empty() && is_assistant(messages.back())) {
     if (reference.empty()) {
       return 1;
@@ -274,7 +282,6 @@ std::size_t append_reference(const JsonView& record, const ChatSchema& schema, C
     messages.insert(messages.end(), logged.messages.begin(), logged.messages.end());
   } else if (!logged.defect.empty()) {
     messages.push_back(make_message("assistant", ""));  // it is no reference
-    chat.warnings.insert("there is no reference answer, because " + logged.defect);
   } else if (has_key_text(reference, "role") && !is_list_response(record, schema.response)) {
     append_turn(field_at(record, schema.response), "assistant", reference, messages);
   } else {
@@ -298,23 +305,6 @@ std::vector<std::string> fields_outside(const JsonView& record, const ChatSchema
     }
   }
   return names;
-}
-
-// Warns of fields that seem to mean something else than what they are read as.
-void check_meaning(const JsonView& record, const ChatSchema& schema, const ColumnMap& columns, bool reads_prompts,
-                   ChatRecord& chat) {
-  if (const auto response = find_field(record, schema.response);
-      response && resembles_answer_list(*response) && !is_list_response(record, schema.response)) {
-    chat.warnings.emplace(kLiteralListWarning);
-  }
-  if (reads_prompts) {
-    if (std::string advice = reference_advice(record, columns, schema.response); !advice.empty()) {
-      chat.warnings.insert(std::move(advice));
-    }
-    if (is_spreadsheet_error(field_text(record, schema.response))) {
-      chat.warnings.emplace("the reference answer is a spreadsheet error, but rewards compare with it. Correct or remove it");
-    }
-  }
 }
 
 // OpenAI's former API and BFCL call tools functions.
@@ -627,7 +617,7 @@ ChatRecord ChatRecordReader::read_unchecked(const JsonView& record) const {
     chat.tools = is_gemini ? with_gemini_functions(read_tools_cell(*tools)) : read_tools_cell(*tools);
   }
   chat.tools = with_nested_functions(chat.tools);
-  interpret_messages(chat.messages, record.file(), chat.warnings);
+  interpret_messages(chat.messages, record.file());
   const bool has_response_field = schema.messages.empty() || !schema.response.empty();
   convert_tool_conventions(chat,
                            /*may_list_calls=*/reads_answers && has_response_field && !schema.response.ends_with(kWholeList));
@@ -638,7 +628,6 @@ ChatRecord ChatRecordReader::read_unchecked(const JsonView& record) const {
     chat.messages.back() =
         reasoning.empty() ? chat.messages.back() : with_field(chat.messages.back(), "reasoning_content", reasoning);
   }
-  check_meaning(record, schema, columns_, reads_prompts_, chat);
   return chat;
 }
 

@@ -188,29 +188,6 @@ std::string preference_advice(const JsonView& record, const ColumnMap& columns) 
   return fmt::format(". To prefer {:?} to {:?}, add {}", better, worse, columns.setting_with(entries));
 }
 
-std::string reference_advice(const JsonView& record, const ColumnMap& columns, std::string_view field) {
-  std::vector<std::string> paths = {"reward_model.ground_truth",
-                                    "ground_truth",
-                                    "reference",
-                                    "target",
-                                    "gold",
-                                    "label",
-                                    "answers.text",
-                                    "answers",
-                                    "final_answer",
-                                    "expected_answer"};
-  if (!field.empty()) {
-    paths = {fmt::format("{}.ground_truth", field)};
-  }
-  for (const std::string& path : paths) {
-    if (const auto value = find_field(record, path); value && !value->is_null()) {
-      return fmt::format("the reference answer is {}. To use {:?}, add {}", field.empty() ? "missing" : "a whole object",
-                         value->key(), columns.setting_with({{"answer", value->key()}}));
-    }
-  }
-  return {};
-}
-
 std::string_view preference_label_field(const JsonView& record) {
   for (const std::string_view name : kPreferenceLabelNames) {
     const std::string text = lower_case(field_text(record, name));

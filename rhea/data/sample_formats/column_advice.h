@@ -15,9 +15,6 @@ std::string column_map_advice(const JsonView& record, const ColumnMap& columns, 
 // Returns the same for a record without a chosen and a rejected response, or nothing if no names suggest them.
 std::string preference_advice(const JsonView& record, const ColumnMap& columns);
 
-// Returns a warning if a prompt's reference answer seems to be elsewhere than in `field`, which may be empty. Else nothing.
-std::string reference_advice(const JsonView& record, const ColumnMap& columns, std::string_view field);
-
 // Unpaired preferences (KTO) mark each response as good or bad.
 inline constexpr auto kPreferenceLabelNames = std::to_array<std::string_view>({"label", "kto_tag"});
 // Returns that mark, if the record has one that is true or false.

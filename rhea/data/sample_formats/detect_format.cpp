@@ -7,7 +7,6 @@
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/readers/kept_columns.h"
 #include "rhea/data/readers/record_reader.h"
-#include "rhea/data/readers/stored_records.h"
 #include "rhea/data/readers/tables/table_reader.h"
 #include "rhea/data/sample_formats/chat_record.h"
 #include "rhea/data/sample_formats/column_advice.h"
@@ -112,7 +111,7 @@ void visit_each_record(std::span<const SourceFile> files, const std::vector<std:
     const auto records = with_pictures(batches.joined(file, open_records(file, "", reading, {.names = columns})), reading);
     for (std::string json; records->next(json);) {
       if (as_stored) {
-        json = stored_record(*records, json);
+        json = records->stored(json);
       }
       const std::string place = records->place();
       const JsonView record = parser.parse(place, json);

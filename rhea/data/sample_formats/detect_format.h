@@ -11,6 +11,9 @@
 
 namespace rhea {
 
+// Does what visit_records() does, with RecordReader::stored().
+void visit_stored_records(std::span<const SourceFile> files, const std::function<bool(const JsonView&)>& visit);
+
 // Calls `visit` with each record, until it returns false. Files of text, and records with the weight 0, are skipped.
 void visit_records(std::span<const SourceFile> files, const std::function<bool(const JsonView&)>& visit);
 // Finds the header of each table by the names of these columns.

@@ -177,7 +177,7 @@ class PairReader {
     }
     pair_.tools = with_nested_functions(pair_.tools);
     for (PairChat& chat : pair_.chats) {
-      interpret_messages(chat, record_->file(), pair_.warnings);
+      interpret_messages(chat, record_->file());
     }
     read_listed_calls(paths);
     pair_.unused_fields = fields_.unused();
@@ -192,8 +192,9 @@ class PairReader {
   void read_listed_calls(const PairPaths& paths) {
     for (std::size_t side = 0; side < paths.size(); ++side) {
       PairChat& chat = pair_.chats.at(side);
-      if (!chat.empty() && string_field(chat.back(), "content") == field_text(*record_, paths.at(side))) {
-        convert_listed_calls(chat.back(), pair_.tools, pair_.warnings);
+      if (!pair_.tools.is_none() && !chat.empty() &&
+          string_field(chat.back(), "content") == field_text(*record_, paths.at(side))) {
+        chat.back() = with_listed_calls(chat.back());
       }
     }
   }
@@ -290,8 +291,6 @@ class PairReader {
     const auto repeats = [&](const PairChat& chat) { return trimmed(content_text(chat.back())) == trimmed(last); };
     if (prompt.size() > 1 && std::ranges::any_of(pair_.chats, repeats)) {
       prompt.pop_back();
-    } else {
-      pair_.warnings.emplace("the prompt ends with an assistant message, so both responses follow that one");
     }
   }
 

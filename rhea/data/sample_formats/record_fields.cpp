@@ -113,15 +113,6 @@ std::vector<std::string> text_list(const JsonView& field) {
   return texts;
 }
 
-bool resembles_answer_list(const JsonView& field) {
-  if (field.is_string()) {
-    const std::string_view text = trimmed(field.string());
-    return (text.starts_with("['") && text.ends_with(']')) || (text.starts_with("[\"") && text.ends_with("']"));
-  }
-  const std::vector<JsonView> items = field.is_array() ? field.items() : std::vector<JsonView>();
-  return !std::ranges::all_of(items, &JsonView::is_string) && std::ranges::none_of(items, &JsonView::is_object);
-}
-
 std::string system_text(const JsonView& record, std::string_view path) {
   const auto value = find_field(record, path);
   return !value || value->is_null() ? "" : system_text(*value);

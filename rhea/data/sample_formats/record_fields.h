@@ -39,14 +39,6 @@ std::string with_input(std::string prompt, std::string_view input);
 // Returns the texts of a list that has nothing else, such as alternative answers. Empty for any other value.
 std::vector<std::string> text_list(const JsonView& field);
 
-// Tells whether the field looks like alternative answers, but is no text_list(): a list with numbers or nulls, or the text of a
-// Python list of strings, which pandas writes into a CSV cell.
-bool resembles_answer_list(const JsonView& field);
-inline constexpr std::string_view kLiteralListWarning =
-    "the answer looks like a list, but counts as one text that the model has to write in full. Alternative answers need a list "
-    "of "
-    "only strings in a JSONL file";
-
 // Returns a system prompt, which is a text, Anthropic's blocks or Gemini's parts. Empty if the field is missing or null.
 std::string system_text(const JsonView& record, std::string_view path);
 std::string system_text(const JsonView& value);

@@ -2,7 +2,7 @@
 
 #include "rhea/core/stop_signal.h"
 #include "rhea/core/storage.h"
-#include "rhea/data/readers/record_input.h"
+#include "rhea/data/readers/record_formats.h"
 #include "rhea/hub/remote_file.h"
 
 #include <algorithm>
@@ -89,14 +89,14 @@ class AlignedStream final : public ByteStream {
   SlicedFile* file_;
 };
 
-class SequentialSlices final : public RecordReader {
+class SequentialSlices final : public RecordFilter {
  public:
   explicit SequentialSlices(SlicedFile& file)
-      : file_(&file), records_(open_stored_records(file.source(), std::make_unique<AlignedStream>(file))) {}
+      : RecordFilter(open_stored_records(file.source(), std::make_unique<AlignedStream>(file))), file_(&file) {}
 
   bool next(std::string& json) override {
     while (!has_pending_ || file_->position() <= file_->slice().begin) {
-      has_pending_ = records_->next(pending_);
+      has_pending_ = source().next(pending_);
       if (!has_pending_) {
         return false;
       }
@@ -109,12 +109,8 @@ class SequentialSlices final : public RecordReader {
     return true;
   }
 
-  [[nodiscard]] std::string place() const override { return records_->place(); }
-  [[nodiscard]] std::vector<std::string> warnings() const override { return records_->warnings(); }
-
  private:
   SlicedFile* file_;
-  std::unique_ptr<RecordReader> records_;
   std::string pending_;  // the record that was read last; it may belong to a later slice
   bool has_pending_ = false;
 };

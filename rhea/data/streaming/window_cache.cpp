@@ -6,7 +6,7 @@
 #include "rhea/core/process/cpus.h"
 #include "rhea/data/files/data_permissions.h"
 #include "rhea/data/streaming/window_plan.h"
-#include "rhea/data/token_files/cache_files.h"
+#include "rhea/data/token_files/token_cache.h"
 #include "rhea/hub/progress.h"
 
 #include <fmt/ranges.h>

@@ -29,32 +29,15 @@ struct SeenLabels {
   std::map<std::string, std::set<std::uint64_t>> prompts;  // up to one more than is rare
   std::int64_t cells = 0;
   std::int64_t empty_cells = 0;
-  std::int64_t last_empty_cells = 0;  // since the last filled one
-  std::int64_t numbers = 0;
-  std::pair<std::string, std::string> first_text;     // its place and the cell
-  std::pair<std::string, std::string> first_missing;  // likewise
-  std::int64_t amounts = 0;                           // also with a unit or a decimal comma
-  std::pair<std::string, std::string> first_without_amount;
-  std::string first_end_of_reasoning;    // the place of a cell with such a mark
-  std::string first_unopened_reasoning;  // likewise, if the cell does not begin with the opening mark
+  std::int64_t last_empty_cells = 0;                  // since the last filled one
+  std::pair<std::string, std::string> first_missing;  // its place and the cell
+  std::string first_end_of_reasoning;                 // the place of a cell with such a mark
+  std::string first_unopened_reasoning;               // likewise, if the cell does not begin with the opening mark
 
   [[nodiscard]] bool is_full() const { return counts.size() >= 2000; }
   [[nodiscard]] bool are_labels() const { return !is_full() && cells >= 5 * std::ssize(counts); }
-  std::pair<std::string, std::string> first_decimal_comma;
-  bool has_decimal_points = false;
 
   void add(const std::string& label, const std::string& place, std::uint64_t prompt) {
-    const bool is_amount = parse_amount(label).has_value();
-    if (is_amount) {
-      ++amounts;
-    } else if (first_without_amount.first.empty() && !is_missing_value(label)) {
-      first_without_amount = {place, label};
-    }
-    const char mark = is_amount ? decimal_mark_of(label).value_or(' ') : ' ';
-    has_decimal_points = has_decimal_points || mark == '.';
-    if (mark == ',' && first_decimal_comma.first.empty()) {
-      first_decimal_comma = {place, label};
-    }
     if (first_end_of_reasoning.empty() && reasoning_length(label) > 0) {
       first_end_of_reasoning = place;
     }
@@ -63,12 +46,8 @@ struct SeenLabels {
     }
     ++cells;
     last_empty_cells = 0;
-    if (is_missing_value(label)) {
-      first_missing = first_missing.first.empty() ? std::pair(place, label) : first_missing;
-    } else if (parse_number<double>(label)) {
-      ++numbers;
-    } else if (first_text.first.empty()) {
-      first_text = {place, label};
+    if (first_missing.first.empty() && is_missing_value(label)) {
+      first_missing = {place, label};
     }
     if (!is_full() && label.size() < 200) {
       ++counts[label];
@@ -148,32 +127,6 @@ void warn_of_opened_set(const std::string& column, const SeenLabels& seen) {
   }
 }
 
-void warn_of_text_among_numbers(const std::string& column, ColumnKind kind, const SeenLabels& seen) {
-  const auto are_most = [&seen](std::int64_t count) { return 10 * count >= 8 * seen.cells; };
-  if (kind == ColumnKind::kCopy) {
-    return;
-  }
-  if (!seen.first_text.first.empty() && are_most(seen.numbers)) {
-    const auto& [place, cell] = seen.first_text;
-    warn_about("data", "{}: the column {:?} has {:?} among numbers, which makes them all text", place, column, cell);
-  } else if (!seen.first_without_amount.first.empty() && are_most(seen.amounts) && kind == ColumnKind::kAmount) {
-    const auto& [place, cell] = seen.first_without_amount;
-    warn_about(
-        "data",
-        "{}: the column {:?} has {:?} among amounts, which the model learns as text. If the value is missing, empty the cell",
-        place, column, cell);
-  }
-}
-
-// A predicted CSV file with semicolons has commas, whatever the earlier data has.
-void warn_of_decimal_marks(const std::string& column, const SeenLabels& seen) {
-  if (const auto& [place, cell] = seen.first_decimal_comma; !place.empty() && seen.has_decimal_points) {
-    warn_about("data",
-               "{}: the column {:?} has {:?} beside numbers with a decimal point. The model learns both spellings, so use one",
-               place, column, cell);
-  }
-}
-
 // The cell of a single output is the whole response, which may begin with reasoning.
 void reject_reasoning_marks(const TableSpec& table, const std::string& column, const SeenLabels& seen) {
   if (table.outputs.size() > 1 && !seen.first_end_of_reasoning.empty()) {
@@ -200,15 +153,11 @@ void check_dirty_cells(const TableRecords& rows, const TableSpec& table) {
           "dataset.output_kinds={1}={3}",
           place, name, cell, name_of(table.rule(name).kind));
     }
-    warn_of_text_among_numbers(name, table.rule(name).kind, seen);
     if (holds_labels(table, name, seen) && table.find_output(name)->type != CellType::kBoolean) {
       warn_of_spellings(name, seen);
     }
     if (holds_labels(table, name, seen) && table.rule(name).kind == ColumnKind::kExact && !table.rules.empty()) {
       warn_of_opened_set(name, seen);
-    }
-    if (table.rule(name).kind != ColumnKind::kCopy) {
-      warn_of_decimal_marks(name, seen);
     }
     reject_reasoning_marks(table, name, seen);
   }

@@ -6,7 +6,7 @@
 
 namespace rhea {
 
-// Names the first row of each likely typo, second spelling and text among numbers. Throws UsageError for a stray </think>, and
+// Names the first row of each likely typo and second spelling. Throws UsageError for a stray </think>, and
 // for a word such as TODO in a column of a guessed kind.
 void check_dirty_cells(const TableRecords& rows, const TableSpec& table);
 

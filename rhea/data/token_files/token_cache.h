@@ -37,4 +37,23 @@ std::filesystem::path find_or_train_chat_tokenizer(std::int64_t vocab_size, cons
 // Trains a tokenizer on documents, reading them to their end. Returns the contents of a tokenizer.json. Throws as train_bpe().
 std::string train_tokenizer(DocumentReader& documents, const BpeTrainOptions& options);
 
+// Chats and plain text in one data set. A chat has its BOS and EOS from the template, so the loader adds none.
+// Opens the parts as open_corpus() does, as one corpus. A part without a format is text, and is stored between its bos_id and
+// eos_id. Throws UsageError for shards of tokens.
+std::shared_ptr<const TokenCorpus> open_mixed_corpus(std::span<const SourceOptions> parts, const Tokenizer& tokenizer,
+                                                     const std::filesystem::path& cache_folder, const ReadOptions& rules);
+
+// The parts of open_corpus(), for a cache that locks and evicts its files itself.
+
+// Returns a hash of everything that the tokens of these files depend on.
+std::uint64_t tokens_key(std::span<const SourceFile> files, const SourceOptions& options, const Tokenizer& tokenizer,
+                         const ReadOptions& rules, bool stores_framing = false);
+
+// Returns null if the file is missing or corrupt.
+std::unique_ptr<const TokenFile> find_tokens(const std::filesystem::path& path, std::uint64_t key, const SourceOptions& options);
+
+// Tokenizes the documents into the file, atomically, and opens it. threads = 0: all cores.
+std::unique_ptr<const TokenFile> write_tokens(const std::filesystem::path& path, std::uint64_t key, DocumentReader& documents,
+                                              const SourceOptions& options, const Tokenizer& tokenizer, int threads);
+
 }  // namespace rhea

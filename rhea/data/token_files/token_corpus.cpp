@@ -33,9 +33,6 @@ void TokenSpan::copy(std::int64_t first, std::span<std::int64_t> out) const {
   std::visit([&](auto ids) { std::copy_n(ids.begin() + first, out.size(), out.begin()); }, ids_);
 }
 
-TokenCorpus::TokenCorpus(std::string name, std::int64_t vocab_size, std::vector<std::unique_ptr<const TokenFile>> files)
-    : TokenCorpus(std::move(name), vocab_size, std::move(files), IndexCache()) {}
-
 TokenCorpus::TokenCorpus(std::string name, std::int64_t vocab_size, std::vector<std::unique_ptr<const TokenFile>> files,
                          const IndexCache& cache)
     : name_(std::move(name)), vocab_size_(vocab_size), files_(std::move(files)), first_document_({0}) {
@@ -50,7 +47,7 @@ TokenCorpus::TokenCorpus(std::string name, std::int64_t vocab_size, std::vector<
     }
   }
   fingerprint_ = hash_name(fingerprints);
-  index_cache_ = std::make_unique<const IndexCache>(cache.with(fingerprints));
+  index_cache_ = cache.with(fingerprints);
   if (num_tokens_ == 0) {
     fail_usage("{}: the dataset is empty", name_);
   }

@@ -3,6 +3,7 @@
 // Immutable; any thread may read.
 #pragma once
 
+#include "rhea/data/cache/index_cache.h"
 #include "rhea/data/token_files/token_writer.h"
 
 #include <cstdint>
@@ -43,16 +44,14 @@ class TargetSpan {
   std::int64_t first_;
 };
 
-class IndexCache;
 struct PromptHashes;
 class TokenFile;  // one mapped file of tokens with the bounds of its documents, token_file.h
 
 class TokenCorpus {
  public:
   // `name` is what messages call it. Throws UsageError if there is no token at all, or no target.
-  TokenCorpus(std::string name, std::int64_t vocab_size, std::vector<std::unique_ptr<const TokenFile>> files);
   TokenCorpus(std::string name, std::int64_t vocab_size, std::vector<std::unique_ptr<const TokenFile>> files,
-              const IndexCache& cache);
+              const IndexCache& cache = {});
   TokenCorpus(const TokenCorpus&) = delete;
   TokenCorpus& operator=(const TokenCorpus&) = delete;
   ~TokenCorpus();
@@ -70,9 +69,9 @@ class TokenCorpus {
   bool is_weighted() const;
   PromptHashes prompt_hashes(std::int64_t document) const;
   std::int64_t num_targets() const { return num_targets_; }
-  std::uint64_t fingerprint() const { return fingerprint_; }       // of lengths and targets: tells whether a position fits
-  const EncodingReport& report() const;                            // of text; of shards it is empty
-  const IndexCache& index_cache() const { return *index_cache_; }  // internal: for passes over all documents
+  std::uint64_t fingerprint() const { return fingerprint_; }      // of lengths and targets: tells whether a position fits
+  const EncodingReport& report() const;                           // of text; of shards it is empty
+  const IndexCache& index_cache() const { return index_cache_; }  // internal: for passes over all documents
   bool holds_indices() const;  // internal: document i is the one token i, so no pass needs to read it (index_corpus.h)
 
  private:
@@ -84,7 +83,7 @@ class TokenCorpus {
   std::vector<std::int64_t> first_document_;  // [files + 1]
   std::int64_t num_tokens_ = 0, num_targets_ = 0;
   std::uint64_t fingerprint_ = 0;
-  std::unique_ptr<const IndexCache> index_cache_;
+  IndexCache index_cache_;
 };
 
 }  // namespace rhea

@@ -26,18 +26,6 @@ std::int64_t count_words(std::string_view text) {
   return words;
 }
 
-void warn_of_similar_labels(const Task& task) {
-  std::map<std::string, std::string> by_letters;
-  for (const auto& [label, tokens] : task.labels) {
-    std::string letters;
-    for_each_character(trimmed(label, ". "),
-                       [&letters](const Character& character) { append_lower_case(character.code, letters); });
-    if (const auto [other, is_new] = by_letters.try_emplace(letters, label); !is_new) {
-      return log_warning("{:?} and {:?} count as different labels. If they are the same, correct the data", other->second, label);
-    }
-  }
-}
-
 }  // namespace
 
 std::string_view name_of(TaskKind kind) {
@@ -105,7 +93,6 @@ std::map<std::string, std::int64_t> find_labels(const ScoringConfig& config, std
 }
 
 void check_generation_settings(const Task& task, const ScoringConfig& config) {
-  warn_of_similar_labels(task);
   if (config.constrain && task.kind != TaskKind::kLabels) {
     fail_usage("eval.constrain needs responses that are labels, but this task is of kind {}", name_of(task.kind));
   }

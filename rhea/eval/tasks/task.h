@@ -88,8 +88,7 @@ Example framed_text_example(std::string_view text, const std::vector<std::int32_
 std::map<std::string, std::int64_t> find_labels(const ScoringConfig& config, std::int64_t size,
                                                 const std::function<std::string(std::int64_t)>& reference);
 
-// Throws UsageError if the config has settings for generation that a task of this kind would ignore. Warns of labels that
-// differ only in their spelling.
+// Throws UsageError if the config has settings for generation that a task of this kind would ignore.
 void check_generation_settings(const Task& task, const ScoringConfig& config);
 
 }  // namespace rhea

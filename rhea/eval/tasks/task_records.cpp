@@ -4,8 +4,8 @@
 #include "rhea/core/log.h"
 #include "rhea/core/text.h"
 #include "rhea/data/readers/field_names.h"
+#include "rhea/data/readers/record_formats.h"
 #include "rhea/data/readers/record_reader.h"
-#include "rhea/data/readers/stored_records.h"
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/data/sample_formats/record_fields.h"
 #include "rhea/data/sample_formats/template_variables.h"
@@ -102,11 +102,6 @@ class RecordTemplates {
     return defect.empty() ? cells_defect(row, "answer", answer_names_) : defect;
   }
 
-  [[nodiscard]] bool has_literal_list(const JsonView& row) const {
-    const auto answer = answer_json_ ? columns_.find(row, answer_field_) : std::nullopt;
-    return answer && resembles_answer_list(*answer);
-  }
-
   [[nodiscard]] TaskRecord render(const JsonView& row, ChoiceSource& source) const {
     const TemplateVariables fields = template_variables(row, columns_);
     TaskRecord record{.description = description_.render_prompt(fields),
@@ -191,7 +186,7 @@ class TaskRecordReader {
     JsonParser parser;
     for (std::string json; reader->next(json);) {
       const std::string place = reader->place();
-      json = stored_record(*reader, json);
+      json = reader->stored(json);
       add(parser.parse(place, json));
     }
     for (const std::string& warning : reader->warnings()) {
@@ -200,8 +195,8 @@ class TaskRecordReader {
   }
 
   std::vector<TaskRecord> finish(const TaskConfig& task) && {
-    for (const auto& [finding, places] : findings_) {
-      log_warning("{} of {} examples: {} (see {})", places.size(), rows_, finding, places.front());
+    for (const auto& [defect, places] : skipped_) {
+      log_warning("{} of {} examples: skipped, because {} (see {})", places.size(), rows_, defect, places.front());
     }
     if (!task.choices.empty()) {
       const std::string expression = only_expression(task.answer);
@@ -214,7 +209,7 @@ class TaskRecordReader {
   void add(const JsonView& row) {
     ++rows_;
     if (const std::string defect = templates_.defect(row); !defect.empty()) {
-      findings_["skipped, because " + defect].push_back(row.file());
+      skipped_[defect].push_back(row.file());
       return;
     }
     try {
@@ -222,19 +217,12 @@ class TaskRecordReader {
     } catch (const Error& error) {
       fail("{}: {}; the record has {}", row.file(), error.what(), list_fields(row));
     }
-    if (templates_.has_literal_list(row)) {
-      findings_[std::string(kLiteralListWarning)].push_back(row.file());
-    }
-    const auto is_filled = [](const std::string& choice) { return !trimmed(choice).empty(); };
-    if (!std::ranges::is_partitioned(records_.back().choices, is_filled)) {
-      findings_["a choice is empty, although a later one is not, and is left out"].push_back(row.file());
-    }
   }
 
   RecordTemplates templates_;
   std::vector<TaskRecord> records_;
   std::vector<ChoiceSource> sources_;
-  std::map<std::string, std::vector<std::string>> findings_;  // with their places
+  std::map<std::string, std::vector<std::string>> skipped_;  // the places of each defect
   std::int64_t rows_ = 0;
 };
 

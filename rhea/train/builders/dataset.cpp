@@ -18,7 +18,6 @@
 #include "rhea/data/table/response_lines.h"
 #include "rhea/data/table/table_dataset.h"
 #include "rhea/data/table/table_format.h"
-#include "rhea/data/token_files/mixed_corpus.h"
 #include "rhea/data/token_files/token_cache.h"
 #include "rhea/pretrained/recorded_prompt.h"
 #include "rhea/train/build.h"

@@ -293,7 +293,7 @@ TEST(DataLoader, SidesShareTheDocuments) {
   std::int64_t count = 0;
   for (const Split split : {Split::kTraining, Split::kHeldOut}) {
     options.split = split;
-    count += CorpusSplit(corpus, split, options.held_out_share).num_documents();
+    count += CorpusSplit(corpus, {.split = split, .held_out_share = options.held_out_share}).num_documents();
     for (const Row& row : global_rows(corpus, options, kAllSteps)) {
       for (const std::int64_t token : row.tokens) {
         ++times[token];
@@ -307,7 +307,7 @@ TEST(DataLoader, SidesShareTheDocuments) {
     }
   }
   // 300 draws at 0.2: 60, standard deviation 7; five of them.
-  EXPECT_NEAR(CorpusSplit(corpus, Split::kHeldOut, options.held_out_share).num_documents(), 60, 35);
+  EXPECT_NEAR(CorpusSplit(corpus, {.split = Split::kHeldOut, .held_out_share = options.held_out_share}).num_documents(), 60, 35);
 }
 
 TEST(DataLoader, RefusesWhatCannotBe) {
@@ -329,7 +329,7 @@ TEST(DataLoader, RefusesWhatCannotBe) {
                      o.held_out_share = 1 - 1e-9;
                    }),
                    "into a part for training and a part for validation");
-  EXPECT_EQ(CorpusSplit(corpus, Split::kHeldOut, 1e-9).num_documents(), 1) << "at least one";
+  EXPECT_EQ(CorpusSplit(corpus, {.split = Split::kHeldOut, .held_out_share = 1e-9}).num_documents(), 1) << "at least one";
   DataLoaderOptions masked;
   masked.document_mask = true;
   EXPECT_SAYS(DataLoader(ones, masked), "there is no target to train on");

@@ -93,7 +93,7 @@ TEST(IndexCorpus, ValidationSkipsToEachHeldOutExample) {
   const Folder folder;
   const auto range = open_index_corpus(100'000, folder.path());
   for (const double share : {1e-9, 0.02, 0.7}) {  // one example, two windows, and too many to list
-    const CorpusSplit split(range, Split::kHeldOut, share);
+    const CorpusSplit split(range, {.split = Split::kHeldOut, .held_out_share = share});
     Indices expected(range->num_documents());
     std::iota(expected.begin(), expected.end(), 0);
     std::erase_if(expected, [&split](std::int64_t index) { return !split.contains(index); });
@@ -103,7 +103,8 @@ TEST(IndexCorpus, ValidationSkipsToEachHeldOutExample) {
       found.insert(found.end(), step.begin(), step.end());
     }
     EXPECT_EQ(found, expected);
-    EXPECT_EQ(CorpusSplit(range, Split::kTraining, share).num_documents(), 100'000 - std::ssize(expected));
+    EXPECT_EQ(CorpusSplit(range, {.split = Split::kTraining, .held_out_share = share}).num_documents(),
+              100'000 - std::ssize(expected));
   }
 }
 

@@ -91,8 +91,8 @@ TEST_F(HeldOutSplit, HasAtLeastOneExampleAndAtMostTheLimit) {
     capped.held_out_share = capped_share(corpora, options_, most);
     EXPECT_EQ(count_split_examples(corpora, capped), expected);
   }
-  EXPECT_EQ(CorpusSplit(corpora.front(), Split::kHeldOut, 1e-9).num_documents(), 1);
-  EXPECT_EQ(CorpusSplit(corpora.front(), Split::kHeldOut, 1e-9, /*pairs=*/true).num_documents(), 2);
+  EXPECT_EQ(CorpusSplit(corpora.front(), {.split = Split::kHeldOut, .held_out_share = 1e-9}).num_documents(), 1);
+  EXPECT_EQ(CorpusSplit(corpora.front(), {.split = Split::kHeldOut, .held_out_share = 1e-9, .pairs = true}).num_documents(), 2);
 }
 
 TEST_F(HeldOutSplit, FewPromptsKeepTheShare) {

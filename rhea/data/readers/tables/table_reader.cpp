@@ -183,26 +183,24 @@ class TableReader : public RecordReader {
   }
 
   void find_used_columns(const TableRow& header, const TableOptions& options) {
-    std::vector<std::string> used = options.names.empty() ? options.default_names : options.names;
-    knows_used_columns_ = !used.empty();
+    std::vector<std::string> used = options.names;
     used.insert(used.end(), options.other_names.begin(), options.other_names.end());
     used.emplace_back(kSplitColumn);
     for (std::size_t i = 0; i < header.cells.size(); ++i) {
-      if (!is_left_out_[i] && count_named_columns(std::span(&header.cells[i], 1), used) > 0) {
+      const std::span name(&header.cells[i], 1);
+      const bool is_usual = options.names.empty() && (has_known_field_name(name) || is_one_of_fields(name.front(), kInputNames) ||
+                                                      is_one_of_fields(name.front(), kSystemNames));
+      if (!is_left_out_[i] && (is_usual || count_named_columns(name, used) > 0)) {
         used_columns_[i] = header.cells[i];
       }
     }
   }
 
-  void check_formulas() {
-    constexpr std::string_view kRemedy = "Open and save the file in a spreadsheet program";
+  void check_formulas() const {
     for (const std::size_t column : row_.uncomputed) {
       if (used_columns_.contains(column)) {
-        fail_usage("{}: the column {:?} has a formula without a stored result. {}", row_.place, used_columns_.at(column),
-                   kRemedy);
-      }
-      if (!knows_used_columns_ && !std::exchange(has_uncomputed_, true)) {
-        warnings_.push_back(fmt::format("{}: formulas without a stored result are read as empty cells. {}", row_.place, kRemedy));
+        fail_usage("{}: the column {:?} has a formula without a stored result. Open and save the file in a spreadsheet program",
+                   row_.place, used_columns_.at(column));
       }
     }
   }
@@ -291,8 +289,6 @@ class TableReader : public RecordReader {
   std::vector<std::string> header_, names_, warnings_;
   std::vector<bool> is_left_out_;                    // by column
   std::map<std::size_t, std::string> used_columns_;  // counting the hidden ones
-  bool knows_used_columns_ = false;
-  bool has_uncomputed_ = false;
   std::int64_t totals_ = 0;
   std::string first_total_;
   bool unguards_cells_ = false;

@@ -45,8 +45,7 @@ enum class RowRole : std::uint8_t { kTitle, kHeader, kRecord, kSkipped };
 struct TableOptions {
   std::vector<std::string> names = {};  // of columns that the user has named: they choose the sheet, separator and header row
   std::function<void(const TableRow&, RowRole)> on_row = {};  // sees each row in order, when the reader passes it
-  std::vector<std::string> other_names = {};    // of named columns that choose nothing, but are read even if they are hidden
-  std::vector<std::string> default_names = {};  // of columns that are read without being named
+  std::vector<std::string> other_names = {};  // of named columns that choose nothing, but are read even if they are hidden
 };
 
 inline bool is_sheet(SourceKind kind) {

@@ -3,6 +3,7 @@
 #include "rhea/core/hash.h"
 #include "rhea/core/json_string.h"
 #include "rhea/data/readers/field_names.h"
+#include "rhea/data/readers/record_formats.h"
 #include "rhea/data/sample_formats/logs/logged_reply.h"
 #include "rhea/data/sample_formats/logs/logged_request.h"
 #include "rhea/hub/api_reply.h"
@@ -64,21 +65,18 @@ bool is_batch_result(const JsonView& record) {
          (names_member(record, {"custom_id", "error"}) || !find_reply_field(record, "").empty());
 }
 
-class BatchJoin::Reader : public RecordReader {
+class BatchJoin::Reader : public RecordFilter {
  public:
-  Reader(BatchJoin& join, std::unique_ptr<RecordReader> records) : join_(&join), records_(std::move(records)) {}
+  Reader(BatchJoin& join, std::unique_ptr<RecordReader> records) : RecordFilter(std::move(records)), join_(&join) {}
 
   bool next(std::string& json) override {
-    while (records_->next(json)) {
+    while (source().next(json)) {
       if (is_batch_ == false || keeps(json)) {
         return true;
       }
     }
     return false;
   }
-
-  [[nodiscard]] std::string place() const override { return records_->place(); }
-  [[nodiscard]] std::vector<std::string> warnings() const override { return records_->warnings(); }
 
  private:
   bool keeps(std::string& json) {
@@ -98,7 +96,6 @@ class BatchJoin::Reader : public RecordReader {
   }
 
   BatchJoin* join_;
-  std::unique_ptr<RecordReader> records_;
   JsonParser parser_;
   std::optional<bool> is_batch_;  // by the first record
 };

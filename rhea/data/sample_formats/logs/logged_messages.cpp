@@ -12,34 +12,20 @@
 namespace rhea {
 namespace {
 
-constexpr auto kKnownKeys = std::to_array<std::string_view>(
-    {"role", "content", "from", "value", "name", "tool_calls", "function_call", "tool_call_id", "weight", "train", "training",
-     "loss_mask", "loss", "loss_weight", "masked", "train_detail", "reasoning_content", "thinking", "reasoning",
-     // of the APIs, and without meaning for training
-     "id", "type", "status", "model", "usage", "stop_reason", "annotations", "phase"});
-
 // Returns nothing for a value that is neither 0 nor 1.
 std::optional<bool> as_flag(const jinja::Value& value) {
   const auto number = value.is_string() ? parse_number<double>(*value.string()) : jinja::to_number(value);
   return number == 0.0 || number == 1.0 ? std::optional(number == 1.0) : std::nullopt;
 }
 
-// Axolotl's train_detail excludes parts of a message. Rhea can only exclude all of it.
-bool excludes_a_part(const jinja::Value& message, std::set<std::string>& warnings) {
-  const std::vector<jinja::Value> parts = list_field(message, "train_detail");
-  const auto excluded = std::ranges::count_if(parts, [](const jinja::Value& part) { return !get_field(part, "train").truth(); });
-  if (excluded > 0 && excluded < std::ssize(parts)) {
-    warnings.emplace("\"train_detail\" excludes a part of a response, so none of that response is trained on");
-  }
-  return excluded > 0;
-}
-
 constexpr std::array kLossFlags = {std::pair("loss", false), std::pair("loss_weight", false),
                                    std::pair("masked", true)};  // with the values that exclude
 
-bool is_excluded_by_flags(const jinja::Value& message, std::set<std::string>& warnings) {
+// Axolotl's train_detail excludes parts of a message. Rhea can only exclude all of it.
+bool is_excluded_by_flags(const jinja::Value& message) {
+  const auto is_trained = [](const jinja::Value& part) { return get_field(part, "train").truth(); };
   const auto excludes = [&message](const auto& flag) { return as_flag(get_field(message, flag.first)) == flag.second; };
-  return excludes_a_part(message, warnings) || std::ranges::any_of(kLossFlags, excludes);
+  return !std::ranges::all_of(list_field(message, "train_detail"), is_trained) || std::ranges::any_of(kLossFlags, excludes);
 }
 
 void require_boolean_flags(const jinja::Value& response, const std::string& place) {
@@ -52,8 +38,7 @@ void require_boolean_flags(const jinja::Value& response, const std::string& plac
 }
 
 bool continues_turn(const jinja::Value& before, const jinja::Value& message) {
-  std::set<std::string> said_later;
-  const auto is_trained = [&](const jinja::Value& own) { return !is_masked(own) && !is_excluded_by_flags(own, said_later); };
+  const auto is_trained = [](const jinja::Value& own) { return !is_masked(own) && !is_excluded_by_flags(own); };
   if (!is_assistant(before) || !is_assistant(message) || is_trained(before) != is_trained(message)) {
     return false;
   }
@@ -144,17 +129,12 @@ std::vector<jinja::Value> without_commentary(const std::vector<jinja::Value>& me
   return kept;
 }
 
-void interpret_messages(std::vector<jinja::Value>& messages, const std::string& place, std::set<std::string>& warnings) {
+void interpret_messages(std::vector<jinja::Value>& messages, const std::string& place) {
   for (jinja::Value& message : messages) {
-    for (const auto& [key, value] : message.dictionary()->items) {
-      if (!value.is_none() && std::ranges::count(kKnownKeys, key) == 0) {
-        warnings.insert(fmt::format("a message has the unknown key {:?}, which counts only if the chat template reads it", key));
-      }
-    }
     if (is_assistant(message)) {
       require_boolean_flags(message, place);
     }
-    if (is_assistant(message) && is_excluded_by_flags(message, warnings)) {
+    if (is_assistant(message) && is_excluded_by_flags(message)) {
       message = with_field(message, "weight", 0);
     }
     message = with_unescaped_calls(message);

@@ -1,4 +1,4 @@
-// What applications write into and between normalized messages. Reader versions before 4 do none of this.
+// What applications write into and between normalized messages.
 #pragma once
 
 #include "rhea/chat/jinja/value.h"
@@ -14,7 +14,7 @@ std::vector<jinja::Value> join_split_turns(const std::vector<jinja::Value>& mess
 std::vector<jinja::Value> without_commentary(const std::vector<jinja::Value>& messages);
 
 // Applies other trainers' flags that exclude a response from the loss, and writes the characters that a call's arguments have as
-// escapes. Adds a warning for each key that Rhea does not know.
-void interpret_messages(std::vector<jinja::Value>& messages, const std::string& place, std::set<std::string>& warnings);
+// escapes.
+void interpret_messages(std::vector<jinja::Value>& messages, const std::string& place);
 
 }  // namespace rhea

@@ -154,27 +154,6 @@ jinja::Value with_parameter_schemas(const jinja::Value& tools) {
   return jinja::Value::list(std::move(items));
 }
 
-jinja::Value with_listed_calls(const jinja::Value& response) {
-  const auto is_call = [](const jinja::Value& item) {
-    return !string_field(item, "name").empty() && !get_field(item, "arguments").is_none() && item.dictionary()->items.size() == 2;
-  };
-  std::vector<jinja::Value> calls = items_in_text(string_field(response, "content"));
-  if (!is_assistant(response) || calls.empty() || !std::ranges::all_of(calls, is_call)) {
-    return response;
-  }
-  return message_with_calls("", std::move(calls));
-}
-
-bool names_tool_as_json(const jinja::Value& response, const jinja::Value& tools) {
-  const std::string text(trimmed(string_field(response, "content")));
-  const auto is_named = [&text](const jinja::Value& tool) {
-    const jinja::Value nested = get_field(tool, "function");
-    return text.find(string_field(nested.is_none() ? tool : nested, "name")) != std::string::npos;
-  };
-  return text.find_first_of("[{") == 0 && text.find("name") != std::string::npos &&
-         std::ranges::any_of(jinja::iterate(tools), is_named);
-}
-
 bool system_defines_tools(const ChatRecord& chat) {
   if (chat.tools.is_none() || string_field(chat.messages.front(), "role") != "system") {
     return false;
@@ -206,22 +185,6 @@ std::vector<jinja::Value> unwrapped_results(const jinja::Value& message) {
 
 }  // namespace
 
-void convert_listed_calls(jinja::Value& response, const jinja::Value& tools, std::set<std::string>& warnings) {
-  const jinja::Value converted = with_listed_calls(response);
-  if (tools.is_none()) {
-    if (string_field(converted, "content") != string_field(response, "content")) {
-      warnings.emplace(
-          R"(the response lists tool calls, but is trained as text. To train them as calls, give the record a field "tools")");
-    }
-    return;
-  }
-  response = converted;
-  if (names_tool_as_json(response, tools)) {
-    warnings.emplace(
-        R"(the response names a tool, but is trained as text. Write calls as valid JSON: [{"name": "f", "arguments": {}}])");
-  }
-}
-
 bool holds_functions(const JsonView& field) {
   const std::vector<jinja::Value> items = items_in_text(field.is_string() ? std::string(field.string()) : field.to_json());
   return std::ranges::any_of(items,
@@ -231,8 +194,8 @@ bool holds_functions(const JsonView& field) {
 void convert_tool_conventions(ChatRecord& chat, bool may_list_calls) {
   const bool is_hermes = system_defines_tools(chat);
   chat.tools = is_hermes ? jinja::Value() : with_parameter_schemas(chat.tools);
-  if (may_list_calls && !is_hermes) {
-    convert_listed_calls(chat.messages.back(), chat.tools, chat.warnings);
+  if (may_list_calls && !chat.tools.is_none()) {
+    chat.messages.back() = with_listed_calls(chat.messages.back());
   }
   for (const jinja::Value& message : std::exchange(chat.messages, {})) {
     std::ranges::move(unwrapped_results(message), std::back_inserter(chat.messages));
@@ -256,6 +219,17 @@ ChatRecord read_glaive_record(const JsonView& record) {
   } catch (const jinja::Problem&) {
     return {.defect = "a function or a <functioncall> is not valid JSON"};
   }
+}
+
+jinja::Value with_listed_calls(const jinja::Value& response) {
+  const auto is_call = [](const jinja::Value& item) {
+    return !string_field(item, "name").empty() && !get_field(item, "arguments").is_none() && item.dictionary()->items.size() == 2;
+  };
+  std::vector<jinja::Value> calls = items_in_text(string_field(response, "content"));
+  if (!is_assistant(response) || calls.empty() || !std::ranges::all_of(calls, is_call)) {
+    return response;
+  }
+  return message_with_calls("", std::move(calls));
 }
 
 }  // namespace rhea

@@ -17,7 +17,7 @@ void convert_tool_conventions(ChatRecord& chat, bool may_list_calls);
 bool is_glaive_record(const JsonView& record);
 ChatRecord read_glaive_record(const JsonView& record);
 
-// If there are tools, turns a text that is a JSON list of calls, as `rhea predict` writes them, into those calls.
-void convert_listed_calls(jinja::Value& response, const jinja::Value& tools, std::set<std::string>& warnings);
+// Turns a text that is a JSON list of calls, as `rhea predict` writes them, into those calls.
+jinja::Value with_listed_calls(const jinja::Value& response);
 
 }  // namespace rhea
