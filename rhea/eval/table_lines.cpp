@@ -4,6 +4,7 @@
 #include "rhea/core/text.h"
 #include "rhea/data/table/response_lines.h"
 #include "rhea/eval/run_data.h"
+#include "rhea/eval/tasks/document_task.h"
 
 #include <algorithm>
 
@@ -46,7 +47,8 @@ std::vector<LabelPattern> choices_of_column(const OutputColumn& column, const Co
 void guess_labels_from_json(Task& task, const TableSpec& table, const Corpora& corpora, const Tokenizer& tokenizer) {
   ScoringConfig generation;
   generation.kind = "generation";
-  const Task all = corpus_task(corpora, DataLoaderOptions(), tokenizer, generation, task.end_tokens);
+  const Task all =
+      document_task(corpora, DataLoaderOptions(), tokenizer, generation, task.end_tokens, {.responses = ScoredResponses::kLast});
   const auto reference = [&](std::int64_t i) { return json_of_lines(table, all.example(i, kUnlimitedContext).reference); };
   task.labels.clear();
   for (const auto& [label, first] : find_labels(ScoringConfig(), all.size, reference)) {

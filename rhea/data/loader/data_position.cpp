@@ -1,9 +1,7 @@
 #include "rhea/data/loader/data_position.h"
 
-#include "rhea/core/json_string.h"
+#include "rhea/core/json_text.h"
 #include "rhea/core/json_view.h"
-
-#include <fmt/ranges.h>
 
 #include <limits>
 
@@ -23,16 +21,8 @@ RowPlace place_in(const JsonView& json) {
           .window = json.has("window") ? number_in(json, "window") : 0};
 }
 
-std::string window_json(const RowPlace& place) {
-  return place.window == 0 ? "" : fmt::format(R"(,"window":{})", place.window);
-}
-
-std::string revisions_json(const DataPosition& position) {
-  std::vector<std::string> entries;
-  for (const auto& [path, commit] : position.revisions) {
-    entries.push_back(json_string(path) + ':' + json_string(commit));
-  }
-  return entries.empty() ? "" : fmt::format(R"(,"revisions":{{{}}})", fmt::join(entries, ","));
+nlohmann::ordered_json place_json(const RowPlace& place) {
+  return {{"epoch", place.epoch}, {"document", place.document}, {"token", place.token}, {"served", place.served}};
 }
 
 }  // namespace
@@ -40,23 +30,25 @@ std::string revisions_json(const DataPosition& position) {
 // The place in the only corpus stands at the top level; of several, each stands in the list "corpora".
 std::string to_json(const DataPosition& position) {
   const RowPlace only = position.corpora.size() == 1 ? position.corpora.front() : RowPlace();
-  std::string json = fmt::format(R"({{"epoch":{},"document":{},"token":{},"served":{},"seq_len":{},"rows":{},"stream":)",
-                                 only.epoch, only.document, only.token, only.served, position.seq_len, position.rows);
-  append_json_string(position.stream, json);
-  json += window_json(only) + revisions_json(position);
+  nlohmann::ordered_json json = place_json(only);
+  json.update({{"seq_len", position.seq_len}, {"rows", position.rows}, {"stream", position.stream}});
+  if (only.window != 0) {
+    json["window"] = only.window;
+  }
+  if (!position.revisions.empty()) {
+    json["revisions"] = position.revisions;
+  }
   if (!position.files_read.empty()) {
-    json += R"(,"files_read":)";
-    append_json_string(position.files_read, json);
+    json["files_read"] = position.files_read;
   }
-  if (position.corpora.size() > 1) {
-    std::vector<std::string> places;
-    for (const RowPlace& place : position.corpora) {
-      places.push_back(fmt::format(R"({{"epoch":{},"document":{},"token":{},"served":{},"rows":{}{}}})", place.epoch,
-                                   place.document, place.token, place.served, place.rows, window_json(place)));
+  for (const RowPlace& place : std::span(position.corpora).first(position.corpora.size() > 1 ? position.corpora.size() : 0)) {
+    auto& own = json["corpora"].emplace_back(place_json(place));
+    own["rows"] = place.rows;
+    if (place.window != 0) {
+      own["window"] = place.window;
     }
-    json += fmt::format(R"(,"corpora":[{}])", fmt::join(places, ","));
   }
-  return json + '}';
+  return dump_json(json, kNoIndent, InvalidUtf8::kReplace);
 }
 
 DataPosition data_position_from_json(std::string_view text) {
@@ -66,14 +58,12 @@ DataPosition data_position_from_json(std::string_view text) {
   const JsonView json = parser.parse(name, copy);
   DataPosition position = {.seq_len = json.has("seq_len") ? number_in(json, "seq_len") : 0,
                            .rows = number_in(json, "rows"),
-                           .stream = std::string(json["stream"].string())};
+                           .stream = std::string(json["stream"].string()),
+                           .files_read = std::string(json.string("files_read", ""))};
   if (json.has("revisions")) {
     for (const auto& [path, commit] : json["revisions"].fields()) {
       position.revisions.emplace(path, commit.string());
     }
-  }
-  if (json.has("files_read")) {
-    position.files_read = json["files_read"].string();
   }
   if (!json.has("corpora")) {
     position.corpora = {place_in(json)};

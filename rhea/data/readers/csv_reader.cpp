@@ -390,7 +390,7 @@ std::unique_ptr<RecordReader> open_csv(std::string path, InputBuffer input, char
                                        std::size_t largest_row) {
   const std::string name = path;
   auto rows = std::make_unique<CsvReader>(std::move(path), std::move(input), separator, options, largest_row);
-  return only_utf8(open_table(name, std::move(rows), options));
+  return open_table(name, std::move(rows), options);
 }
 
 }  // namespace rhea

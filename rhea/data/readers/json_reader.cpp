@@ -72,13 +72,9 @@ class JsonLinesReader : public RecordReader {
     }
   }
 
-  // Of a pretty-printed object the first line has only the beginning, and an array belongs in a .json file.
+  // Of a pretty-printed object the first line has only the beginning.
   void check_first(std::string_view line) const {
     const char first = line[line.find_first_not_of(kSpaces)];
-    if (first == '[' && !begins_message_list(trimmed(line))) {
-      fail("{}: expected one JSON object per line, found an array. If the file is an array of objects, rename it to .json",
-           place());
-    }
     if (first == '{' && line[line.find_last_not_of(kSpaces)] != '}') {
       fail(
           "{}: not valid JSON: the object does not end on this line. Write one object per line, or an array of objects in a "
@@ -258,12 +254,12 @@ bool begins_indented_object(std::string_view beginning) {
 
 }  // namespace
 
-std::unique_ptr<RecordReader> open_json(std::string path, InputBuffer input, bool may_be_array) {
+std::unique_ptr<RecordReader> open_json(std::string path, InputBuffer input) {
   const std::string_view beginning = trimmed(input.refill() ? input.rest() : std::string_view());
-  if (may_be_array && beginning.starts_with('[') && !has_lines_of_messages(beginning)) {
+  if (beginning.starts_with('[') && !has_lines_of_messages(beginning)) {
     return std::make_unique<JsonArrayReader>(std::move(path), std::move(input));
   }
-  if (may_be_array && begins_indented_object(beginning)) {
+  if (begins_indented_object(beginning)) {
     return std::make_unique<IndentedObjectsReader>(std::move(path), std::move(input));
   }
   return std::make_unique<JsonLinesReader>(std::move(path), std::move(input));

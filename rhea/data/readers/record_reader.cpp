@@ -1,12 +1,29 @@
 #include "rhea/data/readers/record_reader.h"
 
 #include "rhea/core/error.h"
+#include "rhea/core/utf8.h"
 #include "rhea/data/files/byte_stream.h"
 #include "rhea/data/readers/record_formats.h"
 #include "rhea/data/readers/split_records.h"
 
 namespace rhea {
 namespace {
+
+// No program can tell one code page from another, so only the user can convert a file.
+class Utf8Records : public RecordFilter {
+ public:
+  using RecordFilter::RecordFilter;
+
+  bool next(std::string& json) override {
+    if (!source().next(json)) {
+      return false;
+    }
+    if (valid_utf8_prefix(json) < json.size()) {
+      reject_encoding(place());
+    }
+    return true;
+  }
+};
 
 std::unique_ptr<RecordReader> open_sheet(const SourceFile& file, const std::string& column, const ReadOptions& rules,
                                          const TableOptions& options) {
@@ -72,9 +89,10 @@ std::unique_ptr<RecordReader> open_stored_records(const SourceFile& file, std::u
   InputBuffer input(std::move(stored));
   input.skip_byte_order_mark(file.path);
   if (file.kind == SourceKind::kCsv || file.kind == SourceKind::kTsv) {
-    return open_csv(file.path.string(), std::move(input), file.kind == SourceKind::kCsv ? ',' : '\t', options);
+    return std::make_unique<Utf8Records>(
+        open_csv(file.path.string(), std::move(input), file.kind == SourceKind::kCsv ? ',' : '\t', options));
   }
-  auto records = only_utf8(open_json(file.path.string(), std::move(input), /*may_be_array=*/true));
+  auto records = std::make_unique<Utf8Records>(open_json(file.path.string(), std::move(input)));
   return with_json_variants(std::move(records), /*may_be_wrapped=*/file.kind == SourceKind::kJson);
 }
 

@@ -2,12 +2,11 @@
 
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
-#include "rhea/core/json_string.h"
+#include "rhea/core/json_text.h"
 #include "rhea/core/printable.h"
 #include "rhea/core/storage.h"
 #include "rhea/data/token_files/llmc_shard.h"
 
-#include <fmt/ranges.h>
 #include <simdjson.h>
 
 #include <charconv>
@@ -115,29 +114,21 @@ std::optional<ShardRecord> read_shard_record(const fs::path& folder) {
 }
 
 void write_shard_record(const fs::path& folder, const ShardRecord& record) {
-  std::vector<std::string> work;
-  for (const auto& [name, value] : record.work.value()) {
-    work.push_back(fmt::format("\n  {}: {}", json_string(name), json_string(value)));
+  nlohmann::ordered_json json = {{"shards", record.shards},
+                                 {"documents", record.documents},
+                                 {"tokens", record.tokens},
+                                 {"complete", record.complete},
+                                 {"vocab_size", record.vocab_size.value()},
+                                 {"separator", record.separator.value()},
+                                 {"tokenizer", {{"path", record.tokenizer.path}}},
+                                 {"work", nlohmann::ordered_json::object()}};
+  if (record.tokenizer.hash) {
+    json["tokenizer"]["hash"] = fmt::format("{:016x}", *record.tokenizer.hash);
   }
-  const std::string hash = record.tokenizer.hash ? fmt::format(",\n  \"hash\": \"{:016x}\"", *record.tokenizer.hash) : "";
-  constexpr const char* kJson = R"({{
- "shards": {},
- "documents": {},
- "tokens": {},
- "complete": {},
- "vocab_size": {},
- "separator": {},
- "tokenizer": {{
-  "path": {}{}
- }},
- "work": {{{}
- }}
-}}
-)";
-  write_file_atomically(
-      folder / kShardRecordName,
-      fmt::format(kJson, record.shards, record.documents, record.tokens, record.complete, record.vocab_size.value(),
-                  record.separator.value(), json_string(record.tokenizer.path), hash, fmt::join(work, ",")));
+  for (const auto& [name, value] : record.work.value()) {
+    json["work"][name] = value;
+  }
+  write_file_atomically(folder / kShardRecordName, dump_json(json, 1) + "\n");
 }
 
 void require_counted_shards(const fs::path& folder, const ShardRecord& record) {

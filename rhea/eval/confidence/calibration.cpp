@@ -1,9 +1,7 @@
 #include "rhea/eval/confidence/calibration.h"
 
-#include "rhea/core/json_string.h"
+#include "rhea/core/json_text.h"
 #include "rhea/core/json_view.h"
-
-#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <functional>
@@ -76,20 +74,16 @@ Confidence apply_platt_curves(const PlattCurves& curves, bool has_ceiling, Confi
   return confidence;
 }
 
-std::string platt_curves_json(const PlattCurves& curves) {
-  const auto member = [](std::string_view name, const PlattCurve& curve) {
-    return fmt::format(R"({}:{{"slope":{},"intercept":{}}})", json_string(name), curve.slope, curve.intercept);
+nlohmann::ordered_json platt_curves_json(const PlattCurves& curves) {
+  const auto of = [](const PlattCurve& curve) -> nlohmann::ordered_json {
+    return {{"slope", curve.slope}, {"intercept", curve.intercept}};
   };
-  std::vector<std::string> members = {member("response", curves.response), member("present_field", curves.present_field),
-                                      member("absent_field", curves.absent_field)};
-  std::vector<std::string> fields;
+  nlohmann::ordered_json json = {
+      {"response", of(curves.response)}, {"present_field", of(curves.present_field)}, {"absent_field", of(curves.absent_field)}};
   for (const auto& [name, curve] : curves.fields) {
-    fields.push_back(member(name, curve));
+    json["fields"][name] = of(curve);
   }
-  if (!fields.empty()) {
-    members.push_back(fmt::format(R"("fields":{{{}}})", fmt::join(fields, ",")));
-  }
-  return fmt::format("{{{}}}", fmt::join(members, ","));
+  return json;
 }
 
 PlattCurves read_platt_curves(const JsonView& json) {
@@ -147,10 +141,10 @@ std::string Calibration::json() const {
   if (is_raw()) {
     return {};
   }
-  std::array<std::string, kFolds> folds;
-  std::ranges::transform(without_fold_, folds.begin(), platt_curves_json);
-  return fmt::format(R"({{"examples":{},"curves":{},"without_fold":[{}]{}}})", examples_, platt_curves_json(curves_),
-                     fmt::join(folds, ","), has_ceiling_ ? R"(,"robust":true)" : "");
+  nlohmann::ordered_json json = {{"examples", examples_}, {"curves", platt_curves_json(curves_)}};
+  std::ranges::transform(without_fold_, std::back_inserter(json["without_fold"]), platt_curves_json);
+  json["robust"] = has_ceiling_;
+  return dump_json(json, kNoIndent, InvalidUtf8::kReplace);
 }
 
 std::string Calibration::text() const {

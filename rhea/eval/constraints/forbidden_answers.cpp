@@ -83,84 +83,57 @@ bool AnswerChecker::follows(const Grammar& grammar, const std::string& response)
   return std::ranges::all_of(tokenizer_->encode(response), accept) && accept(end_token_);
 }
 
-bool AnswerChecker::accepts_cell(const TableSpec& table, OutputColumn column, const std::string& cell) {
-  const TableSpec alone = table_of_column(table, std::move(column));
-  return accepts(table_spec_response_schema(alone), table_response(alone, "", std::span(&cell, 1)));
+AnswerChecker::Form::Form(TableSpec spec)
+    : table(std::move(spec)),
+      schema(table_spec_response_schema(table)),
+      shape(std::make_shared<const LinesShape>(lines_shape_of(table))) {}
+
+bool AnswerChecker::accepts_row(const Form& form, const std::string& prompt, std::span<const std::string> cells) {
+  const TableSpec& table = form.table;
+  const std::string response = written_response(table, prompt, cells);
+  if (table.writes_lines) {
+    return follows(*compiler_.compile_lines(form.shape, {}, table.copied, prompt), response);
+  }
+  const auto is_copy = [&](const std::string& column) {
+    const CopySource source(as_tokenized(prompt), std::span(&column, table.outputs.size() > 1 ? 1 : 0), {});
+    CopyScanner scanner(source);
+    return scanner.append(as_tokenized(response)) && scanner.may_end();
+  };
+  return accepts(form.schema, response) && std::ranges::all_of(table.copied, is_copy);
 }
 
-bool AnswerChecker::accepts_copy(const TableSpec& table, const std::string& column, const TableExample& row) const {
-  if (std::ranges::count(table.copied, column) == 0) {
-    return true;
-  }
-  const CopySource source(as_tokenized(row.prompt), std::span(&column, table.outputs.size() > 1 ? 1 : 0), {});
-  CopyScanner scanner(source);
-  return scanner.append(as_tokenized(table_response(table, row.prompt, row.cells))) && scanner.may_end();
-}
-
-std::vector<ForbiddenAnswers> AnswerChecker::check_row(const TableSpec& table, const std::string& schema,
-                                                       const TableExample& row) {
-  const std::string response = table_response(table, row.prompt, row.cells);
-  const bool fits_schema = accepts(schema, response);
-  std::vector<ForbiddenAnswers> found;
-  for (std::size_t i = 0; i < table.outputs.size(); ++i) {
-    const OutputColumn& column = table.outputs[i];
-    const std::string& cell = row.cells[i];
-    const auto add = [&](TableConstraint constraint) {
-      found.push_back({.column = column.name, .constraint = constraint, .first_cell = shortened(cell, kShownAnswerBytes)});
-    };
-    if (cell.empty()) {
-      if (!column.may_be_empty) {
-        add(TableConstraint::kRequired);
-      }
-    } else if (!fits_schema && !accepts_cell(table, column, cell)) {
-      add(constraint_of_schema(column, table.rule(column.name)));
-    } else if (!accepts_copy(table, column.name, row)) {
-      add(TableConstraint::kCopy);
-    }
-  }
-  if (!fits_schema && found.empty()) {
-    found.push_back({.column = "", .first_cell = shortened(response, kShownAnswerBytes)});
-  }
-  return found;
-}
-
-std::vector<ForbiddenAnswers> AnswerChecker::check_lines(const TableSpec& table, const std::shared_ptr<const LinesShape>& shape,
-                                                         const TableExample& row) {
-  const std::string response = written_response(table, row.prompt, row.cells);
-  if (follows(*compiler_.compile_lines(shape, {}, table.copied, row.prompt), response)) {
+std::vector<ForbiddenAnswers> AnswerChecker::check_row(const Form& form, const TableExample& row) {
+  if (accepts_row(form, row.prompt, row.cells)) {
     return {};
   }
+  const TableSpec& table = form.table;
   std::vector<ForbiddenAnswers> found;
   for (std::size_t i = 0; i < table.outputs.size(); ++i) {
     const OutputColumn& column = table.outputs[i];
     const std::string& cell = row.cells[i];
-    const TableSpec alone = table_of_column(table, column);
-    const auto grammar =
-        compiler_.compile_lines(std::make_shared<const LinesShape>(lines_shape_of(alone)), {}, alone.copied, row.prompt);
-    if (follows(*grammar, written_response(alone, "", std::span(&cell, 1)))) {
-      continue;
+    const Form alone(table_of_column(table, column));
+    if (cell.empty() ? !column.may_be_empty : !accepts_row(alone, row.prompt, std::span(&cell, 1))) {
+      const TableConstraint of_value =
+          alone.table.copied.empty() ? constraint_of_schema(column, table.rule(column.name)) : TableConstraint::kCopy;
+      found.push_back({.column = column.name,
+                       .constraint = cell.empty() ? TableConstraint::kRequired : of_value,
+                       .first_cell = shortened(cell, kShownAnswerBytes)});
     }
-    const TableConstraint of_value =
-        alone.copied.empty() ? constraint_of_schema(column, table.rule(column.name)) : TableConstraint::kCopy;
-    found.push_back({.column = column.name,
-                     .constraint = cell.empty() ? TableConstraint::kRequired : of_value,
-                     .first_cell = shortened(cell, kShownAnswerBytes)});
   }
   if (found.empty()) {
-    found.push_back({.column = "", .first_cell = shortened(response, kShownAnswerBytes)});
+    found.push_back({.column = "", .first_cell = shortened(written_response(table, row.prompt, row.cells), kShownAnswerBytes)});
   }
   return found;
 }
 
 std::vector<ForbiddenAnswers> AnswerChecker::find_forbidden(const TableSpec& table, const VisitRows& rows) {
-  const std::string schema = table_spec_response_schema(table);
-  const auto shape = std::make_shared<const LinesShape>(lines_shape_of(table));
+  const Form form(table);
   std::map<std::pair<std::string, TableConstraint>, ForbiddenAnswers> by_cause;
   std::int64_t all_rows = 0;
   rows([&](const TableExample& row, const std::string& place) {
     throw_if_stop_requested();
     ++all_rows;
-    for (ForbiddenAnswers& own : table.writes_lines ? check_lines(table, shape, row) : check_row(table, schema, row)) {
+    for (ForbiddenAnswers& own : check_row(form, row)) {
       own.first_place = place;
       ++by_cause.try_emplace({own.column, own.constraint}, own).first->second.rows;
     }

@@ -33,13 +33,18 @@ class AnswerChecker {
   [[nodiscard]] std::string as_tokenized(const std::string& text) const;
 
  private:
-  std::vector<ForbiddenAnswers> check_row(const TableSpec& table, const std::string& schema, const TableExample& row);
-  std::vector<ForbiddenAnswers> check_lines(const TableSpec& table, const std::shared_ptr<const LinesShape>& shape,
-                                            const TableExample& row);
+  struct Form {
+    explicit Form(TableSpec spec);
+
+    TableSpec table;
+    std::string schema;
+    std::shared_ptr<const LinesShape> shape;
+  };
+
+  std::vector<ForbiddenAnswers> check_row(const Form& form, const TableExample& row);
+  bool accepts_row(const Form& form, const std::string& prompt, std::span<const std::string> cells);
   [[nodiscard]] bool follows(const Grammar& grammar, const std::string& response) const;
   bool accepts(const std::string& schema, const std::string& response);
-  bool accepts_cell(const TableSpec& table, OutputColumn column, const std::string& cell);
-  [[nodiscard]] bool accepts_copy(const TableSpec& table, const std::string& column, const TableExample& row) const;
 
   const Tokenizer* tokenizer_;
   std::int32_t end_token_;

@@ -18,7 +18,4 @@ std::vector<std::int64_t> repeated_inputs(const Task& task);
 // Gives the metrics a deviation per input, and fractions their interval. Does nothing without `inputs`.
 void count_by_input(std::span<Metric> metrics, std::span<const std::int64_t> inputs);
 
-// Does what the function of statistics.h does, with the result of a test that knows the examples.
-Difference paired_difference(const Metric& baseline, const Metric& model, bool is_within_noise);
-
 }  // namespace rhea

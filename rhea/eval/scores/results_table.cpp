@@ -131,17 +131,6 @@ std::string baseline_lines(const Scoreboard& board) {
   return rows.empty() ? "" : "baselines:\n" + aligned(rows);
 }
 
-std::string missing_number_line(std::span<const Outcome> outcomes) {
-  const auto lacks_number = [](const Outcome& outcome) { return !is_numeric_reference(outcome.reference); };
-  const auto count = std::ranges::count_if(outcomes, lacks_number);
-  if (count == 0 || 2 * count > std::ssize(outcomes)) {
-    return {};
-  }
-  const Outcome& first = *std::ranges::find_if(outcomes, lacks_number);
-  return fmt::format("number_match is left out, because {} references are not numbers, such as {:?} in example {}\n", count,
-                     elide_middle(first.reference, 40), first.index + 1);
-}
-
 // Says where a reference may not be read as it was meant.
 std::string reference_lines(const ModelResults& model, bool has_literal_references) {
   std::vector<std::string> references;
@@ -152,7 +141,7 @@ std::string reference_lines(const ModelResults& model, bool has_literal_referenc
     text += fmt::format("{} of {} references are lists: any of their strings counts as correct\n", lists, references.size());
   }
   if (std::ranges::count(model.metrics, "number_match", &Metric::name) == 0) {
-    return text + missing_number_line(model.outcomes);
+    return text;
   }
   if (const std::optional<ReferenceProblem> problem = find_ambiguous_number(references)) {
     text += fmt::format("number_match may be wrong: example {} has the answer {:?}, but {}\n",

@@ -54,4 +54,7 @@ struct RunTaskOptions {
 std::optional<std::vector<Outcome>> run_task(Model& model, const Tokenizer& tokenizer, const Task& task, ProcessGroup& ranks,
                                              const RunTaskOptions& options);
 
+// Is among Outcome::scores, as 1, if the request failed or the reward was null. A verdict draws no gain from such an example.
+inline constexpr const char* kUnscored = "unscored";
+
 }  // namespace rhea

@@ -8,8 +8,8 @@
 #include "rhea/eval/scores/label_metrics.h"
 #include "rhea/eval/scores/metric_traits.h"
 #include "rhea/eval/scores/ratio_metric.h"
+#include "rhea/eval/scores/run_task.h"
 #include "rhea/eval/scores/structured_scores.h"
-#include "rhea/eval/scores/unscored.h"
 #include "rhea/eval/table_decoding.h"
 #include "rhea/metrics/clusters.h"
 #include "rhea/metrics/significance.h"
@@ -226,15 +226,6 @@ std::vector<std::string> selectable_metrics(TaskKind kind) {
     case TaskKind::kPreference: return {"accuracy"};
     default: return {"loss"};
   }
-}
-
-// Two metrics do not tell how much each example weighs in a ratio, so there a difference must also pass the t-test.
-Difference paired_difference(const Metric& baseline, const Metric& model) {
-  const std::vector<double> ones(model.deviations.size(), 1);
-  const Difference plain = paired_difference(baseline, model, /*is_within_noise=*/true);
-  const bool is_noise = is_within_noise({baseline.value, baseline.deviations, ones}, {model.value, model.deviations, ones}, {}) ||
-                        std::abs(plain.value) <= (model.count() ? 0 : t_quantile(ones.size() - 1) * plain.standard_error);
-  return paired_difference(baseline, model, is_noise);
 }
 
 Difference paired_difference(const Metric& baseline, const Metric& model, bool is_within_noise) {

@@ -54,12 +54,12 @@ std::vector<std::string> selectable_metrics(TaskKind kind);
 
 struct Difference {
   double value = 0, standard_error = 0;
-  bool is_within_noise = true;  // p >= 0.05, two-sided: by the sign-flip test, and unless the scores are counts, by the t-test
+  bool is_within_noise = true;            // p >= 0.05, two-sided, by the sign-flip test
   std::optional<Interval> interval = {};  // 95 %, if both metrics have one
 };
 
 // Returns model minus baseline, of one metric on the same examples.
-Difference paired_difference(const Metric& baseline, const Metric& model);
+Difference paired_difference(const Metric& baseline, const Metric& model, bool is_within_noise);
 
 struct Confusion {
   std::string expected, predicted;

@@ -263,10 +263,4 @@ std::vector<bool> find_continued_examples(const Task& task) {
   return is_continued;
 }
 
-Task corpus_task(const Corpora& corpora, const DataLoaderOptions& options, const Tokenizer& tokenizer,
-                 const ScoringConfig& config, std::vector<std::int32_t> end_tokens) {
-  return document_task(corpora, options, tokenizer, config, std::move(end_tokens),
-                       {.framing = TextFraming::kLmEval, .responses = ScoredResponses::kLast});
-}
-
 }  // namespace rhea

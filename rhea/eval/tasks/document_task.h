@@ -23,7 +23,9 @@ struct DocumentScoring {
   ScoredResponses responses = ScoredResponses::kTrained;
 };
 
-// Logs nothing, so that any step may build one.
+// Builds a task from tokenized documents, split and framed as `options` says. Documents
+// without a loss mask are texts; with options.pairs, the two responses of a pair are choices, of which the first is right. The
+// tokenizer must outlive the task. Logs nothing.
 Task document_task(const Corpora& corpora, const DataLoaderOptions& options, const Tokenizer& tokenizer,
                    const ScoringConfig& config, std::vector<std::int32_t> end_tokens, DocumentScoring scoring);
 

@@ -66,12 +66,6 @@ inline bool has_responses(const Task& task) {
   return task.kind == TaskKind::kGeneration || task.kind == TaskKind::kLabels;
 }
 
-// Builds a task from tokenized documents, split and framed as `options` says. A chat's last response is the reference; documents
-// without a loss mask are texts; with options.pairs, the two responses of a pair are choices, of which the first is right. The
-// tokenizer must outlive the task. Throws UsageError for settings that do not fit the data.
-Task corpus_task(const Corpora& corpora, const DataLoaderOptions& options, const Tokenizer& tokenizer,
-                 const ScoringConfig& config, std::vector<std::int32_t> end_tokens);
-
 // The rest is for code that builds tasks.
 
 // Returns `most` of the indices below `size` in ascending order: always the same random sample. 0: all.

@@ -2,7 +2,7 @@
 
 #include "rhea/chat/thought_marks.h"
 #include "rhea/eval/judging/judgement.h"
-#include "rhea/eval/scores/unscored.h"
+#include "rhea/eval/scores/run_task.h"
 #include "rhea/eval/verdict/subset.h"
 
 #include <fmt/format.h>

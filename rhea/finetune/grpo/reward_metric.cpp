@@ -4,7 +4,6 @@
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/distributed/world.h"
 #include "rhea/eval/scores/run_task.h"
-#include "rhea/eval/scores/unscored.h"
 #include "rhea/eval/table_lines.h"
 #include "rhea/eval/tasks/answers.h"
 #include "rhea/finetune/grpo/episodes/episode_outcomes.h"

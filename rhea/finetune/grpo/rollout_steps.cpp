@@ -11,6 +11,7 @@
 #include "rhea/core/printable.h"
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/eval/table_lines.h"
+#include "rhea/eval/tasks/document_task.h"
 #include "rhea/eval/tasks/task.h"
 #include "rhea/finetune/grpo/episodes/sampling_steps.h"
 #include "rhea/finetune/grpo/reward_sum.h"
@@ -37,7 +38,7 @@ bool check_loaded_references(const DataLoader& loader, const Reward& reward, con
   all.split = Split::kAll;
   ScoringConfig scoring;
   scoring.kind = "generation";
-  Task task = corpus_task(loader.corpora(), all, tokenizer, scoring, base.end_tokens);
+  Task task = document_task(loader.corpora(), all, tokenizer, scoring, base.end_tokens, {.responses = ScoredResponses::kLast});
   score_lines_as_json(task, scoring, dataset, loader.corpora(), tokenizer);
   return check_references(task, reward, /*warns=*/loader.options().split != Split::kHeldOut);  // that is of the training file
 }

@@ -3,7 +3,7 @@
 #include "rhea/core/error.h"
 #include "rhea/core/json_text.h"
 #include "rhea/core/log.h"
-#include "rhea/eval/scores/unscored.h"
+#include "rhea/eval/scores/run_task.h"
 
 #include <nlohmann/json.hpp>
 

@@ -7,6 +7,7 @@
 #include "rhea/eval/scores/results.h"
 #include "rhea/eval/scores/structured_scores.h"
 #include "rhea/eval/table_decoding.h"
+#include "rhea/eval/verdict/metric_change.h"
 #include "rhea/eval/verdict/verdict.h"
 #include "rhea/metrics/significance.h"
 #include "tests/unit/core/messages.h"
@@ -125,12 +126,16 @@ TEST(Significance, HasStudentsQuantiles) {
   }
 }
 
+Difference tested_difference(const Metric& before, const Metric& after) {
+  return MetricChange::between(before, after).difference;
+}
+
 TEST(PairedDifference, OfCountsNeedsSixWinsWithoutALoss) {
   const Metric base = mean_score("accuracy", {0, 0, 0, 0, 0, 0, 0, 1});
-  const Difference five = paired_difference(base, mean_score("accuracy", {1, 1, 1, 1, 1, 0, 0, 1}));
+  const Difference five = tested_difference(base, mean_score("accuracy", {1, 1, 1, 1, 1, 0, 0, 1}));
   EXPECT_TRUE(five.is_within_noise);
   EXPECT_EQ(five.interval.value().low, 0);
-  const Difference six = paired_difference(base, mean_score("accuracy", {1, 1, 1, 1, 1, 1, 0, 1}));
+  const Difference six = tested_difference(base, mean_score("accuracy", {1, 1, 1, 1, 1, 1, 0, 1}));
   EXPECT_FALSE(six.is_within_noise);
   EXPECT_EQ(six.value, 0.75);
   // Bonett and Price add a win and a loss, which gives the proportions 0.7 and 0.1.
@@ -138,7 +143,7 @@ TEST(PairedDifference, OfCountsNeedsSixWinsWithoutALoss) {
 }
 
 TEST(PairedDifference, OfOtherScoresHasStudentsInterval) {
-  const Difference three = paired_difference(mean_score("token_f1", {0.1, 0.4, 0.2}), mean_score("token_f1", {0.25, 0.65, 0.55}));
+  const Difference three = tested_difference(mean_score("token_f1", {0.1, 0.4, 0.2}), mean_score("token_f1", {0.25, 0.65, 0.55}));
   const double error = 0.1 / std::numbers::sqrt3;
   EXPECT_NEAR(three.standard_error, error, 1e-12);
   EXPECT_TRUE(three.is_within_noise);
@@ -147,9 +152,9 @@ TEST(PairedDifference, OfOtherScoresHasStudentsInterval) {
 
 TEST(PairedDifference, WithoutASpreadNeedsSixExamples) {
   const Metric five = mean_score("token_f1", {0.2, 0.2, 0.2, 0.2, 0.2});
-  EXPECT_TRUE(paired_difference(five, mean_score("token_f1", {0.3, 0.3, 0.3, 0.3, 0.3})).is_within_noise);
+  EXPECT_TRUE(tested_difference(five, mean_score("token_f1", {0.3, 0.3, 0.3, 0.3, 0.3})).is_within_noise);
   const Metric six = mean_score("token_f1", {0.2, 0.2, 0.2, 0.2, 0.2, 0.2});
-  EXPECT_FALSE(paired_difference(six, mean_score("token_f1", {0.3, 0.3, 0.3, 0.3, 0.3, 0.3})).is_within_noise);
+  EXPECT_FALSE(tested_difference(six, mean_score("token_f1", {0.3, 0.3, 0.3, 0.3, 0.3, 0.3})).is_within_noise);
 }
 
 TEST(PairedDifference, OfRewardsIsNotHiddenByOneWildValue) {

@@ -1,8 +1,8 @@
 // The rules by which findings fold into a standing.
 #include "rhea/core/printable.h"
 #include "rhea/eval/scores/judge.h"
+#include "rhea/eval/scores/run_task.h"
 #include "rhea/eval/scores/structured_scores.h"
-#include "rhea/eval/scores/unscored.h"
 #include "rhea/eval/verdict/summary.h"
 #include "tests/unit/core/messages.h"
 

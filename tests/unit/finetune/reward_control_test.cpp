@@ -2,7 +2,7 @@
 #include "rhea/finetune/grpo/reward_control.h"
 
 #include "rhea/eval/run_data.h"
-#include "rhea/eval/scores/unscored.h"
+#include "rhea/eval/scores/run_task.h"
 #include "rhea/finetune/grpo/run_reward.h"
 #include "rhea/models/gpt2.h"
 #include "tests/unit/tokenizers/fixtures.h"

@@ -2,7 +2,7 @@
 #include "rhea/finetune/selection/reward_floor.h"
 
 #include "rhea/core/error.h"
-#include "rhea/eval/scores/unscored.h"
+#include "rhea/eval/scores/run_task.h"
 #include "rhea/finetune/grpo/reward_metric.h"
 #include "rhea/finetune/grpo/rollouts.h"
 #include "rhea/finetune/selection/model_selection.h"

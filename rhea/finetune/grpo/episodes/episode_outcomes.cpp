@@ -5,7 +5,7 @@
 #include "rhea/core/json_text.h"
 #include "rhea/core/log.h"
 #include "rhea/distributed/process_group.h"
-#include "rhea/eval/scores/unscored.h"
+#include "rhea/eval/scores/run_task.h"
 #include "rhea/finetune/grpo/reward_sum.h"
 
 #include <fmt/ranges.h>

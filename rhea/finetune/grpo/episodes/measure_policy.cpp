@@ -3,6 +3,7 @@
 #include "rhea/core/log_filter.h"
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/distributed/world.h"
+#include "rhea/eval/tasks/document_task.h"
 #include "rhea/finetune/frozen_model.h"
 #include "rhea/finetune/grpo/episodes/sampling_steps.h"
 #include "rhea/finetune/plan/finetune_plan.h"
@@ -24,7 +25,8 @@ std::vector<std::vector<std::int32_t>> some_prompts(const RunContext& run, const
   ScoringConfig scoring;
   scoring.kind = "generation";
   scoring.max_examples = kPrompts;
-  const Task task = corpus_task(loader.corpora(), loader.options(), run.tokenizer, scoring, end_tokens);
+  const Task task = document_task(loader.corpora(), loader.options(), run.tokenizer, scoring, end_tokens,
+                                  {.responses = ScoredResponses::kLast});
   std::vector<std::vector<std::int32_t>> prompts;
   for (std::int64_t i = 0; i < task.size; ++i) {
     prompts.push_back(task.example(i, kUnlimitedContext).prompt);
