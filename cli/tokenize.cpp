@@ -8,7 +8,7 @@
 #include "rhea/core/printable.h"
 #include "rhea/core/process/cpus.h"
 #include "rhea/core/utf8.h"
-#include "rhea/data/files/data_permissions.h"
+#include "rhea/data/cache/cache_folder.h"
 #include "rhea/data/token_files/encode_corpus.h"
 #include "rhea/data/token_files/shard_writer.h"
 #include "rhea/data/token_files/token_cache.h"

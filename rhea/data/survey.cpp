@@ -6,7 +6,6 @@
 #include "rhea/data/readers/passages.h"
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/data/table/derive_schema.h"
-#include "rhea/data/table/earlier_outputs.h"
 #include "rhea/data/table/label_checks.h"
 #include "rhea/data/table/refined_table.h"
 #include "rhea/data/table/table_dataset.h"

@@ -17,7 +17,6 @@
 #include "rhea/eval/constraints/forbidden_answers.h"
 #include "rhea/eval/hosted/hosted_candidate.h"
 #include "rhea/eval/pictures/picture_choice.h"
-#include "rhea/eval/private_inputs.h"
 #include "rhea/eval/run_data.h"
 #include "rhea/eval/run_settings.h"
 #include "rhea/eval/scores/teacher_kl.h"

@@ -4,7 +4,6 @@
 #include "rhea/data/table/row_key.h"
 #include "rhea/data/table/table_dataset.h"
 #include "rhea/eval/example_records.h"
-#include "rhea/eval/matching/json_answer.h"
 #include "rhea/eval/run_data.h"
 
 #include <fmt/ranges.h>
@@ -43,10 +42,8 @@ std::vector<std::string> names_of_examples(const Task& task, const ExampleRecord
   for (std::int64_t i = 0; i < task.size; ++i) {
     const Example example = task.example(i, kUnlimitedContext);
     const auto asked = inputs.empty() || records.empty() ? example.question : std::to_string(hash_of_record(records[i], inputs));
-    const std::optional<JsonAnswer> cells = read_json_cells(example.reference);
     const std::uint64_t text = task.kind == TaskKind::kText ? example.document_hash : 0;
-    const std::string name =
-        fmt::format("{} {:?} {} {}", asked, cells ? cells->canonical : example.reference, example.choices, text);
+    const std::string name = fmt::format("{} {:?} {} {}", asked, comparable_reference(example.reference), example.choices, text);
     names.push_back(fmt::format("{} {}", name, ++copies[name]));
   }
   return names;

@@ -10,6 +10,7 @@
 #include "rhea/data/loader/split.h"
 #include "rhea/data/loader/token_hash.h"
 #include "rhea/data/loader/trained_examples.h"
+#include "rhea/data/readers/passages.h"
 #include "rhea/data/survey.h"
 #include "rhea/data/table/table_dataset.h"
 #include "rhea/eval/comparison/comparison.h"
@@ -47,12 +48,7 @@ std::optional<std::uintmax_t> bytes_of_path(const DatasetConfig& dataset, const 
     return std::nullopt;
   }
   std::uintmax_t bytes = 0;
-  const auto add_sizes = [&] {
-    for (const SourceFile& file : dataset_files(dataset, {path})) {
-      bytes += file.size;
-    }
-  };
-  return failure_of(add_sizes) ? std::nullopt : std::optional(bytes);
+  return failure_of([&] { bytes = total_bytes(dataset_files(dataset, {path})); }) ? std::nullopt : std::optional(bytes);
 }
 
 EvalConfig on_validation_set(EvalConfig config, const Description& data) {

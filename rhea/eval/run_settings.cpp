@@ -236,4 +236,14 @@ EvalConfig with_prompt_of_finetune(EvalConfig config, const Pretrained& own, con
   return config;
 }
 
+std::vector<std::filesystem::path> private_inputs_of(const EvalConfig& config) {
+  std::vector<std::filesystem::path> inputs = local_files_of(config.dataset.path);
+  for (const std::string& model : config.eval.models) {
+    if (config.dataset.path.empty() && std::filesystem::exists(model)) {
+      inputs.emplace_back(model);
+    }
+  }
+  return inputs;
+}
+
 }  // namespace rhea

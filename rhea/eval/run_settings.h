@@ -21,4 +21,7 @@ std::vector<EvalConfig> config_of_each_model(EvalConfig config, const std::vecto
 // Returns `config` with the prompt settings for the model `own`, which is one of `all`.
 EvalConfig with_prompt_of_finetune(EvalConfig config, const Pretrained& own, const std::vector<Pretrained>& all);
 
+// Returns the files whose readers limit those of the results and saved replies: the data, or else the runs that hold it out.
+std::vector<std::filesystem::path> private_inputs_of(const EvalConfig& config);
+
 }  // namespace rhea

@@ -9,7 +9,7 @@
 //   prose    anything                       token F1               (no part of the row's match)
 //
 // A guess only adds information. Its column is matched literally, and its constraint stays only if it accepts every training
-// answer (eval/constraints/fit_constraints.h).
+// answer (eval/constraints/forbidden_answers.h).
 #pragma once
 
 #include <cstdint>

@@ -2,10 +2,13 @@
 #pragma once
 
 #include "rhea/core/file_lock.h"
+#include "rhea/core/permissions.h"
+#include "rhea/data/files/find_sources.h"
 
 #include <filesystem>
 #include <functional>
 #include <memory>
+#include <span>
 
 namespace rhea {
 
@@ -18,5 +21,11 @@ std::unique_ptr<FileLock> lock_unless_found(const std::filesystem::path& file, c
 
 // Returns that lock, or null if another process holds it.
 std::unique_ptr<FileLock> try_lock_for_writing(const std::filesystem::path& file);
+
+std::vector<std::filesystem::path> local_files_of(std::span<const SourceFile> files);
+
+// Returns the cache's folder, or if that has more readers than the files, the user's own folder inside it. Runs share a cache, so
+// its own permissions stay.
+std::filesystem::path cache_for(std::span<const std::filesystem::path> files, const std::filesystem::path& cache_folder);
 
 }  // namespace rhea

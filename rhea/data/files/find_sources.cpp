@@ -365,12 +365,8 @@ std::vector<fs::path> local_files_of(std::span<const std::string> paths) {
   for (const std::string& path : paths) {
     if (is_hub_dataset(path)) {
       std::ranges::move(downloads_of(parse_dataset_name(path)), std::back_inserter(files));
-    }
-    if (path.empty() || is_hub_dataset(path)) {
-      continue;
-    }
-    for (const auto& [one, inside] : local_matches(path, /*warns=*/false)) {
-      files.insert(files.end(), inside.begin(), inside.end());
+    } else if (!path.empty()) {
+      std::ranges::move(files_of_matches(local_matches(path, /*warns=*/false)), std::back_inserter(files));
     }
   }
   return files;

@@ -134,13 +134,9 @@ bool is_tooling_file(const fs::path& file) {
 
 void skip_media_files(const DatasetRoot& root, std::vector<fs::path>& files) {
   std::set<std::string> media;
-  const std::size_t skipped = std::erase_if(files, [&](const fs::path& file) {
-    const bool is_media = is_media_file(file);
-    if (is_media) {
-      media.insert(ending_of(file));
-    }
-    return is_media;
-  });
+  const std::vector<fs::path> taken = take_files_if(files, is_media_file);
+  std::ranges::transform(taken, std::inserter(media, media.end()), ending_of);
+  const std::size_t skipped = taken.size();
   if (skipped > 0 && std::ranges::none_of(files, is_image_folder_metadata)) {
     warn_about("data", "{}: skipping {} file{} without text ({})", root.name, skipped, skipped == 1 ? "" : "s",
                fmt::join(media, ", "));
@@ -150,11 +146,7 @@ void skip_media_files(const DatasetRoot& root, std::vector<fs::path>& files) {
 void skip_stray_files(const DatasetRoot& root, std::vector<fs::path>& files, bool warns) {
   std::erase_if(files, is_job_marker);
   const bool has_records = std::ranges::any_of(files, holds_records);
-  std::vector<fs::path> skipped;
-  for (const fs::path& file : std::exchange(files, {})) {
-    std::vector<fs::path>& list = is_stray_file(file, has_records) ? skipped : files;
-    list.push_back(file);
-  }
+  const auto skipped = take_files_if(files, [has_records](const fs::path& file) { return is_stray_file(file, has_records); });
   if (warns && !skipped.empty()) {
     warn_about("data", "{0}: skipping what does not look like data: {1}. To read every file, name '{0}/*'", root.name,
                some_file_names(root, skipped));
@@ -168,13 +160,10 @@ void skip_attachments(const DatasetRoot& root, std::vector<fs::path>& files) {
   if (std::ranges::none_of(files, holds_records)) {
     return;
   }
-  std::vector<fs::path> skipped;
-  for (const fs::path& file : std::exchange(files, {})) {
-    const bool is_attachment = contains(kUnsupported, uncompressed_suffix(file)) && !has_record_format(file) &&
-                               split_of(file.lexically_relative(root.path)).empty();
-    std::vector<fs::path>& list = is_attachment ? skipped : files;
-    list.push_back(file);
-  }
+  const auto skipped = take_files_if(files, [&root](const fs::path& file) {
+    return contains(kUnsupported, uncompressed_suffix(file)) && !has_record_format(file) &&
+           split_of(file.lexically_relative(root.path)).empty();
+  });
   if (!skipped.empty()) {
     warn_about("data", "{}: skipping files in formats that are not supported: {}", root.name, some_file_names(root, skipped));
   }
@@ -198,6 +187,13 @@ void reject_unsupported_files(const DatasetRoot& root, const std::vector<fs::pat
                fmt::join(patterns.begin(), all ? patterns.end() : std::next(patterns.begin(), kShown), ","),
                all ? "" : " and so on");
   }
+}
+
+std::vector<fs::path> take_files_if(std::vector<fs::path>& files, const std::function<bool(const fs::path&)>& is_taken) {
+  const auto last = std::ranges::stable_partition(files, std::not_fn(is_taken));
+  std::vector<fs::path> taken(last.begin(), last.end());
+  files.erase(last.begin(), last.end());
+  return taken;
 }
 
 }  // namespace rhea

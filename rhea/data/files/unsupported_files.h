@@ -7,6 +7,7 @@
 #include "rhea/data/files/dataset_splits.h"
 
 #include <filesystem>
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -37,5 +38,9 @@ std::string some_file_names(const DatasetRoot& root, const std::vector<std::file
 // Removes the markers of Spark and Hadoop, checksums, and beside records also scripts, logs and settings. Throws UsageError for
 // any other text beside records, which may be notes as well as data.
 void skip_stray_files(const DatasetRoot& root, std::vector<std::filesystem::path>& files, bool warns);
+
+// Removes and returns them.
+std::vector<std::filesystem::path> take_files_if(std::vector<std::filesystem::path>& files,
+                                                 const std::function<bool(const std::filesystem::path&)>& is_taken);
 
 }  // namespace rhea

@@ -6,7 +6,6 @@
 #include "rhea/data/files/byte_stream.h"
 #include "rhea/data/files/data_formats.h"
 #include "rhea/data/files/unsupported_files.h"
-#include "rhea/data/readers/passages.h"
 #include "rhea/data/sample_formats/detect_format.h"
 #include "rhea/data/sample_formats/mixed_layouts.h"
 
@@ -150,13 +149,6 @@ bool may_be_dataset(const DatasetRoot& root, const FolderContents& contents, con
          has_records_to_train_on(root, contents, text_field);
 }
 
-void move_files_if(FolderFiles& from, FolderFiles& to, const std::function<bool(const fs::path&)>& is_moved) {
-  for (fs::path& file : std::exchange(from, {})) {
-    FolderFiles& list = is_moved(file) ? to : from;
-    list.push_back(std::move(file));
-  }
-}
-
 void warn_of_skipped(const DatasetRoot& root, const FolderFiles& files, std::string_view what) {
   if (!files.empty()) {
     warn_about("data", "{}: skipping {}: {}", root.name, what, some_file_names(root, files));
@@ -177,13 +169,13 @@ std::optional<FolderFiles> files_of_working_folder(const DatasetRoot& root, cons
     return std::nullopt;
   }
   const auto is_binary = [](const fs::path& file) { return !has_data_format(file) && is_binary_file(file); };
-  move_files_if(contents.texts, contents.without_text, is_binary);
+  std::ranges::move(take_files_if(contents.texts, is_binary), std::back_inserter(contents.without_text));
   skip_stray_files(root, contents.texts, warns);
   if (contents.texts.empty()) {
     return std::nullopt;
   }
   const auto is_read = [&](const fs::path& file) { return has_text_field(file, text_field) || is_broken_data(root, file); };
-  move_files_if(contents.records, contents.texts, is_read);
+  std::ranges::move(take_files_if(contents.records, is_read), std::back_inserter(contents.texts));
   if (warns) {
     warn_of_skipped(root, contents.without_text, "files without text");
     warn_of_skipped(root, contents.unsupported, "files in formats that are not supported");

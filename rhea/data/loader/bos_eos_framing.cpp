@@ -4,7 +4,7 @@
 #include "rhea/core/random.h"
 #include "rhea/data/cache/index_cache.h"
 #include "rhea/data/loader/batch.h"
-#include "rhea/data/loader/target_runs.h"
+#include "rhea/data/loader/split.h"
 
 #include <algorithm>
 #include <string>

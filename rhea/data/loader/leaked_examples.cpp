@@ -4,7 +4,6 @@
 #include "rhea/core/process/outcome.h"
 #include "rhea/data/loader/shared_exchanges.h"
 #include "rhea/data/loader/split.h"
-#include "rhea/data/loader/target_runs.h"
 
 #include <algorithm>
 #include <bit>

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "rhea/data/loader/data_loader_options.h"
+#include "rhea/data/token_files/token_corpus.h"
 
 #include <cstdint>
 #include <memory>
@@ -64,5 +65,15 @@ double capped_share(const Corpora& corpora, const DataLoaderOptions& options, st
 
 // Identifies a document by its tokens.
 std::uint64_t document_hash(const TokenCorpus& corpus, std::int64_t document);
+
+// The responses of a tokenized chat, which are its runs of targets. DataLoaderOptions::excluded may name one by its hash: a
+// validation loader then scores only the responses after it.
+struct TargetRun {
+  std::int64_t begin = 0;
+  std::int64_t end = 0;
+  std::uint64_t hash = 0;
+};
+
+std::vector<TargetRun> target_runs(const TokenCorpus& corpus, std::int64_t document);
 
 }  // namespace rhea

@@ -78,9 +78,6 @@ std::vector<Picture> take_attached_pictures(const JsonView& record, const ReadOp
     if (!is_picture_field(field) || picture_references(field, rules).empty()) {  // else it names the origin
       chat.unused_fields.push_back(name);
     }
-    if (!own.empty()) {
-      chat.warnings.insert(fmt::format(R"(the model does not see the picture in {:?}. To show it, list it in "images")", name));
-    }
   }
   return pictures;
 }

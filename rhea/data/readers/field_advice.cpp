@@ -6,7 +6,6 @@
 
 #include <algorithm>
 #include <initializer_list>
-#include <optional>
 #include <string_view>
 
 namespace rhea {

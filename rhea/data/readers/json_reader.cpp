@@ -145,44 +145,14 @@ bool read_object(InputBuffer& input, std::string& json, const std::string& place
   return true;
 }
 
-// What jq and json.dump(indent=2) write.
-class IndentedObjectsReader : public RecordReader {
+// One array of objects, or objects without one, as jq and json.dump(indent=2) write them.
+class JsonObjectsReader : public RecordReader {
  public:
-  IndentedObjectsReader(std::string path, InputBuffer input) : path_(std::move(path)), input_(std::move(input)) {}
+  JsonObjectsReader(std::string path, InputBuffer input)
+      : path_(std::move(path)), input_(std::move(input)), is_array_(take('[')) {}
 
   bool next(std::string& json) override {
-    if (!input_.skip_space()) {
-      return false;
-    }
-    ++object_;
-    if (input_.rest().front() != '{') {
-      fail("{}: not valid JSON: expected an object, found '{}'. Write one object per line, or one array of objects", place(),
-           input_.rest().front());
-    }
-    if (!read_object(input_, json, place())) {
-      fail("{}: not valid JSON: the file ends inside this object", place());
-    }
-    return true;
-  }
-
-  std::string place() const override { return fmt::format("{}: object {}", path_, object_); }
-
- private:
-  std::string path_;
-  InputBuffer input_;
-  std::uint64_t object_ = 0;  // counted from 1
-};
-
-class JsonArrayReader : public RecordReader {
- public:
-  // `input` stands before the opening bracket.
-  JsonArrayReader(std::string path, InputBuffer input) : path_(std::move(path)), input_(std::move(input)) {}
-
-  bool next(std::string& json) override {
-    if (ended_ || !find_object()) {
-      if (input_.skip_space()) {
-        fail("{}: there is text after the end of the array", path_);
-      }
+    if (!find_object()) {
       return false;
     }
     if (!read_object(input_, json, place())) {
@@ -194,10 +164,10 @@ class JsonArrayReader : public RecordReader {
     return true;
   }
 
-  std::string place() const override { return fmt::format("{}: element {}", path_, element_); }
+  std::string place() const override { return fmt::format("{}: {} {}", path_, is_array_ ? "element" : "object", number_); }
 
  private:
-  // The next character that is not white space. It is not used up.
+  // Returns the next character that is not white space, without using it up.
   char peek() {
     if (!input_.skip_space()) {
       fail_cut();
@@ -205,38 +175,41 @@ class JsonArrayReader : public RecordReader {
     return input_.rest().front();
   }
 
+  bool take(char wanted) {
+    const bool is_there = peek() == wanted;
+    input_.use(is_there ? 1 : 0);
+    return is_there;
+  }
+
   // Reads what stands before the next object. False if there is none.
   bool find_object() {
-    if (element_ == 0) {
-      peek();
-      input_.use(1);
-    }
-    char c = peek();
-    if (c == ']') {
-      input_.use(1);
-      ended_ = true;
+    has_ended_ = has_ended_ || (is_array_ ? take(']') : !input_.skip_space());
+    if (has_ended_) {
+      if (input_.skip_space()) {
+        fail("{}: there is text after the end of the array", path_);
+      }
       return false;
     }
-    if (element_ > 0) {
-      if (c != ',') {
-        fail("{}: expected a comma or ] after this element, found '{}'", place(), c);
-      }
-      input_.use(1);
-      c = peek();
+    if (is_array_ && number_ > 0 && !take(',')) {
+      fail("{}: expected a comma or ] after this element, found '{}'", place(), peek());
     }
-    ++element_;
+    const char c = peek();
+    ++number_;
     if (c != '{' && c != '[') {
       fail("{}: expected a JSON object, found '{}'{}", place(), c, c == ']' ? ": remove the trailing comma" : "");
     }
     return true;
   }
 
-  [[noreturn]] void fail_cut() const { fail("{}: the file ends inside the array: it was cut short", place()); }
+  [[noreturn]] void fail_cut() const {
+    fail("{}: the file ends inside the {}: it was cut short", place(), is_array_ ? "array" : "object");
+  }
 
   std::string path_;
   InputBuffer input_;
-  std::uint64_t element_ = 0;  // counted from 1
-  bool ended_ = false;
+  std::uint64_t number_ = 0;  // counted from 1
+  bool has_ended_ = false;
+  bool is_array_;
 };
 
 bool has_lines_of_messages(std::string_view beginning) {
@@ -256,11 +229,8 @@ bool begins_indented_object(std::string_view beginning) {
 
 std::unique_ptr<RecordReader> open_json(std::string path, InputBuffer input) {
   const std::string_view beginning = trimmed(input.refill() ? input.rest() : std::string_view());
-  if (beginning.starts_with('[') && !has_lines_of_messages(beginning)) {
-    return std::make_unique<JsonArrayReader>(std::move(path), std::move(input));
-  }
-  if (begins_indented_object(beginning)) {
-    return std::make_unique<IndentedObjectsReader>(std::move(path), std::move(input));
+  if ((beginning.starts_with('[') && !has_lines_of_messages(beginning)) || begins_indented_object(beginning)) {
+    return std::make_unique<JsonObjectsReader>(std::move(path), std::move(input));
   }
   return std::make_unique<JsonLinesReader>(std::move(path), std::move(input));
 }

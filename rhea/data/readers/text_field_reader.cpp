@@ -1,14 +1,11 @@
 // Documents of a file of rows: the field of each row that holds the text, or the whole row if a format makes samples of it.
 #include "rhea/core/json_view.h"
-#include "rhea/core/printable.h"
 #include "rhea/data/pictures/media_references.h"
 #include "rhea/data/readers/document_reader.h"
 #include "rhea/data/readers/field_advice.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/readers/kept_columns.h"
 #include "rhea/data/readers/record_formats.h"
-#include "rhea/data/sample_formats/column_advice.h"
-#include "rhea/data/sample_formats/detect_format.h"
 #include "rhea/data/sample_formats/sample_format.h"
 
 #include <algorithm>

@@ -5,8 +5,8 @@
 #include "rhea/core/error.h"
 #include "rhea/core/utf8.h"
 #include "rhea/data/files/byte_stream.h"
+#include "rhea/data/files/input_buffer.h"
 #include "rhea/data/files/unsupported_files.h"
-#include "rhea/data/files/utf8_only.h"
 #include "rhea/data/readers/document_reader.h"
 #include "rhea/tokenizers/text/regex.h"
 

@@ -4,7 +4,7 @@
 #include "rhea/config/read_options.h"
 #include "rhea/data/sample_formats/sample_format.h"
 #include "rhea/data/sample_formats/values/long_chats.h"
-#include "rhea/data/table/chat_lines.h"
+#include "rhea/data/table/response_lines.h"
 
 namespace rhea {
 

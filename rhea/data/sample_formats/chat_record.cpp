@@ -503,7 +503,6 @@ std::optional<ChatSchema> ChatRecordReader::find_schema(const JsonView& record) 
   if (has_predicted_response(record) && record.names().size() == 3) {
     claim_field(record, schema, schema.prompt, std::span<const std::string_view>(record.names()).first(1));  // the only input
   }
-  claim_field(record, schema, schema.response, kResponseNames);
   if (!schema.tools.empty() && !reads_prompts_) {
     claim(schema.response, {"answers"});  // xLAM
   }

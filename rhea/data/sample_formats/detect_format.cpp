@@ -21,6 +21,8 @@
 #include <exception>
 #include <functional>
 
+#include <fmt/format.h>
+
 namespace rhea {
 namespace {
 
@@ -53,16 +55,11 @@ void reject_records_named_as_text(const SourceFile& file) {
     fail_usage("{}: this file seems to hold records. Rename it to {}, or add dataset.format=text to train on it verbatim",
                file.path.string(), is_table ? ".csv" : ".jsonl");
   }
-}
+  // Agents save their trajectories under endings of their own.
 
-// Agents save their trajectories under endings of their own.
-void reject_indented_chat(const SourceFile& file) {
-  InputBuffer input(open_byte_stream(file.path));
-  input.skip_byte_order_mark(file.path);
-  const std::string beginning(input.skip_space() ? input.rest() : "");
   const std::size_t key = beginning.find_first_not_of("[{ \t\r\n");
   const bool is_json = key != std::string::npos && beginning[key] == '"' && beginning.find('{') < key;
-  if (is_json && has_key_text(beginning, "role") && has_key_text(beginning, "content")) {
+  if (is_json && has_key_text(std::string(beginning), "role") && has_key_text(std::string(beginning), "content")) {
     fail_usage("{}: this file seems to hold messages. Rename it to .json, or add dataset.format=text to train on it verbatim",
                file.path.string());
   }
@@ -122,6 +119,25 @@ void visit_each_record(std::span<const SourceFile> files, const std::vector<std:
   }
 }
 
+std::string_view layout_of_messages(std::string_view field) {
+  const std::string name = canonical_field_name(field);
+  if (name == "contents") {
+    return "Gemini";
+  }
+  if (field == "chat") {
+    return "conversations";
+  }
+  return name == "conversations" ? "ShareGPT" : "OpenAI messages";
+}
+
+std::string_view layout_of_prompt(std::string_view field) {
+  const std::string name = canonical_field_name(field);
+  if (name == "instruction") {
+    return "Alpaca";
+  }
+  return name == "question" ? "question/answer" : "prompt/completion";
+}
+
 }  // namespace
 
 void visit_records(std::span<const SourceFile> files, const std::function<bool(const JsonView&)>& visit) {
@@ -141,7 +157,6 @@ DetectedFormat detect_format(std::span<const SourceFile> files, const std::vecto
                              const ReadOptions& reading) {
   if (!files.empty() && files.front().kind == SourceKind::kText) {
     reject_records_named_as_text(files.front());
-    reject_indented_chat(files.front());
   }
   const ChatRecordReader reader(column_map, /*reads_prompts=*/false, reading);
   DetectedFormat detected{"text", "plain text"};
@@ -297,6 +312,14 @@ void visit_chats(std::span<const SourceFile> files, const std::vector<std::strin
     const ChatRecord chat = read(record);
     return chat.messages.empty() || visit(chat);
   });
+}
+
+std::string describe_schema(const ChatSchema& schema) {
+  if (!schema.messages.empty()) {
+    return fmt::format("{} (field {:?})", layout_of_messages(schema.messages), schema.messages);
+  }
+  return fmt::format("{} (prompt: {:?}{}, response: {:?})", layout_of_prompt(schema.prompt), schema.prompt,
+                     schema.input.empty() ? "" : fmt::format(" + {:?}", schema.input), schema.response);
 }
 
 }  // namespace rhea

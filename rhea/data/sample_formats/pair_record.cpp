@@ -9,7 +9,6 @@
 #include "rhea/data/sample_formats/pair_record.h"
 
 #include "rhea/chat/messages.h"
-#include "rhea/chat/normalize/content_checks.h"
 #include "rhea/chat/normalize/message_fields.h"
 #include "rhea/core/text.h"
 #include "rhea/data/readers/field_names.h"

@@ -35,8 +35,7 @@ std::vector<jinja::Value> read_response_items(const JsonView& list) {
   return messages;
 }
 
-}  // namespace
-
+// In a CSV file, a cell holds the text of a JSON array or a Python list.
 JsonView parsed_cell(const JsonView& cell, JsonParser& parser) {
   if (!cell.is_string() || !trimmed(cell.string()).starts_with('[')) {
     return cell;
@@ -44,6 +43,8 @@ JsonView parsed_cell(const JsonView& cell, JsonParser& parser) {
   const std::optional<JsonView> list = as_structure(cell, parser);
   return list ? *list : parser.parse(cell);  // which says what is wrong
 }
+
+}  // namespace
 
 jinja::Value read_tools_cell(const JsonView& cell) {
   JsonParser parser;

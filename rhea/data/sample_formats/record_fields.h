@@ -10,8 +10,6 @@
 
 namespace rhea {
 
-// In a CSV file, a cell holds the text of a JSON array or a Python list.
-JsonView parsed_cell(const JsonView& cell, JsonParser& parser);
 jinja::Value read_tools_cell(const JsonView& cell);
 
 // Tells whether the text begins as a JSON object or a Python dict does, or a list of them.

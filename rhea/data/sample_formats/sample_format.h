@@ -2,7 +2,6 @@
 //
 //   instruct    one sample a row: a prompt that a template makes of the row's fields, and the field "output"
 //   chat        one sample a row: the conversation that chat_record.h reads, rendered by the tokenizer's chat template
-//   table       as chat, from the columns of the table_schema.json whose text is the prompt_template
 //   prompt      as chat, but a row may lack the last response, which is then empty
 //   preference  two samples a row: the chats that end with the fields "chosen" and "rejected", in this order
 //   preference_text  the same as plain text: the field "prompt" followed by each of the two
@@ -57,7 +56,7 @@ class SampleFormat {
 };
 
 struct FormatOptions {
-  std::string name = "text";  // or instruct, chat, preference
+  std::string name = "text";  // a value of dataset.format, or "table", whose prompt_template is its table_schema.json
   TrainOn train_on = TrainOn::kAssistant;
   std::string prompt_template = "alpaca";    // of instruct: "alpaca", a Jinja text or the path of one (.jinja)
   std::vector<std::string> column_map = {};  // "output=answer": the field that is called output here is answer in the files

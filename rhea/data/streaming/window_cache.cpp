@@ -4,7 +4,7 @@
 #include "rhea/core/hash.h"
 #include "rhea/core/printable.h"
 #include "rhea/core/process/cpus.h"
-#include "rhea/data/files/data_permissions.h"
+#include "rhea/data/cache/cache_folder.h"
 #include "rhea/data/streaming/window_plan.h"
 #include "rhea/data/token_files/token_cache.h"
 #include "rhea/hub/progress.h"

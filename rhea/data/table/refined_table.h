@@ -1,4 +1,4 @@
-// What becomes of a table model that is trained further on other data than a table.
+// What becomes of a table model that is trained further.
 #pragma once
 
 #include "rhea/config/spec/dataset_spec.h"
@@ -12,5 +12,9 @@ std::optional<TableSpec> refined_table(const DatasetConfig& dataset, const Table
 
 // Visits those of the responses that are rows of the table; none if they are references of another kind.
 void visit_refining_rows(const DatasetConfig& dataset, const TableSpec& table, const RowVisitor& visit);
+
+// Returns the earlier table under the new names. A column is renamed if only its spelling differs, or if a new one has its
+// labels. Warns of an output that the run does not have.
+TableSpec match_earlier_outputs(const DatasetConfig& dataset, TableSpec earlier);
 
 }  // namespace rhea

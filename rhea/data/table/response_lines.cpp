@@ -1,6 +1,8 @@
 #include "rhea/data/table/response_lines.h"
 
 #include "rhea/chat/messages.h"
+#include "rhea/chat/normalize/code_fence.h"
+#include "rhea/chat/normalize/message_fields.h"
 #include "rhea/config/spec/dataset_spec.h"
 #include "rhea/core/json_string.h"
 #include "rhea/core/json_text.h"
@@ -10,6 +12,7 @@
 #include "rhea/tokenizers/text/unicode.h"
 
 #include <fmt/ranges.h>
+#include <nlohmann/json.hpp>
 
 #include <algorithm>
 
@@ -129,6 +132,35 @@ std::shared_ptr<const TableSpec> table_of_lines(const DatasetConfig& dataset) {
     table = dataset.spec->table;
   }
   return table && table->writes_lines ? std::make_shared<const TableSpec>(std::move(*table)) : nullptr;
+}
+
+std::string ChatLines::describe() const {
+  return table == nullptr ? "" : ", as lines of " + table_spec_json(*table);
+}
+
+void ChatLines::rewrite_response(std::vector<jinja::Value>& messages) const {
+  if (table == nullptr || messages.empty()) {
+    return;
+  }
+  const std::string json = json_in_response(messages.back());
+  if (std::string lines = lines_of_json(*table, json); lines != json) {
+    messages.back() = with_field(messages.back(), "content", jinja::Value(std::move(lines)));
+  }
+}
+
+void ChatLines::rewrite_reference(std::vector<jinja::Value>& messages) const {
+  if (table == nullptr || messages.empty()) {
+    return;
+  }
+  const std::string json = json_in_response(messages.back());
+  const std::string again = json_of_lines(*table, lines_of_json(*table, json));
+  if (is_valid_json(json) && is_valid_json(again) && parse_json(json) == parse_json(again)) {
+    rewrite_response(messages);
+  }
+}
+
+std::string json_in_response(const jinja::Value& message) {
+  return std::string(without_code_fence(trimmed(content_text(message))));
 }
 
 }  // namespace rhea

@@ -4,6 +4,7 @@
 // Only the model reads and writes lines. They stand for the JSON object of table_response(), which everything else gets.
 #pragma once
 
+#include "rhea/chat/jinja/value.h"
 #include "rhea/config/spec/table_spec.h"
 #include "rhea/tokenizers/text_span.h"
 
@@ -46,5 +47,23 @@ std::string lines_of_json(const TableSpec& table, const std::string& response);
 
 // Returns the table of the model that is trained or scored on this dataset, if it writes lines; else null.
 std::shared_ptr<const TableSpec> table_of_lines(const DatasetConfig& dataset);
+
+// Rewrites the JSON responses of chats and pairs for a table model that writes lines. Its users see only JSON, so their data has
+// it.
+struct TableSpec;
+
+struct ChatLines {
+  std::shared_ptr<const TableSpec> table = {};  // null: nothing is rewritten
+
+  // Returns what this adds to the description of a SampleFormat.
+  [[nodiscard]] std::string describe() const;
+  // Rewrites the last message if it is a JSON object.
+  void rewrite_response(std::vector<jinja::Value>& messages) const;
+  // Does so only if the lines give that object again, since a reward may read any kind of reference.
+  void rewrite_reference(std::vector<jinja::Value>& messages) const;
+};
+
+// Returns the text without the code fence that other models put around JSON.
+std::string json_in_response(const jinja::Value& message);
 
 }  // namespace rhea

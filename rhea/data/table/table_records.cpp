@@ -1,5 +1,6 @@
 #include "rhea/data/table/table_records.h"
 
+#include "rhea/data/readers/passages.h"
 #include "rhea/data/resolved_dataset.h"
 
 namespace rhea {
@@ -33,11 +34,7 @@ TableRecords::TableRecords(const DatasetConfig& dataset, Reads reads)
     : files_(dataset_files(dataset, dataset.path)), header_(dataset.inputs), rules_(read_options(dataset)) {
   header_.insert(header_.end(), dataset.outputs.begin(), dataset.outputs.end());
   std::erase(header_, "*");
-  std::int64_t bytes = 0;
-  for (const SourceFile& file : files_) {
-    bytes += static_cast<std::int64_t>(file.size);
-  }
-  if (reads == Reads::kOnce && bytes <= kMostCopiedBytes && !write_copy()) {
+  if (reads == Reads::kOnce && std::cmp_less_equal(total_bytes(files_), kMostCopiedBytes) && !write_copy()) {
     copy_.reset();
   }
 }

@@ -161,10 +161,8 @@ class Encoding {
       text.remove_prefix(1);  // the tokenizer puts it back
     }
     tokenizer_.encode(text, encoded.ids);
-    const auto ids = std::span(encoded.ids).subspan(first);
     check_utf8(part);
-    check_text(text, part.place, ids, encoded.turn);
-    check_separators(part, ids);
+    check_text(text, std::span(encoded.ids).subspan(first), encoded.turn);
     if (part.ends_document) {
       encoded.ends.push_back(encoded.ids.size());
     }
@@ -204,7 +202,7 @@ class Encoding {
     }
     for (const Sample& sample : samples) {
       const std::size_t end = encoded.ends[document++];
-      check_text(sample.text, row.place, std::span(encoded.ids).subspan(begin, end - begin), encoded.turn);
+      check_text(sample.text, std::span(encoded.ids).subspan(begin, end - begin), encoded.turn);
       begin = end;
     }
     PromptHashes hashes = record.hashes;
@@ -292,25 +290,10 @@ class Encoding {
     }
   }
 
-  void check_text(std::string_view text, const std::string& place, std::span<const std::int32_t> ids, std::uint64_t turn) {
-    constexpr std::string_view kReplacement = "\xEF\xBF\xBD";  // U+FFFD
-    if (text.find(kReplacement) != std::string_view::npos) {
-      note(with_replacements_, place);
-    }
+  void check_text(std::string_view text, std::span<const std::int32_t> ids, std::uint64_t turn) {
     // The first bundle shows what a tokenizer does. To decode all would take as long as to encode.
     if (turn == 0 && !has_picture(text) && tokenizer_.decode(ids) != text) {
       note(changed_, std::string(text.substr(0, valid_utf8_prefix(text.substr(0, 80)))));
-    }
-  }
-
-  // Texts that others have joined with the words for BOS or EOS. One at its beginning or end is the document's own.
-  void check_separators(const DocumentPart& part, std::span<const std::int32_t> ids) {
-    const auto find = [&](std::optional<std::int32_t> id, std::size_t begin, std::size_t end) {
-      return id && begin < end && std::find(ids.begin() + begin, ids.begin() + end, *id) != ids.begin() + end;
-    };
-    const std::size_t size = ids.size();
-    if (find(options_.bos_id, 1, size) || find(options_.eos_id, 0, size - std::min<std::size_t>(size, 1))) {
-      note(with_separators_, part.place);
     }
   }
 
@@ -324,15 +307,9 @@ class Encoding {
     add(not_utf8_,
         "{} bytes of the text are not valid UTF-8, for example in {}. They are kept unchanged. If the text has another encoding, "
         "convert it first (iconv -f latin1 -t utf-8)");
-    add(with_replacements_,
-        "{} texts contain the character U+FFFD, for example {}. It marks characters that were lost in a conversion to UTF-8, and "
-        "the model will learn to write it. Convert these texts again from their original encoding");
     add(changed_,
         "this tokenizer changes at least {} texts: their tokens do not decode to the original text. One of them begins with "
         "{:?}");
-    add(with_separators_,
-        "{} texts contain the name of the BOS or EOS token, for example {}, and it is encoded as that token. If the name "
-        "separates documents, split the text there with dataset.document_start");
     return sentences;
   }
 
@@ -416,8 +393,8 @@ class Encoding {
   bool begins_document_ = true;  // what is written next
   std::exception_ptr error_;
   std::atomic<bool> failed_ = false;
-  Finding not_utf8_, with_replacements_, with_separators_, changed_;  // texts, but of not_utf8_ bytes
-  Finding without_target_, without_mask_;                             // rows
+  Finding not_utf8_, changed_;             // texts, but of not_utf8_ bytes
+  Finding without_target_, without_mask_;  // rows
   std::map<std::string, Finding> example_warnings_;
   std::map<std::pair<std::string, bool>, std::map<int, Finding>> by_envelopes_;  // trained rows, by file and kind of prompt
   std::set<std::string> unused_fields_;

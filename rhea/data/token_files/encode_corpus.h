@@ -23,7 +23,7 @@ struct EncodingOptions {
 // Reads the documents to their end and writes their ids in order, which do not depend on the number of threads. Memory: about a
 // megabyte of text a thread. Errors in a thread are rethrown here.
 //
-// Warns once of each: bytes that are not UTF-8, texts with U+FFFD or with BOS or EOS inside, texts that the tokenizer changes,
+// Warns once of each: bytes that are not UTF-8,   texts that the tokenizer changes,
 // and rows that are left out. Throws UsageError if all are.
 EncodingReport encode_corpus(DocumentReader& documents, const Tokenizer& tokenizer, TokenWriter& writer,
                              const EncodingOptions& options);

@@ -7,13 +7,14 @@
 #include "rhea/core/process/outcome.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/core/storage.h"
-#include "rhea/data/files/data_permissions.h"
+#include "rhea/data/cache/cache_folder.h"
 #include "rhea/data/pictures/picture_datasets.h"
 #include "rhea/data/readers/kept_columns.h"
 #include "rhea/data/token_files/encode_corpus.h"
 #include "rhea/data/token_files/llmc_shard.h"
 #include "rhea/data/token_files/megatron.h"
 #include "rhea/data/token_files/shard_record.h"
+#include "rhea/data/token_files/token_file.h"
 #include "rhea/tokenizers/pictures/image_processor.h"
 #include "rhea/tokenizers/pictures/picture_tokens.h"
 
@@ -21,6 +22,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <limits>
 #include <numeric>
 #include <optional>
 #include <random>
@@ -343,6 +345,19 @@ fs::path find_or_train_chat_tokenizer(std::int64_t vocab_size, const SourceOptio
     write_file_atomically(file, read_file(trained));
   }
   return folder;
+}
+
+std::shared_ptr<const TokenCorpus> open_index_corpus(std::int64_t examples, const std::filesystem::path& cache_folder) {
+  constexpr std::int64_t kMostExamples = std::numeric_limits<std::int32_t>::max();
+  if (examples < 1 || examples > kMostExamples) {
+    fail_usage("the recipe has {} examples: expected from 1 to {}", examples, kMostExamples);
+  }
+  constexpr std::int64_t kBytesPerExample = 12;  // of a token and a bound
+  const IndexCache cache =
+      IndexCache(cache_folder).with_computed(fmt::format("{} indices", examples), kBytesPerExample * examples);
+  std::vector<std::unique_ptr<const TokenFile>> files;
+  files.push_back(std::make_unique<const TokenFile>(static_cast<std::int32_t>(examples), cache));
+  return std::make_shared<const TokenCorpus>("the examples", /*vocab_size=*/examples, std::move(files), cache);
 }
 
 }  // namespace rhea

@@ -72,7 +72,7 @@ class TokenCorpus {
   std::uint64_t fingerprint() const { return fingerprint_; }      // of lengths and targets: tells whether a position fits
   const EncodingReport& report() const;                           // of text; of shards it is empty
   const IndexCache& index_cache() const { return index_cache_; }  // internal: for passes over all documents
-  bool holds_indices() const;  // internal: document i is the one token i, so no pass needs to read it (index_corpus.h)
+  bool holds_indices() const;  // internal: document i is the one token i, so no pass needs to read it (token_cache.h)
 
  private:
   std::int64_t file_of(std::int64_t document) const;

@@ -65,4 +65,8 @@ VisitRows rows_of_table(const std::shared_ptr<const TableRecords>& records, cons
 // Warns of the rows of a dataset that a model with this table cannot get right.
 void warn_of_forbidden_rows(const DatasetConfig& dataset, const TableSpec& table, const Tokenizer& tokenizer);
 
+// Spells the table's labels as the tokenizer does, and drops each guessed constraint that forbids a training answer. Logs those,
+// and warns of the answers that stay forbidden. The responses keep their layout.
+void fit_constraints(TableSpec& table, const VisitRows& training, AnswerChecker& checker);
+
 }  // namespace rhea

@@ -11,15 +11,14 @@
 #include "rhea/core/printable.h"
 #include "rhea/core/text.h"
 #include "rhea/data/cache/cache_folder.h"
-#include "rhea/data/files/data_permissions.h"
 #include "rhea/eval/hosted/example_chats.h"
 #include "rhea/eval/hosted/hosted_client.h"
 #include "rhea/eval/hosted/saved_replies.h"
 #include "rhea/eval/hosted/task_briefing.h"
 #include "rhea/eval/matching/json_answer.h"
 #include "rhea/eval/pictures/picture_task.h"
-#include "rhea/eval/private_inputs.h"
 #include "rhea/eval/run_data.h"
+#include "rhea/eval/run_settings.h"
 #include "rhea/eval/scores/column_scores.h"
 #include "rhea/eval/scores/judge.h"
 #include "rhea/eval/scores/run_task.h"
@@ -71,14 +70,6 @@ std::vector<Candidate> local_candidates(EvalConfig config) {
   return build_candidates(config, {stand_in_model(first, config.dataset.cache_folder)});
 }
 
-// The scored examples may lack some of the labels, which would make the hosted model's choice easier than the local one's.
-void add_trained_labels(Task& task) {
-  const std::shared_ptr<const RunExamples>& training = task.origin->training;
-  if (task.kind == TaskKind::kLabels && training != nullptr) {
-    task.labels.insert(training->all.labels.begin(), training->all.labels.end());
-  }
-}
-
 // A hosted model writes JSON also where the local one has learned lines.
 Candidate hosted_candidate(const std::string& address, const Candidate& local) {
   if (has_pictures(local.task, *local.tokenizer)) {
@@ -90,7 +81,9 @@ Candidate hosted_candidate(const std::string& address, const Candidate& local) {
   }
   Candidate candidate{
       .name = address, .source = local.source, .tokenizer = load_tokenizer(local.source.tokenizer), .task = local.task};
-  add_trained_labels(candidate.task);
+  if (const auto& training = local.task.origin->training; local.task.kind == TaskKind::kLabels && training != nullptr) {
+    candidate.task.labels.insert(training->all.labels.begin(), training->all.labels.end());  // which the examples may lack
+  }
   TaskOrigin origin = *local.task.origin;
   origin.lines = nullptr;
   origin.training = nullptr;

@@ -1,7 +1,7 @@
 #include "rhea/eval/pictures/character_errors.h"
 
 #include "rhea/eval/matching/reference.h"
-#include "rhea/eval/scores/ratio_metric.h"
+#include "rhea/eval/scores/statistics.h"
 #include "rhea/eval/table_decoding.h"
 #include "rhea/tokenizers/text/unicode.h"
 

@@ -29,30 +29,17 @@ Responder respond_like(const Outcome& pattern, std::span<const Outcome> outcomes
   };
 }
 
-double sum_of_grades(TaskKind kind, std::span<const Outcome> outcomes) {
-  double sum = 0;
-  for (const Metric& metric : compute_metrics(kind, outcomes)) {
-    const MetricTraits traits = traits_of(metric.name);
-    sum += metric.is_fraction && traits.grades_responses && traits.basis == MetricBasis::kResponses ? metric.value : 0;
-  }
-  return sum;
-}
-
 // References that differ may still agree in what is scored: their fields, their tool or their final number. One that is common
 // is among any few.
 Responder strongest_pattern(const Task& task, std::span<const Outcome> outcomes, BaselineKind kind) {
-  constexpr std::int64_t kSampled = 100;
-  const auto texts_of = [sample = sample_indices(std::ssize(outcomes), kSampled)](const Responder& respond) {
-    std::vector<std::string> texts(sample.size());
-    std::ranges::transform(sample, texts.begin(), respond);
-    return texts;
-  };
-  const SumOfGrades of_json = sum_of_json_grades(task, texts_of([outcomes](std::size_t i) { return outcomes[i].reference; }));
   std::map<double, Responder> by_score;
   for (const std::int64_t i : sample_indices(std::ssize(outcomes), /*most=*/20)) {
     const Responder respond = respond_like(outcomes[i], outcomes, kind);
-    const double score =
-        of_json ? of_json(texts_of(respond)) : sum_of_grades(task.kind, score_responses(task, outcomes, respond, kSampled));
+    double score = 0;
+    for (const Metric& metric : compute_metrics(task.kind, score_responses(task, outcomes, respond, /*most=*/50))) {
+      const MetricTraits traits = traits_of(metric.name);
+      score += metric.is_fraction && traits.grades_responses && traits.basis == MetricBasis::kResponses ? metric.value : 0;
+    }
     by_score.emplace(score, respond);
   }
   return by_score.rbegin()->second;

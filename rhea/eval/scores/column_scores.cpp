@@ -3,7 +3,7 @@
 #include "rhea/data/table/table_example.h"
 #include "rhea/eval/matching/json_answer.h"
 #include "rhea/eval/matching/reference.h"
-#include "rhea/eval/scores/ratio_metric.h"
+#include "rhea/eval/scores/statistics.h"
 #include "rhea/eval/tasks/answers.h"
 
 #include <fmt/ranges.h>

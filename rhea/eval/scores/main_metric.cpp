@@ -1,6 +1,6 @@
 #include "rhea/eval/scores/main_metric.h"
 
-#include "rhea/eval/scores/ratio_metric.h"
+#include "rhea/eval/scores/statistics.h"
 #include "rhea/eval/scores/structured_scores.h"
 
 #include <algorithm>

@@ -3,7 +3,7 @@
 #include "rhea/core/random.h"
 #include "rhea/data/loader/shuffle.h"
 #include "rhea/eval/scores/distinct_inputs.h"
-#include "rhea/eval/scores/ratio_metric.h"
+#include "rhea/eval/scores/statistics.h"
 #include "rhea/eval/tasks/answers.h"
 #include "rhea/eval/tasks/document_task.h"
 

@@ -7,7 +7,6 @@
 #include "rhea/eval/scores/distinct_inputs.h"
 #include "rhea/eval/scores/label_metrics.h"
 #include "rhea/eval/scores/metric_traits.h"
-#include "rhea/eval/scores/ratio_metric.h"
 #include "rhea/eval/scores/run_task.h"
 #include "rhea/eval/scores/structured_scores.h"
 #include "rhea/eval/table_decoding.h"
@@ -257,6 +256,28 @@ std::vector<Confusion> commonest_confusions(std::span<const Outcome> outcomes, s
   std::ranges::stable_sort(confusions, std::greater<>(), &Confusion::count);
   confusions.resize(std::min(most, confusions.size()));
   return confusions;
+}
+
+Metric ratio_metric(std::string name, std::span<const Outcome> outcomes, const PerOutcome& numerator,
+                    const PerOutcome& denominator) {
+  double above = 0;
+  double below = 0;
+  for (const Outcome& outcome : outcomes) {
+    above += numerator(outcome);
+    below += denominator(outcome);
+  }
+  Metric metric{.name = std::move(name), .value = above / below};
+  for (const Outcome& outcome : outcomes) {
+    metric.deviations.push_back((numerator(outcome) - (metric.value * denominator(outcome))) *
+                                static_cast<double>(outcomes.size()) / below);
+  }
+  return metric;
+}
+
+Metric ratio_or_zero(std::string name, std::span<const Outcome> outcomes, const PerOutcome& numerator,
+                     const PerOutcome& denominator) {
+  const PerOutcome one = [](const Outcome& /*outcome*/) { return 1.0; };
+  return ratio_metric(std::move(name), outcomes, numerator, std::ranges::none_of(outcomes, denominator) ? one : denominator);
 }
 
 }  // namespace rhea

@@ -4,6 +4,7 @@
 #include "rhea/eval/scores/run_task.h"
 #include "rhea/metrics/intervals.h"
 
+#include <functional>
 #include <optional>
 #include <span>
 #include <string>
@@ -68,5 +69,14 @@ struct Confusion {
 
 // Returns the commonest wrong answers of a labels task, in descending order.
 std::vector<Confusion> commonest_confusions(std::span<const Outcome> outcomes, std::size_t most);
+
+using PerOutcome = std::function<double(const Outcome&)>;
+
+Metric ratio_metric(std::string name, std::span<const Outcome> outcomes, const PerOutcome& numerator,
+                    const PerOutcome& denominator);
+
+// Is 0 where the denominator is, as in scikit-learn.
+Metric ratio_or_zero(std::string name, std::span<const Outcome> outcomes, const PerOutcome& numerator,
+                     const PerOutcome& denominator);
 
 }  // namespace rhea

@@ -205,37 +205,6 @@ void add_structured_scores(const Task& task, std::span<Outcome> outcomes) {
   }
 }
 
-SumOfGrades sum_of_json_grades(const Task& task, std::span<const std::string> references) {
-  if (task.kind != TaskKind::kGeneration || is_scored_by_kinds(task) ||
-      answer_structure(task, references) != AnswerStructure::kJson) {
-    return {};
-  }
-  std::vector<JsonAnswer> answers;
-  for (const std::string& reference : references) {
-    std::optional<JsonAnswer> answer = json_reference(task, reference);
-    if (!answer || without_code_fence(reference) != reference) {
-      return {};
-    }
-    answers.push_back(std::move(*answer));
-  }
-  return [&task, answers = std::move(answers)](std::span<const std::string> responses) {
-    double matches = 0;
-    FieldCounts counts;
-    JsonAnswer given;
-    for (std::size_t i = 0; i < answers.size(); ++i) {
-      if (i == 0 || responses[i] != responses[i - 1]) {
-        given = json_of_task(task, responses[i]).value_or(JsonAnswer());
-      }
-      matches += given.canonical == answers[i].canonical ? 1 : 0;
-      for (const FieldOutcome& field : compare_fields(answers[i].fields, given.fields)) {
-        counts.add(field);
-      }
-    }
-    const double recall = static_cast<double>(counts.correct) / static_cast<double>(std::max<std::int64_t>(1, counts.expected));
-    return (matches / static_cast<double>(answers.size())) + recall;
-  };
-}
-
 void FieldCounts::add(const FieldOutcome& field) {
   expected += field.expected.empty() ? 0 : 1;
   predicted += field.predicted.empty() ? 0 : 1;

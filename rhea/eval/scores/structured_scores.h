@@ -4,7 +4,6 @@
 #include "rhea/eval/scores/run_task.h"
 
 #include <cstdint>
-#include <functional>
 #include <span>
 #include <string>
 #include <vector>
@@ -23,13 +22,6 @@ AnswerStructure answer_structure(const Task& task, std::span<const std::string> 
 // Adds json_match and valid_json, or tool_call_match, right_tool and valid_tool_call, and fills in Outcome::fields. The strict
 // match decides Outcome::correct. Does nothing for answers without a structure.
 void add_structured_scores(const Task& task, std::span<Outcome> outcomes);
-
-// Takes one response for each reference.
-using SumOfGrades = std::function<double(std::span<const std::string>)>;
-
-// Returns what computes json_match plus field_recall without reading the references again. It is empty unless all references are
-// plain JSON, and these two are all that grades the values of the task's responses.
-SumOfGrades sum_of_json_grades(const Task& task, std::span<const std::string> references);
 
 struct FieldCounts {
   std::string name = {};

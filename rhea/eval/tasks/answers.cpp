@@ -7,9 +7,12 @@
 #include "rhea/eval/matching/reference.h"
 #include "rhea/tokenizers/text/unicode.h"
 #include "rhea/tokenizers/text_stream.h"
+#include "rhea/train/builders/dataset.h"
 
 #include <algorithm>
 #include <array>
+#include <map>
+#include <utility>
 
 namespace rhea {
 namespace {
@@ -62,6 +65,11 @@ bool has_only_think_tags(std::string_view text) {
     text = text.starts_with(tag) ? trimmed(text.substr(tag.size())) : text;
   }
   return text.empty();
+}
+
+std::string without_end_text(std::string_view response, std::string_view end) {
+  response.remove_suffix(response.ends_with(end) ? end.size() : 0);
+  return std::string(trimmed(response));
 }
 
 }  // namespace
@@ -209,6 +217,54 @@ double AnswerMatcher::best_token_f1(const std::string& answer, std::string_view 
     }
   }
   return best;
+}
+
+void end_responses_with_text(Task& task, const std::string& end) {
+  if (end.empty() || task.kind == TaskKind::kText) {
+    return;
+  }
+  if (std::ranges::count(task.matching.stop, end) == 0) {
+    task.matching.stop.push_back(end);
+  }
+  for (auto& [label, tokens] : std::exchange(task.labels, {})) {
+    task.labels[without_end_text(label, end)] = std::move(tokens);
+  }
+  task.example = [whole = std::move(task.example), end](std::int64_t i, std::int64_t context) {
+    Example example = whole(i, context);
+    example.reference = without_end_text(example.reference, end);
+    for (std::string& choice : example.choices) {
+      choice = without_end_text(choice, end);
+    }
+    return example;
+  };
+}
+
+Task with_answer_lists(Task task, const DatasetConfig& dataset) {
+  if (!has_responses(task) || dataset.format == "prompt") {
+    return task;  // prompts keep their references as JSON
+  }
+  std::multimap<std::string, AnswerList> by_answer;
+  for (AnswerList& list : answer_lists_of(dataset)) {
+    std::string first(trimmed(list.first_answer));
+    by_answer.emplace(std::move(first), std::move(list));
+  }
+  task.has_literal_references = by_answer.empty();
+  task.example = [by_answer = std::move(by_answer), chat = std::move(task.example)](std::int64_t i, std::int64_t context) {
+    Example example = chat(i, context);
+    std::size_t longest = 0;  // the template may add to the question
+    std::int64_t record = 0;
+    for (auto [entry, end] = by_answer.equal_range(example.reference); entry != end; ++entry) {
+      const std::string_view question = trimmed(entry->second.question);
+      const bool is_later_twin = longest > 0 && question.size() == longest && record < example.index;  // records may be skipped
+      if ((question.size() > longest || is_later_twin) && example.question.find(question) != std::string::npos) {
+        longest = question.size();
+        record = entry->second.record;
+        example.reference = entry->second.json;
+      }
+    }
+    return example;
+  };
+  return task;
 }
 
 }  // namespace rhea

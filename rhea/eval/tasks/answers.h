@@ -1,7 +1,9 @@
 // From generated tokens to an answer, and its comparison with the reference.
 #pragma once
 
+#include "rhea/config/dataset_config.h"
 #include "rhea/config/task_config.h"
+#include "rhea/eval/tasks/task.h"
 #include "rhea/tokenizers/text/regex.h"
 #include "rhea/tokenizers/tokenizer.h"
 
@@ -57,5 +59,14 @@ class AnswerMatcher {
   std::vector<Regex> ignore_;
   bool ignores_case_;
 };
+
+// Chat templates whose responses end with plain text, because the tokenizer has no token for their end marker.
+// Stops the task's responses at `end`, and takes it off its references and labels. An empty one changes nothing.
+void end_responses_with_text(Task& task, const std::string& end);
+
+// Gives the examples of a chat dataset all the answers that their records list. The tokenized chats have only the first.
+// Returns the task on `dataset` with each list as its example's reference. Without any list, a reference that is a JSON array
+// stands for itself: the model has to write it.
+Task with_answer_lists(Task task, const DatasetConfig& dataset);
 
 }  // namespace rhea

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "rhea/eval/tasks/task.h"
+#include "rhea/tokenizers/tokenizer.h"
 
 namespace rhea {
 
@@ -53,5 +54,8 @@ class ChatDocuments {
   const Tokenizer* tokenizer_;
   std::vector<std::int32_t> end_tokens_;
 };
+
+// Returns where the first user message begins in valid UTF-8; nothing if the template marks it in no known way.
+std::optional<std::size_t> find_first_user_message(std::string_view prompt);
 
 }  // namespace rhea

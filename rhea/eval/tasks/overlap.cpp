@@ -3,7 +3,7 @@
 #include "rhea/eval/pictures/picture_task.h"
 #include "rhea/eval/table_decoding.h"
 #include "rhea/eval/tasks/answers.h"
-#include "rhea/eval/tasks/rendered_prompt.h"
+#include "rhea/eval/tasks/chat_documents.h"
 #include "rhea/tokenizers/overlap/near_copies.h"
 #include "rhea/tokenizers/text_stream.h"
 

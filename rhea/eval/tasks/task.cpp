@@ -1,7 +1,6 @@
 #include "rhea/eval/tasks/task.h"
 
 #include "rhea/core/error.h"
-#include "rhea/core/log.h"
 #include "rhea/core/random.h"
 #include "rhea/core/text.h"
 #include "rhea/data/loader/shuffle.h"

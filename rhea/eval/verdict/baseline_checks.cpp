@@ -3,8 +3,8 @@
 #include "rhea/eval/scores/column_scores.h"
 #include "rhea/eval/scores/label_metrics.h"
 #include "rhea/eval/scores/metric_traits.h"
-#include "rhea/eval/scores/ratio_metric.h"
 #include "rhea/eval/scores/response_checks.h"
+#include "rhea/eval/scores/statistics.h"
 #include "rhea/metrics/significance.h"
 
 #include <algorithm>

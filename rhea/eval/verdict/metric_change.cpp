@@ -5,7 +5,7 @@
 #include "rhea/eval/scores/label_metrics.h"
 #include "rhea/eval/scores/metric_text.h"
 #include "rhea/eval/scores/metric_traits.h"
-#include "rhea/eval/scores/ratio_metric.h"
+#include "rhea/eval/scores/statistics.h"
 #include "rhea/metrics/clusters.h"
 
 #include <fmt/format.h>

@@ -10,7 +10,7 @@
 #include "rhea/core/process/nothing_to_do.h"
 #include "rhea/core/shell_word.h"
 #include "rhea/core/storage.h"
-#include "rhea/data/files/data_permissions.h"
+#include "rhea/data/cache/cache_folder.h"
 #include "rhea/data/loader/token_hash.h"
 #include "rhea/data/loader/trained_examples.h"
 #include "rhea/distributed/world.h"

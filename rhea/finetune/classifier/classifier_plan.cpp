@@ -10,7 +10,7 @@
 #include "rhea/core/log.h"
 #include "rhea/core/printable.h"
 #include "rhea/core/random.h"
-#include "rhea/data/files/data_permissions.h"
+#include "rhea/data/cache/cache_folder.h"
 #include "rhea/data/table/derive_schema.h"
 #include "rhea/data/table/label_checks.h"
 #include "rhea/eval/run_data.h"

@@ -15,7 +15,7 @@
 #include "rhea/data/table/label_checks.h"
 #include "rhea/data/table/refined_table.h"
 #include "rhea/data/table/table_format.h"
-#include "rhea/eval/constraints/fit_constraints.h"
+#include "rhea/eval/constraints/forbidden_answers.h"
 #include "rhea/eval/run_data.h"
 #include "rhea/eval/scores/column_scores.h"
 #include "rhea/finetune/plan/earlier_rows.h"

@@ -12,7 +12,7 @@
 #include "rhea/core/process/outcome.h"
 #include "rhea/core/storage.h"
 #include "rhea/core/text.h"
-#include "rhea/data/files/data_permissions.h"
+#include "rhea/data/cache/cache_folder.h"
 #include "rhea/data/pictures/picture_store.h"
 #include "rhea/data/readers/tables/csv_text.h"
 #include "rhea/eval/hosted/saved_replies.h"

@@ -5,7 +5,7 @@
 #include "rhea/core/lower_case.h"
 #include "rhea/core/storage.h"
 #include "rhea/core/utf8.h"
-#include "rhea/data/files/utf8_only.h"
+#include "rhea/data/files/input_buffer.h"
 #include "rhea/data/readers/tables/csv_text.h"
 #include "rhea/serve/predict/xlsx_writer.h"
 #include "rhea/tokenizers/text/unicode.h"

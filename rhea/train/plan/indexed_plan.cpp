@@ -3,7 +3,7 @@
 #include "rhea/core/error.h"
 #include "rhea/core/process/outcome.h"
 #include "rhea/core/random.h"
-#include "rhea/data/token_files/index_corpus.h"
+#include "rhea/data/token_files/token_cache.h"
 #include "rhea/ops/device/host_copy.h"
 #include "rhea/tokenizers/no_tokenizer.h"
 

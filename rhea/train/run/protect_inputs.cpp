@@ -4,7 +4,7 @@
 #include "rhea/config/train_config.h"
 #include "rhea/core/error.h"
 #include "rhea/core/storage.h"
-#include "rhea/data/files/data_permissions.h"
+#include "rhea/data/cache/cache_folder.h"
 #include "rhea/data/pictures/picture_store.h"
 #include "rhea/pretrained/result_step.h"
 

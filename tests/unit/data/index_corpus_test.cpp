@@ -1,4 +1,4 @@
-#include "rhea/data/token_files/index_corpus.h"
+#include "rhea/data/token_files/token_cache.h"
 
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/data/loader/split.h"

@@ -40,7 +40,7 @@ std::string message_of(const Folder& folder, const std::string& path) {
 TEST(Records, AnObjectOverSeveralLinesMustEnd) {
   const Folder folder;
   EXPECT_THAT_SAYS(message_of(folder, folder.write("a.json", "\n{\n  \"data\": [\n")),
-                   "a.json: object 1: not valid JSON: the file ends inside this object");
+                   "a.json: object 1: the file ends inside the object");
   EXPECT_EQ(rows_of(folder, folder.write("b.json", "{\"data\": []}\n")), (Rows{{"b.json:1", "{\"data\": []}"}}));
 }
 

@@ -1,7 +1,6 @@
 // What the rows of a table decide about its columns, and what the user is told about them.
 #include "rhea/data/sample_formats/prompt_hashes.h"
 #include "rhea/data/table/derive_schema.h"
-#include "rhea/data/table/earlier_outputs.h"
 #include "rhea/data/table/file_columns.h"
 #include "rhea/data/table/label_checks.h"
 #include "rhea/data/table/refined_table.h"

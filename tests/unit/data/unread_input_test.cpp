@@ -6,7 +6,7 @@
 #include "rhea/config/spec/table_spec.h"
 #include "rhea/core/json_string.h"
 #include "rhea/data/sample_formats/chat_record.h"
-#include "rhea/data/table/chat_lines.h"
+#include "rhea/data/table/response_lines.h"
 #include "rhea/hub/bodies/members.h"
 #include "rhea/hub/bodies/python_literal.h"
 #include "rhea/tokenizers/text/pattern.h"

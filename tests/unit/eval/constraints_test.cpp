@@ -1,7 +1,7 @@
 // A guessed constraint accepts every training answer, also in columns that only resemble a kind.
 #include "rhea/data/table/table_example.h"
 #include "rhea/data/table/table_survey.h"
-#include "rhea/eval/constraints/fit_constraints.h"
+#include "rhea/eval/constraints/forbidden_answers.h"
 #include "rhea/eval/row_decoder.h"
 #include "rhea/tokenizers/training/train_bpe.h"
 #include "tests/unit/core/messages.h"
