@@ -148,7 +148,7 @@ class ArrowReader : public RecordReader {
 }  // namespace
 }  // namespace rhea
 
-// The only name that the module exports. rhea/data/readers/arrow_module.cpp calls it, and the caller owns the reader.
+// The only name that the module exports. rhea/data/readers/record_reader.cpp calls it, and the caller owns the reader.
 extern "C" __attribute__((visibility("default"))) rhea::RecordReader* rhea_open_arrow_reader(const char* path,
                                                                                              rhea::SourceKind kind,
                                                                                              const std::string& column,

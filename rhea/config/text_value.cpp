@@ -7,6 +7,8 @@
 
 #include <optional>
 
+#include <unistd.h>
+
 namespace rhea {
 namespace {
 
@@ -70,7 +72,8 @@ Value value_from_text(std::string_view text, const Field& field) {
         return *number;
       }
     } else if constexpr (!std::is_same_v<T, std::string>) {
-      return list_from_texts(split_list(text), field);
+      const bool is_one_path = text.find(',') != std::string_view::npos && ::access(std::string(text).c_str(), F_OK) == 0;
+      return list_from_texts(is_one_path ? std::vector{std::string(text)} : split_list(text), field);
     }
     return std::string(text);
   };

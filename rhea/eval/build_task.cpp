@@ -3,6 +3,7 @@
 #include "rhea/chat/find_template.h"
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
+#include "rhea/core/log_details.h"
 #include "rhea/data/loader/leaked_examples.h"
 #include "rhea/data/table/table_dataset.h"
 #include "rhea/eval/candidates.h"
@@ -18,8 +19,6 @@
 #include "rhea/pretrained/recorded_prompt.h"
 #include "rhea/train/build_dataset.h"
 #include "rhea/train/builders/dataset.h"
-
-#include <algorithm>
 
 namespace rhea {
 namespace {
@@ -102,6 +101,7 @@ Task build_corpus_task(const EvalConfig& config, const Pretrained& source, const
   options.pairs = format.starts_with("preference");
   DatasetConfig data = config.dataset;
   data.streaming = false;
+  const DetailScope details;
   const Dataset dataset = build_dataset(data, tokenizer);
   if (config.held_out && splits) {
     options = with_split(options, Split::kHeldOut, data, *config.held_out, dataset.corpora, tokenizer);

@@ -4,6 +4,7 @@
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
+#include "rhea/core/log_details.h"
 #include "rhea/core/log_filter.h"
 #include "rhea/core/permissions.h"
 #include "rhea/core/process/outcome.h"
@@ -348,6 +349,7 @@ fs::path claim_numbered_folder() {
 }  // namespace
 
 std::vector<Candidate> build_candidates(const EvalConfig& config) {
+  hide_details();
   check_addresses(config);
   if (std::ranges::any_of(config.eval.models, is_model_address)) {
     return build_candidates_with_hosted(config);

@@ -338,7 +338,7 @@ class LoadingHost : public ModelHost {
     const Description& trained = models_[index].model.description;
     const bool is_base = index + config_->eval.models.size() < candidates_.size();
     details.precisions[index] = precision_;
-    log_info("{}: the precision is {}", name, details.precisions[index]);
+    log_detail("{}: the precision is {}", name, details.precisions[index]);
     check_schema_fits_table(trained.dataset, schema_, "eval.schema");
     options.teacher = teacher_.get();
     options.json_schema = schema_;

@@ -152,7 +152,9 @@ def test_a_folder_with_stray_files(work):
 
 def test_doubtful_files_are_named(work):
     write(work, "a.data", [{"text": "Tea."}])
-    assert "looks like JSON lines" in inspect(work, "a.data", "dataset.format=text").stderr
+    refused = rhea("train", "debug", "dataset.path=a.data", "job.dump_folder=out", cwd=work, check=False)
+    assert refused.returncode == 2 and "seems to hold records" in refused.stderr
+    assert '{"text"' in inspect(work, "a.data", "dataset.format=text").stdout
     prompts = write(work, "a.csv", "Tea?\nCoffee?\n")
     result = rhea("predict", "./base", prompts, "--output", "b.csv", "predict.max_new_tokens=1", cwd=work, check=False)
     assert result.returncode == 2 and "may be a prompt or the name of the column" in result.stderr

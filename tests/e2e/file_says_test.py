@@ -201,6 +201,21 @@ def test_no_response_is_cut():
     assert "xxx" not in short.stdout and "1 of 1,200 examples: skipped, because its response would be cut" in short.stderr
 
 
+def test_one_long_example_does_not_enlarge_the_other_steps():
+    rows = [{"prompt": f"{i}: " + "x" * 50, "response": "-"} for i in range(200)]
+    steps = {}
+    for name, more in ("short", []), ("long", [{"prompt": "x" * 3900, "response": "-"}]):
+        data = write(f"{name}.jsonl", rows + more)
+        rhea("finetune", "base", data, f"job.dump_folder={name}", "validation.share=0", "dataset.epochs=1", "metrics.log_freq=1")
+        steps[name] = max(line["step"] for line in read_lines(f"{name}/metrics.jsonl"))
+    assert steps["short"] >= 6 and steps["long"] - steps["short"] in (1, 2)
+
+
+def test_a_path_may_have_a_comma():
+    data = write("faq, old.csv", [{"prompt": "Tea?", "response": "Yes."}])
+    assert "Yes." in inspect(f"dataset.path={data}").stdout
+
+
 def test_a_first_row_that_may_be_a_prompt_is_not_lost():
     Path("lines.csv").write_text("".join(f"Where is parcel {i} now?\n" for i in range(5)))
     command = ["predict", "base", "lines.csv", "--output", "out.jsonl", "predict.max_new_tokens=1"]

@@ -659,7 +659,7 @@ def test_better_calls_do_not_hide_worse_replies():
     train("agent-1", "base", first, f"{FULL} training.steps=300 validation.enable=false")
     train("agent-2", "agent-1", second, f"{FULL} training.steps=200 validation.path={test}")
     assert one_verdict("agent-2", test) == ("mixed", {"worse_measure"})
-    assert rhea_llm.Run("agent-2").scores["tuned"]["macro_f1"] < 0.6
+    assert rhea_llm.Run("agent-2").scores["tuned"]["reply_overlap"] < 0.5
 
 
 def test_replies_do_not_hide_the_gain_in_calls():

@@ -72,7 +72,7 @@ def empty_cells_are_skipped_by_every_format(folder):
     nulls = [{"prompt": "Tea?", **PAIR}, {"prompt": None, **PAIR}, {"prompt": "A?", "chosen": float("nan"), "rejected": "No."}]
     require_pairs(inspect_pairs(folder, nulls), [[user("Tea?")]])
     prompts = [write(folder, "prompts.csv", "prompt,answer\n1/0?,#DIV/0!\n"), "job.recipe=grpo", "grpo.max_new_tokens=8"]
-    require(warnings_of(run(folder, "data inspect", *prompts), "reference answer is a spreadsheet error"), "no warning")
+    require("#DIV/0!" not in run(folder, "data inspect", *prompts).stdout, "a spreadsheet's error is a reference")
     quiz = write(folder, "quiz.csv", "question,A,B,answer\n,x,y,A\nOne?,x,y,B\nTwo?,x,y,\n#REF!,x,y,A\n")
     require([example["reference"] for example in scores(folder, quiz)] == ["y"], "empty cells are scored")
 
@@ -179,12 +179,8 @@ def validate_and_inspect_reject_what_the_run_rejects(folder):
     require_error(rhea("validate", "llama3/small", good, cwd=folder, check=False), 'no field "text"')
 
 
-def what_only_resembles_a_list_of_answers_is_named(folder):
-    table = write(folder, "a.csv", "question,answer\nCapital?,\"['Lima', 'Lima, Peru']\"\n")
+def a_list_of_answers_has_only_strings(folder):
     numbers = write(folder, "b.jsonl", [{"question": "Legs?", "answer": [8, "eight"]}])
-    templates = ["task.prompt={{ question }}", "task.answer={{ answer }}", "eval.max_new_tokens=2"]
-    for command, *settings in ("data inspect", table), ("eval", table, *templates), ("eval", numbers, *templates):
-        require(warnings_of(run(folder, command, *settings), "looks like a list"), f"{command} {settings} is silent")
     require_error(run(folder, "data inspect", numbers, check=False), "must hold only strings")
     grpo = ["job.recipe=grpo", "grpo.rewards=number", "grpo.max_new_tokens=8"]
     require_error(run(folder, "validate", *grpo, numbers, check=False), "a list of strings")

@@ -137,10 +137,10 @@ def test_strings_are_json_only_if_all_are_objects(cells):
 
 
 @pytest.mark.parametrize("slip", ['[{"name": "f", "arguments": {"k": A}}]', '{"name": "f", "arguments": {}}', '[{"name": "f"}]'])
-def test_a_slip_in_a_call_gets_a_warning(slip):
+def test_what_is_no_list_of_calls_is_trained_as_text(slip):
     data = write_rows("drafts.jsonl", [{"prompt": "Q?", "response": slip, "tools": TOOLS}])
     inspect = ["data", "inspect", "model.path=base", f"dataset.path={data}", "dataset.chat_template=t.jinja", *COMMON]
-    assert warnings_of(rhea(*inspect), "names a tool")
+    assert slip in rhea(*inspect).stdout
 
 
 def test_reasoning_without_a_column_gets_a_note():

@@ -324,7 +324,7 @@ def survives_mutations(runner, folder):
 def knows_chats_by_their_columns(runner, folder):
     write(pa.table({"messages": [[{"role": "user", "content": "Hi"}]]}), folder / "chats.parquet", "parquet")
     answer = subprocess.run([runner, "--text", "text", folder / "chats.parquet"], capture_output=True, text=True).stdout
-    require('there is no column "text"; there are "messages"' in answer and "The records look like chats: use dataset.format=chat" in answer, answer)
+    require('there is no column "text"; there are "messages"' in answer and "The records look like chats" in answer, answer)
 
 
 def takes_little_memory(whole_file):

@@ -58,6 +58,7 @@ struct DatasetSpec {
   std::vector<std::uint64_t> leaked_records = {};            // of the validation set: data/loader/leaked_examples.h
   std::int64_t passage_bytes = 0;                            // data/readers/passages.h; 0: text files are not cut
   std::int64_t chat_tokens = 0;          // data/sample_formats/values/long_chats.h; 0: chats are not shortened
+  std::int64_t filled_tokens = 0;        // as in DataLoaderOptions
   std::int64_t budget_milliseconds = 0;  // the training.max_seconds that model.flavor=auto has made steps of
   EpochChoice epochs = {};
   bool knows_trained_examples = true;  // of all runs that the weights have been through

@@ -88,7 +88,7 @@ std::optional<PositionSettings> initial_position(const FinetuneConfig& config) {
   TrainingConfig training;
   read_saved_config(dataset, *spec);
   read_saved_config(training, *spec);
-  return PositionSettings{.dataset = dataset, .seq_len = training.seq_len};
+  return PositionSettings{.dataset = dataset, .seq_len = training.seq_len, .filled_tokens = spec->data.filled_tokens};
 }
 
 EarlierRuns earlier_runs_with(const FinetuneConfig& config, const std::optional<FinetuneConfig>& saved) {
@@ -99,7 +99,9 @@ EarlierRuns earlier_runs_with(const FinetuneConfig& config, const std::optional<
   return {.saved = saved,
           .derived = spec != nullptr ? derived_of(*spec) : SavedSettings(),
           .settings = spec != nullptr ? spec->settings : SavedSettings(),
-          .position = PositionSettings{.dataset = saved->dataset, .seq_len = saved->training.seq_len}};
+          .position = PositionSettings{.dataset = saved->dataset,
+                                       .seq_len = saved->training.seq_len,
+                                       .filled_tokens = spec != nullptr ? spec->data.filled_tokens : 0}};
 }
 
 }  // namespace

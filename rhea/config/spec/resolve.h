@@ -19,6 +19,7 @@ struct LoadedRun {
 struct PositionSettings {
   DatasetConfig dataset;
   std::int64_t seq_len = 0;
+  std::int64_t filled_tokens = 0;
 };
 
 struct EarlierRuns {

@@ -1,6 +1,7 @@
 // The defaults of training.seq_len and of a step's sequences. A small table of short rows fills few sequences, and LoRA learns
 // more in smaller steps.
 
+#include "rhea/config/spec/dataset_spec.h"
 #include "rhea/config/spec/resolve.h"
 #include "rhea/core/log.h"
 
@@ -80,6 +81,10 @@ void choose_sequence_length(FinetuneConfig& config, const KeyTable& keys, const 
   const std::int64_t length =
       earlier.position ? length_at_position(config, earlier.position->seq_len, facts) : length_of_new_run(config, keys, facts);
   config.training.seq_len = length;
+  DatasetSpec spec = spec_of(config.dataset);
+  const bool packs_examples = config.dataset.packing == "greedy" && !counts_pairs(config) && config.dataset.format != "prompt";
+  spec.filled_tokens = earlier.position ? earlier.position->filled_tokens : (packs_examples && length > usual ? usual : 0);
+  set_spec(config.dataset, std::move(spec));
   if (earlier.saved || length == usual) {
     return;
   }

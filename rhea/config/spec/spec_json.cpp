@@ -43,6 +43,7 @@ void visit_members(DatasetSpec& data, const auto& visit) {
   visit("leaked_records", data.leaked_records);
   visit("passage_bytes", data.passage_bytes);
   visit("chat_tokens", data.chat_tokens);
+  visit("filled_tokens", data.filled_tokens);
   visit("budget_milliseconds", data.budget_milliseconds);
   visit("table", data.table);
   visit("hub_commits", data.hub_commits);

@@ -42,6 +42,7 @@ struct DataLoaderOptions {
   Packing packing = Packing::kConcat;
   Overlong overlong = Overlong::kSplit;     // another one needs a packing of whole documents
   std::int64_t packing_window = 1024;       // rows' worth of documents that are packed at once
+  std::int64_t filled_tokens = 0;           // of a packed row, unless it holds one longer document; 0: seq_len
   std::optional<std::int32_t> bos_id = {};  // put before each document; none: nothing
   std::optional<std::int32_t> eos_id = {};  // put after each document; none: nothing
   Split split = Split::kAll;

@@ -3,6 +3,8 @@
 #include "rhea/core/json_text.h"
 #include "rhea/core/json_view.h"
 
+#include <nlohmann/json.hpp>
+
 #include <limits>
 
 namespace rhea {

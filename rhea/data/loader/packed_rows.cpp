@@ -39,12 +39,11 @@ namespace {
 constexpr std::size_t kMostPiecesOfWindow = std::size_t{1} << 18;
 constexpr std::int64_t kMostPiecesOfDocument = std::int64_t{1} << 22;
 
-PackedItems pack_lengths(std::span<const std::int64_t> lengths, const DataLoaderOptions& options) {
-  switch (options.packing) {
-    case Packing::kBestFit: return pack_best_fit(lengths, options.seq_len);
-    case Packing::kGreedy: return pack_greedy(lengths, options.seq_len);
-    default: return pack_first_fit(lengths, options.seq_len);
+PackedItems pack_lengths(std::span<const std::int64_t> lengths, Packing packing, std::int64_t capacity) {
+  if (packing == Packing::kGreedy) {
+    return pack_greedy(lengths, capacity);
   }
+  return packing == Packing::kBestFit ? pack_best_fit(lengths, capacity) : pack_first_fit(lengths, capacity);
 }
 
 class PackedRows : public RowSource {
@@ -135,7 +134,7 @@ class PackedRows : public RowSource {
 
   // How many documents are over-long and what becomes of them, and the share of padding in the next window.
   std::string summary() const override {
-    const std::int64_t rows = std::ssize(window_.rows), positions = rows * seq_len_;
+    const std::int64_t rows = std::ssize(window_.rows), positions = std::max(rows * filled(), window_.targets);
     std::string text = options_.packing == Packing::kNone && !options_.pairs
                            ? "one document per sequence"
                            : fmt::format("{:.2f} % of the first {} sequences is padding",
@@ -302,15 +301,14 @@ class PackedRows : public RowSource {
     }
   }
 
+  std::int64_t filled() const { return options_.filled_tokens > 0 ? std::min(options_.filled_tokens, seq_len_) : seq_len_; }
+
   void pack() {
     std::vector<std::int64_t> lengths;
     for (const Piece& piece : window_.pieces) {
-      lengths.push_back(piece.targets);
+      lengths.push_back(options_.packing == Packing::kNone ? filled() : std::min(piece.targets, filled()));
     }
-    if (options_.packing == Packing::kNone) {
-      std::ranges::fill(lengths, seq_len_);  // each piece then takes a row
-    }
-    PackedItems rows = pack_lengths(lengths, options_);
+    PackedItems rows = pack_lengths(lengths, options_.packing, filled());
     const std::uint64_t key = stream_key(key_, fmt::format("{} {}", window_.epoch, window_.first));
     const Permutation order = options_.shuffle ? Permutation(key, std::ssize(rows)) : Permutation();
     for (std::int64_t i = 0; i < std::ssize(rows); ++i) {

@@ -2,7 +2,6 @@
 
 #include "rhea/chat/chat_renderer.h"
 #include "rhea/core/error.h"
-#include "rhea/data/table/table_format.h"
 
 namespace rhea {
 
@@ -19,10 +18,6 @@ std::shared_ptr<const SampleFormat> build_sample_format(const FormatOptions& opt
     return build_preference_text_format(options);
   }
   ChatRenderer renderer = build_chat_renderer(options, tokenizer, tokenizer_path);
-  if (options.name == "table") {
-    const TableSpec table = parse_table_spec(options.prompt_template);
-    return std::make_shared<TableFormat>(table, table, std::move(renderer));
-  }
   if (options.name == "chat" || options.name == "prompt") {
     return build_chat_format(options, std::move(renderer), rules, lines, options.name == "chat" ? limit : ChatLimit());
   }

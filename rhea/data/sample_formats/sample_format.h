@@ -56,7 +56,7 @@ class SampleFormat {
 };
 
 struct FormatOptions {
-  std::string name = "text";  // a value of dataset.format, or "table", whose prompt_template is its table_schema.json
+  std::string name = "text";  // a value of dataset.format
   TrainOn train_on = TrainOn::kAssistant;
   std::string prompt_template = "alpaca";    // of instruct: "alpaca", a Jinja text or the path of one (.jinja)
   std::vector<std::string> column_map = {};  // "output=answer": the field that is called output here is answer in the files

@@ -7,6 +7,8 @@
 #include "rhea/core/storage.h"
 #include "rhea/data/token_files/llmc_shard.h"
 
+#include <nlohmann/json.hpp>
+
 #include <simdjson.h>
 
 #include <charconv>

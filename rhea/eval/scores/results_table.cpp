@@ -20,14 +20,13 @@
 
 #include <algorithm>
 #include <cmath>
-#include <functional>
 
 namespace rhea {
 namespace {
 
-using TableRows = std::vector<std::vector<std::string>>;
+using TextRows = std::vector<std::vector<std::string>>;
 
-std::string aligned(const TableRows& rows) {
+std::string aligned(const TextRows& rows) {
   std::vector<std::size_t> widths;
   for (const auto& row : rows) {
     widths.resize(row.size());
@@ -46,11 +45,11 @@ std::string aligned(const TableRows& rows) {
 }
 
 // Continues a table that is too wide in further blocks, each with the first column.
-std::string aligned_in_blocks(const TableRows& rows) {
+std::string aligned_in_blocks(const TextRows& rows) {
   const int width = isatty(STDOUT_FILENO) != 0 ? std::min(terminal_width(STDOUT_FILENO), kLineWidth) : kLineWidth;
   std::string text;
-  TableRows block(rows.size());
-  const auto with_column = [&rows](TableRows table, std::size_t column) {
+  TextRows block(rows.size());
+  const auto with_column = [&rows](TextRows table, std::size_t column) {
     for (std::size_t i = 0; i < rows.size(); ++i) {
       table[i].push_back(rows[i][column]);
     }
@@ -59,7 +58,7 @@ std::string aligned_in_blocks(const TableRows& rows) {
   for (std::size_t column = 0; column < rows.front().size(); ++column) {
     if (block.front().size() > 1 && widest_line(aligned(with_column(block, column))) > width) {
       text += aligned(block) + "\n";
-      block = with_column(TableRows(rows.size()), 0);
+      block = with_column(TextRows(rows.size()), 0);
     }
     block = with_column(std::move(block), column);
   }
@@ -67,7 +66,7 @@ std::string aligned_in_blocks(const TableRows& rows) {
 }
 
 // Intervals go below their values, which keeps the table narrow.
-void add_model_rows(const ModelResults& model, std::span<const std::size_t> metrics, TableRows& rows) {
+void add_model_rows(const ModelResults& model, std::span<const std::size_t> metrics, TextRows& rows) {
   std::vector<std::string> values = {model.name};
   std::vector<std::string> intervals = {""};
   for (const std::size_t i : metrics) {
@@ -83,7 +82,7 @@ void add_model_rows(const ModelResults& model, std::span<const std::size_t> metr
 }
 
 std::string score_lines(const std::vector<ModelResults>& models) {
-  TableRows rows = {{"model"}};
+  TextRows rows = {{"model"}};
   std::vector<std::size_t> shown;
   for (std::size_t i = 0; i < models.at(0).metrics.size(); ++i) {
     if (const Metric& metric = models.front().metrics[i]; !metric.name.ends_with(kLiteralMatch)) {
@@ -98,7 +97,7 @@ std::string score_lines(const std::vector<ModelResults>& models) {
 }
 
 std::string literal_match_lines(const TableSpec& table, const std::vector<ModelResults>& models) {
-  TableRows rows = {{"column"}};
+  TextRows rows = {{"column"}};
   std::ranges::transform(models, std::back_inserter(rows.front()), &ModelResults::name);
   for (const OutputColumn& column : table.outputs) {
     std::vector<std::string>& row = rows.emplace_back(1, elide_middle(column.name, 40));
@@ -121,7 +120,7 @@ std::vector<std::string> style_row(const std::string& name, const ResponseStyle&
 std::string baseline_lines(const Scoreboard& board) {
   std::vector<BaselineCheck> checks = check_baselines(board, board.judged_model(), /*has_gain=*/false);
   std::ranges::stable_sort(checks, {}, &BaselineCheck::margin);
-  TableRows rows;
+  TextRows rows;
   for (const BaselineCheck& check : checks) {
     const std::vector<std::string> row = {std::string(check.name()), check.own->name, metric_text(check.metric)};
     if (std::ranges::none_of(rows, [&row](const auto& earlier) { return earlier[0] == row[0] && earlier[1] == row[1]; })) {
@@ -160,7 +159,7 @@ std::string cut_off_line(const ModelResults& model) {
 }
 
 std::string confusion_lines(const ModelResults& model) {
-  TableRows rows = {{"count", "expected", "predicted"}};
+  TextRows rows = {{"count", "expected", "predicted"}};
   for (const Confusion& confusion : commonest_confusions(model.outcomes, 5)) {
     rows.push_back({std::to_string(confusion.count), confusion.expected, confusion.predicted});
   }
@@ -172,7 +171,7 @@ std::string field_lines(const ModelResults& model) {
   const auto ratio = [](std::int64_t part, std::int64_t whole) {
     return whole == 0 ? "-" : fmt::format("{:.1f} % ({}/{})", percent(part, whole), part, whole);
   };
-  TableRows rows = {{"field", "precision", "recall"}};
+  TextRows rows = {{"field", "precision", "recall"}};
   for (const FieldCounts& field : counts_by_field(model.outcomes)) {
     if (rows.size() < kMostRows && field.correct < std::max(field.expected, field.predicted)) {
       rows.push_back({elide_middle(field.name, 40), ratio(field.correct, field.predicted), ratio(field.correct, field.expected)});
@@ -188,7 +187,7 @@ std::string coverage_lines(const ModelResults& model, const ReportedConfidence& 
     return {};
   }
   const std::int64_t wrong = std::ranges::count(model.outcomes, false, &Outcome::correct);
-  TableRows rows;
+  TextRows rows;
   for (const Coverage& row : accuracy_by_coverage(model.outcomes, reported.as_predicted, inputs)) {
     rows.push_back({row.threshold > 0 ? fmt::format("above {}:", row.threshold) : "any:",
                     fmt::format("{:3.0f} % of the rows", percent(row.count, examples)),
@@ -207,7 +206,7 @@ std::string coverage_lines(const ModelResults& model, const ReportedConfidence& 
 }  // namespace
 
 std::string Results::comparison_lines(std::size_t model) const {
-  TableRows rows;
+  TextRows rows;
   for (std::size_t i = 0; i < models_.front().metrics.size(); ++i) {
     const Metric& metric = models_.front().metrics[i];
     if (metric.name.ends_with(".constant_error") || metric.name.ends_with(kLiteralMatch)) {
@@ -228,7 +227,7 @@ std::string Results::style_lines() const {
   if (std::ranges::count(checks_, nullptr) > 0) {
     return {};
   }
-  TableRows rows = {{"responses of", "words", "repetition", "cut off"}};
+  TextRows rows = {{"responses of", "words", "repetition", "cut off"}};
   for (std::size_t model = 0; model < models_.size(); ++model) {
     rows.push_back(style_row(models_[model].name, checks_[model]->style));
   }

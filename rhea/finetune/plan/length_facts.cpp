@@ -145,13 +145,12 @@ std::int64_t context_of_model(const FinetuneConfig& config) {
 // Tries the lengths in `config` itself, since a copy would lack what a recipe's own type says about its memory.
 std::int64_t longest_that_fits(FinetuneConfig& config, std::int64_t wanted, const RunPlace& place) {
   constexpr std::int64_t kStep = 256;
-  constexpr std::int64_t kLongest = 8192;
   constexpr double kUsableMemory = 0.8;  // the run checks its plan again, when less is free
   const auto shapes = build_model(open_model_header(config.model.path, /*needs_tokenizer=*/false, *saved_runs_of(config.job)));
   plan_precision(config.training.mixed_precision_param, *shapes, place.device);
   std::int64_t& length = config.training.seq_len;
   const std::int64_t least = length;
-  length = std::min({(wanted + kStep - 1) / kStep * kStep, kLongest, shapes->shape().max_seq_len});
+  length = std::min({(wanted + kStep - 1) / kStep * kStep, shapes->shape().max_seq_len});
   const auto peak = [&] { return static_cast<double>(plan_finetuning(config, *shapes, place.ranks, place.device).peak); };
   while (length > least && peak() > kUsableMemory * place.free.bytes) {
     length -= kStep;

@@ -204,6 +204,11 @@ void survey_pretraining_data(TrainConfig& config, const KeyTable& keys) {
   if (has_position || !keys.has_key("dataset.split")) {
     return;
   }
+  for (const std::string& path : keys.is_given("dataset.format") ? std::vector<std::string>() : config.dataset.path) {
+    if (std::filesystem::is_regular_file(path) && kind_of(path) == SourceKind::kText) {
+      detect_format(dataset_files(config.dataset, {path}), {});  // rejects records under the name of a text
+    }
+  }
   if (adopt_own_splits(config, keys, /*may_choose_validation=*/false)) {
     survey_dataset(config.dataset);
   }

@@ -52,6 +52,7 @@ DataLoaderOptions loader_options(const TrainConfig& config, const Dataset& datas
   options.document_mask = config.dataset.document_mask;
   options.packing = packing(config.dataset);
   options.overlong = overlong(config.dataset, dataset);
+  options.filled_tokens = spec_of(config.dataset).filled_tokens;
   options.weights = config.dataset.weights;
   options.share_prefixes = config.training.share_prefixes;
   options.pairs = config.dataset.format.starts_with("preference") && options.overlong != Overlong::kSplit;

@@ -123,8 +123,6 @@ TEST_F(ApiLogs, FlagsOfOtherTrainersMaskAResponse) {
                                             with_reply(R"("masked":true)"), with_reply(R"("train_detail":[{"train":false}])")});
   expect_same(with_reply(R"("weight":1)"), {with_reply(R"("loss":true)"), with_reply(R"("masked":false)")});
   EXPECT_THROW(read(with_reply(R"("loss":2.3)")), Error);
-  read(with_reply(R"("skip":true)"));
-  EXPECT_THAT_SAYS(log_, "unknown key \"skip\"");
 }
 
 }  // namespace

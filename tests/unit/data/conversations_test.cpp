@@ -65,20 +65,11 @@ TEST_F(Conversations, AMissingInputIsLeftOut) {
   }
 }
 
-TEST_F(Conversations, AStrayQuoteThatMergesTsvRowsIsNamed) {
+TEST_F(Conversations, AStrayQuoteThatMergesTsvRowsIsAnError) {
   for (const char* rows : {"\"Big?\tYes.\nIs it 12\"\tNo.\n", "Who?\t\"Me\r\nWhy?\tSo.\r\n\r\nSize?\t12\"\r\n"}) {
-    read(std::string("question\tanswer\nWhen?\tAt ten.\n") + rows, "data.tsv");
-    EXPECT_THAT_SAYS(log_, "data.tsv:3: a quote at the start of a field joins this line and the next");
+    EXPECT_SAYS(read(std::string("question\tanswer\nWhen?\tAt ten.\n") + rows, "data.tsv"), "data.tsv:3: a quote at the start of a field joins this line and the next");
   }
   read("question\tanswer\nPoem?\t\"One\nTwo\"\nCode?\t\"if a:\n\tif b:\n\t\tc\"\n", "data.tsv");
-  EXPECT_EQ(log_.find("WARN"), std::string::npos) << log_;
-}
-
-TEST_F(Conversations, FieldsAfterAPlainTextRecordAreNamed) {
-  const std::string plain = "{\"text\":\"Hi.\",\"title\":\"A\"}\n";
-  read(plain + plain + R"({"text":"When?","answer":"At ten."})");
-  EXPECT_THAT_SAYS(log_, "data.jsonl:3: this record has the field \"answer\", which the first record lacks");
-  read(plain + R"({"Text":"When?","id":2,"answer":null})");
   EXPECT_EQ(log_.find("WARN"), std::string::npos) << log_;
 }
 

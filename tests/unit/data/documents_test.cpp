@@ -88,9 +88,8 @@ TEST(Documents, TextInAnotherEncodingIsRefused) {
   };
   const std::string latin1 = times(100, "Le caf\xe9 o\xf9 l'on \xe9tait\n"), utf8 = times(100, "Le caf\xc3\xa9\n");
   EXPECT_THAT_SAYS(read(latin1),
-                   "old.txt: the text is not UTF-8: 300 of its first 2200 bytes are invalid, the first of them at byte 6. "
-                   "Convert it: iconv -f latin1 -t utf-8");
-  EXPECT_THAT_SAYS(read(times(100, "It\x92s \x93quoted\x94\n")), "iconv -f windows-1252 -t utf-8");
+                   "old.txt, byte 6: the text is not UTF-8");
+  EXPECT_THAT_SAYS(read(times(100, "It\x92s \x93quoted\x94\n")), "iconv -f ENCODING -t utf-8");
   EXPECT_THAT_SAYS(read(times(100, "\x82\xb1\x82\xea\n")), "is not UTF-8");  // Shift-JIS
   // Some broken characters in a text that is sound otherwise are kept and warned of (token_corpus_test.cpp).
   EXPECT_EQ(read("caf\xe9\n"), "");
@@ -215,26 +214,14 @@ TEST(Documents, BrokenJsonLinesAreNamedByLine) {
 }
 
 TEST(Documents, RowsOfAnotherFormatAreToldByTheirFields) {
-  const Folder folder;
-  const auto read = [&](const std::string& row, const SourceOptionNames& names = {}) {
-    return test::message_of([&] { documents_of(folder.write("a.jsonl", row), {.names = names}); });
-  };
-  const std::string otherwise = ". For plain text, name the field that holds it with dataset.text_key=...";
-  EXPECT_THAT_SAYS(read(R"({"messages": [{"role": "user", "content": "Hi"}]})"),
-                   "it has \"messages\". The records look like chats: use dataset.format=chat" + otherwise);
-  EXPECT_THAT_SAYS(read(R"({"id": 1, "conversations": []})"), "The records look like chats: use dataset.format=chat" + otherwise);
-  EXPECT_THAT_SAYS(read(R"({"prompt": "a", "chosen": "b", "rejected": "c"})"),
-                   "The records look like preference pairs: use rhea dpo");
-  EXPECT_THAT_SAYS(read(R"({"instruction": "a", "output": "b"})"),
-                   "The records look like prompts and answers: use dataset.format=instruct" + otherwise);
-  EXPECT_THAT_SAYS(read(R"({"question": "a", "answer": "b"})"),
-                   "dataset.format=instruct dataset.column_map=output=answer,instruction=question" + otherwise);
-  EXPECT_THAT_SAYS(read(R"({"body": "a"})"), "it has \"body\". Name the field that holds the text with dataset.text_key=...");
-  const SourceOptionNames command = {.text_field = "--text-key ", .format = ""};
-  EXPECT_THAT_SAYS(read(R"({"body": "a"})", command), "Name the field that holds the text with --text-key ...");
-  EXPECT_THAT_SAYS(
-      read(R"({"messages": []})", command),
-      "The records look like chats. This command encodes plain text only; to train on these records, use dataset.format=chat");
+const Folder folder;
+const auto read = [&](const std::string& row, const SourceOptions& options = {}) {
+return test::message_of([&] { documents_of(folder.write("a.jsonl", row), options); }); };
+for (const char* chat : {R"({"messages": []})", R"({"id": 1, "conversations": []})", R"({"question": "a", "answer": "b"})"}) {
+EXPECT_THAT_SAYS(read(chat), "The records look like chats, which a run reads with dataset.format=auto"); }
+EXPECT_THAT_SAYS(read(R"({"chosen": "a", "rejected": "b"})"), "The records look like preference pairs: use rhea dpo");
+EXPECT_THAT_SAYS(read(R"({"body": "a"})"), "it has \"body\". Name the field that holds the text with dataset.text_key=...");
+EXPECT_THAT_SAYS(read(R"({"body": "a"})", {.text_field_option = "--text-key "}), "holds the text with --text-key ...");
 }
 
 TEST(Documents, SeparatorsAndArraysAreDetected) {

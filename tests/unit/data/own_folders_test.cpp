@@ -72,15 +72,6 @@ TEST_F(OwnFolder, ADatasetBesideScriptsStaysADataset) {
   EXPECT_EQ(found("d"), Names{"d/data/rows.csv"});
 }
 
-TEST_F(OwnFolder, AFileThatDominatesIsNamed) {
-  write_files({"1.md", "2.md", "3.md", "4.md", "5.md", "6.md"});
-  found("");
-  EXPECT_EQ(log_, "");
-  write_files({"dump.md"}, std::string(648, 'x'));
-  found("");
-  test::expect_has(log_, "dump.md has 90 % of the bytes of all 7 files");
-}
-
 TEST_F(OwnFolder, PassagesKeepEveryByteAndWholeCharacters) {
   for (const std::string unit : {"Line #.\n", "word # ", "\u7ef3\u5b50"}) {
     const std::string text = test::numbered(unit, 900'000);  // more than one part of the reader

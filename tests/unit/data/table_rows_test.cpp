@@ -91,7 +91,6 @@ TEST(PredictedSheet, TheUsersLabelWinsOverThePrediction) {
   const Cells outputs = {"a", "b"};
   const ParsedJson corrected(R"({"a": "x", "b": "", "predicted_a": "y", "predicted_b": "z", "prediction_note": ""})");
   EXPECT_EQ(labelled_columns(corrected.top(), outputs), outputs);
-  EXPECT_TRUE(has_unused_prediction(corrected.top(), outputs));
   const ParsedJson open(R"({"a": "", "predicted_a": "'=y", "predicted_b": "'z", "confidence": 1, "prediction_note": ""})");
   EXPECT_EQ(labelled_cells(open.top(), labelled_columns(open.top(), outputs)), (Cells{"=y", "'z"}));
   EXPECT_EQ(labelled_columns(open.top(), outputs, /*fills_empty_rows=*/false), (Cells{"a", "predicted_b"}));

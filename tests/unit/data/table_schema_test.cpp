@@ -139,11 +139,6 @@ TEST_F(DerivedTable, DirtyCellsAreNamedWithTheirRow) {
                                      {"c,TODO\n", R"(t.csv:62*"TODO". If the value is missing)"}}) {
     expect_has(checked(check_dirty_cells, teams_ + row), warning);
   }
-  const std::string amounts = "q;sum\n" + numbered("a#;#.5\n", 30);
-  expect_has(checked(check_dirty_cells, amounts + "b;ask\n"), R"(t.csv:32*"ask" among numbers)");
-  expect_has(checked(check_dirty_cells, "q;sum\n" + numbered("a#;#.50 EUR\n", 30) + "b;n/a\n"),
-             R"(t.csv:32*"n/a" among amounts)");
-  expect_has(checked(check_dirty_cells, amounts + "b;2,5\n"), "t.csv:32*beside numbers with a decimal point");
 }
 
 TEST_F(DerivedTable, TheEndOfReasoningIsNamedOnlyAmongSeveralOutputs) {

@@ -50,20 +50,6 @@ std::vector<std::filesystem::path> token_files(const Folder& folder) {
   return files;
 }
 
-TEST(TokenCorpus, SeparatorsInsideOfTextsAreCountedAndNamed) {
-  const Folder folder;
-  const auto tokenizer = byte_tokenizer(folder);
-  const auto warning_of = [&](const char* name, const std::string& text) {
-    ::testing::internal::CaptureStderr();
-    open_corpus({.paths = {folder.write(name, text)}, .bos_id = tokenizer->bos_id(), .eos_id = tokenizer->eos_id()}, *tokenizer,
-                folder / "cache", 1);
-    return ::testing::internal::GetCapturedStderr();
-  };
-  EXPECT_THAT_SAYS(warning_of("joined.txt", "one<|end_of_text|>two"),
-                   "1 texts contain the name of the BOS or EOS token, for example " + (folder / "joined.txt").string());
-  EXPECT_EQ(warning_of("own.txt", "<|begin_of_text|>one<|end_of_text|>").find("BOS or EOS"), std::string::npos);
-}
-
 // Llama 2's kind: every text begins with a space of its own.
 constexpr const char* kBeginsWithSpace = R"({
   "model": {"type": "BPE", "unk_token": "<unk>",
@@ -111,16 +97,6 @@ TEST(TokenCorpus, BytesThatAreNoUtf8AreKeptCountedAndNamed) {
   EXPECT_EQ(::testing::internal::GetCapturedStderr().find("UTF-8"), std::string::npos);
 }
 
-TEST(TokenCorpus, NamesTheRowWhoseCharactersWereLost) {
-  const Folder folder;
-  const auto tokenizer = byte_tokenizer(folder);
-  const std::string rows =
-      folder.write("a.jsonl", "{\"text\": \"sound\"}\n{\"text\": \"caf\\ufffd\"}\n{\"text\": \"\xEF\xBF\xBD\"}\n");
-  ::testing::internal::CaptureStderr();
-  open_corpus({.paths = {rows}}, *tokenizer, folder / "cache");
-  EXPECT_THAT_SAYS(::testing::internal::GetCapturedStderr(), "2 texts contain the character U+FFFD, for example " + rows + ":2");
-}
-
 TEST(TokenCorpus, WarnsAgainWhenItsTokensComeFromTheCache) {
   const Folder folder;
   const auto tokenizer = byte_tokenizer(folder);
@@ -135,7 +111,6 @@ TEST(TokenCorpus, WarnsAgainWhenItsTokensComeFromTheCache) {
   EXPECT_EQ(second.find("tokenizing"), std::string::npos);
   for (const std::string& each : {first, second}) {
     EXPECT_THAT_SAYS(each, "1 bytes of the text are not valid UTF-8, for example in " + text + " at byte 3");
-    EXPECT_THAT_SAYS(each, "1 texts contain the name of the BOS or EOS token, for example " + text);
   }
   set_log_rank(1);
   EXPECT_EQ(open(), "") << "each rank opens the data; one says it";

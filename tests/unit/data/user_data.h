@@ -4,6 +4,7 @@
 #include "rhea/data/sample_formats/build_format.h"
 #include "rhea/data/sample_formats/detect_format.h"
 #include "rhea/data/sample_formats/sample_format.h"
+#include "rhea/data/table/table_format.h"
 #include "rhea/data/token_files/token_cache.h"
 #include "tests/unit/data/fixtures.h"
 
@@ -26,7 +27,10 @@ class UserData : public ::testing::Test {
     std::filesystem::remove_all(folder_ / "cache");
     SourceOptions sources{.paths = {folder_.write(name, bytes)}};
     options_.name = format_.empty() ? detect_format(find_sources(sources), options_.column_map).name : format_;
-    sources.format = build_sample_format(options_, *tokenizer_, folder_ / "model");
+    if (format_ == "table") {
+const TableSpec table = parse_table_spec(options_.prompt_template);
+sources.format = std::make_shared<TableFormat>(table, table, build_chat_renderer(options_, *tokenizer_, folder_ / "model"));
+} else { sources.format = build_sample_format(options_, *tokenizer_, folder_ / "model"); }
     const LogCapture capture(log_);
     const auto corpus = open_corpus(sources, *tokenizer_, folder_ / "cache");
     text_.clear();

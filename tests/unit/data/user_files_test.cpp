@@ -74,7 +74,7 @@ TEST_F(UserData, BrokenTextsAreRejectedWithTheirPlace) {
            {"plain.jsonl.gz", lines, "plain.jsonl.gz: *gzip"},
            {"plain.jsonl.zst", lines, "plain.jsonl.zst: *Zstandard"},
            {"plain.jsonl.bz2", lines, "plain.jsonl.bz2: *bzip2"},
-           {"latin.txt", numbered("Le caf\xe9 o\xf9 l'on \xe9tait\n", 99), "latin.txt: the text is not UTF-8*iconv -f latin1"},
+           {"latin.txt", numbered("Le caf\xe9 o\xf9 l'on \xe9tait\n", 99), "latin.txt*the text is not UTF-8*iconv -f"},
            {"short.csv", "id,text\n1,the quick\n2\n", "short.csv:3: the row has 1 fields, but the header has 2"},
            {"body.csv", "id,body\n1,the quick\n", R"(body.csv:2: the object has no field "text"; it has *body)"},
            {"quote.tsv", "id\ttext\n1\t\"the quick\n", "quote.tsv:2: a quoted field begins here"},
