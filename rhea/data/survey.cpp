@@ -2,7 +2,6 @@
 
 #include "rhea/core/error.h"
 #include "rhea/core/failure.h"
-#include "rhea/core/stop_signal.h"
 #include "rhea/data/readers/passages.h"
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/data/table/derive_schema.h"

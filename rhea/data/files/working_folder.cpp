@@ -2,7 +2,6 @@
 
 #include "rhea/core/error.h"
 #include "rhea/core/process/outcome.h"
-#include "rhea/core/stop_signal.h"
 #include "rhea/data/files/byte_stream.h"
 #include "rhea/data/files/data_formats.h"
 #include "rhea/data/files/unsupported_files.h"

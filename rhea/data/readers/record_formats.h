@@ -21,6 +21,9 @@ std::unique_ptr<RecordReader> open_csv(std::string path, InputBuffer input, char
 // Reads one sheet of a workbook like a CSV file. An empty `sheet` means the only one with data, or with known columns.
 std::unique_ptr<RecordReader> open_xlsx(const std::string& path, const std::string& sheet, const TableOptions& options);
 
+// Throws Error at the first record that is not UTF-8.
+std::unique_ptr<RecordReader> only_utf8(std::unique_ptr<RecordReader> records);
+
 // JSONL, whose lines come as they are, without the blank ones; indented objects, one after the other; or one array of objects.
 std::unique_ptr<RecordReader> open_json(std::string path, InputBuffer input);
 

@@ -111,10 +111,9 @@ std::unique_ptr<RecordReader> open_stored_records(const SourceFile& file, std::u
   InputBuffer input(std::move(stored));
   input.skip_byte_order_mark(file.path);
   if (file.kind == SourceKind::kCsv || file.kind == SourceKind::kTsv) {
-    return std::make_unique<Utf8Records>(
-        open_csv(file.path.string(), std::move(input), file.kind == SourceKind::kCsv ? ',' : '\t', options));
+    return only_utf8(open_csv(file.path.string(), std::move(input), file.kind == SourceKind::kCsv ? ',' : '\t', options));
   }
-  auto records = std::make_unique<Utf8Records>(open_json(file.path.string(), std::move(input)));
+  auto records = only_utf8(open_json(file.path.string(), std::move(input)));
   return with_json_variants(std::move(records), /*may_be_wrapped=*/file.kind == SourceKind::kJson);
 }
 
@@ -125,6 +124,10 @@ std::unique_ptr<RecordReader> open_arrow_records(const SourceFile& file, const s
 std::unique_ptr<RecordReader> open_parquet_records(const SourceFile& file, const std::string& column, const ParquetInput& input,
                                                    const ReadOptions& rules) {
   return open_in_arrow_module(file, column, &input, rules);
+}
+
+std::unique_ptr<RecordReader> only_utf8(std::unique_ptr<RecordReader> records) {
+  return std::make_unique<Utf8Records>(std::move(records));
 }
 
 }  // namespace rhea

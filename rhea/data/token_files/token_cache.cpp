@@ -24,7 +24,6 @@
 #include <chrono>
 #include <limits>
 #include <numeric>
-#include <optional>
 #include <random>
 #include <set>
 #include <sstream>

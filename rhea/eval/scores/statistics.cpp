@@ -4,7 +4,6 @@
 #include "rhea/eval/matching/reference.h"
 #include "rhea/eval/pictures/character_errors.h"
 #include "rhea/eval/scores/column_scores.h"
-#include "rhea/eval/scores/distinct_inputs.h"
 #include "rhea/eval/scores/label_metrics.h"
 #include "rhea/eval/scores/metric_traits.h"
 #include "rhea/eval/scores/run_task.h"

@@ -2,7 +2,6 @@
 
 #include "rhea/core/error.h"
 #include "rhea/core/random.h"
-#include "rhea/core/text.h"
 #include "rhea/data/loader/shuffle.h"
 #include "rhea/eval/matching/reference.h"
 #include "rhea/eval/scores/structured_scores.h"

@@ -67,7 +67,8 @@ TEST_F(Conversations, AMissingInputIsLeftOut) {
 
 TEST_F(Conversations, AStrayQuoteThatMergesTsvRowsIsAnError) {
   for (const char* rows : {"\"Big?\tYes.\nIs it 12\"\tNo.\n", "Who?\t\"Me\r\nWhy?\tSo.\r\n\r\nSize?\t12\"\r\n"}) {
-    EXPECT_SAYS(read(std::string("question\tanswer\nWhen?\tAt ten.\n") + rows, "data.tsv"), "data.tsv:3: a quote at the start of a field joins this line and the next");
+    EXPECT_SAYS(read(std::string("question\tanswer\nWhen?\tAt ten.\n") + rows, "data.tsv"),
+                "data.tsv:3: a quote at the start of a field joins this line and the next");
   }
   read("question\tanswer\nPoem?\t\"One\nTwo\"\nCode?\t\"if a:\n\tif b:\n\t\tc\"\n", "data.tsv");
   EXPECT_EQ(log_.find("WARN"), std::string::npos) << log_;

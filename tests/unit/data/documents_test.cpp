@@ -87,8 +87,7 @@ TEST(Documents, TextInAnotherEncodingIsRefused) {
     return all;
   };
   const std::string latin1 = times(100, "Le caf\xe9 o\xf9 l'on \xe9tait\n"), utf8 = times(100, "Le caf\xc3\xa9\n");
-  EXPECT_THAT_SAYS(read(latin1),
-                   "old.txt, byte 6: the text is not UTF-8");
+  EXPECT_THAT_SAYS(read(latin1), "old.txt, byte 6: the text is not UTF-8");
   EXPECT_THAT_SAYS(read(times(100, "It\x92s \x93quoted\x94\n")), "iconv -f ENCODING -t utf-8");
   EXPECT_THAT_SAYS(read(times(100, "\x82\xb1\x82\xea\n")), "is not UTF-8");  // Shift-JIS
   // Some broken characters in a text that is sound otherwise are kept and warned of (token_corpus_test.cpp).
@@ -214,14 +213,16 @@ TEST(Documents, BrokenJsonLinesAreNamedByLine) {
 }
 
 TEST(Documents, RowsOfAnotherFormatAreToldByTheirFields) {
-const Folder folder;
-const auto read = [&](const std::string& row, const SourceOptions& options = {}) {
-return test::message_of([&] { documents_of(folder.write("a.jsonl", row), options); }); };
-for (const char* chat : {R"({"messages": []})", R"({"id": 1, "conversations": []})", R"({"question": "a", "answer": "b"})"}) {
-EXPECT_THAT_SAYS(read(chat), "The records look like chats, which a run reads with dataset.format=auto"); }
-EXPECT_THAT_SAYS(read(R"({"chosen": "a", "rejected": "b"})"), "The records look like preference pairs: use rhea dpo");
-EXPECT_THAT_SAYS(read(R"({"body": "a"})"), "it has \"body\". Name the field that holds the text with dataset.text_key=...");
-EXPECT_THAT_SAYS(read(R"({"body": "a"})", {.text_field_option = "--text-key "}), "holds the text with --text-key ...");
+  const Folder folder;
+  const auto read = [&](const std::string& row, const SourceOptions& options = {}) {
+    return test::message_of([&] { documents_of(folder.write("a.jsonl", row), options); });
+  };
+  for (const char* chat : {R"({"messages": []})", R"({"id": 1, "conversations": []})", R"({"question": "a", "answer": "b"})"}) {
+    EXPECT_THAT_SAYS(read(chat), "The records look like chats, which a run reads with dataset.format=auto");
+  }
+  EXPECT_THAT_SAYS(read(R"({"chosen": "a", "rejected": "b"})"), "The records look like preference pairs: use rhea dpo");
+  EXPECT_THAT_SAYS(read(R"({"body": "a"})"), "it has \"body\". Name the field that holds the text with dataset.text_key=...");
+  EXPECT_THAT_SAYS(read(R"({"body": "a"})", {.text_field_option = "--text-key "}), "holds the text with --text-key ...");
 }
 
 TEST(Documents, SeparatorsAndArraysAreDetected) {

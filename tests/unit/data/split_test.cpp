@@ -144,8 +144,8 @@ TEST_F(HeldOutSplit, ExcludesAPairAsAWhole) {
 TEST(ValidationDuplicates, CountEachCopyAndOnlyWholePairs) {
   const Folder first;
   const Folder second;
-  const std::array training = {CorpusSplit(make_corpus(first, {{1}, {2}}, 9), Split::kAll, 0)};
-  const std::array validation = {CorpusSplit(make_corpus(second, {{1}, {2}, {2}, {1}, {1}, {3}}, 9), Split::kAll, 0)};
+  const std::array training = {CorpusSplit(make_corpus(first, {{1}, {2}}, 9), {})};
+  const std::array validation = {CorpusSplit(make_corpus(second, {{1}, {2}, {2}, {1}, {1}, {3}}, 9), {})};
   EXPECT_EQ(count_duplicates(training, validation, /*pairs=*/false), 5);
   EXPECT_EQ(count_duplicates(training, validation, /*pairs=*/true), 1);
 }

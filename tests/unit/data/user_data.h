@@ -28,9 +28,11 @@ class UserData : public ::testing::Test {
     SourceOptions sources{.paths = {folder_.write(name, bytes)}};
     options_.name = format_.empty() ? detect_format(find_sources(sources), options_.column_map).name : format_;
     if (format_ == "table") {
-const TableSpec table = parse_table_spec(options_.prompt_template);
-sources.format = std::make_shared<TableFormat>(table, table, build_chat_renderer(options_, *tokenizer_, folder_ / "model"));
-} else { sources.format = build_sample_format(options_, *tokenizer_, folder_ / "model"); }
+      const TableSpec table = parse_table_spec(options_.prompt_template);
+      sources.format = std::make_shared<TableFormat>(table, table, build_chat_renderer(options_, *tokenizer_, folder_ / "model"));
+    } else {
+      sources.format = build_sample_format(options_, *tokenizer_, folder_ / "model");
+    }
     const LogCapture capture(log_);
     const auto corpus = open_corpus(sources, *tokenizer_, folder_ / "cache");
     text_.clear();
