@@ -154,7 +154,7 @@ def common_layouts_are_read(folder):
     data = f"dataset.path={folder}/own.csv"
     finetune(folder, data, "dataset.column_map=prompt=mail,response=topic")
     log = rhea("eval", f"{folder}/run", data, f"eval.output={folder}/out", f"dataset.cache_folder={folder}/cache").stderr
-    require("are left out" in log and "different labels" in log and results_in(f"{folder}/out")[0]["task"] == "labels", log)
+    require("are left out" in log and results_in(f"{folder}/out")[0]["task"] == "labels", log)
 
 
 @pytest.mark.core

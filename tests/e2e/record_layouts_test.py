@@ -179,7 +179,7 @@ def validate_and_inspect_reject_what_the_run_rejects(folder):
     require_error(rhea("validate", "llama3/small", good, cwd=folder, check=False), 'no field "text"')
 
 
-def a_list_of_answers_has_only_strings(folder):
+def test_a_list_of_answers_has_only_strings(folder):
     numbers = write(folder, "b.jsonl", [{"question": "Legs?", "answer": [8, "eight"]}])
     require_error(run(folder, "data inspect", numbers, check=False), "must hold only strings")
     grpo = ["job.recipe=grpo", "grpo.rewards=number", "grpo.max_new_tokens=8"]

@@ -162,7 +162,7 @@ void replace_by_conversation_hashes(const TokenCorpus& corpus, std::int64_t item
 PromptTexts::PromptTexts(const Tokenizer& tokenizer, bool lacks_mask, bool splits_by_hash)
     : lacks_mask_(lacks_mask), splits_by_hash_(splits_by_hash) {
   for (std::int32_t id = 0; id < tokenizer.vocab_size(); ++id) {
-    visible_.push_back(comparable_text(tokenizer.decode(std::span(&id, 1), /*skip_special_tokens=*/true)));
+    visible_.push_back(squeezed_text(tokenizer.decode(std::span(&id, 1), /*skip_special_tokens=*/true)));
     is_special_.push_back(tokenizer.is_special(id));
   }
 }

@@ -30,7 +30,6 @@ std::uint64_t split_key() {
 // `share` itself is the bound if that misses by at most a quarter.
 double fitted_share(const std::vector<std::int64_t>& deciding, std::uint64_t key, double share, bool is_exact) {
   std::vector<double> draws;
-  draws.reserve(deciding.size());
   for (const std::int64_t item : deciding) {
     draws.push_back(uniform(key, static_cast<std::uint64_t>(item)));
   }

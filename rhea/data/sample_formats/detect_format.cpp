@@ -121,13 +121,10 @@ void visit_each_record(std::span<const SourceFile> files, const std::vector<std:
 
 std::string_view layout_of_messages(std::string_view field) {
   const std::string name = canonical_field_name(field);
-  if (name == "contents") {
-    return "Gemini";
+  if (name == "contents" || name == "conversations") {
+    return name == "contents" ? "Gemini" : "ShareGPT";
   }
-  if (field == "chat") {
-    return "conversations";
-  }
-  return name == "conversations" ? "ShareGPT" : "OpenAI messages";
+  return field == "chat" ? "conversations" : "OpenAI messages";
 }
 
 std::string_view layout_of_prompt(std::string_view field) {

@@ -249,12 +249,13 @@ class PairReader {
       append_history(field_at(*record_, history), messages);
     }
     const JsonView field = field_at(*record_, path);
-    if (const auto request = read_logged_request(field, find_field(*record_, chosen))) {
+    if (is_logged_request(field, find_field(*record_, chosen))) {
+      const ChatRecord request = LoggedRequest(field).read();
       is_logged_ = true;
-      pair_.defect = request->defect;
-      pair_.warnings.insert(request->warnings.begin(), request->warnings.end());
-      messages.insert(messages.end(), request->messages.begin(), request->messages.end());
-      pair_.tools = request->tools;
+      pair_.defect = request.defect;
+      pair_.warnings.insert(request.warnings.begin(), request.warnings.end());
+      messages.insert(messages.end(), request.messages.begin(), request.messages.end());
+      pair_.tools = request.tools;
       return messages;
     }
     const std::string input = field.is_array() || field.is_object() ? "" : fields_.take_input();

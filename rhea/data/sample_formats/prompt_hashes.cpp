@@ -17,7 +17,7 @@ std::vector<std::uint64_t> hash_each_exchange(std::span<const jinja::Value> mess
     if (string_field(message, "role") == "system") {
       continue;
     }
-    std::string text = comparable_text(content_text(without_reasoning(message)));
+    std::string text = squeezed_text(content_text(without_reasoning(message)));
     for (const jinja::Value& call : list_field(message, "tool_calls")) {
       text += jinja::to_json(call, {});
     }
@@ -33,7 +33,7 @@ std::vector<std::uint64_t> hash_each_exchange(std::span<const jinja::Value> mess
 
 }  // namespace
 
-std::string comparable_text(std::string text) {
+std::string squeezed_text(std::string text) {
   std::erase_if(text, [](unsigned char c) { return std::isspace(c) != 0; });
   return lower_case(std::move(text));
 }
@@ -44,7 +44,7 @@ PromptHashes hash_messages(std::span<const jinja::Value> messages) {
   std::string turns;
   std::string responses;
   for (const jinja::Value& message : messages) {
-    const std::string text = comparable_text(content_text(message));
+    const std::string text = squeezed_text(content_text(message));
     if (string_field(message, "role") == "system") {
       system += text;
     } else if (is_assistant(message)) {

@@ -28,7 +28,7 @@ struct PromptHashes {
 };
 
 // Returns the text without white space and the case of ASCII letters.
-std::string comparable_text(std::string text);
+std::string squeezed_text(std::string text);
 
 PromptHashes hash_messages(std::span<const jinja::Value> messages);
 PromptHashes hash_exchange(std::string_view prompt, std::string_view response);

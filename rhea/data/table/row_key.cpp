@@ -106,7 +106,7 @@ std::uint64_t hash_of_cells(const JsonView& record, std::span<const std::string>
     const auto number = cell.size() <= kExactDigits ? parse_number<double>(cell) : std::nullopt;
     cell = number ? fmt::to_string(*number) : to_normal_form(NormalForm::kNfc, cell);
   }
-  return xxh64(comparable_text(fmt::to_string(fmt::join(cells, "|"))));
+  return xxh64(squeezed_text(fmt::to_string(fmt::join(cells, "|"))));
 }
 
 }  // namespace rhea

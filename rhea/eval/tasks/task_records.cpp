@@ -178,11 +178,11 @@ class TaskRecordReader {
  public:
   TaskRecordReader(const DatasetConfig& dataset, const TaskConfig& task) : templates_(dataset, task) {}
 
-  void read(const SourceFile& file, const ReadOptions& rules) {
+  void read(const SourceFile& file, const ReadOptions& rules, const TableOptions& options) {
     if (!is_records(file.kind)) {
       fail_usage("{}: the templates of [task] need records with fields, such as JSONL, CSV or Parquet", file.path.string());
     }
-    const auto reader = open_records(file, "", rules);
+    const auto reader = open_records(file, "", rules, options);
     JsonParser parser;
     for (std::string json; reader->next(json);) {
       const std::string place = reader->place();
@@ -230,8 +230,9 @@ class TaskRecordReader {
 
 std::vector<TaskRecord> read_task_records(const DatasetConfig& dataset, const TaskConfig& task) {
   TaskRecordReader reader(dataset, task);
+  const auto names = names_in_tags(task.text + task.prompt + task.answer + fmt::to_string(fmt::join(task.choices, "")));
   for (const SourceFile& file : find_sources({.paths = dataset.path, .split = dataset.split, .subset = dataset.subset})) {
-    reader.read(file, read_options(dataset));
+    reader.read(file, read_options(dataset), {.other_names = {names.begin(), names.end()}});
   }
   std::vector<TaskRecord> records = std::move(reader).finish(task);
   if (records.empty()) {

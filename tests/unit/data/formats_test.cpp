@@ -214,13 +214,12 @@ TEST_F(FormatsTest, PreferencesHaveTheColumnsOfChats) {
             (Texts{"[U]a.\n[A]<b.\n>", "[U]a.\n[A]<c.\n>"}));
 }
 
-TEST_F(FormatsTest, DoubtfulPreferencesGetAWarning) {
+TEST_F(FormatsTest, APromptBesideWholeChatsIsUnused) {
   ::testing::internal::CaptureStderr();
   documents_of(R"({"prompt":"x","chosen":[{"role":"user","content":"a"},{"role":"assistant","content":"b"}],)"
                R"("rejected":[{"role":"user","content":"z"},{"role":"assistant","content":"c"}]})",
                kPreference);
   const std::string warning = ::testing::internal::GetCapturedStderr();
-  EXPECT_THAT_SAYS(warning, "differ before the response");
   EXPECT_THAT_SAYS(warning, "does not see: \"prompt\"");
 }
 

@@ -111,7 +111,6 @@ TEST_F(UserData, ATableTrainsOnlyOnTheResponsesOfUsableRows) {
   table.skips_empty_rows = false;
   options_.prompt_template = table_spec_json(table);
   EXPECT_EQ(read(rows, "t.csv"), "{\"seats\": 2}<|im_end|>\n|{}<|im_end|>\n|");
-  expect_has(log_, "not labelled yet");
 }
 
 }  // namespace

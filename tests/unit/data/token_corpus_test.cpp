@@ -123,7 +123,7 @@ TEST(TokenCorpus, TextIsTokenisedOnce) {
   folder.write("text/a.txt", "one\n x\ntwo\n");
   folder.write("text/b.jsonl", "{\"text\": \"three\"}\n{\"text\": \"\"}\n{\"text\": \"four\"}\n");
   SourceOptions options;
-  options.paths = {folder / "text"};
+  options.paths = {folder / "text/*"};
   options.document_start = "^\\S";
   const auto corpus = open_corpus(options, *tokenizer, folder / "cache");
   EXPECT_EQ(texts_of(*corpus, *tokenizer), (std::vector<std::string>{"one\n x\n", "two\n", "three", "four"}));

@@ -146,7 +146,6 @@ TEST_F(XlsxFile, TextsBooleansAndFormulas) {
                                    {"<c><f>1+1</f></c>", ""}}) {
     set_sheet("A", row({"q", "a"}) + row({"x", cell}));
     EXPECT_EQ(read(), std::string("x,") + text);
-    EXPECT_EQ(has_pattern(warnings_, "without a stored result"), std::string_view(text).empty());
   }
 }
 

@@ -259,10 +259,6 @@ bool is_logged_request(const JsonView& field, const std::optional<JsonView>& res
   return request.is_certain() || (request.is_possible() && response && holds_api_output(*response));
 }
 
-std::optional<ChatRecord> read_logged_request(const JsonView& field, const std::optional<JsonView>& response) {
-  return is_logged_request(field, response) ? std::optional(LoggedRequest(field).read()) : std::nullopt;
-}
-
 bool has_generation_setting(const JsonView& object) {
   const auto limits_tokens = [](std::string_view name) {
     const std::string lower = lower_case(std::string(name));

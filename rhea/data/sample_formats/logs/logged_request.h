@@ -34,8 +34,7 @@ bool has_generation_setting(const JsonView& object);
 // Returns a defect if the request refers to context that only the provider has.
 std::string stored_context_defect(const JsonView& request);
 
-// Returns the request in a prompt's field; nothing if it is none. `response` is the field beside it.
-std::optional<ChatRecord> read_logged_request(const JsonView& field, const std::optional<JsonView>& response);
+// `response` is the field beside it.
 bool is_logged_request(const JsonView& field, const std::optional<JsonView>& response);
 
 inline constexpr const char* kUnreadableCall = "the logged call has a picture, another part without text, or a malformed message";
