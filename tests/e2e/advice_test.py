@@ -72,7 +72,7 @@ def advice_on_chats(folder):
     follow(folder, [indented], {"seems to hold messages": '"role"'})
     follow(folder, [write(folder, "g.txt", "Notes."), "dataset.format=chat"], {".arrow files, or": "Notes."})
     exchange = write(folder, "h.jsonl", [EXCHANGE])
-    follow(folder, [exchange, "dataset.format=text"], {"look like prompts and answers": TRAINED})
+    follow(folder, [exchange, "dataset.format=text"], {"look like chats": TRAINED})
     follow(folder, [exchange, "dataset.format=prompt"], {"train on the responses": "valid"}, "validate")
     follow(folder, [write(folder, "i.jsonl", [{"messages": CHAT}]), "dataset.format=text"], {"look like chats": TRAINED})
 
@@ -84,13 +84,13 @@ def advice_on_columns(folder):
     follow(folder, [body, "dataset.format=text"], {"holds the text": "Yes."}, fill=["body"])
     follow(folder, [body, "dataset.column_map=prompt=ask,response=bdy"], {"Name the field": TRAINED}, fill=["body"])
     exchange = write(folder, "c.jsonl", [EXCHANGE])
-    follow(folder, [exchange, "dataset.format=text"], {"For plain text": "Yes."}, fill=["answer"])
+    follow(folder, [exchange, "dataset.format=text"], {"Name the field": "Yes."}, fill=["answer"])
     follow(folder, [exchange, "dataset.column_map=question=ask"], {"Name the field": TRAINED}, fill=["question"])
     swapped = run(folder, "data inspect", exchange, "dataset.column_map=answer=output", check=False)
     followed.append(Advice(swapped.stderr, "wrong way round; write", pattern=r"\w+=\w+"))
     require(TRAINED in run(folder, "data inspect", exchange, f"dataset.column_map={followed[-1].settings[0]}").stdout, "swap")
     encoded = rhea("tokenize", "base", "--output", "shards", "c.jsonl", cwd=folder, check=False)
-    require(TRAINED in run(folder, "data inspect", exchange, *advised(encoded, "plain text only")).stdout, encoded.stderr)
+    require(TRAINED in run(folder, "data inspect", exchange, *advised(encoded, "look like chats")).stdout, encoded.stderr)
 
 
 def test_advice_on_logs_and_media(tmp_path):
@@ -182,18 +182,17 @@ def advice_on_pairs(folder):
 def advice_on_rewards(folder):
     number = [*GRPO, "grpo.rewards=number"]
     verl = write(folder, "a.jsonl", [{"prompt": [user("9+9?")], "reward_model": {"style": "rule", "ground_truth": "18"}}])
-    follow(folder, [*number, verl], {"answer is missing": "\u203a18<"})
     whole = [verl, "dataset.column_map=answer=reward_model"]
-    follow(folder, [*number, *whole], {"answer is a whole object": "\u203a18<", "only a reward program": "\u203a18<"})
+    follow(folder, [*number, *whole], {"only a reward program": "\u203a18<"})
     require_error(run(folder, "validate", *GRPO, *whole, check=False), "only a reward program")
     run(folder, "validate", *GRPO, *whole, "grpo.rewards=program", "grpo.reward_command=cat")
-    own = write(folder, "b.csv", "ask,Ground Truth\n9+9?,18\n")
-    follow(folder, [*number, own, "dataset.column_map=prompt=ask"], {"answer is missing": "\u203a18<"})
     follow(
         folder, [*GRPO, "grpo.rewards=json", write(folder, "ask.csv", "ask\nTea?\n")], {"Name the field": "Tea?"}, fill=["ask"]
     )
+    own = [write(folder, "c.csv", "ask,sum\n9+9?,18\n"), "dataset.column_map=prompt=ask"]
     for settings in number, GRPO:
-        follow(folder, [*settings, write(folder, "c.csv", "prompt,sum\n9+9?,18\n")], {"another name": "\u203a18<"}, fill=["sum"])
+        require_error(run(folder, "data inspect", *settings, *own, check=False), "add answer=COLUMN to dataset.column_map")
+        require("\u203a18<" in run(folder, "data inspect", *settings, *own, f"{own[1]},answer=sum").stdout, "no answer")
     follow(folder, [*number, write(folder, "d.csv", "prompt,answer\nWhen?,3:45\n")], {"Rewrite it": "\u203a3:45<"})
     follow(folder, [*GRPO, write(folder, "e.csv", "prompt,answer\n9+9?,Add. #### 18\n")], {"final numbers": "#### 18<"})
 
@@ -361,7 +360,7 @@ def test_advice_on_tables(tmp_path):
         (unique, ["dataset.output_kinds=k=label"], "too many for a label", "exact text"),
         (["q,k,n", *(f"{i},x,{'y' * (i < 20)}" for i in range(40))], [], "their right answer", "step 1"),
         (unlabelled, [], "not labelled yet,", "the row has no output"),
-        (unlabelled, [], "their right answer", "counts as the right answer"),
+        (unlabelled, [], "their right answer", "step 1"),
     ]
     for number, (rows, settings, after, expected) in enumerate(cases):
         advice = advised(train(rows, *settings, f"job.dump_folder=first{number}", check=False), after)

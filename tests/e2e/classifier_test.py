@@ -141,7 +141,7 @@ def test_rare_labels_long_texts_and_several_inputs():
     test = write_table("rare-test.csv", [rows[0], rows[90], rows[98], rows[100]], header=("from", "body", "stars"))
     assert [row["predicted_stars"] for row in predicted("rare", test)] == ["0", "1", "2", "0"]
     test = write_table("long-rows.csv", [["b", "new", "0"], ["b", "x" * 601, "0"]], header=("from", "body", "stars"))
-    log = rhea("eval", "rare", f"dataset.path={test}", "eval.output=long-rows", "eval.with_base=false", CACHE).stderr
+    log = rhea("eval", "rare", f"dataset.path={test}", "eval.output=long-rows", "eval.with_base=false", CACHE)
     assert warnings_of(log, "1 of 2 rows are left out") and read_json("long-rows/results.json")["examples"] == 1
 
 

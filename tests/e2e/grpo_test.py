@@ -218,7 +218,7 @@ def wrong_input_is_rejected(folder):
     select_by = f"validation.enable=true validation.path={root}/unnamed.jsonl eval.freq=1 eval.keep_best=true"
     for overrides, words in (
         (f"grpo.rewards=number dataset.path={root}/half.jsonl", "only one integer, decimal or fraction"),
-        (f"grpo.rewards=exact_match dataset.path={root}/unnamed.jsonl", "dataset.column_map=answer=COLUMN"),
+        (f"grpo.rewards=exact_match dataset.path={root}/unnamed.jsonl", "answer=COLUMN to dataset.column_map"),
         (f"grpo.rewards=number dataset.path={root}/words.jsonl", 'example 3 has the answer "one"'),
         ("grpo.rewards=program", "grpo.reward_command"),
         ("grpo.rewards=json grpo.regex=a", "grpo.regex"),

@@ -221,7 +221,8 @@ def test_side_files_of_an_image_folder(rows):
     write_rows("pictures/metadata.csv", [{"file_name": Path(row["image"]).name, "color": row["color"]} for row in rows])
     Path("pictures/0.txt").write_text("0 0.5 0.5 0.1 0.1")
     columns = [*COLUMNS, "dataset.inputs=file_name"]
-    require_seen("pictures", *columns, *advised(attempt("pictures", *columns), "only the table"))
+    require_error(attempt("pictures", *columns), "name 'pictures/*.csv'")
+    require_seen("pictures/*.csv", *columns)
 
 
 def test_picture_files_are_predicted_as_their_table_is(rows):

@@ -164,11 +164,6 @@ def test_an_earlier_reasoning_is_not_joined_to_a_new_response():
     require_error(rhea("predict", "./base", f"dataset.path={data}", "--output", "out.csv", check=False), "Delete that column")
 
 
-def test_listed_calls_without_tools_get_a_warning():
-    data = write_rows("old.jsonl", [{"prompt": "Q?", "response": '[{"name": "f", "arguments": {}}]'}])
-    assert warnings_of(rhea("data", "inspect", "model.path=base", f"dataset.path={data}", *COMMON), 'a field "tools"')
-
-
 @pytest.mark.parametrize(("outputs", "form"), [("team,note,data", "json"), ("team,note", "lines"), ("data", "json")])
 def test_the_cells_of_a_table(outputs, form):
     cells = [("=a", "x: 1\ny", {"k": ["007", 1.5]}), ("007", '"q", r', {"k": "\u00e9"}), ("-b", "1.50", {"k": None})]

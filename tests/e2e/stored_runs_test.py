@@ -18,6 +18,7 @@ import re
 import shutil
 import subprocess
 import sys
+import tomllib
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 
@@ -462,7 +463,9 @@ def observe(workspace, run):
     model = model_of(workspace, run)
     settings = ["eval.max_examples=16"] if run.scores == HELD_OUT else [f"dataset.path={run.scores}", "eval.max_examples=6"]
     if run.metric == "reward":
-        settings.append("eval.reward=true")
+        # The release stopped at the run's own limit. Without the key, a response that is cut off now gets more room.
+        limit = tomllib.loads((workspace / model / "config.toml").read_text())["grpo"]["max_new_tokens"]
+        settings += ["eval.reward=true", f"eval.max_new_tokens={limit}"]
     elif run.predicts and run.metric.endswith("loss"):
         settings.append("eval.max_new_tokens=4")
     results = workspace.evaluate(model, *settings)

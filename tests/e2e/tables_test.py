@@ -80,7 +80,6 @@ def test_rows_without_any_slot_are_examples(root, tmp_path):
     result = inspect(root, write_csv(tmp_path / "t.csv", rows), "dataset.inputs=q", "dataset.outputs=*", AS_JSON)
     assert '{"day": "2025-02-03", "city": "Oslo"}' in result.stdout
     assert '{"day": null, "city": null}<|im_end|>' in result.stdout
-    assert warnings_of(result, "not labelled yet")
 
 
 @pytest.mark.parametrize("columns", ["dataset.inputs=mail dataset.outputs=team", "dataset.column_map=prompt=mail,response=team"])

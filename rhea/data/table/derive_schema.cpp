@@ -48,11 +48,7 @@ void require_columns_in(const TableRecords& rows, std::optional<std::size_t> fil
     rows.visit(look);
   }
   if (present.empty()) {
-    const auto table = std::ranges::find_if(rows.files(), is_records, &SourceFile::kind);
-    const std::string advice = table == rows.files().end() || table->path == path
-                                   ? ""
-                                   : ". To read only the table, give " + shell_setting("dataset.path", table->path.string());
-    fail_usage("{}: {} needs rows with named columns, as in .csv, .xlsx, .jsonl or .parquet{}", path, key, advice);
+    fail_usage("{}: {} needs rows with named columns, as in .csv, .xlsx, .jsonl or .parquet", path, key);
   }
   if (!missing.empty()) {
     std::string advice = suggestion(nearest_names(missing.front(), present));

@@ -17,7 +17,7 @@ namespace rhea {
 namespace {
 
 constexpr std::string_view kMapAdvice =
-    "Correct or remove the record. If its column has another name, add dataset.column_map=answer=COLUMN";
+    "Correct or remove the record. If its column has another name, add answer=COLUMN to dataset.column_map";
 
 // Only a reward program can take the answer out of an object such as verl's.
 std::string check_wrapped_reference(const std::string& reference) {
