@@ -15,6 +15,7 @@
 #include "rhea/core/error.h"
 #include "rhea/core/text.h"
 
+#include <span>
 #include <algorithm>
 
 namespace rhea {
@@ -97,7 +98,7 @@ bool writes_unreadable_calls(const ChatTemplate& chat, ChatInput input, const Te
   input.tools = probe_tools();
   try {
     const jinja::Value response = with_field(make_message("assistant", ""), "tool_calls", jinja::Value::list({call}));
-    input.messages = jinja::Value::list({make_message("user", "?"), dialect.adapt(response)});
+    input.messages = jinja::Value::list(dialect.adapt({make_message("user", "?"), response}));
     const RenderedChat rendered = chat.render(input);
     const std::vector<TextSpan> spans = assistant_spans(chat, input, rendered, TrainOn::kLast);
     const std::string text = rendered.text.substr(spans.empty() ? rendered.text.size() : spans.front().begin);
@@ -110,6 +111,35 @@ bool writes_unreadable_calls(const ChatTemplate& chat, ChatInput input, const Te
 
 bool has_trained_calls(const jinja::Value& message) {
   return is_trained_response(message) && get_field(message, "tool_calls").truth();
+}
+
+// Masks these responses in `input`, and returns the chat that trains on them alone.
+std::vector<jinja::Value> set_aside(std::span<const std::size_t> responses, ChatInput& input) {
+  std::vector<jinja::Value> messages = jinja::iterate(input.messages);
+  std::vector<jinja::Value> rest;
+  for (std::size_t i = 0; !responses.empty() && i <= responses.back(); ++i) {
+    rest.push_back(messages[i]);
+    if (is_assistant(messages[i])) {
+      jinja::Value& masked = std::ranges::binary_search(responses, i) ? messages[i] : rest.back();
+      masked = with_field(masked, "weight", 0);
+    }
+  }
+  input.messages = jinja::Value::list(std::move(messages));
+  return rest;
+}
+
+std::vector<std::size_t> earlier_trained_responses(const std::vector<jinja::Value>& messages) {
+  std::vector<std::size_t> responses;
+  for (std::size_t i = 0; i + 1 < messages.size(); ++i) {
+    if (is_trained_response(messages[i])) {
+      responses.push_back(i);
+    }
+  }
+  return responses;
+}
+
+std::ptrdiff_t count_turns(const jinja::Value& messages) {
+  return std::ranges::count_if(jinja::iterate(messages), [](const jinja::Value& each) { return string_field(each, "role") != "system"; });
 }
 
 }  // namespace
@@ -165,27 +195,22 @@ void ChatRenderer::check_template(const Tokenizer& tokenizer) {
   }
 }
 
-Sample ChatRenderer::render(std::vector<jinja::Value> messages, const jinja::Value& own_tools, const std::string& place) const {
-  return render_at(std::move(messages), own_tools, place, options_.train_on);
+Sample ChatRenderer::render(Chat chat, const std::string& place, std::vector<jinja::Value>* rest) const {
+  return render_at(std::move(chat), place, options_.train_on, rest);
 }
 
-Sample ChatRenderer::render_all_responses(std::vector<jinja::Value> messages, const jinja::Value& own_tools,
-                                          const std::string& place) const {
-  return render_at(std::move(messages), own_tools, place, TrainOn::kAssistant);
+Sample ChatRenderer::render_all_responses(Chat chat, const std::string& place) const {
+  return render_at(std::move(chat), place, TrainOn::kAssistant, nullptr);
 }
 
-std::string ChatRenderer::render_prompt(std::vector<jinja::Value> messages, const jinja::Value& own_tools) const {
-  const jinja::Value tools = tools_of(own_tools);
-  const ChatRenderer& renderer = renderer_for(tools);
+std::string ChatRenderer::render_prompt(Chat chat) const {
+  const ChatRenderer& renderer = renderer_for(tools_of(chat.tools));
   std::set<std::string> warnings;
-  ChatInput input = renderer.fixed_;
-  input.tools = tools;
   try {
-    input.messages = jinja::Value::list(renderer.prepare(std::move(messages), warnings));
+    return build_prompt(renderer.prompt_template_, renderer.prepare(std::move(chat), warnings));
   } catch (const jinja::Problem& problem) {
     fail("{}", problem.what());
   }
-  return build_prompt(renderer.prompt_template_, std::move(input));
 }
 
 bool ChatRenderer::is_rendered_prompt(std::string_view text) const {
@@ -205,45 +230,65 @@ const ChatRenderer& ChatRenderer::renderer_for(const jinja::Value& tools) const 
   return tool_renderer_ && !tools.is_none() ? *tool_renderer_ : *this;
 }
 
-Sample ChatRenderer::render_at(std::vector<jinja::Value> messages, const jinja::Value& own_tools, const std::string& place,
-                               TrainOn train_on) const {
-  const jinja::Value tools = tools_of(own_tools);
+Sample ChatRenderer::render_at(Chat chat, const std::string& place, TrainOn train_on, std::vector<jinja::Value>* rest) const {
+  const ChatRenderer& renderer = renderer_for(tools_of(chat.tools));
   try {
-    return renderer_for(tools).render_chat(std::move(messages), tools, train_on);
+    return renderer.render_chat(std::move(chat), train_on, rest);
   } catch (const std::runtime_error& error) {  // an Error of the template, or a jinja::Problem of the values
     fail("{}: {}", place, error.what());
   }
 }
 
-Sample ChatRenderer::render_chat(std::vector<jinja::Value> messages, const jinja::Value& tools, TrainOn train_on) const {
+Sample ChatRenderer::render_chat(Chat chat, TrainOn train_on, std::vector<jinja::Value>* rest) const {
   Sample sample{.text = "", .warnings = template_warnings_};
-  ChatInput input = fixed_;
-  input.messages = jinja::Value::list(prepare(std::move(messages), sample.warnings));
-  input.tools = tools;
-  RenderedChat rendered = render_or_repair(input, sample.warnings);
-  check_coverage(template_, input, sample.warnings);
+  ChatInput input = prepare(std::move(chat), sample.warnings);
+  const RenderedChat rendered = render_or_repair(input, sample.warnings);
+  const std::vector<jinja::Value> messages = jinja::iterate(input.messages);
+  std::vector<std::size_t> dropped = check_coverage(template_, input, sample.warnings);
+  const bool drops_last = !dropped.empty() && dropped.back() + 1 == messages.size();
+  dropped.resize(dropped.size() - (drops_last ? 1 : 0));
+  const bool is_verbatim = options_.thinking == kThinkingVerbatim;
+  const bool can_set_aside = rest != nullptr && train_on == TrainOn::kAssistant && !is_verbatim;
+  sample.text = rendered.text;
+  sample.has_reasoning = renders_reasoning(input, sample.text);
+  const bool needs_graft = !dropped.empty() && !is_verbatim && (can_set_aside || train_on == TrainOn::kLast) &&
+                           has_other_history(input, sample);
+  std::erase_if(dropped, [&](std::size_t i) { return train_on == TrainOn::kLast || is_masked(messages[i]); });
+  if (can_set_aside) {
+    *rest = set_aside(needs_graft ? earlier_trained_responses(messages) : dropped, input);
+    dropped.clear();
+  }
   if (train_on != TrainOn::kAll) {
     sample.targets = find_targets(input, rendered, train_on);
   }
-  sample.text = std::move(rendered.text);
-  sample.has_reasoning = renders_reasoning(input, sample.text);
-  if (options_.thinking != kThinkingVerbatim) {
-    match_prompts(input, sample);
+  const bool lacks_last = is_verbatim ? drops_last : !align_last_response(input, needs_graft, drops_last, sample);
+  if (!is_verbatim) {
+    check_earlier_prompts(input, sample);
   } else if (options_.keeps_generation_prompt && sample.targets && !sample.targets->empty()) {
     complete_generation_prompt(input, sample);
   }
-  if (ends_turns_with_next_role(template_) && input.messages.truth()) {
-    add_next_roles(jinja::iterate(input.messages).back(), sample.text, sample.targets ? &*sample.targets : nullptr);
+  if ((lacks_last || !dropped.empty()) && !options_.keeps_generation_prompt) {
+    sample.warnings.emplace("the chat template drops reasoning traces (all, or those of earlier turns), so they are not trained on");
+  }
+  if (ends_turns_with_next_role(template_) && !messages.empty()) {
+    add_next_roles(messages.back(), sample.text, sample.targets ? &*sample.targets : nullptr);
   }
   return sample;
 }
 
-std::vector<jinja::Value> ChatRenderer::prepare(std::vector<jinja::Value> messages, std::set<std::string>& warnings) const {
+ChatInput ChatRenderer::prepare(Chat chat, std::set<std::string>& warnings) const {
+  std::vector<jinja::Value>& messages = chat.messages;
   if (!options_.system_prompt.empty() && !messages.empty() && string_field(messages.front(), "role") != "system") {
     messages.insert(messages.begin(), make_message("system", options_.system_prompt));
   }
+  ChatInput input = fixed_;
+  bool drops_reasoning = drops_reasoning_;
+  for (auto& [name, value] : chat.variables) {
+    drops_reasoning = name == kThinkingVariable ? !value.truth() : drops_reasoning;
+    input.variables.emplace_back(name, std::move(value));
+  }
   for (jinja::Value& message : messages) {
-    if (drops_reasoning_) {
+    if (drops_reasoning) {
       if (has_reasoning(message)) {
         warnings.emplace("reasoning traces are left out, because dataset.thinking is false or the chat template drops reasoning");
       }
@@ -256,32 +301,33 @@ std::vector<jinja::Value> ChatRenderer::prepare(std::vector<jinja::Value> messag
           "the chat template writes tool calls in a format that Rhea cannot parse, so rhea serve and rhea eval will take them "
           "for text");
     }
-    message = dialect_.adapt(message);
     if (options_.train_on == TrainOn::kAll && is_assistant(message) && is_masked(message)) {
       warnings.emplace("a response has weight 0, but dataset.train_on=all trains on it");
     }
   }
-  return messages;
+  input.messages = jinja::Value::list(dialect_.adapt(std::move(messages)));
+  input.tools = dialect_.adapt_tools(tools_of(chat.tools));
+  return input;
 }
 
 RenderedChat ChatRenderer::render_or_repair(ChatInput& input, std::set<std::string>& warnings) const {
-  try {
-    return template_.render(input);
-  } catch (const Error& error) {
-    const std::vector<jinja::Value> messages = jinja::iterate(input.messages);
-    const auto has_calls = [](const jinja::Value& message) { return get_field(message, "tool_calls").truth(); };
-    if (!dialect_.renders_tool_calls() && std::ranges::any_of(messages, has_calls)) {
+  const jinja::Value given = input.messages;
+  const auto has_calls = [](const jinja::Value& message) { return get_field(message, "tool_calls").truth(); };
+  if (!dialect_.renders_tool_calls() && std::ranges::any_of(jinja::iterate(given), has_calls)) {
+    try {
+      return template_.render(input);
+    } catch (const Error& error) {
       fail("{} ({})", kNoToolSupport, error.what());
     }
-    input.messages = jinja::Value::list(make_roles_alternate(messages));
-    if (!input.messages.truth()) {
-      throw;
-    }
   }
-  warnings.emplace(
-      "the chat template needs alternating roles, so consecutive messages are merged and a leading response gets an empty user "
-      "message");
-  return template_.render(input);
+  RenderedChat rendered = render_arranged(template_, input);
+  if (count_turns(input.messages) != count_turns(given) || (input.messages.truth() && is_assistant(jinja::iterate(given).front()) &&
+                                                            !is_assistant(jinja::iterate(input.messages).front()))) {
+    warnings.emplace(
+        "the chat template needs alternating roles, so consecutive messages are merged and a leading response gets an empty user "
+        "message");
+  }
+  return rendered;
 }
 
 std::vector<TextSpan> ChatRenderer::find_targets(const ChatInput& input, const RenderedChat& rendered, TrainOn train_on) const {
@@ -318,21 +364,43 @@ std::string ChatRenderer::prompt_of(ChatInput input, std::size_t response) const
   }
 }
 
-void ChatRenderer::match_prompts(const ChatInput& input, Sample& sample) const {
+std::string ChatRenderer::opening_for(const ChatInput& input) const {
+  return input.variables.size() == fixed_.variables.size() ? opening_ : generation_opening(template_, input);
+}
+
+// gpt-oss's prompt has the reasoning before the calls of its turn, which the finished chat drops.
+bool ChatRenderer::has_other_history(const ChatInput& input, Sample sample) const {
   const std::vector<jinja::Value> messages = jinja::iterate(input.messages);
-  if (messages.size() < 2) {
-    return;
-  }
+  const std::string prompt = is_trained_response(messages.back()) ? prompt_of(input, messages.size() - 1) : "";
+  return !prompt.empty() && !align_with_prompt(prompt, opening_for(input), /*starts_turn=*/true, sample);
+}
+
+bool ChatRenderer::align_last_response(const ChatInput& input, bool needs_graft, bool lacks_reasoning, Sample& sample) const {
+  const std::vector<jinja::Value> messages = jinja::iterate(input.messages);
   const std::size_t last = messages.size() - 1;
-  const std::string prompt = is_trained_response(messages[last]) ? prompt_of(input, last) : "";
-  const bool starts_turn = string_field(messages[last - 1], "role") == "user";
-  const bool keeps_marks = template_.marks_generation() && has_header_after(prompt, sample);
-  if (!prompt.empty() && !keeps_marks && !align_with_prompt(prompt, opening_, starts_turn, sample)) {
-    sample.warnings.emplace(kOtherPromptWarning);
+  const std::string prompt = messages.size() > 1 && is_trained_response(messages[last]) ? prompt_of(input, last) : "";
+  if (prompt.empty()) {
+    return true;
   }
+  const bool starts_turn = string_field(messages[last - 1], "role") == "user";
+  if (needs_graft) {
+    graft_on_prompt(prompt, opening_for(input), sample);
+  } else if (!(template_.marks_generation() && has_header_after(prompt, sample)) &&
+             !align_with_prompt(prompt, opening_for(input), starts_turn, sample)) {
+    sample.warnings.emplace(kOtherPromptWarning);
+    return !lacks_reasoning;
+  }
+  if (lacks_reasoning && !options_.keeps_generation_prompt) {
+    insert_reasoning(prompt, reasoning_of(messages[last]), thought_marks_in(template_.source()), sample);
+  }
+  return true;
+}
+
+void ChatRenderer::check_earlier_prompts(const ChatInput& input, Sample& sample) const {
+  const std::vector<jinja::Value> messages = jinja::iterate(input.messages);
   const auto first = static_cast<std::size_t>(std::ranges::find_if(messages, is_trained_response) - messages.begin());
   const bool trains_history = options_.train_on != TrainOn::kLast && !options_.keeps_generation_prompt;
-  if (trains_history && first > 0 && first < last && !sample.text.starts_with(prompt_of(input, first))) {
+  if (trains_history && first > 0 && first + 1 < messages.size() && !sample.text.starts_with(prompt_of(input, first))) {
     sample.warnings.emplace(
         "the chat template renders earlier responses without the prompt that they get in inference, such as an empty thought. To "
         "train only on responses that have it, set dataset.train_on=last");

@@ -4,6 +4,7 @@
 #include "rhea/chat/chat_template.h"
 #include "rhea/chat/normalize/content_checks.h"
 #include "rhea/chat/normalize/template_dialect.h"
+#include "rhea/chat/prompt_settings.h"
 #include "rhea/chat/targets.h"
 
 #include <memory>
@@ -26,6 +27,12 @@ struct ChatOptions {
   std::string tools = {};                 // a JSON array, for chats without tools
 };
 
+struct Chat {
+  std::vector<jinja::Value> messages;
+  jinja::Value tools = {};           // None: ChatOptions::tools
+  TemplateVariables variables = {};  // they override those of ChatOptions
+};
+
 class ChatRenderer {
  public:
   // tokenizer_path: what the tokenizer was loaded from; a chat template lies beside it. Throws UsageError or Error for a template
@@ -33,13 +40,16 @@ class ChatRenderer {
   ChatRenderer(const ChatOptions& options, const Tokenizer& tokenizer, const std::filesystem::path& tokenizer_path);
 
   // Throws Error beginning with `place`, also if the template drops a message.
-  Sample render(std::vector<jinja::Value> messages, const jinja::Value& own_tools, const std::string& place) const;
+  //
+  // Many templates drop the reasoning of earlier responses. With `rest`, those are no targets here. It gets the chat up to the last
+  // of them, in which they alone are unmasked, or no messages.
+  Sample render(Chat chat, const std::string& place, std::vector<jinja::Value>* rest = nullptr) const;
 
   // Does the same, but trains on every response that is not masked, whatever ChatOptions::train_on.
-  Sample render_all_responses(std::vector<jinja::Value> messages, const jinja::Value& own_tools, const std::string& place) const;
+  Sample render_all_responses(Chat chat, const std::string& place) const;
 
   // Returns the prompt that asks for the next response. Throws Error if the template rejects the messages.
-  std::string render_prompt(std::vector<jinja::Value> messages, const jinja::Value& own_tools) const;
+  std::string render_prompt(Chat chat) const;
 
   // Tells whether a text has been through the template already: it begins with markup, and asks for a response as a prompt does.
   bool is_rendered_prompt(std::string_view text) const;
@@ -51,16 +61,19 @@ class ChatRenderer {
 
   jinja::Value tools_of(const jinja::Value& own_tools) const { return own_tools.is_none() ? default_tools_ : own_tools; }
   const ChatRenderer& renderer_for(const jinja::Value& tools) const;
-  Sample render_at(std::vector<jinja::Value> messages, const jinja::Value& own_tools, const std::string& place,
-                   TrainOn train_on) const;
-  Sample render_chat(std::vector<jinja::Value> messages, const jinja::Value& tools, TrainOn train_on) const;
-  std::vector<jinja::Value> prepare(std::vector<jinja::Value> messages, std::set<std::string>& warnings) const;
+  Sample render_at(Chat chat, const std::string& place, TrainOn train_on, std::vector<jinja::Value>* rest) const;
+  Sample render_chat(Chat chat, TrainOn train_on, std::vector<jinja::Value>* rest) const;
+  ChatInput prepare(Chat chat, std::set<std::string>& warnings) const;
   RenderedChat render_or_repair(ChatInput& input, std::set<std::string>& warnings) const;
   std::vector<TextSpan> find_targets(const ChatInput& input, const RenderedChat& rendered, TrainOn train_on) const;
   bool renders_reasoning(ChatInput input, const std::string& text) const;
   std::string prompt_of(ChatInput input, std::size_t response) const;
   void complete_generation_prompt(const ChatInput& input, Sample& sample) const;
-  void match_prompts(const ChatInput& input, Sample& sample) const;
+  std::string opening_for(const ChatInput& input) const;
+  bool has_other_history(const ChatInput& input, Sample sample) const;
+  // Returns false if the response still lacks its reasoning.
+  bool align_last_response(const ChatInput& input, bool needs_graft, bool lacks_reasoning, Sample& sample) const;
+  void check_earlier_prompts(const ChatInput& input, Sample& sample) const;
   void check_template(const Tokenizer& tokenizer);
 
   ChatOptions options_;

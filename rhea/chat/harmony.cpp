@@ -8,8 +8,9 @@
 namespace rhea::harmony {
 namespace {
 
+// The models sometimes write a stray channel before the real one.
 std::string_view word_after(std::string_view header, std::string_view mark) {
-  const std::size_t at = header.find(mark);
+  const std::size_t at = header.rfind(mark);
   if (at == std::string_view::npos) {
     return {};
   }
@@ -37,7 +38,8 @@ std::optional<Header> read_header(std::string_view text) {
   if (end == std::string_view::npos) {
     return std::nullopt;
   }
-  Header header{.tool = word_after(text.substr(0, end), "to="), .size = end + kMessage.size()};
+  const std::string_view recipient = word_after(text.substr(0, end), "to=");
+  Header header{.tool = recipient == "assistant" ? std::string_view() : recipient, .size = end + kMessage.size()};
   const std::string_view channel = word_after(text.substr(0, end), kChannel);
   if (!header.tool.empty()) {
     header.kind = Kind::kToolCall;

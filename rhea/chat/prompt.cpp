@@ -5,6 +5,7 @@
 #include "rhea/chat/normalize/template_dialect.h"
 #include "rhea/chat/thinking.h"
 #include "rhea/core/error.h"
+#include "rhea/chat/thought_marks.h"
 #include "rhea/core/text.h"
 
 #include <algorithm>
@@ -39,15 +40,20 @@ bool drops_later_system_message(const std::vector<jinja::Value>& messages, const
   return false;
 }
 
-// Returns nothing if the template rejects the messages or drops a system message.
-std::optional<std::string> try_prompt(const ChatTemplate& chat, ChatInput input, const std::vector<jinja::Value>& messages) {
+// Returns nothing if the template rejects the messages or drops a system message. Else `input` gets them.
+std::optional<RenderedChat> try_messages(const ChatTemplate& chat, const std::vector<jinja::Value>& messages, ChatInput& input) {
   if (messages.empty()) {
     return std::nullopt;
   }
-  input.messages = jinja::Value::list(messages);
+  ChatInput tried = input;
+  tried.messages = jinja::Value::list(messages);
   try {
-    std::string prompt = chat.render(input).text;
-    return drops_later_system_message(messages, prompt) ? std::nullopt : std::optional(std::move(prompt));
+    RenderedChat rendered = chat.render(tried);
+    if (drops_later_system_message(messages, rendered.text)) {
+      return std::nullopt;
+    }
+    input = std::move(tried);
+    return rendered;
   } catch (const Error&) {
     return std::nullopt;
   }
@@ -107,18 +113,21 @@ void move_targets(const Junction& junction, std::size_t prompt_size, bool starts
 
 }  // namespace
 
-std::string build_prompt(const ChatTemplate& chat, ChatInput input) {
-  const ChatTemplate& chosen = chat.tool_use() != nullptr && !input.tools.is_none() ? *chat.tool_use() : chat;
-  input.add_generation_prompt = true;
+RenderedChat render_arranged(const ChatTemplate& chat, ChatInput& input) {
   const std::vector<jinja::Value> messages = jinja::iterate(input.messages);
-  std::optional<std::string> prompt = try_prompt(chosen, input, messages);
-  if (!prompt) {
-    prompt = try_prompt(chosen, input, with_one_system_message(messages));
+  std::optional<RenderedChat> rendered = try_messages(chat, messages, input);
+  if (!rendered) {
+    rendered = try_messages(chat, with_one_system_message(messages), input);
   }
-  if (!prompt) {
-    prompt = try_prompt(chosen, input, make_roles_alternate(with_one_system_message(messages)));
+  if (!rendered) {
+    rendered = try_messages(chat, make_roles_alternate(with_one_system_message(messages)), input);
   }
-  return prompt ? std::move(*prompt) : chosen.render(input).text;
+  return rendered ? std::move(*rendered) : chat.render(input);
+}
+
+std::string build_prompt(const ChatTemplate& chat, ChatInput input) {
+  input.add_generation_prompt = true;
+  return render_arranged(chat.tool_use() != nullptr && !input.tools.is_none() ? *chat.tool_use() : chat, input).text;
 }
 
 bool align_with_prompt(const std::string& prompt, std::string_view opening, bool starts_turn, Sample& sample) {
@@ -131,6 +140,38 @@ bool align_with_prompt(const std::string& prompt, std::string_view opening, bool
     move_targets(junction, prompt.size(), starts_turn, *sample.targets);
   }
   return true;
+}
+
+void graft_on_prompt(const std::string& prompt, std::string_view opening, Sample& sample) {
+  const std::size_t unshared = prompt.ends_with(opening) ? opening.size() : 0;
+  const std::size_t header_end = ends_in_thought(prompt) ? prompt.rfind(kThinkOpen) : prompt.size() - unshared;
+  const std::vector<TextSpan> targets = sample.targets.value_or(std::vector<TextSpan>());
+  const std::size_t begin = targets.empty() ? sample.text.size() : targets.front().begin;
+  sample.text.replace(0, begin, prompt, 0, header_end);
+  sample.targets = std::vector{TextSpan{header_end, targets.empty() ? header_end : targets.back().end - begin + header_end}};
+  align_with_prompt(prompt, opening, /*starts_turn=*/true, sample);
+}
+
+void insert_reasoning(std::string_view prompt, std::string_view thought, const ThoughtMarks& marks, Sample& sample) {
+  const bool is_open = response_begins_in_thought(prompt);
+  const bool has_lines = is_open ? prompt.ends_with('\n') : marks.open.ends_with('\n') || marks.open == kThinkOpen;
+  const std::string_view line_break = has_lines ? "\n" : "";
+  const std::string opening = is_open ? "" : fmt::format("{}{}", trimmed(marks.open), line_break);
+  const std::string written = fmt::format("{}{}{}{}{}", opening, thought, line_break, marks.close,
+                                          has_lines && marks.close == kThinkClose ? "\n\n" : "");
+  std::size_t answer = prompt.size();
+  for (const std::string_view mark : {trimmed(marks.open), marks.close}) {  // of an empty thought
+    const std::size_t at = std::min(sample.text.find_first_not_of(kSpaces, answer), sample.text.size());
+    if (std::string_view(sample.text).substr(at).starts_with(mark)) {
+      answer = std::min(sample.text.find_first_not_of(kSpaces, at + mark.size()), sample.text.size());
+    }
+  }
+  sample.text.replace(prompt.size(), answer - prompt.size(), written);
+  if (sample.targets) {
+    const Junction junction{.shared = prompt.size(), .response = answer, .inserted = written};
+    move_targets(junction, prompt.size(), /*starts_turn=*/false, *sample.targets);
+  }
+  sample.has_reasoning = true;
 }
 
 }  // namespace rhea

@@ -9,9 +9,13 @@
 
 namespace rhea {
 
-// `chat` carries a fine-tune's settings (prompt_settings.h); with input.tools, its tool_use() applies. If the template rejects
-// the order of the roles or drops a system message, consecutive messages of one role are merged and system messages join the
-// first. Throws the template's Error if that does not help.
+struct ThoughtMarks;
+
+// If the template rejects the order of the roles or drops a system message, system messages join the first, and then consecutive
+// messages of one role are merged. `input` gets the messages that were rendered. Throws the template's Error if that does not help.
+RenderedChat render_arranged(const ChatTemplate& chat, ChatInput& input);
+
+// `chat` carries a fine-tune's settings (prompt_settings.h); with input.tools, its tool_use() applies.
 std::string build_prompt(const ChatTemplate& chat, ChatInput input);
 
 // Makes a rendered chat begin with `prompt`, the prompt of its last response, and trains on that response from there on. A
@@ -19,5 +23,11 @@ std::string build_prompt(const ChatTemplate& chat, ChatInput input);
 // `starts_turn` is false if the response continues a turn, as after a tool result, whose earlier targets then stay.
 // Returns false, and changes nothing, if the chat differs from the prompt in more than the beginning of that response.
 bool align_with_prompt(const std::string& prompt, std::string_view opening, bool starts_turn, Sample& sample);
+
+// Does the same for a chat whose history differs from the prompt's, by dropping that history. Only its last response has targets.
+void graft_on_prompt(const std::string& prompt, std::string_view opening, Sample& sample);
+
+// Writes the reasoning of the last response, which the template has dropped. The sample is aligned with `prompt`.
+void insert_reasoning(std::string_view prompt, std::string_view thought, const ThoughtMarks& marks, Sample& sample);
 
 }  // namespace rhea

@@ -10,6 +10,7 @@
 #include "rhea/core/text.h"
 #include "rhea/core/utf8.h"
 #include "rhea/tokenizers/text/pattern.h"
+#include "rhea/chat/normalize/template_dialect.h"
 #include "rhea/tokenizers/text/regex.h"
 
 #include <algorithm>
@@ -239,19 +240,20 @@ std::string tools_statement(const ChatTemplate& chat, TemplateEngine engine) {
                                                              : "";
 }
 
-std::string default_tools_statement(const std::string& json) {
+std::string default_tools_statement(const std::string& json, const ChatTemplate& chat) {
   const jinja::Value tools = read_default_tools(json, "tools");
   if (tools.is_none()) {
     return {};
   }
-  return "{% if tools is not defined or tools is none %}{% set tools = " + jinja_literal(tools) +
+  const jinja::Value adapted = TemplateDialect(chat, probe_variables(std::nullopt)).adapt_tools(tools);
+  return "{% if tools is not defined or tools is none %}{% set tools = " + jinja_literal(adapted) +
          " %}{% elif not tools %}{% set tools = none %}{% endif %}";
 }
 
 std::string source_with_settings(const ChatTemplate& chat, const PromptSettings& settings,
                                  const std::filesystem::path& tokenizer_path, TemplateEngine engine) {
   std::string statements =
-      system_statement(settings.system_prompt, chat) + default_tools_statement(settings.tools) + tools_statement(chat, engine);
+      system_statement(settings.system_prompt, chat) + default_tools_statement(settings.tools, chat) + tools_statement(chat, engine);
   if (!settings.chat_date.empty()) {
     statements += date_statements(chat, parse_chat_date(settings.chat_date), engine);
   }
@@ -337,6 +339,28 @@ std::vector<std::pair<std::string, jinja::Value>> read_template_kwargs(std::stri
     }
     if (!mentions(chat, name) && (chat.tool_use() == nullptr || !mentions(*chat.tool_use(), name))) {
       fail_usage("{}: {:?} would have no effect, because {} never reads it", key, name, chat.name());
+    }
+  }
+  return variables;
+}
+
+TemplateVariables template_variables_of(const JsonView& record) {
+  const auto& [effort_field, kwargs_field] = kTemplateFields;
+  TemplateVariables variables;
+  if (const std::string_view effort = record.string(effort_field, ""); !effort.empty()) {
+    variables.emplace_back(kThinkingVariable, effort != "none");
+    if (effort != "none") {
+      variables.emplace_back(effort_field, effort);
+    }
+  }
+  if (!record.has(kwargs_field) || (record[kwargs_field].is_string() && record[kwargs_field].string().empty())) {
+    return variables;
+  }
+  JsonParser parser;
+  const JsonView given = record[kwargs_field];
+  for (const auto& [name, value] : (given.is_string() ? parser.parse(given) : given).fields()) {
+    if (!value.is_null()) {  // as a Parquet file has for the variables of other records
+      variables.emplace_back(name, to_jinja(value));
     }
   }
   return variables;

@@ -12,6 +12,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <array>
 #include <vector>
 
 namespace rhea {
@@ -23,6 +24,10 @@ inline constexpr const char* kThinkingOfTemplate = "template";
 // Chats were trained on as the template renders finished ones, which need not begin with its generation prompt.
 inline constexpr const char* kThinkingVerbatim = "verbatim";
 inline constexpr const char* kThinkingVerbatimWithReasoning = "verbatim_with_reasoning";  // in rhea.json only
+
+class JsonView;
+
+using TemplateVariables = std::vector<std::pair<std::string, jinja::Value>>;
 
 // An empty member leaves the matter to the template.
 struct PromptSettings {
@@ -50,6 +55,13 @@ std::string without_prompt_settings(std::string source);
 // Rhea sets itself or that `chat` never reads.
 std::vector<std::pair<std::string, jinja::Value>> read_template_kwargs(std::string json, std::string_view key,
                                                                        const ChatTemplate& chat);
+
+// Returns the template variables of a record or a request, from these members. Throws Error for a value of the wrong type.
+inline constexpr std::array<std::string_view, 2> kTemplateFields = {"reasoning_effort", "chat_template_kwargs"};
+TemplateVariables template_variables_of(const JsonView& record);
+inline bool is_template_field(std::string_view name) {
+  return name == kTemplateFields[0] || name == kTemplateFields[1];
+}
 
 // Parses a JSON array of tools; None for nothing and for an empty array. Throws UsageError naming `key` for other text.
 jinja::Value read_default_tools(std::string json, std::string_view key);

@@ -13,6 +13,7 @@
 #include "rhea/serve/pictures/uploads.h"
 #include "rhea/serve/predict/trained_task.h"
 #include "rhea/serve/structured/request_shape.h"
+#include "rhea/chat/normalize/coverage.h"
 #include "rhea/serve/table/row_requests.h"
 
 #include <algorithm>
@@ -45,9 +46,11 @@ void reject_long_text(std::string_view field, const ServedModel& model, std::str
   }
 }
 
-void warn_of_dropped_tools(const ServedModel& model, std::string_view prompt, const std::vector<std::string>& names) {
-  if (!names.empty() && prompt.find(names.back()) == std::string_view::npos) {
-    log_warning("{}: the chat template ignores the request's tools, so the model does not see them", model.name);
+// A call that is required needs no description, since a grammar leads the model through it.
+void reject_dropped_tools(const JsonView& body, std::string_view prompt, const std::vector<std::string>& names) {
+  const bool is_required = body.has("tool_choice") && body["tool_choice"].to_json() != R"("auto")";
+  if (!names.empty() && !is_required && prompt.find(names.back()) == std::string_view::npos) {
+    reject_parameter("tools", kNoPlaceForTools, "unsupported_value");
   }
 }
 
@@ -89,25 +92,10 @@ OutputOptions read_output_options(Endpoint endpoint, const JsonView& body) {
           .parallel_tool_calls = body.boolean("parallel_tool_calls", true)};
 }
 
-TemplateVariables read_template_options(const JsonView& body) {
-  TemplateVariables options;
-  if (body.has("reasoning_effort")) {
-    const std::string_view effort = body["reasoning_effort"].string();
-    if (std::ranges::count(kReasoningEfforts, effort) == 0) {
-      reject_parameter("reasoning_effort", fmt::format("expected one of {}", fmt::join(kReasoningEfforts, ", ")),
-                       "unsupported_value");
-    }
-    options.emplace_back("enable_thinking", effort != "none");
-    if (effort != "none") {
-      options.emplace_back("reasoning_effort", std::string(effort));
-    }
+void check_reasoning_effort(const JsonView& body) {
+  if (body.has("reasoning_effort") && std::ranges::count(kReasoningEfforts, body["reasoning_effort"].string()) == 0) {
+    reject_parameter("reasoning_effort", fmt::format("expected one of {}", fmt::join(kReasoningEfforts, ", ")), "unsupported_value");
   }
-  if (body.has("chat_template_kwargs")) {
-    for (const auto& [name, value] : body["chat_template_kwargs"].fields()) {
-      options.emplace_back(name, to_jinja(value));
-    }
-  }
-  return options;
 }
 
 // None leaves it to the template, which has the fine-tune's tools; an empty list switches those off.
@@ -178,14 +166,6 @@ std::string_view forced_answer_header(const JsonView& body, const ServedModel& m
   return skips_reasoning || body.has("guided_choice") ? header : std::string_view();
 }
 
-// gpt-oss's template would drop all but the first.
-void reject_parallel_calls(const std::vector<jinja::Value>& messages, const ServedModel& model) {
-  const auto has_several = [](const jinja::Value& message) { return list_field(message, "tool_calls").size() > 1; };
-  if (harmony::is_template(model.chat->source()) && std::ranges::any_of(messages, has_several)) {
-    reject_parameter("messages", "this model's chat template takes one tool call in a message; give each its own message");
-  }
-}
-
 ChatPrompt read_chat_prompt(const JsonView& body, const ServedModel& model, OutputOptions& output) {
   if (!model.chat) {
     reject_parameter("model", fmt::format("{} serves /v1/completions only: {}", model.name, model.no_chat_reason));
@@ -201,15 +181,15 @@ ChatPrompt read_chat_prompt(const JsonView& body, const ServedModel& model, Outp
   if (model.chat->table() != nullptr && messages.size() == 1) {  // as a cell is read
     messages = {make_message("user", trimmed(content_text(messages.front())))};
   }
-  reject_parallel_calls(messages, model);
-  std::string text = model.chat->render(messages, tools_in_prompt(body, model, output), read_template_options(body));
+  check_reasoning_effort(body);
+  std::string text = model.chat->render(messages, tools_in_prompt(body, model, output), template_variables_of(body));
   text += forced_answer_header(body, model, output);
   output.in_reasoning = response_begins_in_thought(text) && !body.has("guided_choice");
   if (output.in_reasoning && body.string("reasoning_effort", "") == "none") {
     reject_parameter("reasoning_effort", "this model's chat template always asks for reasoning", "unsupported_value");
   }
   reject_long_text("messages", model, text);
-  warn_of_dropped_tools(model, text, output.tool_names);
+  reject_dropped_tools(body, text, output.tool_names);
   ChatPrompt prompt{
       {.tokens = encode_text(model, text, /*with_bos=*/false), .text = text, .template_text = model.chat->source()}};
   output.row = messages.empty() ? nullptr : read_row_output(body, model, output);
@@ -296,7 +276,7 @@ Request read_common(const JsonView& body, const ServedModel& model, const Output
 Request row_request_of_chat(const JsonView& body, const ApiRequest& request, const RowPrompt& prompt, Request common) {
   const TrainedTask& task = *request.output.row->task;
   const bool has_limit = task.limit.is_given || body.has("max_tokens") || body.has("max_completion_tokens");
-  const TokenLimit limit{.tokens = common.max_new_tokens, .is_given = has_limit || !read_template_options(body).empty()};
+  const TokenLimit limit{.tokens = common.max_new_tokens, .is_given = has_limit || !template_variables_of(body).empty()};
   if (!request.output.logprobs) {
     request_confidence(common, task.decoder.fields);
   }

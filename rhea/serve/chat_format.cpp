@@ -1,5 +1,3 @@
-// If the template rejects a system message that is not the first message, all system messages are merged into one at the start. A
-// template without tool support ignores tools, with a warning, and rejects a history that contains calls.
 #include "rhea/serve/chat_format.h"
 
 #include "rhea/chat/normalize/message_fields.h"
@@ -35,13 +33,12 @@ const TemplateDialect& ChatFormat::dialect_for(const jinja::Value& tools) const 
 std::string ChatFormat::render(std::vector<jinja::Value> messages, const jinja::Value& tools,
                                const TemplateVariables& options) const {
   const TemplateDialect& dialect = dialect_for(tools);
-  for (jinja::Value& message : messages) {
+  for (const jinja::Value& message : messages) {
     if (!list_field(message, "tool_calls").empty() && !dialect.renders_tool_calls()) {
       fail("the messages contain tool calls, which this model's chat template would drop");
     }
-    message = dialect.adapt(message);
   }
-  ChatInput input{.messages = jinja::Value::list(std::move(messages)), .tools = tools, .variables = special_tokens_};
+  ChatInput input{.messages = jinja::Value::list(dialect.adapt(std::move(messages))), .tools = dialect.adapt_tools(tools), .variables = special_tokens_};
   input.variables.insert(input.variables.end(), options.begin(), options.end());
   const std::time_t now = std::time(nullptr);
   localtime_r(&now, &input.now);

@@ -4,6 +4,7 @@
 #include "rhea/chat/answer_end.h"
 #include "rhea/chat/chat_template.h"
 #include "rhea/chat/normalize/template_dialect.h"
+#include "rhea/chat/prompt_settings.h"
 #include "rhea/chat/tool_calls.h"
 
 #include <optional>
@@ -16,8 +17,6 @@ struct TrainedTask;
 }
 
 namespace rhea::serve {
-
-using TemplateVariables = std::vector<std::pair<std::string, jinja::Value>>;
 
 class ChatFormat {
  public:

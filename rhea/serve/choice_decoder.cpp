@@ -76,7 +76,7 @@ void ChoiceDecoder::add_token(const ScoredToken& token) {
   }
   const std::string text = decode(token, /*has_score=*/true);  // lm-eval counts on a log-probability for EOS too
   if (!is_end) {
-    add_text(stops_.push(text));
+    add_text(text);
   }
   if (stops_.has_stopped() || (answer_ && answer_->has_ended())) {
     finish(/*hit_length_limit=*/false);
@@ -87,11 +87,12 @@ void ChoiceDecoder::finish(bool hit_length_limit) {
   if (std::exchange(is_finished_, true)) {
     return;
   }
-  if (!stops_.has_stopped()) {
-    add_text(stops_.take_rest() + characters_.finish());
-  }
+  add_text(characters_.finish());
   if (answer_) {
     answer_->finish();
+  }
+  if (!stops_.has_stopped()) {
+    add_said(stops_.take_rest());
   }
   const bool is_cut_off = hit_length_limit || stops_.has_stopped();
   if (options_.row != nullptr) {
@@ -143,14 +144,23 @@ void ChoiceDecoder::add_text(const std::string& text) {
   if (answer_) {
     answer_->push(text);
   } else {
-    delta_.content += text;
+    add_answer(text, /*is_reasoning=*/false);
   }
 }
 
+// Stop strings apply only after the reasoning.
 void ChoiceDecoder::add_answer(std::string_view text, bool is_reasoning) {
   if (is_reasoning) {
     delta_.reasoning += text;
     reasoning_tokens_ = generated_tokens_;
+  } else {
+    add_said(stops_.push(text));
+  }
+}
+
+void ChoiceDecoder::add_said(std::string_view text) {
+  if (!answer_) {
+    delta_.content += text;
   } else if (options_.row != nullptr) {
     row_text_ += text;
     delta_.content += options_.row->rewrites_content() ? "" : text;

@@ -62,6 +62,7 @@ class ChoiceDecoder {
   [[nodiscard]] bool is_hidden(std::int32_t id) const;
   void add_text(const std::string& text);
   void add_answer(std::string_view text, bool is_reasoning);
+  void add_said(std::string_view text);
   void add_content(std::string_view text);
 
   const Tokenizer& tokenizer_;

@@ -32,7 +32,7 @@ Tracers find_tracers(std::string_view text) {
 
 Value traced_content(const Value& message, std::size_t index) {
   std::string text = content_text(message);
-  const std::size_t close = is_assistant(message) ? text.rfind(kThinkClose) : std::string::npos;
+  const std::size_t close = is_assistant(message) ? inline_thought_end(text) : std::string::npos;
   if (close == std::string::npos) {
     text.insert(0, tracer(index, kContentBegin));
   } else {
@@ -48,14 +48,10 @@ void check_message_coverage(const Value& message, std::size_t index, const Trace
   const std::size_t calls = list_field(message, "tool_calls").size();
   for (std::size_t call = 0; call < calls; ++call) {
     if (is_lost(kFirstCall + call)) {
-      fail("tool call {} of message {} would be lost: {}", call + 1, index + 1,
-           call == 0 ? kNoToolSupport : "the chat template renders one call per message");
+      fail("tool call {} of message {} would be lost: {}", call + 1, index + 1, kNoToolSupport);
     }
   }
-  const std::string content = content_text(message);
-  if (has_reasoning(message) && is_lost(kReasoningSlot)) {
-    warnings.emplace("the chat template drops reasoning traces (all, or those of earlier turns), so they are not trained on");
-  }
+  const std::string content = content_text(without_reasoning(message));
   if (trimmed(content).empty() || (!is_lost(kContentBegin) && !is_lost(kContentEnd))) {
     return;
   }
@@ -96,7 +92,7 @@ Value with_tracers(const Value& message, std::size_t index) {
   return calls.empty() ? traced : with_field(traced, "tool_calls", Value::list(std::move(calls)));
 }
 
-void check_coverage(const ChatTemplate& chat_template, ChatInput input, std::set<std::string>& warnings) {
+std::vector<std::size_t> check_coverage(const ChatTemplate& chat_template, ChatInput input, std::set<std::string>& warnings) {
   const std::vector<Value> messages = jinja::iterate(input.messages);
   std::vector<Value> traced;
   for (std::size_t i = 0; i < messages.size(); ++i) {
@@ -105,12 +101,17 @@ void check_coverage(const ChatTemplate& chat_template, ChatInput input, std::set
   input.messages = Value::list(std::move(traced));
   const std::string text = chat_template.render(input).text;
   const Tracers found = find_tracers(text);
+  std::vector<std::size_t> without_their_reasoning;
   for (std::size_t i = 0; i < messages.size(); ++i) {
     check_message_coverage(messages[i], i, found, warnings);
+    if (is_assistant(messages[i]) && has_reasoning(messages[i]) && !found.contains(tracer(i, kReasoningSlot))) {
+      without_their_reasoning.push_back(i);
+    }
   }
   if (input.tools.truth() && !renders_tools(chat_template, input, text)) {
-    warnings.emplace("the chat template ignores the tool definitions in \"tools\"");
+    fail("{}", kNoPlaceForTools);
   }
+  return without_their_reasoning;
 }
 
 }  // namespace rhea

@@ -8,6 +8,7 @@
 
 #include <set>
 #include <string>
+#include <vector>
 #include <string_view>
 
 namespace rhea {
@@ -15,9 +16,12 @@ namespace rhea {
 inline constexpr std::string_view kNoToolSupport =
     "the chat template does not support tools. To add them to it, set dataset.chat_template=with_tools";
 
-// Throws Error if the template drops a message or a tool call. Adds a warning for what templates omit by design: reasoning, text
-// beside a tool call, tool definitions.
-void check_coverage(const ChatTemplate& chat_template, ChatInput input, std::set<std::string>& warnings);
+inline constexpr std::string_view kNoPlaceForTools =
+    R"(the chat template has no place for "tools", so the model would not see them. Describe them in the system message instead)";
+
+// Throws Error if the template drops a message, a tool call or the tools, and warns of text that it drops beside a call. Returns the
+// indices of the responses whose reasoning it drops.
+std::vector<std::size_t> check_coverage(const ChatTemplate& chat_template, ChatInput input, std::set<std::string>& warnings);
 
 // Returns message number `index` with tracers in its content, reasoning and tool names.
 jinja::Value with_tracers(const jinja::Value& message, std::size_t index);

@@ -1,6 +1,7 @@
 #include "rhea/chat/normalize/message_fields.h"
 
 #include "rhea/chat/messages.h"
+#include "rhea/chat/thought_marks.h"
 #include "rhea/core/text.h"
 
 #include <algorithm>
@@ -69,13 +70,25 @@ std::string content_text(const jinja::Value& message) {
   return text;
 }
 
-bool has_reasoning(const jinja::Value& message) {
-  const std::string content = content_text(message);
-  if (const std::size_t close = content.rfind(kThinkClose); close != std::string::npos && is_assistant(message)) {
-    const std::string_view before = trimmed(std::string_view(content).substr(0, close));
-    return !before.empty() && before != kThinkOpen;
+std::size_t inline_thought_end(std::string_view content) {
+  const std::size_t first = content.find(kThinkClose);
+  std::size_t close = first;
+  while (close != std::string_view::npos && is_mentioned(content, close, kThinkClose.size())) {
+    close = content.find(kThinkClose, close + 1);
   }
-  return std::ranges::any_of(kReasoningKeys, [&](std::string_view key) { return !string_field(message, key).empty(); });
+  return close == std::string_view::npos && trimmed(content).starts_with(kThinkOpen) ? first : close;
+}
+
+std::string reasoning_of(const jinja::Value& message) {
+  for (const std::string_view key : kReasoningKeys) {
+    if (const std::string_view field = trimmed(string_field(message, key)); !field.empty()) {
+      return std::string(field);
+    }
+  }
+  const std::string content = is_assistant(message) ? content_text(message) : "";
+  const std::size_t close = inline_thought_end(content);
+  const std::string_view thought = trimmed(std::string_view(content).substr(0, close == std::string::npos ? 0 : close));
+  return std::string(trimmed(thought.substr(thought.starts_with(kThinkOpen) ? kThinkOpen.size() : 0)));
 }
 
 jinja::Value without_reasoning(jinja::Value message) {
@@ -88,7 +101,7 @@ jinja::Value without_reasoning(jinja::Value message) {
     }
   }
   const std::string content = content_text(message);
-  const std::size_t close = content.rfind(kThinkClose);
+  const std::size_t close = inline_thought_end(content);
   if (close == std::string::npos) {
     return message;
   }

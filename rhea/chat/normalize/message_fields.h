@@ -32,8 +32,13 @@ bool has_text_parts(const jinja::Value& message);
 // Returns the content as one string: parts concatenated, structured content as JSON.
 std::string content_text(const jinja::Value& message);
 
-// Tells whether the message has a reasoning trace, in one of kReasoningKeys or before </think> in a response's content.
-bool has_reasoning(const jinja::Value& message);
+// Returns where </think> ends the reasoning in a response's content; npos if that has none, or only mentions the tag.
+std::size_t inline_thought_end(std::string_view content);
+// Returns the message's reasoning, from one of kReasoningKeys or from a response's content.
+std::string reasoning_of(const jinja::Value& message);
+inline bool has_reasoning(const jinja::Value& message) {
+  return !reasoning_of(message).empty();
+}
 jinja::Value without_reasoning(jinja::Value message);
 
 // Tells whether the message has weight 0, which excludes it from the loss.

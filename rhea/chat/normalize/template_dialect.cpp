@@ -1,11 +1,14 @@
 #include "rhea/chat/normalize/template_dialect.h"
 
-#include "rhea/chat/harmony.h"
 #include "rhea/chat/messages.h"
 #include "rhea/chat/normalize/message_fields.h"
 #include "rhea/chat/normalize/normalize_message.h"
+#include "rhea/chat/thinking.h"
+#include "rhea/chat/thought_marks.h"
 #include "rhea/core/text.h"
 
+#include <optional>
+#include <map>
 #include <algorithm>
 
 namespace rhea {
@@ -15,11 +18,15 @@ using jinja::Value;
 
 constexpr const char* kProbeCallId = "a12345678";  // Mistral's templates demand nine characters
 
-Value probe_call(const Value& arguments) {
+Value probe_call(const Value& arguments, std::string_view id = kProbeCallId) {
   const Value function = Value::dictionary({{"name", "lookup"}, {"arguments", arguments}});
-  const Value call = Value::dictionary({{"id", kProbeCallId}, {"type", "function"}, {"function", function}});
-  return with_field(make_message("assistant", ""), "tool_calls", Value::list({call}));
+  return Value::dictionary({{"id", id}, {"type", "function"}, {"function", function}});
 }
+
+Value calling(std::vector<Value> calls, std::string_view text = "") {
+  return with_field(make_message("assistant", text), "tool_calls", Value::list(std::move(calls)));
+}
+
 
 // Returns the shortest conversation in which `role` has this content.
 std::vector<Value> probe_conversation(std::string_view role, const Value& content, const Value& call) {
@@ -36,31 +43,75 @@ std::vector<Value> probe_conversation(std::string_view role, const Value& conten
   return {user, call, with_field(message, "tool_call_id", kProbeCallId)};
 }
 
-// Tells whether both probe words are rendered, and none of the `symptoms` of a wrong form.
-bool passes_probe(const ChatTemplate& chat_template, ChatInput input, std::vector<Value> messages,
-                  std::initializer_list<std::string_view> symptoms) {
+// Returns nothing if the template rejects the chat.
+std::optional<std::string> try_render(const ChatTemplate& chat_template, ChatInput input, std::vector<Value> messages) {
   input.messages = Value::list(std::move(messages));
   try {
-    const std::string text = chat_template.render(input).text;
-    const auto occurs = [&](std::string_view word) { return text.find(word) != std::string::npos; };
-    return occurs("probe_a") && occurs("probe_b") && std::ranges::none_of(symptoms, occurs);
+    return chat_template.render(input).text;
   } catch (const Error&) {
-    return false;
+    return std::nullopt;
   }
 }
 
-// Moves the reasoning before </think> in a response's content to a field of its own.
-Value with_separate_reasoning(const Value& message) {
-  const std::string content = content_text(message);
-  const std::size_t close = content.rfind(kThinkClose);
-  const auto has_field = [&message](std::string_view key) { return !string_field(message, key).empty(); };
-  if (close == std::string::npos || !is_assistant(message) || std::ranges::any_of(kReasoningKeys, has_field)) {
-    return message;
+// Tells whether both probe words are rendered, and none of the `symptoms` of a wrong form.
+bool passes_probe(const ChatTemplate& chat_template, const ChatInput& input, std::vector<Value> messages,
+                  std::initializer_list<std::string_view> symptoms = {}) {
+  const std::string text = try_render(chat_template, input, std::move(messages)).value_or("");
+  const auto occurs = [&](std::string_view word) { return text.find(word) != std::string::npos; };
+  return occurs("probe_a") && occurs("probe_b") && std::ranges::none_of(symptoms, occurs);
+}
+
+// Returns the results of a message's calls in the order of the calls, as far as their ids tell.
+std::vector<Value> in_order_of_calls(const std::vector<Value>& calls, std::vector<Value> results) {
+  std::map<std::string, std::size_t, std::less<>> places;
+  for (const Value& call : calls) {
+    places.emplace(string_field(call, "id"), places.size());
   }
-  std::string_view thought = trimmed(std::string_view(content).substr(0, close));
-  thought = trimmed(thought.substr(thought.starts_with(kThinkOpen) ? kThinkOpen.size() : 0));
-  const Value answer = without_reasoning(message);
-  return thought.empty() ? answer : with_field(answer, "thinking", thought);
+  const auto place_of = [&places](const Value& result) {
+    const auto found = places.find(string_field(result, "tool_call_id"));
+    return found == places.end() ? places.size() : found->second;
+  };
+  std::ranges::stable_sort(results, {}, place_of);
+  return results;
+}
+
+// Gives each call a message of its own, which its result follows. The first keeps the text and the reasoning.
+std::vector<Value> with_single_calls(const std::vector<Value>& messages) {
+  std::vector<Value> single;
+  for (auto next = messages.begin(); next != messages.end();) {
+    Value message = *next++;
+    const std::vector<Value> calls = list_field(message, "tool_calls");
+    if (calls.size() < 2) {
+      single.push_back(std::move(message));
+      continue;
+    }
+    const auto end = std::find_if(next, messages.end(), [](const Value& each) { return string_field(each, "role") != "tool"; });
+    const std::vector<Value> results = in_order_of_calls(calls, {next, end});
+    for (std::size_t i = 0; i < std::max(calls.size(), results.size()); ++i) {
+      if (i < calls.size()) {
+        single.push_back(with_field(message, "tool_calls", Value::list({calls[i]})));
+        message = with_field(without_reasoning(message), "content", "");
+      }
+      if (i < results.size()) {
+        single.push_back(results[i]);
+      }
+    }
+    next = end;
+  }
+  return single;
+}
+
+// Writes the defaults of enums as text.
+Value with_text_defaults(const Value& schema) {
+  if (schema.dictionary() == nullptr) {
+    return schema;
+  }
+  std::vector<std::pair<std::string, Value>> members;
+  for (const auto& [name, value] : schema.dictionary()->items) {
+    const bool is_default = name == "default" && !value.is_string() && get_field(schema, "enum").is_list_or_tuple();
+    members.emplace_back(name, is_default ? Value(jinja::to_json(value, {})) : with_text_defaults(value));
+  }
+  return Value::dictionary(std::move(members));
 }
 
 bool can_merge(const Value& first, const Value& second) {
@@ -82,14 +133,14 @@ Value probe_tools() {
   return Value::list({Value::dictionary({{"type", "function"}, {"function", function}})});
 }
 
-TemplateDialect::TemplateDialect(const ChatTemplate& chat_template, const ChatInput& fixed)
-    : separates_reasoning_(harmony::is_template(chat_template.source())) {
-  const Value object = Value::dictionary({{"probe_a", "probe_b"}}), json = jinja::to_json(object, {});
-  const Value parts = Value::list({make_text_part("probe_a"), make_text_part("probe_b")}), user = make_message("user", "Hello");
-  takes_object_arguments_ = passes_probe(chat_template, fixed, {user, probe_call(object)}, {"{'probe_a'"});
-  takes_string_arguments_ = passes_probe(chat_template, fixed, {user, probe_call(json)}, {"\\\"probe_a"});
-  const Value other = Value::dictionary({{"query", "tea"}});  // so that only a rendered result has the probe words
-  const Value call = probe_call(takes_object_arguments_ ? other : Value(jinja::to_json(other, {})));
+TemplateDialect::TemplateDialect(const ChatTemplate& chat_template, const ChatInput& fixed) {
+  const Value object = Value::dictionary({{"probe_a", "probe_b"}});
+  const Value parts = Value::list({make_text_part("probe_a"), make_text_part("probe_b")});
+  const Value user = make_message("user", "Hello");
+  takes_object_arguments_ = passes_probe(chat_template, fixed, {user, calling({probe_call(object)})}, {"{'probe_a'"});
+  takes_string_arguments_ =
+      passes_probe(chat_template, fixed, {user, calling({probe_call(jinja::to_json(object, {}))})}, {"\\\"probe_a"});
+  const Value call = calling({adapt_call(probe_call(Value::dictionary({{"query", "tea"}})))});  // it has no probe words
   for (const char* role : {"system", "user", "assistant", "tool", "ipython"}) {
     if (passes_probe(chat_template, fixed, probe_conversation(role, parts, call), {"'text'", "\"text\""})) {
       roles_with_parts_.emplace(role);
@@ -98,12 +149,93 @@ TemplateDialect::TemplateDialect(const ChatTemplate& chat_template, const ChatIn
       roles_with_objects_.emplace(role);
     }
   }
+  probe_reasoning(chat_template, fixed);
+  if (renders_tool_calls()) {
+    probe_calls(chat_template, fixed);
+    probe_definitions(chat_template, fixed);
+  }
 }
 
-Value TemplateDialect::adapt(Value message) const {
-  if (separates_reasoning_) {
-    message = with_separate_reasoning(message);
+void TemplateDialect::probe_reasoning(const ChatTemplate& chat_template, ChatInput fixed) {
+  fixed.variables.emplace_back(kThinkingVariable, true);
+  const Value user = make_message("user", "Hello");
+  const Value thinking = with_field(make_message("assistant", "probe_b"), "reasoning_content", "probe_a");
+  const bool reads_field = passes_probe(chat_template, fixed, {user, thinking});
+  separates_reasoning_ = reads_field || thought_marks_in(chat_template.source()).close != kThinkClose;
+  const std::string mention = "probe_a </think> probe_b";
+  const auto rendered = try_render(chat_template, fixed, {user, make_message("assistant", mention)});
+  splits_mentions_ = reads_field && rendered && rendered->find(mention) == std::string::npos;
+}
+
+void TemplateDialect::probe_calls(const ChatTemplate& chat_template, const ChatInput& fixed) {
+  const Value user = make_message("user", "Hello");
+  const Value first = adapt_call(probe_call(Value::dictionary({{"query", "probe_a"}})));
+  const Value second = adapt_call(probe_call(Value::dictionary({{"query", "probe_b"}}), "b12345678"));
+  takes_single_calls_ = !passes_probe(chat_template, fixed, {user, calling({first, second})});
+  const auto thinking = [&](std::string_view text) { return with_field(calling({first}, text), "reasoning_content", "probe_b"); };
+  thinks_beside_calls_ =
+      passes_probe(chat_template, fixed, {user, thinking("")}) && !try_render(chat_template, fixed, {user, thinking("So.")});
+}
+
+void TemplateDialect::probe_definitions(const ChatTemplate& chat_template, ChatInput fixed) {
+  const Value function = get_field(jinja::iterate(probe_tools()).front(), "function");
+  const auto renders = [&](const Value& definition) {
+    fixed.tools = Value::list({Value::dictionary({{"type", "function"}, {"function", definition}})});
+    return try_render(chat_template, fixed, {make_message("user", "Hello")}).has_value();
+  };
+  if (!renders(function)) {
+    return;
   }
+  const Value parameters = get_field(function, "parameters");
+  needs_descriptions_ = !renders(Value::dictionary({{"name", "lookup"}, {"parameters", parameters}}));
+  const Value days = Value::dictionary({{"type", "integer"}, {"description", "Days"}, {"enum", Value::list({1, 7})}, {"default", 1}});
+  const Value with_default = with_field(parameters, "properties", Value::dictionary({{"query", days}}));
+  needs_text_defaults_ = !renders(with_field(function, "parameters", with_default));
+}
+
+std::vector<Value> TemplateDialect::adapt(std::vector<Value> messages) const {
+  if (takes_single_calls_) {
+    messages = with_single_calls(messages);
+  }
+  for (Value& message : messages) {
+    message = adapt_message(is_assistant(message) ? adapt_reasoning(message) : message);
+  }
+  return messages;
+}
+
+Value TemplateDialect::adapt_tools(const Value& tools) const {
+  if (!tools.is_list_or_tuple() || !(needs_descriptions_ || needs_text_defaults_)) {
+    return tools;
+  }
+  std::vector<Value> adapted = tools.sequence()->items;
+  for (Value& tool : adapted) {
+    const Value function = get_field(tool, "function");
+    if (needs_descriptions_ && function.dictionary() != nullptr && get_field(function, "description").is_none()) {
+      tool = with_field(tool, "function", with_field(function, "description", ""));
+    }
+    tool = needs_text_defaults_ ? with_text_defaults(tool) : tool;
+  }
+  return Value::list(std::move(adapted));
+}
+
+Value TemplateDialect::adapt_reasoning(const Value& response) const {
+  std::string thought = reasoning_of(response);
+  const bool has_inline_thought = inline_thought_end(content_text(response)) != std::string::npos;
+  if (!separates_reasoning_) {
+    const auto joined = [&] { return fmt::format("{}\n{}\n{}\n\n{}", kThinkOpen, thought, kThinkClose, content_text(response)); };
+    return thought.empty() || has_inline_thought ? response : with_field(without_reasoning(response), "content", joined());
+  }
+  Value answer = without_reasoning(response);
+  const std::string text = content_text(answer);
+  if (thinks_beside_calls_ && get_field(response, "tool_calls").truth()) {
+    thought = std::string(trimmed(thought + "\n\n" + text));
+    answer = with_field(answer, "content", "");
+  }
+  const bool needs_field = !thought.empty() || (splits_mentions_ && text.find(kThinkClose) != std::string::npos);
+  return needs_field ? with_field(answer, "reasoning_content", thought) : answer;
+}
+
+Value TemplateDialect::adapt_message(Value message) const {
   const auto& roles = has_text_parts(message) ? roles_with_parts_ : roles_with_objects_;
   if (!get_field(message, "content").is_string() && !roles.contains(string_field(message, "role"))) {
     message = with_field(message, "content", content_text(message));
@@ -118,15 +250,22 @@ Value TemplateDialect::adapt(Value message) const {
   return with_field(message, "tool_calls", Value::list(std::move(calls)));
 }
 
+// Text is parsed also for a template that takes text, so that both forms give the same tokens.
 Value TemplateDialect::adapt_call(const Value& call) const {
-  const Value function = get_field(call, "function"), arguments = get_field(function, "arguments");
-  if (arguments.is_string() && !takes_string_arguments_) {
-    return with_field(call, "function", with_field(function, "arguments", parse_if_string(arguments, "tool call arguments")));
+  const Value function = get_field(call, "function");
+  Value arguments;
+  try {
+    arguments = parse_if_string(get_field(function, "arguments"), "tool call arguments");
+  } catch (const jinja::Problem&) {
+    if (!takes_string_arguments_) {
+      throw;
+    }
   }
-  if (arguments.dictionary() != nullptr && !takes_object_arguments_ && takes_string_arguments_) {
-    return with_field(call, "function", with_field(function, "arguments", jinja::to_json(arguments, {})));
+  if (arguments.dictionary() == nullptr && takes_string_arguments_) {
+    return call;
   }
-  return call;
+  const bool needs_text = takes_string_arguments_ && !takes_object_arguments_;
+  return with_field(call, "function", with_field(function, "arguments", needs_text ? jinja::to_json(arguments, {}) : arguments));
 }
 
 std::vector<Value> make_roles_alternate(const std::vector<Value>& messages) {

@@ -12,6 +12,7 @@
 
 #include <fmt/ranges.h>
 
+#include <utility>
 #include <algorithm>
 
 namespace rhea {
@@ -62,14 +63,23 @@ class ChatFormat : public SampleFormat {
       read.has_plain_prompt = !chat.origin.has_request && std::ranges::none_of(chat.messages, is_structured_prompt);
     }
     lines_.rewrite_reference(chat.messages);
+    const TemplateVariables variables = template_variables_of(row);
+    std::vector<jinja::Value> rest = std::move(chat.messages);
     const auto render = [&](std::vector<jinja::Value> messages) {
-      return renderer_.render(std::move(messages), chat.tools, row.file());
+      return renderer_.render({std::move(messages), chat.tools, variables}, row.file(), &rest);
     };
-    Sample& sample = read.samples.emplace_back(render_within(limit_, chat.messages, render));
-    if (!reader_.reads_prompts() && !keeps_targets(limit_, sample)) {
-      return skipped_record(fmt::format("its response would be cut at training.seq_len = {}. To keep such examples, raise that",
-                                        limit_.tokens - 1));
+    while (!rest.empty()) {
+      const Sample& piece = read.samples.emplace_back(render_within(limit_, std::exchange(rest, {}), render));
+      if (!reader_.reads_prompts() && !keeps_targets(limit_, piece)) {
+        return skipped_record(fmt::format("its response would be cut at training.seq_len = {}. To keep such examples, raise that",
+                                          limit_.tokens - 1));
+      }
     }
+    if (read.samples.size() > 1) {  // a chat that ends with a user's message may have no target left
+      std::erase_if(read.samples, [](const Sample& piece) { return piece.targets && piece.targets->empty(); });
+    }
+    std::ranges::reverse(read.samples);
+    Sample& sample = read.samples.front();
     sample.unused_fields = std::move(chat.unused_fields);
     sample.warnings.merge(chat.warnings);
     return read;

@@ -22,6 +22,7 @@
 #include "rhea/data/table/predicted_sheet.h"
 #include "rhea/data/table/table_example.h"
 #include "rhea/hub/api_reply.h"
+#include "rhea/chat/prompt_settings.h"
 #include "rhea/hub/bodies/members.h"
 
 #include <algorithm>
@@ -621,6 +622,7 @@ ChatRecord ChatRecordReader::read_unchecked(const JsonView& record) const {
   convert_tool_conventions(chat,
                            /*may_list_calls=*/reads_answers && has_response_field && !schema.response.ends_with(kWholeList));
   chat.unused_fields = fields_outside(record, schema);
+  std::erase_if(chat.unused_fields, is_template_field);
   if (const std::string column = reasoning_column_of(record, schema.response);
       reads_answers && std::erase(chat.unused_fields, column) > 0) {
     const std::string reasoning = with_formula(table_cell(record, column));

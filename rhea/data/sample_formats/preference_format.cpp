@@ -54,14 +54,15 @@ class PreferenceFormat : public SampleFormat {
     lines_.rewrite_response(pair.chats[0]);
     lines_.rewrite_response(pair.chats[1]);
     const bool has_rounds = scores_from_parting_ && mask_shared_messages(pair);
-    const auto render = [&](std::vector<jinja::Value>& chat) {
-      return has_rounds ? renderer_.render_all_responses(std::move(chat), pair.tools, row.file())
-                        : renderer_.render(std::move(chat), pair.tools, row.file());
+    const auto render = [&](std::vector<jinja::Value>& messages) {
+      Chat chat{std::move(messages), pair.tools, template_variables_of(row)};
+      return has_rounds ? renderer_.render_all_responses(std::move(chat), row.file()) : renderer_.render(std::move(chat), row.file());
     };
     Sample chosen = render(pair.chats[0]);
     Sample rejected = render(pair.chats[1]);
     chosen.warnings.merge(pair.warnings);
     chosen.unused_fields = std::move(pair.unused_fields);
+    std::erase_if(chosen.unused_fields, is_template_field);
     return {.samples = {std::move(chosen), std::move(rejected)}, .hashes = hashes};
   }
 

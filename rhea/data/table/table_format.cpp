@@ -140,7 +140,7 @@ bool TableFormat::has_bare_responses(const Tokenizer& tokenizer) const {
 
 Sample TableFormat::render_exchange(std::string_view prompt, std::string_view response, const std::string& place) const {
   const std::vector messages = {make_message("user", prompt), make_message("assistant", response)};
-  return renderer_.render(messages, jinja::Value(), place);
+  return renderer_.render({messages}, place);
 }
 
 std::string TableFormat::defect_of(const TableExample& row) const {

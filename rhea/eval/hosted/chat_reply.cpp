@@ -20,17 +20,13 @@ std::string excerpt_of_reply(std::string_view text) {
   return shortened(printable(text), kShown);
 }
 
-// Where the server's template has opened the thought, a reply has only the closing mark. One that stands as a word of a line, or
-// in quotes, is only mentioned.
+// Where the server's template has opened the thought, a reply has only the closing mark.
 std::size_t reasoning_length_of_reply(std::string_view content) {
   const std::size_t length = reasoning_length(content);
   const std::string_view reasoning = trimmed(content.substr(0, length));
   for (const ThoughtMarks& marks : kThoughtMarks) {
     if (reasoning.ends_with(marks.close) && reasoning != marks.close && !reasoning.starts_with(trimmed(marks.open))) {
-      const char before = content[length - marks.close.size() - 1];
-      const char after = length < content.size() ? content[length] : '\n';
-      const bool is_quoted = before == after && (before == '`' || before == '"' || before == '\'');
-      return before == ' ' || is_quoted || (before != '\n' && after == ' ') ? 0 : length;
+      return is_mentioned(content, length - marks.close.size(), marks.close.size()) ? 0 : length;
     }
   }
   return length;

@@ -164,7 +164,7 @@ std::string Predictor::prompt_text(const PromptRow& row) const {
   if (hosted_) {
     return hosted_->request_of(asked_chat(json_schema_, row));
   }
-  return model_.chat ? model_.chat->render(row.messages, row.tools, {}) : content_text(row.messages.back());
+  return model_.chat ? model_.chat->render(row.messages, row.tools, row.variables) : content_text(row.messages.back());
 }
 
 void Predictor::show_prompt(const PromptRows& rows) const {

@@ -4,6 +4,7 @@
 #include "rhea/chat/jinja/value.h"
 #include "rhea/config/read_options.h"
 #include "rhea/config/recipes/predict_config.h"
+#include "rhea/chat/prompt_settings.h"
 #include "rhea/data/files/find_sources.h"
 
 #include <functional>
@@ -26,6 +27,7 @@ struct PromptRow {
   std::string json;                    // the row as an object
   std::vector<jinja::Value> messages;  // without a final response
   jinja::Value tools;
+  TemplateVariables variables = {};
   std::string defect;  // why the row has no messages
 };
 

@@ -70,6 +70,12 @@ std::string without_thought_marks(std::string_view reasoning) {
   return std::string(trimmed(reasoning));
 }
 
+TemplateVariables variables_of(const Rollout& rollout) {
+  const std::string place = "the episode's record";
+  std::string text = rollout.record.columns;
+  return template_variables_of(JsonParser().parse(place, text, /*has_long_integers=*/true));
+}
+
 // The reader marks a prompt as not to be trained on, which is no part of the user's messages.
 jinja::Value without_weight(const jinja::Value& message) {
   auto fields = message.dictionary()->items;
@@ -139,7 +145,7 @@ void EpisodeChat::read_prompt(Rollout& rollout) const {
 }
 
 void EpisodeChat::render_prompt(Rollout& rollout) const {
-  rollout.prompt_tokens = tokenizer_->encode_with_special_tokens(renderer_.render_prompt(rollout.prompt_messages, rollout.tools));
+  rollout.prompt_tokens = tokenizer_->encode_with_special_tokens(renderer_.render_prompt({rollout.prompt_messages, rollout.tools, variables_of(rollout)}));
   rollout.prompt = last_user_message(*tokenizer_, rollout.prompt_tokens);
 }
 
@@ -167,7 +173,7 @@ std::string EpisodeChat::text_after_response(const Rollout& rollout, std::span<c
   for (const jinja::Value& stand_in : stand_ins_for(rollout.messages.back())) {
     chat[1] = stand_in;
     try {
-      const std::string text = renderer_.render_prompt(chat, rollout.tools);
+      const std::string text = renderer_.render_prompt({chat, rollout.tools, variables_of(rollout)});
       if (const std::size_t mark = text.rfind(kResponseMark); mark != std::string::npos) {
         return text.substr(mark + kResponseMark.size());
       }
