@@ -112,7 +112,7 @@ std::uint64_t stamp_of(const DatasetConfig& dataset) {
     text += '\n';
     for (const SourceFile& file : dataset_files(dataset, {path})) {
       const std::string name = std::filesystem::absolute(file.path).lexically_normal().string();
-      text += fmt::format(" {:?} {:?} {} {}", name, file.sheet, file.size, file.modified);
+      text += fmt::format(" {:?} {:?} {} {}", name, file.sheet + file.sheet_of_rows, file.size, file.modified);
     }
   }
   return xxh64(text);

@@ -346,6 +346,18 @@ fs::path claim_numbered_folder() {
   }
 }
 
+// Data that has a test split is scored on it.
+EvalConfig on_test_split(EvalConfig config) {
+  DatasetConfig test = config.dataset;
+  test.split = "test";
+  const auto is_folder = [](const std::string& path) { return fs::is_directory(path); };
+  if (config.dataset.split.empty() && config.task.prompt.empty() && !test.path.empty() && std::ranges::all_of(test.path, is_folder)) {
+    const LogFilter said_when_read(LogFilter::Drops::kAll);
+    failure_of([&] { config.dataset = dataset_files(test, test.path).front().sheet == test.split ? config.dataset : test; });
+  }
+  return config;
+}
+
 }  // namespace
 
 std::vector<Candidate> build_candidates(const EvalConfig& config) {
@@ -373,7 +385,7 @@ std::vector<Candidate> build_candidates(const EvalConfig& config, std::vector<De
   }
   std::vector<EvalConfig> configs = config.dataset.path.empty()
                                         ? on_validation_sets(config, descriptions)
-                                        : config_of_each_model(with_picture_reader(config, models), descriptions);
+                                        : config_of_each_model(with_picture_reader(on_test_split(config), models), descriptions);
   adopt_scoring(configs, models);
   const bool matches_examples = have_own_splits(configs);
   std::vector<Candidate> candidates;

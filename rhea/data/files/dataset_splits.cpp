@@ -185,12 +185,6 @@ Paths local_split(const DatasetRoot& root, Paths files, const std::string& split
     std::erase_if(files, is_not_data);
     skip_attachments(root, files);
   }
-  if (groups.by_split.size() > 1 || (has_records && !groups.by_split.empty() && !groups.others.empty())) {
-    warn_about(
-        "data",
-        "{}: some files belong to no split, so all files are read, not only those of {}. To read one split, set dataset.split",
-        root.name, fmt::join(groups.names(), ", "));
-  }
   return files;
 }
 

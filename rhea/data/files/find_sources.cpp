@@ -17,6 +17,7 @@
 #include "rhea/data/files/working_folder.h"
 #include "rhea/data/token_files/shard_record.h"
 #include "rhea/hub/hub.h"
+#include "rhea/core/lower_case.h"
 #include "rhea/hub/snapshot.h"
 
 #include <algorithm>
@@ -163,6 +164,13 @@ struct FolderSelection {
   std::set<fs::path> split_files = {};
   std::string text_field = {};
 
+  // Where no name of a file and no card has a split, the rows may.
+  [[nodiscard]] bool splits_rows_of(const fs::path& folder, const std::vector<fs::path>& files) const {
+    const auto has_split = [&](const fs::path& file) { return !split_of(lower_case(file.lexically_relative(folder))).empty(); };
+    return !split.empty() && splits_files && std::ranges::all_of(files, has_record_format) && std::ranges::none_of(files, has_split) &&
+           !fs::exists(folder / "dataset_info.json") && !fs::exists(folder / "dataset_dict.json");
+  }
+
   std::vector<fs::path> choose(const DatasetRoot& root, const std::vector<fs::path>& files) {
     std::optional<LogFilter> said_when_read;
     if (!names_stray_files && splits_files) {
@@ -247,7 +255,10 @@ std::vector<fs::path> expand(const std::string& path, const std::string& commit,
     if (inside.empty()) {
       continue;
     }
-    if (fs::is_directory(one)) {
+    if (fs::is_directory(one) && selection.splits_rows_of(one, inside)) {
+      inside = FolderSelection{.subset = selection.subset, .split = "", .names_stray_files = false}.choose({one, one.string()}, inside);
+      selection.split_files.insert(inside.begin(), inside.end());
+    } else if (fs::is_directory(one)) {
       inside = selection.choose({.path = one, .name = one.string()}, inside);
     } else if (!selection.split.empty() && selection.splits_files && has_record_format(one)) {
       selection.split_files.insert(one);
@@ -329,6 +340,7 @@ std::vector<SourceFile> find_sources(const SourceOptions& options, bool names_st
       files.back().weight_column = options.weight_column;
       if (selection.split_files.contains(file)) {
         files.back().sheet = options.split;
+        files.back().sheet_of_rows = files.back().kind == SourceKind::kXlsx ? options.subset : "";
       } else if (files.back().kind == SourceKind::kXlsx) {
         files.back().sheet = options.subset;
       }

@@ -73,6 +73,7 @@ struct SourceFile {
   std::int64_t modified = 0;       // nanoseconds, of the file's clock
   std::string sheet = {};          // of a workbook, or else the rows with this value in the column "split"; empty: the default
   std::string weight_column = {};  // as in SourceOptions
+  std::string sheet_of_rows = {};  // where `sheet` chooses rows; empty: the default sheet
 
   std::filesystem::path folder() const { return path.has_parent_path() ? path.parent_path() : std::filesystem::path("."); }
 };

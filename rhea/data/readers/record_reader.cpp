@@ -86,9 +86,9 @@ std::unique_ptr<RecordReader> open_records(const SourceFile& file, const std::st
     return open_sheet(file, column, rules, options);
   }
   SourceFile whole = file;
-  whole.sheet.clear();
+  whole.sheet = file.sheet_of_rows;
   try {
-    if (file.kind == SourceKind::kXlsx) {
+    if (file.kind == SourceKind::kXlsx && file.sheet_of_rows.empty()) {
       return open_sheet(file, column, rules, options);
     }
   } catch (const UsageError&) {  // there is no such sheet

@@ -26,7 +26,7 @@ class SplitRecords : public RecordFilter {
       }
       ++other_splits_[split_of_record(record).value_or("")];
     }
-    if (!has_rows_) {
+    if (!has_rows_ && !is_training_split(file_.sheet)) {
       fail_usage("{}: no sheet is called {:?}, and no row has that in a column {:?}. Otherwise only folders have splits",
                  file_.path.string(), file_.sheet, kSplitColumn);
     }

@@ -30,7 +30,7 @@
 namespace rhea {
 namespace {
 
-const std::vector<std::string> kMappableChatFields = {"messages", "conversations", "system",    "tools",       "prompt",
+const std::vector<std::string> kMappableChatFields = {"mark", "messages", "conversations", "system",    "tools",       "prompt",
                                                       "response", "input",         "history",   "instruction", "output",
                                                       "question", "answer",        "completion"};
 constexpr std::string_view kMappedPromptNames[] = {"prompt", "instruction", "question"};
@@ -310,7 +310,10 @@ std::vector<std::string> fields_outside(const JsonView& record, const ChatSchema
 
 // OpenAI's former API and BFCL call tools functions.
 void claim_tools(const JsonView& record, const ColumnMap& columns, ChatSchema& schema) {
-  claim_field(record, schema, schema.tools, std::array{columns.column_of("tools")});
+  const auto own = columns.column_of("tools") == "tools" ? find_field(record, "tools") : std::nullopt;
+  if (!own || !own->is_string() || own->string().empty() || begins_as_structure(own->string())) {  // not "hammer, saw"
+    claim_field(record, schema, schema.tools, std::array{columns.column_of("tools")});
+  }
   if (columns.column_of("tools") != "tools") {
     return;
   }
@@ -562,6 +565,7 @@ ChatRecord ChatRecordReader::read(const JsonView& record) const {
   std::string defect = rules_.checks_media ? media_defect(record, chat.unused_fields, chat.messages) : "";
   if (defect.empty() && !reads_prompts_ && !is_predicted) {
     defect = chat.origin.has_request || chat.origin.has_reply ? failed_call_defect(record) : "";
+    defect = defect.empty() ? marked_defect(record, chat.unused_fields, columns_, chat.origin) : defect;
     defect = defect.empty() ? chat_defect(record, chat.unused_fields, chat.messages, chat.origin) : defect;
   }
   return defect.empty() ? std::move(chat) : ChatRecord{.defect = std::move(defect)};

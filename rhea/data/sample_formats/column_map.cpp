@@ -27,7 +27,7 @@ std::string map_entry(std::string_view name, std::string_view column) {
 
 // The entry "NAME=" keeps Rhea from looking for such a field.
 bool is_optional_field(std::string_view name) {
-  return name == "input" || name == "system" || name == "history" || name == "tools";
+  return name == "input" || name == "system" || name == "history" || name == "tools" || name == "mark";
 }
 
 }  // namespace

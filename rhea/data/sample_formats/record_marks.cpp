@@ -137,22 +137,27 @@ std::string ending_defect(const JsonView& record, std::span<const std::string> u
   return found == unused.end() ? "" : fmt::format("{:?} says that the response was cut off or refused", *found);
 }
 
-std::string marked_defect(const JsonView& record, std::span<const std::string> unused) {
-  constexpr std::string_view kWayToKeep = "If that column means something else, rename it";
+std::string marked_defect(const JsonView& record, std::span<const std::string> unused, const ColumnMap& columns,
+                          const ChatOrigin& origin) {
+  const std::string_view named = columns.column_of("mark");
   for (const std::string& name : unused) {
-    if (tells_of_failure(record, name)) {
-      return fmt::format("{:?} says that the call has failed. {}", name, kWayToKeep);
+    const bool is_bad = is_one_of_fields(name, kPreferenceLabelNames) && preference_label(record) == false;
+    if (named.empty() || !(is_bad || tells_of_failure(record, name))) {
+      continue;
     }
-    if (is_one_of_fields(name, kPreferenceLabelNames) && preference_label(record) == false) {
-      return fmt::format("{:?} is false, which marks the response as bad. {}", name, kWayToKeep);
+    const std::string_view says = is_bad ? "is false, which marks the response as bad" : "says that the call has failed";
+    if (origin.has_named_columns && named == "mark" && !origin.has_request && !origin.has_reply) {
+      fail_usage("{}: {:?} {}, or is only data. To skip such rows, add {}. To train on them too, add {}", record.file(), name, says,
+                 columns.setting_with({{"mark", name}}), columns.setting_with({{"mark", ""}}));
     }
+    return fmt::format("{:?} {}. If that column means something else, rename it", name, says);
   }
   return ending_defect(record, unused);
 }
 
 std::string chat_defect(const JsonView& record, std::span<const std::string> unused, std::span<const jinja::Value> messages,
                         const ChatOrigin& origin) {
-  std::string defect = marked_defect(record, unused);
+  std::string defect;
   if (std::ranges::count_if(messages, is_assistant) == 1 && !scalar_member(record, {"previous_response_id"}).empty()) {
     return "the logged request lacks its earlier turns (previous_response_id)";
   }

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "rhea/chat/jinja/value.h"
+#include "rhea/data/sample_formats/column_map.h"
 #include "rhea/core/json_view.h"
 
 #include <span>
@@ -19,10 +20,11 @@ struct ChatOrigin {
 // A finish reason says that the response was cut off or refused.
 std::string ending_defect(const JsonView& record, std::span<const std::string> unused);
 
-// Also a status that says that the call has failed, and a label that marks the response as bad.
-std::string marked_defect(const JsonView& record, std::span<const std::string> unused);
+// Also a status that says that the call has failed, and a label that marks the response as bad. Throws UsageError
+// for such a mark in a plain row, if the column map does not say whether it is one.
+std::string marked_defect(const JsonView& record, std::span<const std::string> unused, const ColumnMap& columns, const ChatOrigin& origin);
 
-// Also what the messages and a reply beside them say. Throws UsageError if the record has two responses.
+// What the messages and a reply beside them say. Throws UsageError if the record has two responses.
 std::string chat_defect(const JsonView& record, std::span<const std::string> unused, std::span<const jinja::Value> messages,
                         const ChatOrigin& origin);
 

@@ -2,6 +2,7 @@
 
 #include "rhea/core/did_you_mean.h"
 #include "rhea/core/lower_case.h"
+#include "rhea/data/table/table_example.h"
 #include "rhea/core/text.h"
 
 #include <algorithm>
@@ -65,7 +66,7 @@ void KindSurvey::LabelLists::add(const std::string& cell) {
   if (is_full() || mark.empty() != is_json) {
     return;
   }
-  const std::set<std::string> own = labels_of_cell(cell, mark);
+  const std::set<std::string> own = labels_of_cell(plain_label(cell), mark);
   for (const std::string& label : own) {
     ++labels[label];
     lengths[label].insert(own.size());

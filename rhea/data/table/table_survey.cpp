@@ -44,12 +44,13 @@ void open_oversized_sets(std::vector<OutputColumn>& columns) {
 bool are_sentences(const ValueCounts& values) {
   constexpr std::ptrdiff_t kSpacesOfSentence = 8;
   constexpr std::size_t kBytesOfSentence = 120;  // in a script without spaces
-  return std::ranges::any_of(values, [](const auto& entry) {
-    const auto& [value, count] = entry;
-    const std::ptrdiff_t spaces = std::ranges::count(value, ' ');
+  std::size_t sentences = 0;
+  for (const auto& [value, count] : values) {
     const bool may_be_text = count == 1 || value.find_last_of(".?!") + 1 == value.size();
-    return spaces > (may_be_text ? 2 : kSpacesOfSentence) || value.size() > kBytesOfSentence;
-  });
+    const bool is_sentence = std::ranges::count(value, ' ') > (may_be_text ? 2 : kSpacesOfSentence);
+    sentences += (is_sentence && count == 1) || value.size() > kBytesOfSentence ? values.size() : std::size_t{is_sentence};
+  }
+  return 2 * sentences >= std::max<std::size_t>(values.size(), 1);
 }
 
 }  // namespace
@@ -71,7 +72,9 @@ void TableSurvey::Column::add_trained(const std::string& cell, bool is_quoted) {
 bool TableSurvey::Column::is_closed() const {
   const auto singletons = std::ranges::count_if(values, [](const auto& entry) { return entry.second == 1; });
   const auto is_amount = [](const auto& entry) {
-    return entry.first.find_first_not_of("0123456789.,:/-%$ ") == std::string::npos;
+    const std::string& value = entry.first;
+    const bool is_band = std::ranges::count(value, '-') == 1 && value.find('-') > 0 && value.find('-') < 4;  // 18-24
+    return value.find_first_not_of("0123456789.,:/-%$ ") == std::string::npos && !is_band;
   };
   const auto needed = std::max(kRowsOfEvidence, kRowsPerSingleton * singletons);
   return trained.filled >= needed && !trained.is_extracted() && !std::ranges::all_of(values, is_amount) && !are_sentences(values);

@@ -9,6 +9,7 @@
 #include "rhea/data/survey.h"
 #include "rhea/data/table/derive_schema.h"
 #include "rhea/data/table/table_dataset.h"
+#include "rhea/data/readers/split_records.h"
 #include "rhea/data/table/table_records.h"
 
 #include <fmt/ranges.h>
@@ -31,7 +32,7 @@ std::size_t count_unseen_labels(const DatasetConfig& dataset) {
 }
 
 bool reads_whole_files(const DatasetConfig& dataset) {
-  return dataset.subset.empty() && dataset.split.empty() && dataset.weights.empty() && !dataset.streaming;
+  return dataset.subset.empty() && (dataset.split.empty() || is_training_split(dataset.split)) && dataset.weights.empty() && !dataset.streaming;
 }
 
 }  // namespace
@@ -52,11 +53,11 @@ void add_earlier_rows(FinetuneConfig& config, const KeyTable& keys, const Parent
   }
   DatasetConfig both = own;
   both.path = with_earlier_files(spec_of(own).earlier.paths, own.path);
-  const auto is_file = [](const std::string& path) { return std::filesystem::is_regular_file(path); };
+  const auto is_there = [](const std::string& path) { return std::filesystem::exists(path); };
   bool regains_labels = false;
   failure_of([&] {  // the plan then warns of the labels
     const LogFilter said_by_the_plan(LogFilter::Drops::kAll);
-    if (const std::size_t unseen = count_unseen_labels(own); unseen > 0 && std::ranges::all_of(both.path, is_file)) {
+    if (const std::size_t unseen = count_unseen_labels(own); unseen > 0 && std::ranges::all_of(both.path, is_there)) {
       survey_dataset(both);
       regains_labels = current_spec(both) != nullptr &&
                        spec_of(both).table->output_names() == spec_of(own).table->output_names() &&

@@ -12,10 +12,14 @@
 #include "rhea/data/sample_formats/column_map.h"
 #include "rhea/data/table/table_records.h"
 #include "rhea/hub/hub.h"
+#include "rhea/core/files.h"
+#include "rhea/data/readers/field_names.h"
 #include "rhea/hub/split_names.h"
 
 #include <fmt/ranges.h>
 
+#include <cstring>
+#include <map>
 #include <algorithm>
 
 namespace rhea {
@@ -39,10 +43,21 @@ bool has_validation_files(const DatasetConfig& dataset) {
   }
 }
 
-struct SplitColumn {
-  std::set<std::string> values;
-  std::vector<std::string> paths;  // of the files that have it
-};
+// Each file has a value for each split of its rows, and an empty one for rows without a split.
+using SplitColumn = std::map<std::string, std::set<std::string>>;
+
+// A JSON file may have the key in some records only. In a huge one, the first record decides.
+bool may_mark_later_rows(const SourceFile& file) {
+  constexpr std::uint64_t kMostSearchedBytes = std::uint64_t{1} << 30;
+  if ((file.kind != SourceKind::kJsonLines && file.kind != SourceKind::kJson) || file.size == 0 || file.size > kMostSearchedBytes) {
+    return false;
+  }
+  const MappedFile mapped(file.path);
+  const auto has = [&mapped](std::string_view key) {
+    return memmem(mapped.bytes().data(), mapped.bytes().size(), key.data(), key.size()) != nullptr;
+  };
+  return has(R"("split")") || has(R"("Split")") || has(R"("SPLIT")");
+}
 
 // Of the rows that would be trained on.
 SplitColumn read_split_column(DatasetConfig dataset) {
@@ -52,20 +67,24 @@ SplitColumn read_split_column(DatasetConfig dataset) {
   }
   const auto rows = table_records(dataset);
   SplitColumn column;
-  for (std::size_t file = 0; file < rows->files().size(); ++file) {
-    std::set<std::string> values;
-    rows->visit_file(file, [&values](const JsonView& record) {
-      if (const std::optional<std::string> value = split_of_record(record)) {
-        values.insert(*value);
-      }
-      return !values.empty() && values.size() <= kMostSplits;
+  for (std::size_t i = 0; i < rows->files().size(); ++i) {
+    std::set<std::string>& values = column[rows->files()[i].path.string()];
+    const bool reads_all = may_mark_later_rows(rows->files()[i]);
+    rows->visit_file(i, [&](const JsonView& record) {
+      const std::optional<std::string> value = split_of_record(record);
+      values.insert(value.value_or(""));
+      return (value || reads_all) && values.size() <= kMostSplits;
     });
-    if (!values.empty()) {
-      column.values.merge(values);
-      column.paths.push_back(rows->files()[file].path.string());
-    }
   }
   return column;
+}
+
+std::set<std::string> values_of(const SplitColumn& column) {
+  std::set<std::string> all;
+  for (const auto& [path, values] : column) {
+    all.insert(values.begin(), values.end());
+  }
+  return all;
 }
 
 std::string value_that_means(const std::set<std::string>& values, std::string_view split) {
@@ -98,25 +117,32 @@ void log_other_splits(const DatasetConfig& dataset) {
   }
 }
 
-bool adopt_split_column(TrainConfig& config, bool chooses_training, bool chooses_validation) {
-  const auto [values, paths] = read_split_column(config.dataset);
-  ValidationConfig& validation = config.validation;
-  const std::string train = training_split(values);
-  const bool is_asked_for = validation.path.empty() && !validation.split.empty();
-  const bool has_splits = chooses_training && !train.empty() && values.size() > 1;
-  if (!has_splits || !config.dataset.subset.empty()) {
-    if (is_asked_for && values.contains(lower_case(validation.split))) {
-      fail_usage(
-          "the rows of validation.split would be trained on. The column {:?} has {:?}: name the training rows with "
-          "dataset.split, "
-          "and give no dataset.subset",
-          kSplitColumn, fmt::join(values, ", "));
+// Every file of a validation set must have such rows.
+void choose_validation_rows(const SplitColumn& column, bool chooses, ValidationConfig& validation) {
+  const std::string split = chooses ? value_that_means(values_of(column), "validation") : lower_case(validation.split);
+  std::vector<std::string> paths;
+  for (const auto& [path, values] : column) {
+    if (!split.empty() && values.contains(split)) {
+      paths.push_back(path);
     }
-    if (has_splits) {
-      fail_usage(
-          "the column {:?} has the splits {:?}, which dataset.subset cannot choose from. To train on all, add an empty "
-          "dataset.split=",
-          kSplitColumn, fmt::join(values, ", "));
+  }
+  if (chooses && (paths.size() == 1 || paths.size() == column.size())) {
+    validation.split = split;
+  }
+  if (validation.path.empty() && paths.size() == 1 && column.size() > 1) {
+    validation.path = paths.front();
+  }
+}
+
+bool adopt_split_column(TrainConfig& config, bool chooses_training, bool chooses_validation) {
+  const SplitColumn column = read_split_column(config.dataset);
+  const std::set<std::string> values = values_of(column);
+  const std::string train = training_split(values);
+  if (!chooses_training || train.empty() || values.size() < 2) {
+    const ValidationConfig& validation = config.validation;
+    if (validation.path.empty() && !validation.split.empty() && values.contains(lower_case(validation.split))) {
+      fail_usage("the rows of validation.split would be trained on. The column {:?} has {:?}: name the training rows with dataset.split",
+                 kSplitColumn, fmt::join(values, ", "));
     }
     return false;
   }
@@ -124,51 +150,77 @@ bool adopt_split_column(TrainConfig& config, bool chooses_training, bool chooses
   log_info(
       "of the splits {:?} in the column {:?}, only {:?} is trained on, with any unmarked rows. An empty dataset.split= takes all",
       fmt::join(values, ", "), kSplitColumn, train);
-  if (chooses_validation) {
-    validation.split = value_that_means(values, "validation");
-  }
-  if (validation.path.empty() && !validation.split.empty() && paths.size() == 1 && config.dataset.path.size() > 1) {
-    validation.path = paths.front();
-  }
+  choose_validation_rows(column, chooses_validation, config.validation);
   return true;
 }
 
-std::string lower_case_stem(const SourceFile& file) {
-  const std::string name = lower_case(file.path.filename().string());
-  return name.substr(0, name.find('.'));
-}
+// What a file's name says: "TestData.csv" and "tickets (test).csv" are held out, and their titles are none and "ticket".
+struct FileTitle {
+  std::vector<std::string> words;
+  bool is_held_out = false;
+};
 
-// The file or its folder has only a split's name, or the file adds that to another file's name.
-bool is_named_as_held_out(const SourceFile& file, const std::set<std::string>& stems) {
-  const auto is_held_out = [](const std::string& word) {
-    return word.find_first_of("-_ .") == std::string::npos && !split_keyword(word).empty() && split_keyword(word) != "train";
+FileTitle title_of(const SourceFile& file) {
+  const auto holds_out = [](const std::string& word) {
+    return word == "holdout" || word == "heldout" || (!split_keyword(word).empty() && split_keyword(word) != "train");
   };
-  const std::string stem = lower_case_stem(file);
-  const std::size_t gap = stem.find_last_of("-_ ");
-  const bool has_twin = stems.contains(stem.substr(0, gap)) || stems.contains(stem.substr(0, gap + 1) + "train");
-  return is_records(file.kind) &&
-         ((has_twin && is_held_out(stem.substr(gap + 1))) || is_held_out(lower_case(file.folder().filename().string())));
+  const std::string name = file.path.filename().string();
+  const std::vector<std::string> folder = singular_words(file.folder().filename().string());
+  FileTitle title{.words = {}, .is_held_out = false};
+  for (std::string word : singular_words(name.substr(0, name.find('.')))) {
+    for (const std::string_view filler : {"set", "data", "split"}) {
+      word.resize(word.size() - (word.ends_with(filler) ? filler.size() : 0));
+    }
+    title.is_held_out = title.is_held_out || holds_out(word);
+    if (!word.empty() && !holds_out(word) && split_keyword(word).empty()) {
+      title.words.push_back(std::move(word));
+    }
+  }
+  return folder.size() == 1 && holds_out(folder.front()) ? FileTitle{.words = {}, .is_held_out = true} : title;
 }
 
-}  // namespace
-
-void reject_held_out_files(const DatasetConfig& dataset) {
-  for (const std::string& path : dataset.path) {
-    if (!is_surveyed(dataset) || !dataset.split.empty() || is_hub_dataset(path) || std::filesystem::is_regular_file(path)) {
-      continue;
+// "blood_test.csv" is about a test, unless there is a "blood.csv" too.
+void reject_held_out_files(const DatasetConfig& dataset, const std::string& path) {
+  std::vector<std::pair<std::string, FileTitle>> held_out;
+  std::set<std::vector<std::string>> others;
+  for (const SourceFile& file : dataset_files(dataset, {path})) {
+    if (FileTitle title = title_of(file); is_records(file.kind) && title.is_held_out) {
+      held_out.emplace_back(file.path.string(), std::move(title));
+    } else if (is_records(file.kind)) {
+      others.insert(std::move(title.words));
     }
-    const std::vector<SourceFile> files = dataset_files(dataset, {path});
-    std::set<std::string> stems;
-    std::ranges::transform(files, std::inserter(stems, stems.end()), lower_case_stem);
-    const auto is_held_out = [&stems](const SourceFile& file) { return is_named_as_held_out(file, stems); };
-    const auto held_out = std::ranges::find_if(files, is_held_out);
-    const auto is_other = [&is_held_out](const SourceFile& file) { return is_records(file.kind) && !is_held_out(file); };
-    if (held_out != files.end() && std::ranges::any_of(files, is_other)) {
+  }
+  for (const auto& [file, title] : held_out) {
+    if (!others.empty() && (title.words.empty() || others.contains(title.words))) {
       fail_usage("{} includes {}, whose name says that it is held out. List the files to train on in dataset.path, with commas",
-                 path, held_out->path.string());
+                 path, file);
     }
   }
 }
+
+bool has_local_records(const DatasetConfig& dataset) {
+  return std::ranges::none_of(dataset.path, is_hub_dataset) &&
+         std::ranges::any_of(dataset_files(dataset, dataset.path), is_records, &SourceFile::kind);
+}
+
+// Looks at what will be trained on, however it was chosen.
+void reject_test_data(const DatasetConfig& dataset) {
+  for (const std::string& path : dataset.path) {
+    if (!is_hub_dataset(path) && !std::filesystem::is_regular_file(path)) {
+      reject_held_out_files(dataset, path);
+    }
+  }
+  for (const auto& [path, values] : has_local_records(dataset) ? read_split_column(dataset) : SplitColumn()) {
+    if (const std::string test = value_that_means(values, "test"); !test.empty()) {
+      fail_usage(
+          "{}: rows with {:?} in the column {:?} would be trained on. Name the training rows of each file with dataset.split, or take "
+          "all with an empty dataset.split=",
+          path, test, kSplitColumn);
+    }
+  }
+}
+
+}  // namespace
 
 bool adopt_own_splits(TrainConfig& config, const KeyTable& keys, bool may_choose_validation) {
   const DatasetConfig& dataset = config.dataset;
@@ -176,15 +228,17 @@ bool adopt_own_splits(TrainConfig& config, const KeyTable& keys, bool may_choose
       keys.is_given("validation.split") || keys.is_given("validation.share") || keys.is_given("validation.split_by");
   const bool chooses = may_choose_validation && holds_out_examples(config.validation) && !is_chosen;
   const auto is_folder = [](const std::string& path) { return std::filesystem::is_directory(path); };
-  const auto is_file = [](const std::string& path) { return std::filesystem::is_regular_file(path); };
   if (!is_surveyed(dataset)) {
     return false;
   }
   bool has_changed = false;
   if (chooses && std::ranges::all_of(dataset.path, is_folder) && has_validation_files(dataset)) {
     config.validation.split = "validation";
-  } else if (std::ranges::all_of(dataset.path, is_file)) {
+  } else if (has_local_records(dataset)) {
     has_changed = adopt_split_column(config, !keys.is_given("dataset.split"), chooses);
+  }
+  if (!keys.is_given("dataset.split")) {
+    reject_test_data(dataset);
   }
   if (!dataset.split.empty()) {
     log_other_splits(dataset);

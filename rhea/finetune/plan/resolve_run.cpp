@@ -126,7 +126,6 @@ void resolve_new_finetune(FinetuneConfig& config, const KeyTable& keys, const Ea
   if (!earlier.position && adopt_own_splits(config, keys, config.dependent_defaults.finds_length)) {
     survey_dataset(config.dataset);
   }
-  reject_held_out_files(config.dataset);
   if (keys.is_given("dataset.column_map") && complete_column_map(config.dataset)) {
     survey_dataset(config.dataset);
   }
@@ -212,7 +211,6 @@ void survey_pretraining_data(TrainConfig& config, const KeyTable& keys) {
   if (adopt_own_splits(config, keys, /*may_choose_validation=*/false)) {
     survey_dataset(config.dataset);
   }
-  reject_held_out_files(config.dataset);
 }
 
 void resolve_pretraining(PretrainConfig& config, const KeyTable& keys, const RunPlace* place) {

@@ -63,10 +63,13 @@ MapEntries with_trained_response(MapEntries map, const MapEntries& trained) {
   return map;
 }
 
-// Such a row would get no response.
+// Such a row would get no response. A name is a usual one, or a single word above a longer text.
 void reject_sentence_as_header(const JsonView& record) {
   const std::string_view name = trimmed(record.names().front());
-  if (record.names().size() == 1 && (std::ranges::count(name, ' ') > 1 || name.find_last_of("?.!") + 1 == name.size())) {
+  const bool is_word = name.find_first_of(" ?.!") == std::string_view::npos;
+  const bool is_name = has_known_field_name(std::vector{std::string(name)}) ||
+                       (is_word && trimmed(field_text(record, record.names().front())).find(' ') != std::string_view::npos);
+  if (record.names().size() == 1 && !is_name) {
     fail_usage(
         "{}: the first row, {:?}, may be a prompt or the name of the column. If it is a prompt, add a row \"prompt\" above it. "
         "If it is the name, add {}",

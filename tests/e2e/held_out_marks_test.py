@@ -1,0 +1,116 @@
+"""What is marked as test data is not trained on, by any recipe and however the data is named."""
+
+import contextlib
+import csv
+import re
+from pathlib import Path
+
+import openpyxl
+import pytest
+from grpo_setup import write_records
+from program import rhea
+from tiny_base import make_base, require_error
+
+COLUMNS = ["dataset.inputs=text", "dataset.outputs=label"]
+
+
+@pytest.fixture(autouse=True)
+def workspace(tmp_path):
+    with contextlib.chdir(tmp_path):
+        make_base("base", context=4096)
+        yield
+
+
+def rows(word, count, *more, labels=("billing", "repair")):
+    return [[f"{word} {i}", labels[i % len(labels)], *more] for i in range(count)]
+
+
+def write(path, table, *more):
+    Path(path).parent.mkdir(exist_ok=True)
+    with open(path, "w", newline="") as file:
+        csv.writer(file).writerows([["text", "label", *more], *table])
+    return path
+
+
+def inspect(*arguments, check=True):
+    return rhea("data", "inspect", "finetune", "base", *arguments, "--rows", 300, "--tokens", 10**4, check=check)
+
+
+def trained_words(*arguments):
+    return set(re.findall(r"[A-Z]+ROW", inspect(*arguments).stdout))
+
+
+MARKED = rows("TRAINROW", 40, "train") + rows("TESTROW", 10, "Test")
+
+
+@pytest.mark.parametrize("path", ["d", "d/*.csv", "d/all.csv"])
+def test_the_column_holds_for_any_path(path):
+    write("d/all.csv", MARKED, "split")
+    assert trained_words(path, *COLUMNS) == {"TRAINROW"}
+
+
+def test_the_column_holds_in_a_named_sheet():
+    book = openpyxl.Workbook()
+    for sheet, table in (book.active, rows("OTHERROW", 40, "train")), (book.create_sheet("Data"), MARKED):
+        for row in ["text", "label", "split"], *table:
+            sheet.append(row)
+    book.save("a.xlsx")
+    assert trained_words("a.xlsx", *COLUMNS, "dataset.subset=Data") == {"TRAINROW"}
+
+
+def test_only_later_records_have_the_mark():
+    records = [{"prompt": f"TRAINROW {i}", "response": "a"} for i in range(40)]
+    write_records("a.jsonl", [*records, {"prompt": "TESTROW", "response": "a", "split": "test"}])
+    assert trained_words("a.jsonl") == {"TRAINROW"}
+
+
+def test_marks_without_training_rows_stop():
+    data = write("a.csv", rows("DEVROW", 30, "dev") + rows("TESTROW", 10, "test"), "split")
+    require_error(inspect(data, *COLUMNS, check=False), "would be trained on")
+    assert trained_words(data, *COLUMNS, "dataset.split=dev") == {"DEVROW"}
+    assert trained_words(data, *COLUMNS, "dataset.split=") == {"DEVROW", "TESTROW"}
+
+
+def test_the_names_of_test_files():
+    pairs = ["data:test_data", "TrainData:TestData", "trainset:testset", "tickets:tickets (test)", "march:holdout"]
+    for folder, pair in enumerate([*pairs, "urine:blood_test"]):
+        for name, word in zip(pair.split(":"), ("TRAINROW", "TESTROW"), strict=True):
+            write(f"d{folder}/{name}.csv", rows(word, 20))
+        if pair in pairs:
+            require_error(inspect(f"d{folder}", *COLUMNS, check=False), "whose name says")
+    assert trained_words(f"d{len(pairs)}", *COLUMNS) == {"TRAINROW", "TESTROW"}
+    require_error(rhea("classifier", "base", "d0", "job.dump_folder=run", check=False), "whose name says")
+
+
+def test_a_folder_is_scored_on_its_test_file_and_kept_for_a_second_round():
+    write("d/train.csv", rows("TRAINROW", 40))
+    write("d/test.csv", rows("TESTROW", 6))
+    rhea("finetune", "base", "d", *COLUMNS, "training.steps=2", "job.dump_folder=run")
+    rhea("eval", "run", "d", "eval.output=scores", "eval.with_base=false")
+    assert set(re.findall(r"[A-Z]+ROW", Path("scores/examples.jsonl").read_text())) == {"TESTROW"}
+    new = write("new.csv", rows("NEWROW", 30, labels=["legal"]))
+    shown = rhea("data", "inspect", "finetune", "run", new, "--rows", 300, "--tokens", 10**4).stdout
+    assert set(re.findall(r"[A-Z]+ROW", shown)) == {"TRAINROW", "NEWROW"}
+
+
+@pytest.mark.parametrize("labels", [("Where is my order?", "Refund", "Repair"), ("18-24", "25-34", "35-44")])
+def test_recurring_values_are_labels(labels):
+    assert "label (one of" in inspect(write("a.csv", rows("row", 90, labels=labels)), *COLUMNS).stderr
+
+
+def test_the_labels_of_a_set_have_one_spelling():
+    labels = ["late fee, repair", "late\u00a0fee, repair", "repair", "late fee"]
+    assert "\u00a0" not in inspect(write("a.csv", rows("row", 60, labels=labels)), *COLUMNS).stdout
+
+
+def test_a_column_map_asks_what_a_status_means():
+    data = write("a.csv", rows("KEPTROW", 9, "shipped", "saw") + rows("MARKEDROW", 9, "cancelled", "saw"), "status", "tools")
+    refusal = inspect(data, "dataset.column_map=prompt=text,response=label", check=False)
+    skipping, keeping = re.findall(r"dataset.column_map=[\w=,]+", refusal.stderr)
+    assert trained_words(data, skipping) == {"KEPTROW"}
+    assert trained_words(data, keeping) == {"KEPTROW", "MARKEDROW"}
+
+
+def test_a_short_first_row_is_not_lost():
+    Path("new.csv").write_text("refund please\nmy parcel is late\n")
+    require_error(rhea("predict", "base", "new.csv", "--output", "out.csv", check=False), "may be a prompt")
