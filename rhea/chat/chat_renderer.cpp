@@ -15,8 +15,8 @@
 #include "rhea/core/error.h"
 #include "rhea/core/text.h"
 
-#include <span>
 #include <algorithm>
+#include <span>
 
 namespace rhea {
 namespace {
@@ -139,7 +139,8 @@ std::vector<std::size_t> earlier_trained_responses(const std::vector<jinja::Valu
 }
 
 std::ptrdiff_t count_turns(const jinja::Value& messages) {
-  return std::ranges::count_if(jinja::iterate(messages), [](const jinja::Value& each) { return string_field(each, "role") != "system"; });
+  return std::ranges::count_if(jinja::iterate(messages),
+                               [](const jinja::Value& each) { return string_field(each, "role") != "system"; });
 }
 
 }  // namespace
@@ -251,8 +252,8 @@ Sample ChatRenderer::render_chat(Chat chat, TrainOn train_on, std::vector<jinja:
   const bool can_set_aside = rest != nullptr && train_on == TrainOn::kAssistant && !is_verbatim;
   sample.text = rendered.text;
   sample.has_reasoning = renders_reasoning(input, sample.text);
-  const bool needs_graft = !dropped.empty() && !is_verbatim && (can_set_aside || train_on == TrainOn::kLast) &&
-                           has_other_history(input, sample);
+  const bool needs_graft =
+      !dropped.empty() && !is_verbatim && (can_set_aside || train_on == TrainOn::kLast) && has_other_history(input, sample);
   std::erase_if(dropped, [&](std::size_t i) { return train_on == TrainOn::kLast || is_masked(messages[i]); });
   if (can_set_aside) {
     *rest = set_aside(needs_graft ? earlier_trained_responses(messages) : dropped, input);
@@ -268,7 +269,8 @@ Sample ChatRenderer::render_chat(Chat chat, TrainOn train_on, std::vector<jinja:
     complete_generation_prompt(input, sample);
   }
   if ((lacks_last || !dropped.empty()) && !options_.keeps_generation_prompt) {
-    sample.warnings.emplace("the chat template drops reasoning traces (all, or those of earlier turns), so they are not trained on");
+    sample.warnings.emplace(
+        "the chat template drops reasoning traces (all, or those of earlier turns), so they are not trained on");
   }
   if (ends_turns_with_next_role(template_) && !messages.empty()) {
     add_next_roles(messages.back(), sample.text, sample.targets ? &*sample.targets : nullptr);
@@ -321,8 +323,9 @@ RenderedChat ChatRenderer::render_or_repair(ChatInput& input, std::set<std::stri
     }
   }
   RenderedChat rendered = render_arranged(template_, input);
-  if (count_turns(input.messages) != count_turns(given) || (input.messages.truth() && is_assistant(jinja::iterate(given).front()) &&
-                                                            !is_assistant(jinja::iterate(input.messages).front()))) {
+  if (count_turns(input.messages) != count_turns(given) ||
+      (input.messages.truth() && is_assistant(jinja::iterate(given).front()) &&
+       !is_assistant(jinja::iterate(input.messages).front()))) {
     warnings.emplace(
         "the chat template needs alternating roles, so consecutive messages are merged and a leading response gets an empty user "
         "message");

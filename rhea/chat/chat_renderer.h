@@ -41,8 +41,8 @@ class ChatRenderer {
 
   // Throws Error beginning with `place`, also if the template drops a message.
   //
-  // Many templates drop the reasoning of earlier responses. With `rest`, those are no targets here. It gets the chat up to the last
-  // of them, in which they alone are unmasked, or no messages.
+  // Many templates drop the reasoning of earlier responses. With `rest`, those are no targets here. It gets the chat up to the
+  // last of them, in which they alone are unmasked, or no messages.
   Sample render(Chat chat, const std::string& place, std::vector<jinja::Value>* rest = nullptr) const;
 
   // Does the same, but trains on every response that is not masked, whatever ChatOptions::train_on.

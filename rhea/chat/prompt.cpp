@@ -4,8 +4,8 @@
 #include "rhea/chat/normalize/message_fields.h"
 #include "rhea/chat/normalize/template_dialect.h"
 #include "rhea/chat/thinking.h"
-#include "rhea/core/error.h"
 #include "rhea/chat/thought_marks.h"
+#include "rhea/core/error.h"
 #include "rhea/core/text.h"
 
 #include <algorithm>
@@ -157,8 +157,8 @@ void insert_reasoning(std::string_view prompt, std::string_view thought, const T
   const bool has_lines = is_open ? prompt.ends_with('\n') : marks.open.ends_with('\n') || marks.open == kThinkOpen;
   const std::string_view line_break = has_lines ? "\n" : "";
   const std::string opening = is_open ? "" : fmt::format("{}{}", trimmed(marks.open), line_break);
-  const std::string written = fmt::format("{}{}{}{}{}", opening, thought, line_break, marks.close,
-                                          has_lines && marks.close == kThinkClose ? "\n\n" : "");
+  const std::string written =
+      fmt::format("{}{}{}{}{}", opening, thought, line_break, marks.close, has_lines && marks.close == kThinkClose ? "\n\n" : "");
   std::size_t answer = prompt.size();
   for (const std::string_view mark : {trimmed(marks.open), marks.close}) {  // of an empty thought
     const std::size_t at = std::min(sample.text.find_first_not_of(kSpaces, answer), sample.text.size());

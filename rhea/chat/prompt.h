@@ -12,7 +12,8 @@ namespace rhea {
 struct ThoughtMarks;
 
 // If the template rejects the order of the roles or drops a system message, system messages join the first, and then consecutive
-// messages of one role are merged. `input` gets the messages that were rendered. Throws the template's Error if that does not help.
+// messages of one role are merged. `input` gets the messages that were rendered. Throws the template's Error if that does not
+// help.
 RenderedChat render_arranged(const ChatTemplate& chat, ChatInput& input);
 
 // `chat` carries a fine-tune's settings (prompt_settings.h); with input.tools, its tool_use() applies.

@@ -4,13 +4,13 @@
 #include "rhea/chat/messages.h"
 #include "rhea/chat/normalize/message_fields.h"
 #include "rhea/chat/normalize/picture_parts.h"
+#include "rhea/chat/normalize/template_dialect.h"
 #include "rhea/chat/thinking.h"
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
 #include "rhea/core/text.h"
 #include "rhea/core/utf8.h"
 #include "rhea/tokenizers/text/pattern.h"
-#include "rhea/chat/normalize/template_dialect.h"
 #include "rhea/tokenizers/text/regex.h"
 
 #include <algorithm>
@@ -252,8 +252,8 @@ std::string default_tools_statement(const std::string& json, const ChatTemplate&
 
 std::string source_with_settings(const ChatTemplate& chat, const PromptSettings& settings,
                                  const std::filesystem::path& tokenizer_path, TemplateEngine engine) {
-  std::string statements =
-      system_statement(settings.system_prompt, chat) + default_tools_statement(settings.tools, chat) + tools_statement(chat, engine);
+  std::string statements = system_statement(settings.system_prompt, chat) + default_tools_statement(settings.tools, chat) +
+                           tools_statement(chat, engine);
   if (!settings.chat_date.empty()) {
     statements += date_statements(chat, parse_chat_date(settings.chat_date), engine);
   }

@@ -6,13 +6,13 @@
 
 #include "rhea/chat/chat_template.h"
 
+#include <array>
 #include <ctime>
 #include <filesystem>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
-#include <array>
 #include <vector>
 
 namespace rhea {

@@ -351,7 +351,8 @@ EvalConfig on_test_split(EvalConfig config) {
   DatasetConfig test = config.dataset;
   test.split = "test";
   const auto is_folder = [](const std::string& path) { return fs::is_directory(path); };
-  if (config.dataset.split.empty() && config.task.prompt.empty() && !test.path.empty() && std::ranges::all_of(test.path, is_folder)) {
+  if (config.dataset.split.empty() && config.task.prompt.empty() && !test.path.empty() &&
+      std::ranges::all_of(test.path, is_folder)) {
     const LogFilter said_when_read(LogFilter::Drops::kAll);
     failure_of([&] { config.dataset = dataset_files(test, test.path).front().sheet == test.split ? config.dataset : test; });
   }

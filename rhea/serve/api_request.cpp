@@ -2,6 +2,7 @@
 
 #include "rhea/chat/harmony.h"
 #include "rhea/chat/messages.h"
+#include "rhea/chat/normalize/coverage.h"
 #include "rhea/chat/normalize/message_fields.h"
 #include "rhea/chat/normalize/normalize_message.h"
 #include "rhea/chat/thought_marks.h"
@@ -13,7 +14,6 @@
 #include "rhea/serve/pictures/uploads.h"
 #include "rhea/serve/predict/trained_task.h"
 #include "rhea/serve/structured/request_shape.h"
-#include "rhea/chat/normalize/coverage.h"
 #include "rhea/serve/table/row_requests.h"
 
 #include <algorithm>
@@ -94,7 +94,8 @@ OutputOptions read_output_options(Endpoint endpoint, const JsonView& body) {
 
 void check_reasoning_effort(const JsonView& body) {
   if (body.has("reasoning_effort") && std::ranges::count(kReasoningEfforts, body["reasoning_effort"].string()) == 0) {
-    reject_parameter("reasoning_effort", fmt::format("expected one of {}", fmt::join(kReasoningEfforts, ", ")), "unsupported_value");
+    reject_parameter("reasoning_effort", fmt::format("expected one of {}", fmt::join(kReasoningEfforts, ", ")),
+                     "unsupported_value");
   }
 }
 

@@ -38,7 +38,9 @@ std::string ChatFormat::render(std::vector<jinja::Value> messages, const jinja::
       fail("the messages contain tool calls, which this model's chat template would drop");
     }
   }
-  ChatInput input{.messages = jinja::Value::list(dialect.adapt(std::move(messages))), .tools = dialect.adapt_tools(tools), .variables = special_tokens_};
+  ChatInput input{.messages = jinja::Value::list(dialect.adapt(std::move(messages))),
+                  .tools = dialect.adapt_tools(tools),
+                  .variables = special_tokens_};
   input.variables.insert(input.variables.end(), options.begin(), options.end());
   const std::time_t now = std::time(nullptr);
   localtime_r(&now, &input.now);

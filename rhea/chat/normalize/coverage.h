@@ -8,8 +8,8 @@
 
 #include <set>
 #include <string>
-#include <vector>
 #include <string_view>
+#include <vector>
 
 namespace rhea {
 
@@ -19,8 +19,8 @@ inline constexpr std::string_view kNoToolSupport =
 inline constexpr std::string_view kNoPlaceForTools =
     R"(the chat template has no place for "tools", so the model would not see them. Describe them in the system message instead)";
 
-// Throws Error if the template drops a message, a tool call or the tools, and warns of text that it drops beside a call. Returns the
-// indices of the responses whose reasoning it drops.
+// Throws Error if the template drops a message, a tool call or the tools, and warns of text that it drops beside a call. Returns
+// the indices of the responses whose reasoning it drops.
 std::vector<std::size_t> check_coverage(const ChatTemplate& chat_template, ChatInput input, std::set<std::string>& warnings);
 
 // Returns message number `index` with tracers in its content, reasoning and tool names.

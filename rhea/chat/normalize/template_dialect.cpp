@@ -7,9 +7,9 @@
 #include "rhea/chat/thought_marks.h"
 #include "rhea/core/text.h"
 
-#include <optional>
-#include <map>
 #include <algorithm>
+#include <map>
+#include <optional>
 
 namespace rhea {
 namespace {
@@ -26,7 +26,6 @@ Value probe_call(const Value& arguments, std::string_view id = kProbeCallId) {
 Value calling(std::vector<Value> calls, std::string_view text = "") {
   return with_field(make_message("assistant", text), "tool_calls", Value::list(std::move(calls)));
 }
-
 
 // Returns the shortest conversation in which `role` has this content.
 std::vector<Value> probe_conversation(std::string_view role, const Value& content, const Value& call) {
@@ -188,7 +187,8 @@ void TemplateDialect::probe_definitions(const ChatTemplate& chat_template, ChatI
   }
   const Value parameters = get_field(function, "parameters");
   needs_descriptions_ = !renders(Value::dictionary({{"name", "lookup"}, {"parameters", parameters}}));
-  const Value days = Value::dictionary({{"type", "integer"}, {"description", "Days"}, {"enum", Value::list({1, 7})}, {"default", 1}});
+  const Value days =
+      Value::dictionary({{"type", "integer"}, {"description", "Days"}, {"enum", Value::list({1, 7})}, {"default", 1}});
   const Value with_default = with_field(parameters, "properties", Value::dictionary({{"query", days}}));
   needs_text_defaults_ = !renders(with_field(function, "parameters", with_default));
 }

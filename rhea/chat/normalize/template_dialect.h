@@ -1,8 +1,8 @@
 // Adapts normalized messages to the forms that one chat template renders correctly.
 //
-// Templates disagree on whether content may be a list of parts or an object, whether tool arguments are an object or a JSON string,
-// where reasoning stands, and how many calls a message may have. Given the wrong form, most print a Python repr, an escaped string or
-// nothing. Probe conversations tell which forms work.
+// Templates disagree on whether content may be a list of parts or an object, whether tool arguments are an object or a JSON
+// string, where reasoning stands, and how many calls a message may have. Given the wrong form, most print a Python repr, an
+// escaped string or nothing. Probe conversations tell which forms work.
 #pragma once
 
 #include "rhea/chat/chat_template.h"
@@ -19,8 +19,8 @@ class TemplateDialect {
   // `fixed` holds the template's variables.
   TemplateDialect(const ChatTemplate& chat_template, const ChatInput& fixed);
 
-  // Training and the server both go through these. A second pass changes nothing. Throws jinja::Problem for tool arguments that are
-  // not JSON, unless the template takes them as text.
+  // Training and the server both go through these. A second pass changes nothing. Throws jinja::Problem for tool arguments that
+  // are not JSON, unless the template takes them as text.
   std::vector<jinja::Value> adapt(std::vector<jinja::Value> messages) const;
   jinja::Value adapt_tools(const jinja::Value& tools) const;
 

@@ -4,6 +4,7 @@
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
 #include "rhea/core/log_filter.h"
+#include "rhea/core/lower_case.h"
 #include "rhea/core/process/outcome.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/core/storage.h"
@@ -17,7 +18,6 @@
 #include "rhea/data/files/working_folder.h"
 #include "rhea/data/token_files/shard_record.h"
 #include "rhea/hub/hub.h"
-#include "rhea/core/lower_case.h"
 #include "rhea/hub/snapshot.h"
 
 #include <algorithm>
@@ -167,8 +167,9 @@ struct FolderSelection {
   // Where no name of a file and no card has a split, the rows may.
   [[nodiscard]] bool splits_rows_of(const fs::path& folder, const std::vector<fs::path>& files) const {
     const auto has_split = [&](const fs::path& file) { return !split_of(lower_case(file.lexically_relative(folder))).empty(); };
-    return !split.empty() && splits_files && std::ranges::all_of(files, has_record_format) && std::ranges::none_of(files, has_split) &&
-           !fs::exists(folder / "dataset_info.json") && !fs::exists(folder / "dataset_dict.json");
+    return !split.empty() && splits_files && std::ranges::all_of(files, has_record_format) &&
+           std::ranges::none_of(files, has_split) && !fs::exists(folder / "dataset_info.json") &&
+           !fs::exists(folder / "dataset_dict.json");
   }
 
   std::vector<fs::path> choose(const DatasetRoot& root, const std::vector<fs::path>& files) {
@@ -256,7 +257,8 @@ std::vector<fs::path> expand(const std::string& path, const std::string& commit,
       continue;
     }
     if (fs::is_directory(one) && selection.splits_rows_of(one, inside)) {
-      inside = FolderSelection{.subset = selection.subset, .split = "", .names_stray_files = false}.choose({one, one.string()}, inside);
+      inside = FolderSelection{.subset = selection.subset, .split = "", .names_stray_files = false}.choose({one, one.string()},
+                                                                                                           inside);
       selection.split_files.insert(inside.begin(), inside.end());
     } else if (fs::is_directory(one)) {
       inside = selection.choose({.path = one, .name = one.string()}, inside);

@@ -12,8 +12,8 @@
 
 #include <fmt/ranges.h>
 
-#include <utility>
 #include <algorithm>
+#include <utility>
 
 namespace rhea {
 namespace {

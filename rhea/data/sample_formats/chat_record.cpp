@@ -3,6 +3,7 @@
 #include "rhea/chat/messages.h"
 #include "rhea/chat/normalize/content_checks.h"
 #include "rhea/chat/normalize/message_fields.h"
+#include "rhea/chat/prompt_settings.h"
 #include "rhea/core/text.h"
 #include "rhea/data/pictures/picture_examples.h"
 #include "rhea/data/readers/field_names.h"
@@ -22,7 +23,6 @@
 #include "rhea/data/table/predicted_sheet.h"
 #include "rhea/data/table/table_example.h"
 #include "rhea/hub/api_reply.h"
-#include "rhea/chat/prompt_settings.h"
 #include "rhea/hub/bodies/members.h"
 
 #include <algorithm>
@@ -30,9 +30,9 @@
 namespace rhea {
 namespace {
 
-const std::vector<std::string> kMappableChatFields = {"mark", "messages", "conversations", "system",    "tools",       "prompt",
-                                                      "response", "input",         "history",   "instruction", "output",
-                                                      "question", "answer",        "completion"};
+const std::vector<std::string> kMappableChatFields = {"mark",   "messages", "conversations", "system",    "tools",
+                                                      "prompt", "response", "input",         "history",   "instruction",
+                                                      "output", "question", "answer",        "completion"};
 constexpr std::string_view kMappedPromptNames[] = {"prompt", "instruction", "question"};
 constexpr const char* kFailedReply = "the logged response is an error";
 

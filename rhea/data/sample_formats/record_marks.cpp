@@ -147,8 +147,8 @@ std::string marked_defect(const JsonView& record, std::span<const std::string> u
     }
     const std::string_view says = is_bad ? "is false, which marks the response as bad" : "says that the call has failed";
     if (origin.has_named_columns && named == "mark" && !origin.has_request && !origin.has_reply) {
-      fail_usage("{}: {:?} {}, or is only data. To skip such rows, add {}. To train on them too, add {}", record.file(), name, says,
-                 columns.setting_with({{"mark", name}}), columns.setting_with({{"mark", ""}}));
+      fail_usage("{}: {:?} {}, or is only data. To skip such rows, add {}. To train on them too, add {}", record.file(), name,
+                 says, columns.setting_with({{"mark", name}}), columns.setting_with({{"mark", ""}}));
     }
     return fmt::format("{:?} {}. If that column means something else, rename it", name, says);
   }

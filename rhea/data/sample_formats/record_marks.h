@@ -4,8 +4,8 @@
 #pragma once
 
 #include "rhea/chat/jinja/value.h"
-#include "rhea/data/sample_formats/column_map.h"
 #include "rhea/core/json_view.h"
+#include "rhea/data/sample_formats/column_map.h"
 
 #include <span>
 
@@ -22,7 +22,8 @@ std::string ending_defect(const JsonView& record, std::span<const std::string> u
 
 // Also a status that says that the call has failed, and a label that marks the response as bad. Throws UsageError
 // for such a mark in a plain row, if the column map does not say whether it is one.
-std::string marked_defect(const JsonView& record, std::span<const std::string> unused, const ColumnMap& columns, const ChatOrigin& origin);
+std::string marked_defect(const JsonView& record, std::span<const std::string> unused, const ColumnMap& columns,
+                          const ChatOrigin& origin);
 
 // What the messages and a reply beside them say. Throws UsageError if the record has two responses.
 std::string chat_defect(const JsonView& record, std::span<const std::string> unused, std::span<const jinja::Value> messages,

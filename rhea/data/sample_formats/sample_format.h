@@ -1,7 +1,8 @@
 // How the rows of a data set become samples: dataset.format.
 //
 //   instruct    one sample a row: a prompt that a template makes of the row's fields, and the field "output"
-//   chat        the conversation that chat_record.h reads, rendered by the tokenizer's chat template. It is one sample, unless the
+//   chat        the conversation that chat_record.h reads, rendered by the tokenizer's chat template. It is one sample, unless
+//   the
 //               template drops the reasoning of earlier responses
 //   prompt      as chat, but a row may lack the last response, which is then empty
 //   preference  two samples a row: the chats that end with the fields "chosen" and "rejected", in this order

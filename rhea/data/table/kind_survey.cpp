@@ -2,8 +2,8 @@
 
 #include "rhea/core/did_you_mean.h"
 #include "rhea/core/lower_case.h"
-#include "rhea/data/table/table_example.h"
 #include "rhea/core/text.h"
+#include "rhea/data/table/table_example.h"
 
 #include <algorithm>
 #include <sstream>

@@ -52,7 +52,9 @@ std::string describe(std::span<const SourceFile> files, const SourceOptions& opt
   const std::string reading = fmt::format("{} {}", rules.checks_media, rules.reads_pictures);
   for (const SourceFile& file : files) {
     text += fmt::format("{} {} {}\n", fs::absolute(file.path).lexically_normal().string(), file.size, file.modified);
-    text += is_records(file.kind) ? fmt::format("version={} {} sheet={}\n", kRecordReadingVersion, reading, file.sheet + file.sheet_of_rows) : "";
+    text += is_records(file.kind)
+                ? fmt::format("version={} {} sheet={}\n", kRecordReadingVersion, reading, file.sheet + file.sheet_of_rows)
+                : "";
   }
   if (has_columns_file(options)) {
     text += fmt::format("columns={} weight_column={} with prompt, cell, record and exchange hashes\n", options.columns,

@@ -5,11 +5,11 @@
 #include "rhea/core/log.h"
 #include "rhea/core/log_filter.h"
 #include "rhea/core/storage.h"
+#include "rhea/data/readers/split_records.h"
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/data/survey.h"
 #include "rhea/data/table/derive_schema.h"
 #include "rhea/data/table/table_dataset.h"
-#include "rhea/data/readers/split_records.h"
 #include "rhea/data/table/table_records.h"
 
 #include <fmt/ranges.h>
@@ -32,7 +32,8 @@ std::size_t count_unseen_labels(const DatasetConfig& dataset) {
 }
 
 bool reads_whole_files(const DatasetConfig& dataset) {
-  return dataset.subset.empty() && (dataset.split.empty() || is_training_split(dataset.split)) && dataset.weights.empty() && !dataset.streaming;
+  return dataset.subset.empty() && (dataset.split.empty() || is_training_split(dataset.split)) && dataset.weights.empty() &&
+         !dataset.streaming;
 }
 
 }  // namespace

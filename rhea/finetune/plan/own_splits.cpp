@@ -2,25 +2,25 @@
 
 #include "rhea/config/run_config.h"
 #include "rhea/config/spec/dataset_spec.h"
+#include "rhea/core/files.h"
 #include "rhea/core/log.h"
 #include "rhea/core/lower_case.h"
 #include "rhea/core/printable.h"
 #include "rhea/data/files/dataset_splits.h"
+#include "rhea/data/readers/field_names.h"
 #include "rhea/data/readers/split_records.h"
 #include "rhea/data/readers/tables/table_reader.h"
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/data/sample_formats/column_map.h"
 #include "rhea/data/table/table_records.h"
 #include "rhea/hub/hub.h"
-#include "rhea/core/files.h"
-#include "rhea/data/readers/field_names.h"
 #include "rhea/hub/split_names.h"
 
 #include <fmt/ranges.h>
 
+#include <algorithm>
 #include <cstring>
 #include <map>
-#include <algorithm>
 
 namespace rhea {
 namespace {
@@ -49,7 +49,8 @@ using SplitColumn = std::map<std::string, std::set<std::string>>;
 // A JSON file may have the key in some records only. In a huge one, the first record decides.
 bool may_mark_later_rows(const SourceFile& file) {
   constexpr std::uint64_t kMostSearchedBytes = std::uint64_t{1} << 30;
-  if ((file.kind != SourceKind::kJsonLines && file.kind != SourceKind::kJson) || file.size == 0 || file.size > kMostSearchedBytes) {
+  if ((file.kind != SourceKind::kJsonLines && file.kind != SourceKind::kJson) || file.size == 0 ||
+      file.size > kMostSearchedBytes) {
     return false;
   }
   const MappedFile mapped(file.path);
@@ -141,8 +142,9 @@ bool adopt_split_column(TrainConfig& config, bool chooses_training, bool chooses
   if (!chooses_training || train.empty() || values.size() < 2) {
     const ValidationConfig& validation = config.validation;
     if (validation.path.empty() && !validation.split.empty() && values.contains(lower_case(validation.split))) {
-      fail_usage("the rows of validation.split would be trained on. The column {:?} has {:?}: name the training rows with dataset.split",
-                 kSplitColumn, fmt::join(values, ", "));
+      fail_usage(
+          "the rows of validation.split would be trained on. The column {:?} has {:?}: name the training rows with dataset.split",
+          kSplitColumn, fmt::join(values, ", "));
     }
     return false;
   }
@@ -213,7 +215,8 @@ void reject_test_data(const DatasetConfig& dataset) {
   for (const auto& [path, values] : has_local_records(dataset) ? read_split_column(dataset) : SplitColumn()) {
     if (const std::string test = value_that_means(values, "test"); !test.empty()) {
       fail_usage(
-          "{}: rows with {:?} in the column {:?} would be trained on. Name the training rows of each file with dataset.split, or take "
+          "{}: rows with {:?} in the column {:?} would be trained on. Name the training rows of each file with dataset.split, or "
+          "take "
           "all with an empty dataset.split=",
           path, test, kSplitColumn);
     }

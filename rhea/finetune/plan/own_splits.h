@@ -10,5 +10,4 @@ namespace rhea {
 // UsageError if validation rows, rows marked test, or a file such as chats_test.jsonl beside chats.jsonl would be trained on.
 bool adopt_own_splits(TrainConfig& config, const KeyTable& keys, bool may_choose_validation);
 
-
 }  // namespace rhea

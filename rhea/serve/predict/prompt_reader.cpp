@@ -313,7 +313,12 @@ PromptRow PromptReader::read(const JsonView& record, std::set<std::string>* warn
   if (chat.messages.empty() && chat.defect.empty()) {
     chat.defect = "it has no prompt";
   }
-  return {.place = record.file(), .json = {}, .messages = std::move(chat.messages), .tools = chat.tools, .variables = template_variables_of(record), .defect = chat.defect};
+  return {.place = record.file(),
+          .json = {},
+          .messages = std::move(chat.messages),
+          .tools = chat.tools,
+          .variables = template_variables_of(record),
+          .defect = chat.defect};
 }
 
 std::string with_json_member(std::string_view object, std::string_view name, std::string_view value) {

@@ -2,9 +2,9 @@
 #pragma once
 
 #include "rhea/chat/jinja/value.h"
+#include "rhea/chat/prompt_settings.h"
 #include "rhea/config/read_options.h"
 #include "rhea/config/recipes/predict_config.h"
-#include "rhea/chat/prompt_settings.h"
 #include "rhea/data/files/find_sources.h"
 
 #include <functional>

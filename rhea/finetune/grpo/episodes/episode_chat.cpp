@@ -145,7 +145,8 @@ void EpisodeChat::read_prompt(Rollout& rollout) const {
 }
 
 void EpisodeChat::render_prompt(Rollout& rollout) const {
-  rollout.prompt_tokens = tokenizer_->encode_with_special_tokens(renderer_.render_prompt({rollout.prompt_messages, rollout.tools, variables_of(rollout)}));
+  rollout.prompt_tokens = tokenizer_->encode_with_special_tokens(
+      renderer_.render_prompt({rollout.prompt_messages, rollout.tools, variables_of(rollout)}));
   rollout.prompt = last_user_message(*tokenizer_, rollout.prompt_tokens);
 }
 
