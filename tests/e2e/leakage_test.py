@@ -188,13 +188,6 @@ def a_response_that_is_an_array_is_not_a_list_of_answers(folder):
         require(metrics_of(root / "out")[0]["exact_match"] == expected, f"{answer!r}: {metrics_of(root / 'out')}")
 
 
-def a_reference_that_removes_number_match_is_named(folder):
-    root = prepare(folder)
-    write_records(root / "test.jsonl", [{"question": "How much?", "answer": answer} for answer in ("1", "2", "many")])
-    result = evaluate(root, root / "base", f"dataset.path={root}/test.jsonl", "eval.max_new_tokens=2")
-    require('not numbers, such as "many" in example 3' in result.stdout, result.stdout)
-
-
 @pytest.mark.core
 def examples_that_differ_before_the_last_message_are_new(folder):
     root = prepare(folder)

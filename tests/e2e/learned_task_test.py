@@ -84,7 +84,7 @@ def test_a_file_of_facts_gets_the_command_that_trains_on_all(tmp_path, selection
     command = [BIN / "rhea", "finetune", *SETTINGS, "job.dump_folder=my run", "dataset.epochs=60", "eval.max_new_tokens=9"]
     screen = screen_of(on_terminal(command + selection, tmp_path, 0)).partition("Verdict")[2]
     assert "It memorized its rows" in screen and "fewer epochs" not in screen
-    assert ("The report has 2 more" if selection else 'It never saw "Who is') in screen  # the longer command takes a line
+    assert "The report has 2 more" in screen
     assert len(screen.splitlines()) < 23 and max(map(len, screen.splitlines())) <= 80
     rhea("report", "my run", "--examples", "0")
     assert "Who is" not in (tmp_path / "report.html").read_text()

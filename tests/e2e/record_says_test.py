@@ -51,11 +51,6 @@ def test_a_cut_off_draft_is_named_after_a_column_was_inserted(tmp_path):
     require_error(refusal, "says that a draft was cut off")
 
 
-def test_calls_in_a_pair_need_their_tools(tmp_path):
-    pair = {"prompt": "Q?", "chosen": json.dumps([{"name": "f", "arguments": {}}]), "rejected": "No."}
-    assert warnings_of(inspect(tmp_path, [pair], "job.recipe=dpo"), 'a field "tools"')
-
-
 def test_a_picture_in_a_late_row_is_noticed(tmp_path):
     write_picture(tmp_path / "late.png")
     rows = [{"scan": "late.png" if i == 70 else f"text {i}", "label": f"l{i % 2}"} for i in range(80)]

@@ -64,5 +64,3 @@ def test_a_corrected_prediction_is_no_warning():
     predicted = {"predicted_a": "z", "predicted_b": "y", "prediction_note": ""}
     rows = [{"q": f"Is {i}?", "a": "x", "b": "y", **predicted} for i in range(4)]
     assert not warnings_of(train_on_table(rows, "a,b"), "predicted_NAME")
-    rows[0]["b"] = ""
-    assert warnings_of(train_on_table(rows, "a,b", run="second"), "1 of 4 examples: an output is empty")

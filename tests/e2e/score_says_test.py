@@ -88,7 +88,7 @@ def test_each_column_of_free_text_must_beat_the_baselines():
     with hosted_mock() as mock:
         mock.answer = answer
         models = [mock.address.replace("teacher", name) for name in ("idle", "half")]
-        results = evaluate(*models, "dataset.path=test.csv", *table, "dataset.response_form=json")
+        results = evaluate(*models, "dataset.path=test.csv", *table)
     assert any('word overlap in "reply"' in text for text in objections(results, "doubt"))
 
 

@@ -169,7 +169,7 @@ def texts(folder, tokenizer):
         ("an empty text", "empty.txt", b"", r"empty\.txt: .*(empty|no token)"),
         ("an empty list of documents", "empty.jsonl", b"\n\n", r"empty\.jsonl: .*(empty|no token)"),
         ("a line that is no JSON", "a.jsonl", text + "{oops\n", r"a\.jsonl:51: not valid JSON"),
-        ("chats without their format", "t.jsonl", '{"messages": [{"role": "user", "content": "x"}]}\n', r't\.jsonl:1: .*look like chats: use dataset\.format=chat'),
+        ("chats without their format", "t.jsonl", '{"messages": [{"role": "user", "content": "x"}]}\n', r't\.jsonl:1: .*look like chats, which a run reads with dataset\.format=auto'),
         ("cut gzip", "i.jsonl.gz", packed[:-20], r"i\.jsonl\.gz: .*gzip"),
         ("broken gzip", "j.jsonl.gz", bytes(flipped), r"j\.jsonl\.gz: .*gzip|j\.jsonl\.gz:\d"),
         ("cut Zstandard", "l.jsonl.zst", zstandard[:-7], r"l\.jsonl\.zst: .*Zstandard"),
@@ -188,7 +188,7 @@ def texts(folder, tokenizer):
     yield pretrain("chats in which no assistant speaks", USAGE, r'chats.jsonl:1: a message has the role "clerk"', folder, dataset__chat_template=template, **chat)
     yield pretrain("no chat template", USAGE, r"no chat template in this folder.*dataset\.chat_template=FILE\.jinja", folder, **chat)
     yield pretrain("a column that no chat has", USAGE, r'column_map: .*no field "verdict"', folder, dataset__chat_template=template, dataset__column_map="verdict=a", **chat)
-    yield Case("chats to encode", FAILED, r"chats\.jsonl:1: .*This command encodes plain text only", ["tokenize", tokenizer, "--count", chats])
+    yield Case("chats to encode", FAILED, r"chats\.jsonl:1: .*look like chats, which a run reads", ["tokenize", tokenizer, "--count", chats])
     yield Case("text of another name to encode", FAILED, r"Name the field that holds the text with --text-key",
                ["tokenize", tokenizer, "--count", write(f"{folder}/texts/w.jsonl", '{"body": "x"}\n')])
     yield Case("an option that is nearly one", USAGE, r"there is no option --row; did you mean \"--rows\"", ["data", "inspect", "llama3/small", "--row", "1"])

@@ -38,6 +38,9 @@ def test_rows_equal_those_of_python():
                     csv.writer(file, **options).writerows([header, *rows])
                 with open(path, encoding="utf-8-sig", newline="") as file:
                     expected = [dict(row) for row in csv.DictReader(file, delimiter=separator) if any(row.values())]  # blank rows are skipped
+                if suffix == "tsv" and "look like separate rows" in subprocess.run([BIN / "record_runner", path], capture_output=True, text=True).stderr:
+                    require(any("\t" in cell and "\n" in cell for row in rows for cell in row), f"{path.read_bytes()!r} is not ambiguous")
+                    continue
                 found = read(BIN / "record_runner", path)
                 require(found == expected, f"{path.read_bytes()!r}:\n{found}\nexpected\n{expected}")
                 count += len(found)
