@@ -33,6 +33,7 @@ constexpr std::array<Dtype, 10> kDtypes = {{
     {at::kFloat, "F32"},
     {at::kHalf, "F16"},
     {at::kBFloat16, "BF16"},
+    {at::kFloat8_e4m3fn, "F8_E4M3"},
     {at::kLong, "I64"},
     {at::kInt, "I32"},
     {at::kShort, "I16"},
@@ -115,7 +116,7 @@ std::string_view safetensors_dtype(at::ScalarType type) {
 at::ScalarType scalar_type_of(const JsonView& safetensors_dtype) {
   const auto* found = std::ranges::find(kDtypes, safetensors_dtype.string(), &Dtype::second);
   if (found == kDtypes.end()) {
-    safetensors_dtype.refuse("expected a dtype of F64, F32, F16, BF16, I64, I32, I16, I8, U8 or BOOL, found {:?}",
+    safetensors_dtype.refuse("expected a dtype of F64, F32, F16, BF16, F8_E4M3, I64, I32, I16, I8, U8 or BOOL, found {:?}",
                              safetensors_dtype.string());
   }
   return found->first;

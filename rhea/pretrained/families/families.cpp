@@ -18,6 +18,7 @@
   ROW(qwen3_5_family) \
   ROW(lfm2_family) \
   ROW(gemma4_family) \
+  ROW(gemma4_unified_family) \
   ROW(ministral3_family) \
   ROW(granite_family) \
   ROW(granite4_family) \
@@ -28,6 +29,8 @@
   ROW(phi3_family) \
   ROW(smollm3_family) \
   ROW(qwen2_family) \
+  ROW(qwen2_5_vl_family) \
+  ROW(qwen3_vl_family) \
   ROW(ministral_family) \
   ROW(mistral_family) \
   ROW(llama_family)

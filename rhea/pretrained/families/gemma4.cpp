@@ -91,12 +91,12 @@ ops::RopeOptions read_gemma4_rope(ConfigKeys& keys, bool has_window, std::int64_
   return read_proportional_rope(parser.parse(name, defaults), head_dim);
 }
 
-void read_gemma4_layers(DecoderConfig& config) {
+void read_gemma4_layers(DecoderConfig& config, std::int64_t usual_window) {
   DecoderArgs& args = config.args;
   ConfigKeys& keys = config.keys;
   std::vector<bool> windowed = config.windowed_layers([](std::int64_t i) { return (i + 1) % 6 != 0; });
   windowed.back() = false;  // transformers enforces it
-  const std::int64_t window = keys.count("sliding_window", 512), shared = keys.count("num_kv_shared_layers", 0, 0);
+  const std::int64_t window = keys.count("sliding_window", usual_window), shared = keys.count("num_kv_shared_layers", 0, 0);
   const bool values_from_keys = keys.boolean("attention_k_eq_v", false), is_wide = keys.boolean("use_double_wide_mlp", false);
   const std::vector<LayerKind> heads = read_gemma4_heads(config, windowed, values_from_keys);
   set_layer_kinds(args, [&](std::size_t i) {
@@ -122,7 +122,7 @@ void set_gemma4_constants(DecoderArgs& args) {
   args.layer_scale = true;
 }
 
-void read_gemma4(DecoderConfig& config) {
+void read_gemma4_blocks(DecoderConfig& config) {
   DecoderArgs& args = config.args;
   ConfigKeys& keys = config.keys;
   set_gemma4_constants(args);
@@ -137,11 +137,23 @@ void read_gemma4(DecoderConfig& config) {
   }
   keys.expect("use_bidirectional_attention", "\"vision\"");  // applies to image tokens
   args.logit_softcap = keys.positive("final_logit_softcapping", 0);
+}
+
+// Gemma 4 12B has no per-layer embeddings.
+void read_gemma4_unified(DecoderConfig& config) {
+  read_gemma4_blocks(config);
+  read_gemma4_layers(config, 1024);
+}
+
+void read_gemma4(DecoderConfig& config) {
+  DecoderArgs& args = config.args;
+  ConfigKeys& keys = config.keys;
+  read_gemma4_blocks(config);
   args.per_layer_dim = keys.count("hidden_size_per_layer_input", 256, 0);
   if (keys.count("vocab_size_per_layer_input", 262144, 0) != args.vocab_size && args.per_layer_dim > 0) {
     keys.required("vocab_size_per_layer_input").refuse("expected vocab_size, {}", args.vocab_size);
   }
-  read_gemma4_layers(config);
+  read_gemma4_layers(config, 512);
 }
 
 void write_gemma4(const DecoderArgs& args, nlohmann::ordered_json& config) {
@@ -213,7 +225,7 @@ bool is_unused_by_gemma4(std::string_view name, const ModelArgs& args) {
     }
   }
   return name.starts_with("model.audio_tower.") || name.starts_with("model.embed_vision.") ||
-         name.starts_with("model.embed_audio.");
+         name.starts_with("model.embed_audio.") || name.starts_with("model.vision_embedder.");
 }
 
 // The common keys describe the layers without a window, and DecoderArgs the first layer.
@@ -311,6 +323,19 @@ Family gemma4_family() {
                    .lists_merges = true,
                    .ignores_adapter_of = "per_layer_model_proj.weight"},
           .matches = decoder_with([](const DecoderArgs& args) { return args.value_norm; })};
+}
+
+Family gemma4_unified_family() {
+  DecoderDefaults defaults = kGemma4Defaults;
+  defaults.positions = 262144;
+  Family family = gemma4_family();
+  family.model_type = "gemma4_unified_text";
+  family.hf.class_name = "Gemma4UnifiedForCausalLM";
+  family.hf.read = decoder_from_config(read_gemma4_unified, defaults);
+  family.hf.multimodal_type = "gemma4_unified";
+  family.gguf.read = nullptr;
+  family.matches = nullptr;
+  return family;
 }
 
 }  // namespace rhea

@@ -1,4 +1,5 @@
-// Dense Qwen2, Qwen2.5 and Qwen3. Qwen2 has biases on queries, keys and values; Qwen3 has QK-norm instead.
+// Dense Qwen2, Qwen2.5 and Qwen3. Qwen2 has biases on queries, keys and values; Qwen3 has QK-norm instead. On text,
+// Qwen2.5-VL and Qwen3-VL compute the same.
 #include "rhea/pretrained/gguf/gguf_decoder.h"
 #include "rhea/pretrained/hf/decoder_config.h"
 
@@ -17,6 +18,9 @@ constexpr DecoderDefaults kQwen3Defaults = {.vocab_size = 151936,
                                             .kv_heads = 32,
                                             .head_dim = 128,
                                             .positions = 32768};
+
+constexpr DecoderDefaults kQwen25VlDefaults = {.vocab_size = 152064, .dim = 8192, .hidden_dim = 29568, .layers = 80, .heads = 64, .kv_heads = 8, .positions = 32768, .norm_eps = 1e-5, .theta = 1e6};
+constexpr DecoderDefaults kQwen3VlDefaults = {.vocab_size = 151936, .dim = 4096, .hidden_dim = 22016, .layers = 32, .heads = 32, .kv_heads = 32, .head_dim = 128, .positions = 128000, .theta = 5e5};
 
 // "use_sliding_window" is false in all published sizes, whatever "sliding_window" says.
 void read_qwen_kinds(DecoderConfig& config) {
@@ -53,6 +57,19 @@ void read_gguf_qwen3(GgufKeys& /*keys*/, DecoderArgs& args) {
   args.qk_norm = QkNorm::kEachHead;
 }
 
+// Its GGUF file is that of a text model.
+Family as_text_part(Family family, std::string_view text_type, std::string_view multimodal_type, ConfigReader read) {
+  family.model_type = text_type;
+  family.hf.multimodal_type = multimodal_type;
+  family.hf.read = std::move(read);
+  family.hf.is_unused = [](std::string_view name, const ModelArgs&) {
+    return name.starts_with("visual.") || name.starts_with("model.visual.");
+  };
+  family.gguf.read = nullptr;
+  family.matches = nullptr;
+  return family;
+}
+
 }  // namespace
 
 Family qwen2_family() {
@@ -71,6 +88,14 @@ Family qwen3_family() {
                  .write = decoder_to_config(write_qwen3)},
           .gguf = {.architecture = "qwen3", .read = decoder_from_gguf(read_gguf_qwen3), .write = decoder_to_gguf()},
           .matches = decoder_with([](const DecoderArgs& args) { return args.qk_norm != QkNorm::kNone; })};
+}
+
+Family qwen2_5_vl_family() {
+  return as_text_part(qwen2_family(), "qwen2_5_vl_text", "qwen2_5_vl", decoder_from_config(read_qwen2, kQwen25VlDefaults));
+}
+
+Family qwen3_vl_family() {
+  return as_text_part(qwen3_family(), "qwen3_vl_text", "qwen3_vl", decoder_from_config(read_qwen3, kQwen3VlDefaults));
 }
 
 }  // namespace rhea

@@ -1,6 +1,7 @@
 #include "rhea/pretrained/hf/config_json.h"
 
 #include "rhea/pretrained/hf/config_keys.h"
+#include "rhea/pretrained/hf/block_fp8.h"
 #include "rhea/pretrained/hf/interleaved_experts.h"
 
 #include <fmt/ranges.h>
@@ -30,6 +31,10 @@ const Family* find_multimodal(std::string_view type) {
   return nullptr;
 }
 
+bool has_flat_text_keys(const JsonView& config) {
+  return !config.has("text_config") && config.has("num_hidden_layers");
+}
+
 [[noreturn]] void refuse_family(const JsonView& config, std::string_view type) {
   for (const auto& [part, missing] : kMissing) {
     if (type.find(part) != std::string_view::npos) {
@@ -47,18 +52,18 @@ const Family* find_multimodal(std::string_view type) {
 }
 
 void refuse_quantised(const JsonView& config) {
-  if (const auto found = config.find("quantization_config"); found && !found->is_null()) {
+  if (const auto found = config.find("quantization_config"); found && !found->is_null() && !fp8_block_of(config)) {
     found->refuse(
-        "weights that are quantized in a Hugging Face folder are not supported; use a GGUF file or the original model "
+        "of quantized weights in a Hugging Face folder, only FP8 is supported; use a GGUF file or the original model "
         "(unsloth/NAME for unsloth/NAME-bnb-4bit and unsloth/NAME-unsloth-bnb-4bit), which model.quantize=q4_0 fine-tunes in 4 "
         "bits");
   }
 }
 
-// The text part of a model that sees images as well.
+// The text part of a model that sees images as well. Qwen2.5-VL has its keys beside the others.
 ModelArgs read_text_part(const JsonView& config, const Family& family) {
   ConfigKeys keys(config);
-  ModelArgs args = read_config(keys.required("text_config"));
+  ModelArgs args = has_flat_text_keys(config) ? family.hf.read(config) : read_config(keys.required("text_config"));
   if (auto* decoder = std::get_if<DecoderArgs>(&args)) {
     decoder->tied = keys.boolean("tie_word_embeddings", decoder->tied || family.hf.multimodal_is_tied);
   }
@@ -82,8 +87,8 @@ ModelArgs read_config(const JsonView& config) {
 
 const Family& family_of_config(const JsonView& config) {
   const std::string_view type = config["model_type"].string();
-  if (find_multimodal(type) != nullptr) {
-    return family_of_config(config["text_config"]);
+  if (const Family* multimodal = find_multimodal(type)) {
+    return has_flat_text_keys(config) ? *multimodal : family_of_config(config["text_config"]);
   }
   const Family* family = find_family(type);
   if (family == nullptr) {

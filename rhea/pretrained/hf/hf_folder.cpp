@@ -10,6 +10,7 @@
 #include "rhea/pretrained/end_tokens.h"
 #include "rhea/pretrained/hf/config_json.h"
 #include "rhea/pretrained/hf/interleaved_experts.h"
+#include "rhea/pretrained/hf/block_fp8.h"
 #include "rhea/pretrained/hf/tensor_names.h"
 
 #include <ATen/ops/empty.h>
@@ -20,6 +21,8 @@
 #include <map>
 #include <set>
 #include <utility>
+
+#include <ATen/ops/stack.h>
 
 namespace rhea {
 namespace {
@@ -53,7 +56,8 @@ std::set<std::string> file_names(const fs::path& folder) {
 // The tensors of all files, by the names that they have in common.
 class TensorFiles {
  public:
-  TensorFiles(const fs::path& folder, const HfFormat& format, const ModelArgs& args) {
+  TensorFiles(const fs::path& folder, const HfFormat& format, const ModelArgs& args, std::optional<Fp8Block> fp8_block)
+      : fp8_block_(fp8_block) {
     for (const std::string& name : file_names(folder)) {
       files_.push_back(std::make_unique<SafetensorsFile>(folder / name));
       const auto& entries = files_.back()->entries();
@@ -65,7 +69,9 @@ class TensorFiles {
       }
       for (const auto& [tensor, entry] : entries) {
         const std::string common = common_name(tensor, format);
-        if (!is_skipped(common, format, args)) {
+        if (fp8_block && common.ends_with(kFp8Scales)) {
+          scales_[common.substr(0, common.size() - kFp8Scales.size())] = {files_.back().get(), tensor};
+        } else if (!is_skipped(common, format, args) && !(fp8_block && common.ends_with("activation_scale"))) {
           places_[common] = {files_.back().get(), tensor};
         }
       }
@@ -75,8 +81,17 @@ class TensorFiles {
   bool has(const std::string& name) const { return places_.contains(name); }
   at::Tensor view(const std::string& name) const {
     const auto& [file, tensor] = places_.at(name);
-    return file->view(tensor);
+    at::Tensor values = file->view(tensor);
+    if (const auto scales = scales_.find(name); scales != scales_.end() && fp8_block_) {
+      return expand_fp8(tensor, values, scales->second.first->view(scales->second.second), *fp8_block_);
+    }
+    if (at::isFloat8Type(values.scalar_type())) {
+      fail("{} is in FP8, but lacks its scales {}{} or a quantization_config", tensor, tensor, kFp8Scales);
+    }
+    return values;
   }
+  // A view of such a tensor is a copy in bf16.
+  [[nodiscard]] bool is_fp8(const std::string& name) const { return scales_.contains(name); }
   // `values`: the view of an expert's matrix, which may be a part of the tensor.
   StackSlice slice(const std::string& name, const at::Tensor& values) const {
     const auto& [file, tensor] = places_.at(name);
@@ -91,6 +106,8 @@ class TensorFiles {
   std::vector<std::unique_ptr<SafetensorsFile>> files_;
   std::map<const SafetensorsFile*, Descriptor> descriptors_;  // of the files with experts
   std::map<std::string, std::pair<const SafetensorsFile*, std::string>> places_;
+  std::map<std::string, std::pair<const SafetensorsFile*, std::string>> scales_;  // by the name of their weight
+  std::optional<Fp8Block> fp8_block_;
 };
 
 bool is_in_mxfp4(const TensorRule& rule, const TensorFiles& files) {
@@ -180,7 +197,8 @@ class HfWeights : public WeightSource {
   at::Tensor stacked_experts(const TensorRule& rule) const {
     std::vector<at::Tensor> experts;
     std::vector<StackSlice> slices;
-    for (const std::string& theirs : names_for(rule, files_)) {
+    const std::vector<std::string> names = names_for(rule, files_);
+    for (const std::string& theirs : names) {
       const at::Tensor expert = experts.emplace_back(files_.view(theirs)), first = experts.front();
       if (expert.sizes() != first.sizes() || expert.scalar_type() != first.scalar_type()) {
         fail("{} is {} {}, but the first expert is {} {}", theirs, c10::str(expert.scalar_type()), c10::str(expert.sizes()),
@@ -188,7 +206,8 @@ class HfWeights : public WeightSource {
       }
       slices.push_back(files_.slice(theirs, expert));
     }
-    return mapped_stack(rule.ours, slices, experts.front());
+    const bool is_expanded = std::ranges::any_of(names, [this](const std::string& name) { return files_.is_fp8(name); });
+    return is_expanded ? at::stack(experts) : mapped_stack(rule.ours, slices, experts.front());
   }
 
   // A tensor of another shape than expected comes back whole.
@@ -198,6 +217,9 @@ class HfWeights : public WeightSource {
       return fused;
     }
     const at::Tensor experts = fused.chunk(2, 1)[half];
+    if (files_.is_fp8(rule.theirs)) {
+      return experts.contiguous();
+    }
     std::vector<StackSlice> slices;
     for (const at::Tensor& expert : experts.unbind(0)) {
       slices.push_back(files_.slice(rule.theirs, expert));
@@ -256,7 +278,7 @@ void settle_head(ModelArgs& args, TensorFiles& files) {
 Pretrained open_hf_folder(const fs::path& folder) {
   const JsonFile config(folder / "config.json");
   Pretrained source{.name = folder.string(), .args = read_config(config.top()), .tokenizer = folder};
-  source.sees_images = config.top().has("text_config");
+  source.sees_images = config.top().has("text_config") || config.top().has("vision_config");
   if (source.sees_images) {
     source.multimodal_folder = folder;
   } else {
@@ -264,7 +286,7 @@ Pretrained open_hf_folder(const fs::path& folder) {
   }
   const Family& family = family_of_config(config.top());
   source.family = family.model_type;
-  TensorFiles files(folder, family.hf, source.args);
+  TensorFiles files(folder, family.hf, source.args, fp8_block_of(config.top()));
   settle_head(source.args, files);
   const fs::path encoder = source.sees_images && family.hf.has_image_encoder ? folder : "";
   source.weights = std::make_shared<HfWeights>(std::move(files), *build_model(source.args), family.hf, encoder);

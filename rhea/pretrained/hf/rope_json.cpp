@@ -65,7 +65,7 @@ void read_scaling(ConfigKeys& keys, const JsonView& parameters, const Lengths& l
   // "type" and "su" are older names; phi3's first configurations say yarn.
   std::string type = keys.string("type", "default");
   type = keys.string("rope_type", type);
-  if (type == "default") {
+  if (type == "default" || type == "mrope") {  // whose three positions are equal in a text
     return;
   }
   if (type == "linear") {

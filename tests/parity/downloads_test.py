@@ -1,0 +1,127 @@
+"""FP8 folders, and the text parts of models that see pictures, open as transformers reads them, fine-tune and export."""
+
+import contextlib
+import json
+import shutil
+from pathlib import Path
+
+import pytest
+import torch
+from family_models import make_model
+from program import rhea
+from safetensors.torch import load_file, save_file
+from tiny_base import make_base, require_error, write_chats
+from tokenizers import Tokenizer
+from transformers import AutoConfig, AutoModelForCausalLM, AutoModelForImageTextToText
+
+torch.set_num_threads(1)
+PROMPT = "The tide is high at noon."
+TEXT = dict(vocab_size=320, hidden_size=64, intermediate_size=96, num_hidden_layers=2, num_attention_heads=4, num_key_value_heads=2)
+TEXT |= dict(pad_token_id=None, bos_token_id=None, eos_token_id=None)
+ROPE = dict(rope_type="default", rope_theta=5e5, mrope_section=[4, 2, 2])
+VISION = dict(depth=1, hidden_size=32, intermediate_size=32, num_heads=2, out_hidden_size=64)
+MULTIMODAL = {
+    "qwen3_vl": dict(
+        text_config=TEXT | dict(head_dim=16, rope_parameters=ROPE), vision_config=VISION | dict(deepstack_visual_indexes=[0])
+    ),
+    "qwen2_5_vl": dict(text_config=TEXT | dict(rope_parameters=ROPE), vision_config=VISION),
+    "gemma4_unified": dict(
+        text_config=TEXT | dict(head_dim=16, global_head_dim=32, sliding_window=6),
+        vision_config=dict(patch_size=2, mm_embed_dim=16, mm_posemb_size=8, output_proj_dims=16),
+    ),
+}
+
+
+@pytest.fixture(autouse=True)
+def workspace(tmp_path):
+    with contextlib.chdir(tmp_path):
+        make_base("tiny")
+        write_chats(tmp_path / "chats.jsonl")
+        yield
+
+
+def save(model, folder):
+    model.save_pretrained(folder)
+    Path(folder, "generation_config.json").unlink()
+    for name in "tokenizer.json", "tokenizer_config.json":
+        shutil.copy(f"tiny/{name}", folder)
+
+
+def edit_config(folder, change):
+    path = Path(folder, "config.json")
+    path.write_text(json.dumps(change(json.loads(path.read_text()))))
+
+
+def rhea_loss(folder):
+    Path("text.txt").write_text(PROMPT)
+    shutil.rmtree("scores", ignore_errors=True)
+    rhea("eval", folder, "text.txt", "eval.dtype=float32", "eval.with_base=false", "eval.output=scores")
+    return json.loads(Path("scores/results.json").read_text())["models"][-1]["metrics"]["loss"]["value"]
+
+
+def reference_loss(model):
+    tokenizer = Tokenizer.from_file("tiny/tokenizer.json")
+    end = tokenizer.token_to_id(json.loads(Path("tiny/tokenizer_config.json").read_text())["eos_token"])
+    tokens = torch.tensor([end, *tokenizer.encode(PROMPT).ids, end])
+    with torch.no_grad():
+        return torch.nn.functional.cross_entropy(model(input_ids=tokens[None, :-1]).logits[0], tokens[1:]).item()
+
+
+def tune_and_export(folder, loader, *settings):
+    steps = ["training.steps=3", "optimizer.lr=1e-2", "validation.enable=false", "training.seq_len=64"]
+    rhea("finetune", folder, "chats.jsonl", *steps, "job.dump_folder=run", *settings)
+    rhea("export", "run", "tuned", "--type", "F32")
+    tuned, problems = loader.from_pretrained("tuned", dtype=torch.float32, output_loading_info=True)
+    assert not any(problems.values())
+    assert rhea_loss("tuned") == pytest.approx(reference_loss(tuned), rel=1e-5)
+
+
+def with_flat_keys(config):
+    """Returns Qwen2.5-VL's config as it is published."""
+    text = config.pop("text_config")
+    rope = text.pop("rope_parameters")
+    return text | config | dict(rope_theta=rope["rope_theta"], rope_scaling=dict(type="mrope", mrope_section=rope["mrope_section"]))
+
+
+@pytest.mark.parametrize("model_type", MULTIMODAL)
+def test_the_text_part(model_type):
+    torch.manual_seed(0)
+    model = AutoModelForImageTextToText.from_config(AutoConfig.for_model(model_type, **MULTIMODAL[model_type])).float().eval()
+    for matrix in (each for each in model.parameters() if each.dim() == 2):
+        torch.nn.init.normal_(matrix, std=0.15)
+    save(model, "model")
+    if model_type == "qwen2_5_vl":
+        edit_config("model", with_flat_keys)
+    assert rhea_loss("model") == pytest.approx(reference_loss(model), rel=1e-5)
+    tune_and_export("model", AutoModelForImageTextToText)
+    rhea("export", "run", "tuned.gguf", "--type", "F32")
+    assert rhea_loss("tuned.gguf") == pytest.approx(rhea_loss("tuned"), rel=1e-4)
+
+
+def write_fp8(block):
+    """Writes model/ in FP8 as fp8/, and replaces its own weights by what those stand for."""
+    shutil.copytree("model", "fp8")
+    plain, packed = load_file("model/model.safetensors"), {}
+    for name in [name for name in plain if name.endswith("_proj.weight")]:
+        shape = plain[name].shape
+        rows, columns = block or shape
+        scales = torch.nn.functional.max_pool2d(plain[name].abs()[None], (rows, columns), ceil_mode=True)[0] / 448
+        spread = torch.kron(scales, torch.ones(rows, columns))[: shape[0], : shape[1]]
+        packed |= {name: (plain[name] / spread).to(torch.float8_e4m3fn), f"{name}_scale_inv": scales if block else scales[0, 0]}
+        packed |= {} if block else {name.replace("weight", "activation_scale"): torch.tensor(1.0)}
+        plain[name] = (packed[name].float() * spread).bfloat16().float()
+    save_file(plain, "model/model.safetensors")
+    save_file(plain | packed, "fp8/model.safetensors")
+    edit_config("fp8", lambda config: config | dict(quantization_config=dict(quant_method="fp8", weight_block_size=block)))
+
+
+@pytest.mark.parametrize(("family", "block"), [("deepseek_v3", [24, 40]), ("ministral3", None)])
+def test_fp8(family, block):
+    save(make_model(family, vocab_size=320), "model")
+    write_fp8(block)
+    expanded = AutoModelForCausalLM.from_pretrained("model", dtype=torch.float32)
+    assert rhea_loss("fp8") == pytest.approx(reference_loss(expanded), rel=1e-5)
+    tune_and_export("fp8", AutoModelForCausalLM, "model.quantize=q8_0")
+    edit_config("fp8", lambda config: config | dict(quantization_config=dict(quant_method="fp8", weight_block_size=[8, 8])))
+    if block:
+        require_error(rhea("generate", "fp8", "Hi", check=False), "do not fit blocks of 8 by 8")
