@@ -28,7 +28,7 @@ constexpr std::uint64_t kMaxHeaderBytes = 100'000'000;  // the limit of the refe
 using Dtype = std::pair<at::ScalarType, std::string_view>;
 using Entry = SafetensorsFile::Entry;
 
-constexpr std::array<Dtype, 10> kDtypes = {{
+constexpr std::array<Dtype, 11> kDtypes = {{
     {at::kDouble, "F64"},
     {at::kFloat, "F32"},
     {at::kHalf, "F16"},

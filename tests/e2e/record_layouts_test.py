@@ -72,7 +72,7 @@ def empty_cells_are_skipped_by_every_format(folder):
     nulls = [{"prompt": "Tea?", **PAIR}, {"prompt": None, **PAIR}, {"prompt": "A?", "chosen": float("nan"), "rejected": "No."}]
     require_pairs(inspect_pairs(folder, nulls), [[user("Tea?")]])
     prompts = [write(folder, "prompts.csv", "prompt,answer\n1/0?,#DIV/0!\n"), "job.recipe=grpo", "grpo.max_new_tokens=8"]
-    require("#DIV/0!" not in run(folder, "data inspect", *prompts).stdout, "a spreadsheet's error is a reference")
+    require('has the answer ""' in run(folder, "data inspect", *prompts, check=False).stderr, "a sheet's error is a reference")
     quiz = write(folder, "quiz.csv", "question,A,B,answer\n,x,y,A\nOne?,x,y,B\nTwo?,x,y,\n#REF!,x,y,A\n")
     require([example["reference"] for example in scores(folder, quiz)] == ["y"], "empty cells are scored")
 

@@ -266,8 +266,13 @@ def test_reasoning_within_the_content_goes_to_its_channel(base, oracle, tmp_path
 def test_the_server_drops_no_call(client):
     function = {"name": "forecast", "arguments": json.dumps(ARGUMENTS)}
     calls = answer("", tool_calls=[{"id": name * 9, "type": "function", "function": function} for name in "ab"])
-    with pytest.raises(openai.BadRequestError, match="one tool call in a message"):
-        client.create(model="tuned", messages=[user("A"), calls, RESULT, RESULT | {"tool_call_id": "b" * 9}], tools=TOOLS)
+    second = RESULT | {"tool_call_id": "b" * 9}
+    apart = [each for call, result in zip(calls["tool_calls"], [RESULT, second], strict=True) for each in (answer("", tool_calls=[call]), result)]
+    together, alone = (
+        client.create(model="tuned", messages=[user("A"), *turns], tools=TOOLS, max_tokens=1).usage.prompt_tokens
+        for turns in ([calls, RESULT, second], apart)
+    )
+    assert together == alone
 
 
 def test_a_task_stops_where_an_earlier_answer_ends(tuned, tmp_path):

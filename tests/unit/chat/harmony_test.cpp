@@ -103,6 +103,11 @@ TEST(Harmony, OtherModelsKeepTheirText) {
   }
 }
 
+TEST(Harmony, AStrayChannelIsPassedOver) {
+  expect_streamed("<|channel|>commentary<|channel|>final<|message|>Yes.", "", "Yes.");
+  expect_streamed("<|channel|>commentary to=assistant" + after_analysis("<|channel|>final<|message|>Yes."), "Hm, é <|en", "Yes.");
+}
+
 TEST(Harmony, PhisEndOfTurnIsNoMark) {
   const auto with = [](const std::string& tokens) {
     return test::Folder().load(R"({"model": {"type": "BPE", "merges": [], "vocab": {"<|end|>": 0)" + tokens + "}}}");

@@ -43,6 +43,8 @@ TEST_F(Replies, EndAtAStopStringOrTheLength) {
            {R"(["a<|unused|>b"], "skip_special_tokens": false)", R"("content":"a<|unused|>b",)"},
            {R"(["a<|unused|>b"], "stop": "<|unused|>")", R"("content":"a",)"},
            {R"(["<think>Hm.</think>\n\nYes."])", R"("content":"Yes.",*"reasoning_content":"Hm.")"},
+           {R"(["<think>Hm.</think>Yes. No."], "stop": ".")", R"("content":"Yes",*"reasoning_content":"Hm.")"},
+           {R"(["[THINK]Hm.[/THINK]Yes."])", R"("content":"Yes.",*"reasoning_content":"Hm.")"},
        }) {
     expect_has(respond(chat(std::string(R"("guided_choice": )") + members)), expected);
   }

@@ -1,0 +1,158 @@
+// Every template that TRL ships trains a chat the same way in each of its spellings, and each response as it is generated.
+#include "rhea/chat/chat_renderer.h"
+#include "rhea/chat/messages.h"
+#include "rhea/core/failure.h"
+#include "tests/unit/data/user_data.h"
+
+#include <fmt/ranges.h>
+
+namespace rhea {
+namespace {
+
+constexpr std::string_view kTools =
+    R"([{"type":"function","function":{"name":"tide","parameters":{"type":"object","properties":{"port":{"type":"string"}}}}}])";
+
+class PublishedTemplates : public test::UserData {
+ protected:
+  // Calls `check` with each template that is selected.
+  void for_each_template(const std::function<void(const std::string&)>& check) {
+    options_.thinking = "true";
+    for (const auto& entry : std::filesystem::directory_iterator(".venv/templates/trl/chat_templates")) {
+      if (const std::string name = entry.path().stem(); entry.path().extension() == ".jinja") {
+        use_template(name);
+        SCOPED_TRACE(name);
+        check(name);
+      }
+    }
+  }
+
+  std::vector<Sample> samples_of(std::string record) {
+    options_.name = "chat";
+    const std::string place = "a record";
+    return build_sample_format(options_, *tokenizer_, folder_ / "model")->read_samples(JsonParser().parse(place, record)).samples;
+  }
+
+  // Returns the texts with their targets between bars, or the error.
+  std::string shown(const std::string& record) {
+    std::string all;
+    const auto error = failure_of([&] {
+      for (Sample& sample : samples_of(record)) {
+        std::vector<TextSpan> targets = sample.targets.value_or(std::vector<TextSpan>());
+        for (auto span = targets.rbegin(); span != targets.rend(); ++span) {
+          sample.text.insert(span->end, "¦").insert(span->begin, "¦");
+        }
+        all += sample.text + "\n=====\n";
+      }
+    });
+    return error ? "error: " + *error : all;
+  }
+
+  std::string prompt_after(const std::vector<std::string>& messages, std::string tools) {
+    const std::string place = "a request";
+    std::string json = fmt::format("[{}]", fmt::join(messages, ","));
+    JsonParser parser;
+    Chat chat{read_messages(parser.parse(place, json))};
+    chat.tools = read_tools(parser.parse(place, tools));
+    return build_chat_renderer(options_, *tokenizer_, folder_ / "model").render_prompt(std::move(chat));
+  }
+
+  // Each reasoning must be a target once, and right behind the prompt that asks for its response.
+  void expect_trained_as_generated(const std::vector<std::string>& messages, const std::string& tools) {
+    const std::string record = fmt::format(R"({{"messages":[{}],"tools":{}}})", fmt::join(messages, ","), tools);
+    const std::vector<Sample> samples = samples_of(record);
+    for (std::size_t i = 1; i < messages.size(); i += 2) {
+      const std::string thought = fmt::format("Thought {}", i);
+      const std::string prompt = prompt_after({messages.begin(), messages.begin() + static_cast<std::ptrdiff_t>(i)}, tools);
+      const auto trains_it = [&](const Sample& sample) {
+        const std::size_t at = sample.text.find(thought, prompt.size());
+        const auto holds_it = [at](const TextSpan& span) { return span.begin <= at && at < span.end; };
+        return sample.text.starts_with(prompt) && std::ranges::any_of(sample.targets.value(), holds_it);
+      };
+      EXPECT_EQ(std::ranges::count_if(samples, trains_it), 1) << thought << " after\n" << prompt << "\nin\n" << shown(record);
+    }
+  }
+};
+
+std::string asked(const std::string& response, std::string_view more = "") {
+  return fmt::format(R"({{"messages":[{{"role":"user","content":"Tide?"}},{{"role":"assistant",{}}}]{}}})", response, more);
+}
+
+std::string call_with(std::string_view arguments, std::string_view id = "call00001") {
+  return fmt::format(R"({{"id":"{}","type":"function","function":{{"name":"tide","arguments":{}}}}})", id, arguments);
+}
+
+TEST_F(PublishedTemplates, ArgumentsAreTheSameAsTextAndAsAnObject) {
+  int with_calls = 0;
+  for_each_template([&](const std::string&) {
+    const auto with = [&](std::string_view arguments) {
+      return shown(asked(fmt::format(R"("content":null,"tool_calls":[{}])", call_with(arguments))));
+    };
+    const std::string of_object = with(R"({"port":"Cork"})");
+    if (!of_object.starts_with("error")) {
+      EXPECT_EQ(with(R"("{\"port\":\"Cork\"}")"), of_object);
+      ++with_calls;
+    }
+  });
+  EXPECT_GT(with_calls, 130);
+}
+
+TEST_F(PublishedTemplates, ReasoningIsTheSameInEachField) {
+  for_each_template([&](const std::string&) {
+    const std::string within = shown(asked(R"("content":"<think>\nLook it up.\n</think>\n\nHigh.")"));
+    EXPECT_THAT_SAYS(within, "Look it up.");
+    for (const char* field : {"reasoning_content", "reasoning", "thinking"}) {
+      EXPECT_EQ(shown(asked(fmt::format(R"("content":"High.","{}":"Look it up.")", field))), within);
+    }
+  });
+}
+
+TEST_F(PublishedTemplates, EachResponseIsTrainedAsItIsGenerated) {
+  const std::string user = R"({"role":"user","content":"Tide?"})";
+  const std::string result = R"({"role":"tool","tool_call_id":"call00001","content":"high"})";
+  const auto answer = [](int i) { return fmt::format(R"({{"role":"assistant","content":"High.","reasoning":"Thought {}"}})", i); };
+  const auto call = [](int i) {
+    return fmt::format(R"({{"role":"assistant","content":"","reasoning":"Thought {}","tool_calls":[{}]}})", i, call_with(R"({"port":"Cork"})"));
+  };
+  for_each_template([&](const std::string&) {
+    const auto error = failure_of([&] { expect_trained_as_generated({user, answer(1), user, answer(3), user, answer(5)}, "[]"); });
+    EXPECT_EQ(error.value_or(""), "");
+    const std::string tools(kTools);
+    if (!shown(asked(fmt::format(R"("content":"","tool_calls":[{}])", call_with("{}")), R"(,"tools":)" + tools)).starts_with("error")) {
+      const auto of_calls = failure_of(
+          [&] { expect_trained_as_generated({user, call(1), result, call(3), result, answer(5), user, answer(7)}, tools); });
+      EXPECT_EQ(of_calls.value_or(""), "");
+    }
+  });
+}
+
+TEST_F(PublishedTemplates, OrdinaryRecordsTrainGptOss) {
+  use_template("gptoss");
+  options_.thinking = "template";
+  const std::string calls = fmt::format(R"("content":"Wait.","reasoning":"Hm.","tool_calls":[{},{}]}},
+      {{"role":"tool","tool_call_id":"b","content":"low"}},{{"role":"tool","tool_call_id":"a","content":"high")",
+                                        call_with(R"({"port":"Cork"})", "a"), call_with(R"({"port":"Sligo"})", "b"));
+  const std::string text = shown(asked(calls, fmt::format(R"(,"tools":{},"reasoning_effort":"low")", kTools)));
+  std::size_t at = 0;
+  for (const char* part : {"Reasoning: low", "Hm.\n\nWait.", "Cork", "\"high\"", "Sligo", "\"low\""}) {
+    at = text.find(part, at);
+    ASSERT_NE(at, std::string::npos) << part << " in " << text;
+  }
+  EXPECT_THAT_SAYS(shown(R"({"chat_template_kwargs":{"reasoning_effort":"high"},"messages":[{"role":"system","content":"A."},
+      {"role":"developer","content":"B."},{"role":"user","content":"?"},{"role":"assistant","content":"!"}]})"), "A.\n\nB.");
+}
+
+TEST_F(PublishedTemplates, AMentionedTagStaysInTheAnswer) {
+  options_.thinking = "false";
+  for (const char* name : {"gptoss", "qwen3", "gemma4_v5", "glm4moe", "llama3_2"}) {
+    use_template(name);
+    EXPECT_THAT_SAYS(shown(asked(R"("content":"It ends with </think> and goes on.")")), "It ends with </think> and goes on.");
+  }
+}
+
+TEST_F(PublishedTemplates, ToolsWithoutAPlaceAreAnError) {
+  use_template("gemma3");
+  EXPECT_THAT_SAYS(shown(asked(R"("content":"High.")", fmt::format(R"(,"tools":{})", kTools))), "has no place for \"tools\"");
+}
+
+}  // namespace
+}  // namespace rhea
