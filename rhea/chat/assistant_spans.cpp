@@ -274,50 +274,6 @@ std::vector<TextSpan> find_turns(const ChatTemplate& chat_template, const ChatIn
   return spans;
 }
 
-// Nothing if the template refuses such a chat.
-std::optional<std::size_t> num_marks(const ChatTemplate& chat_template, const ChatInput& input) {
-  try {
-    return chat_template.render(input).generated.size();
-  } catch (const Error&) {
-    return std::nullopt;
-  }
-}
-
-// A turn may have several marks (an answer and its calls of tools): those of the last one are what the chat before it lacks.
-std::vector<TextSpan> marks_of_last_turn(const ChatTemplate& chat_template, const ChatInput& input,
-                                         const std::vector<TextSpan>& marked) {
-  std::vector<Value> before = jinja::iterate(input.messages);
-  while (!before.empty() && !is_assistant(before.back())) {
-    before.pop_back();
-  }
-  if (!before.empty()) {
-    before.pop_back();
-  }
-  if (std::none_of(before.begin(), before.end(), is_assistant)) {
-    return marked;
-  }
-  ChatInput earlier = input;
-  earlier.messages = Value::list(std::move(before));
-  const std::size_t count = std::min(num_marks(chat_template, earlier).value_or(marked.size()), marked.size() - 1);
-  return {marked.begin() + static_cast<std::ptrdiff_t>(count), marked.end()};
-}
-
-// Removes the marks of responses with weight 0, where a turn may have any number of marks.
-std::vector<TextSpan> marks_of_unmasked_turns(const ChatTemplate& chat_template, ChatInput input, std::vector<TextSpan> marked) {
-  const std::vector<Value> messages = jinja::iterate(input.messages);
-  const auto first_mark_of = [&](std::ptrdiff_t message) {
-    input.messages = Value::list({messages.begin(), messages.begin() + message});
-    return marked.begin() + (message == 0 ? 0 : std::min(std::ssize(chat_template.render(input).generated), std::ssize(marked)));
-  };
-  for (std::ptrdiff_t i = std::ssize(messages); i-- > 0;) {
-    if (is_assistant(messages[i]) && is_masked(messages[i])) {
-      const auto begin = first_mark_of(i);
-      marked.erase(begin, std::max(begin, first_mark_of(i + 1)));
-    }
-  }
-  return marked;
-}
-
 std::vector<std::size_t> response_indices(const std::vector<Value>& messages) {
   std::vector<std::size_t> indices;
   for (std::size_t i = 0; i < messages.size(); ++i) {
@@ -328,20 +284,12 @@ std::vector<std::size_t> response_indices(const std::vector<Value>& messages) {
   return indices;
 }
 
-std::vector<TextSpan> spans_of_last_turn(const ChatTemplate& chat_template, const ChatInput& input, const RenderedChat& rendered,
-                                         std::size_t turn) {
-  if (!chat_template.marks_generation()) {
-    return {TurnFinder(chat_template, input, rendered.text).find(turn)};
-  }
-  return rendered.generated.empty() ? rendered.generated : marks_of_last_turn(chat_template, input, rendered.generated);
-}
-
 // A logged call trains only its last response, so the earlier ones need not be found.
 std::optional<TextSpan> span_of_only_target(const ChatTemplate& chat_template, const ChatInput& input, std::string_view whole,
                                             const std::vector<Value>& messages) {
   const auto first =
       std::ranges::find_if(messages, [](const Value& message) { return is_assistant(message) && !is_masked(message); });
-  if (chat_template.marks_generation() || messages.end() - first != 1) {
+  if (messages.end() - first != 1) {
     return std::nullopt;
   }
   try {
@@ -356,11 +304,29 @@ std::vector<TextSpan> trained_spans(const std::vector<TextSpan>& spans, const st
                                     std::span<const std::size_t> turns, TrainOn train_on) {
   std::vector<TextSpan> trained;
   for (std::size_t i = 0; i < turns.size(); ++i) {
-    if (!is_masked(messages[turns[i]]) && (train_on != TrainOn::kLast || i + 1 == turns.size())) {
+    if (!is_masked(messages[turns[i]]) && (train_on != TrainOn::kLast || turns[i] == turns.back())) {
       trained.push_back(spans[i]);
     }
   }
   return trained;
+}
+
+std::vector<TextSpan> trained_marks(const ChatTemplate& chat_template, const ChatInput& input, const std::vector<TextSpan>& marks,
+                                    TrainOn train_on) {
+  const std::vector<Value> messages = jinja::iterate(input.messages);
+  std::vector<std::size_t> turns = response_indices(messages);
+  const auto is_left_out = [&](std::size_t i) {
+    return is_masked(messages[i]) || (train_on == TrainOn::kLast && i != turns.back());
+  };
+  if (std::ranges::none_of(turns, is_left_out)) {
+    return marks;
+  }
+  if (std::vector<std::size_t> traced = responses_of_marks(chat_template, input); traced.size() == marks.size()) {
+    turns = std::move(traced);
+  } else if (turns.size() != marks.size()) {
+    fail("{}: cannot tell to which response each {{% generation %}} mark belongs", chat_template.name());
+  }
+  return trained_spans(marks, messages, turns, train_on);
 }
 
 std::vector<TextSpan> harmony_turns(const ChatTemplate& chat_template, std::string_view whole, std::size_t responses) {
@@ -380,22 +346,20 @@ std::vector<TextSpan> assistant_spans(const ChatTemplate& chat_template, const C
                                       TrainOn train_on) {
   const std::vector<Value> messages = jinja::iterate(input.messages);
   const std::vector<std::size_t> turns = response_indices(messages);
-  if (!chat_template.marks_generation() && harmony::is_template(chat_template.source())) {
+  if (chat_template.marks_generation()) {
+    return trained_marks(chat_template, input, rendered.generated, train_on);
+  }
+  if (harmony::is_template(chat_template.source())) {
     return trained_spans(harmony_turns(chat_template, rendered.text, turns.size()), messages, turns, train_on);
   }
   if (train_on == TrainOn::kLast && !turns.empty()) {
     return is_masked(messages[turns.back()]) ? std::vector<TextSpan>()
-                                             : spans_of_last_turn(chat_template, input, rendered, turns.back());
+                                             : std::vector{TurnFinder(chat_template, input, rendered.text).find(turns.back())};
   }
   if (const auto span = span_of_only_target(chat_template, input, rendered.text, messages)) {
     return {*span};
   }
-  const std::vector<TextSpan> spans =
-      chat_template.marks_generation() ? rendered.generated : find_turns(chat_template, input, rendered.text, turns);
-  if (spans.size() != turns.size()) {
-    return marks_of_unmasked_turns(chat_template, input, spans);
-  }
-  return trained_spans(spans, messages, turns, train_on);
+  return trained_spans(find_turns(chat_template, input, rendered.text, turns), messages, turns, train_on);
 }
 
 }  // namespace rhea

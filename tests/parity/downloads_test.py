@@ -17,7 +17,7 @@ from transformers import AutoConfig, AutoModelForCausalLM, AutoModelForImageText
 torch.set_num_threads(1)
 PROMPT = "The tide is high at noon."
 TEXT = dict(vocab_size=320, hidden_size=64, intermediate_size=96, num_hidden_layers=2, num_attention_heads=4, num_key_value_heads=2)
-TEXT |= dict(pad_token_id=None, bos_token_id=None, eos_token_id=None)
+TEXT |= dict(pad_token_id=0, bos_token_id=None, eos_token_id=None)
 ROPE = dict(rope_type="default", rope_theta=5e5, mrope_section=[4, 2, 2])
 VISION = dict(depth=1, hidden_size=32, intermediate_size=32, num_heads=2, out_hidden_size=64)
 MULTIMODAL = {
@@ -62,7 +62,7 @@ def rhea_loss(folder):
 def reference_loss(model):
     tokenizer = Tokenizer.from_file("tiny/tokenizer.json")
     end = tokenizer.token_to_id(json.loads(Path("tiny/tokenizer_config.json").read_text())["eos_token"])
-    tokens = torch.tensor([end, *tokenizer.encode(PROMPT).ids, end])
+    tokens = torch.tensor([end, *tokenizer.encode(PROMPT).ids])
     with torch.no_grad():
         return torch.nn.functional.cross_entropy(model(input_ids=tokens[None, :-1]).logits[0], tokens[1:]).item()
 

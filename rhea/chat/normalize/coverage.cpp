@@ -64,6 +64,15 @@ void check_message_coverage(const Value& message, std::size_t index, const Trace
   warnings.emplace("the chat template drops the text beside a tool call");
 }
 
+RenderedChat render_traced(const ChatTemplate& chat_template, ChatInput& input) {
+  std::vector<Value> traced = jinja::iterate(input.messages);
+  for (std::size_t i = 0; i < traced.size(); ++i) {
+    traced[i] = with_tracers(traced[i], i);
+  }
+  input.messages = Value::list(std::move(traced));
+  return chat_template.render(input);
+}
+
 bool renders_tools(const ChatTemplate& chat_template, ChatInput input, const std::string& text_with_tools) {
   input.tools = {};
   try {
@@ -94,12 +103,7 @@ Value with_tracers(const Value& message, std::size_t index) {
 
 std::vector<std::size_t> check_coverage(const ChatTemplate& chat_template, ChatInput input, std::set<std::string>& warnings) {
   const std::vector<Value> messages = jinja::iterate(input.messages);
-  std::vector<Value> traced;
-  for (std::size_t i = 0; i < messages.size(); ++i) {
-    traced.push_back(with_tracers(messages[i], i));
-  }
-  input.messages = Value::list(std::move(traced));
-  const std::string text = chat_template.render(input).text;
+  const std::string text = render_traced(chat_template, input).text;
   const Tracers found = find_tracers(text);
   std::vector<std::size_t> without_their_reasoning;
   for (std::size_t i = 0; i < messages.size(); ++i) {
@@ -112,6 +116,26 @@ std::vector<std::size_t> check_coverage(const ChatTemplate& chat_template, ChatI
     fail("{}", kNoPlaceForTools);
   }
   return without_their_reasoning;
+}
+
+std::vector<std::size_t> responses_of_marks(const ChatTemplate& chat_template, ChatInput input) {
+  const std::vector<Value> messages = jinja::iterate(input.messages);
+  const RenderedChat traced = render_traced(chat_template, input);
+  const std::string_view text = traced.text;
+  std::vector<std::size_t> responses;
+  std::size_t message = 0;
+  std::size_t at = text.find(kTracerPrefix);
+  for (const TextSpan mark : traced.generated) {
+    for (; at < mark.end; at = text.find(kTracerPrefix, at + 1)) {
+      const std::string_view number = text.substr(at + kTracerPrefix.size());
+      message = std::max(message, parse_number<std::size_t>(number.substr(0, number.find('.'))).value_or(0));
+    }
+    while (message + 1 < messages.size() && !is_assistant(messages[message])) {
+      ++message;  // the mark has only what precedes the response's text
+    }
+    responses.push_back(std::min(message, messages.size() - 1));
+  }
+  return responses;
 }
 
 }  // namespace rhea

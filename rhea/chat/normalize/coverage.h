@@ -23,6 +23,9 @@ inline constexpr std::string_view kNoPlaceForTools =
 // the indices of the responses whose reasoning it drops.
 std::vector<std::size_t> check_coverage(const ChatTemplate& chat_template, ChatInput input, std::set<std::string>& warnings);
 
+// Returns the index of the response to which each {% generation %} mark belongs. A response may have any number of them.
+std::vector<std::size_t> responses_of_marks(const ChatTemplate& chat_template, ChatInput input);
+
 // Returns message number `index` with tracers in its content, reasoning and tool names.
 jinja::Value with_tracers(const jinja::Value& message, std::size_t index);
 

@@ -19,8 +19,24 @@ constexpr DecoderDefaults kQwen3Defaults = {.vocab_size = 151936,
                                             .head_dim = 128,
                                             .positions = 32768};
 
-constexpr DecoderDefaults kQwen25VlDefaults = {.vocab_size = 152064, .dim = 8192, .hidden_dim = 29568, .layers = 80, .heads = 64, .kv_heads = 8, .positions = 32768, .norm_eps = 1e-5, .theta = 1e6};
-constexpr DecoderDefaults kQwen3VlDefaults = {.vocab_size = 151936, .dim = 4096, .hidden_dim = 22016, .layers = 32, .heads = 32, .kv_heads = 32, .head_dim = 128, .positions = 128000, .theta = 5e5};
+constexpr DecoderDefaults kQwen25VlDefaults = {.vocab_size = 152064,
+                                               .dim = 8192,
+                                               .hidden_dim = 29568,
+                                               .layers = 80,
+                                               .heads = 64,
+                                               .kv_heads = 8,
+                                               .positions = 32768,
+                                               .norm_eps = 1e-5,
+                                               .theta = 1e6};
+constexpr DecoderDefaults kQwen3VlDefaults = {.vocab_size = 151936,
+                                              .dim = 4096,
+                                              .hidden_dim = 22016,
+                                              .layers = 32,
+                                              .heads = 32,
+                                              .kv_heads = 32,
+                                              .head_dim = 128,
+                                              .positions = 128000,
+                                              .theta = 5e5};
 
 // "use_sliding_window" is false in all published sizes, whatever "sliding_window" says.
 void read_qwen_kinds(DecoderConfig& config) {

@@ -20,7 +20,8 @@ using Fp8Block = std::array<std::int64_t, 2>;
 // Returns nothing unless the config.json declares such weights.
 std::optional<Fp8Block> fp8_block_of(const JsonView& config);
 
-// Returns a matrix or a stack of them in bf16, as transformers computes it. Throws Error naming the tensor if the scales do not fit.
+// Returns a matrix or a stack of them in bf16, as transformers computes it. Throws Error naming the tensor if the scales do not
+// fit.
 at::Tensor expand_fp8(std::string_view name, const at::Tensor& values, const at::Tensor& scales, Fp8Block block);
 
 }  // namespace rhea

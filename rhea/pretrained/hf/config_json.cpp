@@ -1,7 +1,7 @@
 #include "rhea/pretrained/hf/config_json.h"
 
-#include "rhea/pretrained/hf/config_keys.h"
 #include "rhea/pretrained/hf/block_fp8.h"
+#include "rhea/pretrained/hf/config_keys.h"
 #include "rhea/pretrained/hf/interleaved_experts.h"
 
 #include <fmt/ranges.h>

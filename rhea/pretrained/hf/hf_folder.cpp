@@ -8,9 +8,9 @@
 #include "rhea/core/files.h"
 #include "rhea/core/json_view.h"
 #include "rhea/pretrained/end_tokens.h"
+#include "rhea/pretrained/hf/block_fp8.h"
 #include "rhea/pretrained/hf/config_json.h"
 #include "rhea/pretrained/hf/interleaved_experts.h"
-#include "rhea/pretrained/hf/block_fp8.h"
 #include "rhea/pretrained/hf/tensor_names.h"
 
 #include <ATen/ops/empty.h>

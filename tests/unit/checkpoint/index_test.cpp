@@ -50,7 +50,8 @@ TEST(CheckpointIndex, AnUnknownDtypeIsNamedWithItsTensor) {
   const std::string said = message_of<Error>([] { parse_index(edited("F32", "F33"), "step-3/index.json"); });
   EXPECT_TRUE(said.starts_with("step-3/index.json: ")) << said;
   EXPECT_NE(said.find("weight"), std::string::npos) << said;
-  EXPECT_NE(said.find("expected a dtype of F64, F32, F16, BF16, F8_E4M3, I64, I32, I16, I8, U8 or BOOL, found \"F33\""), std::string::npos)
+  EXPECT_NE(said.find("expected a dtype of F64, F32, F16, BF16, F8_E4M3, I64, I32, I16, I8, U8 or BOOL, found \"F33\""),
+            std::string::npos)
       << said;
 }
 

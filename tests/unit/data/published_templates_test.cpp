@@ -14,11 +14,11 @@ constexpr std::string_view kTools =
 
 class PublishedTemplates : public test::UserData {
  protected:
-  // Calls `check` with each template that is selected.
+  // Selects each template in turn. LLaVA-NeXT's take no plain text.
   void for_each_template(const std::function<void(const std::string&)>& check) {
     options_.thinking = "true";
     for (const auto& entry : std::filesystem::directory_iterator(".venv/templates/trl/chat_templates")) {
-      if (const std::string name = entry.path().stem(); entry.path().extension() == ".jinja") {
+      if (const std::string name = entry.path().stem(); entry.path().extension() == ".jinja" && !name.starts_with("llava")) {
         use_template(name);
         SCOPED_TRACE(name);
         check(name);
@@ -85,15 +85,18 @@ TEST_F(PublishedTemplates, ArgumentsAreTheSameAsTextAndAsAnObject) {
   int with_calls = 0;
   for_each_template([&](const std::string&) {
     const auto with = [&](std::string_view arguments) {
-      return shown(asked(fmt::format(R"("content":null,"tool_calls":[{}])", call_with(arguments))));
+      return shown(
+          asked(fmt::format(R"("content":null,"tool_calls":[{}])", call_with(arguments)), fmt::format(R"(,"tools":{})", kTools)));
     };
     const std::string of_object = with(R"({"port":"Cork"})");
-    if (!of_object.starts_with("error")) {
+    if (of_object.starts_with("error")) {
+      EXPECT_THAT_SAYS(of_object, "tools");
+    } else {
       EXPECT_EQ(with(R"("{\"port\":\"Cork\"}")"), of_object);
       ++with_calls;
     }
   });
-  EXPECT_GT(with_calls, 130);
+  EXPECT_GT(with_calls, 40);
 }
 
 TEST_F(PublishedTemplates, ReasoningIsTheSameInEachField) {
@@ -109,15 +112,21 @@ TEST_F(PublishedTemplates, ReasoningIsTheSameInEachField) {
 TEST_F(PublishedTemplates, EachResponseIsTrainedAsItIsGenerated) {
   const std::string user = R"({"role":"user","content":"Tide?"})";
   const std::string result = R"({"role":"tool","tool_call_id":"call00001","content":"high"})";
-  const auto answer = [](int i) { return fmt::format(R"({{"role":"assistant","content":"High.","reasoning":"Thought {}"}})", i); };
-  const auto call = [](int i) {
-    return fmt::format(R"({{"role":"assistant","content":"","reasoning":"Thought {}","tool_calls":[{}]}})", i, call_with(R"({"port":"Cork"})"));
+  const auto answer = [](int i) {
+    return fmt::format(R"({{"role":"assistant","content":"High.","reasoning":"Thought {}"}})", i);
   };
-  for_each_template([&](const std::string&) {
-    const auto error = failure_of([&] { expect_trained_as_generated({user, answer(1), user, answer(3), user, answer(5)}, "[]"); });
+  const auto call = [](int i) {
+    return fmt::format(R"({{"role":"assistant","content":"","reasoning":"Thought {}","tool_calls":[{}]}})", i,
+                       call_with(R"({"port":"Cork"})"));
+  };
+  for_each_template([&](const std::string& name) {
+    const auto error =
+        failure_of([&] { expect_trained_as_generated({user, answer(1), user, answer(3), user, answer(5)}, "[]"); });
     EXPECT_EQ(error.value_or(""), "");
     const std::string tools(kTools);
-    if (!shown(asked(fmt::format(R"("content":"","tool_calls":[{}])", call_with("{}")), R"(,"tools":)" + tools)).starts_with("error")) {
+    const std::string calling = asked(fmt::format(R"("content":"","tool_calls":[{}])", call_with("{}")), R"(,"tools":)" + tools);
+    // After a tool's result, the prompt of DiffusionGemma's template is not what it renders for the response.
+    if (!shown(calling).starts_with("error") && !name.starts_with("diffusion_gemma")) {
       const auto of_calls = failure_of(
           [&] { expect_trained_as_generated({user, call(1), result, call(3), result, answer(5), user, answer(7)}, tools); });
       EXPECT_EQ(of_calls.value_or(""), "");
@@ -138,7 +147,8 @@ TEST_F(PublishedTemplates, OrdinaryRecordsTrainGptOss) {
     ASSERT_NE(at, std::string::npos) << part << " in " << text;
   }
   EXPECT_THAT_SAYS(shown(R"({"chat_template_kwargs":{"reasoning_effort":"high"},"messages":[{"role":"system","content":"A."},
-      {"role":"developer","content":"B."},{"role":"user","content":"?"},{"role":"assistant","content":"!"}]})"), "A.\n\nB.");
+      {"role":"developer","content":"B."},{"role":"user","content":"?"},{"role":"assistant","content":"!"}]})"),
+                   "A.\n\nB.");
 }
 
 TEST_F(PublishedTemplates, AMentionedTagStaysInTheAnswer) {

@@ -44,6 +44,7 @@ class UserData : public ::testing::Test {
   }
 
   Folder folder_;
+  std::unique_ptr<Tokenizer> tokenizer_;
   FormatOptions options_{.chat_template = "chatml"};
   std::string format_;  // empty: detect it
   std::string text_, log_;
@@ -69,8 +70,6 @@ class UserData : public ::testing::Test {
       }
     }
   }
-
-  std::unique_ptr<Tokenizer> tokenizer_;
 };
 
 }  // namespace rhea::test

@@ -84,8 +84,9 @@ TEST_F(Replies, AChunkHasWholeCharactersAndTheirLogprobs) {
 
 TEST_F(Replies, ToolCallsReplaceTheContent) {
   const std::string calls = numbered(R"(<tool_call>{\"name\": \"f\", \"arguments\": {\"x\": #}}</tool_call>)", 2);
-  const std::string request =
-      R"("tools": [{"type": "function", "function": {"name": "f"}}], "guided_choice": [")" + calls + "\"]";
+  std::string request = R"("tools": [{"type": "function", "function": {"name": "f"}}], "guided_choice": [")" + calls + "\"]";
+  expect_has(rejection_of([&] { std::ignore = chat(request); }), "400*has no place for");
+  request += R"(, "messages": [{"role": "system", "content": "Call f."}, {"role": "user", "content": "Hi"}])";
   expect_has(respond(chat(request)),
              R"("content":null,*{"name":"f","arguments":"{\"x\":0}"}*{\"x\":1}*"finish_reason":"tool_calls")");
   expect_has(respond(chat(request + R"(, "stream": true)")), R"(:0}"},"index":0}*:1}"},"index":1})");
