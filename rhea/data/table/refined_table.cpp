@@ -21,14 +21,8 @@ namespace {
 
 struct ExchangeCounts {
   std::int64_t all = 0;
-  std::int64_t other_prompts = 0;
   std::int64_t other_responses = 0;
 };
-
-bool is_row_prompt(const TableSpec& table, const std::string& prompt) {
-  const auto begins_it = [&prompt](const std::string& input) { return prompt.starts_with(input + ": "); };
-  return table.inputs.size() == 1 || std::ranges::any_of(table.inputs, begins_it);
-}
 
 ExchangeCounts visit_exchanges(const DatasetConfig& dataset, const TableSpec& table, const RowVisitor& visit) {
   ExchangeCounts counts;
@@ -40,7 +34,6 @@ ExchangeCounts visit_exchanges(const DatasetConfig& dataset, const TableSpec& ta
     const jinja::Value& last = chat.messages.back();
     const std::string response(trimmed(table.writes_lines ? json_in_response(last) : content_text(last)));
     ++counts.all;
-    counts.other_prompts += is_row_prompt(table, prompt) ? 0 : 1;
     if (const auto cells = cells_of_response(table, table.writes_lines ? json_of_lines(table, response) : response)) {
       visit({.prompt = prompt, .cells = *cells}, fmt::format("record {}", counts.all));
     } else if (!response.empty()) {
@@ -53,10 +46,10 @@ ExchangeCounts visit_exchanges(const DatasetConfig& dataset, const TableSpec& ta
 }
 
 // Returns nothing if the responses are not rows of that table.
-std::optional<TableSpec> widened_table(const DatasetConfig& dataset, const TableSpec& earlier, ExchangeCounts& counts) {
+std::optional<TableSpec> widened_table(const DatasetConfig& dataset, const TableSpec& earlier) {
   TableSurvey survey(earlier.inputs, earlier.output_names());
   const auto is_text = [&earlier](std::size_t output) { return earlier.outputs[output].type == CellType::kText; };
-  counts = visit_exchanges(dataset, earlier, [&](const TableExample& row, const std::string& /*place*/) {
+  const ExchangeCounts counts = visit_exchanges(dataset, earlier, [&](const TableExample& row, const std::string& /*place*/) {
     survey.add_row(row.prompt, row.cells, is_text, {});
   });
   TableSpec table = survey.spec(earlier, /*writes_nulls=*/false);
@@ -105,21 +98,12 @@ bool has_labels_of(const TableRecords& rows, const std::string& name, OutputColu
 std::optional<TableSpec> refined_table(const DatasetConfig& dataset, const TableSpec& earlier) {
   const std::string task = fmt::format("{} -> {}", fmt::join(earlier.inputs, ", "), fmt::join(earlier.output_names(), ", "));
   const bool refines = refines_task(dataset) && !dataset.format.starts_with("preference_text");
-  ExchangeCounts counts;
-  std::optional<TableSpec> table = refines ? widened_table(dataset, earlier, counts) : std::nullopt;
+  std::optional<TableSpec> table = refines ? widened_table(dataset, earlier) : std::nullopt;
   if (!table && dataset.format == "prompt") {
     table = earlier;  // a reward may read any kind of reference
   } else if (!table) {
     warn_about("data", "the base fills in a table ({}), but this data is another task, so the new model will not", task);
     return std::nullopt;
-  }
-  if (2 * counts.other_prompts > counts.all) {
-    warn_about("data", "the model fills in a table ({}), but these prompts are not laid out like its rows: {:?}", task,
-               table_prompt(earlier.inputs, std::vector<std::string>(earlier.inputs.size(), "...")));
-  }
-  if (counts.other_responses > 0 && dataset.format != "prompt") {
-    warn_about("data", "{} of {} responses are not rows of the model's table ({}), and are trained as they are",
-               counts.other_responses, counts.all, task);
   }
   log_info("the model keeps its table: {}", task);
   table->writes_lines = earlier.writes_lines;
@@ -129,7 +113,7 @@ std::optional<TableSpec> refined_table(const DatasetConfig& dataset, const Table
 }
 
 void visit_refining_rows(const DatasetConfig& dataset, const TableSpec& table, const RowVisitor& visit) {
-  if (ExchangeCounts counts; !widened_table(dataset, table, counts)) {
+  if (!widened_table(dataset, table)) {
     return;
   }
   visit_exchanges(dataset, table, [&visit](const TableExample& row, const std::string& place) {
