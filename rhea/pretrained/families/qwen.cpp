@@ -74,9 +74,8 @@ void read_gguf_qwen3(GgufKeys& /*keys*/, DecoderArgs& args) {
 }
 
 // Its GGUF file is that of a text model.
-Family as_text_part(Family family, std::string_view text_type, std::string_view multimodal_type, ConfigReader read) {
+Family as_text_part(Family family, std::string_view text_type, ConfigReader read) {
   family.model_type = text_type;
-  family.hf.multimodal_type = multimodal_type;
   family.hf.read = std::move(read);
   family.hf.is_unused = [](std::string_view name, const ModelArgs&) {
     return name.starts_with("visual.") || name.starts_with("model.visual.");
@@ -107,11 +106,15 @@ Family qwen3_family() {
 }
 
 Family qwen2_5_vl_family() {
-  return as_text_part(qwen2_family(), "qwen2_5_vl_text", "qwen2_5_vl", decoder_from_config(read_qwen2, kQwen25VlDefaults));
+  Family family = as_text_part(qwen2_family(), "qwen2_5_vl_text", decoder_from_config(read_qwen2, kQwen25VlDefaults));
+  family.hf.multimodal_type = "qwen2_5_vl";
+  return family;
 }
 
 Family qwen3_vl_family() {
-  return as_text_part(qwen3_family(), "qwen3_vl_text", "qwen3_vl", decoder_from_config(read_qwen3, kQwen3VlDefaults));
+  Family family = as_text_part(qwen3_family(), "qwen3_vl_text", decoder_from_config(read_qwen3, kQwen3VlDefaults));
+  family.hf.multimodal_type = "qwen3_vl";
+  return family;
 }
 
 }  // namespace rhea
