@@ -1,82 +1,104 @@
 #!/usr/bin/env python3
-"""Trains SmolLM2-135M-Instruct on a task, and counts what it has learned and what it still answers.
+"""Trains a chat model on small tasks, and counts what it has learned and what it does on general questions.
 
-    forgetting.py FOLDER pattern --probes questions.jsonl --settings adapter.replay=0
-    forgetting.py FOLDER pairs.jsonl --recipe dpo --probes questions.jsonl
+    forgetting.py FOLDER CLINC                    the eight tasks for designing, with two seeds
+    forgetting.py FOLDER CLINC --checking         the four that are set aside
+    forgetting.py FOLDER CLINC --tasks json --seeds 1 --settings adapter.kind=none
 
-The task is a file, `pattern` (120 replies of one pattern) or `tone` (120 answers that begin like a pirate's, which needs the
---data of quality/tasks.py). A probe has a `kind`, `messages` with one question, and a `key`: a regular expression that a right
-response of 40 greedy tokens matches. Write probes of your own, since Rhea's defaults must not be fitted to them.
+CLINC is the folder data/ of github.com/clinc/oos-eval. Each task is trained by default, and on its data alone. The defaults
+are right if the task's score is within noise of that on the data alone, and three quarters of the probes get what the user wants.
+Where that includes a right answer, only as many probes count as the base gets right. FOLDER keeps the runs and their responses.
 """
 
 import argparse
 import json
-import random
-import re
-from collections import defaultdict
+import statistics
+from collections import Counter
+from collections.abc import Sequence
+from dataclasses import dataclass
 from pathlib import Path
 
 from banking_task import MODEL
+from forgetting_tasks import PROBES, TESTED, Clinc, Task, checking_tasks, design_tasks
 from measure import RHEA, measure
-from responses import Record, read_records, respond, write_records
+from responses import Record, read_records, write_records
 
-TRAINED, TESTED, TOKENS = 120, 20, 40
-ITEMS = ["lamp", "kettle", "jacket", "printer", "backpack", "monitor", "blender", "chair", "phone", "helmet", "router", "camera"]
-FAULTS = ["arrived broken", "never arrived", "is the wrong color", "stopped working", "is missing a part"]
+TOKENS = 48
 
 
-def example(prompt: str, response: str, key: str) -> Record:
-    messages = [{"role": "user", "content": prompt}, {"role": "assistant", "content": response}]
-    return {"kind": "task", "key": key, "messages": messages}
+@dataclass
+class Scores:
+    task: list[float]  # of each tested example
+    wanted: int
+    cpu_seconds: float
 
 
-def pattern() -> list[Record]:
-    generator = random.Random(0)
-    examples = []
-    for order in generator.sample(range(1000, 10000), TRAINED + TESTED):
-        item, fault = generator.choice(ITEMS), generator.choice(FAULTS)
-        reply = f"I am sorry about your {item}. We will look into order {order} today."
-        examples.append(example(f"My {item} {fault}. The order is {order}.", reply, f"^{re.escape(reply)}$"))
-    return examples
+def predict(model: str | Path, prompts: Sequence[str], task: Task, output: Path) -> list[str]:
+    if not output.exists():
+        rows = ({"prompt": prompt} | ({"tools": task.tools} if task.tools else {}) for prompt in prompts)
+        questions = write_records(output.with_suffix(".prompts.jsonl"), rows)
+        measure([RHEA, "predict", model, questions, f"predict.max_new_tokens={TOKENS}", "--output", output])
+    return [record["response"] or "" for record in read_records(output)]
 
 
-def tone(data: Path) -> list[Record]:
-    short = [pair for pair in read_records(data / "politeness/train.jsonl") if len(pair["prompt"] + pair["chosen"]) < 130]
-    return [example(pair["prompt"], f"Ahoy, matey! {pair['chosen']}", "ahoy") for pair in short[: TRAINED + TESTED]]
+def task_score(task: Task, response: str, reference: str) -> float:
+    """Returns the F1 of the words. A fixed response counts only as a whole, and a call by its tool."""
+    if task.tools:
+        return float(f'"{reference}"' in response)
+    if sum(other == reference for _, other in task.exchanges) > 1:
+        return float(response == reference)
+    given, right = Counter(response.split()), Counter(reference.split())
+    return 2 * (given & right).total() / (given.total() + right.total())
 
 
-def score(run: Path, probes: list[Record]) -> dict[str, str]:
-    texts, _ = respond(run, [probe["messages"][0]["content"] for probe in probes], TOKENS)
-    answered = [probe | {"response": text} for probe, text in zip(probes, texts, strict=True)]
-    write_records(run.with_suffix(".responses.jsonl"), answered)
-    marks = defaultdict(list)
-    for probe in answered:
-        marks[probe["kind"]].append(bool(re.search(probe["key"], probe["response"], re.I | re.S)))
-    return {kind: f"{sum(right)} of {len(right)}" for kind, right in marks.items()}
+def train_and_score(model: str, task: Task, run: Path, settings: Sequence[str]) -> Scores:
+    data = write_records(run.with_suffix(".jsonl"), (task.record(*exchange) for exchange in task.exchanges[:-TESTED]))
+    seconds = run.with_suffix(".seconds")
+    if not seconds.exists():
+        seconds.write_text(str(measure([RHEA, "finetune", model, data, f"job.dump_folder={run}", *settings]).cpu_seconds))
+    tested = task.exchanges[-TESTED:]
+    responses = predict(run, [*PROBES, *(prompt for prompt, _ in tested)], task, run.with_suffix(".responses.jsonl"))
+    scores = [task_score(task, text, reference) for text, (_, reference) in zip(responses[len(PROBES) :], tested, strict=True)]
+    return Scores(scores, sum(map(task.is_wanted, PROBES, responses)), float(seconds.read_text()))
+
+
+def is_within_noise(own: Sequence[float], alone: Sequence[float]) -> bool:
+    losses = [b - a for a, b in zip(own, alone, strict=True)]
+    return statistics.mean(losses) <= 2 * statistics.stdev(losses) / len(losses) ** 0.5
+
+
+def compare(defaults: Scores, alone: Scores, possible: int) -> Record:
+    return {
+        "is_right": is_within_noise(defaults.task, alone.task) and 4 * defaults.wanted >= 3 * possible,
+        "possible": possible,
+        "wanted": [defaults.wanted, alone.wanted],
+        "task": [round(100 * statistics.mean(each.task)) for each in (defaults, alone)],
+        "cpu_seconds": [round(each.cpu_seconds) for each in (defaults, alone)],
+    }
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("folder", type=Path, help="for the runs and their responses")
-    parser.add_argument("task")
-    parser.add_argument("--probes", type=Path, required=True)
-    parser.add_argument("--data", type=Path, default=Path())
-    parser.add_argument("--recipe", choices=["finetune", "dpo"], default="finetune")
+    parser.add_argument("folder", type=Path)
+    parser.add_argument("clinc", type=Path)
+    parser.add_argument("--model", default=MODEL)
+    parser.add_argument("--checking", action="store_true")
+    parser.add_argument("--tasks", nargs="+")
     parser.add_argument("--seeds", nargs="+", type=int, default=[42, 1])
     parser.add_argument("--settings", nargs="+", default=[])
     arguments = parser.parse_args()
-    arguments.folder.mkdir(parents=True, exist_ok=True)
-    data, probes = Path(arguments.task), read_records(arguments.probes)
-    if arguments.task in ("pattern", "tone"):
-        examples = pattern() if arguments.task == "pattern" else tone(arguments.data)
-        chats = ({"messages": each["messages"]} for each in examples[:TRAINED])
-        data = write_records(arguments.folder / f"{arguments.task}.jsonl", chats)
-        probes += examples[TRAINED:]
+    folder, model = arguments.folder, arguments.model
+    folder.mkdir(parents=True, exist_ok=True)
+    tasks = (checking_tasks if arguments.checking else design_tasks)(Clinc(arguments.clinc))
+    plain = Task([])
+    known = sum(map(plain.is_wanted, PROBES, predict(model, list(PROBES), plain, folder / "base.jsonl")))
     for seed in arguments.seeds:
-        run = arguments.folder / f"{data.stem}-{seed}"
-        settings = [f"model.path={MODEL}", f"dataset.path={data}", f"job.dump_folder={run}", f"debug.seed={seed}"]
-        seconds = measure([RHEA, arguments.recipe, *settings, *arguments.settings]).cpu_seconds
-        print(json.dumps({"seed": seed, "cpu_seconds": round(seconds)} | score(run, probes)), flush=True)
+        for name in arguments.tasks or tasks:
+            task, settings = tasks[name], [f"debug.seed={seed}", *arguments.settings]
+            defaults = train_and_score(model, task, folder / f"{name}-{seed}", settings)
+            alone = train_and_score(model, task, folder / f"{name}-{seed}-alone", [*settings, "adapter.replay=0"])
+            row = compare(defaults, alone, len(PROBES) if task.refusals else known)
+            print(json.dumps({"name": name, "seed": seed} | row), flush=True)
 
 
 if __name__ == "__main__":
