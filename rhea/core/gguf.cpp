@@ -3,6 +3,7 @@
 #include "rhea/core/files.h"
 #include "rhea/core/gguf_split.h"
 #include "rhea/core/storage.h"
+#include "rhea/core/ggml_decode.h"
 #include "rhea/core/text.h"
 
 #include <fmt/ranges.h>
@@ -250,8 +251,8 @@ struct TensorHeader {
 
 std::string name_of_unsupported(GgmlType type) {
   constexpr std::pair<std::uint32_t, std::string_view> kNames[] = {
-      {9, "Q8_1"},     {10, "Q2_K"},  {11, "Q3_K"},   {15, "Q8_K"},  {16, "IQ2_XXS"}, {17, "IQ2_XS"},
-      {18, "IQ3_XXS"}, {19, "IQ1_S"}, {20, "IQ4_NL"}, {21, "IQ3_S"}, {22, "IQ2_S"},   {23, "IQ4_XS"},
+      {9, "Q8_1"},          {15, "Q8_K"},  {16, "IQ2_XXS"}, {17, "IQ2_XS"},
+      {18, "IQ3_XXS"}, {19, "IQ1_S"},   {22, "IQ2_S"},   
       {24, "I8"},      {25, "I16"},   {26, "I32"},    {27, "I64"},   {28, "F64"},     {29, "IQ1_M"},
       {34, "TQ1_0"},   {35, "TQ2_0"}, {40, "NVFP4"},  {41, "Q1_0"}};
   const auto number = static_cast<std::uint32_t>(type);
@@ -261,9 +262,9 @@ std::string name_of_unsupported(GgmlType type) {
 
 // Throws if the number of bytes does not fit into 63 bits.
 std::uint64_t bytes_of(const std::string& file, std::string_view name, const GgufTensor& tensor) {
-  const GgmlBlock block = ggml_block(tensor.type);
+  const GgmlBlock block = ggml_block(tensor.type).elements > 0 ? ggml_block(tensor.type) : decoded_block(tensor.type);
   if (block.elements == 0) {
-    fail("{}: tensor {}: its number format ({}) is not supported; use a file in Q4_0 to Q6_K, Q8_0, F16, BF16 or F32", file, name,
+    fail("{}: tensor {}: its number format ({}) is not supported; use a file in Q2_K to Q8_0, IQ3_S, IQ4, F16, BF16 or F32", file, name,
          name_of_unsupported(tensor.type));
   }
   const std::int64_t inner = tensor.shape.back();

@@ -127,12 +127,12 @@ def unsupported_models_are_not_downloaded(folder):
     def add_large(kind):
         def change(writer):
             writer.add_string("general.description", "x" * 1_500_000)  # more than the first request fetches
-            writer.add_tensor("large.weight", numpy.zeros((500_000, 18), numpy.uint8), raw_dtype=gguf.GGMLQuantizationType[kind])
+            writer.add_tensor("large.weight", numpy.zeros((45_000, 198), numpy.uint8), raw_dtype=gguf.GGMLQuantizationType[kind])
         return change
 
-    publish("org/iq", rewrite(folder, "iq", change=add_large("IQ4_NL"), split_max_tensors=12))
+    publish("org/iq", rewrite(folder, "iq", change=add_large("IQ2_XXS"), split_max_tensors=12))
     publish("org/mamba", rewrite(folder, "mamba", "mamba", add_large("Q4_0")))
-    for name, reason in (("org/iq", "IQ4_NL"), ("org/mamba", 'architecture "mamba"')):
+    for name, reason in (("org/iq", "IQ2_XXS"), ("org/mamba", 'architecture "mamba"')):
         HUB.sent = 0
         require_error(generate(folder, name), f"{name}/m-q4_k_m", reason)
         require(HUB.sent < 3_000_000, f"{name}: {HUB.sent} bytes were downloaded")

@@ -1,10 +1,12 @@
-"""FP8 folders, and the text parts of models that see pictures, open as transformers reads them, fine-tune and export."""
+"""FP8 folders, the text parts of multimodal models and further GGUF types open as their own libraries read them."""
 
 import contextlib
 import json
 import shutil
 from pathlib import Path
 
+import gguf
+import numpy as np
 import pytest
 import torch
 from family_models import make_model
@@ -125,3 +127,43 @@ def test_fp8(family, block):
     edit_config("fp8", lambda config: config | dict(quantization_config=dict(quant_method="fp8", weight_block_size=[8, 8])))
     if block:
         require_error(rhea("generate", "fp8", "Hi", check=False), "do not fit blocks of 8 by 8")
+
+
+def random_blocks(kind, shape):
+    """Returns rows of random codes. The gguf package cannot write these types."""
+    elements, size = gguf.GGML_QUANT_SIZES[kind]
+    blocks = np.random.default_rng(shape[0]).integers(0, 256, (shape[0] * shape[1] // elements, size), np.uint8)
+    for offset in {"Q2_K": [80, 82], "Q3_K": [108]}.get(kind.name, [0]):
+        blocks[:, offset : offset + 2] = np.array([SCALES[kind.name]], np.float16).view(np.uint8)
+    return blocks.reshape(shape[0], -1)
+
+
+def with_blocks(path, kind, convert):
+    reader, writer = gguf.GGUFReader("model.gguf"), gguf.GGUFWriter(path, "llama")
+    for name, field in reader.fields.items():
+        if not name.startswith("GGUF.") and name != "general.architecture":
+            writer.add_key_value(name, field.contents(), field.types[0], field.types[-1] if len(field.types) > 1 else None)
+    for tensor in reader.tensors:
+        data, stored = convert(random_blocks(kind, tensor.data.shape)) if tensor.data.ndim == 2 else (tensor.data, None)
+        writer.add_tensor(tensor.name, data, raw_dtype=stored)
+    writer.write_header_to_file()
+    writer.write_kv_data_to_file()
+    writer.write_tensors_to_file()
+    writer.close()
+    return path
+
+
+SCALES = {"IQ4_XS": 5e-5, "IQ4_NL": -1e-3, "IQ3_S": 5e-4, "Q3_K": 2e-3, "Q2_K": 5e-3}
+
+
+@pytest.mark.parametrize("name", SCALES)
+def test_a_gguf_type_without_kernels(name):
+    kind, q8_0 = gguf.GGMLQuantizationType[name], gguf.GGMLQuantizationType.Q8_0
+    config = AutoConfig.for_model("llama", **TEXT | dict(hidden_size=256, intermediate_size=512, num_hidden_layers=1))
+    save(AutoModelForCausalLM.from_config(config), "model")
+    rhea("export", "model", "model.gguf", "--type", "F32")
+    own = with_blocks("own.gguf", kind, lambda blocks: (blocks, kind))
+    rounded = with_blocks("q8_0.gguf", kind, lambda blocks: (gguf.quantize(gguf.dequantize(blocks, kind), q8_0), q8_0))
+    assert rhea_loss(own) == pytest.approx(rhea_loss(rounded), rel=1e-5)
+    if name == "IQ4_XS":
+        tune_and_export(own, AutoModelForCausalLM)

@@ -1,5 +1,6 @@
 // DeepSeek-V2 and V3, and GLM-4.7-Flash: latent attention, and experts beside a shared one after some dense layers. V2's router
 // has a softmax. V3's has a sigmoid and a bias for the choice, and GLM computes what V3 does. llama.cpp calls them all deepseek2.
+// GLM-4.5 has V3's experts and ordinary attention.
 #include "rhea/pretrained/gguf/gguf_decoder.h"
 #include "rhea/pretrained/hf/decoder_config.h"
 
@@ -29,6 +30,8 @@ constexpr DecoderDefaults kGlmDefaults = {.vocab_size = 154880,
                                           .kv_heads = 20,
                                           .positions = 202752,
                                           .norm_eps = 1e-5};
+
+constexpr DecoderDefaults kGlm45Defaults = {.vocab_size = 151552, .dim = 4096, .hidden_dim = 10944, .layers = 46, .heads = 96, .kv_heads = 8, .positions = 131072, .norm_eps = 1e-5, .rotated_part = 0.5};
 
 struct DeepseekDefaults {
   std::int64_t query_rank = 1536;
@@ -70,9 +73,8 @@ void read_latent_attention(DecoderConfig& config, const DeepseekDefaults& defaul
 }
 
 // transformers has no load-balancing loss for these families, and does not predict several tokens.
-void read_deepseek(DecoderConfig& config, const DeepseekDefaults& defaults) {
+void read_deepseek_experts(DecoderConfig& config, const DeepseekDefaults& defaults) {
   ConfigKeys& keys = config.keys;
-  read_latent_attention(config, defaults);
   keys.expect("moe_layer_freq", "1");
   MoeArgs& moe = config.args.moe;
   moe = {.experts = keys.count("n_routed_experts", defaults.experts),
@@ -84,6 +86,11 @@ void read_deepseek(DecoderConfig& config, const DeepseekDefaults& defaults) {
   moe.groups = effective_groups({.count = keys.count("n_group", defaults.groups.count),
                                  .chosen = keys.count("topk_group", defaults.groups.chosen),
                                  .ranked_by = defaults.groups.ranked_by});
+}
+
+void read_deepseek(DecoderConfig& config, const DeepseekDefaults& defaults) {
+  read_latent_attention(config, defaults);
+  read_deepseek_experts(config, defaults);
 }
 
 void read_v2(DecoderConfig& config) {
@@ -140,6 +147,17 @@ void read_glm(DecoderConfig& config) {
   set_dense_layers(config.args, read_glm_dense_layers(config));
 }
 
+void read_glm45(DecoderConfig& config) {
+  DecoderArgs& args = config.args;
+  config.allows_partial_rope = true;
+  args.qkv_bias = config.keys.boolean("attention_bias", false);
+  args.qk_norm = config.keys.boolean("use_qk_norm", false) ? QkNorm::kEachHead : QkNorm::kNone;
+  args.kinds = {{.rope = config.rope()}};
+  read_deepseek_experts(config, {.experts = 128, .top_k = 8, .expert_dim = 1408});
+  read_sigmoid_router(config);
+  set_dense_layers(args, config.keys.count("first_k_dense_replace", 1, 0));
+}
+
 void write_latent_attention(const DecoderArgs& args, Json& config) {
   const ops::RopeOptions rope = first_rope(args);
   config.erase("head_dim");
@@ -158,9 +176,8 @@ void write_latent_attention(const DecoderArgs& args, Json& config) {
   }
 }
 
-void write_deepseek(const DecoderArgs& args, Json& config) {
+void write_deepseek_experts(const DecoderArgs& args, Json& config) {
   const MoeArgs& moe = args.moe;
-  write_latent_attention(args, config);
   write_experts(args, "n_routed_experts", config);
   config["moe_intermediate_size"] = moe.hidden_dim;
   config["n_shared_experts"] = moe.shared_dim / std::max<std::int64_t>(moe.hidden_dim, 1);
@@ -174,6 +191,19 @@ void write_deepseek(const DecoderArgs& args, Json& config) {
   config["topk_method"] = "noaux_tc";
   config["moe_layer_freq"] = 1;
   config["num_nextn_predict_layers"] = 0;
+}
+
+void write_deepseek(const DecoderArgs& args, Json& config) {
+  write_latent_attention(args, config);
+  write_deepseek_experts(args, config);
+}
+
+void write_glm45(const DecoderArgs& args, Json& config) {
+  config["attention_bias"] = args.qkv_bias;
+  config["use_qk_norm"] = args.qk_norm != QkNorm::kNone;
+  config["partial_rotary_factor"] = 1.0;  // unless write_rope() has another
+  write_rope(args, config);
+  write_deepseek_experts(args, config);
 }
 
 void write_v2(const DecoderArgs& args, Json& config) {
@@ -227,9 +257,8 @@ void read_gguf_latent_attention(GgufKeys& keys, DecoderArgs& args) {
   args.kinds = {{.rope = rope}};
 }
 
-void read_gguf_deepseek2(GgufKeys& keys, DecoderArgs& args) {
+void read_gguf_deepseek_experts(GgufKeys& keys, DecoderArgs& args) {
   drop_prediction_blocks(keys, args);
-  read_gguf_latent_attention(keys, args);
   read_gguf_experts_beside_mlps(keys, args);
   MoeArgs& moe = args.moe;
   moe.has_choice_bias = has_gguf_choice_bias(keys);
@@ -246,15 +275,18 @@ void read_gguf_deepseek2(GgufKeys& keys, DecoderArgs& args) {
   set_dense_layers(args, keys.count("leading_dense_block_count", 0, 0));
 }
 
-void add_deepseek2(const ArchitectureWriter& out, const DecoderArgs& args) {
+void read_gguf_deepseek2(GgufKeys& keys, DecoderArgs& args) {
+  read_gguf_latent_attention(keys, args);
+  read_gguf_deepseek_experts(keys, args);
+}
+
+void read_gguf_glm4moe(GgufKeys& keys, DecoderArgs& args) {
+  args.qk_norm = keys.file().tensors().contains("blk.0.attn_q_norm.weight") ? QkNorm::kEachHead : QkNorm::kNone;
+  read_gguf_deepseek_experts(keys, args);
+}
+
+void add_deepseek_experts(const ArchitectureWriter& out, const DecoderArgs& args) {
   const MoeArgs& moe = args.moe;
-  out.count("attention.kv_lora_rank", args.latent.kv_rank);
-  out.count("attention.q_lora_rank", args.latent.query_rank);
-  out.count("attention.key_length_mla", args.head_dim);
-  out.count("attention.value_length_mla", args.latent.value_dim);
-  if (args.latent.mscale_all_dim > 0) {
-    out.add("rope.scaling.yarn_log_multiplier", 0.1 * args.latent.mscale_all_dim);
-  }
   add_experts(out, args);
   out.count("expert_gating_func", moe.score == RouterScore::kSigmoid ? kGgufSigmoid : kGgufSoftmax);
   out.add("expert_weights_norm", moe.normalize);
@@ -263,6 +295,17 @@ void add_deepseek2(const ArchitectureWriter& out, const DecoderArgs& args) {
   out.count("expert_group_count", moe.groups.count);
   out.count("expert_group_used_count", moe.groups.chosen);
   out.count("leading_dense_block_count", count_dense_layers(args));
+}
+
+void add_deepseek2(const ArchitectureWriter& out, const DecoderArgs& args) {
+  out.count("attention.kv_lora_rank", args.latent.kv_rank);
+  out.count("attention.q_lora_rank", args.latent.query_rank);
+  out.count("attention.key_length_mla", args.head_dim);
+  out.count("attention.value_length_mla", args.latent.value_dim);
+  if (args.latent.mscale_all_dim > 0) {
+    out.add("rope.scaling.yarn_log_multiplier", 0.1 * args.latent.mscale_all_dim);
+  }
+  add_deepseek_experts(out, args);
 }
 
 TensorNames gguf_deepseek2_names() {
@@ -317,6 +360,21 @@ Family glm4_moe_lite_family() {
   family.hf.write = decoder_to_config(write_glm);
   family.gguf.read = nullptr;
   family.matches = nullptr;
+  return family;
+}
+
+Family glm4_moe_family() {
+  Family family = deepseek_v2_family();
+  family.model_type = "glm4_moe";
+  family.hf.class_name = "Glm4MoeForCausalLM";
+  family.hf.read = decoder_from_config(read_glm45, kGlm45Defaults);
+  family.hf.write = decoder_to_config(write_glm45);
+  family.gguf.architecture = "glm4moe";
+  family.gguf.read = decoder_from_gguf(read_gguf_glm4moe);
+  family.gguf.write = decoder_to_gguf(add_deepseek_experts);
+  family.gguf.names.prepend({{"ffn_norm", "post_attention_norm"}});
+  family.matches = decoder_with(
+      [](const DecoderArgs& args) { return args.moe.has_choice_bias && args.moe.shared == SharedExpert::kPlain; });
   return family;
 }
 

@@ -8,6 +8,7 @@
   ROW(deepseek_v3_family) \
   ROW(deepseek_v2_family) \
   ROW(glm4_moe_lite_family) \
+  ROW(glm4_moe_family) \
   ROW(gpt_oss_family) \
   ROW(qwen3_5_moe_family) \
   ROW(lfm2_moe_family) \

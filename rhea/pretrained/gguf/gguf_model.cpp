@@ -5,10 +5,15 @@
 #include "rhea/pretrained/gguf/gguf_family.h"
 #include "rhea/pretrained/gguf/latent_tensors.h"
 #include "rhea/pretrained/recorded_prompt.h"
+#include "rhea/core/ggml_decode.h"
+#include "rhea/ops/quantize.h"
+#include "rhea/checkpoint/release_pages.h"
 #include "rhea/tokenizers/gguf/gguf_tokenizer.h"
 
 #include <ATen/TensorOperators.h>
 #include <ATen/ops/empty.h>
+#include <ATen/Parallel.h>
+#include <c10/util/accumulate.h>
 #include <ATen/ops/from_blob.h>
 
 #include <algorithm>
@@ -29,6 +34,30 @@ at::ScalarType dtype_of(GgmlType type) {
     case GgmlType::kBF16: return at::kBFloat16;
     default: return at::kByte;  // blocks
   }
+}
+
+// `blocks` has rows of a type without kernels. Q8_0 holds their values far more exactly than those stand for the weights.
+at::Tensor as_q8_0(const at::Tensor& blocks, GgmlType type) {
+  constexpr std::int64_t kRowsAtOnce = 1024;
+  const at::Tensor rows = blocks.flatten(0, -2);
+  const GgmlBlock from = decoded_block(type);
+  const GgmlBlock to = ggml_block(GgmlType::kQ8_0);
+  const std::int64_t columns = rows.size(1) / from.bytes * from.elements;
+  std::vector<std::int64_t> shape = blocks.sizes().vec();
+  shape.back() = columns / to.elements * to.bytes;
+  at::Tensor converted = at::empty(shape, at::kByte);
+  for (std::int64_t first = 0; first < rows.size(0); first += kRowsAtOnce) {
+    const at::Tensor part = rows.slice(0, first, first + kRowsAtOnce);
+    const at::Tensor values = at::empty({part.size(0), columns}, at::kFloat);
+    const std::span all_bytes(static_cast<const std::byte*>(part.const_data_ptr()), part.nbytes());
+    const std::span all_values(values.mutable_data_ptr<float>(), values.numel());
+    at::parallel_for(0, part.size(0), 1, [&](std::int64_t begin, std::int64_t end) {
+      decode_blocks(type, all_bytes.subspan(begin * part.size(1), (end - begin) * part.size(1)), all_values.subspan(begin * columns));
+    });
+    converted.flatten(0, -2).slice(0, first, first + kRowsAtOnce).copy_(ops::quantize(values, GgmlType::kQ8_0));
+  }
+  release_pages(blocks);
+  return converted;
 }
 
 // Of a tensor that several of our parameters share, the rows of each of them, under the name that the file would have for it.
@@ -123,7 +152,8 @@ class GgufWeights : public WeightSource {
       return view(data, shape, dtype) - norm_offset_;
     }
     const at::Tensor values = view(data, shape, dtype);
-    return {half ? values.chunk(2, 1)[*half].contiguous() : values, has_blocks ? std::optional(tensor->type) : std::nullopt};
+    const at::Tensor own = half ? values.chunk(2, 1)[*half].contiguous() : values;
+    return has_blocks ? with_kernels(name, own, tensor->type) : ops::Weight(own);
   }
 
   std::string name_in_file(const std::string& name) const override {
@@ -145,6 +175,22 @@ class GgufWeights : public WeightSource {
     parts_.emplace(names_.ours(layer + "ffn_up_exps.weight"), Part{name, &tensor, 0, tensor.shape[0], 1});
   }
 
+  // Models that load the same tensor share its converted copy.
+  ops::Weight with_kernels(const std::string& name, const at::Tensor& blocks, GgmlType type) const {
+    if (decoded_block(type).elements == 0) {
+      return {blocks, type};
+    }
+    const auto found = converted_.find(name);
+    if (auto kept = found != converted_.end() ? found->second.lock() : c10::intrusive_ptr<c10::StorageImpl>()) {
+      std::vector<std::int64_t> shape = blocks.sizes().vec();
+      shape.back() = -1;
+      return {at::empty({0}, at::kByte).set_(at::Storage(std::move(kept))).view(shape), GgmlType::kQ8_0};
+    }
+    const at::Tensor converted = as_q8_0(blocks, type);
+    converted_.insert_or_assign(name, converted.storage().getWeakStorageImpl());
+    return {converted, GgmlType::kQ8_0};
+  }
+
   at::Tensor unquantized(const std::string& name) const {
     if (!file_->tensors().contains(name)) {
       fail("{}: tensor {} is missing", file_->name(), name);
@@ -153,10 +199,9 @@ class GgufWeights : public WeightSource {
     if (const at::ScalarType dtype = dtype_of(tensor.type); dtype != at::kByte) {
       return view(tensor.bytes.data(), tensor.shape, dtype);
     }
-    const GgmlBlock block = ggml_block(tensor.type);
-    const auto row_bytes = static_cast<std::int64_t>(tensor.shape.back() / block.elements * block.bytes);
-    const at::Tensor rows = view(tensor.bytes.data(), {std::ssize(tensor.bytes) / row_bytes, row_bytes}, at::kByte);
-    return ops::Weight(rows, tensor.type).unpacked(at::kFloat).view(tensor.shape);
+    const std::int64_t count = c10::multiply_integers(tensor.shape) / tensor.shape.back();
+    const at::Tensor rows = view(tensor.bytes.data(), {count, std::ssize(tensor.bytes) / count}, at::kByte);
+    return with_kernels(name, rows, tensor.type).unpacked(at::kFloat).view(tensor.shape);
   }
 
   at::Tensor joined_halves(const std::string& layer) const {
@@ -182,6 +227,7 @@ class GgufWeights : public WeightSource {
   double norm_offset_ = 0;  // llama.cpp's files have it in the weights
   TensorNames names_;
   std::map<std::string, Part> parts_;  // by the names of Rhea's parameters
+  mutable std::map<std::string, c10::weak_intrusive_ptr<c10::StorageImpl>> converted_;
 };
 
 void check_is_whole_model(const GgufFile& file) {

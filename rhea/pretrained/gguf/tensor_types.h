@@ -23,7 +23,7 @@ GgufFileType gguf_file_type(GgmlType type);
 GgufFileType gguf_file_type(std::string_view name);
 
 constexpr bool is_quantized(GgmlType type) {
-  return ggml_block(type).elements > 1;
+  return ggml_block(type).elements != 1;
 }
 
 using TensorTypes = std::map<std::string, GgmlType>;  // by parameter name

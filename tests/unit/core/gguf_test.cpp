@@ -176,7 +176,7 @@ TEST_F(Gguf, RefusesWhatItDoesNotUnderstand) {
   has(Bytes().header(0, 2).key("a", Type::kBool).number('\1').key("a", Type::kBool).number('\1'),
       "a: the file has this key twice");
   has(Bytes().header(0, 1).key("general.alignment", Type::kU32).number(48U), "48 is not a power of two");
-  has(Bytes().header(1, 0).tensor("t", {256}, static_cast<GgmlType>(10)).data(84), "tensor t: its number format (Q2_K)");
+  has(Bytes().header(1, 0).tensor("t", {256}, static_cast<GgmlType>(16)).data(66), "tensor t: its number format (IQ2_XXS)");
   has(Bytes().header(1, 0).tensor("t", {33}, GgmlType::kQ8_0).data(84), "rows of 33 numbers cannot be Q8_0");
   has(Bytes().header(1, 0).tensor("t", {-1}, GgmlType::kF32).data(84), "a size of -1");
   has(Bytes().header(1, 0).tensor("t", {}, GgmlType::kF32).data(84), "0 dimensions");
