@@ -4,7 +4,7 @@ trainers/ builds a small trainer from each seed. A plain libtorch loop is the or
 the oracle for the other layouts.
 
 SEED                  the first seed
-RHEA_REPEATS          how many; by default as many as fit into two minutes, and 500 in the long suite
+RHEA_REPEATS          how many; by default as many as fit into 45 seconds, and 500 in the long suite
 RHEA_LAYOUTS          "all", or some of trainer_layouts.KINDS with commas; by default each seed draws two
 RHEA_HABITS           overrides the seed, to narrow a failure down: "sam=no,load=kept", or "plain,sam=yes" for that habit alone
 RHEA_TRAINERS_RUNNER  the program, if it is not that of RHEA_BIN
@@ -23,7 +23,7 @@ from trainer_layouts import KINDS, Job, TrainerError, draw_kinds, run_kind
 
 pytestmark = [pytest.mark.scalable, pytest.mark.timeout(0)]  # each run has a limit of its own
 
-SECONDS = 120
+SECONDS = 45
 # Rounding to fp32 is 6e-8 of a number. It adds up over sums of up to 131,200 terms and 15 steps, whose small rates do not
 # magnify it. The mildest fault, one weight decay too many, changes a weight by 1e-3 of its value.
 NUMBER_TOLERANCE = 5e-5  # relative

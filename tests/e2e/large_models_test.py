@@ -187,7 +187,7 @@ def test_an_export_holds_one_tensor_at_a_time(adapted, tmp_path, target):
     assert held < 0.25 * (adapted / "base/model.safetensors").stat().st_size
 
 
-@pytest.mark.parametrize("kind", ["adapter.kind=none", "model.quantize=q8_0"])
+@pytest.mark.parametrize("kind", ["adapter.kind=none", pytest.param("model.quantize=q8_0", marks=pytest.mark.long)])
 def test_so_does_that_of_a_checkpoint(adapted, tmp_path, kind):
     tiny_base.finetune(adapted, kind, *ONE_SEQUENCE, "optimizer.name=SGD", f"job.dump_folder={tmp_path}/run")
     program = peak_private_bytes("export", tiny_base.make_base(tmp_path / "small", dim=256), tmp_path / "of-small/")

@@ -40,6 +40,7 @@ def recipe_warnings(result):
     return warnings_of(result, "recipe's") + warnings_of(result, "source")
 
 
+@pytest.mark.long
 def test_headers_are_kept_and_compared_by_their_text():
     source = write_project(1)
     rhea("run", source, *SETTINGS, "training.steps=2")

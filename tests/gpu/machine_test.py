@@ -63,6 +63,7 @@ def test_a_recipe_links_although_a_library_lacks_symbols(tmp_path):
     assert linked.returncode == 0, linked.stderr
 
 
+@pytest.mark.long
 def test_more_ranks_than_gpus_use_the_cpu(inputs, mock):
     one_gpu, settings = mock.with_variables(MOCK_CUDA_GPUS="1"), [*cases.pretraining(inputs), "--nproc=2"]
     side = Side(one_gpu, inputs, ["job.device=auto"])
