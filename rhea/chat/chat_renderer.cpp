@@ -259,6 +259,12 @@ Sample ChatRenderer::render_chat(Chat chat, TrainOn train_on, std::vector<jinja:
     *rest = set_aside(needs_graft ? earlier_trained_responses(messages) : dropped, input);
     dropped.clear();
   }
+  if (!dropped.empty() && train_on == TrainOn::kAssistant && !is_verbatim && !options_.keeps_generation_prompt) {
+    fail(
+        "the chat template drops the reasoning of message {}, which is scored too. End the example with that response, or leave "
+        "out all reasoning with dataset.thinking=false",
+        dropped.front() + 1);
+  }
   if (train_on != TrainOn::kAll) {
     sample.targets = find_targets(input, rendered, train_on);
   }

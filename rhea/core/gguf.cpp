@@ -1,9 +1,9 @@
 #include "rhea/core/gguf.h"
 
 #include "rhea/core/files.h"
+#include "rhea/core/ggml_decode.h"
 #include "rhea/core/gguf_split.h"
 #include "rhea/core/storage.h"
-#include "rhea/core/ggml_decode.h"
 #include "rhea/core/text.h"
 
 #include <fmt/ranges.h>
@@ -251,10 +251,9 @@ struct TensorHeader {
 
 std::string name_of_unsupported(GgmlType type) {
   constexpr std::pair<std::uint32_t, std::string_view> kNames[] = {
-      {9, "Q8_1"},          {15, "Q8_K"},  {16, "IQ2_XXS"}, {17, "IQ2_XS"},
-      {18, "IQ3_XXS"}, {19, "IQ1_S"},   {22, "IQ2_S"},   
-      {24, "I8"},      {25, "I16"},   {26, "I32"},    {27, "I64"},   {28, "F64"},     {29, "IQ1_M"},
-      {34, "TQ1_0"},   {35, "TQ2_0"}, {40, "NVFP4"},  {41, "Q1_0"}};
+      {9, "Q8_1"},   {15, "Q8_K"},  {16, "IQ2_XXS"}, {17, "IQ2_XS"}, {18, "IQ3_XXS"}, {19, "IQ1_S"},
+      {22, "IQ2_S"}, {24, "I8"},    {25, "I16"},     {26, "I32"},    {27, "I64"},     {28, "F64"},
+      {29, "IQ1_M"}, {34, "TQ1_0"}, {35, "TQ2_0"},   {40, "NVFP4"},  {41, "Q1_0"}};
   const auto number = static_cast<std::uint32_t>(type);
   const auto* found = std::ranges::find(kNames, number, [](const auto& entry) { return entry.first; });
   return found != std::end(kNames) ? std::string(found->second) : fmt::format("ggml's type {}", number);
@@ -264,8 +263,8 @@ std::string name_of_unsupported(GgmlType type) {
 std::uint64_t bytes_of(const std::string& file, std::string_view name, const GgufTensor& tensor) {
   const GgmlBlock block = ggml_block(tensor.type).elements > 0 ? ggml_block(tensor.type) : decoded_block(tensor.type);
   if (block.elements == 0) {
-    fail("{}: tensor {}: its number format ({}) is not supported; use a file in Q2_K to Q8_0, IQ3_S, IQ4, F16, BF16 or F32", file, name,
-         name_of_unsupported(tensor.type));
+    fail("{}: tensor {}: its number format ({}) is not supported; use a file in Q2_K to Q8_0, IQ3_S, IQ4, F16, BF16 or F32", file,
+         name, name_of_unsupported(tensor.type));
   }
   const std::int64_t inner = tensor.shape.back();
   if (inner % block.elements != 0) {

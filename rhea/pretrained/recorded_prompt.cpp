@@ -65,7 +65,7 @@ bool has_reasoning_traces(const DatasetConfig& dataset, const Tokenizer& tokeniz
                               .thinking = thinking,
                               .chat_template_kwargs = dataset.chat_template_kwargs};
   try {
-    return begins_with_reasoning(files_of(dataset), *build_sample_format(options, tokenizer, tokenizer.file()));
+    return holds_reasoning(files_of(dataset), *build_sample_format(options, tokenizer, tokenizer.file()));
   } catch (const InputError&) {
     return false;
   }

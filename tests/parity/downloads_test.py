@@ -141,7 +141,7 @@ def random_blocks(kind, shape):
 def with_blocks(path, kind, convert):
     reader, writer = gguf.GGUFReader("model.gguf"), gguf.GGUFWriter(path, "llama")
     for name, field in reader.fields.items():
-        if not name.startswith("GGUF.") and name != "general.architecture":
+        if not name.startswith("GGUF.") and name != "general.architecture" and field.contents() != []:
             writer.add_key_value(name, field.contents(), field.types[0], field.types[-1] if len(field.types) > 1 else None)
     for tensor in reader.tensors:
         data, stored = convert(random_blocks(kind, tensor.data.shape)) if tensor.data.ndim == 2 else (tensor.data, None)

@@ -49,7 +49,8 @@ std::optional<std::string> split_of_record(const JsonView& record) {
   if (!cell) {
     return std::nullopt;
   }
-  return lower_case(cell->is_string() ? std::string(trimmed(cell->string())) : cell->to_json());
+  const std::string value = cell->is_string() ? std::string(trimmed(cell->string())) : cell->to_json();
+  return cell->is_null() ? "" : lower_case(value);
 }
 
 bool is_training_split(const std::string& split) {

@@ -33,6 +33,16 @@ bool is_structured_prompt(const jinja::Value& message) {
   return !is_assistant(message) && begins_as_structure(content_text(message));
 }
 
+// Returns the messages of the chat that a piece holds in the template's form.
+std::span<const jinja::Value> up_to_the_end_of(std::span<const jinja::Value> piece, std::span<const jinja::Value> chat) {
+  const auto is_turn = [](const jinja::Value& message) {
+    return !is_assistant(message) && string_field(message, "role") != "system";
+  };
+  std::ptrdiff_t turns = std::ranges::count_if(piece, is_turn);
+  return {chat.begin(),
+          std::ranges::find_if(chat, [&](const jinja::Value& message) { return is_turn(message) && turns-- == 0; })};
+}
+
 class ChatFormat : public SampleFormat {
  public:
   ChatFormat(const FormatOptions& options, ChatRenderer renderer, const ReadOptions& rules, const ChatLines& lines,
@@ -63,22 +73,10 @@ class ChatFormat : public SampleFormat {
       read.has_plain_prompt = !chat.origin.has_request && std::ranges::none_of(chat.messages, is_structured_prompt);
     }
     lines_.rewrite_reference(chat.messages);
-    const TemplateVariables variables = template_variables_of(row);
-    std::vector<jinja::Value> rest = std::move(chat.messages);
-    const auto render = [&](std::vector<jinja::Value> messages) {
-      return renderer_.render({std::move(messages), chat.tools, variables}, row.file(), &rest);
-    };
-    while (!rest.empty()) {
-      const Sample& piece = read.samples.emplace_back(render_within(limit_, std::exchange(rest, {}), render));
-      if (!reader_.reads_prompts() && !keeps_targets(limit_, piece)) {
-        return skipped_record(fmt::format("its response would be cut at training.seq_len = {}. To keep such examples, raise that",
-                                          limit_.tokens - 1));
-      }
+    add_pieces(chat, row.file(), read);
+    if (read.samples.empty()) {
+      return skipped_record("its response " + too_long());
     }
-    if (read.samples.size() > 1) {  // a chat that ends with a user's message may have no target left
-      std::erase_if(read.samples, [](const Sample& piece) { return piece.targets && piece.targets->empty(); });
-    }
-    std::ranges::reverse(read.samples);
     Sample& sample = read.samples.front();
     sample.unused_fields = std::move(chat.unused_fields);
     sample.warnings.merge(chat.warnings);
@@ -88,6 +86,33 @@ class ChatFormat : public SampleFormat {
   [[nodiscard]] std::vector<std::string> named_columns() const override { return columns_; }
 
  private:
+  [[nodiscard]] std::string too_long() const {
+    return fmt::format("would be cut at training.seq_len = {}. To keep such examples, raise that", limit_.tokens - 1);
+  }
+
+  // Each piece is known by the messages that it holds, as a logged call is.
+  void add_pieces(ChatRecord& chat, const std::string& place, RecordSamples& read) const {
+    for (std::vector<jinja::Value> rest = chat.messages; !rest.empty();) {
+      const std::vector<jinja::Value> messages = std::exchange(rest, {});
+      const auto render = [&](std::vector<jinja::Value> kept) {
+        std::vector<jinja::Value> of_shortened;
+        std::vector<jinja::Value>* own_rest = kept.size() == messages.size() ? &rest : &of_shortened;
+        return renderer_.render({std::move(kept), chat.tools, chat.variables}, place, own_rest);
+      };
+      Sample piece = render_within(limit_, messages, render);
+      const bool has_no_target_left = !rest.empty() && piece.targets && piece.targets->empty();
+      if (!reader_.reads_prompts() && !keeps_targets(limit_, piece)) {
+        chat.warnings.insert("a response is left out, because it " + too_long());
+      } else if (!has_no_target_left) {
+        read.samples.insert(read.samples.begin(), std::move(piece));
+        read.sample_hashes.insert(read.sample_hashes.begin(), hash_messages(up_to_the_end_of(messages, chat.messages)));
+      }
+    }
+    if (read.samples.size() == 1 && read.sample_hashes.front().turns == read.hashes.turns) {
+      read.sample_hashes.clear();
+    }
+  }
+
   // Examples that were added to a log as messages are no failed calls.
   static bool is_whole_chat(const JsonView& row, const ChatRecord& chat) {
     return !chat.origin.has_reply && match_field(row, "messages") && !match_field(row, "response") &&

@@ -3,7 +3,6 @@
 #include "rhea/chat/messages.h"
 #include "rhea/chat/normalize/content_checks.h"
 #include "rhea/chat/normalize/message_fields.h"
-#include "rhea/chat/prompt_settings.h"
 #include "rhea/core/text.h"
 #include "rhea/data/pictures/picture_examples.h"
 #include "rhea/data/readers/field_names.h"
@@ -30,9 +29,9 @@
 namespace rhea {
 namespace {
 
-const std::vector<std::string> kMappableChatFields = {"mark",   "messages", "conversations", "system",    "tools",
-                                                      "prompt", "response", "input",         "history",   "instruction",
-                                                      "output", "question", "answer",        "completion"};
+const std::vector<std::string> kMappableChatFields = {"mark",        "reasoning", "messages", "conversations", "system",
+                                                      "tools",       "prompt",    "response", "input",         "history",
+                                                      "instruction", "output",    "question", "answer",        "completion"};
 constexpr std::string_view kMappedPromptNames[] = {"prompt", "instruction", "question"};
 constexpr const char* kFailedReply = "the logged response is an error";
 
@@ -411,6 +410,18 @@ ChatRecord read_messages_of(const JsonView& record, const ChatSchema& schema, co
   }
 }
 
+// Returns the column that holds the reasoning of the response; empty if there is none.
+std::string reasoning_column(const JsonView& record, const ChatSchema& schema, const ColumnMap& columns) {
+  if (std::ranges::count(columns.entries(), "reasoning", &ColumnMap::Entry::first) > 0) {
+    return std::string(own_path(record, columns.column_of("reasoning")));
+  }
+  const auto has = [&record](std::string_view name) { return match_field(record, name).has_value(); };
+  const auto* const usual = std::ranges::find_if(kReasoningKeys, has);
+  const bool is_own =
+      usual != kReasoningKeys.end() && columns.entries().empty() && !schema.response.empty() && !schema.has_request;
+  return is_own ? std::string(match_field(record, *usual).value_or("")) : reasoning_column_of(record, schema.response);
+}
+
 void prepend_system_prompt(const JsonView& record, ChatSchema& schema, ChatRecord& chat) {
   if (schema.has_request && string_field(chat.messages.front(), "role") == "system") {
     schema.system = {};
@@ -627,7 +638,8 @@ ChatRecord ChatRecordReader::read_unchecked(const JsonView& record) const {
                            /*may_list_calls=*/reads_answers && has_response_field && !schema.response.ends_with(kWholeList));
   chat.unused_fields = fields_outside(record, schema);
   std::erase_if(chat.unused_fields, is_template_field);
-  if (const std::string column = reasoning_column_of(record, schema.response);
+  std::ranges::move(template_variables_of(record), std::back_inserter(chat.variables));
+  if (const std::string column = reasoning_column(record, schema, columns_);
       reads_answers && std::erase(chat.unused_fields, column) > 0) {
     const std::string reasoning = with_formula(table_cell(record, column));
     chat.messages.back() =

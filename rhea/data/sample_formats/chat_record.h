@@ -3,6 +3,7 @@
 #pragma once
 
 #include "rhea/chat/jinja/value.h"
+#include "rhea/chat/prompt_settings.h"
 #include "rhea/config/read_options.h"
 #include "rhea/data/sample_formats/column_map.h"
 #include "rhea/data/sample_formats/record_marks.h"
@@ -28,6 +29,7 @@ struct ChatRecord {
   std::set<std::string> warnings = {};
   std::size_t reference_messages = 0;  // with reads_prompts: how many of the last messages are the reference answer
   ChatOrigin origin = {};
+  TemplateVariables variables = {};
 };
 
 class ChatRecordReader {

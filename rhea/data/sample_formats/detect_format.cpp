@@ -1,6 +1,7 @@
 #include "rhea/data/sample_formats/detect_format.h"
 
 #include "rhea/chat/normalize/message_fields.h"
+#include "rhea/core/lower_case.h"
 #include "rhea/core/printable.h"
 #include "rhea/data/files/input_buffer.h"
 #include "rhea/data/pictures/picture_records.h"
@@ -256,24 +257,16 @@ void reject_unpaired_preferences(std::span<const SourceFile> files, const std::v
   }
 }
 
-bool begins_with_reasoning(std::span<const SourceFile> files, const SampleFormat& format) {
-  constexpr std::size_t kFiles = 16;
-  constexpr int kRecordsPerFile = 500;
+// Only a record that names reasoning somewhere is rendered.
+bool holds_reasoning(std::span<const SourceFile> files, const SampleFormat& format) {
   bool found = false;
-  for (std::size_t i = 0; i < std::min(files.size(), kFiles) && !found; ++i) {
-    int seen = 0;
-    bool is_batch = false;
-    const auto look = [&](const JsonView& record) {
-      is_batch = is_batch || is_batch_request(record);
-      found = renders_reasoning(format, record);
-      return !found && ++seen < kRecordsPerFile;
-    };
-    visit_records(files.subspan(i, 1), format.named_columns(), look);
-    if (is_batch && !found) {  // whose responses are in another file
-      seen = 0;
-      visit_records(files, format.named_columns(), look);
-    }
-  }
+  visit_records(files, format.named_columns(), [&](const JsonView& record) {
+    const std::string json = lower_case(record.to_json());
+    const auto occurs = [&json](std::string_view word) { return json.find(word) != std::string::npos; };
+    found = (occurs("/think>") || occurs("reasoning") || occurs("\"thinking") || occurs("\"thought")) &&
+            renders_reasoning(format, record);
+    return !found;
+  });
   return found;
 }
 

@@ -29,8 +29,8 @@ struct DetectedFormat {
 DetectedFormat detect_format(std::span<const SourceFile> files, const std::vector<std::string>& column_map,
                              const ReadOptions& reading = {});
 
-// Tells whether `format` renders reasoning for any of the first records of the first files. Skips records that it rejects.
-bool begins_with_reasoning(std::span<const SourceFile> files, const SampleFormat& format);
+// Tells whether `format` renders reasoning for any of the records. Skips records that it rejects.
+bool holds_reasoning(std::span<const SourceFile> files, const SampleFormat& format);
 
 // Tells whether one path of several is plain text: text files, or records whose first has `text_field` and is not a chat. With
 // `prefers_text`, that field decides alone.

@@ -30,8 +30,9 @@ namespace rhea {
 struct RecordSamples {
   std::vector<Sample> samples = {};
   PromptHashes hashes = {};
-  std::optional<int> envelopes = {};  // how many of prompt and response were an API's; none if it is no logged call
-  bool has_plain_prompt = false;      // it is no request, and no remnant of one
+  std::vector<PromptHashes> sample_hashes = {};  // where the samples are pieces of a chat
+  std::optional<int> envelopes = {};             // how many of prompt and response were an API's; none if it is no logged call
+  bool has_plain_prompt = false;                 // it is no request, and no remnant of one
 };
 
 inline RecordSamples skipped_record(const std::string& defect) {

@@ -4,6 +4,7 @@
 #include "rhea/config/dataset_config.h"
 #include "rhea/config/read_options.h"
 #include "rhea/core/json_view.h"
+#include "rhea/data/files/find_sources.h"
 
 #include <cstdio>
 #include <functional>

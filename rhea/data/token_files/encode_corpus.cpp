@@ -205,9 +205,10 @@ class Encoding {
       check_text(sample.text, std::span(encoded.ids).subspan(begin, end - begin), encoded.turn);
       begin = end;
     }
-    PromptHashes hashes = record.hashes;
-    hashes.record = xxh64(row.text);
-    encoded.hashes.resize(encoded.ends.size(), hashes);
+    for (std::size_t i = 0; i < samples.size(); ++i) {
+      encoded.hashes.push_back(record.sample_hashes.empty() ? record.hashes : record.sample_hashes[i]);
+      encoded.hashes.back().record = xxh64(row.text);
+    }
     note_envelopes(record, row);
   }
 

@@ -32,8 +32,7 @@ std::size_t count_unseen_labels(const DatasetConfig& dataset) {
 }
 
 bool reads_whole_files(const DatasetConfig& dataset) {
-  return dataset.subset.empty() && (dataset.split.empty() || is_training_split(dataset.split)) && dataset.weights.empty() &&
-         !dataset.streaming;
+  return (dataset.split.empty() || is_training_split(dataset.split)) && dataset.weights.empty() && !dataset.streaming;
 }
 
 }  // namespace
@@ -49,10 +48,12 @@ void add_earlier_rows(FinetuneConfig& config, const KeyTable& keys, const Parent
   const DatasetConfig& own = config.dataset;
   const bool wants_own_rows = keys.is_given("adapter.replay") && config.adapter.replay == 0;
   const bool has_same_inputs = is_table(own) && own.inputs == parent.dataset.inputs && spec_of(own).table;
-  if (wants_own_rows || !has_same_inputs || !reads_whole_files(own) || !reads_whole_files(parent.dataset)) {
+  const bool has_other_sheet = !own.subset.empty() && own.subset != parent.dataset.subset;
+  if (wants_own_rows || !has_same_inputs || has_other_sheet || !reads_whole_files(own) || !reads_whole_files(parent.dataset)) {
     return;
   }
   DatasetConfig both = own;
+  both.subset = parent.dataset.subset;  // which applies to all workbooks
   both.path = with_earlier_files(spec_of(own).earlier.paths, own.path);
   const auto is_there = [](const std::string& path) { return std::filesystem::exists(path); };
   bool regains_labels = false;
@@ -81,6 +82,7 @@ void keep_earlier_rows(FinetuneConfig& config, const FinetuneConfig& saved) {
   if (both.size() > config.dataset.path.size() && std::ranges::equal(both, saved.dataset.path, is_same_file)) {
     log_info("the run also trains on the earlier round's rows: {}", fmt::join(both, ", "));
     config.dataset.path = std::move(both);
+    config.dataset.subset = config.dataset.subset.empty() ? saved.dataset.subset : config.dataset.subset;
   }
 }
 

@@ -82,7 +82,9 @@ bool may_exceed(const DatasetConfig& dataset, std::int64_t seq_len) {
   const auto bytes_of = [](const JsonView& record) { return std::pair(std::ssize(record.to_json()), 0); };
   const std::int64_t bytes = measure_records(dataset, /*most_tokens=*/0, bytes_of).needed;
   const std::int64_t copies = dataset.format.starts_with("preference") ? 2 : 1;  // of the prompt
-  return copies * (bytes + std::ssize(dataset.system_prompt) + std::ssize(dataset.tools)) >= seq_len;
+  constexpr std::int64_t kOfChatTemplate = 512;                                  // tokens, such as its instructions for tools
+  const std::int64_t added = kOfChatTemplate + std::ssize(dataset.system_prompt) + std::ssize(dataset.tools);
+  return dataset.prompt_template != DatasetConfig().prompt_template || copies * (bytes + added) >= seq_len;
 }
 
 // In GRPO, a sequence holds a completion in place of the reference.

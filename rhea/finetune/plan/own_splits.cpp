@@ -2,6 +2,7 @@
 
 #include "rhea/config/run_config.h"
 #include "rhea/config/spec/dataset_spec.h"
+#include "rhea/core/failure.h"
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
 #include "rhea/core/lower_case.h"
@@ -24,6 +25,8 @@
 
 namespace rhea {
 namespace {
+
+constexpr std::uint64_t kMostSearchedBytes = std::uint64_t{1} << 30;
 
 // False if the survey could not read it, or for a stream.
 bool is_surveyed(const DatasetConfig& dataset) {
@@ -48,7 +51,6 @@ using SplitColumn = std::map<std::string, std::set<std::string>>;
 
 // A JSON file may have the key in some records only. In a huge one, the first record decides.
 bool may_mark_later_rows(const SourceFile& file) {
-  constexpr std::uint64_t kMostSearchedBytes = std::uint64_t{1} << 30;
   if ((file.kind != SourceKind::kJsonLines && file.kind != SourceKind::kJson) || file.size == 0 ||
       file.size > kMostSearchedBytes) {
     return false;
@@ -88,8 +90,32 @@ std::set<std::string> values_of(const SplitColumn& column) {
   return all;
 }
 
+// Returns the split that a word of the name stands for: "TestData", "trainset", "held-out", "tickets (test)". Words such as "dev"
+// and "eval" mean too many things, and count only alone.
+std::string split_named_by(const std::string& name) {
+  std::vector<std::string> words = singular_words(name);
+  for (std::string& word : words) {
+    for (const std::string_view filler : {"set", "data", "split"}) {
+      word.resize(word.size() - (word.ends_with(filler) ? filler.size() : 0));
+    }
+  }
+  std::erase(words, "");
+  const std::string joined = fmt::to_string(fmt::join(words, ""));
+  if (std::ranges::count(words, "test") > 0 || joined.find("holdout") != std::string::npos ||
+      joined.find("heldout") != std::string::npos) {
+    return "test";
+  }
+  if (std::ranges::count(words, "validation") > 0) {
+    return "validation";
+  }
+  return words.size() == 1 ? split_keyword(joined) : "";
+}
+
 std::string value_that_means(const std::set<std::string>& values, std::string_view split) {
-  const auto found = std::ranges::find(values, split, [](const std::string& value) { return split_of(value + ".csv"); });
+  const auto means_it = [split](const std::string& value) {
+    return split_named_by(value) == split || split_of(value + ".csv") == split;
+  };
+  const auto found = std::ranges::find_if(values, means_it);
   return found == values.end() ? "" : *found;
 }
 
@@ -156,48 +182,50 @@ bool adopt_split_column(TrainConfig& config, bool chooses_training, bool chooses
   return true;
 }
 
-// What a file's name says: "TestData.csv" and "tickets (test).csv" are held out, and their titles are none and "ticket".
-struct FileTitle {
-  std::vector<std::string> words;
-  bool is_held_out = false;
-};
-
-FileTitle title_of(const SourceFile& file) {
-  const auto holds_out = [](const std::string& word) {
-    return word == "holdout" || word == "heldout" || (!split_keyword(word).empty() && split_keyword(word) != "train");
+// Looks at the names of the file and of those of its folders that not all files share. Texts have titles such as
+// "blood-test.txt", and sources have folders of tests, so there only a whole name beside "train" counts.
+bool is_named_as_held_out(const SourceFile& file, const std::filesystem::path& shared, bool has_training_text) {
+  const auto holds_out = [](const std::string& name) {
+    const std::string split = split_named_by(name.substr(0, name.find('.')));
+    return split == "test" || split == "validation";
   };
-  const std::string name = file.path.filename().string();
-  const std::vector<std::string> folder = singular_words(file.folder().filename().string());
-  FileTitle title{.words = {}, .is_held_out = false};
-  for (std::string word : singular_words(name.substr(0, name.find('.')))) {
-    for (const std::string_view filler : {"set", "data", "split"}) {
-      word.resize(word.size() - (word.ends_with(filler) ? filler.size() : 0));
-    }
-    title.is_held_out = title.is_held_out || holds_out(word);
-    if (!word.empty() && !holds_out(word) && split_keyword(word).empty()) {
-      title.words.push_back(std::move(word));
-    }
+  if (!is_records(file.kind)) {
+    return has_training_text && singular_words(file.path.stem().string()).size() == 1 && holds_out(file.path.filename());
   }
-  return folder.size() == 1 && holds_out(folder.front()) ? FileTitle{.words = {}, .is_held_out = true} : title;
+  return std::ranges::any_of(file.path.lexically_relative(shared), holds_out);
 }
 
-// "blood_test.csv" is about a test, unless there is a "blood.csv" too.
 void reject_held_out_files(const DatasetConfig& dataset, const std::string& path) {
-  std::vector<std::pair<std::string, FileTitle>> held_out;
-  std::set<std::vector<std::string>> others;
-  for (const SourceFile& file : dataset_files(dataset, {path})) {
-    if (FileTitle title = title_of(file); is_records(file.kind) && title.is_held_out) {
-      held_out.emplace_back(file.path.string(), std::move(title));
-    } else if (is_records(file.kind)) {
-      others.insert(std::move(title.words));
+  const std::vector<SourceFile> files = dataset_files(dataset, {path});
+  std::filesystem::path shared = files.front().path.parent_path();
+  for (const SourceFile& file : files) {
+    while (shared.has_relative_path() && !file.path.string().starts_with(shared.string() + "/")) {
+      shared = shared.parent_path();
     }
   }
-  for (const auto& [file, title] : held_out) {
-    if (!others.empty() && (title.words.empty() || others.contains(title.words))) {
-      fail_usage("{} includes {}, whose name says that it is held out. List the files to train on in dataset.path, with commas",
-                 path, file);
-    }
+  const bool has_training_text =
+      std::ranges::any_of(files, [](const SourceFile& file) { return lower_case(file.path.stem()) == "train"; });
+  const auto is_held_out = [&](const SourceFile& file) { return is_named_as_held_out(file, shared, has_training_text); };
+  if (const auto file = std::ranges::find_if(files, is_held_out);
+      file != files.end() && !std::ranges::all_of(files, is_held_out)) {
+    fail_usage(
+        "{} includes {}, whose name says that it is held out. List the files to train on in dataset.path, with commas, or take "
+        "all "
+        "with an empty dataset.split=",
+        path, file->path.string());
   }
+}
+
+// A stream is not surveyed, but a small one can be read in advance.
+bool is_small_local_stream(const DatasetConfig& dataset) {
+  std::uint64_t bytes = 0;
+  const bool is_local = dataset.streaming && !dataset.path.empty() && std::ranges::none_of(dataset.path, is_hub_dataset);
+  const auto add_sizes = [&] {
+    for (const SourceFile& file : dataset_files(dataset, dataset.path)) {
+      bytes += file.size;
+    }
+  };
+  return is_local && !failure_of(add_sizes) && bytes <= kMostSearchedBytes;
 }
 
 bool has_local_records(const DatasetConfig& dataset) {
@@ -215,9 +243,8 @@ void reject_test_data(const DatasetConfig& dataset) {
   for (const auto& [path, values] : has_local_records(dataset) ? read_split_column(dataset) : SplitColumn()) {
     if (const std::string test = value_that_means(values, "test"); !test.empty()) {
       fail_usage(
-          "{}: rows with {:?} in the column {:?} would be trained on. Name the training rows of each file with dataset.split, or "
-          "take "
-          "all with an empty dataset.split=",
+          "{}: rows with {:?} in the column {:?} would be trained on. Name the training rows with dataset.split, or take all "
+          "with an empty dataset.split=",
           path, test, kSplitColumn);
     }
   }
@@ -231,7 +258,11 @@ bool adopt_own_splits(TrainConfig& config, const KeyTable& keys, bool may_choose
       keys.is_given("validation.split") || keys.is_given("validation.share") || keys.is_given("validation.split_by");
   const bool chooses = may_choose_validation && holds_out_examples(config.validation) && !is_chosen;
   const auto is_folder = [](const std::string& path) { return std::filesystem::is_directory(path); };
+  const bool wants_training_data = !keys.is_given("dataset.split") || is_training_split(dataset.split);
   if (!is_surveyed(dataset)) {
+    if (wants_training_data && is_small_local_stream(dataset)) {
+      reject_test_data(dataset);
+    }
     return false;
   }
   bool has_changed = false;
@@ -240,7 +271,7 @@ bool adopt_own_splits(TrainConfig& config, const KeyTable& keys, bool may_choose
   } else if (has_local_records(dataset)) {
     has_changed = adopt_split_column(config, !keys.is_given("dataset.split"), chooses);
   }
-  if (!keys.is_given("dataset.split")) {
+  if (wants_training_data) {
     reject_test_data(dataset);
   }
   if (!dataset.split.empty()) {

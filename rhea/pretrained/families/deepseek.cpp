@@ -31,7 +31,15 @@ constexpr DecoderDefaults kGlmDefaults = {.vocab_size = 154880,
                                           .positions = 202752,
                                           .norm_eps = 1e-5};
 
-constexpr DecoderDefaults kGlm45Defaults = {.vocab_size = 151552, .dim = 4096, .hidden_dim = 10944, .layers = 46, .heads = 96, .kv_heads = 8, .positions = 131072, .norm_eps = 1e-5, .rotated_part = 0.5};
+constexpr DecoderDefaults kGlm45Defaults = {.vocab_size = 151552,
+                                            .dim = 4096,
+                                            .hidden_dim = 10944,
+                                            .layers = 46,
+                                            .heads = 96,
+                                            .kv_heads = 8,
+                                            .positions = 131072,
+                                            .norm_eps = 1e-5,
+                                            .rotated_part = 0.5};
 
 struct DeepseekDefaults {
   std::int64_t query_rank = 1536;
@@ -218,8 +226,18 @@ void write_glm(const DecoderArgs& args, Json& config) {
   }
 }
 
-TensorNames deepseek_names() {
+TensorNames deepseek_expert_names() {
   return hf_decoder_names({
+      {"moe.choice.bias", "mlp.gate.e_score_correction_bias"},
+      {"moe.shared.w1", "mlp.shared_experts.gate_proj"},
+      {"moe.shared.w2", "mlp.shared_experts.down_proj"},
+      {"moe.shared.w3", "mlp.shared_experts.up_proj"},
+  });
+}
+
+TensorNames deepseek_names() {
+  TensorNames names = deepseek_expert_names();
+  names.prepend({
       {"mla.wq", "self_attn.q_proj"},
       {"mla.wq_a", "self_attn.q_a_proj"},
       {"mla.q_norm", "self_attn.q_a_layernorm"},
@@ -227,11 +245,8 @@ TensorNames deepseek_names() {
       {"mla.wkv_a", "self_attn.kv_a_proj_with_mqa"},
       {"mla.kv_norm", "self_attn.kv_a_layernorm"},
       {"mla.wkv_b", "self_attn.kv_b_proj"},
-      {"moe.choice.bias", "mlp.gate.e_score_correction_bias"},
-      {"moe.shared.w1", "mlp.shared_experts.gate_proj"},
-      {"moe.shared.w2", "mlp.shared_experts.down_proj"},
-      {"moe.shared.w3", "mlp.shared_experts.up_proj"},
   });
+  return names;
 }
 
 bool has_gguf_choice_bias(const GgufKeys& keys) {
@@ -308,8 +323,18 @@ void add_deepseek2(const ArchitectureWriter& out, const DecoderArgs& args) {
   add_deepseek_experts(out, args);
 }
 
-TensorNames gguf_deepseek2_names() {
+TensorNames gguf_deepseek_expert_names() {
   return gguf_decoder_names({
+      {"moe.choice", "exp_probs_b"},
+      {"moe.shared.w1", "ffn_gate_shexp"},
+      {"moe.shared.w2", "ffn_down_shexp"},
+      {"moe.shared.w3", "ffn_up_shexp"},
+  });
+}
+
+TensorNames gguf_deepseek2_names() {
+  TensorNames names = gguf_deepseek_expert_names();
+  names.prepend({
       {"mla.wq", "attn_q"},
       {"mla.wq_a", "attn_q_a"},
       {"mla.q_norm", "attn_q_a_norm"},
@@ -317,11 +342,8 @@ TensorNames gguf_deepseek2_names() {
       {"mla.wkv_a", "attn_kv_a_mqa"},
       {"mla.kv_norm", "attn_kv_a_norm"},
       {"mla.wkv_b", "attn_kv_b"},
-      {"moe.choice", "exp_probs_b"},
-      {"moe.shared.w1", "ffn_gate_shexp"},
-      {"moe.shared.w2", "ffn_down_shexp"},
-      {"moe.shared.w3", "ffn_up_shexp"},
   });
+  return names;
 }
 
 }  // namespace
@@ -369,12 +391,14 @@ Family glm4_moe_family() {
   family.hf.class_name = "Glm4MoeForCausalLM";
   family.hf.read = decoder_from_config(read_glm45, kGlm45Defaults);
   family.hf.write = decoder_to_config(write_glm45);
+  family.hf.names = deepseek_expert_names();
   family.gguf.architecture = "glm4moe";
+  family.gguf.names = gguf_deepseek_expert_names();
   family.gguf.read = decoder_from_gguf(read_gguf_glm4moe);
   family.gguf.write = decoder_to_gguf(add_deepseek_experts);
   family.gguf.names.prepend({{"ffn_norm", "post_attention_norm"}});
-  family.matches = decoder_with(
-      [](const DecoderArgs& args) { return args.moe.has_choice_bias && args.moe.shared == SharedExpert::kPlain; });
+  family.matches =
+      decoder_with([](const DecoderArgs& args) { return args.moe.has_choice_bias && args.moe.shared == SharedExpert::kPlain; });
   return family;
 }
 

@@ -1,20 +1,20 @@
 #include "rhea/pretrained/gguf/gguf_model.h"
 
+#include "rhea/checkpoint/release_pages.h"
+#include "rhea/core/ggml_decode.h"
 #include "rhea/core/gguf.h"
 #include "rhea/models/moe_linear.h"
+#include "rhea/ops/quantize.h"
 #include "rhea/pretrained/gguf/gguf_family.h"
 #include "rhea/pretrained/gguf/latent_tensors.h"
 #include "rhea/pretrained/recorded_prompt.h"
-#include "rhea/core/ggml_decode.h"
-#include "rhea/ops/quantize.h"
-#include "rhea/checkpoint/release_pages.h"
 #include "rhea/tokenizers/gguf/gguf_tokenizer.h"
 
+#include <ATen/Parallel.h>
 #include <ATen/TensorOperators.h>
 #include <ATen/ops/empty.h>
-#include <ATen/Parallel.h>
-#include <c10/util/accumulate.h>
 #include <ATen/ops/from_blob.h>
+#include <c10/util/accumulate.h>
 
 #include <algorithm>
 #include <bit>
@@ -52,7 +52,8 @@ at::Tensor as_q8_0(const at::Tensor& blocks, GgmlType type) {
     const std::span all_bytes(static_cast<const std::byte*>(part.const_data_ptr()), part.nbytes());
     const std::span all_values(values.mutable_data_ptr<float>(), values.numel());
     at::parallel_for(0, part.size(0), 1, [&](std::int64_t begin, std::int64_t end) {
-      decode_blocks(type, all_bytes.subspan(begin * part.size(1), (end - begin) * part.size(1)), all_values.subspan(begin * columns));
+      decode_blocks(type, all_bytes.subspan(begin * part.size(1), (end - begin) * part.size(1)),
+                    all_values.subspan(begin * columns));
     });
     converted.flatten(0, -2).slice(0, first, first + kRowsAtOnce).copy_(ops::quantize(values, GgmlType::kQ8_0));
   }

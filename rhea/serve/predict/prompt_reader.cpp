@@ -317,7 +317,7 @@ PromptRow PromptReader::read(const JsonView& record, std::set<std::string>* warn
           .json = {},
           .messages = std::move(chat.messages),
           .tools = chat.tools,
-          .variables = template_variables_of(record),
+          .variables = chat.variables,
           .defect = chat.defect};
 }
 

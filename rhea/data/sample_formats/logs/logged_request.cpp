@@ -179,7 +179,8 @@ ChatRecord read_request_body(const JsonView& body) {
   if (std::string defect = unread_context_defect(body); !defect.empty()) {
     return {.defect = std::move(defect)};
   }
-  ChatRecord request{.tools = tools_of_request(body)};
+  ChatRecord request{.tools = tools_of_request(body),
+                     .variables = body.is_object() ? template_variables_of(body) : TemplateVariables()};
   if (const std::string text = text_of_listed_parts(body); !text.empty() && !names_member(body, {"messages"})) {
     request.messages = {make_message("user", text)};
   } else if (!input->is_string() || names_member(body, {"messages"})) {

@@ -70,10 +70,10 @@ std::string without_thought_marks(std::string_view reasoning) {
   return std::string(trimmed(reasoning));
 }
 
-TemplateVariables variables_of(const Rollout& rollout) {
+TemplateVariables variables_of(const Rollout& rollout, const ChatRecordReader& reader) {
   const std::string place = "the episode's record";
   std::string text = rollout.record.columns;
-  return template_variables_of(JsonParser().parse(place, text, /*has_long_integers=*/true));
+  return reader.read(JsonParser().parse(place, text, /*has_long_integers=*/true)).variables;
 }
 
 // The reader marks a prompt as not to be trained on, which is no part of the user's messages.
@@ -146,7 +146,7 @@ void EpisodeChat::read_prompt(Rollout& rollout) const {
 
 void EpisodeChat::render_prompt(Rollout& rollout) const {
   rollout.prompt_tokens = tokenizer_->encode_with_special_tokens(
-      renderer_.render_prompt({rollout.prompt_messages, rollout.tools, variables_of(rollout)}));
+      renderer_.render_prompt({rollout.prompt_messages, rollout.tools, variables_of(rollout, reader_)}));
   rollout.prompt = last_user_message(*tokenizer_, rollout.prompt_tokens);
 }
 
@@ -174,7 +174,7 @@ std::string EpisodeChat::text_after_response(const Rollout& rollout, std::span<c
   for (const jinja::Value& stand_in : stand_ins_for(rollout.messages.back())) {
     chat[1] = stand_in;
     try {
-      const std::string text = renderer_.render_prompt({chat, rollout.tools, variables_of(rollout)});
+      const std::string text = renderer_.render_prompt({chat, rollout.tools, variables_of(rollout, reader_)});
       if (const std::size_t mark = text.rfind(kResponseMark); mark != std::string::npos) {
         return text.substr(mark + kResponseMark.size());
       }
