@@ -12,6 +12,7 @@ Where that includes a right answer, only as many probes count as the base gets r
 
 import argparse
 import json
+import math
 import statistics
 from collections import Counter
 from collections.abc import Sequence
@@ -64,7 +65,7 @@ def train_and_score(model: str, task: Task, run: Path, settings: Sequence[str]) 
 
 def is_within_noise(own: Sequence[float], alone: Sequence[float]) -> bool:
     losses = [b - a for a, b in zip(own, alone, strict=True)]
-    return statistics.mean(losses) <= 2 * statistics.stdev(losses) / len(losses) ** 0.5
+    return statistics.mean(losses) <= 2 * statistics.stdev(losses) / math.sqrt(len(losses))
 
 
 def compare(defaults: Scores, alone: Scores, possible: int) -> Record:

@@ -113,6 +113,10 @@ bool has_trained_calls(const jinja::Value& message) {
   return is_trained_response(message) && get_field(message, "tool_calls").truth();
 }
 
+bool has_trained_reasoning(const jinja::Value& message) {
+  return is_trained_response(message) && has_reasoning(message);
+}
+
 // Masks these responses in `input`, and returns the chat that trains on them alone.
 std::vector<jinja::Value> set_aside(std::span<const std::size_t> responses, ChatInput& input) {
   std::vector<jinja::Value> messages = jinja::iterate(input.messages);
@@ -251,7 +255,8 @@ Sample ChatRenderer::render_chat(Chat chat, TrainOn train_on, std::vector<jinja:
   const bool is_verbatim = options_.thinking == kThinkingVerbatim;
   const bool can_set_aside = rest != nullptr && train_on == TrainOn::kAssistant && !is_verbatim;
   sample.text = rendered.text;
-  sample.has_reasoning = renders_reasoning(input, sample.text);
+  sample.has_reasoning =
+      (!is_verbatim && std::ranges::any_of(messages, has_trained_reasoning)) || renders_reasoning(input, sample.text);
   const bool needs_graft =
       !dropped.empty() && !is_verbatim && (can_set_aside || train_on == TrainOn::kLast) && has_other_history(input, sample);
   std::erase_if(dropped, [&](std::size_t i) { return train_on == TrainOn::kLast || is_masked(messages[i]); });

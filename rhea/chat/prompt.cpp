@@ -171,7 +171,6 @@ void insert_reasoning(std::string_view prompt, std::string_view thought, const T
     const Junction junction{.shared = prompt.size(), .response = answer, .inserted = written};
     move_targets(junction, prompt.size(), /*starts_turn=*/false, *sample.targets);
   }
-  sample.has_reasoning = true;
 }
 
 }  // namespace rhea

@@ -213,7 +213,14 @@ def test_changed_and_reverted_pins_are_installed(checkout):
         assert checkout.pip_calls("requirements.txt")
 
 
-@pytest.mark.parametrize("file", ["requirements.txt", pytest.param("requirements-tests.txt", marks=pytest.mark.long), pytest.param("requirements-models.txt", marks=pytest.mark.long)])
+@pytest.mark.parametrize(
+    "file",
+    [
+        "requirements.txt",
+        pytest.param("requirements-tests.txt", marks=pytest.mark.long),
+        pytest.param("requirements-models.txt", marks=pytest.mark.long),
+    ],
+)
 def test_failure_is_reported_and_retried(checkout, file):
     output = checkout.run("--tests", FAIL_ON=file, status=1)
     assert "ERROR" in output and file in output

@@ -259,8 +259,17 @@ def int16_references_round_as_the_policy_does(folder):
     """Before the first update, the policy is its reference."""
     set_up(folder)
     for kind in "lora", "none":
-        train("dpo", folder, kind, f"adapter.kind={kind}", "training.mixed_precision_param=auto", "training.steps=1",
-              "adapter.train_tokens=none", "optimizer.lr=1e-30", env=WITHOUT_BF16)
+        train(
+            "dpo",
+            folder,
+            kind,
+            f"adapter.kind={kind}",
+            "training.mixed_precision_param=auto",
+            "training.steps=1",
+            "adapter.train_tokens=none",
+            "optimizer.lr=1e-30",
+            env=WITHOUT_BF16,
+        )
         margin = json.loads(pathlib.Path(folder, kind, "eval/results.json").read_text())["models"][1]["metrics"]["reward_margin"]
         require(abs(margin["value"]) < 1e-5, f"{kind}: {margin}")
     margin = metrics(f"{folder}/none")[0]["train_reward_margin"]

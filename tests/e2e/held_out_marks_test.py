@@ -59,8 +59,8 @@ def test_the_column_holds_in_a_named_sheet():
 
 
 def test_only_later_records_have_the_mark():
-    records = [{"prompt": f"TRAINROW {i}", "response": "a"} for i in range(40)]
-    write_records("a.jsonl", [*records, {"prompt": "TESTROW", "response": "a", "split": "test"}])
+    records = [{"prompt": f"TRAINROW {i}", "response": "a"} | ({"split": None} if i % 2 else {}) for i in range(40)]
+    write_records("a.jsonl", [*records, {"prompt": "TESTROW", "response": "a", "split": "holdout"}])
     assert trained_words("a.jsonl") == {"TRAINROW"}
 
 
@@ -72,13 +72,21 @@ def test_marks_without_training_rows_stop():
 
 
 def test_the_names_of_test_files():
-    pairs = ["data:test_data", "TrainData:TestData", "trainset:testset", "tickets:tickets (test)", "march:holdout"]
-    for folder, pair in enumerate([*pairs, "urine:blood_test"]):
+    pairs = [
+        "data:test_data",
+        "TrainData:TestData",
+        "trainset:testset",
+        "tickets:tickets (test)",
+        "march:held-out",
+        "a:Test set/b",
+    ]
+    for folder, pair in enumerate([*pairs, "testimonials:dev_blog"]):
         for name, word in zip(pair.split(":"), ("TRAINROW", "TESTROW"), strict=True):
             write(f"d{folder}/{name}.csv", rows(word, 20))
         if pair in pairs:
             require_error(inspect(f"d{folder}", *COLUMNS, check=False), "whose name says")
-    assert trained_words(f"d{len(pairs)}", *COLUMNS) == {"TRAINROW", "TESTROW"}
+    assert trained_words(f"d{len(pairs)}", *COLUMNS) == trained_words("d0", *COLUMNS, "dataset.split=") == {"TRAINROW", "TESTROW"}
+    require_error(inspect("d0/*.csv", *COLUMNS, "dataset.split=train", check=False), "whose name says")
     require_error(rhea("classifier", "base", "d0", "job.dump_folder=run", check=False), "whose name says")
 
 

@@ -1,4 +1,5 @@
 """Models from Ollama's store, split GGUF models, and hub models that are rejected before their weights are downloaded."""
+
 import functools
 import hashlib
 import json
@@ -21,8 +22,15 @@ def start_hub():
 
 
 def run(folder, *arguments, **more):
-    environment = {"HF_HOME": f"{folder}/hf", "HF_HUB_CACHE": f"{folder}/hf/hub", "HF_ENDPOINT": HUB.address, "HF_TOKEN": "",
-                   "HF_HUB_OFFLINE": "0", "no_proxy": "127.0.0.1", "OLLAMA_MODELS": f"{folder}/.ollama/models"}
+    environment = {
+        "HF_HOME": f"{folder}/hf",
+        "HF_HUB_CACHE": f"{folder}/hf/hub",
+        "HF_ENDPOINT": HUB.address,
+        "HF_TOKEN": "",
+        "HF_HUB_OFFLINE": "0",
+        "no_proxy": "127.0.0.1",
+        "OLLAMA_MODELS": f"{folder}/.ollama/models",
+    }
     return rhea(*arguments, check=False, env=environment | more, cwd=folder)
 
 
@@ -47,8 +55,10 @@ def require_reference(result):
 
 
 def require_error(result, *phrases):
-    require(result.returncode in (1, 2) and all(phrase in result.stderr for phrase in phrases),
-            f"{result.args}: expected {phrases}, got exit {result.returncode}: {result.stderr}")
+    require(
+        result.returncode in (1, 2) and all(phrase in result.stderr for phrase in phrases),
+        f"{result.args}: expected {phrases}, got exit {result.returncode}: {result.stderr}",
+    )
 
 
 def rewrite(folder, name, architecture="llama", change=None, **options):
@@ -95,8 +105,16 @@ def ollama_names_are_found(folder):
     for name in ("mine", "user/model:v1", "hf.co/org/a:q8_0"):
         require_reference(generate(folder, name))
     require_reference(generate(folder, "llama3.2:1b", OLLAMA_MODELS="", HOME=folder))
-    tuned = run(folder, "finetune", "model.path=llama3.2:1b", "dataset.path=texts.jsonl", "dataset.format=text",
-                "training.steps=2", "training.seq_len=32", "job.dump_folder=tuned")
+    tuned = run(
+        folder,
+        "finetune",
+        "model.path=llama3.2:1b",
+        "dataset.path=texts.jsonl",
+        "dataset.format=text",
+        "training.steps=2",
+        "training.seq_len=32",
+        "job.dump_folder=tuned",
+    )
     require(tuned.returncode == 0 and generate(folder, "tuned").returncode == 0, tuned.stderr)
     require(len(HUB.requests) == requests, "the hub was asked for an installed model")
     require_error(generate(folder, "llama3.2:3b"), "ollama pull llama3.2:3b", "Installed: llama3.2:1b")
@@ -128,6 +146,7 @@ def unsupported_models_are_not_downloaded(folder):
         def change(writer):
             writer.add_string("general.description", "x" * 1_500_000)  # more than the first request fetches
             writer.add_tensor("large.weight", numpy.zeros((45_000, 198), numpy.uint8), raw_dtype=gguf.GGMLQuantizationType[kind])
+
         return change
 
     publish("org/iq", rewrite(folder, "iq", change=add_large("IQ2_XXS"), split_max_tensors=12))
@@ -150,7 +169,8 @@ def validate_looks_at_the_weights_that_are_used(folder):
     def validate(model):
         pathlib.Path(folder, "tune.toml").write_text(
             f'[model]\npath = "{model}"\n[adapter]\nrank = 2\n[training]\nseq_len = 32\n'
-            '[dataset]\npath = "texts.jsonl"\nformat = "text"\n')
+            '[dataset]\npath = "texts.jsonl"\nformat = "text"\n'
+        )
         return run(folder, "validate", "tune.toml", "--memory", "4")
 
     result = validate("org/both:Q4_K_M")

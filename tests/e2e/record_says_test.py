@@ -1,7 +1,5 @@
 """The structure of a chat, a pair or a logged call decides whether it is trained on."""
 
-import json
-
 from record_files import assistant, run, user, write
 from tiny_base import require_error, warnings_of
 from tiny_vision import write_picture

@@ -10,8 +10,21 @@ import shutil
 
 import pytest
 
-from faulty_storage import (ATTEMPTS, FINETUNE, FOREVER, PRETRAINING, SHARDED, TUNING, Fault, differences, result_files, run_in,
-                            run_with, trace_calls, write_inputs)
+from faulty_storage import (
+    ATTEMPTS,
+    FINETUNE,
+    FOREVER,
+    PRETRAINING,
+    SHARDED,
+    TUNING,
+    Fault,
+    differences,
+    result_files,
+    run_in,
+    run_with,
+    trace_calls,
+    write_inputs,
+)
 from program import repeats
 
 pytestmark = pytest.mark.scalable
@@ -22,8 +35,16 @@ COMMANDS = {
     "pretrain": ["pretrain", *PRETRAINING],
     "sharded": SHARDED,
     "dpo": ["dpo", *TUNING, "dataset.path=pairs.jsonl", "dataset.overlong=truncate"],
-    "grpo": ["grpo", *TUNING, "dataset.path=prompts.jsonl", "grpo.rewards=regex", "grpo.regex=[a-z]", "grpo.group_size=2",
-             "grpo.max_new_tokens=4", "grpo.save_completions_freq=2"],
+    "grpo": [
+        "grpo",
+        *TUNING,
+        "dataset.path=prompts.jsonl",
+        "grpo.rewards=regex",
+        "grpo.regex=[a-z]",
+        "grpo.group_size=2",
+        "grpo.max_new_tokens=4",
+        "grpo.save_completions_freq=2",
+    ],
     "eval": ["eval", "run", "eval.output=scores", "dataset.cache_folder=cache"],
     "export": ["export", "run", "merged"],
     "export_gguf": ["export", "run", "merged.gguf"],

@@ -1,4 +1,5 @@
 """Data files as people save them, through `rhea data inspect`, `rhea validate` and `rhea finetune`."""
+
 import gzip
 import json
 import pathlib
@@ -20,11 +21,19 @@ CLEAN = f'question,answer\nTea?,"{CAFE}"\nWhen?,At ten.\n'
 def write_model(folder):
     """A Llama of one layer with zero weights and a byte tokenizer."""
     rhea("tokenize", "--train", 259, "--special", "<|im_end|>", "--output", folder, folder.parent / "texts.jsonl")
-    config = {"model_type": "llama", "hidden_size": 32, "intermediate_size": 32, "num_hidden_layers": 1,
-              "num_attention_heads": 1, "vocab_size": 259, "tie_word_embeddings": True}
+    config = {
+        "model_type": "llama",
+        "hidden_size": 32,
+        "intermediate_size": 32,
+        "num_hidden_layers": 1,
+        "num_attention_heads": 1,
+        "vocab_size": 259,
+        "tie_word_embeddings": True,
+    }
     (folder / "config.json").write_text(json.dumps(config))
     (folder / "chat_template.jinja").write_text(
-        "{% for m in messages %}{{ m.role }}:{{ m.content }}<|im_end|>{% endfor %}{{ 'assistant:' if add_generation_prompt }}")
+        "{% for m in messages %}{{ m.role }}:{{ m.content }}<|im_end|>{% endfor %}{{ 'assistant:' if add_generation_prompt }}"
+    )
     shapes = {"embed_tokens": [259, 32], "norm": [32]}
     shapes |= {f"layers.0.{name}_layernorm": [32] for name in ("input", "post_attention")}
     shapes |= {f"layers.0.self_attn.{name}_proj": [32, 32] for name in "qkvo"}
@@ -48,14 +57,15 @@ def run(folder, path, *settings, command=("data", "inspect"), fails=False):
     model = pathlib.Path(folder) / "model"
     if not model.exists():
         write_model(model)
-    result = rhea(*command, f"model.path={model}", f"dataset.path={path}", "validation.enable=false", *settings,
-                  cwd=folder, check=not fails)
+    result = rhea(
+        *command, f"model.path={model}", f"dataset.path={path}", "validation.enable=false", *settings, cwd=folder, check=not fails
+    )
     require(not fails or result.returncode in (1, 2), f"{path} {settings} ended with {result.returncode}")
     return result
 
 
 def sequences(result):
-    return result.stdout[result.stdout.index("\n-- positions"):]
+    return result.stdout[result.stdout.index("\n-- positions") :]
 
 
 def says(text, *parts):
@@ -86,6 +96,7 @@ def csv_variants(folder):
 
 def write_workbook(path, sheets):
     """A cell is text, or the XML of a cell."""
+
     def cell(value):
         return value if value.startswith("<c") else f'<c t="inlineStr"><is><t>{value}</t></is></c>'
 
@@ -104,8 +115,14 @@ def write_workbook(path, sheets):
 
 
 def workbooks(folder):
-    cells = [('t="s"', 0, "a &\nb"), ('s="1"', 45352, "2024-03-01"), ('s="2"', 0.07, "7%"), ('s="3"', 0.4375, "10:30"),
-             ('s="4"', 0.30000000000000004, "0.3"), ('t="b"', 1, "TRUE")]
+    cells = [
+        ('t="s"', 0, "a &\nb"),
+        ('s="1"', 45352, "2024-03-01"),
+        ('s="2"', 0.07, "7%"),
+        ('s="3"', 0.4375, "10:30"),
+        ('s="4"', 0.30000000000000004, "0.3"),
+        ('t="b"', 1, "TRUE"),
+    ]
     faq = [["Our shop"], ["Question", "", "Answer"], ["Why?", "", '<c t="e"><v>#N/A</v></c>']]
     faq += [["What?", f'<c r="C{row}" {kind}><v>{value}</v></c>'] for row, (kind, value, _) in enumerate(cells, 4)]
     result = run(folder, write_workbook(f"{folder}/a.xlsx", {"Notes": [["Read me"]], "FAQ": faq}))
@@ -119,8 +136,11 @@ def workbooks(folder):
 
 @pytest.mark.core
 def proposed_column_maps_work(folder):
-    for content in ["text,category\nIN,OUT\n", 'Answer text,"Question, as asked"\nOUT,IN\n',
-                    "ticket_id,agentReply,customer's words\n7,OUT,IN\n"]:
+    for content in [
+        "text,category\nIN,OUT\n",
+        'Answer text,"Question, as asked"\nOUT,IN\n',
+        "ticket_id,agentReply,customer's words\n7,OUT,IN\n",
+    ]:
         path = write(folder, "columns.csv", content)
         proposal = shlex.split(run(folder, path, fails=True).stderr.rsplit(", add ", 1)[1].splitlines()[0])
         says(sequences(run(folder, path, *proposal)), "user:IN<|im_end|>assistant:\u203aOUT<")
@@ -144,8 +164,10 @@ def parquet_tool_calls(folder):
 def subsets(folder):
     for name in ("all/train-0", "all/extra-0", "part/train-0"):
         write(folder, f"set/{name}.jsonl", json.dumps({"text": f"[{name}]"}))
-    card = ("---\nconfigs:\n- config_name: all\n  default: true\n  data_files:\n  - {split: train, path: all/train-*}\n"
-            "  - {split: more, path: ['**/extra-*']}\n- config_name: part\n  data_dir: part\n---\n# Card\n")
+    card = (
+        "---\nconfigs:\n- config_name: all\n  default: true\n  data_files:\n  - {split: train, path: all/train-*}\n"
+        "  - {split: more, path: ['**/extra-*']}\n- config_name: part\n  data_dir: part\n---\n# Card\n"
+    )
     write(folder, "set/README.md", card)
     for setting, expected in [("subset=", "all/train-0"), ("split=more", "all/extra-0"), ("subset=part", "part/train-0")]:
         shown = sequences(run(folder, "set", f"dataset.{setting}"))
@@ -158,8 +180,17 @@ def subsets(folder):
 def commands_agree(folder):
     """Two of three responses of equal length lie beyond the sequence."""
     path = write(folder, "a.csv", f"question,answer\n{'x' * 70},Yes\n{'y' * 70},Yes\n\x1b[31mRed?,Yes\n")
-    settings = ["training.seq_len=64", "training.steps=1", "validation.enable=true", f"validation.path={path}",
-                "result.answers=0", "job.dump_folder=run", "dataset.overlong=truncate", "--nproc", "1"]
+    settings = [
+        "training.seq_len=64",
+        "training.steps=1",
+        "validation.enable=true",
+        f"validation.path={path}",
+        "result.answers=0",
+        "job.dump_folder=run",
+        "dataset.overlong=truncate",
+        "--nproc",
+        "1",
+    ]
     broken = write(folder, "b.jsonl", '{"prompt": "a", "completion": "b"}\n{"messages": [{"role": "assistant"}]}\n')
     for command in (["finetune"], ["validate"], ["data", "inspect", "run/config.toml"]):
         log = run(folder, path, *settings, command=command).stderr

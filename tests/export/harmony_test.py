@@ -267,7 +267,11 @@ def test_the_server_drops_no_call(client):
     function = {"name": "forecast", "arguments": json.dumps(ARGUMENTS)}
     calls = answer("", tool_calls=[{"id": name * 9, "type": "function", "function": function} for name in "ab"])
     second = RESULT | {"tool_call_id": "b" * 9}
-    apart = [each for call, result in zip(calls["tool_calls"], [RESULT, second], strict=True) for each in (answer("", tool_calls=[call]), result)]
+    apart = [
+        each
+        for call, result in zip(calls["tool_calls"], [RESULT, second], strict=True)
+        for each in (answer("", tool_calls=[call]), result)
+    ]
     together, alone = (
         client.create(model="tuned", messages=[user("A"), *turns], tools=TOOLS, max_tokens=1).usage.prompt_tokens
         for turns in ([calls, RESULT, second], apart)

@@ -18,7 +18,9 @@ from transformers import AutoConfig, AutoModelForCausalLM, AutoModelForImageText
 
 torch.set_num_threads(1)
 PROMPT = "The tide is high at noon."
-TEXT = dict(vocab_size=320, hidden_size=64, intermediate_size=96, num_hidden_layers=2, num_attention_heads=4, num_key_value_heads=2)
+TEXT = dict(
+    vocab_size=320, hidden_size=64, intermediate_size=96, num_hidden_layers=2, num_attention_heads=4, num_key_value_heads=2
+)
 TEXT |= dict(pad_token_id=0, bos_token_id=None, eos_token_id=None)
 ROPE = dict(rope_type="default", rope_theta=5e5, mrope_section=[4, 2, 2])
 VISION = dict(depth=1, hidden_size=32, intermediate_size=32, num_heads=2, out_hidden_size=64)
@@ -62,7 +64,7 @@ def rhea_loss(folder):
 
 
 def reference_loss(model):
-    tokenizer = Tokenizer.from_file("tiny/tokenizer.json")
+    tokenizer = Tokenizer.from_file(f"{model.name_or_path or 'tiny'}/tokenizer.json")
     end = tokenizer.token_to_id(json.loads(Path("tiny/tokenizer_config.json").read_text())["eos_token"])
     tokens = torch.tensor([end, *tokenizer.encode(PROMPT).ids])
     with torch.no_grad():
@@ -82,7 +84,9 @@ def with_flat_keys(config):
     """Returns Qwen2.5-VL's config as it is published."""
     text = config.pop("text_config")
     rope = text.pop("rope_parameters")
-    return text | config | dict(rope_theta=rope["rope_theta"], rope_scaling=dict(type="mrope", mrope_section=rope["mrope_section"]))
+    return (
+        text | config | dict(rope_theta=rope["rope_theta"], rope_scaling=dict(type="mrope", mrope_section=rope["mrope_section"]))
+    )
 
 
 @pytest.mark.parametrize("model_type", MULTIMODAL)
@@ -141,7 +145,7 @@ def random_blocks(kind, shape):
 def with_blocks(path, kind, convert):
     reader, writer = gguf.GGUFReader("model.gguf"), gguf.GGUFWriter(path, "llama")
     for name, field in reader.fields.items():
-        if not name.startswith("GGUF.") and name != "general.architecture" and field.contents() != []:
+        if not name.startswith("GGUF.") and name != "general.architecture":
             writer.add_key_value(name, field.contents(), field.types[0], field.types[-1] if len(field.types) > 1 else None)
     for tensor in reader.tensors:
         data, stored = convert(random_blocks(kind, tensor.data.shape)) if tensor.data.ndim == 2 else (tensor.data, None)
@@ -161,6 +165,10 @@ def test_a_gguf_type_without_kernels(name):
     kind, q8_0 = gguf.GGMLQuantizationType[name], gguf.GGMLQuantizationType.Q8_0
     config = AutoConfig.for_model("llama", **TEXT | dict(hidden_size=256, intermediate_size=512, num_hidden_layers=1))
     save(AutoModelForCausalLM.from_config(config), "model")
+    tokenizer = json.loads(Path("model/tokenizer.json").read_text())
+    tokenizer["model"]["vocab"]["ti"] = tokenizer["model"]["vocab"].pop("~")
+    tokenizer["model"]["merges"] = ["t i"]  # the gguf package writes no empty list
+    Path("model/tokenizer.json").write_text(json.dumps(tokenizer))
     rhea("export", "model", "model.gguf", "--type", "F32")
     own = with_blocks("own.gguf", kind, lambda blocks: (blocks, kind))
     rounded = with_blocks("q8_0.gguf", kind, lambda blocks: (gguf.quantize(gguf.dequantize(blocks, kind), q8_0), q8_0))

@@ -83,7 +83,14 @@ MODELS = {
     "glm4_moe_lite": ("glm4_moe_lite", dict(LATENT, v_head_dim=48)),
     "glm4_moe": (
         "glm4_moe",
-        dict(head_dim=32, attention_bias=True, use_qk_norm=True, n_routed_experts=8, num_experts_per_tok=3, moe_intermediate_size=32),
+        dict(
+            head_dim=32,
+            attention_bias=True,
+            use_qk_norm=True,
+            n_routed_experts=8,
+            num_experts_per_tok=3,
+            moe_intermediate_size=32,
+        ),
     ),
     "granite": ("granite", MULTIPLIERS),
     "granite4": (

@@ -151,7 +151,10 @@ def final_losses(server, experiment):
     return [by_key(tracked, "metrics")["eval/tuned/loss"] for tracked in server.runs(experiment)]
 
 
-@pytest.mark.parametrize("kind", ["copy", pytest.param("rollback", marks=pytest.mark.long), pytest.param("rollback_without_state", marks=pytest.mark.long)])
+@pytest.mark.parametrize(
+    "kind",
+    ["copy", pytest.param("rollback", marks=pytest.mark.long), pytest.param("rollback_without_state", marks=pytest.mark.long)],
+)
 def test_a_fork_gets_its_own_run(tmp_path, server, kind):
     os.environ["MLFLOW_EXPERIMENT_NAME"] = kind
     run = prepare(tmp_path) / "run"
