@@ -93,7 +93,10 @@ std::vector<bool> find_seen_examples(const Candidate& candidate, const DatasetCo
   if (const auto same = trained_examples_of(candidate)) {
     add_marks(*same, marks);
   }
-  if (std::ranges::count(marks, true) == 0 && names_training_file(scored, model_of(candidate).description.dataset)) {
+  const bool knows_examples =
+      !recorded_examples(candidate.name, *task.origin->model->runs).value_or(TrainedExamples()).hashes.empty();
+  if (!knows_examples && std::ranges::count(marks, true) == 0 &&
+      names_training_file(scored, model_of(candidate).description.dataset)) {
     marks.flip();
   }
   if (is_task_of_classifier(task)) {

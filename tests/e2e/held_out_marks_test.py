@@ -77,7 +77,7 @@ def test_the_names_of_test_files():
         "TrainData:TestData",
         "trainset:testset",
         "tickets:tickets (test)",
-        "march:held-out",
+        "march:held-out", "v1.2:v1.2_test",
         "a:Test set/b",
     ]
     for folder, pair in enumerate([*pairs, "testimonials:dev_blog"]):
@@ -122,3 +122,27 @@ def test_a_column_map_asks_what_a_status_means():
 def test_a_short_first_row_is_not_lost():
     Path("new.csv").write_text("refund please\nmy parcel is late\n")
     require_error(rhea("predict", "base", "new.csv", "--output", "out.csv", check=False), "may be a prompt")
+
+
+def test_splits_under_another_name_stop():
+    require_error(inspect(write("a.csv", MARKED, "Set"), *COLUMNS, check=False), "marks rows as test data")
+    for name in "train", "test", "more":
+        write(f"d/{name}.csv", rows(f"{name.upper()}ROW", 20))
+    require_error(inspect("d", *COLUMNS, check=False), "more.csv belongs to no split")
+    assert trained_words("d", *COLUMNS, "dataset.split=train") == {"TRAINROW"}
+    Path("d/more.csv").write_text("id,prediction\n1,0\n")
+    assert trained_words("d", *COLUMNS) == {"TRAINROW"}
+
+
+def test_a_run_is_known_by_its_rows_and_not_by_its_folder():
+    write("d/tickets.csv", rows("TRAINROW", 40))
+    rhea("finetune", "base", "d", *COLUMNS, "training.steps=2", "job.dump_folder=run")
+
+    def second_round(table):
+        return rhea("data", "inspect", "finetune", "run", write("new.csv", table), check=False)
+
+    require_error(second_round(rows("TRAINROW", 30, labels=["repair"])), "corrects one of its earlier rows")
+    assert second_round(rows("NEWROW", 30, labels=["repair"])).returncode == 0
+    scored = rhea("eval", "run", write("d/gold.csv", rows("GOLDROW", 6)), "eval.with_base=false")
+    assert "was trained on" not in scored.stdout + scored.stderr
+    require_error(second_round(rows("NEWROW", 30, labels=["repair"])), "gold.csv is newer than the model")

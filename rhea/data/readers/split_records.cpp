@@ -60,7 +60,7 @@ bool is_training_split(const std::string& split) {
 bool is_in_split(const JsonView& record, const std::string& split) {
   const std::optional<std::string> own = split_of_record(record);
   const bool is_marked = own && !own->empty();
-  return is_marked ? *own == lower_case(split) : is_training_split(split);
+  return (is_marked && *own == lower_case(split)) || (is_training_split(split) && (!is_marked || *own == "training"));
 }
 
 std::unique_ptr<RecordReader> only_split(const SourceFile& file, std::unique_ptr<RecordReader> records) {

@@ -156,6 +156,21 @@ void score_row(const Task& task, Outcome& outcome) {
   add_column_scores(table, outcome);
 }
 
+// A label that is JSON may have its keys in any order.
+void find_labels_by_value(const Task& task, std::span<Outcome> outcomes) {
+  std::map<std::string, std::string> labels;
+  for (const auto& [label, tokens] : task.labels) {
+    labels.emplace(json_of_task(task, label).value_or(JsonAnswer()).canonical, label);
+  }
+  for (Outcome& outcome : outcomes) {
+    const std::optional<JsonAnswer> json = task.kind == TaskKind::kLabels ? json_of_task(task, outcome.text) : std::nullopt;
+    if (json && labels.contains(json->canonical) && outcome.scores["valid_label"] == 0) {
+      outcome.answer = labels.at(json->canonical);
+      outcome.scores["valid_label"] = 1;
+    }
+  }
+}
+
 }  // namespace
 
 bool calls_a_tool(std::string_view response) {
@@ -180,6 +195,7 @@ AnswerStructure answer_structure(const Task& task, std::span<const std::string> 
 }
 
 void add_structured_scores(const Task& task, std::span<Outcome> outcomes) {
+  find_labels_by_value(task, outcomes);
   if (is_scored_by_kinds(task)) {
     std::ranges::for_each(outcomes, [&task](Outcome& outcome) { score_row(task, outcome); });
     return;

@@ -9,12 +9,15 @@
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/data/survey.h"
 #include "rhea/data/table/derive_schema.h"
+#include "rhea/data/table/predicted_sheet.h"
 #include "rhea/data/table/table_dataset.h"
+#include "rhea/data/table/table_example.h"
 #include "rhea/data/table/table_records.h"
 
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <map>
 
 namespace rhea {
 namespace {
@@ -35,6 +38,56 @@ bool reads_whole_files(const DatasetConfig& dataset) {
   return (dataset.split.empty() || is_training_split(dataset.split)) && dataset.weights.empty() && !dataset.streaming;
 }
 
+// Returns the place of a new row whose inputs an earlier row has with other outputs; empty if there is none.
+std::string find_correction(const DatasetConfig& earlier, const DatasetConfig& own) {
+  const TableSpec table = spec_of(own).table.value();
+  std::map<std::vector<std::string>, std::pair<std::vector<std::string>, std::string>> new_rows;
+  table_records(own)->visit([&](const JsonView& record) {
+    new_rows[table_cells(record, table.inputs)] = {labelled_cells(record, labelled_columns(record, table.output_names(), true)),
+                                                   record.file()};
+    return true;
+  });
+  std::string place;
+  table_records(earlier)->visit([&](const JsonView& record) {
+    const auto found = new_rows.find(table_cells(record, table.inputs));
+    const bool differs = found != new_rows.end() &&
+                         found->second.first != labelled_cells(record, labelled_columns(record, table.output_names(), true));
+    place = differs ? found->second.second : "";
+    return !differs;
+  });
+  return place;
+}
+
+// Returns the dataset with the earlier rounds' files. Throws Error unless those still hold what was trained on.
+DatasetConfig with_earlier_rows(const FinetuneConfig& config, const ParentModel& parent) {
+  const DatasetConfig& own = config.dataset;
+  DatasetConfig both = own;
+  both.path = with_earlier_files(spec_of(own).earlier.paths, own.path);
+  both.subset = parent.dataset.subset;  // which applies to all workbooks
+  DatasetConfig earlier = both;
+  earlier.path.resize(both.path.size() - own.path.size());
+  if (earlier.path.empty() || own.inputs != parent.dataset.inputs || !reads_whole_files(parent.dataset) ||
+      (!own.subset.empty() && own.subset != both.subset)) {
+    fail("its earlier rows cannot be added");
+  }
+  const auto run = find_saved_run(config.job, config.model.path);
+  const auto began =
+      std::filesystem::last_write_time(run != nullptr ? run->config.path : std::filesystem::path(config.model.path));
+  for (const SourceFile& file : dataset_files(earlier, earlier.path)) {
+    if (std::filesystem::last_write_time(file.path) > began) {
+      fail("{} is newer than the model", file.path.string());
+    }
+  }
+  if (const std::string place = find_correction(earlier, own); !place.empty()) {
+    fail("{} corrects one of its earlier rows, so correct that in its own file", place);
+  }
+  survey_dataset(both);
+  if (current_spec(both) == nullptr || spec_of(both).table->output_names() != spec_of(own).table->output_names()) {
+    fail("its earlier rows have other columns");
+  }
+  return both;
+}
+
 }  // namespace
 
 std::vector<std::string> with_earlier_files(std::vector<std::string> earlier, const std::vector<std::string>& given) {
@@ -47,30 +100,31 @@ std::vector<std::string> with_earlier_files(std::vector<std::string> earlier, co
 void add_earlier_rows(FinetuneConfig& config, const KeyTable& keys, const ParentModel& parent) {
   const DatasetConfig& own = config.dataset;
   const bool wants_own_rows = keys.is_given("adapter.replay") && config.adapter.replay == 0;
-  const bool has_same_inputs = is_table(own) && own.inputs == parent.dataset.inputs && spec_of(own).table;
-  const bool has_other_sheet = !own.subset.empty() && own.subset != parent.dataset.subset;
-  if (wants_own_rows || !has_same_inputs || has_other_sheet || !reads_whole_files(own) || !reads_whole_files(parent.dataset)) {
+  if (wants_own_rows || !is_table(own) || !spec_of(own).table || !reads_whole_files(own)) {
     return;
   }
-  DatasetConfig both = own;
-  both.subset = parent.dataset.subset;  // which applies to all workbooks
-  both.path = with_earlier_files(spec_of(own).earlier.paths, own.path);
-  const auto is_there = [](const std::string& path) { return std::filesystem::exists(path); };
-  bool regains_labels = false;
-  failure_of([&] {  // the plan then warns of the labels
+  std::size_t unseen = 0;
+  DatasetConfig both;
+  const std::optional<std::string> obstacle = failure_of([&] {
     const LogFilter said_by_the_plan(LogFilter::Drops::kAll);
-    if (const std::size_t unseen = count_unseen_labels(own); unseen > 0 && std::ranges::all_of(both.path, is_there)) {
-      survey_dataset(both);
-      regains_labels = current_spec(both) != nullptr &&
-                       spec_of(both).table->output_names() == spec_of(own).table->output_names() &&
-                       count_unseen_labels(both) < unseen;
-    }
+    unseen = count_unseen_labels(own);
+    both = unseen > 0 ? with_earlier_rows(config, parent) : own;
   });
-  if (regains_labels) {
-    log_info("the new rows lack labels that the model has learned, so it trains on {}. adapter.replay=0 takes the new rows alone",
-             fmt::join(both.path, ", "));
-    config.dataset = std::move(both);
+  if (unseen == 0 || (obstacle && own.path.size() > 1)) {
+    return;  // with several paths, the user has chosen which earlier rows to add
   }
+  if (obstacle) {
+    fail_usage(
+        "the new rows lack {} of the labels that the model has learned, and {}. To keep them, name the earlier rows too, as in "
+        "dataset.path=OLD,NEW. To train on the new rows alone, add adapter.replay=0",
+        unseen, *obstacle);
+  }
+  if (const LogFilter said_by_the_plan(LogFilter::Drops::kAll); count_unseen_labels(both) == unseen) {
+    return;
+  }
+  log_info("the new rows lack labels that the model has learned, so it trains on {}. adapter.replay=0 takes the new rows alone",
+           fmt::join(both.path, ", "));
+  config.dataset = std::move(both);
 }
 
 void keep_earlier_rows(FinetuneConfig& config, const FinetuneConfig& saved) {

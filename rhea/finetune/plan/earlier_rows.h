@@ -9,8 +9,9 @@ namespace rhea {
 // Returns the earlier files that are not given, and then the given ones.
 std::vector<std::string> with_earlier_files(std::vector<std::string> earlier, const std::vector<std::string>& given);
 
-// Puts the earlier rounds' files before dataset.path, which must be surveyed. Changes nothing if adapter.replay=0 is given, if
-// the user has chosen parts or proportions of the files, or if those cannot be read with today's columns.
+// Puts the earlier rounds' files before dataset.path, which must be surveyed. Changes nothing if adapter.replay=0 is given, or if
+// the user has chosen parts or proportions of the files. Throws UsageError if they are gone, have changed or contradict the new
+// rows.
 void add_earlier_rows(FinetuneConfig& config, const KeyTable& keys, const ParentModel& parent);
 
 // Gives a run that resumes the files that add_earlier_rows() has added.

@@ -8,11 +8,13 @@
 #include "rhea/core/lower_case.h"
 #include "rhea/core/printable.h"
 #include "rhea/data/files/dataset_splits.h"
+#include "rhea/data/files/decompress.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/readers/split_records.h"
 #include "rhea/data/readers/tables/table_reader.h"
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/data/sample_formats/column_map.h"
+#include "rhea/data/sample_formats/detect_format.h"
 #include "rhea/data/table/table_records.h"
 #include "rhea/hub/hub.h"
 #include "rhea/hub/split_names.h"
@@ -22,6 +24,7 @@
 #include <algorithm>
 #include <cstring>
 #include <map>
+#include <ranges>
 
 namespace rhea {
 namespace {
@@ -101,8 +104,8 @@ std::string split_named_by(const std::string& name) {
   }
   std::erase(words, "");
   const std::string joined = fmt::to_string(fmt::join(words, ""));
-  if (std::ranges::count(words, "test") > 0 || joined.find("holdout") != std::string::npos ||
-      joined.find("heldout") != std::string::npos) {
+  if (std::ranges::count(words, "test") + std::ranges::count(words, "testing") > 0 ||
+      joined.find("holdout") != std::string::npos || joined.find("heldout") != std::string::npos) {
     return "test";
   }
   if (std::ranges::count(words, "validation") > 0) {
@@ -184,15 +187,18 @@ bool adopt_split_column(TrainConfig& config, bool chooses_training, bool chooses
 
 // Looks at the names of the file and of those of its folders that not all files share. Texts have titles such as
 // "blood-test.txt", and sources have folders of tests, so there only a whole name beside "train" counts.
-bool is_named_as_held_out(const SourceFile& file, const std::filesystem::path& shared, bool has_training_text) {
-  const auto holds_out = [](const std::string& name) {
-    const std::string split = split_named_by(name.substr(0, name.find('.')));
+bool is_named_as_held_out(const SourceFile& file, const std::filesystem::path& shared, bool has_training_name) {
+  const auto holds_out = [&](const std::filesystem::path& name) {
+    const std::string split =
+        has_training_name && split_named_by(name).empty() ? split_of(lower_case(name)) : split_named_by(name);
     return split == "test" || split == "validation";
   };
+  std::filesystem::path own = file.path.lexically_relative(shared);
+  own = (is_compressed_suffix(own.extension().string()) ? own.replace_extension() : own).replace_extension();
   if (!is_records(file.kind)) {
-    return has_training_text && singular_words(file.path.stem().string()).size() == 1 && holds_out(file.path.filename());
+    return has_training_name && singular_words(own.filename().string()).size() == 1 && holds_out(own.filename());
   }
-  return std::ranges::any_of(file.path.lexically_relative(shared), holds_out);
+  return std::ranges::any_of(own, holds_out);
 }
 
 void reject_held_out_files(const DatasetConfig& dataset, const std::string& path) {
@@ -203,9 +209,11 @@ void reject_held_out_files(const DatasetConfig& dataset, const std::string& path
       shared = shared.parent_path();
     }
   }
-  const bool has_training_text =
-      std::ranges::any_of(files, [](const SourceFile& file) { return lower_case(file.path.stem()) == "train"; });
-  const auto is_held_out = [&](const SourceFile& file) { return is_named_as_held_out(file, shared, has_training_text); };
+  const bool has_training_name = std::ranges::any_of(files, [](const SourceFile& file) {
+    const std::string name = lower_case(file.path.stem());
+    return name == "train" || (is_records(file.kind) && name.ends_with("train"));
+  });
+  const auto is_held_out = [&](const SourceFile& file) { return is_named_as_held_out(file, shared, has_training_name); };
   if (const auto file = std::ranges::find_if(files, is_held_out);
       file != files.end() && !std::ranges::all_of(files, is_held_out)) {
     fail_usage(
@@ -231,6 +239,67 @@ bool is_small_local_stream(const DatasetConfig& dataset) {
 bool has_local_records(const DatasetConfig& dataset) {
   return std::ranges::none_of(dataset.path, is_hub_dataset) &&
          std::ranges::any_of(dataset_files(dataset, dataset.path), is_records, &SourceFile::kind);
+}
+
+std::vector<std::string> first_columns(const DatasetConfig& dataset, const SourceFile& file) {
+  std::vector<std::string> names;
+  const auto take_names = [&names](const JsonView& record) {
+    std::ranges::transform(record.names(), std::back_inserter(names), canonical_field_name);
+    return false;
+  };
+  failure_of([&] { visit_records({&file, 1}, dataset.inputs, take_names, read_options(dataset)); });
+  return names;
+}
+
+// Of a folder with splits, only the training files are read. A further file with their columns may be meant as one.
+void reject_files_without_split(const DatasetConfig& dataset, const std::string& folder) {
+  const std::vector<SourceFile> trained = dataset_files(dataset, {folder});
+  const SourceFile& first = trained.front();
+  for (const std::string& name : is_records(first.kind) && sharded_split(first.path.lexically_relative(folder)).empty()
+                                     ? names_in(folder)
+                                     : std::vector<std::string>()) {
+    const std::filesystem::path path = std::filesystem::path(folder) / name;
+    const bool is_left = split_of(lower_case(first.path.lexically_relative(folder))) == "train" &&
+                         split_of(lower_case(name)).empty() && path.extension() == first.path.extension() &&
+                         std::ranges::count(trained, path, &SourceFile::path) == 0;
+    if (is_left && first_columns(dataset, {.path = path, .kind = first.kind}) == first_columns(dataset, first)) {
+      fail_usage(
+          "{} belongs to no split of its folder. To train on it, list the files in dataset.path. To leave it out, add "
+          "dataset.split=train",
+          path.string());
+    }
+  }
+}
+
+// A column of another name than "split" may hold nothing but splits.
+void reject_other_split_columns(const DatasetConfig& dataset) {
+  std::map<std::string, std::set<std::string>> splits;
+  std::vector<std::string> used = mapped_columns(dataset.column_map);
+  used.insert(used.end(), dataset.outputs.begin(), dataset.outputs.end());
+  used.emplace_back(kSplitColumn);
+  bool is_first = true;
+  table_records(dataset)->visit([&](const JsonView& record) {
+    for (const auto& [name, value] : record.fields()) {
+      const bool is_candidate = is_first ? !is_one_of_fields(name, kResponseNames) &&
+                                               std::ranges::count(used, canonical_field_name(name), canonical_field_name) == 0
+                                         : splits.contains(std::string(name));
+      if (const std::string split = is_candidate && value.is_string() ? split_named_by(std::string(value.string())) : "";
+          !split.empty() && value.string().find(' ') == std::string_view::npos) {
+        splits[std::string(name)].insert(split);
+      } else if (is_candidate) {
+        splits.erase(std::string(name));
+      }
+    }
+    is_first = false;
+    return !splits.empty();
+  });
+  for (const auto& [name, found] : splits) {
+    if (found.contains("train") && found.contains("test")) {
+      fail_usage(
+          "the column {:?} marks rows as test data. To hold them out, call it {:?}. To train on all, add an empty dataset.split=",
+          name, kSplitColumn);
+    }
+  }
 }
 
 // Looks at what will be trained on, however it was chosen.
@@ -273,6 +342,12 @@ bool adopt_own_splits(TrainConfig& config, const KeyTable& keys, bool may_choose
   }
   if (wants_training_data) {
     reject_test_data(dataset);
+  }
+  if (!keys.is_given("dataset.split") && has_local_records(dataset)) {
+    reject_other_split_columns(dataset);
+    for (const std::string& folder : dataset.path | std::views::filter(is_folder)) {
+      reject_files_without_split(dataset, folder);
+    }
   }
   if (!dataset.split.empty()) {
     log_other_splits(dataset);
