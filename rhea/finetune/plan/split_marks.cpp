@@ -1,0 +1,232 @@
+#include "rhea/finetune/plan/split_marks.h"
+
+#include "rhea/core/failure.h"
+#include "rhea/core/files.h"
+#include "rhea/core/lower_case.h"
+#include "rhea/data/files/byte_stream.h"
+#include "rhea/data/files/dataset_splits.h"
+#include "rhea/data/readers/field_names.h"
+#include "rhea/data/readers/split_records.h"
+#include "rhea/data/resolved_dataset.h"
+#include "rhea/data/sample_formats/column_map.h"
+#include "rhea/data/sample_formats/detect_format.h"
+#include "rhea/data/table/table_records.h"
+#include "rhea/hub/hub.h"
+#include "rhea/hub/split_names.h"
+
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <cstring>
+
+namespace rhea {
+namespace {
+
+constexpr std::uint64_t kMostSearchedBytes = std::uint64_t{1} << 30;
+
+// A JSON file may have the key in some records only. In a huge one, the first record decides.
+bool may_mark_later_rows(const SourceFile& file) {
+  if ((file.kind != SourceKind::kJsonLines && file.kind != SourceKind::kJson) || file.size == 0 ||
+      file.size > kMostSearchedBytes) {
+    return false;
+  }
+  const MappedFile mapped(file.path);
+  const auto has = [&mapped](std::string_view key) {
+    return memmem(mapped.bytes().data(), mapped.bytes().size(), key.data(), key.size()) != nullptr;
+  };
+  return has(R"("split")") || has(R"("Split")") || has(R"("SPLIT")");
+}
+
+// Returns the split that a word of the name stands for: "TestData", "trainset", "held-out", "tickets (test)". Words such as "dev"
+// and "eval" mean too many things, and count only alone.
+std::string split_named_by(const std::string& name) {
+  std::vector<std::string> words = singular_words(name);
+  for (std::string& word : words) {
+    for (const std::string_view filler : {"set", "data", "split"}) {
+      word.resize(word.size() - (word.ends_with(filler) ? filler.size() : 0));
+    }
+  }
+  std::erase(words, "");
+  const std::string joined = fmt::to_string(fmt::join(words, ""));
+  if (std::ranges::count(words, "test") + std::ranges::count(words, "testing") > 0 ||
+      joined.find("holdout") != std::string::npos || joined.find("heldout") != std::string::npos) {
+    return "test";
+  }
+  if (std::ranges::count(words, "validation") > 0) {
+    return "validation";
+  }
+  return words.size() == 1 ? split_keyword(joined) : "";
+}
+
+// Looks at the names of the file and of those of its folders that not all files share. Texts have titles such as
+// "blood-test.txt", and sources have folders of tests, so there only a whole name beside "train" counts.
+bool is_named_as_held_out(const SourceFile& file, const std::filesystem::path& shared, bool has_training_name) {
+  const auto holds_out = [&](const std::filesystem::path& name) {
+    const std::string split =
+        has_training_name && split_named_by(name).empty() ? split_of(lower_case(name)) : split_named_by(name);
+    return split == "test" || split == "validation";
+  };
+  std::filesystem::path own = file.path.lexically_relative(shared);
+  own = (is_compressed_suffix(own.extension().string()) ? own.replace_extension() : own).replace_extension();
+  if (!is_records(file.kind)) {
+    return has_training_name && singular_words(own.filename().string()).size() == 1 && holds_out(own.filename());
+  }
+  return std::ranges::any_of(own, holds_out);
+}
+
+void reject_held_out_files(const DatasetConfig& dataset, const std::string& path) {
+  const std::vector<SourceFile> files = dataset_files(dataset, {path});
+  std::filesystem::path shared = files.front().path.parent_path();
+  for (const SourceFile& file : files) {
+    while (shared.has_relative_path() && !file.path.string().starts_with(shared.string() + "/")) {
+      shared = shared.parent_path();
+    }
+  }
+  const bool has_training_name = std::ranges::any_of(files, [](const SourceFile& file) {
+    const std::string name = lower_case(file.path.stem());
+    return name == "train" || (is_records(file.kind) && name.ends_with("train"));
+  });
+  const auto is_held_out = [&](const SourceFile& file) { return is_named_as_held_out(file, shared, has_training_name); };
+  if (const auto file = std::ranges::find_if(files, is_held_out);
+      file != files.end() && !std::ranges::all_of(files, is_held_out)) {
+    fail_usage(
+        "{} includes {}, whose name says that it is held out. List the files to train on in dataset.path, with commas, or take "
+        "all "
+        "with an empty dataset.split=",
+        path, file->path.string());
+  }
+}
+
+std::vector<std::string> first_columns(const DatasetConfig& dataset, const SourceFile& file) {
+  std::vector<std::string> names;
+  const auto take_names = [&names](const JsonView& record) {
+    std::ranges::transform(record.names(), std::back_inserter(names), canonical_field_name);
+    return false;
+  };
+  failure_of([&] { visit_records({&file, 1}, dataset.inputs, take_names, read_options(dataset)); });
+  return names;
+}
+
+// Of a folder with splits, only the training files are read. A further file with their columns may be meant as one.
+void reject_files_without_split(const DatasetConfig& dataset, const std::filesystem::path& folder) {
+  const std::vector<SourceFile> trained = dataset_files(dataset, {folder});
+  const SourceFile& first = trained.front();
+  const std::filesystem::path first_name = first.path.lexically_relative(folder);
+  if (!is_records(first.kind) || split_of(lower_case(first_name)) != "train" || !sharded_split(first_name).empty()) {
+    return;
+  }
+  for (const std::string& name : names_in(folder)) {
+    const SourceFile file{.path = folder / name, .kind = first.kind};
+    const bool is_left_out = split_of(lower_case(name)).empty() && std::ranges::count(trained, file.path, &SourceFile::path) == 0;
+    if (is_left_out && file.path.extension() == first.path.extension() &&
+        first_columns(dataset, file) == first_columns(dataset, first)) {
+      fail_usage(
+          "{} belongs to no split of its folder. To train on it, list the files in dataset.path. To leave it out, add "
+          "dataset.split=train",
+          file.path.string());
+    }
+  }
+}
+
+// A column of another name than "split" may hold nothing but splits.
+void reject_other_split_columns(const DatasetConfig& dataset) {
+  std::map<std::string, std::set<std::string>> splits;
+  std::vector<std::string> used = mapped_columns(dataset.column_map);
+  used.insert(used.end(), dataset.outputs.begin(), dataset.outputs.end());
+  used.emplace_back(kSplitColumn);
+  bool is_first = true;
+  table_records(dataset)->visit([&](const JsonView& record) {
+    for (const auto& [name, value] : record.fields()) {
+      const bool is_candidate = is_first ? !is_one_of_fields(name, kResponseNames) &&
+                                               std::ranges::count(used, canonical_field_name(name), canonical_field_name) == 0
+                                         : splits.contains(std::string(name));
+      if (const std::string split = is_candidate && value.is_string() ? split_named_by(std::string(value.string())) : "";
+          !split.empty() && value.string().find(' ') == std::string_view::npos) {
+        splits[std::string(name)].insert(split);
+      } else if (is_candidate) {
+        splits.erase(std::string(name));
+      }
+    }
+    is_first = false;
+    return !splits.empty();
+  });
+  for (const auto& [name, found] : splits) {
+    if (found.contains("train") && found.contains("test")) {
+      fail_usage(
+          "the column {:?} marks rows as test data. To hold them out, call it {:?}. To train on all, add an empty dataset.split=",
+          name, kSplitColumn);
+    }
+  }
+}
+
+}  // namespace
+
+SplitColumn read_split_column(DatasetConfig dataset) {
+  constexpr std::size_t kMostSplits = 32;
+  if (dataset.inputs.empty()) {
+    dataset.inputs = mapped_columns(dataset.column_map);  // they find the header
+  }
+  const auto rows = table_records(dataset);
+  SplitColumn column;
+  for (std::size_t i = 0; i < rows->files().size(); ++i) {
+    std::set<std::string>& values = column[rows->files()[i].path.string()];
+    const bool reads_all = may_mark_later_rows(rows->files()[i]);
+    rows->visit_file(i, [&](const JsonView& record) {
+      const std::optional<std::string> value = split_of_record(record);
+      values.insert(value.value_or(""));
+      return (value || reads_all) && values.size() <= kMostSplits;
+    });
+  }
+  return column;
+}
+
+std::string value_that_means(const std::set<std::string>& values, std::string_view split) {
+  const auto means_it = [split](const std::string& value) {
+    return split_named_by(value) == split || split_of(value + ".csv") == split;
+  };
+  const auto found = std::ranges::find_if(values, means_it);
+  return found == values.end() ? "" : *found;
+}
+
+bool is_small_local_stream(const DatasetConfig& dataset) {
+  std::uint64_t bytes = 0;
+  const bool is_local = dataset.streaming && !dataset.path.empty() && std::ranges::none_of(dataset.path, is_hub_dataset);
+  const auto add_sizes = [&] {
+    for (const SourceFile& file : dataset_files(dataset, dataset.path)) {
+      bytes += file.size;
+    }
+  };
+  return is_local && !failure_of(add_sizes) && bytes <= kMostSearchedBytes;
+}
+
+bool has_local_records(const DatasetConfig& dataset) {
+  return std::ranges::none_of(dataset.path, is_hub_dataset) &&
+         std::ranges::any_of(dataset_files(dataset, dataset.path), is_records, &SourceFile::kind);
+}
+
+void reject_test_data(const DatasetConfig& dataset) {
+  for (const std::string& path : dataset.path) {
+    if (!is_hub_dataset(path) && !std::filesystem::is_regular_file(path)) {
+      reject_held_out_files(dataset, path);
+    }
+  }
+  for (const auto& [path, values] : has_local_records(dataset) ? read_split_column(dataset) : SplitColumn()) {
+    if (const std::string test = value_that_means(values, "test"); !test.empty()) {
+      fail_usage(
+          "{}: rows with {:?} in the column {:?} would be trained on. Name the training rows with dataset.split, or take all "
+          "with an empty dataset.split=",
+          path, test, kSplitColumn);
+    }
+  }
+}
+
+void reject_unclear_splits(const DatasetConfig& dataset) {
+  reject_other_split_columns(dataset);
+  for (const std::string& path : dataset.path) {
+    if (std::filesystem::is_directory(path)) {
+      reject_files_without_split(dataset, path);
+    }
+  }
+}
+
+}  // namespace rhea
