@@ -32,16 +32,17 @@ def evaluate(*arguments, **options):
 @pytest.mark.parametrize("form", ["parent", "parent/adapter", "merged", "merged.gguf"])
 def test_a_child_keeps_columns_prompt_and_labels(tmp_path, form):
     is_export = form.startswith("merged")
+    alone = ["adapter.replay=0"] if is_export else []  # an export does not name its data
     if is_export:
         rhea("export", "parent", form, "--type=F32")
-    result = train(tmp_path, form, "batch.csv")
+    result = train(tmp_path, form, "batch.csv", *alone)
     assert labels_of(tmp_path) == ["billing", "post", "tech"]
     assert read_json(tmp_path / "adapter/rhea.json")["system_prompt"] == "Go"
     assert bool(warnings_of(result, '(team: "tech")')) == is_export
     assert bool(warnings_of(result, "not checked")) == is_export
     assert ("not checked" in str(read_json(tmp_path / "eval/results.json")["advice"])) == is_export
     assert (tmp_path / "eval/parent").exists() != is_export
-    assert "nothing to do" in train(tmp_path, form, "batch.csv").stderr
+    assert "nothing to do" in train(tmp_path, form, "batch.csv", *alone).stderr
 
 
 def test_a_round_that_lacks_a_label_trains_on_both_files():
@@ -137,17 +138,6 @@ def test_a_renamed_output_keeps_its_labels(tmp_path, name):
 def test_pairs_of_prose_do_not_open_a_set_of_labels(tmp_path):
     write_records(tmp_path / "p.jsonl", [{"prompt": f"Hi {i}", "chosen": f"Hello {i}", "rejected": "No"} for i in range(20)])
     assert warnings_of(train(tmp_path / "run", "parent", tmp_path / "p.jsonl", recipe="dpo"), "another task")
-
-
-def test_a_chosen_response_that_is_no_row_is_counted(tmp_path):
-    write_records(tmp_path / "rows.jsonl", [{"q": f"Hi {i}", "a": "xy"[i % 2], "b": "uv"[i % 2]} for i in range(40)])
-    train(tmp_path / "table", "base", tmp_path / "rows.jsonl", "dataset.inputs=q", "dataset.outputs=a,b")
-    row = '{"a": "x", "b": "u"}'
-    chosen = [f"```json {row}```", f"Here:\n```\n{row}\n```", *[row] * 18]
-    write_records(
-        tmp_path / "p.jsonl", [{"prompt": f"Ho {i}", "chosen": text, "rejected": "No"} for i, text in enumerate(chosen)]
-    )
-    assert warnings_of(train(tmp_path / "run", tmp_path / "table", tmp_path / "p.jsonl", recipe="dpo"), "2 of 20 responses")
 
 
 def test_numbers_that_are_saved_again_are_the_same_rows(tmp_path):

@@ -513,7 +513,7 @@ def test_a_parent_reads_the_rows_as_it_was_trained(name, first, second):
         rows = "".join(f"{i} {WORDS[i % 3]},xxxxxx,{letters[i % 3]}\n" for i in range(begin, begin + 60))
         pathlib.Path(f"{file}.csv").write_text("body,more,output\n" + rows)
     train(f"{name}-1", "base", "one.csv", f"{FULL} {first} validation.path=three.csv")
-    train(f"{name}-2", f"{name}-1", "two.csv", f"{FULL} {second} validation.path=three.csv")
+    train(f"{name}-2", f"{name}-1", "two.csv", f"{FULL} {second} validation.path=three.csv adapter.replay=0")
     assert one_verdict(f"{name}-2", "three.csv")[0] == "worse"
     check_start_alone(f"{name}-2", f"{name}-1", "three.csv")
     if name == "columns":

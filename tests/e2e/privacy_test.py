@@ -298,9 +298,9 @@ def test_a_repository_or_a_larger_dataset_leaves_ignored_records_out():
 def test_a_file_that_is_named_as_held_out_is_not_trained_on():
     for name in "splits/Train", "splits/Test", "one/faq", "one/test", "two/faq", "two/faq_test", "three/faq", "three/DEV/part":
         write(f"{name}.csv", f"prompt,response\nword_{Path(name).stem},Yes.\n")
-    for name in "faq", "blood_test":
+    for name in "faq", "testimonials":
         write(f"topics/{name}.csv", f"prompt,response\nword_{name},Yes.\n")
-    assert words_trained("topics") == {"faq", "blood_test"}
+    assert words_trained("topics") == {"faq", "testimonials"}
     assert words_trained("splits") == {"Train"}
     for path in "one", "one/*.csv", "two", "three":
         require_error(rhea("data", "inspect", "finetune", "base", path, check=False), "says that it is held out")

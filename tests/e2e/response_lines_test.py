@@ -75,7 +75,8 @@ def test_the_server_sends_json_unless_the_response_is_cut_off():
 
 
 def test_the_server_sends_json_to_a_client_with_tools():
-    request = {"messages": user(prompt(90)), "tools": [{"type": "function", "function": {"name": "f", "parameters": {}}}]}
+    function = {"name": "m90", "parameters": {}}  # the template has no place for tools, so the message must name it
+    request = {"messages": user(prompt(90)), "tools": [{"type": "function", "function": function}]}
     with serve("run") as server:
         assert json.loads(server.call(CHAT, request)["choices"][0]["message"]["content"]) == CELLS[0]
         assert server.call(CHAT, request | {"stop": "\n"})["choices"][0]["message"]["content"] == "team: pay"

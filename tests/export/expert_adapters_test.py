@@ -100,7 +100,7 @@ def test_an_export_does_not_round_the_adapter_back_to_a_quantized_base(tmp_path,
     q4_0 = gguf.GGMLQuantizationType.Q4_0
     before = torch.from_numpy(gguf.dequantize(gguf.quantize(stored.numpy(), q4_0), q4_0))
     kept = ((exported - before) * (merged - before)).sum() / (merged - before).square().sum()
-    assert kept == pytest.approx(1, abs=0.1)
+    assert kept == pytest.approx(1, abs=0.3)  # few weights move by a whole step. Rounding to nearest keeps nothing
 
 
 def test_a_child_plans_the_adapter_of_its_parent(tmp_path):

@@ -196,7 +196,8 @@ bool is_small_local_stream(const DatasetConfig& dataset) {
       bytes += file.size;
     }
   };
-  return is_local && !failure_of(add_sizes) && bytes <= kMostSearchedBytes;
+  // A damaged file stops a stream only when its turn comes.
+  return is_local && !failure_of(add_sizes) && bytes <= kMostSearchedBytes && !failure_of([&] { read_split_column(dataset); });
 }
 
 bool has_local_records(const DatasetConfig& dataset) {

@@ -15,6 +15,7 @@
 #include "rhea/data/table/file_columns.h"
 #include "rhea/data/table/table_example.h"
 #include "rhea/serve/predict/column_checks.h"
+#include "rhea/data/pictures/media_references.h"
 #include "rhea/tokenizers/pictures/picture_tokens.h"
 
 #include <fmt/ranges.h>
@@ -67,7 +68,7 @@ MapEntries with_trained_response(MapEntries map, const MapEntries& trained) {
 void reject_sentence_as_header(const JsonView& record) {
   const std::string_view name = trimmed(record.names().front());
   const bool is_word = name.find_first_of(" ?.!") == std::string_view::npos;
-  const bool is_name = has_known_field_name(std::vector{std::string(name)}) ||
+  const bool is_name = has_known_field_name(std::vector{std::string(name)}) || names_media(name) ||
                        (is_word && trimmed(field_text(record, record.names().front())).find(' ') != std::string_view::npos);
   if (record.names().size() == 1 && !is_name) {
     fail_usage(
