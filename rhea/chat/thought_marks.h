@@ -44,7 +44,8 @@ inline bool is_thought_token(const Tokenizer& tokenizer, std::string_view token)
          (std::ranges::count(harmony::kInnerMarks, token) > 0 && harmony::is_vocabulary(tokenizer));
 }
 
-// Returns the length of the response's reasoning, up to and with the first closing mark; 0 if there is no such mark. In harmony,
+// Returns the length of the response's reasoning, up to and with the first closing mark; 0 if there is no such mark, or a mere
+// mention of one. In harmony,
 // it is the length of all that precedes the answer or the call.
 inline std::size_t reasoning_length(std::string_view response) {
   if (harmony::is_response(response)) {
@@ -52,7 +53,9 @@ inline std::size_t reasoning_length(std::string_view response) {
   }
   const auto position = [response](const ThoughtMarks& marks) { return response.find(marks.close); };
   const ThoughtMarks first = std::ranges::min(kThoughtMarks, {}, position);
-  return position(first) == std::string_view::npos ? 0 : position(first) + first.close.size();
+  const std::size_t at = position(first);
+  const bool is_opened = trimmed(response).starts_with(trimmed(first.open));
+  return at == std::string_view::npos || (!is_opened && is_mentioned(response, at, first.close.size())) ? 0 : at + first.close.size();
 }
 
 // Tells whether the response opens a thought and never closes it.

@@ -2,6 +2,8 @@
 
 #include "rhea/chat/normalize/message_fields.h"
 #include "rhea/chat/prompt.h"
+#include "rhea/core/failure.h"
+#include "rhea/chat/messages.h"
 #include "rhea/core/error.h"
 
 #include <ctime>
@@ -45,6 +47,14 @@ std::string ChatFormat::render(std::vector<jinja::Value> messages, const jinja::
   const std::time_t now = std::time(nullptr);
   localtime_r(&now, &input.now);
   return build_prompt(template_, std::move(input));
+}
+
+bool ChatFormat::shows_tools() const {
+  const jinja::Value tools = probe_tools();
+  const jinja::Value function = get_field(jinja::iterate(tools).front(), "function");
+  std::string prompt;
+  failure_of([&] { prompt = render({make_message("user", "?")}, tools, {}); });
+  return prompt.find(string_field(function, "name")) != std::string::npos;
 }
 
 }  // namespace rhea::serve

@@ -27,6 +27,9 @@ class ChatFormat {
   [[nodiscard]] std::string render(std::vector<jinja::Value> messages, const jinja::Value& tools,
                                    const TemplateVariables& options) const;
 
+  // Tells whether the template has a place for the tools of a request.
+  [[nodiscard]] bool shows_tools() const;
+
   [[nodiscard]] const AnswerEnd& answer_end() const { return answer_end_; }
   [[nodiscard]] const std::string& source() const { return template_.source(); }
   [[nodiscard]] std::optional<ToolCallFormat> call_format() const {

@@ -120,6 +120,7 @@ Json model_json(const ServedModel& model, std::int64_t created) {
           {"max_model_len", model.context},
           {"has_chat_template", model.chat.has_value()},
           {"sees_pictures", sees_pictures(model)},
+          {"sees_tools", model.chat && model.chat->shows_tools()},
           {"table", describe_served_table(model)},
           {"system_prompt", model.system_prompt},
           {"tools", model.tools.empty() ? Json::array() : parse_ordered_json(model.tools)}};

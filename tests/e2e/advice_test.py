@@ -14,7 +14,7 @@ import pyarrow.parquet as pq
 from advice import ABOUT_PICTURES, Advice, messages_with_settings
 from common import finetune
 from left_out_test import windows
-from program import logged_step, require, rhea, tiny, write_texts
+from program import ROOT, logged_step, require, rhea, tiny, write_texts
 from record_files import assistant, run, scores, user, write
 from stand_ins import conversation, published, write_stand_in
 from ticket_runs import train
@@ -37,6 +37,8 @@ MENTIONS = [
     "eval.reward=true needs a GRPO run",
     "grpo.rewards=number cannot use a whole object",
     "grpo.rewards=number needs one number",
+    "grpo.rewards=number needs a number as the answer",
+    "grpo.rewards=exact_match needs an answer",
 ]
 followed = []
 
@@ -161,9 +163,20 @@ def advice_on_files(folder):
     follow(folder, ["dataset.path=./set", "dataset.subset=neu"], {"Choose one": TRAINED}, fill=["new"])
     sheets = {name: [["question", "answer"], ["Tea?", name]] for name in ("No.", "Yes.")}
     follow(folder, [f"dataset.path={write_workbook(f'{folder}/a.xlsx', sheets)}"], {"Choose one": TRAINED}, fill=["Yes."])
-    settings = ["dataset.path=./set/new", "dataset.split=test"]
-    settings.remove(*advised(run(folder, "data inspect", *settings, check=False), "leave out"))
-    require(TRAINED in run(folder, "data inspect", *settings).stdout, "the folder is not read")
+    pathlib.Path(folder, "notes").mkdir()
+    write(folder, "notes/a.txt", "Notes.")
+    for path, text in ("./set/new", TRAINED), ("./notes", "Notes."):
+        settings = [f"dataset.path={path}", "dataset.split=test"]
+        settings.remove(*advised(run(folder, "data inspect", *settings, check=False), "leave out"))
+        require(text in run(folder, "data inspect", *settings).stdout, "the folder is not read")
+    orders = [write(folder, "b.csv", "ask,reply,status\nTea?,Yes.,sent\nRum?,No.,cancelled\n"), "dataset.column_map=prompt=ask,response=reply"]
+    follow(folder, orders, {"To skip such rows": TRAINED, "To train on them too": "\u203aNo."})
+
+
+def test_advice_on_reasoning_in_a_pair(tmp_path):
+    sides = {side: [*CHAT[:1], assistant(f"<think>Hm.</think>{side}"), *CHAT] for side in ("chosen", "rejected")}
+    template = f"dataset.chat_template={ROOT}/.venv/templates/trl/chat_templates/qwen3.jinja"
+    follow(tmp_path, ["job.recipe=dpo", write(tmp_path, "a.jsonl", [sides]), template], {"all reasoning with": "chosen"})
 
 
 def advice_on_pairs(folder):

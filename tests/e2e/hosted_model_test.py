@@ -91,7 +91,7 @@ def test_predicted_calls_train_as_calls(mock):
 
 @pytest.mark.parametrize("columns", [[], ["dataset.inputs=ticket", "dataset.outputs=response"]])
 def test_a_predicted_sheet_trains_without_its_guards_and_cut_off_rows(mock, columns):
-    pathlib.Path("in.csv").write_text("ticket\nfirst\nlong\n")
+    pathlib.Path("in.csv").write_text("ticket\nfirst one\nlong\n")
     mock.answer = lambda _: "- one\n- two"
     rhea("predict", mock.address, "dataset.path=in.csv", "--output", "out.csv")
     shown = inspect("out.csv", *columns).stdout

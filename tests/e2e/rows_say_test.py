@@ -56,7 +56,7 @@ def train_on_table(rows, outputs, **options):
 
 
 def test_a_cell_that_only_ends_reasoning_stops():
-    rows = [{"q": "Which tag?", "a": "Write </think> there."}, {"q": "Why?", "a": "To end it."}]
+    rows = [{"q": "Which tag?", "a": "Hm.\n</think>\nThere."}, {"q": "Why?", "a": "To end it."}]
     require_error(train_on_table(rows, "a", check=False), "but none that begins it")
 
 

@@ -137,7 +137,7 @@ def check_tools(client, server):
     history = [*user("Hi"), choice.message.model_dump(), result]
     prompt = 'Tool: weather\n_user\nHi_\n_assistant\nweather{"city": "Oslo"}_\n_tool\nSnow_\n_assistant\n'
     require(chat(client, history, model="tools", tools=TOOLS).usage.prompt_tokens == len(prompt), "the history's prompt")
-    require(summary(chat(client, user("Hi"), tools=TOOLS)) == summary(chat(client, user("Hi"))), "ignored tools change a chat")
+    require("no place" in server.error(400, CHAT, {"model": "tiny", "messages": user("Hi"), "tools": TOOLS}), "dropped tools")
     require("would drop" in server.error(400, CHAT, {"model": "tiny", "messages": history}), "dropped tool calls")
 
 

@@ -143,4 +143,4 @@ def markdown_and_history(folder):
         page.select_option("#models select >> nth=1", "tuned")
         expect(send(page, "Four").locator(".note")).to_contain_text(["tokens in"] * 2)
         of_base = next(body for body in bodies[-2:] if body["model"] != "tuned")
-        require((of_base["messages"][0]["content"], of_base["tools"]) == ("Be <b>brief</b>.", json.loads(tools)), f"{of_base}")
+        require((of_base["messages"][0]["content"], "tools" in of_base) == ("Be <b>brief</b>.", False), f"{of_base}")

@@ -153,7 +153,7 @@ def test_a_run_from_a_table_model_only_widens_its_schema(root, run, tmp_path, pa
         rhea("export", run, root / parent, "--type", "F32")
     ferries = [{"fro": f"F{i}", "to": "abroad", "k": "ferry", "q": f"ship from F{i}"} for i in range(30)]
     given = settings(root, write_table(tmp_path / "t.csv", ferries), tmp_path / "child", f"model.path={root / parent}")
-    rhea("finetune", *given, "validation.enable=false")
+    rhea("finetune", *given, "validation.enable=false", *(["adapter.replay=0"] if parent.startswith("merged") else []))
     expected = schema_of(run)
     assert expected["copied"] == ["to", "fro"]
     expected["copied"] = ["fro"]

@@ -35,7 +35,7 @@ PROMPT_WARNING = "another prompt|cannot be exported as GGUF"
 
 def check_against_jinja(template, messages, prompt):
     """The prompt is the template's own, except that it opens no thought unless one is trained on."""
-    with_reasoning = REASONING in jinja_text(template, messages, add_generation_prompt=False, enable_thinking=True)
+    with_reasoning = REASONING in str(messages)
     expected = jinja_text(template, messages[:-1], enable_thinking=with_reasoning)
     if expected.rstrip().endswith("<think>") and not with_reasoning:
         finished = jinja_text(template, conversation(system=SYSTEM), add_generation_prompt=False, enable_thinking=False)

@@ -416,7 +416,7 @@ def test_mutated_files_do_no_harm(packages, tmp_path, monkeypatch):
         good_files = list(kinds(runner, checkpoint_runner, folder, packages))
         others = [data for _, _, data, _ in good_files]
         (good / "tokenizer.json").write_bytes(next(data for kind, name, data, _ in good_files if name == "bpe/tokenizer.json"))
-        simple = "{% for m in messages %}[{{ m.role }}]{{ m.content }}{{ m.tool_calls | tojson if m.tool_calls }}.{% endfor %}{% if add_generation_prompt %}[assistant]{% endif %}"
+        simple = "{{ tools | tojson if tools }}{% for m in messages %}[{{ m.role }}]{{ m.content }}{{ m.tool_calls | tojson if m.tool_calls }}.{% endfor %}{% if add_generation_prompt %}[assistant]{% endif %}"
         total, refused, taken = 0, 0, collections.Counter()
         for number, (kind, file_name, data, beside) in enumerate(good_files):
             if taken[kind] == ENOUGH.get(kind):

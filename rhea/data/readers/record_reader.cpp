@@ -88,7 +88,7 @@ std::unique_ptr<RecordReader> open_records(const SourceFile& file, const std::st
   SourceFile whole = file;
   whole.sheet = file.sheet_of_rows;
   try {
-    if (file.kind == SourceKind::kXlsx && file.sheet_of_rows.empty()) {
+    if (file.kind == SourceKind::kXlsx && (file.sheet_of_rows.empty() || !is_training_split(file.sheet))) {
       return open_sheet(file, column, rules, options);
     }
   } catch (const UsageError&) {  // there is no such sheet

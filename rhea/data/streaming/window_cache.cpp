@@ -7,6 +7,7 @@
 #include "rhea/data/cache/cache_folder.h"
 #include "rhea/data/streaming/window_plan.h"
 #include "rhea/data/token_files/token_cache.h"
+#include "rhea/data/token_files/token_file.h"
 #include "rhea/hub/progress.h"
 
 #include <fmt/ranges.h>

@@ -20,24 +20,12 @@ std::string excerpt_of_reply(std::string_view text) {
   return shortened(printable(text), kShown);
 }
 
-// Where the server's template has opened the thought, a reply has only the closing mark.
-std::size_t reasoning_length_of_reply(std::string_view content) {
-  const std::size_t length = reasoning_length(content);
-  const std::string_view reasoning = trimmed(content.substr(0, length));
-  for (const ThoughtMarks& marks : kThoughtMarks) {
-    if (reasoning.ends_with(marks.close) && reasoning != marks.close && !reasoning.starts_with(trimmed(marks.open))) {
-      return is_mentioned(content, length - marks.close.size(), marks.close.size()) ? 0 : length;
-    }
-  }
-  return length;
-}
-
 // The first of several lines keeps its indent.
 std::string answer_of_content(std::string_view content) {
   if (has_unfinished_reasoning(content)) {
     return {};
   }
-  const std::string_view answer = content.substr(reasoning_length_of_reply(content));
+  const std::string_view answer = content.substr(reasoning_length(content));
   const std::string_view text = trimmed(answer);
   if (text.find('\n') == std::string_view::npos) {
     return std::string(text);

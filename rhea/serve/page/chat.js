@@ -106,7 +106,7 @@ function requestBody(model, text, column) {
   };
   if (!model.has_chat_template) return {...body, prompt: text};
   const tuned = selectedModels().find((other) => other.parent === model.id);  // a fair comparison needs its prompt
-  if (tuned?.tools.length) body.tools = tuned.tools;
+  if (tuned?.tools.length && model.sees_tools) body.tools = tuned.tools;
   const content = element("system").value || tuned?.system_prompt;
   const system = content ? [{role: "system", content}] : [];
   return {...body, messages: [...system, ...historyOf(model, column), {role: "user", content: text}]};

@@ -64,7 +64,7 @@ inline std::string message_of_or_empty(const std::function<void()>& act) {
 #define EXPECT_SAYS(act, part) EXPECT_THAT_SAYS(::rhea::test::message_of([&] { act; }), part)
 #define EXPECT_THAT_SAYS(message, part)                                           \
   do {                                                                            \
-    const std::string said = (message);                                           \
+    const std::string& said = (message);                                          \
     EXPECT_NE(said.find(part), std::string::npos) << "it says instead: " << said; \
   } while (false)
 

@@ -1,10 +1,13 @@
 // Every template that TRL ships trains a chat the same way in each of its spellings, and each response as it is generated.
 #include "rhea/chat/chat_renderer.h"
 #include "rhea/chat/messages.h"
+#include "rhea/chat/prompt_settings.h"
 #include "rhea/core/failure.h"
 #include "tests/unit/data/user_data.h"
 
 #include <fmt/ranges.h>
+
+#include <algorithm>
 
 namespace rhea {
 namespace {
