@@ -55,7 +55,8 @@ inline std::size_t reasoning_length(std::string_view response) {
   const ThoughtMarks first = std::ranges::min(kThoughtMarks, {}, position);
   const std::size_t at = position(first);
   const bool is_opened = trimmed(response).starts_with(trimmed(first.open));
-  return at == std::string_view::npos || (!is_opened && is_mentioned(response, at, first.close.size())) ? 0 : at + first.close.size();
+  return at == std::string_view::npos || (!is_opened && is_mentioned(response, at, first.close.size())) ? 0
+                                                                                                        : at + first.close.size();
 }
 
 // Tells whether the response opens a thought and never closes it.

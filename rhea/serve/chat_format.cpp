@@ -1,10 +1,10 @@
 #include "rhea/serve/chat_format.h"
 
+#include "rhea/chat/messages.h"
 #include "rhea/chat/normalize/message_fields.h"
 #include "rhea/chat/prompt.h"
-#include "rhea/core/failure.h"
-#include "rhea/chat/messages.h"
 #include "rhea/core/error.h"
+#include "rhea/core/failure.h"
 
 #include <ctime>
 

@@ -27,8 +27,9 @@ class SplitRecords : public RecordFilter {
       ++other_splits_[split_of_record(record).value_or("")];
     }
     if (!has_rows_ && !is_training_split(file_.sheet)) {
-      fail_usage("{}: no sheet is called {:?}, and no row has that in a column {:?}. If there are no splits, leave out dataset.split={}",
-                 file_.path.string(), file_.sheet, kSplitColumn, file_.sheet);
+      fail_usage(
+          "{}: no sheet is called {:?}, and no row has that in a column {:?}. If there are no splits, leave out dataset.split={}",
+          file_.path.string(), file_.sheet, kSplitColumn, file_.sheet);
     }
     return false;
   }

@@ -5,6 +5,7 @@
 #include "rhea/core/json_string.h"
 #include "rhea/core/log.h"
 #include "rhea/core/text.h"
+#include "rhea/data/pictures/media_references.h"
 #include "rhea/data/pictures/picture_records.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/resolved_dataset.h"
@@ -15,7 +16,6 @@
 #include "rhea/data/table/file_columns.h"
 #include "rhea/data/table/table_example.h"
 #include "rhea/serve/predict/column_checks.h"
-#include "rhea/data/pictures/media_references.h"
 #include "rhea/tokenizers/pictures/picture_tokens.h"
 
 #include <fmt/ranges.h>
