@@ -169,7 +169,10 @@ def advice_on_files(folder):
         settings = [f"dataset.path={path}", "dataset.split=test"]
         settings.remove(*advised(run(folder, "data inspect", *settings, check=False), "leave out"))
         require(text in run(folder, "data inspect", *settings).stdout, "the folder is not read")
-    orders = [write(folder, "b.csv", "ask,reply,status\nTea?,Yes.,sent\nRum?,No.,cancelled\n"), "dataset.column_map=prompt=ask,response=reply"]
+    orders = [
+        write(folder, "b.csv", "ask,reply,status\nTea?,Yes.,sent\nRum?,No.,cancelled\n"),
+        "dataset.column_map=prompt=ask,response=reply",
+    ]
     follow(folder, orders, {"To skip such rows": TRAINED, "To train on them too": "\u203aNo."})
 
 

@@ -152,7 +152,9 @@ def test_a_folder_with_stray_files(work):
 
 def test_doubtful_files_are_named(work):
     write(work, "a.data", [{"text": "Tea."}])
-    refused = rhea("pretrain", "--config", "llama3/debugmodel", "dataset.path=a.data", "job.dump_folder=out", cwd=work, check=False)
+    refused = rhea(
+        "pretrain", "--config", "llama3/debugmodel", "dataset.path=a.data", "job.dump_folder=out", cwd=work, check=False
+    )
     assert refused.returncode == 2 and "seems to hold records" in refused.stderr
     assert '{"text"' in inspect(work, "a.data", "dataset.format=text").stdout
     prompts = write(work, "a.csv", "Tea?\nCoffee?\n")

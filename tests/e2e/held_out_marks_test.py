@@ -77,7 +77,8 @@ def test_the_names_of_test_files():
         "TrainData:TestData",
         "trainset:testset",
         "tickets:tickets (test)",
-        "march:held-out", "v1.2:v1.2_test",
+        "march:held-out",
+        "v1.2:v1.2_test",
         "a:Test set/b",
     ]
     for folder, pair in enumerate([*pairs, "testimonials:dev_blog"]):

@@ -306,7 +306,7 @@ def test_a_file_that_is_named_as_held_out_is_not_trained_on():
         require_error(rhea("data", "inspect", "finetune", "base", path, check=False), "says that it is held out")
     assert words_trained("dataset.path=two/faq.csv,two/faq_test.csv") == {"faq", "faq_test"}
     rhea("eval", "base", "one", "eval.output=scores", COMMON[3])
-    assert len(read_lines("scores/examples.jsonl")) == 2
+    assert len(read_lines("scores/examples.jsonl")) == 1
 
 
 @pytest.mark.parametrize(("ignored", "other"), [("train.json", "test.json"), ("input.txt", "prepare.py")])

@@ -41,8 +41,14 @@ def chat(client, messages, **options):
 
 def summary(completion):
     choices = [
-        (choice.message.role, choice.message.content or "", getattr(choice.message, "reasoning_content", None), calls_of(choice),
-         choice.finish_reason, [token.bytes for token in choice.logprobs.content] if choice.logprobs else None)
+        (
+            choice.message.role,
+            choice.message.content or "",
+            getattr(choice.message, "reasoning_content", None),
+            calls_of(choice),
+            choice.finish_reason,
+            [token.bytes for token in choice.logprobs.content] if choice.logprobs else None,
+        )
         for choice in completion.choices
     ]
     return choices, completion.usage.prompt_tokens, completion.usage.completion_tokens, completion.usage.total_tokens
@@ -145,10 +151,25 @@ def check_rejections(client, server):
     image = [{"role": "user", "content": [{"type": "image_url", "image_url": {"url": "data:,"}}]}]
     strict = [{"type": "function", "function": {"name": "weather", "strict": True, "parameters": {"type": "string"}}}]
     for name, value in [
-        ("messages", []), ("messages", "Hi"), ("messages", image), ("messages", user("x" * 300)), ("temperature", -1),
-        ("temperature", "hot"), ("max_tokens", 0), ("n", 1000), ("top_logprobs", 2), ("stop", ["x"] * 100), ("echo", True),
-        ("logit_bias", {"272": 1}), ("response_format", {"type": "regex"}), ("tool_choice", "required"), ("tools", strict),
-        ("reasoning_effort", "huge"), ("mirostat", 2), ("guided_choice", []), ("stream", "yes"),
+        ("messages", []),
+        ("messages", "Hi"),
+        ("messages", image),
+        ("messages", user("x" * 300)),
+        ("temperature", -1),
+        ("temperature", "hot"),
+        ("max_tokens", 0),
+        ("n", 1000),
+        ("top_logprobs", 2),
+        ("stop", ["x"] * 100),
+        ("echo", True),
+        ("logit_bias", {"272": 1}),
+        ("response_format", {"type": "regex"}),
+        ("tool_choice", "required"),
+        ("tools", strict),
+        ("reasoning_effort", "huge"),
+        ("mirostat", 2),
+        ("guided_choice", []),
+        ("stream", "yes"),
     ]:
         message = server.error(400, CHAT, {"messages": user("Hi"), name: value})
         require(name in message, f"the error for {name}={value} does not name it: {message}")
