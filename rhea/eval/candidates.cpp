@@ -69,15 +69,35 @@ std::vector<bool> find_trained_rows(const Candidate& candidate) {
   return find_documents(candidate.task, trained);
 }
 
+// A folder may hold a test split beside the files that the run read.
+bool names_training_file(const DatasetConfig& scored, const DatasetConfig& trained) {
+  const std::string& named = scored.path.front();
+  const auto is_named = [&named](const SourceFile& file) { return lies_within(file.path, named); };
+  const auto has_named_file = [&](const std::string& path) {
+    bool has_it = lies_within(named, path);
+    if (has_it) {
+      failure_of([&] { has_it = std::ranges::any_of(dataset_files(trained, {path}), is_named); });
+    }
+    return has_it;
+  };
+  return scored.split == trained.split && std::ranges::any_of(trained.path, has_named_file);
+}
+
 void add_marks(const std::vector<bool>& more, std::vector<bool>& marks) {
   std::transform(marks.begin(), marks.end(), more.begin(), marks.begin(), std::logical_or<>());
 }
 
-std::vector<bool> find_seen_examples(const Candidate& candidate) {
+std::vector<bool> find_seen_examples(const Candidate& candidate, const DatasetConfig& scored) {
   const Task& task = candidate.task;
   std::vector<bool> marks = find_trained_rows(candidate);
   if (const auto same = trained_examples_of(candidate)) {
     add_marks(*same, marks);
+  }
+  const bool knows_examples =
+      !recorded_examples(candidate.name, *task.origin->model->runs).value_or(TrainedExamples()).hashes.empty();
+  if (!knows_examples && std::ranges::count(marks, true) == 0 &&
+      names_training_file(scored, model_of(candidate).description.dataset)) {
+    marks.flip();
   }
   if (is_task_of_classifier(task)) {
     mark_rows_of_prompt(task.origin->training != nullptr ? task.origin->training->all : task, task, marks);
@@ -86,10 +106,10 @@ std::vector<bool> find_seen_examples(const Candidate& candidate) {
 }
 
 // If no example would be left, all are scored as training data.
-void drop_seen_examples(std::vector<Candidate>& candidates) {
+void drop_seen_examples(std::vector<Candidate>& candidates, const DatasetConfig& scored) {
   std::vector<bool> is_trained(candidates.front().task.size);
   for (const Candidate& candidate : candidates) {
-    add_marks(find_seen_examples(candidate), is_trained);
+    add_marks(find_seen_examples(candidate, scored), is_trained);
   }
   const auto count = std::ranges::count(is_trained, true);
   if (count == 0) {
@@ -400,7 +420,7 @@ std::vector<Candidate> build_candidates(const EvalConfig& config, std::vector<De
   if (configs.front().held_out) {
     drop_trained_examples(candidates);
   } else {
-    drop_seen_examples(candidates);
+    drop_seen_examples(candidates, configs.front().dataset);
   }
   if (config.eval.with_base && candidates.size() == 1) {
     add_start(candidates, configs.front(), config.dataset);

@@ -316,7 +316,7 @@ def test_a_label_that_the_prompt_turns_into_another_is_rejected():
     require_error(classifier("smiles", table, check=False), "Rename the label")
 
 
-@pytest.mark.parametrize("label", ["<think>", "a </think> b"])
+@pytest.mark.parametrize("label", ["<think>", "a</think>b"])
 def test_a_label_that_reads_as_reasoning_is_rejected(label):
     table = write_table("thoughts.csv", labelled_rows(60, labels={"x": label, "y": "yes", "z": "no"}))
     require_error(classifier("thoughts", table, check=False), "Rename the label")

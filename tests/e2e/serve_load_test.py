@@ -153,9 +153,8 @@ def errors_speak_of_the_request(folder):
         for role in ("developer", "human", "document"):
             reply = server.call(CHAT, HELLO | {"messages": [{"role": role, "content": "Hi"}]})
             require(reply["choices"][0]["message"]["refusal"] is None, reply)
-        require("ignores the request's tools" not in server.log.read_text(), "a warning without tools")
-        server.call(CHAT, HELLO | {"tools": [{"type": "function", "function": {"name": "weather"}}]})
-        wait_for(lambda: "ignores the request's tools" in server.log.read_text(), "a warning", timeout=5)
+        tools = [{"type": "function", "function": {"name": "weather"}}]
+        require("no place for" in server.error(400, CHAT, HELLO | {"tools": tools}), "tools that the template drops")
 
 
 def system_messages_merge_if_the_template_demands_it(folder):
