@@ -11,7 +11,7 @@ import time
 import pytest
 import tiny_base
 from program import LONG, require
-from server import CHAT, TEXT, edit_json, serve, user, wait_for
+from server import CHAT, TEXT, edit_json, serve, user
 
 pytestmark = [pytest.mark.named("serve.load"), pytest.mark.scalable, pytest.mark.timing]
 pytestmark += [pytest.mark.usefixtures("no_fork_server")]
