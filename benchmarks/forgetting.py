@@ -95,7 +95,7 @@ def main() -> None:
     known = sum(map(plain.is_wanted, PROBES, predict(model, list(PROBES), plain, folder / "base.jsonl")))
     for seed in arguments.seeds:
         for name in arguments.tasks or tasks:
-            task, settings = tasks[name], [f"debug.seed={seed}", *arguments.settings]
+            task, settings = tasks[name], [f"debug.seed={seed}", f"dataset.cache_folder={folder}/cache", *arguments.settings]
             defaults = train_and_score(model, task, folder / f"{name}-{seed}", settings)
             alone = train_and_score(model, task, folder / f"{name}-{seed}-alone", [*settings, "adapter.replay=0"])
             row = compare(defaults, alone, len(PROBES) if task.refusals else known)
