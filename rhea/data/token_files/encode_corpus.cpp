@@ -205,9 +205,10 @@ class Encoding {
       check_text(sample.text, std::span(encoded.ids).subspan(begin, end - begin), encoded.turn);
       begin = end;
     }
+    const std::uint64_t record_hash = xxh64(row.text);
     for (std::size_t i = 0; i < samples.size(); ++i) {
       encoded.hashes.push_back(record.sample_hashes.empty() ? record.hashes : record.sample_hashes[i]);
-      encoded.hashes.back().record = xxh64(row.text);
+      encoded.hashes.back().record = record_hash;
     }
     note_envelopes(record, row);
   }

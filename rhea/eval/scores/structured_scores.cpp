@@ -163,7 +163,7 @@ void find_labels_by_value(const Task& task, std::span<Outcome> outcomes) {
     labels.emplace(json_of_task(task, label).value_or(JsonAnswer()).canonical, label);
   }
   for (Outcome& outcome : outcomes) {
-    const std::optional<JsonAnswer> json = task.kind == TaskKind::kLabels ? json_of_task(task, outcome.text) : std::nullopt;
+    const std::optional<JsonAnswer> json = json_of_task(task, outcome.text);
     if (json && labels.contains(json->canonical) && outcome.scores["valid_label"] == 0) {
       outcome.answer = labels.at(json->canonical);
       outcome.scores["valid_label"] = 1;
@@ -195,7 +195,9 @@ AnswerStructure answer_structure(const Task& task, std::span<const std::string> 
 }
 
 void add_structured_scores(const Task& task, std::span<Outcome> outcomes) {
-  find_labels_by_value(task, outcomes);
+  if (task.kind == TaskKind::kLabels) {
+    find_labels_by_value(task, outcomes);
+  }
   if (is_scored_by_kinds(task)) {
     std::ranges::for_each(outcomes, [&task](Outcome& outcome) { score_row(task, outcome); });
     return;

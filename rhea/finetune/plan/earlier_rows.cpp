@@ -41,17 +41,19 @@ bool reads_whole_files(const DatasetConfig& dataset) {
 // Returns the place of a new row whose inputs an earlier row has with other outputs; empty if there is none.
 std::string find_correction(const DatasetConfig& earlier, const DatasetConfig& own) {
   const TableSpec table = spec_of(own).table.value();
+  const std::vector<std::string> names = table.output_names();
+  const auto outputs_of = [&names](const JsonView& record) {
+    return labelled_cells(record, labelled_columns(record, names, true));
+  };
   std::map<std::vector<std::string>, std::pair<std::vector<std::string>, std::string>> new_rows;
   table_records(own)->visit([&](const JsonView& record) {
-    new_rows[table_cells(record, table.inputs)] = {labelled_cells(record, labelled_columns(record, table.output_names(), true)),
-                                                   record.file()};
+    new_rows[table_cells(record, table.inputs)] = {outputs_of(record), record.file()};
     return true;
   });
   std::string place;
   table_records(earlier)->visit([&](const JsonView& record) {
     const auto found = new_rows.find(table_cells(record, table.inputs));
-    const bool differs = found != new_rows.end() &&
-                         found->second.first != labelled_cells(record, labelled_columns(record, table.output_names(), true));
+    const bool differs = found != new_rows.end() && found->second.first != outputs_of(record);
     place = differs ? found->second.second : "";
     return !differs;
   });

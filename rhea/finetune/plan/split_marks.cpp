@@ -91,8 +91,7 @@ void reject_held_out_files(const DatasetConfig& dataset, const std::string& path
       file != files.end() && !std::ranges::all_of(files, is_held_out)) {
     fail_usage(
         "{} includes {}, whose name says that it is held out. List the files to train on in dataset.path, with commas, or take "
-        "all "
-        "with an empty dataset.split=",
+        "all with an empty dataset.split=",
         path, file->path.string());
   }
 }

@@ -55,9 +55,8 @@ void refuse_quantised(const JsonView& config) {
   if (const auto found = config.find("quantization_config"); found && !found->is_null() && !fp8_block_of(config)) {
     found->refuse(
         "weights that are quantized in a Hugging Face folder are not supported, except FP8; use a GGUF file or the original "
-        "model "
-        "(unsloth/NAME for unsloth/NAME-bnb-4bit and unsloth/NAME-unsloth-bnb-4bit), which model.quantize=q4_0 fine-tunes in 4 "
-        "bits");
+        "model (unsloth/NAME for unsloth/NAME-bnb-4bit and unsloth/NAME-unsloth-bnb-4bit), which model.quantize=q4_0 "
+        "fine-tunes in 4 bits");
   }
 }
 
