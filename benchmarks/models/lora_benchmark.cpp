@@ -1,6 +1,6 @@
 // Steps of LoRA fine-tuning on the 134M llama with random weights and tokens: the other side of benchmarks/peft_llama.py.
 //
-//   lora_benchmark DTYPE WEIGHTS ROWS TOKENS STEPS [CONFIG_JSON]   (float32, bfloat16 or int16; float32, bfloat16, Q4_0, Q8_0,
+//   lora_benchmark DTYPE WEIGHTS ROWS TOKENS STEPS [CONFIG_JSON]   (a training precision; float32, bfloat16, Q4_0, Q8_0,
 //   Q4_K, ...)
 //
 // CONFIG_JSON replaces the llama. Prints one line of JSON: the wall and CPU seconds of each step.
@@ -8,6 +8,8 @@
 #include "rhea/ops/cpu/prepare_cpu.h"
 #include "rhea/optim/optimizer.h"
 #include "rhea/pretrained/hf/config_json.h"
+#include "rhea/train/memory/packed_weights.h"
+#include "rhea/train/mixed_precision.h"
 
 #include <ATen/TensorOperators.h>
 #include <ATen/ops/randint.h>
@@ -91,11 +93,9 @@ int main(int argc, char** argv) {
   ops::cpu::prepare_cpu();
   const auto model = argc == 7 ? build_model(read_config(JsonFile(argv[6]).top()))
                                : build_model({.family = "llama3", .flavor = "134M", .max_seq_len = length});
-  model->set_compute_dtype(dtype == "bfloat16" ? at::kBFloat16 : at::kFloat);
+  const MixedPrecision precision(dtype, *model, at::kCPU);
   freeze(*model, weights);
-  for (Parameter& parameter : model->parameters()) {
-    parameter.int16_matmuls = dtype == "int16";
-  }
+  keep_weights_packed(*model, /*spare_bytes=*/1e18);
   const auto optimizer = build_optimizer(OptimizerOptions{}, add_low_rank(*model));
   const at::Tensor tokens = at::randint(0, model->shape().vocab_size, {rows, length}, at::kLong);
   std::vector<double> seconds, cpu_seconds;

@@ -276,7 +276,7 @@ bool _ZN4rhea6Engine4stepEv(rhea::Engine* engine) {
 }
 
 // The measurements of the peak, for MFU, run by the wall clock and are no part of a step.
-double _ZN4rhea3ops23measure_int16_gemm_peakEv() {
+double _ZN4rhea3ops25measure_integer_gemm_peakENS0_12MatmulFormatE() {
   return 1e15;
 }
 double _ZN4rhea3ops17measure_gemm_peakEN3c106DeviceENS1_10ScalarTypeE() {

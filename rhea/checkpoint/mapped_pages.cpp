@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <bit>
 #include <fstream>
+#include <memory>
 
 namespace rhea {
 namespace {
@@ -53,12 +54,6 @@ ReadOnlyMappings::ReadOnlyMappings() {
   }
 }
 
-bool ReadOnlyMappings::contains(const at::Tensor& tensor) const {
-  const auto begin = std::bit_cast<std::uintptr_t>(tensor.const_data_ptr());
-  return std::ranges::any_of(ranges_,
-                             [&](const auto& range) { return range.first <= begin && begin + tensor.nbytes() <= range.second; });
-}
-
 // The last page of a mapping stays, because map_stack() has written the beginning of the next expert into it.
 void ReadOnlyMappings::unmap(const at::Tensor& tensor) const {
   if (!tensor.is_cpu() || tensor.storage().resizable() || !tensor.is_contiguous()) {
@@ -74,6 +69,10 @@ void ReadOnlyMappings::unmap(const at::Tensor& tensor) const {
       unmap_range(std::bit_cast<const void*>(first), last - first);
     }
   }
+}
+
+std::function<void(const at::Tensor&)> unmapper_of_files() {
+  return std::bind_front(&ReadOnlyMappings::unmap, std::make_shared<ReadOnlyMappings>());
 }
 
 }  // namespace rhea

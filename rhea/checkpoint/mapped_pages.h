@@ -4,6 +4,7 @@
 #include <ATen/core/Tensor.h>
 
 #include <cstdint>
+#include <functional>
 #include <utility>
 #include <vector>
 
@@ -23,13 +24,14 @@ class ReadOnlyMappings {
  public:
   ReadOnlyMappings();
 
-  [[nodiscard]] bool contains(const at::Tensor& tensor) const;
-
   // Does unmap_pages() for those parts of a tensor that lie in them. A stack of experts has many.
   void unmap(const at::Tensor& tensor) const;
 
  private:
   std::vector<std::pair<std::uintptr_t, std::uintptr_t>> ranges_;
 };
+
+// Returns ReadOnlyMappings::unmap() for the files that are mapped now.
+std::function<void(const at::Tensor&)> unmapper_of_files();
 
 }  // namespace rhea

@@ -14,7 +14,7 @@ void ServeConfig::declare(KeyTable& keys) {
   keys.add("with_base", &with_base, "also serve the base model of each fine-tuning run and adapter");
   keys.add("template", &chat_template, "the chat template of all models, as in chat.template; empty: each model's own");
   keys.add("dtype", &dtype,
-           "precision of activations and matmuls; auto: on a CPU int16 if the run was scored in it, else float32; the fastest on "
+           "precision of activations and matmuls; auto: on a CPU int16 if that is faster, else float32; the fastest on "
            "a GPU",
            one_of({"auto", "float32", "bfloat16", "int16", "int8"}));
   keys.add("device", &device, "where to compute; auto uses a GPU if there is one", one_of({"auto", "cpu", "cuda"}));

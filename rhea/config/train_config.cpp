@@ -183,8 +183,8 @@ void TrainingConfig::declare(KeyTable& keys) {
            one_of({"float32", "bfloat16"}));
   keys.add("mixed_precision_param", &mixed_precision_param,
            "precision of activations and matmuls. int16: float32 with int16 matmuls for "
-           "frozen weights, for LoRA on CPUs; int8: coarser, and faster on CPUs without bf16; auto: the fastest other one on "
-           "this device",
+           "frozen weights, for LoRA on CPUs; int8: coarser and faster; auto: the fastest other one on this device, with int8 in "
+           "the backward pass where that gains",
            one_of({"float32", "bfloat16", "float16", "int16", "int8", "auto"}));
   keys.add("accumulate_unsharded", &accumulate_unsharded,
            "with FSDP and gradient accumulation: reduce-scatter the gradients once per step instead of after "

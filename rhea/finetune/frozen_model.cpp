@@ -43,7 +43,7 @@ std::unique_ptr<Model> load_beside(const Pretrained& base, const Model& trained,
   if (mirrors_a_pass && at::isReducedFloatingType(trained.compute_dtype())) {
     round_as_in_a_pass(*model);
   }
-  match_int16_matmuls(*model, trained);
+  match_integer_formats(*model, trained);
   train_tokens(*model, base, trained_tokens);
   quantize_as_trained(*model, base);
   return model;

@@ -18,14 +18,15 @@
 #include "rhea/train/build.h"
 #include "rhea/train/memory/inference_plan.h"
 #include "rhea/train/memory/memory_check.h"
+#include "rhea/train/memory/memory_plan.h"
+#include "rhea/train/memory/packed_weights.h"
 
 #include <algorithm>
 
 namespace rhea {
 namespace {
 
-void check_and_plan_memory(Model& model, const FinetuneConfig& config, const World& world) {
-  const RunPlace place = place_of_model(world, model);
+void check_and_plan_memory(Model& model, const FinetuneConfig& config, const World& world, const RunPlace& place) {
   check_memory(config, model, place);
   Sharding* sharding = model.sharding();
   if (sharding == nullptr) {
@@ -62,7 +63,8 @@ void load_for_training(Model& model, const Layout& layout, const FinetuneConfig&
   load_adapter(model, base, /*verifies_base=*/world.rank() == 0);  // an existing adapter is trained further
   // Reading a large base takes some ranks longer than the timeout of a collective.
   world.wait_for_all();
-  check_and_plan_memory(model, config, world);
+  const RunPlace place = place_of_model(world, model);
+  check_and_plan_memory(model, config, world, place);
   const TensorTypes qat_types =
       plan.qat_type.empty() ? TensorTypes() : gguf_tensor_types(base, gguf_file_type(plan.qat_type).type);
   require_finer_weights(model, qat_types);
@@ -85,6 +87,10 @@ void load_for_training(Model& model, const Layout& layout, const FinetuneConfig&
   }
   if (is_full) {
     close_sharded_matrices(layout);
+  } else if (!keeps_shards && qat_types.empty()) {
+    constexpr double kUsableShare = 0.7;  // the rest is for scoring, and for other programs
+    const auto planned = static_cast<double>(plan_finetuning(config, model, place.ranks, place.device).peak);
+    keep_weights_packed(model, (kUsableShare * place.free.bytes) - planned);
   }
 }
 

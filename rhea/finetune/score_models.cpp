@@ -144,13 +144,6 @@ std::string chosen_main_metric(const EvalConfig& config, std::span<const Compare
   return chosen.size() == 1 && !is_declared ? *chosen.begin() : "";
 }
 
-bool evaluates_in_integers(const std::string& dtype, const Model& model, const Description& trained) {
-  if (dtype == "auto") {
-    return model.compute_dtype() == at::kFloat && gains_from_int16(model);
-  }
-  return infers_in_integers(dtype, model, trained.dataset);
-}
-
 // The weights still know the copies that were deleted from the files afterwards.
 void require_same_data_if_overlapping(const Description& trained) {
   const std::optional<Finding> found = finding_of_run(trained, FindingKind::kOverlap);
@@ -234,9 +227,8 @@ class LoadingHost : public ModelHost {
       model = whole.get();
     }
     const MixedPrecision precision(eval.dtype, *model, device);
-    const ComparedModel& trained = models_.size() > eval.models.size() ? models_.back() : compared;
     std::optional<IntegerInference> integers;
-    if (evaluates_in_integers(eval.dtype, *model, trained.model.description)) {
+    if (model->compute_dtype() == at::kFloat && infers_in_integers(eval.dtype, *model)) {
       integers.emplace(*model, eval.dtype);
     }
     const UnbiasedWeights unbiased(*model, compared.model.description.is_finetune() && compared.model.source.adapter.empty());

@@ -1,7 +1,6 @@
 #include "rhea/inference/cache_size.h"
 
 #include "rhea/metrics/memory.h"
-#include "rhea/models/blocks/int8_layer.h"
 #include "rhea/models/model.h"
 #include "rhea/ops/cpu/prepare_cpu.h"
 #include "rhea/ops/device/capabilities.h"
@@ -25,7 +24,7 @@ std::int64_t free_host_bytes() {
 std::int64_t mapped_weight_bytes(const Model& model) {
   std::set<const Parameter*> replaced;
   for (const Linear& linear : model.linears()) {
-    if (is_replaced(linear)) {
+    if (linear.replacement || linear.merged) {
       replaced.insert(linear.weight);
     }
   }

@@ -1,6 +1,9 @@
 #include "rhea/models/linear.h"
 
 #include "rhea/core/error.h"
+#include "rhea/ops/panel_cache.h"
+
+#include <c10/core/GradMode.h>
 
 #include <ATen/core/Tensor.h>
 
@@ -25,6 +28,18 @@ ops::Weight narrow_columns(const ops::Weight& weight, RowRange columns, const st
   ops::Weight narrowed = weight;
   narrowed.tensor = weight.tensor.narrow(1, columns.first / block * block_size, columns.count / block * block_size);
   return narrowed;
+}
+
+// A recipe's own metric may want gradients, take the adapter off, or swap in other weights, such as their moving average.
+ops::Projection Linear::projection() const {
+  ops::Projection own{weight->weight(), bias != nullptr ? bias->tensor : at::Tensor(), addition.get()};
+  if (merged && merged->options().merged == addition && !c10::GradMode::is_enabled()) {
+    merged->follow(weight->tensor);
+    own.weight.formats = {.forward = merged->options().format, .is_for_inference = true};
+    own.weight.panels = addition || merged->options().keeps ? merged : nullptr;
+    own.addition = nullptr;
+  }
+  return own;
 }
 
 // A sharded weight is this rank's slice already. Biases, adapters and replicated weights are sliced here, so their gradients are

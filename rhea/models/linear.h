@@ -2,7 +2,7 @@
 #pragma once
 
 #include "rhea/models/parameter.h"
-#include "rhea/ops/linear.h"
+#include "rhea/ops/fused_linear.h"
 #include "rhea/ops/low_rank.h"
 
 #include <functional>
@@ -25,6 +25,8 @@ struct Linear {
   int slice = 0, slices = 1;                               // which one this rank computes; set by rhea/parallel
   // Runs instead of the layer; set by rhea/pretrained/quantization. Empty: none.
   std::function<at::Tensor(const ops::Recomputable& x)> replacement = {};
+  // The weight and `addition` in one, for passes without gradients; set by rhea/pretrained/integer_inference.h.
+  std::shared_ptr<ops::PanelCache> merged = {};
 
   // x [..., in] -> [..., out] in x's dtype.
   at::Tensor operator()(const ops::Recomputable& x) const {
@@ -34,9 +36,11 @@ struct Linear {
     if (slices > 1) {
       return run_slice(x);
     }
-    return ops::linear(x, weight->weight(), bias != nullptr ? bias->tensor : at::Tensor(), addition.get());
+    const ops::Projection own = projection();
+    return ops::linear(x, own.weight, own.bias, own.addition);
   }
 
+  ops::Projection projection() const;
   at::Tensor run_slice(const ops::Recomputable& x) const;
 };
 

@@ -5,7 +5,6 @@
 #include "rhea/ops/low_rank.h"
 
 #include <cstdint>
-#include <functional>
 #include <memory>
 #include <span>
 #include <string>
@@ -22,7 +21,6 @@ struct MoeLinear {
   std::vector<Parameter*> parts;  // of the output. Each is [experts, out, in], or a router's [out, in]
   // Set by rhea/peft. Of experts, `down` is [experts, rank, in] and `up` is [experts, out, rank].
   std::shared_ptr<const ops::LowRank> addition = nullptr;
-  std::function<bool()> runs_in_int8 = {};  // set by blocks/int8_layer.h; empty: never
   // One for each part, or none. That of experts is [experts * out]: as a vector, it stays in fp32 and is whole on every rank.
   std::vector<Parameter*> biases = {};
   [[nodiscard]] bool is_stack() const { return parts.front()->shape.size() == 3; }

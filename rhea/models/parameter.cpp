@@ -5,6 +5,7 @@
 #include "rhea/models/base_weights.h"
 #include "rhea/models/write_back.h"
 #include "rhea/ops/cpu/task_queue.h"
+#include "rhea/ops/panel_cache.h"
 
 #include <ATen/ops/empty.h>
 #include <fmt/ranges.h>
@@ -79,6 +80,28 @@ struct SharedRequiresGrad : c10::BackendMeta {
 };
 
 }  // namespace
+
+ops::Weight Parameter::stored_weight() const {
+  ops::Weight weight(tensor, blocks);
+  weight.token_rows = token_rows;
+  weight.logit_softcap = logit_softcap;
+  if (formats.is_for_inference || !is_trained()) {
+    weight.formats = formats;
+  }
+  return weight;
+}
+
+ops::Weight Parameter::weight() const {
+  if (parametrization) {
+    return parametrization(stored_weight());
+  }
+  ops::Weight weight = stored_weight();
+  if (panels && (weight.formats.forward || weight.formats.backward)) {
+    panels->follow(tensor);
+    weight.panels = panels;
+  }
+  return weight;
+}
 
 bool Parameter::is_trained() const {
   if (!has_master_shard()) {

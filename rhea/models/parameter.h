@@ -56,7 +56,8 @@ struct Parameter {
   at::Tensor shard = {};
   std::int64_t first_row = 0;
   std::shared_ptr<const ops::TokenRows> token_rows = {};  // set by rhea/peft/trainable_tokens.h
-  bool int16_matmuls = false;                             // applies while it is frozen; set by MixedPrecision
+  ops::IntegerFormats formats = {};                       // apply while it is frozen; set by MixedPrecision
+  std::shared_ptr<ops::PanelCache> panels = {};           // set by train/memory/packed_weights.h
   std::optional<std::int64_t> unit = {};                  // the part of the model that uses it: see Model::unit_of()
   Placement placement = {};                               // applies where `shard` is defined; first_row counts within its slice
   ops::Weight host = {};       // of a frozen matrix that is sharded: all of it in host memory, usually mapped from its file
@@ -80,8 +81,8 @@ struct Parameter {
   at::Tensor shard_of(const at::Tensor& full) const;
   // Returns the values in the parameter's shape: the tensor itself, or its blocks dequantized to `dtype`.
   at::Tensor unpacked(at::ScalarType dtype) const { return blocks ? stored_weight().unpacked(dtype).view(shape) : tensor; }
-  ops::Weight stored_weight() const { return {tensor, blocks, token_rows, int16_matmuls && !is_trained(), logit_softcap}; }
-  ops::Weight weight() const { return parametrization ? parametrization(stored_weight()) : stored_weight(); }
+  ops::Weight stored_weight() const;
+  ops::Weight weight() const;  // that the model computes with
 };
 
 // Allocates what is kept of the parameter on the device with its first values. On the meta device it has none. It is trained,

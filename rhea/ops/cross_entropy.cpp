@@ -160,7 +160,7 @@ Sums run(const at::Tensor& hidden, const Weight& head, const at::Tensor& labels,
   const Weight weight = head_for_blocks(head, hidden.scalar_type());
   const std::int64_t vocab = weight.rows(), dim = weight.columns();
   const bool is_compact = (!wants_weight || weight_gradient == at::kBFloat16) &&
-                          (weight.blocks || weight.int16_matmuls || weight.tensor.scalar_type() != at::kFloat);
+                          (weight.blocks || weight.formats.forward || weight.tensor.scalar_type() != at::kFloat);
   const at::ScalarType dtype = hidden.scalar_type(), wide = sum_dtype(dtype);
   const auto options = hidden.options().dtype(wide);
   Sums sums{.loss = at::zeros({}, options), .grad_hidden = {}, .grad_weight = {}};

@@ -139,8 +139,7 @@ TiedEmbedding tied_embedding(const at::Tensor& tokens, const Weight& weight, at:
                        : !grad[1].defined() ? backward(grad[0], ids, vocab, of_table)
                                             : tied_backward(grad[0], grad[1], ids)};
   });
-  return {weight.token_rows ? apply_token_rows(outputs[0], tokens, *weight.token_rows) : outputs[0],
-          {outputs[1], weight.blocks, weight.token_rows, weight.int16_matmuls, weight.logit_softcap}};
+  return {weight.token_rows ? apply_token_rows(outputs[0], tokens, *weight.token_rows) : outputs[0], weight.with(outputs[1])};
 }
 
 at::Tensor embedding(const at::Tensor& tokens, const Weight& weight, at::ScalarType dtype) {

@@ -19,7 +19,4 @@ struct Projection {
 // forward and one in backward, and the gradient of x is summed before it is rounded.
 std::vector<at::Tensor> fused_linear(const Recomputable& x, std::span<const Projection> projections);
 
-// The same in int8 for weights with int16_matmuls, except under DoRA or dropout. Needs cpu::has_int8_gemm().
-std::vector<at::Tensor> fused_int8_linear(const Recomputable& x, std::span<const Projection> projections);
-
 }  // namespace rhea::ops

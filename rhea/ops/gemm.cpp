@@ -2,13 +2,10 @@
 
 #include "rhea/core/work_meter.h"
 #include "rhea/ops/cpu/elements.h"
-#include "rhea/ops/cpu/int16_gemm.h"
-#include "rhea/ops/cpu/int8/int8_gemm.h"
-#include "rhea/ops/cpu/lora/narrow_gemm.h"
-#include "rhea/ops/cpu/lora/skinny_gemm.h"
 #include "rhea/ops/cpu/matmul/tiled_gemm.h"
 #include "rhea/ops/cpu/self_check/checked_kernels.h"
 #include "rhea/ops/device/capabilities.h"
+#include "rhea/ops/panel_cache.h"
 
 #include <ATen/ops/addmm.h>
 #include <ATen/ops/empty.h>
@@ -20,28 +17,22 @@
 namespace rhea::ops {
 namespace {
 
-enum class GemmBackend { kAten, kInt8Tiles, kInt16Tiles, kNarrow, kSkinny, kFloatTiles };
-
-// `is_alone`: nothing else is added to the same result.
-GemmBackend choose_backend(const Matmul& matmul, at::ScalarType dtype, bool is_alone) {
+// Chooses the format of a matmul, and returns its kernel. Null: ATen multiplies.
+const cpu::GemmKernel* choose_kernel(const Matmul& matmul, at::ScalarType dtype) {
   const at::Tensor& a = matmul.a;
   const at::Tensor& b = matmul.b.tensor;
   const bool can_read_b = matmul.b.has_kernels() || cpu::has_kernels_for(b);
   const bool can_write = dtype == at::kFloat || dtype == at::kBFloat16;
   if (!cpu::has_kernels_for(a) || !can_read_b || !can_write || a.numel() == 0 || b.numel() == 0) {
-    return GemmBackend::kAten;
+    return nullptr;
   }
-  if (matmul.b.int16_matmuls && a.scalar_type() == at::kFloat && dtype == at::kFloat && cpu::has_int16_gemm()) {
-    return matmul.is_int8 ? GemmBackend::kInt8Tiles : GemmBackend::kInt16Tiles;
-  }
-  const bool is_plain = is_alone && !matmul.term.left.defined();
-  if (is_plain && dtype == at::kFloat && cpu::is_narrow(matmul)) {
-    return GemmBackend::kNarrow;
-  }
-  if (is_plain && cpu::is_skinny(a, b, matmul.transposed)) {
-    return GemmBackend::kSkinny;
-  }
-  return float_tiles_for(a.scalar_type()) != nullptr ? GemmBackend::kFloatTiles : GemmBackend::kAten;
+  const IntegerFormats& formats = matmul.b.formats;
+  // Quantized blocks have no packed copy, and are packed much faster to other formats than to int8.
+  const bool is_as_forward = matmul.transposed || matmul.b.blocks;
+  const MatmulFormat of_activations = a.scalar_type() == at::kBFloat16 ? MatmulFormat::kBFloat16 : MatmulFormat::kFloat32;
+  const cpu::GemmKernel* kernel =
+      cpu::checked_kernel((is_as_forward ? formats.forward : formats.backward).value_or(of_activations));
+  return kernel != nullptr ? kernel : cpu::checked_kernel(MatmulFormat::kFloat32);
 }
 
 cpu::MatrixView contiguous_view(cpu::MatmulRegion& region, const at::Tensor& x) {
@@ -51,10 +42,12 @@ cpu::MatrixView contiguous_view(cpu::MatmulRegion& region, const at::Tensor& x) 
   return region.view(x.contiguous());
 }
 
-cpu::GemmOperands operands_of(cpu::MatmulRegion& region, const Matmul& matmul, GemmBackend backend) {
+cpu::GemmOperands operands_of(cpu::MatmulRegion& region, const Matmul& matmul, const cpu::GemmKernel& kernel) {
   cpu::GemmOperands operands{region.view(matmul.a), region.view(matmul.b)};
-  if (backend == GemmBackend::kInt16Tiles && operands.a.is_transposed) {
-    operands.a = contiguous_view(region, matmul.a);
+  if (matmul.b.panels) {
+    if (const at::Tensor panels = matmul.b.panels->panels(matmul.b, matmul.transposed, kernel); panels.defined()) {
+      operands.panels = region.view(panels).at<cpu::Word>(0, 0);
+    }
   }
   if (matmul.transposed) {
     operands.b = operands.b.transposed();
@@ -71,36 +64,24 @@ cpu::GemmOperands operands_of(cpu::MatmulRegion& region, const Matmul& matmul, G
   return operands;
 }
 
-const cpu::TileKernel& tiles_of(GemmBackend backend, at::ScalarType dtype) {
-  if (backend == GemmBackend::kFloatTiles) {
-    return *float_tiles_for(dtype);
-  }
-  return backend == GemmBackend::kInt8Tiles ? cpu::int8_tiles() : cpu::int16_tiles();
-}
-
-void add_gemm_tasks(cpu::MatmulRegion& region, GemmBackend backend, std::span<const Matmul> matmuls, const at::Tensor& result,
-                    bool accumulate) {
+void add_gemm_tasks(cpu::MatmulRegion& region, const cpu::GemmKernel& kernel, std::span<const Matmul> matmuls,
+                    const at::Tensor& result, bool accumulate) {
   std::vector<cpu::GemmOperands> products;
   for (const Matmul& matmul : matmuls) {
     TORCH_INTERNAL_ASSERT(result.size(0) == matmul.a.size(0) && result.size(1) == matmul.columns());
-    products.push_back(operands_of(region, matmul, backend));
+    products.push_back(operands_of(region, matmul, kernel));
   }
-  if (backend == GemmBackend::kNarrow || backend == GemmBackend::kSkinny) {
-    const auto add = backend == GemmBackend::kNarrow ? cpu::add_narrow_gemm : cpu::add_skinny_gemm;
-    add(region, products[0].a, products[0].b, region.view(result));
-    return;
-  }
-  cpu::add_tiled_gemm(region, tiles_of(backend, matmuls[0].a.scalar_type()), products, region.view(result), accumulate);
+  cpu::add_tiled_gemm(region, kernel, products, region.view(result), accumulate);
 }
 
 // Returns false, and does nothing, if the matmul is one for ATen.
 bool run_on_queue(const Matmul& matmul, const at::Tensor& result, bool accumulate) {
-  const GemmBackend backend = choose_backend(matmul, result.scalar_type(), /*is_alone=*/!accumulate);
-  if (backend == GemmBackend::kAten) {
+  const cpu::GemmKernel* kernel = choose_kernel(matmul, result.scalar_type());
+  if (kernel == nullptr) {
     return false;
   }
   cpu::MatmulRegion region;
-  add_gemm_tasks(region, backend, {&matmul, 1}, result, accumulate);
+  add_gemm_tasks(region, *kernel, {&matmul, 1}, result, accumulate);
   region.run();
   return true;
 }
@@ -196,26 +177,19 @@ WorkScope product_scope(const at::Tensor& a, std::int64_t columns, const LowRank
 
 }  // namespace
 
-const cpu::TileKernel* float_tiles_for(at::ScalarType dtype) {
-  return dtype == at::kBFloat16 ? cpu::checked_bfloat16_tiles() : cpu::checked_float32_tiles();
-}
-
 double Matmul::flops() const {
   const std::int64_t per_column = a.numel() + (term.left.defined() ? term.left.numel() : 0);
   return 2.0 * static_cast<double>(per_column) * static_cast<double>(columns());
 }
 
 bool can_enqueue(std::span<const Matmul> matmuls, at::ScalarType dtype) {
-  const GemmBackend backend = choose_backend(matmuls[0], dtype, /*is_alone=*/matmuls.size() == 1);
-  return backend != GemmBackend::kAten && std::ranges::all_of(matmuls.subspan(1), [&](const Matmul& other) {
-           return other.a.scalar_type() == matmuls[0].a.scalar_type() &&
-                  choose_backend(other, dtype, /*is_alone=*/false) == backend;
-         });
+  const cpu::GemmKernel* kernel = choose_kernel(matmuls[0], dtype);
+  return kernel != nullptr &&
+         std::ranges::all_of(matmuls.subspan(1), [&](const Matmul& other) { return choose_kernel(other, dtype) == kernel; });
 }
 
 void enqueue(cpu::MatmulRegion& region, std::span<const Matmul> matmuls, const at::Tensor& result) {
-  const GemmBackend backend = choose_backend(matmuls[0], result.scalar_type(), /*is_alone=*/matmuls.size() == 1);
-  add_gemm_tasks(region, backend, matmuls, result, /*accumulate=*/false);
+  add_gemm_tasks(region, *choose_kernel(matmuls[0], result.scalar_type()), matmuls, result, /*accumulate=*/false);
 }
 
 at::ScalarType sum_dtype(at::ScalarType dtype) {
@@ -244,11 +218,6 @@ at::Tensor multiply(const at::Tensor& a, const PreparedFactor& b, at::ScalarType
 at::Tensor multiply(const at::Tensor& a, const at::Tensor& b, at::ScalarType dtype, const LowRankTerm* term) {
   const WorkScope scope = product_scope(a, b.size(1), term);
   return product(a, b, dtype, term);
-}
-
-void multiply_into(const at::Tensor& result, const at::Tensor& a, const at::Tensor& b, const LowRankTerm* term) {
-  const WorkScope scope = product_scope(a, b.size(1), term);
-  write_product(result, a, b, term);
 }
 
 void multiply_add(const at::Tensor& sums, const at::Tensor& a, const at::Tensor& b) {

@@ -1,6 +1,6 @@
 // Matrix products: factors in any floating dtype, sums always in fp32 (fp64 for fp64).
 //
-// On x86 CPUs from AVX2 on, fp32 and bf16 run on the task queue (cpu/matmul/), and no result depends on the number of threads.
+// On a CPU, fp32 and bf16 run on the task queue (cpu/matmul/), and no result depends on the number of threads.
 // The rest goes to ATen, after widening to fp32 on a CPU: at::mm in 16 bits is many times slower there, and rounds its sums.
 #pragma once
 
@@ -13,7 +13,6 @@
 namespace rhea::ops {
 namespace cpu {
 class MatmulRegion;  // cpu/matmul/region.h
-class TileKernel;    // cpu/matmul/tiled_gemm.h
 }  // namespace cpu
 
 // left [m, r] right [r, n], added to a matmul before it is rounded: what LoRA adds. Both have the dtype of the first operand.
@@ -21,20 +20,16 @@ struct LowRankTerm {
   at::Tensor left = {}, right = {};
 };
 
-// a b + term, or a b^T + term.
+// a b + term, or a b^T + term. Of a weight, the second is forward and the first is backward.
 struct Matmul {
   at::Tensor a;
   Weight b;
   bool transposed = false;
   LowRankTerm term = {};  // may be undefined
-  bool is_int8 = false;   // where it would be int16. Needs cpu::has_int8_gemm()
 
   std::int64_t columns() const { return transposed ? b.rows() : b.columns(); }
   double flops() const;
 };
-
-// Returns this CPU's kernel for fp32 or bf16 activations, or null if it has none.
-const cpu::TileKernel* float_tiles_for(at::ScalarType dtype);
 
 // Tells whether enqueue() takes these matmuls, for a result of `dtype`.
 bool can_enqueue(std::span<const Matmul> matmuls, at::ScalarType dtype);
@@ -59,9 +54,6 @@ at::Tensor multiply(const at::Tensor& a, const PreparedFactor& b, at::ScalarType
 
 // The same with a low-rank product of a's dtype added before rounding; on a GPU, after it.
 at::Tensor multiply(const at::Tensor& a, const at::Tensor& b, at::ScalarType dtype, const LowRankTerm* term);
-
-// The same into result [m, n], which has contiguous rows. On the CPU only.
-void multiply_into(const at::Tensor& result, const at::Tensor& a, const at::Tensor& b, const LowRankTerm* term);
 
 // sums [m, n] += a b; sums are contiguous, and fp32 (fp64 for fp64 factors) or the bf16 gradient of a weight.
 void multiply_add(const at::Tensor& sums, const at::Tensor& a, const at::Tensor& b);

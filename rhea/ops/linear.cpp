@@ -75,26 +75,25 @@ ProjectionTensors parameters_of(const Projection& projection) {
   return {projection.weight.tensor, projection.bias, projection.addition->down, projection.addition->up};
 }
 
-struct LinearOptions {
-  const Weight* merged = nullptr;  // if set, the matmuls use it in place of the weight and the adapter
-  bool is_int8 = false;
-};
-
 // The matmuls of one projection, and what its backward pass keeps. With an adapter, u = x down^T and v = scale grad up.
+// If `merged` is set, the matmuls use it in place of the weight and the adapter.
 class ProjectionPass {
  public:
-  ProjectionPass(const at::Tensor& x, const Projection& projection, const LinearOptions& options)
-      : weight_(options.merged != nullptr ? *options.merged : projection.weight),
+  ProjectionPass(const at::Tensor& x, const Projection& projection, const Weight* merged)
+      : weight_(merged != nullptr ? *merged : projection.weight),
         dtype_(x.scalar_type()),
         weight_gradient_dtype_(gradient_dtype(projection.weight.tensor, dtype_)),
         bias_dtype_(projection.bias.defined() ? projection.bias.scalar_type() : dtype_),
         // A CPU adds the bias in fp32, so that the sum is rounded once.
         output_dtype_(projection.bias.defined() && !x.is_cuda() ? sum_dtype(dtype_) : dtype_),
-        is_int8_(options.is_int8),
-        is_merged_(options.merged != nullptr),
+        is_merged_(merged != nullptr),
         wants_weight_(needs_gradient(projection.weight.tensor)),
         wants_bias_(needs_gradient(projection.bias)) {
     weight_.tensor = weight_.tensor.detach();
+    if (weight_.formats.forward == MatmulFormat::kInt8 && !weight_.formats.is_for_inference && is_inference()) {
+      weight_.formats.forward = MatmulFormat::kInt16;
+      weight_.panels = nullptr;
+    }
     if (!is_merged_ && x.is_cuda() && wants_weight_) {
       weight_.tensor = weight_.tensor.to(dtype_);  // kept for backward, as autocast does
     }
@@ -115,7 +114,7 @@ class ProjectionPass {
 
   // Returns the output for rows x [n, in], without the bias.
   at::Tensor forward(MatmulGroup& group, const at::Tensor& x) {
-    Matmul matmul{.a = x, .b = weight_, .transposed = true, .is_int8 = is_int8_};
+    Matmul matmul{.a = x, .b = weight_, .transposed = true};
     if (down_.defined()) {
       if (down_.scalar_type() != dtype_) {
         down_ = x.is_cpu() ? group.scaled(down_, 1, dtype_) : down_.to(dtype_);
@@ -148,7 +147,7 @@ class ProjectionPass {
 
   // Returns this projection's part of the gradient of x, except for an adapter with dropout.
   [[nodiscard]] Matmul input_gradient(const Gradient& grad) const {
-    Matmul matmul{.a = grad.of_output, .b = weight_, .is_int8 = is_int8_};
+    Matmul matmul{.a = grad.of_output, .b = weight_};
     if (down_.defined() && !is_merged_ && dropout_.probability == 0) {
       matmul.term = {grad.v, down_};
     }
@@ -193,7 +192,7 @@ class ProjectionPass {
 
   Weight weight_;
   at::ScalarType dtype_, weight_gradient_dtype_, bias_dtype_, output_dtype_;
-  bool is_int8_, is_merged_, wants_weight_, wants_bias_;
+  bool is_merged_, wants_weight_, wants_bias_;
   bool wants_down_ = false, wants_up_ = false;
   at::Tensor up_;
   at::Tensor down_, scaled_up_, u_;  // after forward() in dtype_
@@ -239,13 +238,13 @@ struct ProjectionsBackward {
 
 // Returns the outputs without history, and appends to `passes`.
 std::vector<at::Tensor> forward_projections(const at::Tensor& x, const at::Tensor& rows, std::span<const Projection> projections,
-                                            const LinearOptions& options, std::vector<ProjectionPass>& passes) {
+                                            const Weight* merged, std::vector<ProjectionPass>& passes) {
   const WithoutAutograd guard;
   MatmulGroup group;
   std::vector<at::Tensor> outputs;
   passes.reserve(projections.size());
   for (const Projection& projection : projections) {
-    outputs.push_back(passes.emplace_back(x, projection, options).forward(group, rows));
+    outputs.push_back(passes.emplace_back(x, projection, merged).forward(group, rows));
   }
   group.run();
   for (std::size_t i = 0; i < outputs.size(); ++i) {
@@ -255,10 +254,10 @@ std::vector<at::Tensor> forward_projections(const at::Tensor& x, const at::Tenso
 }
 
 std::vector<at::Tensor> tiled_linears(const Recomputable& x, const at::Tensor& rows, std::span<const Projection> projections,
-                                      const LinearOptions& options) {
+                                      const Weight* merged) {
   ProjectionsBackward backward{
       .x_shape = at::DimVector(x.tensor.sizes()), .dtype = rows.scalar_type(), .wants_x = needs_gradient(x.tensor)};
-  std::vector<at::Tensor> outputs = forward_projections(x.tensor, rows, projections, options, backward.passes);
+  std::vector<at::Tensor> outputs = forward_projections(x.tensor, rows, projections, merged, backward.passes);
   std::vector<at::Tensor> inputs = {x.tensor};
   inputs.reserve(1 + (projections.size() * kParametersPerProjection));
   for (const Projection& projection : projections) {
@@ -276,7 +275,8 @@ LinearPath path_of(const at::Tensor& x, const at::Tensor& rows, const Projection
   if (needs_gradient(x) || needs_gradient(parameters_of(projection))) {
     return LinearPath::kTiledWithGradient;
   }
-  return cpu::is_thin(rows, projection.weight) ? LinearPath::kThin : LinearPath::kTiled;
+  const bool trains_in_int8 = projection.weight.formats.forward == MatmulFormat::kInt8 && !is_inference();
+  return !trains_in_int8 && cpu::is_thin(rows, projection.weight) ? LinearPath::kThin : LinearPath::kTiled;
 }
 
 std::vector<at::Tensor> separate_linears(const Recomputable& x, std::span<const Projection> projections) {
@@ -287,8 +287,7 @@ std::vector<at::Tensor> separate_linears(const Recomputable& x, std::span<const 
   return outputs;
 }
 
-std::vector<at::Tensor> plain_linears(const Recomputable& x, std::span<const Projection> projections,
-                                      const LinearOptions& options) {
+std::vector<at::Tensor> plain_linears(const Recomputable& x, std::span<const Projection> projections, const Weight* merged) {
   for (const Projection& projection : projections) {
     check_shapes(x.tensor, projection.weight, projection.bias);
   }
@@ -299,12 +298,11 @@ std::vector<at::Tensor> plain_linears(const Recomputable& x, std::span<const Pro
       return separate_linears(x, projections);
     }
   }
-  const bool is_thin = path == LinearPath::kThin && !options.is_int8;
-  return is_thin ? thin_linears(x.tensor, rows, projections) : tiled_linears(x, rows, projections, options);
+  return path == LinearPath::kThin ? thin_linears(x.tensor, rows, projections) : tiled_linears(x, rows, projections, merged);
 }
 
-at::Tensor plain_linear(const Recomputable& x, const Projection& projection, const LinearOptions& options) {
-  return plain_linears(x, {&projection, 1}, options).front();
+at::Tensor plain_linear(const Recomputable& x, const Projection& projection, const Weight* merged) {
+  return plain_linears(x, {&projection, 1}, merged).front();
 }
 
 bool has_dora_or_dropout(const Projection& projection) {
@@ -318,14 +316,7 @@ std::vector<at::Tensor> fused_linear(const Recomputable& x, std::span<const Proj
   if (projections.empty() || !x.tensor.is_cpu() || std::ranges::any_of(projections, has_dora_or_dropout)) {
     return separate_linears(x, projections);
   }
-  return plain_linears(x, projections, {});
-}
-
-std::vector<at::Tensor> fused_int8_linear(const Recomputable& x, std::span<const Projection> projections) {
-  if (projections.empty() || std::ranges::any_of(projections, has_dora_or_dropout)) {
-    return separate_linears(x, projections);
-  }
-  return plain_linears(x, projections, {.is_int8 = true});
+  return plain_linears(x, projections, nullptr);
 }
 
 at::Tensor linear(const Recomputable& x, const Weight& weight, const at::Tensor& bias, const LowRank* addition) {
@@ -336,7 +327,7 @@ at::Tensor linear(const Recomputable& x, const Weight& weight, const at::Tensor&
     return linear(x, weight, bias) +
            addition->scale * linear(linear(dropout(x, addition->dropout), addition->down), addition->up);
   }
-  return plain_linear(x, {weight, bias, addition}, {});
+  return plain_linear(x, {weight, bias, addition}, nullptr);
 }
 
 at::Tensor straight_through_linear(const Recomputable& x, const Weight& quantized, const Weight& weight, const at::Tensor& bias,
@@ -345,7 +336,7 @@ at::Tensor straight_through_linear(const Recomputable& x, const Weight& quantize
   if (!needs_gradient({x.tensor, weight.tensor, bias, added.down, added.up})) {
     return linear(x, quantized, bias);
   }
-  return plain_linear(x, {weight, bias, addition}, {.merged = &quantized});
+  return plain_linear(x, {weight, bias, addition}, &quantized);
 }
 
 at::Tensor fp32_linear(const at::Tensor& x, const Weight& weight) {

@@ -47,18 +47,6 @@ double cpu_peak(double flops_per_run, const std::function<void()>& run) {
   return flops_per_run * best_joint_rate(runs, kWindow);
 }
 
-double integer_gemm_peak(bool is_int8) {
-  constexpr std::int64_t kRows = 1536, kSize = 512;  // enough rows to amortize quantizing the weight
-  const at::Tensor a = at::full({kRows, kSize}, 0.5F, at::kFloat);
-  Weight weight(at::full({kSize, kSize}, 0.25F, at::kFloat));
-  weight.int16_matmuls = true;
-  return cpu_peak(matmul_flops(kRows, kSize), [&] {
-    MatmulGroup group;
-    group.multiply({.a = a, .b = weight, .transposed = true, .is_int8 = is_int8}, at::kFloat);
-    group.run();
-  });
-}
-
 }  // namespace
 
 double best_joint_rate(std::span<const TimedRun> runs, double window) {
@@ -95,12 +83,12 @@ double measure_gemm_peak(c10::Device device, c10::ScalarType dtype) {
   return best_speed(matmul_flops(kSide, kSide), /*tries=*/8, timed_matmul(device, dtype, kSide, kSide), monotonic_seconds);
 }
 
-double measure_int16_gemm_peak() {
-  return integer_gemm_peak(/*is_int8=*/false);
-}
-
-double measure_int8_gemm_peak() {
-  return integer_gemm_peak(/*is_int8=*/true);
+double measure_integer_gemm_peak(MatmulFormat format) {
+  constexpr std::int64_t kRows = 1536, kSize = 512;  // enough rows to amortize quantizing the weight
+  const at::Tensor a = at::full({kRows, kSize}, 0.5F, at::kFloat);
+  Weight weight(at::full({kSize, kSize}, 0.25F, at::kFloat));
+  weight.formats.forward = format;
+  return cpu_peak(matmul_flops(kRows, kSize), [&] { multiply_by_transposed(a, weight, at::kFloat); });
 }
 
 double measure_memory_bandwidth(c10::Device device) {

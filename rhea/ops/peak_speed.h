@@ -1,6 +1,8 @@
 // What this machine reaches: the yardsticks of MFU, where no data sheet applies, and of operations that are bound by memory.
 #pragma once
 
+#include "rhea/ops/matmul_format.h"
+
 #include <c10/core/Device.h>
 #include <c10/core/ScalarType.h>
 
@@ -15,8 +17,7 @@ namespace rhea::ops {
 double measure_gemm_peak(c10::Device device, c10::ScalarType dtype);
 
 // The same for the integer matmuls of frozen weights, on the CPU.
-double measure_int16_gemm_peak();
-double measure_int8_gemm_peak();
+double measure_integer_gemm_peak(MatmulFormat format);
 
 // Bytes a second of the best of a few a += 0.5 b over fp32 arrays far larger than caches, with the present number of threads: 12
 // bytes an element, two read and one written. In place, unlike McCalpin's STREAM triad, whose target is also read by processors

@@ -4,6 +4,7 @@
 
 #include "rhea/core/ggml_type.h"
 #include "rhea/ops/cpu/weight_kernels.h"
+#include "rhea/ops/matmul_format.h"
 
 #include <ATen/core/Tensor.h>
 
@@ -13,6 +14,8 @@
 #include <utility>
 
 namespace rhea::ops {
+
+class PanelCache;  // panel_cache.h
 
 // Trainable replacements for a few rows of a frozen embedding matrix or head.
 struct TokenRows {
@@ -24,17 +27,22 @@ struct Weight {
   at::Tensor tensor;                            // [out, in] of a floating dtype; of quantised blocks: [out, bytes of a row] uint8
   std::optional<GgmlType> blocks;               // what the bytes are; none: `tensor` is the matrix itself
   std::shared_ptr<const TokenRows> token_rows;  // applied by embedding() and linear_cross_entropy(); null: none
-  bool int16_matmuls = false;                   // large fp32 matmuls with it round both operands to int16 (cpu/int16_gemm.h)
   double logit_softcap = 0;                     // of a head, applied by the losses (softcap.h); 0: none
+  IntegerFormats formats;                       // of its matmuls on a CPU
+  std::shared_ptr<PanelCache> panels;           // null: it is packed at each matmul
 
   Weight() = default;
   // NOLINTNEXTLINE(google-explicit-constructor): models pass tensors
-  Weight(at::Tensor matrix, std::optional<GgmlType> type = {}, std::shared_ptr<const TokenRows> replaced = {}, bool int16 = false,
-         double softcap = 0)
-      : tensor(std::move(matrix)), blocks(type), token_rows(std::move(replaced)), int16_matmuls(int16), logit_softcap(softcap) {}
+  Weight(at::Tensor matrix, std::optional<GgmlType> type = {}) : tensor(std::move(matrix)), blocks(type) {}
 
+  // Returns the same weight with another tensor, such as a view of this one.
+  Weight with(at::Tensor other) const {
+    Weight weight = *this;
+    weight.tensor = std::move(other);
+    return weight;
+  }
   // The same weight without autograd history.
-  Weight detached() const { return {tensor.detach(), blocks, token_rows, int16_matmuls, logit_softcap}; }
+  Weight detached() const { return with(tensor.detach()); }
 
   std::int64_t rows() const { return tensor.size(0); }
   std::int64_t columns() const;

@@ -2,6 +2,7 @@
 
 #include "rhea/core/work_meter.h"
 #include "rhea/ops/cpu/elements.h"
+#include "rhea/ops/panel_cache.h"
 
 #include <ATen/EmptyTensor.h>
 #include <ATen/ops/empty.h>
@@ -15,41 +16,12 @@
 namespace rhea::ops {
 namespace {
 
-// fp32 masters are rounded as a whole, as ever; what is frozen may be anything.
-bool is_read_whole(const at::Tensor& a, const Weight& weight) {
-  const at::ScalarType stored = weight.tensor.scalar_type();
-  return !weight.blocks && (stored == at::kFloat || stored == a.scalar_type() || !a.is_cpu() || !weight.has_kernels());
-}
-
-// Numbers of a panel: enough columns for a fast product, few enough to stay in the last cache.
-constexpr std::int64_t kPanelNumbers = std::int64_t{1} << 21, kPanelMultiple = 256;
-
-std::int64_t panel_width(std::int64_t height) {
-  return std::max(kPanelMultiple, kPanelNumbers / std::max<std::int64_t>(1, height) / kPanelMultiple * kPanelMultiple);
-}
-
-// a times a matrix of `height` rows whose columns are the weight's rows, or else its columns.
-at::Tensor multiply_panels(const at::Tensor& a, const Weight& weight, bool transposed, at::ScalarType dtype,
-                           const LowRankTerm* term) {
-  const std::int64_t height = a.size(1), columns = transposed ? weight.rows() : weight.columns();
-  const std::int64_t step = std::min(panel_width(height), columns);
-  const at::Tensor buffer = at::empty({height * step}, a.options());
-  const at::Tensor result = at::empty({a.size(0), columns}, a.options().dtype(dtype));
-  for (std::int64_t first = 0; first < columns; first += step) {
-    const std::int64_t width = std::min(step, columns - first);
-    const at::Tensor numbers = buffer.narrow(0, 0, height * width);
-    const at::Tensor panel = transposed ? numbers.view({width, height}) : numbers.view({height, width});
-    weight.unpack(transposed ? first : 0, transposed ? 0 : first, panel);
-    const LowRankTerm part = term == nullptr ? LowRankTerm() : LowRankTerm{term->left, term->right.narrow(1, first, width)};
-    multiply_into(result.narrow(1, first, width), a, transposed ? panel.t() : panel, term == nullptr ? nullptr : &part);
-  }
-  return result;
-}
-
-// On a GPU a quantized matrix is dequantized for each use: whole, or in panels of rows if it is as large as a head.
+// Without the task queue, a quantized matrix is dequantized for each use: whole, or in panels of rows if it is as large as a
+// head.
 at::Tensor multiply_dequantized(const at::Tensor& a, const Weight& weight, bool transposed, at::ScalarType dtype,
                                 const LowRankTerm* term) {
   constexpr std::int64_t kMaxValues = std::int64_t{1} << 26;
+  constexpr std::int64_t kPanelMultiple = 256;
   const std::int64_t step = std::max(kPanelMultiple, kMaxValues / weight.columns() / kPanelMultiple * kPanelMultiple);
   if (weight.rows() <= step) {
     const at::Tensor values = weight.unpacked(a.scalar_type());
@@ -71,20 +43,13 @@ at::Tensor multiply_dequantized(const at::Tensor& a, const Weight& weight, bool 
 }
 
 at::Tensor multiply_without_queue(const Matmul& matmul, at::ScalarType dtype) {
-  const auto& [a, weight, transposed, low_rank, is_int8] = matmul;
+  const auto& [a, weight, transposed, low_rank] = matmul;
+  TORCH_CHECK(!weight.panels || !weight.panels->options().merged, "a merged weight takes activations in fp32 or bf16");
   const LowRankTerm* term = low_rank.left.defined() ? &low_rank : nullptr;
-  if (is_read_whole(a, weight)) {
+  if (!weight.blocks) {
     return multiply(a, transposed ? weight.tensor.t() : weight.tensor, dtype, term);
   }
-  if (!a.is_cpu()) {
-    return multiply_dequantized(a, weight, transposed, dtype, term);
-  }
-  // Panels are unpacked into fp32 and bf16.
-  if (a.scalar_type() != at::kHalf) {
-    return multiply_panels(a, weight, transposed, dtype, term);
-  }
-  const LowRankTerm wide = term == nullptr ? LowRankTerm() : LowRankTerm{term->left.to(at::kFloat), term->right.to(at::kFloat)};
-  return multiply_panels(a.to(at::kFloat), weight, transposed, dtype, term == nullptr ? nullptr : &wide);
+  return multiply_dequantized(a, weight, transposed, dtype, term);
 }
 
 at::Tensor multiply_weight(const at::Tensor& a, const Weight& weight, bool transposed, at::ScalarType dtype,

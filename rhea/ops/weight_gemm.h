@@ -1,5 +1,5 @@
-// Products of activations with the matrix W [out, in] of a layer, as forward and backward need them. A frozen weight is read as
-// it is stored: what has another dtype than the activations, or is quantised, is unpacked a panel at a time.
+// Products of activations with the matrix W [out, in] of a layer, as forward and backward need them. A frozen weight is converted
+// or dequantized a panel at a time, unless it has a PanelCache.
 #pragma once
 
 #include "rhea/ops/cpu/matmul/region.h"

@@ -4,34 +4,36 @@
 // Scoring, `predict` and `serve` all get it from here, so the same weights give the same logits.
 #pragma once
 
+#include "rhea/ops/matmul_format.h"
+
 #include <c10/core/ScalarType.h>
 
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace rhea {
 
 class Model;
-struct DatasetConfig;
-struct Linear;
-struct Parameter;
+namespace ops {
+class PanelCache;
+}
 
 // Tells whether int16 is faster than fp32 for this model on its device.
 bool gains_from_int16(const Model& model);
 
-// Tells whether a dtype setting means int16 or int8. "auto" and "default" mean int16 if that gains, and the run of `trained` was
-// scored in it.
-bool infers_in_integers(std::string_view dtype, const Model& model, const DatasetConfig& trained);
+bool has_memory_to_pack(const Model& model, bool layers_in_int8);
+
+// Tells whether a dtype setting means int16 or int8. "auto" and "default" mean int16 if that gains and fits into memory.
+bool infers_in_integers(std::string_view dtype, const Model& model);
 
 // Returns "int8" or "int16", for a dtype setting that means one of them.
 std::string integer_precision_name(std::string_view dtype);
 
-bool has_memory_to_pack(const Model& model, bool layers_in_int8);
-
-// While it exists, the weights must not change. Without has_memory_to_pack(), each matmul packs its weight again, which is slower
-// but gives the same bits. Throws UsageError on a device without the kernels.
+// Without has_memory_to_pack(), each matmul packs its weight again, which is slower but gives the same bits. Throws UsageError on
+// a device without the kernels.
 class IntegerInference {
  public:
   // With the dtype "int8", only the head is in int16.
@@ -41,16 +43,12 @@ class IntegerInference {
   ~IntegerInference();
 
  private:
-  void replace_matmuls(bool layers_in_int8);
-
   Model* model_;
   at::ScalarType dtype_;
-  bool trained_in_int8_;
-  std::vector<Linear*> replaced_;
-  std::vector<Parameter*> had_int16_matmuls_;
+  std::vector<std::pair<ops::IntegerFormats, std::shared_ptr<ops::PanelCache>>> of_training_;  // for each parameter
 };
 
-// Returns one if the run is scored in int16; else null.
-std::unique_ptr<IntegerInference> use_scoring_precision(Model& model, const DatasetConfig& run);
+// Returns one if that gains; else null.
+std::unique_ptr<IntegerInference> use_scoring_precision(Model& model);
 
 }  // namespace rhea

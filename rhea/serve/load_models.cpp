@@ -169,7 +169,7 @@ std::vector<ServedModel> load_sources(const ServeConfig& config, const std::vect
     served.model = owner.model ? load_model_sharing(source, *owner.model) : load_own_weights(config, source, device);
     freeze_adapter(*served.model);
     if (config.dtype != "auto" || !has_sibling_adapter(named, sources)) {
-      choose_precision(served, config.dtype, named.model.description.dataset);
+      choose_precision(served, config.dtype);
     } else if (!source.adapter.empty() && gains_from_int16(*served.model)) {
       log_info("{}: the precision is float32. The dtype int16 is faster, but takes a copy of the base per adapter", served.name);
     }

@@ -16,15 +16,11 @@ struct IntegerModel {
 
 }  // namespace
 
-void choose_precision(ServedModel& served, std::string_view dtype, const DatasetConfig& trained) {
-  if (!infers_in_integers(dtype, *served.model, trained)) {
+void choose_precision(ServedModel& served, std::string_view dtype) {
+  if (!infers_in_integers(dtype, *served.model)) {
     return;
   }
   if (!has_memory_to_pack(*served.model, dtype == "int8")) {
-    if (dtype == "auto") {
-      log_warning("{} runs in float32, because there is too little memory for its weights in int16", served.name);
-      return;
-    }
     log_warning("{} runs slowly, because there is too little memory to keep its weights in {}", served.name, dtype);
   }
   const auto owner = std::make_shared<IntegerModel>(served.model, dtype);

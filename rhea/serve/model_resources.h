@@ -7,7 +7,6 @@
 #include <c10/core/Device.h>
 
 namespace rhea {
-struct DatasetConfig;
 struct DescribedModel;
 }  // namespace rhea
 
@@ -16,8 +15,8 @@ namespace rhea::serve {
 // Loads one model, with its tokenizer and its chat format.
 ServedModel load_described_model(const ServeConfig& config, const DescribedModel& model, c10::Device device);
 
-// Makes the model compute in integers if infers_in_integers() says so. With little memory, "auto" warns and keeps fp32.
-void choose_precision(ServedModel& served, std::string_view dtype, const DatasetConfig& trained);
+// Makes the model compute in integers if infers_in_integers() says so.
+void choose_precision(ServedModel& served, std::string_view dtype);
 
 // Returns what an error about a long prompt adds if the KV cache limits the context; else nothing.
 std::string cache_limit_note(const ServedModel& served);

@@ -3,12 +3,11 @@
 #include "rhea/core/error.h"
 #include "rhea/core/process/outcome.h"
 #include "rhea/distributed/process_group.h"
-#include "rhea/models/blocks/int8_layer.h"
 #include "rhea/models/gpu_dtype.h"
 #include "rhea/models/model.h"
+#include "rhea/models/moe_linear.h"
 #include "rhea/ops/cpu/instruction_sets.h"
-#include "rhea/ops/cpu/int16_gemm.h"
-#include "rhea/ops/cpu/int8/int8_gemm.h"
+#include "rhea/ops/cpu/self_check/checked_kernels.h"
 #include "rhea/ops/device/capabilities.h"
 #include "rhea/ops/device/host_copy.h"
 
@@ -46,6 +45,40 @@ at::ScalarType choose_dtype(std::string_view name, const Model& model, at::Devic
   return dtype_of(name);
 }
 
+// Returns the formats of the layers' frozen weights. int8 in backward alone keeps the gradient's cosine with fp32's above 0.999.
+ops::IntegerFormats choose_formats(std::string_view name, const Model& model, at::Device device) {
+  using enum ops::MatmulFormat;
+  const std::string_view chosen = resolve_precision(name, device);
+  ops::IntegerFormats formats;
+  if (chosen == "int8") {
+    ops::cpu::require_kernel(kInt8, device);
+  }
+  if (chosen == "int16" || chosen == "int8") {
+    ops::cpu::require_kernel(kInt16, device);
+    formats.forward = formats.backward = chosen == "int8" ? kInt8 : kInt16;
+  }
+  if (name == "auto" && !device.is_cuda() && model.shape().dim >= ops::kLeastIntegerWidth && ops::cpu::int8_is_faster()) {
+    formats.backward = kInt8;
+  }
+  return formats;
+}
+
+// The gradient of the logits is too uneven for int8.
+void set_formats(Model& model, const ops::IntegerFormats& of_layers) {
+  for (Parameter& parameter : model.parameters()) {
+    const auto format = of_layers.forward ? std::optional(ops::MatmulFormat::kInt16) : std::nullopt;
+    parameter.formats = {format, format};
+  }
+  for (Linear& linear : model.linears()) {
+    linear.weight->formats = of_layers;
+  }
+  for (const auto& layer : moe_linears(model)) {
+    for (Parameter* part : layer->parts) {
+      part->formats = layer->is_stack() ? of_layers : ops::IntegerFormats();
+    }
+  }
+}
+
 }  // namespace
 
 std::string_view resolve_precision(std::string_view name, at::Device device) {
@@ -61,22 +94,12 @@ std::string_view resolve_precision(std::string_view name, at::Device device) {
   if (ops::cpu::multiplies_bfloat16()) {
     return "bfloat16";
   }
-  return ops::cpu::int16_gemm_is_faster() ? "int16" : "float32";
+  return ops::cpu::int16_is_faster() ? "int16" : "float32";
 }
 
 MixedPrecision::MixedPrecision(std::string_view name, Model& model, at::Device device) {
-  const std::string_view chosen = resolve_precision(name, device);
-  if (chosen == "int16") {
-    ops::cpu::require_int16_gemm(device, "training.mixed_precision_param=int16");
-  }
-  if (chosen == "int8") {
-    ops::cpu::require_int8_gemm(device);
-  }
-  set_int8_training(model, chosen == "int8");
+  set_formats(model, choose_formats(name, model, device));
   model.set_compute_dtype(choose_dtype(name, model, device));
-  for (Parameter& parameter : model.parameters()) {
-    parameter.int16_matmuls = chosen == "int16" || chosen == "int8";
-  }
   if (model.compute_dtype() == at::kHalf) {
     scaler_.emplace(LossScaleOptions{}, device);
   }
@@ -122,23 +145,30 @@ void plan_precision(std::string_view name, Model& shapes, at::Device device) {
   }
 }
 
-bool uses_int16_matmuls(const Model& model) {
-  return std::ranges::any_of(model.parameters(),
-                             [](const Parameter& parameter) { return parameter.stored_weight().int16_matmuls; });
+ops::IntegerFormats frozen_formats(const Model& model) {
+  for (const Linear& linear : model.linears()) {
+    if (!linear.weight->is_trained()) {
+      const ops::IntegerFormats& formats = linear.weight->formats;
+      return {formats.forward, linear.weight->blocks ? formats.forward : formats.backward};
+    }
+  }
+  return {};
 }
 
 std::string precision_name(const Model& model) {
-  if (uses_int16_matmuls(model)) {
-    return trains_in_int8(model) ? "int8" : "int16";
+  if (const auto format = frozen_formats(model).forward) {
+    return format == ops::MatmulFormat::kInt8 ? "int8" : "int16";
   }
   return std::string(c10::getDtypeNames(model.compute_dtype()).first);
 }
 
-void match_int16_matmuls(Model& frozen, const Model& trained) {
-  const bool uses_int16 = uses_int16_matmuls(trained);
-  for (Parameter& parameter : frozen.parameters()) {
-    parameter.int16_matmuls = uses_int16;
-  }
+std::string training_precision_name(const Model& model) {
+  const ops::IntegerFormats formats = frozen_formats(model);
+  return precision_name(model) + (formats.backward != formats.forward ? ", with int8 in backward" : "");
+}
+
+void match_integer_formats(Model& frozen, const Model& trained) {
+  set_formats(frozen, frozen_formats(trained));
 }
 
 }  // namespace rhea

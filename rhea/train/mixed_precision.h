@@ -2,6 +2,7 @@
 // gradients from vanishing. The weights keep Parameter::trained_dtype.
 #pragma once
 
+#include "rhea/ops/matmul_format.h"
 #include "rhea/optim/loss_scale.h"
 
 #include <ATen/core/Tensor.h>
@@ -19,7 +20,8 @@ class ProcessGroup;
 class MixedPrecision {
  public:
   // "float32", "bfloat16", "float16", "int16", "int8" or "auto" (UsageError else); only float16 scales the loss. Sets the model's
-  // compute dtype. int16 and int8 are float32 with integer matmuls for frozen weights, on CPUs only; auto goes by the device.
+  // compute dtype. int16 and int8 are float32 with integer matmuls for frozen weights, on CPUs only. auto goes by the device,
+  // and where it gains multiplies frozen layers in int8 in the backward pass.
   // The model may still be on the meta device; `device` is where it will compute.
   // Without a loss scale all functions below are no-ops.
   MixedPrecision(std::string_view name, Model& model, at::Device device);
@@ -49,13 +51,14 @@ std::string_view resolve_precision(std::string_view name, at::Device device);
 // Gives a model on the meta device the compute dtype that it would have on `device`, which need not exist.
 void plan_precision(std::string_view name, Model& shapes, at::Device device);
 
-// Returns whether a frozen weight of the model is multiplied in int16.
-bool uses_int16_matmuls(const Model& model);
+// Returns the formats of the frozen layers; none if all are trained.
+ops::IntegerFormats frozen_formats(const Model& model);
 
-// Returns the value of training.mixed_precision_param that is in effect.
+// Returns the value of training.mixed_precision_param that is in effect. The second also names a coarser backward pass.
 std::string precision_name(const Model& model);
+std::string training_precision_name(const Model& model);
 
 // Makes a frozen model round as `trained` does, so that the two can be compared.
-void match_int16_matmuls(Model& frozen, const Model& trained);
+void match_integer_formats(Model& frozen, const Model& trained);
 
 }  // namespace rhea

@@ -18,7 +18,6 @@
 #include "rhea/distributed/world.h"
 #include "rhea/metrics/plot.h"
 #include "rhea/metrics/tracker_process.h"
-#include "rhea/models/blocks/int8_layer.h"
 #include "rhea/models/gpu_dtype.h"
 #include "rhea/models/model.h"
 #include "rhea/parallel/frozen_weights.h"
@@ -47,11 +46,11 @@ namespace {
 namespace fs = std::filesystem;
 
 // The device's peak: from its data sheet, or measured where there is none.
-double peak_of(const World& world, at::ScalarType dtype, bool int16, bool int8) {
+double peak_of(const World& world, at::ScalarType dtype, const ops::IntegerFormats& formats) {
   if (!world.device().is_cpu()) {
     return peak_flops(world.device_name()).value_or(-1.0);
   }
-  return measure_cpu_peak(dtype, int16, int8);
+  return measure_cpu_peak(dtype, formats);
 }
 
 std::string describe_flops_per_second(double rate) {
@@ -218,9 +217,8 @@ RunLog::RunLog(const TrainConfig& config, const World& world, const Model& model
                std::optional<std::int64_t> resumed_step)
     : config_(config),
       world_(world),
-      peak_flops_([&world, counts_flops = !is_indexed(config), dtype = model.compute_dtype(), int16 = uses_int16_matmuls(model),
-                   int8 = trains_in_int8(model)] {
-        return world.rank() == 0 && counts_flops ? peak_of(world, dtype, int16, int8) : -1.0;
+      peak_flops_([&world, counts_flops = !is_indexed(config), dtype = model.compute_dtype(), formats = frozen_formats(model)] {
+        return world.rank() == 0 && counts_flops ? peak_of(world, dtype, formats) : -1.0;
       }),
       plan_(is_indexed(config) ? MemoryPlan() : plan_run_memory(config, model, world.size(), world.device())),
       resumed_step_(resumed_step),
@@ -236,7 +234,7 @@ RunLog::RunLog(const TrainConfig& config, const World& world, const Model& model
       write_file_atomically(folder / "tokenizer" / name, contents);
     }
     log_head(model);
-    log_detail("precision: {}", precision_name(model));
+    log_detail("precision: {}", training_precision_name(model));
     warn_of_idle_frozen_weights(config.parallelism.frozen_weights, model);
     warn_of_idle_inference_weights(config, model);
     const auto* finetune = dynamic_cast<const FinetuneConfig*>(&config);

@@ -2,9 +2,10 @@
 
 #include "rhea/checkpoint/release_pages.h"
 #include "rhea/ops/activation.h"
-#include "rhea/ops/cpu/int16_gemm.h"
+#include "rhea/ops/cpu/self_check/checked_kernels.h"
 #include "rhea/ops/linear.h"
 #include "rhea/ops/norm.h"
+#include "rhea/ops/panel_cache.h"
 #include "rhea/ops/rotary_embedding.h"
 
 #include <ATen/TensorOperators.h>
@@ -51,15 +52,18 @@ at::Tensor stretched_positions(const at::Tensor& table, std::int64_t rows, std::
 }  // namespace
 
 bool encodes_in_int16(const EncoderShape& shape, at::Device device) {
-  constexpr std::int64_t kLeastWidth = 256;
-  return device.is_cpu() && shape.dim >= kLeastWidth && ops::cpu::has_int16_gemm();
+  return device.is_cpu() && shape.dim >= ops::kLeastIntegerWidth &&
+         ops::cpu::checked_kernel(ops::MatmulFormat::kInt16) != nullptr;
 }
 
 ImageEncoder::ImageEncoder(const EncoderWeights& weights, at::Device device) : stored_(&weights), device_(device) {
   for (const auto& [name, values] : weights.tensors()) {
     const bool is_matrix_of_layer = name.starts_with("v.blk.") && values.dim() == 2;
     if (is_matrix_of_layer && encodes_in_int16(weights.shape(), device) && ops::Weight(values).has_kernels()) {
-      packed_.try_emplace(name, ops::cpu::int16_tiles(), values, nullptr);
+      ops::Weight& packed = packed_[name] = values;
+      packed.formats = {.forward = ops::MatmulFormat::kInt16, .is_for_inference = true};
+      packed.panels = std::make_shared<ops::PanelCache>(ops::PanelCache::Options{.release_source = release_pages});
+      packed.panels->follow(values);
     } else if (values.dim() == 5) {
       floats_[name] = values.to(device, at::kFloat).sum(2);  // Qwen sees a picture as a video of equal frames
     } else {
@@ -143,7 +147,7 @@ at::Tensor ImageEncoder::attend(const at::Tensor& x, const std::string& layer, c
 
 at::Tensor ImageEncoder::linear(const at::Tensor& x, const std::string& name) const {
   if (const auto packed = packed_.find(name + ".weight"); packed != packed_.end()) {
-    return packed->second.multiply(x).add_(weight(name + ".bias"));
+    return ops::linear(x, packed->second, weight(name + ".bias"));
   }
   return ops::linear(x, weight(name + ".weight").flatten(1), name == "mm.model.fc" ? at::Tensor() : weight(name + ".bias"));
 }

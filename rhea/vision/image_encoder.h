@@ -2,7 +2,7 @@
 #pragma once
 
 #include "rhea/data/pictures/picture_codec.h"
-#include "rhea/ops/cpu/matmul/packed_weight.h"
+#include "rhea/ops/weight.h"
 #include "rhea/vision/encoder_weights.h"
 
 namespace rhea {
@@ -30,7 +30,7 @@ class ImageEncoder {
   const EncoderWeights* stored_;
   at::Device device_;
   std::map<std::string, at::Tensor> floats_;
-  std::map<std::string, ops::cpu::PackedWeight> packed_;
+  std::map<std::string, ops::Weight> packed_;
 };
 
 }  // namespace rhea

@@ -58,6 +58,7 @@ def as_gathered_in_bfloat16(model):
     "settings",
     [
         "",
+        "training.mixed_precision_param=float32",
         "training.mixed_precision_param=bfloat16 adapter.kind=dora",
         "adapter.kind=none --nproc=2 parallelism.data_parallel_shard_degree=2",
         "adapter.dropout=0.1 model.quantize=q8_0",
@@ -100,11 +101,15 @@ def test_a_row_that_a_stop_string_ends_is_cut_off(wide):
     assert row["confidence"] == 0
 
 
-def test_a_float32_run_stays_in_float32(wide):
-    train("run", "base", "train.csv", *SCORED)
+def test_a_base_model_is_scored_and_served_in_int16(wide):
+    default = evaluate("base", "default", *COLUMNS)
     assert (
-        evaluate("run", "default") == evaluate("run", "exact", "eval.dtype=float32") != evaluate("run", "int", "eval.dtype=int16")
+        default
+        == evaluate("base", "int", *COLUMNS, "eval.dtype=int16")
+        != evaluate("base", "exact", *COLUMNS, "eval.dtype=float32")
     )
+    with serve("base") as server:
+        assert "the precision is int16" in server.log.read_text()
 
 
 def test_rollouts_do_not_depend_on_threads_or_a_resume(wide):

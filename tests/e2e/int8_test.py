@@ -4,7 +4,7 @@ import pathlib
 
 import numpy as np
 import pytest
-from fast_inference_test import SCORED, evaluate, reference_logprobs, wide  # noqa: F401
+from fast_inference_test import AUTO, SCORED, evaluate, reference_logprobs, wide  # noqa: F401
 from program import rhea, tensors
 from safetensors.numpy import load_file
 from ticket_runs import train
@@ -32,11 +32,28 @@ def test_the_gradient_is_near_that_of_float32(settings):
         np.linalg.norm(first_gradient(name, f"training.mixed_precision_param={name}", *settings.split()) - exact)
         for name in ("int8", "bfloat16")
     )
-    assert 1 < error / error_of_bf16 < 10  # a matmul errs by 1.5% in int8, 6.5 times as much as in bf16
+    assert 1 < error / error_of_bf16 < 10  # a matmul errs by 1.2% in int8, five times as much as in bf16
 
 
-def test_threads_recomputation_and_a_resume_keep_the_bits():
-    settings = [INT8, "lr_scheduler.total_steps=4", "eval.freq=1"]
+def test_the_default_has_int8_in_backward_where_that_gains():
+    flags = set(pathlib.Path("/proc/cpuinfo").read_text().split())
+    exact, default = first_gradient("exact"), first_gradient("default", AUTO)
+    gains = bool(flags & {"avx512_vnni", "avx_vnni"}) and "amx_bf16" not in flags
+    assert ("with int8 in backward" in pathlib.Path("default/rhea.log").read_text()) == gains
+    assert exact @ default > 0.999 * np.linalg.norm(exact) * np.linalg.norm(default)
+    assert not gains or np.linalg.norm(default - exact) > 3e-3 * np.linalg.norm(exact)  # int16 would be closer
+
+
+@pytest.mark.parametrize("precision", [AUTO, INT8])
+def test_without_prefix_sharing_a_split_of_the_batch_keeps_the_gradient(precision):
+    settings = [precision, "training.share_prefixes=false", "eval.enable=false"]
+    one, two = (first_gradient(f"by{size}", *settings, f"training.local_batch_size={size}") for size in (1, 2))
+    assert np.linalg.norm(one - two) < 1e-5 * np.linalg.norm(one)
+
+
+@pytest.mark.parametrize("precision", [AUTO, INT8])
+def test_threads_recomputation_and_a_resume_keep_the_bits(precision):
+    settings = [precision, "lr_scheduler.total_steps=4", "eval.freq=1"]
     whole = adapter_of("whole", *settings, "training.steps=4", env={"OMP_NUM_THREADS": "1"})
     for steps in (2, 4):
         parts = adapter_of(
@@ -58,11 +75,10 @@ def test_inference_is_in_int8_only_on_request():
     assert "is for unquantized weights" in rhea("predict", "small.gguf", *predict, "other.csv", check=False).stderr
 
 
-@pytest.mark.parametrize(("trained", "scored"), [("int8", "int16"), ("float32", "float32")])
-def test_the_logs_name_the_precision(trained, scored):
-    adapter_of("run", f"training.mixed_precision_param={trained}")
-    assert f"precision: {trained}" in pathlib.Path("run/rhea.log").read_text()
-    assert f"run: the precision is {scored}" in rhea("eval", "run", "dataset.path=test.csv").stderr
+def test_the_logs_name_the_precision():
+    adapter_of("run", INT8)
+    assert "precision: int8" in pathlib.Path("run/rhea.log").read_text()
+    assert "run: the precision is int16" in rhea("eval", "run", "dataset.path=test.csv").stderr
 
 
 def test_the_dora_of_a_parent_is_rejected():

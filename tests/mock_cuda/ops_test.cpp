@@ -158,7 +158,11 @@ TEST_P(GpuOps, LossOverSeveralBlocks) {
   const at::Tensor ids = at::randint(51, {kTokens}, at::kLong);
   const at::Tensor labels = ids.masked_fill(ids < 3, -100);
   for (const double cap : {0, 2}) {
-    const auto head = [cap](const Tensors& x) { return Weight(x[1], {}, {}, false, cap); };
+    const auto head = [cap](const Tensors& x) {
+      Weight weight(x[1]);
+      weight.logit_softcap = cap;
+      return weight;
+    };
     expect_like_cpu({{kTokens, 8}}, {{51, 8}},
                     [&](const Tensors& x) { return linear_cross_entropy(x[0], head(x), to_device(labels, x[0].device())); });
     expect_like_cpu({{kTokens, 8}}, {{51, 8}},

@@ -35,6 +35,7 @@ constexpr auto kEncodings = std::to_array<Encoding>({
     {Prefix::k66, 0x4b, "tileloaddt1", Operation::kLoadTile, Extension::kAmx},
     {Prefix::kF3, 0x4b, "tilestored", Operation::kStoreTile, Extension::kAmx},
     {Prefix::kF3, 0x5c, "tdpbf16ps", Operation::kDotTiles, Extension::kAmx},
+    {Prefix::k66, 0x5e, "tdpbusd", Operation::kDotInt8Tiles, Extension::kAmx},
 });
 
 unsigned field(unsigned byte, unsigned lowest_bit, unsigned bits) {

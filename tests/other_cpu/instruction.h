@@ -1,4 +1,4 @@
-// Decodes the instructions of VNNI, AVX512-BF16 and AMX-BF16. All have a VEX or EVEX prefix, and are in the opcode map 0F38.
+// Decodes the instructions of VNNI, AVX512-BF16 and AMX. All have a VEX or EVEX prefix, and are in the opcode map 0F38.
 #pragma once
 
 #include <ucontext.h>
@@ -10,13 +10,14 @@
 
 namespace other_cpu {
 
-// The first five are counted, in the order of COUNTED in kernels_test.py.
+// The first six are counted, in the order of COUNTED in kernels_test.py.
 enum class Operation {
   kDotInt8,
   kDotInt16,
   kDotBFloat16,
   kRound,
   kDotTiles,
+  kDotInt8Tiles,
   kRoundTwo,
   kLoadConfig,  // without a memory operand, it releases the tiles
   kStoreConfig,
@@ -24,7 +25,7 @@ enum class Operation {
   kLoadTile,
   kStoreTile,
 };
-inline constexpr std::size_t kCountedOperations = 5;
+inline constexpr std::size_t kCountedOperations = 6;
 
 enum class Extension { kVnni, kBFloat16, kAmx };
 

@@ -20,7 +20,7 @@ from tiny_base import make_base, read_lines, require_error
 pytestmark = pytest.mark.scalable
 
 VNNI = {"vpdpbusd", "vpdpwssd"}
-COUNTED = ["vpdpbusd", "vpdpwssd", "vdpbf16ps", "vcvtneps2bf16", "tdpbf16ps"]
+COUNTED = ["vpdpbusd", "vpdpwssd", "vdpbf16ps", "vcvtneps2bf16", "tdpbf16ps", "tdpbusd"]
 WITH_AVX512 = {"skylake", "icelake", "zen4", "sapphirerapids"}
 HOST_FLAGS = set(pathlib.Path("/proc/cpuinfo").read_text().split())
 EXIT_UNSUPPORTED = 77
@@ -157,7 +157,7 @@ def assert_near_float32(run, method):
         ("zen3", "int16", []),
         ("alderlake", "int16", ["vpdpwssd"]),
         ("icelake", "int16", ["vpdpwssd"]),
-        ("zen4", "bfloat16", ["vdpbf16ps", "vcvtneps2bf16"]),
+        ("zen4", "bfloat16", ["vdpbf16ps"]),
         ("sapphirerapids", "bfloat16", ["tdpbf16ps"]),
     ],
 )
@@ -186,6 +186,13 @@ def test_vnni_changes_no_bit(cpu, precision, method, plain_cpu, plain_precision)
     assert run == finetune_as(plain_cpu, plain_precision, method)
 
 
+def test_amx_multiplies_int8():
+    skip_unless_emulated("sapphirerapids", ["tdpbusd"])
+    run = finetune_as("sapphirerapids", "int8", LORA)
+    assert_used(run, "sapphirerapids", ["tdpbusd"])
+    assert run == finetune_as("skylake", "int8", LORA)
+
+
 @pytest.mark.parametrize(
     ("cpu", "precision", "method", "broken", "failed"),
     [
@@ -206,7 +213,6 @@ def test_broken_vnni_costs_only_speed(cpu, precision, method, broken, failed):
     [
         ("zen4", "vdpbf16ps", ["bf16 AVX-512"]),
         ("sapphirerapids", "tdpbf16ps", ["bf16 AMX"]),
-        in_long_suite("zen4", "vcvtneps2bf16", ["fp32 AVX-512", "bf16 AVX-512"]),
         in_long_suite("sapphirerapids", "vdpbf16ps", ["bf16 AVX-512"]),
     ],
 )
@@ -239,8 +245,8 @@ def with_wrong_kernels(names):
 
 
 def test_float32_in_aten_is_the_last_resort():
-    run = finetune(with_wrong_kernels("int16 int8 quantized avx2"), "auto", QLORA)
-    assert (run.failed, run.precision) == (["int16", "int8", "quantized", "fp32 AVX2"], "float32")
+    run = finetune(with_wrong_kernels("fp32 quantized"), "auto", QLORA)
+    assert (run.failed, run.precision) == (["fp32", "quantized"], "float32")
     assert_near_float32(run, QLORA)
 
 

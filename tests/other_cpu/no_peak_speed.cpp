@@ -10,11 +10,7 @@ double measure_gemm_peak(c10::Device /*device*/, c10::ScalarType /*dtype*/) {
   return kAssumedFlops;
 }
 
-double measure_int16_gemm_peak() {
-  return kAssumedFlops;
-}
-
-double measure_int8_gemm_peak() {
+double measure_integer_gemm_peak(MatmulFormat /*format*/) {
   return kAssumedFlops;
 }
 

@@ -9,7 +9,8 @@ namespace other_cpu {
 bool TileUnit::execute(const Instruction& instruction, bool is_broken) {
   switch (instruction.operation) {
     case Operation::kLoadConfig: return configure(instruction);
-    case Operation::kDotTiles: return multiply(instruction, is_broken);
+    case Operation::kDotTiles:
+    case Operation::kDotInt8Tiles: return multiply(instruction, is_broken);
     case Operation::kStoreConfig: std::memcpy(instruction.address(), &config_, sizeof config_); return true;
     default: return transfer(instruction);
   }
@@ -51,7 +52,7 @@ bool TileUnit::transfer(const Instruction& instruction) {
   return true;
 }
 
-// c += a b, where each word of a and b is a pair along the inner dimension.
+// c += a b, where each word of a and b is two bf16 or four bytes along the inner dimension.
 bool TileUnit::multiply(const Instruction& instruction, bool is_broken) {
   const unsigned a = instruction.operand;
   const unsigned b = instruction.source;
@@ -67,12 +68,17 @@ bool TileUnit::multiply(const Instruction& instruction, bool is_broken) {
   for (int row = 0; row < rows[c]; ++row) {
     for (int column = 0; column < bytes[c] / 4; ++column) {
       auto sum = std::bit_cast<float>(tiles_[c][row][column]);
+      std::uint32_t integer = tiles_[c][row][column];
       for (int pair = 0; pair < rows[b]; ++pair) {
         const std::uint32_t left = tiles_[a][row][pair];
         const std::uint32_t right = tiles_[b][pair][column];
         sum += (low_half(left) * low_half(right)) + (high_half(left) * high_half(right));
+        for (unsigned shift = 0; shift < 32; shift += 8) {
+          integer += static_cast<std::uint8_t>(left >> shift) * static_cast<std::int8_t>(right >> shift);
+        }
       }
-      tiles_[c][row][column] = flush_denormal(std::bit_cast<std::uint32_t>(sum));
+      const bool is_int8 = instruction.operation == Operation::kDotInt8Tiles;
+      tiles_[c][row][column] = is_int8 ? integer : flush_denormal(std::bit_cast<std::uint32_t>(sum));
     }
   }
   if (is_broken) {

@@ -1,4 +1,4 @@
-// The tile registers of one thread, and the instructions of AMX-BF16.
+// The tile registers of one thread, and the instructions of AMX.
 #pragma once
 
 #include "instruction.h"

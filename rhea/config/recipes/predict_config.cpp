@@ -37,7 +37,7 @@ void PredictConfig::declare(KeyTable& keys) {
   keys.add("extra_body", &extra_body,
            R"(further members of each request to a hosted model, as in {"reasoning_effort": "low"}; null removes a member)");
   keys.add("dtype", &dtype,
-           "precision of activations and matmuls; auto: on a CPU int16 if the run was scored in it, else float32; the fastest on "
+           "precision of activations and matmuls; auto: on a CPU int16 if that is faster, else float32; the fastest on "
            "a GPU",
            one_of({"auto", "float32", "bfloat16", "int16", "int8"}));
   keys.add("device", &device, "where to compute; auto uses a GPU if there is one", one_of({"auto", "cpu", "cuda"}));

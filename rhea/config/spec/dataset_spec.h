@@ -63,7 +63,6 @@ struct DatasetSpec {
   EpochChoice epochs = {};
   bool knows_trained_examples = true;  // of all runs that the weights have been through
   bool rates_guessed_kinds = false;    // a model's confidence was fitted as if all kinds of its table were declared
-  bool scores_in_int16 = false;        // where that gains: see pretrained/integer_inference.h
   std::string answer_kind = "auto";    // as eval.kind. Only the Description of a result has these two
   std::string main_metric = {};        // of the responses; empty: not chosen
   RowLengths longest = {};

@@ -137,9 +137,6 @@ void adopt_loaded_run(TrainConfig& config, KeyTable& keys, const LoadedRun& load
     spec.knows_trained_examples = loaded.spec->data.knows_trained_examples;
     add_earlier_table(spec.earlier, loaded.spec->data.table.value_or(TableSpec()), as_trained(saved, loaded.spec->data));
   }
-  if (!spec.is_resumed) {
-    spec.scores_in_int16 = !config.result_name().empty() && config.training.mixed_precision_param != "float32";
-  }
   spec.writes_nulls = !config.result_name().empty();
   set_spec(config.dataset, std::move(spec));
 }

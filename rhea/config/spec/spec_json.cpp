@@ -19,7 +19,6 @@ void visit_shared_members(auto& data, const auto& visit) {
   visit("parent_column_map", data.parent_column_map);
   visit("has_pictures", data.has_pictures);
   visit("rates_guessed_kinds", data.rates_guessed_kinds);
-  visit("scores_in_int16", data.scores_in_int16);
   visit("answer_kind", data.answer_kind);
   visit("main_metric", data.main_metric);
   visit("longest_prompt", data.longest.prompt);

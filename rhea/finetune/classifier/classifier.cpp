@@ -108,7 +108,7 @@ ClassifierRun::Parts::Parts(const ClassifierConfig& of_run, const World& world)
                                   shell_word(of_run.job.dump_folder)));
   }
   model = load_for_inference(plan.base.source, "auto", world.device(), /*context=*/0);
-  integers = use_scoring_precision(*model, plan.labelled.description.dataset);
+  integers = use_scoring_precision(*model);
   precision = integers ? integer_precision_name("auto") : precision_name(*model);
   folder.begin(/*step=*/0);
   limit_readers(of_run.job.dump_folder, local_files_of(std::span(&of_run.classifier.prompt_file, 1)));

@@ -73,7 +73,7 @@ class RunHost : public ModelHost {
       fail("this recipe does not call write_results()");
     }
     Model& model = compared.name == kTunedName ? models_->tuned : models_->untuned;
-    const auto integers = use_scoring_precision(model, config_->dataset);
+    const auto integers = use_scoring_precision(model);
     const UnbiasedWeights unbiased(model, /*was_trained=*/&model == &models_->tuned && models_->config.adapter.is_none());
     const std::int64_t batch_size = models_->config.eval.batch_size;
     work(model, {.batch_size = batch_size,

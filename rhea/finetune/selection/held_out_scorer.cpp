@@ -163,7 +163,7 @@ void HeldOutScorer::use_weights(Model& model, const std::function<void()>& work)
     gather_to_evaluate(model, parts_.layout);
   }
   run_in_lockstep(std::array{&model}, [&] {
-    const auto integers = use_scoring_precision(model, training_->dataset);
+    const auto integers = use_scoring_precision(model);
     const UnbiasedWeights unbiased(model);
     precision_ = integers ? integer_precision_name("auto") : precision_name(model);
     work();

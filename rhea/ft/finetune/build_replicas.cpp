@@ -52,7 +52,7 @@ void require_parts_of_replica(const RunContext& run, ReplicaMesh& mesh) {
 // resumes a run of an earlier release can have another cap on its epochs than one that starts with an empty folder.
 std::string describe_finetune(const FinetuneConfig& config, const RunContext& run, const std::string& base) {
   std::string text = evaluation_settings(config) + run.checkpointer.identity().describe();
-  text += fmt::format("{}training.mixed_precision_param = {}\n", base, precision_name(run.state.model));
+  text += fmt::format("{}training.mixed_precision_param = {}\n", base, training_precision_name(run.state.model));
   if (config.dataset.epochs < 0) {
     text += fmt::format("the epochs chosen in the run's folder = {}\n", run.state.loader.options().epochs);
   }

@@ -1,6 +1,5 @@
 #include "rhea/models/blocks/block.h"
 
-#include "rhea/models/blocks/int8_layer.h"
 #include "rhea/models/blocks/router_statistics.h"
 #include "rhea/models/moe_linear.h"
 #include "rhea/ops/fused_linear.h"
@@ -84,7 +83,7 @@ std::vector<at::Tensor> apply_linears(const ops::Recomputable& x, std::initializ
   std::vector<const Linear*> present(layers);
   std::erase(present, nullptr);
   const auto runs_alone = [](const Linear* layer) {
-    return is_replaced(*layer) || layer->slices > 1 || layer->weight->parametrization;
+    return layer->replacement || layer->slices > 1 || layer->weight->parametrization;
   };
   if (std::ranges::any_of(present, runs_alone)) {
     std::vector<at::Tensor> outputs;
@@ -96,10 +95,9 @@ std::vector<at::Tensor> apply_linears(const ops::Recomputable& x, std::initializ
   std::vector<ops::Projection> projections;
   projections.reserve(present.size());
   for (const Linear* layer : present) {
-    projections.push_back(projection_of(*layer));
+    projections.push_back(layer->projection());
   }
-  const bool is_int8 = std::ranges::all_of(present, [](const Linear* layer) { return runs_in_int8(*layer); });
-  return is_int8 ? ops::fused_int8_linear(x, projections) : ops::fused_linear(x, projections);
+  return ops::fused_linear(x, projections);
 }
 
 ops::Segments segments_of(const Model::Context& context, std::int64_t key) {

@@ -21,7 +21,6 @@ ops::StackedProjection local_projection(const MoeLinear& layer, RowRange experts
   for (const Parameter* bias : layer.biases) {
     projection.biases.push_back(bias->tensor.view({layer.experts(), -1}).narrow(0, experts.first, experts.count));
   }
-  projection.is_int8 = layer.runs_in_int8 && layer.runs_in_int8();
   if (layer.addition == nullptr) {
     return projection;
   }

@@ -76,7 +76,8 @@ at::Tensor without_other_groups(const at::Tensor& scores, const ExpertGroups& gr
 // In int16, rounding would change which experts are chosen.
 at::Tensor router_logits(const MoeLinear& router, const ops::Recomputable& x) {
   ops::Weight weight = router.parts.front()->weight();
-  weight.int16_matmuls = false;
+  weight.formats = {};
+  weight.panels = nullptr;
   const at::Tensor logits = ops::linear(x, weight, {}, router.addition.get());
   return router.biases.empty() ? logits : logits + router.biases.front()->tensor;  // in fp32, for the same reason
 }

@@ -2,6 +2,8 @@
 
 #include <hwy/targets.h>
 
+#include <sys/auxv.h>
+
 #include <cstdlib>
 #include <string_view>
 
@@ -49,10 +51,22 @@ bool has_amx() {
   return supported;
 }
 
+bool has_int8_dot() {
+  return has_avx512_vnni() || has_avx_vnni();
+}
+
 bool lacks_avx512_kernels() {
   return kOmitsAvx512 && __builtin_cpu_supports("avx512bw");
 }
 #else
+bool has_int8_dot() {
+  return (getauxval(AT_HWCAP) & HWCAP_ASIMDDP) != 0;
+}
+
+bool has_arm_bfloat16() {
+  return (getauxval(AT_HWCAP2) & HWCAP2_BF16) != 0;
+}
+
 bool lacks_avx512_kernels() {
   return false;
 }

@@ -33,6 +33,12 @@ bool has_avx512_vnni();
 // Whether it has that instruction without AVX-512 (AVX-VNNI), as Intel's laptops do.
 bool has_avx_vnni();
 
+// Whether it accumulates int8 dot products in one instruction: VNNI, or Arm's sdot.
+bool has_int8_dot();
+
+// Whether it has Arm's bfdot.
+bool has_arm_bfloat16();
+
 // Returns whether the CPU has AVX-512 but this build has no kernels for it.
 bool lacks_avx512_kernels();
 

@@ -9,7 +9,6 @@
 
 #include "rhea/ops/cpu/blocks-inl.h"
 #include "rhea/ops/cpu/instruction_sets.h"
-#include "rhea/ops/cpu/int16_kernels.h"
 
 #if HWY_TARGET != HWY_SCALAR
 HWY_BEFORE_NAMESPACE();
@@ -114,43 +113,15 @@ HWY_INLINE Floats reciprocal_or_zero(Floats step) {
   return hn::IfThenElseZero(hn::Gt(step, hn::Set(Lanes(), 1e-37F)), hn::Div(hn::Set(Lanes(), 1.0F), step));
 }
 
-// Writes a register tile of the low-rank term, from `column` on, to sums [rows, width]. Only `count` of the rows exist.
-template <std::int64_t rows, std::int64_t vectors, std::int64_t width>
-HWY_INLINE void write_term(const TileTerm& term, std::int64_t count, std::int64_t column, float* sums) {
-  const Lanes d;
-  Floats own[rows * vectors];
-#pragma GCC unroll 24
-  for (Floats& sum : own) {
-    sum = hn::Zero(d);
-  }
-  const float* left[rows];
-#pragma GCC unroll 12
-  for (std::int64_t i = 0; i < rows; ++i) {
-    left[i] = term.left + (HWY_MIN(i, count - 1) * term.rank);
-  }
-  for (std::int64_t r = 0; r < term.rank; ++r) {
-    const float* right = term.right + (r * width) + column;
-#pragma GCC unroll 24
-    for (std::int64_t i = 0; i < rows * vectors; ++i) {
-      own[i] = hn::MulAdd(hn::Set(d, left[i / vectors][r]), hn::LoadU(d, right + (i % vectors * kLanes)), own[i]);
-    }
-  }
-#pragma GCC unroll 24
-  for (std::int64_t i = 0; i < rows * vectors; ++i) {
-    hn::Store(own[i], d, sums + (i / vectors * width) + column + (i % vectors * kLanes));
-  }
-}
-
-HWY_INLINE void store_row(const float* sums, std::int64_t count, bool accumulate, float* to) {
-  const Lanes d;
-  std::int64_t i = 0;
-#pragma GCC unroll 4
-  for (; i + kLanes <= count; i += kLanes) {
-    hn::StoreU(accumulate ? hn::Add(hn::Load(d, sums + i), hn::LoadU(d, to + i)) : hn::Load(d, sums + i), d, to + i);
-  }
-  for (; i < count; ++i) {
-    to[i] = accumulate ? sums[i] + to[i] : sums[i];
-  }
+// Rounds values that are within int16's range. Highway would spend three more instructions on saturation.
+HWY_INLINE hn::Vec<IntLanes> nearest_step(Floats x) {
+#if HWY_TARGET == HWY_AVX3
+  return {_mm512_maskz_cvtps_epi32(0xFFFF, x.raw)};  // GCC warns of the unmasked form
+#elif HWY_TARGET == HWY_AVX2
+  return {_mm256_cvtps_epi32(x.raw)};
+#else
+  return hn::NearestInt(x);
+#endif
 }
 
 // NOLINTNEXTLINE(google-readability-namespace-comments)

@@ -199,8 +199,8 @@ void transpose_columns(const at::BFloat16* from, std::int64_t stride, std::int64
   transpose(line, n / 2, k, reinterpret_cast<std::uint32_t*>(out), out_stride / 2);
 }
 
-void rows_to_floats(const at::BFloat16* from, std::int64_t stride, std::int64_t k, std::int64_t n, float* out,
-                    std::int64_t out_stride) {
+template <class T>
+void rows_to_floats(const T* from, std::int64_t stride, std::int64_t k, std::int64_t n, float* out, std::int64_t out_stride) {
   constexpr std::int64_t kRowsAhead = 8;  // the rows are too short for the hardware prefetcher
   const hn::ScalableTag<float> d;
   const auto lanes = static_cast<std::int64_t>(hn::Lanes(d));
@@ -251,8 +251,10 @@ void columns_to_floats(const at::BFloat16* from, std::int64_t stride, std::int64
 }
 
 template <class T>
-constexpr PackKernels<T> kPackKernels = {
-    .pairs_of_rows = pairs_of_matrix<T>, .pairs_of_columns = pairs_of_columns<T>, .transpose_columns = transpose_columns};
+constexpr PackKernels<T> kPackKernels = {.pairs_of_rows = pairs_of_matrix<T>,
+                                         .pairs_of_columns = pairs_of_columns<T>,
+                                         .transpose_columns = transpose_columns,
+                                         .floats_of_rows = rows_to_floats<T>};
 const PackKernels<float>& pack_kernels_of_floats() {
   return kPackKernels<float>;
 }
@@ -270,13 +272,7 @@ namespace rhea::ops::cpu {
 
 HWY_EXPORT(pack_kernels_of_floats);
 HWY_EXPORT(pack_kernels_of_bfloat16s);
-HWY_EXPORT(rows_to_floats);
 HWY_EXPORT(columns_to_floats);
-
-void widen_rows(const at::BFloat16* from, std::int64_t stride, std::int64_t k, std::int64_t n, float* out,
-                std::int64_t out_stride) {
-  HWY_DYNAMIC_DISPATCH(rows_to_floats)(from, stride, k, n, out, out_stride);
-}
 
 void widen_columns(const at::BFloat16* from, std::int64_t stride, std::int64_t k, std::int64_t n, float* out,
                    std::int64_t out_stride) {

@@ -19,15 +19,16 @@ struct PackKernels {
 
   // out [k, n] from columns, rows of out `out_stride` apart. In bf16 n and out_stride are even.
   void (*transpose_columns)(const T* from, std::int64_t stride, std::int64_t k, std::int64_t n, T* out, std::int64_t out_stride);
+
+  // out [k, n] in fp32 from k rows.
+  void (*floats_of_rows)(const T* from, std::int64_t stride, std::int64_t k, std::int64_t n, float* out, std::int64_t out_stride);
 };
 
 // Those for the best instruction set that this processor has.
 template <class T>
 const PackKernels<T>& pack_kernels();
 
-// These widen a bf16 matrix to fp32 in the same pass: out [k, n], with rows `out_stride` apart, from k rows or from n columns.
-void widen_rows(const at::BFloat16* from, std::int64_t stride, std::int64_t k, std::int64_t n, float* out,
-                std::int64_t out_stride);
+// Widens n columns of bf16 to out [k, n] in the same pass as it transposes them.
 void widen_columns(const at::BFloat16* from, std::int64_t stride, std::int64_t k, std::int64_t n, float* out,
                    std::int64_t out_stride);
 

@@ -1,12 +1,11 @@
 #include "rhea/ops/cpu/thin_gemm.h"
 
 #include "rhea/ops/cpu/instruction_sets.h"
-#include "rhea/ops/cpu/lora/low_rank_kernel.h"
 #include "rhea/ops/cpu/matmul/tiled_gemm.h"
+#include "rhea/ops/cpu/matmul/tiling.h"
 #include "rhea/ops/cpu/quantized_kernels.h"
 #include "rhea/ops/cpu/self_check/checked_kernels.h"
 #include "rhea/ops/cpu/weight_kernels.h"
-#include "rhea/ops/gemm.h"
 #include "rhea/ops/gradient.h"
 
 #include <ATen/EmptyTensor.h>
@@ -25,13 +24,16 @@ constexpr std::int64_t kGroup = 32;
 
 // The packed GEMM overtakes these kernels where it multiplies in bf16 or int16, and for plain weights once packing is amortized.
 std::int64_t max_rows(const at::Tensor& x, const Weight& weight) {
+  if (weight.formats.is_for_inference) {
+    return -1;
+  }
   if (!is_inference()) {
     return 16;
   }
   if (x.scalar_type() == at::kBFloat16 && uses_bfloat16_instructions()) {
     return 64;
   }
-  if (weight.int16_matmuls) {
+  if (weight.formats.forward) {
     return weight.blocks ? 96 : 32;
   }
   return weight.blocks ? std::numeric_limits<std::int64_t>::max() : 512;
@@ -47,12 +49,25 @@ at::Tensor padded(const at::Tensor& x) {
   return result;
 }
 
-void add_adapter_to_block(LowRankUpdate update, const MatrixBlock& block) {
-  update.u += block.row * update.rank;
-  update.y += block.row * update.columns;
-  update.rows = block.rows;
-  for (std::int64_t column = 0; column < block.columns; column += LowRankUpdate::kBlockColumns) {
-    add_low_rank_block(update, block.column + column);
+// The second matmul of an adapter: scale u up^T.
+struct LowRankUpdate {
+  MatrixView u;
+  MatrixView up;
+  float scale = 1;
+};
+
+void add_adapter_to_block(const LowRankUpdate& update, const MatrixBlock& block, const MatrixView& y) {
+  for (std::int64_t i = 0; i < block.columns; i += kPanelColumns) {
+    const MatrixBlock tile{block.row, block.rows, block.column + i, std::min(kPanelColumns, block.columns - i)};
+    std::unique_ptr<float[]> buffer;
+    auto* sums = y.at<float>(tile.row, tile.column);
+    multiply_panel({.rows = tile.rows,
+                    .columns = tile.columns,
+                    .term = pack_term(update.u, update.up.transposed(), tile, update.scale, buffer),
+                    .initial = sums,
+                    .initial_stride = y.columns,
+                    .result = sums,
+                    .result_stride = y.columns});
   }
 }
 
@@ -83,7 +98,7 @@ class ThinMatmuls {
     if (adapter != nullptr) {
       add_down_projection(*adapter, output);
     }
-    const IntegerCheck check = quantized_check();
+    const QuantizedCheck check = quantized_check();
     const QuantizedKernels* kernels = quantized_kernels(weight.type(), check.allows_vnni);
     if (kernels != nullptr && !check.failed) {
       add_quantized(*kernels, weight.cpu_rows(), output);
@@ -99,7 +114,6 @@ class ThinMatmuls {
 
  private:
   static constexpr std::int64_t kColumns = QuantizedKernels::kRowMultiple;
-  static_assert(kColumns % LowRankUpdate::kBlockColumns == 0);
 
   struct Output {
     MatrixView y;
@@ -109,15 +123,8 @@ class ThinMatmuls {
 
   void add_down_projection(const LowRank& adapter, Output& output) {
     const MatrixView u = view_of(add(adapter.down, nullptr, 0));
-    const at::Tensor up = adapter.up.scalar_type() == at::kFloat ? adapter.up : adapter.up.to(at::kFloat);
     output.phase = std::max(output.phase, region_.ready(u));
-    output.update = {.u = u.at<float>(0, 0),
-                     .up = region_.view(up.contiguous()).at<float>(0, 0),
-                     .y = output.y.at<float>(0, 0),
-                     .rows = u.rows,
-                     .columns = output.y.columns,
-                     .rank = u.columns,
-                     .scale = static_cast<float>(adapter.scale)};
+    output.update = {u, region_.view(adapter.up), static_cast<float>(adapter.scale)};
   }
 
   const MatrixView& floats() {
@@ -134,11 +141,11 @@ class ThinMatmuls {
     Tiling tiling(0, y.rows, y.columns, shape, num_workers());
     const std::int64_t tasks = tiling.runs() + tiling.tiles();
     region_.add(output.phase, tasks, (y.rows + kPackingWork) * x_.size(1) * y.columns,
-                [tiling = std::move(tiling), multiply, update = output.update](std::int64_t task, int /*worker*/) {
+                [tiling = std::move(tiling), multiply, y, update = output.update](std::int64_t task, int /*worker*/) {
                   const MatrixBlock block = task < tiling.runs() ? tiling.run(task) : tiling.tile(task - tiling.runs());
                   multiply(block);
                   if (update) {
-                    add_adapter_to_block(*update, block);
+                    add_adapter_to_block(*update, block, y);
                   }
                 });
   }
@@ -196,7 +203,7 @@ class ThinMatmuls {
   // The adapter follows in a phase of its own.
   void add_bfloat16(const Weight& weight, Output output) {
     const GemmOperands operands{region_.view(x_), region_.view(weight).transposed()};
-    add_tiled_gemm(region_, *float_tiles_for(at::kBFloat16), {&operands, 1}, output.y, /*accumulate=*/false);
+    add_tiled_gemm(region_, *checked_kernel(MatmulFormat::kBFloat16), {&operands, 1}, output.y, /*accumulate=*/false);
     if (output.update) {
       output.phase = std::max(output.phase, region_.ready(output.y));
       add_tasks(output, {kColumns, output.y.rows, output.y.rows}, [](const MatrixBlock& /*block*/) {});

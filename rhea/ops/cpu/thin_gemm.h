@@ -12,7 +12,7 @@ namespace rhea::ops::cpu {
 // Outside is_inference() the limit is 16 rows.
 bool is_thin(const at::Tensor& x, const Weight& weight);
 
-// Whether both are bf16 and go to avx512_tiles() instead, which is twice as fast and as independent of the batch.
+// Whether both are bf16 and go to the packed GEMM instead, which is twice as fast and as independent of the batch.
 bool has_bfloat16_kernel(const at::Tensor& x, const Weight& weight);
 
 // x W^T in fp32, [m, out]. Each row is bitwise independent of the other rows, of m and of the number of threads.

@@ -180,19 +180,9 @@ void multiply(const WeightRows& weight, std::int64_t begin, std::int64_t end, co
   }
 }
 
-template <GgmlType type, int count>
-void multiply_fixed(const WeightRows& weight, std::int64_t begin, std::int64_t end, const float* x, std::int64_t x_stride,
-                    float* y, std::int64_t y_stride) {
-  multiply<type>(weight, begin, end, x, x_stride, count, y, y_stride);
-}
-
 template <GgmlType type>
-constexpr WeightKernels kWeightKernels = {.unpack_floats = unpack<type, float>,
-                                          .unpack_bfloat16s = unpack<type, at::BFloat16>,
-                                          .multiply_1 = multiply_fixed<type, 1>,
-                                          .multiply_4 = multiply_fixed<type, 4>,
-                                          .multiply_8 = multiply_fixed<type, 8>,
-                                          .multiply = multiply<type>};
+constexpr WeightKernels kWeightKernels = {
+    .unpack_floats = unpack<type, float>, .unpack_bfloat16s = unpack<type, at::BFloat16>, .multiply = multiply<type>};
 
 const WeightKernels* weight_kernels_of(GgmlType type) {
   switch (type) {

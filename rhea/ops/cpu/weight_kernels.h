@@ -21,14 +21,10 @@ struct WeightKernels {
   void (*unpack_floats)(const std::uint8_t* row, std::int64_t first, std::int64_t count, float* out);
   void (*unpack_bfloat16s)(const std::uint8_t* row, std::int64_t first, std::int64_t count, at::BFloat16* out);
 
-  // y[i][j] = x[i] . weight[j] for 1, 4 or 8 rows of x and rows [begin, end) of the weight. Rows of x lie x_stride apart, at
-  // least `columns` rounded up to a multiple of 32, with zeros at the end. A sum's bits do not depend on `begin` and `end`.
-  using Multiply = void (*)(const WeightRows& weight, std::int64_t begin, std::int64_t end, const float* x, std::int64_t x_stride,
-                            float* y, std::int64_t y_stride);
-  Multiply multiply_1, multiply_4, multiply_8;
-  // The same for `count` rows of x. Each row's result is bitwise independent of the others.
+  // y[i][j] = x[i] . weight[j] for `count` rows of x and rows [begin, end) of the weight. Rows of x lie x_stride apart, at least
+  // `columns` rounded up to a multiple of 32, with zeros at the end. A sum's bits depend on no other row of either.
   void (*multiply)(const WeightRows& weight, std::int64_t begin, std::int64_t end, const float* x, std::int64_t x_stride,
-                   std::int64_t count, float* y, std::int64_t y_stride) = nullptr;
+                   std::int64_t count, float* y, std::int64_t y_stride);
 };
 
 // Those for the best instruction set that this processor has.

@@ -6,7 +6,7 @@
 
 namespace rhea::ops {
 
-// The two results differ in their last bits. Saved QAT runs depend on those of whole(), and calibrations on those of rows().
+// The two results differ in their last bits. Saved QAT runs depend on those of whole().
 class WeightMerger {
  public:
   // The adapter may be null. Gradients must be disabled.

@@ -1,8 +1,6 @@
 #include "rhea/ops/experts/routed_experts.h"
 
 #include "rhea/ops/cpu/elements.h"
-#include "rhea/ops/cpu/instruction_sets.h"
-#include "rhea/ops/cpu/int16_gemm.h"
 #include "rhea/ops/experts/stacked_pass.h"
 
 #include <ATen/TensorOperators.h>
@@ -21,34 +19,16 @@ at::Tensor as_matrix(const at::Tensor& x) {
   return kernel_input(x).view({-1, x.size(-1)});
 }
 
-// Quantized blocks are packed straight to int16. With an expert's few rows, that beats bf16 unless the CPU has a matrix unit.
-bool prefers_int16(const at::Tensor& x, const ExpertWeights& experts) {
-  return x.scalar_type() == at::kBFloat16 && experts.down.parts.front().blocks && experts.gate_up.parts.front().blocks &&
-         cpu::int16_gemm_is_faster() && !cpu::has_amx();
-}
-
-ExpertWeights with_int16_matmuls(ExpertWeights experts) {
-  for (StackedProjection* layer : {&experts.gate_up, &experts.down}) {
-    for (Weight& part : layer->parts) {
-      part.int16_matmuls = true;
-    }
-  }
-  return experts;
-}
-
 // The routing weight multiplies the hidden values, so that the down projection's output is needed only for the sum.
 class RoutedPass {
  public:
-  // It computes in `dtype`. What it keeps and returns has the dtype of x.
-  RoutedPass(const at::Tensor& x, const ExpertWeights& experts, const at::Tensor& chosen, const at::Tensor& weights,
-             at::ScalarType dtype)
-      : gate_up_(experts.gate_up, experts.experts, dtype),
-        down_(experts.down, experts.experts, dtype),
+  RoutedPass(const at::Tensor& x, const ExpertWeights& experts, const at::Tensor& chosen, const at::Tensor& weights)
+      : gate_up_(experts.gate_up, experts.experts, x.scalar_type()),
+        down_(experts.down, experts.experts, x.scalar_type()),
         activation_(experts.activation),
         routing_(as_matrix(chosen), experts.experts, 3 * gate_up_.out() * down_.out()),
         weight_of_row_(kernel_input(weights).view({-1, 1}).index_select(0, routing_.choice_of_row())),
-        dtype_(dtype),
-        x_dtype_(x.scalar_type()),
+        dtype_(x.scalar_type()),
         x_shape_(x.sizes()),
         weights_shape_(weights.sizes()),
         wants_x_(needs_gradient(x)),
@@ -65,12 +45,12 @@ class RoutedPass {
   }
 
   at::Tensor forward(const at::Tensor& x) {
-    gate_ = at::empty({routing_.rows(), gate_up_.out()}, x_dtype_);
-    up_ = at::empty({routing_.rows(), gate_up_.out()}, x_dtype_);
+    gate_ = at::empty({routing_.rows(), gate_up_.out()}, dtype_);
+    up_ = at::empty({routing_.rows(), gate_up_.out()}, dtype_);
     gate_up_.begin_forward(routing_.rows());
     down_.begin_forward(routing_.rows());
     return run_forward(x, [this](const ExpertRows& rows, const at::Tensor& tokens, const at::Tensor& outputs) {
-      project_inner(rows, tokens);
+      gate_up_.forward(rows, tokens, {rows.of(gate_), rows.of(up_)});
       down_.forward(rows, hidden_of(rows).mul_(rows.of(weight_of_row_)), outputs, rows.of(weight_of_row_));
     });
   }
@@ -89,7 +69,7 @@ class RoutedPass {
     const at::Tensor of_x = routing_.run([&](const ExpertRows& rows) { backward_expert(rows, x, grads); }, grads.of_rows);
     std::vector<at::Tensor> all(2);
     if (wants_x_) {
-      all[0] = of_x.to(x_dtype_).view(x_shape_);
+      all[0] = of_x.to(dtype_).view(x_shape_);
     }
     if (wants_weights_) {
       all[1] = at::zeros(weights_shape_, at::kFloat);
@@ -114,26 +94,15 @@ class RoutedPass {
     });
     const at::Tensor outputs = at::empty({routing_.rows(), down_.out()}, at::kFloat);
     const auto task = [&](const ExpertRows& rows) { expert(rows, tokens_of(rows, x), rows.of(outputs)); };
-    return routing_.run(task, outputs).to(x_dtype_).view(x_shape_);
+    return routing_.run(task, outputs).to(dtype_).view(x_shape_);
   }
 
   [[nodiscard]] at::Tensor tokens_of(const ExpertRows& rows, const at::Tensor& all) const {
-    return all.defined() ? all.index_select(0, rows.of(routing_.token_of_row())).to(dtype_) : all;
-  }
-
-  void project_inner(const ExpertRows& rows, const at::Tensor& tokens) const {
-    if (dtype_ == x_dtype_) {
-      gate_up_.forward(rows, tokens, {rows.of(gate_), rows.of(up_)});
-      return;
-    }
-    const at::Tensor both = at::empty({2, rows.count, gate_up_.out()}, dtype_);
-    gate_up_.forward(rows, tokens, {both[0], both[1]});
-    rows.of(gate_).copy_(both[0]);
-    rows.of(up_).copy_(both[1]);
+    return all.defined() ? all.index_select(0, rows.of(routing_.token_of_row())) : all;
   }
 
   [[nodiscard]] at::Tensor hidden_of(const ExpertRows& rows) const {
-    return gated_forward(activation_, rows.of(gate_).to(dtype_), rows.of(up_).to(dtype_));
+    return gated_forward(activation_, rows.of(gate_), rows.of(up_));
   }
 
   void backward_expert(const ExpertRows& rows, const at::Tensor& x, const Gradients& grads) const {
@@ -148,8 +117,8 @@ class RoutedPass {
       down_.add_factor_gradient(rows, of_output, rows.of(grads.of_weights));
     }
     const at::Tensor of_hidden = of_weighted.mul_(weights).to(dtype_);
-    gate_up_.backward(rows, gated_backward(activation_, of_hidden, rows.of(gate_).to(dtype_), rows.of(up_).to(dtype_)),
-                      tokens_of(rows, x), wants_x_ ? rows.of(grads.of_rows) : at::Tensor());
+    gate_up_.backward(rows, gated_backward(activation_, of_hidden, rows.of(gate_), rows.of(up_)), tokens_of(rows, x),
+                      wants_x_ ? rows.of(grads.of_rows) : at::Tensor());
   }
 
   StackedPass gate_up_;
@@ -158,7 +127,6 @@ class RoutedPass {
   Routing routing_;
   at::Tensor weight_of_row_;  // [rows, 1]
   at::ScalarType dtype_;
-  at::ScalarType x_dtype_;
   at::DimVector x_shape_;
   at::DimVector weights_shape_;
   bool wants_x_;
@@ -175,9 +143,7 @@ bool has_routed_experts(const at::Tensor& x) {
 
 at::Tensor routed_experts(const Recomputable& x, const ExpertWeights& experts, const at::Tensor& chosen,
                           const at::Tensor& weights) {
-  const bool is_int16 = !is_inference() && prefers_int16(x.tensor, experts);
-  const auto pass = is_int16 ? std::make_shared<RoutedPass>(x.tensor, with_int16_matmuls(experts), chosen, weights, at::kFloat)
-                             : std::make_shared<RoutedPass>(x.tensor, experts, chosen, weights, x.tensor.scalar_type());
+  const auto pass = std::make_shared<RoutedPass>(x.tensor, experts, chosen, weights);
   const at::Tensor tokens = as_matrix(x.tensor);
   if (is_inference()) {
     return pass->infer(tokens);

@@ -19,7 +19,6 @@ namespace rhea::ops {
 struct StackedProjection {
   std::vector<Weight> parts;
   std::optional<LowRank> adapter = {};  // down [experts, rank, in] and up [experts, parts * out, rank]; no dropout or DoRA
-  bool is_int8 = false;                 // in training, as Matmul::is_int8
   std::vector<at::Tensor> biases = {};  // [experts, out] for each part; empty: none
 };
 

@@ -1,5 +1,7 @@
 #include "rhea/ops/experts/stacked_pass.h"
 
+#include "rhea/ops/cpu/instruction_sets.h"
+#include "rhea/ops/cpu/self_check/checked_kernels.h"
 #include "rhea/ops/fused_linear.h"
 #include "rhea/ops/weight_gemm.h"
 
@@ -18,14 +20,21 @@ void multiply_into(MatmulGroup& group, const at::Tensor& result, const Matmul& m
   group.sum_into(result, {&matmul, 1});
 }
 
+// Quantized blocks are packed straight to int16. With an expert's few rows, that beats int8, and bf16 without a matrix unit.
+Weight as_expert(Weight weight, at::ScalarType dtype) {
+  const bool beats_bfloat16 = dtype == at::kBFloat16 && !is_inference() && cpu::int16_is_faster() && !cpu::has_amx();
+  if (weight.blocks && (weight.formats.forward || beats_bfloat16)) {
+    weight.formats = {MatmulFormat::kInt16, MatmulFormat::kInt16};
+  }
+  return weight;
+}
+
 }  // namespace
 
 StackedPass::StackedPass(const StackedProjection& layer, std::int64_t experts, at::ScalarType dtype)
-    : out_(layer.parts.front().tensor.numel() / layer.parts.front().tensor.size(-1) / experts),
-      dtype_(dtype),
-      is_int8_(layer.is_int8) {
+    : out_(layer.parts.front().tensor.numel() / layer.parts.front().tensor.size(-1) / experts), dtype_(dtype) {
   for (const Weight& weight : layer.parts) {
-    Part& part = parts_.emplace_back(Part{.weight = weight.detached()});
+    Part& part = parts_.emplace_back(Part{.weight = as_expert(weight.detached(), dtype)});
     if (needs_gradient(weight.tensor)) {
       part.gradient_dtype = gradient_dtype(weight.tensor, dtype);
     }
@@ -81,9 +90,7 @@ at::Tensor StackedPass::matrix_of(const at::Tensor& stack, std::int64_t expert) 
 }
 
 Weight StackedPass::weight_of(std::size_t part, std::int64_t expert) const {
-  Weight weight = parts_[part].weight;
-  weight.tensor = matrix_of(weight.tensor, expert);
-  return weight;
+  return parts_[part].weight.with(matrix_of(parts_[part].weight.tensor, expert));
 }
 
 at::Tensor StackedPass::columns_of(std::size_t part, const at::Tensor& all) const {
@@ -129,7 +136,7 @@ void StackedPass::forward(const ExpertRows& rows, const at::Tensor& x, at::Tenso
     multiply_into(group, rows.of(u_), {.a = x, .b = adapter.down, .transposed = true});
   }
   for (std::size_t i = 0; i < parts_.size(); ++i) {
-    Matmul matmul{.a = x, .b = weight_of(i, rows.expert), .transposed = true, .is_int8 = is_int8_};
+    Matmul matmul{.a = x, .b = weight_of(i, rows.expert), .transposed = true};
     if (u_.defined()) {
       matmul.term = {rows.of(u_), columns_of(i, adapter.up)};
     }
@@ -191,7 +198,7 @@ void StackedPass::backward(const ExpertRows& rows, at::TensorList grads, const a
   MatmulGroup group;
   std::vector<Matmul> to_x;
   for (std::size_t i = 0; i < parts_.size(); ++i) {
-    to_x.push_back({.a = grads[i], .b = weight_of(i, rows.expert), .is_int8 = is_int8_});
+    to_x.push_back({.a = grads[i], .b = weight_of(i, rows.expert)});
     if (parts_[i].gradient.defined()) {
       multiply_into(group, matrix_of(parts_[i].gradient, rows.expert), {grads[i].t(), x});
     }

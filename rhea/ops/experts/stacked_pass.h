@@ -60,7 +60,6 @@ class StackedPass {
   std::vector<Part> parts_;
   std::int64_t out_;
   at::ScalarType dtype_;
-  bool is_int8_;
   LowRank adapter_;  // undefined tensors: none
   bool wants_down_ = false;
   bool wants_up_ = false;

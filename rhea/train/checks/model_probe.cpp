@@ -62,7 +62,7 @@ std::string ModelProbe::difference(Model& other, bool is_rounded) const {
     return {};
   }
   for (Parameter& parameter : other.parameters()) {
-    parameter.int16_matmuls = false;
+    parameter.formats = {};
   }
   if (is_rounded || other.device() != device_) {
     other.set_compute_dtype(at::kBFloat16);

@@ -5,7 +5,6 @@
 #include "rhea/core/error.h"
 #include "rhea/distributed/process_group.h"
 #include "rhea/distributed/torch_error.h"
-#include "rhea/models/blocks/int8_layer.h"
 #include "rhea/models/build_model.h"
 #include "rhea/models/decoder.h"
 #include "rhea/models/gpt2.h"
@@ -94,7 +93,7 @@ std::vector<std::string> changes_of_recipe(const TrainConfig& config, Model& mod
   if (model.hooks().size() > count_hooks(layout)) {
     changes.emplace_back("adds hooks");
   }
-  if (std::ranges::any_of(model.linears(), is_replaced) ||
+  if (std::ranges::any_of(model.linears(), [](const Linear& linear) { return linear.replacement != nullptr; }) ||
       std::ranges::any_of(model.parameters(), [](const Parameter& parameter) { return parameter.parametrization != nullptr; })) {
     changes.emplace_back("replaces or parametrizes layers");
   }
@@ -130,14 +129,14 @@ ModelProbe probe_in_fp32(Model& model, const Layout& layout, std::int64_t length
   if (layout.exchange) {
     layout.exchange->build_units();  // in the dtype of training
   }
-  std::vector<bool> int16;
+  std::vector<ops::IntegerFormats> formats;
   for (Parameter& parameter : model.parameters()) {
-    int16.push_back(std::exchange(parameter.int16_matmuls, false));
+    formats.push_back(std::exchange(parameter.formats, {}));
   }
   const auto restore = c10::make_scope_exit([&, dtype = model.compute_dtype()] {
     model.set_compute_dtype(dtype);
-    for (std::size_t i = 0; i < int16.size(); ++i) {
-      model.parameters()[i].int16_matmuls = int16[i];
+    for (std::size_t i = 0; i < formats.size(); ++i) {
+      model.parameters()[i].formats = formats[i];
     }
   });
   model.set_compute_dtype(at::kFloat);

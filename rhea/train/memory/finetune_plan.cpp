@@ -7,6 +7,7 @@
 #include "rhea/peft/moe_lora.h"
 #include "rhea/pretrained/quantize_on_load.h"
 #include "rhea/train/build.h"
+#include "rhea/train/memory/packed_weights.h"
 
 #include <algorithm>
 
@@ -131,6 +132,7 @@ MemoryPlan plan_recipe(const FinetuneConfig& config, const UnshardedModels& unsh
                        MemoryPlanOptions options) {
   options.has_teacher = config.extra_weight_bytes > 0;
   MemoryPlan plan = plan_memory(model, options);
+  add_weights(plan, added_by_packed_weights(model));
   if (config.model.qat != "none") {
     add_weights(plan, qat_bytes(config, model));
   }

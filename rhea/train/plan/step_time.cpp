@@ -5,7 +5,6 @@
 #include "rhea/core/random.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/data/loader/batch.h"
-#include "rhea/models/blocks/int8_layer.h"
 #include "rhea/ops/cpu/prepare_cpu.h"
 #include "rhea/ops/peak_speed.h"
 #include "rhea/train/build.h"
@@ -93,11 +92,12 @@ bool fits_in_one_rank(const PretrainConfig& config, const Model& shapes, const R
 
 }  // namespace
 
-double measure_cpu_peak(at::ScalarType dtype, bool is_int16, bool is_int8) {
-  if (is_int8) {
-    return ops::measure_int8_gemm_peak();
-  }
-  return is_int16 ? ops::measure_int16_gemm_peak() : ops::measure_gemm_peak(at::kCPU, dtype);
+double measure_cpu_peak(at::ScalarType dtype, const ops::IntegerFormats& formats) {
+  const auto peak_in = [dtype](std::optional<ops::MatmulFormat> format) {
+    return format ? ops::measure_integer_gemm_peak(*format) : ops::measure_gemm_peak(at::kCPU, dtype);
+  };
+  const double forward = peak_in(formats.forward);
+  return formats.backward == formats.forward ? forward : 2 / ((1 / forward) + (1 / peak_in(formats.backward)));
 }
 
 double estimate_training_flops(const Model& shapes, at::Device device) {
@@ -109,7 +109,7 @@ double estimate_training_flops(const Model& shapes, at::Device device) {
   }
   double peak = 0;
   for (int i = 0; i < kMeasurements; ++i) {  // other processes can only lower it
-    peak = std::max(peak, measure_cpu_peak(shapes.compute_dtype(), uses_int16_matmuls(shapes), trains_in_int8(shapes)));
+    peak = std::max(peak, measure_cpu_peak(shapes.compute_dtype(), frozen_formats(shapes)));
   }
   return kCpuUtilization * peak;
 }

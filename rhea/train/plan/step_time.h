@@ -1,6 +1,8 @@
 // How long a step will take on this machine, known before the run has any weights.
 #pragma once
 
+#include "rhea/ops/matmul_format.h"
+
 #include <c10/core/Device.h>
 #include <c10/core/ScalarType.h>
 
@@ -10,8 +12,8 @@ class Model;
 struct PretrainConfig;
 struct RunPlace;
 
-// Returns the FLOP/s of this process's threads in the matmuls of that precision.
-double measure_cpu_peak(at::ScalarType dtype, bool is_int16, bool is_int8);
+// Returns the FLOP/s of this process's threads in the matmuls of that precision, over both passes.
+double measure_cpu_peak(at::ScalarType dtype, const ops::IntegerFormats& formats);
 
 // Returns the FLOP/s that the training steps of a large model reach, as a fixed fraction of the measured peak. `shapes` has its
 // compute dtype.

@@ -21,12 +21,6 @@ class FusedLinear : public testing::Test {
   static constexpr std::array<std::int64_t, 3> kOutputs = {576, 192, 192};
   static constexpr std::array<std::int64_t, 3> kRanks = {16, 5, 40};
 
-  void SetUp() override {
-    if (float_tiles_for(at::kFloat) == nullptr) {
-      GTEST_SKIP() << "this CPU uses ATen's matmul";
-    }
-  }
-
   // Returns x, and then down and up of each adapter.
   static std::vector<at::Tensor> inputs(std::int64_t rows, at::ScalarType dtype) {
     std::vector<at::Tensor> all = {random_tensor({1, rows, kDim}, 1, dtype)};
@@ -42,7 +36,7 @@ class FusedLinear : public testing::Test {
     for (const std::int64_t outputs : kOutputs) {
       const at::Tensor values = random_tensor({outputs, kDim}, 30 + all.size(), at::kBFloat16);
       all.push_back(quantized ? Weight(quantize(values, GgmlType::kQ8_0), GgmlType::kQ8_0) : Weight(values));
-      all.back().int16_matmuls = int16;
+      all.back().formats = int16 ? IntegerFormats{MatmulFormat::kInt16, MatmulFormat::kInt16} : IntegerFormats();
     }
     return all;
   }

@@ -82,9 +82,6 @@ TEST_P(Gemm, RoundsASecondFactorOfAnotherType) {
 
 // With few threads a second factor is packed a panel at a time, with many in whole.
 TEST_P(Gemm, GivesTheSameBitsWithAnyNumberOfThreads) {
-  // Elsewhere the products are ATen's, whose sums may depend on it.
-  const bool is_ours = float_tiles_for(at::kFloat) != nullptr;
-  const double tolerance = is_ours ? 0.0 : 1e-5;
   const int threads = at::get_num_threads();
   for (const GemmCase& size : {GemmCase{130, 771, 1030}, GemmCase{1100, 771, 1030}, GemmCase{140, 6150, 65}}) {
     const at::Tensor a = random(size.m, size.k, /*transposed=*/size.k > 6000, GetParam()),
@@ -94,7 +91,7 @@ TEST_P(Gemm, GivesTheSameBitsWithAnyNumberOfThreads) {
     for (const int more : {2, 3, 16}) {
       at::set_num_threads(more);
       const at::Tensor difference = (multiply(a, b, at::kFloat) - with_one).abs().max() / with_one.abs().max();
-      EXPECT_LE(difference.item<double>(), tolerance) << size.m << " rows, " << more << " threads";
+      EXPECT_EQ(difference.item<double>(), 0) << size.m << " rows, " << more << " threads";
     }
   }
   at::set_num_threads(threads);

@@ -2,7 +2,7 @@
 
 #include "compare.h"
 #include "rhea/core/flops/flop_counter.h"
-#include "rhea/ops/cpu/int8/int8_gemm.h"
+#include "rhea/ops/cpu/self_check/checked_kernels.h"
 #include "rhea/ops/quantize.h"
 #include "simulated_team.h"
 
@@ -180,14 +180,16 @@ double error_of_frozen(std::optional<GgmlType> type, bool is_int8, at::ScalarTyp
   std::vector<Weight> stacks;
   for (int input = kGateStack; input <= kDownStack; ++input) {
     const at::Tensor rows = inputs[input].flatten(0, 1);
-    stacks.push_back({type ? quantize(rows, *type) : rows, type, {}, /*int16=*/dtype == at::kFloat});
+    stacks.emplace_back(type ? quantize(rows, *type) : rows, type);
+    if (dtype == at::kFloat) {
+      stacks.back().formats.forward = stacks.back().formats.backward = is_int8 ? MatmulFormat::kInt8 : MatmulFormat::kInt16;
+    }
     inputs[input] = stacks.back().unpacked(at::kFloat).view(inputs[input].sizes());
   }
   const Op op = [&](const std::vector<at::Tensor>& in) {
     ExpertWeights experts = mixture.weights(in);
     experts.gate_up.parts = {stacks[0], stacks[1]};
     experts.down.parts = {stacks[2]};
-    experts.gate_up.is_int8 = experts.down.is_int8 = is_int8;
     return routed_experts(in[kTokens].to(dtype), experts, mixture.chosen(), in[kRouting]).to(at::kFloat);
   };
   const std::vector<at::Tensor> found = run_with_gradients(op, inputs);
@@ -204,7 +206,7 @@ TEST(RoutedExperts, FrozenStacksMatchTheirValues) {
   EXPECT_LE(error_of_frozen(std::nullopt, /*is_int8=*/false), 1e-3);
   EXPECT_LE(error_of_frozen(GgmlType::kQ4_K, /*is_int8=*/false), 2e-3);
   EXPECT_LE(error_of_frozen(GgmlType::kQ4_K, /*is_int8=*/false, at::kBFloat16), 2e-2);
-  if (cpu::has_int8_gemm()) {
+  if (cpu::checked_kernel(MatmulFormat::kInt8) != nullptr) {
     const double error = error_of_frozen(std::nullopt, /*is_int8=*/true);
     EXPECT_LE(error, 0.05);
     EXPECT_GE(error, 0.005);

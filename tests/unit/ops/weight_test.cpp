@@ -138,9 +138,11 @@ TEST_P(FrozenWeight, LinearMatchesTheReferenceWithItsGradient) {
   const at::Tensor bias = random_tensor({300}, 2);
   expect_matches(op, plain, {random_tensor({40, 512}, 3), at::Tensor()}, kFloatTolerance);
   expect_matches(op, plain, {random_tensor({40, 512}, 3), bias}, kFloatTolerance);
-  // Both operands are rounded to int16: see int16_gemm_test.cpp.
+  // Both operands are rounded to int16: see integer_gemm_test.cpp.
   const Op int16 = [&](const std::vector<at::Tensor>& in) {
-    return linear(in[0], Weight(weight.tensor, weight.blocks, {}, true), in[1]);
+    Weight rounded(weight.tensor, weight.blocks);
+    rounded.formats = {MatmulFormat::kInt16, MatmulFormat::kInt16};
+    return linear(in[0], rounded, in[1]);
   };
   expect_matches(int16, plain, {random_tensor({40, 512}, 3), bias}, 4e-4);
   // The weight is rounded to bf16 for the product.

@@ -117,7 +117,8 @@ void with_sampling_model(RunContext& run, const std::function<void(Model&, std::
     gather_weights(run.layout);
   }
   run_in_lockstep(std::array{&model}, [&] {
-    const auto int16 = model.compute_dtype() == at::kFloat ? use_scoring_precision(model, run.config.dataset) : nullptr;
+    const bool may_round = model.compute_dtype() == at::kFloat && run.config.training.mixed_precision_param != "float32";
+    const auto int16 = may_round ? use_scoring_precision(model) : nullptr;
     sample(model, seed);
   });
 }

@@ -66,7 +66,7 @@ void convert_and_transpose(const StoredRowReader& reader, const MatrixBlock& blo
 
 void convert_block(const MatrixView& x, const MatrixBlock& block, bool rounds, float* out, std::int64_t out_stride) {
   if (x.type == GgmlType::kBF16) {
-    const auto widen = x.is_transposed ? widen_columns : widen_rows;
+    const auto widen = x.is_transposed ? widen_columns : pack_kernels<at::BFloat16>().floats_of_rows;
     widen(x.at<at::BFloat16>(block.row, block.column), x.stride_in<at::BFloat16>(), block.rows, block.columns, out, out_stride);
     return;
   }
@@ -160,9 +160,9 @@ void copy_block(const MatrixView& x, const MatrixBlock& block, float* out, std::
   constexpr std::int64_t kNarrow = 4;
   if (x.type == GgmlType::kF32 && x.is_transposed && std::min(block.rows, block.columns) <= kNarrow) {
     transpose_narrow(x, block, out, out_stride);
-  } else if (x.type == GgmlType::kF32 && x.is_transposed) {
-    pack_kernels<float>().transpose_columns(x.at<float>(block.row, block.column), x.stride_in<float>(), block.rows, block.columns,
-                                            out, out_stride);
+  } else if (x.type == GgmlType::kF32) {
+    const auto copy = x.is_transposed ? pack_kernels<float>().transpose_columns : pack_kernels<float>().floats_of_rows;
+    copy(x.at<float>(block.row, block.column), x.stride_in<float>(), block.rows, block.columns, out, out_stride);
   } else {
     convert_block(x, block, /*rounds=*/false, out, out_stride);
   }
@@ -172,12 +172,20 @@ void copy_rounded_block(const MatrixView& x, const MatrixBlock& block, float* ou
   convert_block(x, block, /*rounds=*/true, out, out_stride);
 }
 
-void copy_transposed_block(const MatrixView& x, const MatrixBlock& block, at::BFloat16* out, std::int64_t out_stride) {
+void copy_rows_in_pairs(const MatrixView& x, const MatrixBlock& block, at::BFloat16* out, std::int64_t out_stride) {
   const std::int64_t even = block.columns / 2 * 2;
-  pack_kernels<at::BFloat16>().transpose_columns(x.at<at::BFloat16>(block.row, block.column), x.stride_in<at::BFloat16>(),
-                                                 block.rows, even, out, out_stride);
-  for (std::int64_t row = 0; even < block.columns && row < block.rows; ++row) {
-    out[(row * out_stride) + even] = *x.at<at::BFloat16>(block.row + row, block.column + even);
+  if (x.is_transposed) {
+    pack_kernels<at::BFloat16>().transpose_columns(x.at<at::BFloat16>(block.row, block.column), x.stride_in<at::BFloat16>(),
+                                                   block.rows, even, out, out_stride);
+  }
+  for (std::int64_t row = 0; row < block.rows; ++row, out += out_stride) {
+    if (!x.is_transposed) {
+      std::copy_n(x.at<at::BFloat16>(block.row + row, block.column), even, out);
+    }
+    if (even < block.columns) {
+      out[even] = *x.at<at::BFloat16>(block.row + row, block.column + even);
+      out[even + 1] = 0;
+    }
   }
 }
 

@@ -57,8 +57,8 @@ void copy_block(const MatrixView& x, const MatrixBlock& block, float* out, std::
 // The same, with each value rounded to bf16 first.
 void copy_rounded_block(const MatrixView& x, const MatrixBlock& block, float* out, std::int64_t out_stride);
 
-// The same for a transposed bf16 matrix and an even out_stride.
-void copy_transposed_block(const MatrixView& x, const MatrixBlock& block, at::BFloat16* out, std::int64_t out_stride);
+// The same for a bf16 matrix and an even out_stride. An odd last column is paired with zeros.
+void copy_rows_in_pairs(const MatrixView& x, const MatrixBlock& block, at::BFloat16* out, std::int64_t out_stride);
 
 // Rounds a block to bf16 and interleaves pairs of its rows (pack_kernels.h). An odd last row is paired with zeros.
 void copy_block_in_pairs(const MatrixView& x, const MatrixBlock& block, at::BFloat16* out);

@@ -17,7 +17,6 @@ struct TileShape {
   std::int64_t columns = 0;       // of a panel
   std::int64_t row_multiple = 0;  // tiles start at multiples of this
   std::int64_t min_rows = 0;      // that are worth a tile; at least row_multiple
-  bool may_narrow = true;         // panels of half the width give the same sums
 };
 
 class Tiling {

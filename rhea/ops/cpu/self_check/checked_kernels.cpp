@@ -1,14 +1,13 @@
 #include "rhea/ops/cpu/self_check/checked_kernels.h"
 
+#include "rhea/core/error.h"
 #include "rhea/core/log.h"
 #include "rhea/ops/cpu/instruction_sets.h"
-#include "rhea/ops/cpu/int16_gemm.h"
-#include "rhea/ops/cpu/int8/int8_gemm.h"
-#include "rhea/ops/cpu/int8/int8_kernels.h"
-#include "rhea/ops/cpu/matmul/float_tiles.h"
+#include "rhea/ops/cpu/matmul/microkernel.h"
 #include "rhea/ops/cpu/self_check/sample_products.h"
 
 #include <exception>
+#include <optional>
 #include <string_view>
 
 namespace rhea::ops::cpu {
@@ -16,7 +15,6 @@ namespace {
 
 // The limits of largest_error(). Each is a few times what the format's rounding gives on the samples.
 constexpr double kFloat32Tolerance = 1e-5;
-constexpr double kBFloat16Tolerance = 3e-2;
 constexpr double kInt16Tolerance = 1e-3;
 constexpr double kInt8Tolerance = 0.15;
 
@@ -36,119 +34,109 @@ bool is_close(std::string_view kernel, const SampleProducts& products, double to
   return false;
 }
 
-// The VNNI form is compared with the plain one, whose rounding would otherwise hide small errors.
-IntegerCheck check_integers(std::string_view name, double tolerance, SampleProducts (*multiply)(bool allows_vnni)) {
-  const SampleProducts plain = multiply(/*allows_vnni=*/false);
-  if (!is_close(name, plain, tolerance)) {
+double tolerance_of(MatmulFormat format) {
+  if (format == MatmulFormat::kInt8) {
+    return kInt8Tolerance;
+  }
+  return format == MatmulFormat::kInt16 ? kInt16Tolerance : kFloat32Tolerance;
+}
+
+// A kernel is compared with the one before it, since the rounding of integers would otherwise hide small errors.
+std::optional<GemmKernel> choose_kernel(MatmulFormat format) {
+  std::optional<GemmKernel> chosen;
+  std::vector<double> plainer;
+  if (format != MatmulFormat::kFloat32 && checked_kernel(MatmulFormat::kFloat32) == nullptr) {
+    return chosen;  // all share its loop
+  }
+  for (const GemmKernel& kernel : gemm_kernels(format)) {
+    try {
+      SampleProducts samples = gemm_samples(kernel);
+      samples.expected = chosen ? plainer : samples.expected;
+      if (!is_close(kernel.name, samples, chosen ? kFloat32Tolerance : tolerance_of(format))) {
+        break;
+      }
+      plainer = samples.found;
+      chosen = kernel;
+    } catch (const std::exception& error) {  // oneDNN can be switched off, or left out of libtorch
+      const std::string_view message = error.what();
+      warn_of_kernel(kernel.name, message.substr(0, message.find('\n')));
+    }
+  }
+  return chosen;
+}
+
+template <MatmulFormat format>
+const GemmKernel* chosen_kernel() {
+  static const std::optional<GemmKernel> kernel = choose_kernel(format);
+  return kernel ? &*kernel : nullptr;
+}
+
+QuantizedCheck check_quantized() {
+  const SampleProducts plain = quantized_samples(/*allows_vnni=*/false);
+  if (!is_close("quantized", plain, kInt16Tolerance)) {
     return {.failed = true, .allows_vnni = false};
   }
   if (!has_avx512_vnni() && !has_avx_vnni()) {
     return {};
   }
-  const SampleProducts vnni{.found = multiply(/*allows_vnni=*/true).found, .expected = plain.found};
-  return {.allows_vnni = is_close(fmt::format("{} VNNI", name), vnni, kFloat32Tolerance)};
-}
-
-SampleProducts int16_samples(bool allows_vnni) {
-  if (int16_kernels(allows_vnni) == nullptr) {
-    return {};
-  }
-  return tile_samples(unchecked_int16_tiles(allows_vnni), GgmlType::kF32, GgmlType::kF32);
-}
-
-SampleProducts int8_samples(bool allows_vnni) {
-  if (int8_kernels(allows_vnni) == nullptr) {
-    return {};
-  }
-  return tile_samples(unchecked_int8_tiles(allows_vnni), GgmlType::kF32, GgmlType::kF32);
-}
-
-bool float_tiles_pass(std::string_view name, const TileKernel& kernel, GgmlType operands) {
-  try {
-    return is_close(name, tile_samples(kernel, operands, GgmlType::kF32), kFloat32Tolerance) &&
-           is_close(name, tile_samples(kernel, operands, GgmlType::kBF16), kBFloat16Tolerance);
-  } catch (const std::exception& error) {  // oneDNN can be switched off, or left out of libtorch
-    const std::string_view message = error.what();
-    warn_of_kernel(name, message.substr(0, message.find('\n')));
-    return false;
-  }
-}
-
-const TileKernel* choose_float32_tiles() {
-#if defined(__x86_64__)
-  if (multiplies_bfloat16() && float_tiles_pass("fp32 AVX-512", avx512_tiles(at::kFloat), GgmlType::kF32)) {
-    return &avx512_tiles(at::kFloat);
-  }
-  if (has_avx512() && float_tiles_pass("fp32 oneDNN", onednn_tiles(at::kFloat), GgmlType::kF32)) {
-    return &onednn_tiles(at::kFloat);
-  }
-  const bool has_avx2 = __builtin_cpu_supports("avx2") && __builtin_cpu_supports("fma");
-  if (has_avx2 && float_tiles_pass("fp32 AVX2", avx2_tiles(), GgmlType::kF32)) {
-    return &avx2_tiles();
-  }
-#endif
-  return nullptr;
-}
-
-// Returns null without AVX512-BF16, or if the kernel fails.
-const TileKernel* checked_avx512_bfloat16_tiles() {
-#if defined(__x86_64__)
-  static const bool passes =
-      multiplies_bfloat16() && float_tiles_pass("bf16 AVX-512", avx512_tiles(at::kBFloat16), GgmlType::kBF16);
-  if (passes) {
-    return &avx512_tiles(at::kBFloat16);
-  }
-#endif
-  return nullptr;
-}
-
-const TileKernel* choose_bfloat16_tiles() {
-  if (!uses_bfloat16_instructions()) {  // which oneDNN may use beside AMX
-    return checked_float32_tiles();
-  }
-  if (has_amx() && float_tiles_pass("bf16 AMX", onednn_tiles(at::kBFloat16), GgmlType::kBF16)) {
-    return &onednn_tiles(at::kBFloat16);
-  }
-  return checked_avx512_bfloat16_tiles();
+  const SampleProducts vnni{.found = quantized_samples(/*allows_vnni=*/true).found, .expected = plain.found};
+  return {.allows_vnni = is_close("quantized VNNI", vnni, kFloat32Tolerance)};
 }
 
 }  // namespace
 
-IntegerCheck int16_check() {
-  static const IntegerCheck check = check_integers("int16", kInt16Tolerance, int16_samples);
-  return check;
+const GemmKernel* checked_kernel(MatmulFormat format) {
+  switch (format) {
+    case MatmulFormat::kBFloat16: return chosen_kernel<MatmulFormat::kBFloat16>();
+    case MatmulFormat::kInt16: return chosen_kernel<MatmulFormat::kInt16>();
+    case MatmulFormat::kInt8: return chosen_kernel<MatmulFormat::kInt8>();
+    default: return chosen_kernel<MatmulFormat::kFloat32>();
+  }
 }
 
-IntegerCheck int8_check() {
-  static const IntegerCheck check = check_integers("int8", kInt8Tolerance, int8_samples);
-  return check;
+void require_kernel(MatmulFormat format, c10::Device device) {
+  const bool is_int8 = format == MatmulFormat::kInt8;
+  const std::string_view name = is_int8 ? "int8" : "int16";
+  if (device.is_cuda() || gemm_kernels(format).empty()) {
+    fail_usage("the precision {} needs a CPU with {}: use auto on this device", name,
+               is_int8 ? "AVX2 or Arm's dot product" : "SIMD instructions");
+  }
+  if (checked_kernel(format) == nullptr) {
+    fail("the precision {} needs a matmul kernel that failed the self-check: use float32, or another machine", name);
+  }
 }
 
-IntegerCheck quantized_check() {
-  static const IntegerCheck check = check_integers("quantized", kInt16Tolerance, quantized_samples);
+bool int16_is_faster() {
+#if defined(__x86_64__)
+  // Without VNNI, a multiply and an add replace two FMAs. That gains only with more than two vector pipes: not with AVX-512, and
+  // not on AMD before Zen 3, which has a single integer multiplier.
+  const bool is_early_amd = __builtin_cpu_is("amdfam15h") || __builtin_cpu_is("amdfam17h");
+  const bool gains = has_avx512() ? has_avx512_vnni() : __builtin_cpu_supports("avx2") && !is_early_amd;
+  return gains && checked_kernel(MatmulFormat::kInt16) != nullptr;
+#else
+  return false;
+#endif
+}
+
+// AMX multiplies bf16 so fast that rotating and scaling would take what int8 saves.
+bool int8_is_faster() {
+  return has_int8_dot() && !has_amx() && checked_kernel(MatmulFormat::kInt8) != nullptr;
+}
+
+QuantizedCheck quantized_check() {
+  static const QuantizedCheck check = check_quantized();
   return check;
 }
 
 bool uses_bfloat16_instructions() {
-  return checked_avx512_bfloat16_tiles() != nullptr;
-}
-
-const TileKernel* checked_float32_tiles() {
-  static const TileKernel* const tiles = choose_float32_tiles();
-  return tiles;
-}
-
-const TileKernel* checked_bfloat16_tiles() {
-  static const TileKernel* const tiles = choose_bfloat16_tiles();
-  return tiles;
+  return multiplies_bfloat16() && checked_kernel(MatmulFormat::kBFloat16) != nullptr;
 }
 
 void check_matmul_kernels() {
-  int16_check();
-  int8_check();
+  for (const MatmulFormat format : {MatmulFormat::kInt16, MatmulFormat::kInt8, MatmulFormat::kBFloat16}) {
+    checked_kernel(format);
+  }
   quantized_check();
-  checked_float32_tiles();
-  checked_bfloat16_tiles();
 }
 
 }  // namespace rhea::ops::cpu

@@ -1,10 +1,8 @@
 #include "rhea/ops/cpu/self_check/sample_products.h"
 
 #include "rhea/core/random.h"
-#include "rhea/ops/cpu/matmul/tiled_gemm.h"
+#include "rhea/ops/cpu/matmul/packing.h"
 #include "rhea/ops/cpu/quantized_kernels.h"
-
-#include <ATen/Parallel.h>
 
 #include <algorithm>
 #include <array>
@@ -15,65 +13,21 @@
 namespace rhea::ops::cpu {
 namespace {
 
-// Zeroed memory that is aligned for any vector.
-class SampleBuffer {
- public:
-  explicit SampleBuffer(std::int64_t bytes) : lines_(at::divup(bytes, sizeof(Line))) {}
-
-  template <class T>
-  T* data() {
-    return reinterpret_cast<T*>(lines_.data());
-  }
-
- private:
-  struct alignas(64) Line {
-    std::array<std::byte, 64> bytes;
-  };
-  std::vector<Line> lines_;
-};
-
-// Returns values in [-1, 1] that `type` holds exactly.
-std::vector<float> sample_values(std::uint64_t key, std::int64_t count, GgmlType type) {
+// Returns values in [-1, 1] that bf16 holds exactly.
+std::vector<float> sample_values(std::uint64_t key, std::int64_t count) {
   std::vector<float> values(count);
   for (std::int64_t i = 0; i < count; ++i) {
-    const auto value = static_cast<float>((2 * uniform(key, i)) - 1);
-    values[i] = type == GgmlType::kBF16 ? static_cast<float>(at::BFloat16(value)) : value;
+    values[i] = at::BFloat16(static_cast<float>((2 * uniform(key, i)) - 1));
   }
   return values;
 }
 
-// A contiguous matrix in fp32 or bf16.
-class SampleMatrix {
- public:
-  SampleMatrix(const std::vector<float>& values, std::int64_t columns, GgmlType type)
-      : size_(std::ssize(values)), columns_(columns), type_(type), buffer_(size_ * ggml_block(type).bytes) {
-    if (type == GgmlType::kBF16) {
-      std::copy_n(values.data(), size_, buffer_.data<at::BFloat16>());
-    } else {
-      std::copy_n(values.data(), size_, buffer_.data<float>());
-    }
-  }
-
-  MatrixView view() {
-    return {buffer_.data<std::uint8_t>(), type_, size_ / columns_, columns_, columns_ * ggml_block(type_).bytes};
-  }
-
-  std::vector<float> values() {
-    std::vector<float> values(size_);
-    if (type_ == GgmlType::kBF16) {
-      std::copy_n(buffer_.data<at::BFloat16>(), size_, values.data());
-    } else {
-      std::copy_n(buffer_.data<float>(), size_, values.data());
-    }
-    return values;
-  }
-
- private:
-  std::int64_t size_;
-  std::int64_t columns_;
-  GgmlType type_;
-  SampleBuffer buffer_;
-};
+template <class T>
+MatrixView view_of_values(std::vector<T>& values, std::int64_t columns) {
+  const GgmlType type = sizeof(T) == sizeof(float) ? GgmlType::kF32 : GgmlType::kBF16;
+  const std::int64_t stride = columns * std::int64_t{sizeof(T)};
+  return {reinterpret_cast<std::uint8_t*>(values.data()), type, std::ssize(values) / columns, columns, stride};
+}
 
 std::vector<float> transposed_square(const std::vector<float>& values, std::int64_t size) {
   std::vector<float> result(values.size());
@@ -110,22 +64,21 @@ void append_scaled(SampleProducts& products, const std::vector<float>& found, co
 }
 
 // b fits one panel, and one part of the inner dimension.
-std::vector<float> multiply_one_tile(const TileKernel& kernel, const MatrixView& a, const MatrixView& b, GgmlType result_type) {
-  const GemmPart part{.operands = {.a = a, .b = b}, .depth = a.columns};
-  SampleBuffer rows((a.rows + kernel.shape().row_multiple) * kernel.row_bytes(part));
-  SampleBuffer panel(kernel.panel_bytes(part));
-  SampleMatrix result(std::vector<float>(a.rows * b.columns), b.columns, result_type);
-  if (kernel.row_bytes(part) > 0) {
-    kernel.pack_rows(part, 0, a.rows, rows.data<std::byte>());
-  }
-  kernel.pack_panel(part, 0, b.columns, panel.data<std::byte>());
-  kernel.multiply(part, {.tile = {0, a.rows, 0, b.columns},
-                         .packed_rows = rows.data<std::byte>(),
-                         .packed_panel = panel.data<std::byte>(),
-                         .result = result.view().data,
-                         .result_stride = b.columns,
-                         .rounds_to_bfloat16 = result_type == GgmlType::kBF16});
-  return result.values();
+std::vector<float> multiply_one_panel(const GemmKernel& kernel, const MatrixView& a, const MatrixView& b) {
+  const InnerPart part = split_inner_dimension(kernel, a.columns).front();
+  const std::int64_t row_bytes = part.all_words * std::int64_t{sizeof(Word)};
+  std::vector<std::byte> rows(a.rows * row_bytes);
+  std::vector<Word> panel(part.panel_words());
+  std::vector<float> result(a.rows * b.columns);
+  pack_rows(part, a, {0, a.rows}, rows.data(), row_bytes);
+  pack_panel(part, b, 0, b.columns, /*rounds=*/false, panel.data());
+  multiply_panel({.kernel = &kernel,
+                  .rows = a.rows,
+                  .columns = b.columns,
+                  .product = {rows.data(), row_bytes, panel.data(), kPanelColumns, part.words, part.block_words},
+                  .result = result.data(),
+                  .result_stride = b.columns});
+  return result;
 }
 
 // Any bits make a valid block, except in its fp16 scales. So each 16-bit word is made a number of a magnitude from 0.5 to 2.
@@ -155,7 +108,7 @@ void append_quantized(SampleProducts& products, const QuantizedKernels& kernels,
     weight_kernels(type).unpack_floats(weight.data + (row * weight.stride), 0, depth, &dequantized[row * depth]);
   }
   for (const std::int64_t rows : {1, 5}) {  // a single row has a kernel of its own
-    const std::vector<float> x = sample_values(/*key=*/1, rows * depth, GgmlType::kF32);
+    const std::vector<float> x = sample_values(/*key=*/1, rows * depth);
     std::vector<ActivationGroup> groups(x.size() / 32);
     for (std::int64_t row = 0; row < rows; ++row) {
       kernels.quantize(&x[row * depth], depth, &groups[row], rows);
@@ -180,20 +133,17 @@ double SampleProducts::largest_error() const {
   return largest;
 }
 
-SampleProducts tile_samples(const TileKernel& kernel, GgmlType operand_type, GgmlType result_type) {
-  constexpr std::int64_t kTokens =
-      16;  // at least one full register tile of every kernel, and a single size for oneDNN to compile
-  constexpr std::int64_t kWidth = 64;
-  const std::vector<float> x = sample_values(/*key=*/1, kTokens * kWidth, operand_type);
-  const std::vector<float> weight = sample_values(/*key=*/2, kWidth * kWidth, operand_type);
-  const std::vector<double> expected = plain_product(x, weight, kWidth);
-
-  SampleMatrix a(x, kWidth, operand_type);
-  SampleMatrix in_forward(weight, kWidth, operand_type);
-  SampleMatrix in_backward(transposed_square(weight, kWidth), kWidth, operand_type);
+SampleProducts gemm_samples(const GemmKernel& kernel) {
+  constexpr std::int64_t kTokens = 8;  // a full register tile and a short one, and a single size for oneDNN to compile
+  const std::vector<float> x = sample_values(/*key=*/1, kTokens * kPanelColumns);
+  std::vector<at::BFloat16> activations(x.begin(), x.end());
+  std::vector<float> in_forward = sample_values(/*key=*/2, kPanelColumns * kPanelColumns);
+  std::vector<float> in_backward = transposed_square(in_forward, kPanelColumns);
+  const std::vector<double> expected = plain_product(x, in_forward, kPanelColumns);
   SampleProducts products;
-  for (const MatrixView& b : {in_forward.view().transposed(), in_backward.view()}) {
-    append_scaled(products, multiply_one_tile(kernel, a.view(), b, result_type), expected);
+  for (const MatrixView& b :
+       {view_of_values(in_forward, kPanelColumns).transposed(), view_of_values(in_backward, kPanelColumns)}) {
+    append_scaled(products, multiply_one_panel(kernel, view_of_values(activations, kPanelColumns), b), expected);
   }
   return products;
 }

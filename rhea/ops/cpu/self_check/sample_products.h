@@ -2,13 +2,11 @@
 // operators or the task queue.
 #pragma once
 
-#include "rhea/core/ggml_type.h"
-
 #include <vector>
 
 namespace rhea::ops::cpu {
 
-class TileKernel;  // matmul/tiled_gemm.h
+struct GemmKernel;  // matmul/microkernel.h
 
 struct SampleProducts {
   std::vector<double> found;
@@ -18,8 +16,8 @@ struct SampleProducts {
   [[nodiscard]] double largest_error() const;
 };
 
-// Multiplies as in forward and as in backward. Both types are fp32 or bf16.
-SampleProducts tile_samples(const TileKernel& kernel, GgmlType operand_type, GgmlType result_type);
+// Multiplies as in forward and as in backward.
+SampleProducts gemm_samples(const GemmKernel& kernel);
 
 // Multiplies one row and several rows by each type that quantized_kernels.h has on this CPU.
 SampleProducts quantized_samples(bool allows_vnni);

@@ -1,11 +1,11 @@
 #undef HWY_TARGET_INCLUDE
-#define HWY_TARGET_INCLUDE "rhea/ops/cpu/int16/block_packers.cpp"
+#define HWY_TARGET_INCLUDE "rhea/ops/cpu/matmul/block_packers.cpp"
 #include "rhea/ops/cpu/instruction_sets.h"
 
 #include <hwy/foreach_target.h>
 
-#include "rhea/ops/cpu/int16/block_packers.h"
-#include "rhea/ops/cpu/int16/chunk-inl.h"
+#include "rhea/ops/cpu/matmul/block_packers.h"
+#include "rhea/ops/cpu/matmul/quantize_rows.h"
 #include "rhea/ops/cpu/transposed_blocks-inl.h"
 
 #include <algorithm>
@@ -15,12 +15,22 @@ namespace rhea::ops::cpu {
 namespace HWY_NAMESPACE {
 #if HWY_TARGET == HWY_SCALAR
 
-const BlockPackers* block_packers_of(GgmlType /*type*/) {
-  return nullptr;
+bool pack_blocks(const InnerPart& /*part*/, const MatrixView& /*b*/, const MatrixBlock& /*columns*/, Word* /*out*/) {
+  return false;
 }
 
 #else
 namespace {
+
+constexpr std::int64_t kMaxDepth = 2 * kMaxBlockWords;
+
+// One block of the inner dimension in a panel.
+struct PanelBlock {
+  std::int64_t first;
+  std::int64_t depth;
+  std::int16_t* steps;  // [depth / 2, kPanelColumns, 2]
+  float* scales;
+};
 
 // The magnitude of a type's integers is at most 2^bits. Shifted left by 15 - bits, they are fixed-point numbers in [-1, 1).
 constexpr int magnitude_bits(GgmlType type) {
@@ -65,7 +75,7 @@ HWY_INLINE Floats step_for(Floats squares) {
 // Returns each value in both halves of its lane.
 HWY_INLINE Pairs rounded_twice(Floats x) {
   const auto steps = nearest_step(x);
-  return as_pairs(steps, steps);
+  return hn::BitCast(PairLanes(), hn::Or(hn::And(steps, hn::Set(IntLanes(), 0xFFFF)), hn::ShiftLeft<16>(steps)));
 }
 
 // Moves bytes 0 and 1 (pair = 0) or 2 and 3 (pair = 1) of each word to the upper halves of a pair of int16.
@@ -93,7 +103,7 @@ HWY_INLINE void pack_transposed(const std::uint8_t* from, std::int64_t stride, F
       offset = rounded_twice(hn::Mul(block.offset(group), factor));
     }
 #pragma GCC unroll 16
-    for (int pair = 0; pair < 2 * kQuads; ++pair, to += 2 * kPanel) {
+    for (int pair = 0; pair < 2 * kQuads; ++pair, to += 2 * kPanelColumns) {
       const Words bytes = block.bytes(group, (half * kQuads) + (pair / 2));
       const Pairs fixed = is_signed<type> ? hn::ShiftLeft<kShift>(to_upper_bytes(bytes, pair % 2))
                                           : to_upper_bytes(hn::ShiftLeft<kShift>(bytes), pair % 2);
@@ -119,22 +129,17 @@ HWY_INLINE Floats step_of_rows(const std::uint8_t* from, std::int64_t stride, st
 }
 
 template <GgmlType type>
-void pack_rows(const WeightRows& weight, std::int64_t first, std::int64_t count, const InnerRange& range, Int16Operand out) {
+HWY_INLINE void pack_stored_rows(const MatrixView& b, const MatrixBlock& columns, const PanelBlock& out) {
   constexpr GgmlBlock kBlock = ggml_block(type);
-  for (std::int64_t panel = 0; panel < count; panel += kPanel) {
-    for (std::int64_t block = 0; block < range.blocks; ++block) {
-      const std::int64_t offset = (range.first + (block * range.depth)) / kBlock.elements * kBlock.bytes;
-      const std::int64_t blocks = values_in_block(range, block) / kBlock.elements;
-      for (std::int64_t column = panel; column < panel + kPanel; column += kLanes) {
-        const std::uint8_t* from = weight.data + ((first + column) * weight.stride) + offset;
-        const Floats step = step_of_rows<type>(from, weight.stride, blocks);
-        const Floats factor = reciprocal_or_zero(step);
-        hn::StoreU(step, Lanes(), out.scales + (block * kChunk) + column);
-        std::int16_t* to = column_start(out, range, column, block);
-        for (std::int64_t i = 0; i < blocks; ++i) {
-          pack_transposed<type>(from + (i * kBlock.bytes), weight.stride, factor, to + (i * kBlock.elements * kPanel));
-        }
-      }
+  const std::int64_t blocks = out.depth / kBlock.elements;
+  for (std::int64_t column = 0; column < columns.columns; column += kLanes) {
+    const std::uint8_t* from = b.data + ((columns.column + column) * b.stride) + (out.first / kBlock.elements * kBlock.bytes);
+    const Floats step = step_of_rows<type>(from, b.stride, blocks);
+    const Floats factor = reciprocal_or_zero(step);
+    hn::StoreU(step, Lanes(), out.scales + column);
+    for (std::int64_t i = 0; i < blocks; ++i) {
+      std::int16_t* to = out.steps + (i * kBlock.elements * kPanelColumns) + (2 * column);
+      pack_transposed<type>(from + (i * kBlock.bytes), b.stride, factor, to);
     }
   }
 }
@@ -193,61 +198,67 @@ class RunScales {
   alignas(64) float offsets_[kMaxDepth];
 };
 
-// Packs the 32 columns from `column` of the chunk on, which are group `group` of the ggml blocks at `rows`.
+// Packs the 32 columns from `column` of the panel on, which are group `group` of the ggml blocks at `rows`.
 template <GgmlType type>
-HWY_INLINE void pack_group(const std::uint8_t* rows, std::int64_t stride, int group, std::int64_t column, std::int64_t block,
-                           const InnerRange& range, Int16Operand out) {
-  const std::int64_t count = values_in_block(range, block);
+HWY_INLINE void pack_group(const std::uint8_t* rows, std::int64_t stride, int group, std::int64_t column, const PanelBlock out) {
   RunScales runs[kScalesPerGroup<type>];
   for (int half = 0; half < kScalesPerGroup<type>; ++half) {
-    const float step = runs[half].template read<type>(rows, stride, count, group, half);
-    std::fill_n(out.scales + (block * kChunk) + column + (half * kRun<type>), kRun<type>, step);
+    const float step = runs[half].template read<type>(rows, stride, out.depth, group, half);
+    std::fill_n(out.scales + column + (half * kRun<type>), kRun<type>, step);
   }
-  std::int16_t* to[kIntegerVectors];
-  for (int v = 0; v < kIntegerVectors; ++v) {
-    to[v] = column_start(out, range, column + (v * kIntegers), block);
-  }
-  for (std::int64_t k = 0; k < count; k += 2) {
+  for (std::int64_t k = 0; k < out.depth; k += 2) {
     const ScaledGroup even = unpack_scaled_group<type>(rows + (k * stride), group);
     const ScaledGroup odd = unpack_scaled_group<type>(rows + ((k + 1) * stride), group);
 #pragma GCC unroll 4
     for (int v = 0; v < kIntegerVectors; ++v) {
       const RunScales& run = runs[v * kIntegers / kRun<type>];
-      hn::StoreInterleaved2(run.apply<type>(even.q[v], k), run.apply<type>(odd.q[v], k + 1), Integer(), to[v] + (k * kPanel));
+      std::int16_t* to = out.steps + (k * kPanelColumns) + (2 * (column + (v * kIntegers)));
+      hn::StoreInterleaved2(run.apply<type>(even.q[v], k), run.apply<type>(odd.q[v], k + 1), Integer(), to);
     }
   }
 }
 
 template <GgmlType type>
-void pack_columns(const WeightRows& weight, std::int64_t first, std::int64_t count, const InnerRange& range, Int16Operand out) {
+HWY_INLINE void pack_stored_columns(const MatrixView& b, const MatrixBlock& columns, const PanelBlock& out) {
   constexpr GgmlBlock kBlock = ggml_block(type);
-  for (std::int64_t block = 0; block < range.blocks; ++block) {
-    const std::uint8_t* rows = weight.data + ((range.first + (block * range.depth)) * weight.stride);
-    for (std::int64_t column = 0; column < count; column += kGroup) {
-      const auto group = static_cast<int>((first + column) % kBlock.elements / kGroup);
-      pack_group<type>(rows + ((first + column) / kBlock.elements * kBlock.bytes), weight.stride, group, column, block, range,
-                       out);
-    }
+  for (std::int64_t column = 0; column < columns.columns; column += kGroup) {
+    const std::int64_t stored = columns.column + column;
+    const std::uint8_t* rows = b.data + (out.first * b.stride) + (stored / kBlock.elements * kBlock.bytes);
+    pack_group<type>(rows, b.stride, static_cast<int>(stored % kBlock.elements / kGroup), column, out);
   }
 }
 
 template <GgmlType type>
-constexpr BlockPackers kPackers = {.rows = pack_rows<type>, .columns = pack_columns<type>};
+bool pack_as(const InnerPart& part, const MatrixView b, const MatrixBlock& columns, Word* out) {
+  for (std::int64_t i = 0; i * part.block_words < part.words; ++i) {
+    const std::int64_t word = i * part.block_words;
+    const PanelBlock block{.first = part.first + (2 * word),
+                           .depth = 2 * std::min(part.block_words, part.words - word),
+                           .steps = reinterpret_cast<std::int16_t*>(out + (word * kPanelColumns)),
+                           .scales = reinterpret_cast<float*>(out + ((part.words + i) * kPanelColumns))};
+    if (b.is_transposed) {
+      pack_stored_rows<type>(b, columns, block);
+    } else {
+      pack_stored_columns<type>(b, columns, block);
+    }
+  }
+  return true;
+}
 
 }  // namespace
 
-const BlockPackers* block_packers_of(GgmlType type) {
-  switch (type) {
-    case GgmlType::kQ4_0: return &kPackers<GgmlType::kQ4_0>;
-    case GgmlType::kQ4_1: return &kPackers<GgmlType::kQ4_1>;
-    case GgmlType::kQ5_0: return &kPackers<GgmlType::kQ5_0>;
-    case GgmlType::kQ5_1: return &kPackers<GgmlType::kQ5_1>;
-    case GgmlType::kQ8_0: return &kPackers<GgmlType::kQ8_0>;
-    case GgmlType::kQ4_K: return &kPackers<GgmlType::kQ4_K>;
-    case GgmlType::kQ5_K: return &kPackers<GgmlType::kQ5_K>;
-    case GgmlType::kQ6_K: return &kPackers<GgmlType::kQ6_K>;
-    case GgmlType::kMXFP4: return &kPackers<GgmlType::kMXFP4>;
-    default: return nullptr;
+bool pack_blocks(const InnerPart& part, const MatrixView& b, const MatrixBlock& columns, Word* out) {
+  switch (b.type) {
+    case GgmlType::kQ4_0: return pack_as<GgmlType::kQ4_0>(part, b, columns, out);
+    case GgmlType::kQ4_1: return pack_as<GgmlType::kQ4_1>(part, b, columns, out);
+    case GgmlType::kQ5_0: return pack_as<GgmlType::kQ5_0>(part, b, columns, out);
+    case GgmlType::kQ5_1: return pack_as<GgmlType::kQ5_1>(part, b, columns, out);
+    case GgmlType::kQ8_0: return pack_as<GgmlType::kQ8_0>(part, b, columns, out);
+    case GgmlType::kQ4_K: return pack_as<GgmlType::kQ4_K>(part, b, columns, out);
+    case GgmlType::kQ5_K: return pack_as<GgmlType::kQ5_K>(part, b, columns, out);
+    case GgmlType::kQ6_K: return pack_as<GgmlType::kQ6_K>(part, b, columns, out);
+    case GgmlType::kMXFP4: return pack_as<GgmlType::kMXFP4>(part, b, columns, out);
+    default: return false;
   }
 }
 
@@ -260,10 +271,11 @@ HWY_AFTER_NAMESPACE();
 #if HWY_ONCE
 namespace rhea::ops::cpu {
 
-HWY_EXPORT(block_packers_of);
+HWY_EXPORT(pack_blocks);
 
-const BlockPackers* block_packers(GgmlType type) {
-  return HWY_DYNAMIC_DISPATCH(block_packers_of)(type);
+bool pack_quantized_blocks(const InnerPart& part, const MatrixView& b, std::int64_t column, std::int64_t columns, Word* out) {
+  const bool has_whole_groups = b.rows % 32 == 0 && b.columns % 32 == 0;
+  return has_whole_groups && HWY_DYNAMIC_DISPATCH(pack_blocks)(part, b, {.column = column, .columns = columns}, out);
 }
 
 }  // namespace rhea::ops::cpu

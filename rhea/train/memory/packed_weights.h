@@ -1,0 +1,16 @@
+// Decides whether a fine-tune on a CPU keeps its frozen weights packed (ops/panel_cache.h), and what that adds to its plan.
+#pragma once
+
+#include <cstdint>
+
+namespace rhea {
+
+class Model;
+
+// Gives each frozen, unquantized matrix with an integer format a cache, if all of them add at most `spare_bytes`.
+void keep_weights_packed(Model& model, double spare_bytes);
+
+// Returns what those caches add to the stored weights. A mapped file is given up once both passes have their copy.
+std::int64_t added_by_packed_weights(const Model& model);
+
+}  // namespace rhea
