@@ -1,12 +1,13 @@
 #include "rhea/ops/quantization/gptq.h"
 
 #include "rhea/core/error.h"
+#include "rhea/ops/cpu/self_check/checked_kernels.h"
 #include "rhea/ops/cpu/task_queue.h"
 #include "rhea/ops/quantization/block_format.h"
 #include "rhea/ops/stochastic_rounding.h"
+#include "rhea/ops/weight_gemm.h"
 
 #include <ATen/TensorOperators.h>
-#include <ATen/ops/addmm.h>
 #include <ATen/ops/empty.h>
 #include <ATen/ops/linalg_cholesky_ex.h>
 #include <ATen/ops/zeros.h>
@@ -26,13 +27,25 @@ struct ScaledBlocks {
   at::Tensor scales, offsets;  // [groups of a row, out]
 };
 
-// Computes only the lower triangle of x^T x, a panel at a time: the Cholesky factorization reads no more.
+// The error of int16 is far below that of estimating from a few thousand tokens, and below that of the blocks.
+at::Tensor fast_product(const at::Tensor& a, const at::Tensor& b) {
+  Weight operand(b);
+  if (cpu::int16_is_faster() && b.size(0) >= kLeastIntegerWidth) {
+    operand.formats.backward = MatmulFormat::kInt16;
+  }
+  return multiply_by(a, operand, at::kFloat);
+}
+
+// Computes the lower triangle of x^T x, a panel at a time, and mirrors it.
 at::Tensor hessian_of(const at::Tensor& x) {
+  constexpr std::int64_t kPanel = 3 * kColumnsAtOnce;
   const std::int64_t size = x.size(1);
-  const at::Tensor hessian = at::zeros({size, size}, x.options());
-  for (std::int64_t first = 0; first < size; first += 2 * kColumnsAtOnce) {
-    const std::int64_t end = std::min(size, first + 2 * kColumnsAtOnce);
-    hessian.slice(0, first, end).slice(1, 0, end).copy_(x.slice(1, first, end).t().mm(x.slice(1, 0, end)));
+  const at::Tensor hessian = at::empty({size, size}, x.options());
+  for (std::int64_t first = 0; first < size; first += kPanel) {
+    const std::int64_t end = std::min(size, first + kPanel);
+    const at::Tensor rows = fast_product(x.slice(1, first, end).t(), x.slice(1, 0, end));
+    hessian.slice(0, first, end).slice(1, 0, end).copy_(rows);
+    hessian.slice(0, 0, first).slice(1, first, end).copy_(rows.slice(1, 0, first).t());
   }
   return hessian;
 }
@@ -98,7 +111,7 @@ at::Tensor compensated_levels(const at::Tensor& weight, const ScaledBlocks& bloc
   for (std::int64_t first = 0; first < errors.size(0); first += kColumnsAtOnce) {
     const std::int64_t end = std::min(errors.size(0), first + kColumnsAtOnce);
     const at::Tensor feedback = statistics.feedback.slice(1, first, end).t().contiguous();
-    const at::Tensor targets = at::addmm(errors.slice(0, first, end), feedback.slice(1, 0, first), errors.slice(0, 0, first));
+    const at::Tensor targets = errors.slice(0, first, end) + fast_product(feedback.slice(1, 0, first), errors.slice(0, 0, first));
     for (std::int64_t i = first; i < end; ++i) {
       const std::int64_t group = order[i] / range.group_size;
       const at::Tensor target = targets[i - first].addmv(errors.slice(0, first, i).t(), feedback[i - first].slice(0, first, i));
@@ -119,14 +132,16 @@ at::Tensor compensated_levels(const at::Tensor& weight, const ScaledBlocks& bloc
 // Each matrix is freed as soon as possible: one of an 8B model takes most of a gigabyte.
 InputStatistics input_statistics(const at::Tensor& inputs, const at::Tensor& exact_inputs) {
   const at::Tensor x = inputs.detach().reshape({-1, inputs.size(-1)}).to(at::kFloat);
-  const at::Tensor ascending = x.norm(2, 0).argsort(/*stable=*/true, 0);
+  at::Tensor lower = hessian_of(x);
+  const at::Tensor ascending = lower.diagonal().argsort(/*stable=*/true, 0);
   const at::Tensor rank = ascending.argsort();
-  const at::Tensor sorted = x.index_select(1, ascending);
-  at::Tensor lower = hessian_of(sorted);
+  lower = lower.index_select(0, ascending);
+  lower = lower.index_select(1, ascending);
   const double unit = typical_diagonal(lower);
   lower = damped_cholesky(lower.div_(unit));
 
-  at::Tensor correction = sorted.t().mm(exact_inputs.detach().reshape(x.sizes()) - x).div_(unit);
+  at::Tensor correction = fast_product(x.t(), exact_inputs.detach().reshape(x.sizes()) - x);
+  correction = correction.index_select(0, ascending).div_(unit);
   if (!correction.sum().isfinite().item<bool>()) {
     fail("calibration: the inputs of a layer are not finite");
   }
@@ -147,7 +162,7 @@ at::Tensor quantize_calibrated(const at::Tensor& weight, GgmlType type, const In
     fail("rows of {} numbers cannot be calibrated as {}", weight.size(1), block.name);
   }
   constexpr double kCorrectionShare = 0.7;  // the full correction overfits the calibration tokens
-  const at::Tensor values = at::addmm(weight, weight, statistics.correction.t(), /*beta=*/1, kCorrectionShare).contiguous();
+  const at::Tensor values = fast_product(weight, statistics.correction.t()).mul_(kCorrectionShare).add_(weight);
   const ScaledBlocks blocks = fit_all_scales(values, type, statistics.importance);
   const at::Tensor levels = compensated_levels(values, blocks, level_range(type), statistics, is_stochastic);
   const auto* from = levels.const_data_ptr<std::int8_t>();

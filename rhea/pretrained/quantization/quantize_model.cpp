@@ -5,6 +5,7 @@
 #include "rhea/peft/lora.h"
 #include "rhea/peft/moe_lora.h"
 #include "rhea/peft/trainable_tokens.h"
+#include "rhea/pretrained/integer_inference.h"
 #include "rhea/pretrained/quantization/calibrate_experts.h"
 
 #include <ATen/ops/cat.h>
@@ -122,9 +123,12 @@ class Calibration {
     return apply_weights(linear, x);
   }
 
-  static at::Tensor apply_weights(const Linear& linear, const at::Tensor& x) {
-    return ops::linear(x, linear.weight->weight(), linear.bias != nullptr ? linear.bias->tensor : at::Tensor(),
-                       linear.addition.get());
+  [[nodiscard]] at::Tensor apply_weights(const Linear& linear, const at::Tensor& x) const {
+    ops::Projection layer = linear.projection();
+    if (gains_from_int16(model_)) {
+      layer.weight.formats.forward = ops::MatmulFormat::kInt16;
+    }
+    return ops::linear(x, layer.weight, layer.bias, layer.addition);
   }
 
   // Consecutive layers often share their inputs, as q, k and v do.
