@@ -144,12 +144,12 @@ CheckpointManager::~CheckpointManager() {
   }
 }
 
-void CheckpointManager::save(std::int64_t step, const Snapshot& snapshot) {
+void CheckpointManager::save(std::int64_t step, const Snapshot& snapshot, bool is_awaited) {
   wait();
   if (!options_.writers) {
     return;
   }
-  if (!options_.async) {
+  if (!options_.async || is_awaited) {
     write(options_, step, snapshot);
     return;
   }

@@ -37,7 +37,8 @@ class CheckpointManager {
   // Waits for the previous save, throws its error if it had one, then starts this one. Asynchronous saves copy the tensors into
   // host memory, which is kept for the next save. If a GPU's tensors do not fit there, they are written before this returns. If
   // the disk has no space for one more checkpoint, the oldest are removed first, but never the newest.
-  void save(std::int64_t step, const Snapshot& snapshot);
+  // is_awaited: the caller has nothing to do meanwhile, so the tensors are written without a copy.
+  void save(std::int64_t step, const Snapshot& snapshot, bool is_awaited = false);
 
   // True while an asynchronous save is being written.
   bool is_writing() const;

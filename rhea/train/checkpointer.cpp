@@ -242,9 +242,9 @@ void Checkpointer::check_model(const TrainingState& state) {
   }
 }
 
-void Checkpointer::save(const TrainingState& state, bool model_only) {
+void Checkpointer::save(const TrainingState& state, bool model_only, bool is_awaited) {
   const auto pulse = watch_writers(world_, config_);
-  manager_->save(state.progress.step, snapshot_of(state, model_only));
+  manager_->save(state.progress.step, snapshot_of(state, model_only), is_awaited);
   saved_step_ = state.progress.step;
   saved_weights_ = weight_checksum(state.model);
 }
@@ -311,7 +311,7 @@ void Checkpointer::save_if_due(const TrainingState& state) {
   }
   if (is_due || tries_again) {
     failed_at_.reset();
-    attempt([&] { save(state, /*model_only=*/false); });
+    attempt([&] { save(state, /*model_only=*/false, /*is_awaited=*/false); });
   }
   if (is_due) {
     last_due_seconds_ = state.progress.seconds;
@@ -329,15 +329,13 @@ std::string Checkpointer::finish(const TrainingState& state, bool run_is_complet
   if (saved_step_ != state.progress.step || model_only) {
     require_finite(state.model, state.progress.step);
     try {
-      save(state, model_only);
-      wait_for_save(*manager_, world_, config_);
+      save(state, model_only, /*is_awaited=*/true);
     } catch (const StorageError& error) {
       if (!error.is_disk_full() || model_only || !run_is_complete || config_.result_name().empty()) {
         throw;
       }
       warn_about("storage", "{} Saving only the weights, without the optimizer state.", error.what());
-      save(state, /*model_only=*/true);
-      wait_for_save(*manager_, world_, config_);
+      save(state, /*model_only=*/true, /*is_awaited=*/true);
     }
   }
   manager_->free_copy();     // the results need the memory

@@ -70,7 +70,7 @@ class Checkpointer {
  private:
   Snapshot snapshot_of(const TrainingState& state, bool model_only) const;
   void check_model(const TrainingState& state);
-  void save(const TrainingState& state, bool model_only);
+  void save(const TrainingState& state, bool model_only, bool is_awaited);
   void attempt(const std::function<void()>& saving);
   bool restore_newest(const TrainingState& state) const;
   void restore_from(const TrainingState& state, const std::filesystem::path& checkpoint) const;
