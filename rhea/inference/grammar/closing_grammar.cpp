@@ -42,7 +42,7 @@ class ClosingState : public GrammarState {
   [[nodiscard]] bool is_closing() const { return written_ >= rule_.free_tokens && thought_.is_in_content(); }
 
   [[nodiscard]] std::size_t rank_of(std::int32_t token) const {
-    const auto& [texts, end_tokens] = *vocabulary_;
+    const auto& [texts, end_tokens, by_text] = *vocabulary_;
     if (std::ranges::count(end_tokens, token) > 0) {
       return 0;
     }

@@ -31,31 +31,70 @@ class ScanState : public GrammarState {
   }
 
   void mask(std::span<float> logits) override {
-    constexpr float kMasked = -std::numeric_limits<float>::infinity();
-    if (inner_ != nullptr) {
-      inner_->mask(logits);
-    }
+    // The stricter goes first, and spares the other its work. A scanner of lines knows all rules; that of JSON only the copies.
+    constexpr bool kScansFirst = std::is_same_v<Scanner, LinesScanner>;
     std::vector<float> narrowed(logits.begin(), logits.end());
-    Scanner trial = scanner_;
-    for (std::int32_t token = 0; token < std::ssize(logits); ++token) {
-      if (narrowed[token] == kMasked) {
-        continue;
-      }
-      trial = scanner_;
-      if (!advance(trial, token)) {
-        narrowed[token] = kMasked;
-      }
+    if (kScansFirst) {
+      narrowed = allowed_among(narrowed);
     }
-    if (rules_->yields && std::ranges::count(narrowed, kMasked) == std::ssize(narrowed)) {
+    mask_by_inner(narrowed);
+    if (!kScansFirst) {
+      narrowed = allowed_among(narrowed);
+    }
+    if (rules_->yields && std::ranges::all_of(narrowed, [](float logit) { return logit == kMasked; })) {
       is_released_ = true;
+      mask_by_inner(logits);
     } else {
       std::ranges::copy(narrowed, logits.begin());
     }
   }
 
  private:
+  static constexpr float kMasked = -std::numeric_limits<float>::infinity();
+
+  void mask_by_inner(std::span<float> logits) {
+    if (inner_ != nullptr) {
+      inner_->mask(logits);
+    }
+  }
+
+  // Walks the tokens in the order of their texts, and skips all that share a rejected beginning.
+  [[nodiscard]] std::vector<float> allowed_among(const std::vector<float>& logits) const {
+    if (is_released_) {
+      return logits;
+    }
+    const CopyVocabulary& vocabulary = *rules_->vocabulary;
+    std::vector<float> allowed(logits.size(), kMasked);
+    Scanner trial = scanner_;
+    for (auto next = vocabulary.by_text.begin(); next != vocabulary.by_text.end();) {
+      const std::int32_t token = *next++;
+      if (token >= std::ssize(logits) || logits[token] == kMasked) {
+        continue;
+      }
+      const std::string_view text = vocabulary.texts[token];
+      trial = scanner_;
+      if (trial.append(text)) {
+        allowed[token] = logits[token];
+        continue;
+      }
+      trial = scanner_;
+      std::size_t length = 1;
+      while (length < text.size() && trial.append(text.substr(length - 1, 1))) {
+        ++length;
+      }
+      const auto is_rejected = [&](std::int32_t other) { return vocabulary.texts[other].starts_with(text.substr(0, length)); };
+      next = std::partition_point(next, vocabulary.by_text.end(), is_rejected);
+    }
+    for (const std::int32_t token : vocabulary.end_tokens) {
+      if (token < std::ssize(logits)) {
+        allowed[token] = scanner_.may_end() ? logits[token] : kMasked;
+      }
+    }
+    return allowed;
+  }
+
   bool advance(Scanner& scanner, std::int32_t token) const {
-    const auto& [texts, end_tokens] = *rules_->vocabulary;
+    const auto& [texts, end_tokens, by_text] = *rules_->vocabulary;
     if (is_released_) {
       return true;
     }
@@ -88,6 +127,16 @@ class ScanGrammar : public Grammar {
 };
 
 }  // namespace
+
+CopyVocabulary::CopyVocabulary(std::vector<std::string> token_texts, std::vector<std::int32_t> ends)
+    : texts(std::move(token_texts)), end_tokens(std::move(ends)) {
+  for (std::int32_t token = 0; token < std::ssize(texts); ++token) {
+    if (!texts[token].empty()) {
+      by_text.push_back(token);
+    }
+  }
+  std::ranges::sort(by_text, {}, [this](std::int32_t token) { return std::string_view(texts[token]); });
+}
 
 std::shared_ptr<const Grammar> with_copies(std::shared_ptr<const Grammar> grammar, CopySource source,
                                            std::shared_ptr<const CopyVocabulary> vocabulary) {

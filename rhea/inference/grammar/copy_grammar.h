@@ -8,8 +8,11 @@
 namespace rhea {
 
 struct CopyVocabulary {
+  CopyVocabulary(std::vector<std::string> token_texts, std::vector<std::int32_t> ends);
+
   std::vector<std::string> texts;  // that each token adds; empty: it cannot be written
   std::vector<std::int32_t> end_tokens;
+  std::vector<std::int32_t> by_text;  // the tokens that can be written, sorted by their text
 };
 
 // Narrows `grammar`, which is null for plain text. Where no token satisfies both, the rest of the response follows `grammar`

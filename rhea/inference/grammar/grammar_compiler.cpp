@@ -99,8 +99,7 @@ struct GrammarCompiler::State {
   std::shared_ptr<const CopyVocabulary> copy_vocabulary() {
     const std::scoped_lock lock(mutex);
     if (vocabulary == nullptr) {
-      vocabulary =
-          std::make_shared<const CopyVocabulary>(CopyVocabulary{.texts = writable_tokens(*tokenizer), .end_tokens = end_tokens});
+      vocabulary = std::make_shared<const CopyVocabulary>(writable_tokens(*tokenizer), end_tokens);
     }
     return vocabulary;
   }
