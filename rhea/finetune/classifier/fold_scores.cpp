@@ -48,13 +48,28 @@ ReportedConfidence calibrate_folds(const Task& scored, const TaskResponses& resp
   return report_confidence(calibration, responses, [](std::uint64_t /*example*/) { return true; });
 }
 
+// Builds each example once, and keeps only its texts and the tokens of its label.
+Task without_prompts(Task task) {
+  const auto examples = std::make_shared<std::vector<Example>>();
+  for (std::int64_t i = 0; i < task.size; ++i) {
+    Example& example = examples->emplace_back(task.example(i, kUnlimitedContext));
+    example.prompt = std::vector<std::int32_t>();
+    for (Continuation& scored : example.scored) {
+      scored = {.tokens = {scored.tokens.begin() + scored.score_from, scored.tokens.end()}, .score_from = 0};
+    }
+  }
+  task.example = [examples](std::int64_t i, std::int64_t /*context*/) { return (*examples)[i]; };
+  return task;
+}
+
 void compare_with_other_folds(const ClassifierPlan& plan, std::span<const std::int64_t> scored, ResultDetails& details) {
   details.overlap.resize(scored.size());
   details.nearest.outcomes.resize(scored.size());
+  const Task all = without_prompts(plan.task);
   for (std::int64_t fold = 0; fold < kFolds; ++fold) {
     const std::vector<std::int64_t> rows = rows_by_fold(plan, [fold](std::int64_t own) { return own == fold; });
-    const Task held_out = with_examples(plan.task, rows);
-    const Task training = with_examples(plan.task, rows_by_fold(plan, [fold](std::int64_t own) { return own != fold; }));
+    const Task held_out = with_examples(all, rows);
+    const Task training = with_examples(all, rows_by_fold(plan, [fold](std::int64_t own) { return own != fold; }));
     const Task sample = with_examples(training, sample_indices(training.size, kMostNearestExamples));
     const std::vector<bool> copies = find_near_copies(training, held_out, *plan.tokenizer);
     const NearestExamples nearest = copy_nearest_examples(sample, held_out);
