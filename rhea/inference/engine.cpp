@@ -4,7 +4,7 @@
 #include "rhea/inference/cache_size.h"
 #include "rhea/inference/decoding.h"
 #include "rhea/inference/drafter.h"
-#include "rhea/inference/prefix_cache.h"
+#include "rhea/inference/saved_states.h"
 #include "rhea/models/model.h"
 #include "rhea/models/pictures/picture_inputs.h"
 #include "rhea/ops/cpu/prepare_cpu.h"
@@ -18,6 +18,7 @@
 #include <algorithm>
 #include <deque>
 #include <map>
+#include <set>
 #include <utility>
 
 namespace rhea {
@@ -44,6 +45,10 @@ class Engine::Scheduler {
     std::unique_ptr<GrammarState> grammar_state = nullptr;
     std::vector<std::int32_t> proposed = {};  // to follow `tokens`; they have slots until the step ends
     SequencePictures pictures = {};
+    // Of a recurrent model.
+    RecurrentState state = {};
+    std::vector<std::int32_t> prompt_keys = {};
+    std::set<std::size_t> saves = {};  // the lengths at which the state is yet to be saved
 
     [[nodiscard]] bool only_scores() const { return has_draft || request.max_new_tokens == 0; }
     [[nodiscard]] std::size_t tokens_to_compute() const { return tokens.size() - (only_scores() ? 1 : 0); }
@@ -62,7 +67,8 @@ class Engine::Scheduler {
         options_(options),
         capacity_(cache_capacity(model, options)),
         vocab_size_(std::min(model.shape().vocab_size, options.vocab_size > 0 ? options.vocab_size : model.shape().vocab_size)),
-        prefixes_(capacity_) {}
+        prefixes_(capacity_, options.idle_tokens),
+        states_(prefixes_, capacity_ * cache_bytes_per_token(model) / 4) {}
 
   [[nodiscard]] std::int64_t context() const { return std::min(capacity_, model_.shape().max_seq_len); }
 
@@ -97,6 +103,9 @@ class Engine::Scheduler {
       if (started.request.grammar) {
         started.grammar_state = started.request.grammar->start();
       }
+      for (std::int64_t i = 0; model_.shape().is_recurrent && i < std::ssize(started.request.prompt); ++i) {
+        started.prompt_keys.push_back(cache_key(started, i));
+      }
     }
     if (running_.empty()) {
       return false;
@@ -106,6 +115,7 @@ class Engine::Scheduler {
     const ForwardPass pass = schedule();
     const ops::cpu::ScopedThreadCount threads(choose_threads(std::ssize(pass.tokens)));
     forward(pass);
+    save_states();
     score_prompts();
     decode();
     retire();
@@ -116,7 +126,7 @@ class Engine::Scheduler {
   void reset() {
     running_.clear();
     waiting_.clear();
-    prefixes_ = PrefixCache(capacity_);
+    prefixes_ = PrefixCache(capacity_, options_.idle_tokens);
   }
 
   [[nodiscard]] EngineStats stats() const {
@@ -146,18 +156,73 @@ class Engine::Scheduler {
       if (index > 0 && sequence.slots.empty() && prefixes_.available() < std::ssize(sequence.tokens) + index) {
         break;  // it would be preempted at once
       }
+      if (model_.shape().is_recurrent && sequence.slots.empty() &&
+          (std::ssize(pass.tokens) == options_.step_tokens || !resume_from_state(running_[index]))) {
+        continue;
+      }
       schedule_sequence(index, pass);
       schedule_proposal(index, pass);
     }
     return pass;
   }
 
+  // Starts from the longest saved prefix. Returns false, to wait, if an older request is about to save a longer one.
+  bool resume_from_state(Sequence& sequence) {
+    const SavedStates::Saved* saved = states_.find(sequence.prompt_keys);
+    const std::size_t start = saved != nullptr ? saved->slots.size() : 0;
+    for (const Sequence& older : std::span(running_.data(), &sequence)) {
+      const auto next = older.saves.upper_bound(start);
+      if (next != older.saves.end() && *next <= common_length(older.prompt_keys, sequence.prompt_keys)) {
+        return false;
+      }
+    }
+    plan_saves(sequence, start);
+    if (saved != nullptr) {
+      sequence.slots = prefixes_.share(saved->slots);
+      sequence.state = saved->state.clone();
+      sequence.completion.cached_tokens = sequence.was_preempted ? sequence.completion.cached_tokens : std::ssize(saved->slots);
+    }
+    return true;
+  }
+
+  void plan_saves(Sequence& sequence, std::size_t start) const {
+    constexpr std::size_t kLeastGain = 16;  // tokens that are worth a copy and a further pass
+    constexpr std::size_t kOpening = 8;     // of a response, such as an empty thought, which a chat's next turn may drop
+    const std::vector<std::int32_t>& keys = sequence.prompt_keys;
+    std::set<std::size_t> branches;
+    if (!sequence.only_scores() && keys.size() > kOpening) {
+      branches.insert(keys.size() - kOpening);
+    }
+    for (const Sequence& other : running_) {
+      branches.insert(&other != &sequence ? common_length(keys, other.prompt_keys) : 0);
+    }
+    for (const SavedStates::Saved& saved : states_.all()) {
+      branches.insert(common_length(keys, saved.prefix));
+    }
+    sequence.saves.clear();
+    for (const std::size_t length : branches) {
+      if (length >= start + kLeastGain) {
+        sequence.saves.insert(length);
+        start = length;
+      }
+    }
+  }
+
+  void save_states() {
+    for (Sequence& sequence : running_) {
+      if (sequence.saves.erase(sequence.slots.size()) > 0) {
+        states_.save(sequence.prompt_keys, sequence.slots, sequence.state);
+      }
+    }
+  }
+
   void schedule_sequence(std::int32_t index, ForwardPass& pass) {
     Sequence& sequence = running_[index];
-    while (!sequence.is_computed()) {
+    while (!sequence.is_computed() && !sequence.saves.contains(sequence.slots.size())) {
       const std::size_t position = sequence.slots.size();
       const std::int32_t token = sequence.tokens[position];
-      const std::int32_t key = cache_key(sequence, std::ssize(sequence.slots));
+      // A recurrent state cannot skip cached tokens, so their keys never match.
+      const std::int32_t key = model_.shape().is_recurrent ? unshared_key() : cache_key(sequence, std::ssize(sequence.slots));
       if (prefixes_.reuse(sequence.slots, key)) {
         sequence.completion.cached_tokens += !sequence.was_preempted && position < sequence.request.prompt.size() ? 1 : 0;
         continue;
@@ -169,13 +234,9 @@ class Engine::Scheduler {
     }
   }
 
-  // A recurrent state cannot be rebuilt from cached slots, so each path begins with a key that no other has. So does a picture,
-  // whose first id has only a part of its hash.
+  // A picture begins with a key that no other has, because its first id has only a part of its hash.
   std::int32_t cache_key(const Sequence& sequence, std::int64_t position) {
     constexpr std::size_t kMostPictureKeys = 1 << 16;
-    if (position == 0 && model_.shape().is_recurrent) {
-      return unshared_key();
-    }
     const TiledPicture* picture = sequence.pictures.picture_beginning_at(position);
     if (picture == nullptr) {
       return sequence.tokens[position];
@@ -240,6 +301,9 @@ class Engine::Scheduler {
     };
     std::vector<std::span<const std::int32_t>> slots(running_.size());
     std::ranges::transform(running_, slots.begin(), [](const Sequence& sequence) { return std::span(sequence.slots); });
+    std::vector<RecurrentState*> states(running_.size());
+    std::ranges::transform(running_, states.begin(), [](Sequence& sequence) { return &sequence.state; });
+    kv_cache_.use_states(std::move(states));
     const ModelInputs inputs{.tokens = row(pass.tokens, at::kLong),
                              .document_starts = {},
                              .positions = row(pass.positions, at::kInt),
@@ -379,13 +443,13 @@ class Engine::Scheduler {
         sequence.request.on_finish(std::move(sequence.completion));
       }
     }
-    prefixes_.limit_idle(model_.shape().is_recurrent ? 0 : options_.idle_tokens);
   }
 
   Model& model_;
   EngineOptions options_;
   std::int64_t capacity_, vocab_size_;
   PrefixCache prefixes_;
+  SavedStates states_;
   std::map<TiledPicture, std::int32_t> picture_keys_;
   Drafter drafter_;
   PagedKvCache kv_cache_;

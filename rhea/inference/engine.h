@@ -6,7 +6,8 @@
 //
 // Each step() is one forward pass over the next tokens of all running requests. Requests join and leave between steps. Tokens
 // with the same prefix are computed once, whichever requests they belong to. On a CPU, a step also verifies the tokens
-// that are likely to follow (speculative decoding).
+// that are likely to follow (speculative decoding). A recurrent model resumes from states that were saved where prompts branch
+// and near their ends; beyond two, they take at most a quarter of the cache's size.
 //
 // A request's result depends neither on those nor on the other requests, except for floating-point summation order. In fp32 on a
 // CPU, with the default step_tokens and without experts, recurrent layers or trainable tokens, it is bitwise the same.
@@ -33,8 +34,9 @@ struct EngineOptions {
   // KV cache capacity in tokens; memory is touched only as it fills. When it is full, the newest request is preempted and
   // recomputed later. 0: max_requests full contexts, as far as they fit in half of the free memory, or one in 80% of it.
   std::int64_t cache_tokens = 0;
-  std::int64_t idle_tokens = 1024;  // of finished requests that stay cached for later ones; the least recently used go first
-  std::int64_t vocab_size = 0;      // sample only ids below this, where the tokenizer has fewer than the model; 0: all
+  // The tokens of finished requests stay cached. Beyond this many, new tokens replace them instead of growing the cache.
+  std::int64_t idle_tokens = 1024;
+  std::int64_t vocab_size = 0;  // sample only ids below this, where the tokenizer has fewer than the model; 0: all
 };
 
 // A token with its log-probability under the model, before temperature, penalties and constraints.

@@ -15,24 +15,33 @@ bool PrefixCache::reuse(Path& path, std::int32_t token) {
   if (found == slots_.end()) {
     return false;
   }
-  Node& node = nodes_[found->second];
-  if (node.holders++ == 0) {
-    idle_.erase(node.idle);
-  }
+  hold(found->second);
   path.push_back(found->second);
   return true;
 }
 
-void PrefixCache::insert(Path& path, std::int32_t token) {
-  if (size() == capacity_) {
-    limit_idle(std::ssize(idle_) - 1);
+PrefixCache::Path PrefixCache::share(const Path& path) {
+  for (const std::int32_t slot : path) {
+    hold(slot);
   }
-  if (free_.empty()) {
-    free_.push(static_cast<std::int32_t>(nodes_.size()));
+  return path;
+}
+
+void PrefixCache::hold(std::int32_t slot) {
+  if (Node& node = nodes_[slot]; node.holders++ == 0) {
+    idle_.erase(node.idle);
+  }
+}
+
+void PrefixCache::insert(Path& path, std::int32_t token) {
+  auto slot = static_cast<std::int32_t>(nodes_.size());
+  if (size() == capacity_ || std::ssize(idle_) > idle_tokens_) {
+    slot = idle_.front();
+    idle_.pop_front();
+    slots_.erase(nodes_[slot].key);
+  } else {
     nodes_.emplace_back();
   }
-  const std::int32_t slot = free_.top();
-  free_.pop();
   nodes_[slot] = {.key = child_key(path, token), .holders = 1};
   slots_.emplace(nodes_[slot].key, slot);
   path.push_back(slot);
@@ -44,13 +53,6 @@ void PrefixCache::shorten(Path& path, std::size_t length) {
     if (--node.holders == 0) {
       node.idle = idle_.insert(idle_.end(), path.back());
     }
-  }
-}
-
-void PrefixCache::limit_idle(std::int64_t most) {
-  for (; std::ssize(idle_) > most; idle_.pop_front()) {
-    slots_.erase(nodes_[idle_.front()].key);
-    free_.push(idle_.front());
   }
 }
 

@@ -2,9 +2,7 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <list>
-#include <queue>
 #include <unordered_map>
 #include <vector>
 
@@ -14,7 +12,8 @@ class PrefixCache {
  public:
   using Path = std::vector<std::int32_t>;  // the slots of a sequence, which holds them until release()
 
-  explicit PrefixCache(std::int64_t capacity) : capacity_(capacity) {}
+  // It grows only while at most `idle_tokens` slots are idle. Otherwise a new token replaces the least recently used.
+  PrefixCache(std::int64_t capacity, std::int64_t idle_tokens) : capacity_(capacity), idle_tokens_(idle_tokens) {}
 
   // Extends the path by the slot that already holds this token after this prefix. Returns false if there is none.
   bool reuse(Path& path, std::int32_t token);
@@ -24,8 +23,12 @@ class PrefixCache {
   void release(Path& path) { shorten(path, 0); }
   // Does the same for the slots after the first `length`.
   void shorten(Path& path, std::size_t length);
-  // Evicts the least recently used idle slots.
-  void limit_idle(std::int64_t most);
+  // Returns another path with the same slots, none of which may have been evicted.
+  Path share(const Path& path);
+
+  // Returns the key of a path's last slot, by which contains() tells whether the path is still cached.
+  [[nodiscard]] std::uint64_t key_of(const Path& path) const { return nodes_[path.back()].key; }
+  [[nodiscard]] bool contains(std::uint64_t key) const { return slots_.contains(key); }
 
   [[nodiscard]] std::int64_t size() const { return std::ssize(slots_); }
   [[nodiscard]] std::int64_t available() const { return capacity_ - size() + std::ssize(idle_); }
@@ -37,11 +40,12 @@ class PrefixCache {
     std::list<std::int32_t>::iterator idle = {};  // valid without holders
   };
 
-  std::int64_t capacity_;
+  void hold(std::int32_t slot);
+
+  std::int64_t capacity_, idle_tokens_;
   std::vector<Node> nodes_;                                // by slot
   std::unordered_map<std::uint64_t, std::int32_t> slots_;  // by parent slot and token
   std::list<std::int32_t> idle_;                           // oldest first, so children come before their parents
-  std::priority_queue<std::int32_t, std::vector<std::int32_t>, std::greater<>> free_;  // lowest first, to keep the cache small
 };
 
 }  // namespace rhea

@@ -59,7 +59,7 @@ struct ModelShape {
   bool tied = false;     // the head is the embedding table
   bool gated = false;    // the feed-forward part multiplies two projections (SwiGLU)
   bool qk_norm = false;  // queries and keys are normalised
-  // Some layers carry a state from token to token. Prefixes are then neither shared in training nor cached between requests.
+  // Some layers carry a state from token to token. Prefixes are then not shared in training.
   bool is_recurrent = false;
   bool has_auxiliary_loss = false;  // that loss_sum() adds to the gradients: see AuxiliaryLoss
   // For models whose layers differ. Model fills in the first two from the sizes above where they are unset.

@@ -154,7 +154,7 @@ at::Tensor Model::hidden_states_with(std::shared_ptr<const PassPictures> picture
   Context context = context_of(inputs);
   cache.begin_pass(sequences, inputs.sequence_ids, inputs.positions);
   if (shape_.is_recurrent) {
-    context.recurrent = cache.advance_states(sequences);
+    context.recurrent = cache.advance_states();
   }
   context.attention = PassAttention{[&cache](const AttentionCall& call) {
     return cache.attend(call.layer, call.query, call.key, call.value, call.window, call.sinks);

@@ -30,6 +30,7 @@ void PagedKvCache::begin_pass(Sequences sequences, const at::Tensor& sequence_id
   const at::Tensor id_tensor = ops::on_host(sequence_ids), position_tensor = ops::on_host(positions);
   const auto ids = id_tensor.accessor<std::int32_t, 2>(), places = position_tensor.accessor<std::int32_t, 2>();
   segments_.clear();
+  sequence_of_segment_.clear();
   written_.clear();
   for (std::int64_t t = 0; t < ids.size(1); ++t) {
     const std::int32_t id = ids[0][t], position = places[0][t];
@@ -38,6 +39,7 @@ void PagedKvCache::begin_pass(Sequences sequences, const at::Tensor& sequence_id
     }
     if (t == 0 || id != ids[0][t - 1] || position != places[0][t - 1] + 1) {
       segments_.push_back({.first_query = t, .queries = 0, .slots = {}});
+      sequence_of_segment_.push_back(id);
     }
     ++segments_.back().queries;
     segments_.back().slots = sequences[id].first(position + 1);
@@ -54,13 +56,10 @@ void PagedKvCache::begin_pass(Sequences sequences, const at::Tensor& sequence_id
   written_on_gpu_ = positions.is_cuda() ? ops::to_device(at::tensor(written_, at::kLong), positions.device()) : at::Tensor();
 }
 
-std::vector<RecurrentSegment> PagedKvCache::advance_states(Sequences sequences) {
-  std::erase_if(states_, [&](const auto& entry) {
-    return std::ranges::none_of(sequences, [&](const auto& slots) { return !slots.empty() && slots.front() == entry.first; });
-  });
+std::vector<RecurrentSegment> PagedKvCache::advance_states() {
   std::vector<RecurrentSegment> recurrent;
   for (const ops::PagedSegment& segment : segments_) {
-    RecurrentState& state = states_[segment.slots.front()];
+    RecurrentState& state = *states_.at(sequence_of_segment_[recurrent.size()]);
     state.advance(std::ssize(segment.slots) - segment.queries, segment.queries);
     recurrent.push_back({.first = segment.first_query, .tokens = segment.queries, .state = &state});
   }

@@ -27,9 +27,10 @@ class PagedKvCache {
   at::Tensor attend(std::int64_t layer, const at::Tensor& query, const at::Tensor& key, const at::Tensor& value,
                     std::int64_t window, const at::Tensor& sinks = {});
 
-  // Returns the recurrent states that the pass continues, and drops those of sequences that are no longer among `sequences`. A
-  // state belongs to the slot of its sequence's first token, so these sequences may not share slots.
-  std::vector<RecurrentSegment> advance_states(Sequences sequences);
+  // Names the recurrent state of each sequence, for the next pass. The caller owns them.
+  void use_states(std::vector<RecurrentState*> states) { states_ = std::move(states); }
+  // Returns the states that the pass continues.
+  std::vector<RecurrentSegment> advance_states();
 
   // Writes rows [tokens, ...] to the slots of this pass in `pool`, which grows as needed.
   void store(at::Tensor& pool, const at::Tensor& rows) const;
@@ -39,7 +40,8 @@ class PagedKvCache {
   std::vector<ops::PagedSegment> segments_;
   std::vector<std::int64_t> written_;  // the slot of each token of the pass
   std::int64_t num_slots_ = 0;         // 1 + the largest slot so far
-  std::map<std::int32_t, RecurrentState> states_;
+  std::vector<std::int32_t> sequence_of_segment_;
+  std::vector<RecurrentState*> states_;
   // What a GPU gets once per pass.
   at::Tensor written_on_gpu_;
   std::map<std::int64_t, std::shared_ptr<ops::VarlenBatch>> layouts_;  // by window

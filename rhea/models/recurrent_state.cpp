@@ -14,4 +14,12 @@ void RecurrentState::advance(std::int64_t position, std::int64_t tokens) {
   length = position + tokens;
 }
 
+RecurrentState RecurrentState::clone() const {
+  RecurrentState copy = *this;
+  for (auto& [key, tensor] : copy.tensors) {
+    tensor = tensor.clone();
+  }
+  return copy;
+}
+
 }  // namespace rhea

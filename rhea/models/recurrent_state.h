@@ -15,6 +15,8 @@ struct RecurrentState {
 
   // Prepares for the tokens from `position` on. Position 0 starts a new sequence. Throws Error if they do not follow the state.
   void advance(std::int64_t position, std::int64_t tokens);
+  // Returns a deep copy: a pass updates the tensors in place.
+  [[nodiscard]] RecurrentState clone() const;
 };
 
 // The tokens of a forward pass that continue one sequence.

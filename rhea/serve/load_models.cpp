@@ -113,7 +113,7 @@ std::unique_ptr<Model> load_own_weights(const ServeConfig& config, const Pretrai
 }
 
 void start_engine(const ServeConfig& config, std::int64_t engines, ServedModel& served) {
-  constexpr std::int64_t kIdleTokens = 8192;  // keeps the history of a few chats between their turns
+  constexpr std::int64_t kIdleTokens = 1 << 20;  // chats stay cached between their turns as long as memory lasts
   const ModelShape& shape = served.model->shape();
   served.vocab_size = std::min(served.tokenizer->vocab_size(), shape.vocab_size);
   EngineOptions options{.max_requests = config.max_batch, .idle_tokens = kIdleTokens, .vocab_size = served.vocab_size};
@@ -126,9 +126,6 @@ void start_engine(const ServeConfig& config, std::int64_t engines, ServedModel& 
   }
   if (options.cache_tokens < 2) {
     fail_usage("serve.cache_mib = {} is too small: a token of {} takes {} bytes", config.cache_mib, served.name, token_bytes);
-  }
-  if (shape.is_recurrent) {
-    log_info("{}: prefix caching is off: the model has recurrent layers", served.name);
   }
   served.engine = std::make_unique<Engine>(*served.model, options);
   served.context = config.context > 0 ? std::min(config.context, served.engine->context()) : served.engine->context();

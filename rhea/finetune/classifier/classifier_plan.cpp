@@ -220,12 +220,12 @@ void warn_of_table(const DatasetConfig& dataset) {
   }
 }
 
-std::int64_t count_new_tokens(std::vector<Prompt> prompts, bool shares_prefixes) {
+std::int64_t count_new_tokens(std::vector<Prompt> prompts, bool is_recurrent) {
   std::ranges::sort(prompts);
-  std::int64_t tokens = 0;
-  for (std::size_t i = 0; i < prompts.size(); ++i) {
-    const bool has_prefix = shares_prefixes && i > 0;
-    tokens += prompts[i].end() - (has_prefix ? std::ranges::mismatch(prompts[i], prompts[i - 1]).in1 : prompts[i].begin());
+  std::int64_t tokens = std::ssize(prompts.front());
+  for (std::size_t i = 1; i < prompts.size(); ++i) {
+    const std::int64_t common = std::ranges::mismatch(prompts[i], prompts[i - 1]).in1 - prompts[i].begin();
+    tokens += std::ssize(prompts[i]) - (is_recurrent ? length_of_shared_prefix(prompts.front(), prompts.back()) : common);
   }
   return tokens;
 }
@@ -250,10 +250,6 @@ ClassifierPlan::ClassifierPlan(const ClassifierConfig& config, int ranks) {
   plan_rows(*this);
   plan_folds(*this, config.debug.seed);
   add_label_names(*this);
-  if (build_model(base.source)->shape().is_recurrent) {
-    log_warning("{} has recurrent layers, so it reads the whole prompt again for each row. Other models are many times as fast",
-                config.model.path);
-  }
 }
 
 std::string describe_classifier(const ClassifierConfig& config, int ranks) {
@@ -263,7 +259,7 @@ std::string describe_classifier(const ClassifierConfig& config, int ranks) {
       "model       {}: {} parameters, frozen\nrows        {}, with {} labels\ntokens      {} in one forward pass\n"
       "layers      the folds choose among {}\nprompt      {:?}\n",
       config.model.path, with_thousands(shapes->num_parameters()), with_thousands(plan.task.size), plan.labels.size(),
-      with_thousands(count_new_tokens(plan.prompts, !shapes->shape().is_recurrent)), fmt::join(plan.depths, ", "),
+      with_thousands(count_new_tokens(plan.prompts, shapes->shape().is_recurrent)), fmt::join(plan.depths, ", "),
       prompt_of_rows(plan.prompt_rows) + row_of_classifier_prompt("..."));
 }
 

@@ -135,7 +135,7 @@ TEST_P(EngineOfModel, MatchesAPlainForwardPassHoweverItSchedules) {
   }
 }
 
-INSTANTIATE_TEST_SUITE_P(Models, EngineOfModel, testing::Values("llama", "window", "odd_heads", "gpt2"),
+INSTANTIATE_TEST_SUITE_P(Models, EngineOfModel, testing::Values("llama", "window", "odd_heads", "recurrent", "gpt2"),
                          [](const auto& tested) { return tested.param; });
 
 // Returns the number of steps.
@@ -208,11 +208,19 @@ TEST(Engine, SamplesWithEachRequestsSeedAsGenerateDoes) {
 
 TEST(Engine, ComputesACommonPrefixOnceAndBoundsWhatItKeeps) {
   const auto model = tiny_model("llama");
-  Engine engine(*model, {.idle_tokens = 45});
+  Engine engine(*model, {.idle_tokens = 5});
   complete(engine, {{.prompt = prompt_of(50, 1), .max_new_tokens = 1}, {.prompt = prompt_of(50, 2), .max_new_tokens = 1}});
   EXPECT_EQ(engine.stats().computed_tokens, 60);
-  EXPECT_EQ(engine.stats().cache_tokens, 45);
   EXPECT_EQ(complete(engine, {{.prompt = prompt_of(50, 3), .max_new_tokens = 1}})[0].cached_tokens, 40);
+  EXPECT_EQ(engine.stats().cache_tokens, 60);
+
+  const auto recurrent = tiny_model("recurrent");
+  Engine resuming(*recurrent, {.idle_tokens = 5});
+  for (const int first : {1, 3}) {
+    complete(resuming,
+             {{.prompt = prompt_of(50, first), .max_new_tokens = 1}, {.prompt = prompt_of(50, first + 1), .score_from = 1}});
+  }
+  EXPECT_EQ(resuming.stats().computed_tokens, 40 + (2 * (10 + 9)));
 }
 
 TEST(Engine, FollowsTheLikeliestAllowedTokenToAChoice) {
@@ -248,11 +256,12 @@ TEST(Engine, CancellingFreesTheCache) {
   const Request request{.prompt = {1, 2}, .max_new_tokens = 99, .on_finish = [](const Completion&) { ADD_FAILURE(); }};
   const auto running = engine.submit(request), waiting = engine.submit(request);
   engine.step();
+  const std::int64_t held = engine.stats().cache_tokens;
   engine.cancel(waiting);
   engine.cancel(running);
   EXPECT_FALSE(engine.step());
   complete(engine, {{.prompt = {3}, .max_new_tokens = 1}});
-  EXPECT_EQ(engine.stats().cache_tokens, 0);
+  EXPECT_EQ(engine.stats().cache_tokens, held);
 }
 
 TEST(Engine, RejectsBadRequestsAndSurvivesNan) {

@@ -11,7 +11,7 @@ namespace rhea {
 
 inline constexpr std::int64_t kTinyVocab = 61;
 
-// kind: llama, window (sliding in the first layer), odd_heads (no decode kernel for its head size) or gpt2.
+// kind: llama, window (sliding in the first layer), odd_heads (no decode kernel for its head size), recurrent or gpt2.
 inline std::unique_ptr<Model> tiny_model(const std::string& kind, std::int64_t max_seq_len = 256) {
   std::unique_ptr<Model> model;
   if (kind == "gpt2") {
@@ -29,6 +29,13 @@ inline std::unique_ptr<Model> tiny_model(const std::string& kind, std::int64_t m
     if (kind == "window") {
       args.kinds = {{.window = 21}, {}};
       args.kind_of_layer = {0, 1};
+    }
+    if (kind == "recurrent") {
+      args.layers = 3;
+      args.kinds = {{.mixer = Mixer::kDeltaNet}, {}, {.mixer = Mixer::kShortConv}};
+      args.kind_of_layer = {0, 1, 2};
+      args.conv_taps = 4;
+      args.delta_net = {.key_heads = 1, .value_heads = 2, .key_dim = 16, .value_dim = 16};
     }
     model = std::make_unique<Decoder>(args);
   }
