@@ -14,11 +14,13 @@
 #include "rhea/eval/hosted/hosted_candidate.h"
 #include "rhea/eval/judging/win_rates.h"
 #include "rhea/eval/model_use.h"
+#include "rhea/eval/pictures/picture_task.h"
 #include "rhea/eval/row_decoder.h"
 #include "rhea/eval/run_data.h"
 #include "rhea/eval/run_settings.h"
 #include "rhea/eval/scores/column_scores.h"
 #include "rhea/eval/scores/result_details.h"
+#include "rhea/eval/scores/saved_results.h"
 #include "rhea/eval/table_decoding.h"
 #include "rhea/eval/verdict/summary.h"
 #include "rhea/finetune/advice/next_run.h"
@@ -344,6 +346,9 @@ class LoadingHost : public ModelHost {
     options.json_schema = schema_;
     if (has_episodes_ && reward_) {
       return play_run_episodes(*reward_, task, *tokenizer, model, options);
+    }
+    if (world_->size() == 1 && !has_pictures(task, *tokenizer)) {
+      options.saved_as = place_of_saved_results(models_[index].task.origin->dataset.cache_folder, model, source);
     }
     auto responses = run_task_with_confidence(model, *tokenizer, task, world_->group(), options);
     if (responses && config_->eval.max_new_tokens == 0) {

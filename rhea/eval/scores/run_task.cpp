@@ -1,12 +1,14 @@
 #include "rhea/eval/scores/run_task.h"
 
 #include "rhea/core/error.h"
+#include "rhea/core/hash.h"
 #include "rhea/core/json_text.h"
 #include "rhea/core/log.h"
+#include "rhea/core/log_details.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/distributed/process_group.h"
 #include "rhea/eval/confidence/task_confidence.h"
-#include "rhea/eval/scores/judge.h"
+#include "rhea/eval/scores/saved_results.h"
 #include "rhea/eval/scores/structured_scores.h"
 #include "rhea/eval/scores/task_progress.h"
 #include "rhea/eval/scores/teacher_kl.h"
@@ -20,6 +22,7 @@
 #include "rhea/parallel/lockstep.h"
 #include "rhea/tokenizers/tokenizer.h"
 
+#include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
@@ -95,12 +98,17 @@ class TaskRun {
     }
     outcomes_.resize((task_->size - rank + world - 1) / world);
     confidences_.resize(options_.has_confidence ? outcomes_.size() : 0);
-    std::int64_t next = 0;
+    const std::string saved = options_.saved_as.empty() ? "" : fmt::format("{}-{:016x}", options_.saved_as, hash_of_requests());
+    std::int64_t next = saved.empty() ? 0 : judge_saved(saved);
+    unsaved_.resize(saved.empty() ? 0 : outcomes_.size() - next);
     while (!stop_requested()) {
       for (; next < std::ssize(outcomes_) && engine_.stats().waiting < options_.batch_size; ++next) {
         submit(next, task_->example(rank + next * world, engine_.context()));
       }
       if (!engine_.step()) {
+        if (!unsaved_.empty()) {
+          save_results(saved, unsaved_);
+        }
         return TaskResponses{.outcomes = std::move(outcomes_), .confidences = std::move(confidences_)};
       }
       show_progress(done_ / static_cast<double>(outcomes_.size()));
@@ -118,6 +126,59 @@ class TaskRun {
     ExampleResults results = {};
     std::int64_t requests = 0, finished = 0;
   };
+
+  // Covers all that submit() gives to the engine.
+  std::uint64_t hash_of_requests() {
+    Xxh64 hash;
+    const auto add = [&hash](const auto&... values) {
+      const std::string text = fmt::format("{}", std::tie(values...));
+      hash.update(text.data(), text.size());
+    };
+    add(tokenizer_->hash(), engine_.context(), options_.batch_size, options_.generates, options_.has_confidence, takes_drafts_);
+    add(describe_requests(decoder_), label_tokens_, task_->end_tokens, task_->matching.stop, task_->keeps_prompts);
+    for (std::int64_t i = 0; i < task_->size; ++i) {
+      const Example example = task_->example(i, engine_.context());
+      const auto [tokens, text, row, template_text] = row_prompt(*task_, example, *tokenizer_);
+      add(tokens, text, row, template_text, example.max_new_tokens, logged_schema_of(example), judge_.thought_opening(example));
+      for (const auto& [scored, score_from] : example.scored) {
+        add(scored, score_from);
+      }
+    }
+    return hash.digest();
+  }
+
+  // Returns how many examples the file has results for: all or none.
+  std::int64_t judge_saved(const std::string& path) {
+    const std::vector<ExampleResults> saved = read_saved_results(path);
+    for (std::int64_t i = 0; i < std::ssize(saved); ++i) {
+      const Example example = task_->example(i, engine_.context());
+      require_whole_example(example);
+      judge(i, example, saved[i]);
+    }
+    if (!saved.empty()) {
+      log_detail("{}: the results of {} examples are in the cache", options_.title, saved.size());
+    }
+    return std::ssize(saved);
+  }
+
+  void judge(std::int64_t place, const Example& example, const ExampleResults& results) {
+    outcomes_.at(place) = judge_.outcome(example, results);
+    if (options_.has_confidence && results.response) {
+      // The length limit comes from the references, so a confidence of 0 for reaching it would give them away.
+      Completion so_far = *results.response;
+      so_far.reason = FinishReason::kEndToken;
+      confidences_[place] = decoder_.confidence(*tokenizer_, so_far);
+    }
+    if (!unsaved_.empty()) {
+      unsaved_[place] = line_of_results(results);
+    }
+  }
+
+  std::string logged_schema_of(const Example& example) {
+    const bool is_free = !decoder_.is_constrained() && decoder_.lines == nullptr;
+    const bool generates = options_.generates && example.max_new_tokens > 0;
+    return generates && is_free && task_->schemas != nullptr ? task_->schemas->enforced_for(example, grammars_) : "";
+  }
 
   // A lack of memory must not truncate a prompt. Shorter windows still score all of a text.
   void require_whole_example(const Example& example) {
@@ -140,9 +201,7 @@ class TaskRun {
     const auto open = std::make_shared<OpenExample>(OpenExample{.place = place, .example = std::move(example)});
     const bool generates = options_.generates && open->example.max_new_tokens > 0;
     open->results.logprobs.resize(open->example.scored.size());
-    if (generates && task_->schemas != nullptr && !decoder_.is_constrained() && decoder_.lines == nullptr) {
-      open->logged_schema = task_->schemas->enforced_for(open->example, grammars_);
-    }
+    open->logged_schema = logged_schema_of(open->example);
     if (generates && takes_drafts_ && open->logged_schema.empty() && reference_follows_prompt(open->example)) {
       open->requests = 1;
       engine_.submit(verifying_request(open));
@@ -159,7 +218,7 @@ class TaskRun {
       engine_.submit(generation_request(open));
     }
     if (open->requests == 0) {  // an empty text
-      outcomes_[place] = judge_.outcome(open->example, open->results);
+      judge(place, open->example, open->results);
     }
   }
 
@@ -219,12 +278,6 @@ class TaskRun {
       request_confidence(request, decoder_.fields);
     }
     request.on_finish = [this, open](Completion completion) {
-      if (options_.has_confidence) {
-        // The length limit comes from the references, so a confidence of 0 for reaching it would give them away.
-        Completion so_far = completion;
-        so_far.reason = FinishReason::kEndToken;
-        confidences_[open->place] = decoder_.confidence(*tokenizer_, so_far);
-      }
       open->results.response = std::move(completion);
       finish_request(*open);
     };
@@ -246,7 +299,7 @@ class TaskRun {
   void finish_request(OpenExample& open) {
     done_ += 1.0 / static_cast<double>(open.requests);
     if (++open.finished == open.requests) {
-      outcomes_[open.place] = judge_.outcome(open.example, open.results);
+      judge(open.place, open.example, open.results);
     }
   }
 
@@ -263,7 +316,8 @@ class TaskRun {
   std::vector<std::vector<std::int32_t>> label_tokens_;  // empty: unconstrained
   std::vector<Outcome> outcomes_;
   std::vector<Confidence> confidences_;
-  double done_ = 0;  // examples
+  std::vector<std::string> unsaved_;  // a line for each example, if the results are to be saved
+  double done_ = 0;                   // examples
 };
 
 std::optional<TaskResponses> run_share(Model& model, const Tokenizer& tokenizer, const Task& task, const TaskRunOptions& options,

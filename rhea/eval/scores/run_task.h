@@ -47,6 +47,7 @@ struct RunTaskOptions {
   Model* teacher = nullptr;                      // for the scores kl and reverse_kl; null: none
   std::function<void(double)> on_progress = {};  // gets the fraction that is done; empty: run_task() shows it
   std::string json_schema = {};                  // constrains the responses; empty: none
+  std::string saved_as = {};                     // the model's place in the cache of results, on a single rank; empty: none
 };
 
 // Returns the outcomes of all examples in order, on every rank; nothing if a rank was asked to stop. A collective: each rank runs
