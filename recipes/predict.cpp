@@ -9,6 +9,7 @@
 #include <rhea/distributed/world.h>
 #include <rhea/eval/scores/task_progress.h>
 #include <rhea/inference/program.h>
+#include <rhea/serve/predict/kept_model.h>
 #include <rhea/serve/predict/prediction_file.h>
 
 using namespace rhea;
@@ -17,10 +18,9 @@ namespace {
 
 constexpr std::int64_t kRowsPerSlot = 4;  // in a saved batch: the engine runs below its batch size while the last rows finish
 
-void predict(const PredictConfig& config) {
-  const World world({.device = config.device});
+void predict(const PredictConfig& config, const World& world, const std::shared_ptr<KeptModel>& model) {
   const std::string schema = read_schema_setting(config.schema, "predict.schema");
-  const PromptRows rows(config);
+  const PromptRows rows(config, model);
   const Predictor predictor(config, schema, world.device(), rows);
   PredictionFile output(config, schema, rows);
   predictor.show_prompt(rows);
@@ -51,7 +51,12 @@ int main(int argc, char** argv) {
     PredictConfig config;
     if (parse_config(config, {"predict", "apply a model to a file"}, argc, argv)) {
       check(config);
-      predict(config);
+      const World world({.device = config.device});
+      const auto model = std::make_shared<KeptModel>();
+      predict(config, world, model);
+      while (model->await_next(config)) {  // for further calls from Python
+        predict(config, world, model);
+      }
     }
   });
 }

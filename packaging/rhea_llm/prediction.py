@@ -12,6 +12,7 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
+import rhea_llm
 from rhea_llm import ConfigError, RheaError, run_files
 from rhea_llm.data import Data, StrPath, paths_of
 from rhea_llm.process import rhea
@@ -61,7 +62,7 @@ def reject_single_row(data: Any, inputs: Sequence[str]) -> None:
 def predicted_records(
     model: StrPath, data: Data, dataset: Mapping[str, Any] | None, keys: Mapping[str, Any]
 ) -> list[dict[str, Any]]:
-    """Returns the records with the added columns. `keys` are those of [predict], and `inputs`."""
+    """Returns the records with the added columns. `keys` are those of [predict], and `inputs`. A Run keeps the process."""
     __tracebackhide__ = True
     with tempfile.TemporaryDirectory(prefix="rhea-") as scratch:
         output = Path(scratch, "responses.jsonl")
@@ -70,9 +71,11 @@ def predicted_records(
         given = flatten(sections, dataset__path=paths_of(data, Path(scratch)), **own)
         is_hosted = str(model).startswith(("http://", "https://"))
         asked = sorted(overrides({key: value for key, value in given.items() if key not in KEYS_BESIDE_REQUESTS}))
+        arguments = overrides(given)
+        is_kept = isinstance(model, rhea_llm.Run) and "\0" not in "".join(arguments)
         try:
             with kept_replies(output, asked) if is_hosted else contextlib.nullcontext():
-                rhea("run", "predict", *overrides(given), quiet=True)
+                rhea("run", "predict", *arguments, quiet=True, owner=model if is_kept else None)
         except ConfigError as error:
             if isinstance(data, str) and not names_files(data):
                 error.args = (f"{error}. If the data is a prompt, put it into a list: {[data]!r}",)

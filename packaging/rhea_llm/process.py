@@ -6,10 +6,12 @@ import functools
 import os
 import selectors
 import signal
+import socket
 import subprocess
 import tempfile
 import threading
-from collections.abc import Iterator, Sequence
+import weakref
+from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -21,8 +23,13 @@ from rhea_llm.reward import COMMAND
 from rhea_llm.reward_server import RewardServer
 from rhea_llm.settings import as_arguments
 
+EXIT_USAGE = 2
 EXIT_UNFINISHED = 75
 PR_SET_PDEATHSIG = 1
+KEEP_SECONDS = 300.0
+
+# By the id of their owners. They belong to the interpreter, because any other command needs their memory.
+waiting: dict[int, "KeptProcess"] = {}
 
 
 def describe_ending(outcome: Outcome, status: int, output: str) -> str:
@@ -98,17 +105,25 @@ def sigusr1_passed_to(process: subprocess.Popen[bytes]) -> Iterator[list[int]]:
         yield received
 
 
-def start(arguments: Sequence[str], variables: dict[str, str]) -> subprocess.Popen[bytes]:
+def start(arguments: Sequence[str], variables: dict[str, str], stdin: int = subprocess.DEVNULL) -> subprocess.Popen[bytes]:
     """The process gets SIGTERM if this one dies, so it saves and exits."""
+    for owner in list(waiting):
+        end_waiting(owner)
     program, environment = launcher.locate()
     end_with_parent = functools.partial(ctypes.CDLL(None).prctl, PR_SET_PDEATHSIG, int(signal.SIGTERM))
-    files: dict[str, Any] = {"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, "stderr": subprocess.STDOUT}
+    files: dict[str, Any] = {"stdin": stdin, "stdout": subprocess.PIPE, "stderr": subprocess.STDOUT}
     command = [program, *arguments]
     return subprocess.Popen(command, env=environment | variables, start_new_session=True, preexec_fn=end_with_parent, **files)
 
 
-def watch(process: subprocess.Popen[bytes], selector: selectors.BaseSelector, view: View, outcome_file: OutcomeFile) -> None:
-    """Calls the handlers of the selector's files until the process has exited and its output is read."""
+def watch(
+    process: subprocess.Popen[bytes],
+    selector: selectors.BaseSelector,
+    view: View,
+    outcome_file: OutcomeFile,
+    is_waiting: Callable[[], bool],
+) -> None:
+    """Calls the handlers of the selector's files until the process has exited or waits, and its output is read."""
     assert process.stdout
     output = process.stdout.fileno()
     decoder = codecs.getincrementaldecoder("utf-8")("replace")
@@ -121,14 +136,16 @@ def watch(process: subprocess.Popen[bytes], selector: selectors.BaseSelector, vi
 
     selector.register(output, selectors.EVENT_READ, read_output)
     while True:
-        has_exited = process.poll() is not None
-        events = selector.select(0 if has_exited else 0.2)
+        is_done = is_waiting() or process.poll() is not None
+        events = selector.select(0 if is_done else 0.2)
         for key, _ in events:
             key.data()
         view.show_warnings(outcome_file.read())
         view.refresh(is_running=True)
-        if output not in selector.get_map() or (has_exited and not events):
+        if output not in selector.get_map():
             process.wait()
+            return
+        if is_done and not events:
             return
 
 
@@ -142,25 +159,92 @@ def stop(process: subprocess.Popen[bytes]) -> None:
         process.wait()
 
 
-def rhea(*arguments: str, run: Path | None = None, quiet: bool = False, callbacks: Callbacks | None = None) -> None:
-    """Runs a command to its end. `run`: the folder that it trains in. `quiet`: shows only warnings."""
+def inherited_state() -> object:
+    """Returns what a process takes from its caller. It gets SIGTERM when the thread that started it ends."""
+    folder = os.stat(".")
+    return os.getpid(), threading.current_thread(), folder.st_dev, folder.st_ino, dict(os.environ)
+
+
+class KeptProcess:
+    """A `rhea run predict` that keeps its model for further calls, by the protocol in rhea/serve/predict/kept_model.h."""
+
+    def __init__(self, owner: object, arguments: Sequence[str], variables: dict[str, str]) -> None:
+        self.inherited = inherited_state()
+        self.is_waiting = self.is_reused = False
+        self.channel, other_end = socket.socketpair()
+        with other_end:
+            self.process = start(arguments, variables | {"RHEA_KEEP_SECONDS": str(KEEP_SECONDS)}, other_end.fileno())
+        self.finalizer = weakref.finalize(owner, end_waiting, id(owner))
+
+    def takes(self, arguments: Sequence[str], outcome_file: OutcomeFile) -> bool:
+        """Sends it another call, if it is still there and a new process would inherit the same."""
+        if self.inherited == inherited_state() and self.process.poll() is None:
+            words = [str(outcome_file.path), *arguments[2:], ""]
+            with contextlib.suppress(OSError):
+                self.channel.sendall(b"".join(os.fsencode(word) + b"\0" for word in words), socket.MSG_NOSIGNAL)
+                self.is_waiting, self.is_reused = False, True
+                return True
+        self.end()
+        return False
+
+    def read_channel(self, selector: selectors.BaseSelector) -> None:
+        selector.unregister(self.channel)
+        with contextlib.suppress(ConnectionError):
+            self.is_waiting = bool(self.channel.recv(1))
+
+    def end(self) -> None:
+        self.finalizer.detach()
+        with self.channel, self.process:
+            stop(self.process)
+
+
+def end_waiting(owner: int) -> None:
+    if kept := waiting.pop(owner, None):
+        kept.end()
+
+
+def start_or_reuse(owner: object, arguments: Sequence[str], variables: dict[str, str], outcome_file: OutcomeFile) -> KeptProcess:
+    kept = waiting.pop(id(owner), None)
+    return kept if kept and kept.takes(arguments, outcome_file) else KeptProcess(owner, arguments, variables)
+
+
+def rhea(
+    *arguments: str, run: Path | None = None, quiet: bool = False, callbacks: Callbacks | None = None, owner: object = None
+) -> None:
+    """Runs a command to its end. `run`: the folder that it trains in. `quiet`: shows only warnings.
+
+    `owner`: the object for whose next prediction the process stays.
+    """
     __tracebackhide__ = True  # for IPython and pytest
     view = choose_view(run, quiet)
     with contextlib.ExitStack() as stack:
         outcome_file = stack.enter_context(temporary_outcome_file())
         selector = stack.enter_context(selectors.DefaultSelector())
         server = stack.enter_context(RewardServer(callbacks, selector))
-        process = start(arguments, server.variables | view.variables | outcome_file.variables)
+        variables = server.variables | view.variables | outcome_file.variables
+        kept = start_or_reuse(owner, arguments, variables, outcome_file) if owner else None
+        process = kept.process if kept else start(arguments, variables)
         stack.callback(view.refresh, is_running=False)
-        stack.callback(stop, process)
+        stopping = stack.enter_context(contextlib.ExitStack())
+        stopping.callback(kept.end if kept else functools.partial(stop, process))
+        if kept:
+            selector.register(kept.channel, selectors.EVENT_READ, functools.partial(kept.read_channel, selector))
         stack.callback(server.hang_up)
         interrupts = stack.enter_context(interrupts_passed_to(process))
         warnings_of_scheduler = stack.enter_context(sigusr1_passed_to(process))
-        watch(process, selector, view, outcome_file)
+        watch(process, selector, view, outcome_file, lambda: kept is not None and kept.is_waiting)
         outcome = outcome_file.read()
+        is_signaled = interrupts or warnings_of_scheduler
+        if kept and kept.is_waiting and not is_signaled and waiting.setdefault(id(owner), kept) is kept:
+            stopping.pop_all()
+            return
+    if kept and kept.is_reused and not kept.is_waiting and not is_signaled and process.returncode in (0, EXIT_USAGE):
+        # It has declined the call. Only a new process opens another model, and has the command line's advice on errors.
+        rhea(*arguments, quiet=quiet, owner=owner)
+        return
     # A user's program that does not end through run_program() has only its status.
     has_finished = outcome.ending == "finished" or (arguments[0] == "run" and outcome.ending == "unfinished")
-    has_failed = process.returncode != 0 or not has_finished
+    has_failed = (process.returncode != 0 or not has_finished) and not (kept and kept.is_waiting)
     # A notebook must not exit for a stop. A job script needs the status to requeue.
     wants_status = warnings_of_scheduler or "job.fail_if_unfinished=true" in arguments
     exits = process.returncode == EXIT_UNFINISHED and wants_status

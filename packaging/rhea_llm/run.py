@@ -14,7 +14,7 @@ from rhea_llm.data import Data, StrPath
 from rhea_llm.display import report_frame
 from rhea_llm.outcome import OutcomeFile
 from rhea_llm.prediction import RESPONSE_COLUMN, predict_with, predicted_records, reject_single_row
-from rhea_llm.process import rhea
+from rhea_llm.process import end_waiting, rhea
 from rhea_llm.reply import Reply
 from rhea_llm.reward import COMMAND, EnvironmentFactory, Rewards, Tools
 from rhea_llm.settings import Columns, Schema, flatten, overrides
@@ -137,7 +137,7 @@ class Run(os.PathLike[str]):
         dataset: Mapping[str, Any] | None = None,
         **keys: Any,
     ) -> Any:
-        """Applies the model to new rows. Each call loads the model, so pass all your rows at once.
+        """Applies the model to new rows, which is fastest with all of them at once. The model stays loaded: see `close`.
 
         Args:
             data: A list of prompts, or data in any form that `finetune` takes. A string of several words is one prompt, unless
@@ -172,7 +172,7 @@ class Run(os.PathLike[str]):
         temperature: float | None = None,
         **keys: Any,
     ) -> Reply:
-        """Answers one message or conversation. Each call loads the model, so use `predict` for many.
+        """Answers one message or conversation. The model and the conversation's KV cache stay loaded: see `close`.
 
         Args:
             messages: The user's message, or a conversation as a list of dicts with `role` and `content`.
@@ -198,6 +198,13 @@ class Run(os.PathLike[str]):
         keys |= {"column": RESPONSE_COLUMN, "schema": schema, "max_new_tokens": max_new_tokens, "temperature": temperature}
         (answered,) = predicted_records(self, [record], keys.pop("dataset", None), keys)
         return Reply(answered[RESPONSE_COLUMN] or "", has_tools=bool(answered.get("tools")))
+
+    def close(self) -> None:
+        """Ends the process that keeps the model loaded after `predict` or `chat`. Their next call starts another.
+
+        It also ends after five minutes without a call, at any other command, and with this object or the interpreter.
+        """
+        end_waiting(id(self))
 
     def export(
         self, destination: StrPath, type: str = "", calibration: StrPath = "", eval: bool = True, with_training_rows: bool = False

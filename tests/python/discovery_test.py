@@ -32,4 +32,5 @@ def test_the_version_is_the_programs():
 def test_every_argument_is_documented(function):
     described, _, returned = inspect.getdoc(function).partition("\nReturns:\n")
     parameters = [name for name in inspect.signature(function).parameters if name != "self"]
-    assert re.findall(r"(?m)^    \**(\w+): ", described) == parameters and returned
+    assert re.findall(r"(?m)^    \**(\w+): ", described) == parameters
+    assert returned or inspect.signature(function).return_annotation == "None"

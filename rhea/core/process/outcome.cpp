@@ -208,6 +208,7 @@ void record_launch() {
 void begin_program() {
   const std::lock_guard lock(outcome_state().mutex);
   find_caller(outcome_state());
+  outcome_state().messages.clear();  // of an earlier command of this process
   unsetenv(kOutcomeVariable);
 }
 

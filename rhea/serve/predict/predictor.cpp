@@ -17,6 +17,7 @@
 #include "rhea/models/pictures/picture_inputs.h"
 #include "rhea/serve/choice_decoder.h"
 #include "rhea/serve/model_resources.h"
+#include "rhea/serve/predict/kept_model.h"
 #include "rhea/serve/predict/prompt_reader.h"
 #include "rhea/serve/predict/unfinished_output.h"
 
@@ -113,6 +114,23 @@ std::optional<std::vector<ScoredPrediction>> predict_hosted(HostedClient& client
   return predictions;
 }
 
+serve::ServedModel load_to_predict(const PredictConfig& config, const DescribedModel& described, c10::Device device) {
+  ServeConfig served;
+  served.dtype = config.dtype;
+  served.max_batch = config.batch_size;
+  serve::ServedModel model = serve::load_described_model(served, described, device);
+  model.engine.reset();  // see engine_for()
+  if (const Description& trained = described.description; trained.has_text_prompts()) {
+    model.chat.reset();
+    model.adds_bos = trained.dataset.add_bos == "auto" ? model.tokenizer->adds_bos() : trained.dataset.add_bos == "true";
+    model.grammars = std::make_shared<GrammarCompiler>(*model.tokenizer, model.defaults.end_tokens);
+  } else if (!model.chat) {
+    fail_usage("rhea predict needs a chat template: {}. Fine-tune the model first, or put a chat_template.jinja into its folder",
+               model.no_chat_reason);
+  }
+  return model;
+}
+
 }  // namespace
 
 struct Predictor::OpenRow {
@@ -123,12 +141,9 @@ struct Predictor::OpenRow {
 };
 
 Predictor::Predictor(const PredictConfig& config, std::string json_schema, c10::Device device, const PromptRows& rows)
-    : Predictor(config, std::move(json_schema), device, rows.reader().task()) {}
-
-Predictor::Predictor(const PredictConfig& config, std::string json_schema, c10::Device device, const TrainedTask& task)
     : config_(config),
       json_schema_(std::move(json_schema)),
-      task_(std::make_shared<const TrainedTask>(task)),
+      task_(std::make_shared<const TrainedTask>(rows.reader().task())),
       enforced_(std::make_shared<EnforcedSchemas>()) {
   if (is_model_address(config.model)) {
     hosted_ = std::make_shared<HostedClient>(hosted_options(config));
@@ -138,21 +153,13 @@ Predictor::Predictor(const PredictConfig& config, std::string json_schema, c10::
     log_info("confidence: {}", task_->calibration.text());
   }
   check_schema_fits_table(task_->description.dataset, json_schema_, "predict.schema");
-  ServeConfig served;
-  served.dtype = config.dtype;
-  served.max_batch = config.batch_size;
-  model_ = serve::load_described_model(served, task, device);
-  model_.engine.reset();  // each batch gets a new one
-  if (const Description& trained = task_->description; trained.has_text_prompts()) {
-    model_.chat.reset();
-    model_.adds_bos = trained.dataset.add_bos == "auto" ? model_.tokenizer->adds_bos() : trained.dataset.add_bos == "true";
-    model_.grammars = std::make_shared<GrammarCompiler>(*model_.tokenizer, model_.defaults.end_tokens);
-  } else if (!model_.chat) {
-    fail_usage("rhea predict needs a chat template: {}. Fine-tune the model first, or put a chat_template.jinja into its folder",
-               model_.no_chat_reason);
+  std::shared_ptr<serve::ServedModel>& loaded = rows.kept_ != nullptr ? rows.kept_->loaded_ : model_;
+  if (loaded == nullptr) {
+    loaded = std::make_shared<serve::ServedModel>(load_to_predict(config, *task_, device));
   }
+  model_ = loaded;
   if (const std::string schema = task_->decoder.with_schema(json_schema_).schema; !schema.empty()) {
-    model_.grammars->compile({.json_schema = schema});  // its errors are not those of a row
+    model_->grammars->compile({.json_schema = schema});  // its errors are not those of a row
   }
 }
 
@@ -164,7 +171,7 @@ std::string Predictor::prompt_text(const PromptRow& row) const {
   if (hosted_) {
     return hosted_->request_of(asked_chat(json_schema_, row));
   }
-  return model_.chat ? model_.chat->render(row.messages, row.tools, row.variables) : content_text(row.messages.back());
+  return model_->chat ? model_->chat->render(row.messages, row.tools, row.variables) : content_text(row.messages.back());
 }
 
 void Predictor::show_prompt(const PromptRows& rows) const {
@@ -174,7 +181,7 @@ void Predictor::show_prompt(const PromptRows& rows) const {
     try {
       const std::string text = prompt_text(row);
       log_info("the prompt of {}: {:?}", row.place, shortened(text, kShownBytes));
-      if (model_.chat && row.tools.truth() && model_.chat->render(row.messages, jinja::Value::list({}), {}) == text) {
+      if (model_ && model_->chat && row.tools.truth() && model_->chat->render(row.messages, jinja::Value::list({}), {}) == text) {
         log_warning("the rows have tools, but the model's chat template leaves them out of the prompt");
       }
       return false;
@@ -187,20 +194,20 @@ void Predictor::show_prompt(const PromptRows& rows) const {
 Request Predictor::request_of(const PromptRow& row, OpenRow& open) const {
   const std::string text = prompt_text(row);
   RowPrompt prompt{.text = text, .row = content_text(row.messages.back())};
-  if (model_.chat) {
-    prompt.template_text = model_.chat->source();
+  if (model_->chat) {
+    prompt.template_text = model_->chat->source();
   }
-  if (!serve::exceeds_context(model_, text)) {
-    prompt.tokens = model_.chat ? serve::encode_text(model_, text, /*with_bos=*/false) : encode_text_prompt(model_, text);
+  if (!serve::exceeds_context(*model_, text)) {
+    prompt.tokens = model_->chat ? serve::encode_text(*model_, text, /*with_bos=*/false) : encode_text_prompt(*model_, text);
   }
-  if (prompt.tokens.empty() || std::ssize(prompt.tokens) > model_.context) {
-    if (const std::string why = why_context_is_short(*model_.model, model_.context); !why.empty()) {
+  if (prompt.tokens.empty() || std::ssize(prompt.tokens) > model_->context) {
+    if (const std::string why = why_context_is_short(*model_->model, model_->context); !why.empty()) {
       fail("the prompt is too long: {}", why);
     }
-    fail("the prompt is longer than the model's context of {} tokens", model_.context);
+    fail("the prompt is longer than the model's context of {} tokens", model_->context);
   }
-  Request request = model_.defaults;
-  request.end_tokens = serve::chat_end_tokens(model_);
+  Request request = model_->defaults;
+  request.end_tokens = serve::chat_end_tokens(*model_);
   request.sampling.temperature = config_.temperature;
   request.sampling.seed = static_cast<std::uint64_t>(config_.seed) + static_cast<std::uint64_t>(row.index);
   if (config_.temperature == 0) {
@@ -209,19 +216,19 @@ Request Predictor::request_of(const PromptRow& row, OpenRow& open) const {
   std::string schema = json_schema_;
   if (schema.empty() && !task_->is_table()) {
     open.checked_schema = logged_schema_of_row(row);
-    if (!row.tools.truth() && enforced_->has(open.checked_schema, *model_.grammars)) {  // a grammar would forbid calls
+    if (!row.tools.truth() && enforced_->has(open.checked_schema, *model_->grammars)) {  // a grammar would forbid calls
       schema = std::exchange(open.checked_schema, "");
     }
   }
-  request = task_->decoder.with_schema(schema).request(prompt, *model_.grammars, task_->limit, std::move(request));
+  request = task_->decoder.with_schema(schema).request(prompt, *model_->grammars, task_->limit, std::move(request));
   if (task_->has_confidence || task_->is_table()) {
     request_confidence(request, task_->decoder.fields);
   }
   open.output.in_reasoning = response_begins_in_thought(text);
-  set_tool_options(row, model_.tools, open.output);
+  set_tool_options(row, model_->tools, open.output);
   open.has_default_tools = !row.tools.is_list_or_tuple();
   open.output.is_constrained = request.grammar != nullptr;
-  serve::ChoiceDecoder& decoder = open.decoder.emplace(model_, open.output, request);
+  serve::ChoiceDecoder& decoder = open.decoder.emplace(*model_, open.output, request);
   request.on_token = [&decoder](const ScoredToken& token) {
     decoder.add_token(token);
     return !decoder.is_finished();
@@ -241,7 +248,7 @@ ScoredPrediction Predictor::finish_row(OpenRow& open, const Completion& completi
   std::shared_ptr<const Confidence> confidence;
   if (task_->has_confidence || task_->is_table()) {  // a table's note names the forced values
     const Confidence raw = task_->decoder.with_schema(json_schema_)
-                               .confidence(*model_.tokenizer, completion, /*is_greedy=*/config_.temperature == 0);
+                               .confidence(*model_->tokenizer, completion, /*is_greedy=*/config_.temperature == 0);
     confidence = std::make_shared<const Confidence>(task_->calibration.apply(raw));
   }
   ScoredPrediction scored({.response = response_text(delta, task_->decoder.with_schema(json_schema_)),
@@ -253,6 +260,18 @@ ScoredPrediction Predictor::finish_row(OpenRow& open, const Completion& completi
   return scored;
 }
 
+// Single rows, such as the turns of a chat, share an engine and so its prefix cache. Any other batch has its own.
+std::unique_ptr<Engine> Predictor::engine_for(std::size_t rows) const {
+  constexpr std::int64_t kTokensOfChats = 8192;
+  if (std::unique_ptr<Engine> kept = std::move(model_->engine); kept != nullptr && rows == 1) {
+    return kept;
+  }
+  EngineOptions options{.max_requests = config_.batch_size, .vocab_size = model_->vocab_size};
+  options.idle_tokens = rows == 1 ? kTokensOfChats : options.idle_tokens;
+  options.cache_tokens = std::max(fit_cache_tokens(*model_->model, options), model_->context);  // which was measured at the start
+  return std::make_unique<Engine>(*model_->model, options);
+}
+
 std::optional<std::vector<ScoredPrediction>> Predictor::predict_scored(const std::vector<PromptRow>& rows,
                                                                        const std::function<void()>& on_row) const {
   if (hosted_) {
@@ -260,9 +279,7 @@ std::optional<std::vector<ScoredPrediction>> Predictor::predict_scored(const std
   }
   std::vector<ScoredPrediction> predictions(rows.size());
   std::deque<OpenRow> open_rows(rows.size());
-  EngineOptions options{.max_requests = config_.batch_size, .vocab_size = model_.vocab_size};
-  options.cache_tokens = std::max(fit_cache_tokens(*model_.model, options), model_.context);  // which was measured at the start
-  Engine engine(*model_.model, options);
+  std::unique_ptr<Engine> engine = engine_for(rows.size());
   const auto try_row = [&](std::size_t i, const std::function<void()>& action) {
     try {
       action();
@@ -276,9 +293,9 @@ std::optional<std::vector<ScoredPrediction>> Predictor::predict_scored(const std
   for (std::size_t i = 0; i < rows.size(); ++i) {
     try_row(i, [&] { add_pictures_of(requests.emplace(i, request_of(rows[i], open_rows[i])).first->second.prompt, pictures); });
   }
-  if (PictureFeatures* encoder = model_.model->image_encoder(); encoder != nullptr && !pictures.empty()) {
+  if (PictureFeatures* encoder = model_->model->image_encoder(); encoder != nullptr && !pictures.empty()) {
     TaskProgress progress("encoding pictures");
-    encoder->prepare(pictures, model_.model->device(), std::bind_front(&TaskProgress::show, &progress));
+    encoder->prepare(pictures, model_->model->device(), std::bind_front(&TaskProgress::show, &progress));
   }
   for (; !requests.empty() && !stop_requested(); requests.erase(requests.begin())) {
     auto& [i, request] = *requests.begin();
@@ -286,10 +303,11 @@ std::optional<std::vector<ScoredPrediction>> Predictor::predict_scored(const std
       predictions[row] = finish_row(open_rows[row], completion);
       on_row();
     };
-    try_row(i, [&engine, &submitted = request] { engine.submit(std::move(submitted)); });
+    try_row(i, [&engine, &submitted = request] { engine->submit(std::move(submitted)); });
   }
   while (!stop_requested()) {
-    if (!engine.step()) {
+    if (!engine->step()) {
+      model_->engine = rows.size() == 1 ? std::move(engine) : nullptr;
       return predictions;
     }
   }

@@ -44,8 +44,8 @@ class Predictor {
   // does.
   Predictor(const PredictConfig& config, std::string json_schema, c10::Device device, const PromptRows& rows);
 
-  // Returns nothing if the program was asked to stop. The result depends on no earlier batch, so a resumed run has the same
-  // responses. on_row is called for each row that is done.
+  // Returns nothing if the program was asked to stop. A batch of several rows depends on no earlier batch, so a resumed
+  // run has the same responses. on_row is called for each row that is done.
   std::optional<std::vector<ScoredPrediction>> predict_scored(const std::vector<PromptRow>& rows,
                                                               const std::function<void()>& on_row) const;
 
@@ -54,7 +54,7 @@ class Predictor {
 
  private:
   struct OpenRow;
-  Predictor(const PredictConfig& config, std::string json_schema, c10::Device device, const TrainedTask& task);
+  [[nodiscard]] std::unique_ptr<Engine> engine_for(std::size_t rows) const;
   [[nodiscard]] std::string prompt_text(const PromptRow& row) const;
   ScoredPrediction finish_row(OpenRow& open, const Completion& completion) const;
   Request request_of(const PromptRow& row, OpenRow& open) const;
@@ -63,8 +63,8 @@ class Predictor {
   std::string json_schema_;
   std::shared_ptr<const TrainedTask> task_;
   std::shared_ptr<EnforcedSchemas> enforced_;
-  std::shared_ptr<HostedClient> hosted_;  // in place of model_, if predict.model is an address
-  serve::ServedModel model_;              // without `chat` if it was trained on text prompts
+  std::shared_ptr<HostedClient> hosted_;       // in place of model_, if predict.model is an address
+  std::shared_ptr<serve::ServedModel> model_;  // without `chat` if it was trained on text prompts
 };
 
 }  // namespace rhea

@@ -12,6 +12,7 @@
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/serve/predict/added_columns.h"
 #include "rhea/serve/predict/column_checks.h"
+#include "rhea/serve/predict/kept_model.h"
 #include "rhea/serve/predict/picture_rows.h"
 #include "rhea/serve/predict/prompt_reader.h"
 #include "rhea/serve/predict/xlsx_writer.h"
@@ -139,8 +140,9 @@ void check_text_files(const std::vector<SourceFile>& files, bool per_file) {
 
 }  // namespace
 
-PromptRows::PromptRows(const PredictConfig& config) : per_file_(config.per_file) {
-  TrainedTask task = open_trained_task(config);
+PromptRows::PromptRows(const PredictConfig& config, std::shared_ptr<KeptModel> kept)
+    : kept_(std::move(kept)), per_file_(config.per_file) {
+  TrainedTask task(config, kept_ != nullptr ? kept_->describe(config) : KeptModel().describe(config));
   named_columns_ = columns_named_for(config, task);
   choose_files(config, task);
   copies_sheet_ = files_.size() == 1 && is_sheet(files_.front().kind) && !config.output.ends_with(".jsonl");

@@ -15,6 +15,7 @@
 namespace rhea {
 
 class JsonView;
+class KeptModel;
 class PromptReader;
 class RecordReader;
 struct TableRow;
@@ -33,8 +34,9 @@ struct PromptRow {
 
 class PromptRows {
  public:
-  // Checks all rows. Throws Error for one that cannot be read, and if there is none.
-  explicit PromptRows(const PredictConfig& config);
+  // Checks all rows. Throws Error for one that cannot be read, and if there is none. `kept` spares later rows
+  // and their Predictor the loading of the model.
+  explicit PromptRows(const PredictConfig& config, std::shared_ptr<KeptModel> kept = nullptr);
 
   // Calls `use` with each batch of `size` rows from the row `first` on, until it returns false.
   void for_each_batch(std::int64_t first, std::int64_t size, const std::function<bool(const std::vector<PromptRow>&)>& use) const;
@@ -63,6 +65,7 @@ class PromptRows {
   void check_rows(const std::string& system) const;
   void add_columns(const std::vector<std::string_view>& names);
 
+  std::shared_ptr<KeptModel> kept_;
   bool per_file_ = false;
   bool copies_sheet_ = false;  // with its title and blank rows
   ReadOptions rules_;

@@ -102,8 +102,4 @@ void warn_of_rows_pictures(const PredictConfig& config, const TrainedTask& task,
   }
 }
 
-TrainedTask open_trained_task(const PredictConfig& config) {
-  return {config, is_model_address(config.model) ? DescribedModel() : open_described_model(config.model)};
-}
-
 }  // namespace rhea

@@ -30,7 +30,4 @@ struct TrainedTask : DescribedModel {
 // Warns of pictures that the rows name, but do not show to the model. `inputs` are the columns of a table's prompt, if it is one.
 void warn_of_rows_pictures(const PredictConfig& config, const TrainedTask& task, const std::vector<std::string>& inputs);
 
-// A hosted model has an empty description.
-TrainedTask open_trained_task(const PredictConfig& config);
-
 }  // namespace rhea
