@@ -11,6 +11,8 @@
 #include "rhea/finetune/classifier/chat_model.h"
 #include "rhea/finetune/comparison/checks.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 
 namespace rhea {
