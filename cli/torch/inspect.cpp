@@ -43,7 +43,7 @@ void print_statistics(const TrainConfig& config, const Data& data) {
     fmt::print("changed     at least {} texts are not the same when decoded\n", with_thousands(statistics.report.changed_texts));
   }
   if (const auto& report = statistics.report; report.rows_without_target + report.rows_without_mask > 0) {
-    fmt::print("left out    {} records with nothing to train on, {} whose text the tokenizer changes\n",
+    fmt::print("left out    {} records that are skipped or have no target, {} whose text the tokenizer changes\n",
                with_thousands(report.rows_without_target), with_thousands(report.rows_without_mask));
   }
   fmt::print("lengths     {} to {} tokens, mean {:.1f}, half have at most {}, nine in ten at most {}\n",

@@ -48,9 +48,12 @@ def test_the_record_says_that_the_call_failed(tmp_path):
     inspect(tmp_path, 1, write(tmp_path, "a.jsonl", calls))
 
 
-def test_much_bare_text_among_replies_gets_a_warning(tmp_path):
-    calls = [call(i, REPLY if i < 6 else "Oops") for i in range(10)]
-    assert "4 examples have bare text" in inspect(tmp_path, 10, write(tmp_path, "a.jsonl", calls)).stderr
+def test_bare_text_among_replies_is_a_failed_call(tmp_path):
+    """The outage is longer than a bundle of the encoder."""
+    calls = [call(i, "Oops" if i else REPLY, id="x" * 400_000) for i in range(6)]
+    data = write(tmp_path, "a.jsonl", calls)
+    assert "5 of 6 examples: skipped" in inspect(tmp_path, 1, data).stderr
+    inspect(tmp_path, 6, data, "dataset.column_map=mark=")
 
 
 def test_a_call_without_request_and_reply_costs_only_its_record(tmp_path):

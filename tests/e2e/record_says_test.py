@@ -21,7 +21,7 @@ def test_an_own_example_among_calls_is_no_failed_call(tmp_path):
     calls = [call(f"Q{i}", reply("Yes.")) for i in range(6)]
     result = inspect(tmp_path, [*calls, call("LOST", "Oops"), {"prompt": "OWN", "response": "No."}])
     assert "OWN" in result.stdout and "LOST" not in result.stdout
-    assert "1 of 8 examples: skipped" in result.stderr and "They are trained on" not in result.stderr
+    assert "1 of 8 examples: skipped" in result.stderr and "nothing to train on" not in result.stderr
 
 
 def test_a_pair_that_points_into_a_cut_off_reply_is_skipped(tmp_path):
@@ -33,8 +33,10 @@ def test_a_pair_that_points_into_a_cut_off_reply_is_skipped(tmp_path):
 
 def test_a_request_with_unread_documents_is_skipped_but_not_one_with_tags(tmp_path):
     documents = [{"text": "We open at nine."}]
-    result = inspect(tmp_path, [call("TAGS", reply("Yes."), tags=["a b"]), call("BLIND", reply("Nine."), documents=documents)])
-    assert "TAGS" in result.stdout and "BLIND" not in result.stdout and "1 of 2 examples: skipped" in result.stderr
+    members = [{"documents": documents}, {"documents": ["We open at nine."]}, {"preamble": "We open at nine."}]
+    blind = [call("BLIND", reply("Nine."), **each) for each in members]
+    result = inspect(tmp_path, [call("TAGS", reply("Yes."), tags=["a b"], user="Ann Lee"), *blind])
+    assert "TAGS" in result.stdout and "BLIND" not in result.stdout and "2 of 4 examples: skipped" in result.stderr
 
 
 def test_the_id_of_a_stop_token_is_a_normal_end(tmp_path):

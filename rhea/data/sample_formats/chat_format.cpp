@@ -33,6 +33,16 @@ bool is_structured_prompt(const jinja::Value& message) {
   return !is_assistant(message) && begins_as_structure(content_text(message));
 }
 
+// A plain prompt with a plain response is an example, and so is a whole chat.
+Envelopes missing_envelopes(const JsonView& row, const ChatRecord& chat) {
+  const bool has_messages = match_field(row, "messages").has_value();
+  const bool is_call =
+      chat.origin.has_request || (has_messages && (match_field(row, "response") || match_field(row, "completion")));
+  const std::string response = content_text(chat.messages.back());
+  return {.request = !chat.origin.has_request && !has_messages && std::ranges::any_of(chat.messages, is_structured_prompt),
+          .reply = !chat.origin.has_reply && !response.empty() && (is_call || is_broken_structure(response))};
+}
+
 // Returns the messages of the chat that a piece holds in the template's form.
 std::span<const jinja::Value> up_to_the_end_of(std::span<const jinja::Value> piece, std::span<const jinja::Value> chat) {
   const auto is_turn = [](const jinja::Value& message) {
@@ -50,6 +60,7 @@ class ChatFormat : public SampleFormat {
       : SampleFormat(fmt::format("{}, columns {}, {}", options.name == "prompt" ? "prompts and references" : "chat",
                                  fmt::join(options.column_map, " "), renderer.describe() + lines.describe() + limit.describe())),
         columns_(mapped_columns(options.column_map)),
+        follows_marks_(!ColumnMap(options.column_map).column_of("mark").empty()),
         reader_(options.column_map, /*reads_prompts=*/options.name == "prompt", rules),
         renderer_(std::move(renderer)),
         lines_(lines),
@@ -65,13 +76,9 @@ class ChatFormat : public SampleFormat {
     } else {
       reject_unknown_roles(row, chat.messages);
     }
-    RecordSamples read{.hashes = hash_messages(chat.messages)};
-    if (!is_whole_chat(row, chat)) {
-      const bool lacks_reference = reader_.reads_prompts() && content_text(chat.messages.back()).empty();
-      const int envelopes = (chat.origin.has_request ? 1 : 0) + (chat.origin.has_reply ? 1 : 0);
-      read.envelopes = lacks_reference ? std::nullopt : std::optional(envelopes);
-      read.has_plain_prompt = !chat.origin.has_request && std::ranges::none_of(chat.messages, is_structured_prompt);
-    }
+    RecordSamples read{.hashes = hash_messages(chat.messages),
+                       .envelopes = {.request = chat.origin.has_request, .reply = chat.origin.has_reply},
+                       .missing_envelopes = follows_marks_ ? missing_envelopes(row, chat) : Envelopes()};
     lines_.rewrite_reference(chat.messages);
     add_pieces(chat, row.file(), read);
     if (read.samples.empty()) {
@@ -113,12 +120,6 @@ class ChatFormat : public SampleFormat {
     }
   }
 
-  // Examples that were added to a log as messages are no failed calls.
-  static bool is_whole_chat(const JsonView& row, const ChatRecord& chat) {
-    return !chat.origin.has_reply && match_field(row, "messages") && !match_field(row, "response") &&
-           !match_field(row, "completion");
-  }
-
   void reject_rendered_prompt(const JsonView& row) const {
     const ChatSchema schema = reader_.require_schema(row);
     const auto prompt = schema.prompt.empty() ? std::nullopt : find_field(row, schema.prompt);
@@ -130,6 +131,7 @@ class ChatFormat : public SampleFormat {
   }
 
   std::vector<std::string> columns_;
+  bool follows_marks_;
   ChatRecordReader reader_;
   ChatRenderer renderer_;
   ChatLines lines_;

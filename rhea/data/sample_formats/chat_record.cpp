@@ -9,7 +9,6 @@
 #include "rhea/data/readers/tables/csv_text.h"
 #include "rhea/data/sample_formats/column_advice.h"
 #include "rhea/data/sample_formats/gemini_record.h"
-#include "rhea/data/sample_formats/logs/api_bodies.h"
 #include "rhea/data/sample_formats/logs/batch_files.h"
 #include "rhea/data/sample_formats/logs/logged_call.h"
 #include "rhea/data/sample_formats/logs/logged_messages.h"
@@ -636,6 +635,9 @@ ChatRecord ChatRecordReader::read_unchecked(const JsonView& record) const {
   const bool has_response_field = schema.messages.empty() || !schema.response.empty();
   convert_tool_conventions(chat,
                            /*may_list_calls=*/reads_answers && has_response_field && !schema.response.ends_with(kWholeList));
+  if (field_text(record, schema.tools) == "[]") {
+    chat.tools = jinja::Value::list({});  // which keeps the default tools out
+  }
   chat.unused_fields = fields_outside(record, schema);
   std::erase_if(chat.unused_fields, is_template_field);
   std::ranges::move(template_variables_of(record), std::back_inserter(chat.variables));

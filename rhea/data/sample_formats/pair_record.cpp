@@ -14,7 +14,6 @@
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/sample_formats/column_advice.h"
 #include "rhea/data/sample_formats/gemini_record.h"
-#include "rhea/data/sample_formats/logs/api_bodies.h"
 #include "rhea/data/sample_formats/logs/logged_messages.h"
 #include "rhea/data/sample_formats/logs/logged_reply.h"
 #include "rhea/data/sample_formats/logs/logged_request.h"
@@ -253,7 +252,6 @@ class PairReader {
       const ChatRecord request = LoggedRequest(field).read();
       is_logged_ = true;
       pair_.defect = request.defect;
-      pair_.warnings.insert(request.warnings.begin(), request.warnings.end());
       messages.insert(messages.end(), request.messages.begin(), request.messages.end());
       pair_.tools = request.tools;
       return messages;

@@ -10,7 +10,6 @@
 #include "rhea/data/sample_formats/column_map.h"
 
 #include <array>
-#include <set>
 
 namespace rhea {
 
@@ -19,7 +18,6 @@ struct PairRecord {
   jinja::Value tools = {};
   std::vector<std::string> unused_fields = {};
   std::string defect = {};  // why the record must be skipped; then there are no chats
-  std::set<std::string> warnings = {};
 };
 
 struct TextPair {

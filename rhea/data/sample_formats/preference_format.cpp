@@ -61,7 +61,6 @@ class PreferenceFormat : public SampleFormat {
     };
     Sample chosen = render(pair.chats[0]);
     Sample rejected = render(pair.chats[1]);
-    chosen.warnings.merge(pair.warnings);
     chosen.unused_fields = std::move(pair.unused_fields);
     std::erase_if(chosen.unused_fields, is_template_field);
     return {.samples = {std::move(chosen), std::move(rejected)}, .hashes = hashes};

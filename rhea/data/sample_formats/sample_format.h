@@ -26,17 +26,24 @@
 
 namespace rhea {
 
+// The bodies of a logged call.
+struct Envelopes {
+  bool request = false;
+  bool reply = false;
+};
+
 // All that tokenizing needs of a record, from one reading of it.
 struct RecordSamples {
   std::vector<Sample> samples = {};
   PromptHashes hashes = {};
   std::vector<PromptHashes> sample_hashes = {};  // where the samples are pieces of a chat
-  std::optional<int> envelopes = {};             // how many of prompt and response were an API's; none if it is no logged call
-  bool has_plain_prompt = false;                 // it is no request, and no remnant of one
+  bool is_skipped = false;                       // a warning of its only sample says why
+  Envelopes envelopes = {};                      // that its prompt and response were taken out of
+  Envelopes missing_envelopes = {};              // where its bare text may be what a failed call has left
 };
 
 inline RecordSamples skipped_record(const std::string& defect) {
-  return {.samples = {{.text = "", .warnings = {"skipped, because " + defect}}}};
+  return {.samples = {{.text = "", .warnings = {"skipped, because " + defect}}}, .is_skipped = true};
 }
 
 class SampleFormat {

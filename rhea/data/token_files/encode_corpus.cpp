@@ -37,25 +37,14 @@ std::string_view file_of_row(const DocumentPart& row) {
   return std::string_view(row.place).substr(0, row.place.find_last_not_of("0123456789"));
 }
 
-// Takes neighboring records of one file. Where more than two thirds have an envelope, the bare text of another is what a failed
-// call has left, whatever its words. A failed call keeps its request, so plain prompts are compared only with each other.
-void skip_text_among_envelopes(std::span<RecordSamples> records) {
-  for (const bool is_plain : {true, false}) {
-    const auto count_with = [&](int least) {
-      return std::ranges::count_if(
-          records, [&](const RecordSamples& record) { return record.has_plain_prompt == is_plain && record.envelopes >= least; });
-    };
-    int usual = 0;
-    while (3 * count_with(usual + 1) > 2 * count_with(0)) {
-      ++usual;
-    }
-    for (RecordSamples& record : records) {
-      if (record.has_plain_prompt == is_plain && record.envelopes.value_or(usual) < usual) {
-        record = skipped_record("it has bare text where the other records have an API's request or reply, as a failed call does");
-      }
-    }
-  }
-}
+constexpr const char* kBareText =
+    "skipped, because it has bare text where other calls of its file have an API's request or reply, as a failed call does. To "
+    "train on such text, add mark= to dataset.column_map";
+
+struct RowEnvelopes {
+  Envelopes present;
+  Envelopes missing;
+};
 
 // What a thread makes of a bundle of documents.
 struct EncodedDocuments {
@@ -65,6 +54,7 @@ struct EncodedDocuments {
   std::vector<std::size_t> ends = {};             // of documents, in ids
   std::vector<const DocumentPart*> sources = {};  // of each of those documents
   std::vector<PromptHashes> hashes = {};          // likewise
+  std::map<const DocumentPart*, RowEnvelopes> envelopes = {};
 };
 
 // Something to warn of.
@@ -89,11 +79,9 @@ class Encoding {
       std::vector<DocumentPart> bundle;
       for (std::uint64_t turn = 0; take(bundle, turn);) {
         EncodedDocuments encoded{.turn = turn};
-        const std::vector<RecordSamples> records = read_rows(parser, bundle);
-        for (std::size_t i = 0; i < bundle.size(); ++i) {
-          const DocumentPart& part = bundle[i];
+        for (DocumentPart& part : bundle) {
           if (options_.format != nullptr) {
-            encode_row(part, records[i], encoded);
+            encode_row(part, read_row(parser, part), encoded);
           } else {
             encode_text(part, encoded);
           }
@@ -116,16 +104,16 @@ class Encoding {
     if (error_) {
       std::rethrow_exception(error_);
     }
-    const std::vector<std::string> left_out = describe_rows_left_out(), examples = describe_examples();
-    if (documents_written_ == 0 && !left_out.empty()) {
-      fail_usage("there is nothing to train on: {}{}{}", fmt::join(left_out, ". "), examples.empty() ? "" : ". ",
-                 fmt::join(examples, ". "));
+    std::vector<std::string> of_rows = describe_rows_left_out();
+    std::ranges::move(describe_examples(), std::back_inserter(of_rows));
+    if (documents_written_ == 0 && !of_rows.empty()) {
+      fail_usage("there is nothing to train on: {}", fmt::join(of_rows, ". "));
     }
     EncodingReport report = {.changed_texts = changed_.count,
-                             .rows_without_target = without_target_.count,
+                             .rows_without_target = without_target_.count + skipped_.count,
                              .rows_without_mask = without_mask_.count,
                              .warnings = describe_texts()};
-    for (const auto& more : {documents_.warnings(), examples, describe_bare_texts(), left_out}) {
+    for (const auto& more : {documents_.warnings(), of_rows}) {
       report.warnings.insert(report.warnings.end(), more.begin(), more.end());
     }
     for (const std::string& warning : report.warnings) {
@@ -168,20 +156,12 @@ class Encoding {
     }
   }
 
-  // Returns none for plain text.
-  std::vector<RecordSamples> read_rows(JsonParser& parser, std::vector<DocumentPart>& rows) const {
-    std::vector<RecordSamples> records;
-    for (std::size_t i = 0, first_of_file = 0; options_.format != nullptr && i < rows.size(); ++i) {
-      const JsonView view = parser.parse(rows[i].place, rows[i].text);
-      if (!view.is_object()) {
-        view.refuse("expected an object");
-      }
-      records.push_back(options_.format->read_samples(view));
-      if (i + 1 == rows.size() || file_of_row(rows[i]) != file_of_row(rows[i + 1])) {
-        skip_text_among_envelopes(std::span(records).subspan(std::exchange(first_of_file, i + 1)));
-      }
+  RecordSamples read_row(JsonParser& parser, DocumentPart& row) const {
+    const JsonView view = parser.parse(row.place, row.text);
+    if (!view.is_object()) {
+      view.refuse("expected an object");
     }
-    return records;
+    return options_.format->read_samples(view);
   }
 
   // A document for each sample, or nothing if one of them has no target or no exact mask.
@@ -189,6 +169,10 @@ class Encoding {
     const std::vector<Sample>& samples = record.samples;
     std::size_t begin = encoded.ids.size(), document = encoded.ends.size();
     note_warnings(samples, row.place);
+    if (record.is_skipped) {
+      note(skipped_, row.place);
+      return;
+    }
     for (const Sample& sample : samples) {
       const MaskResult result = encode_sample(tokenizer_, sample, encoded.ids, encoded.targets);
       if (result != MaskResult::kExact) {
@@ -210,30 +194,26 @@ class Encoding {
       encoded.hashes.push_back(record.sample_hashes.empty() ? record.hashes : record.sample_hashes[i]);
       encoded.hashes.back().record = record_hash;
     }
-    note_envelopes(record, row);
+    encoded.envelopes[&row] = {record.envelopes, record.missing_envelopes};
   }
 
-  void note_envelopes(const RecordSamples& record, const DocumentPart& row) {
-    if (record.envelopes) {
-      const std::lock_guard lock(write_mutex_);
-      ++by_envelopes_[{std::string(file_of_row(row)), record.has_plain_prompt}]
-            .try_emplace(*record.envelopes, Finding{.example = row.place})
-            .first->second.count;
+  // Returns the rows that lack an envelope which their file has in this bundle or an earlier one. Takes bundles in their order.
+  std::set<const DocumentPart*> find_failed_calls(const EncodedDocuments& encoded) {
+    for (const auto& [row, own] : encoded.envelopes) {
+      Envelopes& of_file = envelopes_of_files_[std::string(file_of_row(*row))];
+      of_file.request |= own.present.request;
+      of_file.reply |= own.present.reply;
     }
-  }
-
-  // What skip_text_among_envelopes() has left, as it does where failures come in a row.
-  std::vector<std::string> describe_bare_texts() const {
-    std::vector<std::string> sentences;
-    for (const auto& [file, kinds] : by_envelopes_) {
-      if (const Finding& barest = kinds.begin()->second; kinds.size() > 1) {
-        sentences.push_back(fmt::format(
-            "{} examples have bare text where others of their file have an API's request or reply (see {}). They are trained on, "
-            "so remove them if they are failed calls",
-            with_thousands(barest.count), barest.example));
+    std::set<const DocumentPart*> failed;
+    for (const auto& [row, own] : encoded.envelopes) {
+      const Envelopes& of_file = envelopes_of_files_.at(std::string(file_of_row(*row)));
+      if ((own.missing.request && of_file.request) || (own.missing.reply && of_file.reply)) {
+        failed.insert(row);
+        ++example_warnings_.try_emplace(kBareText, Finding{.example = row->place}).first->second.count;
+        ++skipped_.count;
       }
     }
-    return sentences;
+    return failed;
   }
 
   void note(Finding& finding, const std::string& example, std::int64_t count = 1) {
@@ -334,9 +314,11 @@ class Encoding {
     if (error_) {
       return;
     }
+    const std::set<const DocumentPart*> failed_calls = find_failed_calls(encoded);
     std::size_t done = 0;
     for (std::size_t i = 0; i < encoded.ends.size(); ++i) {
-      const bool is_stored = append(encoded, done, encoded.ends[i], /*ends_document=*/true);
+      const bool is_stored =
+          !failed_calls.contains(encoded.sources[i]) && append(encoded, done, encoded.ends[i], /*ends_document=*/true);
       if (is_stored && options_.columns != nullptr) {
         options_.columns->add(encoded.sources[i]->columns, encoded.sources[i]->weight, encoded.hashes[i]);
       }
@@ -395,10 +377,10 @@ class Encoding {
   bool begins_document_ = true;  // what is written next
   std::exception_ptr error_;
   std::atomic<bool> failed_ = false;
-  Finding not_utf8_, changed_;             // texts, but of not_utf8_ bytes
-  Finding without_target_, without_mask_;  // rows
+  Finding not_utf8_, changed_;                       // texts, but of not_utf8_ bytes
+  Finding without_target_, without_mask_, skipped_;  // rows
   std::map<std::string, Finding> example_warnings_;
-  std::map<std::pair<std::string, bool>, std::map<int, Finding>> by_envelopes_;  // trained rows, by file and kind of prompt
+  std::map<std::string, Envelopes> envelopes_of_files_;
   std::set<std::string> unused_fields_;
   std::int64_t examples_ = 0, documents_written_ = 0;
 };

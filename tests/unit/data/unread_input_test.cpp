@@ -155,7 +155,7 @@ TEST_F(UnreadInput, AChangedRecordGivesTheCleanTokensASkipOrAnError) {
     try {
       if (const std::string tokens = tokens_of(others + record.line()); tokens != all) {
         EXPECT_GT(change, RecordChange::kPrinted);
-        EXPECT_THAT_SAYS(log_, "1 records are left out");
+        EXPECT_THAT_SAYS(log_, "1 of 4 examples: skipped");
         EXPECT_EQ(tokens, tokens_of(others));
       }
     } catch (const Error& error) {

@@ -165,9 +165,7 @@ std::string enclosing_reply_defect(const JsonView& record, std::string_view path
 }
 
 std::string failed_call_defect(const JsonView& record) {
-  const bool has_failed_status = is_spelling_of(scalar_member(record, {"status"}),
-                                                {"error", "failed", "failure", "timeout", "incomplete", "cancelled", "canceled"});
-  if (reports_api_error(record) || has_failed_status || is_spelling_of(scalar_member(record, {"success", "ok"}), {"false"})) {
+  if (reports_api_error(record)) {
     return "the logged call has failed";
   }
   if (!scalar_member(record, {"previous_response_id"}).empty()) {

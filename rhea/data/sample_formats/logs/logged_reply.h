@@ -22,7 +22,7 @@ std::string_view find_reply_field(const JsonView& record, std::string_view promp
 // Also finds a bare message in a field that is named as a response.
 std::string_view find_reply_to_messages(const JsonView& record, std::string_view messages);
 
-// Returns a defect if the record's own fields say that its call failed or did not end normally.
+// Returns a defect if the record's own fields hold an API's error, or say that its call did not end normally.
 std::string failed_call_defect(const JsonView& record);
 
 // Tells whether the map's path to the response begins in a field that holds an error.

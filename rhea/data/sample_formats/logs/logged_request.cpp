@@ -7,7 +7,6 @@
 #include "rhea/core/text.h"
 #include "rhea/data/pictures/media_references.h"
 #include "rhea/data/sample_formats/gemini_record.h"
-#include "rhea/data/sample_formats/logs/api_bodies.h"
 #include "rhea/data/sample_formats/logs/logged_messages.h"
 #include "rhea/data/sample_formats/logs/logged_reply.h"
 #include "rhea/data/sample_formats/record_fields.h"
@@ -47,9 +46,29 @@ bool has_request_shape(const JsonView& body) {
   return input_of_request(body) && (names_model(body) || has_generation_setting(body) || holds_dialogue(body));
 }
 
+bool has_only_members(const JsonView& object, MemberNames known) {
+  return std::ranges::all_of(object.names(),
+                             [&](std::string_view name) { return !object.has(name) || is_spelling_of(name, known); });
+}
+
+bool is_bare_user_message(const JsonView& object) {
+  const bool has_no_data =
+      scalar_member(object, {"type"}) == "message" || has_only_members(object, {"role", "content", "name", "annotations"});
+  return scalar_member(object, {"role"}) == "user" && object.has("content") && has_no_data;
+}
+
+// A prompt may also be JSON with a key "messages" or "input", such as a chat to judge beside its rubric.
 bool can_only_be_request(const JsonView& body) {
-  const bool is_plain_dialogue = (names_model(body) || body.names().size() == 1) && holds_dialogue(body);
-  return is_plain_dialogue || has_generation_setting(body) || has_only_request_members(body);
+  if (has_generation_setting(body) || is_bare_user_message(body) || (names_model(body) && body.has("previous_response_id"))) {
+    return true;
+  }
+  const bool has_only_api_members =
+      has_only_members(body, {"model", "messages", "input", "instructions", "system", "tools", "functions", "parallel_tool_calls",
+                              "temperature", "stream", "store", "metadata", "text", "reasoning", "include", "user"});
+  if (holds_dialogue(body)) {
+    return names_model(body) || body.names().size() == 1 || has_only_api_members;
+  }
+  return names_model(body) && has_only_api_members && body.has("input") && body["input"].is_string();
 }
 
 bool is_named_as_request(const JsonView& value) {
@@ -89,24 +108,19 @@ bool is_read_member(const JsonView& body, const JsonView& value) {
          value.key() == system_of_request(body).value_or(body).key();
 }
 
-// Settings are numbers and single words. Other text may have been a part of the prompt, or may be a date or a user's name.
-void warn_of_unread_members(const JsonView& body, std::set<std::string>& warnings) {
-  for (const auto& [name, value] : body.fields()) {
-    if ((value.is_string() ? holds_prose(value) : lists_prose(name, value)) && !is_read_member(body, value)) {
-      warnings.insert(fmt::format("the logged request has text in {:?}, which the model does not see", name));
-    }
+// Providers show these members to the model. Any other text is a logger's note, such as a date.
+bool holds_context(std::string_view name, const JsonView& value) {
+  if (is_spelling_of(name, {"documents", "context", "preamble", "suffix"})) {
+    return holds_prose(value);
   }
-}
-
-// A list of mere strings may be tags.
-bool is_list_of_strings(const JsonView& value) {
-  return value.is_array() && std::ranges::all_of(value.items(), &JsonView::is_string);
+  const bool may_be_tags = value.is_array() && std::ranges::all_of(value.items(), &JsonView::is_string);
+  return !may_be_tags && lists_prose(name, value);
 }
 
 // The reply may depend on documents, earlier turns or a system prompt that the example would lack.
 std::string unread_context_defect(const JsonView& body) {
   for (const auto& [name, value] : body.fields()) {
-    if (lists_prose(name, value) && !is_list_of_strings(value) && !is_read_member(body, value)) {
+    if (holds_context(name, value) && !is_read_member(body, value)) {
       return fmt::format("the logged request has text in {:?}, which Rhea does not read. Move it into the messages, or remove it",
                          name);
     }
@@ -196,7 +210,6 @@ ChatRecord read_request_body(const JsonView& body) {
   if (const auto system = system_of_request(body); system && !system_text(*system).empty()) {
     request.messages.insert(request.messages.begin(), make_message("system", system_text(*system)));
   }
-  warn_of_unread_members(body, request.warnings);
   return request;
 }
 
@@ -228,7 +241,6 @@ void LoggedRequest::search(const JsonView& value, int level) {
   }
   if (body_) {
     is_certain_ = is_certain_ || is_named_as_request(value);
-    wrappers_.push_back(*object);
   }
 }
 
@@ -245,11 +257,7 @@ ChatRecord LoggedRequest::read() const {
     }
   }
   try {
-    ChatRecord request = read_request_body(*body_);
-    for (const JsonView& wrapper : wrappers_) {
-      warn_of_unread_members(wrapper, request.warnings);
-    }
-    return request;
+    return read_request_body(*body_);
   } catch (const Error&) {
     return {.defect = kUnreadableCall};
   }

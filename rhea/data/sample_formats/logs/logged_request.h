@@ -25,7 +25,6 @@ class LoggedRequest {
   std::list<JsonParser> parsers_;  // a wrapper may hold the body as text
   std::optional<JsonView> body_;
   bool is_certain_ = false;
-  std::vector<JsonView> wrappers_;
 };
 
 // Tells whether the object has a member that only steers a language model, such as a limit of tokens.

@@ -183,6 +183,21 @@ std::vector<jinja::Value> unwrapped_results(const jinja::Value& message) {
   return results;
 }
 
+jinja::Value nested_function(const jinja::Value& tool) {
+  const bool is_anthropic = !get_field(tool, "input_schema").is_none();
+  const bool is_flat = string_field(tool, "type") == "function" && !string_field(tool, "name").empty();
+  if (!(is_anthropic || is_flat) || !get_field(tool, "function").is_none()) {
+    return tool;
+  }
+  std::vector<std::pair<std::string, jinja::Value>> members;
+  for (const auto& [name, value] : tool.dictionary()->items) {
+    if (name != "type" && name != "cache_control" && !value.is_none()) {
+      members.emplace_back(name == "input_schema" ? "parameters" : name, value);
+    }
+  }
+  return jinja::Value::dictionary({{"type", "function"}, {"function", jinja::Value::dictionary(std::move(members))}});
+}
+
 }  // namespace
 
 bool holds_functions(const JsonView& field) {
@@ -230,6 +245,15 @@ jinja::Value with_listed_calls(const jinja::Value& response) {
     return response;
   }
   return message_with_calls("", std::move(calls));
+}
+
+jinja::Value with_nested_functions(const jinja::Value& tools) {
+  if (!tools.is_list_or_tuple()) {
+    return tools;
+  }
+  std::vector<jinja::Value> nested = tools.sequence()->items;
+  std::ranges::transform(nested, nested.begin(), nested_function);
+  return jinja::Value::list(std::move(nested));
 }
 
 }  // namespace rhea

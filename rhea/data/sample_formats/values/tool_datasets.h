@@ -20,4 +20,7 @@ ChatRecord read_glaive_record(const JsonView& record);
 // Turns a text that is a JSON list of calls, as `rhea predict` writes them, into those calls.
 jinja::Value with_listed_calls(const jinja::Value& response);
 
+// Returns the tools in the form of chat completions, which the server's clients send.
+jinja::Value with_nested_functions(const jinja::Value& tools);
+
 }  // namespace rhea
