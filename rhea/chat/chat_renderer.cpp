@@ -231,6 +231,13 @@ bool ChatRenderer::is_rendered_prompt(std::string_view text) const {
   return request.find_first_of("<[") != std::string_view::npos && text.find(request) != std::string_view::npos;
 }
 
+jinja::Value ChatRenderer::tools_of(const jinja::Value& own_tools) const {
+  if (own_tools.is_none()) {
+    return default_tools_;
+  }
+  return own_tools.truth() ? own_tools : jinja::Value();
+}
+
 const ChatRenderer& ChatRenderer::renderer_for(const jinja::Value& tools) const {
   return tool_renderer_ && !tools.is_none() ? *tool_renderer_ : *this;
 }

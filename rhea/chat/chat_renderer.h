@@ -59,7 +59,7 @@ class ChatRenderer {
  private:
   ChatRenderer(const ChatOptions& options, ChatTemplate chat, const ChatInput& fixed, const Tokenizer& tokenizer);
 
-  jinja::Value tools_of(const jinja::Value& own_tools) const { return own_tools.is_none() ? default_tools_ : own_tools; }
+  jinja::Value tools_of(const jinja::Value& own_tools) const;  // an empty list stands for none
   const ChatRenderer& renderer_for(const jinja::Value& tools) const;
   Sample render_at(Chat chat, const std::string& place, TrainOn train_on, std::vector<jinja::Value>* rest) const;
   Sample render_chat(Chat chat, TrainOn train_on, std::vector<jinja::Value>* rest) const;

@@ -314,6 +314,9 @@ PromptRow PromptReader::read(const JsonView& record, std::set<std::string>* warn
   if (chat.messages.empty() && chat.defect.empty()) {
     chat.defect = "it has no prompt";
   }
+  if (!chat.tools.truth() && task_.source.tools.empty()) {
+    chat.tools = {};  // some templates announce even an empty list
+  }
   return {.place = record.file(),
           .json = {},
           .messages = std::move(chat.messages),
