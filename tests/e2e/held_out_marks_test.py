@@ -64,6 +64,14 @@ def test_only_later_records_have_the_mark():
     assert trained_words("a.jsonl") == {"TRAINROW"}
 
 
+def test_the_mark_may_be_in_the_metadata():
+    splits = ["train"] * 20 + ["test"]
+    write_records(
+        "a.jsonl", [{"prompt": f"{s.upper()}ROW {i}", "response": "a", "metadata": {"split": s}} for i, s in enumerate(splits)]
+    )
+    assert trained_words("a.jsonl") == {"TRAINROW"}
+
+
 def test_marks_without_training_rows_stop():
     data = write("a.csv", rows("DEVROW", 30, "dev") + rows("TESTROW", 10, "test"), "split")
     require_error(inspect(data, *COLUMNS, check=False), "would be trained on")

@@ -189,13 +189,13 @@ Paths local_split(const DatasetRoot& root, Paths files, const std::string& split
 }
 
 // The datasets library takes only the shards where there are some.
-void warn_of_loose_files(const DatasetRoot& root, const Paths& all, const Paths& chosen) {
+void warn_of_loose_files(const DatasetRoot& root, const Paths& files) {
   const auto name_of_file = [&root](const fs::path& file) { return file.lexically_relative(root.path).string(); };
   const auto is_shard = [&](const fs::path& file) { return !sharded_split(name_of_file(file)).empty(); };
   const auto is_loose = [&](const fs::path& file) {
     return has_record_format(file) && !is_shard(file) && split_of(name_of_file(file)) == "train";
   };
-  if (const auto file = std::ranges::find_if(all, is_loose); file != all.end() && std::ranges::any_of(chosen, is_shard)) {
+  if (const auto file = std::ranges::find_if(files, is_loose); file != files.end() && std::ranges::any_of(files, is_shard)) {
     warn_about("data", "{}: leaving out {}, which is not one of the shards in data/. To read it, add it to dataset.path",
                root.name, name_of_file(*file));
   }
@@ -248,15 +248,14 @@ Paths choose_data_files(const DatasetRoot& root, Paths files, const std::string&
     }
     return saved_files(root.path);
   }
-  const Paths all = files;
+  if (split.empty() && log_rank() == 0) {
+    warn_of_loose_files(root, files);
+  }
   prefer_files(root, files, sharded_split);
   skip_media_files(root, files);
   const auto choose = is_hub_dataset(root.name) ? repository_split : local_split;
   Paths chosen = choose(root, std::move(files), split);
   reject_unsupported_files(root, chosen);
-  if (split.empty() && log_rank() == 0) {
-    warn_of_loose_files(root, all, chosen);
-  }
   return chosen;
 }
 

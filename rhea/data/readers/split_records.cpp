@@ -3,9 +3,9 @@
 #include "rhea/core/lower_case.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/core/text.h"
-#include "rhea/data/files/dataset_splits.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/readers/record_formats.h"
+#include "rhea/hub/split_names.h"
 
 namespace rhea {
 namespace {
@@ -46,7 +46,8 @@ class SplitRecords : public RecordFilter {
 }  // namespace
 
 std::optional<std::string> split_of_record(const JsonView& record) {
-  const auto cell = record.is_object() ? find_field(record, kSplitColumn) : std::nullopt;
+  const char* path = record.is_object() && find_field(record, kSplitColumn) ? kSplitColumn : "metadata.split";
+  const auto cell = record.is_object() ? find_field(record, path) : std::nullopt;
   if (!cell) {
     return std::nullopt;
   }
@@ -55,7 +56,7 @@ std::optional<std::string> split_of_record(const JsonView& record) {
 }
 
 bool is_training_split(const std::string& split) {
-  return split_of(lower_case(split) + ".csv") == "train";
+  return split_keyword(lower_case(split)) == "train";
 }
 
 bool is_in_split(const JsonView& record, const std::string& split) {

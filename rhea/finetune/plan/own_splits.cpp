@@ -5,12 +5,12 @@
 #include "rhea/core/log.h"
 #include "rhea/core/lower_case.h"
 #include "rhea/core/printable.h"
-#include "rhea/data/files/dataset_splits.h"
 #include "rhea/data/readers/split_records.h"
 #include "rhea/data/readers/tables/table_reader.h"
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/data/sample_formats/column_map.h"
 #include "rhea/finetune/plan/split_marks.h"
+#include "rhea/hub/split_names.h"
 
 #include <fmt/ranges.h>
 
@@ -61,7 +61,7 @@ void log_other_splits(const DatasetConfig& dataset) {
     for (const auto& [split, rows] : count_other_splits(*open_records(file, "", read_options(dataset), {.names = header}))) {
       const std::string text = fmt::format("{}: {} rows are not trained on, because their split is {:?} instead of {:?}",
                                            file.path.string(), with_thousands(rows), split, dataset.split);
-      if (split_of(split + ".csv").empty() || is_training_split(split)) {
+      if (split_keyword(split).empty() || is_training_split(split)) {
         log_warning("{}", text);
       } else {
         log_info("{}", text);
@@ -87,8 +87,7 @@ void choose_validation_rows(const SplitColumn& column, bool chooses, ValidationC
   }
 }
 
-bool adopt_split_column(TrainConfig& config, bool chooses_training, bool chooses_validation) {
-  const SplitColumn column = read_split_column(config.dataset);
+bool adopt_split_column(TrainConfig& config, const SplitColumn& column, bool chooses_training, bool chooses_validation) {
   const std::set<std::string> values = values_of(column);
   const std::string train = training_split(values);
   if (!chooses_training || train.empty() || values.size() < 2) {
@@ -118,19 +117,20 @@ bool adopt_own_splits(TrainConfig& config, const KeyTable& keys, bool may_choose
   const auto is_folder = [](const std::string& path) { return std::filesystem::is_directory(path); };
   const bool wants_training_data = !keys.is_given("dataset.split") || is_training_split(dataset.split);
   if (!is_surveyed(dataset)) {
-    if (wants_training_data && is_small_local_stream(dataset)) {
-      reject_test_data(dataset);
+    if (const auto column = wants_training_data ? read_split_column_of_stream(dataset) : std::nullopt) {
+      reject_test_data(dataset, *column);
     }
     return false;
   }
+  const SplitColumn column = has_local_records(dataset) ? read_split_column(dataset) : SplitColumn();
   bool has_changed = false;
   if (chooses && std::ranges::all_of(dataset.path, is_folder) && has_validation_files(dataset)) {
     config.validation.split = "validation";
-  } else if (has_local_records(dataset)) {
-    has_changed = adopt_split_column(config, !keys.is_given("dataset.split"), chooses);
+  } else {
+    has_changed = adopt_split_column(config, column, !keys.is_given("dataset.split"), chooses);
   }
   if (wants_training_data) {
-    reject_test_data(dataset);
+    reject_test_data(dataset, has_changed ? read_split_column(dataset) : column);
   }
   if (!keys.is_given("dataset.split") && has_local_records(dataset)) {
     reject_unclear_splits(dataset);

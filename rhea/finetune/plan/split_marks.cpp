@@ -6,6 +6,7 @@
 #include "rhea/data/files/byte_stream.h"
 #include "rhea/data/files/dataset_splits.h"
 #include "rhea/data/readers/field_names.h"
+#include "rhea/data/readers/passages.h"
 #include "rhea/data/readers/split_records.h"
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/data/sample_formats/column_map.h"
@@ -181,22 +182,22 @@ SplitColumn read_split_column(DatasetConfig dataset) {
 
 std::string value_that_means(const std::set<std::string>& values, std::string_view split) {
   const auto means_it = [split](const std::string& value) {
-    return split_named_by(value) == split || split_of(value + ".csv") == split;
+    return split_named_by(value) == split || split_keyword(value) == split;
   };
   const auto found = std::ranges::find_if(values, means_it);
   return found == values.end() ? "" : *found;
 }
 
-bool is_small_local_stream(const DatasetConfig& dataset) {
-  std::uint64_t bytes = 0;
-  const bool is_local = dataset.streaming && !dataset.path.empty() && std::ranges::none_of(dataset.path, is_hub_dataset);
-  const auto add_sizes = [&] {
-    for (const SourceFile& file : dataset_files(dataset, dataset.path)) {
-      bytes += file.size;
-    }
-  };
-  // A damaged file stops a stream only when its turn comes.
-  return is_local && !failure_of(add_sizes) && bytes <= kMostSearchedBytes && !failure_of([&] { read_split_column(dataset); });
+std::optional<SplitColumn> read_split_column_of_stream(const DatasetConfig& dataset) {
+  std::optional<SplitColumn> column;
+  if (dataset.streaming && !dataset.path.empty() && std::ranges::none_of(dataset.path, is_hub_dataset)) {
+    failure_of([&] {  // a damaged file stops a stream only when its turn comes
+      if (total_bytes(dataset_files(dataset, dataset.path)) <= kMostSearchedBytes) {
+        column = read_split_column(dataset);
+      }
+    });
+  }
+  return column;
 }
 
 bool has_local_records(const DatasetConfig& dataset) {
@@ -204,13 +205,13 @@ bool has_local_records(const DatasetConfig& dataset) {
          std::ranges::any_of(dataset_files(dataset, dataset.path), is_records, &SourceFile::kind);
 }
 
-void reject_test_data(const DatasetConfig& dataset) {
+void reject_test_data(const DatasetConfig& dataset, const SplitColumn& column) {
   for (const std::string& path : dataset.path) {
     if (!is_hub_dataset(path) && !std::filesystem::is_regular_file(path)) {
       reject_held_out_files(dataset, path);
     }
   }
-  for (const auto& [path, values] : has_local_records(dataset) ? read_split_column(dataset) : SplitColumn()) {
+  for (const auto& [path, values] : column) {
     if (const std::string test = value_that_means(values, "test"); !test.empty()) {
       fail_usage(
           "{}: rows with {:?} in the column {:?} would be trained on. Name the training rows with dataset.split, or take all "

@@ -4,6 +4,7 @@
 #include "rhea/config/dataset_config.h"
 
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -21,12 +22,12 @@ std::string value_that_means(const std::set<std::string>& values, std::string_vi
 
 bool has_local_records(const DatasetConfig& dataset);
 
-// A stream is not surveyed, but a small one can be read in advance.
-bool is_small_local_stream(const DatasetConfig& dataset);
+// A stream is not surveyed, but a small one can be read in advance. Returns nothing for any other dataset.
+std::optional<SplitColumn> read_split_column_of_stream(const DatasetConfig& dataset);
 
 // Both throw UsageError. The first looks at what will be trained on, however it was chosen. The second finds marks that choose
 // nothing: a column of splits under another name, and a file like train.csv that belongs to no split.
-void reject_test_data(const DatasetConfig& dataset);
+void reject_test_data(const DatasetConfig& dataset, const SplitColumn& column);
 void reject_unclear_splits(const DatasetConfig& dataset);
 
 }  // namespace rhea
