@@ -74,19 +74,6 @@ ExampleLengths measure_records(const DatasetConfig& dataset, std::int64_t most_t
   return lengths;
 }
 
-// Plain text is split and loses nothing, and short records are not worth loading the tokenizer.
-bool may_exceed(const DatasetConfig& dataset, std::int64_t seq_len) {
-  if (dataset.format == "text") {
-    return false;
-  }
-  const auto bytes_of = [](const JsonView& record) { return std::pair(std::ssize(record.to_json()), 0); };
-  const std::int64_t bytes = measure_records(dataset, /*most_tokens=*/0, bytes_of).needed;
-  const std::int64_t copies = dataset.format.starts_with("preference") ? 2 : 1;  // of the prompt
-  constexpr std::int64_t kOfChatTemplate = 512;                                  // tokens, such as its instructions for tools
-  const std::int64_t added = kOfChatTemplate + std::ssize(dataset.system_prompt) + std::ssize(dataset.tools);
-  return dataset.prompt_template != DatasetConfig().prompt_template || copies * (bytes + added) >= seq_len;
-}
-
 // In GRPO, a sequence holds a completion in place of the reference.
 std::int64_t completion_room(const FinetuneConfig& config) {
   const auto* grpo = dynamic_cast<const GrpoConfig*>(&config);
@@ -110,8 +97,8 @@ ExampleLengths measure_examples(const FinetuneConfig& config) {
   const DatasetConfig dataset = resolve_format(config.dataset);
   const bool has_small_steps = is_table(dataset) || counts_pairs(config);
   const std::int64_t room = completion_room(config);
-  if (!has_small_steps && !reads_pictures(dataset) && !may_exceed(dataset, config.training.seq_len - room)) {
-    return {};
+  if (!has_small_steps && dataset.format == "text") {
+    return {};  // plain text is split, and loses nothing
   }
   Pretrained header = open_model_header(config.model.path, /*needs_tokenizer=*/true, *saved_runs_of(config.job));
   apply_image_tokens(config, header);
