@@ -145,14 +145,18 @@ DataLoaderOptions options_of_split(const RunExamples& data, Split split, const T
   return with_split(options, split, origin.dataset, data.validation, origin.corpora, tokenizer);
 }
 
-// Returns the held-out examples that the run did not score, because it had trained on their prompts before the data was edited.
-std::set<std::uint64_t> with_trained_prompts(const RunExamples& data, const TrainedExamples& record, const Tokenizer& tokenizer) {
-  if (!holds_out_examples(data.validation)) {
-    return {};
-  }
+// Returns the examples that only an earlier round, or the run before its data was edited, has trained on: those of the task
+// under any system prompt, and the run's held-out ones with any response.
+std::set<std::uint64_t> trained_only_earlier(const RunExamples& data, const TrainedExamples& record, const Task& task,
+                                             const Tokenizer& tokenizer) {
   const Corpora& corpora = data.all.origin->corpora;
   const TrainedExamples now = trained_examples("", corpora, options_of_split(data, Split::kTraining, tokenizer));
-  return without_trained({corpora, options_of_split(data, Split::kHeldOut, tokenizer)}, record, now).options.excluded;
+  std::set<std::uint64_t> trained =
+      trained_documents({task.origin != nullptr ? task.origin->corpora : Corpora(), {}}, record, now);
+  if (holds_out_examples(data.validation)) {
+    trained.merge(without_trained({corpora, options_of_split(data, Split::kHeldOut, tokenizer)}, record, now).options.excluded);
+  }
+  return trained;
 }
 
 // A picture that was saved again is another one, and may have moved to the other side of the split.
@@ -329,7 +333,7 @@ std::optional<std::vector<bool>> find_trained_examples(const DescribedModel& mod
   if ((!record && !texts) || (record && texts && has_changed_pictures(*data, *record, task))) {
     return std::nullopt;
   }
-  const auto edited = record && texts ? with_trained_prompts(*data, *record, tokenizer) : std::set<std::uint64_t>();
+  const auto edited = record && texts ? trained_only_earlier(*data, *record, task, tokenizer) : std::set<std::uint64_t>();
   std::vector<bool> is_trained;
   for (std::int64_t i = 0; i < task.size; ++i) {
     const Example example = task.example(i, kUnlimitedContext);

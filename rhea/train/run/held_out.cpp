@@ -149,12 +149,17 @@ DataLoader* drop_trained(DataLoader& validation, const TrainedExamples& earlier,
   return &validation;
 }
 
-// A validation set that the user has named stays as it is. build_validation_loader() has warned of what is in this run's data.
-void warn_of_trained(const DataLoader& validation, const TrainedExamples& earlier, const TrainedExamples& now) {
-  const HeldOutSet named{validation.corpora(), validation.options()};
-  if (const std::size_t count = trained_documents(named, earlier, now).size(); count > 0) {
-    log_warning("{} of {} validation examples were trained on earlier, so their scores are too optimistic", count,
-                total_of(named.corpora, &TokenCorpus::num_documents));
+// A validation set that the user has named stays whole if nothing else would be left of it.
+void drop_trained_of_named(DataLoader& validation, const TrainedExamples& earlier, const TrainedExamples& now) {
+  HeldOutSet named{validation.corpora(), validation.options()};
+  const std::int64_t all = named.num_examples();
+  named.options.excluded.merge(trained_documents(named, earlier, now));
+  std::erase_if(named.corpora, [&named](const auto& corpus) { return CorpusSplit(corpus, named.options).num_documents() == 0; });
+  if (named.corpora.empty()) {
+    log_warning("all {} validation examples were trained on earlier, so their scores are too optimistic", all);
+  } else if (named.num_examples() < all) {
+    log_warning("{} of {} validation examples were trained on earlier, so they are not scored", all - named.num_examples(), all);
+    validation.reset(named.corpora, named.options);
   }
 }
 
@@ -203,7 +208,7 @@ DataLoader* protect_held_out(const TrainConfig& config, const Tokenizer& tokeniz
     if (validation->options().split == Split::kHeldOut) {
       validation = drop_trained(*validation, earlier, now, /*has_path_key=*/!is_indexed(config));
     } else {
-      warn_of_trained(*validation, earlier, now);
+      drop_trained_of_named(*validation, earlier, now);
     }
   }
   if (validation != nullptr && holds_out_examples(config.validation) && !checkpointer.spec().data.knows_trained_examples) {
