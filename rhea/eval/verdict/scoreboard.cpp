@@ -48,9 +48,9 @@ bool metric_judges(const Scoreboard& board, const Metric& metric) {
   }
 }
 
-bool has_number_in_other_words(const Outcome& outcome) {
+bool is_right_in_other_words(const Outcome& outcome) {
   const auto exact = outcome.scores.find("exact_match");
-  return outcome.correct && outcome.scores.contains("number_match") && exact != outcome.scores.end() && exact->second == 0;
+  return outcome.correct && exact != outcome.scores.end() && exact->second == 0;
 }
 
 // Tells whether the metric would only count against the model that it is right in other words than the references.
@@ -59,7 +59,7 @@ bool measures_only_wording(const Metric& metric, const ModelResults& model, Task
     return model.metrics.front().name == kWinRate;
   }
   return traits_of(metric.name, kind).basis == MetricBasis::kTokenLoss &&
-         std::ranges::any_of(model.outcomes, has_number_in_other_words);
+         std::ranges::any_of(model.outcomes, is_right_in_other_words);
 }
 
 }  // namespace

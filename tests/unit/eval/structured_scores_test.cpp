@@ -64,6 +64,16 @@ TEST(StructuredScores, PrecisionAndRecallCountFields) {
   EXPECT_EQ(structured_metric(structured_outcomes({{R"({"a": 1})", "no"}}), "field_precision"), 0);
 }
 
+TEST(StructuredScores, ALabelMayHaveItsKeysInAnyOrder) {
+  const std::string label = R"({"a": 1, "b": 2})";
+  Task task{.kind = TaskKind::kLabels, .has_literal_references = true};
+  task.labels.try_emplace(label);
+  std::vector<Outcome> outcomes = {{.reference = label, .text = R"({"b": 2, "a": 1})"}};
+  add_structured_scores(task, outcomes);
+  EXPECT_EQ(outcomes[0].answer, label);
+  EXPECT_EQ(outcomes[0].scores["valid_label"], 1);
+}
+
 TEST(StructuredScores, OtherAnswersHaveNoStructure) {
   EXPECT_TRUE(structured_outcomes({{"42", "42"}, {"yes", "no"}, {R"({"a": 1})", ""}}).back().scores.empty());
   EXPECT_TRUE(structured_outcomes({{R"(["Rome", "Roma"])", "Rome"}}, /*is_literal=*/false).front().scores.empty());

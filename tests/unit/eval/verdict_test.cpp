@@ -70,6 +70,16 @@ TEST_F(Standings, WeighAMetricOfAnyName) {
   EXPECT_EQ(standing(), "mixed");
 }
 
+TEST_F(Standings, IgnoreTheLossOfAModelThatIsRightInOtherWords) {
+  tuned_ = answers(30, R"({"k":#})");
+  for (int i = 0; i < kExamples; ++i) {
+    base_[i].tokens = tuned_[i].tokens = 4;
+    base_[i].logprob = -1;
+    tuned_[i].logprob = -9;
+  }
+  EXPECT_EQ(standing(), "better");
+}
+
 TEST_F(Standings, IgnoreTheSpellingOfEqualValues) {
   base_ = answers(10);
   tuned_ = answers(30, R"({"k":#})");
