@@ -24,7 +24,7 @@ DTYPES = ("float32", "bfloat16")
 
 def pretrain(run: Path, *settings: str) -> list[dict[str, float]]:
     output = [f"job.dump_folder={run}", f"dataset.cache_folder={run.parent}/cache", "metrics.final_sample_tokens=0"]
-    measure([RHEA, "pretrain", "--config", "deepseek_v3/debugmodel", *output, *settings])
+    measure([RHEA, "pretrain", "--config", "deepseek_v3/debugmodel", "checkpoint.enable=false", *output, *settings])
     return [line for line in map(json.loads, (run / "metrics.jsonl").read_text().splitlines()) if "grad_norm" in line]
 
 

@@ -34,7 +34,8 @@ def run(program, *arguments, cores=None):
 
 def trained_tokens_per_second(tokenizer, texts, folder):
     run("rhea", "run", "pretrain", "--config", "llama3/debugmodel", f"tokenizer.path={tokenizer}", f"dataset.path={texts}",
-        f"job.dump_folder={folder}", f"dataset.cache_folder={folder}/cache", "training.steps=4", "metrics.final_plot=false")
+        f"job.dump_folder={folder}", f"dataset.cache_folder={folder}/cache", "training.steps=4", "metrics.final_plot=false",
+        "checkpoint.enable=false")
     speeds = [json.loads(line)["tps"] for line in (folder / "metrics.jsonl").read_text().splitlines()]
     return statistics.median(speeds[1:])
 
