@@ -175,7 +175,9 @@ void TrainingConfig::declare(KeyTable& keys) {
   keys.add("max_flops", &max_flops, "floating-point operations on all ranks together", at_least(0));
   keys.add("target_loss", &target_loss, "stop when the logged loss is this low", at_least(0));
   keys.add("max_norm", &max_norm,
-           "clip gradients to this norm; smaller values tame spikes but slow down learning; 0: no clipping", at_least(0));
+           "clip gradients to this norm; smaller values tame spikes; 0: no clipping, the default of a fine-tune with "
+           "dataset.weight_column",
+           at_least(0));
   keys.add("norm_type", &norm_type, "the norm that max_norm limits", one_of({"2", "inf"}));
   keys.add("dtype", &dtype,
            "dtype of the trained matrices and their gradients; bfloat16 halves their memory and rounds updates stochastically. "

@@ -10,6 +10,7 @@
 #include "rhea/config/spec/run_spec.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
+#include "rhea/core/json_view.h"
 #include "rhea/core/log_details.h"
 #include "rhea/core/log_filter.h"
 #include "rhea/core/shell_word.h"
@@ -212,6 +213,39 @@ void require_same_qat(const FinetuneConfig& config, const Provenance& recorded, 
   }
 }
 
+// Bundled configs spell out the defaults, which asks for nothing.
+bool is_chosen(const FinetuneConfig& config, const std::string& key, bool has_default_value) {
+  const auto origin = config.job.origins.find(key);
+  return origin != config.job.origins.end() &&
+         origin->second >= (has_default_value ? ValueOrigin::kCommandLine : ValueOrigin::kFile);
+}
+
+// Some modules, such as experts, may have a value of their own.
+void require_adapter_value(const JsonView& peft, std::string_view in_peft, const std::string& key, double value) {
+  const auto has_value = [value](const auto& module) { return module.second.number() == value; };
+  const bool is_in_pattern = peft.has(key + "_pattern") && std::ranges::any_of(peft[key + "_pattern"].fields(), has_value);
+  if (peft.has(in_peft) && peft[in_peft].number() != value && !is_in_pattern) {
+    fail_usage(
+        "the model has an adapter of {0} {1}, which this run would continue. Set adapter.{0}={1}. For a new adapter, first "
+        "merge this one with rhea export",
+        key, peft[in_peft].number());
+  }
+}
+
+void require_same_rank_and_alpha(const FinetuneConfig& config, const fs::path& adapter) {
+  const LoraConfig& own = config.adapter;
+  if (own.is_none() || !fs::exists(adapter / "adapter_config.json")) {
+    return;
+  }
+  const JsonFile file(adapter / "adapter_config.json");
+  if (is_chosen(config, "adapter.rank", own.rank == LoraConfig().rank)) {
+    require_adapter_value(file.top(), "r", "rank", static_cast<double>(own.rank));
+  }
+  if (is_chosen(config, "adapter.alpha", own.alpha == LoraConfig().alpha)) {
+    require_adapter_value(file.top(), "lora_alpha", "alpha", own.alpha);
+  }
+}
+
 void log_learning_rate(const FinetuneConfig& config, const Pretrained& base) {
   constexpr double kHighForAllWeights = 1e-4;
   const bool is_full = config.adapter.is_none();
@@ -298,6 +332,7 @@ Provenance plan_finetune_without_text(const FinetuneConfig& config, const RunFol
   provenance.qat_type = base.qat_type;
   if (folder.start().checkpoints.empty()) {
     if (!base.adapter.empty()) {
+      require_same_rank_and_alpha(config, base.adapter);
       provenance.pinned_base = keep_base_adapter(provenance.pinned_base, config.job.dump_folder, folder.is_writer());
     }
   } else {
@@ -325,6 +360,9 @@ Provenance plan_finetune_without_text(const FinetuneConfig& config, const RunFol
 Provenance plan_finetune(const FinetuneConfig& config, const RunFolder& folder, Pretrained& base, const Dataset& dataset,
                          const Tokenizer& tokenizer, const std::string& fingerprint) {
   learn_answer_end(base, config.dataset, dataset, tokenizer);
+  if (!folder.start().resumes) {
+    require_answer_end(base, config.dataset, dataset, tokenizer);
+  }
   const UsedTokens used = find_added_tokens(dataset, tokenizer);
   keep_response_tokens(config, used, tokenizer, base);
   record_prompt_settings(config.dataset, dataset, tokenizer, base);

@@ -3,7 +3,7 @@
 #include "rhea/chat/answer_end.h"
 #include "rhea/chat/find_template.h"
 #include "rhea/chat/harmony.h"
-#include "rhea/core/log.h"
+#include "rhea/core/error.h"
 #include "rhea/pretrained/pretrained.h"
 #include "rhea/train/build.h"
 
@@ -62,10 +62,13 @@ void learn_answer_end(Pretrained& base, const DatasetConfig& config, const Datas
   if (end && end == tokenizer.id_of(harmony::kReturn)) {
     learn(tokenizer.id_of(harmony::kCall));
   }
-  if (dataset.format != nullptr && !any_answer_ends(*dataset.corpora.front(), base.end_tokens)) {
-    log_warning(
-        "no answer in the data ends with a token that ends the model's answers. After training, the model may not know when to "
-        "stop. Choose a template whose answers end with such a token{}",
+}
+
+void require_answer_end(const Pretrained& base, const DatasetConfig& config, const Dataset& dataset, const Tokenizer& tokenizer) {
+  const auto has_end = [&base](const auto& corpus) { return any_answer_ends(*corpus, base.end_tokens); };
+  if (uses_chat_template(resolve_format(config)) && !dataset.corpora.empty() && std::ranges::none_of(dataset.corpora, has_end)) {
+    fail_usage(
+        "no response ends with a stop token, so the model would not learn to stop. Choose a template that ends its responses{}",
         advise_template(tokenizer, tokenizer.file(), "dataset.chat_template"));
   }
 }

@@ -188,9 +188,9 @@ def settings_that_mislead_get_a_warning(folder):
     root = prepare(folder)
     (root / "qa.csv").write_text("instruction,output\nTea?,Yes.\nCake?,No.\n")
     finetune(root, f"dataset.path={root}/qa.csv", "dataset.format=instruct", "training.seq_len=256")
-    said = finetune(root, f"model.path={root}/run", f"job.dump_folder={root}/more", "adapter.rank=4", "dataset.epochs=-1",
+    said = finetune(root, f"model.path={root}/run", f"job.dump_folder={root}/more", "adapter.targets=q_proj", "dataset.epochs=-1",
                     "training.steps=500", "checkpoint.interval=100", "training.seq_len=256").stderr
-    for words in ("keeps its rank", "add dataset.epochs=0"):
+    for words in ("keeps its targets", "add dataset.epochs=0"):
         require(words in said, f"expected {words!r}:\n{said}")
 
 

@@ -235,6 +235,9 @@ void resolve_validation(FinetuneConfig& config, const KeyTable& keys, const std:
   set_default(keys, "validation.max_examples", validation.max_examples, source.max_examples);
   set_default(keys, "validation.max_overhead", validation.max_overhead, source.max_overhead);
   resolve_empty_share(validation);
+  if (saved && source.share == 0 && validation.share > 0 && !validation.enable && !is_asked_for(keys, "validation.enable")) {
+    fail_usage("this run has trained on all examples, so validation.share cannot hold any out. Use a new job.dump_folder");
+  }
   if (is_asked_for(keys, "validation.freq") && !is_asked_for(keys, "validation.max_overhead")) {
     validation.max_overhead = 0;  // also when the run resumes
   }
@@ -245,6 +248,9 @@ void resolve_optimizer(FinetuneConfig& config, const KeyTable& keys, const Earli
   if (!keys.is_given("optimizer.lr") && config.optimizer.lr == defaults.lora_lr) {
     config.optimizer.lr = config.adapter.is_none() ? defaults.full_lr : defaults.lora_lr;
     keep_derived(keys, earlier, {"optimizer.lr"});
+  }
+  if (!config.dataset.weight_column.empty()) {  // clipping gives all steps the same norm, whatever their weights
+    set_default(keys, "training.max_norm", config.training.max_norm, earlier.saved ? earlier.saved->training.max_norm : 0.0);
   }
   if (defaults.finds_length) {
     keep_derived(keys, earlier, {"lr_scheduler.decay_ratio"});

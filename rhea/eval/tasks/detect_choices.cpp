@@ -9,7 +9,7 @@
 #include "rhea/data/sample_formats/detect_format.h"
 #include "rhea/data/sample_formats/record_fields.h"
 
-#include <fmt/ranges.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <cctype>
@@ -21,6 +21,7 @@ constexpr int kMostChoiceColumns = 26;
 constexpr auto kQuestionNames =
     std::to_array<std::string_view>({"query", "question", "prompt", "instruction", "problem", "input"});
 constexpr auto kPassageNames = std::to_array<std::string_view>({"context", "passage"});
+constexpr auto kSolutionNames = std::to_array<std::string_view>({"explanation", "rationale", "solution", "reasoning"});
 constexpr auto kChoicesNames = std::to_array<std::string_view>({"choices", "options"});
 constexpr auto kGoldNames = std::to_array<std::string_view>(
     {"gold", "answerKey", "answer_key", "answer", "label", "correct_answer", "correct", "answer_idx", "answer_index", "target"});
@@ -88,8 +89,8 @@ struct ChoiceLayout {
   std::string question = {};
   std::string passage = {};
   std::string answer = {};
-  bool has_labels = false;  // beside the texts of the list, as in ARC
-  std::vector<std::string> unused = {};
+  bool has_labels = false;                 // beside the texts of the list, as in ARC
+  std::string possible_passage = {};       // an unread field
   bool answers_are_column_numbers = true;  // 2 for option2, in all records so far
   bool answers_are_texts = true;
 };
@@ -124,10 +125,13 @@ std::optional<ChoiceLayout> find_choice_layout(const JsonView& record, const Col
   if (!is_known && !has_choices(layout, fields)) {
     return std::nullopt;
   }
-  for (const std::string_view name : {"id", "answer_idx", "answer_index"}) {
-    fields.take(name);
+  const std::size_t question_bytes = field_text(record, columns.column_of(layout.question)).size();
+  for (const std::string_view name : fields.left()) {
+    const std::string text = record[name].is_string() ? field_text(record, name) : "";
+    if (text.size() > question_bytes && text.find(' ') != std::string::npos && !is_one_of_fields(name, kSolutionNames)) {
+      layout.possible_passage = name;
+    }
   }
-  layout.unused.assign(fields.left().begin(), fields.left().end());
   return layout;
 }
 
@@ -199,10 +203,11 @@ std::vector<std::string> choice_templates(const ChoiceLayout& layout) {
 }
 
 void complete_task(const ChoiceLayout& layout, TaskConfig& task) {
-  const bool is_all_detected = task.prompt.empty() && task.answer.empty() && task.choices.empty();
   log_info("detected multiple choice (question: {:?}, answer: {:?})", layout.question, layout.answer);
-  if (is_all_detected && !layout.unused.empty()) {
-    log_warning("the prompts leave out the fields {}. To use them, set task.prompt", fmt::join(layout.unused, ", "));
+  if (task.prompt.empty() && layout.passage.empty() && !layout.possible_passage.empty()) {
+    fail_usage("the field {:?} may be what the questions are about. If so, add context={} to dataset.column_map. If not, add {}",
+               layout.possible_passage, layout.possible_passage,
+               shell_setting("task.prompt", fmt::format("Question: {{{{ {} }}}} Answer:", layout.question)));
   }
   if (task.prompt.empty()) {
     task.prompt = question_template(layout);

@@ -3,6 +3,7 @@
 #include "rhea/config/child_keys.h"
 #include "rhea/config/pretrain_config.h"
 #include "rhea/config/recipes/classifier_config.h"
+#include "rhea/config/recipes/grpo_config.h"
 #include "rhea/config/recipes/indexed_config.h"
 #include "rhea/config/run_config.h"
 #include "rhea/config/spec/earlier_runs.h"
@@ -94,11 +95,20 @@ void reject_classifier(std::string_view key, const std::optional<ParentModel>& m
   }
 }
 
+// Only a run that has moved falls back to the current directory, whose scripts are then compared with its own.
+void require_reward_directory(const FinetuneConfig& config) {
+  const auto* own = dynamic_cast<const GrpoConfig*>(&config);
+  if (own != nullptr && !own->grpo.reward_command.empty() && !std::filesystem::is_directory(own->grpo.reward_directory)) {
+    fail_usage("grpo.reward_directory = {} is not a directory", own->grpo.reward_directory);
+  }
+}
+
 void resolve_new_finetune(FinetuneConfig& config, const KeyTable& keys, const EarlierRuns& earlier) {
   const std::string& initial = config.checkpoint.initial_load_path;
   const std::optional<ParentModel> parent =
       read_parent_model(std::filesystem::exists(initial) ? initial : config.model.path, config.job);
   const std::optional<ParentModel> teacher = read_parent_model(config.teacher(), config.job);
+  require_reward_directory(config);
   reject_classifier("model.path", parent);
   reject_classifier("distill.teacher", teacher);
   // A student learns the table of its teacher.
