@@ -182,9 +182,8 @@ Sums run(const at::Tensor& hidden, const Weight& head, const at::Tensor& labels,
     return sums;
   }
   check_labels(host_labels.index_select(0, host_valid), slice.total);
-  const std::int64_t num_blocks = (count + step - 1) / step;
   // An fp32 head, or its FSDP copy, is rounded once for all blocks. Of a compact one there is no copy.
-  const Weight factor = is_compact ? weight : Weight(PreparedFactor(weight.tensor, dtype, num_blocks).tensor());
+  const Weight factor = is_compact ? weight : Weight(count > step ? weight.tensor.to(dtype) : weight.tensor);
   const bool is_transposed = sums_head_gradient_transposed(hidden, count, weight_gradient);
   for (std::int64_t begin = 0; begin < count; begin += step) {
     const at::Tensor index = valid.narrow(0, begin, std::min(step, count - begin));

@@ -202,19 +202,6 @@ at::ScalarType gradient_dtype(const at::Tensor& weight, at::ScalarType compute_d
   return dtype == at::kBFloat16 ? dtype : sum_dtype(compute_dtype);
 }
 
-PreparedFactor::PreparedFactor(const at::Tensor& b, at::ScalarType dtype, std::int64_t num_products) {
-  if (num_products == 1) {
-    b_ = b;
-    return;
-  }
-  const WorkScope scope(Work::kMatmul);
-  b_ = b.to(dtype);
-}
-
-at::Tensor multiply(const at::Tensor& a, const PreparedFactor& b, at::ScalarType dtype) {
-  return multiply(a, b.tensor(), dtype, nullptr);
-}
-
 at::Tensor multiply(const at::Tensor& a, const at::Tensor& b, at::ScalarType dtype, const LowRankTerm* term) {
   const WorkScope scope = product_scope(a, b.size(1), term);
   return product(a, b, dtype, term);

@@ -37,23 +37,9 @@ bool can_enqueue(std::span<const Matmul> matmuls, at::ScalarType dtype);
 // Adds the tasks that write the sum of the matmuls to `result`, which has contiguous rows.
 void enqueue(cpu::MatmulRegion& region, std::span<const Matmul> matmuls, const at::Tensor& result);
 
-// A second factor [k, n], rounded to `dtype` once for num_products products; a single product does that itself.
-class PreparedFactor {
- public:
-  PreparedFactor(const at::Tensor& b) : b_(b) {}  // NOLINT(google-explicit-constructor): for one product
-  PreparedFactor(const at::Tensor& b, at::ScalarType dtype, std::int64_t num_products);
-
-  const at::Tensor& tensor() const { return b_; }
-
- private:
-  at::Tensor b_;
-};
-
-// a [m, k] times b [k, n], with any strides, rounded once to `dtype`. b is first rounded to a's dtype.
-at::Tensor multiply(const at::Tensor& a, const PreparedFactor& b, at::ScalarType dtype);
-
-// The same with a low-rank product of a's dtype added before rounding; on a GPU, after it.
-at::Tensor multiply(const at::Tensor& a, const at::Tensor& b, at::ScalarType dtype, const LowRankTerm* term);
+// a [m, k] times b [k, n], with any strides, rounded once to `dtype`. b is first rounded to a's dtype. A low-rank product of
+// a's dtype is added before rounding; on a GPU, after it.
+at::Tensor multiply(const at::Tensor& a, const at::Tensor& b, at::ScalarType dtype, const LowRankTerm* term = nullptr);
 
 // sums [m, n] += a b; sums are contiguous, and fp32 (fp64 for fp64 factors) or the bf16 gradient of a weight.
 void multiply_add(const at::Tensor& sums, const at::Tensor& a, const at::Tensor& b);

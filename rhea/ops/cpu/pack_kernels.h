@@ -11,25 +11,15 @@ namespace rhea::ops::cpu {
 // T is float or at::BFloat16. Columns are n columns of k entries; a column's entries lie together, columns `stride` apart.
 template <class T>
 struct PackKernels {
-  // pairs [k / 2, n] from k rows, `stride` apart.
-  void (*pairs_of_rows)(const T* from, std::int64_t stride, std::int64_t k, std::int64_t n, std::uint32_t* pairs);
+  template <class Out>
+  using Copy = void (*)(const T* from, std::int64_t stride, std::int64_t k, std::int64_t n, Out* out, std::int64_t out_stride);
 
-  // pairs [k / 2, n] from columns.
-  void (*pairs_of_columns)(const T* from, std::int64_t stride, std::int64_t k, std::int64_t n, std::uint32_t* pairs);
-
-  // out [k, n] from columns, rows of out `out_stride` apart. In bf16 n and out_stride are even.
-  void (*transpose_columns)(const T* from, std::int64_t stride, std::int64_t k, std::int64_t n, T* out, std::int64_t out_stride);
-
-  // out [k, n] in fp32 from k rows.
-  void (*floats_of_rows)(const T* from, std::int64_t stride, std::int64_t k, std::int64_t n, float* out, std::int64_t out_stride);
+  Copy<std::uint32_t> pairs_of_rows, pairs_of_columns;  // to [k / 2, n], for an even k
+  Copy<float> floats_of_rows, floats_of_columns;        // to [k, n]
 };
 
 // Those for the best instruction set that this processor has.
 template <class T>
 const PackKernels<T>& pack_kernels();
-
-// Widens n columns of bf16 to out [k, n] in the same pass as it transposes them.
-void widen_columns(const at::BFloat16* from, std::int64_t stride, std::int64_t k, std::int64_t n, float* out,
-                   std::int64_t out_stride);
 
 }  // namespace rhea::ops::cpu

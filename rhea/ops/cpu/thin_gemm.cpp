@@ -1,7 +1,8 @@
 #include "rhea/ops/cpu/thin_gemm.h"
 
 #include "rhea/ops/cpu/instruction_sets.h"
-#include "rhea/ops/cpu/matmul/tiled_gemm.h"
+#include "rhea/ops/cpu/matmul/packing.h"
+#include "rhea/ops/cpu/matmul/region.h"
 #include "rhea/ops/cpu/matmul/tiling.h"
 #include "rhea/ops/cpu/quantized_kernels.h"
 #include "rhea/ops/cpu/self_check/checked_kernels.h"
@@ -24,7 +25,7 @@ constexpr std::int64_t kGroup = 32;
 
 // The packed GEMM overtakes these kernels where it multiplies in bf16 or int16, and for plain weights once packing is amortized.
 std::int64_t max_rows(const at::Tensor& x, const Weight& weight) {
-  if (weight.formats.is_for_inference) {
+  if (weight.formats.is_for_inference || has_bfloat16_kernel(x, weight)) {
     return -1;
   }
   if (!is_inference()) {
@@ -102,8 +103,6 @@ class ThinMatmuls {
     const QuantizedKernels* kernels = quantized_kernels(weight.type(), check.allows_vnni);
     if (kernels != nullptr && !check.failed) {
       add_quantized(*kernels, weight.cpu_rows(), output);
-    } else if (has_bfloat16_kernel(x_, weight)) {
-      add_bfloat16(weight, output);
     } else {
       add_float(weight, output);
     }
@@ -198,16 +197,6 @@ class ThinMatmuls {
                          y.at<float>(row, 0), y.columns);
       }
     });
-  }
-
-  // The adapter follows in a phase of its own.
-  void add_bfloat16(const Weight& weight, Output output) {
-    const GemmOperands operands{region_.view(x_), region_.view(weight).transposed()};
-    add_tiled_gemm(region_, *checked_kernel(MatmulFormat::kBFloat16), {&operands, 1}, output.y, /*accumulate=*/false);
-    if (output.update) {
-      output.phase = std::max(output.phase, region_.ready(output.y));
-      add_tasks(output, {kColumns, output.y.rows, output.y.rows}, [](const MatrixBlock& /*block*/) {});
-    }
   }
 
   at::Tensor x_;

@@ -1,5 +1,5 @@
-// Matmuls for inference. Unless has_bfloat16_kernel(), the weight is read as it is stored and converted in registers, without
-// packing. Activations stay fp32 for plain weights, and are rounded to int16 for quantized ones (relative error 2e-5).
+// Matmuls for inference. The weight is read as it is stored and converted in registers, without packing.
+// Activations stay fp32 for plain weights, and are rounded to int16 for quantized ones (relative error 2e-5).
 #pragma once
 
 #include "rhea/ops/fused_linear.h"

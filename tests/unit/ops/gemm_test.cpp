@@ -46,10 +46,6 @@ TEST_P(Gemm, IsExactInAllLayouts) {
         SCOPED_TRACE(testing::Message() << size.m << "x" << size.k << "x" << size.n << " " << a_transposed << b_transposed);
         EXPECT_LT(error_in_roundings(multiply(a, b, at::kFloat), a, b, exact), kFloatSums);
         EXPECT_LT(error_in_roundings(multiply(a, b, at::kBFloat16), a, b, exact), kBFloat16);
-        for (const std::int64_t num_products : {1, 2}) {
-          const PreparedFactor prepared(b, GetParam(), num_products);
-          EXPECT_LT(error_in_roundings(multiply(a, prepared, at::kFloat), a, b, exact), kFloatSums);
-        }
         const at::Tensor sums = at::zeros({size.m, size.n});
         multiply_add(sums, a, b);
         multiply_add(sums, a, b);
@@ -73,7 +69,6 @@ TEST_P(Gemm, RoundsASecondFactorOfAnotherType) {
       const at::Tensor a = at::randn({37, k}).to(GetParam()), b = random(k, 133, transposed, at::kFloat);
       const at::Tensor expected = multiply(a, b.to(GetParam()), at::kFloat), sums = at::zeros({37, 133});
       EXPECT_TRUE(multiply(a, b, at::kFloat).equal(expected));
-      EXPECT_TRUE(multiply(a, PreparedFactor(b, GetParam(), 2), at::kFloat).equal(expected));
       multiply_add(sums, a, b);
       EXPECT_TRUE(sums.equal(expected));
     }

@@ -58,23 +58,25 @@ void convert_and_transpose(const StoredRowReader& reader, const MatrixBlock& blo
       for (std::int64_t i = 0; i < width; ++i) {
         reader.read(block.column + column + i, block.row + row, height, staged.data() + (i * kStagedValues));
       }
-      pack_kernels<float>().transpose_columns(staged.data(), kStagedValues, height, width, out + (row * out_stride) + column,
+      pack_kernels<float>().floats_of_columns(staged.data(), kStagedValues, height, width, out + (row * out_stride) + column,
                                               out_stride);
     }
   }
 }
 
+template <class From>
+void widen_block(const MatrixView& x, const MatrixBlock& block, float* out, std::int64_t out_stride) {
+  const auto copy = x.is_transposed ? pack_kernels<From>().floats_of_columns : pack_kernels<From>().floats_of_rows;
+  copy(x.at<From>(block.row, block.column), x.stride_in<From>(), block.rows, block.columns, out, out_stride);
+}
+
 void convert_block(const MatrixView& x, const MatrixBlock& block, bool rounds, float* out, std::int64_t out_stride) {
   if (x.type == GgmlType::kBF16) {
-    const auto widen = x.is_transposed ? widen_columns : pack_kernels<at::BFloat16>().floats_of_rows;
-    widen(x.at<at::BFloat16>(block.row, block.column), x.stride_in<at::BFloat16>(), block.rows, block.columns, out, out_stride);
-    return;
-  }
-  const StoredRowReader reader(x, rounds);
-  if (x.is_transposed) {
+    widen_block<at::BFloat16>(x, block, out, out_stride);
+  } else if (x.type == GgmlType::kF32 && !rounds) {
+    widen_block<float>(x, block, out, out_stride);
+  } else if (const StoredRowReader reader(x, rounds); x.is_transposed) {
     convert_and_transpose(reader, block, out, out_stride);
-  } else if (x.stride == x.bytes(block.columns) && out_stride == block.columns) {
-    reader.read(block.row, 0, block.rows * block.columns, out);
   } else {
     constexpr std::int64_t kRowsAhead = 8;  // the pieces are too short for the hardware prefetcher
     const std::int64_t ahead = std::min(kRowsAhead, block.rows - 1);
@@ -93,13 +95,13 @@ void interleave_rows(const MatrixView& x, const MatrixBlock& block, at::BFloat16
   auto* pairs = reinterpret_cast<std::uint32_t*>(out);
   const std::int64_t even = block.rows / 2 * 2;
   const auto interleave = x.is_transposed ? kernels.pairs_of_columns : kernels.pairs_of_rows;
-  interleave(x.at<From>(block.row, block.column), x.stride_in<From>(), even, block.columns, pairs);
+  interleave(x.at<From>(block.row, block.column), x.stride_in<From>(), even, block.columns, pairs, block.columns);
   if (even < block.rows) {
     std::vector<From> last(2 * block.columns);
     for (std::int64_t i = 0; i < block.columns; ++i) {
       last[i] = *x.at<From>(block.row + even, block.column + i);
     }
-    kernels.pairs_of_rows(last.data(), block.columns, 2, block.columns, pairs + (even / 2 * block.columns));
+    kernels.pairs_of_rows(last.data(), block.columns, 2, block.columns, pairs + (even / 2 * block.columns), 0);
   }
 }
 
@@ -117,17 +119,6 @@ void convert_and_interleave(const MatrixView& x, const MatrixBlock& block, at::B
                                .stride = 2 * stored.columns,
                                .is_transposed = x.is_transposed};
     interleave_rows<at::BFloat16>(converted, {0, part.rows, 0, part.columns}, out + (row * block.columns));
-  }
-}
-
-// Register tiles would be mostly padding.
-void transpose_narrow(const MatrixView& x, const MatrixBlock& block, float* out, std::int64_t out_stride) {
-  const float* from = x.at<float>(block.row, block.column);
-  const std::int64_t stride = x.stride_in<float>();
-  for (std::int64_t column = 0; column < block.columns; ++column) {
-    for (std::int64_t row = 0; row < block.rows; ++row) {
-      out[(row * out_stride) + column] = from[(column * stride) + row];
-    }
   }
 }
 
@@ -157,15 +148,7 @@ MatrixView view_of(const Weight& matrix) {
 }
 
 void copy_block(const MatrixView& x, const MatrixBlock& block, float* out, std::int64_t out_stride) {
-  constexpr std::int64_t kNarrow = 4;
-  if (x.type == GgmlType::kF32 && x.is_transposed && std::min(block.rows, block.columns) <= kNarrow) {
-    transpose_narrow(x, block, out, out_stride);
-  } else if (x.type == GgmlType::kF32) {
-    const auto copy = x.is_transposed ? pack_kernels<float>().transpose_columns : pack_kernels<float>().floats_of_rows;
-    copy(x.at<float>(block.row, block.column), x.stride_in<float>(), block.rows, block.columns, out, out_stride);
-  } else {
-    convert_block(x, block, /*rounds=*/false, out, out_stride);
-  }
+  convert_block(x, block, /*rounds=*/false, out, out_stride);
 }
 
 void copy_rounded_block(const MatrixView& x, const MatrixBlock& block, float* out, std::int64_t out_stride) {
@@ -174,9 +157,18 @@ void copy_rounded_block(const MatrixView& x, const MatrixBlock& block, float* ou
 
 void copy_rows_in_pairs(const MatrixView& x, const MatrixBlock& block, at::BFloat16* out, std::int64_t out_stride) {
   const std::int64_t even = block.columns / 2 * 2;
-  if (x.is_transposed) {
-    pack_kernels<at::BFloat16>().transpose_columns(x.at<at::BFloat16>(block.row, block.column), x.stride_in<at::BFloat16>(),
-                                                   block.rows, even, out, out_stride);
+  // Pairs of stored rows are made in the L1 cache, and then transposed as words.
+  constexpr std::int64_t kStagedPairs = 16;
+  alignas(64) std::array<std::uint32_t, kStagedPairs * kStagedValues> pairs;
+  for (std::int64_t row = 0; x.is_transposed && row < block.rows; row += kStagedValues) {
+    const std::int64_t rows = std::min(kStagedValues, block.rows - row);
+    for (std::int64_t column = 0; column < even; column += 2 * kStagedPairs) {
+      const std::int64_t columns = std::min(2 * kStagedPairs, even - column);
+      interleave_rows<at::BFloat16>(x.transposed(), {block.column + column, columns, block.row + row, rows},
+                                    reinterpret_cast<at::BFloat16*>(pairs.data()));
+      pack_kernels<float>().floats_of_columns(reinterpret_cast<const float*>(pairs.data()), rows, rows, columns / 2,
+                                              reinterpret_cast<float*>(out + (row * out_stride) + column), out_stride / 2);
+    }
   }
   for (std::int64_t row = 0; row < block.rows; ++row, out += out_stride) {
     if (!x.is_transposed) {

@@ -9,6 +9,7 @@
 #include "rhea/ops/cpu/matmul/microkernel.h"
 
 #include <algorithm>
+#include <array>
 
 HWY_BEFORE_NAMESPACE();
 namespace rhea::ops::cpu {
@@ -17,66 +18,58 @@ namespace {
 
 using enum MatmulFormat;
 
-// An instruction adds the dot product of the word `a` with each word of `b` to `sum`. All three are passed as floats.
-template <MatmulFormat format>
-struct Instruction {
-  static constexpr MatmulFormat kFormat = format;
-};
-
+// Each instruction adds the dot product of the word `a` with each word of `b` to `sum`. All three are passed as floats. They are
+// in assembly, because GCC would reorder them and spill the accumulators.
 // NOLINTBEGIN(cppcoreguidelines-macro-usage,bugprone-macro-parentheses): asm takes only literals
-#define RHEA_INSTRUCTION(Name, format, text, registers, left)                          \
-  struct Name : Instruction<format> {                                                  \
-    static HWY_INLINE Floats add(Floats sum, float a, Floats b) {                      \
-      asm volatile(text : "+" registers(sum.raw) : registers(left), registers(b.raw)); \
-      return sum;                                                                      \
-    }                                                                                  \
+#define RHEA_INSTRUCTION(Name, format, ...)                       \
+  struct Name {                                                   \
+    static constexpr MatmulFormat kFormat = format;               \
+    static HWY_INLINE Floats add(Floats sum, float a, Floats b) { \
+      [[maybe_unused]] Floats spare;                              \
+      __VA_ARGS__;                                                \
+      return sum;                                                 \
+    }                                                             \
   }
+#define RHEA_X86(text) asm volatile(text : "+v"(sum.raw) : "v"(hn::Set(Lanes(), a).raw), "v"(b.raw))
+#define RHEA_X86_THEN_ADD(text)                  \
+  asm volatile(text "; vpaddd %1, %0, %0"        \
+               : "+v"(sum.raw), "=&v"(spare.raw) \
+               : "v"(hn::Set(Lanes(), a).raw), "v"(b.raw), "m"(kOnes))
+#define RHEA_ARM(text) asm volatile(".arch armv8.6-a+crypto\n" text : "+w"(sum.raw) : "w"(a), "w"(b.raw))
 // NOLINTEND(cppcoreguidelines-macro-usage,bugprone-macro-parentheses)
 
-#if HWY_TARGET == HWY_AVX3
-RHEA_INSTRUCTION(BFloat16Dot, kBFloat16, "vdpbf16ps %2, %1, %0", "v", hn::Set(Lanes(), a).raw);
-RHEA_INSTRUCTION(Int16Dot, kInt16, "vpdpwssd %2, %1, %0", "v", hn::Set(Lanes(), a).raw);
-RHEA_INSTRUCTION(Int8Dot, kInt8, "vpdpbusd %2, %1, %0", "v", hn::Set(Lanes(), a).raw);
-#elif HWY_TARGET == HWY_AVX2
-RHEA_INSTRUCTION(Int16Dot, kInt16, "%{vex%} vpdpwssd %2, %1, %0", "x", hn::Set(Lanes(), a).raw);
-RHEA_INSTRUCTION(Int8Dot, kInt8, "%{vex%} vpdpbusd %2, %1, %0", "x", hn::Set(Lanes(), a).raw);
-#elif HWY_TARGET == HWY_NEON
-RHEA_INSTRUCTION(Float32Dot, kFloat32, "fmla %0.4s, %2.4s, %1.s[0]", "w", a);
-RHEA_INSTRUCTION(BFloat16Dot, kBFloat16, ".arch armv8.6-a+crypto\n bfdot %0.4s, %2.8h, %1.2h[0]", "w", a);
-RHEA_INSTRUCTION(Int8Dot, kInt8, ".arch armv8.6-a+crypto\n sdot %0.4s, %2.16b, %1.4b[0]", "w", a);
-#endif
-#undef RHEA_INSTRUCTION
-
-#if HWY_TARGET != HWY_NEON
-struct Float32Dot : Instruction<kFloat32> {
-  static HWY_INLINE Floats add(Floats sum, float a, Floats b) { return hn::MulAdd(hn::Set(Lanes(), a), b, sum); }
-};
-#endif
-
-#if HWY_TARGET != HWY_SCALAR
-struct PlainInt16Dot : Instruction<kInt16> {
-  static HWY_INLINE Floats add(Floats sum, float a, Floats b) {
-    const Pairs left = hn::BitCast(PairLanes(), hn::Set(Lanes(), a));
-    auto odd = hn::Zero(IntLanes());
-    const auto even = hn::ReorderWidenMulAccumulate(IntLanes(), left, hn::BitCast(PairLanes(), b), hn::Zero(IntLanes()), odd);
-    sum = hn::BitCast(Lanes(), hn::Add(hn::BitCast(IntLanes(), sum), hn::RearrangeToOddPlusEven(even, odd)));
-    materialize(sum);  // GCC would reassociate the additions and spill the products
-    return sum;
-  }
-};
-#endif
-
 #if HWY_TARGET == HWY_AVX3 || HWY_TARGET == HWY_AVX2
-// The scales keep the sum of two neighboring products within int16 (quantize_rows.h).
-struct PlainInt8Dot : Instruction<kInt8> {
-  static HWY_INLINE Floats add(Floats sum, float a, Floats b) {
-    Pairs products;
-    asm volatile("vpmaddubsw %3, %2, %1; vpmaddwd %4, %1, %1; vpaddd %1, %0, %0"
-                 : "+v"(sum.raw), "=&v"(products.raw)
-                 : "v"(hn::Set(Lanes(), a).raw), "v"(b.raw), "vm"(hn::Set(PairLanes(), 1).raw));
-    return sum;
-  }
-};
+alignas(64) constexpr auto kOnes = [] {
+  std::array<std::int16_t, 2 * kLanes> ones{};
+  ones.fill(1);
+  return ones;
+}();
+RHEA_INSTRUCTION(Float32Dot, kFloat32, RHEA_X86("vfmadd231ps %2, %1, %0"));
+RHEA_INSTRUCTION(PlainInt16Dot, kInt16, RHEA_X86_THEN_ADD("vpmaddwd %3, %2, %1"));
+RHEA_INSTRUCTION(PlainInt8Dot, kInt8, RHEA_X86_THEN_ADD("vpmaddubsw %3, %2, %1; vpmaddwd %4, %1, %1"));
+#elif HWY_TARGET != HWY_SCALAR
+HWY_INLINE Floats add_pair_products(Floats sum, float a, Floats b) {
+  const Pairs left = hn::BitCast(PairLanes(), hn::Set(Lanes(), a));
+  auto odd = hn::Zero(IntLanes());
+  const auto even = hn::ReorderWidenMulAccumulate(IntLanes(), left, hn::BitCast(PairLanes(), b), hn::Zero(IntLanes()), odd);
+  return hn::BitCast(Lanes(), hn::Add(hn::BitCast(IntLanes(), sum), hn::RearrangeToOddPlusEven(even, odd)));
+}
+RHEA_INSTRUCTION(PlainInt16Dot, kInt16, sum = add_pair_products(sum, a, b));
+#endif
+
+#if HWY_TARGET == HWY_AVX3
+RHEA_INSTRUCTION(BFloat16Dot, kBFloat16, RHEA_X86("vdpbf16ps %2, %1, %0"));
+RHEA_INSTRUCTION(Int16Dot, kInt16, RHEA_X86("vpdpwssd %2, %1, %0"));
+RHEA_INSTRUCTION(Int8Dot, kInt8, RHEA_X86("vpdpbusd %2, %1, %0"));
+#elif HWY_TARGET == HWY_AVX2
+RHEA_INSTRUCTION(Int16Dot, kInt16, RHEA_X86("%{vex%} vpdpwssd %2, %1, %0"));
+RHEA_INSTRUCTION(Int8Dot, kInt8, RHEA_X86("%{vex%} vpdpbusd %2, %1, %0"));
+#elif HWY_TARGET == HWY_NEON
+RHEA_INSTRUCTION(Float32Dot, kFloat32, RHEA_ARM("fmla %0.4s, %2.4s, %1.s[0]"));
+RHEA_INSTRUCTION(BFloat16Dot, kBFloat16, RHEA_ARM("bfdot %0.4s, %2.8h, %1.2h[0]"));
+RHEA_INSTRUCTION(Int8Dot, kInt8, RHEA_ARM("sdot %0.4s, %2.16b, %1.4b[0]"));
+#else
+RHEA_INSTRUCTION(Float32Dot, kFloat32, sum = hn::MulAdd(hn::Set(Lanes(), a), b, sum));
 #endif
 
 // A register tile has kTileRows rows of kTileVectors vectors. One of a single vector needs more rows to hide the latency.
@@ -107,9 +100,9 @@ HWY_INLINE void add_scaled_integers(Floats integers, Floats scales, float* to) {
   hn::Store(hn::MulAdd(values, scales, hn::Load(Lanes(), to)), Lanes(), to);
 }
 
-template <class Dot, int rows, int vectors>
+template <class Dot, int rows, int vectors, bool is_wide>
 HWY_INLINE void add_word(const std::byte* const (&left)[rows], std::int64_t word, const Word* panel, Floats* sums) {
-  if constexpr (kTileColumns < kPanelColumns) {  // the hardware does not prefetch parts of a panel's rows
+  if constexpr (is_wide && kTileColumns < kPanelColumns) {  // the hardware does not prefetch parts of a panel's rows
     constexpr std::int64_t kWordsAhead = 8;
     __builtin_prefetch(panel + (kWordsAhead * kPanelColumns));
   }
@@ -124,19 +117,24 @@ HWY_INLINE void add_word(const std::byte* const (&left)[rows], std::int64_t word
   }
 }
 
-// Adds one block of one register tile. Rows beyond the last repeat it.
-template <class Dot, int rows, int vectors>
+// Adds one block of one register tile. Rows beyond the last repeat it. `is_wide`: the panel has kPanelColumns.
+template <class Dot, int rows, int vectors, bool is_wide>
 HWY_NOINLINE void add_tile(const PanelProduct& product, const Tile tile, RowSums& target) {
-  constexpr std::int64_t kUnrolled = 4;
+  constexpr std::int64_t kUnrolled = is_wide ? 16 / vectors : 4;
   constexpr bool kIsInteger = Dot::kFormat == kInt16 || Dot::kFormat == kInt8;
-  const std::int64_t width = kIsInteger ? kPanelColumns : product.width;
-  const std::int64_t next_tile = rows * product.row_bytes;
+  const std::int64_t width = is_wide ? kPanelColumns : product.width;
+  // The tiles of the same rows share the work of prefetching the next rows.
+  constexpr int kPrefetchedRows = is_wide && kTileColumns < kPanelColumns ? 2 : rows;
+  const std::int64_t row_bytes = product.row_bytes;
+  const std::int64_t next_row = target.row + tile.row + rows + (tile.column / kTileColumns * kPrefetchedRows % rows);
+  const std::byte* const ahead = product.rows + (next_row * row_bytes);
+  const bool is_last_tile = tile.column + kTileColumns >= target.columns;
   const std::int64_t scale = product.words + tile.block;
   const Word* const columns = product.panel + tile.column;
   const std::byte* left[rows];
 #pragma GCC unroll 8
   for (int r = 0; r < rows; ++r) {
-    left[r] = product.rows + ((target.row + HWY_MIN(tile.row + r, target.rows - 1)) * product.row_bytes);
+    left[r] = product.rows + ((target.row + HWY_MIN(tile.row + r, target.rows - 1)) * row_bytes);
   }
   Floats sums[rows * vectors];
 #pragma GCC unroll 32
@@ -149,20 +147,22 @@ HWY_NOINLINE void add_tile(const PanelProduct& product, const Tile tile, RowSums
   const Word* panel = columns + (word * width);
   for (; word + kLineWords <= end; word += kLineWords) {
 #pragma GCC unroll 8
-    for (const std::byte* row : left) {
-      __builtin_prefetch(row + next_tile + (word * std::int64_t{sizeof(Word)}));
+    for (int r = 0; r < kPrefetchedRows; ++r) {
+      __builtin_prefetch(ahead + (r * row_bytes) + (word * std::int64_t{sizeof(Word)}));
     }
-    target.next_panel.advance();
-    target.result.advance();
+    if (is_last_tile) {
+      target.next_panel.advance();
+      target.result.advance();
+    }
     for (std::int64_t i = word; i < word + kLineWords; i += kUnrolled) {
-#pragma GCC unroll 4
+#pragma GCC unroll 8
       for (std::int64_t j = 0; j < kUnrolled; ++j, panel += width) {
-        add_word<Dot, rows, vectors>(left, i + j, panel, sums);
+        add_word<Dot, rows, vectors, is_wide>(left, i + j, panel, sums);
       }
     }
   }
   for (; !kIsInteger && word < end; ++word, panel += width) {
-    add_word<Dot, rows, vectors>(left, word, panel, sums);
+    add_word<Dot, rows, vectors, is_wide>(left, word, panel, sums);
   }
   float* const first = target.sums + (tile.row * kPanelColumns) + tile.column;
 #pragma GCC unroll 32
@@ -178,15 +178,15 @@ HWY_NOINLINE void add_tile(const PanelProduct& product, const Tile tile, RowSums
   }
 }
 
-template <class Dot, int vectors>
+template <class Dot, int vectors, bool is_wide = false>
 HWY_INLINE void add_tiles(const PanelProduct& product, RowSums& sums) {
   constexpr int kRows = vectors == 1 ? kNarrowTileRows : kTileRows;
   for (std::int64_t block = 0; block * product.block_words < product.words; ++block) {
     for (std::int64_t row = 0; row < sums.rows; row += kRows) {
       const std::int64_t left = sums.rows - row;
-      const auto add = left > 4   ? add_tile<Dot, kRows, vectors>
-                       : left > 2 ? add_tile<Dot, 4, vectors>
-                                  : add_tile<Dot, 2, vectors>;
+      const auto add = left > 4   ? add_tile<Dot, kRows, vectors, is_wide>
+                       : left > 2 ? add_tile<Dot, 4, vectors, is_wide>
+                                  : add_tile<Dot, 2, vectors, is_wide>;
       for (std::int64_t column = 0; column < sums.columns; column += vectors * kLanes) {
         add(product, {row, column, block}, sums);
       }
@@ -201,8 +201,11 @@ void add_rows(const PanelProduct& product, RowSums& sums) {
     if (sums.columns <= 2 * kLanes) {
       return sums.columns <= kLanes ? add_tiles<Dot, 1>(product, sums) : add_tiles<Dot, 2>(product, sums);
     }
+    if (product.width != kPanelColumns) {
+      return add_tiles<Dot, kTileVectors>(product, sums);
+    }
   }
-  add_tiles<Dot, kTileVectors>(product, sums);
+  add_tiles<Dot, kTileVectors, /*is_wide=*/true>(product, sums);
 }
 
 template <class Dot>
@@ -256,8 +259,7 @@ HWY_INLINE void store_rows(const PanelTask& task, const RowSums& sums) {
 
 // Returns how often the kernels advance their prefetchers for some rows.
 std::int64_t prefetch_calls(const PanelTask& task, std::int64_t rows) {
-  const std::int64_t tiles = (rows + kTileRows - 1) / kTileRows * ((task.columns + kTileColumns - 1) / kTileColumns);
-  return 1 + (tiles * (task.product.words + task.term.words) / kLineWords);
+  return 1 + ((rows + kTileRows - 1) / kTileRows * (task.product.words + task.term.words) / kLineWords);
 }
 
 }  // namespace

@@ -82,7 +82,7 @@ void pack_integer_panel(const InnerPart& part, const MatrixView& b, std::int64_t
     const std::int64_t count = std::min(kStagedRows, columns - i);
     pack_integer_rows(part, b.transposed(), {column + i, count},
                       {.out = staged.data(), .out_stride = kStride, .is_weight = true});
-    pack_kernels<float>().transpose_columns(reinterpret_cast<const float*>(staged.data()), kStride, part.all_words, count,
+    pack_kernels<float>().floats_of_columns(reinterpret_cast<const float*>(staged.data()), kStride, part.all_words, count,
                                             reinterpret_cast<float*>(out + i), kPanelColumns);
   }
 }
