@@ -18,14 +18,12 @@ from pathlib import Path
 import extraction
 from banking_task import MODEL
 from measure import RHEA, ROOT, Measurement, measure
-from quality.tasks import read_csv
 from speed import works
 
 CPU_INFO = Path("/proc/cpuinfo").read_text()
 # PyTorch emulates bf16 many times more slowly than it computes fp32.
 BASELINE_DTYPES = ["float32", "bfloat16"] if "bf16" in CPU_INFO else ["float32"]
 PRECISIONS = ["auto", "int8"] if "avx2" in CPU_INFO else ["auto"]
-MIXTURE = "ibm-granite/granite-3.1-1b-a400m-instruct"
 CHATS_PER_STEP = 12  # about as many as Rhea packs
 
 
@@ -37,8 +35,7 @@ def run_script(name: str, *arguments: object) -> Measurement:
 
 def write_chats(inputs: works.Inputs) -> Path:
     path = inputs.folder / "chats.jsonl"
-    records = [{"prompt": row.pop("request"), "completion": json.dumps(row)} for row in read_csv(inputs.table)]
-    path.write_text("".join(json.dumps(record) + "\n" for record in records))
+    path.write_text("".join(json.dumps(record) + "\n" for record in works.chats_of(inputs.table)))
     return path
 
 
@@ -73,7 +70,7 @@ RunBaselines = Callable[[works.Inputs, str], dict[str, Measurement]]
 WORKS: dict[str, tuple[RunRhea, RunBaselines]] = {
     "chats": (chats_in_rhea, chats_in_trl),
     "replay": (partial(chats_in_rhea, replays=True), chats_in_trl),
-    "mixture": (partial(chats_in_rhea, model=MIXTURE), partial(chats_in_trl, model=MIXTURE)),
+    "mixture": (partial(chats_in_rhea, model=works.MIXTURE), partial(chats_in_trl, model=works.MIXTURE)),
     "document": (works.lora_step, document_in_peft),
     "predict": (works.predict, predict_in_transformers),
 }

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Compares the CPU time of this build and another. Both run at the same time, each on one thread.
+"""Compares the CPU time of this build and another. Both run at the same time, on one core, whose speed may vary.
 
 other_build.py OTHER/bin/rhea predict row --run outputs/requests --table examples/requests/test.csv
 """
@@ -23,6 +23,10 @@ def works_by_name(grpo_model: Path) -> dict[str, Callable[[works.Inputs], Measur
         "row": works.served_row,
         "decode": works.long_decoding,
         "small_steps": works.small_steps,
+        "chats": works.lora_on_chats,
+        "mixture": partial(works.lora_on_chats, model=works.MIXTURE, epochs=2),
+        "first_run": works.first_run,
+        "export": works.calibrated_export,
         "long_step": works.lora_step,
         "large_step": partial(works.lora_step, model=works.LARGE_MODEL, tokens=512),
         "grpo": partial(works.grpo_step, model=grpo_model, checkpointing="none"),
@@ -41,6 +45,7 @@ def main() -> None:
     parser.add_argument("--precision", default="auto", help="of this build, except in GRPO")
     arguments = parser.parse_args()
     os.environ["OMP_NUM_THREADS"] = "1"
+    os.sched_setaffinity(0, [max(os.sched_getaffinity(0))])
     for name in arguments.works:
         with tempfile.TemporaryDirectory() as first, tempfile.TemporaryDirectory() as second, ThreadPoolExecutor(2) as pool:
             sides = [

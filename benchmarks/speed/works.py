@@ -14,9 +14,10 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 from banking_task import MODEL
-from measure import Measurement, measure, seconds_of_steps
+from measure import ROOT, Measurement, measure, seconds_of_steps
 
 LARGE_MODEL = "HuggingFaceTB/SmolLM2-1.7B-Instruct"
+MIXTURE = "ibm-granite/granite-3.1-1b-a400m-instruct"
 LONG = 4096
 WORDS = ["the", "of", "and", "to", "in", "is", "that", "for", "with", "as", "on", "are", "by", "it", "from", "or", "this", "be"]
 ONLY_STEPS = ["validation.enable=false", "eval.enable=false", "checkpoint.enable=false", "result.answers=0"]
@@ -52,10 +53,40 @@ def train(inputs: Inputs, recipe: str, model: str | Path, records: list[dict[str
 
 
 def lora_step(inputs: Inputs, model: str = MODEL, tokens: int = LONG) -> Measurement:
-    """One full sequence, and rank 8."""
+    """The second step on one full sequence, with rank 8. The first also packs the weights."""
     records = [{"text": words(tokens - 3, seed)} for seed in range(2)]
-    settings = [f"training.seq_len={tokens}", "training.steps=1", "training.global_batch_size=1", "adapter.rank=8"]
-    return train(inputs, "finetune", model, records, *settings, f"training.mixed_precision_param={inputs.precision}")
+    settings = [f"training.seq_len={tokens}", "training.steps=2", "training.global_batch_size=1", "adapter.rank=8"]
+    settings += ["metrics.log_freq=1", f"training.mixed_precision_param={inputs.precision}"]
+    both = train(inputs, "finetune", model, records, *settings)
+    lines = map(json.loads, (inputs.folder / "run/metrics.jsonl").read_text().splitlines())
+    share = 1 - min(line["time"] for line in lines if "grad_norm" in line) / both.seconds
+    return replace(both, seconds=share * both.seconds, cpu_seconds=share * both.cpu_seconds)
+
+
+def chats_of(table: Path) -> list[dict[str, str]]:
+    with table.open(newline="", encoding="utf-8-sig") as file:
+        return [{"prompt": row.pop("request"), "completion": json.dumps(row)} for row in csv.DictReader(file)]
+
+
+def lora_on_chats(inputs: Inputs, model: str = MODEL, epochs: int = 3) -> Measurement:
+    settings = [f"dataset.epochs={epochs}", "adapter.replay=0", f"training.mixed_precision_param={inputs.precision}"]
+    return train(inputs, "finetune", model, chats_of(inputs.table), *settings)
+
+
+def dictionary_chats(count: int) -> list[dict[str, str]]:
+    text = subprocess.check_output([ROOT / "tools/dictionary_chats.sh", str(count)], text=True)
+    return [json.loads(line) for line in text.splitlines()]
+
+
+def first_run(inputs: Inputs) -> Measurement:
+    """Eight steps of the README's first run, each build with its own config."""
+    return train(inputs, "finetune", MODEL, dictionary_chats(500), "--config", "finetune/first_run", "training.steps=8")
+
+
+def calibrated_export(inputs: Inputs) -> Measurement:
+    data = inputs.folder / "data.jsonl"
+    data.write_text("".join(json.dumps(chat) + "\n" for chat in dictionary_chats(500)))
+    return measure([inputs.rhea, "export", MODEL, inputs.folder / "model.gguf", "--type", "Q4_K_M", "--calibration", data])
 
 
 def small_steps(inputs: Inputs) -> Measurement:
