@@ -260,11 +260,11 @@ def advice_on_sequences(folder):
     text = write(folder, "b.txt", "Notes. " * 9)
     follow(folder, [text, "training.seq_len=16", "dataset.overlong=drop"], {"cuts or drops them": "Notes."})
     weighted = [write(folder, "c.jsonl", [EXCHANGE | {"w": 2}]), "dataset.weight_column=w", "training.seq_len=64"]
-    follow(folder, weighted, {"gradient clipping": TRAINED})
+    follow(folder, [*weighted, "training.max_norm=1"], {"gradient clipping": TRAINED})
 
 
 def advice_on_templates(folder):
-    write(folder, "odd.jinja", "{% for m in messages %}{{ messages | length }}{{ m.content }}{% endfor %}")
+    write(folder, "odd.jinja", "{% for m in messages %}{{ messages | length }}{{ m.content }}{{ eos_token }}{% endfor %}")
     chat = write(folder, "a.jsonl", [{"messages": CHAT * 2}])
     follow(folder, [chat, "dataset.chat_template=odd.jinja"], {". Use ": "Yes."})
     write(
@@ -353,6 +353,8 @@ def advice_on_evaluation(folder):
         examples = scores(folder, data, *advised(run(folder, "eval", data, check=False), after))
         require([example["reference"] for example in examples] == references, f"{name}: {examples}")
     unnamed = [write(folder, "own.csv", "stem,A,B,key\n?,cat,dog,B\n"), "dataset.column_map=question=stem"]
+    read = write(folder, "read.jsonl", [{"question": "Who?", "choices": ["Ann", "Bob"], "answer": 0, "article": "Ann did it."}])
+    follow(folder, [read], {"If not": "acc"}, "eval")
     advice = advised(run(folder, "eval", *unnamed, check=False), "looks like multiple choice", ["key"])
     require(scores(folder, *unnamed, *advice)[0]["reference"] == "dog", advice)
     short = [write(folder, "short.csv", "q,a\nTea?,Yes.\n"), "eval.max_new_tokens=2"]

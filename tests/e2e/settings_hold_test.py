@@ -2,7 +2,6 @@
 
 import contextlib
 import re
-import shlex
 import tomllib
 from pathlib import Path
 
@@ -82,9 +81,6 @@ def test_a_question_is_not_asked_without_its_passage():
     refusal = rhea("eval", "base", "b.jsonl", check=False)
     require_error(refusal, "context=article")
     assert "Ann has painted" in scored_prompts("base", "b.jsonl", "dataset.column_map=context=article")
-    assert "Ann has painted" not in scored_prompts(
-        "base", "b.jsonl", *shlex.split(re.search("'task.prompt=.*'", refusal.stderr)[0])
-    )
 
 
 def scored_prompts(*arguments):

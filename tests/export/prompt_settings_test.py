@@ -182,7 +182,7 @@ def grpo_keeps_the_mode_of_its_base(folder):
 
 def mismatches_are_warned_of(folder):
     turns = chat(QUESTION, ANSWER, QUESTION, ANSWER)
-    marked = "{% for m in messages %}{% generation %}{{ m.content }}{% endgeneration %}{% endfor %}"
+    marked = "{% for m in messages %}{% generation %}{{ m.content }}{{ eos_token }}{% endgeneration %}{% endfor %}"
     cases = [
         (published("gemma4_v10"), turns, "renders earlier responses without the prompt"),
         (published("llama3_1_v2"), conversation(), "ends even a finished chat with the assistant's header"),
