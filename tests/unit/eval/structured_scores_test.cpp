@@ -64,11 +64,11 @@ TEST(StructuredScores, PrecisionAndRecallCountFields) {
   EXPECT_EQ(structured_metric(structured_outcomes({{R"({"a": 1})", "no"}}), "field_precision"), 0);
 }
 
-TEST(StructuredScores, ALabelMayHaveItsKeysInAnyOrder) {
+TEST(StructuredScores, AWrongLabelMayHaveItsKeysInAnyOrder) {
   const std::string label = R"({"a": 1, "b": 2})";
   Task task{.kind = TaskKind::kLabels, .has_literal_references = true};
   task.labels.try_emplace(label);
-  std::vector<Outcome> outcomes = {{.reference = label, .text = R"({"b": 2, "a": 1})"}};
+  std::vector<Outcome> outcomes = {{.reference = R"({"a": 3, "b": 4})", .text = R"({"b": 2, "a": 1})"}};
   add_structured_scores(task, outcomes);
   EXPECT_EQ(outcomes[0].answer, label);
   EXPECT_EQ(outcomes[0].scores["valid_label"], 1);
