@@ -193,7 +193,7 @@ class Run(os.PathLike[str]):
         if not messages or messages[-1].get("role") == "assistant":
             raise ValueError("the conversation must end with a message for the model to answer")
         record: dict[str, Any] = {"messages": list(messages)}
-        if tools:
+        if tools is not None:
             record["tools"] = [tool_schema(tool) if callable(tool) else tool for tool in tools]
         keys |= {"column": RESPONSE_COLUMN, "schema": schema, "max_new_tokens": max_new_tokens, "temperature": temperature}
         (answered,) = predicted_records(self, [record], keys.pop("dataset", None), keys)

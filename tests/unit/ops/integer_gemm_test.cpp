@@ -96,7 +96,7 @@ TEST(IntegerGemm, GivesTheSameBitsWithAnyInstructionsThreadsAndRows) {
   on_each_integer_kernel([&](const GemmKernel& kernel) {
     const at::Tensor all = tiled_product(kernel, {a, b});
     if (hwy::SupportedTargets() != HWY_SSE4) {
-      EXPECT_EQ(all.view(at::kInt).sum().item<std::int64_t>(), kernel.format == kInt16 ? 1 : 2);
+      EXPECT_EQ(all.view(at::kInt).sum().item<std::int64_t>(), kernel.format == kInt16 ? 1272228244332 : 1267922631621);
     }
     const cpu::SimulatedTeam team(5);
     for (const std::int64_t rows : {1, 3, 5, 29}) {

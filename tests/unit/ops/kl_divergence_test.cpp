@@ -48,7 +48,8 @@ TEST(KlDivergence, TrainsTokenRowsOfAFrozenHead) {
   const at::Tensor frozen = random_tensor({50, kStudentDim}, 4) * 0.3, ids = at::tensor({7, 2}, at::kLong);
   const LazyLogits teacher = random_teacher(50);
   const Op op = [&](const auto& x) {
-    const Weight head(frozen, {}, std::make_shared<TokenRows>(TokenRows{.ids = ids, .values = x[1]}));
+    Weight head(frozen);
+    head.token_rows = std::make_shared<TokenRows>(TokenRows{.ids = ids, .values = x[1]});
     return linear_kl_divergence({x[0], head}, teacher, kl_mask(), {}).loss;
   };
   const Op reference = [&](const auto& x) {
