@@ -26,6 +26,7 @@
 #include "rhea/core/shell_word.h"
 #include "rhea/finetune/export/export_probe.h"
 #include "rhea/finetune/export/load_to_export.h"
+#include "rhea/ops/cpu/prepare_cpu.h"
 #include "rhea/pretrained/added_parameters.h"
 #include "rhea/pretrained/pictures/model_encoder.h"
 #include "rhea/train/pretraining/final_module.h"
@@ -302,6 +303,7 @@ int main(int argc, char** argv) {
     if (argc != 7) {
       fail_usage("rhea-export is started by `rhea export`");
     }
+    ops::cpu::use_reusing_allocator();  // calibration allocates the same large tensors for each layer
     export_model(argv[1], argv[2],
                  {.type = argv[3],
                   .calibration = argv[4],

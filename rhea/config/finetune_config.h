@@ -94,6 +94,8 @@ struct FinetuneConfig : TrainConfig {
   virtual std::string teacher() const { return {}; }
   // Returns `eval` with the defaults that the recipe derives from its own keys.
   virtual EvaluatorConfig resolved_eval() const { return eval; }
+  // Tells whether the gradient is a difference between similar responses, in which their rounding errors do not cancel.
+  virtual bool subtracts_gradients() const { return false; }
 };
 
 // The config of `rhea finetune`: with the tuned LoRA defaults, and eval.find_length unless a length is given.

@@ -77,6 +77,11 @@ void load_for_training(Model& model, const Layout& layout, const FinetuneConfig&
     train_tokens(model, base, plan.trained_tokens);
   }
   check_adapter_layout(model, config);
+  if (config.subtracts_gradients() || !qat_types.empty()) {
+    for (Parameter& parameter : model.parameters()) {
+      parameter.formats.backward = parameter.formats.forward;
+    }
+  }
   if (!qat_types.empty()) {
     add_fake_quantization(model, qat_types);
     log_info("quantization-aware training for {}: the model and its base are scored in that type",

@@ -32,6 +32,7 @@
 #include "rhea/pretrained/result_step.h"
 #include "rhea/train/checkpointer.h"
 #include "rhea/train/checks/plain_architecture.h"
+#include "rhea/train/memory/packed_weights.h"
 #include "rhea/train/progress.h"
 #include "rhea/train/run/identity.h"
 #include "rhea/train/run_log.h"
@@ -115,6 +116,7 @@ SavedModel save_model(const FinetuneConfig& config, const Pretrained& base, cons
   ops::cpu::trim_large_blocks();
   const bool evaluates = !record.files.empty();
   const ModelProbe probe = probe_before_saving(config, parts);
+  free_packed_weights(parts.state.model);
   const std::vector<std::string> added_files = save_added_parameters(config, parts);
   auto gathered = gather_for_saving(config, base, parts, evaluates, /*has_added_parameters=*/!added_files.empty());
   Model& model = gathered ? *gathered : parts.state.model;

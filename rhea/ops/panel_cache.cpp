@@ -6,32 +6,37 @@
 
 #include <ATen/EmptyTensor.h>
 #include <ATen/Parallel.h>
+#include <ATen/ops/from_blob.h>
 #include <c10/core/GradMode.h>
 
 #include <sys/mman.h>
 
-#include <bit>
+#include <array>
+#include <new>
 
 namespace rhea::ops {
 namespace {
 
-// Faulting in small pages would take as long as packing.
-void prefer_huge_pages(const at::Tensor& bytes) {
-  constexpr std::uintptr_t kHugePage = 2 << 20;
-  const auto begin = std::bit_cast<std::uintptr_t>(bytes.const_data_ptr());
-  const std::uintptr_t first = (begin + kHugePage - 1) / kHugePage * kHugePage;
-  if (const std::uintptr_t end = (begin + bytes.nbytes()) / kHugePage * kHugePage; first < end) {
-    madvise(std::bit_cast<void*>(first), end - first, MADV_HUGEPAGE);
+// The panels outlive the activations between which they are made, so they stay out of the heap. Faulting in small pages would
+// take as long as packing.
+at::Tensor words_in_own_pages(at::IntArrayRef sizes) {
+  const std::size_t bytes = sizes[0] * sizes[1] * sizeof(cpu::Word);
+  void* pages = mmap(nullptr, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+  if (pages == MAP_FAILED) {
+    throw std::bad_alloc();
   }
+  madvise(pages, bytes, MADV_HUGEPAGE);
+  return at::from_blob(pages, sizes, [bytes](void* data) { munmap(data, bytes); }, at::kInt);
 }
 
-at::Tensor pack_panels(const Weight& weight, const LowRank* adapter, bool is_forward, const cpu::GemmKernel& kernel) {
+at::Tensor pack_panels(const Weight& weight, const PanelCache::Options& options, bool is_forward, const cpu::GemmKernel& kernel) {
+  const LowRank* adapter = options.merged.get();
   const c10::NoGradGuard no_grad;
   const WeightMerger merger(weight, adapter);
   const cpu::MatrixView b = is_forward ? cpu::view_of(weight).transposed() : cpu::view_of(weight);
   const std::vector<cpu::InnerPart> parts = cpu::split_inner_dimension(kernel, b.rows);
-  at::Tensor panels = at::detail::empty_cpu({at::divup(b.columns, cpu::kPanelColumns), cpu::panel_words(parts)}, at::kInt);
-  prefer_huge_pages(panels);
+  const std::array sizes = {at::divup(b.columns, cpu::kPanelColumns), cpu::panel_words(parts)};
+  at::Tensor panels = options.keeps ? words_in_own_pages(sizes) : at::Tensor(at::detail::empty_cpu(sizes, at::kInt));
   cpu::run_tasks(panels.size(0), [&](std::int64_t panel, int /*worker*/) {
     const std::int64_t column = panel * cpu::kPanelColumns;
     const std::int64_t columns = std::min(cpu::kPanelColumns, b.columns - column);
@@ -68,7 +73,7 @@ at::Tensor PanelCache::panels(const Weight& weight, bool is_forward, const cpu::
     return found->second;
   }
   lock.unlock();  // experts are packed at the same time
-  at::Tensor packed = pack_panels(weight, options_.merged.get(), is_forward, kernel);
+  at::Tensor packed = pack_panels(weight, options_, is_forward, kernel);
   if (options_.keeps) {
     if (options_.release_source) {
       options_.release_source(weight.tensor);
@@ -79,9 +84,9 @@ at::Tensor PanelCache::panels(const Weight& weight, bool is_forward, const cpu::
   return packed;
 }
 
-void PanelCache::forget_forward() {
+void PanelCache::forget(bool is_forward) {
   const std::scoped_lock lock(mutex_);
-  std::erase_if(packed_, [](const auto& entry) { return std::get<bool>(entry.first); });
+  std::erase_if(packed_, [is_forward](const auto& entry) { return std::get<bool>(entry.first) == is_forward; });
 }
 
 }  // namespace rhea::ops

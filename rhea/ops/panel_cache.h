@@ -34,7 +34,8 @@ class PanelCache {
   // Returns the panels of a matrix within that tensor, packed on first use. Undefined for any other matrix, and in fp32.
   at::Tensor panels(const Weight& weight, bool is_forward, const cpu::GemmKernel& kernel);
 
-  void forget_forward();
+  // Frees the panels of one pass.
+  void forget(bool is_forward);
 
  private:
   using Key = std::tuple<bool, const cpu::GemmKernel*, const void*, std::int64_t, std::int64_t>;

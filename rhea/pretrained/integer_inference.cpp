@@ -103,7 +103,7 @@ IntegerInference::IntegerInference(Model& model, std::string_view dtype) : model
   ops::cpu::require_kernel(kInt16, model.device());
   for (Parameter& parameter : model.parameters()) {
     if (parameter.panels) {
-      parameter.panels->forget_forward();  // which makes room for the merged copy
+      parameter.panels->forget(/*is_forward=*/true);  // which makes room for the merged copy
     }
     // With the formats of training, a row's rounding would depend on the size of its batch.
     of_training_.emplace_back(std::exchange(parameter.formats, {}), std::exchange(parameter.panels, nullptr));

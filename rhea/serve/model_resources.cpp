@@ -18,6 +18,9 @@ struct IntegerModel {
 
 void choose_precision(ServedModel& served, std::string_view dtype) {
   if (!infers_in_integers(dtype, *served.model)) {
+    if (dtype == "auto" && gains_from_int16(*served.model)) {
+      log_info("{}: the precision is float32, because there is too little memory for its weights in int16", served.name);
+    }
     return;
   }
   if (!has_memory_to_pack(*served.model, dtype == "int8")) {

@@ -1,6 +1,8 @@
 """Training and inference in int8, against fp32."""
 
+import json
 import pathlib
+import re
 
 import numpy as np
 import pytest
@@ -42,6 +44,13 @@ def test_the_default_has_int8_in_backward_where_that_gains():
     assert ("with int8 in backward" in pathlib.Path("default/rhea.log").read_text()) == gains
     assert exact @ default > 0.999 * np.linalg.norm(exact) * np.linalg.norm(default)
     assert not gains or np.linalg.norm(default - exact) > 3e-3 * np.linalg.norm(exact)  # int16 would be closer
+
+
+def test_dpo_has_no_int8_in_backward():
+    pairs = [{"prompt": f"Say {i}", "chosen": f"It is {i}.", "rejected": f"It was {i}."} for i in range(8)]
+    pathlib.Path("pairs.jsonl").write_text("\n".join(map(json.dumps, pairs)))
+    train("run", "base", "pairs.jsonl", AUTO, "training.steps=1", "validation.enable=false", recipe="dpo")
+    assert re.search(r"precision: \w+$", pathlib.Path("run/rhea.log").read_text(), re.MULTILINE)
 
 
 @pytest.mark.parametrize("precision", [AUTO, INT8])

@@ -28,6 +28,7 @@ struct DpoConfig : FinetuneConfig {
   [[nodiscard]] std::unique_ptr<TrainConfig> with_defaults() const override { return std::make_unique<DpoConfig>(); }
   void check_recipe() const override;
   [[nodiscard]] UnshardedModels unsharded_models() const override;
+  [[nodiscard]] bool subtracts_gradients() const override { return true; }
 };
 
 }  // namespace rhea

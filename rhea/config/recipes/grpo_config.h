@@ -41,6 +41,7 @@ struct GrpoConfig : FinetuneConfig {
   void check_recipe() const override;
   [[nodiscard]] UnshardedModels unsharded_models() const override;
   [[nodiscard]] EvaluatorConfig resolved_eval() const override;
+  [[nodiscard]] bool subtracts_gradients() const override { return true; }
   // Returns grpo.max_new_tokens, or the bound of the limit that the run measures.
   [[nodiscard]] std::int64_t longest_completion() const;
 };

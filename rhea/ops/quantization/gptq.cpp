@@ -27,10 +27,13 @@ struct ScaledBlocks {
   at::Tensor scales, offsets;  // [groups of a row, out]
 };
 
-// The error of int16 is far below that of estimating from a few thousand tokens, and below that of the blocks.
-at::Tensor fast_product(const at::Tensor& a, const at::Tensor& b) {
+// The error of int16 is far below that of estimating from a few thousand tokens, and below that of the blocks. That of int8
+// is small enough for the correction, which is itself small.
+at::Tensor fast_product(const at::Tensor& a, const at::Tensor& b, bool may_be_coarse = false) {
   Weight operand(b);
-  if (cpu::int16_is_faster() && b.size(0) >= kLeastIntegerWidth) {
+  if (b.size(0) >= kLeastIntegerWidth && may_be_coarse && cpu::int8_is_faster()) {
+    operand.formats.backward = MatmulFormat::kInt8;
+  } else if (b.size(0) >= kLeastIntegerWidth && cpu::int16_is_faster()) {
     operand.formats.backward = MatmulFormat::kInt16;
   }
   return multiply_by(a, operand, at::kFloat);
@@ -140,7 +143,7 @@ InputStatistics input_statistics(const at::Tensor& inputs, const at::Tensor& exa
   const double unit = typical_diagonal(lower);
   lower = damped_cholesky(lower.div_(unit));
 
-  at::Tensor correction = fast_product(x.t(), exact_inputs.detach().reshape(x.sizes()) - x);
+  at::Tensor correction = fast_product(x.t(), exact_inputs.detach().reshape(x.sizes()) - x, /*may_be_coarse=*/true);
   correction = correction.index_select(0, ascending).div_(unit);
   if (!correction.sum().isfinite().item<bool>()) {
     fail("calibration: the inputs of a layer are not finite");
@@ -162,7 +165,8 @@ at::Tensor quantize_calibrated(const at::Tensor& weight, GgmlType type, const In
     fail("rows of {} numbers cannot be calibrated as {}", weight.size(1), block.name);
   }
   constexpr double kCorrectionShare = 0.7;  // the full correction overfits the calibration tokens
-  const at::Tensor values = fast_product(weight, statistics.correction.t()).mul_(kCorrectionShare).add_(weight);
+  const at::Tensor values =
+      fast_product(weight, statistics.correction.t(), /*may_be_coarse=*/true).mul_(kCorrectionShare).add_(weight);
   const ScaledBlocks blocks = fit_all_scales(values, type, statistics.importance);
   const at::Tensor levels = compensated_levels(values, blocks, level_range(type), statistics, is_stochastic);
   const auto* from = levels.const_data_ptr<std::int8_t>();

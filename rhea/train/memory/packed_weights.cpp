@@ -55,6 +55,15 @@ void keep_weights_packed(Model& model, double spare_bytes) {
   }
 }
 
+void free_packed_weights(const Model& model) {
+  for (const Parameter& matrix : model.parameters()) {
+    if (matrix.panels) {
+      matrix.panels->forget(/*is_forward=*/true);
+      matrix.panels->forget(/*is_forward=*/false);
+    }
+  }
+}
+
 std::int64_t added_by_packed_weights(const Model& model) {
   std::int64_t added = 0;
   for (const Parameter& matrix : model.parameters()) {

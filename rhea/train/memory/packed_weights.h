@@ -10,6 +10,9 @@ class Model;
 // Gives each frozen, unquantized matrix with an integer format a cache, if all of them add at most `spare_bytes`.
 void keep_weights_packed(Model& model, double spare_bytes);
 
+// Empties the caches, to make room for something else. They fill again if training continues.
+void free_packed_weights(const Model& model);
+
 // Returns what those caches add to the stored weights. A mapped file is given up once both passes have their copy.
 std::int64_t added_by_packed_weights(const Model& model);
 
