@@ -53,6 +53,9 @@ at::Tensor pack_panels(const Weight& weight, const PanelCache::Options& options,
 }  // namespace
 
 void PanelCache::follow(const at::Tensor& source) {
+  if (!options_.keeps) {
+    return;  // the tensor may be a layer that is gathered for a moment
+  }
   const LowRank* adapter = options_.merged.get();
   const std::int64_t version = source._version() + (adapter != nullptr ? adapter->down._version() + adapter->up._version() : 0);
   const std::scoped_lock lock(mutex_);
@@ -64,6 +67,9 @@ void PanelCache::follow(const at::Tensor& source) {
 }
 
 at::Tensor PanelCache::panels(const Weight& weight, bool is_forward, const cpu::GemmKernel& kernel) {
+  if (!options_.keeps) {
+    return pack_panels(weight, options_, is_forward, kernel);
+  }
   const Key key{is_forward, &kernel, weight.tensor.const_data_ptr(), weight.rows(), weight.columns()};
   std::unique_lock lock(mutex_);
   if (kernel.format == MatmulFormat::kFloat32 || !source_.defined() || !source_.is_alias_of(weight.tensor)) {
@@ -73,15 +79,12 @@ at::Tensor PanelCache::panels(const Weight& weight, bool is_forward, const cpu::
     return found->second;
   }
   lock.unlock();  // experts are packed at the same time
-  at::Tensor packed = pack_panels(weight, options_, is_forward, kernel);
-  if (options_.keeps) {
-    if (options_.release_source) {
-      options_.release_source(weight.tensor);
-    }
-    lock.lock();
-    packed_.emplace(key, packed);
+  const at::Tensor packed = pack_panels(weight, options_, is_forward, kernel);
+  if (options_.release_source) {
+    options_.release_source(weight.tensor);
   }
-  return packed;
+  lock.lock();
+  return packed_.emplace(key, packed).first->second;
 }
 
 void PanelCache::forget(bool is_forward) {
