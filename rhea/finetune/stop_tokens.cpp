@@ -67,8 +67,10 @@ void learn_answer_end(Pretrained& base, const DatasetConfig& config, const Datas
 void require_answer_end(const Pretrained& base, const DatasetConfig& config, const Dataset& dataset, const Tokenizer& tokenizer) {
   const auto has_end = [&base](const auto& corpus) { return any_answer_ends(*corpus, base.end_tokens); };
   // A dataset may hold only tool calls, which some templates end with another token.
-  const bool lacks_token = uses_chat_template(resolve_format(config)) && !template_answer_end(config, tokenizer).token;
-  if (lacks_token && !dataset.corpora.empty() && std::ranges::none_of(dataset.corpora, has_end)) {
+  const AnswerEnd end = template_answer_end(config, tokenizer);
+  const bool has_mark = end.token || end.text.find_first_not_of(" \n") != std::string::npos;
+  if (uses_chat_template(resolve_format(config)) && !has_mark && !dataset.corpora.empty() &&
+      std::ranges::none_of(dataset.corpora, has_end)) {
     fail_usage(
         "no response ends with a stop token, so the model would not learn to stop. Choose a template that ends its responses{}",
         advise_template(tokenizer, tokenizer.file(), "dataset.chat_template"));

@@ -177,9 +177,7 @@ def test_a_few_held_out_rows_do_not_end_a_run(root, tmp_path):
     assert best["step"] < history[-1]["step"] == json.loads((tmp_path / "run/eval/results.json").read_text())["step"]
 
 
-@pytest.mark.parametrize(
-    ("before", "after"), [("<think>\n\n</think>\n\n", ""), ("", " [END]{{ eos_token }}")], ids=["thought", "terminator"]
-)
+@pytest.mark.parametrize(("before", "after"), [("<think>\n\n</think>\n\n", ""), ("", " [END]")], ids=["thought", "terminator"])
 def test_a_response_with_text_of_the_template_is_no_copy(root, tmp_path, before, after):
     turn = "{% if m.role == 'assistant' %}" + before + "{{ m.content }}" + after + "{% else %}{{ m.content }}{% endif %}"
     (tmp_path / "t.jinja").write_text(tiny_base.CHATML.replace("{{ m.content }}", turn))
