@@ -377,7 +377,7 @@ RUNS = [
     Run("3d9d9048", "table", FINISHED, command=FIRST_TABLE, settings=()),
     Run("3d9d9048", "stopped_table", RESCORED, **OLD_TABLE, settings=(), also=(ends_as_well_as_the_whole_table,)),
     Run("3d9d9048", "stopped_table", RESCORED, command=FIRST_TABLE, settings=()),
-    Run("51d3e38b", "int8", EXACT if HAS_INT8 else NONE, tolerance=5e-2),  # it was recorded with other scales
+    Run("51d3e38b", "int8", EXACT if HAS_INT8 else NONE, tolerance=5e-2, exact_until=5),  # recorded with other scales
     Run("51d3e38b", "own_shape", EXACT, **PRETRAINED),
     Run("51d3e38b", "diloco", EXACT, **PRETRAINED, tolerance=2e-3),
     Run("51d3e38b", "parent", FINISHED, **OLD_TABLE, settings=()),

@@ -154,7 +154,7 @@ HWY_INLINE void rotate(Floats* x) {
       x[other] = difference;
     }
   }
-  if constexpr (2 * distance < kRotation) {
+  if constexpr (distance < kRotation / 2) {
     rotate<2 * distance>(x);
   }
 }
