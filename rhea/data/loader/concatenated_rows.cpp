@@ -5,6 +5,9 @@
 // the epoch's order, and its own in the document) and how many rows of that rest have been served. Without shuffling, rows come
 // in order and a place is the next row's first token.
 //
+// A later stage may have another length or seed. It joins the rows that the earlier ones have left (RowPlace::earlier), in their
+// order in the epoch, and cuts and shuffles those. A new document begins at each gap.
+//
 // Costs one pass over the lengths of the documents an epoch, and half a byte a document. The result is cached (index_cache.h).
 #include "rhea/core/error.h"
 #include "rhea/core/random.h"
@@ -25,7 +28,6 @@ class ConcatenatedRows : public RowSource {
       : documents_(std::move(documents)),
         options_(options),
         seq_len_(options.seq_len),
-        key_(stream_key(options.seed, "order of rows")),
         cache_(documents_.index_cache().with("lengths")) {
     open_rest({});
   }
@@ -34,7 +36,7 @@ class ConcatenatedRows : public RowSource {
     if (options_.shuffle || ended()) {
       return rest_;
     }
-    const auto [document, token] = lengths_.find(next_token());
+    const auto [document, token] = lengths_.find(first_token_ + (rest_.served * seq_len_));
     return {.epoch = rest_.epoch, .document = document, .token = token};
   }
 
@@ -77,22 +79,67 @@ class ConcatenatedRows : public RowSource {
   }
 
   void read_row(Batch& batch, std::int64_t row) override {
-    const auto tokens = std::span(batch.tokens).subspan(row * seq_len_, seq_len_);
-    const auto labels = std::span(batch.labels).subspan(row * seq_len_, seq_len_);
-    const auto mark_document = [&](std::int64_t begin, std::int64_t end) {
-      if (options_.document_mask) {
-        std::fill_n(batch.document_starts.begin() + row * seq_len_ + begin, end - begin, static_cast<std::int32_t>(begin));
-      }
-    };
-    std::fill(tokens.begin(), tokens.end(), documents_.padding_token());
-    std::fill(labels.begin(), labels.end(), kIgnoredLabel);
+    std::fill_n(batch.tokens.begin() + (row * seq_len_), seq_len_, documents_.padding_token());
+    std::fill_n(batch.labels.begin() + (row * seq_len_), seq_len_, kIgnoredLabel);
     if (ended()) {
       return;
     }
-    const std::int64_t first = next_token();
-    const std::int64_t available = std::min(seq_len_ + 1, lengths_.total() - first);  // one more than the row: its last target
+    const std::int64_t first = row_order_(rest_.served) * seq_len_;
+    std::vector<Stretch> stretches;
+    add_stretches(left_.size(), {.first = first, .targets = std::min(seq_len_, num_targets_ - first)}, stretches);
+    std::int64_t at = 0;
+    for (const Stretch& stretch : stretches) {
+      write_stretch(stretch, batch, row, at);
+      at += stretch.targets;
+    }
+    skip_row();
+  }
+
+  std::int64_t rows_per_epoch() const override { return rows_of(lengths_.total() - 1, seq_len_); }
+
+  [[nodiscard]] std::optional<std::int64_t> rows_to_place() const override {
+    const std::int64_t in_epoch = ended() ? 0 : rows_per_epoch() - (num_rows_ - rest_.served);
+    return (rest_.epoch * rows_per_epoch()) + in_epoch;
+  }
+
+ private:
+  // Consecutive targets, counted from the beginning of the rest.
+  struct Stretch {
+    std::int64_t first = 0;
+    std::int64_t targets = 0;
+  };
+
+  static std::int64_t rows_of(std::int64_t targets, std::int64_t seq_len) { return (targets + seq_len - 1) / seq_len; }
+
+  // Finds `wanted`, which counts only what the first `stages` stages have left.
+  void add_stretches(std::size_t stages, Stretch wanted, std::vector<Stretch>& found) const {
+    if (stages == 0 && !found.empty() && found.back().first + found.back().targets == wanted.first) {
+      found.back().targets += wanted.targets;
+    } else if (stages == 0) {
+      found.push_back(wanted);
+    }
+    for (std::int64_t done = 0; stages > 0 && done < wanted.targets;) {
+      const std::int64_t length = rest_.earlier[stages - 1].seq_len;
+      const auto [row, offset] = left_[stages - 1].find(wanted.first + done);
+      const std::int64_t count = std::min(wanted.targets - done, length - offset);
+      add_stretches(stages - 1, {.first = (row * length) + offset, .targets = count}, found);
+      done += count;
+    }
+  }
+
+  // Writes from position `at` of the row on, and makes the rest of the row a document of padding.
+  void write_stretch(const Stretch& stretch, Batch& batch, std::int64_t row, std::int64_t at) {
+    const std::int64_t start = (row * seq_len_) + at;
+    const std::int64_t room = seq_len_ - at;
+    const auto labels = std::span(batch.labels).subspan(start, room);
+    const auto mark_document = [&](std::int64_t begin, std::int64_t end) {
+      if (options_.document_mask) {
+        std::fill_n(batch.document_starts.begin() + start + begin, end - begin, static_cast<std::int32_t>(at + begin));
+      }
+    };
+    const std::int64_t available = stretch.targets + 1;  // the last token is only a target
     tokens_.resize(static_cast<std::size_t>(available));
-    auto [document, token] = lengths_.find(first);
+    auto [document, token] = lengths_.find(first_token_ + stretch.first);
     for (std::int64_t done = 0; done < available; ++document, token = 0) {
       const std::int64_t number = order_(document);
       const std::int64_t count = std::min(available - done, length_of(number) - token);
@@ -100,7 +147,7 @@ class ConcatenatedRows : public RowSource {
         continue;  // of the other split
       }
       documents_.copy(number, token, std::span(tokens_).subspan(done, count));
-      mark_document(done, std::min(done + count, seq_len_));
+      mark_document(done, std::min(done + count, room));
       const bool first_is_target = done > 0 && !(options_.document_mask && token == 0);
       const std::int64_t skipped = first_is_target ? 0 : 1;
       const auto targets = labels.subspan(done + skipped - 1, count - skipped);
@@ -108,18 +155,33 @@ class ConcatenatedRows : public RowSource {
       batch.valid_labels +=
           static_cast<std::int64_t>(targets.size()) - documents_.ignore_non_targets(number, token + skipped, targets);
       const std::int64_t first_label = std::max<std::int64_t>(done - 1, 0);
-      documents_.add_example(number, batch, (row * seq_len_) + first_label, done + count - 1 - first_label);
+      documents_.add_example(number, batch, start + first_label, done + count - 1 - first_label);
       done += count;
     }
-    const std::int64_t used = std::min(available, seq_len_);
-    std::copy_n(tokens_.begin(), used, tokens.begin());
-    mark_document(used, seq_len_);
-    skip_row();
+    const std::int64_t used = std::min(available, room);
+    std::copy_n(tokens_.begin(), used, batch.tokens.begin() + start);
+    mark_document(used, room);
   }
 
-  std::int64_t rows_per_epoch() const override { return rows_from(0); }
+  // Returns the order of the rows that follow those of the stages in left_.
+  [[nodiscard]] Permutation order_of_rows(std::uint64_t seed, std::int64_t rows) const {
+    const std::string stage = left_.empty() ? "" : fmt::format(" {}", left_.size());
+    const std::string rest = fmt::format("{} {} {}{}", rest_.epoch, rest_.document, rest_.token, stage);
+    return options_.shuffle ? Permutation(stream_key(stream_key(seed, "order of rows"), rest), rows) : Permutation();
+  }
 
- private:
+  void leave_out(const ServedRows& served) {
+    const std::int64_t rows = rows_of(num_targets_, served.seq_len);
+    if (served.rows >= rows || !options_.shuffle) {
+      fail("data position: an earlier stage cannot have taken {} of {} sequences", served.rows, rows);
+    }
+    const InversePermutation turn(order_of_rows(served.seed.value_or(options_.seed), rows));
+    left_.emplace_back(rows, [turn, served, targets = num_targets_](std::int64_t row) {
+      return turn(row) < served.rows ? 0 : std::min(served.seq_len, targets - (row * served.seq_len));
+    });
+    num_targets_ = left_.back().total();
+  }
+
   // Framed; 0 if the document is of the other split.
   std::int64_t length_of(std::int64_t number) const {
     return documents_.split().contains(number) ? documents_.length(number) : 0;
@@ -153,26 +215,23 @@ class ConcatenatedRows : public RowSource {
     while (!ended()) {
       measure(rest_.epoch);
       first_token_ = lengths_.begin_of(rest_.document) + rest_.token;
-      num_rows_ = rows_from(first_token_);
+      num_targets_ = lengths_.total() - first_token_ - 1;  // the very first token is none
+      left_.clear();
+      for (const ServedRows& served : rest_.earlier) {
+        leave_out(served);
+      }
+      num_rows_ = rows_of(num_targets_, seq_len_);
       if (num_rows_ > 0) {
-        const std::uint64_t key = stream_key(key_, fmt::format("{} {} {}", rest_.epoch, rest_.document, rest_.token));
-        row_order_ = options_.shuffle ? Permutation(key, num_rows_) : Permutation();
+        row_order_ = order_of_rows(options_.seed, num_rows_);
         return;
       }
       rest_ = {.epoch = rest_.epoch + 1};
     }
   }
 
-  // Of the epoch: where the next row begins.
-  std::int64_t next_token() const { return first_token_ + row_order_(rest_.served) * seq_len_; }
-
-  // The very first token is not a target.
-  std::int64_t rows_from(std::int64_t token) const { return (lengths_.total() - token - 1 + seq_len_ - 1) / seq_len_; }
-
   FramedDocuments documents_;
   DataLoaderOptions options_;
   std::int64_t seq_len_;
-  std::uint64_t key_;
   IndexCache cache_;
 
   std::optional<std::int64_t> measured_epoch_;
@@ -181,6 +240,8 @@ class ConcatenatedRows : public RowSource {
 
   RowPlace rest_;  // where it begins, and how many of its rows have been served
   std::int64_t first_token_ = 0, num_rows_ = 0;
+  std::vector<SizeIndex> left_;   // for each of rest_.earlier, the targets in those of its rows that it has not served
+  std::int64_t num_targets_ = 0;  // that all of them have left
   Permutation row_order_;
   std::vector<std::int64_t> tokens_;  // of one row and the token after it
 

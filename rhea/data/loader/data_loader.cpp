@@ -3,7 +3,6 @@
 #include "rhea/core/error.h"
 #include "rhea/core/hash.h"
 #include "rhea/core/process/outcome.h"
-#include "rhea/core/random.h"
 #include "rhea/core/work_meter.h"
 #include "rhea/data/loader/data_report.h"
 #include "rhea/data/loader/row_mixture.h"
@@ -157,23 +156,48 @@ void DataLoader::reset(const Corpora& corpora, const DataLoaderOptions& options)
   corpora_ = corpora;
   streams_.clear();
   skipped_.clear();
+  open_sources({});
+}
+
+void DataLoader::unpack() {
+  prefetcher_.reset();
+  options_.packing = Packing::kNone;
+  options_.share_prefixes = false;
+  open_sources({});
+}
+
+// Leaves the loader at the beginning of its sources.
+void DataLoader::open_sources(const DataStage& stage) {
+  prefetcher_.reset();
+  position_ = {.seq_len = options_.seq_len, .stage = stage};
+  if (is_streaming()) {
+    open_streams();
+  } else {
+    open_corpora();
+  }
+  rows_->begin_at(stage.datasets);
+  num_rows_ = stage.first_row + rows_->num_rows(options_.epochs);
+}
+
+void DataLoader::open_corpora() {
   packing_summary_.clear();
   std::vector<std::unique_ptr<RowSource>> sources;
-  for (std::size_t i = 0; i < corpora.size(); ++i) {
-    FramedDocuments documents(corpora[i], options_of_source(i));
+  for (std::size_t i = 0; i < corpora_.size(); ++i) {
+    DataLoaderOptions options = options_of_source(i, position_.stage);
+    FramedDocuments documents(corpora_[i], options);
+    options.seed = position_.stage.datasets.empty() ? options_.seed : position_.stage.datasets[i].row_seed;
     sources.push_back(build_rows(std::move(documents), options));
     if (const std::string summary = sources.back()->summary(); !summary.empty()) {
       packing_summary_ += fmt::format("{}{}{}", packing_summary_.empty() ? "" : "; ",
-                                      corpora.size() > 1 ? corpora[i]->name() + ": " : "", summary);
+                                      corpora_.size() > 1 ? corpora_[i]->name() + ": " : "", summary);
     }
   }
-  position_ = {.seq_len = options.seq_len, .stream = describe_stream(corpora, options)};
-  if (std::ranges::any_of(corpora, &TokenCorpus::is_weighted)) {
-    mean_weight_ = mean_target_weight(corpora, sources, options);
+  position_.stream = describe_stream(corpora_, options_);
+  if (std::ranges::any_of(corpora_, &TokenCorpus::is_weighted)) {
+    mean_weight_ = mean_target_weight(corpora_, sources, options_);
     position_.revisions[kWeightNormalization] = "dataset mean";
   }
-  rows_ = std::make_unique<RowMixture>(std::move(sources), options.weights);
-  num_rows_ = rows_->num_rows(options.epochs);
+  rows_ = std::make_unique<RowMixture>(std::move(sources), options_.weights);
 }
 
 DataLoader::DataLoader(std::shared_ptr<const TokenCorpus> corpus, const DataLoaderOptions& options)
@@ -184,7 +208,7 @@ DataLoader::DataLoader(FileStreams streams, const DataLoaderOptions& options) : 
   if (options.split != Split::kAll) {
     fail_usage("data loader: a stream cannot hold out documents");
   }
-  open_streams();
+  open_sources({});
 }
 
 // The prefetcher may be waiting for a download.
@@ -192,20 +216,21 @@ DataLoader::~DataLoader() {
   stop_streams_.request_stop();
 }
 
-// Sources with the same number of documents have different orders.
-DataLoaderOptions DataLoader::options_of_source(std::size_t index) const {
+DataLoaderOptions DataLoader::options_of_source(std::size_t index, const DataStage& stage) const {
   DataLoaderOptions options = options_;
-  options.seed = index == 0 ? options_.seed : stream_key(options_.seed, fmt::format("corpus {}", index));
+  options.seed = first_document_seed(options_.seed, index);
+  if (index < stage.datasets.size()) {
+    options.seed = stage.datasets[index].document_seed;
+    options.epochs += options.epochs > 0 ? stage.datasets[index].first_epoch : 0;
+  }
   return options;
 }
 
 void DataLoader::open_streams() {
-  prefetcher_.reset();
-  position_ = {.seq_len = options_.seq_len};
   std::vector<std::unique_ptr<RowSource>> sources;
   std::vector<std::string> descriptions;
   for (std::size_t i = 0; i < streams_.size(); ++i) {
-    sources.push_back(build_streamed_rows(streams_[i], options_of_source(i), stop_streams_.get_token()));
+    sources.push_back(build_streamed_rows(streams_[i], options_of_source(i, position_.stage), stop_streams_.get_token()));
     descriptions.push_back(streams_[i]->description());
     position_.revisions.merge(streams_[i]->revisions());
   }
@@ -222,13 +247,13 @@ void DataLoader::pin_revisions(const DataPosition& position) {
   for (auto& stream : streams_) {
     stream = stream->at(position.revisions);
   }
-  open_streams();
+  open_sources({});
 }
 
-std::string DataLoader::hash_of_files_read(const std::vector<RowPlace>& places) const {
+std::string DataLoader::hash_of_files_read(const std::vector<RowPlace>& places, const DataStage& stage) const {
   std::string identity = fmt::format("{}, weights {}", describe_order(options_), options_.weights);
   for (std::size_t i = 0; i < streams_.size(); ++i) {
-    identity += describe_files_read(*streams_[i], options_of_source(i), places.at(i));
+    identity += describe_files_read(*streams_[i], options_of_source(i, stage), places.at(i));
   }
   return fmt::format("{:016x}", xxh64(identity));
 }
@@ -236,7 +261,7 @@ std::string DataLoader::hash_of_files_read(const std::vector<RowPlace>& places) 
 // So a run that a corrupt file has stopped continues once that file is repaired.
 bool DataLoader::differs_only_in_unread_files(const DataPosition& position) const {
   return is_streaming() && position.corpora.size() == streams_.size() &&
-         position.files_read == hash_of_files_read(position.corpora);
+         position.files_read == hash_of_files_read(position.corpora, position.stage);
 }
 
 void DataLoader::skip_microbatches(std::vector<bool> skipped) {
@@ -269,7 +294,7 @@ std::optional<std::vector<Batch>> DataLoader::next_step() {
     return std::nullopt;
   }
   if (is_streaming() && !std::ranges::equal(step->next, position_.corpora, {}, windows_read, windows_read)) {
-    position_.files_read = hash_of_files_read(step->next);
+    position_.files_read = hash_of_files_read(step->next, position_.stage);
   }
   position_.corpora = std::move(step->next);
   position_.rows += global_batch_size();
@@ -343,7 +368,38 @@ Batch DataLoader::read_microbatch() {
 }
 
 std::vector<RowPlace> DataLoader::places_of(const DataPosition& position) const {
-  return position.rows == 0 ? std::vector<RowPlace>(corpora_.size() + streams_.size()) : position.corpora;
+  const bool is_beginning = position.rows == 0 && position.stage.datasets.empty();
+  return is_beginning ? std::vector<RowPlace>(corpora_.size() + streams_.size()) : position.corpora;
+}
+
+void DataLoader::enter_stage(const DataStage& stage) {
+  if (!stage.datasets.empty() && stage.datasets.size() < corpora_.size() + streams_.size()) {
+    fail("data position: its stage has only {} datasets", stage.datasets.size());
+  }
+  if (stage != position_.stage) {
+    open_sources(stage);
+  }
+}
+
+std::vector<DatasetFate> DataLoader::begin_stage(const DataPosition& earlier, StageOptions how) {
+  if (!how.restarts && is_of_streams(earlier)) {
+    pin_revisions(earlier);
+  }
+  enter_stage({});
+  auto [stage, fates] = next_stage(earlier, {.seq_len = options_.seq_len, .stream = position_.stream}, options_, how);
+  open_sources(stage);
+  DataPosition position = position_;
+  std::ranges::transform(std::span(stage.datasets).first(fates.size()), std::back_inserter(position.corpora),
+                         &StagedDataset::place);
+  rows_->seek(position.corpora);
+  position.corpora = rows_->recounted_places();
+  for (std::size_t i = 0; i < fates.size(); ++i) {
+    position.stage.datasets[i].place = position.corpora[i];
+  }
+  position.rows = stage.first_row;
+  position.files_read = is_streaming() ? hash_of_files_read(position.corpora, stage) : "";
+  seek(std::move(position));
+  return fates;
 }
 
 void DataLoader::seek(DataPosition position) {
@@ -374,10 +430,14 @@ void DataLoader::seek(DataPosition position) {
         position.seq_len, options_.seq_len);
   }
   prefetcher_.reset();
+  const DataPosition before = position_;
   try {
+    enter_stage(position.stage);
     rows_->seek(places);
   } catch (const Error&) {
-    rows_->seek(places_of(position_));  // some corpora may have moved, and steps that were prepared are gone
+    enter_stage(before.stage);
+    rows_->seek(places_of(before));  // some corpora may have moved, and steps that were prepared are gone
+    position_ = before;
     throw;
   }
   position_ = std::move(position);
@@ -388,11 +448,12 @@ void DataLoader::seek(DataPosition position) {
 void DataLoader::seek_same_point(const DataPosition& position) {
   pin_revisions(position);
   prefetcher_.reset();
+  enter_stage(position.stage);
   rows_->seek_same_point(places_of(position), is_streaming());
   position_.corpora = rows_->places();
   position_.rows = position.rows;
   if (is_streaming()) {
-    position_.files_read = hash_of_files_read(position_.corpora);
+    position_.files_read = hash_of_files_read(position_.corpora, position_.stage);
   }
   has_ended_ = rows_->ended();
 }

@@ -24,7 +24,7 @@
 
 #include "rhea/data/loader/batch.h"
 #include "rhea/data/loader/data_loader_options.h"
-#include "rhea/data/loader/data_position.h"
+#include "rhea/data/loader/stages.h"
 
 #include <chrono>
 #include <cstdint>
@@ -55,6 +55,9 @@ class DataLoader {
   // Starts again as a new loader with these arguments would.
   void reset(const Corpora& corpora, const DataLoaderOptions& options);
 
+  // Starts again with one document in each row, and without shared prefixes.
+  void unpack();
+
   // This rank's microbatches, or nothing when the epochs are over.
   std::optional<std::vector<Batch>> next_step();
   // Returns ExampleRecord::document of each example of that step, and stays where it is. Of a corpus of indices, it
@@ -77,6 +80,8 @@ class DataLoader {
   // epoch is under way. Throws Error if data, seed, shuffling, framing, packing or split are not those of the position, or there
   // is no such place; the loader then stays where it is.
   void seek(DataPosition position);
+  // Continues each dataset from where `earlier` has left it, whatever the weights, the other datasets, the length and the seed.
+  std::vector<DatasetFate> begin_stage(const DataPosition& earlier, StageOptions how);
   // Continues at the same point of the epoch, in data whose tokens have changed.
   void seek_same_point(const DataPosition& position);
   void rewind() { seek({}); }  // to the beginning: another validation pass
@@ -105,11 +110,14 @@ class DataLoader {
   };
   class Prefetcher;
 
+  void open_corpora();
   void open_streams();
+  void open_sources(const DataStage& stage);
+  void enter_stage(const DataStage& stage);
   void pin_revisions(const DataPosition& position);
-  std::string hash_of_files_read(const std::vector<RowPlace>& places) const;
+  std::string hash_of_files_read(const std::vector<RowPlace>& places, const DataStage& stage) const;
   bool differs_only_in_unread_files(const DataPosition& position) const;
-  DataLoaderOptions options_of_source(std::size_t index) const;
+  DataLoaderOptions options_of_source(std::size_t index, const DataStage& stage) const;
   std::vector<RowPlace> places_of(const DataPosition& position) const;
   [[nodiscard]] bool skips(std::size_t microbatch) const;
   std::optional<Step> read_step();
@@ -121,7 +129,7 @@ class DataLoader {
   std::stop_source stop_streams_;
   std::string packing_summary_;
   std::unique_ptr<RowMixture> rows_;
-  std::int64_t num_rows_ = 0;  // of all epochs
+  std::int64_t num_rows_ = 0;  // until the epochs are over
   double mean_weight_ = 1;     // of a target
   DataPosition position_;
   bool has_ended_ = false;  // at position_

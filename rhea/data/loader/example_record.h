@@ -15,6 +15,7 @@ struct ExampleRecord {
   std::int64_t document = 0;   // its number in its corpus, where skipped records do not count
   std::string columns = "{}";  // a JSON object
   double weight = 1;           // from dataset.weight_column
+  std::size_t corpus = 0;      // in a mixture, the index of its path
 
   // Returns a column as a number; true and false are 1 and 0. Throws Error if it is missing or has another type.
   [[nodiscard]] double number(std::string_view column) const;

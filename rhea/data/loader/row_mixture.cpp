@@ -34,10 +34,38 @@ std::int64_t count_rows_into_epoch(RowSource& corpus, const RowPlace& place) {
 }  // namespace
 
 RowMixture::RowMixture(std::vector<std::unique_ptr<RowSource>> corpora, std::vector<double> weights)
-    : corpora_(std::move(corpora)), weights_(std::move(weights)), rows_(corpora_.size(), 0) {
+    : corpora_(std::move(corpora)),
+      weights_(std::move(weights)),
+      rows_(corpora_.size(), 0),
+      first_rows_(rows_),
+      first_epochs_(rows_) {
   const double sum = std::accumulate(weights_.begin(), weights_.end(), 0.0);
   for (double& weight : weights_) {
     weight /= sum;
+  }
+}
+
+void RowMixture::begin_at(std::span<const StagedDataset> datasets) {
+  for (std::size_t i = 0; i < std::min(datasets.size(), corpora_.size()); ++i) {
+    first_rows_[i] = datasets[i].place.rows;
+    first_epochs_[i] = datasets[i].first_epoch;
+  }
+}
+
+std::vector<RowPlace> RowMixture::recounted_places() const {
+  std::vector<RowPlace> recounted = places();
+  for (std::size_t i = 0; i < corpora_.size(); ++i) {
+    recounted[i].rows = corpora_[i]->rows_to_place().value_or(rows_[i]);
+  }
+  return recounted;
+}
+
+void RowMixture::read_row(Batch& batch, std::int64_t row) {
+  const std::size_t corpus = next();
+  const std::size_t known = batch.examples.size();
+  take_turn().read_row(batch, row);
+  for (ExampleRecord& example : std::span(batch.examples).subspan(known)) {
+    example.corpus = corpus;
   }
 }
 
@@ -62,7 +90,7 @@ void RowMixture::seek(std::span<const RowPlace> places) {
       fail("data position: corpus {} has an impossible number of sequences: {}", i, rows_[i]);
     }
     corpora_[i]->seek(places[i]);
-    total_ += rows_[i];
+    total_ += rows_[i] - first_rows_[i];
   }
 }
 
@@ -85,7 +113,7 @@ std::int64_t RowMixture::num_rows(std::int64_t epochs) const {
   std::int64_t all = 0;
   double first = std::numeric_limits<double>::infinity();
   for (std::size_t i = 0; i < corpora_.size(); ++i) {
-    const std::int64_t rows = corpora_[i]->rows_in(epochs);
+    const std::int64_t rows = epochs > 0 ? corpora_[i]->rows_in(first_epochs_[i] + epochs) - first_rows_[i] : 0;
     all += rows;
     first = std::min(first, weights_.empty() ? first : static_cast<double>(rows) / weights_[i]);
   }
@@ -115,7 +143,7 @@ std::size_t RowMixture::next_by_weight() const {
   std::optional<std::size_t> chosen;
   double largest_deficit = -std::numeric_limits<double>::infinity(), earliest = std::numeric_limits<double>::infinity();
   for (std::size_t i = 0; i < corpora_.size(); ++i) {
-    const double deficit = weights_[i] * static_cast<double>(total_ + 1) - static_cast<double>(rows_[i]);
+    const double deficit = weights_[i] * static_cast<double>(total_ + 1) - static_cast<double>(rows_[i] - first_rows_[i]);
     if (deficit > largest_deficit) {
       largest_deficit = deficit;
       most_behind = i;

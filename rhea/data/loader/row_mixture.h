@@ -20,6 +20,11 @@ class RowMixture {
   // At least one corpus; as many weights as corpora, each above 0, or none.
   RowMixture(std::vector<std::unique_ptr<RowSource>> corpora, std::vector<double> weights);
 
+  // Counts the shares and the epochs from where these datasets begin. There is one for each corpus, or none.
+  void begin_at(std::span<const StagedDataset> datasets);
+  // Returns places(), with the counts of rows that their present length would have given.
+  [[nodiscard]] std::vector<RowPlace> recounted_places() const;
+
   // The place in each corpus.
   std::vector<RowPlace> places() const;
   // Throws Error if these corpora do not have such places.
@@ -27,13 +32,13 @@ class RowMixture {
   // Does so for the places of other rows: each corpus goes to the same epoch and window, and as near as it can to the same count.
   void seek_same_point(std::span<const RowPlace> places, bool are_streams);
 
-  // Until the first corpus has ended, or without weights all have; of packed rows, about.
+  // From the beginning of the stage until the first corpus has ended, or without weights all have; of packed rows, about.
   std::int64_t num_rows(std::int64_t epochs) const;
 
   // As in RowSource.
   bool ended() const { return corpora_[next()]->ended(); }
   void skip_row() { take_turn().skip_row(); }
-  void read_row(Batch& batch, std::int64_t row) { take_turn().read_row(batch, row); }
+  void read_row(Batch& batch, std::int64_t row);
 
  private:
   std::size_t next() const;  // the corpus that gives the next row
@@ -41,9 +46,11 @@ class RowMixture {
   RowSource& take_turn();  // counts the row
 
   std::vector<std::unique_ptr<RowSource>> corpora_;
-  std::vector<double> weights_;     // adding up to 1, or empty
-  std::vector<std::int64_t> rows_;  // given by each so far
-  std::int64_t total_ = 0;
+  std::vector<double> weights_;           // adding up to 1, or empty
+  std::vector<std::int64_t> rows_;        // given by each so far
+  std::vector<std::int64_t> first_rows_;  // of those, before this stage
+  std::vector<std::int64_t> first_epochs_;
+  std::int64_t total_ = 0;  // in this stage
 };
 
 }  // namespace rhea

@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 
 namespace rhea {
@@ -32,6 +33,9 @@ class RowSource {
   virtual std::int64_t rows_per_epoch() const = 0;
   // Returns the sequences of the first `epochs` epochs, which the learning-rate schedule follows.
   virtual std::int64_t rows_in(std::int64_t epochs) const { return epochs * rows_per_epoch(); }
+
+  // Returns how many rows of its present length would have led to its place; nothing if only counting tells that.
+  [[nodiscard]] virtual std::optional<std::int64_t> rows_to_place() const { return std::nullopt; }
 
   // What packing costs, a line for people; empty where it costs nothing.
   virtual std::string summary() const { return {}; }

@@ -99,7 +99,7 @@ class StreamedRows final : public RowSource {
       fail("data position: the stream has no window {} in epoch {}", place.window, place.epoch);
     }
     number_ = {.epoch = place.epoch, .window = place.window};
-    start_ = {.document = place.document, .token = place.token, .served = place.served};
+    start_ = {.document = place.document, .token = place.token, .served = place.served, .earlier = place.earlier};
     rows_.reset();
   }
 
@@ -208,7 +208,7 @@ std::size_t windows_read(const RowPlace& place) {
   if (place.epoch > 0) {
     return std::numeric_limits<std::size_t>::max();
   }
-  const bool has_begun = place.document > 0 || place.token > 0 || place.served > 0;
+  const bool has_begun = place.document > 0 || place.token > 0 || place.served > 0 || !place.earlier.empty();
   return static_cast<std::size_t>(place.window) + (has_begun ? 1 : 0);
 }
 
