@@ -3,6 +3,7 @@
 #include "rhea/core/error.h"
 #include "rhea/inference/decoding.h"
 #include "rhea/models/pictures/picture_inputs.h"
+#include "rhea/models/probe.h"
 #include "rhea/ops/device/host_copy.h"
 
 #include <ATen/core/LegacyTypeDispatch.h>
@@ -71,6 +72,12 @@ std::vector<std::int32_t> generate(Model& model, std::span<const std::int32_t> p
   const SequencePictures pictures(prompt, model.image_encoder(), model.device());
   TokenCache own_cache;
   TokenCache& seen = cache != nullptr ? *cache : own_cache;
+  if (model.sharding() == nullptr && (model.has_hooks() || !model.supports_positions())) {
+    check_kv_cache(model);  // each time, since training may have changed what a layer mixes
+  }
+  if (model.needs_full_passes() && !seen.values.tokens.defined()) {
+    seen = {};
+  }
   keep_common_prefix(seen, prompt, model.shape().is_recurrent);
 
   const std::unique_ptr<GrammarState> state = options.grammar ? options.grammar->start() : nullptr;

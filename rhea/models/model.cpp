@@ -10,6 +10,7 @@
 #include "rhea/ops/linear.h"
 
 #include <ATen/TensorOperators.h>
+#include <ATen/ops/cat.h>
 #include <ATen/ops/empty.h>
 #include <c10/core/GradMode.h>
 
@@ -86,6 +87,11 @@ at::Tensor Model::hidden_states_cached(const at::Tensor& tokens, KeyValueCache& 
 at::Tensor Model::hidden_states_with(std::shared_ptr<const PassPictures> pictures, const at::Tensor& tokens,
                                      KeyValueCache& cache) {
   const c10::NoGradGuard no_grad;
+  if (needs_full_passes_) {
+    cache.tokens = cache.length > 0 ? at::cat({cache.tokens.narrow(1, 0, cache.length), tokens}, 1) : tokens;
+    const std::int64_t known = std::exchange(cache.length, cache.tokens.size(1));
+    return run(cache.tokens, {.document_starts = {}}, std::move(pictures)).hidden_states.slice(1, known).contiguous();
+  }
   cache.keys.resize(shape_.layers);
   cache.values.resize(shape_.layers);
   Context context{.document_starts = {}, .cache = &cache};

@@ -45,6 +45,7 @@ struct KeyValueCache {
   std::vector<at::Tensor> keys, values;  // each [batch, space for more than length, kv_heads, head_dim]
   std::int64_t length = 0;
   std::vector<RecurrentState> states = {};  // one for each sequence of the batch
+  at::Tensor tokens = {};                   // [batch, at least length], in place of all those for Model::needs_full_passes()
 };
 
 struct ModelShape {
@@ -117,6 +118,16 @@ class Model {
   // Returns whether the model follows Context::positions and mixes tokens only in attend() or along Context::recurrent. Ragged
   // batches and prefix sharing need both.
   virtual bool supports_positions() const { return false; }
+
+  // Whether the passes with a cache compute each sequence from its beginning instead, as they must if a layer mixes tokens
+  // outside attend(). Those with a PagedKvCache also do so without supports_positions().
+  bool needs_full_passes() const { return needs_full_passes_; }
+  void use_full_passes() { needs_full_passes_ = true; }
+
+  // Builds this architecture again, if it was opened with `--recipe`. Empty otherwise.
+  using Builder = std::function<std::unique_ptr<Model>()>;
+  const Builder& custom_builder() const { return custom_builder_; }
+  void set_custom_builder(Builder builder) { custom_builder_ = std::move(builder); }
 
   // The head [vocab, dim]; the embedding table where tied.
   virtual const Parameter& output_weight() const = 0;
@@ -294,6 +305,8 @@ class Model {
   std::optional<std::int64_t> unit_;
   bool is_training_ = false;
   bool is_validating_ = false;
+  bool needs_full_passes_ = false;
+  Builder custom_builder_;
   FreezingChanges trained_before_loop_;
   FreezingChanges restored_freezing_;
   std::shared_ptr<AuxiliaryLoss> offered_auxiliary_loss_;

@@ -12,6 +12,7 @@
 
 #include <ATen/TensorOperators.h>
 #include <ATen/ops/arange.h>
+#include <ATen/ops/cat.h>
 #include <ATen/ops/tensor.h>
 #include <ATen/ops/zeros.h>
 #include <c10/core/GradMode.h>
@@ -151,8 +152,15 @@ at::Tensor Model::hidden_states_with(std::shared_ptr<const PassPictures> picture
     fail("hidden_states_cached: expected tokens, positions and sequence_ids, each [1, tokens]");
   }
   const c10::NoGradGuard no_grad;
-  Context context = context_of(inputs);
   cache.begin_pass(sequences, inputs.sequence_ids, inputs.positions);
+  if (needs_full_passes_ || !supports_positions()) {
+    std::vector<at::Tensor> hidden;
+    for (const auto& [tokens, known] : cache.whole_sequences(inputs.tokens[0])) {
+      hidden.push_back(run(tokens.unsqueeze(0), {.document_starts = {}}, pictures).hidden_states.slice(1, known));
+    }
+    return at::cat(hidden, 1);
+  }
+  Context context = context_of(inputs);
   if (shape_.is_recurrent) {
     context.recurrent = cache.advance_states();
   }

@@ -66,6 +66,16 @@ std::vector<RecurrentSegment> PagedKvCache::advance_states() {
   return recurrent;
 }
 
+std::vector<std::pair<at::Tensor, std::int64_t>> PagedKvCache::whole_sequences(const at::Tensor& tokens) {
+  store(tokens_, tokens);
+  std::vector<std::pair<at::Tensor, std::int64_t>> sequences;
+  for (const ops::PagedSegment& segment : segments_) {
+    const at::Tensor slots = at::tensor(at::ArrayRef(segment.slots.data(), segment.slots.size()), at::kInt);
+    sequences.emplace_back(tokens_.index_select(0, ops::to_device(slots, tokens.device())), slots.numel() - segment.queries);
+  }
+  return sequences;
+}
+
 void PagedKvCache::store(at::Tensor& pool, const at::Tensor& rows) const {
   if (!pool.defined() || pool.size(0) < num_slots_) {
     const at::Tensor larger = new_pool(static_cast<std::int64_t>(std::bit_ceil(static_cast<std::uint64_t>(num_slots_))), rows);

@@ -32,11 +32,16 @@ class PagedKvCache {
   // Returns the states that the pass continues.
   std::vector<RecurrentSegment> advance_states();
 
+  // Stores the tokens of this pass in place of keys and values. Returns each of its sequences from the beginning, with the number
+  // of tokens that earlier passes have given.
+  std::vector<std::pair<at::Tensor, std::int64_t>> whole_sequences(const at::Tensor& tokens);
+
   // Writes rows [tokens, ...] to the slots of this pass in `pool`, which grows as needed.
   void store(at::Tensor& pool, const at::Tensor& rows) const;
 
  private:
   std::vector<at::Tensor> keys_, values_;  // per layer: [slots, kv_heads, head_dim]
+  at::Tensor tokens_;                      // [slots]
   std::vector<ops::PagedSegment> segments_;
   std::vector<std::int64_t> written_;  // the slot of each token of the pass
   std::int64_t num_slots_ = 0;         // 1 + the largest slot so far
