@@ -22,7 +22,8 @@ constexpr std::string_view kExportUsage =
     "  --calibration FILE   chats or text on which types below Q8_0 are calibrated; none: round to nearest.\n"
     "                       Default: the training data of a fine-tuning run\n"
     "  --no-eval            check a fine-tune only on a fixed text, and accept what quantization costs\n"
-    "  --with-training-rows export a classifier although its chat template holds training rows\n\n"
+    "  --with-training-rows export a classifier although its chat template holds training rows\n"
+    "  --recipe FILE        the source of a custom model, which becomes a folder or a safetensors file\n\n"
     "Beside a GGUF file lies a .Modelfile for `ollama create`.\n";
 
 // Such as gguf or q4_k_m.

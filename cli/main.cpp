@@ -12,6 +12,7 @@
 #include "rhea/core/error.h"
 
 #include <algorithm>
+#include <array>
 #include <cstdio>
 #include <filesystem>
 #include <utility>
@@ -75,6 +76,19 @@ void move_verbose_back(Arguments& arguments) {
   }
 }
 
+// A program that is not a recipe may have such an option of its own.
+bool takes_architectures(const Arguments& arguments) {
+  constexpr auto kOpenModels =
+      std::to_array<std::string_view>({"generate", "chat", "serve", "eval", "predict", "export", "validate"});
+  const bool names_recipe = (arguments[0] == "run" || arguments[0] == "check") && arguments.size() > 1;
+  const std::string& name = arguments[names_recipe ? 1 : 0];
+  if (asks_for_help(arguments) || is_program_file(name) || name.starts_with("pretrain")) {
+    return false;
+  }
+  return names_recipe || is_recipe_file(name) || std::ranges::count(kOpenModels, name) > 0 ||
+         find_finetune_recipe(name) != nullptr;
+}
+
 int dispatch(Arguments arguments) {
   move_verbose_back(arguments);
   if (arguments.size() > 1 && arguments[0] == "help") {  // rhea help run
@@ -86,6 +100,9 @@ int dispatch(Arguments arguments) {
   }
   if (arguments[0] == "--version" || arguments[0] == "version" || arguments[0] == "-v" || arguments[0] == "-V") {
     return print(fmt::format("rhea {} ({})\n", RHEA_VERSION, commit()));
+  }
+  if (takes_architectures(arguments)) {
+    take_architectures(arguments);
   }
   if (const Command* command = find_command(arguments[0])) {
     return start(*command, Arguments(arguments.begin() + 1, arguments.end()));

@@ -3,6 +3,7 @@
 #include "cli/installation.h"
 #include "cli/own_recipe/own_recipe.h"
 #include "rhea/config/finetune_recipes.h"
+#include "rhea/config/parse.h"
 #include "rhea/config/recipe_name.h"
 #include "rhea/config/run_config.h"
 #include "rhea/config/spec/recipe_files.h"
@@ -16,6 +17,7 @@
 #include <algorithm>
 #include <cstdlib>
 #include <filesystem>
+#include <utility>
 #include "cli/recipes.h"
 #include "rhea/core/shell_word.h"
 #include "rhea/core/storage.h"
@@ -58,20 +60,22 @@ fs::path run_folder(const fs::path& named) {
   return path;
 }
 
-// The recipe and its --nproc, from the first line: "# rhea run my_pretrain.cpp --nproc 2". Earlier versions did not write it.
+// Returns the recipe and its options from the first line, "# rhea run my_pretrain.cpp --nproc 2", or else job.recipe.
 Arguments started_with(const ConfigFile& config) {
   constexpr std::string_view kStart = "rhea run ";
-  const std::string command = saved_command(config);
-  if (!command.starts_with(kStart)) {
+  std::string line = saved_command(config);
+  if (!line.starts_with(kStart)) {
     return {recipe_of_config(config.path)};
   }
-  constexpr std::string_view kRanks = " --nproc ";
-  const std::string line = command.substr(kStart.size());
-  const std::size_t ranks = line.rfind(kRanks);  // the path of a recipe may contain spaces
-  if (ranks == std::string::npos) {
-    return {line};
+  Arguments command;
+  for (const std::string option : {"--nproc", "--recipe"}) {  // a path may contain spaces
+    for (std::size_t at = line.rfind(' ' + option + ' '); at != std::string::npos; at = line.rfind(' ' + option + ' ')) {
+      command.insert(command.begin(), {option, line.substr(at + option.size() + 2)});
+      line.erase(at);
+    }
   }
-  return {line.substr(0, ranks), "--nproc", line.substr(ranks + kRanks.size())};
+  command.insert(command.begin(), line.substr(kStart.size()));
+  return command;
 }
 
 // Returns a copy of the run's recipe that finds its headers.
@@ -101,7 +105,7 @@ int run_again(Arguments command, const fs::path& folder, const Arguments& argume
 }
 
 int resume(Arguments& arguments) {
-  const std::string named_recipe = take_option(arguments, "--recipe");
+  std::string named_recipe = take_option(arguments, "--recipe");
   if (arguments.empty()) {
     fail_usage("name the run; {}", usage_line(kResumeUsage));
   }
@@ -116,6 +120,11 @@ int resume(Arguments& arguments) {
   }
   const RunSpec saved = read_run_spec(file);
   Arguments command = started_with(saved.config);
+  if (!named_recipe.empty() && !is_recipe_file(command.front()) && std::ranges::count(command, "--recipe") > 0) {
+    take_values(command, "--recipe");  // the file names the architecture of the base, as it did when the run began
+    command.insert(command.end(), {"--recipe", std::exchange(named_recipe, "")});
+  }
+  take_architectures(command);
   setenv(kResumeVariable, fs::absolute(folder).c_str(), 1);
   if (named_recipe.empty()) {
     command.front() = available_recipe(command.front(), folder);

@@ -101,7 +101,7 @@ void export_command(std::string recipe, int ranks) {
     }
   }
   const std::string option = ranks > 1 ? fmt::format(" --nproc {}", ranks) : "";
-  setenv("RHEA_COMMAND", fmt::format("rhea run {}{}", recipe, option).c_str(), 1);
+  setenv("RHEA_COMMAND", fmt::format("rhea run {}{}{}", recipe, architecture_options(), option).c_str(), 1);
 }
 
 // Not if somebody stopped it, or typed something wrong.

@@ -1,6 +1,7 @@
 // Llama in one file, to edit: pretrain.cpp with its own attention, MLP and block, on Rhea's fused ops.
 // Copy it with `rhea cp llama my_llama.cpp`, and start it with `rhea run my_llama.cpp` and the arguments of `rhea pretrain`.
-// It runs under DDP, FSDP and activation checkpointing. While it computes the built-in Llama, every command opens its runs.
+// It runs under DDP, FSDP and activation checkpointing. Once it differs from the built-in Llama, give the commands that open its
+// runs `--recipe my_llama.cpp`.
 
 #include <rhea/ops/activation.h>
 #include <rhea/ops/norm.h>
@@ -137,6 +138,8 @@ void pretrain(const PretrainConfig& config) {
 }
 
 }  // namespace
+
+const Architecture rhea_architecture = define_architecture<PretrainConfig>(build_llama);  // for --recipe
 
 int main(int argc, char** argv) {
   run_program([&] {

@@ -117,8 +117,10 @@ void build(const fs::path& source, const CompileCommand& command, const BuiltRec
 
 }  // namespace
 
-fs::path build_recipe(const fs::path& source) {
-  const CompileCommand command = read_compile_command();
+fs::path build_recipe(const fs::path& source, bool as_library) {
+  CompileCommand command = read_compile_command();
+  command.before += as_library ? " -fPIC" : "";
+  command.after += as_library ? " -shared" : "";
   if (!fs::exists(command.library)) {
     fail("{} is missing: build Rhea first", command.library);
   }

@@ -1,9 +1,13 @@
 #include "cli/own_recipe/own_recipe.h"
 
+#include "cli/own_recipe/compile_command.h"
+#include "rhea/config/parse.h"
+#include "rhea/config/spec/run_spec.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 
 #include <unistd.h>
+#include <cstdlib>
 
 #include <array>
 #include <fstream>
@@ -13,6 +17,8 @@ namespace rhea::cli {
 namespace {
 
 namespace fs = std::filesystem;
+
+constexpr const char* kArchitectureOptionsVariable = "RHEA_ARCHITECTURE_OPTIONS";
 
 bool is_source(const fs::path& path) {
   const fs::path suffix = path.extension();
@@ -62,6 +68,27 @@ fs::path program_of_file(const std::string& name) {
     fail_usage("recipe {}: this program is not executable; run chmod +x {}", name, name);
   }
   return path;
+}
+
+void take_architectures(std::vector<std::string>& arguments) {
+  std::string libraries;
+  std::string options;
+  for (const std::string& name : take_values(arguments, "--recipe")) {
+    if (!is_source(name) || !fs::is_regular_file(name)) {
+      fail_usage("--recipe {}: expected the .cpp file of a recipe{}", name, fs::exists(name) ? "" : looked_for(name));
+    }
+    const fs::path source = absolute_recipe_path(name);
+    libraries += build_recipe(source, /*as_library=*/true).string() + "\n";
+    options += " --recipe " + source.string();
+  }
+  if (!libraries.empty()) {
+    setenv(kArchitecturesVariable, libraries.c_str(), 1);
+    setenv(kArchitectureOptionsVariable, options.c_str(), 1);
+  }
+}
+
+std::string architecture_options() {
+  return variable_or(kArchitectureOptionsVariable, "");
 }
 
 }  // namespace rhea::cli

@@ -3,6 +3,7 @@
 
 #include <filesystem>
 #include <string>
+#include <vector>
 
 namespace rhea::cli {
 
@@ -19,7 +20,13 @@ std::filesystem::path program_of_file(const std::string& name);
 
 // The program that a source compiles to: from the cache if nothing it was made of has changed (program_inputs.h), else built now.
 // Of several processes that need the same one, one builds it and the others wait. Throws Error after the compiler's own messages.
-std::filesystem::path build_recipe(const std::filesystem::path& source);
+std::filesystem::path build_recipe(const std::filesystem::path& source, bool as_library = false);
+
+// Takes each `--recipe FILE` out of the arguments of a command that opens models. Builds the files as libraries, and names those
+// to the programs that this one starts (rhea/pretrained/architecture.h).
+void take_architectures(std::vector<std::string>& arguments);
+// Returns those options again, with absolute paths: " --recipe FILE".
+std::string architecture_options();
 
 // Where built programs are cached: $XDG_CACHE_HOME/rhea/recipes, else ~/.cache/rhea/recipes, else a temporary folder of this
 // user. Programs in it are executed, so only this user may write to it. Throws Error if there is no such folder.

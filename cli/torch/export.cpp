@@ -28,6 +28,7 @@
 #include "rhea/finetune/export/load_to_export.h"
 #include "rhea/ops/cpu/prepare_cpu.h"
 #include "rhea/pretrained/added_parameters.h"
+#include "rhea/pretrained/custom_model.h"
 #include "rhea/pretrained/pictures/model_encoder.h"
 #include "rhea/train/pretraining/final_module.h"
 #include "rhea/vision/save_mmproj.h"
@@ -159,7 +160,8 @@ void export_folder(const DescribedModel& original, const fs::path& destination, 
   });
   std::error_code ignored;  // the export is complete
   fs::remove(staging, ignored);
-  log_info("written: {}, a Hugging Face folder", destination.string());
+  log_info("written: {}, {}", destination.string(),
+           source.custom ? "which opens with the same --recipe" : "a Hugging Face folder");
 }
 
 // llama.cpp takes the limits of Qwen's pictures from its command line.
@@ -271,6 +273,17 @@ void export_module(const std::string& name, const fs::path& checkpoint, const fs
   log_info("written: {}, with the weights of {}", destination.string(), checkpoint.string());
 }
 
+void export_custom_file(const DescribedModel& original, const fs::path& destination, const ExportOptions& options) {
+  if (destination.extension() == ".gguf") {
+    fail_usage("{} is a custom model, which llama.cpp cannot run. Export a folder or a .safetensors file", original.source.name);
+  }
+  const at::ScalarType dtype = folder_type(options.type.empty() ? "F32" : options.type);
+  require_calibrated_type(options, GgmlType::kF32);
+  const auto model = load_to_export(original.source, destination);
+  write_gguf_files(destination, std::nullopt, [&](const fs::path& staged) { write_custom_weights(staged, *model, dtype); });
+  log_info("written: {}, with the parameters under their own names", destination.string());
+}
+
 void export_model(const std::string& name, const fs::path& destination, const ExportOptions& options) {
   require_new_path(destination);
   if (const std::optional<fs::path> checkpoint = find_final_module(name)) {
@@ -286,7 +299,10 @@ void export_model(const std::string& name, const fs::path& destination, const Ex
         name, rows);
   }
   warn_of_prompt_template(original.description.dataset);
-  if (destination.extension() == ".gguf") {
+  const bool is_file = destination.extension() == ".gguf" || destination.extension() == ".safetensors";
+  if (original.source.custom != nullptr && is_file) {
+    export_custom_file(original, destination, options);
+  } else if (destination.extension() == ".gguf") {
     export_gguf(original, destination, options);
   } else {
     export_folder(original, destination, options);

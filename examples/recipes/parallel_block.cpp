@@ -72,6 +72,10 @@ class Parallel : public Model {
   std::vector<Layer> layers_;
 };
 
+std::unique_ptr<Model> build_parallel(const PretrainConfig& config) {
+  return std::make_unique<Parallel>(/*layers=*/2, /*vocab_size=*/2048, config.training.seq_len);
+}
+
 void pretrain(const PretrainConfig& config) {
   const World world = build_world(config);
   const PretrainPlan plan(config, world);
@@ -98,14 +102,14 @@ void pretrain(const PretrainConfig& config) {
 
 }  // namespace
 
+const Architecture rhea_architecture = define_architecture<PretrainConfig>(build_parallel);  // for --recipe
+
 int main(int argc, char** argv) {
   run_program([&] {
     PretrainConfig config;
     if (parse_config(config, {"pretrain", "pre-train a custom model"}, argc, argv)) {
       config.model.name = "parallel";
-      config.model.custom = [](const PretrainConfig& now) {
-        return std::make_unique<Parallel>(/*layers=*/2, /*vocab_size=*/2048, now.training.seq_len);
-      };
+      config.model.custom = build_parallel;
       check(config);
       pretrain(config);
     }

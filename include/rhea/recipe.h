@@ -13,6 +13,7 @@
 #include "rhea/finetune/selection/held_out_evaluator.h"
 #include "rhea/finetune/tuned_defaults.h"
 #include "rhea/peft/dropout.h"
+#include "rhea/pretrained/architecture.h"
 #include "rhea/train/build.h"
 #include "rhea/train/gradients.h"
 #include "rhea/train/losses.h"

@@ -51,6 +51,9 @@ bool has_template_of_parent(const Pretrained& tuned) {
 
 // llama.cpp takes all but the adapter's matrices from the base. Returns what the run has relied on beside them; null: nothing.
 const char* beyond_gguf_adapter(const FinetuneConfig& config, const Model& model, const Pretrained& tuned) {
+  if (tuned.custom != nullptr) {
+    return "a custom architecture";
+  }
   if (has_token_rows(model)) {
     return "trained token embeddings";
   }
@@ -73,8 +76,9 @@ bool write_gguf_adapter(const FinetuneConfig& config, const Model& model, const 
   std::filesystem::remove(path);  // of earlier weights
   if (const char* lacking = beyond_gguf_adapter(config, model, tuned)) {
     const DetailScope shown(/*is_detail=*/!has_token_rows(model));
-    log_info("no adapter.gguf, because that format cannot hold {}. For llama.cpp and Ollama: rhea export {} model.gguf", lacking,
-             shell_word(config.job.dump_folder));
+    const std::string command =
+        fmt::format(". For llama.cpp and Ollama: rhea export {} model.gguf", shell_word(config.job.dump_folder));
+    log_info("no adapter.gguf, because that format cannot hold {}{}", lacking, tuned.custom == nullptr ? command : "");
     return false;
   }
   try {

@@ -3,6 +3,7 @@
 #include "rhea/checkpoint/safetensors.h"
 #include "rhea/core/log.h"
 #include "rhea/hub/hub_name.h"
+#include "rhea/models/probe.h"
 #include "rhea/peft/adapter_folder.h"
 #include "rhea/pretrained/description.h"
 #include "rhea/pretrained/gguf/value_head_order.h"
@@ -57,6 +58,9 @@ Provenance pin_base(const std::string& base, const std::string& pinned) {
 }
 
 ModuleNames module_names(const Model& model, const Pretrained& source, const Family& family) {
+  if (source.custom != nullptr) {
+    return [](const std::string& layer) { return ModulePart{.module = layer}; };
+  }
   const auto* decoder = std::get_if<DecoderArgs>(&source.args);
   const bool changes_heads = decoder != nullptr && decoder->rope_layout != ops::RopeLayout::kHalves;
   std::map<std::string, ModulePart> places;
@@ -93,7 +97,7 @@ bool has_modules_of(const SafetensorsFile& adapter, const Model& model, const Fa
 const Family& family_of_adapter(const Model& model, const Pretrained& source) {
   const Family& usual = hf_family(source);
   const fs::path weights = source.adapter / "adapter_model.safetensors";
-  if (!source.config.empty() || !fs::exists(weights)) {
+  if (!source.config.empty() || source.custom != nullptr || !fs::exists(weights)) {
     return usual;
   }
   const SafetensorsFile adapter(weights);
@@ -125,6 +129,9 @@ std::unique_ptr<Model> load_model(const Pretrained& source, at::ScalarType dtype
   load_frozen_weights(*model, source, device);
   load_adapter(*model, source);
   quantize_as_trained(*model, source);
+  if (source.custom != nullptr) {
+    check_kv_cache(*model);
+  }
   return model;
 }
 

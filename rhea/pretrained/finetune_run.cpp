@@ -62,6 +62,9 @@ Pretrained open_finetune_checkpoint(const fs::path& checkpoint, SavedRuns& runs)
 }
 
 std::string saved_dtype(const fs::path& model) {
+  if (fs::exists(model / kArchitectureName)) {
+    return {};
+  }
   const JsonFile config(model / "config.json");
   return std::string(config.top().string("dtype", config.top().string("torch_dtype", "")));
 }

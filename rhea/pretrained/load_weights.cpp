@@ -1,5 +1,6 @@
 #include "rhea/core/error.h"
 #include "rhea/ops/stochastic_rounding.h"
+#include "rhea/pretrained/custom_model.h"
 #include "rhea/pretrained/long_rope.h"
 #include "rhea/pretrained/pictures/model_encoder.h"
 #include "rhea/pretrained/pretrained.h"
@@ -88,6 +89,15 @@ void load_parameters(Model& model, const Pretrained& source, at::Device device, 
   differences.refuse(source.name);
 }
 
+std::unique_ptr<Model> build_custom_model(const Pretrained& source) {
+  std::unique_ptr<Model> model = source.custom->build();
+  if (model->shape().vocab_size != std::get<DecoderArgs>(source.args).vocab_size) {
+    fail_usage("{} is a custom model, whose vocabulary cannot grow: add no tokens, or pre-train it with them", source.name);
+  }
+  model->set_custom_builder(source.custom->build);
+  return model;
+}
+
 }  // namespace
 
 std::unique_ptr<Model> build_model(const Pretrained& source, std::int64_t max_seq_len) {
@@ -98,6 +108,9 @@ std::unique_ptr<Model> build_model(const Pretrained& source, std::int64_t max_se
         "{} reads at most {} tokens at a time, not {}: lower training.seq_len, or chat.context in a chat. To extend the context "
         "of a model with RoPE, raise max_position_embeddings and set rope_scaling in the config.json of a copy",
         source.name, longest, max_seq_len);
+  }
+  if (source.custom != nullptr) {
+    return build_custom_model(source);
   }
   // GPT-2 has a parameter for each position.
   if (auto* decoder = std::get_if<DecoderArgs>(&args)) {

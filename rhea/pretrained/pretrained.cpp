@@ -156,7 +156,12 @@ Pretrained open_path(const fs::path& path, SavedRuns& runs) {
   if (fs::exists(path / kMirrorName) || (fs::exists(path / ".." / kMirrorName) && path.filename() != kBaseAdapterName)) {
     fail_usage("{} is only a partial copy of a run, whose results are on the machine of rank 0", path.string());
   }
-  reject_custom_model(path);
+  if (!fs::exists(path / kIndexName) || holds_finetune(path, runs)) {
+    reject_custom_model(path);  // only pre-training saves what --recipe needs
+  }
+  if (fs::exists(path / kArchitectureName)) {
+    return with_provenance(open_custom_folder(path), path, runs);
+  }
   if (fs::exists(path / kAdapterConfig)) {
     return with_provenance(open_folder_with_adapter(path), path, runs);
   }

@@ -19,6 +19,7 @@
 namespace rhea {
 
 class Tokenizer;
+struct CustomModel;
 
 // Where the weights are. Names are those of Rhea's parameters.
 class WeightSource {
@@ -66,8 +67,9 @@ struct Pretrained {
   std::string chat_template_kwargs = {};               // dataset.chat_template_kwargs of the fine-tune
   std::string tools = {};     // that all fine-tuning examples had in common, as a JSON array; empty: none
   std::string qat_type = {};  // model.qat of the fine-tune: load_model() gives the quantized weights; empty: none
-  std::filesystem::path multimodal_folder = {};  // with the encoders of a model that sees_images
-  std::string chat_template = {};                // replaces the tokenizer's, for a fine-tune with a prompt template
+  std::filesystem::path multimodal_folder = {};    // with the encoders of a model that sees_images
+  std::string chat_template = {};                  // replaces the tokenizer's, for a fine-tune with a prompt template
+  std::shared_ptr<const CustomModel> custom = {};  // builds the model, of which `args` has only the sizes; null: a built-in one
 };
 
 // Whether a text for the model begins with BOS: for a run as in training, else as transformers has it.

@@ -34,6 +34,9 @@ class CheckpointWeights : public WeightSource {
     for (const auto& [name, record] : read_complete_index(checkpoint_).model) {
       names_.push_back(name);
     }
+    for (const std::string& name : auxiliary_parameters_of(checkpoint_)) {
+      std::erase(names_, name);
+    }
     if (const fs::path added = fs::canonical(checkpoint_).parent_path().parent_path() / kAddedParametersName; fs::exists(added)) {
       const SafetensorsFile file(added);
       std::erase_if(names_, [&file](const std::string& name) { return file.entries().contains(name); });
@@ -68,6 +71,10 @@ class CheckpointWeights : public WeightSource {
 std::string checkpoint_folder_name(const fs::path& run) {
   const fs::path config = run / kConfigName;
   return fs::exists(config) ? read_run_config(config).checkpoint.folder : CheckpointConfig().folder;
+}
+
+bool is_built_in(const ModelConfig& model) {
+  return !model.config.empty() || std::ranges::count(model_families(), model.name) > 0;
 }
 
 }  // namespace
@@ -151,13 +158,21 @@ bool is_run(const fs::path& path) {
 Pretrained open_run(const fs::path& path) {
   const fs::path newest = resolve_checkpoint(path, checkpoint_folder_name(path));
   const fs::path checkpoint = best_or_newest(path, newest);
-  reject_custom_model(checkpoint);
+  if (fs::exists(checkpoint / kCustomModelName) && read_run_spec(checkpoint / kConfigName).setting("model.flavor").empty()) {
+    reject_custom_model(checkpoint);  // a Module
+  }
   if (is_unfinished_run(path)) {
     reject_unfinished_run(path, newest);
   }
   const PretrainConfig config = read_run_config(checkpoint / kConfigName);
-  Pretrained source{
-      .name = path.string(), .args = configured_model_args(config), .tokenizer = tokenizer_of_checkpoint(checkpoint)};
+  Pretrained source{.name = path.string(), .weights = checkpoint_weights(checkpoint)};
+  if (fs::exists(checkpoint / kCustomModelName) || !is_built_in(config.model)) {
+    adopt_custom_architecture(source, checkpoint / kConfigName);
+  } else {
+    source.args = configured_model_args(config);
+    source.family = configured_family(config.model);
+  }
+  source.tokenizer = tokenizer_of_checkpoint(checkpoint);
   if (auto* decoder = std::get_if<DecoderArgs>(&source.args)) {
     decoder->moe.balances_by_bias = false;  // fine-tuning leaves the bias as it is
   }
@@ -167,8 +182,6 @@ Pretrained open_run(const fs::path& path) {
   if (const auto eos = load_tokenizer(source.tokenizer)->eos_id()) {
     source.end_tokens = {*eos};
   }
-  source.family = configured_family(config.model);
-  source.weights = checkpoint_weights(checkpoint);
   source.pinned_base = fs::canonical(checkpoint).string();
   source.system_prompt = config.dataset.system_prompt;
   source.chat_template_kwargs = config.dataset.chat_template_kwargs;

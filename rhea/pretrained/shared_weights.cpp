@@ -65,6 +65,9 @@ bool has_same_base_weights(const Pretrained& a, const Pretrained& b) {
 std::unique_ptr<Model> load_model_sharing(const Pretrained& source, const Model& loaded) {
   auto model = build_model(source, loaded.shape().max_seq_len);
   model->set_compute_dtype(loaded.compute_dtype());
+  if (loaded.needs_full_passes()) {
+    model->use_full_passes();
+  }
   for (Parameter& parameter : model->parameters()) {
     const auto shared = std::ranges::find(loaded.parameters(), parameter.name, &Parameter::name);
     if (shared == loaded.parameters().end() || shared->shape != parameter.shape) {

@@ -47,7 +47,8 @@ DecoderArgs cut_and_untied(DecoderArgs args, std::int64_t depth) {
 // Returns an empty text if there is none.
 std::string_view obstacle_to_head(const Pretrained& base) {
   const auto* args = std::get_if<DecoderArgs>(&base.args);
-  if (args == nullptr || describing_family(cut_and_untied(*args, args->layers), base.family) == nullptr) {
+  if (base.custom != nullptr || args == nullptr ||
+      describing_family(cut_and_untied(*args, args->layers), base.family) == nullptr) {
     return "its head cannot be separated from its embedding";
   }
   if (args->logit_softcap != 0 || args->per_layer_dim != 0) {

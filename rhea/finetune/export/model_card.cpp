@@ -131,6 +131,9 @@ LoadingCode load_from(const std::string& start, LoadingCode code) {
 }
 
 LoadingCode loading_code(const std::filesystem::path& folder, const Pretrained& base) {
+  if (base.custom != nullptr) {
+    return {};
+  }
   if (!std::filesystem::exists(folder / "adapter_config.json")) {
     LoadingCode code{.imports = kTransformersImport, .statements = "model = AutoModelForCausalLM.from_pretrained(path)\n"};
     if (base.sees_images && !hf_family(base).hf.multimodal_loads_as_text) {
@@ -168,6 +171,9 @@ inputs = AutoProcessor.from_pretrained(path).apply_chat_template(
 )";
 
 std::string usage_example(const Card& card, const LoadingCode& loading) {
+  if (loading.statements.empty()) {
+    return "\n## Usage\n\nThis is a custom architecture, which needs its recipe: `rhea chat . --recipe FILE`\n";
+  }
   std::string code = loading.imports +
                      "\npath = \".\"  # this folder, or its name on the hub\n"
                      "tokenizer = AutoTokenizer.from_pretrained(path)\n" +

@@ -3,6 +3,7 @@
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/gguf.h"
+#include "rhea/pretrained/custom_model.h"
 #include "rhea/pretrained/description.h"
 #include "rhea/pretrained/end_tokens.h"
 #include "rhea/pretrained/gguf/value_head_order.h"
@@ -281,6 +282,7 @@ void refuse_other_files(const fs::path& folder) {
   for (const std::string& name : names_in(folder)) {
     const bool is_ours = name.ends_with(".safetensors") || name == "model.safetensors.index.json" || name == "config.json" ||
                          name == "generation_config.json" || name == kProvenanceName || name == kNamedTemplatesFolder ||
+                         name == kArchitectureName || name == kCustomProbeName ||
                          std::ranges::find(kTokenizerFiles, name) != kTokenizerFiles.end();
     if (!is_ours) {
       fail_usage("{}: writing the model would replace this folder, including {}; choose another folder", folder.string(), name);
@@ -366,6 +368,14 @@ void write_tokenizer(const fs::path& folder, const Pretrained& source) {
 void save_pretrained(const fs::path& folder, const Model& model, const Pretrained& source, at::ScalarType dtype,
                      const std::string& description) {
   refuse_other_files(folder);
+  if (source.custom != nullptr) {
+    write_folder(folder, [&](const fs::path& unfinished) {
+      write_tokenizer(unfinished, source);
+      write_file(unfinished / kProvenanceName, result_provenance_json({}, source, description));
+      write_custom_model(unfinished, model, *source.custom, dtype);
+    });
+    return;
+  }
   const std::string config = config_text(source, dtype_name(dtype));
   const HfFormat& format = hf_family(source).hf;
   std::vector<Target> targets = targets_of(model, format, static_cast<std::int64_t>(c10::elementSize(dtype)));
