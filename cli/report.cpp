@@ -1,6 +1,7 @@
 #include "cli/commands.h"
 #include "cli/report/html.h"
 #include "cli/report/sections.h"
+#include "cli/report/seeds.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/permissions.h"
@@ -19,7 +20,7 @@ namespace fs = std::filesystem;
 constexpr std::string_view kReportUsage =
     "usage: rhea report RUN... [--output FILE] [--examples N]\n\n"
     "Writes one self-contained HTML file with the curves, scores, settings and examples of one or more runs. RUN is a run's\n"
-    "folder, finished or not, or the output folder of rhea eval.\n\n"
+    "folder, finished or not, or the output folder of rhea eval. Runs that differ only in debug.seed are compared as groups.\n\n"
     "  rhea report outputs/mine --output mine.html\n\n"
     "  --output FILE   where to write it (default: report.html); replaces an earlier report, but no other file\n"
     "  --examples N    how many examples to show per run, wrong ones first (default: 100; 0 leaves them and messages out)\n";
@@ -105,7 +106,7 @@ int write_report(Arguments& arguments) {
   }
   write_file_atomically(output, page);
   limit_readers(output, sources_of(folders, runs));
-  return print(fmt::format("wrote {}\n", output.string()));
+  return print(fmt::format("{}wrote {}\n", report::ablation_text(report::compare_seed_groups(runs)), output.string()));
 }
 
 }  // namespace

@@ -61,6 +61,15 @@ Chart gradient_norm_chart(std::span<const Run> runs) {
   return chart;
 }
 
+// Shows the spikes that the loss curve has missed.
+Chart peak_loss_chart(std::span<const Run> runs) {
+  Chart chart{.title = "highest loss between logged steps", .lines = {}};
+  for (const Run& run : runs) {
+    chart.lines.push_back({.label = run.name, .points = run.curves.peak_loss, .joined = false});
+  }
+  return chart;
+}
+
 std::vector<Chart> all_charts(std::span<const Run> runs) {
   constexpr int kLossCharts = 2;  // run_charts() returns them first
   std::vector<RunHistory> histories;
@@ -69,6 +78,7 @@ std::vector<Chart> all_charts(std::span<const Run> runs) {
   std::vector<Chart> charts = {{logged.front().title, loss_lines(runs)}};
   std::ranges::copy(objective_charts(runs), std::back_inserter(charts));
   std::ranges::copy(score_charts(runs), std::back_inserter(charts));
+  charts.push_back(peak_loss_chart(runs));
   charts.push_back(gradient_norm_chart(runs));
   charts.insert(charts.end(), logged.begin() + kLossCharts, logged.end());
   std::erase_if(charts, [](const Chart& chart) {

@@ -1,6 +1,7 @@
 // The document around the sections.
 #include "cli/report/html.h"
 #include "cli/report/sections.h"
+#include "cli/report/seeds.h"
 
 #include <fmt/format.h>
 
@@ -56,7 +57,8 @@ std::string render_page(std::span<const Run> runs, std::size_t max_examples) {
   }
   std::string body = element("div", "muted", "Rhea report") + element("h1", "", title);
   const std::string nav = element("nav", "", links) + "\n";
-  body += runs.size() == 1 ? run_facts(runs[0]) + nav : nav + runs_table(runs) + best_score(runs);
+  const std::string seeds = section("seeds", "Seeds", ablation_html(compare_seed_groups(runs)));
+  body += runs.size() == 1 ? run_facts(runs[0]) + nav : nav + seeds + runs_table(runs) + (seeds.empty() ? best_score(runs) : "");
   body += summaries(runs) + sections;
   return fmt::format(
       "{}{}<style>{}</style>\n<title>{} · Rhea report</title>\n</head>\n<body>\n<main>\n{}</main>\n</body>\n</html>\n",

@@ -79,6 +79,7 @@ Run read_run(const fs::path& folder, std::string name) {
           .evaluation = read_evaluation(fs::exists(own) ? own.parent_path() : evaluation),
           .parent_task = read_evaluation(evaluation / "parent"),
           .outcome = read_outcome(folder / kOutcomeName)};
+  run.folder = folder;
   if (fs::exists(folder / "config.toml")) {
     run.settings = read_toml_values(folder / "config.toml");
     run.changes = fs::exists(folder / kRunSpecName) ? read_run_spec(folder / "config.toml").changes : run.changes;

@@ -20,6 +20,7 @@ struct Run {
   std::optional<Evaluation> parent_task;  // on the examples of the run that it started from
   std::optional<CommandOutcome> outcome;  // earlier releases stored none
   std::vector<RecordedChange> changes = {};
+  std::filesystem::path folder = {};
 };
 
 // Returns the run of each replica group, or nothing if the path is not a fault-tolerant job's folder.

@@ -1,6 +1,7 @@
 #include "rhea/finetune/score_models.h"
 
 #include "rhea/config/run_config.h"
+#include "rhea/config/spec/run_spec.h"
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
 #include "rhea/core/log_details.h"
@@ -173,6 +174,19 @@ void require_no_known_overlap(const Description& trained) {
   if (const auto found = finding_of_run(trained, FindingKind::kOverlap); found && found->level != FindingLevel::kNote) {
     fail("it is too large to read again, and the run found copies of it among its held-out examples");
   }
+}
+
+std::map<std::size_t, SeededTraining> trainings_of(std::span<const ComparedModel> models) {
+  std::map<std::size_t, SeededTraining> trainings;
+  for (std::size_t i = 0; i < models.size(); ++i) {
+    const Description& trained = models[i].model.description;
+    if (!trained.run.empty()) {
+      const RunSpec spec = read_run_spec(trained.run / "config.toml");
+      trainings[i] = {
+          .settings = settings_beside_seed(spec), .seed = spec.setting("debug.seed"), .is_from_scratch = !trained.is_finetune()};
+    }
+  }
+  return trainings;
 }
 
 class LoadingHost : public ModelHost {
@@ -381,7 +395,8 @@ Results score_models(const EvalConfig& config, std::span<const Candidate> candid
   LoadingHost host(config, candidates, models, world);
   const ResultDetails details{.are_rivals = config.eval.models.size() > 1,
                               .main_metric = chosen_main_metric(config, std::span(models).last(config.eval.models.size())),
-                              .compares_with_base = candidates.size() > config.eval.models.size()};
+                              .compares_with_base = candidates.size() > config.eval.models.size(),
+                              .trainings = trainings_of(models)};
   Results results;
   run_in_lockstep(host.sharded().all(), [&] {
     results =

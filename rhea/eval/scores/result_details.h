@@ -11,6 +11,12 @@ namespace rhea {
 class Judgement;
 class Results;
 
+struct SeededTraining {
+  std::map<std::string, std::string> settings = {};  // beside the seed
+  std::string seed = {};
+  bool is_from_scratch = false;
+};
+
 struct ResultDetails {
   bool are_rivals = false;                                    // the models are alternatives, and not a base with its fine-tune
   std::map<std::size_t, ReportedConfidence> confidence = {};  // by model
@@ -24,6 +30,7 @@ struct ResultDetails {
   std::map<std::size_t, std::string> precisions = {};  // by model
   std::vector<std::string> caveats = {};
   std::shared_ptr<const Judgement> judgement = {};
+  std::map<std::size_t, SeededTraining> trainings = {};  // by model, of those that a run here has trained
   // These are about the judged model.
   std::vector<Finding> findings = {};          // of the checks that need more than the scores
   std::vector<bool> overlap = {};              // whether each example repeats its training data

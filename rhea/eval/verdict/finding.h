@@ -21,6 +21,7 @@ enum class FindingKind : std::uint8_t {
   kPredictedReferences,
   kPictures,
   kResolution,
+  kSeeds,
   kTrivialBaseline,
   kUnanswered,
   kWording,

@@ -175,6 +175,24 @@ void add_guessed_kind(const Scoreboard& board, Verdict& verdict) {
   }
 }
 
+// The test is over examples, so it says nothing about what another seed would reach.
+void add_seeds(const Scoreboard& board, Verdict& verdict) {
+  const std::map<std::size_t, SeededTraining>& trainings = board.details.trainings;
+  if (!trainings.contains(verdict.model) || !trainings.contains(verdict.other)) {
+    return;
+  }
+  const SeededTraining& own = trainings.at(verdict.model);
+  const SeededTraining& other = trainings.at(verdict.other);
+  if (own.settings == other.settings && own.seed != other.seed) {
+    verdict.findings.push_back(
+        {.kind = FindingKind::kSeeds, .text = "The runs differ only in debug.seed, so neither is trained better"});
+  } else if (own.settings != other.settings && own.is_from_scratch && other.is_from_scratch) {
+    verdict.findings.push_back({.kind = FindingKind::kSeeds,
+                                .level = FindingLevel::kNote,
+                                .text = "Another seed may change this. To compare settings, give rhea report two seeds of each"});
+  }
+}
+
 // A check has found that its low score comes from cut-off responses.
 bool is_held_back_by_limit(const Scoreboard& board) {
   return std::ranges::count(board.details.findings, FindingKind::kUnanswered, &Finding::kind) > 0;
@@ -203,9 +221,9 @@ std::string_view name_of(FindingLevel level) {
 }
 
 std::string_view name_of(FindingKind kind) {
-  constexpr std::array kNames = {
-      "forgetting", "parent_task",      "mixed_in_texts", "worse_measure", "overlap",        "predicted_references", "pictures",
-      "resolution", "trivial_baseline", "unanswered",     "wording",       "better_measure", "not_measured"};
+  constexpr std::array kNames = {"forgetting",           "parent_task", "mixed_in_texts", "worse_measure", "overlap",
+                                 "predicted_references", "pictures",    "resolution",     "seeds",         "trivial_baseline",
+                                 "unanswered",           "wording",     "better_measure", "not_measured"};
   return kNames.at(static_cast<std::size_t>(kind));
 }
 
@@ -234,6 +252,7 @@ Verdict verdict_of(const Scoreboard& board) {
   add_shuffled_pictures(board, verdict);
   add_invalid_examples(board, verdict);
   add_guessed_kind(board, verdict);
+  add_seeds(board, verdict);
   if (const GeneralAnswers& general = board.details.general; general.were_asked()) {
     verdict.findings.push_back(general.finding());
   }

@@ -1,0 +1,238 @@
+#include "cli/report/seeds.h"
+
+#include "cli/report/html.h"
+#include "rhea/config/run_config.h"
+#include "rhea/core/printable.h"
+#include "rhea/metrics/significance.h"
+#include "rhea/metrics/validation_history.h"
+
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <cmath>
+#include <numeric>
+#include <set>
+
+namespace rhea::cli::report {
+namespace {
+
+struct SeededRun {
+  const Run* run = nullptr;
+  RunSpec spec = {};
+  SavedSettings settings = {};  // beside the seed
+  ValidationPoint last = {};
+};
+using SeededRuns = std::vector<SeededRun>;
+
+SeededRuns finished_runs(std::span<const Run> runs) {
+  SeededRuns finished;
+  for (const Run& run : runs) {
+    const std::vector<ValidationPoint> history = read_validations(run.folder);
+    if (run.settings.contains("debug.seed") && !history.empty() && run.outcome && run.outcome->ending == Ending::kFinished) {
+      const RunSpec spec = read_run_spec(run.folder / "config.toml");
+      finished.push_back({.run = &run, .spec = spec, .settings = settings_beside_seed(spec), .last = history.back()});
+    }
+  }
+  return finished;
+}
+
+const Score* judged_score(const SeededRun& one) {
+  const std::optional<Evaluation>& evaluation = one.run->evaluation;
+  const Score* score = evaluation ? find_score(evaluation->judged_model().scores, evaluation->primary) : nullptr;
+  return score != nullptr && score->value ? score : nullptr;
+}
+
+struct SeedMetric {
+  std::string name;
+  std::function<double(const SeededRun&)> value;
+  bool higher_is_better = false;
+};
+
+SeedMetric common_metric(const SeededRuns& runs) {
+  const Score* first = judged_score(runs.front());
+  const auto has_it = [first](const SeededRun& one) {
+    return judged_score(one) != nullptr && judged_score(one)->metric == first->metric;
+  };
+  if (first != nullptr && std::ranges::all_of(runs, has_it)) {
+    return {.name = first->metric,
+            .value = [](const SeededRun& one) { return judged_score(one)->value.value_or(NAN); },
+            .higher_is_better = first->higher_is_better};
+  }
+  if (std::ranges::all_of(runs, [](const SeededRun& one) { return one.last.bits_per_byte.has_value(); })) {
+    return {.name = "validation bits per byte",
+            .value = [](const SeededRun& one) { return one.last.bits_per_byte.value_or(NAN); }};
+  }
+  return {.name = "validation loss", .value = [](const SeededRun& one) { return one.last.loss; }};
+}
+
+// Returns the settings that decide what a run is scored on.
+std::string scored_data(const SeededRun& one) {
+  std::string data =
+      one.spec.setting("validation.path") + one.spec.setting("validation.split") + one.spec.setting("validation.steps");
+  if (one.spec.setting("validation.path") == R"("")") {
+    data += one.spec.setting("dataset.path") + one.spec.setting("validation.share") + one.spec.setting("validation.split_by");
+  }
+  return data;
+}
+
+std::string recipe_label(const SeededRun& one) {
+  constexpr std::string_view kStart = "rhea run ";
+  const std::string command = saved_command(one.spec.config);
+  const std::string recipe = command.substr(command.starts_with(kStart) ? kStart.size() : 0);
+  return std::filesystem::path(recipe.substr(0, recipe.find(" --"))).filename();
+}
+
+// A key that only some recipes have follows from the recipe, unless its values differ too.
+std::string group_label(const SeededRun& own, const SeededRuns& all) {
+  std::vector<std::string> parts;
+  const auto value_in = [](const SeededRun& one, const std::string& key) {
+    return key == kRecipeChange ? one.spec.recipe : one.spec.setting(key);
+  };
+  std::set<std::string> keys;
+  for (const SeededRun& one : all) {
+    std::ranges::transform(one.settings, std::inserter(keys, keys.end()), &SavedSettings::value_type::first);
+  }
+  for (const std::string& key : keys) {
+    const auto differs = [&](const SeededRun& other) {
+      return !value_in(other, key).empty() && value_in(other, key) != value_in(own, key);
+    };
+    if (key == kRecipeChange && std::ranges::any_of(all, differs)) {
+      parts.insert(parts.begin(), recipe_label(own));
+    } else if (own.run->settings.contains(key) && std::ranges::any_of(all, differs)) {
+      parts.push_back(fmt::format("{}={}", key, own.run->settings.at(key)));
+    }
+  }
+  return parts.empty() ? "all runs" : fmt::format("{}", fmt::join(parts, " "));
+}
+
+double mean_of_seeds(const SeedGroup& group) {
+  return std::reduce(group.scores.begin(), group.scores.end()) / static_cast<double>(group.scores.size());
+}
+
+double squares_of_seeds(const SeedGroup& group) {
+  double sum = 0;
+  for (const double score : group.scores) {
+    sum += std::pow(score - mean_of_seeds(group), 2);
+  }
+  return sum;
+}
+
+// Returns the half-width of the 95 % interval of the difference of two means, by Student's t; infinity without a second seed.
+double noise_of_seeds(const SeedGroup& a, const SeedGroup& b) {
+  const std::size_t degrees = a.scores.size() + b.scores.size() - 2;
+  if (degrees == 0) {
+    return INFINITY;
+  }
+  const double variance = (squares_of_seeds(a) + squares_of_seeds(b)) / static_cast<double>(degrees);
+  const double inverse_counts = (1 / static_cast<double>(a.scores.size())) + (1 / static_cast<double>(b.scores.size()));
+  return t_quantile(degrees) * std::sqrt(variance * inverse_counts);
+}
+
+// Replicas and repetitions of one seed count once.
+std::vector<SeedGroup> group_by_settings(const SeededRuns& runs, const SeedMetric& metric) {
+  std::map<SavedSettings, std::map<std::string, const SeededRun*>> by_seed;
+  for (const SeededRun& one : runs) {
+    by_seed[one.settings].try_emplace(one.spec.setting("debug.seed"), &one);
+  }
+  std::vector<SeedGroup> groups;
+  for (const auto& [settings, members] : by_seed) {
+    SeedGroup group{.label = group_label(*members.begin()->second, runs), .runs = {}, .scores = {}};
+    for (const auto& [seed, member] : members) {
+      group.runs.push_back(member->run->name);
+      group.scores.push_back(metric.value(*member));
+    }
+    if (std::ranges::count(groups, group.label, &SeedGroup::label) > 0) {  // two versions of one file
+      group.label += fmt::format(" (as in {})", group.runs.front());
+    }
+    groups.push_back(std::move(group));
+  }
+  std::ranges::stable_sort(groups, {},
+                           [&](const SeedGroup& group) { return (metric.higher_is_better ? -1 : 1) * mean_of_seeds(group); });
+  return groups;
+}
+
+// Sets the standing of each other group, and returns the answer.
+std::string judge_groups(std::vector<SeedGroup>& groups) {
+  const SeedGroup& best = groups.front();
+  std::vector<std::string> close;
+  for (SeedGroup& other : std::span(groups).subspan(1)) {
+    const double gap = std::abs(mean_of_seeds(other) - mean_of_seeds(best));
+    const double noise = noise_of_seeds(best, other);
+    other.standing = fmt::format("worse by {:.4f}, {} noise ({:.4f})", gap, gap > noise ? "beyond" : "within", noise);
+    if (std::isinf(noise)) {
+      other.standing = fmt::format("worse by {:.4f}, with one seed of each", gap);
+    }
+    if (gap <= noise) {
+      close.push_back(other.label);
+    }
+  }
+  if (groups.size() == 1) {
+    return "The runs differ only in their seed, so the differences between them are noise.";
+  }
+  if (close.empty()) {
+    return fmt::format("{} is best, by more than the seeds' noise.", best.label);
+  }
+  return fmt::format("{} leads, but is within the seeds' noise of {}. More seeds may tell them apart.", best.label,
+                     fmt::join(close, "; "));
+}
+
+Row seed_row(const SeedGroup& group) {
+  const auto seeds = static_cast<double>(group.scores.size());
+  const std::string spread = seeds > 1 ? fmt::format(" ± {:.4f}", std::sqrt(squares_of_seeds(group) / (seeds - 1))) : "";
+  return {group.label, fmt::format("{}", fmt::join(group.runs, ", ")), fmt::format("{:.4f}{}", mean_of_seeds(group), spread),
+          group.standing};
+}
+
+}  // namespace
+
+Ablation compare_seed_groups(std::span<const Run> runs) {
+  const SeededRuns finished = finished_runs(runs);
+  if (finished.size() < 2) {
+    return {};
+  }
+  const SeedMetric metric = common_metric(finished);
+  Ablation ablation{.metric = metric.name, .groups = group_by_settings(finished, metric)};
+  if (std::ranges::all_of(ablation.groups, [](const SeedGroup& group) { return group.scores.size() < 2; })) {
+    return {};
+  }
+  const auto is_scored_alike = [&](const SeededRun& one) { return scored_data(one) == scored_data(finished.front()); };
+  if (std::ranges::all_of(finished, is_scored_alike)) {
+    ablation.answer = judge_groups(ablation.groups);
+  } else {
+    std::ranges::for_each(ablation.groups, [](SeedGroup& group) { group.standing = kMissing; });
+    ablation.answer = "The groups were scored on different data, so they cannot be compared. Give all the same validation.path.";
+  }
+  if (finished.size() < runs.size()) {
+    ablation.answer +=
+        fmt::format(" Left out, as unfinished or not validated: {} of {} runs.", runs.size() - finished.size(), runs.size());
+  }
+  return ablation;
+}
+
+std::string ablation_html(const Ablation& ablation) {
+  std::vector<Row> rows;
+  for (const SeedGroup& group : ablation.groups) {
+    Row& row = rows.emplace_back(seed_row(group));
+    std::ranges::transform(row, row.begin(), text);
+  }
+  if (rows.empty()) {
+    return {};
+  }
+  const Row header = {"settings", "runs", text(ablation.metric) + ", mean ± standard deviation", "beside the best"};
+  const std::string method = "Noise is half the 95 % interval of a difference between two groups' means, by Student's t.";
+  return element("p", "", text(ablation.answer)) + table("stacked", header, rows) + element("p", "muted", method);
+}
+
+std::string ablation_text(const Ablation& ablation) {
+  if (ablation.groups.empty()) {
+    return {};
+  }
+  std::string lines = fmt::format("{}, mean ± standard deviation of the seeds:\n", ablation.metric);
+  for (const SeedGroup& group : ablation.groups) {
+    const Row row = seed_row(group);
+    lines += fmt::format("  {}  {} ({}): {}\n", row[2], row[0], row[1], row[3]);
+  }
+  return printable(lines + ablation.answer + "\n");
+}
+
+}  // namespace rhea::cli::report
