@@ -18,10 +18,10 @@ if(TARGET rhea_arrow)
   add_dependencies(rhea-cli rhea_arrow)
 endif()
 
-foreach(name validate doctor inspect export)
+foreach(name validate check doctor inspect export)
   rhea_program(${name} torch/${name}.cpp)
 endforeach()
-rhea_group_sources(rhea_programs torch/gpu_report.cpp torch/duration.cpp)
+rhea_group_sources(rhea_programs torch/gpu_report.cpp torch/duration.cpp torch/inspect_step.cpp)
 
 # The only program with gRPC in it.
 add_executable(rhea-lighthouse lighthouse/main.cpp)

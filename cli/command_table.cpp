@@ -10,9 +10,10 @@
 namespace rhea::cli {
 namespace {
 
-constexpr std::array kCommands = {&kPretrain, &kFinetune, &kResume,   &kEval, &kGenerate, &kChat,       &kPredict,   &kServe,
-                                  &kExport,   &kRun,      &kList,     &kCopy, &kCat,      &kValidate,   &kDoctor,    &kPlot,
-                                  &kReport,   &kTrack,    &kTokenize, &kData, &kDocs,     &kCompletion, &kLighthouse};
+constexpr std::array kCommands = {&kPretrain, &kFinetune, &kResume, &kEval,   &kGenerate,   &kChat,
+                                  &kPredict,  &kServe,    &kExport, &kRun,    &kList,       &kCopy,
+                                  &kCat,      &kValidate, &kCheck,  &kDoctor, &kPlot,       &kReport,
+                                  &kTrack,    &kTokenize, &kData,   &kDocs,   &kCompletion, &kLighthouse};
 
 // In a usage text, a word in capitals follows an option that takes a value.
 void add_options_in(std::string_view usage, std::vector<CommandOption>& options) {

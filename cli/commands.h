@@ -20,8 +20,8 @@ struct Command {
   bool needs_arguments = true;  // without any, the usage is printed
 };
 
-extern const Command kCat, kChat, kCompletion, kCopy, kData, kDocs, kDoctor, kEval, kExport, kFinetune, kGenerate, kLighthouse,
-    kList, kPlot, kPredict, kPretrain, kReport, kResume, kRun, kServe, kTokenize, kTrack, kValidate;
+extern const Command kCat, kChat, kCheck, kCompletion, kCopy, kData, kDocs, kDoctor, kEval, kExport, kFinetune, kGenerate,
+    kLighthouse, kList, kPlot, kPredict, kPretrain, kReport, kResume, kRun, kServe, kTokenize, kTrack, kValidate;
 
 int run(Arguments& arguments);  // for the commands that start a recipe
 

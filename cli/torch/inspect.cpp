@@ -1,5 +1,6 @@
 // rhea-inspect ROWS TOKENS [arguments of a recipe]: a data set as the model will see it. `rhea data inspect` starts it.
 #include "cli/torch/dry_run.h"
+#include "cli/torch/inspect_step.h"
 #include "cli/training_config.h"
 
 #include <rhea/core/error.h>
@@ -143,6 +144,10 @@ int main(int argc, char** argv) {
       fail_usage("rhea-inspect cannot be run directly; use `rhea data inspect`");
     }
     const ShowOptions options{.colour = wants_colour(STDOUT_FILENO), .most_tokens = std::stoll(argv[2])};
+    if (argc == 5 && std::string_view(argv[1]) == "--step") {
+      cli::print_step(argv[4], std::stoll(argv[3]), options);
+      return;
+    }
     cli::with_training_config({"inspect", "show a dataset as the model will see it"}, {argv + 3, argv + argc},
                               [&](auto& config, KeyTable& keys) {
                                 resolve_run(keys, /*place=*/nullptr);
