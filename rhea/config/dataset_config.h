@@ -53,12 +53,13 @@ struct DatasetConfig {
   std::string response_form = "json";
   bool read_pictures = true;
   std::string picture_folder = {};
+  std::vector<double> skip_steps = {};  // only pre-training has its key
   void declare(KeyTable& keys);
 };
 
 struct ValidationConfig {
   bool enable = false;
-  std::string path;
+  std::vector<std::string> path;
   std::string split;
   double share = 0.01;
   std::int64_t freq = 100;

@@ -56,6 +56,9 @@ std::optional<T> convert(const Value& value) {
       return text->empty() ? T() : T{*text};
     }
   } else if constexpr (std::is_same_v<T, std::vector<double>>) {  // the type of [] is unknown
+    if (const auto number = convert<double>(value)) {
+      return T{*number};
+    }
     if (const auto* texts = std::get_if<std::vector<std::string>>(&value); texts != nullptr && texts->empty()) {
       return T();
     }
@@ -235,8 +238,9 @@ void Key::set(const Value& value, const std::string& origin_text) {
 void Key::set_from_text(std::string_view text, const std::string& origin_text) {
   // The commas and brackets in the name of an existing file are not list syntax.
   std::error_code error;
-  const bool is_one_path = saved == Saved::kAbsolutePath && std::holds_alternative<std::vector<std::string>*>(field) &&
-                           std::filesystem::exists(text, error);
+  const bool has_paths = saved == Saved::kAbsolutePath || saved == Saved::kPathOrList;
+  const bool is_one_path =
+      has_paths && std::holds_alternative<std::vector<std::string>*>(field) && std::filesystem::exists(text, error);
   set(is_one_path ? Value(std::vector{std::string(text)}) : value_from_text(text, field), origin_text);
 }
 

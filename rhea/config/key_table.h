@@ -52,6 +52,7 @@ inline Limits one_of(std::vector<std::string> choices) {
 enum class Saved {
   kAsIs,
   kAbsolutePath,  // so that the file means the same wherever it is read
+  kPathOrList,    // the same for a list, of which one path or none is saved as text
   kPathOrName,    // the same for a path that exists; anything else is a name
   kNever,         // applies to a single start of the run
 };

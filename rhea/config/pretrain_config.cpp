@@ -3,6 +3,8 @@
 #include "rhea/config/rules/rules.h"
 #include "rhea/core/error.h"
 
+#include <cmath>
+
 namespace rhea {
 
 void ModelConfig::declare(KeyTable& keys) {
@@ -53,7 +55,7 @@ void PretrainConfig::declare(KeyTable& keys) {
   model.declare(keys);
   keys.add(InChild::kOwn, "document_mask", &dataset.document_mask,
            "each document in a sequence attends only to itself and has its own positions");
-  declare_training(keys);
+  declare_training(keys, /*with_skip_steps=*/true);
 }
 
 void check(const PretrainConfig& config) {
@@ -69,6 +71,11 @@ void check_data(const PretrainConfig& config) {
 void check_plan(const PretrainConfig& config) {
   check_rules(RunFeatures(config), "pre-training");
   check_training(config, /*has_tokenizer=*/false);
+  for (const double step : config.dataset.skip_steps) {
+    if (step != std::floor(step)) {
+      fail_usage("dataset.skip_steps: expected integers, got {}", step);
+    }
+  }
   const std::int64_t model_vocab = config.model.vocab_size, tokenizer_vocab = config.tokenizer.vocab_size;
   if (model_vocab > 0 && tokenizer_vocab > model_vocab) {
     fail_usage("tokenizer.vocab_size = {} is larger than model.vocab_size = {}: the model needs an embedding for each token",

@@ -30,13 +30,16 @@ std::string saved_value(const Key& key) {
     const std::string& text = *std::get<std::string*>(key.field);
     return to_toml(Value(fs::exists(text) ? absolute(text) : text));
   }
-  if (key.saved == Saved::kAbsolutePath) {
+  if (key.saved == Saved::kAbsolutePath || key.saved == Saved::kPathOrList) {
     if (auto* const* path = std::get_if<std::string*>(&key.field)) {
       return to_toml(Value(absolute(**path)));
     }
     if (auto* const* paths = std::get_if<std::vector<std::string>*>(&key.field)) {
       std::vector<std::string> texts;
       std::transform((*paths)->begin(), (*paths)->end(), std::back_inserter(texts), absolute);
+      if (key.saved == Saved::kPathOrList && texts.size() < 2) {
+        return to_toml(Value(texts.empty() ? "" : texts.front()));
+      }
       return to_toml(Value(texts));
     }
   }

@@ -336,9 +336,11 @@ void CheckpointConfig::declare(KeyTable& keys) {
            Saved::kNever);
   keys.add("async_mode", &async_mode, "async: write checkpoints while training continues, from a copy that takes memory",
            one_of({"async", "disabled"}));
-  keys.add("initial_load_path", &initial_load_path, "a run or checkpoint to start from if this run has no checkpoint yet", {},
+  keys.add("initial_load_path", &initial_load_path,
+           "a run or checkpoint to start from if this run has no checkpoint yet; in pre-training also a Hugging Face folder", {},
            Saved::kAbsolutePath);
-  keys.add("initial_load_model_only", &initial_load_model_only, "load only the weights from initial_load_path");
+  keys.add("initial_load_model_only", &initial_load_model_only,
+           "load only the weights from initial_load_path, and in pre-training the place in each dataset");
   keys.add("last_save_model_only", &last_save_model_only,
            "save only the weights in the last checkpoint: a third of the size, but to train longer you must resume from an "
            "earlier one");
@@ -361,7 +363,8 @@ void ActivationCheckpointConfig::declare(KeyTable& keys) {
 void ValidationConfig::declare(KeyTable& keys) {
   keys.section("validation", "The loss on data that the model is not trained on");
   keys.add("enable", &enable, "validate every freq steps and at the end");
-  keys.add("path", &path, "a dataset to validate on; empty: hold out a fraction of dataset.path", {}, Saved::kAbsolutePath);
+  keys.add("path", &path, "datasets to validate on, each with a loss of its own; empty: hold out a fraction of dataset.path", {},
+           Saved::kPathOrList);
   keys.add("split", &split,
            "the split to validate on, as dataset.split (of validation.path if set, else of dataset.path); a new run of finetune "
            "takes the validation split of local data");
@@ -381,7 +384,7 @@ void ValidationConfig::declare(KeyTable& keys) {
   keys.add("max_overhead", &max_overhead,
            "validate less often than freq if it would add more than this fraction to the work of training; 0: no limit",
            between(0, 1));
-  keys.add("steps", &steps, "batches per rank; -1: the whole set", at_least(-1));
+  keys.add("steps", &steps, "batches per rank, of each path; -1: the whole set", at_least(-1));
   keys.add("local_batch_size", &local_batch_size, "sequences per batch", between(1, 1 << 20));
   keys.set_affects(Affects::kNothing);
   keys.set_affects(Affects::kResults, {"enable", "path", "split"});
@@ -420,11 +423,16 @@ void DebugConfig::declare(KeyTable& keys) {
            at_least(0));
 }
 
-void TrainConfig::declare_training(KeyTable& keys) {
+void TrainConfig::declare_training(KeyTable& keys, bool with_skip_steps) {
   keys.record_train_config(this);
   const auto declare_all = [&keys](auto&... sections) { (sections.declare(keys), ...); };
-  declare_all(tokenizer, dataset, training, optimizer, lr_scheduler, parallelism, comm, checkpoint, activation_checkpoint,
-              validation, metrics, profiling, debug);
+  declare_all(tokenizer, dataset);
+  if (with_skip_steps) {
+    keys.add(InChild::kOwn, "skip_steps", &dataset.skip_steps, "steps that train on nothing; all other steps keep their data",
+             at_least(1));
+  }
+  declare_all(training, optimizer, lr_scheduler, parallelism, comm, checkpoint, activation_checkpoint, validation, metrics,
+              profiling, debug);
 }
 
 }  // namespace rhea

@@ -193,7 +193,7 @@ struct TrainConfig {
   virtual double result_bytes(double /*parameters*/, double /*trained_parameters*/) const { return 0; }
 
  protected:
-  void declare_training(KeyTable& keys);  // all of these sections but job
+  void declare_training(KeyTable& keys, bool with_skip_steps = false);  // all of these sections but job
 };
 
 // Checks that the values fit together. Throws UsageError naming the keys and numbers. has_tokenizer: the model brings one.

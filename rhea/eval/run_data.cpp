@@ -241,7 +241,7 @@ DatasetConfig validation_dataset(DatasetConfig dataset, const ValidationConfig& 
     return dataset;
   }
   if (!validation.path.empty()) {
-    dataset.path = {validation.path};
+    dataset.path = validation.path;
   }
   if (const DatasetSpec spec = spec_of(dataset); dataset.format == "auto" && spec.roles.empty()) {
     dataset.format = name_of(spec.format);  // the run reads it like its training data

@@ -25,6 +25,14 @@ std::string named_fields(const std::vector<std::pair<std::string, double>>& metr
   return fields;
 }
 
+std::string peak_fields(std::string_view name, const Peak& peak) {
+  return peak.step > 0 ? fmt::format(R"(,"{0}":{1},"{0}_step":{2})", name, number(peak.value), peak.step) : "";
+}
+
+std::string scale_fields(const Scale& scale) {
+  return scale.parameters > 0 ? fmt::format(R"(,"parameters":{},"flops":{})", scale.parameters, number(scale.flops)) : "";
+}
+
 // The file's lines of steps up to `step`.
 std::string lines_up_to(const std::filesystem::path& path, std::int64_t step) {
   std::string kept;
@@ -48,18 +56,22 @@ std::filesystem::path prepared(std::filesystem::path path, std::optional<std::in
 }  // namespace
 
 std::string json_line(const StepMetrics& m, const CountNames& names) {
+  const std::string more = peak_fields("peak_loss", m.peak_loss) + peak_fields("peak_grad_norm", m.peak_grad_norm) +
+                           scale_fields(m.scale) + named_fields(m.named, "train_");
   return fmt::format(R"({{"step":{},"loss":{},"max_loss":{},"grad_norm":{},"lr":{},"{}":{},"{}":{},"mfu":{},)"
                      R"("memory_gib":{},"time":{},"data_wait":{},"skipped":{}{}}})",
                      m.step, number(m.loss), number(m.max_loss), number(m.grad_norm), number(m.lr), names.total, m.tokens,
                      names.rate, number(m.tokens_per_second), m.mfu < 0.0 ? "null" : number(m.mfu), number(m.memory_gib),
-                     number(m.seconds), number(m.data_wait_seconds), m.skipped_steps, named_fields(m.named, "train_"));
+                     number(m.seconds), number(m.data_wait_seconds), m.skipped_steps, more);
 }
 
 std::string json_line(const ValidationMetrics& m, std::optional<double> bits_per_byte, const CountNames& names) {
   const std::string of_text = bits_per_byte ? R"(,"validation_bits_per_byte":)" + number(*bits_per_byte) : "";
+  const std::string more =
+      named_fields(m.loss_by_dataset, "validation_loss/") + scale_fields(m.scale) + named_fields(m.named, "validation_mean_");
   return fmt::format(R"({{"step":{},"validation_loss":{},"validation_{}":{},"{}":{},"memory_gib":{},"time":{}{}}})", m.step,
                      number(m.loss), names.total, m.tokens, names.rate, number(m.tokens_per_second), number(m.memory_gib),
-                     number(m.seconds), of_text + named_fields(m.named, "validation_mean_"));
+                     number(m.seconds), of_text + more);
 }
 
 JsonlWriter::JsonlWriter(std::filesystem::path path, std::optional<std::int64_t> resume_step)

@@ -1,7 +1,10 @@
 // metrics.jsonl: one JSON object a line, for scripts and for `rhea plot`.
 //
-// A logged step:  step, loss, max_loss, grad_norm, lr, tokens, tps, mfu, memory_gib, time, data_wait, skipped
+// A logged step:  step, loss, max_loss, grad_norm, lr, tokens, tps, mfu, memory_gib, time, data_wait, skipped, and the maxima
+//                 since the line before: peak_loss, peak_loss_step, peak_grad_norm, peak_grad_norm_step
 // A validation:   step, validation_loss, validation_tokens, tps, memory_gib, time, and in pre-training validation_bits_per_byte
+//                 With several datasets, also validation_loss/NAME for each
+// Both:           parameters, flops
 // A run on examples that are not tokens has examples, validation_examples and examples_per_second instead.
 // Numbers are written in the shortest form that reads back to the same double; what is not finite or not known is null.
 // Units: nats a token, tokens a second and device, GiB, seconds since the start of the run (data_wait: seconds a step).

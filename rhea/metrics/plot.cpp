@@ -2,6 +2,7 @@
 
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
+#include "rhea/core/printable.h"
 #include "rhea/metrics/run_files.h"
 #include "rhea/metrics/validation_history.h"
 
@@ -9,6 +10,7 @@
 #include <array>
 #include <cmath>
 #include <map>
+#include <ranges>
 #include <set>
 #include <string_view>
 #include <utility>
@@ -43,8 +45,15 @@ void add_line(RunHistory& run, const JsonView& metrics) {
   if (metrics.has("grad_norm")) {
     run.grad_norm.push_back({step, metrics["grad_norm"].number()});
   }
+  if (metrics.has("peak_loss") && metrics["peak_loss_step"].number() != step) {
+    run.peak_loss.push_back({.x = metrics["peak_loss_step"].number(), .y = metrics["peak_loss"].number()});
+  }
   constexpr std::string_view kNamed = "train_";
+  constexpr std::string_view kOfDataset = "validation_loss/";
   for (const auto& [key, value] : metrics.fields()) {
+    if (key.starts_with(kOfDataset) && metrics.has(key)) {
+      run.loss_by_dataset[std::string(key.substr(kOfDataset.size()))].push_back({.x = step, .y = value.number()});
+    }
     if (key.starts_with(kNamed) && metrics.has(key)) {
       run.named[std::string(key.substr(kNamed.size()))].push_back({step, value.number()});
     }
@@ -144,6 +153,15 @@ std::vector<Chart> run_charts(std::span<const RunHistory> runs) {
           {.label = times == 1 ? run.name : fmt::format("{} ({})", run.name, times), .points = run.*curve.points});
     }
   }
+  std::map<std::string, Chart> by_dataset;
+  for (std::size_t i = 0; i < runs.size(); ++i) {
+    for (const auto& [name, points] : runs[i].loss_by_dataset) {
+      Chart empty{.title = printable("validation loss on " + name), .lines = charts.front().lines};
+      std::ranges::for_each(empty.lines, [](Line& line) { line.points.clear(); });
+      by_dataset.try_emplace(name, empty).first->second.lines[i].points = points;
+    }
+  }
+  std::ranges::copy(std::views::values(by_dataset), std::back_inserter(charts));
   return charts;
 }
 

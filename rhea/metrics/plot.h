@@ -29,13 +29,15 @@ struct RunHistory {
   std::size_t broken_lines = 0;
   std::map<std::string, std::vector<Point>> named = {};  // the metrics of the recipe's Objective in training
   std::vector<Point> grad_norm = {};
+  std::vector<Point> peak_loss = {};  // of the steps that were not logged; x is the step of each
+  std::map<std::string, std::vector<Point>> loss_by_dataset = {};
 };
 
 // `run` is a run's folder or its metrics.jsonl. Skips broken lines with a warning that names file and line, but a torn last line,
 // which a running program leaves, without one. Throws UsageError when there is no such file or no line of it has metrics.
 RunHistory read_run_history(const std::filesystem::path& run);
 
-// The four charts, with one line a run. Charts without points stay in.
+// The four charts, then one for each of several validation datasets, with one line a run. Charts without points stay in.
 std::vector<Chart> run_charts(std::span<const RunHistory> runs);
 
 }  // namespace rhea

@@ -1,12 +1,31 @@
 // The metrics of a logged step and of a validation pass. Rank 0 fills them in; console, metrics.jsonl and TensorBoard show them.
 #pragma once
 
+#include <cmath>
 #include <cstdint>
 #include <string>
 #include <utility>
 #include <vector>
 
 namespace rhea {
+
+// The largest finite value of some steps.
+struct Peak {
+  double value = 0;
+  std::int64_t step = 0;  // 0: there is none
+
+  void add(double next, std::int64_t next_step) {
+    if (std::isfinite(next) && (step == 0 || next > value)) {
+      *this = {.value = next, .step = next_step};
+    }
+  }
+};
+
+// What a scaling law needs beside the loss.
+struct Scale {
+  std::int64_t parameters = 0;  // 0: not known, and neither is written
+  double flops = 0;             // since the start of the run
+};
 
 // "The window" is the steps since the last logged one (meters.h).
 struct StepMetrics {
@@ -26,6 +45,9 @@ struct StepMetrics {
   double seconds = 0.0;            // training time since the start of the run, all resumes together
   std::int64_t skipped_steps = 0;  // steps without an update since the start of the run
   std::vector<std::pair<std::string, double>> named = {};  // the objective's own metrics
+  Peak peak_loss = {};                                     // of the window
+  Peak peak_grad_norm = {};
+  Scale scale = {};
 };
 
 struct ValidationMetrics {
@@ -37,6 +59,8 @@ struct ValidationMetrics {
   double memory_share = 0.0;
   double seconds = 0.0;  // training time since the start of the run, as in StepMetrics
   std::vector<std::pair<std::string, double>> named = {};
+  std::vector<std::pair<std::string, double>> loss_by_dataset = {};  // if validation.path has several
+  Scale scale = {};
 };
 
 }  // namespace rhea

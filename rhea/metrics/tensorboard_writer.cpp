@@ -140,6 +140,10 @@ void TensorboardWriter::write(const StepMetrics& m) {
       {"n_tokens_seen", static_cast<double>(m.tokens)},
       {"lr", m.lr},
   };
+  if (m.peak_loss.step > 0) {
+    scalars.push_back({.tag = "loss_metrics/peak_loss", .value = m.peak_loss.value});
+    scalars.push_back({.tag = "peak_grad_norm", .value = m.peak_grad_norm.value});
+  }
   if (m.mfu >= 0.0) {
     scalars.push_back({"mfu(%)", 100.0 * m.mfu});
   }
@@ -157,6 +161,9 @@ void TensorboardWriter::write(const ValidationMetrics& m, std::optional<double> 
     scalars.push_back({.tag = "validation_metrics/bits_per_byte", .value = *bits_per_byte});
   }
   file_.append(tfrecord(event_with_named(m.step, scalars, "validation_metrics/mean_", m.named)));
+  if (!m.loss_by_dataset.empty()) {
+    file_.append(tfrecord(event_with_named(m.step, {}, "validation_metrics/loss/", m.loss_by_dataset)));
+  }
 }
 
 }  // namespace rhea

@@ -106,8 +106,7 @@ LrSchedule build_lr_schedule(const LrSchedulerConfig& config, std::int64_t train
 
 std::unique_ptr<OutlierGuard> build_outlier_guard(const OptimizerConfig& config) {
   const OutlierGuardOptions options{.max_loss_z = config.skip_loss_zscore, .max_grad_norm_z = config.skip_grad_norm_zscore};
-  const bool enabled = options.max_loss_z > 0 || options.max_grad_norm_z > 0;
-  return enabled ? std::make_unique<OutlierGuard>(options) : nullptr;
+  return std::make_unique<OutlierGuard>(options);  // without limits, it keeps the history for a rollback that sets one
 }
 
 ProfilerOptions profiler_options(const TrainConfig& config) {

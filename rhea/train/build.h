@@ -80,7 +80,7 @@ DataPlan plan_data(const TrainConfig& config);
 
 std::unique_ptr<Optimizer> build_optimizer(const OptimizerConfig& config, std::vector<NamedTensor> parameters);
 LrSchedule build_lr_schedule(const LrSchedulerConfig& config, std::int64_t training_steps);
-std::unique_ptr<OutlierGuard> build_outlier_guard(const OptimizerConfig& config);  // null where it is off
+std::unique_ptr<OutlierGuard> build_outlier_guard(const OptimizerConfig& config);
 ProfilerOptions profiler_options(const TrainConfig& config);
 Budget build_budget(const TrainingConfig& config);                                          // the limits
 Budget build_budget(const TrainingConfig& config, const Model& model, int batch_dim_size);  // and what a step takes of them

@@ -15,13 +15,16 @@
 #include "rhea/parallel/layout.h"
 #include "rhea/parallel/sharded_optimizer.h"
 #include "rhea/tokenizers/tokenizer.h"
+#include "rhea/train/pretraining/from_pretrained.h"
 #include "rhea/train/progress.h"
+#include "rhea/train/run/data_stages.h"
 #include "rhea/train/run/disk_space.h"
 #include "rhea/train/run/run_tokenizer.h"
 #include "rhea/train/run_folder.h"
 
 #include <ATen/ops/aminmax.h>
 
+#include <fmt/ranges.h>
 #include <algorithm>
 #include <cmath>
 #include <vector>
@@ -72,6 +75,15 @@ std::unique_ptr<Pulse> watch_writers(const World& world, const TrainConfig& conf
     log_info("still waiting for a checkpoint to be written after {} s", waited.count());
     watch->find_silent();
   });
+}
+
+CheckpointIndex without_auxiliary(CheckpointIndex index, const fs::path& checkpoint, const Model& model) {
+  for (const std::string& name : auxiliary_parameters_of(checkpoint)) {
+    if (std::ranges::count(model.parameters(), name, &Parameter::name) == 0) {
+      index.model.erase(name);
+    }
+  }
+  return index;
 }
 
 void wait_for_save(CheckpointManager& manager, const World& world, const TrainConfig& config) {
@@ -131,6 +143,14 @@ std::optional<std::int64_t> Checkpointer::load(const TrainingState& state) {
   const StartingPoint& start = folder_.start();
   while (!restore_newest(state)) {
     folder_.look_again();
+  }
+  if (!start.pretrained.empty()) {
+    load_pretrained_weights(state.model, start.pretrained);
+    state.loader.begin_stage(DataPosition(state.loader.position()),
+                             {.is_new_run = true, .restarts = true});  // it may be an export
+    log_info("started from {} (weights only)", start.pretrained.string());
+  } else if (!start.resumes && !start.checkpoints.empty() && !trains_module(config_)) {
+    require_own_architecture(start.checkpoints.front(), config_, state.model, layout_, world_.group());
   }
   complete_spec(folder_, config_, state);
   add_file(kRunSpecName, run_spec_json(spec()));
@@ -202,12 +222,15 @@ void Checkpointer::restore_from(const TrainingState& state, const fs::path& chec
   const StartingPoint& start = folder_.start();
   const auto index = folder_.index_of(checkpoint);
   if (start.model_only) {
-    restore_model(state, checkpoint, *index);
+    restore_model(state, checkpoint, without_auxiliary(*index, checkpoint, state.model));
     log_info("started from {} (weights only)", checkpoint.string());
+    if (is_pretraining(config_)) {
+      folder_.seek(state.loader);
+    }
     return;
   }
   const bool may_restart_data = std::ranges::count(config_.checkpoint.exclude_from_loading, "data") > 0;
-  const bool seeks_first = may_restart_data || is_read_differently(checkpoint, config_);
+  const bool seeks_first = may_restart_data || is_pretraining(config_) || is_read_differently(checkpoint, config_);
   restore(state, checkpoint, *index, seeks_first ? folder_.seek(state.loader) : start.exclude);
   log_info("{} from {} after step {}", start.resumes ? "resumed" : "started", checkpoint.string(), state.progress.step);
 }
@@ -232,11 +255,22 @@ void Checkpointer::check_model(const TrainingState& state) {
   }
   const std::string difference = difference_from_plain(config_, state.model, layout_, world_.group());
   const bool was_custom = text_.files.erase(kCustomModelName) > 0;
+  text_.files.erase(kCustomProbeName);
+  text_.files.erase(kAuxiliaryName);
   if (difference.empty()) {
+    const auto names = is_pretraining(config_) ? added_parameters(config_, state.model) : std::vector<std::string>();
+    if (!names.empty()) {
+      add_file(kAuxiliaryName, fmt::format("{}\n", fmt::join(names, "\n")));
+    }
     return;
   }
   add_file(kCustomModelName, difference + "\n");
-  if (!was_custom && world_.rank() == 0) {
+  if (const std::string probe = is_pretraining(config_) ? custom_probe(state.model, layout_) : ""; !probe.empty()) {
+    add_file(kCustomProbeName, probe);
+  }
+  if (!was_custom && world_.rank() == 0 && config_.base_model().empty()) {
+    log_info("this is a custom model, which other commands open with --recipe FILE: {}", difference);
+  } else if (!was_custom && world_.rank() == 0) {
     warn_about("recipe", "this is a custom model, so eval, export and the other commands will reject its checkpoints: {}",
                difference);
   }

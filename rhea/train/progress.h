@@ -1,6 +1,7 @@
 // How far a run has come.
 #pragma once
 
+#include "rhea/metrics/step_metrics.h"
 #include "rhea/train/budget.h"
 
 #include <chrono>
@@ -36,6 +37,8 @@ struct Progress {
   bool stopped_early = false;           // held-out scores no longer improve (eval.patience); not saved
   std::int64_t found_last_step = 0;     // by eval.find_length, once the held-out examples no longer improve; 0: not yet
   std::int64_t earliest_last_step = 0;  // while that is open; 0: it is not. Not saved
+  Peak peak_loss = {};                  // since the last logged step
+  Peak peak_grad_norm = {};
 };
 
 // Adds up training time across the parts of a resumed run.

@@ -33,6 +33,7 @@ namespace rhea {
 class DataLoader;
 class World;
 struct CheckpointIndex;
+struct DataPosition;
 struct FinetuneConfig;
 struct PretrainConfig;
 struct Progress;
@@ -47,6 +48,7 @@ struct StartingPoint {
   std::vector<std::string> exclude;  // what starts afresh, as checkpoint.exclude_from_loading says
   std::filesystem::path tokenizer;   // the one that the model knows; empty: there is no model yet, or it gets another one
   ChangedSettings changes = {};      // since the checkpoint of a run that resumes
+  std::filesystem::path pretrained = {};  // the Hugging Face folder whose weights pre-training starts from
 };
 
 // What only a recipe can tell about the results that it writes beside its checkpoints, at this checkpoint's step.
@@ -90,7 +92,8 @@ class RunFolder {
   // loader knows whether the epochs are over.
   void stop_if_complete(const std::filesystem::path& checkpoint, bool epochs_are_over = false) const;
 
-  // Moves the loader to its saved position, unless the data restarts. Returns what is not to be restored.
+  [[nodiscard]] DataPosition saved_position() const;  // in the checkpoint of start()
+  // Moves the loader to that position, or to the stage after it, unless the data restarts. Returns what is not to be restored.
   std::vector<std::string> seek(DataLoader& loader) const;
   // Throws like stop_if_complete() if a run that starts in this state has nothing to do.
   void require_work(const Progress& progress, const DataLoader& loader) const;

@@ -222,7 +222,8 @@ RunLog::RunLog(const TrainConfig& config, const World& world, const Model& model
       }),
       plan_(is_indexed(config) ? MemoryPlan() : plan_run_memory(config, model, world.size(), world.device())),
       resumed_step_(resumed_step),
-      meter_(monotonic_seconds()) {
+      meter_(monotonic_seconds()),
+      parameters_(is_indexed(config) ? 0 : model.num_parameters()) {
   if (world.rank() == 0) {
     require_writable_folder(config.job.dump_folder, "job.dump_folder");
     const fs::path folder = config.job.dump_folder;
@@ -387,6 +388,9 @@ void RunLog::log(const Progress& progress, const StepTotals& totals, double lr) 
   metrics.seconds = progress.seconds;
   metrics.skipped_steps = progress.skipped_steps;
   metrics.named = totals.metrics;
+  metrics.peak_loss = progress.peak_loss;
+  metrics.peak_grad_norm = progress.peak_grad_norm;
+  metrics.scale = {.parameters = parameters_, .flops = progress.flops};
   if (progress.step == unprinted_step_) {
     logger_->record(metrics);
   } else {
@@ -405,12 +409,17 @@ void RunLog::log(const Progress& progress, const ValidationResult& validation) {
   metrics.loss = validation.loss;
   metrics.tokens = validation.targets;
   metrics.named = validation.metrics;
+  metrics.loss_by_dataset = validation.loss_by_dataset;
+  metrics.scale = {.parameters = parameters_, .flops = progress.flops};
   metrics.tokens_per_second = static_cast<double>(validation.tokens) / validation.seconds / world_.size();
   metrics.memory_gib = memory.peak_gib;
   metrics.memory_share = memory.share;
   metrics.seconds = progress.seconds;
   const DetailScope details(is_step_line_detail(config_, !metrics.named.empty()));
   logger_->log(metrics, bits_per_byte_of(validation, held_out_text()));
+  for (const auto& [name, loss] : validation.loss_by_dataset) {
+    log_info("validation loss on {}: {:.4f}", name, loss);
+  }
   meter_.exclude(validation.seconds);
   if (validation.metrics.empty()) {  // else it is another objective, without a perplexity
     validation_loss_ = validation.loss;

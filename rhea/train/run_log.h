@@ -101,6 +101,7 @@ class RunLog {
   std::string stop_cause_ = "a signal";
   std::shared_ptr<const HeldOutText> held_out_text_;
   std::string replay_line_;
+  std::int64_t parameters_;
 };
 
 }  // namespace rhea

@@ -44,6 +44,7 @@ std::string_view name_of(Update update) {
     case Update::kSkippedNoTargets: return "skipped: no token of this step is a target";
     case Update::kSkippedOverflow: return "skipped: the fp16 gradients overflowed, so the loss scale was lowered";
     case Update::kSkippedOutlier: return "skipped: the loss or the gradient norm is an outlier";
+    case Update::kSkippedAsListed: return "skipped: dataset.skip_steps lists this step";
   }
   return "";
 }
@@ -101,7 +102,7 @@ bool stop_requested_anywhere(ProcessGroup& group) {
 }
 
 Update run_optimizer_step(Optimizer& optimizer, double lr, MixedPrecision& precision, OutlierGuard* guard,
-                          const StepTotals& totals, const Progress& progress) {
+                          const StepTotals& totals, const Progress& progress, std::string_view cause) {
   const std::int64_t step = progress.step + 1;
   if (totals.valid_labels == 0) {
     return Update::kSkippedNoTargets;
@@ -110,7 +111,8 @@ Update run_optimizer_step(Optimizer& optimizer, double lr, MixedPrecision& preci
   if (totals.diverged_rank >= 0) {
     const char* range =
         precision.state() ? " If the activations overflow float16, set training.mixed_precision_param=float32." : "";
-    fail("step {}: the loss of rank {} is {}. {}{}", step, totals.diverged_rank, totals.loss, kAdvice, range);
+    fail("step {}: the loss of rank {} is {}. {}{}{}{}", step, totals.diverged_rank, totals.loss, kAdvice, range,
+         cause.empty() ? "" : " ", cause);
   }
   if (precision.found_overflow()) {
     precision.update();

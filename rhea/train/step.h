@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -41,13 +42,14 @@ enum class Update {
   kSkippedNoTargets,  // not one valid label in the whole step
   kSkippedOverflow,   // fp16 gradients overflowed; the loss scale shrinks
   kSkippedOutlier,    // the guard found the loss or the gradient norm too far out
+  kSkippedAsListed,   // in dataset.skip_steps
 };
 
 // Updates the weights with the gradients that are there, or skips. Adapts the loss scale. `guard` may be null.
 // Throws Error, before anything is changed, when the loss or the norm is NaN or infinite: training has diverged, and
-// nothing bad must reach the weights or a checkpoint.
+// nothing bad must reach the weights or a checkpoint. The message for such a loss includes `cause`.
 Update run_optimizer_step(Optimizer& optimizer, double lr, MixedPrecision& precision, OutlierGuard* guard,
-                          const StepTotals& totals, const Progress& progress);
+                          const StepTotals& totals, const Progress& progress, std::string_view cause = {});
 
 // Counts an update that was skipped, and warns of it.
 void count_skipped(Progress& progress, Update update);

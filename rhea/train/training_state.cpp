@@ -38,6 +38,11 @@ json to_json(const Progress& progress) {
   if (std::isfinite(progress.loss)) {
     values["loss"] = progress.loss;
   }
+  for (const auto& [name, peak] : {std::pair("peak_loss", progress.peak_loss), {"peak_grad_norm", progress.peak_grad_norm}}) {
+    if (peak.step > 0) {
+      values[name] = {peak.value, peak.step};
+    }
+  }
   return values;
 }
 
@@ -54,6 +59,11 @@ Progress progress_from(const json& values) {
   progress.found_last_step = values.value("found_last_step", std::int64_t{0});
   if (values.contains("loss")) {
     progress.loss = values.at("loss").get<double>();
+  }
+  for (const auto& [name, peak] : {std::pair("peak_loss", &progress.peak_loss), {"peak_grad_norm", &progress.peak_grad_norm}}) {
+    if (values.contains(name)) {
+      *peak = {.value = values.at(name).at(0).get<double>(), .step = values.at(name).at(1).get<std::int64_t>()};
+    }
   }
   return progress;
 }
@@ -225,6 +235,10 @@ Progress progress_of(const std::string& values_json) {
 
 std::string request_of(const std::string& values_json) {
   return with_values(values_json, [](const json& values) { return values.value("request", ""); });
+}
+
+DataPosition data_position_of(const std::string& values_json) {
+  return with_values(values_json, [](const json& values) { return data_position_from_json(dump_json(values.at("data"))); });
 }
 
 void restore(const TrainingState& state, const std::filesystem::path& checkpoint, const CheckpointIndex& index,

@@ -15,6 +15,7 @@ class Model;
 class Optimizer;
 class OutlierGuard;
 struct CheckpointIndex;
+struct DataPosition;
 struct Progress;
 
 // Precedes the name that a recipe has given to state of its own, among the optimizer's tensors.
@@ -45,6 +46,7 @@ Snapshot gather(const TrainingState& state, const std::string& request = {}, boo
 // What the values of a snapshot say, without restoring it. Throw Error if they are not those of a training run.
 Progress progress_of(const std::string& values_json);
 std::string request_of(const std::string& values_json);
+DataPosition data_position_of(const std::string& values_json);
 
 // Puts back what a checkpoint holds, of a sharded model this rank's part; check_files() comes first. `exclude` names what keeps
 // its present state: "optimizer", "lr_scheduler" (starts at step 0), "data". Throws Error listing what does not fit, also when

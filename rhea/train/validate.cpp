@@ -17,6 +17,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <filesystem>
 
 namespace rhea {
 namespace {
@@ -47,7 +48,39 @@ StepLosses evaluate_step(Model& model, std::span<const Microbatch> microbatches,
   return losses;
 }
 
+// Returns the name of a file or folder without its path and suffix, with a number if an earlier dataset has it.
+std::string unused_name_of(const std::string& path, const NamedMetrics& earlier) {
+  const std::string stem = std::filesystem::path(path.substr(0, path.find_last_not_of('/') + 1)).stem();
+  std::string name = stem;
+  for (int number = 2; std::ranges::count(earlier, name, &NamedMetrics::value_type::first) > 0; ++number) {
+    name = fmt::format("{}-{}", stem, number);
+  }
+  return name;
+}
+
 }  // namespace
+
+std::optional<ValidationResult> validate_each(Model& model, const DataLoader& loader, std::int64_t max_steps,
+                                              const Layout& layout, at::Device device, const Objective& objective) {
+  ValidationResult all{.metrics = zero_metrics(objective)};
+  for (const auto& corpus : loader.corpora()) {
+    DataLoader own(corpus, loader.options());
+    const std::optional<ValidationResult> result = validate(model, own, max_steps, layout, device, objective);
+    if (!result) {
+      return std::nullopt;
+    }
+    all.targets += result->targets;
+    const double weight = static_cast<double>(result->targets) / static_cast<double>(all.targets);
+    all.loss += weight * (result->loss - all.loss);
+    for (std::size_t i = 0; i < all.metrics.size(); ++i) {
+      all.metrics[i].second += weight * (result->metrics[i].second - all.metrics[i].second);
+    }
+    all.tokens += result->tokens;
+    all.seconds += result->seconds;
+    all.loss_by_dataset.emplace_back(unused_name_of(corpus->name(), all.loss_by_dataset), result->loss);
+  }
+  return all;
+}
 
 std::int64_t validation_steps(DataLoader& loader, std::int64_t max_steps) {
   loader.rewind();

@@ -23,7 +23,8 @@ struct ValidationResult {
   std::int64_t targets = 0;  // of all ranks
   std::int64_t tokens = 0;   // that the model saw, on all ranks
   double seconds = 0.0;
-  NamedMetrics metrics = {};  // the objective's, as means
+  NamedMetrics metrics = {};          // the objective's, as means
+  NamedMetrics loss_by_dataset = {};  // of validate_each()
 };
 
 // One pass (max_steps < 0) or the first max_steps steps of each rank. Starts at the loader's beginning every time.
@@ -32,6 +33,10 @@ struct ValidationResult {
 std::optional<ValidationResult> validate(Model& model, DataLoader& loader, std::int64_t max_steps, const Layout& layout,
                                          at::Device device, const Objective& objective = {},
                                          const std::function<void(double)>& on_progress = {});
+
+// Validates on each of the loader's corpora alone, for max_steps each, and returns the result of all together.
+std::optional<ValidationResult> validate_each(Model& model, const DataLoader& loader, std::int64_t max_steps,
+                                              const Layout& layout, at::Device device, const Objective& objective);
 
 // Rewinds the loader, and returns the steps that a validation takes.
 std::int64_t validation_steps(DataLoader& loader, std::int64_t max_steps);

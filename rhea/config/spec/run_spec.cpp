@@ -1,5 +1,8 @@
 #include "rhea/config/spec/run_spec.h"
 
+#include "rhea/config/finetune_config.h"
+#include "rhea/config/parse.h"
+#include "rhea/config/pretrain_config.h"
 #include "rhea/config/run_config.h"
 #include "rhea/config/spec/migrate.h"
 #include "rhea/config/spec/recipe_files.h"
@@ -87,6 +90,26 @@ std::shared_ptr<const RunSpec> find_saved_run(const JobConfig& job, const std::f
   } catch (const UsageError&) {
     return nullptr;
   }
+}
+
+SavedSettings settings_beside_seed(const RunSpec& spec) {
+  SavedSettings settings = spec.settings;
+  PretrainConfig pretrain;
+  FinetuneConfig finetune;
+  for (const KeyTable& keys : {key_table_of(pretrain), key_table_of(finetune)}) {
+    for (const Key& key : keys.keys()) {
+      if (key.affects == Affects::kResults || key.affects == Affects::kNothing) {
+        settings.erase(key.full_name());
+      }
+    }
+  }
+  std::erase_if(settings, [&spec](const auto& entry) {
+    const std::string& name = entry.first;
+    return spec.derived.contains(name) || name == "debug.seed" || name.starts_with("job.") ||
+           name.starts_with("fault_tolerance.");
+  });
+  settings[kRecipeChange] = spec.recipe;
+  return settings;
 }
 
 RunSpec starting_spec(const TrainConfig& config) {

@@ -29,11 +29,21 @@ struct RecordedChange {
   std::string old_value = {};
 };
 
+// Where the data stood when a run began, or was resumed with other settings.
+struct DataStart {
+  std::int64_t step = 0;
+  std::int64_t global_batch_size = 0;
+  bool is_unpacked = false;   // for a model that crosses documents
+  std::string position = {};  // a DataPosition as JSON
+};
+
 // Stands in such a change for the recipe's source or program.
 inline constexpr const char* kRecipeChange = "recipe";
 // `rhea resume` sets these variables: the first always, and the second if the user has named the recipe.
 inline constexpr const char* kResumeVariable = "RHEA_RESUMED_RUN";
 inline constexpr const char* kNamedRecipeVariable = "RHEA_NAMED_RECIPE";
+// The libraries that `--recipe FILE` has built for custom models, one per line.
+inline constexpr const char* kArchitecturesVariable = "RHEA_ARCHITECTURES";
 
 struct RunSpec {
   ConfigFile config = {};
@@ -45,6 +55,7 @@ struct RunSpec {
   std::optional<ConfigHashes> bundled_configs = {};       // that it began with; absent: not recorded
   std::string recipe = {};                                // from recipe_identity(); empty: not recorded
   std::vector<RecordedChange> changes = {};               // oldest first
+  std::vector<DataStart> data_starts = {};                // likewise
   bool may_be_read_differently = false;                   // its files may give other tokens today, although they are unchanged
 
   // Returns a value as TOML; empty if the run has no such key.
@@ -80,6 +91,9 @@ RunSpec starting_spec(const TrainConfig& config);
 
 // Sets the fields of those keys that the table has, without marking them as given.
 void apply_settings(const KeyTable& keys, const SavedSettings& settings);
+
+// Returns what the user has chosen and what decides what the run learns, its recipe included, but not debug.seed.
+SavedSettings settings_beside_seed(const RunSpec& spec);
 
 // The members of run_spec.json.
 std::string run_spec_json(const RunSpec& spec);

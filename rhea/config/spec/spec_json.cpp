@@ -80,6 +80,11 @@ std::string member_json(const RecordedChange& change) {
                      json_string(change.value), json_string(change.old_value));
 }
 
+std::string member_json(const DataStart& start) {
+  return fmt::format(R"({{"step": {}, "global_batch_size": {}, "is_unpacked": {}, "position": {}}})", start.step,
+                     start.global_batch_size, start.is_unpacked, start.position);
+}
+
 template <class T>
 std::string member_json(const std::vector<T>& values) {
   std::vector<std::string> items;
@@ -143,6 +148,13 @@ void read_member(const JsonView& json, RecordedChange& change) {
   read_member(json["old_value"], change.old_value);
 }
 
+void read_member(const JsonView& json, DataStart& start) {
+  read_member(json["step"], start.step);
+  start.global_batch_size = json["global_batch_size"].integer(1, INT32_MAX);
+  read_member(json["is_unpacked"], start.is_unpacked);
+  start.position = json["position"].to_json();
+}
+
 template <class T>
 void read_member(const JsonView& json, std::vector<T>& values) {
   for (const JsonView& item : json.items()) {
@@ -165,8 +177,8 @@ std::string run_spec_json(const RunSpec& spec) {
   visit_members(members, [&data](std::string_view name, const auto& value) { data.add(name, value); });
   const std::string bundled =
       spec.bundled_configs ? fmt::format("\"bundled_configs\": {},\n", map_json(*spec.bundled_configs)) : "";
-  const std::string history =
-      fmt::format("\"recipe\": {},\n\"changes\": {},\n", json_string(spec.recipe), member_json(spec.changes));
+  const std::string history = fmt::format("\"recipe\": {},\n\"changes\": {},\n\"data_starts\": {},\n", json_string(spec.recipe),
+                                          member_json(spec.changes), member_json(spec.data_starts));
   return fmt::format("{{\"version\": {},\n\"derived\": {},\n\"architecture\": {},\n{}{}\"data\": {}}}\n", kFormatVersion,
                      map_json(spec.derived), map_json(spec.architecture), bundled, history, data.text());
 }
@@ -180,6 +192,9 @@ void parse_run_spec(const JsonView& json, RunSpec& spec) {
   spec.recipe = json.string("recipe", "");
   if (json.has("changes")) {
     read_member(json["changes"], spec.changes);
+  }
+  if (json.has("data_starts")) {
+    read_member(json["data_starts"], spec.data_starts);
   }
   spec.data = parse_dataset_spec(json["data"]);
 }

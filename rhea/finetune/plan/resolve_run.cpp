@@ -26,6 +26,7 @@
 #include "rhea/pretrained/described_model.h"
 #include "rhea/train/build_dataset.h"
 #include "rhea/train/pretraining/auto_facts.h"
+#include "rhea/train/pretraining/from_pretrained.h"
 
 namespace rhea {
 namespace {
@@ -224,6 +225,7 @@ void survey_pretraining_data(TrainConfig& config, const KeyTable& keys) {
 }
 
 void resolve_pretraining(PretrainConfig& config, const KeyTable& keys, const RunPlace* place) {
+  adopt_pretrained_model(config, keys);
   if (has_auto_flavor(config)) {
     const RunPlace own = place != nullptr ? *place : place_of_this_process(config);
     LoadedRun loaded = find_loaded_run(config);

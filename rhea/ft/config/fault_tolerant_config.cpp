@@ -66,6 +66,7 @@ void FaultToleranceConfig::declare(KeyTable& keys) {
 
 void FaultTolerantConfig::declare(KeyTable& keys) {
   PretrainConfig::declare(keys);
+  keys.remove_if([](const Key& key) { return key.name == "skip_steps"; });  // replicas read ahead of their step
   fault_tolerance.declare(keys);
 }
 

@@ -110,6 +110,18 @@ std::unique_ptr<DataLoader> loader_without_leaks(HeldOutSet set, const DatasetCo
   return build_validation_loader(set.corpora, tokenizer, dataset.framing, set.options);
 }
 
+// Without paths of its own, validation reads another split of the training data.
+std::vector<std::vector<std::string>> validation_sets(const TrainConfig& config) {
+  if (config.validation.path.empty()) {
+    return {config.dataset.path};
+  }
+  std::vector<std::vector<std::string>> sets;
+  for (const std::string& path : config.validation.path) {
+    sets.push_back({path});
+  }
+  return sets;
+}
+
 // An index needs a label after it, or its sequence would count as padding.
 std::unique_ptr<DataLoader> index_loader(DataLoaderOptions options, const Corpora& indices) {
   options.eos_id = 0;
@@ -207,17 +219,20 @@ std::unique_ptr<DataLoader> build_validation_loader(const TrainConfig& config, c
     log_held_out(dataset.corpora, options);
     return loader_without_leaks({dataset.corpora, options}, config.dataset, dataset, tokenizer);
   }
-  SourceOptions sources =
-      framed_sources(resolve_format(config.dataset), section.path.empty() ? config.dataset.path : std::vector{section.path},
-                     tokenizer, dataset.format);
-  sources.split = section.split;
-  sources.weight_column.clear();  // validation is unweighted
-  const auto own = open_corpus(sources, tokenizer, config.dataset.cache_folder, /*threads=*/0, read_options(config.dataset));
-  if (dataset.streams.empty()) {
-    return loader_without_leaks({{own}, options}, config.dataset, dataset, tokenizer);
+  Corpora corpora;
+  for (const std::vector<std::string>& paths : validation_sets(config)) {
+    SourceOptions sources = framed_sources(resolve_format(config.dataset), paths, tokenizer, dataset.format);
+    sources.split = section.split;
+    sources.weight_column.clear();  // validation is unweighted
+    corpora.push_back(open_corpus(sources, tokenizer, config.dataset.cache_folder, /*threads=*/0, read_options(config.dataset)));
+    if (!dataset.streams.empty()) {
+      reject_streamed_files(dataset, find_sources(sources, /*names_stray_files=*/false));
+    }
   }
-  reject_streamed_files(dataset, find_sources(sources, /*names_stray_files=*/false));
-  return build_validation_loader({own}, tokenizer, dataset.framing, options);
+  if (dataset.streams.empty()) {
+    return loader_without_leaks({corpora, options}, config.dataset, dataset, tokenizer);
+  }
+  return build_validation_loader(corpora, tokenizer, dataset.framing, options);
 }
 
 }  // namespace rhea

@@ -1,15 +1,14 @@
 #include "rhea/train/checks/model_probe.h"
 
-#include "rhea/core/random.h"
 #include "rhea/distributed/process_group.h"
 #include "rhea/models/model.h"
 #include "rhea/models/moe_linear.h"
+#include "rhea/models/probe.h"
 #include "rhea/ops/device/host_copy.h"
 #include "rhea/parallel/exchange.h"
 #include "rhea/parallel/layout.h"
 #include "rhea/parallel/pipeline.h"
 
-#include <ATen/ops/empty.h>
 #include <c10/core/GradMode.h>
 #include <fmt/format.h>
 
@@ -26,25 +25,27 @@ double typical_distance(const at::Tensor& a, const at::Tensor& b, const Model& m
 
 }  // namespace
 
-ModelProbe::ModelProbe(Model& trained, const Layout& layout, std::int64_t length)
-    : tokens_(at::empty({1, length}, at::kLong)), device_(trained.device()), is_alone_(!layout.is_sharded()) {
-  auto* tokens = tokens_.mutable_data_ptr<std::int64_t>();
-  for (std::int64_t i = 0; i < length; ++i) {
-    tokens[i] = static_cast<std::int64_t>(uniform_below(stream_key(0, "probe"), i, trained.shape().vocab_size));
-  }
+at::Tensor run_one_pass(const Layout& layout, const std::function<at::Tensor()>& pass) {
   const c10::NoGradGuard no_grad;
   if (layout.exchange) {
     layout.exchange->reshard();
   }
   release_weights(layout);
   if (!layout.pipeline) {
-    logprobs_ = run(trained);
-    return;
+    return pass();
   }
-  layout.pipeline->run(1, [&](int /*microbatch*/, bool /*is_last_stage*/) { return logprobs_ = run(trained); });
+  at::Tensor result;
+  layout.pipeline->run(1, [&](int /*microbatch*/, bool /*is_last_stage*/) { return result = pass(); });
   ProcessGroup& stages = layout.pipeline->group();
-  stages.broadcast(logprobs_, stages.size() - 1);
+  stages.broadcast(result, stages.size() - 1);
+  return result;
 }
+
+ModelProbe::ModelProbe(Model& trained, const Layout& layout, std::int64_t length)
+    : tokens_(random_tokens(length, trained.shape().vocab_size)),
+      logprobs_(run_one_pass(layout, [&] { return run(trained); })),
+      device_(trained.device()),
+      is_alone_(!layout.is_sharded()) {}
 
 at::Tensor ModelProbe::run(Model& model) const {
   const c10::NoGradGuard no_grad;

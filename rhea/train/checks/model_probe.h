@@ -4,12 +4,16 @@
 #include <ATen/core/Tensor.h>
 
 #include <cstdint>
+#include <functional>
 #include <string>
 
 namespace rhea {
 
 class Model;
 struct Layout;
+
+// Runs one pass without gradients on all ranks, and returns its result; in a pipeline, that of the last stage.
+at::Tensor run_one_pass(const Layout& layout, const std::function<at::Tensor()>& pass);
 
 class ModelProbe {
  public:

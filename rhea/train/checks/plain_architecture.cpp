@@ -3,17 +3,20 @@
 #include "rhea/config/finetune_config.h"
 #include "rhea/config/pretrain_config.h"
 #include "rhea/core/error.h"
+#include "rhea/core/process/outcome.h"
 #include "rhea/distributed/process_group.h"
 #include "rhea/distributed/torch_error.h"
 #include "rhea/models/build_model.h"
 #include "rhea/models/decoder.h"
 #include "rhea/models/gpt2.h"
 #include "rhea/models/moe_linear.h"
+#include "rhea/models/probe.h"
 #include "rhea/parallel/exchange.h"
 #include "rhea/parallel/frozen_weights.h"
 #include "rhea/parallel/full_weights.h"
 #include "rhea/parallel/layout.h"
 #include "rhea/pretrained/configured_model.h"
+#include "rhea/pretrained/custom_model.h"
 #include "rhea/train/checks/model_probe.h"
 
 #include <ATen/ops/empty.h>
@@ -36,8 +39,11 @@ ParametersByName by_name(const Model& model) {
   return parameters;
 }
 
-// Returns null for a model under a name of its own, which no command opens.
+// Returns null for a model under a name of its own.
 std::unique_ptr<Model> build_plain_model(const TrainConfig& config, const Model& model) {
+  if (model.custom_builder()) {
+    return model.custom_builder()();
+  }
   if (const auto* pretrain = dynamic_cast<const PretrainConfig*>(&config)) {
     try {
       return build_model(configured_model_args(*pretrain));
@@ -83,14 +89,14 @@ std::string difference_in_parameters(const Model& model, const Model& plain, boo
   return {};
 }
 
-std::vector<std::string> changes_of_recipe(const TrainConfig& config, Model& model, const Model& plain, const Layout& layout) {
+std::vector<std::string> changes_of_recipe(const TrainConfig& config, Model& model, Model& plain, const Layout& layout) {
   std::vector<std::string> changes;
   const auto* pretrain = dynamic_cast<const PretrainConfig*>(&config);
   if (typeid(model) != typeid(plain) || (pretrain != nullptr && pretrain->model.custom) ||
       model.shape().layers != plain.shape().layers) {
     changes.emplace_back("builds its own model");
   }
-  if (model.hooks().size() > count_hooks(layout)) {
+  if (model.hooks().size() > count_hooks(layout) + plain.hooks().size()) {
     changes.emplace_back("adds hooks");
   }
   if (std::ranges::any_of(model.linears(), [](const Linear& linear) { return linear.replacement != nullptr; }) ||
@@ -124,22 +130,11 @@ void borrow_part(Model& plain, std::int64_t part, const Model& model, const Layo
   }
 }
 
-// In 16 bits, rounding would hide a small change.
 ModelProbe probe_in_fp32(Model& model, const Layout& layout, std::int64_t length) {
   if (layout.exchange) {
     layout.exchange->build_units();  // in the dtype of training
   }
-  std::vector<ops::IntegerFormats> formats;
-  for (Parameter& parameter : model.parameters()) {
-    formats.push_back(std::exchange(parameter.formats, {}));
-  }
-  const auto restore = c10::make_scope_exit([&, dtype = model.compute_dtype()] {
-    model.set_compute_dtype(dtype);
-    for (std::size_t i = 0; i < formats.size(); ++i) {
-      model.parameters()[i].formats = formats[i];
-    }
-  });
-  model.set_compute_dtype(at::kFloat);
+  const InFp32 in_fp32(model);
   return {model, layout, length};
 }
 
@@ -201,10 +196,39 @@ std::vector<std::string> added_parameters(const TrainConfig& config, const Model
   return names;
 }
 
+std::string custom_probe(Model& model, const Layout& layout) {
+  try {
+    if (layout.exchange) {
+      layout.exchange->build_units();
+    }
+    const bool is_rounded = !model.device().is_cpu() || (layout.is_sharded() && model.compute_dtype() != at::kFloat);
+    const InFp32 in_fp32(model);
+    return custom_probe_json(run_one_pass(layout, [&model] { return custom_probe_logprobs(model); }), is_rounded);
+  } catch (const std::exception&) {
+    layout.ranks->require_all();
+    return {};
+  }
+}
+
+void require_own_architecture(const std::filesystem::path& checkpoint, const TrainConfig& config, Model& model,
+                              const Layout& layout, ProcessGroup& ranks) {
+  if (!std::filesystem::exists(checkpoint / kCustomModelName)) {
+    return;
+  }
+  if (difference_from_plain(config, model, layout, ranks).empty()) {
+    fail_usage("{} holds a custom model, but this run would train it as a plain one. Give its recipe and its keys: {}",
+               checkpoint.string(), trimmed(read_file(checkpoint / kCustomModelName)));
+  }
+  const std::string probe = custom_probe(model, layout);
+  if (!probe.empty() && !is_saved_model(checkpoint, probe) && ranks.rank() == 0) {
+    warn_about("recipe", "the weights of {} now run in another architecture, and need training to adapt", checkpoint.string());
+  }
+}
+
 std::string difference_from_plain(const TrainConfig& config, Model& model, const Layout& layout, ProcessGroup& ranks) {
   const auto plain = build_plain_model(config, model);
   if (plain == nullptr) {
-    return {};
+    return config.base_model().empty() ? fmt::format("{} is none of Rhea's architectures", config.model_name()) : "";
   }
   const auto* finetune = dynamic_cast<const FinetuneConfig*>(&config);
   const bool ships_adapter = finetune != nullptr && !finetune->adapter.is_none();

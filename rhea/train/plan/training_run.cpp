@@ -7,10 +7,14 @@
 #include "rhea/core/hash.h"
 #include "rhea/core/log.h"
 #include "rhea/core/process/outcome.h"
+#include "rhea/core/random.h"
+#include "rhea/core/shell_word.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/core/storage.h"
+#include "rhea/ops/random/generator.h"
 #include "rhea/pretrained/added_parameters.h"
 #include "rhea/pretrained/result_step.h"
+#include "rhea/train/checks/non_finite.h"
 #include "rhea/train/checks/plain_architecture.h"
 #include "rhea/train/checks/trained_tensors.h"
 #include "rhea/train/losses.h"
@@ -85,6 +89,18 @@ std::shared_ptr<const ReplayDecision> decide_replay(const TrainingPlan& plan, Mo
   return decision;
 }
 
+TokenMixing fit_data_to_model(const TrainingPlan& plan, const DataLoaders& loaders, TrainableModel& model) {
+  const TokenMixing mixing = is_indexed(plan.config()) ? TokenMixing() : find_token_mixing(*model, model.layout());
+  if (mixing.crosses_documents && refines_task(plan.config().dataset)) {
+    fail_usage(
+        "the model mixes tokens across documents, so it cannot train on pairs or completions, which share their sequences");
+  }
+  if (mixing.crosses_documents) {
+    unpack_sequences(loaders.training(), loaders.validation(), plan.folder());
+  }
+  return mixing;
+}
+
 std::int64_t count_examples(std::span<const Microbatch> microbatches) {
   std::int64_t count = 0;
   for (const Microbatch& microbatch : microbatches) {
@@ -131,8 +147,10 @@ TrainingRun::TrainingRun(const TrainingPlan& plan, const DataLoaders& loaders, T
              .base = plan.config().base_model().empty() ? "" : fingerprint(*model),
              .outer_optimizer = outer_optimizer},
       replay_(decide_replay(plan, *model)),
+      mixing_(fit_data_to_model(plan, loaders, model)),
       context_(plan.folder(),
-               {plan.config(), plan.world(), model.layout(), plan.tokenizer(), state_, budget_, loaders.validation()}) {
+               {plan.config(), plan.world(), model.layout(), plan.tokenizer(), state_, budget_, loaders.validation()}),
+      probed_hooks_(model->hooks().size()) {
   announce_added_parameters(plan.config(), *model);
   for (const auto& [name, contents] : plan.checkpoint_files()) {
     context_.checkpointer.add_file(name, contents);
@@ -231,6 +249,44 @@ void TrainingRun::require_replicated_state() {
   }
 }
 
+// A recipe may add hooks until its loop begins.
+void TrainingRun::check_token_mixing(bool is_next_token_loss) {
+  const std::optional<std::size_t> probed = std::exchange(probed_hooks_, std::nullopt);
+  if (!probed || is_indexed(context_.config)) {
+    return;
+  }
+  if (*probed != state_.model.hooks().size() && !mixing_.crosses_documents) {
+    mixing_ = find_token_mixing(state_.model, context_.layout);
+    if (mixing_.crosses_documents && state_.loader.options().document_mask) {
+      fail_usage("a hook mixes tokens across documents. Add it before the TrainingRun is made, which then unpacks the sequences");
+    }
+  }
+  constexpr const char* kCause = "the model is not causal: its output at a position depends on later tokens";
+  if (mixing_.sees_later_tokens && is_next_token_loss) {
+    fail_usage("{}, so it would copy the next token instead of predicting it. Check the padding and the masks of its blocks",
+               kCause);
+  }
+  if (mixing_.sees_later_tokens && log_rank() == 0) {
+    warn_about("recipe", "{}. A loss on the next token, such as the default of validation, means nothing for it", kCause);
+  }
+}
+
+std::string TrainingRun::explain_divergence() {
+  const TrainConfig& config = context_.config;
+  if (is_indexed(config)) {
+    return {};
+  }
+  const std::string command = fmt::format("To see this step's data: rhea data inspect {} --step {}.",
+                                          shell_word(config.job.dump_folder), progress_.step + 1);
+  if (context_.layout.ranks != &context_.world.group()) {
+    return command;  // other replicas may not have computed this step
+  }
+  ops::seed_generators(context_.world.device(), stream_key(config.debug.seed, fmt::format("step {}", progress_.step)));
+  const std::string part = first_non_finite_part(state_.model, last_microbatches_, context_.layout);
+  return part.empty() ? "The outputs of all layers are finite. " + command
+                      : fmt::format("The first output that is not finite is that of {}. {}", part, command);
+}
+
 bool should_continue_training(TrainingRun& run) {
   run.state_.model.begin_loop();
   run.batches_of_step_ = 0;
@@ -261,10 +317,14 @@ std::vector<Microbatch> begin_step(TrainingRun& run) {
 }
 
 StepLosses compute_gradients(TrainingRun& run, std::span<const Microbatch> microbatches, const LossFunction& loss) {
+  const auto* function = loss.target<decltype(&cross_entropy)>();
+  run.check_token_mixing(/*is_next_token_loss=*/function != nullptr && *function == &cross_entropy);
   return compute_gradients(run, microbatches, objective_of(loss));
 }
 
 StepLosses compute_gradients(TrainingRun& run, std::span<const Microbatch> microbatches, const Objective& objective) {
+  run.check_token_mixing(is_default_objective(objective));
+  run.last_microbatches_.assign(microbatches.begin(), microbatches.end());
   const TrainingState& state = run.state_;
   const TrainConfig& config = run.context_.config;
   const auto* finetune = dynamic_cast<const FinetuneConfig*>(&config);
@@ -296,7 +356,8 @@ Update run_optimizer_step(TrainingRun& run, double lr, const StepTotals& totals)
   require_one_optimizer(run.state_, run.unoptimized_versions_);
   run.updated_step_ = run.progress_.step;
   run.batches_of_step_ = 0;
-  return run_optimizer_step(run.state_.optimizer, lr, run.state_.precision, run.guard_.get(), totals, run.progress_);
+  const std::string cause = totals.diverged_rank >= 0 && totals.valid_labels > 0 ? run.explain_divergence() : "";
+  return run_optimizer_step(run.state_.optimizer, lr, run.state_.precision, run.guard_.get(), totals, run.progress_, cause);
 }
 
 }  // namespace rhea

@@ -2,6 +2,7 @@
 // each step also has an overload on plain parts.
 #pragma once
 
+#include "rhea/train/checks/token_mixing.h"
 #include "rhea/train/gradients.h"
 #include "rhea/train/plan/plan.h"
 #include "rhea/train/run/bookkeeping.h"
@@ -39,11 +40,14 @@ class TrainingRun {
  private:
   friend bool should_continue_training(TrainingRun& run);
   friend std::optional<std::vector<Batch>> begin_step(TrainingRun& run, LrSchedule& schedule);
+  friend StepLosses compute_gradients(TrainingRun& run, std::span<const Microbatch> microbatches, const LossFunction& loss);
   friend StepLosses compute_gradients(TrainingRun& run, std::span<const Microbatch> microbatches, const Objective& objective);
   friend Update run_optimizer_step(TrainingRun& run, double lr, const StepTotals& totals);
 
   void add_state(const std::string& name, const std::function<TensorMap()>& read);
   void require_replicated_state();
+  void check_token_mixing(bool is_next_token_loss);
+  std::string explain_divergence();
 
   const RunFolder* folder_;
   LrSchedule schedule_;
@@ -52,7 +56,10 @@ class TrainingRun {
   Budget budget_;
   TrainingState state_;
   std::shared_ptr<const ReplayDecision> replay_;  // reads the starting weights, before context_ restores others
+  TokenMixing mixing_;                            // decides how the data is packed, before context_ restores its position
   RunContext context_;
+  std::optional<std::size_t> probed_hooks_;  // none: the first step has been checked
+  std::vector<Microbatch> last_microbatches_;
   std::int64_t updated_step_ = -1;
   std::int64_t batches_of_step_ = 0;
   bool has_compared_state_ = false;

@@ -23,13 +23,12 @@ double zstd_bits_per_byte(std::string_view text) {
   return 8.0 * static_cast<double>(size) / static_cast<double>(text.size());
 }
 
-std::vector<std::int32_t> targets_of_all_ranks(const DataLoader& validation, std::int64_t max_steps) {
+std::vector<std::int32_t> targets_of_all_ranks(const Corpora& corpora, DataLoaderOptions options, std::int64_t max_steps) {
   constexpr std::size_t kMostTargets = 16 << 20;
-  DataLoaderOptions options = validation.options();
   options.microbatches *= options.world;
   options.world = 1;
   options.rank = 0;
-  DataLoader loader(validation.corpora(), options);
+  DataLoader loader(corpora, options);
   std::vector<std::int32_t> targets;
   for (std::int64_t step = 0; step != max_steps && targets.size() < kMostTargets; ++step) {
     const auto batches = loader.next_step();
@@ -54,7 +53,13 @@ std::optional<double> bits_per_byte_of(const ValidationResult& result, const Hel
 
 HeldOutText measure_held_out_text(const DataLoader& validation, std::int64_t max_steps, const Tokenizer& tokenizer) {
   constexpr std::size_t kCompressedBytes = 1'000'000;
-  const std::vector<std::int32_t> targets = targets_of_all_ranks(validation, max_steps);
+  std::vector<std::int32_t> targets;
+  const Corpora& corpora = validation.corpora();
+  const bool has_own_sets = validation.options().split == Split::kAll;  // each of which gets max_steps
+  for (std::size_t i = 0; i < (has_own_sets ? corpora.size() : 1); ++i) {
+    const Corpora set = has_own_sets ? Corpora{corpora[i]} : corpora;
+    std::ranges::copy(targets_of_all_ranks(set, validation.options(), max_steps), std::back_inserter(targets));
+  }
   const std::string text = tokenizer.decode(targets, /*skip_special_tokens=*/true);
   return {.bytes = std::ssize(text),
           .targets = std::ssize(targets),

@@ -90,8 +90,11 @@ void run_validation(RunContext& run) {
   if (!run.config.base_model().empty()) {
     unbiased.emplace(run.state.model);
   }
-  const auto result = validate(run.state.model, *run.validation, run.config.validation.steps, run.layout, run.world.device(),
-                               run.objective, run.log.show_activity("validating"));
+  const ValidationConfig& config = run.config.validation;
+  const auto result = config.path.size() > 1 ? validate_each(run.state.model, *run.validation, config.steps, run.layout,
+                                                             run.world.device(), run.objective)
+                                             : validate(run.state.model, *run.validation, config.steps, run.layout,
+                                                        run.world.device(), run.objective, run.log.show_activity("validating"));
   unbiased.reset();
   progress.stopped = !result;
   if (result && has_no_evaluator(run)) {
@@ -114,6 +117,17 @@ bool lacks_last_validation(const RunContext& run) {
     const std::vector<ValidationPoint> history = read_validations(run.config.job.dump_folder);
     return history.empty() || history.back().step != run.state.progress.step;
   });
+}
+
+bool is_left_out(const RunContext& run) {
+  return std::ranges::count(run.config.dataset.skip_steps, static_cast<double>(run.state.progress.step + 1)) > 0;
+}
+
+void remove_targets(std::vector<Batch>& batches) {
+  for (Batch& batch : batches) {
+    std::ranges::fill(batch.labels, kIgnoredLabel);
+    batch.valid_labels = 0;
+  }
 }
 
 // If the stream fails on any rank, all ranks stop before this step, so that they can save.
@@ -175,15 +189,25 @@ std::optional<std::vector<Batch>> begin_step(RunContext& run, LrSchedule& schedu
   plan_run_length(run.state.progress, run.budget, run.state.loader.steps_left(), schedule);
   auto batches = run.state.loader.is_streaming() ? next_streamed_step(run) : run.state.loader.next_step();
   run.clock.start_once();  // the wait for a stream's first window is setup
+  if (batches && is_left_out(run)) {
+    remove_targets(*batches);
+  }
   return batches;
 }
 
 void log_step(RunContext& run, const StepLosses& losses, const StepTotals& totals, double lr) {
   Progress& progress = run.state.progress;
   run.log.count_step(progress, run.budget, losses, run.state.loader.waited_seconds());
+  if (totals.valid_labels > 0) {
+    progress.peak_loss.add(totals.loss, progress.step);
+    progress.peak_grad_norm.add(totals.gradient_norm, progress.step);
+  }
   if (run.log.is_due(progress, run.budget)) {
     progress.loss = totals.loss;
     run.log.log(progress, totals, lr);
+    if (totals.valid_labels > 0) {
+      progress.peak_loss = progress.peak_grad_norm = {};
+    }
   }
   run.profiler.end_step(progress.step);
 }
@@ -195,6 +219,9 @@ void validate_if_due(RunContext& run) {
 }
 
 void end_step(RunContext& run, const StepLosses& losses, const StepTotals& totals, Update update, double lr) {
+  if (update == Update::kSkippedNoTargets && is_left_out(run)) {
+    update = Update::kSkippedAsListed;
+  }
   advance(run.state.progress, totals, update, run.state.model, run.config.training.seq_len);
   log_step(run, losses, totals, lr);
   run.checkpointer.save_if_due(run.state);  // before validation, which may take long

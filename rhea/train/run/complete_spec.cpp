@@ -14,6 +14,7 @@
 #include "rhea/pretrained/configured_model.h"
 #include "rhea/train/builders/dataset.h"
 #include "rhea/train/progress.h"
+#include "rhea/train/run/data_stages.h"
 #include "rhea/train/run/run_changes.h"
 #include "rhea/train/run_folder.h"
 #include "rhea/train/training_state.h"
@@ -99,7 +100,7 @@ void measure_rows(DatasetSpec& data, const TrainConfig& config, const DataLoader
 void pin_hub_names(DatasetSpec& data, const TrainConfig& config) {
   std::vector<std::string> names = config.dataset.streaming ? std::vector<std::string>() : config.dataset.path;
   if (config.validation.enable) {
-    names.push_back(config.validation.path);
+    std::ranges::copy(config.validation.path, std::back_inserter(names));
   }
   std::erase_if(names, std::not_fn(is_hub_dataset));
   if (const auto* finetune = dynamic_cast<const FinetuneConfig*>(&config)) {
@@ -112,14 +113,30 @@ void pin_hub_names(DatasetSpec& data, const TrainConfig& config) {
   }
 }
 
-void record_changes(RunSpec& spec, const RunFolder& folder, const TrainConfig& config, std::int64_t step) {
+void record_changes(RunSpec& spec, const RunFolder& folder, const TrainConfig& config, const TrainingState& state) {
   const StartingPoint& start = folder.start();
   const auto saved = find_saved_run(config.job, start.checkpoints.front());
   spec.changes = saved != nullptr ? saved->changes : std::vector<RecordedChange>();
-  ChangedSettings changes = affecting(without_moved_inputs(start.changes, config), {Affects::kTraining, Affects::kLength});
+  spec.data_starts = saved != nullptr ? saved->data_starts : std::vector<DataStart>();
+  ChangedSettings changes = is_at_new_stage(state.loader) ? start.changes : without_moved_inputs(start.changes, config);
+  changes = affecting(changes, {Affects::kTraining, Affects::kLength});
   std::ranges::move(reward_change(folder.identity(), start.checkpoints.front()), std::back_inserter(changes));
   for (const ChangedSetting& change : changes) {
-    spec.changes.push_back({.step = step, .name = change.name, .value = change.value, .old_value = change.old_value});
+    spec.changes.push_back(
+        {.step = state.progress.step, .name = change.name, .value = change.value, .old_value = change.old_value});
+  }
+}
+
+// A plain resume adds nothing, since the steps before it lead to its position.
+void record_data_start(RunSpec& spec, const StartingPoint& start, const TrainConfig& config, const TrainingState& state) {
+  const DataLoader& loader = state.loader;
+  const bool has_same_batch =
+      !spec.data_starts.empty() && spec.data_starts.back().global_batch_size == loader.global_batch_size();
+  if (!has_same_batch || is_at_new_stage(loader) || std::ranges::count(start.exclude, "data") > 0) {
+    spec.data_starts.push_back({.step = state.progress.step,
+                                .global_batch_size = loader.global_batch_size(),
+                                .is_unpacked = loader.options().packing == Packing::kNone && config.dataset.packing != "none",
+                                .position = to_json(loader.position())});
   }
 }
 
@@ -136,8 +153,9 @@ void complete_spec(const RunFolder& folder, const TrainConfig& config, const Tra
   spec.architecture = {{kHeadsName, state.model.shape().heads}};
   const StartingPoint& start = folder.start();
   if (start.resumes) {
-    record_changes(spec, folder, config, state.progress.step);
+    record_changes(spec, folder, config, state);
   }
+  record_data_start(spec, start, config, state);
   if (const auto saved = start.checkpoints.empty() ? nullptr : find_saved_run(config.job, start.checkpoints.front())) {
     const std::string& source = start.resumes ? config.job.dump_folder : config.checkpoint.initial_load_path;
     require_same_heads(*saved, state.model.shape().heads, source);

@@ -68,7 +68,7 @@ void require_input_survives(const TrainConfig& config, std::string_view key, con
 
 void limit_readers_of_run(const TrainConfig& config, const fs::path& folder) {
   std::vector<std::string> paths = config.dataset.path;
-  paths.push_back(config.validation.path);
+  std::ranges::copy(config.validation.path, std::back_inserter(paths));
   std::vector<fs::path> inputs = local_files_of(paths);
   const fs::path base = config.base_model();
   if (path_exists(base) && (path_exists(base / "config.toml") || path_exists(base / "../config.toml"))) {
@@ -84,7 +84,9 @@ void protect_inputs(const TrainConfig& config) {
   for (const std::string& path : config.dataset.path) {
     require_input_survives(config, "dataset.path", path);
   }
-  require_input_survives(config, "validation.path", config.validation.path);
+  for (const std::string& path : config.validation.path) {
+    require_input_survives(config, "validation.path", path);
+  }
   require_input_survives(config, "dataset.chat_template", config.dataset.chat_template);
   const std::string base = config.base_model();
   if (base.empty()) {

@@ -10,7 +10,6 @@
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/hash.h"
-#include "rhea/core/json_text.h"
 #include "rhea/core/log.h"
 #include "rhea/core/process/nothing_to_do.h"
 #include "rhea/core/process/outcome.h"
@@ -23,6 +22,8 @@
 #include "rhea/pretrained/run_checkpoint.h"
 #include "rhea/train/build.h"
 #include "rhea/train/pretraining/best_module.h"
+#include "rhea/train/pretraining/from_pretrained.h"
+#include "rhea/train/run/data_stages.h"
 #include "rhea/train/run/first_rank.h"
 #include "rhea/train/run/reached_limit.h"
 #include "rhea/train/run/read_differently.h"
@@ -34,7 +35,6 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <nlohmann/json.hpp>
 
 namespace rhea {
 namespace {
@@ -117,10 +117,6 @@ void replace_unfinished_outcome(const fs::path& run) {
 // Only the last checkpoint of a complete run can lack the optimizer.
 bool has_only_weights(const CheckpointIndex& index) {
   return index.optimizer.empty();
-}
-
-bool is_published_model(const fs::path& path) {
-  return path.extension() == ".gguf" || (fs::exists(path / "config.json") && !fs::exists(path / "config.toml"));
 }
 
 // Resolves checkpoint.initial_load_path on rank 0, because the search looks at every file of a checkpoint.
@@ -263,7 +259,12 @@ StartingPoint RunFolder::find_initial_start() const {
   if (path.empty()) {
     return start;
   }
-  if (is_published_model(path)) {
+  if (is_pretraining(config_) && is_hf_folder(path)) {
+    start.pretrained = path;
+    start.tokenizer = contains(config_.checkpoint.exclude_from_loading, "tokenizer") ? "" : path;
+    return start;
+  }
+  if (is_hf_folder(path) || path.ends_with(".gguf")) {
     fail_usage(
         "checkpoint.initial_load_path takes a run of Rhea, but {0} is a published model. To train it further on your documents: "
         "rhea finetune model.path={0} dataset.path=TEXT adapter.kind=none",
@@ -381,18 +382,22 @@ void RunFolder::stop_if_complete(const fs::path& checkpoint, bool epochs_are_ove
                   folder_.string(), reason));
 }
 
+DataPosition RunFolder::saved_position() const {
+  return data_position_of(index_of(start_.checkpoints.front())->values_json);
+}
+
 std::vector<std::string> RunFolder::seek(DataLoader& loader) const {
-  if (contains(start_.exclude, "data")) {
-    return start_.exclude;
-  }
   const fs::path& checkpoint = start_.checkpoints.front();
-  const DataPosition position = data_position_from_json(dump_json(parse_json(index_of(checkpoint)->values_json).at("data")));
+  const DataPosition position = saved_position();
+  std::vector<std::string> with_data = start_.exclude;
+  with_data.emplace_back("data");
+  if (begin_data_stage(loader, position, start_, config_) || start_.model_only || contains(start_.exclude, "data")) {
+    return with_data;
+  }
   if (position.stream != loader.position().stream && is_read_differently(checkpoint, config_)) {
     loader.seek_same_point(position);
     log_info("this release reads the run's unchanged files differently, so the run continues at the same point of its epoch");
-    std::vector<std::string> excluded = start_.exclude;
-    excluded.emplace_back("data");
-    return excluded;
+    return with_data;
   }
   try {
     loader.seek(position);
@@ -421,7 +426,8 @@ void RunFolder::require_work(const Progress& progress, const DataLoader& loader)
     require_allowed_changes(reward_change(identity_, start_.checkpoints.front()), config_, /*has_request=*/false);
   }
   const bool has_other_data = !start_.checkpoints.empty() && identity_.has_other_data_than(start_.checkpoints.front());
-  if (has_other_data && start_.resumes && !contains(config_.checkpoint.exclude_from_loading, "data")) {
+  const bool asks_for_other_data = contains(config_.checkpoint.exclude_from_loading, "data") || is_at_new_stage(loader);
+  if (has_other_data && start_.resumes && !asks_for_other_data) {
     fail_usage("{} since the run in {} was saved. To continue on it, add checkpoint.exclude_from_loading=data",
                describe_changed_data(identity_, start_.checkpoints.front()), folder_.string());
   }

@@ -1,0 +1,86 @@
+#include "rhea/train/run/data_stages.h"
+
+#include "rhea/checkpoint/index.h"
+#include "rhea/config/recipes/indexed_config.h"
+#include "rhea/config/run_config.h"
+#include "rhea/config/spec/run_spec.h"
+#include "rhea/core/error.h"
+#include "rhea/core/log.h"
+#include "rhea/core/process/outcome.h"
+#include "rhea/data/loader/data_loader.h"
+#include "rhea/train/run/run_changes.h"
+#include "rhea/train/run_folder.h"
+
+#include <fmt/ranges.h>
+
+#include <algorithm>
+
+namespace rhea {
+namespace {
+
+// A repeated command with another path only means that the same data has moved.
+bool asks_for_stage(const StartingPoint& start, const TrainConfig& config) {
+  const auto has_changed = [&start](const char* key) {
+    return std::ranges::count(start.changes, key, &ChangedSetting::name) > 0;
+  };
+  return !start.resumes || has_changed("dataset.weights") || has_changed("training.seq_len") ||
+         (has_changed("dataset.path") && is_resumed_by_name(config));
+}
+
+bool shares_a_path(const std::vector<std::string>& paths, const std::vector<std::string>& saved) {
+  return std::ranges::any_of(paths, [&saved](const std::string& path) {
+    return std::ranges::count(saved, path) + std::ranges::count(saved, std::filesystem::absolute(path).lexically_normal()) > 0;
+  });
+}
+
+void report_fates(const std::vector<DatasetFate>& fates, const DataLoader& loader, const StartingPoint& start,
+                  const TrainConfig& config) {
+  DatasetConfig before;
+  read_saved_config(before, *saved_run(config.job, start.checkpoints.front() / kConfigName));
+  for (std::size_t i = 0; i < fates.size(); ++i) {
+    const std::vector<std::string> paths = fates.size() > 1 ? std::vector{config.dataset.path[i]} : config.dataset.path;
+    const std::string name = fmt::format("{}", fmt::join(paths, ", "));
+    if (fates[i] == DatasetFate::kContinues) {
+      log_info("{} continues where it was, in its epoch {}", name, loader.position().corpora[i].epoch + 1);
+      continue;
+    }
+    if (fates[i] == DatasetFate::kIsNew && !shares_a_path(paths, before.path)) {
+      log_info("{} is new, and starts at its beginning", name);
+      continue;
+    }
+    const char* cause = fates[i] == DatasetFate::kIsNew
+                            ? "it has other files or tokens now (dataset.weights makes each path a dataset of its own)"
+                            : "it is packed, framed or split differently now, or packed into sequences of another length";
+    if (start.resumes) {
+      fail("{} cannot continue where it was: {}. To start it again, add checkpoint.exclude_from_loading=data", name, cause);
+    }
+    warn_about("data", "{} starts a new epoch in another order, because {}", name, cause);
+  }
+}
+
+}  // namespace
+
+bool is_pretraining(const TrainConfig& config) {
+  return config.base_model().empty() && !is_indexed(config);
+}
+
+bool begin_data_stage(DataLoader& loader, const DataPosition& saved, const StartingPoint& start, const TrainConfig& config) {
+  const bool restarts = std::ranges::count(start.exclude, "data") > 0;
+  const bool has_same_rows = saved.stream == loader.position().stream && saved.seq_len == loader.options().seq_len;
+  const bool is_stage = restarts || start.model_only || (!has_same_rows && asks_for_stage(start, config));
+  if (!is_stage || !is_pretraining(config)) {
+    return false;
+  }
+  const std::vector<DatasetFate> fates = loader.begin_stage(saved, {.is_new_run = start.model_only, .restarts = restarts});
+  if (!restarts) {
+    report_fates(fates, loader, start, config);
+  }
+  return true;
+}
+
+bool is_at_new_stage(const DataLoader& loader) {
+  const DataPosition& position = loader.position();
+  return !position.stage.datasets.empty() && position.stage.first_row == position.rows;
+}
+
+}  // namespace rhea
