@@ -1,7 +1,6 @@
 // Llama in one file, to edit: pretrain.cpp with its own attention, MLP and block, on Rhea's fused ops.
 // Copy it with `rhea cp llama my_llama.cpp`, and start it with `rhea run my_llama.cpp` and the arguments of `rhea pretrain`.
-// It runs under DDP, FSDP and activation checkpointing. Once it differs from the built-in Llama, give the commands that open its
-// runs `--recipe my_llama.cpp`.
+// It runs under DDP, FSDP and activation checkpointing. Other commands open its runs with `--recipe my_llama.cpp`.
 
 #include <rhea/ops/activation.h>
 #include <rhea/ops/norm.h>
@@ -41,7 +40,6 @@ class Llama : public Model {
     output_ = args.tied ? embedding_ : &add_parameter("output.weight", {args.vocab_size, args.dim}, head);
     std::tie(cos_, sin_) = ops::rope_tables(args.head_dim, args.max_seq_len, args.kinds[0].rope.value_or(ops::RopeOptions()));
   }
-
   [[nodiscard]] const Parameter& output_weight() const override { return *output_; }
 
  private:
@@ -121,7 +119,6 @@ void pretrain(const PretrainConfig& config) {
   TrainableModel model = build_model(plan);
   const auto optimizer = build_optimizer(config.optimizer, trained_parameters(*model));
   TrainingRun run(plan, loaders, model, *optimizer);  // restores them when the run resumes
-
   while (should_continue_training(run)) {
     const auto microbatches = begin_step(run);
     if (microbatches.empty()) {

@@ -79,15 +79,15 @@ const Architecture& architecture_in(const std::string& library) {
   return *architecture;
 }
 
-// Keeps [model], the length and the recipe's own keys. The others name the user's files.
-std::string architecture_settings(const RunSpec& saved) {
+// Keeps [model], the length and the recipe's own keys. The others name the user's files and machines.
+std::string architecture_settings(const KeyTable& of_recipe) {
   const PretrainConfig usual;
   const KeyTable keys = keys_of(usual);
   std::string text;
-  for (const auto& [name, value] : saved.settings) {
-    const bool is_own = !keys.has_key(name) && !name.starts_with("fault_tolerance.");
-    if (is_own || name.starts_with("model.") || name == "training.seq_len") {
-      text += fmt::format("{} = {}\n", name, value);
+  for (const Setting& setting : settings_of(of_recipe)) {
+    const bool is_own = !keys.has_key(setting.name) && setting.affects != Affects::kNothing;
+    if (is_own || setting.name.starts_with("model.") || setting.name == "training.seq_len") {
+      text += fmt::format("{} = {}\n", setting.name, setting.value);
     }
   }
   return text;
@@ -115,12 +115,16 @@ std::string probe_of_weights(const Model::Builder& build, const Pretrained& sour
 }
 
 void adopt_architecture(Pretrained& source, const RunSpec& saved, const std::string& library) {
-  const Model::Builder build = architecture_in(library).configure([&saved](KeyTable& keys) { read_saved_keys(keys, saved); });
+  std::string settings;
+  const Model::Builder build = architecture_in(library).configure([&](KeyTable& keys) {
+    read_saved_keys(keys, saved);
+    settings = architecture_settings(keys);
+  });
   if (!is_saved_model(saved.config.path.parent_path(), probe_of_weights(build, source))) {
     fail_usage("its model computes other log-probabilities from these weights than the one that was trained");
   }
   source.args = args_of_shape(build()->shape());
-  source.custom = std::make_shared<const CustomModel>(CustomModel{.build = build, .settings = architecture_settings(saved)});
+  source.custom = std::make_shared<const CustomModel>(CustomModel{.build = build, .settings = settings});
 }
 
 }  // namespace

@@ -103,7 +103,7 @@ def test_no_command_takes_a_changed_architecture_for_the_plain_one(layout):
     result = pretrain(
         "run", "skip", "checkpoint.interval=2", "training.mixed_precision_param=bfloat16", "optimizer.lr=8e-4", *layout
     )
-    assert len(tiny_base.warnings_of(result, "custom model")) == 1
+    assert result.stderr.count("custom model, which other commands open with --recipe FILE") == 1
     child = ["finetune", "model.path=run", "dataset.path=texts.jsonl", "job.dump_folder=child"]
     for command in (["export", "run", "model"], ["generate", "run/checkpoint/step-2", "a"], child):
         require_error(program.rhea(*command, check=False), "builds its own model")

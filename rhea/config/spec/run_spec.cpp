@@ -105,8 +105,7 @@ SavedSettings settings_beside_seed(const RunSpec& spec) {
   }
   std::erase_if(settings, [&spec](const auto& entry) {
     const std::string& name = entry.first;
-    return spec.derived.contains(name) || name == "debug.seed" || name.starts_with("job.") ||
-           name.starts_with("fault_tolerance.");
+    return spec.derived.contains(name) || name == "debug.seed" || name.starts_with("job.");
   });
   settings[kRecipeChange] = spec.recipe;
   return settings;
