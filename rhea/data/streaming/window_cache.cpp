@@ -161,9 +161,9 @@ std::unique_ptr<const TokenFile> WindowCache::prepare(const StreamWindow& window
   work.has_begun = true;
   fs::remove(path);  // a corrupt one, which the waiting processes would warn of again and again
   evict_windows(folder_);
-  const auto documents = open_window_documents(*stream_, window, path_of(key, "downloads"), readers_, work);
+  const auto open = [&] { return open_window_documents(*stream_, window, path_of(key, "downloads"), readers_, work); };
   const int spare_threads = std::max(1, num_usable_cpus() / 4);
-  auto tokens = write_tokens(path, key, *documents, sources, stream_->tokenizer(), work.is_urgent ? 0 : spare_threads);
+  auto tokens = write_tokens(path, key, open, sources, stream_->tokenizer(), work.is_urgent ? 0 : spare_threads);
   fs::remove_all(path_of(key, "downloads"));
   return tokens;
 }

@@ -1,6 +1,5 @@
 #include "rhea/data/token_files/encode_corpus.h"
 
-#include "rhea/core/error.h"
 #include "rhea/core/hash.h"
 #include "rhea/core/pictures/picture.h"
 #include "rhea/core/printable.h"
@@ -8,7 +7,6 @@
 #include "rhea/core/stop_signal.h"
 #include "rhea/core/utf8.h"
 #include "rhea/data/readers/field_names.h"
-#include "rhea/data/sample_formats/sample_format.h"
 #include "rhea/data/token_files/document_columns.h"
 
 #include <fmt/ranges.h>
@@ -17,7 +15,6 @@
 #include <atomic>
 #include <condition_variable>
 #include <exception>
-#include <map>
 #include <mutex>
 #include <thread>
 #include <utility>
@@ -32,19 +29,13 @@ bool begins_texts_with_space(const Tokenizer& tokenizer) {
          std::equal(word.begin(), word.end(), words.begin() + static_cast<std::ptrdiff_t>(word.size()));
 }
 
-// A row's place ends with its number.
-std::string_view file_of_row(const DocumentPart& row) {
-  return std::string_view(row.place).substr(0, row.place.find_last_not_of("0123456789"));
+bool have_common_body(const Envelopes& a, const Envelopes& b) {
+  return (a.request && b.request) || (a.reply && b.reply);
 }
 
-constexpr const char* kBareText =
-    "skipped, because it has bare text where other calls of its file have an API's request or reply, as a failed call does. To "
-    "train on such text, add mark= to dataset.column_map";
-
-struct RowEnvelopes {
-  Envelopes present;
-  Envelopes missing;
-};
+Envelopes united(const Envelopes& a, const Envelopes& b) {
+  return {.request = a.request || b.request, .reply = a.reply || b.reply};
+}
 
 // What a thread makes of a bundle of documents.
 struct EncodedDocuments {
@@ -54,13 +45,18 @@ struct EncodedDocuments {
   std::vector<std::size_t> ends = {};             // of documents, in ids
   std::vector<const DocumentPart*> sources = {};  // of each of those documents
   std::vector<PromptHashes> hashes = {};          // likewise
-  std::map<const DocumentPart*, RowEnvelopes> envelopes = {};
 };
 
 // Something to warn of.
 struct Finding {
   std::int64_t count = 0;
   std::string example;  // the place of one, or how it begins
+
+  void describe(std::vector<std::string>& sentences, fmt::format_string<const std::int64_t&, const std::string&> sentence) const {
+    if (count > 0) {
+      sentences.push_back(fmt::format(sentence, count, example));
+    }
+  }
 };
 
 // Threads take bundles of documents in turn, encode them side by side, and write them in the same order.
@@ -104,8 +100,12 @@ class Encoding {
     if (error_) {
       std::rethrow_exception(error_);
     }
-    std::vector<std::string> of_rows = describe_rows_left_out();
-    std::ranges::move(describe_examples(), std::back_inserter(of_rows));
+    for (const auto& [file, missing] : missing_in_kept_rows_) {
+      if (have_common_body(missing, envelopes_of_files_.at(file))) {
+        throw LateEnvelopes(envelopes_of_files_);
+      }
+    }
+    const std::vector<std::string> of_rows = describe_examples();
     if (documents_written_ == 0 && !of_rows.empty()) {
       fail_usage("there is nothing to train on: {}", fmt::join(of_rows, ". "));
     }
@@ -156,12 +156,22 @@ class Encoding {
     }
   }
 
-  RecordSamples read_row(JsonParser& parser, DocumentPart& row) const {
+  RecordSamples read_row(JsonParser& parser, DocumentPart& row) {
     const JsonView view = parser.parse(row.place, row.text);
     if (!view.is_object()) {
       view.refuse("expected an object");
     }
-    return options_.format->read_samples(view);
+    RecordSamples record = options_.format->read_samples(view);
+    const std::string file = row.place.substr(0, row.place.find_last_not_of("0123456789"));
+    const std::lock_guard lock(write_mutex_);
+    envelopes_of_files_[file] = united(envelopes_of_files_[file], record.envelopes);
+    if (have_common_body(record.missing_envelopes, envelopes_of_files_[file])) {
+      return skipped_record(
+          "it has bare text where other calls of its file have an API's request or reply, as a failed call does. To train on "
+          "such text, add mark= to dataset.column_map");
+    }
+    missing_in_kept_rows_[file] = united(missing_in_kept_rows_[file], record.missing_envelopes);
+    return record;
   }
 
   // A document for each sample, or nothing if one of them has no target or no exact mask.
@@ -194,26 +204,6 @@ class Encoding {
       encoded.hashes.push_back(record.sample_hashes.empty() ? record.hashes : record.sample_hashes[i]);
       encoded.hashes.back().record = record_hash;
     }
-    encoded.envelopes[&row] = {record.envelopes, record.missing_envelopes};
-  }
-
-  // Returns the rows that lack an envelope which their file has in this bundle or an earlier one. Takes bundles in their order.
-  std::set<const DocumentPart*> find_failed_calls(const EncodedDocuments& encoded) {
-    for (const auto& [row, own] : encoded.envelopes) {
-      Envelopes& of_file = envelopes_of_files_[std::string(file_of_row(*row))];
-      of_file.request |= own.present.request;
-      of_file.reply |= own.present.reply;
-    }
-    std::set<const DocumentPart*> failed;
-    for (const auto& [row, own] : encoded.envelopes) {
-      const Envelopes& of_file = envelopes_of_files_.at(std::string(file_of_row(*row)));
-      if ((own.missing.request && of_file.request) || (own.missing.reply && of_file.reply)) {
-        failed.insert(row);
-        ++example_warnings_.try_emplace(kBareText, Finding{.example = row->place}).first->second.count;
-        ++skipped_.count;
-      }
-    }
-    return failed;
   }
 
   void note(Finding& finding, const std::string& example, std::int64_t count = 1) {
@@ -252,6 +242,10 @@ class Encoding {
 
   std::vector<std::string> describe_examples() const {
     std::vector<std::string> sentences;
+    without_target_.describe(sentences, "{} records are left out: they have nothing to train on. One of them is {}");
+    without_mask_.describe(sentences,
+                           "{} records are left out: they do not show exactly where the text to train on begins or ends, because "
+                           "this tokenizer changes the text there. One of them is {}");
     for (const auto& [warning, found] : example_warnings_) {
       sentences.push_back(fmt::format("{} of {} examples: {} (see {})", with_thousands(found.count), with_thousands(examples_),
                                       warning, found.example));
@@ -281,30 +275,14 @@ class Encoding {
 
   std::vector<std::string> describe_texts() const {
     std::vector<std::string> sentences;
-    const auto add = [&](const Finding& found, fmt::format_string<const std::int64_t&, const std::string&> sentence) {
-      if (found.count > 0) {
-        sentences.push_back(fmt::format(sentence, found.count, found.example));
-      }
-    };
-    add(not_utf8_,
+    not_utf8_.describe(
+        sentences,
         "{} bytes of the text are not valid UTF-8, for example in {}. They are kept unchanged. If the text has another encoding, "
         "convert it first (iconv -f latin1 -t utf-8)");
-    add(changed_,
+    changed_.describe(
+        sentences,
         "this tokenizer changes at least {} texts: their tokens do not decode to the original text. One of them begins with "
         "{:?}");
-    return sentences;
-  }
-
-  std::vector<std::string> describe_rows_left_out() const {
-    std::vector<std::string> sentences;
-    const auto add = [&](const Finding& rows, std::string_view why) {
-      if (rows.count > 0) {
-        sentences.push_back(fmt::format("{} records are left out: they {}. One of them is {}", rows.count, why, rows.example));
-      }
-    };
-    add(without_target_, "have nothing to train on");
-    add(without_mask_,
-        "do not show exactly where the text to train on begins or ends, because this tokenizer changes the text there");
     return sentences;
   }
 
@@ -314,11 +292,9 @@ class Encoding {
     if (error_) {
       return;
     }
-    const std::set<const DocumentPart*> failed_calls = find_failed_calls(encoded);
     std::size_t done = 0;
     for (std::size_t i = 0; i < encoded.ends.size(); ++i) {
-      const bool is_stored =
-          !failed_calls.contains(encoded.sources[i]) && append(encoded, done, encoded.ends[i], /*ends_document=*/true);
+      const bool is_stored = append(encoded, done, encoded.ends[i], /*ends_document=*/true);
       if (is_stored && options_.columns != nullptr) {
         options_.columns->add(encoded.sources[i]->columns, encoded.sources[i]->weight, encoded.hashes[i]);
       }
@@ -348,10 +324,8 @@ class Encoding {
     const std::span<const std::uint8_t> targets = encoded.targets;
     writer_.append(std::span(encoded.ids).subspan(begin, end - begin),
                    targets.empty() ? targets : targets.subspan(begin, end - begin));
-    if (ends_document && !is_empty) {
-      append_framing(options_.eos_id);
-    }
     if (ends_document) {
+      append_framing(is_empty ? std::nullopt : options_.eos_id);
       writer_.end_document();
     }
     return !is_empty;
@@ -380,7 +354,8 @@ class Encoding {
   Finding not_utf8_, changed_;                       // texts, but of not_utf8_ bytes
   Finding without_target_, without_mask_, skipped_;  // rows
   std::map<std::string, Finding> example_warnings_;
-  std::map<std::string, Envelopes> envelopes_of_files_;
+  std::map<std::string, Envelopes> envelopes_of_files_ = options_.envelopes;
+  std::map<std::string, Envelopes> missing_in_kept_rows_;  // by file
   std::set<std::string> unused_fields_;
   std::int64_t examples_ = 0, documents_written_ = 0;
 };

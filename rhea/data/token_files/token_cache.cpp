@@ -38,7 +38,7 @@ std::string name_of(const SourceOptions& options) {
 }
 
 // Increase it whenever the same records can give different tokens or warnings.
-constexpr int kRecordReadingVersion = 12;
+constexpr int kRecordReadingVersion = 13;
 
 bool has_columns_file(const SourceOptions& options) {
   return options.format != nullptr || keeps_columns(options);
@@ -136,21 +136,23 @@ struct TokenCounts {
   std::int64_t tokens = 0;
 };
 
-TokenCounts write_cache(const fs::path& path, std::uint64_t key, DocumentReader& documents, const SourceOptions& options,
-                        const Tokenizer& tokenizer, int threads, bool stores_framing) {
+TokenCounts write_cache(const fs::path& path, std::uint64_t key, const OpenDocuments& open, const SourceOptions& options,
+                        const Tokenizer& tokenizer, int threads, bool stores_framing,
+                        const std::map<std::string, Envelopes>& envelopes = {}) try {
   const fs::path unfinished = fs::path(path) += kUnfinishedSuffix;
   TokenFileWriter writer(unfinished, end_of_ids(tokenizer), key);
   const auto columns = has_columns_file(options) ? std::make_unique<DocumentColumnsWriter>(columns_of(path)) : nullptr;
   std::vector<std::string> kept_fields = options.columns;
   kept_fields.push_back(options.weight_column);
-  const EncodingReport report = encode_corpus(documents, tokenizer, writer,
+  const EncodingReport report = encode_corpus(*open(), tokenizer, writer,
                                               {.threads = threads > 0 ? threads : num_usable_cpus(),
                                                .format = options.format.get(),
                                                .bos_id = options.bos_id,
                                                .eos_id = options.eos_id,
                                                .stores_framing = stores_framing,
                                                .columns = columns.get(),
-                                               .kept_fields = kept_fields});
+                                               .kept_fields = kept_fields,
+                                               .envelopes = envelopes});
   if (columns != nullptr) {
     columns->close();
     write_block_checksums(columns_of(path), block_checksums_of(columns_of(path), ChecksummedFile::kCached));
@@ -161,6 +163,8 @@ TokenCounts write_cache(const fs::path& path, std::uint64_t key, DocumentReader&
   rename_path(unfinished, path);
   sync_folder(path.parent_path());
   return {.documents = writer.num_documents(), .tokens = writer.num_tokens()};
+} catch (const LateEnvelopes& late) {
+  return write_cache(path, key, open, options, tokenizer, threads, stores_framing, late.of_files);
 }
 
 struct CorpusFile {
@@ -192,8 +196,8 @@ CorpusFile open_or_make(std::span<const SourceFile> files, const SourceOptions& 
   fs::remove(columns_of(path));
   const auto start = std::chrono::steady_clock::now();
   log_info("tokenizing {} ({} file{}) into {}", name_of(options), files.size(), files.size() == 1 ? "" : "s", path.string());
-  const TokenCounts counts =
-      write_cache(path, key, *open_documents(files, options, rules, passage_bytes), options, tokenizer, threads, stores_framing);
+  const auto open = [&] { return open_documents(files, options, rules, passage_bytes); };
+  const TokenCounts counts = write_cache(path, key, open, options, tokenizer, threads, stores_framing);
   const std::chrono::duration<double> seconds = std::chrono::steady_clock::now() - start;
   log_info("{} documents, {} tokens in {:.1f} s", counts.documents, counts.tokens, seconds.count());
   return {open_cached(path, key, options, cache), cache.with_file(path)};
@@ -280,9 +284,9 @@ std::unique_ptr<const TokenFile> find_tokens(const fs::path& path, std::uint64_t
   return std::move(found.file);
 }
 
-std::unique_ptr<const TokenFile> write_tokens(const fs::path& path, std::uint64_t key, DocumentReader& documents,
+std::unique_ptr<const TokenFile> write_tokens(const fs::path& path, std::uint64_t key, const OpenDocuments& open,
                                               const SourceOptions& options, const Tokenizer& tokenizer, int threads) {
-  write_cache(path, key, documents, options, tokenizer, threads, /*stores_framing=*/false);
+  write_cache(path, key, open, options, tokenizer, threads, /*stores_framing=*/false);
   return open_cached(path, key, options);
 }
 

@@ -13,6 +13,7 @@
 
 #include <cstdint>
 #include <filesystem>
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -52,8 +53,9 @@ std::uint64_t tokens_key(std::span<const SourceFile> files, const SourceOptions&
 // Returns null if the file is missing or corrupt.
 std::unique_ptr<const TokenFile> find_tokens(const std::filesystem::path& path, std::uint64_t key, const SourceOptions& options);
 
-// Tokenizes the documents into the file, atomically, and opens it. threads = 0: all cores.
-std::unique_ptr<const TokenFile> write_tokens(const std::filesystem::path& path, std::uint64_t key, DocumentReader& documents,
+using OpenDocuments = std::function<std::unique_ptr<DocumentReader>()>;
+// Tokenizes the documents into the file, atomically, and opens it. It may read them twice. threads = 0: all cores.
+std::unique_ptr<const TokenFile> write_tokens(const std::filesystem::path& path, std::uint64_t key, const OpenDocuments& open,
                                               const SourceOptions& options, const Tokenizer& tokenizer, int threads);
 
 // A corpus that only counts, so that the loader shuffles, holds out and deals out examples which it cannot read.
