@@ -105,7 +105,8 @@ def test_reasoning_and_the_tools_of_a_fine_tune():
     rhea("finetune", "model.path=base", f"dataset.path={chats}", template, *COMMON, *LEARN, "job.dump_folder=teacher")
     Path("q.txt").write_text("0?\n1?\n2?\n")
     questions = ["q.txt", write_rows("q.csv", [{"prompt": f"{i}?"} for i in range(3)])]
-    require_round_trips("teacher", "./base", questions, chats, template)
+    cells = [{"prompt": f"{i}?", "tools": json.dumps(TOOLS) if i == 1 else ""} for i in range(3)]
+    require_round_trips("teacher", "./base", [*questions, write_rows("q.jsonl", cells)], chats, template)
     assert trained_tokens("teacher", "drafts-txt.csv") == trained_tokens("teacher", chats)
 
 

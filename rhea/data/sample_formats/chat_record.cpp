@@ -34,6 +34,10 @@ const std::vector<std::string> kMappableChatFields = {"mark",        "reasoning"
 constexpr std::string_view kMappedPromptNames[] = {"prompt", "instruction", "question"};
 constexpr const char* kFailedReply = "the logged response is an error";
 
+bool maps(const ColumnMap& columns, std::string_view name) {
+  return std::ranges::count(columns.entries(), name, &ColumnMap::Entry::first) > 0;
+}
+
 // Returns the record's spelling of a field, or a path into it as it is; empty if it has neither.
 std::string_view own_path(const JsonView& record, std::string_view path) {
   if (const auto field = path.empty() ? std::nullopt : match_field(record, path)) {
@@ -308,6 +312,9 @@ std::vector<std::string> fields_outside(const JsonView& record, const ChatSchema
 
 // OpenAI's former API and BFCL call tools functions.
 void claim_tools(const JsonView& record, const ColumnMap& columns, ChatSchema& schema) {
+  if (!field_text(record, "predicted_tools").empty() && !begins_as_structure(field_text(record, "tools"))) {
+    schema.tools = columns.column_of("tools") == "tools" ? "predicted_tools" : "";  // the model's own, with which it drafted
+  }
   const auto own = columns.column_of("tools") == "tools" ? find_field(record, "tools") : std::nullopt;
   if (!own || !own->is_string() || own->string().empty() || begins_as_structure(own->string())) {  // not "hammer, saw"
     claim_field(record, schema, schema.tools, std::array{columns.column_of("tools")});
@@ -411,7 +418,7 @@ ChatRecord read_messages_of(const JsonView& record, const ChatSchema& schema, co
 
 // Returns the column that holds the reasoning of the response; empty if there is none.
 std::string reasoning_column(const JsonView& record, const ChatSchema& schema, const ColumnMap& columns) {
-  if (std::ranges::count(columns.entries(), "reasoning", &ColumnMap::Entry::first) > 0) {
+  if (maps(columns, "reasoning")) {
     return std::string(own_path(record, columns.column_of("reasoning")));
   }
   const auto has = [&record](std::string_view name) { return match_field(record, name).has_value(); };
@@ -511,6 +518,9 @@ std::optional<ChatSchema> ChatRecordReader::find_schema(const JsonView& record) 
   claim_field(record, schema, schema.response, kResponseNames);
   find_logged_call(record, schema);
   if (schema.has_request) {
+    if (!maps(columns_, "system") && field_text(record, fmt::format("{}.role", schema.prompt)).empty()) {
+      schema.system = {};  // unlike a bare message, a request has all that the model saw
+    }
     return !reads_prompts_ && is_other_than_call(record, schema) ? std::nullopt : std::optional(schema);
   }
   claim_field(record, schema, schema.prompt, kPromptNames);
@@ -613,7 +623,7 @@ ChatRecord ChatRecordReader::read_unchecked(const JsonView& record) const {
   if (!chat.defect.empty()) {
     return chat;
   }
-  if (reads_answers && !columns_.entries().empty() && !schema.response.empty() && record.has(schema.response)) {
+  if (reads_answers && !schema.response.empty() && record.has(schema.response)) {
     reject_unplaced_draft(record, std::string(schema.response));
   }
   if (reads_answers) {
@@ -641,8 +651,8 @@ ChatRecord ChatRecordReader::read_unchecked(const JsonView& record) const {
   chat.unused_fields = fields_outside(record, schema);
   std::erase_if(chat.unused_fields, is_template_field);
   std::ranges::move(template_variables_of(record), std::back_inserter(chat.variables));
-  if (const std::string column = reasoning_column(record, schema, columns_);
-      reads_answers && std::erase(chat.unused_fields, column) > 0) {
+  if (const std::string column = reads_answers ? reasoning_column(record, schema, columns_) : "";
+      !column.empty() && std::erase(chat.unused_fields, column) > 0) {
     const std::string reasoning = with_formula(table_cell(record, column));
     chat.messages.back() =
         reasoning.empty() ? chat.messages.back() : with_field(chat.messages.back(), "reasoning_content", reasoning);

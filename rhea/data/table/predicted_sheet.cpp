@@ -16,16 +16,8 @@ bool is_predicted_row(const JsonView& record) {
   return record.is_object() && record.find("prediction_note").has_value();
 }
 
-// predict.column may have any name. It follows the file's own columns, and gets the prefix if one of them has its name.
-bool is_column_of_response(const JsonView& record, const std::string& column) {
-  if (column == "response" || column.starts_with(kPredictedPrefix)) {
-    return true;
-  }
-  const std::vector<std::string> added = prediction_columns(record);
-  std::vector<std::string_view> names = record.names();
-  const bool has_prefixed = std::ranges::any_of(names, [](std::string_view name) { return name.starts_with(kPredictedPrefix); });
-  std::erase_if(names, [&added](std::string_view name) { return std::ranges::count(added, name) > 0; });
-  return !has_prefixed && !names.empty() && names.back() == column;
+bool is_named_as_draft(std::string_view column) {
+  return column == "response" || (column.starts_with(kPredictedPrefix) && column != "predicted_tools");
 }
 
 // Each prediction adds its own note after its response. Users may add further columns after that.
@@ -43,13 +35,8 @@ std::string_view note_of_column(const JsonView& record, std::string_view column)
 }
 
 bool is_cut_off_column(const JsonView& record, const std::string& column) {
-  if (!is_predicted_row(record)) {
-    return false;
-  }
-  if (const std::string_view note = note_of_column(record, column); !note.empty()) {
-    return table_cell(record, note) == "cut off";
-  }
-  return is_cut_off_prediction(record) && is_column_of_response(record, column);
+  const std::string_view note = is_predicted_row(record) ? note_of_column(record, column) : "";
+  return note.empty() ? is_cut_off_prediction(record) && is_named_as_draft(column) : table_cell(record, note) == "cut off";
 }
 
 }  // namespace
@@ -89,6 +76,16 @@ std::string reasoning_column_beside(std::string_view note) {
 
 std::string reasoning_column_of(const JsonView& record, std::string_view column) {
   const std::string_view note = is_predicted_row(record) ? note_of_column(record, column) : "";
+  const auto is_in_place = [&](std::string_view name) {
+    return is_named_as_draft(name) && !note_of_column(record, name).empty();
+  };
+  if (note.empty() && !column.empty() && !field_text(record, "prediction_reasoning").empty() &&
+      std::ranges::none_of(record.names(), is_in_place)) {
+    fail_usage(
+        "{}: the columns have moved, so \"prediction_reasoning\" may belong to {:?} or to another response. To train on it, add "
+        "reasoning=prediction_reasoning to dataset.column_map. To leave it out, add reasoning=",
+        record.file(), column);
+  }
   return note.empty() ? "" : reasoning_column_beside(note);
 }
 
@@ -131,8 +128,7 @@ void reject_unplaced_draft(const JsonView& record, const std::string& column) {
     if (!is_cut_off || table_cell(record, column).empty() || is_cut_off_column(record, column)) {
       continue;
     }
-    const auto is_draft = [](std::string_view name) { return name == "response" || name.starts_with(kPredictedPrefix); };
-    if (note != "prediction_note" || std::ranges::none_of(record.names(), is_draft)) {
+    if (note != "prediction_note" || std::ranges::none_of(record.names(), is_named_as_draft)) {
       fail_usage("{0}: {1:?} says that a draft was cut off. If that is {2:?}, delete the row. Otherwise remove the column {1:?}",
                  record.file(), note, column);
     }

@@ -46,6 +46,15 @@ std::string prediction_note(const Prediction& prediction, const std::string& abo
   return about_outputs;
 }
 
+bool has_row_without_tools(const PromptRows& rows) {
+  bool is_found = false;
+  rows.for_each_batch(/*first=*/0, /*size=*/1, [&is_found](const std::vector<PromptRow>& batch) {
+    is_found = batch.front().defect.empty() && !batch.front().tools.is_list_or_tuple();
+    return !is_found;
+  });
+  return is_found;
+}
+
 }  // namespace
 
 AddedColumns::AddedColumns(const PredictConfig& config, const PromptRows& rows) : rows_(&rows) {
@@ -88,7 +97,7 @@ void AddedColumns::add_columns_of_drafts() {
   if (has_reasoning_) {
     add(reasoning, CellType::kText);
   }
-  has_tools_ = !source.tools.empty() && !is_taken("tools");
+  has_tools_ = !source.tools.empty() && (!is_taken("tools") || has_row_without_tools(*rows_));
   if (has_tools_) {
     add("tools", CellType::kJson);
   }
