@@ -174,9 +174,6 @@ void make_trainable(Model& model, const LoraConfig& config, std::uint64_t seed) 
     }
     log_info("the model has a {} adapter already, which is trained further: of [adapter], only dropout has an effect",
              is_lora ? "LoRA" : "DoRA");
-    if (!config.targets.empty() || config.expert_rank > 0) {
-      log_warning("the existing adapter keeps its targets. To apply yours, merge it first with rhea export");
-    }
   } else {
     add_configured_lora(model, config, seed);
   }

@@ -12,6 +12,7 @@
 #include "rhea/parallel/exchange.h"
 #include "rhea/parallel/frozen_weights.h"
 #include "rhea/parallel/sharding.h"
+#include "rhea/peft/moe_lora.h"
 #include "rhea/pretrained/finetune_run.h"
 #include "rhea/pretrained/provenance.h"
 #include "rhea/pretrained/quantization/fake_quantization.h"
@@ -99,9 +100,55 @@ void load_for_training(Model& model, const Layout& layout, const FinetuneConfig&
   }
 }
 
+// Returns 0 if the layer has no adapter.
+std::int64_t rank_of_adapter(const Model& model, const MoeLinear& layer) {
+  for (const Parameter& parameter : model.parameters()) {
+    if (parameter.name == layer.name + ".lora_A") {
+      return parameter.shape.at(parameter.shape.size() - 2);
+    }
+  }
+  return 0;
+}
+
+// Returns the name of a layer whose adapter, or lack of one, contradicts the settings; empty if there is none.
+std::string layer_against_targets(const Model& model, const LoraConfig& lora) {
+  for (const Linear& linear : model.linears()) {
+    if (!lora.targets.empty() && gets_lora(linear, lora.targets) != (linear.addition != nullptr)) {
+      return linear.name;
+    }
+  }
+  for (const auto& layer : moe_linears(model)) {
+    const std::int64_t asked = expert_lora_rank(model, *layer, {.rank = lora.rank, .targets = lora.targets}, lora.expert_rank);
+    const std::int64_t rank = rank_of_adapter(model, *layer);
+    if (layer->is_stack() && (lora.expert_rank > 0 ? asked != rank : (asked > 0) != (rank > 0))) {
+      return layer->name;
+    }
+  }
+  return {};
+}
+
+// A run that resumes keeps what it began with.
+void require_adapter_targets(const Model& model, const FinetuneConfig& config) {
+  const auto is_asked_for = [&origins = config.job.origins](const char* key) {
+    return origins.contains(key) && origins.at(key) >= ValueOrigin::kFile;
+  };
+  const bool is_chosen = (is_asked_for("adapter.targets") && !config.adapter.targets.empty()) ||
+                         (is_asked_for("adapter.expert_rank") && config.adapter.expert_rank > 0);
+  if (!is_chosen || config.adapter.is_none() || !has_adapted_layers(model)) {
+    return;
+  }
+  if (const std::string layer = layer_against_targets(model, config.adapter); !layer.empty()) {
+    fail_usage(
+        "the model has an adapter, which this run would continue, but adapter.targets or adapter.expert_rank asks for another in "
+        "{}. Leave them out. For a new adapter, first merge this one with rhea export",
+        layer);
+  }
+}
+
 }  // namespace
 
 void check_adapter_layout(const Model& model, const FinetuneConfig& config) {
+  require_adapter_targets(model, config);
   const ParallelismConfig& parallelism = config.parallelism;
   const auto has_dora = [](const Linear& linear) { return linear.addition && linear.addition->magnitude; };
   if (parallelism.tensor_parallel_degree > 1 && std::ranges::any_of(model.linears(), has_dora)) {

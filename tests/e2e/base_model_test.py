@@ -188,10 +188,16 @@ def settings_that_mislead_get_a_warning(folder):
     root = prepare(folder)
     (root / "qa.csv").write_text("instruction,output\nTea?,Yes.\nCake?,No.\n")
     finetune(root, f"dataset.path={root}/qa.csv", "dataset.format=instruct", "training.seq_len=256")
-    said = finetune(root, f"model.path={root}/run", f"job.dump_folder={root}/more", "adapter.targets=q_proj", "dataset.epochs=-1",
-                    "training.steps=500", "checkpoint.interval=100", "training.seq_len=256").stderr
-    for words in ("keeps its targets", "add dataset.epochs=0"):
-        require(words in said, f"expected {words!r}:\n{said}")
+    said = finetune(
+        root,
+        f"model.path={root}/run",
+        f"job.dump_folder={root}/more",
+        "dataset.epochs=-1",
+        "training.steps=500",
+        "checkpoint.interval=100",
+        "training.seq_len=256",
+    ).stderr
+    require("add dataset.epochs=0" in said, said)
 
 
 def any_checkpoint_opens(folder):
