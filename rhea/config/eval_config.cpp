@@ -231,8 +231,7 @@ void check(const EvaluatorConfig& config, const TrainConfig& training) {
   require_no_effect_lost(is_set && !trains_on_all && !(config.enable && training.validation.enable), "[eval]",
                          "eval.enable and validation.enable");
   require_no_effect_lost(config.patience > 0 && config.freq == 0, "eval.patience", "eval.freq");
-  const bool has_epochs = training.dataset.epochs < 0 || training.dataset.epochs > 1;
-  require_no_effect_lost(config.keep_best && config.freq == 0 && !has_epochs, "eval.keep_best",
+  require_no_effect_lost(config.keep_best && config.freq == 0 && training.dataset.epochs == 1, "eval.keep_best",
                          "eval.freq or several dataset.epochs");
   require_no_effect_lost(config.metric != defaults.metric && !selects, "eval.metric", "eval.keep_best or eval.patience");
   require_no_effect_lost(config.kind == "completion", "eval.kind=completion", "task.prompt, which only rhea eval has");

@@ -151,12 +151,11 @@ void resolve_find_length(FinetuneConfig& config, const KeyTable& keys, const std
   }
 }
 
-// Whoever counts steps wants the weights of the last one.
 void resolve_keep_best(FinetuneConfig& config, const KeyTable& keys, const EarlierRuns& earlier) {
   const DatasetConfig& dataset = config.dataset;
-  const bool has_epochs = dataset.epochs > 1 || (dataset.epochs < 0 && dataset.small_dataset_epochs != 1);
-  const bool is_new_default = !earlier.saved && !keys.is_given("training.steps");
-  const bool is_wanted = is_new_default || earlier.derived.contains("eval.keep_best");
+  const bool has_epochs = dataset.epochs > 1 || (dataset.epochs < 0 && dataset.small_dataset_epochs != 1) ||
+                          (dataset.epochs == 0 && keys.is_given("training.steps"));
+  const bool is_wanted = !earlier.saved || earlier.derived.contains("eval.keep_best");
   if (config.eval.freq > 0 || config.training.find_length || !is_wanted || is_asked_for(keys, "eval.keep_best")) {
     return;
   }

@@ -31,6 +31,28 @@ std::int64_t last_step_of_data(const TrainingState& state) {
   return state.progress.step + state.loader.steps_left().value_or(0);
 }
 
+// Returns the step with which the epochs or training.steps end a run.
+std::int64_t last_fixed_step(const TrainConfig& config, const TrainingState& state) {
+  return state.loader.options().epochs > 0 ? std::min(last_step_of_data(state), config.training.steps) : config.training.steps;
+}
+
+// Where training.steps ends the run, this is an estimate that leaves out the padding. A stream's length is unknown.
+std::int64_t epochs_of_fixed_run(const TrainConfig& config, const TrainingState& state) {
+  const DataLoader& loader = state.loader;
+  if (loader.is_streaming()) {
+    return 1;
+  }
+  if (loader.options().epochs > 0 && last_step_of_data(state) <= config.training.steps) {
+    return loader.options().epochs;
+  }
+  const bool is_packed = loader.options().packing != Packing::kNone;
+  std::int64_t rows = 0;
+  for (const auto& corpus : loader.corpora()) {
+    rows += is_packed ? corpus->num_tokens() / config.training.seq_len : corpus->num_documents();
+  }
+  return config.training.steps / (1 + (rows / loader.global_batch_size()));
+}
+
 std::int64_t epochs_without_search(const TrainConfig& config, const DataLoader& loader) {
   const EpochChoice choice = choose_epochs(config.dataset, loader.corpora(), loader.options());
   return std::min(choice.fixed, choice.most);
@@ -93,18 +115,17 @@ LengthFinder::LengthFinder(HeldOutScorer& scorer) : scorer_(&scorer), training_(
 void LengthFinder::plan_epoch_checks() {
   constexpr std::int64_t kMostChecks = 8;
   const EvaluatorConfig& config = scorer_->config();
-  const std::int64_t epochs = parts_.state.loader.options().epochs;
+  const std::int64_t epochs = epochs_of_fixed_run(*training_, parts_.state);
   if (config.keep_best && config.freq == 0 && epochs > 1 && scorer_->task() &&
       scorer_->num_documents() >= kFewestDecidingExamples) {
     const std::int64_t checks = std::min(epochs, kMostChecks);
-    check_interval_ = std::max<std::int64_t>(1, (last_step_of_data(parts_.state) + checks - 1) / checks);
+    check_interval_ = 1 + ((last_fixed_step(*training_, parts_.state) - 1) / checks);
   }
 }
 
 bool LengthFinder::is_epoch_check_due() const {
   const std::int64_t step = parts_.state.progress.step;
-  return checks_epochs() && step % check_interval_ == 0 &&
-         step < std::min(last_step_of_data(parts_.state), training_->training.steps);
+  return checks_epochs() && step % check_interval_ == 0 && step < last_fixed_step(*training_, parts_.state);
 }
 
 void LengthFinder::begin_length_search() {
