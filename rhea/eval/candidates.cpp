@@ -34,6 +34,7 @@
 #include "rhea/train/builders/dataset.h"
 #include "rhea/train/run/held_out.h"
 #include "rhea/train/run/protect_inputs.h"
+#include "rhea/vision/unseen_pictures.h"
 
 #include <algorithm>
 
@@ -207,10 +208,14 @@ void warn_of_unscored_texts(const EvalConfig& config, const Task& task) {
 }
 
 void require_scoring_of_pictures(const EvalConfig& config, const Candidate& candidate) {
+  const bool can_see = open_image_encoder(candidate.source) != nullptr;
+  if (const std::string unseen = can_see ? find_unseen_picture(config.dataset, can_see).text : ""; !unseen.empty()) {
+    warn_about("data", "{}", unseen);
+  }
   if (!reads_pictures(config.dataset) || has_task_templates(config) || !refers_to_pictures(config.dataset)) {
     return;
   }
-  if (open_image_encoder(candidate.source) == nullptr) {
+  if (!can_see) {
     fail_usage("{}: {}", candidate.name, kSeesNoPictures);
   }
   if (resolve_format(config.dataset).format != "chat" || !config.eval.judge.empty() || !config.eval.teacher.empty()) {

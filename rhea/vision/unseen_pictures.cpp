@@ -15,6 +15,8 @@
 
 #include <fmt/ranges.h>
 #include <algorithm>
+#include <map>
+#include <set>
 
 namespace rhea {
 namespace {
@@ -38,34 +40,72 @@ struct UnseenPicture {
   std::string remedy = {};  // empty: the name is all of its cell
 };
 
-std::optional<UnseenPicture> picture_named_in(const std::string& text, const fs::path& folder) {
+// Lists each folder once, so that a cell costs no call to the file system unless it may name a file.
+class FolderListings {
+ public:
+  // Tells whether the text is the name of a file, with or without its suffix.
+  bool has_file(const std::string& text, const fs::path& folder) {
+    constexpr std::size_t kLongestPath = 1024;
+    if (text.size() > kLongestPath || text.find('\n') != std::string::npos) {
+      return false;
+    }
+    const std::size_t name = text.find_last_of("/\\") + 1;
+    const std::pair key(folder.string(), text.substr(0, name));
+    if (!names_.contains(key)) {
+      std::error_code error;
+      for (const fs::path& entry : fs::directory_iterator(picture_path(key.second, folder), error)) {
+        names_[key].insert({entry.filename().string(), entry.stem().string()});
+      }
+    }
+    return names_.contains(key) && names_.at(key).contains(text.substr(name));
+  }
+
+ private:
+  std::map<std::pair<std::string, std::string>, std::set<std::string>> names_;
+};
+
+struct PictureSearch {
+  fs::path folder;
+  FolderListings* listings = nullptr;
+  bool takes_parts = false;  // of a text, and names without a suffix
+};
+
+std::optional<UnseenPicture> picture_named_in(const std::string& text, const PictureSearch& search) {
   constexpr std::string_view kSeparators = " \t\r\n<>|\"'()[]=,";
-  if (is_picture_file(picture_path(text, folder))) {
+  const fs::path& folder = search.folder;
+  const bool is_listed = search.listings->has_file(text, folder);
+  if (is_listed && is_picture_file(picture_path(text, folder))) {
     return UnseenPicture{text};
   }
-  if (const std::string suffix = lacking_picture_suffix(picture_path(text, folder)); !suffix.empty() && !text.empty()) {
+  if (!search.takes_parts) {
+    return std::nullopt;
+  }
+  if (const std::string suffix = is_listed ? lacking_picture_suffix(picture_path(text, folder)) : ""; !suffix.empty()) {
     return UnseenPicture{text + suffix, fmt::format("add {} to the names", suffix)};
   }
   for (std::size_t begin = 0, end = 0; end != std::string::npos; begin = end + 1) {
     end = text.find_first_of(kSeparators, begin);
     const std::string word = text.substr(begin, end - begin);
-    if (ends_like_picture(word) && is_picture_file(picture_path(word, folder))) {
+    if (word.find('.') != std::string::npos && ends_like_picture(word) && is_picture_file(picture_path(word, folder))) {
       return UnseenPicture{word, kMovePicture};
     }
   }
   return std::nullopt;
 }
 
-std::optional<UnseenPicture> picture_named_within(const JsonView& value, const fs::path& folder) {
+std::optional<UnseenPicture> picture_named_within(const JsonView& value, const PictureSearch& search) {
   std::vector<JsonView> parts = value.is_array() ? value.items() : std::vector<JsonView>();
+  if (value.is_object() && !search.takes_parts) {
+    return std::nullopt;
+  }
   if (value.is_object()) {
     std::ranges::transform(value.fields(), std::back_inserter(parts), [](const auto& field) { return field.second; });
   } else if (!value.is_array() && !value.is_null()) {
-    return picture_named_in(value.is_string() ? std::string(trimmed(value.string())) : value.to_json(), folder);
+    return picture_named_in(value.is_string() ? std::string(trimmed(value.string())) : value.to_json(), search);
   }
   std::optional<UnseenPicture> found;
   for (auto part = parts.begin(); !found && part != parts.end(); ++part) {
-    found = picture_named_within(*part, folder);
+    found = picture_named_within(*part, search);
   }
   if (found && found->remedy.empty() && value.is_object()) {
     found->remedy = kMovePicture;
@@ -87,7 +127,8 @@ std::string way_to_show(const UnseenPicture& picture, const DatasetConfig& datas
 }
 
 // Returns what the field names; empty if that is no picture.
-std::string warning_of_field(const JsonView& field, const DatasetConfig& dataset, bool model_sees_pictures) {
+std::string warning_of_field(const JsonView& field, const DatasetConfig& dataset, bool model_sees_pictures,
+                             FolderListings& listings) {
   const ReadOptions rules = read_options(dataset);
   const fs::path folder = folder_of_pictures(field, rules);
   const bool is_input = dataset.inputs.empty() || std::ranges::count(dataset.inputs, field.key()) > 0;
@@ -96,7 +137,8 @@ std::string warning_of_field(const JsonView& field, const DatasetConfig& dataset
     return {};
   }
   const bool may_be_chance = !model_sees_pictures && dataset.inputs.empty();  // as with an id, or code that saves a plot
-  if (const auto picture = picture_named_within(field, folder); picture && (picture->remedy.empty() || !may_be_chance)) {
+  if (const auto picture =
+          picture_named_within(field, {.folder = folder, .listings = &listings, .takes_parts = !may_be_chance})) {
     return fmt::format(
         "the picture {:?}, which the model does not see. To show such pictures, {}", picture->name,
         model_sees_pictures ? way_to_show(*picture, dataset, is_input) : "fine-tune a vision model (docs/pictures.md)");
@@ -108,26 +150,24 @@ std::string warning_of_field(const JsonView& field, const DatasetConfig& dataset
 }  // namespace
 
 UnseenFinding find_unseen_picture(const DatasetConfig& dataset, bool model_sees_pictures) {
-  constexpr int kRecordsInDepth = 50;  // each of their fields costs a dozen calls to the file system
-  const bool reads_all = model_sees_pictures || !dataset.inputs.empty();
-  std::int64_t records = 0;
   UnseenFinding found;
+  FolderListings listings;
   const ReadOptions rules = read_options(dataset);
   const auto search = [&](const JsonView& record) {
     for (const auto& [name, field] : record.fields()) {
-      const std::string cell = field.is_string() ? std::string(trimmed(field.string())) : "";
-      if (records >= kRecordsInDepth && !ends_like_picture(cell)) {
+      const std::string what = warning_of_field(field, dataset, model_sees_pictures, listings);
+      if (what.empty()) {
         continue;
       }
-      if (const std::string what = warning_of_field(field, dataset, model_sees_pictures); !what.empty()) {
-        const bool is_input = std::ranges::count(dataset.inputs, name) > 0 || name == "prompt" || name == "input";
-        found = {.text = fmt::format("{}: {:?} names {}", record.file(), name, what),
-                 .is_certain = !reads_pictures(dataset) && (is_input || model_sees_pictures) &&
-                               is_picture_file(picture_path(cell, folder_of_pictures(field, rules)))};
-        return false;
+      const std::string cell = field.is_string() ? std::string(trimmed(field.string())) : "";
+      const bool is_input = std::ranges::count(dataset.inputs, name) > 0 || name == "prompt" || name == "input";
+      const bool is_certain = !reads_pictures(dataset) && (is_input || model_sees_pictures) &&
+                              is_picture_file(picture_path(cell, folder_of_pictures(field, rules)));
+      if (found.text.empty() || (is_certain && !found.is_certain)) {
+        found = {.text = fmt::format("{}: {:?} names {}", record.file(), name, what), .is_certain = is_certain};
       }
     }
-    return ++records < kRecordsInDepth || reads_all;
+    return !found.is_certain;
   };
   if (!dataset.read_pictures) {
     return found;

@@ -10,8 +10,7 @@ struct UnseenFinding {
   bool is_certain = false;  // the model needs that picture
 };
 
-// Searches the first records. For a table or a vision model, it also looks at each later cell that ends in a picture's suffix.
-// Only a file that exists is evidence.
+// Searches all records, and returns the first certain finding or else the first. Only a file that exists is evidence.
 UnseenFinding find_unseen_picture(const DatasetConfig& dataset, bool model_sees_pictures);
 
 // Throws UsageError if a folder of the dataset has pictures.

@@ -1,8 +1,15 @@
 """The structure of a chat, a pair or a logged call decides whether it is trained on."""
 
+import pytest
 from record_files import assistant, run, user, write
 from tiny_base import require_error, warnings_of
 from tiny_vision import write_picture
+
+THINKING = r"""
+{%- for m in messages -%}{{ '<|im_start|>' + m.role + '\n' }}
+{%- if m.reasoning_content %}{{ '<think>' + m.reasoning_content + '</think>' }}{% endif -%}{{ m.content + '<|im_end|>\n' }}
+{%- endfor -%}{%- if add_generation_prompt %}{{ '<|im_start|>assistant\n' }}{% endif -%}
+""".strip()
 
 
 def reply(text, reason="stop"):
@@ -63,3 +70,60 @@ def test_a_null_in_a_prompt_template_is_an_empty_cell(tmp_path):
     rows = [{"instruction": "Tea?", "size": None, "output": "Yes."}]
     result = inspect(tmp_path, rows, "dataset.format=instruct", "dataset.prompt_template=Q: {{ instruction }}{{ size }} A:")
     assert "Q: Tea? A:" in result.stdout and not warnings_of(result, "is null")
+
+
+@pytest.mark.parametrize("settings", [[], ["dataset.streaming=true", "dataset.format=chat"]])
+@pytest.mark.parametrize("fails_first", [True, False])
+def test_a_failed_call_is_skipped_wherever_it_stands(tmp_path, fails_first, settings):
+    padding = "x" * 2**20  # so that the calls are tokenized in different bundles
+    calls = [call("LOST", "Oops") | {"trace": padding}, call("KEPT", reply("Yes.")) | {"trace": padding}]
+    data = write(tmp_path, "a.jsonl", calls if fails_first else calls[::-1])
+    assert "1 of 2 examples: skipped" in run(tmp_path, "finetune", data, "training.steps=1", "result.answers=0", *settings).stderr
+
+
+def test_a_call_with_a_failed_status_is_skipped(tmp_path):
+    marks = [{"status": "failed"}, {"status": "error"}, {"status": "incomplete"}, {"status_code": 500}, {"success": False}]
+    failed = [call("LOST", reply("Yes.")) | mark for mark in marks]
+    result = inspect(tmp_path, [call("KEPT", reply("Yes.")) | {"status": "completed"}, *failed])
+    assert "KEPT" in result.stdout and "LOST" not in result.stdout
+
+
+def test_a_long_record_is_counted_once(tmp_path):
+    result = inspect(tmp_path, [{"prompt": "Q?", "response": "No."}, {"prompt": "Q?", "response": "Yes. " * 99}])
+    assert "1 of 2 examples: skipped" in result.stderr and "nothing to train on" not in result.stderr
+
+
+def test_a_column_beside_a_request_is_the_system_prompt_only_if_it_is_mapped(tmp_path):
+    calls = [call("Q?", reply("Yes.")) | {"system": "BILLING"}]
+    assert "BILLING" not in inspect(tmp_path, calls).stdout
+    assert "BILLING" in inspect(tmp_path, calls, "dataset.column_map=system=system").stdout
+
+
+def test_a_cut_off_draft_is_named_without_a_column_map(tmp_path):
+    rows = [{"prompt": "Q?", "answer": "So", "checked": "y", "prediction_note": note} for note in ["", "cut off"]]
+    require_error(inspect(tmp_path, rows, check=False), "says that a draft was cut off")
+
+
+def test_a_moved_draft_does_not_lose_its_reasoning_without_a_word(tmp_path):
+    rows = [{"prompt": "Q?", "response": "So", "checked": "y", "prediction_note": "", "prediction_reasoning": "MUSING"}]
+    require_error(inspect(tmp_path, rows, check=False), "reasoning=prediction_reasoning")
+    (tmp_path / "t.jinja").write_text(THINKING)
+    for column in ("prediction_reasoning", ""):
+        shown = inspect(tmp_path, rows, "dataset.chat_template=t.jinja", f"dataset.column_map=reasoning={column}").stdout
+        assert ("MUSING" in shown) == bool(column)
+
+
+@pytest.mark.parametrize("cell", ["see scans/late.png", "scans/late"])
+def test_a_picture_that_a_late_row_only_hints_at_is_noticed(tmp_path, cell):
+    write_picture(tmp_path / "scans/late.png")
+    rows = [{"scan": cell if i == 70 else f"text {i}", "label": f"l{i % 2}"} for i in range(80)]
+    table = [write(tmp_path, "a.jsonl", rows), "dataset.inputs=scan", "dataset.outputs=label"]
+    assert warnings_of(run(tmp_path, "validate", *table), 'the picture "scans/late.png"')
+
+
+def test_a_continued_adapter_takes_only_its_own_targets(tmp_path):
+    brief = [write(tmp_path, "a.jsonl", [{"prompt": "Q?", "response": "No."}]), "training.steps=1", "result.answers=0"]
+    run(tmp_path, "finetune", *brief, "adapter.targets=wq", "job.dump_folder=first")
+    run(tmp_path, "finetune", *brief, "model.path=first", "adapter.targets=q_proj", "job.dump_folder=same")
+    other = run(tmp_path, "finetune", *brief, "model.path=first", "adapter.targets=wq,wv", "job.dump_folder=other", check=False)
+    require_error(other, "asks for another in layers.0.attention.wv")

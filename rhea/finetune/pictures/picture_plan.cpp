@@ -3,10 +3,12 @@
 #include "rhea/config/recipes/dpo_config.h"
 #include "rhea/config/rules/rules.h"
 #include "rhea/config/run_config.h"
+#include "rhea/config/spec/earlier_runs.h"
 #include "rhea/core/failure.h"
 #include "rhea/core/log_filter.h"
 #include "rhea/core/process/outcome.h"
 #include "rhea/core/stop_signal.h"
+#include "rhea/core/text.h"
 #include "rhea/data/pictures/picture_datasets.h"
 #include "rhea/data/pictures/picture_store.h"
 #include "rhea/data/resolved_dataset.h"
@@ -148,6 +150,10 @@ void check_unseen_pictures(const DatasetConfig& dataset, bool model_sees_picture
 
 void choose_image_tokens(FinetuneConfig& config, const KeyTable& keys) {
   if (!reads_pictures(config.dataset) || keys.is_given("model.image_tokens")) {
+    return;
+  }
+  if (const auto initial = find_loaded_run(config).spec; initial != nullptr && initial->data.has_pictures) {
+    config.model.image_tokens = parse_number<std::int64_t>(initial->setting("model.image_tokens")).value_or(0);
     return;
   }
   failure_of([&] {  // the plan reports what is wrong with the data or the model

@@ -141,9 +141,7 @@ void resolve_new_finetune(FinetuneConfig& config, const KeyTable& keys, const Ea
   }
   reject_listed_responses(config.dataset);
   check_unseen_pictures(config.dataset, sees_pictures);
-  if (!earlier.position) {
-    choose_image_tokens(config, keys);
-  }
+  choose_image_tokens(config, keys);
   if (teacher) {
     require_form_of_teacher(config.dataset, *teacher);
   }

@@ -6,6 +6,7 @@
 #include "rhea/core/log.h"
 #include "rhea/core/text.h"
 #include "rhea/data/readers/field_names.h"
+#include "rhea/data/sample_formats/record_fields.h"
 #include "rhea/data/table/table_example.h"
 #include "rhea/eval/model_use.h"
 #include "rhea/serve/model_resources.h"
@@ -23,6 +24,9 @@ const TrainedTask* table_of_model(const ServedModel& model) {
 }
 
 std::string upload_cell(const JsonView& cell, Uploads& uploads) {
+  if (cell.is_null()) {
+    reject_parameter(cell.key(), "the picture is missing. To have the row answered without one, send []");
+  }
   std::string tags;
   for (const JsonView& url : cell.is_array() ? cell.items() : std::vector{cell}) {
     if (const auto failure = failure_of([&] { tags += uploads.add(url.string()); })) {
@@ -42,8 +46,8 @@ std::string prompt_of_row(const JsonView& row, const TrainedTask& task, Uploads&
   }
   std::vector<std::string> cells = table_cells(row, table.inputs);
   for (std::size_t i = 0; i < cells.size(); ++i) {
-    if (task.is_picture_column(table.inputs[i]) && !cells[i].empty()) {
-      cells[i] = upload_cell(*find_field(row, table.inputs[i]), uploads);
+    if (task.is_picture_column(table.inputs[i])) {
+      cells[i] = upload_cell(field_at(row, table.inputs[i]), uploads);
     }
   }
   std::string prompt = table_prompt(table.inputs, cells);
