@@ -41,7 +41,17 @@ std::vector<std::string> scorer_of(const Run& run) {
       {"kl", {"distill.teacher"}},
       {"reward_accuracy", {"model.path"}}};
   std::vector<std::string> values;
-  if (const auto found = keys.find(run.evaluation->primary); found != keys.end()) {
+  const Evaluation& evaluation = *run.evaluation;
+  if (evaluation.primary == "win_rate") {
+    return {evaluation.judge};
+  }
+  if (run.settings.empty() && (evaluation.primary == "reward_accuracy" || evaluation.primary == "reward_margin")) {
+    return {evaluation.models.front().name};
+  }
+  if (const auto found = keys.find(evaluation.primary); found != keys.end()) {
+    if (run.settings.empty()) {
+      return {run.name};  // rhea eval records neither its reward nor its teacher, so no other is known to have the same
+    }
     for (const std::string& key : found->second) {
       values.push_back(run.settings.contains(key) ? run.settings.at(key) : "");
     }

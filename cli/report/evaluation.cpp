@@ -264,6 +264,11 @@ Evaluation read_results(const JsonView& results) {
     evaluation.general = read_general_questions(results["general_questions"]);
   }
   evaluation.is_prose = results.boolean("is_prose", evaluation.primary == "token_f1");
+  if (results.has("judge")) {
+    const JsonView judge = results["judge"];
+    evaluation.judge =
+        fmt::format("{}\n{}\n{}", judge.string("model", ""), judge.string("criterion", ""), judge.string("opponent", ""));
+  }
   evaluation.has_rivals = results.has("best");
   if (evaluation.models.empty()) {
     results["models"].refuse("expected at least one model");

@@ -28,8 +28,9 @@ std::vector<std::filesystem::path> replica_folders(const std::filesystem::path& 
 // A fault-tolerant job's folder yields one run per replica group. Throws UsageError for a folder that holds no run.
 std::vector<Run> read_runs(std::span<const std::filesystem::path> folders);
 
-// Compares each run with the first one that was evaluated on the same examples, with the same reward or teacher; the indices are
-// those of runs. Leaves out a run whose primary metric is not the mean of its per-example scores, such as perplexity.
+// Compares each run with the first one that was evaluated on the same examples, with the same reward, teacher, judge or reference
+// model; the indices are those of runs. Leaves out a run whose primary metric is not the mean of its per-example scores, such as
+// perplexity.
 std::vector<Comparison> compare_runs(std::span<const Run> runs);
 
 // Compares the best run with the second, if all can be compared with each other.

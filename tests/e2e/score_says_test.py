@@ -104,3 +104,16 @@ def test_a_report_compares_only_runs_with_the_same_reward():
     for run in ("same", "other"):
         rhea("report", "one", run, "--output", f"{run}.html")
         assert ("Between runs" in Path(f"{run}.html").read_text()) == (run == "same")
+
+
+def test_a_report_compares_only_evaluations_against_the_same_model():
+    for seed, name in enumerate("abc"):
+        make_base(name, seed=seed)
+    write_records("pairs.jsonl", [{"prompt": f"{i}?", "chosen": "Yes.", "rejected": f"No {i}."} for i in range(6)])
+    for folder, models in {"one": "ac", "same": "ab", "other": "bc", "three": "abc"}.items():
+        rhea("eval", *(f"./{name}" for name in models), "dataset.path=pairs.jsonl", f"eval.output={folder}")
+    for folder in ("same", "other"):
+        rhea("report", "one", folder, "--output", f"{folder}.html")
+        assert ("Between runs" in Path(f"{folder}.html").read_text()) == (folder == "same")
+    metrics = json.loads(Path("three/results.json").read_text())["models"][1]["metrics"]
+    assert next(iter(metrics)) == "reward_margin" and "reward_accuracy" not in metrics  # which would depend on the first model

@@ -9,7 +9,7 @@
 namespace rhea {
 namespace {
 
-// Gives all responses of a chat the cluster of its last one, and numbers the clusters anew.
+// Gives all responses of a chat the cluster of its last one, and numbers the clusters again.
 std::vector<std::int64_t> cluster_by_chat(std::vector<std::int64_t> inputs, const std::vector<bool>& is_continued) {
   for (std::int64_t i = std::ssize(inputs) - 2; i >= 0; --i) {
     if (is_continued[i]) {

@@ -258,9 +258,7 @@ void Results::set_details(ResultDetails details) {
   }
   // reward_accuracy compares a model with the first, and so cannot rank two others. Their margins differ by the same from any.
   for (ModelResults& model : models_) {
-    if (models_.size() > 2 && model.metrics.front().name == "reward_accuracy") {
-      std::ranges::stable_partition(model.metrics, [](const Metric& metric) { return metric.name == "reward_margin"; });
-    }
+    std::erase_if(model.metrics, [this](const Metric& metric) { return models_.size() > 2 && metric.name == "reward_accuracy"; });
   }
   details_ = std::make_shared<const ResultDetails>(std::move(details));
 }

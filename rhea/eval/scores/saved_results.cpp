@@ -30,7 +30,8 @@ namespace {
 std::uint64_t hash_of_own_code() {
   Dl_info library{};
   dladdr(reinterpret_cast<const void*>(&hash_of_own_code), &library);
-  return xxh64(read_file(library.dli_fname));
+  static const std::uint64_t hash = xxh64(read_file(library.dli_fname));
+  return hash;
 }
 
 // Covers what the weights do not show: the precision, the kernels, an adapter's scale and a quantization on load.

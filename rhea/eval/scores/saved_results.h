@@ -1,5 +1,5 @@
 // A cache of what the engine has returned for a task, so that a model is not run on the same examples again. Files are named by
-// content, and are for their owner alone. They hold no scores: saved responses are judged anew.
+// content, and are for their owner alone. They hold no scores: saved responses are judged again.
 #pragma once
 
 #include "rhea/eval/scores/judge.h"
