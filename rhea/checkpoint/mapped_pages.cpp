@@ -9,7 +9,6 @@
 #include <algorithm>
 #include <bit>
 #include <fstream>
-#include <memory>
 
 namespace rhea {
 namespace {
@@ -42,37 +41,33 @@ void unmap_pages(const at::Tensor& view) {
   }
 }
 
-ReadOnlyMappings::ReadOnlyMappings() {
+PageUnmapper::PageUnmapper() {
   std::ifstream maps("/proc/self/maps");
   std::uintptr_t begin = 0;
   std::uintptr_t end = 0;
   char dash = 0;
   for (std::string rest; maps >> std::hex >> begin >> dash >> end && std::getline(maps, rest);) {
     if (rest.starts_with(" r--") && rest.find('/') != std::string::npos) {
-      ranges_.emplace_back(begin, end);
+      ranges_->emplace_back(begin, end);
     }
   }
 }
 
 // The last page of a mapping stays, because map_stack() has written the beginning of the next expert into it.
-void ReadOnlyMappings::unmap(const at::Tensor& tensor) const {
+void PageUnmapper::operator()(const at::Tensor& tensor) const {
   if (!tensor.is_cpu() || tensor.storage().resizable() || !tensor.is_contiguous()) {
     return;
   }
   const auto page = static_cast<std::uintptr_t>(sysconf(_SC_PAGESIZE));
   const auto begin = std::bit_cast<std::uintptr_t>(tensor.const_data_ptr());
   const std::uintptr_t end = begin + tensor.nbytes();
-  auto range = std::ranges::upper_bound(ranges_, begin, {}, [](const auto& each) { return each.second; });
-  for (; range != ranges_.end() && range->first < end; ++range) {
+  auto range = std::ranges::upper_bound(*ranges_, begin, {}, [](const auto& each) { return each.second; });
+  for (; range != ranges_->end() && range->first < end; ++range) {
     const std::uintptr_t first = std::max(begin, range->first);
     if (const std::uintptr_t last = std::min(end, range->second - page); first < last) {
       unmap_range(std::bit_cast<const void*>(first), last - first);
     }
   }
-}
-
-std::function<void(const at::Tensor&)> unmapper_of_files() {
-  return std::bind_front(&ReadOnlyMappings::unmap, std::make_shared<ReadOnlyMappings>());
 }
 
 }  // namespace rhea

@@ -4,7 +4,7 @@
 #include <ATen/core/Tensor.h>
 
 #include <cstdint>
-#include <functional>
+#include <memory>
 #include <utility>
 #include <vector>
 
@@ -19,19 +19,18 @@ std::uint64_t xxh64_of_file(const MappedFile& file);
 // ranks.
 void unmap_pages(const at::Tensor& view);
 
-// The files that the process has mapped read-only. For tensors of unknown origin, whose memory unmap_pages() could destroy.
-class ReadOnlyMappings {
+// Does so for a tensor of unknown origin, whose memory unmap_pages() could destroy: only for those parts that lie in a file that
+// was mapped read-only when this was constructed. A stack of experts has many.
+class PageUnmapper {
  public:
-  ReadOnlyMappings();
+  PageUnmapper();
 
-  // Does unmap_pages() for those parts of a tensor that lie in them. A stack of experts has many.
-  void unmap(const at::Tensor& tensor) const;
+  void operator()(const at::Tensor& tensor) const;
 
  private:
-  std::vector<std::pair<std::uintptr_t, std::uintptr_t>> ranges_;
-};
+  using Range = std::pair<std::uintptr_t, std::uintptr_t>;
 
-// Returns ReadOnlyMappings::unmap() for the files that are mapped now.
-std::function<void(const at::Tensor&)> unmapper_of_files();
+  std::shared_ptr<std::vector<Range>> ranges_ = std::make_shared<std::vector<Range>>();  // each packed weight holds a copy
+};
 
 }  // namespace rhea

@@ -4,6 +4,5 @@
 namespace rhea {
 
 inline constexpr long kSysCloseRange = 436;  // Linux 5.9
-inline constexpr int kMadvisePageOut = 21;   // Linux 5.4
 
 }  // namespace rhea

@@ -24,7 +24,7 @@ at::Tensor frozen_shard(const Parameter& parameter) {
 }  // namespace
 
 void move_shards(Model& model, at::Device device) {
-  const ReadOnlyMappings mappings;
+  const PageUnmapper unmap;
   for (Parameter& parameter : model.parameters()) {
     if (parameter.is_sharded()) {
       parameter.shard = parameter.shard.detach().to(device).set_requires_grad(true);
@@ -36,7 +36,7 @@ void move_shards(Model& model, at::Device device) {
     parameter.host = parameter.weight();
     parameter.shard = frozen_shard(parameter).to(device).clone(at::MemoryFormat::Contiguous);
     parameter.tensor = parameter.shard;  // until FSDP makes its unit
-    mappings.unmap(parameter.host.tensor);
+    unmap(parameter.host.tensor);
   }
   move_replicated(model, device);
 }

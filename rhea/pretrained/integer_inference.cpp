@@ -36,6 +36,17 @@ std::int64_t packed_bytes(const Model& model, bool layers_in_int8) {
   return bytes;
 }
 
+// Weights that are being trained stay beside their copy, which a run's memory plan does not count.
+bool has_memory_to_pack(const Model& model, bool layers_in_int8) {
+  const bool is_trained = std::ranges::any_of(model.linears(), [](const Linear& linear) { return linear.weight->is_trained(); });
+  const std::int64_t needed = (is_trained ? 8 : 2) * packed_bytes(model, layers_in_int8);
+  return needed <= free_bytes_for_inference(model.device(), needed);
+}
+
+bool is_automatic_dtype(std::string_view dtype) {
+  return dtype == "auto" || dtype == "default";
+}
+
 // Packs now, so that the memory is known before a KV cache is sized.
 std::shared_ptr<ops::PanelCache> packed_now(const Parameter& matrix, ops::PanelCache::Options options) {
   auto cache = std::make_shared<ops::PanelCache>(std::move(options));
@@ -46,9 +57,8 @@ std::shared_ptr<ops::PanelCache> packed_now(const Parameter& matrix, ops::PanelC
   return cache;
 }
 
-void pack_matrices(Model& model, bool layers_in_int8) {
-  ops::PanelCache::Options options{.keeps = !is_in_lockstep(model) && has_memory_to_pack(model, layers_in_int8),
-                                   .release_source = unmapper_of_files()};
+void pack_matrices(Model& model, bool layers_in_int8, bool keeps) {
+  ops::PanelCache::Options options{.keeps = keeps, .release_source = PageUnmapper()};
   // The head is the largest matrix, so it is packed before the others take memory.
   for (Parameter& head : model.parameters()) {
     if (&head == &model.output_weight() && can_pack_matrix(head)) {
@@ -71,15 +81,8 @@ bool gains_from_int16(const Model& model) {
          (ops::cpu::int16_is_faster() || ops::cpu::has_avx512());
 }
 
-// Weights that are being trained stay beside their copy, which a run's memory plan does not count.
-bool has_memory_to_pack(const Model& model, bool layers_in_int8) {
-  const bool is_trained = std::ranges::any_of(model.linears(), [](const Linear& linear) { return linear.weight->is_trained(); });
-  const std::int64_t needed = (is_trained ? 8 : 2) * packed_bytes(model, layers_in_int8);
-  return needed <= free_bytes_for_inference(model.device(), needed);
-}
-
 bool infers_in_integers(std::string_view dtype, const Model& model) {
-  if (dtype == "auto" || dtype == "default") {
+  if (is_automatic_dtype(dtype)) {
     return gains_from_int16(model) && (is_in_lockstep(model) || has_memory_to_pack(model, /*layers_in_int8=*/false));
   }
   return dtype == "int16" || dtype == "int8";
@@ -108,7 +111,8 @@ IntegerInference::IntegerInference(Model& model, std::string_view dtype) : model
     // With the formats of training, a row's rounding would depend on the size of its batch.
     of_training_.emplace_back(std::exchange(parameter.formats, {}), std::exchange(parameter.panels, nullptr));
   }
-  pack_matrices(model, dtype == "int8");
+  keeps_weights_ = !is_in_lockstep(model) && (is_automatic_dtype(dtype) || has_memory_to_pack(model, dtype == "int8"));
+  pack_matrices(model, dtype == "int8", keeps_weights_);
   model.set_compute_dtype(at::kFloat);
 }
 

@@ -24,27 +24,28 @@ class PanelCache;
 // Tells whether int16 is faster than fp32 for this model on its device.
 bool gains_from_int16(const Model& model);
 
-bool has_memory_to_pack(const Model& model, bool layers_in_int8);
-
 // Tells whether a dtype setting means int16 or int8. "auto" and "default" mean int16 if that gains and fits into memory.
 bool infers_in_integers(std::string_view dtype, const Model& model);
 
 // Returns "int8" or "int16", for a dtype setting that means one of them.
 std::string integer_precision_name(std::string_view dtype);
 
-// Without has_memory_to_pack(), each matmul packs its weight again, which is slower but gives the same bits. Throws UsageError on
-// a device without the kernels.
+// Throws UsageError on a device without the kernels.
 class IntegerInference {
  public:
-  // With the dtype "int8", only the head is in int16.
+  // Takes a dtype for which infers_in_integers() holds. With "int8", only the head is in int16.
   explicit IntegerInference(Model& model, std::string_view dtype = "int16");
   IntegerInference(const IntegerInference&) = delete;
   IntegerInference& operator=(const IntegerInference&) = delete;
   ~IntegerInference();
 
+  // If false, memory is short and each matmul packs its weight again, which is slower but gives the same bits.
+  [[nodiscard]] bool keeps_weights() const { return keeps_weights_; }
+
  private:
   Model* model_;
   at::ScalarType dtype_;
+  bool keeps_weights_ = false;
   std::vector<std::pair<ops::IntegerFormats, std::shared_ptr<ops::PanelCache>>> of_training_;  // for each parameter
 };
 

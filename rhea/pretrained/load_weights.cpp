@@ -1,3 +1,4 @@
+#include "rhea/checkpoint/mapped_pages.h"
 #include "rhea/core/error.h"
 #include "rhea/ops/stochastic_rounding.h"
 #include "rhea/pretrained/long_rope.h"
@@ -119,6 +120,7 @@ void load_frozen_weights(Model& model, const Pretrained& source, at::Device devi
 }
 
 void train_weights(Model& model) {
+  const PageUnmapper unmap;
   for (Parameter& parameter : model.parameters()) {
     const at::Tensor stored = parameter.tensor;
     at::Tensor values = parameter.stored_weight().unpacked(parameter.trained_dtype);
@@ -133,9 +135,7 @@ void train_weights(Model& model) {
     ops::copy_weights(kept, values);
     kept.set_requires_grad(true);
     parameter.blocks.reset();
-    if (stored.is_cpu()) {
-      release_pages(stored);
-    }
+    unmap(stored);
   }
 }
 

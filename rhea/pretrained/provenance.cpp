@@ -11,7 +11,6 @@
 #include "rhea/hub/hub.h"
 #include "rhea/pretrained/hf/config_json.h"
 #include "rhea/pretrained/pictures/model_encoder.h"
-#include "rhea/pretrained/quantize_on_load.h"
 #include "rhea/pretrained/recorded_prompt.h"
 
 #include <nlohmann/json.hpp>
@@ -175,15 +174,12 @@ std::string weights_fingerprint(const Pretrained& source, bool with_adapter) {
   std::vector<std::string> names = source.weights->names();
   std::ranges::sort(names);
   const auto shapes = build_model(source);
-  const ReadOnlyMappings mappings;
+  const PageUnmapper unmap;
   for (const Parameter& parameter : shapes->parameters()) {
     if (std::ranges::binary_search(names, parameter.name)) {  // load_weights() reports missing tensors
       const at::Tensor bytes = source.weights->load(parameter.name).tensor.contiguous();
       hash.update(bytes.const_data_ptr(), bytes.nbytes());
-      if (!source.quantization.empty() && is_quantizable(*shapes, parameter)) {
-        release_pages(bytes);
-      }
-      mappings.unmap(bytes);  // a rank may never need most of them again
+      unmap(bytes);  // a rank may never need most of them again
     }
   }
   for (const char* name : {"adapter_model.safetensors", kIndexName}) {  // an index holds the checksums of its tensors

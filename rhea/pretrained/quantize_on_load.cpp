@@ -1,5 +1,6 @@
 #include "rhea/pretrained/quantize_on_load.h"
 
+#include "rhea/checkpoint/mapped_pages.h"
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
 #include "rhea/ops/quantize.h"
@@ -50,7 +51,7 @@ ops::Weight load_weight(const Pretrained& source, const Model& model, const Para
     return stored;
   }
   ops::Weight quantized(is_stack ? quantize_experts(stored.tensor, *type) : ops::quantize(stored.tensor, *type), type);
-  release_pages(stored.tensor);
+  PageUnmapper()(stored.tensor);
   return quantized;
 }
 

@@ -4,7 +4,6 @@
 // Results record the scheme by name: "q4_0" and "q8_0" are for the linear layers alone, and with "+experts" for both.
 #pragma once
 
-#include "rhea/checkpoint/release_pages.h"
 #include "rhea/pretrained/pretrained.h"
 
 #include <cstdint>

@@ -23,10 +23,10 @@ void choose_precision(ServedModel& served, std::string_view dtype) {
     }
     return;
   }
-  if (!has_memory_to_pack(*served.model, dtype == "int8")) {
+  const auto owner = std::make_shared<IntegerModel>(served.model, dtype);
+  if (!owner->inference.keeps_weights()) {
     log_warning("{} runs slowly, because there is too little memory to keep its weights in {}", served.name, dtype);
   }
-  const auto owner = std::make_shared<IntegerModel>(served.model, dtype);
   log_info("{}: the precision is {}", served.name, integer_precision_name(dtype));
   served.model = std::shared_ptr<Model>(owner, owner->model.get());
 }

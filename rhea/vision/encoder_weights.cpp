@@ -1,6 +1,6 @@
 #include "rhea/vision/encoder_weights.h"
 
-#include "rhea/checkpoint/release_pages.h"
+#include "rhea/checkpoint/mapped_pages.h"
 #include "rhea/checkpoint/safetensors.h"
 #include "rhea/core/hash.h"
 #include "rhea/core/json_view.h"
@@ -139,11 +139,12 @@ const at::Tensor& EncoderWeights::tensor(const std::string& name) const {
 std::uint64_t EncoderWeights::hash() const {
   const std::string settings = fmt::format("{} {} {} {} {} {} {}", shape_.layers, shape_.heads, shape_.norm_eps,
                                            shape_.rope_theta, processor_->cell_pixels, processor_->mean, processor_->deviation);
+  const PageUnmapper unmap;
   Xxh64 hash;
   hash.update(settings.data(), settings.size());
   for (const auto& [name, values] : tensors_) {
     hash.update(values.const_data_ptr(), values.nbytes());
-    release_pages(values);
+    unmap(values);
   }
   return hash.digest();
 }

@@ -1,6 +1,6 @@
 #include "rhea/vision/image_encoder.h"
 
-#include "rhea/checkpoint/release_pages.h"
+#include "rhea/checkpoint/mapped_pages.h"
 #include "rhea/ops/activation.h"
 #include "rhea/ops/cpu/self_check/checked_kernels.h"
 #include "rhea/ops/linear.h"
@@ -57,19 +57,20 @@ bool encodes_in_int16(const EncoderShape& shape, at::Device device) {
 }
 
 ImageEncoder::ImageEncoder(const EncoderWeights& weights, at::Device device) : stored_(&weights), device_(device) {
+  const PageUnmapper unmap;
   for (const auto& [name, values] : weights.tensors()) {
     const bool is_matrix_of_layer = name.starts_with("v.blk.") && values.dim() == 2;
     if (is_matrix_of_layer && encodes_in_int16(weights.shape(), device) && ops::Weight(values).has_kernels()) {
       ops::Weight& packed = packed_[name] = values;
       packed.formats = {.forward = ops::MatmulFormat::kInt16, .is_for_inference = true};
-      packed.panels = std::make_shared<ops::PanelCache>(ops::PanelCache::Options{.release_source = release_pages});
+      packed.panels = std::make_shared<ops::PanelCache>(ops::PanelCache::Options{.release_source = unmap});
       packed.panels->follow(values);
     } else if (values.dim() == 5) {
       floats_[name] = values.to(device, at::kFloat).sum(2);  // Qwen sees a picture as a video of equal frames
     } else {
       floats_[name] = values.to(device, at::kFloat);
     }
-    release_pages(values);
+    unmap(values);
   }
 }
 

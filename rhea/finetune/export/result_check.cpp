@@ -42,9 +42,9 @@ std::array<std::filesystem::path, 3> result_folders(const FinetuneConfig& config
 
 // The written model maps the base's files again, and the process's memory would count their pages twice.
 void unmap_frozen_weights(const Model& model) {
-  const ReadOnlyMappings mappings;
+  const PageUnmapper unmap;
   for (const Parameter& parameter : model.parameters()) {
-    mappings.unmap(parameter.tensor);
+    unmap(parameter.tensor);
   }
 }
 

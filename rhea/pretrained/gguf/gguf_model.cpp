@@ -1,6 +1,6 @@
 #include "rhea/pretrained/gguf/gguf_model.h"
 
-#include "rhea/checkpoint/release_pages.h"
+#include "rhea/checkpoint/mapped_pages.h"
 #include "rhea/core/ggml_decode.h"
 #include "rhea/core/gguf.h"
 #include "rhea/models/moe_linear.h"
@@ -57,7 +57,7 @@ at::Tensor as_q8_0(const at::Tensor& blocks, GgmlType type) {
     });
     converted.flatten(0, -2).slice(0, first, first + kRowsAtOnce).copy_(ops::quantize(values, GgmlType::kQ8_0));
   }
-  release_pages(blocks);
+  PageUnmapper()(blocks);
   return converted;
 }
 

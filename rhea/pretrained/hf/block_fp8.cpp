@@ -1,6 +1,6 @@
 #include "rhea/pretrained/hf/block_fp8.h"
 
-#include "rhea/checkpoint/release_pages.h"
+#include "rhea/checkpoint/mapped_pages.h"
 #include "rhea/core/error.h"
 
 #include <ATen/ops/empty.h>
@@ -56,7 +56,7 @@ at::Tensor expand_fp8(std::string_view name, const at::Tensor& values, const at:
   for (std::int64_t i = 0; i < stack.size(0); ++i) {
     expand_matrix(stack[i], scales.reshape({-1, bands, blocks})[i], block, expanded[i]);
   }
-  release_pages(values);
+  PageUnmapper()(values);
   return expanded.view(values.sizes());
 }
 

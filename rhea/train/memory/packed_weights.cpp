@@ -7,6 +7,7 @@
 #include "rhea/ops/panel_cache.h"
 
 #include <algorithm>
+#include <set>
 
 namespace rhea {
 namespace {
@@ -28,27 +29,37 @@ std::int64_t added_bytes(const Parameter& matrix, const Model& model) {
   return matrix.numel() * (per_weight - (is_unmapped ? matrix.tensor.element_size() : 0));
 }
 
-bool is_multiplied(const Parameter& parameter, const Model& model) {
-  return &parameter == &model.output_weight() || std::ranges::count(model.linears(), &parameter, &Linear::weight) > 0 ||
-         moe_linear_of(model, parameter) != nullptr;
+std::set<const Parameter*> multiplied_matrices(const Model& model) {
+  std::set<const Parameter*> matrices = {&model.output_weight()};
+  for (const Linear& linear : model.linears()) {
+    matrices.insert(linear.weight);
+  }
+  for (const auto& layer : moe_linears(model)) {
+    matrices.insert(layer->parts.begin(), layer->parts.end());
+  }
+  return matrices;
 }
 
 }  // namespace
 
 void keep_weights_packed(Model& model, double spare_bytes) {
+  if (model.shape().dim < ops::kLeastIntegerWidth) {
+    return;
+  }
+  const std::set<const Parameter*> multiplied = multiplied_matrices(model);
   std::vector<Parameter*> matrices;
   std::int64_t added = 0;
   for (Parameter& matrix : model.parameters()) {
     const bool is_stored = matrix.tensor.is_cpu() && !matrix.blocks && !matrix.parametrization && !matrix.shard.defined();
-    if (is_stored && is_multiplied(matrix, model) && !matrix.is_trained() && matrix.formats.backward) {
+    if (is_stored && multiplied.contains(&matrix) && !matrix.is_trained() && matrix.formats.backward) {
       matrices.push_back(&matrix);
       added += added_bytes(matrix, model);
     }
   }
-  if (model.shape().dim < ops::kLeastIntegerWidth || static_cast<double>(added) > spare_bytes) {
+  if (static_cast<double>(added) > spare_bytes) {
     return;
   }
-  const auto unmap = unmapper_of_files();
+  const std::function<void(const at::Tensor&)> unmap = PageUnmapper();
   for (Parameter* matrix : matrices) {
     const bool reads_file = copy_bytes(matrix->formats.forward, model) == 0;
     matrix->panels = std::make_shared<ops::PanelCache>(ops::PanelCache::Options{.release_source = reads_file ? nullptr : unmap});

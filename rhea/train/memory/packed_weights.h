@@ -13,7 +13,7 @@ void keep_weights_packed(Model& model, double spare_bytes);
 // Empties the caches, to make room for something else. They fill again if training continues.
 void free_packed_weights(const Model& model);
 
-// Returns what those caches add to the stored weights. A mapped file is given up once both passes have their copy.
+// Returns what those caches add to the stored weights. A matrix's mapped pages are given up after each pass has packed it.
 std::int64_t added_by_packed_weights(const Model& model);
 
 }  // namespace rhea
