@@ -88,6 +88,9 @@ ops::Weight Parameter::stored_weight() const {
   if (formats.is_for_inference || !is_trained()) {
     weight.formats = formats;
   }
+  if (blocks) {  // they have no packed copy, and are packed much faster to other formats than to int8
+    weight.formats.backward = weight.formats.forward;
+  }
   return weight;
 }
 

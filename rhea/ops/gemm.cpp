@@ -27,11 +27,9 @@ const cpu::GemmKernel* choose_kernel(const Matmul& matmul, at::ScalarType dtype)
     return nullptr;
   }
   const IntegerFormats& formats = matmul.b.formats;
-  // Quantized blocks have no packed copy, and are packed much faster to other formats than to int8.
-  const bool is_as_forward = matmul.transposed || matmul.b.blocks;
   const MatmulFormat of_activations = a.scalar_type() == at::kBFloat16 ? MatmulFormat::kBFloat16 : MatmulFormat::kFloat32;
   const cpu::GemmKernel* kernel =
-      cpu::checked_kernel((is_as_forward ? formats.forward : formats.backward).value_or(of_activations));
+      cpu::checked_kernel((matmul.transposed ? formats.forward : formats.backward).value_or(of_activations));
   return kernel != nullptr ? kernel : cpu::checked_kernel(MatmulFormat::kFloat32);
 }
 

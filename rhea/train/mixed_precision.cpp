@@ -63,11 +63,11 @@ ops::IntegerFormats choose_formats(std::string_view name, const Model& model, at
   return formats;
 }
 
-// The gradient of the logits is too uneven for int8.
+// The gradient of the logits is too uneven for int8. Routers get no integers, whose rounding would change the chosen experts.
 void set_formats(Model& model, const ops::IntegerFormats& of_layers) {
+  const auto of_head = of_layers.forward ? std::optional(ops::MatmulFormat::kInt16) : std::nullopt;
   for (Parameter& parameter : model.parameters()) {
-    const auto format = of_layers.forward ? std::optional(ops::MatmulFormat::kInt16) : std::nullopt;
-    parameter.formats = {format, format};
+    parameter.formats = {of_head, of_head};
   }
   for (Linear& linear : model.linears()) {
     linear.weight->formats = of_layers;
@@ -148,8 +148,7 @@ void plan_precision(std::string_view name, Model& shapes, at::Device device) {
 ops::IntegerFormats frozen_formats(const Model& model) {
   for (const Linear& linear : model.linears()) {
     if (!linear.weight->is_trained()) {
-      const ops::IntegerFormats& formats = linear.weight->formats;
-      return {formats.forward, linear.weight->blocks ? formats.forward : formats.backward};
+      return linear.weight->stored_weight().formats;
     }
   }
   return {};

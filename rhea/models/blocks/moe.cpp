@@ -73,13 +73,10 @@ at::Tensor without_other_groups(const at::Tensor& scores, const ExpertGroups& gr
   return (grouped + offsets.scatter_(-1, indices_of_highest(of_groups, groups.chosen), 0).unsqueeze(-1)).flatten(-2);
 }
 
-// In int16, rounding would change which experts are chosen.
 at::Tensor router_logits(const MoeLinear& router, const ops::Recomputable& x) {
-  ops::Weight weight = router.parts.front()->weight();
-  weight.formats = {};
-  weight.panels = nullptr;
-  const at::Tensor logits = ops::linear(x, weight, {}, router.addition.get());
-  return router.biases.empty() ? logits : logits + router.biases.front()->tensor;  // in fp32, for the same reason
+  const at::Tensor logits = ops::linear(x, router.parts.front()->weight(), {}, router.addition.get());
+  // The bias is added in fp32, since rounding would change which experts are chosen.
+  return router.biases.empty() ? logits : logits + router.biases.front()->tensor;
 }
 
 // Takes values [1, nodes, n] of a prefix tree to the batch's wanted tokens. The last layer may compute only their nodes.
