@@ -36,17 +36,22 @@ HWY_INLINE void store_floats(D d, hn::VFromD<D> v, float* to) {
   hn::StoreU(v, d, to);
 }
 
-// Rounds to nearest, ties to even; NaN stays NaN (adding the rounding bias could carry it to infinity or zero).
+// Returns the nearest bf16 in the lower half of each lane, with ties to even. NaN stays NaN (adding the rounding bias could carry
+// it to infinity or zero).
 template <class D>
-HWY_INLINE void store_floats([[maybe_unused]] D d, hn::VFromD<D> v, at::BFloat16* to) {
-  const hn::Rebind<std::uint16_t, D> narrow;
+HWY_INLINE hn::VFromD<hn::RebindToUnsigned<D>> bfloat16_bits(D /*d*/, hn::VFromD<D> v) {
   const hn::RebindToUnsigned<D> wide;
-  const hn::RebindToSigned<D> wide_signed;
   const auto bits = hn::BitCast(wide, v);
   const auto odd = hn::And(hn::ShiftRight<16>(bits), hn::Set(wide, 1));
   const auto rounded = hn::ShiftRight<16>(hn::Add(bits, hn::Add(odd, hn::Set(wide, 0x7FFF))));
-  const auto result = hn::IfThenElse(hn::RebindMask(wide, hn::IsNaN(v)), hn::Set(wide, 0x7FC0), rounded);
-  hn::StoreU(hn::DemoteTo(narrow, hn::BitCast(wide_signed, result)), narrow, reinterpret_cast<std::uint16_t*>(to));
+  return hn::IfThenElse(hn::RebindMask(wide, hn::IsNaN(v)), hn::Set(wide, 0x7FC0), rounded);
+}
+
+template <class D>
+HWY_INLINE void store_floats(D d, hn::VFromD<D> v, at::BFloat16* to) {
+  const hn::Rebind<std::uint16_t, D> narrow;
+  const hn::RebindToSigned<D> wide;
+  hn::StoreU(hn::DemoteTo(narrow, hn::BitCast(wide, bfloat16_bits(d, v))), narrow, reinterpret_cast<std::uint16_t*>(to));
 }
 
 HWY_INLINE float to_float(float x) {

@@ -14,21 +14,14 @@ namespace rhea::ops::cpu {
 namespace HWY_NAMESPACE {
 
 using Bits = hn::RebindToUnsigned<Lanes>;
-using BitsVector = hn::Vec<Bits>;
 
-// The bf16 nearest to each float, in the upper half of its lane; the lower half is zero.
-HWY_INLINE BitsVector rounded(BitsVector bits) {
-  const Bits d;
-  const auto odd = hn::And(hn::ShiftRight<16>(bits), hn::Set(d, 1));
-  const auto nearest = hn::Add(bits, hn::Add(odd, hn::Set(d, 0x7FFF)));
-  const auto result = hn::IfThenElse(hn::RebindMask(d, hn::IsNaN(hn::BitCast(Lanes(), bits))), hn::Set(d, 0x7FC00000), nearest);
-  return hn::And(result, hn::Set(d, 0xFFFF0000));
-}
-
+// Returns words with `first` in their lower half and `second` in their upper half, in bf16. T is the type that they came from.
 template <class T>
-HWY_INLINE BitsVector upper_halves(const T* from) {
-  const BitsVector bits = hn::BitCast(Bits(), load_floats(Lanes(), from));
-  return sizeof(T) == sizeof(float) ? rounded(bits) : bits;
+HWY_INLINE hn::Vec<Bits> paired(Floats first, Floats second) {
+  if constexpr (sizeof(T) == sizeof(float)) {
+    return hn::Or(bfloat16_bits(Lanes(), first), hn::ShiftLeft<16>(bfloat16_bits(Lanes(), second)));
+  }
+  return hn::Or(hn::ShiftRight<16>(hn::BitCast(Bits(), first)), hn::BitCast(Bits(), second));
 }
 
 template <class T>
@@ -45,7 +38,7 @@ void pairs_of_rows(const T* from, std::int64_t stride, std::int64_t k, std::int6
   for (std::int64_t row = 0; row < k; row += 2, from += 2 * stride, pairs += out_stride) {
     std::int64_t i = 0;
     for (; i + kLanes <= n; i += kLanes) {
-      hn::StoreU(hn::Or(hn::ShiftRight<16>(upper_halves(from + i)), upper_halves(from + stride + i)), Bits(), pairs + i);
+      hn::StoreU(paired<T>(load_floats(Lanes(), from + i), load_floats(Lanes(), from + stride + i)), Bits(), pairs + i);
     }
     for (; i < n; ++i) {
       pairs[i] = pair_of(from[i], from[stride + i]);
@@ -80,7 +73,7 @@ HWY_INLINE void transpose_tile([[maybe_unused]] const T* from, [[maybe_unused]] 
   for (std::int64_t i = 0; i < kRows; ++i) {
     Words row = words[i * 4 / kRows];
     if constexpr (kRows == 2) {
-      row = hn::Or(hn::ShiftRight<16>(rounded(row)), rounded(words[(2 * i) + 1]));
+      row = paired<T>(hn::BitCast(Lanes(), row), hn::BitCast(Lanes(), words[(2 * i) + 1]));
     } else if constexpr (kRows == 8) {
       row = i % 2 == 0 ? hn::ShiftLeft<16>(row) : hn::And(row, hn::Set(Bits(), 0xFFFF0000));
     }

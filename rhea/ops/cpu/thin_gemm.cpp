@@ -57,10 +57,9 @@ struct LowRankUpdate {
   float scale = 1;
 };
 
-void add_adapter_to_block(const LowRankUpdate& update, const MatrixBlock& block, const MatrixView& y) {
+void add_adapter_to_block(const LowRankUpdate& update, const MatrixBlock& block, const MatrixView& y, void* buffer) {
   for (std::int64_t i = 0; i < block.columns; i += kPanelColumns) {
     const MatrixBlock tile{block.row, block.rows, block.column + i, std::min(kPanelColumns, block.columns - i)};
-    std::unique_ptr<float[]> buffer;
     auto* sums = y.at<float>(tile.row, tile.column);
     multiply_panel({.rows = tile.rows,
                     .columns = tile.columns,
@@ -124,6 +123,7 @@ class ThinMatmuls {
     const MatrixView u = view_of(add(adapter.down, nullptr, 0));
     output.phase = std::max(output.phase, region_.ready(u));
     output.update = {u, region_.view(adapter.up), static_cast<float>(adapter.scale)};
+    region_.reserve_scratch(term_bytes(u, u.rows));
   }
 
   const MatrixView& floats() {
@@ -140,11 +140,11 @@ class ThinMatmuls {
     Tiling tiling(0, y.rows, y.columns, shape, num_workers());
     const std::int64_t tasks = tiling.runs() + tiling.tiles();
     region_.add(output.phase, tasks, (y.rows + kPackingWork) * x_.size(1) * y.columns,
-                [tiling = std::move(tiling), multiply, y, update = output.update](std::int64_t task, int /*worker*/) {
+                [this, tiling = std::move(tiling), multiply, y, update = output.update](std::int64_t task, int worker) {
                   const MatrixBlock block = task < tiling.runs() ? tiling.run(task) : tiling.tile(task - tiling.runs());
                   multiply(block);
                   if (update) {
-                    add_adapter_to_block(*update, block, y);
+                    add_adapter_to_block(*update, block, y, region_.scratch(worker));
                   }
                 });
   }

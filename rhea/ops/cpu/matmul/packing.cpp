@@ -148,15 +148,16 @@ void pack_panel(const InnerPart& part, const MatrixView& b, std::int64_t column,
   std::fill_n(out + (part.words * columns), kPanelColumns - columns, 0);  // a stale subnormal number would be slow
 }
 
-PanelProduct pack_term(const MatrixView& left, const MatrixView& right, const MatrixBlock& tile, float scale,
-                       std::unique_ptr<float[]>& buffer) {
+std::int64_t term_bytes(const MatrixView& left, std::int64_t rows) {
+  const std::int64_t widened = left.type == GgmlType::kF32 ? 0 : at::divup(rows * left.columns, kLineWords) * kLineWords;
+  return (inner_part(MatmulFormat::kFloat32, 0, left.columns).panel_words() + widened) * std::int64_t{sizeof(Word)};
+}
+
+PanelProduct pack_term(const MatrixView& left, const MatrixView& right, const MatrixBlock& tile, float scale, void* buffer) {
   const std::int64_t rank = left.columns;
   const InnerPart part = inner_part(MatmulFormat::kFloat32, 0, rank);
   const bool widens = left.type != GgmlType::kF32;
-  std::size_t size = kLineWords + part.panel_words() + (widens ? tile.rows * rank : 0);
-  buffer = std::make_unique_for_overwrite<float[]>(size);
-  void* aligned = buffer.get();
-  auto* panel = static_cast<float*>(std::align(kLineWords * sizeof(Word), 1, aligned, size *= sizeof(float)));
+  auto* panel = static_cast<float*>(buffer);
   pack_panel(part, right, tile.column, tile.columns, /*rounds=*/false, reinterpret_cast<Word*>(panel));
   if (scale != 1) {
 #pragma omp simd

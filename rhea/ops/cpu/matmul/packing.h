@@ -4,7 +4,6 @@
 #include "rhea/ops/cpu/matmul/matrix_view.h"
 #include "rhea/ops/cpu/matmul/microkernel.h"
 
-#include <memory>
 #include <span>
 #include <vector>
 
@@ -44,8 +43,10 @@ void pack_rows(const InnerPart& part, const MatrixView& a, const MatrixBlock& ro
 // Packs at most kPanelColumns columns of b. With `rounds`, fp32 holds values that are rounded to bf16.
 void pack_panel(const InnerPart& part, const MatrixView& b, std::int64_t column, std::int64_t columns, bool rounds, Word* out);
 
-// Returns a tile of `scale` left right in fp32, packed into `buffer`. `left` is contiguous.
-PanelProduct pack_term(const MatrixView& left, const MatrixView& right, const MatrixBlock& tile, float scale,
-                       std::unique_ptr<float[]>& buffer);
+// Returns the size of the buffer that pack_term() needs for a tile of so many rows, in whole cache lines.
+std::int64_t term_bytes(const MatrixView& left, std::int64_t rows);
+
+// Returns a tile of `scale` left right in fp32, packed into `buffer`, which begins a cache line. `left` is contiguous.
+PanelProduct pack_term(const MatrixView& left, const MatrixView& right, const MatrixBlock& tile, float scale, void* buffer);
 
 }  // namespace rhea::ops::cpu

@@ -28,6 +28,7 @@ struct GemmPart {
   std::byte* rows = nullptr;
   Word* shared_panels = nullptr;
 
+  [[nodiscard]] bool has_term() const { return inner.first == 0 && operands.left.columns > 0; }
   [[nodiscard]] std::int64_t bytes_to_pack() const { return operands.panels != nullptr ? 0 : kWordBytes * inner.panel_words(); }
 
   // Returns the panel that begins at `column`. Unless it was packed before, this packs it into `buffer`.
@@ -77,6 +78,7 @@ class GemmPass : public std::enable_shared_from_this<GemmPass> {
       bytes += more;
       depth_ += part.inner.depth;
       panel_bytes_ = std::max(panel_bytes_, part.bytes_to_pack());
+      term_bytes_ = std::max(term_bytes_, part.has_term() ? term_bytes(part.operands.left, rows_.rows) : 0);
     }
     const bool shares_rows = region_->find(key_of(parts_.front())).has_value();
     if (!shares_rows && region_->allocated() > std::max(packing_budget() / 2, packing_budget() - bytes)) {
@@ -92,9 +94,7 @@ class GemmPass : public std::enable_shared_from_this<GemmPass> {
       enqueue_shared_panels(part, phase - 1);
     }
     const std::int64_t sums = rounds() && parts_.size() > 1 ? rows_.rows * tiling_.panel_columns() : 0;
-    if (tiling_.runs() > 0 || sums > 0) {
-      region_->reserve_scratch(panel_bytes_ + (sums * kWordBytes));
-    }
+    region_->reserve_scratch(sums_offset() + (sums * kWordBytes));
     const auto self = shared_from_this();
     region_->add(phase, tiling_.runs(), (rows_.rows + kPackingWork) * depth_ * tiling_.columns_in_runs(),
                  [self](std::int64_t task, int worker) { self->multiply_run(task, worker); });
@@ -106,6 +106,10 @@ class GemmPass : public std::enable_shared_from_this<GemmPass> {
  private:
   [[nodiscard]] bool rounds() const { return result_.type == GgmlType::kBF16; }
   [[nodiscard]] std::int64_t shared_columns() const { return result_.columns - tiling_.columns_in_runs(); }
+
+  // A worker's scratch memory holds its own panel, the low-rank term, and the partial sums of a bf16 result.
+  [[nodiscard]] std::int64_t term_offset() const { return tiling_.runs() > 0 ? panel_bytes_ : 0; }
+  [[nodiscard]] std::int64_t sums_offset() const { return term_offset() + term_bytes_; }
 
   [[nodiscard]] PackedKey key_of(const GemmPart& part) const {
     return {kernel_, part.operands.a, {rows_.row, rows_.rows, part.inner.first, part.inner.depth}};
@@ -199,7 +203,7 @@ class GemmPass : public std::enable_shared_from_this<GemmPass> {
   void multiply(const GemmPart& part, const MatrixBlock& tile, const Word* panel, const Lookahead& lookahead, int worker) const {
     const MatrixView& a = part.operands.a;
     float* sums =
-        rounds() ? reinterpret_cast<float*>(region_->scratch(worker) + panel_bytes_) : result_.at<float>(tile.row, tile.column);
+        rounds() ? reinterpret_cast<float*>(region_->scratch(worker) + sums_offset()) : result_.at<float>(tile.row, tile.column);
     const std::int64_t stride = rounds() ? tiling_.panel_columns() : result_.stride_in<float>();
     PanelTask task{.kernel = kernel_,
                    .rows = tile.rows,
@@ -224,9 +228,8 @@ class GemmPass : public std::enable_shared_from_this<GemmPass> {
       task.result_stride = result_.stride_in<at::BFloat16>();
       task.rounds_to_bfloat16 = true;
     }
-    std::unique_ptr<float[]> term;
-    if (part.inner.first == 0 && part.operands.left.columns > 0) {
-      task.term = pack_term(part.operands.left, part.operands.right, tile, /*scale=*/1, term);
+    if (part.has_term()) {
+      task.term = pack_term(part.operands.left, part.operands.right, tile, /*scale=*/1, region_->scratch(worker) + term_offset());
     }
     multiply_panel(task);
   }
@@ -241,6 +244,7 @@ class GemmPass : public std::enable_shared_from_this<GemmPass> {
   std::vector<GemmPart> parts_;
   std::int64_t depth_ = 0;        // of all parts
   std::int64_t panel_bytes_ = 0;  // of the largest part
+  std::int64_t term_bytes_ = 0;
 };
 
 std::vector<GemmPart> parts_of(const GemmKernel& kernel, std::span<const GemmOperands> products) {

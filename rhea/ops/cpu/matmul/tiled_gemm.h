@@ -15,7 +15,7 @@ namespace rhea::ops::cpu {
 struct GemmOperands {
   MatrixView a, b;
   MatrixView left = {}, right = {};
-  const Word* panels = nullptr;  // of b, as pack_panels() writes them; null: b is packed on the way
+  const Word* panels = nullptr;  // of b, from a PanelCache; null: b is packed on the way
 };
 
 // Adds the tasks of result = the sum of the products, or += with `accumulate`. No matrix is empty. The result has contiguous rows
