@@ -9,7 +9,7 @@ import re
 import subprocess
 import time
 import urllib.request
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 
@@ -89,11 +89,11 @@ def calibrated_export(inputs: Inputs) -> Measurement:
     return measure([inputs.rhea, "export", MODEL, inputs.folder / "model.gguf", "--type", "Q4_K_M", "--calibration", data])
 
 
-def small_steps(inputs: Inputs) -> Measurement:
+def small_steps(inputs: Inputs, model: str = MODEL, settings: Sequence[str] = ()) -> Measurement:
     """12 steps of four short chats each, which compute about 200 tokens."""
     records = [{"prompt": words(20, seed), "completion": words(16, -seed)} for seed in range(1, 49)]
-    settings = ["training.seq_len=288", "training.steps=12", f"training.mixed_precision_param={inputs.precision}"]
-    return train(inputs, "finetune", MODEL, records, *settings)
+    common = ["training.seq_len=288", "training.steps=12", f"training.mixed_precision_param={inputs.precision}"]
+    return train(inputs, "finetune", model, records, *common, *settings)
 
 
 def grpo_step(inputs: Inputs, model: Path, checkpointing: str) -> Measurement:
