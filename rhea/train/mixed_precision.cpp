@@ -46,7 +46,7 @@ at::ScalarType choose_dtype(std::string_view name, const Model& model, at::Devic
 }
 
 // Returns the formats of the layers' frozen weights. int8 in backward alone keeps the gradient's cosine with fp32's above 0.999.
-ops::IntegerFormats choose_formats(std::string_view name, const Model& model, at::Device device) {
+ops::IntegerFormats choose_formats(std::string_view name, const Model& model, at::Device device, BackwardPrecision backward) {
   using enum ops::MatmulFormat;
   const std::string_view chosen = resolve_precision(name, device);
   ops::IntegerFormats formats;
@@ -57,7 +57,8 @@ ops::IntegerFormats choose_formats(std::string_view name, const Model& model, at
     ops::cpu::require_kernel(kInt16, device);
     formats.forward = formats.backward = chosen == "int8" ? kInt8 : kInt16;
   }
-  if (name == "auto" && !device.is_cuda() && model.shape().dim >= ops::kLeastIntegerWidth && ops::cpu::int8_is_faster()) {
+  const bool may_be_coarser = name == "auto" && backward == BackwardPrecision::kFastest;
+  if (may_be_coarser && !device.is_cuda() && model.shape().dim >= ops::kLeastIntegerWidth && ops::cpu::int8_is_faster()) {
     formats.backward = kInt8;
   }
   return formats;
@@ -97,8 +98,8 @@ std::string_view resolve_precision(std::string_view name, at::Device device) {
   return ops::cpu::int16_is_faster() ? "int16" : "float32";
 }
 
-MixedPrecision::MixedPrecision(std::string_view name, Model& model, at::Device device) {
-  set_formats(model, choose_formats(name, model, device));
+MixedPrecision::MixedPrecision(std::string_view name, Model& model, at::Device device, BackwardPrecision backward) {
+  set_formats(model, choose_formats(name, model, device, backward));
   model.set_compute_dtype(choose_dtype(name, model, device));
   if (model.compute_dtype() == at::kHalf) {
     scaler_.emplace(LossScaleOptions{}, device);

@@ -7,6 +7,7 @@
 
 #include <ATen/core/Tensor.h>
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -17,14 +18,18 @@ namespace rhea {
 class Model;
 class ProcessGroup;
 
+// Whether "auto" may multiply frozen layers in int8 in the backward pass alone. That is too coarse for a loss whose gradient is a
+// small difference of large ones, such as DPO's.
+enum class BackwardPrecision : std::uint8_t { kFastest, kAsForward };
+
 class MixedPrecision {
  public:
   // "float32", "bfloat16", "float16", "int16", "int8" or "auto" (UsageError else); only float16 scales the loss. Sets the model's
-  // compute dtype. int16 and int8 are float32 with integer matmuls for frozen weights, on CPUs only. auto goes by the device,
-  // and where it gains multiplies frozen layers in int8 in the backward pass.
+  // compute dtype. int16 and int8 are float32 with integer matmuls for frozen weights, on CPUs only. auto goes by the device.
   // The model may still be on the meta device; `device` is where it will compute.
   // Without a loss scale all functions below are no-ops.
-  MixedPrecision(std::string_view name, Model& model, at::Device device);
+  MixedPrecision(std::string_view name, Model& model, at::Device device,
+                 BackwardPrecision backward = BackwardPrecision::kFastest);
 
   // loss times the scale
   at::Tensor scale(const at::Tensor& loss) const;

@@ -21,7 +21,9 @@ PreparedModel prepare_model(Model& model, const TrainConfig& config, const World
 PreparedModel prepare_model(Model& model, const TrainConfig& config, at::Device device, const ParallelGroups& groups);
 
 // Applies all that precedes the weights, for a caller that loads them itself.
-PreparedModel configure_model(Model& model, const TrainConfig& config, const World& world, const Mesh& mesh);
-PreparedModel configure_model(Model& model, const TrainConfig& config, const World& world, const ParallelGroups& groups);
+PreparedModel configure_model(Model& model, const TrainConfig& config, const World& world, const Mesh& mesh,
+                              BackwardPrecision backward = BackwardPrecision::kFastest);
+PreparedModel configure_model(Model& model, const TrainConfig& config, const World& world, const ParallelGroups& groups,
+                              BackwardPrecision backward = BackwardPrecision::kFastest);
 
 }  // namespace rhea
