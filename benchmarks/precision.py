@@ -13,6 +13,7 @@ from safetensors.numpy import load_file
 from speed import works
 
 PLAIN = ["adapter.replay=0", "eval.enable=false", "checkpoint.enable=false", "result.answers=0"]
+TASKS = ["requests", "dictionary"]
 
 
 def finetune(folder: Path, model: str, precision: str, *settings: str) -> Path:
@@ -64,9 +65,9 @@ def held_out_loss(folder: Path, model: str, precision: str, seed: int) -> float:
     return float([line["validation_loss"] for line in lines if "validation_loss" in line][-1])
 
 
-def compare_losses(folder: Path, model: str) -> None:
+def compare_losses(folder: Path, model: str, tasks: list[str]) -> None:
     print("| task | `float32`, two seeds | `auto` |\n|---|---|---|")
-    for task in ("requests", "dictionary"):
+    for task in tasks:
         write_task(folder, task)
         cells = [", ".join(f"{held_out_loss(folder, model, name, seed):.4f}" for seed in (1, 2)) for name in ("float32", "auto")]
         print(f"| {task} | {' | '.join(cells)} |", flush=True)
@@ -76,9 +77,13 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("measure", choices=["gradients", "losses"])
     parser.add_argument("--model", default=MODEL)
+    parser.add_argument("--tasks", nargs="+", choices=TASKS, default=TASKS, help="of the losses")
     arguments = parser.parse_args()
     with tempfile.TemporaryDirectory() as folder:
-        (compare_gradients if arguments.measure == "gradients" else compare_losses)(Path(folder), arguments.model)
+        if arguments.measure == "gradients":
+            compare_gradients(Path(folder), arguments.model)
+        else:
+            compare_losses(Path(folder), arguments.model, arguments.tasks)
 
 
 if __name__ == "__main__":
