@@ -30,7 +30,7 @@ bool is_description(const RepositoryFile& file) {
   constexpr auto kBeginnings = std::to_array<std::string_view>(
       {"config.json", "generation_config.json", "tokenizer", "special_tokens_map.json", "added_tokens.json", "vocab",
        "merges.txt", "tekken.json", "spiece.model", "chat_template", "adapter_config.json", "model.safetensors.index.json",
-       "rhea.json", "preprocessor_config.json", "processor_config.json"});
+       "rhea.json", "preprocessor_config.json", "processor_config.json", "tiktoken.model"});
   const std::filesystem::path path = file.path;
   if (path.parent_path() == "additional_chat_templates" && path.extension() == ".jinja") {
     return true;

@@ -62,7 +62,10 @@ Model::Outputs Model::run(at::Tensor tokens, Context context, std::shared_ptr<co
   };
   at::Tensor x = run_part(0, embedding, tokens, context);
   for (std::int64_t i = 0; i < shape_.layers; ++i) {
-    const Body layer = [this, i, context](const at::Tensor& input) { return run_layer(i, input, context); };
+    const Body layer = [this, i, context, pictures, with_pictures](const at::Tensor& input) {
+      const at::Tensor output = run_layer(i, input, context);
+      return pictures != nullptr ? pictures->add_deepstack(i, output, with_pictures) : output;
+    };
     const bool recompute = recompute_every_ > 0 && i % recompute_every_ == 0;
     const Body recomputed = [this, layer](const at::Tensor& input) { return checkpoint_layer(*this, layer, input); };
     x = run_part(i + 1, recompute ? recomputed : layer, x, context);

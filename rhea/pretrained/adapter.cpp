@@ -62,8 +62,9 @@ ModuleNames module_names(const Model& model, const Pretrained& source, const Fam
   std::map<std::string, ModulePart> places;
   for (const TensorRule& rule : tensor_rules(model, family.hf)) {
     if (rule.ours.ends_with(kWeight) && rule.theirs.ends_with(kWeight)) {
-      const IndexOrder order =
-          decoder != nullptr ? value_head_order(rule.ours, decoder->delta_net, /*to_tiled=*/false) : IndexOrder();
+      const bool is_tiled = decoder != nullptr && decoder->delta_net.tiled;
+      const IndexOrder order = is_tiled ? value_head_order(rule.ours, decoder->delta_net, /*to_tiled=*/false)
+                                        : fused_head_order(rule.theirs, source.args);
       places[rule.ours.substr(0, rule.ours.size() - kWeight.size())] = {
           .module = rule.theirs.substr(0, rule.theirs.size() - kWeight.size()),
           .head_dim = rule.has_rope_order && changes_heads ? decoder->head_dim : 0,

@@ -2,14 +2,15 @@
 
 #include "rhea/core/error.h"
 
-#include <algorithm>
-
 namespace rhea {
 
 const Family* find_family(std::string_view model_type) {
-  const std::span<const Family> families = all_families();
-  const auto found = std::ranges::find(families, model_type, &Family::model_type);
-  return found == families.end() ? nullptr : &*found;
+  for (const Family& family : all_families()) {
+    if (family.model_type == model_type || (!model_type.empty() && family.hf.other_type == model_type)) {
+      return &family;
+    }
+  }
+  return nullptr;
 }
 
 std::vector<const Family*> export_candidates(const ModelArgs& args, std::string_view stored) {

@@ -44,6 +44,7 @@ struct HfFormat {
   bool multimodal_loads_as_text = false;    // AutoModelForCausalLM gives the text-only class for a multimodal checkpoint
   std::string_view decoder_module = "language_model.";  // within the multimodal class
   bool has_image_encoder = false;                       // in rhea/vision
+  std::string_view other_type = {};                     // a model_type that means the same, and that transformers lacks
   bool interleaves_experts = false;                     // and may have them in MXFP4: see hf/interleaved_experts.h
 };
 
@@ -61,6 +62,7 @@ struct GgufFormat {
   bool lists_merges = false;                 // llama.cpp wants the merges of its SentencePiece-style tokenizer as a list
   std::string_view ignores_adapter_of = {};  // a tensor to which llama.cpp applies no adapter
   bool has_4bit_experts = false;             // as published, so rounding them to fewer than 8 bits would undo their fine-tuning
+  bool tiles_value_heads = true;             // of its gated delta nets: see ops::DeltaHeads::tiled
 };
 
 struct Family {

@@ -10,7 +10,7 @@
 #include "rhea/core/storage.h"
 #include "rhea/data/cache/cache_folder.h"
 #include "rhea/pretrained/vocabulary/edit_json.h"
-#include "rhea/tokenizers/gguf/gguf_tokenizer.h"
+#include "rhea/tokenizers/convert_tokenizer.h"
 #include "rhea/tokenizers/pictures/image_processor.h"
 #include "rhea/tokenizers/tokenizer.h"
 
@@ -45,16 +45,19 @@ void add_named_templates(const fs::path& folder, std::map<std::string, std::stri
 }
 
 std::map<std::string, std::string> files_of_tokenizer(const fs::path& file) {
-  if (is_gguf(file)) {
-    const GgufFile gguf(file);
-    return {{"tokenizer.json", tokenizer_json_of(gguf)}, {"tokenizer_config.json", tokenizer_config_json_of(gguf)}};
-  }
   std::map<std::string, std::string> files;
-  files[name_in_run(file)] = read_file(file);
+  if (const auto converted = convert_tokenizer(file)) {
+    files = {{"tokenizer.json", converted->json}, {"tokenizer_config.json", converted->config}};
+  } else {
+    files[name_in_run(file)] = read_file(file);
+  }
+  if (is_gguf(file)) {
+    return files;
+  }
   for (const char* name :
        {"tokenizer_config.json", "chat_template.jinja", "chat_template.json", kImageProcessorName, kProcessorName}) {
     if (fs::exists(file.parent_path() / name)) {
-      files[name] = read_file(file.parent_path() / name);
+      files.try_emplace(name, read_file(file.parent_path() / name));
     }
   }
   if (fs::is_directory(file.parent_path() / kNamedTemplatesFolder)) {

@@ -5,7 +5,7 @@
 #include "rhea/core/gguf.h"
 #include "rhea/core/random.h"
 #include "rhea/core/text.h"
-#include "rhea/tokenizers/gguf/gguf_tokenizer.h"
+#include "rhea/tokenizers/convert_tokenizer.h"
 #include "rhea/tokenizers/pipeline.h"
 
 namespace rhea {
@@ -16,7 +16,7 @@ namespace fs = std::filesystem;
 constexpr std::uint64_t kMaxFileBytes = std::uint64_t{1} << 30;  // Llama 3's is 9 MB
 
 // Of models as they are published, the most complete first.
-constexpr const char* kFileNames[] = {"tokenizer.json", "tekken.json", "tokenizer.model", "spiece.model"};
+constexpr const char* kFileNames[] = {"tokenizer.json", "tekken.json", "tokenizer.model", "spiece.model", "tiktoken.model"};
 
 fs::path find_tiktoken_file(const fs::path& folder) {
   fs::path found;
@@ -69,9 +69,8 @@ struct TokenizerText {
 };
 
 TokenizerText read_texts(const fs::path& file) {
-  if (is_gguf(file)) {
-    const GgufFile gguf(file);
-    return {tokenizer_json_of(gguf), file, tokenizer_config_json_of(gguf)};
+  if (auto converted = convert_tokenizer(file)) {
+    return {std::move(converted->json), file, std::move(converted->config)};
   }
   const fs::path config = file.parent_path() / "tokenizer_config.json";
   return {read_file(file, kMaxFileBytes), config,

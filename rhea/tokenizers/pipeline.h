@@ -103,6 +103,8 @@ std::unique_ptr<TokenizerPipeline> read_tekken(const JsonView& top);
 std::unique_ptr<TokenizerPipeline> read_sentencepiece(const std::string& file, std::string_view contents);
 std::unique_ptr<TokenizerPipeline> read_tiktoken(const std::string& file, std::string_view contents);
 bool is_tiktoken(std::string_view contents);
+// Returns the tokens of a tiktoken file by rank, with an empty one for each rank that it skips.
+std::vector<std::string> read_ranks(const std::string& file, std::string_view contents);
 
 // Sets the span (with `offset` added) and `exact` of all tokens of a text.
 void locate_tokens(const TokenizerPipeline& pipeline, std::string_view text, std::size_t offset, std::span<LocatedToken> tokens);

@@ -7,6 +7,8 @@
 #include "rhea/tokenizers/text/regex.h"
 #include "rhea/tokenizers/text/unicode.h"
 
+#include <algorithm>
+
 namespace rhea {
 namespace {
 
@@ -109,7 +111,7 @@ bool is_tiktoken(std::string_view contents) {
   return read_line(contents.substr(0, contents.find('\n'))).has_value();
 }
 
-std::unique_ptr<TokenizerPipeline> read_tiktoken(const std::string& file, std::string_view contents) {
+std::vector<std::string> read_ranks(const std::string& file, std::string_view contents) {
   std::vector<std::string> tokens;
   std::size_t count = 0;
   while (!contents.empty()) {
@@ -129,6 +131,12 @@ std::unique_ptr<TokenizerPipeline> read_tiktoken(const std::string& file, std::s
     tokens.resize(static_cast<std::size_t>(token->rank));
     tokens.push_back(std::move(token->bytes));
   }
+  return tokens;
+}
+
+std::unique_ptr<TokenizerPipeline> read_tiktoken(const std::string& file, std::string_view contents) {
+  const std::vector<std::string> tokens = read_ranks(file, contents);
+  const std::size_t count = tokens.size() - static_cast<std::size_t>(std::ranges::count(tokens, std::string()));
   for (const Encoding& encoding : known_encodings()) {
     if (encoding.tokens == count) {
       auto pipeline = make_pipeline(file, tokens, encoding.pattern, encoding.special);

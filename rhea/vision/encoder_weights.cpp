@@ -37,8 +37,22 @@ constexpr auto kCommonNames = std::to_array<std::pair<std::string_view, std::str
     {"mlp.linear_fc2", "ffn_down"},
 });
 
+// transformers numbers the DeepStack mergers, and llama.cpp names them after their layers.
+std::string deepstack_name(std::string name, const JsonView& vision) {
+  constexpr const char* kLayers = "deepstack_visual_indexes";
+  const std::vector<std::int64_t> layers = vision.has(kLayers) ? vision[kLayers].shape() : std::vector<std::int64_t>{8, 16, 24};
+  for (std::size_t i = 0; i < layers.size(); ++i) {
+    replace_all(name, fmt::format("model.visual.deepstack_merger_list.{}.", i), fmt::format("v.deepstack.{}.", layers[i]));
+  }
+  replace_all(name, "linear_fc", "fc");
+  return name.starts_with("v.") ? name : "";
+}
+
 // Returns an empty name for a tensor of the decoder.
-std::string common_encoder_name(std::string name) {
+std::string common_encoder_name(std::string name, const JsonView& vision) {
+  if (name.starts_with("model.visual.deepstack")) {
+    return deepstack_name(name, vision);
+  }
   for (const auto& [published, common] : kCommonNames) {
     replace_all(name, published, common);
   }
@@ -76,7 +90,7 @@ EncoderShape read_qwen_shape(const JsonView& config) {
 }
 
 RopeSections read_rope_sections(const JsonView& text) {
-  RopeSections sections = {11, 11, 10};
+  RopeSections sections = text.string("model_type", "") == "qwen3_vl_text" ? RopeSections{24, 20, 20} : RopeSections{11, 11, 10};
   for (const char* name : {"rope_scaling", "rope_parameters"}) {
     if (text.has(name) && text[name].has("mrope_section")) {
       const std::vector<std::int64_t> listed = text[name]["mrope_section"].shape();
@@ -118,13 +132,15 @@ EncoderWeights::EncoderWeights(const std::filesystem::path& folder, const std::v
   for (const std::filesystem::path& path : files) {
     const SafetensorsFile shard(path);
     for (const auto& [name, entry] : shard.entries()) {
-      if (const std::string common = common_encoder_name(name); !common.empty()) {
+      if (const std::string common = common_encoder_name(name, config["vision_config"]); !common.empty()) {
         tensors_[common] = shard.view(name);
         published_.push_back({name, tensors_[common]});
       }
     }
   }
-  if (tensor("v.patch_embd.weight").size(0) != shape_.dim || shape_.dim % shape_.heads != 0 || !fits_processor(*this)) {
+  const bool fits_decoder = count_or(config["text_config"], "hidden_size", output_dim()) == output_dim();
+  if (!fits_decoder || tensor("v.patch_embd.weight").size(0) != shape_.dim || shape_.dim % shape_.heads != 0 ||
+      !fits_processor(*this)) {
     fail("{}: the sizes of the image encoder, its config.json and its processor do not fit together", folder.string());
   }
 }
@@ -136,9 +152,20 @@ const at::Tensor& EncoderWeights::tensor(const std::string& name) const {
   return tensors_.at(name);
 }
 
+std::vector<std::int64_t> EncoderWeights::deepstack_layers() const {
+  std::vector<std::int64_t> layers;
+  for (std::int64_t layer = 0; layer < shape_.layers; ++layer) {
+    if (tensors_.contains(fmt::format("v.deepstack.{}.fc2.weight", layer))) {
+      layers.push_back(layer);
+    }
+  }
+  return layers;
+}
+
 std::uint64_t EncoderWeights::hash() const {
-  const std::string settings = fmt::format("{} {} {} {} {} {} {}", shape_.layers, shape_.heads, shape_.norm_eps,
-                                           shape_.rope_theta, processor_->cell_pixels, processor_->mean, processor_->deviation);
+  const std::string settings =
+      fmt::format("{} {} {} {} {} {} {}{}", shape_.layers, shape_.heads, shape_.norm_eps, shape_.rope_theta,
+                  processor_->cell_pixels, processor_->mean, processor_->deviation, fmt::join(deepstack_layers(), " "));
   Xxh64 hash;
   hash.update(settings.data(), settings.size());
   for (const auto& [name, values] : tensors_) {

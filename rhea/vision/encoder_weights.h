@@ -1,4 +1,4 @@
-// The image encoder and connector in a Hugging Face folder of SmolVLM or Qwen3.5.
+// The image encoder and connector in a Hugging Face folder of SmolVLM, Qwen3-VL or Qwen3.5.
 #pragma once
 
 #include "rhea/models/pictures/picture_inputs.h"
@@ -27,6 +27,8 @@ class EncoderWeights {
   [[nodiscard]] const EncoderShape& shape() const { return shape_; }
   [[nodiscard]] const std::optional<RopeSections>& decoder_rope() const { return decoder_rope_; }
   [[nodiscard]] std::int64_t output_dim() const { return tensor(has_tiles() ? "mm.model.fc.weight" : "mm.2.weight").size(0); }
+  // Returns the layers with a DeepStack merger, ascending.
+  [[nodiscard]] std::vector<std::int64_t> deepstack_layers() const;
 
   [[nodiscard]] const std::vector<NamedTensor>& published() const { return published_; }
   // Returns the same tensors under llama.cpp's names, which the families share.

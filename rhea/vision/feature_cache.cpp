@@ -81,7 +81,7 @@ at::Tensor FeatureCache::features(const TiledPicture& picture, at::Device device
     return *uploaded;
   }
   const std::filesystem::path path = path_of(picture, device);
-  at::Tensor features = read_features(path, weights().output_dim());
+  at::Tensor features = read_features(path, weights().output_dim() * (1 + std::ssize(weights().deepstack_layers())));
   if (!features.defined()) {
     features = encode(picture, stored_picture_bytes(picture.picture), device);
     write_features(path, features);

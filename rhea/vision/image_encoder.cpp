@@ -21,6 +21,7 @@
 #include <c10/core/GradMode.h>
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <cmath>
 
 namespace rhea {
@@ -106,16 +107,26 @@ at::Tensor ImageEncoder::encode_view(const at::Tensor& pixels) const {
   const std::int64_t rows = pixels.size(0) / shape.patch_pixels;
   const std::int64_t columns = pixels.size(1) / shape.patch_pixels;
   const at::Tensor angles = stored_->has_tiles() ? at::Tensor() : patch_angles(shape, rows, columns).to(device_);
+  const auto merged = [&, side = shape.merged_patches](const at::Tensor& patches) {
+    return patches.view({rows / side, side, columns / side, side * shape.dim})
+        .transpose(1, 2)
+        .reshape({-1, side * side * shape.dim});
+  };
+  const std::vector<std::int64_t> deepstack = stored_->deepstack_layers();
+  std::vector<at::Tensor> levels(1);
   at::Tensor x = embed(pixels, rows, columns);
   for (std::int64_t i = 0; i < shape.layers; ++i) {
     const std::string layer = fmt::format("v.blk.{}.", i);
     x += attend(norm(x, layer + "ln1"), layer, angles);
     x += linear(ops::gelu_tanh(linear(norm(x, layer + "ln2"), layer + "ffn_up")).tensor, layer + "ffn_down");
+    if (std::ranges::binary_search(deepstack, i)) {
+      const std::string merger = fmt::format("v.deepstack.{}.", i);
+      levels.push_back(linear(at::gelu(linear(norm(merged(x), merger + "norm"), merger + "fc1")), merger + "fc2"));
+    }
   }
-  const std::int64_t side = shape.merged_patches;
-  const at::Tensor blocks = norm(x, "v.post_ln").view({rows / side, side, columns / side, side * shape.dim}).transpose(1, 2);
-  const at::Tensor merged = blocks.reshape({-1, side * side * shape.dim});
-  return stored_->has_tiles() ? linear(merged, "mm.model.fc") : linear(at::gelu(linear(merged, "mm.0")), "mm.2");
+  const at::Tensor last = merged(norm(x, "v.post_ln"));
+  levels.front() = stored_->has_tiles() ? linear(last, "mm.model.fc") : linear(at::gelu(linear(last, "mm.0")), "mm.2");
+  return at::cat(levels, 1);
 }
 
 at::Tensor ImageEncoder::embed(const at::Tensor& pixels, std::int64_t rows, std::int64_t columns) const {

@@ -1,4 +1,4 @@
-// A frozen vision transformer with its connector: SmolVLM's SigLIP, or that of Qwen3.5.
+// A frozen vision transformer with its connector: SmolVLM's SigLIP, or that of Qwen3-VL and Qwen3.5.
 #pragma once
 
 #include "rhea/data/pictures/picture_codec.h"
@@ -15,7 +15,7 @@ class ImageEncoder {
   // The weights must outlive it.
   ImageEncoder(const EncoderWeights& weights, at::Device device);
 
-  // Returns [tokens, the decoder's dim] fp32 on the host.
+  // Returns what PictureFeatures::features() does.
   [[nodiscard]] at::Tensor encode(const Pixels& pixels, const TiledPicture& picture) const;
 
  private:

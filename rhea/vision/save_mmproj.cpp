@@ -34,6 +34,11 @@ void add_encoder_keys(GgufWriter& writer, const EncoderWeights& weights, const I
     writer.add("clip.projector_type", "qwen3vl_merger");
     add_count("image_size", std::llround(std::sqrt(weights.tensor("v.position_embd.weight").size(0))) * shape.patch_pixels);
     add_count("spatial_merge_size", shape.merged_patches);
+    std::vector<bool> has_merger(shape.layers);
+    for (const std::int64_t layer : weights.deepstack_layers()) {
+      has_merger[layer] = true;
+    }
+    writer.add("clip.vision.is_deepstack_layers", has_merger);
   }
 }
 

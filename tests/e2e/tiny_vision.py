@@ -1,4 +1,4 @@
-"""Tiny random SmolVLM and Qwen3.5 models with their published layouts and chat templates, and pictures to fine-tune them on."""
+"""Tiny random SmolVLM, Qwen3-VL and Qwen3.5 models with their published layouts and chat templates, and pictures for them."""
 
 import base64
 import csv
@@ -83,6 +83,15 @@ def qwen_config(folder, text):
     }
 
 
+def qwen3_vl_config(folder, text):
+    config = qwen_config(folder, text)
+    (folder / "chat_template.jinja").write_text((TEMPLATES / "qwen3_vl.jinja").read_text())
+    rope = {"rope_type": "default", "rope_theta": 100.0, "mrope_section": [10, 4, 2], "mrope_interleaved": True}
+    config["text_config"] = text | {"num_hidden_layers": 3, "head_dim": 32, "rope_parameters": rope, "eos_token_id": 2}
+    config["vision_config"] |= {"depth": 4, "deepstack_visual_indexes": [1, 2]}
+    return config | {"model_type": "qwen3_vl"}
+
+
 def make_vision_base(folder, family="smolvlm", dim=64):
     import torch
     from transformers import AutoConfig, AutoModelForImageTextToText
@@ -92,7 +101,7 @@ def make_vision_base(folder, family="smolvlm", dim=64):
     text = {"vocab_size": len(SPECIAL) + 257, "hidden_size": dim, "intermediate_size": dim, "num_hidden_layers": 2}
     text |= {"num_attention_heads": 2, "num_key_value_heads": 2, "max_position_embeddings": 1024, "pad_token_id": 0}
     torch.manual_seed(0)
-    config = smolvlm_config(folder, text) if family == "smolvlm" else qwen_config(folder, text)
+    config = {"smolvlm": smolvlm_config, "qwen": qwen_config, "qwen3_vl": qwen3_vl_config}[family](folder, text)
     model = AutoModelForImageTextToText.from_config(AutoConfig.for_model(**config))
     for name, parameter in model.named_parameters():  # so that every bias, norm and position matters
         parameter.data += torch.randn_like(parameter) * (0.3 if "embed_tokens" in name or "lm_head" in name else 0.1)

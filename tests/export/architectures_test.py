@@ -4,6 +4,7 @@ transformers, PEFT and llama.cpp are the oracles. The weights are random, so eve
 CI runs three families; the long test runs all.
 """
 
+import gguf
 import pytest
 import torch
 from common import ONE_THREAD, chat, export, finetune, post, require, rhea
@@ -11,6 +12,7 @@ from family_models import AutoModelForCausalLM
 from llama_cpp import start
 from peft import PeftModel
 from program import LONG, losses
+from safetensors.numpy import load_file
 from server import TEXT, serve
 from tiny_models import FAMILIES, write_model
 
@@ -21,7 +23,7 @@ CHATS = [chat("Write code.", "def f():\n    return 1"), chat("And now?", "Done."
 TOKENS = [7 + i * 37 % 250 for i in range(45)]
 FULL = ["adapter.kind=none", "optimizer.lr=1e-3", "training.seq_len=128", "training.global_batch_size=2", "metrics.log_freq=1"]
 UNSUPPORTED = dict(gemma4="tensor pipeline context", gemma4_large="tensor", gemma4_moe="tensor", olmoe="tensor") | dict.fromkeys(
-    ["lfm2", "lfm2_moe", "qwen3_5", "qwen3_5_moe"], "tensor context"
+    ["lfm2", "lfm2_moe", "qwen3_5", "qwen3_5_moe", "qwen3_next"], "tensor context"
 )
 # fp32 sums in another order. llama.cpp also reads GELU from a table in fp16.
 TOLERANCE, GELU_TOLERANCE = 2e-4, 2e-2
@@ -70,11 +72,11 @@ def check_gguf(family, folder):
     require_close(logprobs(load(folder / "back")), expected, "the GGUF file as a Hugging Face folder")
 
 
-def check_lora(family, folder):
+def check_lora(family, folder, *settings):
     """The adapter must mean the same in PEFT and llama.cpp, whichever order the base model's heads have."""
     for base, in_transformers in (("base", "base"), ("base.gguf", "back")):
         run = folder / f"lora-{base.replace('.', '-')}"
-        finetune(folder / base, CHATS, run, steps=3)
+        finetune(folder / base, CHATS, run, *settings, steps=3)
         expected = logprobs(load(folder / in_transformers, run / "adapter"))
         require((expected - logprobs(load(folder / "base"))).abs().max() > 0.1, "the adapter changes nothing")
         require_close(served_logprobs(run / "adapter"), of_tokens(expected), f"rhea serve of the adapter on {base}")
@@ -144,3 +146,32 @@ ARCHITECTURES = [name for name, family in FAMILIES.items() if family.weights]
 @pytest.mark.parametrize("name", ARCHITECTURES if LONG else ["qwen3_5", "mixtral", "deepseek_v3"])
 def test_architecture(tmp_path, name):
     check_family(FAMILIES[name], tmp_path / name)
+
+
+def with_one_input_projection(folder):
+    """Returns the GGUF file as llama.cpp's first converter wrote it, with in_proj_qkvz as it is."""
+    weights = load_file(folder / "base/model.safetensors")
+    reader, writer = gguf.GGUFReader(folder / "base.gguf"), gguf.GGUFWriter(folder / "first.gguf", "qwen3next")
+    for name, field in reader.fields.items():
+        if not name.startswith("GGUF.") and name != "general.architecture":
+            writer.add_key_value(name, field.contents(), field.types[0], field.types[-1] if len(field.types) > 1 else None)
+    for tensor in reader.tensors:
+        if tensor.name.endswith("attn_qkv.weight"):
+            layer = tensor.name.split(".")[1]
+            writer.add_tensor(f"blk.{layer}.ssm_in.weight", weights[f"model.layers.{layer}.linear_attn.in_proj_qkvz.weight"])
+        elif not tensor.name.endswith("attn_gate.weight"):
+            writer.add_tensor(tensor.name, tensor.data)
+    writer.write_header_to_file()
+    writer.write_kv_data_to_file()
+    writer.write_tensors_to_file()
+    writer.close()
+    return folder / "first.gguf"
+
+
+def test_the_fused_projections_of_qwen3_next(tmp_path):
+    family = FAMILIES["qwen3_next"]
+    write_model(family, tmp_path / "base")
+    check_gguf(family, tmp_path)
+    expected = of_tokens(logprobs(load(tmp_path / "base")))
+    require_close(served_logprobs(with_one_input_projection(tmp_path)), expected, "rhea serve of a file with ssm_in")
+    check_lora(family, tmp_path, "adapter.targets=in_proj_qkvz,in_proj_ba,out_proj")

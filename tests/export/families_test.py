@@ -17,7 +17,7 @@ SYSTEM = "Be brief."
 TURNS = ["Write code.", "def f():\n    return 1", "And now?", "Done."]
 CHATS = [chat(*TURNS[:count], system=system) for system in (None, SYSTEM) for count in (2, 4)]
 MAX_TOKENS = 40
-ONLY_IN_LONG_TEST = ("granite", "granite4", "ministral3", "gemma4_large", "mixtral", "olmoe", "glm4_moe")
+ONLY_IN_LONG_TEST = ("granite", "granite4", "ministral3", "gemma4_large", "mixtral", "olmoe", "glm4_moe", "qwen3_next")
 
 
 def trained_chats(family):

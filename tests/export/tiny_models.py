@@ -270,7 +270,7 @@ FAMILIES |= {
 }
 FAMILIES |= {"qwen3_5_moe": like("qwen3_5", "qwen35moe", "qwen3_5_moe"), "lfm2_moe": like("lfm2", "lfm2moe", "lfm2_moe")}
 FAMILIES |= {name: like("qwen3", "deepseek2", name) for name in ("deepseek_v2", "deepseek_v3", "glm4_moe_lite")}
-FAMILIES["glm4_moe"] = like("qwen3", "glm4moe", "glm4_moe")
+FAMILIES |= {"glm4_moe": like("qwen3", "glm4moe", "glm4_moe"), "qwen3_next": like("qwen3", "qwen3next", "qwen3_next")}
 FAMILIES["deepseek_v2"].config["q_lora_rank"] = 64  # Ollama knows a model without it only by V2-Lite's number of layers
 
 

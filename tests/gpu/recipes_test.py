@@ -49,7 +49,7 @@ def test_the_lists_are_those_of_the_program_and_the_manual():
     assert sorted(cases.listed_recipes()) == sorted(cases.RECIPES)
     documented = re.findall(r"^\|[^|]+\|([^|]+)\|", (ROOT / "docs/models.md").read_text().partition("\n## ")[0], re.MULTILINE)
     multimodal = {"mistral3", "idefics3", "qwen3_5", "qwen3_5_moe", "gemma3", "gemma4", "model_type"}
-    multimodal |= {"gemma4_unified", "qwen2_5_vl", "qwen3_vl"}
+    multimodal |= {"gemma4_unified", "qwen2_5_vl", "qwen3_vl", "kimi_k2"}
     assert set(re.findall(r"`(\w+)`", " ".join(documented))) - multimodal == set(cases.family_types())
 
 

@@ -1,20 +1,25 @@
-"""FP8 folders, the text parts of multimodal models and further GGUF types open as their own libraries read them."""
+"""FP8 folders, Kimi K2, the text parts of multimodal models and further GGUF types open as their own libraries read them."""
 
+import base64
 import contextlib
 import json
+import random
 import shutil
+import subprocess
 from pathlib import Path
 
 import gguf
 import numpy as np
 import pytest
+import tiktoken
 import torch
 from family_models import make_model
-from program import rhea
+from large_models_test import peak_private_bytes
+from program import BIN, rhea
 from safetensors.torch import load_file, save_file
 from tiny_base import make_base, require_error, write_chats
 from tokenizers import Tokenizer
-from transformers import AutoConfig, AutoModelForCausalLM, AutoModelForImageTextToText
+from transformers import AutoConfig, AutoModelForCausalLM, AutoModelForImageTextToText, AutoTokenizer
 
 torch.set_num_threads(1)
 PROMPT = "The tide is high at noon."
@@ -64,9 +69,13 @@ def rhea_loss(folder):
 
 
 def reference_loss(model):
-    tokenizer = Tokenizer.from_file(f"{model.name_or_path or 'tiny'}/tokenizer.json")
-    end = tokenizer.token_to_id(json.loads(Path("tiny/tokenizer_config.json").read_text())["eos_token"])
-    tokens = torch.tensor([end, *tokenizer.encode(PROMPT).ids])
+    folder = model.name_or_path or "tiny"
+    tokenizer = Tokenizer.from_file(f"{folder}/tokenizer.json")
+    end = tokenizer.token_to_id(json.loads(Path(folder, "tokenizer_config.json").read_text())["eos_token"])
+    return loss_of(model, torch.tensor([end, *tokenizer.encode(PROMPT).ids]))
+
+
+def loss_of(model, tokens):
     with torch.no_grad():
         return torch.nn.functional.cross_entropy(model(input_ids=tokens[None, :-1]).logits[0], tokens[1:]).item()
 
@@ -102,6 +111,8 @@ def test_the_text_part(model_type):
     tune_and_export("model", AutoModelForImageTextToText)
     rhea("export", "run", "tuned.gguf", "--type", "F32")
     assert rhea_loss("tuned.gguf") == pytest.approx(rhea_loss("tuned"), rel=1e-4)
+    rhea("export", "tuned.gguf", "text", "--type", "F32")
+    assert rhea_loss("tuned") == pytest.approx(reference_loss(AutoModelForCausalLM.from_pretrained("text")), rel=1e-4)
 
 
 def write_fp8(block):
@@ -131,6 +142,88 @@ def test_fp8(family, block):
     edit_config("fp8", lambda config: config | dict(quantization_config=dict(quant_method="fp8", weight_block_size=[8, 8])))
     if block:
         require_error(rhea("generate", "fp8", "Hi", check=False), "do not fit blocks of 8 by 8")
+
+
+def test_a_frozen_fp8_base_is_never_expanded_whole():
+    """Q8_0 has 1.06 bytes per weight, and bf16 has 2. A model of one layer shows what the program needs besides."""
+    peaks, weights = [], []
+    for layers in 1, 16:
+        sizes = dict(hidden_size=512, num_hidden_layers=layers, num_experts=4, moe_intermediate_size=512, num_experts_per_tok=1)
+        config = AutoConfig.for_model("qwen3_moe", **TEXT | sizes)
+        model = AutoModelForCausalLM.from_config(config)
+        save(model, "model")
+        shutil.rmtree("fp8", ignore_errors=True)
+        write_fp8([128, 128])
+        steps = ["training.steps=1", "training.seq_len=64", "training.global_batch_size=1", "validation.enable=false"]
+        settings = ["model.quantize=q8_0", "adapter.rank=1", "activation_checkpoint.mode=full", f"job.dump_folder=run{layers}"]
+        peaks.append(peak_private_bytes("finetune", "fp8", "chats.jsonl", *steps, *settings))
+        weights.append(model.num_parameters())
+    assert (peaks[1] - peaks[0]) / (weights[1] - weights[0]) < 1.5
+
+
+UPPER, LOWER = r"[\p{Lu}\p{Lt}\p{Lm}\p{Lo}\p{M}&&[^\p{Han}]]", r"[\p{Ll}\p{Lm}\p{Lo}\p{M}&&[^\p{Han}]]"
+WORDS = [
+    rf"[^\r\n\p{{L}}\p{{N}}]?{letters}(?i:'s|'t|'re|'ve|'m|'ll|'d)?" for letters in (f"{UPPER}*{LOWER}+", f"{UPPER}+{LOWER}*")
+]
+KIMI_PATTERN = "|".join([r"[\p{Han}]+", *WORDS, r"\p{N}{1,3}| ?[^\s\p{L}\p{N}]+[\r\n]*|\s*[\r\n]+|\s+(?!\S)|\s+"])
+KIMI_TOKENS = {
+    0: "[BOS]",
+    1: "[EOS]",
+    2: "<|im_end|>",
+    3: "<|im_user|>",
+    4: "<|im_assistant|>",
+    17: "<|im_middle|>",
+    255: "[PAD]",
+}
+KIMI_TEMPLATE = (
+    "{% for m in messages %}<|im_{{ m.role }}|>{{ m.role }}<|im_middle|>{{ m.content }}<|im_end|>{% endfor %}"
+    "{% if add_generation_prompt %}<|im_assistant|>assistant<|im_middle|>{% endif %}"
+)
+CHARACTERS = "你好。々aAsǅの\u0301'1 \n"
+
+
+def write_kimi_tokenizer(folder):
+    """Returns tiktoken's reading of it. Each pair of characters is a token, so that any other border gives other ids."""
+    texts = [(a + b).encode() for a in ["", *CHARACTERS] for b in CHARACTERS]
+    tokens = [bytes([byte]) for byte in range(256)] + [text[:end] for text in texts[: len(CHARACTERS)] for end in (2, 3)] + texts
+    ranks = {token: rank for rank, token in enumerate(dict.fromkeys(tokens))}
+    Path(folder, "tiktoken.model").write_text(
+        "".join(f"{base64.b64encode(token).decode()} {rank}\n" for token, rank in ranks.items())
+    )
+    config = dict(tokenizer_class="TikTokenTokenizer", auto_map=dict(AutoTokenizer=["tokenization_kimi.TikTokenTokenizer", None]))
+    config["added_tokens_decoder"] = {len(ranks) + i: dict(content=token, special=True) for i, token in KIMI_TOKENS.items()}
+    config |= dict(
+        bos_token="[BOS]", eos_token="[EOS]", pad_token="[PAD]", model_max_length=int(1e30), chat_template=KIMI_TEMPLATE
+    )
+    Path(folder, "tokenizer_config.json").write_text(json.dumps(config))
+    Path(folder, "tokenizer.json").unlink()
+    special = {KIMI_TOKENS.get(i, f"<|reserved_token_{len(ranks) + i}|>"): len(ranks) + i for i in range(256)}
+    return tiktoken.Encoding("kimi", pat_str=KIMI_PATTERN, mergeable_ranks=ranks, special_tokens=special)
+
+
+def test_kimi_k2():
+    """As published: in FP8, with its own model_type, Python files for transformers, and a tiktoken file."""
+    yarn = dict(type="yarn", factor=32.0, original_max_position_embeddings=32, beta_fast=1.0, beta_slow=1.0)
+    yarn |= dict(mscale=1.0, mscale_all_dim=1.0)
+    sizes = dict(vocab_size=768, n_group=1, topk_group=1, routed_scaling_factor=2.827)
+    save(make_model("deepseek_v3", **sizes, rope_parameters=yarn | dict(rope_type="yarn", rope_theta=5e4)), "model")
+    write_fp8([128, 128])
+    own = dict(model_type="kimi_k2", auto_map=dict(AutoConfig="configuration_deepseek.DeepseekV3Config"))
+    edit_config("fp8", lambda config: config | own | dict(rope_parameters=None, rope_scaling=yarn, rope_theta=5e4))
+    encoding = write_kimi_tokenizer("fp8")
+    tokens = torch.tensor([encoding.encode_single_token("[EOS]"), *encoding.encode(PROMPT)])
+    assert rhea_loss("fp8") == pytest.approx(loss_of(AutoModelForCausalLM.from_pretrained("model"), tokens), rel=1e-5)
+
+    tune_and_export("fp8", AutoModelForCausalLM)
+    rhea("export", "run", "tuned.gguf", "--type", "F32")
+    rhea("export", "fp8", "expanded")
+    text = "".join(random.Random(0).choices([*CHARACTERS, "[BOS]", "<|im_end|>"], k=3000))
+    expected = encoding.encode(text, allowed_special="all")
+    for folder in "tuned", "expanded":
+        assert AutoTokenizer.from_pretrained(folder).encode(text) == expected
+    for model in "fp8", "tuned.gguf":
+        line = subprocess.check_output([BIN / "tokenizer_runner", model], input=json.dumps(text) + "\n", text=True)
+        assert json.loads(line)["ids"] == expected
 
 
 def random_blocks(kind, shape):

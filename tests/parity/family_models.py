@@ -124,6 +124,17 @@ MODELS = {
         "qwen3_5_moe_text",
         dict(QWEN3_5, num_experts=8, num_experts_per_tok=3, moe_intermediate_size=32, shared_expert_intermediate_size=96),
     ),
+    "qwen3_next": (
+        "qwen3_next",
+        dict(
+            QWEN3_5,
+            rope_parameters=dict(rope_type="default", rope_theta=1e4, partial_rotary_factor=0.25),
+            num_experts=8,
+            num_experts_per_tok=3,
+            moe_intermediate_size=32,
+            shared_expert_intermediate_size=64,
+        ),
+    ),
     "lfm2_moe": (
         "lfm2_moe",
         dict(
@@ -165,7 +176,7 @@ def text_options(name, **overrides):
 
 def randomize(model):
     """Makes every weight matter: no norm is one, and the delta nets remember for a few to many tokens."""
-    offset = 0 if "qwen3_5" in model.config.model_type else 1
+    offset = 0 if model.config.model_type.startswith(("qwen3_5", "qwen3_next")) else 1
     with torch.no_grad():
         for name, tensor in model.state_dict().items():
             noise = torch.randn(tensor.shape)

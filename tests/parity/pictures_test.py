@@ -113,7 +113,9 @@ def feature_error(model, folder, image):
     """Returns the relative distance from transformers' features to the nearest ones in Rhea's cache."""
     inputs = inputs_of(folder, [{"role": "user", "content": [{"type": "image"}]}], [image])
     pixels = {name: inputs[name] for name in ("pixel_values", "image_grid_thw") if name in inputs}
-    expected = torch.cat(list(model.model.get_image_features(**pixels).pooler_output)).flatten().numpy()
+    features = model.model.get_image_features(**pixels)
+    levels = [features.pooler_output, *(features.get("deepstack_features") or [])]
+    expected = torch.cat([torch.cat(list(level)) for level in levels], 1).flatten().numpy()
     distances = [np.linalg.norm(found - expected) for found in cached_features("cache") if found.shape == expected.shape]
     return min(distances) / np.linalg.norm(expected)
 
@@ -134,7 +136,7 @@ def check_step(base, chats, tolerance, *settings):
             assert torch.equal(parameter, stepped[name]), name
 
 
-@pytest.mark.parametrize(("family", "tokens"), [("smolvlm", 0), ("smolvlm", 40), ("qwen", 0), ("qwen", 16)])
+@pytest.mark.parametrize(("family", "tokens"), [("smolvlm", 0), ("smolvlm", 40), ("qwen", 0), ("qwen", 16), ("qwen3_vl", 0)])
 def test_features_loss_and_gradients(family, tokens):
     """The tolerance is that of fp32 sums in another order."""
     check_step(make_vision_base("base", family), mixed_chats(), 2e-5, f"model.image_tokens={tokens}")
@@ -200,7 +202,7 @@ def greedy_response(model, folder, chat):
     return AutoTokenizer.from_pretrained(folder).decode(ids, skip_special_tokens=True).strip()
 
 
-@pytest.mark.parametrize("family", FAMILIES)
+@pytest.mark.parametrize("family", [*FAMILIES, pytest.param("qwen3_vl", marks=pytest.mark.long)])
 def test_peft_and_the_export_respond_as_rhea(family):
     chats = mixed_chats()
     train(make_vision_base("base", family), write_rows("chats.jsonl", chats), "run", "training.steps=80", "optimizer.lr=5e-3")
@@ -225,7 +227,7 @@ def served_logprobs(reply):
     return [token["logprob"] for token in reply["choices"][0]["logprobs"]["content"]]
 
 
-@pytest.mark.parametrize("family", FAMILIES)
+@pytest.mark.parametrize("family", [*FAMILIES, "qwen3_vl"])
 def test_decoding_goes_on_at_the_right_positions(family):
     """A base model is tiled as its published processor says."""
     picture = write_picture("a.png", size=(90, 41))
@@ -271,8 +273,9 @@ def ask_llama_cpp(family):
     return request, llama_cpp.start("model.gguf", context=512, mmproj="mmproj-model.gguf").handle_chat_completions(request)
 
 
-def test_llama_cpp_shows_qwen_the_same_picture():
-    request, reply = ask_llama_cpp("qwen")
+@pytest.mark.parametrize("family", ["qwen", "qwen3_vl"])
+def test_llama_cpp_shows_qwen_the_same_picture(family):
+    request, reply = ask_llama_cpp(family)
     with serve("run") as server:
         expected = server.call("/v1/chat/completions", request)
     assert reply["usage"]["prompt_tokens"] == expected["usage"]["prompt_tokens"]

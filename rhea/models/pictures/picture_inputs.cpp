@@ -80,13 +80,28 @@ std::int32_t PassPictures::add(std::int32_t token, const SequencePictures& seque
   return first_id->second + row;
 }
 
+// Tokens of text get the first row.
+at::Tensor PassPictures::level_at(std::int64_t level, const at::Tensor& like, const at::Tensor& tokens) const {
+  std::vector<at::Tensor> parts;
+  for (const at::Tensor& levels : features_) {
+    parts.push_back(levels.narrow(1, level * like.size(-1), like.size(-1)));
+  }
+  const at::Tensor all = ops::to_device(at::cat(parts).to(like.scalar_type()), like.device());
+  return all.index_select(0, (tokens.flatten() - kPictureToken).clamp_min(0)).view(like.sizes());
+}
+
 at::Tensor PassPictures::insert_features(const at::Tensor& embeddings, const at::Tensor& tokens) const {
   if (features_.empty()) {
     return embeddings;
   }
-  const at::Tensor all = ops::to_device(at::cat(features_).to(embeddings.scalar_type()), embeddings.device());
-  const at::Tensor rows = all.index_select(0, (tokens.flatten() - kPictureToken).clamp_min(0)).view(embeddings.sizes());
-  return at::where(tokens.ge(kPictureToken).unsqueeze(-1), rows, embeddings);
+  return at::where(tokens.ge(kPictureToken).unsqueeze(-1), level_at(0, embeddings, tokens), embeddings);
+}
+
+at::Tensor PassPictures::add_deepstack(std::int64_t layer, const at::Tensor& output, const at::Tensor& tokens) const {
+  if (features_.empty() || layer + 1 >= features_.front().size(1) / output.size(-1)) {
+    return output;
+  }
+  return output + (level_at(layer + 1, output, tokens) * tokens.ge(kPictureToken).unsqueeze(-1));
 }
 
 at::Tensor PassPictures::gather_rope(const at::Tensor& table) const {

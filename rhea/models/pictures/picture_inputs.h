@@ -20,7 +20,8 @@ using RopePosition = std::array<std::int64_t, 3>;
 class PictureFeatures {
  public:
   virtual ~PictureFeatures() = default;
-  // Returns [tokens, dim] fp32 on the host. `device` computes what is not cached.
+  // Returns [tokens, levels * dim] fp32 on the host. Level 0 replaces the embeddings, and each further one is added to the output
+  // of one of the first layers (DeepStack). `device` computes what is not cached.
   virtual at::Tensor features(const TiledPicture& picture, at::Device device) = 0;
   // Fills the cache ahead of the model's passes, which show no progress. Returns early if the program is asked to stop.
   virtual void prepare(const std::set<TiledPicture>& pictures, at::Device device,
@@ -68,10 +69,14 @@ class PassPictures {
 
   // Returns the embeddings [batch, seq, dim] with the features at the pictures' ids among `tokens`.
   [[nodiscard]] at::Tensor insert_features(const at::Tensor& embeddings, const at::Tensor& tokens) const;
+  // Returns the output of a layer, with the pictures' level for that layer added if they have one.
+  [[nodiscard]] at::Tensor add_deepstack(std::int64_t layer, const at::Tensor& output, const at::Tensor& tokens) const;
   // Returns a row for each token of the pass, from a table [positions, frequencies] of RoPE.
   [[nodiscard]] at::Tensor gather_rope(const at::Tensor& table) const;
 
  private:
+  [[nodiscard]] at::Tensor level_at(std::int64_t level, const at::Tensor& like, const at::Tensor& tokens) const;
+
   std::map<TiledPicture, std::int32_t> first_ids_;
   std::int32_t next_id_ = kPictureToken;
   std::vector<at::Tensor> features_;

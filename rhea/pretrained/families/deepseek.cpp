@@ -1,6 +1,6 @@
 // DeepSeek-V2 and V3, and GLM-4.7-Flash: latent attention, and experts beside a shared one after some dense layers. V2's router
 // has a softmax. V3's has a sigmoid and a bias for the choice, and GLM computes what V3 does. llama.cpp calls them all deepseek2.
-// GLM-4.5 has V3's experts and ordinary attention.
+// Kimi K2 is V3 in other sizes. GLM-4.5 has V3's experts and ordinary attention.
 #include "rhea/pretrained/gguf/gguf_decoder.h"
 #include "rhea/pretrained/hf/decoder_config.h"
 
@@ -369,6 +369,7 @@ Family deepseek_v3_family() {
   family.hf.class_name = "DeepseekV3ForCausalLM";
   family.hf.read = decoder_from_config(read_v3, kV3Defaults);
   family.hf.write = decoder_to_config(write_deepseek);
+  family.hf.other_type = "kimi_k2";
   family.gguf.claims = [](GgufKeys& keys) { return keys.architecture() == "deepseek2" && has_gguf_choice_bias(keys); };
   family.matches = decoder_with([](const DecoderArgs& args) { return args.latent.kv_rank > 0 && args.moe.has_choice_bias; });
   return family;
@@ -380,6 +381,7 @@ Family glm4_moe_lite_family() {
   family.hf.class_name = "Glm4MoeLiteForCausalLM";
   family.hf.read = decoder_from_config(read_glm, kGlmDefaults);
   family.hf.write = decoder_to_config(write_glm);
+  family.hf.other_type = {};
   family.gguf.read = nullptr;
   family.matches = nullptr;
   return family;

@@ -11,6 +11,7 @@
   ROW(glm4_moe_family) \
   ROW(gpt_oss_family) \
   ROW(qwen3_5_moe_family) \
+  ROW(qwen3_next_family) \
   ROW(lfm2_moe_family) \
   ROW(granite_moe_family) \
   ROW(mixtral_family) \

@@ -2,6 +2,7 @@
 // Qwen2.5-VL and Qwen3-VL compute the same.
 #include "rhea/pretrained/gguf/gguf_decoder.h"
 #include "rhea/pretrained/hf/decoder_config.h"
+#include "rhea/vision/encoder_weights.h"
 
 #include <nlohmann/json.hpp>
 
@@ -73,8 +74,26 @@ void read_gguf_qwen3(GgufKeys& /*keys*/, DecoderArgs& args) {
   args.qk_norm = QkNorm::kEachHead;
 }
 
-// Its GGUF file is that of a text model.
+void read_gguf_qwen3vl(GgufKeys& keys, DecoderArgs& args) {
+  read_gguf_qwen3(keys, args);
+  ignore_encoders(keys);
+  ignore_rope_sections(keys);
+  keys.ignore("n_deepstack_layers");
+}
+
+// A model without its encoder gets what all published sizes have, so that their encoders fit it.
+void add_qwen3vl(const ArchitectureWriter& out, const DecoderArgs& args) {
+  const std::int64_t spatial = args.head_dim * 5 / 32;
+  add_rope_sections(out, {(args.head_dim / 2) - (2 * spatial), spatial, spatial});
+  out.count("n_deepstack_layers", out.encoder != nullptr ? std::ssize(out.encoder->deepstack_layers()) : 3);
+}
+
+// Without its encoder, it is written as the text model, since transformers has no class for the text part alone.
 Family as_text_part(Family family, std::string_view text_type, ConfigReader read) {
+  family.hf.write = [write = family.hf.write, type = family.model_type](const ModelArgs& args, nlohmann::ordered_json& config) {
+    write(args, config);
+    config["model_type"] = type;
+  };
   family.model_type = text_type;
   family.hf.read = std::move(read);
   family.hf.is_unused = [](std::string_view name, const ModelArgs&) {
@@ -114,6 +133,8 @@ Family qwen2_5_vl_family() {
 Family qwen3_vl_family() {
   Family family = as_text_part(qwen3_family(), "qwen3_vl_text", decoder_from_config(read_qwen3, kQwen3VlDefaults));
   family.hf.multimodal_type = "qwen3_vl";
+  family.hf.has_image_encoder = true;
+  family.gguf = {.architecture = "qwen3vl", .read = decoder_from_gguf(read_gguf_qwen3vl), .write = decoder_to_gguf(add_qwen3vl)};
   return family;
 }
 

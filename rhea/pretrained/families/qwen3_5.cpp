@@ -1,4 +1,5 @@
 // Qwen3.5 and Qwen3.6: gated delta nets, with gated attention in some layers. Their mixtures have a gated shared expert.
+// Qwen3-Next computes what those do. Its files fuse the projections of a delta net: see fused_head_order().
 #include "rhea/pretrained/gguf/gguf_decoder.h"
 #include "rhea/pretrained/hf/decoder_config.h"
 
@@ -21,6 +22,16 @@ constexpr DecoderDefaults kQwen35MoeDefaults = {.vocab_size = 248320,
                                                 .dim = 2048,
                                                 .hidden_dim = 512,
                                                 .layers = 40,
+                                                .heads = 16,
+                                                .kv_heads = 2,
+                                                .head_dim = 256,
+                                                .positions = 32768,
+                                                .rotated_part = 0.25};
+
+constexpr DecoderDefaults kQwen3NextDefaults = {.vocab_size = 151936,
+                                                .dim = 2048,
+                                                .hidden_dim = 512,
+                                                .layers = 48,
                                                 .heads = 16,
                                                 .kv_heads = 2,
                                                 .head_dim = 256,
@@ -94,9 +105,7 @@ void read_gguf_qwen35(GgufKeys& keys, DecoderArgs& args) {
   heads.value_dim = keys.count("ssm.inner_size") / heads.value_heads;
   const GgufValue* reordered = keys.find("ssm.v_head_reordered");
   heads.tiled = heads.key_heads != heads.value_heads && (reordered == nullptr || reordered->boolean());
-  for (const char* prefix : {"rope.dimension_sections", "rope.mrope_", "mrope_sections"}) {
-    keys.ignore(prefix);
-  }
+  ignore_rope_sections(keys);
   const GgufValue* listed = keys.find("attention.recurrent_layers");
   const std::vector<bool> is_listed = listed == nullptr ? std::vector<bool>() : layer_flags(*listed, args.layers);
   const auto interval = static_cast<std::size_t>(keys.count("full_attention_interval", 4));
@@ -123,8 +132,8 @@ void add_qwen35(const ArchitectureWriter& out, const DecoderArgs& args) {
   }
   out.count("full_attention_interval", interval);
   const std::int64_t rotated = first_rope(args).rotated;
-  const auto pairs = static_cast<std::int32_t>((rotated > 0 ? rotated : args.head_dim) / 2);
-  out.add("rope.dimension_sections", std::vector<std::int32_t>{(pairs + 2) / 3, (pairs + 1) / 3, pairs / 3, 0});
+  const std::int64_t pairs = (rotated > 0 ? rotated : args.head_dim) / 2;
+  add_rope_sections(out, {(pairs + 2) / 3, (pairs + 1) / 3, pairs / 3});
 }
 
 TensorNames gguf_qwen35_names() {
@@ -142,14 +151,24 @@ TensorNames gguf_qwen35_names() {
   });
 }
 
-void read_qwen3_5_moe(DecoderConfig& config) {
+void read_gated_mixture(DecoderConfig& config, std::int64_t experts, std::int64_t top_k) {
   read_qwen3_5(config);
   DecoderArgs& args = config.args;
   config.keys.expect("norm_topk_prob", "true");
   args.hidden_dim = config.keys.count("shared_expert_intermediate_size", 512);
-  args.moe = read_experts(config.keys, {.experts = 256, .top_k = 8, .normalize = true, .balance_coefficient = 0.001});
+  args.moe = read_experts(config.keys, {.experts = experts, .top_k = top_k, .normalize = true, .balance_coefficient = 0.001});
   args.moe.hidden_dim = config.keys.count("moe_intermediate_size", 512);
   args.moe.shared = SharedExpert::kGated;
+}
+
+void read_qwen3_5_moe(DecoderConfig& config) {
+  read_gated_mixture(config, /*experts=*/256, /*top_k=*/8);
+}
+
+void read_qwen3_next(DecoderConfig& config) {
+  config.keys.expect("decoder_sparse_step", "1");
+  config.keys.expect("mlp_only_layers", "[]");
+  read_gated_mixture(config, /*experts=*/512, /*top_k=*/10);
 }
 
 void write_qwen3_5_moe(const DecoderArgs& args, nlohmann::ordered_json& config) {
@@ -160,11 +179,23 @@ void write_qwen3_5_moe(const DecoderArgs& args, nlohmann::ordered_json& config) 
   config["moe_intermediate_size"] = args.moe.hidden_dim;
 }
 
+void write_qwen3_next(const DecoderArgs& args, nlohmann::ordered_json& config) {
+  write_qwen3_5_moe(args, config);
+  config.erase("rope_parameters");
+  config["partial_rotary_factor"] = 1.0;  // unless write_rope() has another
+  write_rope(args, config);
+}
+
 void read_gguf_qwen35moe(GgufKeys& keys, DecoderArgs& args) {
   read_gguf_qwen35(keys, args);
   read_gguf_experts_beside_mlps(keys, args);
   args.hidden_dim = keys.count("expert_shared_feed_forward_length", args.hidden_dim);
   args.moe.shared = SharedExpert::kGated;
+}
+
+void read_gguf_qwen3next(GgufKeys& keys, DecoderArgs& args) {
+  read_gguf_qwen35moe(keys, args);
+  args.delta_net.tiled = false;
 }
 
 void add_qwen35moe(const ArchitectureWriter& out, const DecoderArgs& args) {
@@ -217,6 +248,25 @@ Family qwen3_5_moe_family() {
                              {"feed_forward.w3", "ffn_up_shexp"},
                              {"moe.shared.router", "ffn_gate_inp_shexp"}});
   family.matches = decoder_with([](const DecoderArgs& args) { return args.moe.shared == SharedExpert::kGated; });
+  return family;
+}
+
+Family qwen3_next_family() {
+  Family family = qwen3_5_moe_family();
+  family.model_type = "qwen3_next";
+  family.hf = {.class_name = "Qwen3NextForCausalLM",
+               .read = decoder_from_config(read_qwen3_next, kQwen3NextDefaults),
+               .write = decoder_to_config(write_qwen3_next),
+               .names = family.hf.names};
+  family.hf.names.prepend({{"delta_net.in_proj_qkv", "linear_attn.in_proj_qkvz"},
+                           {"delta_net.in_proj_z", "linear_attn.in_proj_qkvz"},
+                           {"delta_net.in_proj_b", "linear_attn.in_proj_ba"},
+                           {"delta_net.in_proj_a", "linear_attn.in_proj_ba"}});
+  family.gguf.architecture = "qwen3next";
+  family.gguf.read = decoder_from_gguf(read_gguf_qwen3next, {.has_sizes_per_layer = true});
+  family.gguf.fused = {{"delta_net.in_proj_b", "ssm_ba"}, {"delta_net.in_proj_a", "ssm_ba"}};
+  family.gguf.tiles_value_heads = false;
+  family.matches = nullptr;
   return family;
 }
 

@@ -21,7 +21,8 @@ ModulePart gguf_part(const std::string& layer, const GgufFormat& format, const M
   ModulePart part{.module = name_in_gguf(layer + ".weight", format)};
   if (const auto* decoder = std::get_if<DecoderArgs>(&args)) {
     const bool is_rotated = layer.ends_with("attention.wq") || layer.ends_with("attention.wk");
-    const IndexOrder order = value_head_order(layer, decoder->delta_net, /*to_tiled=*/true);
+    const IndexOrder order = format.tiles_value_heads ? value_head_order(layer, decoder->delta_net, /*to_tiled=*/true)
+                                                      : fused_head_order(part.module, args);
     part.head_dim = is_rotated && format.rope_layout != decoder->rope_layout ? decoder->head_dim : 0;
     part.layout = format.rope_layout;
     part.order = order.index;

@@ -1,6 +1,7 @@
 #include "rhea/pretrained/gguf/gguf_decoder.h"
 
 #include "rhea/pretrained/gguf/gguf_rope.h"
+#include "rhea/vision/encoder_weights.h"
 
 #include <algorithm>
 #include <utility>
@@ -134,6 +135,19 @@ void ignore_encoders(GgufKeys& keys) {
   for (const char* prefix : {"vision", "audio.", "mm.", "image_token", "spatial_merge_size"}) {
     keys.ignore(prefix);
   }
+}
+
+void ignore_rope_sections(GgufKeys& keys) {
+  for (const char* prefix : {"rope.dimension_sections", "rope.mrope_", "mrope_sections"}) {
+    keys.ignore(prefix);
+  }
+}
+
+void add_rope_sections(const ArchitectureWriter& out, const RopeSections& usual) {
+  const RopeSections sections = out.encoder != nullptr ? out.encoder->decoder_rope().value_or(usual) : usual;
+  std::vector<std::int32_t> four(sections.begin(), sections.end());
+  four.push_back(0);
+  out.add("rope.dimension_sections", four);
 }
 
 std::vector<bool> layer_flags(const GgufValue& listed, std::int64_t layers) {

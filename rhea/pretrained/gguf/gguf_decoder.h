@@ -6,6 +6,7 @@
 #include "rhea/pretrained/gguf/gguf_metadata.h"
 #include "rhea/pretrained/layer_kinds.h"
 
+#include <array>
 #include <cstdint>
 #include <optional>
 #include <vector>
@@ -47,6 +48,10 @@ void drop_prediction_blocks(GgufKeys& keys, DecoderArgs& args);
 
 // Accepts the image and audio encoders that Ollama keeps in the same file.
 void ignore_encoders(GgufKeys& keys);
+
+// M-RoPE's sections matter only for pictures. `usual` are written for a model without its image encoder.
+void ignore_rope_sections(GgufKeys& keys);
+void add_rope_sections(const ArchitectureWriter& out, const std::array<std::int64_t, 3>& usual);
 
 // Throws Error unless the list has one flag for each layer.
 std::vector<bool> layer_flags(const GgufValue& listed, std::int64_t layers);

@@ -13,10 +13,13 @@
 
 namespace rhea {
 
+class EncoderWeights;
+
 // Adds keys under the architecture's prefix.
 struct ArchitectureWriter {
   GgufWriter* writer;
   std::string_view architecture;
+  const EncoderWeights* encoder = nullptr;  // that is exported beside the model
 
   template <class Value>
   void add(std::string_view name, const Value& value) const {

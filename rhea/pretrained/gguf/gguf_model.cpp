@@ -7,6 +7,7 @@
 #include "rhea/ops/quantize.h"
 #include "rhea/pretrained/gguf/gguf_family.h"
 #include "rhea/pretrained/gguf/latent_tensors.h"
+#include "rhea/pretrained/gguf/value_head_order.h"
 #include "rhea/pretrained/recorded_prompt.h"
 #include "rhea/tokenizers/gguf/gguf_tokenizer.h"
 
@@ -72,6 +73,13 @@ std::vector<std::pair<std::string, std::int64_t>> shares(const std::string& name
   if (name.find(".attn_qkv.") != std::string::npos && names.ours(name).empty() && rows == q + 2 * kv) {
     return {{renamed("attn_qkv", "attn_q"), q}, {renamed("attn_qkv", "attn_k"), kv}, {renamed("attn_qkv", "attn_v"), kv}};
   }
+  const ops::DeltaHeads& heads = args.delta_net;
+  if (name.find(".ssm_in.") != std::string::npos && rows == heads.qkv_width() + heads.value_width()) {
+    return {{renamed("ssm_in", "attn_qkv"), heads.qkv_width()}, {renamed("ssm_in", "attn_gate"), heads.value_width()}};
+  }
+  if (name.find(".ssm_ba.") != std::string::npos && rows == 2 * heads.value_heads) {
+    return {{renamed("ssm_ba", "ssm_beta"), heads.value_heads}, {renamed("ssm_ba", "ssm_alpha"), heads.value_heads}};
+  }
   const bool has_one_width = std::ranges::all_of(args.kinds, [](const LayerKind& kind) { return kind.hidden_dim == 0; });
   if (name.find(".ffn_up.") != std::string::npos && has_one_width && rows == 2 * hidden) {
     return {{renamed("ffn_up", "ffn_gate"), hidden}, {name, hidden}};
@@ -109,10 +117,11 @@ class GgufWeights : public WeightSource {
       if (decoder != nullptr) {
         parts = shares(name, tensor.shape[0], *decoder, names_);
       }
+      const IndexOrder order = parts.size() > 1 ? fused_head_order(name, args) : IndexOrder();
       std::int64_t row = 0;
       for (const auto& [part, rows] : parts) {
         const std::string ours = names_.ours(part);
-        parts_.emplace(ours.empty() ? part : ours, Part{name, &tensor, row, rows});
+        parts_.emplace(ours.empty() ? part : ours, Part{name, &tensor, row, rows, {}, order});
         row += rows;
       }
     }
@@ -127,13 +136,18 @@ class GgufWeights : public WeightSource {
   }
 
   ops::Weight load(const std::string& name) const override {
-    const auto& [theirs, tensor, first_row, rows, half] = parts_.at(name);
+    const auto& [theirs, tensor, first_row, rows, half, order] = parts_.at(name);
     if (name.ends_with(kLatentExpansion) && !theirs.ends_with("attn_kv_b.weight")) {
       return joined_halves(theirs.substr(0, theirs.size() - kLatentHalves[0].size()));
     }
     const at::ScalarType dtype = dtype_of(tensor->type);
     const bool has_blocks = dtype == at::kByte;
     const std::int64_t row_bytes = static_cast<std::int64_t>(tensor->bytes.size()) / tensor->shape[0];
+    if (order.index.defined()) {
+      const at::Tensor own =
+          order.rows_before(view(tensor->bytes.data(), {tensor->shape[0], row_bytes}, at::kByte), first_row, rows);
+      return has_blocks ? with_kernels(name, own, tensor->type) : ops::Weight(own.view(dtype));
+    }
     const std::byte* data = tensor->bytes.data() + first_row * row_bytes;
     std::vector<std::int64_t> shape = tensor->shape;
     shape[0] = rows;
@@ -168,6 +182,7 @@ class GgufWeights : public WeightSource {
     const GgufTensor* tensor;
     std::int64_t first_row, rows;
     std::optional<int> half = {};  // of each expert's rows, which are then copied
+    IndexOrder order = {};         // of the tensor's rows, which are then copied
   };
 
   void add_fused_experts(const std::string& name, const GgufTensor& tensor) {

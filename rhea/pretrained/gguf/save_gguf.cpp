@@ -18,6 +18,7 @@
 #include "rhea/pretrained/hf/tensor_names.h"
 #include "rhea/pretrained/inference_defaults.h"
 #include "rhea/pretrained/long_rope.h"
+#include "rhea/pretrained/pictures/model_encoder.h"
 #include "rhea/tokenizers/gguf/add_tokenizer.h"
 #include "rhea/tokenizers/tokenizer.h"
 
@@ -53,9 +54,9 @@ at::Tensor values_of(const Parameter& parameter, const ops::Weight& weight) {
 
 // As llama.cpp wants them: heads in its order, and norms with what is added to them. `values` are the parameter's numbers, or
 // the bytes of its blocks.
-at::Tensor in_file_order(const Parameter& parameter, at::Tensor values, const DecoderArgs& args, ops::RopeLayout layout) {
+at::Tensor in_file_order(const Parameter& parameter, at::Tensor values, const DecoderArgs& args, const GgufFormat& format) {
   const c10::NoGradGuard no_grad;
-  const IndexOrder order = value_head_order(parameter.name, args.delta_net, /*to_tiled=*/true);
+  const IndexOrder order = value_head_order(parameter.name, args.delta_net, format.tiles_value_heads);
   if (order.dim == 1) {  // moves whole heads
     const std::int64_t width = args.delta_net.value_dim;
     const at::Tensor heads = order.index.slice(0, 0, std::nullopt, width).floor_divide(width);
@@ -72,13 +73,13 @@ at::Tensor in_file_order(const Parameter& parameter, at::Tensor values, const De
     return values + args.norm_offset;
   }
   const auto& rope = args.kinds.front().rope;
-  return args.rope_layout != layout && is_rotated(parameter.name)
-             ? change_rope_layout(values, args.head_dim, rope ? rope->rotated : 0, layout)
+  return args.rope_layout != format.rope_layout && is_rotated(parameter.name)
+             ? change_rope_layout(values, args.head_dim, rope ? rope->rotated : 0, format.rope_layout)
              : values;
 }
 
 // Puts the parameters that have the same name in the file below each other.
-std::vector<GgufTarget> fused(std::vector<GgufTarget> targets) {
+std::vector<GgufTarget> fused(std::vector<GgufTarget> targets, const ModelArgs& args) {
   std::vector<GgufTarget> result;
   for (GgufTarget& target : targets) {
     const auto before = std::ranges::find(result, target.name, &GgufTarget::name);
@@ -87,7 +88,9 @@ std::vector<GgufTarget> fused(std::vector<GgufTarget> targets) {
       continue;
     }
     before->shape[0] += target.shape[0];
-    before->bytes = [above = before->bytes, below = target.bytes] { return at::cat({above(), below()}); };
+    before->bytes = [above = before->bytes, below = target.bytes, order = fused_head_order(target.name, args)] {
+      return order.apply(at::cat({above(), below()}));
+    };
   }
   return result;
 }
@@ -105,13 +108,13 @@ at::Tensor rounded_bytes(const at::Tensor& values, GgmlType type) {
 }
 
 // Blocks that have the type already are written as they are: they may be calibrated, or trained for.
-at::Tensor bytes_in_file(const Model& model, const Parameter& parameter, const ModelArgs& args, ops::RopeLayout layout,
+at::Tensor bytes_in_file(const Model& model, const Parameter& parameter, const ModelArgs& args, const GgufFormat& format,
                          GgmlType type) {
   const ops::Weight weight = merged_parameter(model, parameter, dtype_in_file(type));
   const bool keeps_blocks = weight.blocks == type;
   at::Tensor values = keeps_blocks ? weight.tensor.cpu() : values_of(parameter, weight);
   if (const auto* decoder = std::get_if<DecoderArgs>(&args)) {
-    values = in_file_order(parameter, values, *decoder, layout);
+    values = in_file_order(parameter, values, *decoder, format);
   }
   if (keeps_blocks) {
     return values.contiguous();
@@ -121,9 +124,7 @@ at::Tensor bytes_in_file(const Model& model, const Parameter& parameter, const M
 
 GgufTarget target_of(const Model& model, const Parameter& parameter, const ModelArgs& args, const GgufFormat& format,
                      GgmlType type) {
-  const auto bytes = [&model, &parameter, &args, layout = format.rope_layout, type] {
-    return bytes_in_file(model, parameter, args, layout, type);
-  };
+  const auto bytes = [&model, &parameter, &args, &format, type] { return bytes_in_file(model, parameter, args, format, type); };
   GgufTarget target{name_in_gguf(parameter.name, format), parameter.shape, type, bytes};
   if (parameter.name.ends_with(".conv.weight")) {
     target.shape = {parameter.shape[0], parameter.shape[2]};
@@ -161,7 +162,7 @@ std::vector<GgufTarget> targets_of(const Model& model, const ModelArgs& args, co
       targets.push_back(target_of(model, parameter, args, format, type));
     }
   }
-  targets = fused(std::move(targets));
+  targets = fused(std::move(targets), args);
   if (const auto* decoder = std::get_if<DecoderArgs>(&args)) {
     for (const auto& [name, factors] : rope_factors(*decoder)) {
       targets.push_back({name, {std::ssize(factors)}, GgmlType::kF32, [factors = factors] { return at::tensor(factors); }});
@@ -229,9 +230,9 @@ ModelArgs exported_args(const Model& model, const Pretrained& source) {
 // Adds the architecture's metadata and returns its tensors, which are F32 unless `types` has them. `model` and `args` must
 // outlive them.
 std::vector<GgufTarget> add_model(GgufWriter& writer, const Model& model, const ModelArgs& args, const GgufFormat& format,
-                                  const TensorTypes& types) {
+                                  const TensorTypes& types, const std::optional<EncoderWeights>& encoder) {
   writer.add("general.architecture", format.architecture);
-  format.write({.writer = &writer, .architecture = format.architecture}, args);
+  format.write({.writer = &writer, .architecture = format.architecture, .encoder = encoder ? &*encoder : nullptr}, args);
   return targets_of(model, args, format, types);
 }
 
@@ -264,7 +265,7 @@ void drop_weights(std::vector<GgufTarget>& targets) {
 void write_trial(const ModelArgs& args, const GgufFormat& format, const std::string& name) {
   const auto model = build_model(args);
   GgufWriter writer;
-  std::vector<GgufTarget> targets = add_model(writer, *model, args, format, {});
+  std::vector<GgufTarget> targets = add_model(writer, *model, args, format, {}, std::nullopt);
   drop_weights(targets);
   const std::unique_ptr<std::FILE, int (*)(std::FILE*)> file(fdopen(memfd_create("gguf", MFD_CLOEXEC), "r"), std::fclose);
   if (!file) {
@@ -308,7 +309,7 @@ void save_gguf(const fs::path& path, const Model& model, const Pretrained& sourc
   const ModelArgs args = exported_args(model, source);
   const GgufFormat& format = gguf_family(source, args).gguf;
   GgufWriter writer;
-  const std::vector<GgufTarget> targets = add_model(writer, model, args, format, types);
+  const std::vector<GgufTarget> targets = add_model(writer, model, args, format, types, exported_encoder(source));
   add_metadata(writer, source, export_prompt(source), args, format, type);
   if (const std::string description = description_json(trained, source); !description.empty()) {
     writer.add(kGgufDescriptionKey, description);

@@ -119,9 +119,9 @@ GgmlType with_small_blocks(GgmlType type) {
 
 // Returns the number of columns that stay together in the file. Blocks must not straddle these, so that a model can compute
 // with the very blocks that are written.
-std::int64_t contiguous_columns(const Parameter& parameter, const ModelArgs& args) {
+std::int64_t contiguous_columns(const Parameter& parameter, const ModelArgs& args, const GgufFormat& format) {
   const auto* decoder = std::get_if<DecoderArgs>(&args);
-  if (decoder != nullptr && value_head_order(parameter.name, decoder->delta_net, /*to_tiled=*/true).dim == 1) {
+  if (decoder != nullptr && value_head_order(parameter.name, decoder->delta_net, format.tiles_value_heads).dim == 1) {
     return decoder->delta_net.value_dim;
   }
   return parameter.name.ends_with(kLatentExpansion) ? 1 : parameter.shape.back();  // half of it is transposed
@@ -171,7 +171,7 @@ TensorTypes gguf_tensor_types(const Pretrained& source, GgmlType type) {
     const std::string name = name_in_gguf(parameter.name, format);
     types[parameter.name] = stays_exact(parameter, name)
                                 ? GgmlType::kF32
-                                : fitting_type(preferred_type(name, traits, type), contiguous_columns(parameter, args));
+                                : fitting_type(preferred_type(name, traits, type), contiguous_columns(parameter, args, format));
   }
   return types;
 }

@@ -21,4 +21,24 @@ IndexOrder value_head_order(std::string_view name, const ops::DeltaHeads& heads,
   return {.dim = is("out_proj") ? 1 : 0, .index = at::cat({at::arange(first, at::kLong), swapped + first})};
 }
 
+IndexOrder fused_head_order(std::string_view name_in_file, const ModelArgs& args) {
+  const auto is = [name_in_file](std::string_view part) { return name_in_file.find(part) != std::string_view::npos; };
+  const bool has_keys = is(".in_proj_qkvz") || is(".ssm_in.");
+  const auto* decoder = std::get_if<DecoderArgs>(&args);
+  if (decoder == nullptr || decoder->delta_net.key_heads == 0 || !(has_keys || is(".in_proj_ba") || is(".ssm_ba."))) {
+    return {};
+  }
+  const ops::DeltaHeads& heads = decoder->delta_net;
+  const std::vector<std::int64_t> widths =
+      has_keys ? std::vector{heads.key_width(), heads.key_width(), heads.value_width(), heads.value_width()}
+               : std::vector{heads.value_heads, heads.value_heads};
+  std::vector<at::Tensor> parts;
+  std::int64_t first = 0;
+  for (const std::int64_t width : widths) {
+    parts.push_back(at::arange(first, first + width, at::kLong).view({heads.key_heads, -1}));
+    first += width;
+  }
+  return {.index = at::cat(parts, 1).flatten()};
+}
+
 }  // namespace rhea

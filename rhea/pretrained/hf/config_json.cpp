@@ -43,11 +43,9 @@ bool has_flat_text_keys(const JsonView& config) {
   }
   std::vector<std::string_view> names;
   for (const Family& family : all_families()) {
-    names.push_back(family.model_type);
-    if (!family.hf.multimodal_type.empty()) {
-      names.push_back(family.hf.multimodal_type);
-    }
+    names.insert(names.end(), {family.model_type, family.hf.multimodal_type, family.hf.other_type});
   }
+  std::erase(names, "");
   config.refuse("models of type \"{}\" are not supported; the supported types are {}", type, fmt::join(names, ", "));
 }
 
@@ -55,8 +53,8 @@ void refuse_quantised(const JsonView& config) {
   if (const auto found = config.find("quantization_config"); found && !found->is_null() && !fp8_block_of(config)) {
     found->refuse(
         "weights that are quantized in a Hugging Face folder are not supported, except FP8; use a GGUF file or the original "
-        "model (unsloth/NAME for unsloth/NAME-bnb-4bit and unsloth/NAME-unsloth-bnb-4bit), which model.quantize=q4_0 "
-        "fine-tunes in 4 bits");
+        "model (ORG/NAME for ORG/NAME-AWQ, ORG/NAME-GPTQ-Int4, ORG/NAME-bnb-4bit and ORG/NAME-unsloth-bnb-4bit), which "
+        "model.quantize=q4_0 fine-tunes in 4 bits");
   }
 }
 

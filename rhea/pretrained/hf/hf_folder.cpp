@@ -8,6 +8,7 @@
 #include "rhea/core/files.h"
 #include "rhea/core/json_view.h"
 #include "rhea/pretrained/end_tokens.h"
+#include "rhea/pretrained/gguf/value_head_order.h"
 #include "rhea/pretrained/hf/block_fp8.h"
 #include "rhea/pretrained/hf/config_json.h"
 #include "rhea/pretrained/hf/interleaved_experts.h"
@@ -146,9 +147,9 @@ TensorRule as_in_files(TensorRule rule, const HfFormat& format, const TensorFile
 
 class HfWeights : public WeightSource {
  public:
-  HfWeights(TensorFiles files, const Model& model, const HfFormat& format, fs::path encoder_folder)
-      : files_(std::move(files)), encoder_folder_(std::move(encoder_folder)) {
-    for (const TensorRule& rule : tensor_rules(model, format)) {
+  HfWeights(TensorFiles files, const ModelArgs& args, const HfFormat& format, fs::path encoder_folder)
+      : files_(std::move(files)), args_(args), encoder_folder_(std::move(encoder_folder)) {
+    for (const TensorRule& rule : tensor_rules(*build_model(args), format)) {
       rules_.emplace(rule.ours, as_in_files(rule, format, files_));
     }
   }
@@ -183,7 +184,7 @@ class HfWeights : public WeightSource {
       return from_interleaved(files_.view(rule.theirs), rule);
     }
     const std::optional<int> half = half_of_fused_experts(name);
-    return half ? half_of_experts(rule, *half) : part_of(files_.view(rule.theirs), rule);
+    return half ? half_of_experts(rule, *half) : own_rows(rule);
   }
 
   std::string name_in_file(const std::string& name) const override {
@@ -194,6 +195,15 @@ class HfWeights : public WeightSource {
   fs::path encoder_folder() const override { return encoder_folder_; }
 
  private:
+  at::Tensor own_rows(const TensorRule& rule) const {
+    const at::Tensor theirs = files_.view(rule.theirs);
+    const IndexOrder order = fused_head_order(rule.theirs, args_);
+    if (order.index.defined() && theirs.dim() == 2 && theirs.size(0) == rule.their_rows) {
+      return order.rows_before(theirs, rule.first_row, rule.shape.front());
+    }
+    return part_of(theirs, rule);
+  }
+
   at::Tensor stacked_experts(const TensorRule& rule) const {
     std::vector<at::Tensor> experts;
     std::vector<StackSlice> slices;
@@ -252,6 +262,7 @@ class HfWeights : public WeightSource {
   }
 
   TensorFiles files_;
+  ModelArgs args_;
   fs::path encoder_folder_;
   std::map<std::string, TensorRule> rules_;  // by our name
   mutable std::map<std::string, std::weak_ptr<const std::byte>> stacks_;
@@ -289,7 +300,7 @@ Pretrained open_hf_folder(const fs::path& folder) {
   TensorFiles files(folder, family.hf, source.args, fp8_block_of(config.top()));
   settle_head(source.args, files);
   const fs::path encoder = source.sees_images && family.hf.has_image_encoder ? folder : "";
-  source.weights = std::make_shared<HfWeights>(std::move(files), *build_model(source.args), family.hf, encoder);
+  source.weights = std::make_shared<HfWeights>(std::move(files), source.args, family.hf, encoder);
   read_end_tokens(folder, source);
   return source;
 }

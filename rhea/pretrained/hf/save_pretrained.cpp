@@ -12,7 +12,7 @@
 #include "rhea/pretrained/hf/tensor_names.h"
 #include "rhea/pretrained/long_rope.h"
 #include "rhea/pretrained/vocabulary/grow_vocabulary.h"
-#include "rhea/tokenizers/gguf/gguf_tokenizer.h"
+#include "rhea/tokenizers/convert_tokenizer.h"
 #include "rhea/tokenizers/tokenizer.h"
 
 #include <ATen/TensorOperators.h>
@@ -106,6 +106,9 @@ std::string config_text(const Pretrained& source, std::string_view dtype) {
   Json config = parse_ordered_json(read_file(published, kMaxTextBytes));
   if (source.rope_factors == RopeFactors::kLong) {
     replace_short_factors(config);
+  }
+  if (const Family& family = hf_family(source); config.at("model_type").get<std::string>() == family.hf.other_type) {
+    config["model_type"] = family.model_type;
   }
   describe_decoder(config, source, dtype);
   if (config.contains("text_config")) {
@@ -228,7 +231,7 @@ at::Tensor published(const Model& model, const Target& target, const Pretrained&
   for (const auto& [parameter, rule] : target.parts) {
     parts.push_back(published(model, *parameter, rule, source, published_dtype(*parameter, dtype)));
   }
-  return join_parts(parts, target);
+  return fused_head_order(target.name, source.args).apply(join_parts(parts, target));
 }
 
 // Returns what published() would, on the meta device.
@@ -340,24 +343,19 @@ void say_how_texts_begin(const fs::path& folder, const Pretrained& source) {
 
 void write_tokenizer(const fs::path& folder, const Pretrained& source) {
   write_file(folder / "generation_config.json", write_generation_config(source));
-  if (is_gguf(source.tokenizer)) {
-    const GgufFile file(source.tokenizer);
-    write_file(folder / "tokenizer.json", tokenizer_json_of(file));
-    write_file(folder / "tokenizer_config.json", tokenizer_config_json_of(file));
-    write_chat_templates(folder, source);
-    return;
-  }
   for (const char* name : kTokenizerFiles) {
     if (fs::exists(source.tokenizer / name)) {
       write_file(folder / name, read_file(source.tokenizer / name, kMaxTextBytes));
     }
   }
-  // One with another name.
   const fs::path file = fs::is_directory(source.tokenizer) ? tokenizer_file_in(source.tokenizer) : source.tokenizer;
-  if (!file.empty() && !fs::exists(folder / file.filename())) {
+  if (const auto converted = convert_tokenizer(file)) {
+    write_file(folder / "tokenizer.json", converted->json);
+    write_file(folder / "tokenizer_config.json", converted->config);
+  } else if (!file.empty() && !fs::exists(folder / file.filename())) {  // one with another name
     write_file(folder / file.filename(), read_file(file, kMaxTextBytes));
   }
-  if ((source.config.empty() || source.adds_bos) && !file.empty()) {
+  if ((source.config.empty() || source.adds_bos) && !file.empty() && !is_gguf(file)) {
     say_how_texts_begin(folder, source);
   }
   write_chat_templates(folder, source);

@@ -5,6 +5,7 @@
 #include "rhea/core/json_view.h"
 #include "rhea/pretrained/tokenizer_files.h"
 #include "rhea/pretrained/vocabulary/edit_json.h"
+#include "rhea/tokenizers/convert_tokenizer.h"
 #include "rhea/tokenizers/tokenizer.h"
 
 #include <nlohmann/json.hpp>
@@ -50,7 +51,7 @@ TokenizerJson ordinary_token(const std::string& text) {
 
 bool can_edit_tokenizer(const Pretrained& source) {
   const std::filesystem::path file = find_tokenizer_file(source.tokenizer);
-  return is_gguf(file) || (file.extension() == ".json" && file.filename() != "tekken.json");
+  return is_gguf(file) || is_kimi_tokenizer(file) || (file.extension() == ".json" && file.filename() != "tekken.json");
 }
 
 void add_to_tokenizer(Pretrained& source, std::span<const std::string> tokens, const std::filesystem::path& cache_folder) {

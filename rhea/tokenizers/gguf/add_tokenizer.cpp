@@ -3,6 +3,7 @@
 #include "rhea/core/files.h"
 #include "rhea/core/gguf_writer.h"
 #include "rhea/core/json_view.h"
+#include "rhea/tokenizers/convert_tokenizer.h"
 #include "rhea/tokenizers/gguf/missing_metadata.h"
 #include "rhea/tokenizers/gguf/splitters.h"
 #include "rhea/tokenizers/gguf/vocabulary.h"
@@ -296,10 +297,11 @@ void add_tokenizer(GgufWriter& writer, const fs::path& path, std::int64_t vocab_
     return;
   }
   const std::string name = file.string();
-  if (file.extension() != ".json") {
+  const std::optional<ConvertedTokenizer> converted = convert_tokenizer(file);
+  if (!converted && file.extension() != ".json") {
     fail("{}: only a tokenizer.json can be written as GGUF; save the model's tokenizer in that form first", name);
   }
-  std::string text = read_file(file, kMaxJsonBytes);
+  std::string text = converted ? converted->json : read_file(file, kMaxJsonBytes);
   JsonParser parser;
   const JsonView top = parser.parse(name, text);
   if (!top.has("model") || top["model"].string("type", "BPE") != "BPE") {

@@ -18,6 +18,12 @@ constexpr std::string_view kQwen35Pattern = R"((?i:'s|'t|'re|'ve|'m|'ll|'d)|[^\r
 constexpr std::string_view kMiniCpm5Pattern = R"((?i:'s|'t|'re|'ve|'m|'ll|'d)|[^\r\n\p{L}\p{N}]?\p{L}+|\p{N}+|)"
                                               R"( ?[^\s\p{L}\p{N}]+[\r\n]*|\s*[\r\n]+|\s+(?!\S)|\s+)";
 
+constexpr std::string_view kKimiPattern =
+    R"([\p{Han}]+|[^\r\n\p{L}\p{N}]?[\p{Lu}\p{Lt}\p{Lm}\p{Lo}\p{M}&&[^\p{Han}]]*[\p{Ll}\p{Lm}\p{Lo}\p{M}&&[^\p{Han}]]+)"
+    R"((?i:'s|'t|'re|'ve|'m|'ll|'d)?|)"
+    R"([^\r\n\p{L}\p{N}]?[\p{Lu}\p{Lt}\p{Lm}\p{Lo}\p{M}&&[^\p{Han}]]+[\p{Ll}\p{Lm}\p{Lo}\p{M}&&[^\p{Han}]]*)"
+    R"((?i:'s|'t|'re|'ve|'m|'ll|'d)?|\p{N}{1,3}| ?[^\s\p{L}\p{N}]+[\r\n]*|\s*[\r\n]+|\s+(?!\S)|\s+)";
+
 // DeepSeek's files have the characters themselves, line breaks included, and an export compares the texts.
 constexpr std::string_view kDeepSeek2Letters =
     "\\s?[A-Za-z\u00B5\u00C0-\u00D6\u00D8-\u00F6\u00F8-\u01BA\u01BC-\u01BF\u01C4-\u0293\u0295-\u02AF\u0370-\u0373\u0376\u0377"
@@ -58,6 +64,7 @@ const std::vector<Splitter>& splitters() {
       {.names = {"deepseek-llm"},
        .regexes = {"[\r\n]", kDeepSeek2Letters, kDeepSeek2Punctuation, R"(\s+$)", kDeepSeek2Cjk, kDigit}},
       {.names = {"deepseek-v3"}, .regexes = {R"(\p{N}{1,3})", kDeepSeek3Cjk, kDeepSeek3Pattern}},
+      {.names = {"kimi-k2"}, .regexes = {kKimiPattern}, .ignores_merges = true},
       // What llama.cpp does with files that were made before they named their splitter.
       {.names = {"default", ""}, .regexes = {R"([\p{P}\$\+<=>\^~\|]+)", kGpt2Pattern, R"(\p{N}+)", "[0-9][0-9][0-9]"}},
   };

@@ -38,9 +38,7 @@ void append_added_tokens(const GgufFile& file, const GgufVocabulary& vocabulary,
       continue;
     }
     const bool strips_here = strips && token != "<unk>" && token != "<s>" && token != "<|endoftext|>";
-    json += fmt::format(
-        R"({}{{"id":{},"content":{},"single_word":false,"lstrip":false,"rstrip":{},"normalized":false,"special":{}}})",
-        std::exchange(is_first, false) ? "" : ",", id, json_string(token), strips_here, is_special);
+    json += (std::exchange(is_first, false) ? "" : ",") + added_token_json(id, token, is_special, strips_here);
   }
 }
 
@@ -146,19 +144,7 @@ const Splitter& require_splitter(const GgufFile& file) {
 void append_byte_level(const GgufFile& file, const GgufVocabulary& vocabulary, std::string& json) {
   const Splitter& splitter = require_splitter(file);
   const GgufValue* nfc = file.find("tokenizer.ggml.normalizer.nfc");
-  const bool composes = nfc == nullptr ? splitter.composes : nfc->boolean();
-  json += fmt::format(R"("normalizer":{},"pre_tokenizer":{{"type":"Sequence","pretokenizers":[)",
-                      composes ? R"({"type":"NFC"})" : "null");
-  for (const std::string_view regex : splitter.regexes) {
-    json +=
-        fmt::format(R"({{"type":"Split","pattern":{{"Regex":{}}},"behavior":"Isolated","invert":false}},)", json_string(regex));
-  }
-  constexpr std::string_view kByteLevel =
-      R"({"type":"ByteLevel","add_prefix_space":false,"trim_offsets":true,"use_regex":false})";
-  json += fmt::format(R"({0}]}},"decoder":{0},"model":{{"type":"BPE","dropout":null,"unk_token":null,)", kByteLevel);
-  json += fmt::format(
-      R"("continuing_subword_prefix":null,"end_of_word_suffix":null,"fuse_unk":false,"byte_fallback":false,"ignore_merges":{},"vocab":{{)",
-      splitter.ignores_merges);
+  json += byte_level_stages(splitter, nfc == nullptr ? splitter.composes : nfc->boolean()) + R"("vocab":{)";
   append_vocabulary(vocabulary, json);
   json += R"(},"merges":[)";
   append_list(file["tokenizer.ggml.merges"].strings(), json, [&](std::string_view merge) { append_json_string(merge, json); });
@@ -213,6 +199,27 @@ void append_chat_templates(const GgufFile& file, std::string& json) {
 }
 
 }  // namespace
+
+std::string added_token_json(std::size_t id, std::string_view content, bool is_special, bool strips_right) {
+  return fmt::format(R"({{"id":{},"content":{},"single_word":false,"lstrip":false,"rstrip":{},"normalized":false,"special":{}}})",
+                     id, json_string(content), strips_right, is_special);
+}
+
+std::string byte_level_stages(const Splitter& splitter, bool composes) {
+  std::string json = fmt::format(R"("normalizer":{},"pre_tokenizer":{{"type":"Sequence","pretokenizers":[)",
+                                 composes ? R"({"type":"NFC"})" : "null");
+  for (const std::string_view regex : splitter.regexes) {
+    json +=
+        fmt::format(R"({{"type":"Split","pattern":{{"Regex":{}}},"behavior":"Isolated","invert":false}},)", json_string(regex));
+  }
+  constexpr std::string_view kByteLevel =
+      R"({"type":"ByteLevel","add_prefix_space":false,"trim_offsets":true,"use_regex":false})";
+  json += fmt::format(R"({0}]}},"decoder":{0},"model":{{"type":"BPE","dropout":null,"unk_token":null,)", kByteLevel);
+  json += fmt::format(
+      R"("continuing_subword_prefix":null,"end_of_word_suffix":null,"fuse_unk":false,"byte_fallback":false,"ignore_merges":{},)",
+      splitter.ignores_merges);
+  return json;
+}
 
 std::string tokenizer_json_of(const GgufFile& file) {
   const GgufVocabulary vocabulary = read_gguf_vocabulary(file);

@@ -6,8 +6,8 @@
 namespace rhea {
 
 inline constexpr const char* kSeesNoPictures =
-    "this model cannot see pictures. Rhea has the image encoders of SmolVLM and Qwen3.5, in Hugging Face folders with their "
-    "preprocessor_config.json";
+    "this model cannot see pictures. Rhea has the image encoders of SmolVLM, Qwen3-VL and Qwen3.5, in Hugging Face folders with "
+    "their preprocessor_config.json";
 
 inline constexpr const char* kLacksPicture = "the prompt has no picture, though the model was fine-tuned on pictures";
 // Tells whether that holds.

@@ -40,6 +40,8 @@ std::string write_out_spaces(std::string_view pattern) {
       used = std::min<std::size_t>(2, rest.size());
     } else if (in_class && rest.starts_with("[:")) {
       used = behind(pattern, i, ":]") - i;
+    } else if (in_class && rest.starts_with("&&")) {
+      fail_usage("regular expression \"{}\": an intersection of classes is not supported", pattern);
     } else if (in_class) {
       in_class = rest[0] != ']';
     } else if (rest[0] == '[') {
@@ -51,6 +53,14 @@ std::string write_out_spaces(std::string_view pattern) {
     i += used;
   }
   return out;
+}
+
+// PCRE2 cannot intersect classes, as Kimi's pattern does, and its \p{Han} includes the punctuation that is used with that script.
+std::string write_out_han(std::string pattern) {
+  replace_all(pattern, R"([\p{Lu}\p{Lt}\p{Lm}\p{Lo}\p{M}&&[^\p{Han}]])", R"([^\p{Ll}\p{N}\p{P}\p{S}\p{Z}\p{C}\p{Han}])");
+  replace_all(pattern, R"([\p{Ll}\p{Lm}\p{Lo}\p{M}&&[^\p{Han}]])", R"([^\p{Lu}\p{Lt}\p{N}\p{P}\p{S}\p{Z}\p{C}\p{Han}])");
+  replace_all(pattern, R"(\p{Han})", R"(\p{sc:Han})");
+  return pattern;
 }
 
 // find(text, from) -> std::optional<TextSpan>: the next match.
@@ -80,7 +90,7 @@ void cut_at_matches(std::string_view text, const OnPart& part, const Find& find)
 }  // namespace
 
 Pattern regex_pattern(std::string_view regex) {
-  return [compiled = Regex(write_out_spaces(regex))](std::string_view text, const OnPart& part) {
+  return [compiled = Regex(write_out_spaces(write_out_han(std::string(regex))))](std::string_view text, const OnPart& part) {
     for_each_utf8_run(text, [&](std::string_view run, bool valid) {
       if (valid) {
         cut_at_matches(run, part, [&](std::string_view in, std::size_t from) { return compiled.find(in, from); });

@@ -60,8 +60,8 @@ TEST_F(GgufTokenizer, GptOssGoesOnAfterTheTokenThatEndsPhisTurns) {
 }
 
 TEST_F(GgufTokenizer, RefusesWhatItDoesNotUnderstand) {
-  EXPECT_TRUE(refusal("kimi-k2", {"a", "b", "c", "d"}, {1, 1, 1, 1}, {})
-                  .starts_with("tokenizer.ggml.pre: the splitter \"kimi-k2\" is not supported"));
+  EXPECT_TRUE(refusal("chameleon", {"a", "b", "c", "d"}, {1, 1, 1, 1}, {})
+                  .starts_with("tokenizer.ggml.pre: the splitter \"chameleon\" is not supported"));
   EXPECT_EQ(refusal("gpt-2", {"a", "b", "c", "d"}, {1, 1}, {}), "tokenizer.ggml.token_type: 2 types for 4 tokens");
   EXPECT_EQ(refusal("gpt-2", {"a", "b", "c", "d"}, {1, 1, 1, 9}, {}), "tokenizer.ggml.token_type: there is no type 9");
   EXPECT_EQ(refusal("gpt-2", {"a", "b"}, {1, 1}, {}), "tokenizer.ggml.eos_token_id: 3 is not from 0 to 1");
