@@ -1,8 +1,6 @@
 #include "rhea/chat/answer_stream.h"
 
-#include "rhea/chat/harmony.h"
-#include "rhea/chat/thought_marks.h"
-#include "rhea/core/text.h"
+#include "rhea/chat/tool_formats/literal_reader.h"
 
 #include <algorithm>
 
@@ -19,17 +17,23 @@ std::size_t begun(std::string_view text, std::string_view mark) {
 }
 
 // Returns the closing mark that comes first in the text, be it only its beginning at the end.
-std::string_view next_closing_mark(std::string_view text) {
+std::string_view next_closing_mark(const std::vector<ThoughtMarks>& all, std::string_view text) {
   const auto position = [text](const ThoughtMarks& marks) {
     return std::min(text.find(marks.close), text.size() - begun(text, marks.close));
   };
-  return std::ranges::min(kThoughtMarks, {}, position).close;
+  return std::ranges::min(all, {}, position).close;
 }
 
 }  // namespace
 
-AnswerStream::AnswerStream(bool in_thought, std::string end_text, Show show)
-    : place_(in_thought ? Place::kThought : Place::kBegin), end_text_(std::move(end_text)), show_(std::move(show)) {}
+AnswerStream::AnswerStream(bool in_thought, std::string end_text, Show show, const ResponseFormat& format)
+    : place_(in_thought ? Place::kThought : Place::kBegin),
+      end_text_(std::move(end_text)),
+      show_(std::move(show)),
+      thought_marks_(kThoughtMarks.begin(), kThoughtMarks.end()),
+      answer_openings_(&format.answer_openings) {
+  thought_marks_.push_back(format.thought());
+}
 
 void AnswerStream::push(std::string_view bytes) {
   held_ += characters_.push(bytes);
@@ -38,7 +42,8 @@ void AnswerStream::push(std::string_view bytes) {
 }
 
 void AnswerStream::finish() {
-  if (place_ == Place::kBegin) {
+  if (place_ == Place::kBegin || place_ == Place::kAfterThought) {
+    held_.insert(0, blank_);
     place_ = Place::kAnswer;
   }
   if (place_ == Place::kThought || place_ == Place::kThoughtMessage || place_ == Place::kAnswer) {
@@ -71,15 +76,17 @@ bool AnswerStream::show_until(std::string_view mark) {
 }
 
 bool AnswerStream::read_opening() {
-  const std::size_t first = std::min(held_.find_first_not_of(kSpaces), held_.size());
-  const std::string_view rest = std::string_view(held_).substr(first);
-  for (const ThoughtMarks& marks : kThoughtMarks) {
-    if (rest.starts_with(marks.open)) {
-      held_.erase(0, first + marks.open.size());
+  blank_ += held_.substr(0, after_spaces(held_, 0));
+  held_.erase(0, after_spaces(held_, 0));
+  const std::string_view rest = held_;
+  for (const ThoughtMarks& marks : thought_marks_) {
+    if (rest.starts_with(marks.open) || rest.starts_with(marks.close)) {
+      held_.erase(0, rest.starts_with(marks.open) ? marks.open.size() : 0);
+      blank_.clear();
       place_ = Place::kThought;
       return true;
     }
-    if (marks.open.starts_with(rest)) {  // nothing but spaces too
+    if (marks.open.starts_with(rest) || marks.close.starts_with(rest)) {  // nothing but spaces too
       return false;
     }
   }
@@ -90,7 +97,25 @@ bool AnswerStream::read_opening() {
   if (std::ranges::any_of(harmony::kOpenings, [rest](std::string_view opening) { return opening.starts_with(rest); })) {
     return false;
   }
-  place_ = Place::kAnswer;
+  return skip_answer_opening();
+}
+
+bool AnswerStream::skip_answer_opening() {
+  held_.erase(0, after_spaces(held_, 0));
+  const auto may_follow = [this](const std::string& opening) {
+    return opening.size() > held_.size() && opening.starts_with(held_);
+  };
+  if (held_.empty() || std::ranges::any_of(*answer_openings_, may_follow)) {
+    return false;
+  }
+  const std::size_t end = match_spelling(*answer_openings_, held_);
+  if (end == std::string::npos) {
+    held_.insert(0, blank_);
+    place_ = Place::kAnswer;
+  } else {  // a thought may follow it too
+    held_.erase(0, end);
+    blank_.clear();
+  }
   return true;
 }
 
@@ -126,18 +151,12 @@ bool AnswerStream::advance() {
       }
       return false;
     case Place::kThought:
-      if (show_until(next_closing_mark(held_))) {
+      if (show_until(next_closing_mark(thought_marks_, held_))) {
         place_ = Place::kAfterThought;
         return true;
       }
       return false;
-    case Place::kAfterThought:
-      held_.erase(0, held_.find_first_not_of(kSpaces));
-      if (held_.empty()) {
-        return false;
-      }
-      place_ = Place::kAnswer;
-      return true;
+    case Place::kAfterThought: return skip_answer_opening();
     case Place::kAnswer:
       if (end_text_.empty()) {
         show(held_.size());

@@ -2,6 +2,7 @@
 // says. Of gpt-oss's messages it leaves out the headers, except that of a tool call.
 #pragma once
 
+#include "rhea/chat/response_format.h"
 #include "rhea/tokenizers/text_stream.h"
 
 #include <functional>
@@ -14,8 +15,9 @@ class AnswerStream {
  public:
   using Show = std::function<void(std::string_view text, bool is_thought)>;
 
-  // in_thought: the prompt ends in <think>. end_text ends the answer and is not part of it; empty: none.
-  AnswerStream(bool in_thought, std::string end_text, Show show);
+  // in_thought: the prompt ends in <think>. end_text ends the answer and is not part of it; empty: none. The format must
+  // outlive the stream.
+  AnswerStream(bool in_thought, std::string end_text, Show show, const ResponseFormat& format = ResponseFormat::common());
 
   void push(std::string_view bytes);  // of the next token
   void finish();                      // shows what was held back, but for half a character
@@ -28,14 +30,18 @@ class AnswerStream {
   bool advance();
   bool read_opening();
   bool read_header();
+  bool skip_answer_opening();
   void show(std::size_t bytes);
   bool show_until(std::string_view mark);
 
   Place place_;
   std::string end_text_;
   Show show_;
+  std::vector<ThoughtMarks> thought_marks_;
+  const Spellings* answer_openings_;
   TextStream characters_;
-  std::string held_;  // not shown yet: it may become a mark
+  std::string held_;   // not shown yet: it may become a mark
+  std::string blank_;  // with which the response begins
   std::string answer_;
 };
 

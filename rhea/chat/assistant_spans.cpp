@@ -19,7 +19,8 @@ namespace {
 using jinja::Value;
 
 // What a generation prompt may end with although the finished turn lacks it: the beginning of its reasoning, or an empty one.
-constexpr std::string_view kReasoningOpenings[] = {"<think>", "<think>\n", "<think>\n\n</think>\n\n", "<think></think>"};
+constexpr std::string_view kReasoningOpenings[] = {"<think>", "<think>\n", "<think>\n\n</think>\n\n", "<think></think>",
+                                                   "<|channel>thought\n"};
 
 // The text without `end`; nothing if it does not end with it.
 std::optional<std::string> without_end(const std::optional<std::string>& text, std::string_view end) {

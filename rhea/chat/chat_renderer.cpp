@@ -4,15 +4,14 @@
 #include "rhea/chat/find_template.h"
 #include "rhea/chat/messages.h"
 #include "rhea/chat/next_role.h"
-#include "rhea/chat/normalize/call_ids.h"
 #include "rhea/chat/normalize/coverage.h"
 #include "rhea/chat/normalize/message_fields.h"
 #include "rhea/chat/prompt.h"
 #include "rhea/chat/prompt_settings.h"
+#include "rhea/chat/response_format.h"
 #include "rhea/chat/thinking.h"
-#include "rhea/chat/thought_marks.h"
-#include "rhea/chat/tool_calls.h"
 #include "rhea/core/error.h"
+#include "rhea/core/failure.h"
 #include "rhea/core/text.h"
 
 #include <algorithm>
@@ -90,25 +89,6 @@ bool finds_last_response(const ChatTemplate& chat, const ChatInput& input, const
   return true;
 }
 
-// Renders a call, and reads it as the server would.
-bool writes_unreadable_calls(const ChatTemplate& chat, ChatInput input, const TemplateDialect& dialect) {
-  const jinja::Value function =
-      jinja::Value::dictionary({{"name", "probe"}, {"arguments", jinja::Value::dictionary({{"key", "text"}})}});
-  const jinja::Value call = jinja::Value::dictionary({{"id", tool_call_id(1)}, {"type", "function"}, {"function", function}});
-  input.tools = probe_tools();
-  try {
-    const jinja::Value response = with_field(make_message("assistant", ""), "tool_calls", jinja::Value::list({call}));
-    input.messages = jinja::Value::list(dialect.adapt({make_message("user", "?"), response}));
-    const RenderedChat rendered = chat.render(input);
-    const std::vector<TextSpan> spans = assistant_spans(chat, input, rendered, TrainOn::kLast);
-    const std::string text = rendered.text.substr(spans.empty() ? rendered.text.size() : spans.front().begin);
-    const std::optional<ToolCallResponse> read = read_tool_calls(text.substr(reasoning_length(text)));
-    return text.find("probe") != std::string::npos && (!read || read->calls.empty());
-  } catch (const std::runtime_error&) {
-    return false;  // such a template fails on the chat itself
-  }
-}
-
 bool has_trained_calls(const jinja::Value& message) {
   return is_trained_response(message) && get_field(message, "tool_calls").truth();
 }
@@ -165,7 +145,7 @@ ChatRenderer::ChatRenderer(const ChatOptions& options, ChatTemplate chat, const 
     fixed_.variables.push_back(std::move(variable));
   }
   dialect_ = TemplateDialect(template_, fixed_);
-  writes_unreadable_calls_ = dialect_.renders_tool_calls() && writes_unreadable_calls(template_, fixed_, dialect_);
+  format_ = std::make_shared<const ResponseFormat>(ResponseFormat::of(template_, fixed_));
   if (options.thinking == kThinkingVerbatim) {
     return;
   }
@@ -193,7 +173,8 @@ void ChatRenderer::check_template(const Tokenizer& tokenizer) {
   }
   const std::string prompt = prompt_of(turn->input, 1);
   Sample sample{.text = turn->finished.text};
-  if (align_with_prompt(prompt, opening_, /*starts_turn=*/true, sample) && !begins_with_tokens(tokenizer, sample.text, prompt)) {
+  if (align_with_prompt(prompt, prompt_end(fixed_), /*starts_turn=*/true, sample) &&
+      !begins_with_tokens(tokenizer, sample.text, prompt)) {
     template_warnings_.emplace(
         "the end of the chat template's generation prompt and the beginning of a response merge into one token, so the model "
         "gets another prompt in inference than in training");
@@ -264,12 +245,26 @@ Sample ChatRenderer::render_chat(Chat chat, TrainOn train_on, std::vector<jinja:
   sample.text = rendered.text;
   sample.has_reasoning =
       (!is_verbatim && std::ranges::any_of(messages, has_trained_reasoning)) || renders_reasoning(input, sample.text);
-  const bool needs_graft =
-      !dropped.empty() && !is_verbatim && (can_set_aside || train_on == TrainOn::kLast) && has_other_history(input, sample);
+  const bool trains_last = !is_verbatim && messages.size() > 1 && is_trained_response(messages.back());
+  const std::string prompt = trains_last ? prompt_of(input, messages.size() - 1) : "";
+  // gpt-oss's prompt has the reasoning before the calls of its turn, which the finished chat drops.
+  Sample aligned{.text = sample.text};
+  const bool needs_graft = !prompt.empty() && (can_set_aside || train_on == TrainOn::kLast) &&
+                           !align_with_prompt(prompt, prompt_end(input), /*starts_turn=*/true, aligned);
   std::erase_if(dropped, [&](std::size_t i) { return train_on == TrainOn::kLast || is_masked(messages[i]); });
+  std::vector<std::size_t> others = earlier_trained_responses(messages);
+  if (is_verbatim || train_on == TrainOn::kLast || options_.keeps_generation_prompt) {
+    others = dropped;
+  } else if (!needs_graft) {
+    keep_rewritten_responses(input, sample.text, dropped, others);
+  }
   if (can_set_aside) {
-    *rest = set_aside(needs_graft ? earlier_trained_responses(messages) : dropped, input);
+    *rest = set_aside(others, input);
     dropped.clear();
+  } else if (others.size() > dropped.size()) {
+    sample.warnings.emplace(
+        "the chat template renders earlier responses without the prompt that they get in inference, such as an empty thought. To "
+        "train only on responses that have it, set dataset.train_on=last");
   }
   if (!dropped.empty() && train_on == TrainOn::kAssistant && !is_verbatim && !options_.keeps_generation_prompt) {
     fail(
@@ -280,10 +275,8 @@ Sample ChatRenderer::render_chat(Chat chat, TrainOn train_on, std::vector<jinja:
   if (train_on != TrainOn::kAll) {
     sample.targets = find_targets(input, rendered, train_on);
   }
-  const bool lacks_last = is_verbatim ? drops_last : !align_last_response(input, needs_graft, drops_last, sample);
-  if (!is_verbatim) {
-    check_earlier_prompts(input, sample);
-  } else if (options_.keeps_generation_prompt && sample.targets && !sample.targets->empty()) {
+  const bool lacks_last = is_verbatim ? drops_last : !align_last_response(input, prompt, needs_graft, drops_last, sample);
+  if (is_verbatim && options_.keeps_generation_prompt && sample.targets && !sample.targets->empty()) {
     complete_generation_prompt(input, sample);
   }
   if ((lacks_last || !dropped.empty()) && !options_.keeps_generation_prompt) {
@@ -316,10 +309,8 @@ ChatInput ChatRenderer::prepare(Chat chat, std::set<std::string>& warnings) cons
     }
     const bool is_reference = options_.keeps_generation_prompt && is_assistant(message);  // which is not trained on
     checker_.check(is_reference ? with_field(message, "weight", 0) : message, warnings);
-    if (writes_unreadable_calls_ && has_trained_calls(message)) {
-      warnings.emplace(
-          "the chat template writes tool calls in a format that Rhea cannot parse, so rhea serve and rhea eval will take them "
-          "for text");
+    if (!format_->problem.empty() && has_trained_calls(message)) {
+      fail("{}. Choose another with dataset.chat_template", format_->problem);
     }
     if (options_.train_on == TrainOn::kAll && is_assistant(message) && is_masked(message)) {
       warnings.emplace("a response has weight 0, but dataset.train_on=all trains on it");
@@ -385,47 +376,61 @@ std::string ChatRenderer::prompt_of(ChatInput input, std::size_t response) const
   }
 }
 
-std::string ChatRenderer::opening_for(const ChatInput& input) const {
-  return input.variables.size() == fixed_.variables.size() ? opening_ : generation_opening(template_, input);
+PromptEnd ChatRenderer::prompt_end(const ChatInput& input) const {
+  const bool is_usual = input.variables.size() == fixed_.variables.size();
+  return {.opening = is_usual ? opening_ : generation_opening(template_, input), .thought = format_->thought()};
 }
 
-// gpt-oss's prompt has the reasoning before the calls of its turn, which the finished chat drops.
-bool ChatRenderer::has_other_history(const ChatInput& input, Sample sample) const {
-  const std::vector<jinja::Value> messages = jinja::iterate(input.messages);
-  const std::string prompt = is_trained_response(messages.back()) ? prompt_of(input, messages.size() - 1) : "";
-  return !prompt.empty() && !align_with_prompt(prompt, opening_for(input), /*starts_turn=*/true, sample);
+// The last mark does not count: some templates end only a finished chat with EOS.
+bool ChatRenderer::has_as_generated(const std::string& text, ChatInput input, std::size_t response) const {
+  const std::string prompt = prompt_of(input, response);
+  std::vector<jinja::Value> messages = jinja::iterate(input.messages);
+  const bool starts_turn = response > 0 && string_field(messages[response - 1], "role") == "user";
+  messages.resize(response + 1);
+  input.messages = jinja::Value::list(std::move(messages));
+  RenderedChat rendered;
+  if (response == 0 || prompt.empty() || failure_of([&] { rendered = template_.render(input); })) {
+    return true;
+  }
+  Sample own{.text = std::move(rendered.text), .targets = std::move(rendered.generated)};
+  const bool is_aligned =
+      (starts_turn || !has_header_after(prompt, own)) && align_with_prompt(prompt, prompt_end(input), /*starts_turn=*/true, own);
+  const std::string_view written = std::string_view(own.text).substr(0, own.text.find_last_not_of(kSpaces) + 1);
+  return is_aligned && text.starts_with(written.substr(0, written.ends_with('>') ? written.rfind('<') : written.size()));
 }
 
-bool ChatRenderer::align_last_response(const ChatInput& input, bool needs_graft, bool lacks_reasoning, Sample& sample) const {
-  const std::vector<jinja::Value> messages = jinja::iterate(input.messages);
-  const std::size_t last = messages.size() - 1;
-  const std::string prompt = messages.size() > 1 && is_trained_response(messages[last]) ? prompt_of(input, last) : "";
+// Templates rewrite the oldest responses first, so most chats need two checks.
+void ChatRenderer::keep_rewritten_responses(const ChatInput& input, const std::string& text, std::span<const std::size_t> dropped,
+                                            std::vector<std::size_t>& responses) const {
+  const auto is_kept = [&](std::size_t i) { return std::ranges::count(dropped, i) == 0 && has_as_generated(text, input, i); };
+  if (dropped.empty() && !responses.empty() && is_kept(responses.front()) &&
+      (responses.size() == 1 || is_kept(responses.back()))) {
+    responses.clear();
+  }
+  while (!responses.empty() && is_kept(responses.back())) {
+    responses.pop_back();
+  }
+}
+
+bool ChatRenderer::align_last_response(const ChatInput& input, const std::string& prompt, bool needs_graft, bool lacks_reasoning,
+                                       Sample& sample) const {
   if (prompt.empty()) {
     return true;
   }
+  const std::vector<jinja::Value> messages = jinja::iterate(input.messages);
+  const std::size_t last = messages.size() - 1;
   const bool starts_turn = string_field(messages[last - 1], "role") == "user";
   if (needs_graft) {
-    graft_on_prompt(prompt, opening_for(input), sample);
-  } else if (!(template_.marks_generation() && has_header_after(prompt, sample)) &&
-             !align_with_prompt(prompt, opening_for(input), starts_turn, sample)) {
+    graft_on_prompt(prompt, prompt_end(input), sample);
+  } else if (!(starts_turn && template_.marks_generation() && has_header_after(prompt, sample)) &&
+             !align_with_prompt(prompt, prompt_end(input), starts_turn, sample)) {
     sample.warnings.emplace(kOtherPromptWarning);
     return !lacks_reasoning;
   }
   if (lacks_reasoning && !options_.keeps_generation_prompt) {
-    insert_reasoning(prompt, reasoning_of(messages[last]), thought_marks_in(template_.source()), sample);
+    insert_reasoning(prompt, reasoning_of(messages[last]), format_->thought(), sample);
   }
   return true;
-}
-
-void ChatRenderer::check_earlier_prompts(const ChatInput& input, Sample& sample) const {
-  const std::vector<jinja::Value> messages = jinja::iterate(input.messages);
-  const auto first = static_cast<std::size_t>(std::ranges::find_if(messages, is_trained_response) - messages.begin());
-  const bool trains_history = options_.train_on != TrainOn::kLast && !options_.keeps_generation_prompt;
-  if (trains_history && first > 0 && first + 1 < messages.size() && !sample.text.starts_with(prompt_of(input, first))) {
-    sample.warnings.emplace(
-        "the chat template renders earlier responses without the prompt that they get in inference, such as an empty thought. To "
-        "train only on responses that have it, set dataset.train_on=last");
-  }
 }
 
 void ChatRenderer::complete_generation_prompt(const ChatInput& input, Sample& sample) const {

@@ -9,10 +9,14 @@
 
 #include <memory>
 #include <set>
+#include <span>
 #include <string>
 #include <vector>
 
 namespace rhea {
+
+struct PromptEnd;
+struct ResponseFormat;
 
 struct ChatOptions {
   TrainOn train_on;
@@ -41,8 +45,8 @@ class ChatRenderer {
 
   // Throws Error beginning with `place`, also if the template drops a message.
   //
-  // Many templates drop the reasoning of earlier responses. With `rest`, those are no targets here. It gets the chat up to the
-  // last of them, in which they alone are unmasked, or no messages.
+  // Many templates rewrite earlier responses, such as by dropping a thought. With `rest`, those are no targets here. It gets the
+  // chat up to the last of them, in which they alone are unmasked, or no messages.
   Sample render(Chat chat, const std::string& place, std::vector<jinja::Value>* rest = nullptr) const;
 
   // Does the same, but trains on every response that is not masked, whatever ChatOptions::train_on.
@@ -69,11 +73,14 @@ class ChatRenderer {
   bool renders_reasoning(ChatInput input, const std::string& text) const;
   std::string prompt_of(ChatInput input, std::size_t response) const;
   void complete_generation_prompt(const ChatInput& input, Sample& sample) const;
-  std::string opening_for(const ChatInput& input) const;
-  bool has_other_history(const ChatInput& input, Sample sample) const;
+  PromptEnd prompt_end(const ChatInput& input) const;
+  bool has_as_generated(const std::string& text, ChatInput input, std::size_t response) const;
+  // Leaves the responses up to the last one that `text` has otherwise than it is generated.
+  void keep_rewritten_responses(const ChatInput& input, const std::string& text, std::span<const std::size_t> dropped,
+                                std::vector<std::size_t>& responses) const;
   // Returns false if the response still lacks its reasoning.
-  bool align_last_response(const ChatInput& input, bool needs_graft, bool lacks_reasoning, Sample& sample) const;
-  void check_earlier_prompts(const ChatInput& input, Sample& sample) const;
+  bool align_last_response(const ChatInput& input, const std::string& prompt, bool needs_graft, bool lacks_reasoning,
+                           Sample& sample) const;
   void check_template(const Tokenizer& tokenizer);
 
   ChatOptions options_;
@@ -84,7 +91,7 @@ class ChatRenderer {
   MessageChecker checker_;
   std::string opening_;  // generation_opening()
   bool drops_reasoning_;
-  bool writes_unreadable_calls_ = false;
+  std::shared_ptr<const ResponseFormat> format_;
   std::set<std::string> template_warnings_;
   jinja::Value default_tools_;
   std::shared_ptr<const ChatRenderer> tool_renderer_;  // for chats with tools; null: this one

@@ -49,6 +49,7 @@ Value prepared(const Value& message) {
         items.emplace(items.begin(), "thinking", *reasoning);
       }
       items.emplace_back("reasoning_content", *reasoning);
+      items.emplace_back("reasoning", *reasoning);
       break;
     }
   }

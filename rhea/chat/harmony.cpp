@@ -34,7 +34,8 @@ std::size_t message_size(std::string_view text) {
 
 std::optional<Header> read_header(std::string_view text) {
   constexpr std::string_view kNamespace = "functions.";
-  const std::size_t end = text.find(kMessage);
+  constexpr std::size_t kMaxHeader = 1024;  // which keeps a stream linear
+  const std::size_t end = text.substr(0, kMaxHeader).find(kMessage);
   if (end == std::string_view::npos) {
     return std::nullopt;
   }

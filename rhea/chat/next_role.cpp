@@ -4,11 +4,6 @@
 #include "rhea/chat/normalize/message_fields.h"
 
 namespace rhea {
-namespace {
-
-constexpr std::string_view kToolRoleToken = "<|observation|>";
-
-}  // namespace
 
 bool ends_turns_with_next_role(const ChatTemplate& chat) {
   const std::string_view source = chat.source();

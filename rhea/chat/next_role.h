@@ -12,6 +12,7 @@
 namespace rhea {
 
 inline constexpr std::string_view kUserRoleToken = "<|user|>";
+inline constexpr std::string_view kToolRoleToken = "<|observation|>";
 bool ends_turns_with_next_role(const ChatTemplate& chat);
 bool is_next_role_token(std::string_view token);
 

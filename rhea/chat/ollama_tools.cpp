@@ -5,7 +5,7 @@
 #include "rhea/chat/go_template.h"
 #include "rhea/chat/messages.h"
 #include "rhea/chat/prompt.h"
-#include "rhea/chat/tool_calls.h"
+#include "rhea/chat/response_format.h"
 #include "rhea/core/error.h"
 
 #include <fmt/format.h>
@@ -165,7 +165,8 @@ std::string go_source(const TextBetween& between, const OllamaChatStyle& style) 
 
 std::optional<std::string> add_ollama_tools(const std::string& without_tools, const ChatTemplate& chat, const ChatInput& input,
                                             const OllamaChatStyle& style) {
-  if (tool_call_format((chat.tool_use() != nullptr ? *chat.tool_use() : chat).source()) != ToolCallFormat::kHermes) {
+  const ResponseFormat format = ResponseFormat::of(chat, input);
+  if (!format.has_common_calls || !format.calls || format.calls->openings.empty()) {
     return std::nullopt;
   }
   const std::optional<TextBetween> between = derive_text_between(chat, input, style);

@@ -3,8 +3,7 @@
 #include "rhea/chat/messages.h"
 #include "rhea/chat/normalize/message_fields.h"
 #include "rhea/chat/normalize/template_dialect.h"
-#include "rhea/chat/thinking.h"
-#include "rhea/chat/thought_marks.h"
+#include "rhea/chat/tool_formats/literal_reader.h"
 #include "rhea/core/error.h"
 #include "rhea/core/text.h"
 
@@ -66,27 +65,31 @@ struct Junction {
   std::string_view inserted = {};
 };
 
-// The prompt's <think> replaces the response's own. White space after it must not merge with the prompt's last token.
-Junction junction_in_thought(std::string_view prompt, std::string_view text) {
-  const std::size_t thought = prompt.rfind(kThinkOpen);
-  const auto after_spaces = [text](std::size_t at) { return std::min(text.find_first_not_of(kSpaces, at), text.size()); };
+// The prompt's mark replaces the response's own. White space after it must not merge with the prompt's last token.
+Junction junction_in_thought(std::string_view prompt, const ThoughtMarks& marks, std::string_view text) {
+  const std::string_view open = trimmed(marks.open);
+  const std::size_t thought = prompt.rfind(open);
   Junction junction{.shared = thought, .response = thought};
-  if (text.substr(after_spaces(thought)).starts_with(kThinkOpen)) {
-    junction.response = after_spaces(thought) + kThinkOpen.size();
+  const std::size_t close = text.find(marks.close, thought);
+  if (const std::size_t own = text.find(open, thought);
+      own == after_spaces(text, thought) || (own < close && close != std::string_view::npos)) {
+    junction.response = own + open.size();
   }
-  if (!prompt.ends_with(kThinkOpen)) {
-    junction.response = after_spaces(junction.response);
+  if (text.substr(after_spaces(text, junction.response)).starts_with(open)) {  // the template has added its own
+    junction.response = after_spaces(text, junction.response) + open.size();
   }
-  if (text.find(kThinkClose, junction.response) == std::string_view::npos) {
-    junction.inserted = kThinkClose;
+  if (!prompt.ends_with(open)) {
+    junction.response = after_spaces(text, junction.response);
   }
+  junction.inserted = close == std::string_view::npos ? marks.close : "";
   return junction;
 }
 
-Junction find_junction(std::string_view prompt, std::string_view opening, std::string_view text) {
-  if (ends_in_thought(prompt)) {
-    return junction_in_thought(prompt, text);
+Junction find_junction(std::string_view prompt, const PromptEnd& end, std::string_view text) {
+  if (end.is_in_thought(prompt)) {
+    return junction_in_thought(prompt, end.thought, text);
   }
+  const std::string_view opening = end.opening;
   const bool lacks_opening = !text.starts_with(prompt) && prompt.ends_with(opening);
   const std::size_t shared = prompt.size() - (lacks_opening ? opening.size() : 0);
   return {.shared = shared, .response = shared};
@@ -130,8 +133,8 @@ std::string build_prompt(const ChatTemplate& chat, ChatInput input) {
   return render_arranged(chat.tool_use() != nullptr && !input.tools.is_none() ? *chat.tool_use() : chat, input).text;
 }
 
-bool align_with_prompt(const std::string& prompt, std::string_view opening, bool starts_turn, Sample& sample) {
-  const Junction junction = find_junction(prompt, opening, sample.text);
+bool align_with_prompt(const std::string& prompt, const PromptEnd& end, bool starts_turn, Sample& sample) {
+  const Junction junction = find_junction(prompt, end, sample.text);
   if (!sample.text.starts_with(std::string_view(prompt).substr(0, junction.shared))) {
     return false;
   }
@@ -142,18 +145,18 @@ bool align_with_prompt(const std::string& prompt, std::string_view opening, bool
   return true;
 }
 
-void graft_on_prompt(const std::string& prompt, std::string_view opening, Sample& sample) {
-  const std::size_t unshared = prompt.ends_with(opening) ? opening.size() : 0;
-  const std::size_t header_end = ends_in_thought(prompt) ? prompt.rfind(kThinkOpen) : prompt.size() - unshared;
+void graft_on_prompt(const std::string& prompt, const PromptEnd& end, Sample& sample) {
+  const std::size_t unshared = prompt.ends_with(end.opening) ? end.opening.size() : 0;
+  const std::size_t header_end = end.is_in_thought(prompt) ? prompt.rfind(trimmed(end.thought.open)) : prompt.size() - unshared;
   const std::vector<TextSpan> targets = sample.targets.value_or(std::vector<TextSpan>());
   const std::size_t begin = targets.empty() ? sample.text.size() : targets.front().begin;
   sample.text.replace(0, begin, prompt, 0, header_end);
   sample.targets = std::vector{TextSpan{header_end, targets.empty() ? header_end : targets.back().end - begin + header_end}};
-  align_with_prompt(prompt, opening, /*starts_turn=*/true, sample);
+  align_with_prompt(prompt, end, /*starts_turn=*/true, sample);
 }
 
 void insert_reasoning(std::string_view prompt, std::string_view thought, const ThoughtMarks& marks, Sample& sample) {
-  const bool is_open = response_begins_in_thought(prompt);
+  const bool is_open = trimmed(prompt).ends_with(trimmed(marks.open));
   const bool has_lines = is_open ? prompt.ends_with('\n') : marks.open.ends_with('\n') || marks.open == kThinkOpen;
   const std::string_view line_break = has_lines ? "\n" : "";
   const std::string opening = is_open ? "" : fmt::format("{}{}", trimmed(marks.open), line_break);
@@ -161,9 +164,9 @@ void insert_reasoning(std::string_view prompt, std::string_view thought, const T
       fmt::format("{}{}{}{}{}", opening, thought, line_break, marks.close, has_lines && marks.close == kThinkClose ? "\n\n" : "");
   std::size_t answer = prompt.size();
   for (const std::string_view mark : {trimmed(marks.open), marks.close}) {  // of an empty thought
-    const std::size_t at = std::min(sample.text.find_first_not_of(kSpaces, answer), sample.text.size());
+    const std::size_t at = after_spaces(sample.text, answer);
     if (std::string_view(sample.text).substr(at).starts_with(mark)) {
-      answer = std::min(sample.text.find_first_not_of(kSpaces, at + mark.size()), sample.text.size());
+      answer = after_spaces(sample.text, at + mark.size());
     }
   }
   sample.text.replace(prompt.size(), answer - prompt.size(), written);

@@ -3,13 +3,20 @@
 
 #include "rhea/chat/chat_template.h"
 #include "rhea/chat/targets.h"
+#include "rhea/chat/thought_marks.h"
 
 #include <string>
 #include <string_view>
 
 namespace rhea {
 
-struct ThoughtMarks;
+// What a generation prompt may end with, although a finished response lacks it.
+struct PromptEnd {
+  std::string opening;  // generation_opening()
+  ThoughtMarks thought;
+
+  [[nodiscard]] bool is_in_thought(std::string_view prompt) const { return trimmed(prompt).ends_with(trimmed(thought.open)); }
+};
 
 // If the template rejects the order of the roles or drops a system message, system messages join the first, and then consecutive
 // messages of one role are merged. `input` gets the messages that were rendered. Throws the template's Error if that does not
@@ -20,13 +27,13 @@ RenderedChat render_arranged(const ChatTemplate& chat, ChatInput& input);
 std::string build_prompt(const ChatTemplate& chat, ChatInput input);
 
 // Makes a rendered chat begin with `prompt`, the prompt of its last response, and trains on that response from there on. A
-// thought that the prompt opens is closed if the response has none. `opening` is the template's generation_opening().
+// thought that the prompt opens is closed if the response has none.
 // `starts_turn` is false if the response continues a turn, as after a tool result, whose earlier targets then stay.
 // Returns false, and changes nothing, if the chat differs from the prompt in more than the beginning of that response.
-bool align_with_prompt(const std::string& prompt, std::string_view opening, bool starts_turn, Sample& sample);
+bool align_with_prompt(const std::string& prompt, const PromptEnd& end, bool starts_turn, Sample& sample);
 
 // Does the same for a chat whose history differs from the prompt's, by dropping that history. Only its last response has targets.
-void graft_on_prompt(const std::string& prompt, std::string_view opening, Sample& sample);
+void graft_on_prompt(const std::string& prompt, const PromptEnd& end, Sample& sample);
 
 // Writes the reasoning of the last response, which the template has dropped. The sample is aligned with `prompt`.
 void insert_reasoning(std::string_view prompt, std::string_view thought, const ThoughtMarks& marks, Sample& sample);

@@ -4,238 +4,247 @@
 #include "rhea/chat/tool_formats/literal_reader.h"
 #include "rhea/core/json_string.h"
 #include "rhea/core/json_view.h"
-#include "rhea/core/text.h"
 
 #include <algorithm>
-#include <array>
-#include <utility>
 
 namespace rhea {
 namespace {
 
-constexpr std::string_view kHermesOpen = "<tool_call>", kHermesClose = "</tool_call>", kLlamaOpen = "<|python_tag|>",
-                           kMistralOpen = "[TOOL_CALLS]", kMistralId = "[CALL_ID]", kMistralArguments = "[ARGS]";
-constexpr std::string_view kGemmaOpen = "<|tool_call>";
-constexpr std::string_view kGemmaClose = "<tool_call|>";
-constexpr std::string_view kFunctionGemmaOpen = "<start_function_call>";
-constexpr std::string_view kFunctionGemmaClose = "<end_function_call>";
-constexpr std::string_view kPythonicOpen = "<|tool_call_start|>";
-constexpr std::string_view kPythonicClose = "<|tool_call_end|>";
-constexpr std::string_view kOlmoOpen = "<function_calls>";
-constexpr std::string_view kOlmoClose = "</function_calls>";
-constexpr std::string_view kXmlFunction = "<function=";
-constexpr std::array kCallOpenings = {kHermesOpen,   kLlamaOpen, kMistralOpen,       kGemmaOpen,
-                                      kPythonicOpen, kOlmoOpen,  kFunctionGemmaOpen, harmony::kStart};
+constexpr std::size_t kNowhere = std::string_view::npos;
+constexpr std::size_t kMaxWord = 256;  // of a name, a key or an id
 
-// A value stands on lines of its own. It is a string unless it reads as something else, and its schema does not ask for one.
-std::string xml_value(std::string_view text, const TextParameters& text_parameters, const TextParameters::key_type& parameter) {
-  text.remove_prefix(text.substr(0, 1).find_first_of(kSpaces) == 0 ? 1 : 0);
-  text.remove_suffix(!text.empty() && kSpaces.find(text.back()) != std::string_view::npos ? 1 : 0);
-  const std::optional<std::string> json = read_whole_literal(text);
-  const auto known = text_parameters.find(parameter);
-  const bool is_text = known != text_parameters.end() && !(known->second && json == "null");
-  return json && !is_text && !json->starts_with('"') ? *json : json_string(text);
+std::size_t match_one(std::string_view spelling, std::string_view text, std::size_t at) {
+  constexpr std::string_view kDigits = "0123456789";
+  constexpr std::string_view kWord = "0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ_-.:";
+  while (!(spelling = spelling.substr(after_spaces(spelling, 0))).empty()) {
+    at = after_spaces(text, at);
+    const std::string_view ahead = text.substr(at, kMaxWord);
+    std::size_t matched = ahead.starts_with(spelling.front()) ? 1 : 0;
+    std::size_t spelled = 1;
+    if (spelling.starts_with(kProbeName) || spelling.starts_with(kProbeId)) {
+      matched = std::min(ahead.find_first_not_of(kWord), ahead.size());
+      spelled = (spelling.starts_with(kProbeName) ? kProbeName : kProbeId).size() + 1;
+    } else if (kDigits.find(spelling.front()) != kNowhere) {
+      matched = std::min(ahead.find_first_not_of(kDigits), ahead.size());
+      spelled = std::min(spelling.find_first_not_of(kDigits), spelling.size());
+    }
+    if (matched == 0) {
+      return kNowhere;
+    }
+    at += matched;
+    spelling.remove_prefix(std::min(spelled, spelling.size()));
+  }
+  return at;
 }
 
-// Consumes calls from the front of a text. Members throw Error for what is malformed.
-class CallReader : TextCursor {
+ToolCall checked_call(std::string_view name, std::string arguments) {
+  const std::string place = "a tool call";
+  JsonParser parser;
+  JsonParser of_string;
+  const JsonView given = parser.parse(place, arguments);
+  const JsonView object = given.is_string() ? of_string.parse(given) : given;
+  if (name.empty() || !object.is_object()) {
+    fail("a tool call needs a name and an object of arguments");
+  }
+  return {.name = std::string(name), .arguments = object.to_json()};
+}
+
+ToolCall take_json_call(std::string_view& text) {
+  const std::string place = "a tool call";
+  std::string json = take_literal(text);
+  JsonParser parser;
+  const JsonView call = parser.parse(place, json);
+  const std::string_view key = call.has("arguments") ? "arguments" : "parameters";
+  return checked_call(call["name"].string(), call.has(key) ? call[key].to_json() : "{}");
+}
+
+// Never goes back: of the spellings that may follow, the longest counts. Members throw Error for what is malformed.
+class CallReader {
  public:
-  CallReader(std::string_view text, const TextParameters& text_parameters)
-      : TextCursor(text), text_parameters_(&text_parameters) {}
+  CallReader(const CallSyntax& syntax, std::string_view text, const TextParameters& texts)
+      : syntax_(&syntax), text_(text), texts_(&texts) {}
 
   ToolCallResponse read_all() {
-    if (trimmed(rest()).starts_with('{')) {
-      read_llama();
-    } else if (harmony::is_response(rest())) {
-      read_harmony();
+    if (consume(syntax_->first_openings)) {
+      read_calls();
     }
-    while (!trimmed(rest()).empty()) {
-      if (consume(kHermesOpen)) {
-        read_hermes();
-      } else if (consume(kGemmaOpen)) {
-        read_gemma(kGemmaClose);
-      } else if (consume(kFunctionGemmaOpen)) {
-        read_gemma(kFunctionGemmaClose);
-      } else if (consume(kPythonicOpen)) {
-        expect("[");
-        read_pythonic("]");
-        consume(kPythonicClose);
-      } else if (consume(kOlmoOpen)) {
-        read_pythonic(kOlmoClose);
-      } else if (consume(kMistralOpen)) {
-        read_mistral();
-      } else if (consume(kLlamaOpen)) {
-        read_llama();
-      } else if (consume(harmony::kStart)) {
-        read_harmony();
+    while (at_ < text_.size()) {
+      if (!is_at_space() && consume(syntax_->openings)) {
+        read_calls();
       } else {
-        result_.content += take_until_call();
+        result_.content += text_[at_++];
       }
     }
     return std::move(result_);
   }
 
  private:
-  std::string_view take_until_call() {
-    const auto position = [this](std::string_view marker) { return rest().find(marker); };
-    return take_until(std::ranges::min(kCallOpenings, {}, position));
+  [[nodiscard]] bool is_at_space() const { return kSpaces.find(text_[at_]) != kNowhere; }
+
+  // Returns 0 if no spelling is here, and else more for a longer one.
+  [[nodiscard]] std::size_t reach(const Spellings& spellings) const { return match_spelling(spellings, text_, at_) + 1; }
+  [[nodiscard]] std::size_t reach(const CallEnd& end) const { return std::max(reach(end.next), reach(end.last)); }
+  [[nodiscard]] bool is_at_value() const { return reach(syntax_->string_open) + reach(syntax_->literal_open) > 0; }
+
+  bool consume(const Spellings& spellings) {
+    const std::size_t end = match_spelling(spellings, text_, at_);
+    at_ = end == kNowhere ? at_ : end;
+    return end != kNowhere;
   }
 
-  // Takes an object or array by matching brackets, since its strings may contain markers. The view lasts until the next call.
-  JsonView take_json() {
-    std::size_t length = 0;
-    int depth = 0;
-    for (bool in_string = false, is_closed = false; length < rest().size() && !is_closed; ++length) {
-      const char byte = rest()[length];
-      if (in_string && byte == '\\') {
-        ++length;
-      } else if (byte == '"') {
-        in_string = !in_string;
-      } else if (!in_string && (byte == '{' || byte == '[')) {
-        ++depth;
-      } else if (!in_string && (byte == '}' || byte == ']')) {
-        is_closed = --depth == 0;
+  template <class IsEnd>
+  std::string_view take_until(std::size_t most, IsEnd is_end) {
+    const std::size_t begin = at_;
+    for (; at_ == text_.size() || is_at_space() || !is_end(); ++at_) {
+      if (at_ == text_.size() || at_ - begin > most) {
+        fail("a tool call is incomplete");
       }
     }
-    json_ = take(length);
-    return parser_.parse(source_name_, json_);
+    return text_.substr(begin, at_ - begin);
   }
 
-  void add_call(std::string_view name, const JsonView& arguments) {
-    JsonParser parser;
-    const JsonView object = arguments.is_string() ? parser.parse(arguments) : arguments;
-    if (name.empty() || !object.is_object()) {
-      fail("a tool call needs a name and an object of arguments");
-    }
-    result_.calls.push_back({.name = std::string(name), .arguments = object.to_json()});
-  }
-
-  void add_call(const JsonView& call) {
-    const std::string_view name = call["name"].string(), key = call.has("arguments") ? "arguments" : "parameters";
-    if (call.has(key)) {
-      add_call(name, call[key]);
-    } else {
-      result_.calls.push_back({.name = std::string(name), .arguments = "{}"});
-    }
-  }
-
-  void read_llama() {
-    add_call(take_json());
-    while (consume(";")) {
-      add_call(take_json());
-    }
-  }
-
-  void read_mistral() {
-    if (trimmed(rest()).starts_with('[')) {
-      for (const JsonView& call : take_json().items()) {
-        add_call(call);
+  void read_calls() {
+    for (bool has_next = true; has_next;) {
+      const std::string name(
+          trimmed(take_until(kMaxWord, [&] { return reach(syntax_->arguments) + reach(syntax_->after_name) > 0; })));
+      if (name.find_first_of(" \n\"<>") != kNowhere) {
+        fail("{:?} is not the name of a tool", name);
       }
-      return;
+      const bool has_arguments = reach(syntax_->arguments) > reach(syntax_->after_name);
+      result_.calls.push_back(checked_call(name, has_arguments ? take_arguments(name) : "{}"));
+      const CallEnd& end = has_arguments ? syntax_->after_arguments : syntax_->after_name;
+      const std::size_t next = reach(end.next);
+      has_next = next > 0 && next >= reach(end.last) && (next > reach(end.last) || after_spaces(text_, next - 1) < text_.size());
+      if (!consume(has_next ? end.next : end.last)) {
+        fail("a tool call is not closed");
+      }
     }
-    const std::string_view head = take_until(kMistralArguments);
-    consume(kMistralArguments);
-    add_call(trimmed(head.substr(0, head.find(kMistralId))), take_json());
   }
 
-  void add_written_call(std::string_view name, std::string arguments) {
-    json_ = std::move(arguments);
-    add_call(name, parser_.parse(source_name_, json_));
+  std::string take_value() {
+    std::string_view rest = text_.substr(at_);
+    std::string json = take_literal(rest, syntax_->quote);
+    at_ = text_.size() - rest.size();
+    return json;
   }
 
-  void read_hermes() {
-    if (consume(kXmlFunction)) {
-      read_xml();
-    } else {
-      add_call(take_json());
+  std::string take_arguments(const std::string& name) {
+    consume(syntax_->arguments);
+    if (syntax_->separator.empty()) {
+      --at_;
+      return take_value();
     }
-    consume(kHermesClose);  // some models end the response instead
-  }
-
-  void read_xml() {
-    const std::string name(take_until(">"));
-    expect(">");
     std::string members;
-    while (consume("<parameter=")) {
-      const std::string key(take_until(">"));
-      expect(">");
-      const std::string value = xml_value(take_until("</parameter>"), *text_parameters_, {name, key});
-      expect("</parameter>");
-      members += fmt::format("{}{}:{}", members.empty() ? "" : ",", json_string(key), value);
-    }
-    expect("</function>");
-    add_written_call(name, "{" + members + "}");
+    do {
+      const std::string key(trimmed(take_until(kMaxWord, [&] { return is_at_value(); })));
+      members += (members.empty() ? "" : ",") + json_string(key) + ":";
+      members += take_member({name, key});
+    } while (reach(syntax_->separator) > reach(syntax_->after_arguments) && consume(syntax_->separator));
+    return "{" + members + "}";
   }
 
-  void read_gemma(std::string_view close) {
-    expect("call:");
-    const std::string_view name = trimmed(take_until("{"));
-    add_written_call(name, take_literal(rest()));
+  // Where strings and other values begin alike, a value is a string unless it reads as something else that its schema allows.
+  std::string take_member(const TextParameters::key_type& parameter) {
+    if (reach(syntax_->literal_open) > reach(syntax_->string_open)) {
+      consume(syntax_->literal_open);
+      return take_value();
+    }
+    const bool is_ambiguous = reach(syntax_->literal_open) == reach(syntax_->string_open);
+    const std::string_view text = take_string();
+    const std::optional<std::string> json = is_ambiguous ? read_whole_literal(text) : std::nullopt;
+    const auto known = texts_->find(parameter);
+    const bool is_text = known != texts_->end() && !(known->second && json == "null");
+    return json && !is_text && !json->starts_with('"') ? *json : json_string(text);
+  }
+
+  // A string may hold what separates arguments, as in print("a", 1).
+  bool has_next_key() {
+    const std::size_t most = consume(syntax_->separator) ? std::min(text_.size(), at_ + kMaxWord) : 0;
+    for (; at_ < most && !is_at_value() && std::string_view("\"'(){}").find(text_[at_]) == kNowhere; ++at_) {
+    }
+    return most > 0 && is_at_value();
+  }
+
+  // Only the white space that the template writes around a string is no part of it.
+  std::string_view take_string() {
+    consume(syntax_->string_open);
+    const Spellings close = {syntax_->string_close};
+    std::string_view text = take_until(text_.size(), [&] {
+      const std::size_t end = at_;
+      const bool is_followed = consume(close) && (reach(syntax_->after_arguments) > 0 || has_next_key());
+      at_ = end;
+      return is_followed;
+    });
     consume(close);
+    const std::string_view open = syntax_->string_open.front();
+    const std::string_view before = open.substr(open.find_last_not_of(kSpaces) + 1);
+    const std::string closing = close.front() + syntax_->separator.front();
+    const std::string_view behind = std::string_view(closing).substr(0, after_spaces(closing, 0));
+    text.remove_prefix(text.starts_with(before) ? before.size() : 0);
+    text.remove_suffix(text.ends_with(behind) ? behind.size() : 0);
+    return text;
   }
 
-  void read_harmony() {
-    const harmony::Header header = harmony::read_header(rest()).value_or(harmony::Header());
-    take(header.size);
-    add_call(header.tool, take_json());
-    consume(harmony::kCall);
-  }
-
-  void read_pythonic(std::string_view end) {
-    while (!consume(end)) {
-      const std::string_view name = trimmed(take_until("("));
-      add_written_call(name, take_keyword_arguments(rest()));
-      consume(",");
-    }
-  }
-
-  const TextParameters* text_parameters_;
-  std::string source_name_ = "tool call", json_;
-  JsonParser parser_;
+  const CallSyntax* syntax_;
+  std::string_view text_;
+  const TextParameters* texts_;
+  std::size_t at_ = 0;
   ToolCallResponse result_;
 };
 
 }  // namespace
 
-std::optional<ToolCallFormat> tool_call_format(std::string_view template_source) {
-  // The first match counts: several formats have <tool_call>.
-  constexpr auto kSigns = std::to_array<std::pair<std::string_view, std::optional<ToolCallFormat>>>({
-      {"<arg_key>", std::nullopt},  // GLM
-      {harmony::kCall, ToolCallFormat::kHarmony},
-      {"<parameter=", ToolCallFormat::kQwenXml},
-      {kGemmaOpen, ToolCallFormat::kGemma},
-      {kPythonicOpen, ToolCallFormat::kPythonic},
-      {"<|tool_list_start|>", ToolCallFormat::kPythonic},
-      {kOlmoOpen, ToolCallFormat::kOlmo},
-      {kMistralArguments, ToolCallFormat::kMistral},
-      {kMistralOpen, ToolCallFormat::kMistralList},
-      {kHermesOpen, ToolCallFormat::kHermes},
-      {R"("parameters": )", ToolCallFormat::kLlama},
-  });
-  for (const auto& [sign, format] : kSigns) {
-    if (template_source.find(sign) != std::string_view::npos) {
-      return format;
-    }
+std::size_t match_spelling(const Spellings& spellings, std::string_view text, std::size_t at) {
+  std::size_t longest = 0;
+  for (const std::string& spelling : spellings) {
+    longest = std::max(longest, match_one(spelling, text, at) + 1);  // npos becomes 0
   }
-  return std::nullopt;
+  return longest - 1;
 }
 
-bool is_tool_call_token(std::string_view token) {
-  constexpr std::array kInner = {kHermesClose,   kMistralId, kMistralArguments,   kGemmaClose,        kGemmaQuote,
-                                 kPythonicClose, kOlmoClose, kFunctionGemmaQuote, kFunctionGemmaClose};
-  return std::ranges::count(kCallOpenings, token) + std::ranges::count(kInner, token) > 0;
-}
-
-std::vector<std::string> tool_call_markers() {
-  return {kCallOpenings.begin(), kCallOpenings.end()};
-}
-
-std::optional<ToolCallResponse> read_tool_calls(std::string_view response, const TextParameters& text_parameters) {
+std::optional<ToolCallResponse> read_tool_calls(const CallSyntax& syntax, std::string_view response,
+                                                const TextParameters& texts) {
   try {
-    return CallReader(response, text_parameters).read_all();
+    return CallReader(syntax, response, texts).read_all();
   } catch (const Error&) {
     return std::nullopt;
   }
+}
+
+std::optional<ToolCallResponse> read_tool_calls(std::string_view response) {
+  ToolCallResponse read;
+  try {
+    if (const std::size_t start = response.find(harmony::kStart); start != kNowhere || harmony::is_response(response)) {
+      read.content = response.substr(0, harmony::is_response(response) ? 0 : start);
+      const harmony::Header header = harmony::read_header(response.substr(read.content.size())).value_or(harmony::Header());
+      response.remove_prefix(read.content.size() + header.size);
+      read.calls.push_back(checked_call(header.tool, take_literal(response)));
+      consume_mark(response, harmony::kCall);
+    }
+    consume_mark(response, "<|python_tag|>");  // of Llama 3, whose template never writes it
+    for (bool has_next = trimmed(response).starts_with('{'); has_next; has_next = consume_mark(response, ";")) {
+      read.calls.push_back(take_json_call(response));
+    }
+    while (after_spaces(response, 0) < response.size()) {
+      if (consume_mark(response, kHermesOpen)) {
+        read.calls.push_back(take_json_call(response));
+        consume_mark(response, kHermesClose);  // some models end the response instead
+      } else {
+        read.content += take_before(response, kHermesOpen);
+      }
+    }
+  } catch (const Error&) {
+    return std::nullopt;
+  }
+  return read;
+}
+
+std::string write_tool_calls(const std::vector<ToolCall>& calls) {
+  std::string text;
+  for (const ToolCall& call : calls) {
+    text += fmt::format(R"({}{{"name":{},"arguments":{}}}{})", kHermesOpen, json_string(call.name), call.arguments, kHermesClose);
+  }
+  return text;
 }
 
 }  // namespace rhea

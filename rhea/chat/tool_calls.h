@@ -1,17 +1,6 @@
-// Reads the tool calls of a response. The formats:
-//
-//   Hermes, Qwen   <tool_call>{"name": ..., "arguments": {...}}</tool_call>, repeated
-//   Llama 3        {"name": ..., "parameters": {...}} as the whole response, or after <|python_tag|>
-//   Mistral        [TOOL_CALLS][{"name": ..., "arguments": {...}}, ...] or [TOOL_CALLS]name[ARGS]{...}, repeated
-//   Qwen3.5        <tool_call><function=name><parameter=key>value</parameter></function></tool_call>, repeated
-//   Gemma 4        <|tool_call>call:name{key:<|"|>text<|"|>}<tool_call|>, repeated
-//   FunctionGemma  <start_function_call>call:name{key:<escape>text<escape>}<end_function_call>, repeated
-//   LFM2           <|tool_call_start|>[name(key="text"), ...]<|tool_call_end|>
-//   OLMo 3         <function_calls>name(key="text"), one on each line</function_calls>
-//   gpt-oss        a message with the recipient functions.name (harmony.h)
+// Reads the tool calls of a response. ResponseFormat (response_format.h) chooses between the two readers.
 #pragma once
 
-#include <cstdint>
 #include <map>
 #include <optional>
 #include <string>
@@ -32,33 +21,48 @@ struct ToolCallResponse {
   std::vector<ToolCall> calls;
 };
 
-enum class ToolCallFormat : std::uint8_t {
-  kHermes,
-  kLlama,
-  kMistralList,
-  kMistral,
-  kQwenXml,
-  kGemma,
-  kPythonic,
-  kOlmo,
-  kArgumentsOnly,  // the whole response is the arguments of the only tool; no model is trained for it, and it is not read here
-  kHarmony,
-};
-
-// Returns the format that a chat template writes or asks for; nothing if it has none of them.
-std::optional<ToolCallFormat> tool_call_format(std::string_view template_source);
-
 // The parameters whose schema allows strings, by the names of tool and parameter, and whether it allows null too. Qwen3.5's
 // format writes the string "5" as it writes the number.
 using TextParameters = std::map<std::pair<std::string, std::string>, bool>;
 
-// Tells whether a special token belongs to one of the formats, so that decoding must keep it.
-bool is_tool_call_token(std::string_view token);
+inline constexpr std::string_view kHermesOpen = "<tool_call>";
+inline constexpr std::string_view kHermesClose = "</tool_call>";
 
-// Returns the texts with which a call begins, unless it is bare JSON.
-std::vector<std::string> tool_call_markers();
+// What a template writes at one place of a call. In reading, white space is free, a number stands for any, and so do the name
+// and the id of a probe's call.
+using Spellings = std::vector<std::string>;
+inline constexpr std::string_view kProbeName = "qzname";  // and a digit
+inline constexpr std::string_view kProbeId = "call0000";  // likewise
 
-// Returns nothing if a call is malformed or cut off. A response that starts with a brace counts as a call.
-std::optional<ToolCallResponse> read_tool_calls(std::string_view response, const TextParameters& text_parameters = {});
+struct CallEnd {
+  Spellings next = {};  // up to the name of a further call
+  Spellings last = {};  // from the shortest text that completes the call to all that the template writes
+};
+
+// The texts between the fields of a call: opening NAME arguments (OBJECT | KEY open VALUE [separator KEY ...]) end.
+struct CallSyntax {
+  Spellings openings = {};
+  Spellings first_openings = {};  // which begin a call only at the start of a response
+  Spellings arguments = {};       // up to the first key, or up to and with the brace of an object
+  std::string quote = {};         // stands for " in values; empty: none
+  Spellings separator = {};       // empty: the arguments are one object
+  Spellings literal_open = {};
+  Spellings string_open = {};  // of a string that is not escaped
+  std::string string_close = {};
+  CallEnd after_arguments = {};
+  CallEnd after_name = {};  // of a call without arguments
+};
+
+// Returns where the longest spelling that begins at `at` ends, or npos.
+std::size_t match_spelling(const Spellings& spellings, std::string_view text, std::size_t at = 0);
+
+// Both take linear time, and return nothing if a call is malformed or cut off.
+std::optional<ToolCallResponse> read_tool_calls(const CallSyntax& syntax, std::string_view response, const TextParameters& texts);
+// Reads what any model may write: {"name": ..., "arguments": {...}} between Hermes' marks or at the response's start, and a
+// message of gpt-oss to a tool (harmony.h).
+std::optional<ToolCallResponse> read_tool_calls(std::string_view response);
+
+// Returns the calls between Hermes' marks.
+std::string write_tool_calls(const std::vector<ToolCall>& calls);
 
 }  // namespace rhea

@@ -1,6 +1,7 @@
 // Builds the task of one model for `rhea eval`.
 #include "rhea/chat/answer_end.h"
 #include "rhea/chat/find_template.h"
+#include "rhea/chat/response_format.h"
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
 #include "rhea/core/log_details.h"
@@ -69,6 +70,7 @@ Task build_template_task(const EvalConfig& config, const Pretrained& source, con
     matching.stop.push_back(end.text);
   }
   Task task = template_task(config, prompter);
+  task.format = std::make_shared<const ResponseFormat>(ResponseFormat::of(chat, prompter.chat_input));
   if (task.kind == TaskKind::kGeneration || task.kind == TaskKind::kLabels) {
     task.matching = std::move(matching);
   }
@@ -84,10 +86,10 @@ void warn_of_other_prompts(const DatasetConfig& dataset, const Pretrained& sourc
 
 // Frames the examples as the run did, so that the scores are those of its own evaluation.
 Task held_out_task(const Dataset& dataset, DataLoaderOptions options, const Tokenizer& tokenizer, const ScoringConfig& config,
-                   const std::vector<std::int32_t>& end_tokens, ScoredResponses responses) {
+                   const std::vector<std::int32_t>& end_tokens, const DocumentScoring& scoring) {
   options.bos_id = dataset.framing.add_bos ? tokenizer.bos_id() : std::nullopt;
   options.eos_id = dataset.framing.add_eos ? tokenizer.eos_id() : std::nullopt;
-  Task task = document_task(dataset.corpora, options, tokenizer, config, end_tokens, {.responses = responses});
+  Task task = document_task(dataset.corpora, options, tokenizer, config, end_tokens, scoring);
   task.dataset += " (held out)";
   return task;
 }
@@ -120,10 +122,10 @@ Task build_corpus_task(const EvalConfig& config, const Pretrained& source, const
     options.eos_id = tokenizer.eos_id();
     add_answer_end({.token = options.eos_id, .text = {}}, end_tokens, matching);
   }
-  const ScoredResponses responses = scored_responses(format);
-  Task task = config.held_out ? held_out_task(dataset, options, tokenizer, config.eval, end_tokens, responses)
-                              : document_task(dataset.corpora, options, tokenizer, config.eval, end_tokens,
-                                              {.framing = TextFraming::kLmEval, .responses = responses});
+  DocumentScoring scoring = document_scoring(config.dataset, tokenizer);
+  scoring.framing = config.held_out ? TextFraming::kLoader : TextFraming::kLmEval;
+  Task task = config.held_out ? held_out_task(dataset, options, tokenizer, config.eval, end_tokens, scoring)
+                              : document_task(dataset.corpora, options, tokenizer, config.eval, end_tokens, scoring);
   log_identical_pairs(dataset.corpora, options);
   task.matching = std::move(matching);
   end_responses_with_text(task, end.text);

@@ -1,7 +1,6 @@
 #include "rhea/eval/row_decoder.h"
 
-#include "rhea/chat/thought_marks.h"
-#include "rhea/chat/tool_calls.h"
+#include "rhea/chat/response_format.h"
 #include "rhea/core/error.h"
 #include "rhea/core/json_string.h"
 #include "rhea/core/log.h"
@@ -132,12 +131,13 @@ void check_schema_fits_table(const DatasetConfig& trained, const std::string& sc
   }
 }
 
-bool is_hidden_token(const Tokenizer& tokenizer, std::int32_t id, bool parses_thoughts, bool parses_calls) {
+bool is_hidden_token(const Tokenizer& tokenizer, std::int32_t id, const ResponseFormat& format, bool parses_thoughts,
+                     bool parses_calls) {
   if (!tokenizer.is_special(id)) {
     return false;
   }
   const std::string_view token = tokenizer.token(id);
-  return !(parses_thoughts && is_thought_token(tokenizer, token)) && !(parses_calls && is_tool_call_token(token));
+  return !(parses_thoughts && format.is_thought_mark(tokenizer, token)) && !(parses_calls && format.is_call_mark(token));
 }
 
 }  // namespace rhea

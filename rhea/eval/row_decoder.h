@@ -65,6 +65,7 @@ struct RowDecoder {
 void check_schema_fits_table(const DatasetConfig& trained, const std::string& schema, std::string_view key);
 
 // Tells whether the text of an unconstrained response leaves the token out: it is special, and no mark that is parsed.
-bool is_hidden_token(const Tokenizer& tokenizer, std::int32_t id, bool parses_thoughts, bool parses_calls);
+bool is_hidden_token(const Tokenizer& tokenizer, std::int32_t id, const ResponseFormat& format, bool parses_thoughts,
+                     bool parses_calls);
 
 }  // namespace rhea

@@ -359,10 +359,7 @@ Provenance plan_finetune_without_text(const FinetuneConfig& config, const RunFol
 
 Provenance plan_finetune(const FinetuneConfig& config, const RunFolder& folder, Pretrained& base, const Dataset& dataset,
                          const Tokenizer& tokenizer, const std::string& fingerprint) {
-  learn_answer_end(base, config.dataset, dataset, tokenizer);
-  if (!folder.start().resumes) {
-    require_answer_end(base, config.dataset, dataset, tokenizer);
-  }
+  learn_answer_end(base, config.dataset, dataset, tokenizer, folder.start().resumes);
   const UsedTokens used = find_added_tokens(dataset, tokenizer);
   keep_response_tokens(config, used, tokenizer, base);
   record_prompt_settings(config.dataset, dataset, tokenizer, base);

@@ -2,8 +2,9 @@
 
 #include "rhea/chat/answer_end.h"
 #include "rhea/chat/find_template.h"
-#include "rhea/chat/harmony.h"
+#include "rhea/chat/response_format.h"
 #include "rhea/core/error.h"
+#include "rhea/eval/tasks/answers.h"
 #include "rhea/pretrained/pretrained.h"
 #include "rhea/train/build.h"
 
@@ -48,29 +49,23 @@ AnswerEnd template_answer_end(const DatasetConfig& config, const Tokenizer& toke
   return find_answer_end(chat, tokenizer, special_token_variables(tokenizer, tokenizer.file()));
 }
 
-void learn_answer_end(Pretrained& base, const DatasetConfig& config, const Dataset& dataset, const Tokenizer& tokenizer) {
+void learn_answer_end(Pretrained& base, const DatasetConfig& config, const Dataset& dataset, const Tokenizer& tokenizer,
+                      bool resumes) {
   const auto learn = [&base](std::optional<std::int32_t> token) {
     if (token && std::ranges::find(base.end_tokens, *token) == base.end_tokens.end()) {
       base.end_tokens.push_back(*token);
     }
   };
-  if (dataset.framing.add_eos) {
-    return learn(tokenizer.eos_id());
-  }
-  const std::optional<std::int32_t> end = template_answer_end(config, tokenizer).token;
-  learn(end);
-  if (end && end == tokenizer.id_of(harmony::kReturn)) {
-    learn(tokenizer.id_of(harmony::kCall));
-  }
-}
-
-void require_answer_end(const Pretrained& base, const DatasetConfig& config, const Dataset& dataset, const Tokenizer& tokenizer) {
-  const auto has_end = [&base](const auto& corpus) { return any_answer_ends(*corpus, base.end_tokens); };
-  // A dataset may hold only tool calls, which some templates end with another token.
   const AnswerEnd end = template_answer_end(config, tokenizer);
+  const std::shared_ptr<const ResponseFormat> format = document_scoring(config, tokenizer).format;
+  learn(dataset.framing.add_eos ? tokenizer.eos_id() : end.token);
+  if (end.token && !dataset.framing.add_eos && !format->call_stop.empty()) {
+    const std::optional<std::int32_t> stop = tokenizer.id_of(format->call_stop);
+    learn(stop && tokenizer.is_special(*stop) ? stop : std::nullopt);
+  }
+  const auto has_end = [&base](const auto& corpus) { return any_answer_ends(*corpus, base.end_tokens); };
   const bool has_mark = end.token || end.text.find_first_not_of(" \n") != std::string::npos;
-  if (uses_chat_template(resolve_format(config)) && !has_mark && !dataset.corpora.empty() &&
-      std::ranges::none_of(dataset.corpora, has_end)) {
+  if (!resumes && format != nullptr && !has_mark && !dataset.corpora.empty() && std::ranges::none_of(dataset.corpora, has_end)) {
     fail_usage(
         "no response ends with a stop token, so the model would not learn to stop. Choose a template that ends its responses{}",
         advise_template(tokenizer, tokenizer.file(), "dataset.chat_template"));

@@ -8,11 +8,10 @@ struct Dataset;
 struct DatasetConfig;
 struct Pretrained;
 
-// What ends the answers in the data will end those of the trained model: it joins base.end_tokens.
-void learn_answer_end(Pretrained& base, const DatasetConfig& config, const Dataset& dataset, const Tokenizer& tokenizer);
-
-// Throws UsageError if none of these tokens ends a response under the chat template.
-void require_answer_end(const Pretrained& base, const DatasetConfig& config, const Dataset& dataset, const Tokenizer& tokenizer);
+// What ends the answers in the data will end those of the trained model: it joins base.end_tokens. Unless the run resumes, throws
+// UsageError if none of these tokens ends a response under the chat template.
+void learn_answer_end(Pretrained& base, const DatasetConfig& config, const Dataset& dataset, const Tokenizer& tokenizer,
+                      bool resumes);
 
 struct AnswerEnd;
 

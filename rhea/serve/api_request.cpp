@@ -5,7 +5,6 @@
 #include "rhea/chat/normalize/coverage.h"
 #include "rhea/chat/normalize/message_fields.h"
 #include "rhea/chat/normalize/normalize_message.h"
-#include "rhea/chat/thought_marks.h"
 #include "rhea/core/log.h"
 #include "rhea/core/text.h"
 #include "rhea/data/pictures/picture_records.h"
@@ -178,6 +177,9 @@ ChatPrompt read_chat_prompt(const JsonView& body, const ServedModel& model, Outp
     tools = parser.parse(model.name, default_tools);
   }
   read_tool_options(body, tools, output);
+  if (const std::string& problem = model.chat->responses()->problem; !problem.empty() && !output.tool_names.empty()) {
+    reject_parameter("tools", problem, "unsupported_value");
+  }
   std::vector<jinja::Value> messages = read_messages_with_pictures(body, model, *output.uploads);
   if (model.chat->table() != nullptr && messages.size() == 1) {  // as a cell is read
     messages = {make_message("user", trimmed(content_text(messages.front())))};
@@ -185,7 +187,7 @@ ChatPrompt read_chat_prompt(const JsonView& body, const ServedModel& model, Outp
   check_reasoning_effort(body);
   std::string text = model.chat->render(messages, tools_in_prompt(body, model, output), template_variables_of(body));
   text += forced_answer_header(body, model, output);
-  output.in_reasoning = response_begins_in_thought(text) && !body.has("guided_choice");
+  output.in_reasoning = !model.chat->responses()->thought_opened_by(text).empty() && !body.has("guided_choice");
   if (output.in_reasoning && body.string("reasoning_effort", "") == "none") {
     reject_parameter("reasoning_effort", "this model's chat template always asks for reasoning", "unsupported_value");
   }

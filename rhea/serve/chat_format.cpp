@@ -16,13 +16,20 @@ ChatFormat::ChatFormat(ChatTemplate chat_template, const Tokenizer& tokenizer, T
       dialect_(template_, {.messages = {}, .variables = special_tokens_}),
       tool_dialect_(dialect_),
       empty_tools_dialect_(dialect_),
-      answer_end_(find_answer_end(template_, tokenizer, special_tokens_)) {
+      answer_end_(find_answer_end(template_, tokenizer, special_tokens_)),
+      responses_(
+          std::make_shared<const ResponseFormat>(ResponseFormat::of(template_, {.messages = {}, .variables = special_tokens_}))) {
   if (const ChatTemplate* tool_use = template_.tool_use()) {
     ChatInput input{.messages = {}, .tools = probe_tools(), .variables = special_tokens_};
     tool_dialect_ = TemplateDialect(*tool_use, input);
     input.tools = jinja::Value::list({});
     empty_tools_dialect_ = TemplateDialect(*tool_use, input);
   }
+  const jinja::Value tools = probe_tools();
+  const jinja::Value function = get_field(jinja::iterate(tools).front(), "function");
+  failure_of([&] {
+    shows_tools_ = render({make_message("user", "?")}, tools, {}).find(string_field(function, "name")) != std::string::npos;
+  });
 }
 
 const TemplateDialect& ChatFormat::dialect_for(const jinja::Value& tools) const {
@@ -47,14 +54,6 @@ std::string ChatFormat::render(std::vector<jinja::Value> messages, const jinja::
   const std::time_t now = std::time(nullptr);
   localtime_r(&now, &input.now);
   return build_prompt(template_, std::move(input));
-}
-
-bool ChatFormat::shows_tools() const {
-  const jinja::Value tools = probe_tools();
-  const jinja::Value function = get_field(jinja::iterate(tools).front(), "function");
-  std::string prompt;
-  failure_of([&] { prompt = render({make_message("user", "?")}, tools, {}); });
-  return prompt.find(string_field(function, "name")) != std::string::npos;
 }
 
 }  // namespace rhea::serve

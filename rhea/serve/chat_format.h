@@ -5,7 +5,7 @@
 #include "rhea/chat/chat_template.h"
 #include "rhea/chat/normalize/template_dialect.h"
 #include "rhea/chat/prompt_settings.h"
-#include "rhea/chat/tool_calls.h"
+#include "rhea/chat/response_format.h"
 
 #include <optional>
 #include <string>
@@ -28,13 +28,11 @@ class ChatFormat {
                                    const TemplateVariables& options) const;
 
   // Tells whether the template has a place for the tools of a request.
-  [[nodiscard]] bool shows_tools() const;
+  [[nodiscard]] bool shows_tools() const { return shows_tools_; }
 
   [[nodiscard]] const AnswerEnd& answer_end() const { return answer_end_; }
   [[nodiscard]] const std::string& source() const { return template_.source(); }
-  [[nodiscard]] std::optional<ToolCallFormat> call_format() const {
-    return tool_call_format(template_.tool_use() != nullptr ? template_.tool_use()->source() : source());
-  }
+  [[nodiscard]] const std::shared_ptr<const ResponseFormat>& responses() const { return responses_; }
 
   // The table whose rows the model takes as messages; null for any other model.
   [[nodiscard]] const TrainedTask* table() const { return table_.get(); }
@@ -49,6 +47,8 @@ class ChatFormat {
   TemplateDialect tool_dialect_;         // for requests with tools
   TemplateDialect empty_tools_dialect_;  // for requests that turn off the default tools
   AnswerEnd answer_end_;
+  std::shared_ptr<const ResponseFormat> responses_;
+  bool shows_tools_ = false;
   std::shared_ptr<const TrainedTask> table_;
 };
 

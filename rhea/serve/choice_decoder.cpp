@@ -31,6 +31,7 @@ const RowDecoder* lines_beside_tools(const ServedModel& model, const OutputOptio
 ChoiceDecoder::ChoiceDecoder(const ServedModel& model, const OutputOptions& options, const Request& sequence)
     : tokenizer_(*model.tokenizer),
       options_(options),
+      format_(model.chat ? *model.chat->responses() : ResponseFormat::common()),
       end_tokens_(sequence.end_tokens),
       tokens_(tokenizer_,
               options.endpoint == Endpoint::kText && !options.echo ? std::optional(sequence.prompt.back()) : std::nullopt),
@@ -40,13 +41,14 @@ ChoiceDecoder::ChoiceDecoder(const ServedModel& model, const OutputOptions& opti
   if (options.endpoint == Endpoint::kChat && model.chat) {
     const AnswerEnd& end = model.chat->answer_end();
     const bool needs_token = options.is_constrained && end.token;  // the text could stand within a JSON string
-    answer_.emplace(options.in_reasoning, needs_token ? "" : end.text,
-                    [this](std::string_view text, bool is_reasoning) { add_answer(text, is_reasoning); });
+    answer_.emplace(
+        options.in_reasoning, needs_token ? "" : end.text,
+        [this](std::string_view text, bool is_reasoning) { add_answer(text, is_reasoning); }, format_);
   }
   if (options.is_arguments_only) {
     tools_ = ToolCallParser::of_arguments(options.tool_names.front());
   } else if (!options.tool_names.empty()) {
-    tools_.emplace(options.tool_names, options.text_parameters, options.reads_bare_json);
+    tools_.emplace(format_, options.tool_names, options.text_parameters, options.reads_bare_json);
   }
   if (options.echo) {
     const std::size_t unscored = sequence.score_from > 0 ? sequence.score_from : sequence.prompt.size();
@@ -136,7 +138,7 @@ bool ChoiceDecoder::is_hidden(std::int32_t id) const {
   if (!options_.skip_special_tokens || options_.is_constrained) {
     return false;
   }
-  return is_hidden_token(tokenizer_, id, answer_.has_value(), tools_.has_value()) &&
+  return is_hidden_token(tokenizer_, id, format_, answer_.has_value(), tools_.has_value()) &&
          std::ranges::count(options_.stop, tokenizer_.token(id)) == 0;
 }
 

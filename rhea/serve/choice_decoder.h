@@ -67,6 +67,7 @@ class ChoiceDecoder {
 
   const Tokenizer& tokenizer_;
   const OutputOptions& options_;
+  const ResponseFormat& format_;
   std::vector<std::int32_t> end_tokens_;
   TokenDecoder tokens_;
   TextStream characters_;

@@ -155,7 +155,8 @@ std::vector<ServedModel> load_sources(const ServeConfig& config, const std::vect
     served.system_prompt = source.system_prompt;
     served.tools = in_openai_form(source.tools);
     load_chat_format(config, source, template_key, served);
-    served.grammars = std::make_shared<GrammarCompiler>(*served.tokenizer, chat_end_tokens(served));
+    served.grammars = std::make_shared<GrammarCompiler>(*served.tokenizer, chat_end_tokens(served),
+                                                        served.chat ? served.chat->responses() : nullptr);
 
     const auto first = std::ranges::find_if(sources, [&](const NamedSource& other) {
       const bool holds_its_base = other.model.source.qat_type.empty();         // otherwise it is merged and quantized

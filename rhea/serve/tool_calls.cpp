@@ -21,14 +21,22 @@ ToolCallResponse as_call(const std::string& name, std::string arguments) {
 
 }  // namespace
 
-ToolCallParser::ToolCallParser(std::vector<std::string> tool_names, TextParameters text_parameters, bool reads_bare_json)
-    : tool_names_(std::move(tool_names)),
+ToolCallParser::ToolCallParser(const ResponseFormat& format, std::vector<std::string> tool_names, TextParameters text_parameters,
+                               bool reads_bare_json)
+    : format_(&format),
+      tool_names_(std::move(tool_names)),
       text_parameters_(std::move(text_parameters)),
-      markers_(tool_call_markers()),
-      reads_bare_json_(reads_bare_json) {}
+      markers_(format.call_markers()) {
+  for (const std::string& opening : format.calls ? format.calls->first_openings : Spellings()) {
+    first_markers_.emplace_back(opening.substr(0, 1));
+  }
+  if (reads_bare_json) {
+    first_markers_.emplace_back("{");
+  }
+}
 
 ToolCallParser ToolCallParser::of_arguments(std::string tool_name) {
-  ToolCallParser parser({std::move(tool_name)});
+  ToolCallParser parser(ResponseFormat::common(), {std::move(tool_name)});
   parser.is_arguments_only_ = true;
   return parser;
 }
@@ -37,9 +45,11 @@ std::string ToolCallParser::push(std::string_view text) {
   if (!is_opening_) {
     return release(markers_.push(text));
   }
-  opening_ += text;
-  const std::string_view start = trimmed(opening_);
-  is_opening_ = start.empty() || (reads_bare_json_ && start.starts_with('{'));
+  const std::size_t blank = opening_.empty() ? std::min(text.find_first_not_of(kSpaces), text.size()) : 0;
+  blank_ += text.substr(0, blank);
+  opening_ += text.substr(blank);
+  const auto may_begin = [this](const std::string& marker) { return opening_.starts_with(marker); };
+  is_opening_ = opening_.empty() || std::ranges::any_of(first_markers_, may_begin);
   return is_opening_ ? "" : release(markers_.push(std::exchange(opening_, {})));
 }
 
@@ -54,8 +64,9 @@ ToolCallParser::Rest ToolCallParser::finish() {
   const std::string held = is_opening_ ? std::exchange(opening_, {}) : markers_.take_rest();
   const auto is_offered = [&](const ToolCall& call) { return std::ranges::count(tool_names_, call.name) > 0; };
   const Rest rest =
-      is_arguments_only_ ? as_call(tool_names_.front(), held) : read_tool_calls(held, text_parameters_).value_or(Rest());
-  const bool is_plain_json = is_opening_ && !(rest.content.empty() && std::ranges::all_of(rest.calls, is_offered));
+      is_arguments_only_ ? as_call(tool_names_.front(), held) : format_->read_calls(held, text_parameters_).value_or(Rest());
+  const bool is_plain_json =
+      is_opening_ && !((rest.content.empty() || !held.starts_with('{')) && std::ranges::all_of(rest.calls, is_offered));
   return rest.calls.empty() || is_plain_json ? Rest{.content = blank_ + held, .calls = {}} : rest;
 }
 

@@ -1,7 +1,7 @@
-// Finds tool calls in a response while it is generated. chat/tool_calls.h lists the formats.
+// Finds tool calls in a response while it is generated.
 #pragma once
 
-#include "rhea/chat/tool_calls.h"
+#include "rhea/chat/response_format.h"
 #include "rhea/serve/stop_filter.h"
 
 #include <string>
@@ -10,15 +10,16 @@
 
 namespace rhea::serve {
 
-using rhea::is_tool_call_token;
 using rhea::ToolCall;
 
 class ToolCallParser {
  public:
-  // Bare JSON counts as a call only if it names one of the tools.
-  explicit ToolCallParser(std::vector<std::string> tool_names, TextParameters text_parameters = {}, bool reads_bare_json = true);
+  // Bare JSON counts as a call only if it names one of the tools, and so does any other call without a mark. The format must
+  // outlive the parser.
+  ToolCallParser(const ResponseFormat& format, std::vector<std::string> tool_names, TextParameters text_parameters = {},
+                 bool reads_bare_json = true);
 
-  // Reads the whole response as the arguments of this tool (ToolCallFormat::kArgumentsOnly).
+  // Reads the whole response as the arguments of this tool.
   static ToolCallParser of_arguments(std::string tool_name);
 
   // Returns the text that is content for certain. Holds back everything from the start of a possible call.
@@ -31,13 +32,14 @@ class ToolCallParser {
  private:
   std::string release(const std::string& content);
 
+  const ResponseFormat* format_;
   std::vector<std::string> tool_names_;
   TextParameters text_parameters_;
   bool is_arguments_only_ = false;
   StopFilter markers_;
-  std::string opening_;  // the response so far, while it is blank or starts like bare JSON
+  Spellings first_markers_;  // of a call that must begin the response
+  std::string opening_;      // the response so far, without blank_, while it may begin with one of those
   bool is_opening_ = true;
-  bool reads_bare_json_;
   std::string blank_;  // the content so far, while it is white space
   bool has_content_ = false;
 };

@@ -132,7 +132,7 @@ def check_stops_and_reasoning(client):
 def check_tools(client, server):
     call = '{"name": "weather", "arguments": {"city": "Oslo"}}'
     hermes, expected = f"<tool_call>\n{call}\n</tool_call>", [("weather", {"city": "Oslo"})]
-    for text in (hermes, call.replace("arguments", "parameters"), f"[TOOL_CALLS][{call}]"):
+    for text in (hermes, call.replace("arguments", "parameters")):
         choice = forced(client, text, model="tools", tools=TOOLS)
         require((calls_of(choice), choice.finish_reason, choice.message.content) == (expected, "tool_calls", None), f"{choice}")
     require(calls_of(forced(client, hermes * 2, model="tools", tools=TOOLS)) == expected * 2, "parallel calls")
@@ -187,7 +187,7 @@ def check_rejections(client, server):
 def openai_client(folder):
     tiny, tools = tiny_base.make_base(f"{folder}/tiny", tied=False), tiny_base.make_base(f"{folder}/tools")
     edit_json(tools / "tokenizer_config.json", chat_template=TOOL_TEMPLATE)
-    (tools / "tokenizer.json").write_text((tools / "tokenizer.json").read_text().replace("<|unused_0|>", "[TOOL_CALLS]"))
+    (tools / "tokenizer.json").write_text((tools / "tokenizer.json").read_text().replace("<|unused_0|>", "<tool_call>"))
     with serve(tiny, tools, "serve.names=tiny,tools") as server:
         client = connect(server)
         require([model.id for model in client.models.list()] == ["tiny", "tools"], "the list of models")

@@ -190,7 +190,7 @@ def mismatches_are_warned_of(folder):
     ]
     for i, (template, messages, said) in enumerate(cases):
         base, _ = stand_in(template, f"{folder}/{i}")
-        log = finetune(base, [messages], base.with_name("run"), "dataset.train_on=assistant").stderr
+        log = finetune(base, [messages], base.with_name("run"), "dataset.train_on=all").stderr
         require(said in log, log)
 
 

@@ -13,7 +13,7 @@ from server import CHAT, serve
 pytestmark = pytest.mark.named("serve.tool_formats")
 
 TEMPLATES = ("qwen3", "qwen3_5_nothink", "qwen3_coder", "gemma4_v10", "lfm2_2_5", "lfm2_2_5_v3", "llama3_1", "mistral_medium_3_5")
-TEMPLATES += ("olmo3_instruct",)
+TEMPLATES += ("olmo3_instruct", "glm4_7", "deepseekv3_v5", "deepseekv4_1_flash")
 PROPERTIES = {
     "days": {"type": "integer", "minimum": 1, "maximum": 9},
     "exact": {"type": "boolean"},
@@ -36,15 +36,10 @@ def written_call(template, arguments):
     call = {"id": "a" * 9, "type": "function", "function": {"name": "forecast", "arguments": arguments}}
     messages = [*common.chat("Weather?"), {"role": "assistant", "content": "", "tool_calls": [call]}]
     text = stand_ins.jinja_text(template, messages, add_generation_prompt=False).rsplit("Weather?", 1)[1]
-    start = min(
-        text.index(mark) for mark in ("<tool_call>", "<|tool_call", "[TOOL_CALLS]", "<function_calls>", '{"name"') if mark in text
-    )
-    end = min(
-        text.index(mark, start)
-        for mark in ("<|im_end|>", "<|tool_response>", "<|eot_id|>", "</s>", "<eos>")
-        if mark in text[start:]
-    )
-    return text[start:end]
+    openings = ("<tool_call>", "<|tool_call", "[TOOL_CALLS]", "<function_calls>", '{"name"', "<\uff5ctool", "<\uff5cDSML")
+    start = min(text.index(mark) for mark in openings if mark in text)
+    ends = ("<|im_end|>", "<|tool_response>", "<|eot_id|>", "</s>", "<eos>", "<\uff5cend")
+    return text[start : min((text.index(mark, start) for mark in ends if mark in text[start:]), default=None)]
 
 
 def ask(server, name, tool=TOOL, **options):

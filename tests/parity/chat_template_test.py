@@ -163,6 +163,7 @@ CORNERS = """
 {{ '12' | int + 1 }} {{ ' 7 ' | int }} {{ [] | first is undefined }} {{ 'abc' | last }} {{ 'abc' | length }} {{ ['a', 1] | join }} {{ 'aXb' | replace('X', '') }} {{ '  a ' | trim }}
 {{ missing | default('d') }} {{ '' | default('e', true) }} {{ none | default('f') }} {{ 'ab' | list }} {{ 1 is number }}{{ '1' is number }}{{ {} is mapping }}{{ 'a' is sequence }}{{ [] is iterable }}{{ none is none }}{{ 1 is integer }}{{ 1 is float }}{{ true is boolean }}{{ x is not defined }}{{ true is true }}{{ 0 is false }}{{ 'a' is in('abc') }}
 {{ messages[0].role }} {{ messages[0]['content'] }} {{ messages | length }} {{ messages[-1].get('none') }} {{ messages[-1].get('none', 'n') }} {{ messages[0].keys() | list }} {{ '<b>' | safe }} {{ '<' + ('&' | safe) }} {{ "a" "b" }} {{ {'items': 1}['items'] }} {{ {'x': 1}['items'] is defined }} {{ {'x': 1}.items is mapping }}
+{{ dict({'a': 1}, c=3, **{'b': 2}) }} {{ 0 is sameas false }}{{ false is sameas false }}{{ none is not sameas none }}
 {%- set a = 'xy' %}{{ a }}   {%- if true -%}   trimmed   {%- endif +%}
    {%+ if true %}kept{% endif %}
 """
@@ -171,7 +172,7 @@ REFUSED = ["{{ missing.x }}", "{{ 1 + 'a' }}", "{{ none.x.y }}", "{% for x in 5 
            "{% if %}{% endif %}", "{% if true %}", "{{ 'a", "{{ (1 }}", "{{ 1 2 }}", "{% macro m(a) %}{% endmacro %}{{ m(1, 2) }}", "{# open", "{{ messages.__class__.x }}", "{{ 5 | items | list }}", "{{ undefined_function() }}", "{{ 012 }}", "{{ missing | tojson }}", "{{ 'abc'[:::1] }}", "{{ 'abc'[:::] }}", "{{ missing | int }}", "{{ [1] | map('int') | last }}"]
 # What transformers renders and we refuse by name: no published template needs it.
 UNSUPPORTED = {
-    "{{ 'a' | center }}": 'the filter "center"', "{{ 4 is sameas 4 }}": 'the test "sameas"', "{{ 'a'.zfill(2) }}": "str.zfill", "{{ 'a' | safe | upper }}": "safe",
+    "{{ 'a' | center }}": 'the filter "center"', "{{ 4 is sameas 4 }}": "sameas", "{{ 'a'.zfill(2) }}": "str.zfill", "{{ 'a' | safe | upper }}": "safe",
     "{% for x in [1] %}{{ loop.changed(1) }}{% endfor %}": "loop.changed", "{% macro m() %}{{ varargs }}{% endmacro %}{{ m() }}": '"varargs"',
 }
 CORNERS += (ROOT / "tests/parity/templates.jinja").read_text(encoding="utf-8") + r"""

@@ -10,10 +10,11 @@ namespace {
 
 using Node = const Expression*;
 
-struct ArgumentList {  // (a, b, *more, name=c)
+struct ArgumentList {  // (a, b, *more, name=c, **others)
   std::vector<Node> positional;
   Node more = nullptr;
   std::vector<std::pair<std::string, Node>> named;
+  Node others = nullptr;
 
   // Behind `first`: of a filter or test, what it is applied to.
   Arguments evaluate(Scope& scope, std::vector<Value> first = {}) const {
@@ -29,6 +30,14 @@ struct ArgumentList {  // (a, b, *more, name=c)
     }
     for (const auto& [name, argument] : named) {
       arguments.named.emplace_back(name, argument->evaluate(scope));
+    }
+    if (others != nullptr) {
+      const Value mapping = others->evaluate(scope);
+      if (mapping.dictionary() == nullptr) {
+        refuse("the argument after ** must be a mapping, not {}", mapping.kind());
+      }
+      scope.run.work(mapping.weight());
+      std::ranges::copy(mapping.dictionary()->items, std::back_inserter(arguments.named));
     }
     return arguments;
   }
@@ -399,7 +408,9 @@ class ExpressionParser {
         const std::string& name = tokens_.next().text;
         tokens_.expect("=");
         list.named.emplace_back(name, expression());
-      } else if (list.more != nullptr || !list.named.empty()) {
+      } else if (list.others == nullptr && tokens_.skip("**")) {
+        list.others = expression();
+      } else if (list.more != nullptr || !list.named.empty() || list.others != nullptr) {
         refuse("arguments without a name must come before those with a name or a *");
       } else if (tokens_.skip("*")) {
         list.more = expression();

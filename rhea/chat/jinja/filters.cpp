@@ -2,6 +2,7 @@
 #include "rhea/chat/jinja/builtins.h"
 #include "rhea/chat/jinja/numbers.h"
 #include "rhea/chat/jinja/python_string.h"
+#include "rhea/chat/normalize/normalize_message.h"
 #include "rhea/core/text.h"
 #include "rhea/tokenizers/text/unicode.h"
 
@@ -268,6 +269,7 @@ const std::vector<Builtin>& all_filters() {
       {"dictsort", {"value", "case_sensitive", "by", "reverse"}, 1, sort_dictionary},
       {"first", {"seq"}, 1, first},
       {"float", {"value", "default"}, 1, to_float},
+      {"from_json", {"value"}, 1, [](Run&, B a) -> Value { return parse_if_string(a[0], "from_json"); }},  // of llama.cpp
       {"indent", {"s", "width", "first", "blank"}, 1, indent_filter},
       {"int", {"value", "default", "base"}, 1, to_int},
       {"items", {"value"}, 1, [](Run& run, B a) { return Value::sequence(SequenceKind::kGenerator, items(run, a)); }},

@@ -75,6 +75,14 @@ bool has_case(const Bound& arguments, bool upper) {
   return text == (upper ? to_upper(text) : to_lower(text)) && to_upper(text) != to_lower(text);
 }
 
+// Only these constants have an identity that a template can rely on.
+bool is_same_object(const Value& value, const Value& other) {
+  if (!other.is_none() && other.get_if<bool>() == nullptr) {
+    refuse("sameas is supported only with true, false and none");
+  }
+  return value.kind() == other.kind() && equal(value, other);
+}
+
 bool is_iterable(const Value& value) {
   return value.is_undefined() || value.is_string() || value.sequence() != nullptr || value.dictionary() != nullptr;
 }
@@ -127,6 +135,7 @@ const Builtin& find_test(std::string_view name) {
       {"number", {"value"}, 1, [](Run&, B a) -> Value { return to_number(a[0]).has_value(); }},
       {"odd", {"value"}, 1, [](Run& run, B a) -> Value { return equal(calculate(run, "%", a[0], 2), 1); }},
       // With a length and an index, in Python's sense: strings and dictionaries too, and what is undefined.
+      {"sameas", {"value", "other"}, 2, [](Run&, B a) -> Value { return is_same_object(a[0], a[1]); }},
       {"sequence",
        {"value"},
        1,

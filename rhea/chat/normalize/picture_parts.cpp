@@ -22,7 +22,7 @@ jinja::Value content_parts_of(std::string_view text) {
 }  // namespace
 
 bool takes_only_parts(std::string_view template_source) {
-  return template_source.find("message['content'][0]['type'] == 'image'") != std::string_view::npos &&
+  return template_source.find("message['content'][0]['") != std::string_view::npos &&
          template_source.find(" is string") == std::string_view::npos;
 }
 

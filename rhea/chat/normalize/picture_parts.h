@@ -5,7 +5,7 @@
 
 namespace rhea {
 
-// Tells whether the template loops over the content even if that is a string, as some revisions of SmolVLM's do.
+// Tells whether the template indexes the content even if that is a string, as SmolVLM's and LLaVA-NeXT's do.
 bool takes_only_parts(std::string_view template_source);
 
 // Puts a part {"type": "image"} before the tag of each picture, if the template knows such parts.

@@ -160,7 +160,12 @@ void TemplateDialect::probe_reasoning(const ChatTemplate& chat_template, ChatInp
   const Value user = make_message("user", "Hello");
   const Value thinking = with_field(make_message("assistant", "probe_b"), "reasoning_content", "probe_a");
   const bool reads_field = passes_probe(chat_template, fixed, {user, thinking});
-  separates_reasoning_ = reads_field || thought_marks_in(chat_template.source()).close != kThinkClose;
+  const Value call =
+      with_field(calling({adapt_call(probe_call(Value::dictionary({{"query", "probe_b"}})))}), "reasoning_content", "probe_a");
+  const std::string answered = try_render(chat_template, fixed, {user, make_message("assistant", "So.")}).value_or("");
+  const bool writes_empty_thought = answered.find(kThinkClose, answered.rfind("Hello")) != std::string::npos;
+  separates_reasoning_ = reads_field || writes_empty_thought || passes_probe(chat_template, fixed, {user, call}) ||
+                         thought_marks_in(chat_template.source()).close != kThinkClose;
   const std::string mention = "probe_a </think> probe_b";
   const auto rendered = try_render(chat_template, fixed, {user, make_message("assistant", mention)});
   splits_mentions_ = reads_field && rendered && rendered->find(mention) == std::string::npos;

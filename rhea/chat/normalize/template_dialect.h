@@ -25,6 +25,7 @@ class TemplateDialect {
   jinja::Value adapt_tools(const jinja::Value& tools) const;
 
   bool renders_tool_calls() const { return takes_string_arguments_ || takes_object_arguments_; }
+  bool takes_single_calls() const { return takes_single_calls_; }
 
  private:
   void probe_reasoning(const ChatTemplate& chat_template, ChatInput fixed);

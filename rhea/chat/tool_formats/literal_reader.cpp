@@ -2,143 +2,115 @@
 
 #include "rhea/core/json_string.h"
 #include "rhea/core/json_view.h"
-#include "rhea/core/text.h"
 
-#include <algorithm>
 #include <array>
 
 namespace rhea {
 namespace {
 
-class LiteralReader : public TextCursor {
- public:
-  using TextCursor::TextCursor;
+std::string_view take_bytes(std::string_view& text, std::size_t length) {
+  const std::string_view taken = text.substr(0, length);
+  text.remove_prefix(taken.size());
+  return taken;
+}
 
-  std::string value(int depth) {
-    constexpr int kMaxDepth = 64;
-    if (depth > kMaxDepth) {
-      fail("a tool call is nested too deeply");
-    }
-    if (consume("{")) {
-      return members(":", "}", depth);
-    }
-    if (consume("[")) {
-      return items(depth);
-    }
-    const std::optional<std::string> text = quoted();
-    return text ? *text : word();
+void expect_mark(std::string_view& text, std::string_view mark) {
+  if (!consume_mark(text, mark)) {
+    fail("a tool call lacks {}", mark);
   }
+}
 
-  std::string keyword_arguments() {
-    expect("(");
-    return members("=", ")", 0);
-  }
+// Some templates do not escape a single quote inside a string, so one ends it only before a delimiter.
+bool ends_string(std::string_view text, char quote) {
+  return text.front() == quote &&
+         (quote == '"' || std::string_view(",:)]}").find(text.substr(after_spaces(text, 1), 1)) != std::string_view::npos);
+}
 
- private:
-  // Returns whether another element follows in a list that ends with `close`.
-  bool has_next(bool is_first, std::string_view close) {
-    if (consume(close)) {
-      return false;
-    }
-    if (!is_first) {
-      expect(",");
-    }
-    return is_first || !consume(close);
+std::optional<std::string> take_quoted(std::string_view& text, std::string_view own_quote) {
+  if (!own_quote.empty() && consume_mark(text, own_quote)) {
+    const std::string_view inner = take_before(text, own_quote);
+    expect_mark(text, own_quote);
+    return json_string(inner);
   }
+  const std::string_view quote = consume_mark(text, "\"") ? "\"" : "'";
+  if (quote == "'" && !consume_mark(text, quote)) {
+    return std::nullopt;
+  }
+  std::string json = "\"";
+  while (!text.empty() && !ends_string(text, quote.front())) {
+    if (text.starts_with("\\'")) {
+      json += take_bytes(text, 2).back();
+    } else if (text.front() == '\\' && text.substr(1, 1).find_first_of(R"("\/bfnrtu)") == 0) {
+      json += take_bytes(text, 2);
+    } else {
+      const std::string character = json_string(take_bytes(text, 1));
+      json += character.substr(1, character.size() - 2);
+    }
+  }
+  expect_mark(text, quote);
+  return json + "\"";
+}
 
-  std::string members(std::string_view assignment, std::string_view close, int depth) {
-    std::string json;
-    while (has_next(json.empty(), close)) {
-      const std::optional<std::string> key = quoted();
-      json += json.empty() ? "" : ",";
-      json += key ? *key : json_string(trimmed(take_until(assignment)));
-      expect(assignment);
-      json += ":" + value(depth + 1);
+std::string take_word(std::string_view& text) {
+  constexpr auto kPythonWords =
+      std::to_array<std::pair<std::string_view, std::string_view>>({{"True", "true"}, {"False", "false"}, {"None", "null"}});
+  text.remove_prefix(after_spaces(text, 0));
+  for (const auto& [python, json] : kPythonWords) {
+    if (consume_mark(text, python) || consume_mark(text, json)) {
+      return std::string(json);
     }
-    return "{" + json + "}";
   }
-
-  std::string items(int depth) {
-    std::string json;
-    while (has_next(json.empty(), "]")) {
-      json += json.empty() ? "" : ",";
-      json += value(depth + 1);
-    }
-    return "[" + json + "]";
+  const std::string_view number = take_bytes(text, text.find_first_not_of("0123456789+-.eE"));
+  if (!parse_number<double>(number)) {
+    fail("a tool call lacks a value");
   }
-
-  std::optional<std::string> quoted() {
-    for (const std::string_view quote : {kGemmaQuote, kFunctionGemmaQuote}) {
-      if (consume(quote)) {
-        const std::string_view text = take_until(quote);
-        expect(quote);
-        return json_string(text);
-      }
-    }
-    if (consume("\"")) {
-      return escaped_string('"');
-    }
-    return consume("'") ? std::optional(escaped_string('\'')) : std::nullopt;
-  }
-
-  // Some templates do not escape a single quote inside a string, so one ends it only before a delimiter.
-  [[nodiscard]] bool ends_string(char quote) {
-    const std::string_view behind = trimmed(rest().substr(1)).substr(0, 1);
-    return rest().front() == quote && (quote == '"' || std::string_view(",:)]}").find(behind) != std::string_view::npos);
-  }
-
-  std::string escaped_string(char quote) {
-    std::string json = "\"";
-    while (!rest().empty() && !ends_string(quote)) {
-      if (rest().starts_with("\\'")) {
-        json += take(2).back();
-      } else if (rest().front() == '\\' && rest().substr(1, 1).find_first_of(R"("\/bfnrtu)") == 0) {
-        json += take(2);
-      } else {
-        const std::string character = json_string(take(1));
-        json += character.substr(1, character.size() - 2);
-      }
-    }
-    expect({&quote, 1});
-    return json + "\"";
-  }
-
-  std::string word() {
-    constexpr auto kPythonWords =
-        std::to_array<std::pair<std::string_view, std::string_view>>({{"True", "true"}, {"False", "false"}, {"None", "null"}});
-    take(rest().find_first_not_of(kSpaces));
-    const std::string_view text = take(rest().find_first_of(",)]} \t\r\n"));
-    for (const auto& [python, json] : kPythonWords) {
-      if (text == python || text == json) {
-        return std::string(json);
-      }
-    }
-    if (!parse_number<double>(text)) {
-      fail("{:?} is not a value", text);
-    }
-    return std::string(text);
-  }
-};
+  return std::string(number);
+}
 
 }  // namespace
 
-std::string take_literal(std::string_view& text) {
-  LiteralReader reader(text);
-  std::string json = reader.value(0);
-  text = reader.rest();
-  return json;
+bool consume_mark(std::string_view& text, std::string_view mark) {
+  const std::size_t start = after_spaces(text, 0);
+  const bool is_there = text.substr(start).starts_with(mark);
+  text.remove_prefix(is_there ? start + mark.size() : 0);
+  return is_there;
 }
 
-std::string take_keyword_arguments(std::string_view& text) {
-  LiteralReader reader(text);
-  std::string json = reader.keyword_arguments();
-  text = reader.rest();
-  return json;
+std::string_view take_before(std::string_view& text, std::string_view mark) {
+  return take_bytes(text, text.find(mark));
 }
 
-std::optional<std::string> read_whole_literal(std::string_view text) {
+std::string take_literal(std::string_view& text, std::string_view quote, int depth) {
+  constexpr int kMaxDepth = 64;
+  if (depth > kMaxDepth) {
+    fail("a tool call is nested too deeply");
+  }
+  const bool is_object = consume_mark(text, "{");
+  if (!is_object && !consume_mark(text, "[")) {
+    const std::optional<std::string> quoted = take_quoted(text, quote);
+    return quoted ? *quoted : take_word(text);
+  }
+  const std::string close = is_object ? "}" : "]";
+  std::string json;
+  while (!consume_mark(text, close)) {
+    json += json.empty() ? "" : ",";
+    if (is_object) {
+      const std::optional<std::string> key = take_quoted(text, quote);
+      json += (key ? *key : json_string(trimmed(take_before(text, ":")))) + ":";
+      expect_mark(text, ":");
+    }
+    json += take_literal(text, quote, depth + 1);
+    if (!consume_mark(text, ",")) {
+      expect_mark(text, close);
+      break;
+    }
+  }
+  return (is_object ? "{" : "[") + json + close;
+}
+
+std::optional<std::string> read_whole_literal(std::string_view text, std::string_view quote) {
   try {
-    std::string json = take_literal(text);
+    std::string json = take_literal(text, quote);
     const std::string name = "a value";
     JsonParser parser;
     const JsonView value = parser.parse(name, json);  // rejects numbers such as 007

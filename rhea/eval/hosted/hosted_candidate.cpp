@@ -7,6 +7,7 @@
 #include "rhea/config/recipes/predict_config.h"
 #include "rhea/core/error.h"
 #include "rhea/core/hash.h"
+#include "rhea/core/json_view.h"
 #include "rhea/core/log.h"
 #include "rhea/core/printable.h"
 #include "rhea/core/text.h"
@@ -166,7 +167,11 @@ Outcome outcome_of_reply(const Candidate& candidate, const Judge& judge, std::in
     outcome.text = std::string(trimmed(std::string_view(outcome.text).substr(length)));
   }
   if (!reply.tool_calls.empty()) {
-    outcome.text += "[TOOL_CALLS]" + reply.tool_calls;  // which makes it one of the formats of tool_calls.h
+    std::string calls = reply.tool_calls;
+    JsonParser parser;
+    for (const JsonView& call : parser.parse(candidate.name, calls).items()) {
+      outcome.text += write_tool_calls({{.name = std::string(call["name"].string()), .arguments = call["arguments"].to_json()}});
+    }
   }
   outcome.is_cut_off = reply.is_cut_off;
   outcome.generated = candidate.tokenizer->encode(outcome.text);

@@ -1,6 +1,6 @@
 #include "rhea/eval/scores/judge.h"
 
-#include "rhea/chat/thought_marks.h"
+#include "rhea/chat/response_format.h"
 #include "rhea/core/printable.h"
 #include "rhea/core/text.h"
 #include "rhea/eval/matching/reference.h"
@@ -67,7 +67,8 @@ Judge::Judge(const Task& task) : task_(&task), matcher_(task.matching) {
 }
 
 std::string_view Judge::thought_opening(const Example& example) const {
-  return task_->constrain ? "" : thought_opened_by(tokenizer_->decode(example.prompt));  // a constrained response is a label
+  const ResponseFormat& format = ResponseFormat::or_common(task_->format);
+  return task_->constrain ? "" : format.thought_opened_by(tokenizer_->decode(example.prompt));  // a label has no thought
 }
 
 bool Judge::has_stopped(std::string_view opening, std::span<const std::int32_t> response) const {
@@ -78,7 +79,8 @@ bool Judge::has_stopped(std::string_view opening, std::span<const std::int32_t> 
 // Leaves out what the server does. A special token that the reference spells out stays, since it is part of the answer.
 std::vector<std::int32_t> Judge::visible_tokens(std::vector<std::int32_t> ids, std::string_view reference) const {
   std::erase_if(ids, [&](std::int32_t id) {
-    if (decoder_.is_constrained() || !is_hidden_token(*tokenizer_, id, /*parses_thoughts=*/true, /*parses_calls=*/true)) {
+    if (decoder_.is_constrained() || !is_hidden_token(*tokenizer_, id, ResponseFormat::or_common(task_->format),
+                                                      /*parses_thoughts=*/true, /*parses_calls=*/true)) {
       return false;
     }
     const auto has_token = [&](std::string_view text) { return text.find(tokenizer_->token(id)) != std::string_view::npos; };
@@ -93,11 +95,12 @@ void Judge::judge_response(std::string_view opening, const Completion& response,
   const std::vector<std::int32_t> visible = visible_tokens(ids, outcome.reference);
   outcome.is_cut_off = response.reason == FinishReason::kLength;
   if (has_stopped(opening, ids)) {
-    const std::string text = to_valid_text(tokenizer_->decode(visible));
+    const std::string text = ResponseFormat::or_common(task_->format).in_common_form(to_valid_text(tokenizer_->decode(visible)));
     const std::string_view kept = std::string_view(text).substr(0, matcher_.find_stop(text));
     outcome.text = decoder_.response(kept.substr(reasoning_length(kept)), outcome.is_cut_off);
   } else {
-    outcome.text = decoder_.response(response_text(*tokenizer_, visible, task_->end_tokens, opening), outcome.is_cut_off);
+    outcome.text =
+        decoder_.response(response_text(*tokenizer_, visible, task_->end_tokens, opening, task_->format), outcome.is_cut_off);
   }
   outcome.generated = std::move(ids);
   judge_text(outcome);
@@ -141,7 +144,7 @@ void Judge::judge_label(Outcome& outcome) const {
 Outcome Judge::outcome(const Example& example, const ExampleResults& results) const {
   Outcome outcome{.index = example.index,
                   .question = to_valid_text(example.question),
-                  .reference = example.reference,
+                  .reference = ResponseFormat::or_common(task_->format).in_common_form(example.reference),
                   .choices = example.choices,
                   .bytes = example.bytes,
                   .words = example.words,

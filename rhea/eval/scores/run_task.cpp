@@ -74,7 +74,7 @@ class TaskRun {
         decoder_(decoder_of(task, options)),
         takes_drafts_(!model.shape().is_recurrent && !task.constrain && !decoder_.is_constrained()),
         tokenizer_(&tokenizer),
-        grammars_(tokenizer, task.end_tokens),
+        grammars_(tokenizer, task.end_tokens, task.format),
         judge_(task, tokenizer, decoder_),
         engine_(model,
                 {.max_requests = options.batch_size, .cache_tokens = options.cache_tokens, .vocab_size = tokenizer.vocab_size()}),

@@ -1,12 +1,13 @@
 #include "rhea/eval/tasks/answers.h"
 
-#include "rhea/chat/harmony.h"
-#include "rhea/chat/thought_marks.h"
+#include "rhea/chat/find_template.h"
+#include "rhea/chat/response_format.h"
 #include "rhea/core/pictures/picture.h"
 #include "rhea/core/text.h"
 #include "rhea/eval/matching/reference.h"
 #include "rhea/tokenizers/text/unicode.h"
 #include "rhea/tokenizers/text_stream.h"
+#include "rhea/train/build_dataset.h"
 #include "rhea/train/builders/dataset.h"
 
 #include <algorithm>
@@ -100,15 +101,27 @@ std::string last_user_message(const Tokenizer& tokenizer, std::span<const std::i
 }
 
 std::string response_text(const Tokenizer& tokenizer, std::span<const std::int32_t> tokens,
-                          std::span<const std::int32_t> end_tokens, std::string_view opening) {
+                          std::span<const std::int32_t> end_tokens, std::string_view opening,
+                          const std::shared_ptr<const ResponseFormat>& format) {
   const bool has_end = !tokens.empty() && std::ranges::count(end_tokens, tokens.back()) > 0;
-  const std::string text =
-      std::string(opening) + to_valid_text(tokenizer.decode(tokens.first(tokens.size() - (has_end ? 1 : 0))));
+  const std::string text = ResponseFormat::or_common(format).in_common_form(
+      std::string(opening) + to_valid_text(tokenizer.decode(tokens.first(tokens.size() - (has_end ? 1 : 0)))));
   std::string_view answer = std::string_view(text).substr(reasoning_length(text));
   if (harmony::is_vocabulary(tokenizer)) {
     answer = answer.substr(0, answer.find(harmony::kEnd));  // as a chat's earlier answers end
   }
   return std::string(trimmed(answer));
+}
+
+DocumentScoring document_scoring(const DatasetConfig& dataset, const Tokenizer& tokenizer) {
+  const DatasetConfig resolved = resolve_format(dataset);
+  DocumentScoring scoring{.responses = scored_responses(resolved.format)};
+  if (uses_chat_template(resolved)) {
+    const ChatTemplate chat = find_chat_template(dataset.chat_template, tokenizer.file(), "dataset.chat_template");
+    const ChatInput fixed{.messages = {}, .variables = special_token_variables(tokenizer, tokenizer.file())};
+    scoring.format = std::make_shared<const ResponseFormat>(ResponseFormat::of(chat, fixed));
+  }
+  return scoring;
 }
 
 std::vector<std::string> words_of(std::string_view text) {

@@ -3,7 +3,7 @@
 
 #include "rhea/config/dataset_config.h"
 #include "rhea/config/task_config.h"
-#include "rhea/eval/tasks/task.h"
+#include "rhea/eval/tasks/document_task.h"
 #include "rhea/tokenizers/text/regex.h"
 #include "rhea/tokenizers/tokenizer.h"
 
@@ -19,8 +19,13 @@ std::string last_user_message(const Tokenizer& tokenizer, std::span<const std::i
 
 // Decodes a response as valid UTF-8: without its end token, its reasoning and surrounding white space. An unfinished thought
 // stays, behind its opening mark. `opening` is that mark if the prompt has written it (thought_opened_by).
+// With a format, the result is in the common form.
 std::string response_text(const Tokenizer& tokenizer, std::span<const std::int32_t> tokens,
-                          std::span<const std::int32_t> end_tokens, std::string_view opening = {});
+                          std::span<const std::int32_t> end_tokens, std::string_view opening = {},
+                          const std::shared_ptr<const ResponseFormat>& format = {});
+
+// Has the format of the dataset's chat template, if it uses one.
+DocumentScoring document_scoring(const DatasetConfig& dataset, const Tokenizer& tokenizer);
 
 // Returns SQuAD's F1 over words, ignoring case, English articles, and punctuation that is not part of a number. In scripts
 // without spaces, each character counts as a word.

@@ -108,8 +108,8 @@ std::vector<ChatResponse> responses_of_chat(const CorpusDocument& document) {
   return responses;
 }
 
-ChatDocuments::ChatDocuments(const DataLoaderOptions& options, const Tokenizer& tokenizer, std::vector<std::int32_t> end_tokens)
-    : bos_(options.bos_id), eos_(options.eos_id), tokenizer_(&tokenizer), end_tokens_(std::move(end_tokens)) {}
+ChatDocuments::ChatDocuments(const DataLoaderOptions& options, const Tokenizer& tokenizer, const Task& task)
+    : bos_(options.bos_id), eos_(options.eos_id), tokenizer_(&tokenizer), end_tokens_(task.end_tokens), format_(task.format) {}
 
 Continuation ChatDocuments::continuation(const ChatResponse& response) const {
   const CorpusDocument& document = response.document;
@@ -131,7 +131,7 @@ std::vector<std::int32_t> ChatDocuments::tokens(const ChatResponse& response) co
 }
 
 std::string ChatDocuments::text(const ChatResponse& response) const {
-  return response_text(*tokenizer_, tokens(response), end_tokens_);
+  return response_text(*tokenizer_, tokens(response), end_tokens_, /*opening=*/{}, format_);
 }
 
 Example ChatDocuments::example(const ChatResponse& response) const {

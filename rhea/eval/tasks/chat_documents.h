@@ -31,7 +31,7 @@ std::vector<ChatResponse> responses_of_chat(const CorpusDocument& document);
 class ChatDocuments {
  public:
   // The tokenizer must outlive the object.
-  ChatDocuments(const DataLoaderOptions& options, const Tokenizer& tokenizer, std::vector<std::int32_t> end_tokens);
+  ChatDocuments(const DataLoaderOptions& options, const Tokenizer& tokenizer, const Task& task);
 
   // Returns the framed document up to the end of the response, which begins at score_from.
   [[nodiscard]] Continuation continuation(const ChatResponse& response) const;
@@ -53,6 +53,7 @@ class ChatDocuments {
   std::optional<std::int32_t> bos_, eos_;
   const Tokenizer* tokenizer_;
   std::vector<std::int32_t> end_tokens_;
+  std::shared_ptr<const ResponseFormat> format_;
 };
 
 // Returns where the first user message begins in valid UTF-8; nothing if the template marks it in no known way.

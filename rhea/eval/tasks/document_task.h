@@ -21,6 +21,7 @@ inline ScoredResponses scored_responses(std::string_view format) {
 struct DocumentScoring {
   TextFraming framing = TextFraming::kLoader;
   ScoredResponses responses = ScoredResponses::kTrained;
+  std::shared_ptr<const ResponseFormat> format = {};  // as in Task
 };
 
 // Builds a task from tokenized documents, split and framed as `options` says. Documents

@@ -15,6 +15,7 @@
 namespace rhea {
 
 class LoggedSchemas;
+struct ResponseFormat;
 struct TableTask;
 struct TaskOrigin;
 
@@ -57,6 +58,7 @@ struct Task {
   std::shared_ptr<const TableTask> table = {};
   std::shared_ptr<const TaskOrigin> origin = {};
   std::shared_ptr<LoggedSchemas> schemas = {};
+  std::shared_ptr<const ResponseFormat> format = {};  // of the chat template; null: none
 };
 
 // For Task::example() where no model will see the example.

@@ -93,7 +93,7 @@ class RunHost : public ModelHost {
     sample.max_examples = is_small_and_local(trained) ? 0 : kMostNearestExamples;
     Task task = refines_task(trained)
                     ? document_task(loader.corpora(), loader.options(), parts_->tokenizer, sample, tuned.task.end_tokens,
-                                    {.responses = scored_responses(config_->dataset.format)})
+                                    {.responses = scored_responses(config_->dataset.format), .format = tuned.task.format})
                     : sample_of_training(*config_, *parts_, tuned.task.end_tokens, sample.max_examples);
     score_lines_as_json(task, sample, trained, loader.corpora(), parts_->tokenizer);
     return task;

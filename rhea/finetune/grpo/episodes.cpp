@@ -114,7 +114,7 @@ bool EpisodeSampler::is_kl_due() const {
 }
 
 Episodes EpisodeSampler::sample(std::span<const Batch> prompts, const DataPosition& position) {
-  const std::vector<Rollout> own = prompts_of_step(*run_, prompts, options_.end_tokens);
+  const std::vector<Rollout> own = prompts_of_step(*run_, prompts, options_);
   std::vector<Rollout> batch;
   std::string problem;
   with_sampling_model(*run_, [&](Model& model, std::uint64_t seed) {

@@ -95,7 +95,8 @@ Rollout rollout_of(const Task& task, std::int64_t i, const Outcome& outcome, con
                   .reference = outcome.reference,
                   .tokens = outcome.generated,
                   .is_truncated = outcome.is_cut_off,
-                  .record = {.document = example.index, .columns = std::move(example.columns)}};
+                  .record = {.document = example.index, .columns = std::move(example.columns)},
+                  .format = task.format};
   decode_completion(rollout, tokenizer, task.end_tokens);
   if (task.constrain) {  // a label, even where the prompt opens a thought
     rollout.response = response_text(tokenizer, rollout.tokens, task.end_tokens);

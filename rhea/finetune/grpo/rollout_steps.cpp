@@ -11,6 +11,7 @@
 #include "rhea/core/printable.h"
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/eval/table_lines.h"
+#include "rhea/eval/tasks/answers.h"
 #include "rhea/eval/tasks/document_task.h"
 #include "rhea/eval/tasks/task.h"
 #include "rhea/finetune/grpo/episodes/sampling_steps.h"
@@ -73,7 +74,8 @@ RolloutOptions rollout_options(const GrpoSection& config, const Pretrained& base
           .end_tokens = base.end_tokens,
           .engine = {.max_requests = config.rollout_batch_size,
                      .idle_tokens = run.config.training.seq_len,
-                     .vocab_size = run.tokenizer.vocab_size()}};
+                     .vocab_size = run.tokenizer.vocab_size()},
+          .format = document_scoring(run.config.dataset, run.tokenizer).format};
 }
 
 void score_rollouts(RunContext& run, std::span<Rollout> rollouts, const Reward& reward, const DataPosition& position) {

@@ -1,6 +1,6 @@
 #include "rhea/finetune/grpo/rollouts.h"
 
-#include "rhea/chat/thought_marks.h"
+#include "rhea/chat/response_format.h"
 #include "rhea/data/loader/batch.h"
 #include "rhea/eval/tasks/answers.h"
 #include "rhea/finetune/grpo/episodes/episode_player.h"
@@ -14,11 +14,14 @@ namespace rhea {
 void decode_completion(Rollout& rollout, const Tokenizer& tokenizer, std::span<const std::int32_t> end_tokens) {
   const std::span<const std::int32_t> tokens = rollout.tokens;
   rollout.completion = to_valid_text(tokenizer.decode(tokens.first(tokens.size() - (rollout.is_truncated ? 0 : 1))));
-  rollout.response = response_text(tokenizer, tokens, end_tokens, thought_opened_by(tokenizer.decode(rollout.prompt_tokens)));
+  const std::string_view opening =
+      ResponseFormat::or_common(rollout.format).thought_opened_by(tokenizer.decode(rollout.prompt_tokens));
+  rollout.response = response_text(tokenizer, tokens, end_tokens, opening, rollout.format);
 }
 
 std::vector<Rollout> read_prompts(const Microbatch& sequences, std::int64_t first_group, const Tokenizer& tokenizer,
-                                  std::span<const std::int32_t> end_tokens) {
+                                  const RolloutOptions& options) {
+  const std::vector<std::int32_t>& end_tokens = options.end_tokens;
   const at::Tensor all_tokens = ops::on_host(sequences.inputs.tokens).to(at::kInt).contiguous();
   const at::Tensor all_labels = ops::on_host(sequences.labels).to(at::kInt).contiguous();
   const auto width = static_cast<std::size_t>(all_labels.size(1));
@@ -35,7 +38,7 @@ std::vector<Rollout> read_prompts(const Microbatch& sequences, std::int64_t firs
     const auto end = std::find_first_of(first, last.base(), end_tokens.begin(), end_tokens.end());
     Rollout prompt{.group = first_group + row, .prompt_tokens = {tokens.begin(), tokens.begin() + (first - labels.begin()) + 1}};
     prompt.prompt = last_user_message(tokenizer, prompt.prompt_tokens);
-    prompt.reference = response_text(tokenizer, {first, end}, end_tokens);
+    prompt.reference = response_text(tokenizer, {first, end}, end_tokens, /*opening=*/{}, options.format);
     if (sequences.example_of.defined()) {
       prompt.record = sequences.examples.at(sequences.example_of[row][0].item<std::int32_t>());
     }

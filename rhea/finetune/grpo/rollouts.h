@@ -18,6 +18,7 @@
 namespace rhea {
 
 class Tokenizer;
+struct ResponseFormat;
 
 // A reward that is null. It takes no part in its group's mean, and its advantage is 0.
 inline constexpr double kNoReward = std::numeric_limits<double>::quiet_NaN();
@@ -52,6 +53,7 @@ struct Rollout {
   std::vector<bool> is_sampled = {};  // of each token; false for those of the replies
   std::vector<float> logprobs = {};   // of each token when it was sampled, before the temperature
   NamedRewards rewards = {};
+  std::shared_ptr<const ResponseFormat> format = {};  // of the chat template; null: none
 
   // The rest is set only with an environment.
   std::int64_t episode = 0;  // counts from 1 for as long as the program runs
@@ -81,6 +83,7 @@ struct RolloutOptions {
   double temperature = 1;
   std::vector<std::int32_t> end_tokens = {};
   EngineOptions engine = {};
+  std::shared_ptr<const ResponseFormat> format = {};
 };
 
 // Sets `completion` and `response` from `tokens` and `is_truncated`. If a thought is never closed, `response` is that thought
@@ -90,7 +93,7 @@ void decode_completion(Rollout& rollout, const Tokenizer& tokenizer, std::span<c
 // Returns one Rollout without a completion for each sequence that is not padding. A sequence holds one document, whose last
 // targets are the reference. Groups are numbered from `first_group` by sequence.
 std::vector<Rollout> read_prompts(const Microbatch& sequences, std::int64_t first_group, const Tokenizer& tokenizer,
-                                  std::span<const std::int32_t> end_tokens);
+                                  const RolloutOptions& options);
 
 // Splits rollouts into their groups.
 template <class T>

@@ -108,9 +108,9 @@ TaskResponses responses_with_confidence(Model& model, const Scoring& scoring) {
 }  // namespace
 
 Task held_out_task(const EvaluatorConfig& config, const Pretrained& base, const DataLoader& validation,
-                   const Tokenizer& tokenizer, bool keeps_prompts, ScoredResponses responses) {
+                   const Tokenizer& tokenizer, bool keeps_prompts, const DocumentScoring& scoring) {
   const DataLoaderOptions& options = validation.options();
-  Task task = document_task(validation.corpora(), options, tokenizer, config, base.end_tokens, {.responses = responses});
+  Task task = document_task(validation.corpora(), options, tokenizer, config, base.end_tokens, scoring);
   log_identical_pairs(validation.corpora(), options);
   task.keeps_prompts = keeps_prompts;
   check_generation_settings(task, config);
@@ -258,7 +258,8 @@ std::vector<Outcome> HeldOutScorer::score_trained_examples() {
   EvaluatorConfig scoring;
   scoring.kind = "generation";
   const auto score_examples = [&] {
-    const Task trained = document_task(loader.corpora(), loader.options(), parts_.tokenizer, scoring, task()->end_tokens, {});
+    const Task trained = document_task(loader.corpora(), loader.options(), parts_.tokenizer, scoring, task()->end_tokens,
+                                       {.format = task()->format});
     return run(parts_.state.model, trained, "the training examples", /*generates=*/false).outcomes;
   };
   std::vector<Outcome> sample = score_examples();

@@ -10,7 +10,7 @@ namespace rhea {
 
 // Returns the task of a validation set. Throws UsageError for settings that do not fit it.
 Task held_out_task(const EvaluatorConfig& config, const Pretrained& base, const DataLoader& validation,
-                   const Tokenizer& tokenizer, bool keeps_prompts = false, ScoredResponses responses = ScoredResponses::kTrained);
+                   const Tokenizer& tokenizer, bool keeps_prompts = false, const DocumentScoring& scoring = {});
 
 // Returns the rule for eval.metric. Throws UsageError if neither the task nor the recipe has that metric.
 SelectionRule selection_rule(const std::string& asked, const Task& task, const RecipeMetric& own, std::int64_t context);

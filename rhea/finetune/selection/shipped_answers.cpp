@@ -13,6 +13,7 @@
 #include "rhea/eval/scores/main_metric.h"
 #include "rhea/eval/scores/nearest_example.h"
 #include "rhea/eval/scores/results.h"
+#include "rhea/eval/tasks/answers.h"
 #include "rhea/finetune/selection/exact_answers.h"
 #include "rhea/finetune/selection/held_out_scorer.h"
 #include "rhea/train/checkpointer.h"
@@ -76,7 +77,7 @@ Task documents_of_training(const TrainConfig& training, const FinetuneParts& par
     return {};
   }
   return document_task(loader.corpora(), loader.options(), parts.tokenizer, config, end_tokens,
-                       {.responses = scored_responses(training.dataset.format)});
+                       document_scoring(training.dataset, parts.tokenizer));
 }
 
 }  // namespace

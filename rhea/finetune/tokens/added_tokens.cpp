@@ -2,6 +2,7 @@
 
 #include "rhea/chat/find_template.h"
 #include "rhea/chat/prompt_settings.h"
+#include "rhea/chat/response_format.h"
 #include "rhea/chat/thinking.h"
 #include "rhea/config/finetune_config.h"
 #include "rhea/core/error.h"
@@ -111,7 +112,7 @@ void keep_response_tokens(const FinetuneConfig& config, const UsedTokens& used, 
   for (const std::int32_t id : used.targets) {
     const bool has_role = std::ranges::count(base.end_tokens, id) > 0 || id == tokenizer.bos_id() || id == tokenizer.eos_id() ||
                           id == tokenizer.unknown_id() || markup.find(tokenizer.token(id)) != std::string::npos;
-    if (!has_role && is_hidden_token(tokenizer, id, /*parses_thoughts=*/true, /*parses_calls=*/true)) {
+    if (!has_role && is_hidden_token(tokenizer, id, ResponseFormat::common(), /*parses_thoughts=*/true, /*parses_calls=*/true)) {
       tokens.emplace_back(tokenizer.token(id));
     }
   }

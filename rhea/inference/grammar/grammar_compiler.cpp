@@ -1,6 +1,6 @@
 #include "rhea/inference/grammar/grammar_compiler.h"
 
-#include "rhea/chat/thought_marks.h"
+#include "rhea/chat/response_format.h"
 #include "rhea/core/error.h"
 #include "rhea/core/module.h"
 #include "rhea/core/printable.h"
@@ -39,14 +39,16 @@ OpenGrammarBackend load_grammar_backend() {
 }
 
 // Returns what each token adds to a text. Of the special tokens, only the marks of thoughts and tool calls may be written.
-std::vector<std::string> writable_tokens(const Tokenizer& tokenizer) {
+std::vector<std::string> writable_tokens(const Tokenizer& tokenizer, const ResponseFormat& format,
+                                         std::span<const std::int32_t> end_tokens) {
   const std::vector<std::int32_t> before = tokenizer.encode("a");
   const TokenDecoder inside_text(tokenizer, before.empty() ? std::nullopt : std::optional(before.back()));
   std::vector<std::string> tokens(tokenizer.vocab_size());
   for (std::int32_t id = 0; id < tokenizer.vocab_size(); ++id) {
     const std::string_view name = tokenizer.token(id);
     if (tokenizer.is_special(id)) {
-      tokens[id] = is_thought_token(tokenizer, name) || is_tool_call_token(name) ? name : "";
+      const bool is_mark = format.is_thought_mark(tokenizer, name) || format.is_call_mark(name);
+      tokens[id] = is_mark && std::ranges::count(end_tokens, id) == 0 ? name : "";
     } else if (!name.empty() && id != tokenizer.unknown_id()) {
       tokens[id] = TokenDecoder(inside_text).decode(id);
     }
@@ -91,6 +93,7 @@ struct GrammarCompiler::State {
 
   const Tokenizer* tokenizer = nullptr;
   std::vector<std::int32_t> end_tokens;
+  std::shared_ptr<const ResponseFormat> format;
   std::mutex mutex;  // guards the members below
   CompileGrammar compile;
   std::list<Entry> recent;  // the latest first
@@ -99,7 +102,8 @@ struct GrammarCompiler::State {
   std::shared_ptr<const CopyVocabulary> copy_vocabulary() {
     const std::scoped_lock lock(mutex);
     if (vocabulary == nullptr) {
-      vocabulary = std::make_shared<const CopyVocabulary>(writable_tokens(*tokenizer), end_tokens);
+      vocabulary = std::make_shared<const CopyVocabulary>(
+          writable_tokens(*tokenizer, ResponseFormat::or_common(format), end_tokens), end_tokens);
     }
     return vocabulary;
   }
@@ -117,7 +121,7 @@ struct GrammarCompiler::State {
   std::shared_ptr<const Grammar> add(OpenGrammarBackend open, const std::string& tag, const std::string& schema) {
     const std::scoped_lock lock(mutex);
     if (!compile) {
-      open(writable_tokens(*tokenizer), end_tokens, compile);
+      open(writable_tokens(*tokenizer, ResponseFormat::or_common(format), end_tokens), end_tokens, compile);
     }
     try {
       recent.emplace_front(tag, with_examples(compile(tag), schema, *tokenizer));
@@ -139,9 +143,11 @@ struct GrammarCompiler::State {
   }
 };
 
-GrammarCompiler::GrammarCompiler(const Tokenizer& tokenizer, std::vector<std::int32_t> end_tokens)
+GrammarCompiler::GrammarCompiler(const Tokenizer& tokenizer, std::vector<std::int32_t> end_tokens,
+                                 std::shared_ptr<const ResponseFormat> format)
     : state_(std::make_unique<State>()) {
   state_->tokenizer = &tokenizer;
+  state_->format = std::move(format);
   state_->end_tokens = std::move(end_tokens);
 }
 

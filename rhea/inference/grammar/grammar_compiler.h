@@ -18,8 +18,10 @@ struct LinesShape;
 
 class GrammarCompiler {
  public:
-  // The tokenizer must outlive the compiler. Nothing is loaded before the first compile().
-  GrammarCompiler(const Tokenizer& tokenizer, std::vector<std::int32_t> end_tokens);
+  // The tokenizer must outlive the compiler. Nothing is loaded before the first compile(). `format` tells which special
+  // tokens may be written.
+  GrammarCompiler(const Tokenizer& tokenizer, std::vector<std::int32_t> end_tokens,
+                  std::shared_ptr<const ResponseFormat> format = nullptr);
   GrammarCompiler(const GrammarCompiler&) = delete;
   GrammarCompiler& operator=(const GrammarCompiler&) = delete;
   ~GrammarCompiler();

@@ -1,7 +1,6 @@
 #include "rhea/inference/grammar/response_shape.h"
 
-#include "rhea/chat/harmony.h"
-#include "rhea/chat/thought_marks.h"
+#include "rhea/chat/response_format.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/inference/grammar/json_schema.h"
@@ -10,12 +9,16 @@
 
 namespace rhea {
 
-ThoughtShape thought_shape(std::string_view prompt, std::string_view template_source) {
+ThoughtShape thought_shape(std::string_view prompt, std::string_view template_source, const ResponseFormat* format) {
   if (prompt.ends_with(harmony::kStart) &&
       prompt.find(harmony::kMessage) != std::string_view::npos) {  // all before the answer's text
     return {.close = std::string(harmony::kFinalHeader.substr(harmony::kChannel.size())), .open = std::string(harmony::kChannel)};
   }
-  for (const auto& [open, close] : kThoughtMarks) {
+  std::vector<ThoughtMarks> known(kThoughtMarks.begin(), kThoughtMarks.end());
+  if (format != nullptr) {
+    known.insert(known.begin(), format->thought());
+  }
+  for (const auto& [open, close] : known) {
     if (trimmed(prompt).ends_with(trimmed(open))) {
       return {.close = std::string(close)};
     }

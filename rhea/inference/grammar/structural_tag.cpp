@@ -1,11 +1,10 @@
 // In an object with an optional property, the model chooses the order of the keys, with these exceptions. More than five required
 // properties keep their order among themselves. In Qwen's XML and Gemma's tool calls, objects of more than five properties keep
-// the schema's order, and Python-style arguments always do.
+// the schema's order, and the arguments of other formats that are no JSON object always do.
 #include "rhea/inference/grammar/structural_tag.h"
 
-#include "rhea/chat/harmony.h"
+#include "rhea/chat/response_format.h"
 #include "rhea/core/error.h"
-#include "rhea/core/json_string.h"
 #include "rhea/core/json_text.h"
 #include "rhea/core/json_view.h"
 #include "rhea/inference/grammar/json_schema.h"
@@ -20,7 +19,8 @@ namespace {
 
 using Format = nlohmann::ordered_json;
 
-constexpr int kMaxWhitespace = 24;  // in a row: without a limit, a model that has lost its way writes only that
+constexpr std::string_view kGemmaQuote = R"(<|"|>)";  // the only one that the backend knows
+constexpr int kMaxWhitespace = 24;                    // in a row: without a limit, a model that has lost its way writes only that
 
 Format literal(const std::string& text) {
   return {{"type", "const_string"}, {"value", text}};
@@ -67,20 +67,23 @@ Format json_value(const Format& schema, const std::string& style = "json", int m
           {"any_order", style == "json" && grammar_repeats_keys(schema)}};
 }
 
-// A string has no quotes here, so more than the line break on each side would become a part of it.
-Format xml_parameters(const Format& schema) {
-  return json_value(schema, "qwen_xml", /*max_whitespace=*/1);
+Format any_text_without(const Spellings& marks) {
+  return {{"type", "any_text"}, {"excludes", marks}};
 }
 
-// Returns one or more of `item`, with a separator between them.
-Format repeated(const Format& item, const std::string& separator) {
-  const Format further = separator.empty() ? item : sequence({literal(separator), item});
-  return sequence({item, {{"type", "star"}, {"content", further}}});
+// Some templates repeat the tool's name.
+Format spelled(const Spellings& spellings, const std::string& name = {}) {
+  std::vector<Format> choices;
+  for (std::string text : spellings) {
+    if (const std::size_t at = text.find(kProbeName); at != std::string::npos) {
+      text.replace(at, kProbeName.size() + 1, name);
+    }
+    choices.push_back(literal(text));
+  }
+  return either(choices);
 }
 
-// Returns a property's schema with the definitions that it may refer to.
-Format property_schema(const Format& schema, const std::string& name) {
-  Format property = schema["properties"][name];
+Format with_definitions(Format property, const Format& schema) {
   for (const char* definitions : {"$defs", "definitions"}) {
     if (property.is_object() && schema.contains(definitions)) {
       property[definitions] = schema[definitions];
@@ -111,22 +114,71 @@ void check_keyword_arguments(const std::vector<ToolSchema>& tools) {
   }
 }
 
-// key=value, key=value: in the schema's order, with values as JSON. Built from the last property to the first.
-Format keyword_arguments(const Format& schema) {
-  const Format properties = schema.value("properties", Format::object());
+// A string that is not escaped cannot hold what closes it.
+Format raw_string(const Format& schema, const CallSyntax& syntax) {
+  const std::string close(first_mark(syntax.string_close + syntax.separator.front()));
+  if (schema.contains("pattern")) {
+    return {{"type", "regex"}, {"pattern", schema["pattern"]}};
+  }
+  if (!schema.contains("minLength") && !schema.contains("maxLength")) {
+    return any_text_without({syntax.string_close.empty() ? close : syntax.string_close});
+  }
+  const std::string most = schema.contains("maxLength") ? dump_json(schema["maxLength"]) : "";
+  return {{"type", "regex"},
+          {"pattern", fmt::format(R"([^\x{:02x}]{{{},{}}})", close.front(), schema.value("minLength", 0), most)}};
+}
+
+// Returns what follows a key. `root` has the definitions.
+Format argument_value(const Format& schema, const Format& root, const CallSyntax& syntax, int depth = 0) {
+  constexpr int kMaxDepth = 4;
+  const auto as_string = [&syntax](const Format& text) {
+    return sequence({spelled(syntax.string_open), text, literal(syntax.string_close)});
+  };
+  const auto as_json = [&](const Format& value) { return sequence({spelled(syntax.literal_open), value}); };
+  if (syntax.string_open.empty() || !schema.is_object() || depth > kMaxDepth) {
+    return as_json(json_value(with_definitions(schema, root)));
+  }
+  if (schema.contains("$ref")) {
+    const Format::json_pointer place(schema["$ref"].get<std::string>().substr(1));
+    return argument_value(root.value(place, Format::object()), root, syntax, depth + 1);
+  }
+  std::vector<Format> choices;
+  for (const Format& value :
+       schema.contains("const") ? Format::array({schema["const"]}) : schema.value("enum", Format::array())) {
+    choices.push_back(value.is_string() ? as_string(literal(value.get<std::string>())) : as_json(literal(dump_json(value))));
+  }
+  for (const Format& option : schema.value("anyOf", Format::array())) {
+    choices.push_back(argument_value(option, root, syntax, depth + 1));
+  }
+  if (!choices.empty()) {
+    return either(choices);
+  }
+  if (!schema.contains("type")) {
+    return either({as_string(raw_string(schema, syntax)), as_json(json_value(with_definitions(schema, root)))});
+  }
+  for (const Format& type : schema["type"]) {  // a single value is its own list
+    Format of_type = with_definitions(schema, root);
+    of_type["type"] = type;
+    choices.push_back(type == "string" ? as_string(raw_string(schema, syntax)) : as_json(json_value(of_type)));
+  }
+  return either(choices);
+}
+
+// Returns one or more arguments in the schema's order. Built from the last property to the first.
+Format keyword_arguments(const Format& schema, const CallSyntax& syntax) {
   const Format required = schema.value("required", Format::array());
-  std::vector<Format> rest;                    // the later arguments, each behind a comma
-  std::vector<Format> starts = {literal("")};  // a choice for each argument that can be the first
-  for (auto property = properties.rbegin(); property != properties.rend(); ++property) {
-    const Format argument = sequence({literal(property.key() + "="), json_value(property_schema(schema, property.key()))});
+  std::vector<Format> rest;    // the later arguments, each behind a separator
+  std::vector<Format> starts;  // a choice for each argument that can be the first
+  for (auto property = schema["properties"].rbegin(); property != schema["properties"].rend(); ++property) {
+    const Format argument = sequence({literal(property.key()), argument_value(property.value(), schema, syntax)});
     const bool is_required = std::count(required.begin(), required.end(), property.key()) > 0;
     if (is_required) {
       starts.clear();
     }
     rest.insert(rest.begin(), argument);
     starts.push_back(sequence(rest));
-    const Format behind_comma = sequence({literal(", "), argument});
-    rest.front() = is_required ? behind_comma : maybe(behind_comma);
+    const Format behind_separator = sequence({spelled(syntax.separator), argument});
+    rest.front() = is_required ? behind_separator : maybe(behind_separator);
   }
   return either(starts);
 }
@@ -140,64 +192,108 @@ Format harmony_call(const std::string& name, const Format& schema) {
                    literal(std::string(harmony::kMessage)), json_value(schema)});
 }
 
-Format call_tag(ToolCallFormat format, const ToolSchema& tool) {
-  const Format schema = enforceable_schema(tool.parameters);
-  const std::string named = "{\"name\": " + json_string(tool.name);
-  switch (format) {
-    case ToolCallFormat::kLlama: return tag(named + ", \"parameters\": ", json_value(schema), "}");
-    case ToolCallFormat::kMistralList: return tag(named + ", \"arguments\": ", json_value(schema), "}");
-    case ToolCallFormat::kMistral: return tag("[TOOL_CALLS]" + tool.name + "[ARGS]", json_value(schema), "");
-    case ToolCallFormat::kQwenXml:
-      return tag("<tool_call>\n<function=" + tool.name + ">\n", xml_parameters(schema), "\n</function>\n</tool_call>");
-    case ToolCallFormat::kGemma: return tag("<|tool_call>call:" + tool.name, json_value(schema, "gemma"), "<tool_call|>");
-    case ToolCallFormat::kOlmo:
-    case ToolCallFormat::kPythonic: return tag(tool.name + "(", keyword_arguments(schema), ")");
-    case ToolCallFormat::kArgumentsOnly: return json_value(schema);
-    case ToolCallFormat::kHarmony: return harmony_call(tool.name, schema);
-    case ToolCallFormat::kHermes: break;
-  }
-  return tag("<tool_call>\n" + named + ", \"arguments\": ", json_value(schema), "}\n</tool_call>");
+// Returns the template's syntax, or that of Hermes if it has none that the backend can write.
+const CallSyntax& syntax_of(const ResponseShape& shape) {
+  static const CallSyntax hermes = {
+      .openings = {"<tool_call>\n{\"name\": \""},
+      .arguments = {"\", \"arguments\": {"},
+      .after_arguments = {.next = {"}\n</tool_call>\n<tool_call>\n{\"name\": \""}, .last = {"}\n</tool_call>"}}};
+  const bool has_own = shape.format != nullptr && shape.format->calls;
+  const std::string quote = has_own && shape.format->calls->separator.empty() ? shape.format->calls->quote : "";
+  return has_own && (quote.empty() || quote == kGemmaQuote) ? *shape.format->calls : hermes;
 }
 
-// Returns all calls of a response.
-Format tool_calls(const ResponseShape& shape) {
-  if (shape.call_format == ToolCallFormat::kPythonic || shape.call_format == ToolCallFormat::kOlmo) {
+// Qwen's XML has a style of its own in the backend, which lets the model choose the order of the keys.
+bool is_qwen_xml(const CallSyntax& syntax) {
+  return syntax.arguments == Spellings{">\n<parameter="} && syntax.string_open == Spellings{">\n"};
+}
+
+// Returns what ends every call with arguments, whether or not another follows.
+std::string call_close(const CallSyntax& syntax) {
+  const std::string& last = syntax.after_arguments.last.front();
+  const std::string& next = syntax.after_arguments.next.empty() ? last : syntax.after_arguments.next.back();
+  return {last.begin(), std::ranges::mismatch(last, next).in1};
+}
+
+// Returns those of `spellings` that begin with `close`, without it.
+Spellings behind(const std::string& close, const Spellings& spellings) {
+  Spellings rests;
+  for (const std::string& text : spellings) {
+    if (text.starts_with(close)) {
+      rests.push_back(text.substr(close.size()));
+    }
+  }
+  return rests;
+}
+
+// Returns a call from its name up to and with call_close().
+Format call_body(const CallSyntax& syntax, const ToolSchema& tool) {
+  const Format schema = enforceable_schema(tool.parameters);
+  const Format name = literal(tool.name);
+  const std::string close = call_close(syntax);
+  if (syntax.separator.empty()) {
+    Spellings before_brace = syntax.arguments;
+    std::ranges::for_each(before_brace, &std::string::pop_back);
+    return sequence(
+        {name, spelled(before_brace, tool.name), json_value(schema, syntax.quote.empty() ? "json" : "gemma"), literal(close)});
+  }
+  if (is_qwen_xml(syntax)) {  // more than one line break on a side would become a part of a string
+    return tag(tool.name + ">\n", json_value(schema, "qwen_xml", /*max_whitespace=*/1), close.substr(close.find('>') + 1));
+  }
+  std::vector<Format> choices;
+  if (!schema.value("properties", Format::object()).empty()) {
+    choices.push_back(sequence({spelled(syntax.arguments, tool.name), keyword_arguments(schema, syntax), literal(close)}));
+  }
+  if (choices.empty() || schema.value("required", Format::array()).empty()) {
+    const std::string& bare = syntax.after_name.last.back();
+    const std::size_t rest = syntax.after_arguments.last.back().size() - close.size();
+    choices.push_back(spelled({bare.substr(0, bare.size() - std::min(rest, bare.size()))}, tool.name));
+  }
+  return sequence({name, either(choices)});
+}
+
+// Returns all calls of a response, from the first name on.
+Format calls_after_opening(const ResponseShape& shape) {
+  const CallSyntax& syntax = syntax_of(shape);
+  if (!syntax.separator.empty() && !is_qwen_xml(syntax)) {
     check_keyword_arguments(shape.tools);
   }
-  std::vector<Format> tags;
-  tags.reserve(shape.tools.size());
+  std::vector<Format> bodies;
+  bodies.reserve(shape.tools.size());
   for (const ToolSchema& tool : shape.tools) {
-    tags.push_back(call_tag(shape.call_format, tool));
+    bodies.push_back(call_body(syntax, tool));
   }
-  const auto calls = [&](const std::string& separator) {
-    return shape.parallel_calls ? repeated(either(tags), separator) : either(tags);
-  };
-  switch (shape.call_format) {
-    case ToolCallFormat::kLlama: return sequence({maybe(literal("<|python_tag|>")), either(tags)});
-    case ToolCallFormat::kHarmony:
-    case ToolCallFormat::kArgumentsOnly: return either(tags);
-    case ToolCallFormat::kMistralList: return sequence({literal("[TOOL_CALLS]"), some_whitespace(), tag("[", calls(", "), "]")});
-    case ToolCallFormat::kPythonic: return tag("<|tool_call_start|>[", calls(", "), "]<|tool_call_end|>");
-    case ToolCallFormat::kOlmo: return tag("<function_calls>", calls("\n"), "</function_calls>");
-    case ToolCallFormat::kMistral:
-    case ToolCallFormat::kGemma: return calls("");
-    case ToolCallFormat::kQwenXml:
-    case ToolCallFormat::kHermes: break;
+  const std::string close = call_close(syntax);
+  std::vector<Format> parts = {either(bodies)};
+  if (shape.parallel_calls && !syntax.after_arguments.next.empty()) {
+    parts.push_back(
+        {{"type", "star"}, {"content", sequence({spelled(behind(close, syntax.after_arguments.next)), either(bodies)})}});
   }
-  return calls("\n");
+  parts.push_back(spelled(behind(close, syntax.after_arguments.last)));
+  return sequence(parts);
 }
 
-// The parser reads a call in any format, so free text may begin none.
-Format text_without_calls() {
-  return {{"type", "any_text"}, {"excludes", tool_call_markers()}};
+Format tool_calls(const ResponseShape& shape) {
+  if (shape.is_arguments_only) {
+    return json_value(enforceable_schema(shape.tools.front().parameters));
+  }
+  Spellings openings = syntax_of(shape).openings;
+  std::ranges::copy(syntax_of(shape).first_openings, std::back_inserter(openings));
+  return sequence({spelled(openings), calls_after_opening(shape)});
+}
+
+// The parser also reads calls in the common forms, so free text may begin none.
+Format text_without_calls(const ResponseShape& shape) {
+  return any_text_without((shape.format != nullptr ? *shape.format : ResponseFormat::common()).call_markers());
 }
 
 Format text_or_calls(const ResponseShape& shape) {
-  if (shape.call_format != ToolCallFormat::kLlama) {
-    return sequence({text_without_calls(), maybe(tool_calls(shape))});
+  const CallSyntax& syntax = syntax_of(shape);
+  if (syntax.first_openings.empty()) {
+    return sequence({text_without_calls(shape), maybe(tool_calls(shape))});
   }
   const Format not_json = {{"type", "regex"}, {"pattern", R"([^{<\[ \t\r\n])"}};  // which would be read as a call
-  return either({sequence({not_json, text_without_calls()}), tool_calls(shape)});
+  return either({sequence({not_json, text_without_calls(shape)}), tool_calls(shape)});
 }
 
 // A schema {"x-unquoted": true, "enum": [...]} stands for one of these strings as plain text, and one with a "pattern" for
@@ -230,25 +326,29 @@ Format answer(const ResponseShape& shape) {
   if (shape.must_call) {
     return tool_calls(shape);
   }
+  const bool has_header = shape.format != nullptr && !shape.format->answer_openings.empty();
   if (shape.json_schema.empty()) {
-    return text_or_calls(shape);
+    return has_header ? sequence({maybe(spelled(shape.format->answer_openings)), text_or_calls(shape)}) : text_or_calls(shape);
   }
-  const Format content = content_of_schema(shape.json_schema);
+  Format content = content_of_schema(shape.json_schema);
+  if (has_header) {
+    content = sequence({maybe(spelled(shape.format->answer_openings)), content});
+  }
   return shape.tools.empty() ? content : either({content, tool_calls(shape)});
 }
 
 // An optional thought, and then a message that is either the answer or a call.
 Format harmony_response(const ResponseShape& shape) {
-  const Format text = {{"type", "any_text"}, {"excludes", Format::array({harmony::kMessage})}};
+  const Format text = any_text_without({std::string(harmony::kMessage)});
   const Format thought =
       sequence({tag("<|channel|>analysis<|message|>", text, std::string(harmony::kEnd)), literal(std::string(harmony::kStart))});
   std::vector<Format> messages;
   if (!shape.must_call) {
-    const Format content = shape.json_schema.empty() ? text_without_calls() : content_of_schema(shape.json_schema);
+    const Format content = shape.json_schema.empty() ? text_without_calls(shape) : content_of_schema(shape.json_schema);
     messages.push_back(sequence({literal(std::string(harmony::kFinalHeader)), content}));
   }
-  if (!shape.tools.empty()) {
-    messages.push_back(tool_calls(shape));
+  for (const ToolSchema& tool : shape.tools) {
+    messages.push_back(harmony_call(tool.name, enforceable_schema(tool.parameters)));
   }
   return sequence({maybe(thought), either(messages)});
 }

@@ -224,7 +224,8 @@ Request Predictor::request_of(const PromptRow& row, OpenRow& open) const {
   if (task_->has_confidence || task_->is_table()) {
     request_confidence(request, task_->decoder.fields);
   }
-  open.output.in_reasoning = response_begins_in_thought(text);
+  open.output.in_reasoning =
+      model_->chat ? !model_->chat->responses()->thought_opened_by(text).empty() : response_begins_in_thought(text);
   set_tool_options(row, model_->tools, open.output);
   open.has_default_tools = !row.tools.is_list_or_tuple();
   open.output.is_constrained = request.grammar != nullptr;

@@ -91,12 +91,13 @@ std::vector<ToolSchema> read_callable_tools(const JsonView& tools, std::string_v
 }
 
 // Without a format of its own, a model can still be made to write the arguments of one tool, or calls in the most common format.
-void add_tools(const JsonView& body, const JsonView& tools, std::optional<ToolCallFormat> own_format, ResponseShape& shape) {
+void add_tools(const JsonView& body, const JsonView& tools, const ChatFormat& chat, ResponseShape& shape) {
+  const bool own_format =
+      chat.responses()->calls || harmony::is_template(chat.source()) || chat.source().find(kHermesOpen) != std::string::npos;
   const ToolChoice choice = read_tool_choice(body);
   shape.tools = read_callable_tools(tools, choice.name);
   shape.parallel_calls = body.boolean("parallel_tool_calls", true) && choice.name.empty() && own_format;
-  const bool is_one_call = shape.must_call && shape.tools.size() == 1;
-  shape.call_format = own_format.value_or(is_one_call ? ToolCallFormat::kArgumentsOnly : ToolCallFormat::kHermes);
+  shape.is_arguments_only = !own_format && shape.must_call && shape.tools.size() == 1;
 }
 
 bool has_strict_tool(const JsonView& tools) {
@@ -151,18 +152,19 @@ std::shared_ptr<const Grammar> read_grammar(const JsonView& body, const std::opt
   if (!model.chat || (shape.json_schema.empty() && !shape.must_call && !(has_tools && has_strict_tool(*tools)))) {
     return nullptr;
   }
+  shape.format = model.chat->responses().get();
   if (has_tools) {
-    add_tools(body, *tools, model.chat->call_format(), shape);
+    add_tools(body, *tools, *model.chat, shape);
   }
-  if (shape.call_format == ToolCallFormat::kArgumentsOnly) {
+  if (shape.is_arguments_only) {
     output.tool_names = {shape.tools.front().name};
     output.is_arguments_only = true;
   }
   if (body.string("reasoning_effort", "") != "none") {
-    shape.thought = thought_shape(prompt, model.chat->source());
+    shape.thought = thought_shape(prompt, model.chat->source(), shape.format);
   }
   output.is_constrained = true;
-  output.reads_bare_json = shape.call_format == ToolCallFormat::kLlama;
+  output.reads_bare_json = false;  // unless that is the format of calls
   return compile_shape(body, model, shape);
 }
 

@@ -1,44 +1,76 @@
-#include "rhea/chat/tool_calls.h"
+#include "rhea/chat/answer_stream.h"
+#include "rhea/chat/response_format.h"
+#include "rhea/core/clock.h"
 
 #include <gtest/gtest.h>
 
 namespace rhea {
 namespace {
 
-TEST(ToolCallFormats, AllSpellTheSameCalls) {
-  const std::vector<ToolCall> calls = {{"f", R"({"a":"x\"}","b":[-1.5,true,null]})"}, {"g", "{}"}};
-  for (const char* response : {
-           R"(<tool_call>{"name":"f","arguments":{"a":"x\"}","b":[-1.5,true,null]}}</tool_call><tool_call>{"name":"g"})",
-           R"(<|python_tag|>{"name":"f","parameters":{"a":"x\"}","b":[-1.5,true,null]}}; {"name":"g","arguments":"{}"})",
-           R"([TOOL_CALLS]f[CALL_ID]7[ARGS]{"a":"x\"}","b":[-1.5,true,null]}[TOOL_CALLS]g[ARGS]{})",
-           R"(<|tool_call>call:f{a:<|"|>x"}<|"|>,b:[-1.5,true,null]}<tool_call|><|tool_call>call:g{}<tool_call|>)",
-           (R"(<start_function_call>call:f{a:<escape>x"}<escape>,b:[-1.5,true,null]}<end_function_call>)"
-            "<start_function_call>call:g{}<end_function_call>"),
-           R"(<|tool_call_start|>[f(a='x"}', b=[-1.5, True, None]), g()]<|tool_call_end|>)",
-           "<function_calls>f(a=\"x\\\"}\", b=[-1.5, true, null])\ng()</function_calls>",
-           ("<tool_call><function=f><parameter=a>\nx\"}\n</parameter><parameter=b>\n[-1.5, true, null]\n</parameter>"
-            "</function></tool_call><tool_call><function=g></function></tool_call>"),
-       }) {
-    const ToolCallResponse read = read_tool_calls(std::string("So:") + response).value();
-    EXPECT_EQ(read.content, "So:") << response;
-    EXPECT_TRUE(read.calls == calls) << response;
-    EXPECT_FALSE(read_tool_calls(std::string_view(response).substr(0, 35)).has_value()) << response;
-  }
+constexpr const char* kXmlCall =
+    "<tool_call>\n<function={{ f.name }}>\n{% for k, v in f.arguments.items() %}<parameter={{ k }}>\n"
+    "{{ v if v is string else v | tojson }}\n</parameter>\n{% endfor %}</function>\n</tool_call>";
+
+ResponseFormat format_with(const std::string& call) {
+  const std::string source =
+      "{% for m in messages %}<{{ m.role }}>{% if m.reasoning_content %}<muse>{{ m.reasoning_content }}</muse>{% endif %}"
+      "{{ m.content }}{% for c in m.tool_calls %}{% set f = c.function %}" +
+      call + "{% endfor %}<stop>{% endfor %}{% if add_generation_prompt %}<assistant>{% endif %}";
+  return ResponseFormat::of({"own.jinja", source}, {});
+}
+
+TEST(ToolCallFormats, MarksOfNoKnownModelAreRead) {
+  const ResponseFormat format = format_with("<use>{{ f.name }}<with>{{ f.arguments | tojson }}</use>");
+  EXPECT_EQ(format.in_common_form(R"(<muse>Hm</muse>So:<use> f <with>{"a": "</use>"}</use><use>g<with>{})"),
+            R"(<think>Hm</think>So:<tool_call>{"name":"f","arguments":{"a":"</use>"}}</tool_call>)"
+            R"(<tool_call>{"name":"g","arguments":{}}</tool_call>)");
+  EXPECT_EQ(format.in_common_form("<muse>Hm"), "<think>Hm");
+  EXPECT_FALSE(read_tool_calls(format.in_common_form(R"(<use>f<with>{"a": )")).has_value());
+  EXPECT_EQ(format.read_calls(R"(<tool_call>{"arguments": {}, "name": "f"})").value().calls.size(), 1U);
+  EXPECT_TRUE(format.is_call_mark("<with>"));
+  EXPECT_FALSE(format.is_call_mark("<stop>"));
+}
+
+TEST(ToolCallFormats, ATemplateThatLosesArgumentsIsNamed) {
+  const std::string problem =
+      format_with("<use>{{ f.name }} {{ f.arguments | list }}{{ f.arguments.values() | join }}</use>").problem;
+  EXPECT_TRUE(problem.starts_with("own.jinja: Rhea cannot parse")) << problem;
 }
 
 TEST(ToolCallFormats, TheSchemaTellsTextsFromOtherValues) {
-  const auto arguments = [](const std::string& value, const TextParameters& texts) {
+  const ResponseFormat format = format_with(kXmlCall);
+  const auto arguments = [&format](const std::string& value, const TextParameters& texts) {
     const std::string call = "<tool_call><function=f><parameter=a>\n" + value + "\n</parameter></function>";
-    return read_tool_calls(call, texts).value().calls.at(0).arguments;
+    return format.read_calls(call, texts).value().calls.at(0).arguments;
   };
   const TextParameters text = {{{"f", "a"}, false}};
   const TextParameters text_or_null = {{{"f", "a"}, true}};
   EXPECT_EQ(arguments("5", {}), R"({"a":5})");
   EXPECT_EQ(arguments(" x\n", {}), R"({"a":" x\n"})");
   EXPECT_EQ(arguments("'x'", {}), R"({"a":"'x'"})");
+  EXPECT_EQ(arguments("a</parameter>b", {}), R"({"a":"a</parameter>b"})");
   EXPECT_EQ(arguments("5", text_or_null), R"({"a":"5"})");
   EXPECT_EQ(arguments("null", text), R"({"a":"null"})");
   EXPECT_EQ(arguments("null", text_or_null), R"({"a":null})");
+  EXPECT_FALSE(format.read_calls("<tool_call><function=f><parameter=a>\n5\n</parameter>").has_value()) << "more may follow";
+}
+
+// Quadratic time would take minutes.
+TEST(ToolCallFormats, LongResponsesTakeLinearTime) {
+  const ResponseFormat format = format_with(kXmlCall);
+  const double start = monotonic_seconds();
+  for (const std::string piece : {"        ", "</parameter>", "<tool_call><function=f></function>"}) {
+    for (std::string text : {"", "<muse>", "<|channel|>", "<tool_call><function=f><parameter=a>"}) {
+      AnswerStream stream(false, "<stop>", [](std::string_view, bool) {}, format);
+      stream.push(text);
+      for (int i = 0; i < 30'000; ++i) {
+        stream.push(piece);
+        text += piece;
+      }
+      static_cast<void>(format.read_calls(text));
+    }
+  }
+  EXPECT_LT(monotonic_seconds() - start, 20);
 }
 
 }  // namespace

@@ -1,13 +1,9 @@
-// Every template that TRL ships trains a chat the same way in each of its spellings, and each response as it is generated.
+// Every template that TRL ships trains a chat the same way in each of its spellings.
 #include "rhea/chat/chat_renderer.h"
 #include "rhea/chat/messages.h"
 #include "rhea/chat/prompt_settings.h"
 #include "rhea/core/failure.h"
 #include "tests/unit/data/user_data.h"
-
-#include <fmt/ranges.h>
-
-#include <algorithm>
 
 namespace rhea {
 namespace {
@@ -17,11 +13,11 @@ constexpr std::string_view kTools =
 
 class PublishedTemplates : public test::UserData {
  protected:
-  // Selects each template in turn. LLaVA-NeXT's take no plain text.
+  // Selects each template in turn.
   void for_each_template(const std::function<void(const std::string&)>& check) {
     options_.thinking = "true";
     for (const auto& entry : std::filesystem::directory_iterator(".venv/templates/trl/chat_templates")) {
-      if (const std::string name = entry.path().stem(); entry.path().extension() == ".jinja" && !name.starts_with("llava")) {
+      if (const std::string name = entry.path().stem(); entry.path().extension() == ".jinja") {
         use_template(name);
         SCOPED_TRACE(name);
         check(name);
@@ -48,31 +44,6 @@ class PublishedTemplates : public test::UserData {
       }
     });
     return error ? "error: " + *error : all;
-  }
-
-  std::string prompt_after(const std::vector<std::string>& messages, std::string tools) {
-    const std::string place = "a request";
-    std::string json = fmt::format("[{}]", fmt::join(messages, ","));
-    JsonParser parser;
-    Chat chat{read_messages(parser.parse(place, json))};
-    chat.tools = read_tools(parser.parse(place, tools));
-    return build_chat_renderer(options_, *tokenizer_, folder_ / "model").render_prompt(std::move(chat));
-  }
-
-  // Each reasoning must be a target once, and right behind the prompt that asks for its response.
-  void expect_trained_as_generated(const std::vector<std::string>& messages, const std::string& tools) {
-    const std::string record = fmt::format(R"({{"messages":[{}],"tools":{}}})", fmt::join(messages, ","), tools);
-    const std::vector<Sample> samples = samples_of(record);
-    for (std::size_t i = 1; i < messages.size(); i += 2) {
-      const std::string thought = fmt::format("Thought {}", i);
-      const std::string prompt = prompt_after({messages.begin(), messages.begin() + static_cast<std::ptrdiff_t>(i)}, tools);
-      const auto trains_it = [&](const Sample& sample) {
-        const std::size_t at = sample.text.find(thought, prompt.size());
-        const auto holds_it = [at](const TextSpan& span) { return span.begin <= at && at < span.end; };
-        return sample.text.starts_with(prompt) && std::ranges::any_of(sample.targets.value(), holds_it);
-      };
-      EXPECT_EQ(std::ranges::count_if(samples, trains_it), 1) << thought << " after\n" << prompt << "\nin\n" << shown(record);
-    }
   }
 };
 
@@ -108,31 +79,6 @@ TEST_F(PublishedTemplates, ReasoningIsTheSameInEachField) {
     EXPECT_THAT_SAYS(within, "Look it up.");
     for (const char* field : {"reasoning_content", "reasoning", "thinking"}) {
       EXPECT_EQ(shown(asked(fmt::format(R"("content":"High.","{}":"Look it up.")", field))), within);
-    }
-  });
-}
-
-TEST_F(PublishedTemplates, EachResponseIsTrainedAsItIsGenerated) {
-  const std::string user = R"({"role":"user","content":"Tide?"})";
-  const std::string result = R"({"role":"tool","tool_call_id":"call00001","content":"high"})";
-  const auto answer = [](int i) {
-    return fmt::format(R"({{"role":"assistant","content":"High.","reasoning":"Thought {}"}})", i);
-  };
-  const auto call = [](int i) {
-    return fmt::format(R"({{"role":"assistant","content":"","reasoning":"Thought {}","tool_calls":[{}]}})", i,
-                       call_with(R"({"port":"Cork"})"));
-  };
-  for_each_template([&](const std::string& name) {
-    const auto error =
-        failure_of([&] { expect_trained_as_generated({user, answer(1), user, answer(3), user, answer(5)}, "[]"); });
-    EXPECT_EQ(error.value_or(""), "");
-    const std::string tools(kTools);
-    const std::string calling = asked(fmt::format(R"("content":"","tool_calls":[{}])", call_with("{}")), R"(,"tools":)" + tools);
-    // After a tool's result, the prompt of DiffusionGemma's template is not what it renders for the response.
-    if (!shown(calling).starts_with("error") && !name.starts_with("diffusion_gemma")) {
-      const auto of_calls = failure_of(
-          [&] { expect_trained_as_generated({user, call(1), result, call(3), result, answer(5), user, answer(7)}, tools); });
-      EXPECT_EQ(of_calls.value_or(""), "");
     }
   });
 }

@@ -109,7 +109,9 @@ TEST(StructuredScores, ToolCallsAreComparedByToolAndArguments) {
   EXPECT_EQ(scores, (std::vector<std::vector<double>>{{1, 1, 1}, {0, 1, 1}, {0, 0, 1}, {0, 0, 0}, {1, 1, 1}, {0, 0, 1}}));
   EXPECT_DOUBLE_EQ(structured_metric(outcomes, "argument_precision"), 3.0 / 4);
   EXPECT_DOUBLE_EQ(structured_metric(outcomes, "argument_recall"), 3.0 / 8);
-  EXPECT_EQ(score_of_pair("tool_call_match", R"({"name": "f", "parameters": {"x": 1}})", R"([TOOL_CALLS]f[ARGS]{"x":1})"), 1);
+  EXPECT_EQ(score_of_pair("tool_call_match", R"({"name": "f", "parameters": {"x": 1}})",
+                          R"(<tool_call>{"name":"f","arguments":{"x":1}})"),
+            1);
 }
 
 }  // namespace

@@ -7,9 +7,10 @@ namespace rhea::serve {
 namespace {
 
 // The result must not depend on how the text is cut into tokens.
-void expect_parsed(std::string_view text, std::string_view content, const std::vector<ToolCall>& calls) {
+void expect_parsed(std::string_view text, std::string_view content, const std::vector<ToolCall>& calls,
+                   const ResponseFormat& format = ResponseFormat::common()) {
   for (std::size_t piece = 1; piece <= text.size(); ++piece) {
-    ToolCallParser parser({"f", "g"});
+    ToolCallParser parser(format, {"f", "g"});
     std::string streamed;
     for (std::size_t start = 0; start < text.size(); start += piece) {
       streamed += parser.push(text.substr(start, piece));
@@ -48,14 +49,17 @@ TEST(ToolCalls, Hermes) {
 
 TEST(ToolCalls, Llama) {
   expect_parsed(R"( {"name": "f", "parameters": {"a": [1]}})", "", {{"f", R"({"a":[1]})"}});
-  expect_parsed(R"(<|python_tag|>{"name": "f", "parameters": {}}; {"name": "g", "parameters": {}})", "",
-                {{"f", "{}"}, {"g", "{}"}});
+  expect_parsed(R"({"name": "f", "parameters": {}}; {"name": "g", "parameters": {}})", "", {{"f", "{}"}, {"g", "{}"}});
 }
 
-TEST(ToolCalls, Mistral) {
-  const std::vector<ToolCall> calls = {{"f", R"({"a":1})"}, {"g", "{}"}};
-  expect_parsed(R"([TOOL_CALLS] [{"name": "f", "arguments": {"a": 1}}, {"name": "g", "arguments": {}}])", "", calls);
-  expect_parsed(R"([TOOL_CALLS]f[ARGS]{"a": 1}[TOOL_CALLS]g[CALL_ID]a12345678[ARGS]{})", "", calls);
+TEST(ToolCalls, InTheFormatOfTheTemplate) {
+  const ChatTemplate chat("chat",
+                          "{% for m in messages %}{{ m.content }}{% for c in m.tool_calls %}[TOOL_CALLS]{{ c.function.name }}"
+                          "[CALL_ID]{{ c.id }}[ARGS]{{ c.function.arguments | tojson }}{% endfor %}</s>{% endfor %}");
+  const ResponseFormat format = ResponseFormat::of(chat, {});
+  expect_parsed(R"(So.[TOOL_CALLS]f[ARGS]{"a": 1}[TOOL_CALLS]g[CALL_ID]a12345678[ARGS]{})", "So.",
+                {{"f", R"({"a":1})"}, {"g", "{}"}}, format);
+  expect_parsed(R"([TOOL_CALLS]f[ARGS]{"a": )", R"([TOOL_CALLS]f[ARGS]{"a": )", {}, format);
 }
 
 TEST(ToolCalls, AnythingElseStaysContent) {
@@ -67,7 +71,7 @@ TEST(ToolCalls, AnythingElseStaysContent) {
 }
 
 TEST(ToolCalls, ContentStreamsWithoutDelay) {
-  ToolCallParser parser({"f"});
+  ToolCallParser parser(ResponseFormat::common(), {"f"});
   EXPECT_EQ(parser.push("It is {cold} <to"), "It is {cold} ");
   EXPECT_EQ(parser.push("day>"), "<today>");
 }

@@ -103,10 +103,13 @@ std::vector<jinja::Value> stand_ins_for(const jinja::Value& response) {
 
 }  // namespace
 
-jinja::Value parse_response(std::string_view text, const jinja::Value& tools) {
+jinja::Value parse_response(std::string_view response, const jinja::Value& tools,
+                            const std::shared_ptr<const ResponseFormat>& format) {
+  const std::string common = ResponseFormat::or_common(format).in_common_form(response, text_parameters_of(tools));
+  const std::string_view text = common;
   const std::size_t reasoning = reasoning_length(text);
   const std::string_view said = trimmed(text.substr(reasoning));
-  const ToolCallResponse read = read_tool_calls(said, text_parameters_of(tools)).value_or(ToolCallResponse());
+  const ToolCallResponse read = read_tool_calls(said).value_or(ToolCallResponse());
   std::vector<jinja::Value> calls = calls_as_values(read);
   jinja::Value message = make_message("assistant", calls.empty() ? said : trimmed(read.content));
   if (reasoning > 0) {

@@ -12,7 +12,8 @@
 namespace rhea {
 
 // Returns a response as an assistant message, with its reasoning_content and tool_calls. A malformed call stays in the content.
-jinja::Value parse_response(std::string_view text, const jinja::Value& tools = {});
+jinja::Value parse_response(std::string_view text, const jinja::Value& tools = {},
+                            const std::shared_ptr<const ResponseFormat>& format = {});
 
 // Returns a JSON array.
 std::string messages_json(std::span<const jinja::Value> messages);

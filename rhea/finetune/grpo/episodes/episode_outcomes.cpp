@@ -82,7 +82,8 @@ PlayedTask play_task(Model& model, const Tokenizer& tokenizer, const Task& task,
   const RolloutOptions greedy{
       .temperature = 0,
       .end_tokens = task.end_tokens,
-      .engine = {.max_requests = options.batch_size, .cache_tokens = options.cache_tokens, .vocab_size = tokenizer.vocab_size()}};
+      .engine = {.max_requests = options.batch_size, .cache_tokens = options.cache_tokens, .vocab_size = tokenizer.vocab_size()},
+      .format = task.format};
   std::vector<Example> examples;
   EpisodeOverrides overrides{.script = play.script};
   for (std::int64_t i = play.first; i < task.size; i += play.stride) {

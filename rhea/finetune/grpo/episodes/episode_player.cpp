@@ -1,6 +1,6 @@
 #include "rhea/finetune/grpo/episodes/episode_player.h"
 
-#include "rhea/chat/thought_marks.h"
+#include "rhea/chat/response_format.h"
 #include "rhea/core/clock.h"
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
@@ -78,6 +78,7 @@ std::vector<Rollout> EpisodePlayer::play(std::span<const Rollout> prompts, Group
   waits_for_replies_ = true;
   stalled_since_.reset();
   for (Rollout prompt : prompts) {
+    prompt.format = options_.format;
     if (environment_ != nullptr) {
       environment_->chat.read_prompt(prompt);
     }
@@ -137,7 +138,8 @@ void EpisodePlayer::generate(std::size_t index) {
 
 void EpisodePlayer::end_turn(std::size_t index, const Completion& completion) {
   Rollout& rollout = batch_[index];
-  const std::string_view opening = thought_opened_by(tokenizer_->decode(tokens_so_far(rollout)));
+  const std::string_view opening =
+      ResponseFormat::or_common(rollout.format).thought_opened_by(tokenizer_->decode(tokens_so_far(rollout)));
   for (const ScoredToken& token : completion.tokens) {
     rollout.tokens.push_back(token.id);
     rollout.is_sampled.push_back(true);
@@ -149,10 +151,11 @@ void EpisodePlayer::end_turn(std::size_t index, const Completion& completion) {
     return;
   }
   const auto turn = std::span(rollout.tokens).last(completion.tokens.size());
-  rollout.response = response_text(*tokenizer_, turn, options_.end_tokens, opening);
+  rollout.response = response_text(*tokenizer_, turn, options_.end_tokens, opening, rollout.format);
   const std::string text = to_valid_text(tokenizer_->decode(turn.first(turn.size() - (rollout.is_truncated ? 0 : 1))));
   const TableSpec* lines = environment_->lines.get();
-  rollout.messages.push_back(parse_response(with_response_as_json(lines, rollout, std::string(opening) + text), rollout.tools));
+  rollout.messages.push_back(
+      parse_response(with_response_as_json(lines, rollout, std::string(opening) + text), rollout.tools, rollout.format));
   show_lines_as_json(lines, rollout);
   if (++rollout.turns < environment_->max_turns && !rollout.is_truncated) {
     ended_turns_.push_back(index);

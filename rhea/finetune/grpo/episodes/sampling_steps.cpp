@@ -79,12 +79,11 @@ void with_tensor_parallel_decoding(Model& model, const Layout& layout, const std
 
 }  // namespace
 
-std::vector<Rollout> prompts_of_step(const RunContext& run, std::span<const Batch> batches,
-                                     std::span<const std::int32_t> end_tokens) {
+std::vector<Rollout> prompts_of_step(const RunContext& run, std::span<const Batch> batches, const RolloutOptions& options) {
   const DataLoader& loader = run.state.loader;
   const DataLoaderOptions& split = loader.options();
   const auto read = [&](const Batch& batch, std::int64_t first_group) {
-    return read_prompts(to_microbatch(batch, at::kCPU), first_group, run.tokenizer, end_tokens);
+    return read_prompts(to_microbatch(batch, at::kCPU), first_group, run.tokenizer, options);
   };
   std::vector<Rollout> prompts;
   for (std::int64_t i = 0; i < std::ssize(batches); ++i) {

@@ -15,8 +15,7 @@ struct RunContext;
 
 // Returns this rank's prompts. One whose reference does not fit into its sequence is read again from its corpus, and one that
 // does not fit itself is left out.
-std::vector<Rollout> prompts_of_step(const RunContext& run, std::span<const Batch> batches,
-                                     std::span<const std::int32_t> end_tokens);
+std::vector<Rollout> prompts_of_step(const RunContext& run, std::span<const Batch> batches, const RolloutOptions& options);
 
 // Calls `sample` with a model that decodes, and the step's seed. A collective. Each rank may decode what it likes, but the ranks
 // of a tensor-parallel group must do the same, with the options of sampling_engine().

@@ -1,0 +1,202 @@
+// For every template that TRL ships, each response is trained as it is generated, and is read back as it was given.
+// RHEA_TEMPLATES names another folder of templates.
+#include "rhea/chat/response_format.h"
+
+#include "rhea/chat/answer_stream.h"
+#include "rhea/chat/chat_renderer.h"
+#include "rhea/chat/messages.h"
+#include "rhea/chat/normalize/message_fields.h"
+#include "rhea/core/failure.h"
+#include "rhea/core/files.h"
+#include "rhea/core/json_string.h"
+#include "tests/unit/tokenizers/fixtures.h"
+
+#include <fmt/ranges.h>
+#include <gtest/gtest.h>
+
+#include <cstdlib>
+
+namespace rhea {
+namespace {
+
+constexpr const char* kTideTools = R"([{"type":"function","function":{"name":"tide","description":"Tides","parameters":
+    {"type":"object","properties":{"port":{"type":"string","description":"Where"}},"required":["port"]}}}])";
+constexpr const char* kAsked = R"({"role":"user","content":"Tide?"})";
+
+struct Written {
+  std::string thought = {};
+  std::string text = {};
+  std::vector<ToolCall> calls = {};
+};
+
+std::string message_of(const Written& response) {
+  std::vector<std::string> calls;
+  for (const ToolCall& call : response.calls) {
+    calls.push_back(fmt::format(R"({{"id":"abcd0000{}","type":"function","function":{{"name":"{}","arguments":{}}}}})",
+                                calls.size(), call.name, call.arguments));
+  }
+  return fmt::format(R"({{"role":"assistant","reasoning":{},"content":{},"tool_calls":[{}]}})", json_string(response.thought),
+                     json_string(response.text), fmt::join(calls, ","));
+}
+
+Chat chat_of(std::span<const std::string> messages, bool has_tools) {
+  const std::string place = "a chat";
+  std::string json = fmt::format("[{}]", fmt::join(messages, ","));
+  std::string tools = has_tools ? kTideTools : "[]";
+  JsonParser parser;
+  Chat chat{.messages = read_messages(parser.parse(place, json))};
+  chat.tools = read_tools(parser.parse(place, tools));
+  return chat;
+}
+
+class TemplateUnderTest {
+ public:
+  TemplateUnderTest(const std::filesystem::path& path, const std::string& thinking)
+      : tokenizer_(folder_.load(R"({"model": {"type": "BPE", "merges": [], "vocab": {"a": 0}}})")) {
+    write_file(std::filesystem::path(tokenizer_->file()).parent_path() / "tokenizer_config.json",
+               R"({"bos_token":"<s>","eos_token":"</s>"})");
+    renderer_.emplace(
+        ChatOptions{.train_on = TrainOn::kAssistant, .chat_template = path, .chat_date = "2026-01-01", .thinking = thinking},
+        *tokenizer_, tokenizer_->file());
+    format_ = ResponseFormat::of({path, read_file(path, 1U << 20U)},
+                                 {.messages = {}, .variables = {{"bos_token", "<s>"}, {"eos_token", "</s>"}}});
+  }
+
+  [[nodiscard]] const ResponseFormat& format() const { return format_; }
+
+  [[nodiscard]] bool takes_tools() const {
+    const std::string call = message_of({.calls = {{"tide", "{}"}}});
+    const auto error = failure_of([&] { static_cast<void>(pieces({kAsked, call}, true)); });
+    return !error || error->find("tools") == std::string::npos;
+  }
+
+  [[nodiscard]] std::string prompt(std::span<const std::string> messages, bool has_tools) const {
+    return renderer_->render_prompt(chat_of(messages, has_tools));
+  }
+
+  [[nodiscard]] std::vector<Sample> pieces(const std::vector<std::string>& messages, bool has_tools) const {
+    std::vector<Sample> all;
+    for (Chat chat = chat_of(messages, has_tools); !chat.messages.empty();) {
+      std::vector<jinja::Value> rest;
+      all.push_back(renderer_->render(chat, "a chat", &rest));
+      chat.messages = rest;
+    }
+    return all;
+  }
+
+  // Returns the targets behind the prompt of the last response.
+  [[nodiscard]] std::string generated(const std::vector<std::string>& messages, bool has_tools) const {
+    const Sample sample = pieces(messages, has_tools).front();
+    const std::string asked = prompt(std::span(messages).first(messages.size() - 1), has_tools);
+    EXPECT_TRUE(sample.text.starts_with(asked)) << sample.text << "\ndoes not begin with\n" << asked;
+    const std::size_t end = sample.targets.value().back().end;
+    return std::string(trimmed(std::string_view(sample.text).substr(0, end).substr(std::min(end, asked.size()))));
+  }
+
+  // Streams what training teaches, byte by byte and without its stop token.
+  [[nodiscard]] Written read_back(const Written& response) const {
+    const bool has_tools = !response.calls.empty();
+    const std::string plain = generated({kAsked, message_of({.text = "Yes."})}, has_tools);
+    std::string text = generated({kAsked, message_of(response)}, has_tools);
+    for (const std::string& stop : {std::string(trimmed(plain.substr(plain.rfind("Yes.") + 4))), format_.call_stop}) {
+      text.resize(text.size() - (text.ends_with(stop) ? stop.size() : 0));
+    }
+    Written read;
+    const auto show = [&read](std::string_view part, bool is_thought) { (is_thought ? read.thought : read.text) += part; };
+    const std::string_view opening = format_.thought_opened_by(prompt(std::vector<std::string>{kAsked}, has_tools));
+    AnswerStream stream(!opening.empty(), "", show, format_);
+    std::ranges::for_each(text, [&stream](const char& byte) { stream.push({&byte, 1}); });
+    stream.finish();
+    const ToolCallResponse said =
+        format_.read_calls(read.text, {{{"set", "c"}, false}}).value_or(ToolCallResponse{read.text, {}});
+    const std::string common = format_.in_common_form(std::string(opening) + text, {{{"set", "c"}, false}});
+    EXPECT_TRUE(read_tool_calls(std::string_view(common).substr(reasoning_length(common))).value_or(ToolCallResponse()).calls ==
+                said.calls)
+        << common;
+    return {.thought = std::string(trimmed(read.thought)), .text = std::string(trimmed(said.content)), .calls = said.calls};
+  }
+
+ private:
+  test::Folder folder_;
+  std::unique_ptr<Tokenizer> tokenizer_;
+  std::optional<ChatRenderer> renderer_;
+  ResponseFormat format_;
+};
+
+void for_each_published_template(const std::function<void(const std::filesystem::path&)>& check) {
+  const char* other = std::getenv("RHEA_TEMPLATES");  // NOLINT(concurrency-mt-unsafe)
+  for (const auto& entry : std::filesystem::directory_iterator(other != nullptr ? other : ".venv/templates/trl/chat_templates")) {
+    if (entry.path().extension() == ".jinja") {
+      SCOPED_TRACE(entry.path().stem());
+      EXPECT_EQ(failure_of([&] { check(entry.path()); }).value_or(""), "");
+    }
+  }
+}
+
+TEST(ResponseFormat, CallsAndReasoningSurviveTheRoundTrip) {
+  const ToolCall tide = {"tide", R"({"days":3,"port":"Dún Laoghaire"})"};
+  const std::vector<Written> responses = {
+      {.text = "It is high.\n\nTake {a hat} and [boots]."},
+      {.thought = "Let me see.\nIt is June.", .text = "High."},
+      {.calls = {tide}},
+      {.calls = {{"now", "{}"}}},
+      {.thought = "I need the tide.", .calls = {tide}},
+      {.calls = {{"set", R"({"a":false,"b":-0.25,"c":"12","e":0})"}}},
+      {.calls = {{"fs-find.v3", R"({"rows":[{"k":"v"},[]],"where":{"ids":[4,5],"tag":"a, b"}})"}}},
+      {.calls = {{"run", R"({"code":"\tprint(\"a\\tb\", x[0] > 1)\n\n","file name":"o'clock.py"})"}}},
+  };
+  int with_calls = 0;
+  for_each_published_template([&](const std::filesystem::path& path) {
+    const TemplateUnderTest chat(path, "true");
+    const bool has_calls = chat.format().problem.empty() && chat.takes_tools();
+    with_calls += has_calls ? 1 : 0;
+    if (!chat.format().problem.empty()) {
+      ADD_FAILURE() << chat.format().problem;
+    }
+    for (const Written& response : responses) {
+      if (has_calls || response.calls.empty()) {
+        EXPECT_EQ(message_of(chat.read_back(response)), message_of(response));
+      }
+    }
+  });
+  EXPECT_GT(with_calls, 40);
+}
+
+// The response must stand behind its prompt in exactly one piece, as it does at the end of a chat.
+void expect_trained_as_generated(const TemplateUnderTest& chat, const std::vector<std::string>& messages, bool has_tools) {
+  const std::vector<Sample> pieces = chat.pieces(messages, has_tools);
+  for (std::size_t i = 1; i < messages.size(); i += 2) {
+    const std::string prompt = chat.prompt(std::span(messages).first(i), has_tools);
+    std::string written = chat.generated({messages.begin(), messages.begin() + static_cast<std::ptrdiff_t>(i) + 1}, has_tools);
+    written.resize(written.ends_with('>') ? written.rfind('<') : written.size());  // EOS may stand for the end of a turn
+    const auto trains_it = [&](const Sample& sample) {
+      const std::size_t begin = sample.text.find_first_not_of(kSpaces, prompt.size());
+      std::size_t end = begin;
+      for (const TextSpan& span : sample.targets.value()) {
+        end = span.begin <= end ? std::max(end, span.end) : end;
+      }
+      return sample.text.starts_with(prompt) && begin + written.size() <= end &&
+             sample.text.compare(begin, written.size(), written) == 0;
+    };
+    EXPECT_EQ(std::ranges::count_if(pieces, trains_it), 1) << "message " << i << ": " << written << "\nbehind " << prompt;
+  }
+}
+
+TEST(ResponseFormat, EachResponseIsTrainedAsItIsGenerated) {
+  const std::string result = R"({"role":"tool","tool_call_id":"abcd00000","content":"high"})";
+  for_each_published_template([&](const std::filesystem::path& path) {
+    for (const auto& [thinking, thought] : {std::pair("true", "Hm."), {"true", ""}, {"false", ""}}) {
+      SCOPED_TRACE(fmt::format("thinking {}, thought {:?}", thinking, thought));
+      const TemplateUnderTest chat(path, thinking);
+      const std::string answer = message_of({.thought = thought, .text = "High."});
+      expect_trained_as_generated(chat, {kAsked, answer, kAsked, answer, kAsked, answer}, false);
+      if (chat.format().problem.empty() && chat.takes_tools()) {
+        const std::string call = message_of({.thought = thought, .calls = {{"tide", R"({"port":"Cork"})"}}});
+        expect_trained_as_generated(chat, {kAsked, call, result, call, result, answer, kAsked, answer}, true);
+      }
+    }
+  });
+}
+
+}  // namespace
+}  // namespace rhea
