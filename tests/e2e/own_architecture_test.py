@@ -71,8 +71,8 @@ def test_a_convolution_is_decoded_scored_and_served_as_pytorch_computes_it():
     expected = tokenizer.decode(ids, skip_special_tokens=False).split("<|")[0]
     assert greedy("run", *recipe).strip() == expected.strip()
     with server.serve("run", "serve.dtype=float32", *recipe) as served:
-        reply = served.client.completions.create(model="run", prompt="the quick", max_tokens=12, temperature=0)
-    assert "the quick" + reply.choices[0].text == expected
+        reply = served.call(server.TEXT, {"prompt": "the quick", "max_tokens": 12, "temperature": 0})
+    assert "the quick" + reply["choices"][0]["text"] == expected
     assert scored_loss("run", *recipe) == pytest.approx(loss_of_few(tokenizer, []), abs=1e-4)
     with_recipe("export", "run", "folder", "--type", "F32")
     assert not pathlib.Path("folder/config.json").exists()

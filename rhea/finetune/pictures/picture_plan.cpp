@@ -190,7 +190,7 @@ void check_picture_settings(const FinetuneConfig& config) {
   const DatasetConfig& dataset = config.dataset;
   if (!reads_pictures(dataset)) {
     if (config.model.image_tokens > 0) {
-      fail_usage("model.image_tokens would have no effect: it needs data with pictures, and a SmolVLM or Qwen3.5 model");
+      fail_usage("model.image_tokens would have no effect: it needs data with pictures, and a model that sees them");
     }
     return;
   }
