@@ -138,7 +138,7 @@ std::string section_documentation(const DocumentedKeys& section) {
   std::string text = "\n### [" + section.front().section + "]\n\n" + column_variants(section, &DocumentedKey::section_help);
   text += "\n\nRecipes: " + recipes + "\n\n| key | default | accepts | meaning | only in |\n|---|---|---|---|---|\n";
   for (const DocumentedKeys& key : group_keys(section, &DocumentedKey::name)) {
-    text += "| `" + key.front().name + "` | ";
+    text += "| `" + key.front().section + "." + key.front().name + "` | ";
     text += column_variants(key, &DocumentedKey::default_value) + " | ";
     text += column_variants(key, &DocumentedKey::accepts) + " | ";
     text += column_variants(key, &DocumentedKey::help) + " | ";

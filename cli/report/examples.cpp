@@ -130,8 +130,12 @@ std::string input_fields(const Example& example) {
   return html;
 }
 
-std::string output_html(const std::string& model, const Output& output) {
-  std::string numbers = output.confidence ? fmt::format("confidence {:.2f} ", *output.confidence) : "";
+// `ranking` names the score that orders the examples, if one does.
+std::string output_html(const std::string& model, const Output& output, const std::string& ranking) {
+  std::string numbers = output.score && !ranking.empty() ? fmt::format("{} {:.3f} ", text(ranking), *output.score) : "";
+  if (output.confidence) {
+    numbers += fmt::format("{}confidence {:.2f} ", numbers.empty() ? "" : "· ", *output.confidence);
+  }
   if (output.loss) {
     numbers += fmt::format("{}loss {:.3f} ", numbers.empty() ? "" : "· ", *output.loss);
   }
@@ -167,8 +171,9 @@ std::string example_html(const Example& example, const Evaluation& evaluation) {
   if (example.reference && cells.empty()) {
     fields += field("reference", "", content(*example.reference));
   }
+  const std::string ranking = ranks_by_score(evaluation) ? evaluation.primary : "";
   for (std::size_t i = 0; i < models.size(); ++i) {
-    fields += cells.empty() ? output_html(models[i].name, example.outputs[i]) : "";
+    fields += cells.empty() ? output_html(models[i].name, example.outputs[i], ranking) : "";
     fields += judge_html(models[i].name, example.outputs[i]);
   }
   const std::string head =

@@ -29,7 +29,8 @@ std::string lost_answers_html(const GeneralQuestions& general) {
   constexpr std::size_t kLongestAnswer = 600;
   std::vector<Row> rows;
   for (const LostAnswer& lost : general.lost) {
-    rows.push_back({text(lost.prompt), text(shortened(lost.before, kLongestAnswer)), text(shortened(lost.now, kLongestAnswer))});
+    const std::string before = text(shortened(lost.before, kLongestAnswer)) + element("i", "muted", " (read up to the answer)");
+    rows.push_back({text(lost.prompt), before, text(shortened(lost.now, kLongestAnswer))});
   }
   return long_table("lost stacked", {"question", "before", "now"}, rows, /*visible=*/3);
 }

@@ -51,6 +51,11 @@ constexpr std::array kPageFiles = {
 #include "page/chat.js.inc"
     },
     PageFile{
+        "/request.js",
+        "text/javascript; charset=utf-8",
+#include "page/request.js.inc"
+    },
+    PageFile{
         "/response.js",
         "text/javascript; charset=utf-8",
 #include "page/response.js.inc"

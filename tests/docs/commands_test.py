@@ -427,13 +427,8 @@ def check_links(page):
 
 
 def known_keys(documentation):
-    keys, section = {("model", "custom")}, None  # a field that only programs set
-    for line in documentation.splitlines():
-        if match := re.match(r"### \[(\w+)\]", line):
-            section = match[1]
-        elif match := re.match(r"\| `(\w+)` \|", line):
-            keys.add((section, match[1]))
-    return keys
+    only_programs_set = ("model", "custom")
+    return {only_programs_set, *re.findall(r"^\| `(\w+)\.(\w+)` \|", documentation, re.MULTILINE)}
 
 
 def check_keys(page, keys):

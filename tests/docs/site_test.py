@@ -110,6 +110,15 @@ def test_search_leads_to_the_right_place(url, query, place):
         expect(page.locator(f'#search-results a[href*="{place}"]').first).to_be_visible(timeout=60_000)
 
 
+def test_a_search_for_a_key_lands_on_it(url):
+    with open_page(f"{url}/search.html?q=adapter.rank") as page:
+        first = page.locator("#search-results a").first
+        expect(first).to_have_text("adapter.rank", timeout=60_000)
+        first.click()
+        expect(page.locator("tr:target code").first).to_have_text("adapter.rank")
+        expect(page.locator("tr:target")).to_be_in_viewport()
+
+
 def test_no_page_scrolls_sideways_on_a_phone(url):
     """Furo hides what overflows its content, so the article must fit too."""
     overflow = "Math.max(...['html', 'article'].map(tag => document.querySelector(tag)).map(e => e.scrollWidth - e.clientWidth))"

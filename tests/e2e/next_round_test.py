@@ -78,6 +78,27 @@ def test_the_page_is_a_form(server):
         assert "(calibrated)" in page.wait_for_selector("#summary").inner_text()
         assert page.locator("#cells td:nth-child(2)").all_inner_texts() == ["<b>post", ""]
         screenshot(page, "form")
+        page.get_by_label("body").fill("aaaaaa")
+        assert page.locator("#result").is_hidden()
+
+
+def test_one_key_opens_both_pages_and_the_chat_answers_each_row_alone():
+    with serve("run", "serve.api_key=secret") as locked, open_page(locked.url + "/") as page:
+        page.wait_for_selector("#login")
+        assert page.locator("#status").is_hidden()
+        page.fill("#key", "secret")
+        page.press("#key", "Enter")
+        page.wait_for_selector("#predict")
+        page.get_by_role("link", name="Chat").click()
+        page.wait_for_selector("#send:enabled")
+        page.fill("#max-tokens", "8")
+        bodies = []
+        page.on("request", lambda request: bodies.append(request.post_data_json))
+        for row in ("subject: m7\nbody: bbbbbb", "subject: m8\nbody: aaaaaa"):
+            page.fill("#message", row)
+            page.click("#send")
+            page.wait_for_selector("#regenerate:enabled")
+        assert [len(body["messages"]) for body in bodies] == [1] * 4
 
 
 def test_an_export_says_what_other_programs_need():

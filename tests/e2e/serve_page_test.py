@@ -94,6 +94,65 @@ def test_a_phone_keeps_its_screen_for_the_conversation(tmp_path):
         expect(page.locator("#system")).to_be_hidden()
 
 
+@pytest.fixture(scope="module")
+def base(tmp_path_factory):
+    folder = tiny_base.make_base(tmp_path_factory.mktemp("page") / "base")
+    edit_json(folder / "config.json", max_position_embeddings=1_000_000)
+    return folder
+
+
+def test_a_conversation_survives_clicks_and_reloads(base):
+    bodies, extra = [], {"ignore_eos": True, "max_tokens": 1_000_000}
+
+    def add_parameters(route):
+        bodies.append(route.request.post_data_json)
+        route.continue_(post_data=json.dumps(bodies[-1] | extra))
+
+    with serve(base) as server, open_page(server.url) as page:
+        page.route("**/completions", add_parameters)
+        page.fill("#message", "One")
+        page.dblclick("#send", delay=50)
+        expect(page.locator(".content")).not_to_be_empty()
+        expect(page.locator("#stop")).to_be_visible()
+        page.reload()
+        expect(page.locator(".note").last).to_have_text("stopped")
+
+        extra = {"guided_choice": ["2*3*4 = 24 in __init__"]}
+        held = []
+        page.route("**/completions", lambda route: held.append(route), times=1)
+        send(page, "Two")
+        page.focus("#system")
+        while not held:
+            page.wait_for_timeout(10)
+        held[0].fallback()
+        expect(page.locator(".note").last).to_contain_text("tokens in")
+        expect(page.locator("#system")).to_be_focused()
+        assert [message["content"] for message in bodies[-1]["messages"][::2]] == ["One", "Two"]
+        page.reload()
+        expect(page.locator(".user")).to_have_text(["One", "Two"])
+        expect(page.locator(".content").last).to_have_text("2*3*4 = 24 in __init__")
+        page.click("#reset")
+        page.reload()
+        expect(page.locator("#send")).to_be_enabled()
+        expect(page.locator(".turn")).to_have_count(0)
+
+
+def test_the_page_says_what_went_wrong(base):
+    with serve(base) as server, open_page(server.url) as page:
+        expect(page.locator("#send")).to_be_enabled()
+        for wrong in ("0", "2.5"):
+            page.fill("#max-tokens", wrong)
+            send(page, "Hello")
+            expect(page.locator("#status")).to_contain_text("Max tokens: ")
+            expect(page.locator("#message")).to_have_value("Hello")
+        page.fill("#max-tokens", "2")
+        page.route("**/completions", lambda route: route.fulfill(status=502, body="<h1>Bad Gateway</h1>"), times=1)
+        expect(send(page, "Hello").locator(".error")).to_contain_text("a proxy answers with status 502")
+        server.process.terminate()
+        server.process.wait()
+        expect(send(page, "Again").locator(".error")).to_have_text("The server does not answer. Is it still running?")
+
+
 def markdown_and_history(folder):
     folder = tiny_base.prepare(folder, context=1024)
     tools = json.dumps([{"type": "function", "function": {"name": "now"}}])
@@ -117,6 +176,8 @@ def markdown_and_history(folder):
         expect(page.locator("#defaults")).to_be_hidden()
         text = "**Yes**\n- `a<b`\n\n[x](javascript:alert(1)) [y](/health) ![z](/health) <img src=x onerror=alert(2)>"
         content = ask("One", text).locator(".content")
+        assert content.text_content() == text
+        page.check("#markdown")
         expect(content.locator("strong, li code")).to_have_text(["Yes", "a<b"])
         expect(content.locator("img, a[href^=javascript]")).to_have_count(0)
         page.context.grant_permissions(["clipboard-read", "clipboard-write"])
@@ -124,6 +185,7 @@ def markdown_and_history(folder):
         require(page.evaluate("navigator.clipboard.readText()") == text, "Copy gives the Markdown source")
         screenshot(page, "markdown")
 
+        page.uncheck("#markdown")
         forced.append('{"a": "\\"_b_\\""}')
         page.click("#regenerate")
         expect(page.locator(".content")).to_have_text([forced[-1]])

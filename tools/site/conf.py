@@ -5,11 +5,11 @@ import sys
 from pathlib import Path
 
 TREE = Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(TREE / "packaging"))
+sys.path[:0] = [str(TREE / "packaging"), str(TREE / "tools/site")]
 
 project = "Rhea"
 release = re.findall(r"project\(rhea VERSION (\S+)", (TREE / "CMakeLists.txt").read_text())[0]
-extensions = ["myst_parser", "sphinx.ext.autodoc", "sphinx.ext.napoleon", "sphinx_copybutton"]
+extensions = ["myst_parser", "sphinx.ext.autodoc", "sphinx.ext.napoleon", "sphinx_copybutton", "key_anchors"]
 
 myst_heading_anchors = 4
 smartquotes = False  # it would turn --nproc into a dash

@@ -2,28 +2,29 @@
 // the page through textContent only; response.js shows the models' text.
 
 import {pictureInput, readPictures, thumbnail} from "./pictures.js";
-import {addDelta, copyMessage, messageText, showMessage} from "./response.js";
+import {connect, element, request, showStatus} from "./request.js";
+import {addDelta, copyMessage, messageText, showReply} from "./response.js";
 
-const element = (id) => document.getElementById(id);
 const instantiate = (id) => element(id).content.firstElementChild.cloneNode(true);
 
 let models = [];
-let turns = [];  // {text, section, replies}; text may be content parts, and replies has a {model, message} for each column
+let turns = JSON.parse(sessionStorage.getItem("turns") ?? "[]");  // {text, pictures, replies}, with a reply for each column
 let running = null;  // the AbortController of the turn in progress
 
-async function request(path, options = {}) {
-  const headers = {"Content-Type": "application/json", Authorization: `Bearer ${element("key").value}`};
-  const response = await fetch(path, {...options, headers});
-  if (!response.ok) {
-    throw Object.assign(new Error((await response.json()).error.message), {status: response.status});
+// Lets the conversation outlive a reload.
+function saveTurns() {
+  try {
+    sessionStorage.setItem("turns", JSON.stringify(turns));
+  } catch {
+    showStatus("The browser has no room for the last messages, so a reload would lose them.");
   }
-  return response;
 }
 
 async function* readEvents(response) {
   const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
+  const read = () => reader.read().catch(() => ({done: true}));
   let pending = "";
-  for (let part = await reader.read(); !part.done; part = await reader.read()) {
+  for (let part = await read(); !part.done; part = await read()) {
     const events = (pending + part.value).split("\n\n");
     pending = events.pop();
     for (const event of events) {
@@ -70,46 +71,45 @@ function showDefaults() {
   element("defaults").hidden = lines.length === 0;
 }
 
-async function connect() {
-  try {
-    models = (await (await request("v1/models")).json()).data;
-  } catch (error) {
-    const isFirstPrompt = error.status === 401 && element("login").hidden;
-    element("login").hidden = error.status !== 401;
-    element("status").hidden = isFirstPrompt;
-    element("status").textContent = error.status === 401 ? "That is not the API key." : error.message;
-    return;
-  }
-  element("login").hidden = element("status").hidden = true;
+function start(served) {
+  models = served;
+  element("models").replaceChildren();
   const tuned = models.find((model) => model.parent);
   addModelSelector("Model", tuned?.parent ?? models[0].id, false);
   if (models.length > 1) addModelSelector("Compare with", (tuned ?? models[1]).id, true);
   showDefaults();
   element("send").disabled = false;
+  setRunning(null);
+}
+
+function userMessage({text, pictures}) {
+  const parts = [...pictures.map((url) => ({type: "image_url", image_url: {url}})), {type: "text", text}];
+  return {role: "user", content: pictures.length ? parts : text};
 }
 
 // A model that joins a conversation takes over the responses of the one that had its column.
 function historyOf(model, column) {
-  return turns.slice(0, -1).flatMap(({text, replies}) => {
-    const reply = replies.find((each) => each.model === model.id) ?? replies[column] ?? replies[0];
+  return turns.slice(0, -1).flatMap((turn) => {
+    const reply = turn.replies.find((each) => each.model === model.id) ?? turn.replies[column] ?? turn.replies[0];
     const keepsCalls = reply.model === model.id;  // another model's template may have no tool calls
     const message = keepsCalls ? reply.message : {role: "assistant", content: messageText(reply.message)};
-    return message.content || message.tool_calls ? [{role: "user", content: text}, message] : [];
+    return reply.hasFailed ? [] : [userMessage(turn), message];
   });
 }
 
-function requestBody(model, text, column) {
+function requestBody(model, turn, column) {
   const number = (id) => (element(id).value === "" ? null : Number(element(id).value));
   const body = {
     model: model.id, temperature: number("temperature"), max_tokens: number("max-tokens"),
     stream: true, stream_options: {include_usage: true},
   };
-  if (!model.has_chat_template) return {...body, prompt: text};
+  if (!model.has_chat_template) return {...body, prompt: turn.text};
   const tuned = selectedModels().find((other) => other.parent === model.id);  // a fair comparison needs its prompt
   if (tuned?.tools.length && model.sees_tools) body.tools = tuned.tools;
   const content = element("system").value || tuned?.system_prompt;
   const system = content ? [{role: "system", content}] : [];
-  return {...body, messages: [...system, ...historyOf(model, column), {role: "user", content: text}]};
+  const history = (tuned ?? model).table ? [] : historyOf(model, column);  // a table model would copy from earlier rows
+  return {...body, messages: [...system, ...history, userMessage(turn)]};
 }
 
 // Follows the end of the conversation, unless the user has scrolled up.
@@ -120,8 +120,26 @@ function keepScrolled(change) {
   if (isAtEnd) log.scrollTop = log.scrollHeight;
 }
 
-// Streams the response into the message and its card, and returns the note to show below it.
-async function streamResponse(model, body, message, card, signal) {
+function addCard(section, reply) {
+  const card = section.querySelector(".columns").appendChild(instantiate("response"));
+  card.querySelector(".copy").addEventListener("click", () => copyMessage(reply.message));
+  showReply(card, reply);
+  return card;
+}
+
+function addSection(turn) {
+  const section = element("turns").appendChild(instantiate("turn"));
+  section.querySelector(".user").append(...turn.pictures.map(thumbnail), turn.text);
+  for (const reply of turn.replies) addCard(section, reply);
+}
+
+function showAllReplies() {
+  const cards = element("turns").querySelectorAll(".response");
+  turns.flatMap((turn) => turn.replies).forEach((reply, index) => showReply(cards[index], reply));
+}
+
+// Streams the response into the reply and its card, and returns the note to show below it.
+async function streamResponse(model, body, reply, card, signal) {
   const path = model.has_chat_template ? "v1/chat/completions" : "v1/completions";
   const notes = model.has_chat_template ? [] : ["no chat template: continues your text"];
   const start = performance.now();
@@ -130,30 +148,23 @@ async function streamResponse(model, body, message, card, signal) {
     if (usage) notes.unshift(`${usage.completion_tokens} tokens in ${((performance.now() - start) / 1000).toFixed(1)} s`);
     if (choice?.finish_reason === "length") notes.push("cut off at the length limit");
     if (!choice) continue;
-    addDelta(message, choice);
-    keepScrolled(() => {
-      showMessage(card, message, model.has_chat_template);
-      if (choice.delta?.reasoning_content) {
-        card.querySelector("details").hidden = false;
-        card.querySelector(".reasoning").textContent += choice.delta.reasoning_content;
-      }
-    });
+    addDelta(reply, choice);
+    keepScrolled(() => showReply(card, reply));
   }
   return notes.join(" · ");
 }
 
 async function respond(model, turn, column, signal) {
   const message = {role: "assistant", content: ""};
-  turn.replies[column] = {model: model.id, message};
-  const card = turn.section.querySelector(".columns").appendChild(instantiate("response"));
-  card.querySelector("h2").textContent = modelLabel(model);
-  card.querySelector(".copy").addEventListener("click", () => copyMessage(message));
+  const reply = {model: model.id, label: modelLabel(model), message, reasoning: "", note: "", hasFailed: false};
+  turn.replies[column] = reply;
+  const card = addCard(element("turns").lastElementChild, reply);
   card.ariaBusy = "true";
-  const note = await streamResponse(model, requestBody(model, turn.text, column), message, card, signal).catch((error) => {
-    card.querySelector(".note").classList.toggle("error", !signal.aborted);
+  reply.note = await streamResponse(model, requestBody(model, turn, column), reply, card, signal).catch((error) => {
+    reply.hasFailed = !signal.aborted;
     return signal.aborted ? "stopped" : error.message;
   });
-  keepScrolled(() => card.querySelector(".note").append(note));
+  keepScrolled(() => showReply(card, reply));
   card.ariaBusy = "false";
 }
 
@@ -164,45 +175,60 @@ function setRunning(controller) {
   element("regenerate").disabled = controller !== null || turns.length === 0;
 }
 
+function checkSettings() {
+  const wrong = document.querySelector("header input:invalid");
+  showStatus(wrong ? `${wrong.parentElement.textContent.trim()}: ${wrong.validationMessage}` : "");
+  return wrong === null;
+}
+
 // Has the selected models answer the last message, in place of any earlier responses to it.
 async function answerLastTurn() {
-  const turn = turns.at(-1);
+  const [turn, section] = [turns.at(-1), element("turns").lastElementChild];
+  element("message").focus();
   setRunning(new AbortController());
   turn.replies = [];
-  turn.section.querySelector(".columns").replaceChildren();
+  section.querySelector(".columns").replaceChildren();
   const responses = selectedModels().map((model, column) => respond(model, turn, column, running.signal));
-  turn.section.scrollIntoView({block: "end"});
+  section.scrollIntoView({block: "end"});
   await Promise.all(responses);
+  saveTurns();
   setRunning(null);
-  element("message").focus();
 }
 
 async function send() {
   const text = element("message").value;
-  if (running || !models.length || !(text.trim() || element("pictures").files.length)) return;
+  if (running || !models.length || !(text.trim() || element("pictures").files.length) || !checkSettings()) return;
   const reading = readPictures(element("pictures"));
   element("message").value = element("pictures").value = "";
-  const urls = await reading;
-  const section = element("turns").appendChild(instantiate("turn"));
-  section.querySelector(".user").append(...urls.map(thumbnail), text);
-  const parts = [...urls.map((url) => ({type: "image_url", image_url: {url}})), {type: "text", text}];
-  turns.push({text: urls.length ? parts : text, section, replies: []});
+  turns.push({text, pictures: await reading, replies: []});
+  addSection(turns.at(-1));
   await answerLastTurn();
+}
+
+// Stop takes the place of Send, and so gets the second half of a double click.
+function stop({detail: clicks}) {
+  if (clicks < 2) running?.abort();
+  element("message").focus();
 }
 
 function reset() {
   running?.abort();
   turns = [];
+  saveTurns();
   element("turns").replaceChildren();
   element("regenerate").disabled = true;
 }
 
-for (const [id, action] of [["composer", send], ["login", connect]]) {
-  element(id).addEventListener("submit", (event) => {
-    event.preventDefault();
-    action();
-  });
+function leave() {
+  for (const reply of turns.at(-1)?.replies ?? []) reply.note ||= "stopped";
+  running?.abort();
+  saveTurns();
 }
+
+element("composer").addEventListener("submit", (event) => {
+  event.preventDefault();
+  send();
+});
 element("message").addEventListener("keydown", (event) => {
   if (event.key === "Enter" && !event.shiftKey && !event.isComposing) {
     event.preventDefault();
@@ -210,10 +236,13 @@ element("message").addEventListener("keydown", (event) => {
   }
 });
 element("send").before(Object.assign(pictureInput(), {id: "pictures", ariaLabel: "Pictures", hidden: true}));
-element("stop").addEventListener("click", () => running?.abort());
-element("regenerate").addEventListener("click", answerLastTurn);
+element("stop").addEventListener("click", stop);
+element("regenerate").addEventListener("click", () => checkSettings() && answerLastTurn());
+element("markdown").addEventListener("change", showAllReplies);
 element("reset").addEventListener("click", reset);
 element("settings").addEventListener("click", ({target}) => {
   target.setAttribute("aria-expanded", target.getAttribute("aria-expanded") !== "true");
 });
-connect();
+window.addEventListener("beforeunload", leave);
+keepScrolled(() => turns.forEach(addSection));
+connect(start);

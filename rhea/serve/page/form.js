@@ -1,26 +1,17 @@
 // The page of a table model: a field for each input column, and the predicted cells. Text enters it through textContent only.
 
 import {pictureInput, readPictures, thumbnail} from "./pictures.js";
+import {connect, element, request, showStatus} from "./request.js";
 
-const element = (id) => document.getElementById(id);
 const percent = (value) => (value === undefined ? "" : `${Math.round(100 * value)}%`);
 
 let models = [];
+let edits = 0;  // a prediction is shown only beside the inputs that it was made for
 
-// Shows a failure, and then returns null.
-async function request(path, options = {}) {
-  element("status").hidden = true;
-  try {
-    const headers = {"Content-Type": "application/json", Authorization: `Bearer ${element("key").value}`};
-    const response = await fetch(path, {...options, headers});
-    const body = await response.json();
-    element("login").hidden = response.status !== 401;
-    if (!response.ok) throw new Error(body.error.message);
-    return body;
-  } catch (error) {
-    Object.assign(element("status"), {textContent: error.message, hidden: false});
-    return null;
-  }
+function forgetResult() {
+  edits += 1;
+  element("result").hidden = true;
+  showStatus("");
 }
 
 function inputField(name, isPicture) {
@@ -39,7 +30,7 @@ function showInputs() {
   const {inputs = [], pictures = []} = model?.table ?? {};
   element("inputs").replaceChildren(...inputs.map((name) => inputField(name, pictures.includes(name))));
   element("row").hidden = !model;
-  element("result").hidden = true;
+  forgetResult();
 }
 
 function cellText(value) {
@@ -73,20 +64,25 @@ async function predict(event) {
     row[field.dataset.column] = field.type === "file" ? await readPictures(field) : field.value;
   }
   element("predict").disabled = true;
-  element("result").hidden = true;
-  const predicted = await request("v1/predict", {method: "POST", body: JSON.stringify({model: model.id, row})});
+  forgetResult();
+  const sentAfter = edits;
+  try {
+    const response = await request("v1/predict", {method: "POST", body: JSON.stringify({model: model.id, row})});
+    const predicted = await response.json();
+    if (edits === sentAfter) showRow(model.table.outputs, predicted);
+  } catch (error) {
+    showStatus(error.message);
+  }
   element("predict").disabled = false;
-  if (predicted) showRow(model.table.outputs, predicted);
 }
 
-async function connect(event) {
-  event?.preventDefault();
-  models = ((await request("v1/models"))?.data ?? []).filter((model) => model.table);
+function start(served) {
+  models = served.filter((model) => model.table);
   element("model").replaceChildren(...models.map((model) => new Option(model.id)));
   showInputs();
 }
 
-element("login").addEventListener("submit", connect);
 element("model").addEventListener("change", showInputs);
+element("row").addEventListener("input", forgetResult);
 element("row").addEventListener("submit", predict);
-connect();
+connect(start);

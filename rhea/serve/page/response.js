@@ -3,12 +3,8 @@
 
 const markdown = window.markdownit?.({html: false, breaks: true}).disable("image");
 
-function isJson(text) {
-  return /^\s*(\{|\[\s*[{"])/.test(text);  // whose escapes and underscores Markdown would change
-}
-
-function showContent(content, text, isChat) {
-  const isMarkdown = markdown !== undefined && isChat && !isJson(text);
+function showContent(content, text) {
+  const isMarkdown = markdown !== undefined && document.getElementById("markdown").checked;
   content.classList.toggle("plain", !isMarkdown);
   if (!isMarkdown) {
     content.textContent = text;
@@ -24,8 +20,10 @@ function callText(call) {
   return `${call.function.name}(${call.function.arguments})`;
 }
 
-// Adds a streamed choice to the assistant message.
-export function addDelta(message, choice) {
+// Adds a streamed choice to the reply.
+export function addDelta(reply, choice) {
+  const {message} = reply;
+  reply.reasoning += choice.delta?.reasoning_content ?? "";
   message.content += choice.text ?? choice.delta.content ?? "";
   for (const {index, id, function: part} of choice.delta?.tool_calls ?? []) {
     message.tool_calls ??= [];
@@ -35,8 +33,13 @@ export function addDelta(message, choice) {
   }
 }
 
-export function showMessage(card, message, isChat) {
-  showContent(card.querySelector(".content"), message.content, isChat);
+export function showReply(card, {label, message, reasoning, note, hasFailed}) {
+  card.querySelector("h2").textContent = label;
+  card.querySelector("details").hidden = reasoning === "";
+  card.querySelector(".reasoning").textContent = reasoning;
+  card.querySelector(".note").textContent = note;
+  card.querySelector(".note").classList.toggle("error", hasFailed);
+  showContent(card.querySelector(".content"), message.content);
   const calls = (message.tool_calls ?? []).map((call) => Object.assign(document.createElement("pre"), {textContent: callText(call)}));
   card.querySelector(".calls").replaceChildren(...calls);
 }
