@@ -329,7 +329,7 @@ def write_rewards(folder, rewards, inputs=()):
     write_evaluation(folder, {"tuned": "0" * len(rewards)}, "reward")
     metric = score(*mean_and_error(rewards)) | {"is_fraction": False}
     add_results(folder, models=[{"name": "tuned", "metrics": {"reward": metric}}])
-    examples = [{"index": i, "prompt": f"Say {i}", "outputs": [{"scores": {"reward": own}}]} for i, own in enumerate(rewards)]
+    examples = [{"index": i, "prompt": f"Say {i}", "outputs": [{"text": "a", "scores": {"reward": own}}]} for i, own in enumerate(rewards)]
     for example, number in zip(examples, inputs, strict=False):
         example["input"] = number
     write_lines(folder / "examples.jsonl", examples)
