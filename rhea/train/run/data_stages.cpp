@@ -29,7 +29,7 @@ bool asks_for_stage(const StartingPoint& start, const TrainConfig& config) {
 
 bool shares_a_path(const std::vector<std::string>& paths, const std::vector<std::string>& saved) {
   return std::ranges::any_of(paths, [&saved](const std::string& path) {
-    return std::ranges::count(saved, path) + std::ranges::count(saved, std::filesystem::absolute(path).lexically_normal()) > 0;
+    return std::ranges::count(saved, path) + std::ranges::count(saved, std::filesystem::absolute(path).lexically_normal().string()) > 0;
   });
 }
 
