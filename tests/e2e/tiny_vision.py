@@ -86,7 +86,8 @@ def qwen_config(folder, text):
 def qwen3_vl_config(folder, text):
     config = qwen_config(folder, text)
     (folder / "chat_template.jinja").write_text((TEMPLATES / "qwen3_vl.jinja").read_text())
-    rope = {"rope_type": "default", "rope_theta": 100.0, "mrope_section": [10, 4, 2], "mrope_interleaved": True}
+    # llama.cpp does not rotate the pairs that the spatial sections leave over. As in the published model, those turn very slowly.
+    rope = {"rope_type": "default", "rope_theta": 5e6, "mrope_section": [8, 4, 4], "mrope_interleaved": True}
     config["text_config"] = text | {"num_hidden_layers": 3, "head_dim": 32, "rope_parameters": rope, "eos_token_id": 2}
     config["vision_config"] |= {"depth": 4, "deepstack_visual_indexes": [1, 2]}
     return config | {"model_type": "qwen3_vl"}

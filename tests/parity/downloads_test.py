@@ -5,7 +5,6 @@ import contextlib
 import json
 import random
 import shutil
-import subprocess
 from pathlib import Path
 
 import gguf
@@ -15,7 +14,7 @@ import tiktoken
 import torch
 from family_models import make_model
 from large_models_test import peak_private_bytes
-from program import BIN, rhea
+from program import rhea
 from safetensors.torch import load_file, save_file
 from tiny_base import make_base, require_error, write_chats
 from tokenizers import Tokenizer
@@ -71,8 +70,9 @@ def rhea_loss(folder):
 def reference_loss(model):
     folder = model.name_or_path or "tiny"
     tokenizer = Tokenizer.from_file(f"{folder}/tokenizer.json")
-    end = tokenizer.token_to_id(json.loads(Path(folder, "tokenizer_config.json").read_text())["eos_token"])
-    return loss_of(model, torch.tensor([end, *tokenizer.encode(PROMPT).ids]))
+    config = json.loads(Path(folder, "tokenizer_config.json").read_text())
+    first = tokenizer.token_to_id(config.get("bos_token") or config["eos_token"])
+    return loss_of(model, torch.tensor([first, *tokenizer.encode(PROMPT).ids]))
 
 
 def loss_of(model, tokens):
@@ -211,7 +211,7 @@ def test_kimi_k2():
     own = dict(model_type="kimi_k2", auto_map=dict(AutoConfig="configuration_deepseek.DeepseekV3Config"))
     edit_config("fp8", lambda config: config | own | dict(rope_parameters=None, rope_scaling=yarn, rope_theta=5e4))
     encoding = write_kimi_tokenizer("fp8")
-    tokens = torch.tensor([encoding.encode_single_token("[EOS]"), *encoding.encode(PROMPT)])
+    tokens = torch.tensor([encoding.encode_single_token("[BOS]"), *encoding.encode(PROMPT)])
     assert rhea_loss("fp8") == pytest.approx(loss_of(AutoModelForCausalLM.from_pretrained("model"), tokens), rel=1e-5)
 
     tune_and_export("fp8", AutoModelForCausalLM)
@@ -222,8 +222,7 @@ def test_kimi_k2():
     for folder in "tuned", "expanded":
         assert AutoTokenizer.from_pretrained(folder).encode(text) == expected
     for model in "fp8", "tuned.gguf":
-        line = subprocess.check_output([BIN / "tokenizer_runner", model], input=json.dumps(text) + "\n", text=True)
-        assert json.loads(line)["ids"] == expected
+        assert rhea("tokenize", model, text).stdout.splitlines()[-2].split() == list(map(str, expected))
 
 
 def random_blocks(kind, shape):

@@ -8,6 +8,7 @@ import llama_cpp
 import numpy as np
 import pytest
 import torch
+from gguf import GGUFReader
 from huggingface_hub.constants import HF_HOME
 from peft import PeftModel
 from PIL import Image, ImageOps
@@ -273,9 +274,10 @@ def ask_llama_cpp(family):
     return request, llama_cpp.start("model.gguf", context=512, mmproj="mmproj-model.gguf").handle_chat_completions(request)
 
 
-@pytest.mark.parametrize("family", ["qwen", "qwen3_vl"])
-def test_llama_cpp_shows_qwen_the_same_picture(family):
+@pytest.mark.parametrize(("family", "sections"), [("qwen", [3, 3, 2, 0]), ("qwen3_vl", [8, 4, 4, 0])])
+def test_llama_cpp_shows_qwen_the_same_picture(family, sections):
     request, reply = ask_llama_cpp(family)
+    assert [field.contents() for key, field in GGUFReader("model.gguf").fields.items() if "sections" in key] == [sections]
     with serve("run") as server:
         expected = server.call("/v1/chat/completions", request)
     assert reply["usage"]["prompt_tokens"] == expected["usage"]["prompt_tokens"]
