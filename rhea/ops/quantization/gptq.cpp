@@ -7,16 +7,12 @@
 #include "rhea/ops/stochastic_rounding.h"
 #include "rhea/ops/weight_gemm.h"
 
-#include <ATen/Parallel.h>
 #include <ATen/TensorOperators.h>
 #include <ATen/ops/empty.h>
 #include <ATen/ops/linalg_cholesky_ex.h>
 #include <ATen/ops/zeros.h>
 
 #include <algorithm>
-#include <array>
-#include <span>
-#include <utility>
 #include <vector>
 
 namespace rhea::ops {
@@ -99,95 +95,40 @@ ScaledBlocks fit_all_scales(const at::Tensor& weight, GgmlType type, const at::T
   return {.bytes = bytes, .scales = scales, .offsets = offsets};
 }
 
-// Rounds a weight's columns, each after adding the errors of those before it, times their feedback.
-class CompensatedRounding {
- public:
-  CompensatedRounding(const at::Tensor& weight, ScaledBlocks blocks, const LevelRange& range, const InputStatistics& statistics,
-                      bool is_stochastic)
-      : blocks_(std::move(blocks)),
-        range_(range),
-        statistics_(&statistics),
-        is_stochastic_(is_stochastic),
-        factors_(blocks_.scales.reciprocal().nan_to_num(0, 0, 0)),
-        errors_(weight.t().index_select(0, statistics.order)),
-        levels_(at::empty(errors_.sizes(), at::kChar)) {}
-
-  // Returns the levels [out, in] int8.
-  at::Tensor run() && {
-    for (std::int64_t first = 0; first < errors_.size(0); first += kColumnsAtOnce) {
-      const std::int64_t end = std::min(errors_.size(0), first + kColumnsAtOnce);
-      const at::Tensor feedback = statistics_->feedback.slice(1, first, end);
-      const at::Tensor targets =
-          fast_product(feedback.slice(0, 0, first).t(), errors_.slice(0, 0, first)).add_(errors_.slice(0, first, end));
-      const at::Tensor within = feedback.slice(0, first, end).t().contiguous();
-      cpu::run_tasks(at::divup(errors_.size(1), kRowsAtOnce),
-                     [&](std::int64_t task, int /*worker*/) { round_rows(task * kRowsAtOnce, first, targets, within); });
-    }
-    return levels_.t().contiguous();
+// Returns numbers from -0.5 to 0.5, which make rounding to nearest stochastic.
+at::Tensor dither_of(const at::Tensor& column) {
+  at::Tensor dither = column.clone(at::MemoryFormat::Contiguous);
+  for (float& value : std::span(dither.mutable_data_ptr<float>(), dither.numel())) {
+    value = rounding_offset(value) - 0.5F;
   }
+  return dither;
+}
 
- private:
-  static constexpr std::int64_t kRowsAtOnce = 32;  // whose sums stay in registers
-  using Rows = std::array<float, kRowsAtOnce>;
-
-  static Rows weighted_sum(std::span<const Rows> errors, const float* weights) {
-    Rows sum = {};
-    for (const Rows& error : errors) {
-      const float weight = *weights++;
-#pragma GCC unroll 32
-      for (std::int64_t i = 0; i < kRowsAtOnce; ++i) {
-        sum[i] += weight * error[i];
+// Returns the levels [out, in] int8. Each column is rounded after adding the errors of those before it, times their feedback.
+at::Tensor compensated_levels(const at::Tensor& weight, const ScaledBlocks& blocks, const LevelRange& range,
+                              const InputStatistics& statistics, bool is_stochastic) {
+  const at::Tensor errors = weight.t().index_select(0, statistics.order);  // a row holds a column until that is rounded
+  const at::Tensor levels = at::empty(errors.sizes(), at::kChar);
+  const at::Tensor factors = blocks.scales.reciprocal().nan_to_num(0, 0, 0);
+  const auto* order = statistics.order.const_data_ptr<std::int64_t>();
+  for (std::int64_t first = 0; first < errors.size(0); first += kColumnsAtOnce) {
+    const std::int64_t end = std::min(errors.size(0), first + kColumnsAtOnce);
+    const at::Tensor feedback = statistics.feedback.slice(1, first, end).t().contiguous();
+    const at::Tensor targets = errors.slice(0, first, end) + fast_product(feedback.slice(1, 0, first), errors.slice(0, 0, first));
+    for (std::int64_t i = first; i < end; ++i) {
+      const std::int64_t group = order[i] / range.group_size;
+      const at::Tensor target = targets[i - first].addmv(errors.slice(0, first, i).t(), feedback[i - first].slice(0, first, i));
+      target.sub_(blocks.offsets[group]).mul_(factors[group]);
+      if (is_stochastic) {
+        target.add_(dither_of(errors[i]));
       }
-    }
-    return sum;
-  }
-
-  // `targets` [columns, out] has the errors of the columns before `first` added. `feedback` is [columns, columns].
-  void round_rows(std::int64_t row, std::int64_t first, const at::Tensor& targets, const at::Tensor& feedback) const {
-    std::array<Rows, kColumnsAtOnce> errors = {};
-    for (std::int64_t i = 0; i < targets.size(0); ++i) {
-      const Rows added = weighted_sum(std::span(errors).first(i), feedback.const_data_ptr<float>() + (i * feedback.size(1)));
-      errors[i] = round_column(row, first + i, targets.const_data_ptr<float>() + (i * targets.size(1)) + row, added);
+      const at::Tensor level = target.round_().clamp_(range.lowest, range.highest);
+      levels[order[i]].copy_(level);
+      errors[i].sub_(blocks.offsets[group]).addcmul_(level, blocks.scales[group], -1);
     }
   }
-
-  // Writes the levels of some rows in one column, and returns their errors.
-  Rows round_column(std::int64_t row, std::int64_t column, const float* targets, const Rows& added) const {
-    constexpr float kDropsFraction = 0x1.8p23F;
-    const std::int64_t out = errors_.size(1);
-    const std::int64_t count = std::min(kRowsAtOnce, out - row);
-    const std::int64_t stored_column = statistics_->order.const_data_ptr<std::int64_t>()[column];
-    const std::int64_t grid = (stored_column / range_.group_size * out) + row;
-    const float* scales = blocks_.scales.const_data_ptr<float>() + grid;
-    const float* offsets = blocks_.offsets.const_data_ptr<float>() + grid;
-    const float* factors = factors_.const_data_ptr<float>() + grid;
-    float* weights = errors_.mutable_data_ptr<float>() + (column * out) + row;
-    std::int8_t* levels = levels_.mutable_data_ptr<std::int8_t>() + (stored_column * out) + row;
-    Rows dither = {};
-    for (std::int64_t i = 0; is_stochastic_ && i < count; ++i) {
-      dither[i] = rounding_offset(weights[i]) - 0.5F;
-    }
-    const auto lowest = static_cast<float>(range_.lowest);
-    const auto highest = static_cast<float>(range_.highest);
-    Rows errors = {};
-#pragma omp simd
-    for (std::int64_t i = 0; i < count; ++i) {
-      const float exact = ((targets[i] + added[i] - offsets[i]) * factors[i]) + dither[i];
-      const float level = std::min(highest, std::max(lowest, (exact + kDropsFraction) - kDropsFraction));
-      levels[i] = static_cast<std::int8_t>(level);
-      weights[i] = errors[i] = weights[i] - offsets[i] - (level * scales[i]);
-    }
-    return errors;
-  }
-
-  ScaledBlocks blocks_;
-  LevelRange range_;
-  const InputStatistics* statistics_;
-  bool is_stochastic_;
-  at::Tensor factors_;
-  at::Tensor errors_;  // [in, out] in the order of rounding. A row holds a column of the weight until that is rounded
-  at::Tensor levels_;  // [in, out]
-};
+  return levels.t().contiguous();
+}
 
 }  // namespace
 
@@ -227,7 +168,7 @@ at::Tensor quantize_calibrated(const at::Tensor& weight, GgmlType type, const In
   const at::Tensor values =
       fast_product(weight, statistics.correction.t(), /*may_be_coarse=*/true).mul_(kCorrectionShare).add_(weight);
   const ScaledBlocks blocks = fit_all_scales(values, type, statistics.importance);
-  const at::Tensor levels = CompensatedRounding(values, blocks, level_range(type), statistics, is_stochastic).run();
+  const at::Tensor levels = compensated_levels(values, blocks, level_range(type), statistics, is_stochastic);
   const auto* from = levels.const_data_ptr<std::int8_t>();
   auto* to = blocks.bytes.mutable_data_ptr<std::uint8_t>();
   for (std::int64_t i = 0; i < levels.numel() / block.elements; ++i) {
