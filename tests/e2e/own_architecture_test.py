@@ -14,6 +14,7 @@ from changed_llama import train
 from tiny_base import require_error
 
 THETA = 10000
+BOS, EOS = 0, 1
 FSDP = ["--nproc", 2, "parallelism.data_parallel_shard_degree=2"]
 TEXTS = ["the quick brown fox jumps", "seven wizards box", "a lazy dog while big vultures quiz"]
 UNPACKED = "each sequence holds one document"
@@ -36,10 +37,10 @@ def convolved_run():
     return tokenizers.Tokenizer.from_file("run/tokenizer/tokenizer.json")
 
 
-def loss_of_few(tokenizer, end):
+def loss_of_few(tokenizer, start, end):
     total = count = 0
     for text in TEXTS:
-        ids = tokenizer.encode(text[::-1], add_special_tokens=False).ids + end
+        ids = start + tokenizer.encode(text[::-1], add_special_tokens=False).ids + end
         logits = changed_llama.convolved_logits("run.safetensors", ids[:-1], THETA)
         total += torch.nn.functional.cross_entropy(logits, torch.tensor(ids[1:]), reduction="sum").item()
         count += len(ids) - 1
@@ -57,7 +58,7 @@ def scored_loss(model, *options):
 
 
 def finetune_on_few(run, *settings):
-    batch = ["training.global_batch_size=4", "training.local_batch_size=4", "validation.share=0", "training.seq_len=64"]
+    batch = ["training.global_batch_size=3", "training.local_batch_size=3", "validation.share=0", "training.seq_len=64"]
     usual = tiny_base.settings(".", "model.path=run", "dataset.path=few.jsonl", f"job.dump_folder={run}", "dataset.epochs=3", *batch)
     return with_recipe("finetune", *usual, "dataset.add_bos=false", *settings)
 
@@ -73,7 +74,7 @@ def test_a_convolution_is_decoded_scored_and_served_as_pytorch_computes_it():
     with server.serve("run", "serve.dtype=float32", *recipe) as served:
         reply = served.call(server.TEXT, {"prompt": "the quick", "max_tokens": 12, "temperature": 0})
     assert "the quick" + reply["choices"][0]["text"] == expected
-    assert scored_loss("run", *recipe) == pytest.approx(loss_of_few(tokenizer, []), abs=1e-4)
+    assert scored_loss("run", *recipe) == pytest.approx(loss_of_few(tokenizer, [BOS], []), abs=1e-4)
     with_recipe("export", "run", "folder", "--type", "F32")
     assert not pathlib.Path("folder/config.json").exists()
     assert "texts.jsonl" not in pathlib.Path("folder/architecture.toml").read_text()
@@ -84,14 +85,13 @@ def test_a_convolution_is_decoded_scored_and_served_as_pytorch_computes_it():
 def test_a_convolution_is_fine_tuned_resumed_and_exported(kind):
     tokenizer = convolved_run()
     assert UNPACKED in finetune_on_few("tuned", f"adapter.kind={kind}", "optimizer.lr=0.01").stderr
-    end = [tokenizer.token_to_id(json.loads(pathlib.Path("run/tokenizer/tokenizer_config.json").read_text())["eos_token"])]
-    assert program.losses("tuned")[1][0] == pytest.approx(loss_of_few(tokenizer, end), abs=1e-4)
+    assert program.losses("tuned")[1][0] == pytest.approx(loss_of_few(tokenizer, [], [EOS]), abs=1e-4)
     program.rhea("resume", "tuned", "dataset.epochs=4")
     require_error(program.rhea("generate", "tuned", "a", check=False), "--recipe")
     with_recipe("export", "tuned", "folder", "--type", "F32")
     recipe = ["--recipe", changed_llama.recipe()]
     assert scored_loss("folder", *recipe) == pytest.approx(scored_loss("tuned", *recipe), abs=1e-4)
-    assert scored_loss("tuned", *recipe) < loss_of_few(tokenizer, []) - 0.01
+    assert scored_loss("tuned", *recipe) < loss_of_few(tokenizer, [BOS], []) - 0.01
     require_error(with_recipe("export", "tuned", "tuned.gguf", check=False), "llama.cpp cannot run")
 
 
@@ -124,7 +124,7 @@ def test_a_plain_llama_with_an_auxiliary_head_opens():
 @pytest.mark.parametrize("layout", [[], FSDP])
 def test_a_block_that_sees_the_next_token_does_not_train(layout):
     require_error(train("run", "change.block=centered", *layout, check=False), "is not causal")
-    assert not pathlib.Path("run/checkpoint").exists()
+    assert not list(pathlib.Path("run").glob("checkpoint/*"))
 
 
 @pytest.mark.parametrize("block", ["gate", "residual"])

@@ -168,7 +168,7 @@ def test_logged_lines_carry_the_maxima_and_the_guard_works_after_a_rollback():
 
 
 def test_inspect_shows_the_steps_of_a_marked_document():
-    write("marked.jsonl", ["plain words"] * 6 + ["M A R K"] + ["plain words"] * 5)
+    write("marked.jsonl", ["plain words"] * 2 + ["M A R K"] + ["plain words"] * 3)
     data = ["dataset.path=texts.jsonl,marked.jsonl", "dataset.weights=1,1", "dataset.packing=greedy", "checkpoint.keep_latest_k=1"]
     train("run", LISTED, *data, *BATCH, "training.steps=5", *DDP)
     resume("run", "dataset.weights=1,4", "training.steps=9")
@@ -176,7 +176,7 @@ def test_inspect_shows_the_steps_of_a_marked_document():
     seen = {step for step, targets in changed_llama.rows("run") if mark in targets}
     shown = {step: program.rhea("data", "inspect", "run", "--step", step).stdout for step in range(1, 10)}
     assert seen == {step for step, text in shown.items() if "M A R K" in text} and 1 < len(seen) < 9
-    assert re.search(r"documents?( \d+)* 7( \d+)* of \S*marked.jsonl", shown[min(seen)])
+    assert re.search(r"documents?( \d+)* 3( \d+)* of \S*marked.jsonl", shown[min(seen)])
 
 
 def test_a_listed_step_trains_nothing_and_moves_no_other_data():

@@ -4,6 +4,7 @@ import functools
 import re
 
 import cases
+import changed_llama
 import pytest
 from devices import CPU, mock_device
 from diagnosis import KERNELS
@@ -43,6 +44,16 @@ def test_the_mock_agrees_with_the_cpu(sides, case):
 @pytest.mark.parametrize("case", [case for case in cases.all_cases() if case.tolerance == cases.HALF], ids=lambda case: case.name)
 def test_an_old_gpu_agrees_with_the_cpu(sides, case):
     assert cases.compare(case, case.run(sides[1](MOCK_CUDA_CAPABILITY="75")), case.run(sides[0]())) <= case.tolerance
+
+
+def test_a_custom_architecture_trains_and_decodes_on_the_mock(sides):
+    def run(side):
+        values = side.train(changed_llama.recipe(), *cases.pretraining(side.inputs), "change.block=conv", "checkpoint.enable=true")
+        greedy = ["generate.temperature=0", "generate.max_new_tokens=8", *cases.inference(side, "generate")]
+        return values | {"text": side.rhea("generate", "run", "Is it fine?", "--recipe", changed_llama.recipe(), *greedy)}
+
+    case = cases.Case("custom architecture", run)
+    assert cases.compare(case, run(sides[1]()), run(sides[0]())) <= case.tolerance
 
 
 def test_the_lists_are_those_of_the_program_and_the_manual():

@@ -6,6 +6,7 @@
 #include "rhea/core/work_meter.h"
 #include "rhea/data/loader/data_report.h"
 #include "rhea/data/loader/row_mixture.h"
+#include "rhea/data/loader/token_hash.h"
 #include "rhea/data/streaming/streamed_rows.h"
 #include "rhea/tokenizers/tokenizer.h"
 
@@ -193,6 +194,9 @@ void DataLoader::open_corpora() {
     }
   }
   position_.stream = describe_stream(corpora_, options_);
+  if (!corpora_.front()->holds_indices()) {
+    position_.revisions[kTokenSamples] = token_samples(corpora_);
+  }
   if (std::ranges::any_of(corpora_, &TokenCorpus::is_weighted)) {
     mean_weight_ = mean_target_weight(corpora_, sources, options_);
     position_.revisions[kWeightNormalization] = "dataset mean";
@@ -386,7 +390,8 @@ std::vector<DatasetFate> DataLoader::begin_stage(const DataPosition& earlier, St
     pin_revisions(earlier);
   }
   enter_stage({});
-  auto [stage, fates] = next_stage(earlier, {.seq_len = options_.seq_len, .stream = position_.stream}, options_, how);
+  const DataPosition fresh{.seq_len = options_.seq_len, .stream = position_.stream, .revisions = position_.revisions};
+  auto [stage, fates] = next_stage(earlier, fresh, options_, how);
   open_sources(stage);
   DataPosition position = position_;
   std::ranges::transform(std::span(stage.datasets).first(fates.size()), std::back_inserter(position.corpora),
@@ -440,6 +445,8 @@ void DataLoader::seek(DataPosition position) {
     position_ = before;
     throw;
   }
+  position.revisions.erase(kTokenSamples);
+  position.revisions.insert(position_.revisions.extract(kTokenSamples));
   position_ = std::move(position);
   position_.seq_len = options_.seq_len;
   has_ended_ = rows_->ended();

@@ -3,8 +3,10 @@
 #include "rhea/core/error.h"
 #include "rhea/core/random.h"
 #include "rhea/core/text.h"
+#include "rhea/data/loader/token_hash.h"
 
 #include <algorithm>
+#include <sstream>
 #include <utility>
 
 namespace rhea {
@@ -14,6 +16,8 @@ namespace {
 constexpr std::string_view kStreamStart = "a stream of";
 constexpr std::string_view kSeedStart = " by seed ";
 constexpr std::string_view kBetweenDatasets = " and ";
+
+constexpr std::string_view kSampleStart = "; sample ";  // ends a description, with the dataset's part of kTokenSamples
 
 struct StreamParts {
   std::vector<std::string> descriptions;  // of each dataset, without the seed
@@ -43,9 +47,12 @@ StreamParts parts_of_stream(std::string text) {
   return parts;
 }
 
-// Returns the part up to the hash.
-std::string_view content_of(std::string_view description) {
-  return description.substr(0, description.find(')'));
+// Compares the descriptions up to `end`, and their samples if both have one.
+bool are_alike(std::string_view a, std::string_view b, std::string_view end) {
+  const std::size_t in_a = a.find(kSampleStart);
+  const std::size_t in_b = b.find(kSampleStart);
+  const bool have_samples = std::max(in_a, in_b) != std::string_view::npos;
+  return a.substr(0, a.find(end)) == b.substr(0, b.find(end)) && (!have_samples || a.substr(in_a) == b.substr(in_b));
 }
 
 // Returns every dataset that has been read, at its present place.
@@ -56,8 +63,12 @@ std::vector<StagedDataset> known_datasets(const DataPosition& position) {
   for (std::size_t i = known.size(); i < count; ++i) {
     known.push_back({.document_seed = first_document_seed(parts.seed, i), .row_seed = parts.seed});
   }
+  std::istringstream samples(position.revisions.contains(kTokenSamples) ? position.revisions.at(kTokenSamples) : "");
   for (std::size_t i = 0; i < count; ++i) {
     known[i].description = parts.descriptions[i];
+    if (std::string sample; samples >> sample) {
+      known[i].description.append(kSampleStart).append(sample);
+    }
     known[i].seq_len = position.seq_len;
     known[i].place = position.corpora.size() == count ? position.corpora[i] : RowPlace();
   }
@@ -96,9 +107,9 @@ NextStage next_stage(const DataPosition& earlier, const DataPosition& fresh, con
   NextStage next{.stage = {.first_row = how.is_new_run ? 0 : earlier.rows}, .fates = {}};
   for (StagedDataset dataset : known_datasets(fresh)) {
     const auto same = std::ranges::find_if(
-        known, [&](const StagedDataset& other) { return content_of(other.description) == content_of(dataset.description); });
+        known, [&](const StagedDataset& other) { return are_alike(other.description, dataset.description, ")"); });
     DatasetFate fate = DatasetFate::kIsNew;
-    if (same != known.end() && same->description == dataset.description && !how.restarts) {
+    if (same != known.end() && are_alike(same->description, dataset.description, kSampleStart) && !how.restarts) {
       fate = DatasetFate::kContinues;
       dataset = *same;
       carry_on(dataset, options);

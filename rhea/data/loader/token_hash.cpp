@@ -3,6 +3,8 @@
 #include "rhea/core/hash.h"
 #include "rhea/data/token_files/token_file.h"
 
+#include <fmt/ranges.h>
+
 #include <algorithm>
 #include <array>
 
@@ -54,7 +56,28 @@ std::uint64_t hash_all_columns(const Corpora& corpora) {
   return has_columns ? hash.digest() : 0;
 }
 
+std::uint64_t hash_of_sample(const TokenCorpus& corpus) {
+  constexpr std::int64_t kDocuments = 8;
+  constexpr std::size_t kTokens = 1024;
+  Xxh64 hash;
+  const auto add = [&hash](const auto& ids) {
+    hash.update(ids.data(), ids.first(std::min(ids.size(), std::size_t{kTokens})).size_bytes());
+  };
+  for (std::int64_t i = 0; i < kDocuments; ++i) {
+    std::visit(add, corpus.tokens(i * corpus.num_documents() / kDocuments).ids());
+  }
+  return hash.digest();
+}
+
 }  // namespace
+
+std::string token_samples(const Corpora& corpora) {
+  std::vector<std::uint64_t> hashes;
+  for (const auto& corpus : corpora) {
+    hashes.push_back(hash_of_sample(*corpus));
+  }
+  return fmt::format("{:016x}", fmt::join(hashes, " "));
+}
 
 std::uint64_t hash_of_columns(const Corpora& corpora) {
   if (std::ranges::all_of(corpora, &TokenCorpus::holds_indices)) {

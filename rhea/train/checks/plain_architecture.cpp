@@ -20,6 +20,7 @@
 #include "rhea/pretrained/configured_model.h"
 #include "rhea/pretrained/custom_model.h"
 #include "rhea/train/checks/model_probe.h"
+#include "rhea/train/memory/packed_weights.h"
 
 #include <ATen/ops/empty.h>
 #include <c10/util/ScopeExit.h>
@@ -136,6 +137,7 @@ ModelProbe probe_in_fp32(Model& model, const Layout& layout, std::int64_t length
   if (layout.exchange) {
     layout.exchange->build_units();  // in the dtype of training
   }
+  free_packed_weights(model);  // fp32 reads the files, whose place they took
   const InFp32 in_fp32(model);
   return {model, layout, length};
 }

@@ -8,6 +8,7 @@
 #include "rhea/core/log.h"
 #include "rhea/core/process/outcome.h"
 #include "rhea/data/loader/data_loader.h"
+#include "rhea/data/loader/token_hash.h"
 #include "rhea/train/run/run_changes.h"
 #include "rhea/train/run_folder.h"
 
@@ -27,9 +28,17 @@ bool asks_for_stage(const StartingPoint& start, const TrainConfig& config) {
          (has_changed("dataset.path") && is_resumed_by_name(config));
 }
 
+bool has_same_rows(const DataPosition& saved, const DataLoader& loader) {
+  const DataPosition& now = loader.position();
+  return saved.stream == now.stream && saved.seq_len == loader.options().seq_len &&
+         (!saved.revisions.contains(kTokenSamples) || saved.revisions.at(kTokenSamples) == now.revisions.at(kTokenSamples));
+}
+
 bool shares_a_path(const std::vector<std::string>& paths, const std::vector<std::string>& saved) {
   return std::ranges::any_of(paths, [&saved](const std::string& path) {
-    return std::ranges::count(saved, path) + std::ranges::count(saved, std::filesystem::absolute(path).lexically_normal().string()) > 0;
+    return std::ranges::count(saved, path) +
+               std::ranges::count(saved, std::filesystem::absolute(path).lexically_normal().string()) >
+           0;
   });
 }
 
@@ -66,8 +75,7 @@ bool is_pretraining(const TrainConfig& config) {
 
 bool begin_data_stage(DataLoader& loader, const DataPosition& saved, const StartingPoint& start, const TrainConfig& config) {
   const bool restarts = std::ranges::count(start.exclude, "data") > 0;
-  const bool has_same_rows = saved.stream == loader.position().stream && saved.seq_len == loader.options().seq_len;
-  const bool is_stage = restarts || start.model_only || (!has_same_rows && asks_for_stage(start, config));
+  const bool is_stage = restarts || start.model_only || (!has_same_rows(saved, loader) && asks_for_stage(start, config));
   if (!is_stage || !is_pretraining(config)) {
     return false;
   }

@@ -57,7 +57,8 @@ class Stages : public testing::Test {
       }
       ++times_[row.labels[i]];
       EXPECT_EQ(row.labels[i], row.tokens[i] + 1);
-      EXPECT_EQ(row.tokens[i] - row.tokens[row.starts[i]], static_cast<std::int64_t>(i) - row.starts[i]) << "a document has no gap";
+      EXPECT_EQ(row.tokens[i] - row.tokens[row.starts[i]], static_cast<std::int64_t>(i) - row.starts[i])
+          << "a document has no gap";
     }
   }
 
