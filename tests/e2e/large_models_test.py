@@ -14,6 +14,7 @@ import grpo_setup
 import numpy as np
 import pytest
 import tiny_base
+from processes import peak_kib
 from program import BIN, losses, rhea, wait_until
 from replica_job import rank_environments
 from safetensors.numpy import load_file, save_file
@@ -156,6 +157,15 @@ def test_a_rank_that_ends_while_decoding_hangs_no_other(tmp_path, number):
 
 
 ONE_SEQUENCE = ["training.steps=1", "training.local_batch_size=1", "training.seq_len=64", "validation.enable=false"]
+
+
+def test_checking_the_result_does_not_map_the_base_beside_its_packed_copies(tmp_path):
+    base = sparse_llama(tmp_path / "base", layers=16, dim=512, hidden=1536, heads=8, vocab=tiny_base.VOCAB)
+    tiny_base.write_chats(tmp_path / "chats.jsonl")
+    settings = [*ONE_SEQUENCE, "training.global_batch_size=1", "training.mixed_precision_param=int16", "adapter.rank=1"]
+    peak = 1024 * peak_kib(BIN / "rhea", "finetune", *tiny_base.settings(tmp_path, *settings, "adapter.replay=0"))
+    in_training = 2**30 * read_lines(tmp_path / "run/metrics.jsonl")[0]["memory_gib"]
+    assert peak - in_training < 0.33 * (base / "model.safetensors").stat().st_size
 
 
 @pytest.fixture(scope="module")

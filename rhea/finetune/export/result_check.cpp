@@ -12,6 +12,7 @@
 #include "rhea/pretrained/result_step.h"
 #include "rhea/train/checkpointer.h"
 #include "rhea/train/checks/plain_architecture.h"
+#include "rhea/train/memory/packed_weights.h"
 #include "rhea/train/training_state.h"
 
 #include <array>
@@ -78,6 +79,7 @@ void check_written_folder(const FinetuneConfig& config, const std::string& name,
 ModelProbe probe_before_saving(const FinetuneConfig& config, const FinetuneParts& parts) {
   constexpr std::int64_t kTokens = 32;
   Model& model = parts.state.model;
+  free_packed_weights(model);  // so few tokens are multiplied by the stored weights, which maps their files again
   if (const std::string difference = difference_from_plain(config, model, parts.layout, parts.world.group());
       !difference.empty()) {
     reject_custom_result(config, parts, difference);
