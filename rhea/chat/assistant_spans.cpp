@@ -134,6 +134,10 @@ class TurnFinder {
     if (const auto rest = without_end(before, generation_opening(template_, input_)); begins_whole(rest)) {
       return rest->size();
     }
+    const std::size_t mark = before && before->ends_with('>') ? before->rfind('<') : std::string::npos;  // such as of a thought
+    if (mark != std::string::npos && begins_whole(before->substr(0, mark))) {
+      return mark;
+    }
     refuse(i, before);
   }
 

@@ -165,7 +165,7 @@ class CallReader {
     return most > 0 && is_at_value();
   }
 
-  // Only the white space that the template writes around a string is no part of it.
+  // A string keeps any white space beyond as much as the template writes around it.
   std::string_view take_string() {
     consume(syntax_->string_open);
     const Spellings close = {syntax_->string_close};
@@ -177,11 +177,10 @@ class CallReader {
     });
     consume(close);
     const std::string_view open = syntax_->string_open.front();
-    const std::string_view before = open.substr(open.find_last_not_of(kSpaces) + 1);
-    const std::string closing = close.front() + syntax_->separator.front();
-    const std::string_view behind = std::string_view(closing).substr(0, after_spaces(closing, 0));
-    text.remove_prefix(text.starts_with(before) ? before.size() : 0);
-    text.remove_suffix(text.ends_with(behind) ? behind.size() : 0);
+    const std::size_t before = open.size() - (open.find_last_not_of(kSpaces) + 1);
+    const std::size_t behind = after_spaces(close.front() + syntax_->separator.front(), 0);
+    text.remove_prefix(std::min(before, after_spaces(text, 0)));
+    text.remove_suffix(std::min(behind, text.size() - (text.find_last_not_of(kSpaces) + 1)));
     return text;
   }
 

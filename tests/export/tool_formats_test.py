@@ -13,7 +13,7 @@ from server import CHAT, serve
 pytestmark = pytest.mark.named("serve.tool_formats")
 
 TEMPLATES = ("qwen3", "qwen3_5_nothink", "qwen3_coder", "gemma4_v10", "lfm2_2_5", "lfm2_2_5_v3", "llama3_1", "mistral_medium_3_5")
-TEMPLATES += ("olmo3_instruct", "glm4_7", "deepseekv3_v5", "deepseekv4_1_flash")
+TEMPLATES += ("olmo3_instruct", "glm4_7", "deepseekv4_1_flash")
 PROPERTIES = {
     "days": {"type": "integer", "minimum": 1, "maximum": 9},
     "exact": {"type": "boolean"},

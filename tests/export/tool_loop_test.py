@@ -26,7 +26,7 @@ def test_tool_loop(tmp_path, name):
     stand_ins.write_stand_in(stand_ins.published(name), tmp_path / "base")
     (tmp_path / "chats.jsonl").write_text(json.dumps({"messages": CHAT, "tools": TOOLS}) + "\n")
     data = ["dataset.path=chats.jsonl", "dataset.cache_folder=cache"]
-    quiet = ["validation.enable=false", "result.answers=0", "metrics.final_plot=false", "training.seq_len=1024"]
+    quiet = ["validation.enable=false", "result.answers=0", "metrics.final_plot=false", "training.seq_len=2040"]
     rhea("finetune", "model.path=base", *data, *STEPS, *quiet, "job.dump_folder=run", cwd=tmp_path)
 
     with serve(tmp_path / "run", "serve.with_base=false") as server:

@@ -117,15 +117,22 @@ void check_keyword_arguments(const std::vector<ToolSchema>& tools) {
 // A string that is not escaped cannot hold what closes it.
 Format raw_string(const Format& schema, const CallSyntax& syntax) {
   const std::string close(first_mark(syntax.string_close + syntax.separator.front()));
-  if (schema.contains("pattern")) {
-    return {{"type", "regex"}, {"pattern", schema["pattern"]}};
-  }
-  if (!schema.contains("minLength") && !schema.contains("maxLength")) {
+  const bool has_length = schema.contains("minLength") || schema.contains("maxLength");
+  if (!has_length && !schema.contains("pattern")) {
     return any_text_without({syntax.string_close.empty() ? close : syntax.string_close});
   }
-  const std::string most = schema.contains("maxLength") ? dump_json(schema["maxLength"]) : "";
-  return {{"type", "regex"},
-          {"pattern", fmt::format(R"([^\x{:02x}]{{{},{}}})", close.front(), schema.value("minLength", 0), most)}};
+  std::string pattern = schema.value("pattern", fmt::format(R"(([^\x{:02x}]*))", close.front()));
+  const bool repeats_one_class = pattern.starts_with("([") && pattern.find(']') + 3 == pattern.size() &&
+                                 (pattern.ends_with("*)") || pattern.ends_with("+)"));
+  if (pattern.find('\n') != std::string::npos || (has_length && !repeats_one_class)) {
+    fail_usage("this model's format of calls cannot combine a string's pattern with a length or a format");
+  }
+  if (has_length) {
+    const int least = std::max(schema.value("minLength", 0), pattern.ends_with("+)") ? 1 : 0);
+    const std::string most = schema.contains("maxLength") ? dump_json(schema["maxLength"]) : "";
+    pattern.replace(pattern.size() - 2, 1, fmt::format("{{{},{}}}", least, most));
+  }
+  return {{"type", "regex"}, {"pattern", pattern}};
 }
 
 // Returns what follows a key. `root` has the definitions.
@@ -135,7 +142,8 @@ Format argument_value(const Format& schema, const Format& root, const CallSyntax
     return sequence({spelled(syntax.string_open), text, literal(syntax.string_close)});
   };
   const auto as_json = [&](const Format& value) { return sequence({spelled(syntax.literal_open), value}); };
-  if (syntax.string_open.empty() || !schema.is_object() || depth > kMaxDepth) {
+  const bool takes_json_strings = syntax.string_open.empty() || syntax.string_close == "'";  // as Python does
+  if (takes_json_strings || !schema.is_object() || depth > kMaxDepth) {
     return as_json(json_value(with_definitions(schema, root)));
   }
   if (schema.contains("$ref")) {

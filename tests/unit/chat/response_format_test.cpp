@@ -5,7 +5,7 @@
 #include "rhea/chat/answer_stream.h"
 #include "rhea/chat/chat_renderer.h"
 #include "rhea/chat/messages.h"
-#include "rhea/chat/normalize/message_fields.h"
+#include "rhea/chat/normalize/coverage.h"
 #include "rhea/core/failure.h"
 #include "rhea/core/files.h"
 #include "rhea/core/json_string.h"
@@ -67,7 +67,7 @@ class TemplateUnderTest {
   [[nodiscard]] bool takes_tools() const {
     const std::string call = message_of({.calls = {{"tide", "{}"}}});
     const auto error = failure_of([&] { static_cast<void>(pieces({kAsked, call}, true)); });
-    return !error || error->find("tools") == std::string::npos;
+    return !error || (error->find(kNoToolSupport) == std::string::npos && error->find(kNoPlaceForTools) == std::string::npos);
   }
 
   [[nodiscard]] std::string prompt(std::span<const std::string> messages, bool has_tools) const {
@@ -86,7 +86,8 @@ class TemplateUnderTest {
 
   // Returns the targets behind the prompt of the last response.
   [[nodiscard]] std::string generated(const std::vector<std::string>& messages, bool has_tools) const {
-    const Sample sample = pieces(messages, has_tools).front();
+    std::vector<jinja::Value> rest;
+    const Sample sample = renderer_->render(chat_of(messages, has_tools), "a chat", &rest);
     const std::string asked = prompt(std::span(messages).first(messages.size() - 1), has_tools);
     EXPECT_TRUE(sample.text.starts_with(asked)) << sample.text << "\ndoes not begin with\n" << asked;
     const std::size_t end = sample.targets.value().back().end;
@@ -159,6 +160,7 @@ TEST(ResponseFormat, CallsAndReasoningSurviveTheRoundTrip) {
       }
     }
   });
+  RecordProperty("templates_with_calls", with_calls);
   EXPECT_GT(with_calls, 40);
 }
 
