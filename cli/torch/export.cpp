@@ -185,7 +185,7 @@ std::optional<Mmproj> plan_mmproj(const Pretrained& source, const fs::path& gguf
   const std::optional<EncoderWeights> encoder = exported_encoder(source);
   if (!encoder) {
     if (source.sees_images) {
-      log_info("the image encoder was not trained, and a GGUF model has none: give llama.cpp the base's file with --mmproj");
+      log_info("the GGUF model has no image encoder. docs/models.md says when llama.cpp can use the base's, with --mmproj");
     }
     return std::nullopt;
   }

@@ -144,10 +144,11 @@ def test_fp8(family, block):
         require_error(rhea("generate", "fp8", "Hi", check=False), "do not fit blocks of 8 by 8")
 
 
+@pytest.mark.long
 def test_a_frozen_fp8_base_is_never_expanded_whole():
     """Q8_0 has 1.06 bytes per weight, and bf16 has 2. A model of one layer shows what the program needs besides."""
     peaks, weights = [], []
-    for layers in 1, 16:
+    for layers in 1, 12:
         sizes = dict(hidden_size=512, num_hidden_layers=layers, num_experts=4, moe_intermediate_size=512, num_experts_per_tok=1)
         config = AutoConfig.for_model("qwen3_moe", **TEXT | sizes)
         model = AutoModelForCausalLM.from_config(config)

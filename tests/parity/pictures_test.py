@@ -282,6 +282,15 @@ def test_llama_cpp_shows_qwen_the_same_picture(family, sections):
         expected = server.call("/v1/chat/completions", request)
     assert reply["usage"]["prompt_tokens"] == expected["usage"]["prompt_tokens"]
     assert served_logprobs(reply) == pytest.approx(served_logprobs(expected), abs=F16_TOLERANCE)
+    greedy = ["Hello", "generate.temperature=0", "generate.max_new_tokens=8"]
+    assert rhea("generate", "model.gguf", *greedy).stdout == rhea("generate", "run", *greedy).stdout
+
+
+def test_qwen3_vl_is_exported_as_a_text_model_unless_it_was_trained_on_pictures():
+    """Ollama crashes on a qwen3vl file without its encoder."""
+    rhea("export", make_vision_base("base", "qwen3_vl"), "model.gguf")
+    assert GGUFReader("model.gguf").fields["general.architecture"].contents() == "qwen3"
+    assert not Path("mmproj-model.gguf").exists()
 
 
 def test_llama_cpp_shows_smolvlm_its_tile_twice():

@@ -81,11 +81,9 @@ void read_gguf_qwen3vl(GgufKeys& keys, DecoderArgs& args) {
   keys.ignore("n_deepstack_layers");
 }
 
-// A model without its encoder gets what all published sizes have, so that their encoders fit it.
 void add_qwen3vl(const ArchitectureWriter& out, const DecoderArgs& args) {
-  const std::int64_t spatial = args.head_dim * 5 / 32;
-  add_rope_sections(out, {(args.head_dim / 2) - (2 * spatial), spatial, spatial});
-  out.count("n_deepstack_layers", out.encoder != nullptr ? std::ssize(out.encoder->deepstack_layers()) : 3);
+  add_rope_sections(out, {args.head_dim / 2, 0, 0});
+  out.count("n_deepstack_layers", out.encoder != nullptr ? std::ssize(out.encoder->deepstack_layers()) : 0);
 }
 
 // Without its encoder, it is written as the text model, since transformers has no class for the text part alone.

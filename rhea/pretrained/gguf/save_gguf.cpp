@@ -295,7 +295,11 @@ bool can_hold(const GgufFormat& format, const ModelArgs& args) {
 const Family& gguf_family(const Pretrained& source, const ModelArgs& args) {
   const std::string stored = source.config.empty() ? source.family : std::string(hf_family(source).model_type);
   std::vector<const Family*> candidates = export_candidates(args, stored);
-  std::erase_if(candidates, [](const Family* family) { return !family->gguf.write; });
+  std::erase_if(candidates, [&source](const Family* family) {
+    // Ollama cannot load such an architecture without its encoder, so text gets the family that computes the same.
+    const bool is_only_for_pictures = family->hf.has_image_encoder && !family->matches;
+    return !family->gguf.write || (is_only_for_pictures && !is_trained_on_pictures(source));
+  });
   for (const Family* family : candidates) {
     if (can_hold(family->gguf, args)) {
       return *family;

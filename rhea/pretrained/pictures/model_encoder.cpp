@@ -1,5 +1,6 @@
 #include "rhea/pretrained/pictures/model_encoder.h"
 
+#include "rhea/pretrained/gguf/gguf_family.h"
 #include "rhea/pretrained/hf/config_json.h"
 #include "rhea/pretrained/hf/hf_folder.h"
 #include "rhea/pretrained/tokenizer_files.h"
@@ -82,7 +83,7 @@ bool is_trained_on_pictures(const Pretrained& source) {
 
 std::optional<EncoderWeights> exported_encoder(const Pretrained& source) {
   const std::filesystem::path folder = encoder_folder_of(source);
-  if (folder.empty() || read_image_processor(folder) == nullptr) {
+  if (folder.empty() || read_image_processor(folder) == nullptr || gguf_family(source, source.args).model_type != source.family) {
     return std::nullopt;
   }
   return EncoderWeights(folder, weight_files_in(folder));
