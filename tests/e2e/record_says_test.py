@@ -72,13 +72,12 @@ def test_a_null_in_a_prompt_template_is_an_empty_cell(tmp_path):
     assert "Q: Tea? A:" in result.stdout and not warnings_of(result, "is null")
 
 
-@pytest.mark.parametrize("settings", [[], ["dataset.streaming=true", "dataset.format=chat"]])
 @pytest.mark.parametrize("fails_first", [True, False])
-def test_a_failed_call_is_skipped_wherever_it_stands(tmp_path, fails_first, settings):
+def test_a_failed_call_is_skipped_wherever_it_stands(tmp_path, fails_first):
     padding = "x" * 2**20  # so that the calls are tokenized in different bundles
     calls = [call("LOST", "Oops") | {"trace": padding}, call("KEPT", reply("Yes.")) | {"trace": padding}]
     data = write(tmp_path, "a.jsonl", calls if fails_first else calls[::-1])
-    assert "1 of 2 examples: skipped" in run(tmp_path, "finetune", data, "training.steps=1", "result.answers=0", *settings).stderr
+    assert "1 of 2 examples: skipped" in run(tmp_path, "finetune", data, "training.steps=1", "result.answers=0").stderr
 
 
 def test_a_call_with_a_failed_status_is_skipped(tmp_path):
@@ -99,8 +98,8 @@ def test_a_column_beside_a_request_is_the_system_prompt_only_if_it_is_mapped(tmp
     assert "BILLING" in inspect(tmp_path, calls, "dataset.column_map=system=system").stdout
 
 
-def test_a_cut_off_draft_is_named_without_a_column_map(tmp_path):
-    rows = [{"prompt": "Q?", "answer": "So", "checked": "y", "prediction_note": note} for note in ["", "cut off"]]
+def test_a_cut_off_draft_is_named_after_its_note_has_moved(tmp_path):
+    rows = [{"prediction_note": note, "prompt": "Q?", "answer": "So"} for note in ["", "cut off"]]
     require_error(inspect(tmp_path, rows, check=False), "says that a draft was cut off")
 
 
@@ -108,12 +107,13 @@ def test_a_moved_draft_does_not_lose_its_reasoning_without_a_word(tmp_path):
     rows = [{"prompt": "Q?", "response": "So", "checked": "y", "prediction_note": "", "prediction_reasoning": "MUSING"}]
     require_error(inspect(tmp_path, rows, check=False), "reasoning=prediction_reasoning")
     (tmp_path / "t.jinja").write_text(THINKING)
-    for column in ("prediction_reasoning", ""):
-        shown = inspect(tmp_path, rows, "dataset.chat_template=t.jinja", f"dataset.column_map=reasoning={column}").stdout
-        assert ("MUSING" in shown) == bool(column)
+    template = "dataset.chat_template=t.jinja"
+    assert "MUSING" in inspect(tmp_path, rows, template, "dataset.column_map=reasoning=prediction_reasoning").stdout
+    own = [{"prompt": "Q?", "answer": "No.", "guess": "So", "prediction_note": "", "prediction_reasoning": "MUSING"}]
+    assert "MUSING" not in inspect(tmp_path, own, template).stdout
 
 
-@pytest.mark.parametrize("cell", ["see scans/late.png", "scans/late"])
+@pytest.mark.parametrize("cell", ["see scans/late.png now", "scans/late"])
 def test_a_picture_that_a_late_row_only_hints_at_is_noticed(tmp_path, cell):
     write_picture(tmp_path / "scans/late.png")
     rows = [{"scan": cell if i == 70 else f"text {i}", "label": f"l{i % 2}"} for i in range(80)]

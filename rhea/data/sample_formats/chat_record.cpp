@@ -425,7 +425,15 @@ std::string reasoning_column(const JsonView& record, const ChatSchema& schema, c
   const auto* const usual = std::ranges::find_if(kReasoningKeys, has);
   const bool is_own =
       usual != kReasoningKeys.end() && columns.entries().empty() && !schema.response.empty() && !schema.has_request;
-  return is_own ? std::string(match_field(record, *usual).value_or("")) : reasoning_column_of(record, schema.response);
+  std::string column =
+      is_own ? std::string(match_field(record, *usual).value_or("")) : reasoning_column_of(record, schema.response);
+  const bool may_be_draft = schema.response == "response" || (!columns.entries().empty() && !schema.response.empty());
+  if (column.empty() && may_be_draft && !field_text(record, "prediction_reasoning").empty() &&
+      reasoning_column_of(record, "response").empty()) {
+    fail_usage("{}: \"prediction_reasoning\" may belong to {:?} or not. To train on it, add {}. Otherwise remove that column",
+               record.file(), schema.response, columns.setting_with({{"reasoning", "prediction_reasoning"}}));
+  }
+  return column;
 }
 
 void prepend_system_prompt(const JsonView& record, ChatSchema& schema, ChatRecord& chat) {
@@ -623,7 +631,8 @@ ChatRecord ChatRecordReader::read_unchecked(const JsonView& record) const {
   if (!chat.defect.empty()) {
     return chat;
   }
-  if (reads_answers && !schema.response.empty() && record.has(schema.response)) {
+  if (reads_answers && !schema.response.empty() && record.has(schema.response) &&
+      (!columns_.entries().empty() || record.names().back() == schema.response)) {
     reject_unplaced_draft(record, std::string(schema.response));
   }
   if (reads_answers) {

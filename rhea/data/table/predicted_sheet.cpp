@@ -76,16 +76,6 @@ std::string reasoning_column_beside(std::string_view note) {
 
 std::string reasoning_column_of(const JsonView& record, std::string_view column) {
   const std::string_view note = is_predicted_row(record) ? note_of_column(record, column) : "";
-  const auto is_in_place = [&](std::string_view name) {
-    return is_named_as_draft(name) && !note_of_column(record, name).empty();
-  };
-  if (note.empty() && !column.empty() && !field_text(record, "prediction_reasoning").empty() &&
-      std::ranges::none_of(record.names(), is_in_place)) {
-    fail_usage(
-        "{}: the columns have moved, so \"prediction_reasoning\" may belong to {:?} or to another response. To train on it, add "
-        "reasoning=prediction_reasoning to dataset.column_map. To leave it out, add reasoning=",
-        record.file(), column);
-  }
   return note.empty() ? "" : reasoning_column_beside(note);
 }
 

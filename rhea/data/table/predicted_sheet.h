@@ -23,7 +23,7 @@ bool is_predicted_text(const JsonView& record, std::string_view text);
 
 // Returns the name of the column with the reasoning of the prediction that has this note.
 std::string reasoning_column_beside(std::string_view note);
-// Does the same for the prediction in this column; empty if it is none. Throws UsageError if moved columns leave that open.
+// Does the same for the prediction in this column; empty if it is none.
 std::string reasoning_column_of(const JsonView& record, std::string_view column);
 
 bool has_predicted_column(const JsonView& record, const std::string& output);
