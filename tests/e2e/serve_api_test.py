@@ -187,6 +187,7 @@ def check_rejections(client, server):
 def openai_client(folder):
     tiny, tools = tiny_base.make_base(f"{folder}/tiny", tied=False), tiny_base.make_base(f"{folder}/tools")
     edit_json(tools / "tokenizer_config.json", chat_template=TOOL_TEMPLATE)
+    (tools / "tokenizer.json").write_text((tools / "tokenizer.json").read_text().replace("<|unused_0|>", "<|other|>"))
     with serve(tiny, tools, "serve.names=tiny,tools") as server:
         client = connect(server)
         require([model.id for model in client.models.list()] == ["tiny", "tools"], "the list of models")

@@ -17,12 +17,12 @@ class FormatsTest : public ::testing::Test {
   FormatsTest() {
     const auto no_text = [](std::string&) { return false; };
     folder_.write("model/tokenizer.json", train_bpe(no_text, {.vocab_size = 258}));
-    folder_.write(
-        "model/chat_template.jinja",
-        "{% for m in messages %}[{{ m.role[0] | upper }}]{{ m.content }}"
-        "{% if m.tool_calls %}call {{ m.tool_calls[0].function.name }}{{ m.tool_calls[0].function.arguments.x }}{% endif %}"
-        "{{ '.\\n' }}{% endfor %}{% if tools %}({{ tools | length }} tools){% endif %}"
-        "{% if add_generation_prompt %}[A]{% endif %}");
+    folder_.write("model/chat_template.jinja",
+                  "{% for m in messages %}[{{ m.role[0] | upper }}]{{ m.content }}"
+                  "{% if m.tool_calls %}call {{ m.tool_calls[0].function.name }}{{ m.tool_calls[0].function.arguments | tojson "
+                  "}}{% endif %}"
+                  "{{ '.\\n' }}{% endfor %}{% if tools %}({{ tools | length }} tools){% endif %}"
+                  "{% if add_generation_prompt %}[A]{% endif %}");
     tokenizer_ = load_tokenizer(folder_ / "model");
   }
 
@@ -154,7 +154,7 @@ TEST_F(FormatsTest, ShareGptChatsAreTheSameChats) {
       R"({"from":"gpt","value":"Noon"}]})"
       "\n";
   EXPECT_EQ(documents_of(row, {.name = "chat", .train_on = TrainOn::kAll}),
-            Texts{"<[S]Be..\n[U]Time?.\n[A]call clock5.\n[T]noon.\n[A]Noon.\n(1 tools)>"});
+            Texts{"<[S]Be..\n[U]Time?.\n[A]call clock{\"x\": 5}.\n[T]noon.\n[A]Noon.\n(1 tools)>"});
 }
 
 TEST_F(FormatsTest, RowsWithoutATargetAreLeftOutAndCounted) {
