@@ -147,7 +147,7 @@ def a_finished_run_rewrites_its_results(folder):
 def a_continuing_run_names_every_changed_key(folder):
     root = prepare(folder)
     finetune(root)
-    changes = ["training.steps=6", "optimizer.lr=0.01", "validation.freq=3", "eval.freq=2", "eval.keep_best=true",
+    changes = ["training.steps=6", "optimizer.lr=0.01", "validation.freq=3", "eval.freq=2", "eval.keep_best=false",
                "validation.max_overhead=0.5", "checkpoint.interval=3", "activation_checkpoint.mode=full", "result.answers=1"]
     named = named_changes(rhea("resume", root / "run", *changes))
     require(named == {change.partition("=")[0] for change in changes}, f"{changes} are named as {named}")

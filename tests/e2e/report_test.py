@@ -327,6 +327,7 @@ def markup_is_text(folder, page):
 
 def write_rewards(folder, rewards, inputs=()):
     write_evaluation(folder, {"tuned": "0" * len(rewards)}, "reward")
+    (folder / "config.toml").write_text('[grpo]\nregex = "a"\n')  # only runs with the same reward are compared
     metric = score(*mean_and_error(rewards)) | {"is_fraction": False}
     add_results(folder, models=[{"name": "tuned", "metrics": {"reward": metric}}])
     examples = [{"index": i, "prompt": f"Say {i}", "outputs": [{"text": "a", "scores": {"reward": own}}]} for i, own in enumerate(rewards)]
