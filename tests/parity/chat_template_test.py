@@ -86,8 +86,8 @@ def requests(source):
 
 
 def in_parts_if_needed(source, messages):
-    """Idefics3's template drops a content that is a string, so Rhea gives it a text part, as the model's processor expects."""
-    if "<end_of_utterance>" not in source:
+    """Idefics3's and LLaVA-NeXT's templates drop a content that is a string, so Rhea gives it a text part, as their processors expect."""
+    if "<end_of_utterance>" not in source and "message['content'][0]['" not in source:
         return messages
     (probe,), _ = chat_template_utils.render_jinja_template(conversations=[[user("Hello")]], chat_template=source)
     if "Hello" in probe:
