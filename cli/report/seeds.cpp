@@ -2,6 +2,7 @@
 
 #include "cli/report/html.h"
 #include "rhea/config/run_config.h"
+#include "rhea/config/train_config.h"
 #include "rhea/core/printable.h"
 #include "rhea/metrics/significance.h"
 #include "rhea/metrics/validation_history.h"
@@ -10,6 +11,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <numbers>
 #include <numeric>
 #include <set>
 
@@ -20,9 +22,22 @@ struct SeededRun {
   const Run* run = nullptr;
   RunSpec spec = {};
   SavedSettings settings = {};  // beside the seed
-  ValidationPoint last = {};
+  ValidationPoint last = {};    // of the weights that the run ships
 };
 using SeededRuns = std::vector<SeededRun>;
+
+// Later stages belong together if the runs that they started from differ only in their seed.
+SavedSettings settings_of_lineage(const RunSpec& spec) {
+  SavedSettings settings = settings_beside_seed(spec);
+  CheckpointConfig checkpoint;
+  read_saved_config(checkpoint, spec);
+  const std::filesystem::path parent = std::filesystem::path(checkpoint.initial_load_path) / "config.toml";
+  if (!checkpoint.initial_load_path.empty() && std::filesystem::exists(parent)) {
+    settings["checkpoint.initial_load_path"] = fmt::format("{}", settings_beside_seed(read_run_spec(parent)));
+    settings.erase("tokenizer.path");
+  }
+  return settings;
+}
 
 SeededRuns finished_runs(std::span<const Run> runs) {
   SeededRuns finished;
@@ -30,7 +45,8 @@ SeededRuns finished_runs(std::span<const Run> runs) {
     const std::vector<ValidationPoint> history = read_validations(run.folder);
     if (run.settings.contains("debug.seed") && !history.empty() && run.outcome && run.outcome->ending == Ending::kFinished) {
       const RunSpec spec = read_run_spec(run.folder / "config.toml");
-      finished.push_back({.run = &run, .spec = spec, .settings = settings_beside_seed(spec), .last = history.back()});
+      const ValidationPoint shipped = std::filesystem::exists(run.folder / "best") ? best_validation(history) : history.back();
+      finished.push_back({.run = &run, .spec = spec, .settings = settings_of_lineage(spec), .last = shipped});
     }
   }
   return finished;
@@ -65,14 +81,38 @@ SeedMetric common_metric(const SeededRuns& runs) {
   return {.name = "validation loss", .value = [](const SeededRun& one) { return one.last.loss; }};
 }
 
-// Returns the settings that decide what a run is scored on.
+// Returns the settings that decide which set a run is scored on.
 std::string scored_data(const SeededRun& one) {
-  std::string data =
-      one.spec.setting("validation.path") + one.spec.setting("validation.split") + one.spec.setting("validation.steps");
+  std::string data = one.spec.setting("validation.path") + one.spec.setting("validation.split");
   if (one.spec.setting("validation.path") == R"("")") {
     data += one.spec.setting("dataset.path") + one.spec.setting("validation.share") + one.spec.setting("validation.split_by");
   }
   return data;
+}
+
+// Returns how much of that set was scored, in bytes if they are known.
+double scored_amount(const SeededRun& one) {
+  const auto tokens = static_cast<double>(one.last.tokens);
+  return one.last.bits_per_byte ? one.last.loss * tokens / std::numbers::ln2 / *one.last.bits_per_byte : tokens;
+}
+
+bool is_unpacked(const SeededRun& one) {
+  return std::ranges::any_of(one.spec.data_starts, &DataStart::is_unpacked);
+}
+
+// Returns why the two runs cannot be compared, or nothing.
+std::string_view obstacle_between(const SeededRun& a, const SeededRun& b) {
+  constexpr double kFraming = 0.01;  // another tokenizer or BOS changes a document's first and last bytes
+  const bool is_by_validation = judged_score(a) == nullptr || judged_score(b) == nullptr;
+  if (scored_data(a) != scored_data(b) || (is_by_validation && std::abs((scored_amount(a) / scored_amount(b)) - 1) > kFraming)) {
+    return "The groups were scored on different data, so they cannot be compared. Give all the same validation.path, and "
+           "validation.steps=-1.";
+  }
+  if (is_unpacked(a) != is_unpacked(b)) {
+    return "The groups cannot be compared: one model crosses documents, so its steps held padding in place of further documents. "
+           "Give all model.document_mask=false.";
+  }
+  return {};
 }
 
 std::string recipe_label(const SeededRun& one) {
@@ -86,7 +126,7 @@ std::string recipe_label(const SeededRun& one) {
 std::string group_label(const SeededRun& own, const SeededRuns& all) {
   std::vector<std::string> parts;
   const auto value_in = [](const SeededRun& one, const std::string& key) {
-    return key == kRecipeChange ? one.spec.recipe : one.spec.setting(key);
+    return one.settings.contains(key) ? one.settings.at(key) : one.spec.setting(key);
   };
   std::set<std::string> keys;
   for (const SeededRun& one : all) {
@@ -195,12 +235,13 @@ Ablation compare_seed_groups(std::span<const Run> runs) {
   if (std::ranges::all_of(ablation.groups, [](const SeedGroup& group) { return group.scores.size() < 2; })) {
     return {};
   }
-  const auto is_scored_alike = [&](const SeededRun& one) { return scored_data(one) == scored_data(finished.front()); };
-  if (std::ranges::all_of(finished, is_scored_alike)) {
+  const auto obstacle = [&](const SeededRun& one) { return obstacle_between(one, finished.front()); };
+  const auto odd = std::ranges::find_if_not(finished, &std::string_view::empty, obstacle);
+  if (odd == finished.end()) {
     ablation.answer = judge_groups(ablation.groups);
   } else {
     std::ranges::for_each(ablation.groups, [](SeedGroup& group) { group.standing = kMissing; });
-    ablation.answer = "The groups were scored on different data, so they cannot be compared. Give all the same validation.path.";
+    ablation.answer = obstacle(*odd);
   }
   if (finished.size() < runs.size()) {
     ablation.answer +=

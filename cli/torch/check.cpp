@@ -92,10 +92,13 @@ int train_variant(const Variant& variant, Words command, const fs::path& run, st
   return train_until(command, run, steps, SIGTERM);
 }
 
-std::string last_error(const fs::path& run) {
+// Later errors come from the launcher and the other ranks.
+std::string first_error(const fs::path& run) {
+  constexpr std::string_view kLevel = "ERROR";
   const std::string log = read_file(run.string() + ".log");
-  const std::size_t at = log.rfind("ERROR");
-  return std::string(trimmed(at == std::string::npos ? log : log.substr(at + std::string_view("ERROR").size())));
+  const std::size_t at = log.find(kLevel);
+  const std::size_t begin = at == std::string::npos ? 0 : at + kLevel.size();
+  return std::string(trimmed(log.substr(begin, std::min(log.find("\n[rhea]", at), log.find("\n----", at)) - begin)));
 }
 
 // Returns the weights, the optimizer's state and the recipe's, in their full shapes.
@@ -167,11 +170,11 @@ Difference difference_at(const fs::path& alone, const fs::path& run, std::int64_
 void check_variant(const Variant& variant, const Words& command, const fs::path& alone, const fs::path& run, std::int64_t steps) {
   const int status = train_variant(variant, command, run, steps);
   if (status == kExitUsage && !variant.is_killed && !fs::exists(checkpoint_of(run, 1))) {
-    fmt::print("{}: rejected at the start: {}\n", variant.name, last_error(run));
+    fmt::print("{}: rejected at the start: {}\n", variant.name, first_error(run));
     return;
   }
   if (status != 0 || !fs::exists(checkpoint_of(run, steps))) {
-    fail("{}, the run does not reach step {}: {}", variant.name, steps, last_error(run));
+    fail("{}, the run does not reach step {}: {}", variant.name, steps, first_error(run));
   }
   const double tolerance = variant.is_killed ? 0 : kRounding;
   double most = 0;
@@ -194,7 +197,7 @@ void check_all_layouts(Words command, std::int64_t steps, const fs::path& folder
                   "checkpoint.async_mode=disabled", "checkpoint.last_save_model_only=false"});
   const fs::path alone = folder / "alone";
   if (const int status = train_until(command, alone, steps, SIGTERM); status != 0) {
-    throw InputError(fmt::format("the run fails in one process: {}", last_error(alone)),
+    throw InputError(fmt::format("the run fails in one process: {}", first_error(alone)),
                      status == kExitUsage ? kExitUsage : kExitFailed);
   }
   if (!fs::exists(checkpoint_of(alone, steps))) {

@@ -10,7 +10,7 @@
 #include <rhea/core/error.h>
 #include <rhea/core/log_filter.h>
 #include <rhea/core/printable.h>
-#include <rhea/train/build.h>
+#include <rhea/train/builders/loaders.h>
 #include <rhea/train/training_state.h>
 
 #include <algorithm>
@@ -126,7 +126,8 @@ void print_step(const std::filesystem::path& run, std::int64_t step, const ShowO
   config->training.global_batch_size = start.global_batch_size;
   const auto tokenizer = load_tokenizer(folder / "tokenizer");
   const LogFilter said_by_the_run(LogFilter::Drops::kAll);
-  const auto loader = build_dataloader(*config, build_dataset(config->dataset, *tokenizer), *tokenizer, {});
+  const std::string stream = data_position_from_json(start.position).stream;
+  const auto loader = build_dataloader(*config, build_dataset(config->dataset, *tokenizer), *tokenizer, {}, stream);
   const std::vector<Batch> rows = read_step(*loader, start, step);
   const bool is_left_out = std::ranges::count(config->dataset.skip_steps, static_cast<double>(step)) > 0;
   fmt::print("step {}: {} sequences{}\n", step, rows.size(), is_left_out ? ", which dataset.skip_steps leaves out" : "");

@@ -141,7 +141,7 @@ std::vector<std::string> auxiliary_parameters_of(const fs::path& checkpoint) {
 }
 
 at::Tensor custom_probe_logprobs(Model& model) {
-  constexpr std::int64_t kTokens = 32;
+  constexpr std::int64_t kTokens = 512;  // a window shows only beyond its length
   const c10::NoGradGuard no_grad;
   const ModelShape& shape = model.shape();
   const at::Tensor tokens = ops::to_device(random_tokens(std::min(kTokens, shape.max_seq_len), shape.vocab_size), model.device());

@@ -21,7 +21,7 @@ struct ChangedConfig {
   void declare(KeyTable& keys) {
     base.declare(keys);
     keys.section("change", "Changes");
-    keys.add("block", &changes.block, "plain, gate, residual, conv or centered");
+    keys.add("block", &changes.block, "plain, gate, residual, conv, centered or pooled");
     keys.add("habit", &changes.habit, "none, list, drop, infinity, head, mean, statistic or state");
     keys.add("step", &changes.step, "of drop and infinity");
   }
@@ -51,6 +51,8 @@ CHANGE_INPUT = """  at::Tensor run_layer(std::int64_t i, const at::Tensor& input
     at::Tensor x = input;
     if (block_ == "gate") {
       x = x * (1 + taps_[i]->tensor.tanh());
+    } else if (block_ == "pooled") {
+      x = x + taps_[i]->tensor * x.unflatten(1, {-1, 4}).mean(2).repeat_interleave(4, 1);
     } else if (!taps_.empty()) {
       x = x + taps_[i]->tensor * shifted(x, block_ == "centered" ? -1 : 1);
     }

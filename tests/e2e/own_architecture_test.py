@@ -121,9 +121,9 @@ def test_a_plain_llama_with_an_auxiliary_head_opens():
     train("next", "checkpoint.initial_load_path=run")
 
 
-@pytest.mark.parametrize("layout", [[], FSDP])
-def test_a_block_that_sees_the_next_token_does_not_train(layout):
-    require_error(train("run", "change.block=centered", *layout, check=False), "is not causal")
+@pytest.mark.parametrize(("block", "layout"), [("centered", []), ("centered", FSDP), ("pooled", [])])
+def test_a_block_that_sees_the_next_token_does_not_train(block, layout):
+    require_error(train("run", f"change.block={block}", *layout, check=False), "is not causal")
     assert not list(pathlib.Path("run").glob("checkpoint/*"))
 
 

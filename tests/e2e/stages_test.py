@@ -103,6 +103,19 @@ def test_a_stage_resumes_bitwise(streaming):
         assert program.tensors("whole/checkpoint/step-12") == expected
 
 
+def test_a_dataset_keeps_its_held_out_documents():
+    program.write_texts(".", documents=600)
+    write("more.jsonl", [f"other words {number}" for number in range(150)])
+    held_out = ["validation.enable=true", "validation.share=0.2", "validation.max_examples=40"]
+    both = ["dataset.path=texts.jsonl,more.jsonl", "dataset.weights=1,1"]
+    pretrain("run", *held_out, "training.steps=2")
+    assert "texts.jsonl continues" in pretrain("child", *held_out, *both, "checkpoint.initial_load_path=run", "training.steps=2").stderr
+    assert "texts.jsonl continues" in resume("run", *both, "training.steps=4").stderr
+    assert "stay held out" in resume("run", "validation.path=more.jsonl", "training.steps=6").stderr
+    assert "sequence 1" in program.rhea("data", "inspect", "run", "--step", 6).stdout
+    require_error(pretrain("other", *held_out, both[0], "checkpoint.initial_load_path=run", check=False), "cannot continue")
+
+
 def test_a_resume_never_repeats_data_unasked():
     write("more.jsonl", ["other words entirely"] * 50)
     pretrain("run", "training.steps=4")
@@ -193,6 +206,20 @@ def test_a_loss_that_is_not_finite_names_its_layer(layout):
     result = train("run", "change.habit=infinity", "change.step=3", *layout, check=False)
     require_error(result, "is that of layer 1. To see this step's data: rhea data inspect run --step 3")
     assert "sequence 1: document" in program.rhea("data", "inspect", "run", "--step", 3).stdout
+
+
+def test_the_report_compares_only_like_with_like():
+    program.write_texts(".", documents=600)
+    held_out = ["validation.enable=true", "validation.share=0.2", "training.steps=2"]
+    for seed in (1, 2):
+        settings = [*held_out, f"debug.seed={seed}"]
+        for length in (16, 64):
+            pretrain(f"cut-{length}-{seed}", *settings, f"training.seq_len={length}", "validation.steps=1")
+        pretrain(f"later-{seed}", *settings, f"checkpoint.initial_load_path=cut-16-{seed}")
+        for block in ("plain", "conv"):
+            train(f"block-{block}-{seed}", *settings, f"change.block={block}")
+    for pattern, words in [("cut-*", "different data"), ("later-*", "only in their seed"), ("block-*", "held padding")]:
+        assert words in program.rhea("report", *sorted(pathlib.Path().glob(pattern))).stdout
 
 
 def test_the_report_tells_settings_from_seeds():

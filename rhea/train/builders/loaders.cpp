@@ -1,15 +1,17 @@
 // Builds the training and validation loaders.
+#include "rhea/train/builders/loaders.h"
+
 #include "rhea/config/recipes/indexed_config.h"
 #include "rhea/config/run_config.h"
 #include "rhea/core/hash.h"
 #include "rhea/core/log_details.h"
 #include "rhea/core/printable.h"
+#include "rhea/core/text.h"
 #include "rhea/data/loader/leaked_examples.h"
 #include "rhea/data/loader/prompts.h"
 #include "rhea/data/loader/split.h"
 #include "rhea/data/table/table_dataset.h"
 #include "rhea/data/token_files/token_cache.h"
-#include "rhea/train/build.h"
 #include "rhea/train/builders/copied_texts.h"
 #include "rhea/train/builders/dataset.h"
 #include "rhea/train/builders/epochs.h"
@@ -134,6 +136,23 @@ std::unique_ptr<DataLoader> index_loader(DataLoaderOptions options, const Corpor
   return std::make_unique<DataLoader>(indices, options);
 }
 
+ValidationConfig continued_split(ValidationConfig validation, const Corpora& corpora, std::string_view stream) {
+  constexpr std::string_view kShareStart = "documents: all but ";
+  const auto was_read = [stream](const auto& corpus) {
+    return stream.find(fmt::format("(hash {:016x})", corpus->fingerprint())) != std::string_view::npos;
+  };
+  const std::size_t at = stream.find(kShareStart);
+  if (!validation.enable || at == std::string_view::npos || std::ranges::none_of(corpora, was_read)) {
+    return validation;
+  }
+  const std::string_view rest = stream.substr(at + kShareStart.size());
+  validation.share = parse_number<double>(rest.substr(0, rest.find(' '))).value_or(validation.share);
+  validation.max_examples = 0;
+  validation.path.clear();
+  validation.split.clear();
+  return validation;
+}
+
 }  // namespace
 
 EpochChoice choose_epochs(const DatasetConfig& dataset, const Corpora& corpora, const DataLoaderOptions& options) {
@@ -176,12 +195,26 @@ DataLoaderOptions with_split(DataLoaderOptions options, Split split, const Datas
 
 std::unique_ptr<DataLoader> build_dataloader(const TrainConfig& config, const Dataset& dataset, const Tokenizer& tokenizer,
                                              const BatchDimInfo& batch_dim) {
+  return build_dataloader(config, dataset, tokenizer, batch_dim, {});
+}
+
+std::unique_ptr<DataLoader> build_validation_loader(const TrainConfig& config, const Dataset& dataset, const Tokenizer& tokenizer,
+                                                    const BatchDimInfo& batch_dim) {
+  return build_validation_loader(config, dataset, tokenizer, batch_dim, {});
+}
+
+std::unique_ptr<DataLoader> build_dataloader(const TrainConfig& config, const Dataset& dataset, const Tokenizer& tokenizer,
+                                             const BatchDimInfo& batch_dim, std::string_view stream) {
   DataLoaderOptions options = loader_options(config, dataset, batch_dim);
   if (!dataset.streams.empty()) {
     options.epochs = config.dataset.epochs;
     return std::make_unique<DataLoader>(dataset.streams, with_framing(options, tokenizer, dataset.framing));
   }
-  options = with_split(options, Split::kTraining, config.dataset, config.validation, dataset.corpora, tokenizer);
+  const ValidationConfig split = continued_split(config.validation, dataset.corpora, stream);
+  options = with_split(options, Split::kTraining, config.dataset, split, dataset.corpora, tokenizer);
+  if (holds_out_examples(split) && !holds_out_examples(config.validation)) {
+    log_info("{:.2g} % of the documents stay held out, as in the stage before", 100 * split.share);
+  }
   options.epochs = epochs(config, dataset.corpora, options);
   if (is_indexed(config)) {
     return index_loader(options, dataset.corpora);
@@ -201,7 +234,7 @@ std::unique_ptr<DataLoader> build_dataloader(const TrainConfig& config, const Da
 }
 
 std::unique_ptr<DataLoader> build_validation_loader(const TrainConfig& config, const Dataset& dataset, const Tokenizer& tokenizer,
-                                                    const BatchDimInfo& batch_dim) {
+                                                    const BatchDimInfo& batch_dim, std::string_view stream) {
   const ValidationConfig& section = config.validation;
   if (!section.enable) {
     return nullptr;
@@ -209,7 +242,8 @@ std::unique_ptr<DataLoader> build_validation_loader(const TrainConfig& config, c
   DataLoaderOptions options = loader_options(config, dataset, batch_dim);
   options.local_batch_size = section.local_batch_size;
   if (holds_out_examples(section)) {
-    options = with_split(options, Split::kHeldOut, config.dataset, section, dataset.corpora, tokenizer);
+    const ValidationConfig split = continued_split(section, dataset.corpora, stream);
+    options = with_split(options, Split::kHeldOut, config.dataset, split, dataset.corpora, tokenizer);
     if (is_indexed(config)) {
       return index_loader(options, dataset.corpora);
     }

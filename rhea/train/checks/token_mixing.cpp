@@ -49,38 +49,49 @@ class VariedConstants {
   std::vector<std::pair<at::Tensor, at::Tensor>> constants_;
 };
 
-TokenMixing compare_passes(Model& model, const Layout& layout, std::int64_t half) {
+// Replaces the tokens on either side of `cut`, and looks for a change on the other.
+TokenMixing compare_passes(Model& model, const Layout& layout, std::int64_t length, std::int64_t cut) {
   constexpr double kRounding = 1e-4;
-  const std::vector<at::Tensor> parts = random_tokens(3 * half, model.shape().vocab_size).chunk(3, 1);
-  const at::Tensor labels = ops::to_device(at::cat({parts[2], parts[0]}, 1), model.device());
+  const std::vector<at::Tensor> rows = random_tokens(3 * length, model.shape().vocab_size).chunk(3, 1);
+  const at::Tensor labels = ops::to_device(rows[2].contiguous(), model.device());
   const auto logprobs = [&](int first, int second, const at::Tensor& starts) {
-    const ModelInputs inputs{.tokens = ops::to_device(at::cat({parts[first], parts[second]}, 1), model.device()),
+    const at::Tensor tokens = at::cat({rows[first].slice(1, 0, cut), rows[second].slice(1, cut)}, 1);
+    const ModelInputs inputs{.tokens = ops::to_device(tokens, model.device()),
                              .document_starts = starts.defined() ? ops::to_device(starts, model.device()) : starts};
     return run_one_pass(layout, [&] { return model.token_logprobs(inputs, labels).cpu().contiguous(); });
   };
-  const auto differ = [half](const at::Tensor& a, const at::Tensor& b, std::int64_t part) {
-    return a.sub(b).narrow(1, part * half, half).abs().max().item<double>() > kRounding;
+  const auto differ = [](const at::Tensor& a, const at::Tensor& b, std::int64_t begin, std::int64_t end) {
+    return a.sub(b).slice(1, begin, end).abs().max().item<double>() > kRounding;
   };
-  const at::Tensor starts = at::zeros({1, 2 * half}, at::kInt);
-  starts.narrow(1, half, half).fill_(half);
-  const at::Tensor whole = logprobs(0, 1, {});
-  const bool is_random = differ(whole, logprobs(0, 1, {}), 0);  // then a difference shows nothing
-  const bool sees_later = differ(whole, logprobs(0, 2, {}), 0);
-  const at::Tensor packed = logprobs(0, 1, starts);
-  const bool crosses = differ(packed, logprobs(2, 1, starts), 1);
+  const at::Tensor starts = at::zeros({1, length}, at::kInt);
+  starts.slice(1, cut).fill_(cut);
+  const at::Tensor whole = logprobs(0, 0, {});
+  const bool is_random = differ(whole, logprobs(0, 0, {}), 0, length);  // then a difference shows nothing
+  const bool sees_later = differ(whole, logprobs(0, 1, {}), 0, cut);
+  const at::Tensor packed = logprobs(0, 0, starts);
+  const bool crosses = differ(packed, logprobs(1, 0, starts), cut, length);
   return {.sees_later_tokens = sees_later && !is_random, .crosses_documents = crosses && !is_random};
+}
+
+// A block that works on chunks of tokens, of any size, has one that lies across one of two neighboring cuts.
+TokenMixing compare_at_two_cuts(Model& model, const Layout& layout) {
+  constexpr std::int64_t kHalf = 16;
+  const std::int64_t half = std::min(kHalf, model.shape().max_seq_len / 2);
+  const TokenMixing one = compare_passes(model, layout, 2 * half, half);
+  const TokenMixing other = compare_passes(model, layout, 2 * half, std::max<std::int64_t>(half - 1, 1));
+  return {.sees_later_tokens = one.sees_later_tokens || other.sees_later_tokens,
+          .crosses_documents = one.crosses_documents || other.crosses_documents};
 }
 
 // A recipe's code that fails outside its loop must not cost the run.
 TokenMixing probe_mixing(Model& model, const Layout& layout) {
-  constexpr std::int64_t kHalf = 16;
   try {
     if (layout.exchange) {
       layout.exchange->build_units();  // in the dtype of training
     }
     const VariedConstants varied(model);
     const InFp32 in_fp32(model);
-    const TokenMixing mixing = compare_passes(model, layout, std::min(kHalf, model.shape().max_seq_len / 2));
+    const TokenMixing mixing = compare_at_two_cuts(model, layout);
     if (!layout.is_sharded() && !mixing.sees_later_tokens) {
       check_kv_cache(model);
     }

@@ -7,15 +7,30 @@
 #include "rhea/core/unfinished_status.h"
 #include "rhea/models/decoder.h"
 #include "rhea/ops/random/generator.h"
+#include "rhea/train/builders/loaders.h"
 #include "rhea/train/memory/memory_check.h"
 #include "rhea/train/plan/dry_run.h"
 #include "rhea/train/progress.h"
+#include "rhea/train/run/data_stages.h"
 #include "rhea/train/training_state.h"
 
 #include <algorithm>
 
 namespace rhea {
 namespace {
+
+// Returns nothing if the data starts afresh, or the user has asked for another split.
+std::string continued_stream(const TrainingPlan& plan) {
+  const StartingPoint& start = plan.folder().start();
+  const bool has_new_split = std::ranges::any_of(start.changes, [](const ChangedSetting& change) {
+    return change.name == "validation.share" || change.name == "validation.max_examples";
+  });
+  if (!is_pretraining(plan.config()) || start.checkpoints.empty() || has_new_split ||
+      std::ranges::count(start.exclude, "data") > 0) {
+    return {};
+  }
+  return plan.folder().saved_position().stream;
+}
 
 // Tells whether tensor parallelism would split the columns of a matrix within a block.
 bool cuts_blocks(const Model& shapes, std::int64_t degree, std::int64_t block) {
@@ -85,8 +100,8 @@ PretrainPlan::PretrainPlan(const PretrainConfig& config, const World& world, con
 }
 
 DataLoaders::DataLoaders(const TrainingPlan& plan, const BatchDimInfo& training, const BatchDimInfo& validation)
-    : training_(build_dataloader(plan.config(), plan.dataset(), plan.tokenizer(), training)),
-      validation_(build_validation_loader(plan.config(), plan.dataset(), plan.tokenizer(), validation)) {}
+    : training_(build_dataloader(plan.config(), plan.dataset(), plan.tokenizer(), training, continued_stream(plan))),
+      validation_(build_validation_loader(plan.config(), plan.dataset(), plan.tokenizer(), validation, continued_stream(plan))) {}
 
 DataLoaders build_loaders(const TrainingPlan& plan) {
   return {plan, plan.batch_dim(), plan.batch_dim()};

@@ -57,13 +57,12 @@ void report_fates(const std::vector<DatasetFate>& fates, const DataLoader& loade
       log_info("{} is new, and starts at its beginning", name);
       continue;
     }
-    const char* cause = fates[i] == DatasetFate::kIsNew
-                            ? "it has other files or tokens now (dataset.weights makes each path a dataset of its own)"
-                            : "it is packed, framed or split differently now, or packed into sequences of another length";
-    if (start.resumes) {
-      fail("{} cannot continue where it was: {}. To start it again, add checkpoint.exclude_from_loading=data", name, cause);
-    }
-    warn_about("data", "{} starts a new epoch in another order, because {}", name, cause);
+    const char* cause =
+        fates[i] == DatasetFate::kIsNew
+            ? "it has other files or tokens now (dataset.weights makes each path a dataset of its own)"
+            : "its packing, framing or held-out share differs now, or its documents stay whole (as for a model that "
+              "crosses documents) and training.seq_len has changed";
+    fail("{} cannot continue where it was: {}. To start it again, add checkpoint.exclude_from_loading=data", name, cause);
   }
 }
 
