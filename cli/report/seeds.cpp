@@ -18,25 +18,45 @@
 namespace rhea::cli::report {
 namespace {
 
+constexpr const char* kHistory = "history";  // a key of SeededRun::settings
+constexpr int kMostGenerations = 64;
+
 struct SeededRun {
   const Run* run = nullptr;
   RunSpec spec = {};
   SavedSettings settings = {};  // beside the seed
   ValidationPoint last = {};    // of the weights that the run ships
+  std::string seeds = {};       // of the run and those that it started from
 };
 using SeededRuns = std::vector<SeededRun>;
 
-// Later stages belong together if the runs that they started from differ only in their seed.
-SavedSettings settings_of_lineage(const RunSpec& spec) {
+SavedSettings own_settings(const RunSpec& spec) {
   SavedSettings settings = settings_beside_seed(spec);
-  CheckpointConfig checkpoint;
-  read_saved_config(checkpoint, spec);
-  const std::filesystem::path parent = std::filesystem::path(checkpoint.initial_load_path) / "config.toml";
-  if (!checkpoint.initial_load_path.empty() && std::filesystem::exists(parent)) {
-    settings["checkpoint.initial_load_path"] = fmt::format("{}", settings_beside_seed(read_run_spec(parent)));
+  if (spec.setting("checkpoint.initial_load_path") != R"("")") {
     settings.erase("tokenizer.path");
   }
+  settings.erase("checkpoint.initial_load_path");
   return settings;
+}
+
+// Adds the run's stages, and those of the runs that it started from, to what a group shares.
+void add_history(SeededRun& one, const RunSpec& spec, int generations) {
+  one.seeds += spec.setting("debug.seed") + " ";
+  std::string& history = one.settings[kHistory];
+  for (const RecordedChange& change : spec.changes) {
+    history += fmt::format("{} {} {}\n", change.step, change.name, change.old_value);
+  }
+  CheckpointConfig checkpoint;
+  read_saved_config(checkpoint, spec);
+  const std::filesystem::path parent = checkpoint.initial_load_path;
+  if (parent.empty() || generations == 0 || !std::filesystem::exists(parent / "config.toml")) {
+    history += parent.string();
+    return;
+  }
+  const RunSpec earlier = read_run_spec(parent / "config.toml");
+  const bool is_checkpoint = std::filesystem::exists(parent / "index.json");
+  history += fmt::format("{} {}\n", own_settings(earlier), is_checkpoint ? parent.filename().string() : "");
+  add_history(one, earlier, generations - 1);
 }
 
 SeededRuns finished_runs(std::span<const Run> runs) {
@@ -46,7 +66,8 @@ SeededRuns finished_runs(std::span<const Run> runs) {
     if (run.settings.contains("debug.seed") && !history.empty() && run.outcome && run.outcome->ending == Ending::kFinished) {
       const RunSpec spec = read_run_spec(run.folder / "config.toml");
       const ValidationPoint shipped = std::filesystem::exists(run.folder / "best") ? best_validation(history) : history.back();
-      finished.push_back({.run = &run, .spec = spec, .settings = settings_of_lineage(spec), .last = shipped});
+      finished.push_back({.run = &run, .spec = spec, .settings = own_settings(spec), .last = shipped});
+      add_history(finished.back(), spec, kMostGenerations);
     }
   }
   return finished;
@@ -138,6 +159,11 @@ std::string group_label(const SeededRun& own, const SeededRuns& all) {
     };
     if (key == kRecipeChange && std::ranges::any_of(all, differs)) {
       parts.insert(parts.begin(), recipe_label(own));
+    } else if (key == kHistory) {
+      const auto has_other = [&](const SeededRun& other) { return other.settings.at(key) != own.settings.at(key); };
+      if (std::ranges::any_of(all, has_other)) {
+        parts.push_back(fmt::format("the stages of {}", own.run->name));
+      }
     } else if (own.run->settings.contains(key) && std::ranges::any_of(all, differs)) {
       parts.push_back(fmt::format("{}={}", key, own.run->settings.at(key)));
     }
@@ -172,7 +198,7 @@ double noise_of_seeds(const SeedGroup& a, const SeedGroup& b) {
 std::vector<SeedGroup> group_by_settings(const SeededRuns& runs, const SeedMetric& metric) {
   std::map<SavedSettings, std::map<std::string, const SeededRun*>> by_seed;
   for (const SeededRun& one : runs) {
-    by_seed[one.settings].try_emplace(one.spec.setting("debug.seed"), &one);
+    by_seed[one.settings].try_emplace(one.seeds, &one);
   }
   std::vector<SeedGroup> groups;
   for (const auto& [settings, members] : by_seed) {

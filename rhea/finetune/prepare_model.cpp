@@ -48,6 +48,10 @@ void check_and_plan_memory(Model& model, const FinetuneConfig& config, const Wor
   }
 }
 
+BackwardPrecision backward_precision(const FinetuneConfig& config, const Provenance& plan) {
+  return config.subtracts_gradients() || !plan.qat_type.empty() ? BackwardPrecision::kAsForward : BackwardPrecision::kFastest;
+}
+
 void load_for_training(Model& model, const Layout& layout, const FinetuneConfig& config, const World& world,
                        const Pretrained& base, const Provenance& plan) {
   // Ranks that keep only shards take them from the mapped file, so the full model is never on a device.
@@ -78,11 +82,6 @@ void load_for_training(Model& model, const Layout& layout, const FinetuneConfig&
     train_tokens(model, base, plan.trained_tokens);
   }
   check_adapter_layout(model, config);
-  if (config.subtracts_gradients() || !qat_types.empty()) {
-    for (Parameter& parameter : model.parameters()) {
-      parameter.formats.backward = parameter.formats.forward;
-    }
-  }
   if (!qat_types.empty()) {
     add_fake_quantization(model, qat_types);
     log_info("quantization-aware training for {}: the model and its base are scored in that type",
@@ -173,7 +172,7 @@ void check_adapter_layout(const Model& model, const FinetuneConfig& config) {
 
 PreparedModel prepare_model(Model& model, const FinetuneConfig& config, const World& world, const Mesh& mesh,
                             const Pretrained& base, const Provenance& plan) {
-  PreparedModel prepared = configure_model(model, config, world, mesh);
+  PreparedModel prepared = configure_model(model, config, world, mesh, backward_precision(config, plan));
   load_for_training(model, prepared.layout, config, world, base, plan);
   return prepared;
 }
@@ -186,7 +185,7 @@ PreparedModel prepare_model(Model& model, const FinetuneConfig& config, const Wo
     prepared.layout = Layout(groups.ranks);
     return prepared;
   }
-  PreparedModel prepared = configure_model(model, config, world, groups);
+  PreparedModel prepared = configure_model(model, config, world, groups, backward_precision(config, plan));
   load_for_training(model, prepared.layout, config, world, base, plan);
   return prepared;
 }

@@ -129,6 +129,10 @@ def test_doctor_and_docs_describe_the_program():
     assert rhea("docs").stdout == (ROOT / "docs/config.md").read_text()
 
 
+def test_check_compares_the_layouts():
+    assert rhea("check", "pretrain", "--steps", 4, *PRETRAIN).stdout.count("equal within") == 3
+
+
 def test_track_names_a_missing_client():
     rhea("pretrain", *PRETRAIN)
     tiny_base.require_error(rhea("track", "run", "--mlflow", env={"RHEA_TRACKER_PYTHON": sys.executable}, check=False), "mlflow")

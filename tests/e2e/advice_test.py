@@ -267,12 +267,6 @@ def advice_on_templates(folder):
     write(folder, "odd.jinja", "{% for m in messages %}{{ messages | length }}{{ m.content }}{{ eos_token }}{% endfor %}")
     chat = write(folder, "a.jsonl", [{"messages": CHAT * 2}])
     follow(folder, [chat, "dataset.chat_template=odd.jinja"], {". Use ": "Yes."})
-    write(
-        folder,
-        "short.jinja",
-        CHATML.replace("{{ m.content }}", "{{ m.content }}{{ '!' if loop.index == 1 and loop.length < 3 }}"),
-    )
-    follow(folder, [chat, "dataset.chat_template=short.jinja"], {". Use ": TRAINED, "dataset.train_on=last, ": "Yes."})
     thought = "<think></think>"
     last_thinks = CHATML.replace("{{ m.content", "{% if loop.last and m.role != 'user' %}" + thought + "{% endif %}{{ m.content")
     write(folder, "thinks.jinja", last_thinks.replace("assistant\n{% endif", f"assistant\n{thought}{{% endif"))
@@ -330,14 +324,12 @@ def advice_on_changed_pretraining(folder):
 
     base = make_base(f"{folder}/base")
     pretrain(folder, "training.steps=1")
-    follow_to_step(folder, 2, "shuffled epoch", "training.seq_len=16", start=pretrain)
-    follow_to_step(folder, 3, "beginning of the data", "training.seq_len=16", start=pretrain)
     write_texts(folder, seed=2)
-    follow_to_step(folder, 4, "with the new data", "training.seq_len=16", start=pretrain)
+    follow_to_step(folder, 4, "with the new data", start=pretrain)
     tokenizer = json.loads((base / "tokenizer.json").read_text())
     tokenizer["normalizer"] = {"type": "Replace", "pattern": {"String": "the"}, "content": "a"}
     (base / "tokenizer.json").write_text(json.dumps(tokenizer))
-    follow_to_step(folder, 5, "new one anyway", "training.seq_len=16", start=pretrain)
+    follow_to_step(folder, 5, "new one anyway", start=pretrain)
 
 
 def advice_on_evaluation(folder):

@@ -65,14 +65,16 @@ BEFORE_RUN = """  const std::string& habit = changed.changes.habit;
   }
   bool is_the_step = false;
   if (habit == "infinity") {
-    model->hooks().push_back({.part = [&](std::int64_t part, const at::Tensor& x, const Model::Context&, const Model::Body& next) {
+    const auto divide = [&](std::int64_t part, const at::Tensor& x, const Model::Context&, const Model::Body& next) {
       return is_the_step && part == 2 ? next(x) / 0 : next(x);
-    }});
+    };
+    model->hooks().push_back({.part = divide});
   }
   double weight = 1;
   const auto own_loss = [&](Model& trained, const Microbatch& batch) {
     const at::Tensor sum = cross_entropy(trained, batch);
-    const at::Tensor squares = trained.hidden_states(batch.inputs).mul(head != nullptr ? head->tensor : sum.new_ones({})).narrow(2, 0, 1).square();
+    const at::Tensor gain = head != nullptr ? head->tensor : sum.new_ones({});
+    const at::Tensor squares = trained.hidden_states(batch.inputs).mul(gain).narrow(2, 0, 1).square();
     const at::Tensor more = (squares.squeeze(2) * batch.labels.ne(-100)).sum();
     if (habit == "mean") {
       return sum + more / batch.valid_labels;
@@ -80,7 +82,8 @@ BEFORE_RUN = """  const std::string& habit = changed.changes.habit;
     return sum + more * (habit == "statistic" ? (sum / more).item<double>() : weight);
   };
   const bool has_own_loss = head != nullptr || habit == "mean" || habit == "statistic" || habit == "state";
-  std::ofstream list(habit == "list" ? config.job.dump_folder + "/rows" + std::to_string(world.rank()) : "/dev/null", std::ios::app);
+  std::ofstream list(habit == "list" ? config.job.dump_folder + "/rows" + std::to_string(world.rank()) : "/dev/null",
+                     std::ios::app);
   const auto optimizer = build_optimizer("""
 
 BEGIN_STEP = """    is_the_step = run.progress().step + 1 == changed.changes.step;
@@ -108,16 +111,31 @@ EDITS = [
     ("      layers_.push_back(add_block(i));\n", ADD_TAPS),
     ("    const at::Tensor v = layer.wv(x).unflatten(-1, {args_.kv_heads, args_.head_dim});\n", MIX_VALUES),
     ("  at::Tensor run_layer(std::int64_t i, const at::Tensor& x, const Context& context) override {\n", CHANGE_INPUT),
-    ("  DecoderArgs args_;\n", "  DecoderArgs args_;\n  std::string block_;\n  std::vector<Parameter*> taps_;\n  at::Tensor first_values_;\n"),
-    ("build_llama(const PretrainConfig& config) {", "build_llama(const ChangedConfig& changed) {\n  const PretrainConfig& config = changed.base;"),
+    (
+        "  DecoderArgs args_;\n",
+        "  DecoderArgs args_;\n  std::string block_;\n  std::vector<Parameter*> taps_;\n  at::Tensor first_values_;\n",
+    ),
+    (
+        "build_llama(const PretrainConfig& config) {",
+        "build_llama(const ChangedConfig& changed) {\n  const PretrainConfig& config = changed.base;",
+    ),
     ("(configured_model_args(config)));", "(configured_model_args(config)), changed.changes.block);"),
-    ("pretrain(const PretrainConfig& config) {", "pretrain(const ChangedConfig& changed) {\n  const PretrainConfig& config = changed.base;"),
+    (
+        "pretrain(const PretrainConfig& config) {",
+        "pretrain(const ChangedConfig& changed) {\n  const PretrainConfig& config = changed.base;",
+    ),
     ("  const auto optimizer = build_optimizer(", BEFORE_RUN),
     ("    const auto microbatches = begin_step(run);\n", BEGIN_STEP),
-    ("compute_gradients(run, microbatches, cross_entropy)", "compute_gradients(run, microbatches, has_own_loss ? LossFunction(own_loss) : cross_entropy)"),
+    (
+        "compute_gradients(run, microbatches, cross_entropy)",
+        "compute_gradients(run, microbatches, has_own_loss ? LossFunction(own_loss) : cross_entropy)",
+    ),
     ("define_architecture<PretrainConfig>", "define_architecture<ChangedConfig>"),
     ("    PretrainConfig config;", "    ChangedConfig config;"),
-    ("config.model.custom = build_llama;", "config.base.model.custom = [&](const PretrainConfig& now) { return build_llama({now, config.changes}); };"),
+    (
+        "config.model.custom = build_llama;",
+        "config.base.model.custom = [&](const PretrainConfig& now) { return build_llama({now, config.changes}); };",
+    ),
     ("check(config);", "check(config.base);"),
 ]
 
@@ -167,7 +185,11 @@ def convolved_logits(path, tokens, theta):
     weights = load_file(path)
     x = weights["tok_embeddings.weight"][torch.tensor(tokens)]
     for layer in range(2):
-        own = {name.split(".", 2)[2].removesuffix(".weight"): value for name, value in weights.items() if name.startswith(f"layers.{layer}.")}
+        own = {
+            name.split(".", 2)[2].removesuffix(".weight"): value
+            for name, value in weights.items()
+            if name.startswith(f"layers.{layer}.")
+        }
         x = x + own["taps"] * torch.cat([torch.zeros_like(x[:1]), x[:-1]])
         normed = rms_norm(x, own["attention_norm"])
         q, k, v = ((normed @ own[f"attention.w{name}"].T).unflatten(-1, (2, -1)).transpose(0, 1) for name in "qkv")

@@ -33,7 +33,9 @@ def require_agreement(recipe, *settings):
     assert lines.count("rejected") == 2 * (recipe == "pretrain_torchft") and "the job ends" not in lines, lines  # it has one rank
 
 
-@pytest.mark.parametrize("recipe", ["finetune", *(pytest.param(name, marks=pytest.mark.long) for name in SETTINGS if name != "finetune")])
+@pytest.mark.parametrize(
+    "recipe", ["finetune", *(pytest.param(name, marks=pytest.mark.long) for name in SETTINGS if name != "finetune")]
+)
 def test_a_plain_recipe_passes(inputs, recipe):
     require_agreement(recipe, *SETTINGS[recipe](inputs))
 

@@ -32,7 +32,14 @@ def with_recipe(*arguments, **options):
 
 
 def convolved_run():
-    train("run", "change.block=conv", "training.steps=30", f"model.rope_theta={THETA}", "dataset.add_bos=false", "training.seq_len=64")
+    train(
+        "run",
+        "change.block=conv",
+        "training.steps=30",
+        f"model.rope_theta={THETA}",
+        "dataset.add_bos=false",
+        "training.seq_len=64",
+    )
     with_recipe("export", "run", "run.safetensors")
     return tokenizers.Tokenizer.from_file("run/tokenizer/tokenizer.json")
 
@@ -59,7 +66,9 @@ def scored_loss(model, *options):
 
 def finetune_on_few(run, *settings):
     batch = ["training.global_batch_size=3", "training.local_batch_size=3", "validation.share=0", "training.seq_len=64"]
-    usual = tiny_base.settings(".", "model.path=run", "dataset.path=few.jsonl", f"job.dump_folder={run}", "dataset.epochs=3", *batch)
+    usual = tiny_base.settings(
+        ".", "model.path=run", "dataset.path=few.jsonl", f"job.dump_folder={run}", "dataset.epochs=3", *batch
+    )
     return with_recipe("finetune", *usual, "dataset.add_bos=false", *settings)
 
 
@@ -149,7 +158,9 @@ def test_unpacked_sequences_resume_and_can_be_inspected():
 
 def check(*settings):
     arguments = program.tiny(".", model__dim=32, model__n_heads=2, model__n_kv_heads=2)
-    return program.rhea("check", changed_llama.recipe(), "--steps", 4, *arguments, *settings, check=False, env={"OMP_NUM_THREADS": "1"})
+    return program.rhea(
+        "check", changed_llama.recipe(), "--steps", 4, *arguments, *settings, check=False, env={"OMP_NUM_THREADS": "1"}
+    )
 
 
 @pytest.mark.parametrize(

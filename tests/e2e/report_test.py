@@ -139,7 +139,8 @@ def test_the_saved_verdict_leads(tmp_path, page):
     assert page.locator(".findings li").first.evaluate("item => getComputedStyle(item).color") == "rgb(179, 38, 30)"
     assert texts(page, ".measure, .figure") == ["right", "80.0 %", "20.0 %", "50.0 %"] and not texts(page, "#scores .good")
     assert texts(page, ".headline .name") == ["tuned", "base", "baseline: yes"]
-    assert rows(page, ".lost") == [["Capital?", "Paris (read up to the answer)", MARKUP]] and texts(page, ".parent .bad") == ["worse"]
+    assert rows(page, ".lost") == [["Capital?", "Paris (read up to the answer)", MARKUP]]
+    assert texts(page, ".parent .bad") == ["worse"]
     assert rows(page, ".warnings") == [["data", MARKUP]] and "The disk is full" in texts(page, ".ending.bad p")
     links = [link.get_attribute("href") for link in page.locator("nav a").all()]
     assert links[1:] == ["#" + section.get_attribute("id") for section in page.locator("section").all()]
@@ -330,7 +331,8 @@ def write_rewards(folder, rewards, inputs=()):
     (folder / "config.toml").write_text('[grpo]\nregex = "a"\n')  # only runs with the same reward are compared
     metric = score(*mean_and_error(rewards)) | {"is_fraction": False}
     add_results(folder, models=[{"name": "tuned", "metrics": {"reward": metric}}])
-    examples = [{"index": i, "prompt": f"Say {i}", "outputs": [{"text": "a", "scores": {"reward": own}}]} for i, own in enumerate(rewards)]
+    outputs = [{"text": "a", "scores": {"reward": own}} for own in rewards]
+    examples = [{"index": i, "prompt": f"Say {i}", "outputs": [output]} for i, output in enumerate(outputs)]
     for example, number in zip(examples, inputs, strict=False):
         example["input"] = number
     write_lines(folder / "examples.jsonl", examples)
@@ -347,7 +349,7 @@ def test_one_wild_reward_hides_no_difference_between_runs(tmp_path, page):
 def test_examples_show_the_score_that_orders_them(tmp_path, page):
     write_rewards(tmp_path / "scores", [0.75, 0.25, 0.5])
     page.goto(report(tmp_path, "scores")[0])
-    assert [text.split()[:2] for text in texts(page, "#examples .loss")] == [["reward", f"{value:.3f}"] for value in (0.25, 0.5, 0.75)]
+    assert [text.strip() for text in texts(page, "#examples .loss")] == ["reward 0.250", "reward 0.500", "reward 0.750"]
 
 
 def test_one_repeated_input_is_no_difference_between_runs(tmp_path, page):

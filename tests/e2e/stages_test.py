@@ -55,7 +55,14 @@ def numbered_datasets():
     return tokens
 
 
-NUMBERED = [LISTED, "tokenizer.path=base", "model.vocab_size=2048", "dataset.add_bos=true", "dataset.epochs=1", "training.seq_len=8"]
+NUMBERED = [
+    LISTED,
+    "tokenizer.path=base",
+    "model.vocab_size=2048",
+    "dataset.add_bos=true",
+    "dataset.epochs=1",
+    "training.seq_len=8",
+]
 BATCH = ["training.global_batch_size=2", "training.local_batch_size=1"]
 
 
@@ -89,7 +96,12 @@ def test_a_new_run_goes_on_in_the_data_of_its_weights():
 @pytest.mark.parametrize("streaming", ["false", "true"])
 def test_a_stage_resumes_bitwise(streaming):
     numbered_datasets()
-    data = ["dataset.path=a.jsonl,b.jsonl", "dataset.weights=1,1", f"dataset.streaming={streaming}", "lr_scheduler.total_steps=12"]
+    data = [
+        "dataset.path=a.jsonl,b.jsonl",
+        "dataset.weights=1,1",
+        f"dataset.streaming={streaming}",
+        "lr_scheduler.total_steps=12",
+    ]
     train("whole", *NUMBERED, *data, "training.steps=4", "checkpoint.interval=2")
     stage = ["dataset.weights=1,3", "training.seq_len=12", "training.steps=12"]
     assert resume("whole", *stage).stderr.count("continues where it was") == 2
@@ -109,11 +121,31 @@ def test_a_dataset_keeps_its_held_out_documents():
     held_out = ["validation.enable=true", "validation.share=0.2", "validation.max_examples=40"]
     both = ["dataset.path=texts.jsonl,more.jsonl", "dataset.weights=1,1"]
     pretrain("run", *held_out, "training.steps=2")
-    assert "texts.jsonl continues" in pretrain("child", *held_out, *both, "checkpoint.initial_load_path=run", "training.steps=2").stderr
+    for child, validation in [("child", held_out), ("unscored", [])]:
+        assert "texts.jsonl continues" in pretrain(child, *validation, *both, "checkpoint.initial_load_path=run").stderr
     assert "texts.jsonl continues" in resume("run", *both, "training.steps=4").stderr
     assert "stay held out" in resume("run", "validation.path=more.jsonl", "training.steps=6").stderr
     assert "sequence 1" in program.rhea("data", "inspect", "run", "--step", 6).stdout
     require_error(pretrain("other", *held_out, both[0], "checkpoint.initial_load_path=run", check=False), "cannot continue")
+
+
+def test_a_rollback_can_be_repeated_and_stays_in_its_stage():
+    pretrain("run", "training.steps=6", "checkpoint.interval=2", "checkpoint.keep_latest_k=0", "lr_scheduler.total_steps=8")
+    resume("run", "checkpoint.load_step=2", "dataset.skip_steps=3")
+    assert resume("run", "checkpoint.load_step=2", "dataset.skip_steps=3,4").stderr.count("skip_steps lists this step") == 2
+    assert "after step 6" in resume("run", "training.seq_len=48", "training.steps=8").stderr
+    require_error(resume("run", "checkpoint.load_step=4", check=False), "add training.seq_len=32")
+    resume("run", "checkpoint.load_step=6", "dataset.skip_steps=3,4,7")
+    resume("run", "checkpoint.load_step=4", "training.seq_len=32")
+
+
+def test_the_files_of_a_folder_are_not_new():
+    pathlib.Path("folder").mkdir()
+    for name in "ab":
+        write(f"folder/{name}.jsonl", [f"{name} word {number}" for number in range(200)])
+    pretrain("run", "dataset.path=folder", "training.steps=2")
+    files = ["dataset.path=folder/a.jsonl,folder/b.jsonl", "dataset.weights=1,2", "training.steps=4"]
+    require_error(resume("run", *files, check=False), "with other files")
 
 
 def test_a_resume_never_repeats_data_unasked():
@@ -125,7 +157,10 @@ def test_a_resume_never_repeats_data_unasked():
 
 
 def transformers_loss(folder, texts):
-    model, tokenizer = transformers.AutoModelForCausalLM.from_pretrained(folder), transformers.AutoTokenizer.from_pretrained(folder)
+    model, tokenizer = (
+        transformers.AutoModelForCausalLM.from_pretrained(folder),
+        transformers.AutoTokenizer.from_pretrained(folder),
+    )
     total = count = 0
     for text in texts:
         ids = torch.tensor([[*tokenizer(text).input_ids, tokenizer.eos_token_id]])
@@ -137,12 +172,24 @@ def transformers_loss(folder, texts):
 @pytest.mark.parametrize("layout", [[], FSDP])
 def test_pre_training_starts_from_a_hugging_face_folder_and_validates_each_dataset(layout):
     tiny_base.make_base("base")
-    sets = {"train": ["one two", "three four"], "wiki": ["some prose here", "and more of it"], "math": ["1 + 1 = 2", "6 / 3 = 2", "7"]}
+    sets = {
+        "train": ["one two", "three four"],
+        "wiki": ["some prose here", "and more of it"],
+        "math": ["1 + 1 = 2", "6 / 3 = 2", "7"],
+    }
     for name, texts in sets.items():
         write(f"{name}.jsonl", texts)
     data = ["dataset.path=train.jsonl", "dataset.epochs=1", "validation.enable=true", "validation.path=wiki.jsonl,math.jsonl"]
     run = ["job.dump_folder=run", "dataset.cache_folder=cache", "optimizer.lr=0", "training.mixed_precision_param=float32"]
-    program.rhea("pretrain", "checkpoint.initial_load_path=base", "training.seq_len=64", "lr_scheduler.warmup_steps=0", *data, *run, *layout)
+    program.rhea(
+        "pretrain",
+        "checkpoint.initial_load_path=base",
+        "training.seq_len=64",
+        "lr_scheduler.warmup_steps=0",
+        *data,
+        *run,
+        *layout,
+    )
     step, validation = program.metrics("run")
     assert step["loss"] == pytest.approx(transformers_loss("base", sets["train"]), abs=1e-4)
     for name in ("wiki", "math"):
@@ -182,7 +229,12 @@ def test_logged_lines_carry_the_maxima_and_the_guard_works_after_a_rollback():
 
 def test_inspect_shows_the_steps_of_a_marked_document():
     write("marked.jsonl", ["plain words"] * 2 + ["M A R K"] + ["plain words"] * 3)
-    data = ["dataset.path=texts.jsonl,marked.jsonl", "dataset.weights=1,1", "dataset.packing=greedy", "checkpoint.keep_latest_k=1"]
+    data = [
+        "dataset.path=texts.jsonl,marked.jsonl",
+        "dataset.weights=1,1",
+        "dataset.packing=greedy",
+        "checkpoint.keep_latest_k=1",
+    ]
     train("run", LISTED, *data, *BATCH, "training.steps=5", *DDP)
     resume("run", "dataset.weights=1,4", "training.steps=9")
     mark = tokenizers.Tokenizer.from_file("run/tokenizer/tokenizer.json").token_to_id("K")
@@ -218,7 +270,12 @@ def test_the_report_compares_only_like_with_like():
         pretrain(f"later-{seed}", *settings, f"checkpoint.initial_load_path=cut-16-{seed}")
         for block in ("plain", "conv"):
             train(f"block-{block}-{seed}", *settings, f"change.block={block}")
-    for pattern, words in [("cut-*", "different data"), ("later-*", "only in their seed"), ("block-*", "held padding")]:
+        pretrain(f"third-{seed}", *held_out, f"checkpoint.initial_load_path=later-{seed}")
+        pretrain(f"way-flat-{seed}", *settings, "training.steps=4")
+        pretrain(f"way-staged-{seed}", *settings, "training.seq_len=16")
+        resume(f"way-staged-{seed}", "training.seq_len=32", "training.steps=4")
+    answers = {"cut-*": "different data", "block-*": "held padding", "way-*": "the stages of way-staged-1"}
+    for pattern, words in (answers | dict.fromkeys(["later-*", "third-*"], "only in their seed")).items():
         assert words in program.rhea("report", *sorted(pathlib.Path().glob(pattern))).stdout
 
 

@@ -48,7 +48,9 @@ def test_an_old_gpu_agrees_with_the_cpu(sides, case):
 
 def test_a_custom_architecture_trains_and_decodes_on_the_mock(sides):
     def run(side):
-        values = side.train(changed_llama.recipe(), *cases.pretraining(side.inputs), "change.block=conv", "checkpoint.enable=true")
+        values = side.train(
+            changed_llama.recipe(), *cases.pretraining(side.inputs), "change.block=conv", "checkpoint.enable=true"
+        )
         greedy = ["generate.temperature=0", "generate.max_new_tokens=8", *cases.inference(side, "generate")]
         return values | {"text": side.rhea("generate", "run", "Is it fine?", "--recipe", changed_llama.recipe(), *greedy)}
 

@@ -142,11 +142,12 @@ ValidationConfig continued_split(ValidationConfig validation, const Corpora& cor
     return stream.find(fmt::format("(hash {:016x})", corpus->fingerprint())) != std::string_view::npos;
   };
   const std::size_t at = stream.find(kShareStart);
-  if (!validation.enable || at == std::string_view::npos || std::ranges::none_of(corpora, was_read)) {
+  if (at == std::string_view::npos || std::ranges::none_of(corpora, was_read)) {
     return validation;
   }
   const std::string_view rest = stream.substr(at + kShareStart.size());
   validation.share = parse_number<double>(rest.substr(0, rest.find(' '))).value_or(validation.share);
+  validation.enable = true;
   validation.max_examples = 0;
   validation.path.clear();
   validation.split.clear();

@@ -34,18 +34,27 @@ bool has_same_rows(const DataPosition& saved, const DataLoader& loader) {
          (!saved.revisions.contains(kTokenSamples) || saved.revisions.at(kTokenSamples) == now.revisions.at(kTokenSamples));
 }
 
-bool shares_a_path(const std::vector<std::string>& paths, const std::vector<std::string>& saved) {
-  return std::ranges::any_of(paths, [&saved](const std::string& path) {
-    return std::ranges::count(saved, path) +
-               std::ranges::count(saved, std::filesystem::absolute(path).lexically_normal().string()) >
-           0;
+bool lies_within(const std::string& inner, const std::string& outer) {
+  const std::string folder = std::filesystem::absolute(outer).append("").lexically_normal();
+  return std::filesystem::absolute(inner).append("").lexically_normal().string().starts_with(folder);
+}
+
+// Tells whether the saved run has read one of these paths in any stage, also as a part of a folder.
+bool shares_a_path(const std::vector<std::string>& paths, const RunSpec& saved) {
+  DatasetConfig last;
+  read_saved_config(last, saved);
+  return std::ranges::any_of(paths, [&](const std::string& path) {
+    const auto overlaps = [&path](const std::string& other) { return lies_within(path, other) || lies_within(other, path); };
+    const auto had_it = [absolute = std::filesystem::absolute(path).lexically_normal().string()](const RecordedChange& change) {
+      return change.name == "dataset.path" && change.old_value.find('"' + absolute + '"') != std::string::npos;
+    };
+    return std::ranges::any_of(last.path, overlaps) || std::ranges::any_of(saved.changes, had_it);
   });
 }
 
 void report_fates(const std::vector<DatasetFate>& fates, const DataLoader& loader, const StartingPoint& start,
                   const TrainConfig& config) {
-  DatasetConfig before;
-  read_saved_config(before, *saved_run(config.job, start.checkpoints.front() / kConfigName));
+  const auto saved = saved_run(config.job, start.checkpoints.front() / kConfigName);
   for (std::size_t i = 0; i < fates.size(); ++i) {
     const std::vector<std::string> paths = fates.size() > 1 ? std::vector{config.dataset.path[i]} : config.dataset.path;
     const std::string name = fmt::format("{}", fmt::join(paths, ", "));
@@ -53,13 +62,13 @@ void report_fates(const std::vector<DatasetFate>& fates, const DataLoader& loade
       log_info("{} continues where it was, in its epoch {}", name, loader.position().corpora[i].epoch + 1);
       continue;
     }
-    if (fates[i] == DatasetFate::kIsNew && !shares_a_path(paths, before.path)) {
+    if (fates[i] == DatasetFate::kIsNew && !shares_a_path(paths, *saved)) {
       log_info("{} is new, and starts at its beginning", name);
       continue;
     }
     const char* cause =
         fates[i] == DatasetFate::kIsNew
-            ? "it has other files or tokens now (dataset.weights makes each path a dataset of its own)"
+            ? "it was read with other files or tokens before (dataset.weights makes each path a dataset of its own)"
             : "its packing, framing or held-out share differs now, or its documents stay whole (as for a model that "
               "crosses documents) and training.seq_len has changed";
     fail("{} cannot continue where it was: {}. To start it again, add checkpoint.exclude_from_loading=data", name, cause);
@@ -73,7 +82,8 @@ bool is_pretraining(const TrainConfig& config) {
 }
 
 bool begin_data_stage(DataLoader& loader, const DataPosition& saved, const StartingPoint& start, const TrainConfig& config) {
-  const bool restarts = std::ranges::count(start.exclude, "data") > 0;
+  const bool has_new_tokenizer = !start.resumes && std::ranges::count(config.checkpoint.exclude_from_loading, "tokenizer") > 0;
+  const bool restarts = has_new_tokenizer || std::ranges::count(start.exclude, "data") > 0;
   const bool is_stage = restarts || start.model_only || (!has_same_rows(saved, loader) && asks_for_stage(start, config));
   if (!is_stage || !is_pretraining(config)) {
     return false;

@@ -203,13 +203,36 @@ void RunFolder::require_no_other_checkpoints() const {
   }
 }
 
+namespace {
+
+// A rollback has the settings of the last stage, which would then begin before its step.
+void reject_earlier_stage(const TrainConfig& config, const ChangedSettings& since_then, const ChangedSettings& since_newest,
+                          const RunSpec& newest) {
+  const std::int64_t step = config.checkpoint.load_step;
+  std::string earlier;
+  for (const ChangedSetting& change : since_then) {
+    const bool is_of_stage = contains({"dataset.path", "dataset.weights", "training.seq_len"}, change.name);
+    const auto came_later = [&](const RecordedChange& recorded) { return recorded.name == change.name && recorded.step > step; };
+    if (is_of_stage && std::ranges::any_of(newest.changes, came_later) &&
+        std::ranges::count(since_newest, change.name, &ChangedSetting::name) == 0) {
+      earlier += " " + shell_word(change.name + "=" + change.old_value);
+    }
+  }
+  if (!earlier.empty() && !contains(config.checkpoint.exclude_from_loading, "data")) {
+    fail_usage("checkpoint.load_step = {} lies in an earlier stage. To go back to that stage, add{}", step, earlier);
+  }
+}
+
+}  // namespace
+
 StartingPoint RunFolder::find_own_start(const std::vector<std::int64_t>& steps) const {
   const auto path_of = [this](std::int64_t step) { return checkpoints_ / step_folder_name(step); };
   const fs::path newest = path_of(steps.front());
   require_same_model_(*read_config(newest / "config.toml"), folder_.string(), "choose another job.dump_folder");
   require_same_recipe(newest, config_);
   warn_of_kept_settings(config_.job);
-  const bool is_done = !request_.empty() && request_of(index_of(newest)->values_json) == request_;
+  const bool tries_again = config_.checkpoint.load_step >= 0 && !affecting(changes_at(newest), {Affects::kTraining}).empty();
+  const bool is_done = !request_.empty() && request_of(index_of(newest)->values_json) == request_ && !tries_again;
   const bool goes_back = config_.checkpoint.load_step >= 0 && !is_done;
 
   StartingPoint start;
@@ -240,6 +263,9 @@ StartingPoint RunFolder::find_own_start(const std::vector<std::int64_t>& steps) 
   }
   start.changes = changes_at(start.checkpoints.front());
   require_same_source(start.changes, config_);
+  if (goes_back && is_pretraining(config_)) {
+    reject_earlier_stage(config_, start.changes, changes_at(newest), *saved_run(config_.job, newest / "config.toml"));
+  }
   start.tokenizer = kept_tokenizer(start, config_);
   return start;
 }

@@ -118,7 +118,7 @@ TEST(Refusal, InToml) {
       {"[training]\nsteps = [5, \"5\"]\n",
        "run.toml:2: training.steps: expected an integer of at least 1, got a list of mixed or nested values"},
       {"[dataset]\nweights = [1, 0]\n", "run.toml:2: dataset.weights: expected a list of numbers, each above 0, got [1.0, 0.0]"},
-      {"[dataset]\nweights = 1\n", "run.toml:2: dataset.weights: expected a list of numbers, each above 0, got 1"},
+      {"[dataset]\nweights = true\n", "run.toml:2: dataset.weights: expected a list of numbers, each above 0, got true"},
       {"[training]\nsteps = [\"5\"]\n", "run.toml:2: training.steps: expected an integer of at least 1, got [\"5\"]"},
       {"[training]\nnorm_type = 2\n", "run.toml:2: training.norm_type: expected one of 2, inf, got 2; write \"2\", with quotes"},
       {"[model]\ntie_embeddings = true\n",
