@@ -160,10 +160,8 @@ bool names_missing_input(const Key& key) {
   const auto is_missing = [](const std::string& path) {
     return !path.empty() && !is_hub_dataset(path) && local_files_of(std::span(&path, 1)).empty();
   };
-  if (key.full_name() == "validation.path") {
-    return is_missing(*std::get<std::string*>(key.field));
-  }
-  return key.full_name() == "dataset.path" && std::ranges::any_of(*std::get<Arguments*>(key.field), is_missing);
+  const bool is_data = key.full_name() == "dataset.path" || key.full_name() == "validation.path";
+  return is_data && std::ranges::any_of(*std::get<Arguments*>(key.field), is_missing);
 }
 
 bool is_accepted(const Recipe& recipe, Arguments arguments) {

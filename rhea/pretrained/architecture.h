@@ -20,7 +20,7 @@ struct Architecture {
 
 // Config is the struct that the recipe parses. A model must copy what it needs of it.
 template <class Config>
-Architecture define_architecture(std::function<std::unique_ptr<Model>(const Config&)> build) {
+Architecture define_architecture(const std::function<std::unique_ptr<Model>(const Config&)>& build) {
   return {[build](const std::function<void(KeyTable&)>& read_keys) -> Model::Builder {
     const auto config = std::make_shared<Config>();
     KeyTable keys = key_table_of(*config);

@@ -121,7 +121,8 @@ def test_only_the_excluded_state_begins_again(excluded, expected):
     rhea("resume", "run", "training.steps=5")
     values = saved_values("run", 5)
     (updates,) = struct.unpack("<f", tensors("run/checkpoint/step-5")["optimizer:step"])
-    assert (updates, values["progress"]["schedule_step"], values["data"]["served"]) == expected
+    rows = values["data"]["rows"] - values["data"].get("stage", {"first_row": 0})["first_row"]
+    assert (updates, values["progress"]["schedule_step"], rows) == expected
 
 
 def test_a_new_run_takes_the_whole_state_or_the_weights():

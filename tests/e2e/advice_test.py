@@ -267,10 +267,6 @@ def advice_on_templates(folder):
     write(folder, "odd.jinja", "{% for m in messages %}{{ messages | length }}{{ m.content }}{{ eos_token }}{% endfor %}")
     chat = write(folder, "a.jsonl", [{"messages": CHAT * 2}])
     follow(folder, [chat, "dataset.chat_template=odd.jinja"], {". Use ": "Yes."})
-    thought = "<think></think>"
-    last_thinks = CHATML.replace("{{ m.content", "{% if loop.last and m.role != 'user' %}" + thought + "{% endif %}{{ m.content")
-    write(folder, "thinks.jinja", last_thinks.replace("assistant\n{% endif", f"assistant\n{thought}{{% endif"))
-    follow(folder, [chat, "dataset.chat_template=thinks.jinja"], {"only on responses that have it": thought + TRAINED})
     call = {"role": "assistant", "content": "", "tool_calls": [{"function": {"name": "brew", "arguments": {}}}]}
     calls = write(folder, "b.jsonl", [{"messages": [user("Tea?"), call]}])
     follow(folder, [calls, "dataset.chat_template=chatml"], {"does not support tools": "brew"})

@@ -391,7 +391,8 @@ def test_a_lost_json_field_is_harm():
 
     test = write("kuv.jsonl", range(500, 545), "abc", "pqr")
     train("k", "base", write("k.jsonl", range(100, 220), "abc", "qrp"), f"{FULL} training.steps=260 validation.path={test}")
-    train("uv", "k", write("uv.jsonl", range(300, 420), "bca", "pqr"), f"{FULL} training.steps=200 validation.path={test}")
+    last_weights = f"{FULL} training.steps=200 eval.keep_best=false validation.path={test}"
+    train("uv", "k", write("uv.jsonl", range(300, 420), "bca", "pqr"), last_weights)
     assert one_verdict("uv", test) == ("mixed", {"worse_measure"})
 
 

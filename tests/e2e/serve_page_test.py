@@ -112,7 +112,7 @@ def test_a_conversation_survives_clicks_and_reloads(base):
         page.route("**/completions", add_parameters)
         page.fill("#message", "One")
         page.dblclick("#send", delay=50)
-        expect(page.locator(".content")).not_to_be_empty()
+        expect(page.locator(".response")).to_have_attribute("aria-busy", "true")
         expect(page.locator("#stop")).to_be_visible()
         page.reload()
         expect(page.locator(".note").last).to_have_text("stopped")

@@ -108,6 +108,7 @@ def test_a_child_plans_the_adapter_of_its_parent(tmp_path):
     write_model(FAMILIES["qwen3_moe"], base)
     finetune(base, CHATS, tmp_path / "run", "adapter.expert_rank=2048", "result.answers=0")
     data = [f"dataset.path={tmp_path}/run.jsonl", f"dataset.cache_folder={tmp_path}/cache", "training.seq_len=128"]
+    data.append("validation.enable=false")  # two different chats leave none to hold out
     gib = sum(values.nbytes for values in load_file(tmp_path / "run/adapter/adapter_model.safetensors").values()) / 2**30
     assert gib > 0.02 and f"optimizer {2 * gib:.2f}," in rhea("validate", *data, f"model.path={tmp_path}/run").stdout
     assert "Merge them first" in rhea("validate", *data, f"model.path={tmp_path}/run", "model.qat=q8_0", check=False).stderr

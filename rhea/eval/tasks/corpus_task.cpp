@@ -221,7 +221,7 @@ Task with_text_examples(Task task, const std::vector<CorpusDocument>& documents,
 Task document_task(const Corpora& corpora, const DataLoaderOptions& options, const Tokenizer& tokenizer,
                    const ScoringConfig& config, std::vector<std::int32_t> end_tokens, DocumentScoring scoring) {
   Task task{.dataset = corpora.front()->name(), .end_tokens = std::move(end_tokens)};
-  task.format = scoring.format;
+  task.format = std::move(scoring.format);
   const ChatDocuments chats(options, tokenizer, task);
   if (options.pairs) {
     set_pair_examples(task, distinct_pairs(corpora, options), chats, config, scoring.responses);

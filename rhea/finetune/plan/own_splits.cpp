@@ -83,7 +83,7 @@ void choose_validation_rows(const SplitColumn& column, bool chooses, ValidationC
     validation.split = split;
   }
   if (validation.path.empty() && paths.size() == 1 && column.size() > 1) {
-    validation.path = paths;
+    validation.path = std::move(paths);
   }
 }
 

@@ -34,7 +34,7 @@ bool has_same_rows(const DataPosition& saved, const DataLoader& loader) {
          (!saved.revisions.contains(kTokenSamples) || saved.revisions.at(kTokenSamples) == now.revisions.at(kTokenSamples));
 }
 
-bool lies_within(const std::string& inner, const std::string& outer) {
+bool is_inside_path(const std::string& inner, const std::string& outer) {
   const std::string folder = std::filesystem::absolute(outer).append("").lexically_normal();
   return std::filesystem::absolute(inner).append("").lexically_normal().string().starts_with(folder);
 }
@@ -44,7 +44,7 @@ bool shares_a_path(const std::vector<std::string>& paths, const RunSpec& saved) 
   DatasetConfig last;
   read_saved_config(last, saved);
   return std::ranges::any_of(paths, [&](const std::string& path) {
-    const auto overlaps = [&path](const std::string& other) { return lies_within(path, other) || lies_within(other, path); };
+    const auto overlaps = [&path](const std::string& other) { return is_inside_path(path, other) || is_inside_path(other, path); };
     const auto had_it = [absolute = std::filesystem::absolute(path).lexically_normal().string()](const RecordedChange& change) {
       return change.name == "dataset.path" && change.old_value.find('"' + absolute + '"') != std::string::npos;
     };

@@ -19,7 +19,7 @@ class Stages : public testing::Test {
   static constexpr int kDocuments = 40;
 
   Stages() {
-    std::mt19937 random(1);
+    std::mt19937 random(1);  // NOLINT(bugprone-random-generator-seed): the test must repeat
     for (std::size_t i = 0; i < corpora_.size(); ++i) {
       std::vector<std::vector<std::int32_t>> documents(kDocuments);
       std::int32_t next = (kTokensApart * static_cast<std::int32_t>(i)) + 1;
