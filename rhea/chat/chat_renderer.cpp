@@ -264,7 +264,7 @@ Sample ChatRenderer::render_chat(Chat chat, TrainOn train_on, std::vector<jinja:
   } else if (others.size() > dropped.size()) {
     sample.warnings.emplace(
         "the chat template renders earlier responses without the prompt that they get in inference, such as an empty thought. To "
-        "train only on responses that have it, set dataset.train_on=last");
+        "train only on responses that have it, end each pair with the first response that differs");
   }
   if (!dropped.empty() && train_on == TrainOn::kAssistant && !is_verbatim && !options_.keeps_generation_prompt) {
     fail(

@@ -284,6 +284,26 @@ def advice_on_framing(folder):
     follow(folder, settings, {"has no EOS token": "otes."})
 
 
+def test_advice_on_templates_that_rewrite_responses(tmp_path):
+    marked = "{{ m.content }}{{ '!' if loop.index == 1 and loop.length < 3 }}"
+    write(tmp_path, "own.jinja", CHATML.replace("{{ m.content }}", marked))
+    chat = [write(tmp_path, "a.jsonl", [{"messages": CHAT * 2}]), "dataset.chat_template=own.jinja", "dataset.thinking=verbatim"]
+    follow(tmp_path, chat, {"dataset.train_on=last, ": "Yes.", ". Use ": "Yes."})
+
+
+def test_advice_on_moved_reasoning(tmp_path):
+    draft = {"prompt": "Tea?", "response": "Yes.", "own": "1", "prediction_note": "", "prediction_reasoning": "Hm."}
+    follow(tmp_path, [write(tmp_path, "a.jsonl", [draft])], {"To train on it, add": "Hm."})
+
+
+def test_advice_on_a_length_within_an_epoch(tmp_path):
+    write_texts(tmp_path)
+    settings = ["finetune", "dataset.path=texts.jsonl", "dataset.packing=concat", "job.dump_folder=run", "result.answers=0"]
+    run(tmp_path, *settings, "training.steps=1")
+    follow_to_step(tmp_path, 2, "shuffled epoch", *settings, "training.seq_len=16")
+    follow_to_step(tmp_path, 3, "beginning of the data", *settings, "training.seq_len=16")
+
+
 def advice_on_changed_data(folder):
     settings = ["job.dump_folder=run", "dataset.epochs=0", "result.answers=0"]
     run(folder, "finetune", write(folder, "a.jsonl", [{"messages": CHAT}]), *settings, "training.steps=1")
