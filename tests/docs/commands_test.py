@@ -92,7 +92,7 @@ if recipe "$@" && [[ " $* " != *" --help "* ]]; then
   [ -n "${{RANK:-}}" ] || steps=$(($(cat "{scratch}/steps" 2>/dev/null || echo 0) + 3))
   [ -n "${{RANK:-}}" ] || echo $steps >"{scratch}/steps"
   size="model.flavor=debugmodel_tiny training.seq_len=64"
-  if [[ " $* " = *" llama3/auto "* ]] || grep -qs 'flavor = "auto"' "$2/config.toml"; then
+  if [[ " $* " = *" llama3/auto "* ]] || grep -qs 'flavor = "auto"' -- "$2/config.toml" "$@"; then
     size="training.seq_len=256"
   fi
   set -- "$@" $size training.steps=$steps validation.steps=1 metrics.final_sample_tokens=4
@@ -110,7 +110,7 @@ elif [ "$1" = dpo ] || [ "$1" = distill ]; then
   set -- "$@" training.steps=1 training.seq_len=256 result.answers=0 dataset.cache_folder="{cache}"
 elif [ "$1" = grpo ]; then
   set -- "$@" training.steps=1 training.global_batch_size=1 validation.enable=false dataset.cache_folder="{cache}"
-elif [ "$1 $2" = "data inspect" ]; then
+elif [ "$1 $2" = "data inspect" ] && [ "$4" != --step ]; then
   set -- "$@" dataset.cache_folder="{cache}"
 elif {{ [ "$1" = generate ] || [ "$1 $2" = "run generate" ]; }} && [[ " $* " != *" --help "* ]]; then
   set -- "$@" generate.max_new_tokens=8
