@@ -175,7 +175,7 @@ def test_a_template_whose_end_is_plain_text_is_scored_without_it():
 
 def test_what_cannot_be_continued_names_the_way():
     make_base("published")
-    require_error(rhea(*SMALL, "checkpoint.initial_load_path=published", check=False), "rhea finetune model.path=published")
+    require_error(rhea(*SMALL, "checkpoint.initial_load_path=published", check=False), "Leave out the sizes of [model]")
     rhea(*SMALL, "training.steps=1", "job.dump_folder=small")
     require_error(rhea(*AUTO, "job.dump_folder=small", check=False), "did not have model.flavor=auto")
 

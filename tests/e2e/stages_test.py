@@ -126,7 +126,6 @@ def test_a_dataset_keeps_its_held_out_documents():
     assert "texts.jsonl continues" in resume("run", *both, "training.steps=4").stderr
     assert "stay held out" in resume("run", "validation.path=more.jsonl", "training.steps=6").stderr
     assert "sequence 1" in program.rhea("data", "inspect", "run", "--step", 6).stdout
-    require_error(pretrain("other", *held_out, both[0], "checkpoint.initial_load_path=run", check=False), "cannot continue")
 
 
 def test_a_rollback_can_be_repeated_and_stays_in_its_stage():

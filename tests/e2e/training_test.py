@@ -55,7 +55,7 @@ def packs_whole_documents(folder):
     require("packing first_fit: " in said and "are longer than a sequence and dropped" in said, f"nothing is said of the packing:\n{said}")
     refused = rhea("run", "pretrain", *tiny(folder, **dict(dataset__packing="best_fit", checkpoint__enable="true", training__steps=13,
                                                             job__dump_folder=f"{folder}/whole-best_fit", training__seq_len=64)), check=False)
-    require(refused.returncode == 1 and "have changed since this run was saved" in refused.stderr, f"another row length went on:\n{refused.stderr}")
+    require(refused.returncode == 1 and "cannot continue where it was" in refused.stderr, f"another row length went on:\n{refused.stderr}")
 
 
 def mixes_data_sets(folder):

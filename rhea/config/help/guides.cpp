@@ -55,6 +55,7 @@ void reject_pairs_and_prompts(RecipeGuide& guide) {
 
 RecipeGuide pretrain_guide() {
   RecipeGuide guide = guide_of<PretrainConfig>("pretrain");
+  guide.keys.erase("dataset.skip_steps");  // which replicas lack
   guide.examples = {"--config llama3/auto dataset.path=my_texts/ training.max_seconds=300",
                     "--config llama3/134M dataset.path=my_texts/ training.steps=5000"};
   guide.main_settings = {{"dataset.path", "required: files or folders of text, .jsonl or .parquet"},

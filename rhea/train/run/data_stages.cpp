@@ -71,7 +71,10 @@ void report_fates(const std::vector<DatasetFate>& fates, const DataLoader& loade
             ? "it was read with other files or tokens before (dataset.weights makes each path a dataset of its own)"
             : "its packing, framing or held-out share differs now, or its documents stay whole (as for a model that "
               "crosses documents) and training.seq_len has changed";
-    fail("{} cannot continue where it was: {}. To start it again, add checkpoint.exclude_from_loading=data", name, cause);
+    if (start.resumes) {
+      fail("{} cannot continue where it was: {}. To start it again, add checkpoint.exclude_from_loading=data", name, cause);
+    }
+    warn_about("data", "{} starts a new epoch in another order, because {}", name, cause);
   }
 }
 
