@@ -26,6 +26,7 @@ CHANGES_TRAINING = f"""
 dataset.path=other/texts.jsonl
 dataset.path=texts.jsonl,other/texts.jsonl dataset.weights=1,9
 dataset.path=book.txt dataset.document_start=fox
+dataset.skip_steps=2
 dataset.packing=best_fit
 dataset.packing=greedy
 dataset.packing=none

@@ -277,7 +277,7 @@ std::string TrainingRun::explain_divergence() {
     return {};
   }
   std::string command = fmt::format("To see this step's data: rhea data inspect {} --step {}.",
-                                          shell_word(config.job.dump_folder), progress_.step + 1);
+                                    shell_word(config.job.dump_folder), progress_.step + 1);
   if (context_.layout.ranks != &context_.world.group()) {
     return command;  // other replicas may not have computed this step
   }

@@ -44,7 +44,9 @@ bool shares_a_path(const std::vector<std::string>& paths, const RunSpec& saved) 
   DatasetConfig last;
   read_saved_config(last, saved);
   return std::ranges::any_of(paths, [&](const std::string& path) {
-    const auto overlaps = [&path](const std::string& other) { return is_inside_path(path, other) || is_inside_path(other, path); };
+    const auto overlaps = [&path](const std::string& other) {
+      return is_inside_path(path, other) || is_inside_path(other, path);
+    };
     const auto had_it = [absolute = std::filesystem::absolute(path).lexically_normal().string()](const RecordedChange& change) {
       return change.name == "dataset.path" && change.old_value.find('"' + absolute + '"') != std::string::npos;
     };
