@@ -26,7 +26,6 @@ CHANGES_TRAINING = f"""
 dataset.path=other/texts.jsonl
 dataset.path=texts.jsonl,other/texts.jsonl dataset.weights=1,9
 dataset.path=book.txt dataset.document_start=fox
-dataset.skip_steps=2
 dataset.packing=best_fit
 dataset.packing=greedy
 dataset.packing=none
@@ -388,6 +387,8 @@ def prepare_chats():
 
 def check_lines(recipe):
     replaced = set()
+    if recipe.name == "pretrain":
+        recipe.expect("dataset.skip_steps=2", training)
     if recipe.reads_chats:
         for line in CHANGES_CHATS.strip().splitlines():
             recipe.expect(line, training)
