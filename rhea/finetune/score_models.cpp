@@ -181,9 +181,10 @@ std::map<std::size_t, SeededTraining> trainings_of(std::span<const ComparedModel
   for (std::size_t i = 0; i < models.size(); ++i) {
     const Description& trained = models[i].model.description;
     if (!trained.run.empty()) {
-      const RunSpec spec = read_run_spec(trained.run / "config.toml");
-      trainings[i] = {
-          .settings = settings_beside_seed(spec), .seed = spec.setting("debug.seed"), .is_from_scratch = !trained.is_finetune()};
+      const auto spec = models[i].model.runs->read(trained.run / "config.toml");
+      trainings[i] = {.settings = settings_beside_seed(*spec),
+                      .seed = spec->setting("debug.seed"),
+                      .is_from_scratch = !trained.is_finetune()};
     }
   }
   return trainings;
