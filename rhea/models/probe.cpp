@@ -37,7 +37,8 @@ InFp32::~InFp32() {
 }
 
 void check_kv_cache(Model& model) {
-  constexpr std::int64_t kTokens = 12;
+  constexpr std::int64_t kTokens = 136;  // the decoded ones lie beyond the usual sizes of chunks and short windows
+  constexpr std::int64_t kDecoded = 8;
   constexpr double kRounding = 1e-3;
   const std::int64_t length = std::min(kTokens, model.shape().max_seq_len);
   if (model.needs_full_passes() || length < 2) {
@@ -47,11 +48,13 @@ void check_kv_cache(Model& model) {
   const InFp32 in_fp32(model);
   const at::Tensor tokens = ops::to_device(random_tokens(length, model.shape().vocab_size), model.device());
   KeyValueCache cache;
-  std::vector<at::Tensor> decoded = {model.hidden_states_cached(tokens.narrow(1, 0, length / 2).contiguous(), cache)};
+  const std::int64_t prompt = std::max(length / 2, length - kDecoded);
+  model.hidden_states_cached(tokens.narrow(1, 0, prompt).contiguous(), cache);
+  std::vector<at::Tensor> decoded;
   while (cache.length < length) {
     decoded.push_back(model.hidden_states_cached(tokens.narrow(1, cache.length, 1).contiguous(), cache));
   }
-  const at::Tensor whole = model.hidden_states({.tokens = tokens, .document_starts = {}});
+  const at::Tensor whole = model.hidden_states({.tokens = tokens, .document_starts = {}}).slice(1, prompt);
   if (at::cat(decoded, 1).sub(whole).norm().item<double>() > kRounding * whole.norm().item<double>()) {
     log_info("the model disagrees with its KV cache, so it is decoded by full passes");
     model.use_full_passes();
