@@ -135,9 +135,9 @@ def test_a_run_that_overfits_warns_and_is_used_with_its_best_weights():
     assert best < 150
     assert same_weights(exported(".", "run"), exported(".", f"run/best/step-{best}"))
     assert not same_weights(exported(".", "run"), exported(".", "run/checkpoint/step-150"))
-    child = rhea(*AUTO, "training.steps=1", "checkpoint.initial_load_path=run", "job.dump_folder=child")
-    assert f"started from run/best/step-{best}" in child.stderr
-    assert warnings_of(child, "in other passages")
+    child = [*AUTO, "training.steps=1", "checkpoint.initial_load_path=run"]
+    require_error(rhea(*child, "job.dump_folder=cut", check=False), "in other passages")
+    assert f"started from run/best/step-{best}" in rhea(*child, "validation.path=other.txt", "job.dump_folder=child").stderr
     write_text("third.txt", 60, seed=2)
     assert warnings_of(rhea("resume", "run", "training.steps=160", "validation.path=third.txt"), "chosen anew")
     assert tensors(f"run/best/step-{best}")

@@ -85,6 +85,23 @@ def test_no_token_is_repeated_or_lost_between_stages(ranks):
     assert {times[token] for token in set.union(*tokens.values())} == {1}
 
 
+@pytest.mark.scalable
+@pytest.mark.parametrize("seed", range(program.repeats(1, 20)))
+def test_a_random_history_of_stages_trains_each_token_once(seed):
+    draw, tokens = random.Random(seed), numbered_datasets()
+    train("run", *NUMBERED, *BATCH, "dataset.path=a.jsonl", "training.steps=2")
+    for steps in (4, 6, 8):
+        names = draw.sample("abc", draw.randint(2, 3))
+        paths = ",".join(f"{name}.jsonl" for name in names)
+        weights = ",".join(str(draw.randint(1, 4)) for _ in names)
+        length = f"training.seq_len={draw.randint(5, 16)}"
+        resume("run", f"dataset.path={paths}", f"dataset.weights={weights}", length, f"training.steps={steps}")
+    for name in "abc":
+        resume("run", f"dataset.path={name}.jsonl", "dataset.weights=[]", "training.steps=999")
+    times = times_trained("run")
+    assert {times[token] for token in set.union(*tokens.values())} == {1}
+
+
 def test_a_new_run_goes_on_in_the_data_of_its_weights():
     tokens = numbered_datasets()
     train("first", *NUMBERED, "dataset.path=a.jsonl")
@@ -130,6 +147,7 @@ def test_a_dataset_keeps_its_held_out_documents():
 
 def test_a_rollback_can_be_repeated_and_stays_in_its_stage():
     pretrain("run", "training.steps=6", "checkpoint.interval=2", "checkpoint.keep_latest_k=0", "lr_scheduler.total_steps=8")
+    require_error(resume("run", "dataset.skip_steps=3", "training.steps=8", check=False), "Go back with checkpoint.load_step")
     resume("run", "checkpoint.load_step=2", "dataset.skip_steps=3")
     assert resume("run", "checkpoint.load_step=2", "dataset.skip_steps=3,4").stderr.count("skip_steps lists this step") == 2
     assert "after step 6" in resume("run", "training.seq_len=48", "training.steps=8").stderr
@@ -153,6 +171,22 @@ def test_a_resume_never_repeats_data_unasked():
     require_error(resume("run", "dataset.path=texts.jsonl,more.jsonl", "training.steps=8", check=False), "dataset.weights")
     require_error(pretrain("run", "training.seq_len=64", "training.steps=8", check=False), "rhea resume")
     require_error(pretrain("run", "dataset.path=more.jsonl", "training.steps=8", check=False), "changed")
+
+
+def test_a_new_run_never_repeats_data_unasked():
+    write("more.jsonl", ["other words entirely"] * 50)
+    pretrain("begun", "training.steps=2")
+    pretrain("through", "dataset.epochs=1", "training.steps=999")
+    both = "dataset.path=texts.jsonl,more.jsonl"
+    require_error(pretrain("child", both, "checkpoint.initial_load_path=begun", check=False), "exclude_from_loading=data")
+    pretrain("child", both, "checkpoint.initial_load_path=begun", "checkpoint.exclude_from_loading=data")
+    assert "starts a new epoch" in pretrain("later", both, "checkpoint.initial_load_path=through").stderr
+
+
+def test_a_new_run_cuts_a_text_as_its_weights_knew_it():
+    pathlib.Path("book.txt").write_text("".join(f"line {number} of a book\n" for number in range(400)))
+    pretrain("run", "dataset.path=book.txt", "validation.enable=true", "validation.share=0.2", "training.steps=2")
+    assert "book.txt continues" in pretrain("child", "dataset.path=book.txt", "checkpoint.initial_load_path=run").stderr
 
 
 def transformers_loss(folder, texts):

@@ -92,6 +92,12 @@ void inherit_model(TrainConfig& config, const KeyTable& keys, const RunSpec& loa
   }
 }
 
+bool reads_a_path_of(const DatasetConfig& dataset, const DatasetConfig& saved) {
+  return std::ranges::any_of(dataset.path, [&saved](const std::string& path) {
+    return std::ranges::count(saved.path, std::filesystem::absolute(path).lexically_normal().string()) > 0;
+  });
+}
+
 // Outputs alone leave the inputs open.
 bool gives_columns(const KeyTable& keys) {
   return keys.is_given("dataset.text_key") || std::ranges::any_of(keys.keys(), [&keys](const Key& key) {
@@ -133,6 +139,8 @@ void adopt_loaded_run(TrainConfig& config, KeyTable& keys, const LoadedRun& load
       if (std::ranges::count(config.checkpoint.exclude_from_loading, "data") > 0) {
         std::erase_if(spec.hub_commits, [](const auto& entry) { return entry.first.starts_with("hf://datasets/"); });
       }
+    } else if (reads_a_path_of(config.dataset, saved)) {
+      spec.passage_bytes = loaded.spec->data.passage_bytes;  // other cuts would make it another dataset
     }
     spec.knows_trained_examples = loaded.spec->data.knows_trained_examples;
     add_earlier_table(spec.earlier, loaded.spec->data.table.value_or(TableSpec()), as_trained(saved, loaded.spec->data));

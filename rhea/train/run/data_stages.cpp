@@ -6,15 +6,16 @@
 #include "rhea/config/spec/run_spec.h"
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
-#include "rhea/core/process/outcome.h"
 #include "rhea/data/loader/data_loader.h"
 #include "rhea/data/loader/token_hash.h"
+#include "rhea/train/run/protect_inputs.h"
 #include "rhea/train/run/run_changes.h"
 #include "rhea/train/run_folder.h"
 
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <ranges>
 
 namespace rhea {
 namespace {
@@ -34,9 +35,11 @@ bool has_same_rows(const DataPosition& saved, const DataLoader& loader) {
          (!saved.revisions.contains(kTokenSamples) || saved.revisions.at(kTokenSamples) == now.revisions.at(kTokenSamples));
 }
 
-bool is_inside_path(const std::string& inner, const std::string& outer) {
-  const std::string folder = std::filesystem::absolute(outer).append("").lexically_normal();
-  return std::filesystem::absolute(inner).append("").lexically_normal().string().starts_with(folder);
+// After that, a new epoch repeats nothing before its time.
+bool has_read_everything(const DataPosition& position) {
+  const auto is_through = [](const RowPlace& place) { return place.epoch > 0; };
+  const auto resting = position.stage.datasets | std::views::drop(position.corpora.size());
+  return std::ranges::all_of(position.corpora, is_through) && std::ranges::all_of(resting, is_through, &StagedDataset::place);
 }
 
 // Tells whether the saved run has read one of these paths in any stage, also as a part of a folder.
@@ -44,10 +47,11 @@ bool shares_a_path(const std::vector<std::string>& paths, const RunSpec& saved) 
   DatasetConfig last;
   read_saved_config(last, saved);
   return std::ranges::any_of(paths, [&](const std::string& path) {
-    const auto overlaps = [&path](const std::string& other) {
-      return is_inside_path(path, other) || is_inside_path(other, path);
+    const std::string absolute = std::filesystem::absolute(path).lexically_normal();
+    const auto overlaps = [&](const std::string& other) {
+      return other == path || other == absolute || lies_within(path, other) || lies_within(other, path);
     };
-    const auto had_it = [absolute = std::filesystem::absolute(path).lexically_normal().string()](const RecordedChange& change) {
+    const auto had_it = [&absolute](const RecordedChange& change) {
       return change.name == "dataset.path" && change.old_value.find('"' + absolute + '"') != std::string::npos;
     };
     return std::ranges::any_of(last.path, overlaps) || std::ranges::any_of(saved.changes, had_it);
@@ -55,7 +59,7 @@ bool shares_a_path(const std::vector<std::string>& paths, const RunSpec& saved) 
 }
 
 void report_fates(const std::vector<DatasetFate>& fates, const DataLoader& loader, const StartingPoint& start,
-                  const TrainConfig& config) {
+                  const TrainConfig& config, bool may_start_again) {
   const auto saved = saved_run(config.job, start.checkpoints.front() / kConfigName);
   for (std::size_t i = 0; i < fates.size(); ++i) {
     const std::vector<std::string> paths = fates.size() > 1 ? std::vector{config.dataset.path[i]} : config.dataset.path;
@@ -73,10 +77,10 @@ void report_fates(const std::vector<DatasetFate>& fates, const DataLoader& loade
             ? "it was read with other files or tokens before (dataset.weights makes each path a dataset of its own)"
             : "its packing, framing or held-out share differs now, or its documents stay whole (as for a model that "
               "crosses documents) and training.seq_len has changed";
-    if (start.resumes) {
+    if (!may_start_again) {
       fail("{} cannot continue where it was: {}. To start it again, add checkpoint.exclude_from_loading=data", name, cause);
     }
-    warn_about("data", "{} starts a new epoch in another order, because {}", name, cause);
+    log_info("{} starts a new epoch in another order, because {}", name, cause);
   }
 }
 
@@ -95,7 +99,7 @@ bool begin_data_stage(DataLoader& loader, const DataPosition& saved, const Start
   }
   const std::vector<DatasetFate> fates = loader.begin_stage(saved, {.is_new_run = start.model_only, .restarts = restarts});
   if (!restarts) {
-    report_fates(fates, loader, start, config);
+    report_fates(fates, loader, start, config, /*may_start_again=*/!start.resumes && has_read_everything(saved));
   }
   return true;
 }

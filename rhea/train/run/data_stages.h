@@ -12,7 +12,7 @@ struct TrainConfig;
 bool is_pretraining(const TrainConfig& config);
 
 // Begins a stage after the `saved` position of the start's checkpoint, and returns true. Returns false, without moving the
-// loader, if the run must seek that position as it is. Throws Error if a resume would repeat data that it was not asked to
+// loader, if the run must seek that position as it is. Throws Error if the run would repeat data that it was not asked to
 // repeat.
 bool begin_data_stage(DataLoader& loader, const DataPosition& saved, const StartingPoint& start, const TrainConfig& config);
 

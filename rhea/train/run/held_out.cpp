@@ -88,7 +88,7 @@ TrainedExamples trained_in(const fs::path& checkpoint, const RunData& run, bool 
 }
 
 // Text that was cut in other places gives other documents, which no record recognizes.
-void warn_of_other_passages(const fs::path& checkpoint, const TrainConfig& config) {
+void reject_other_passages(const fs::path& checkpoint, const TrainConfig& config) {
   const auto saved = checkpoint.empty() ? nullptr : find_saved_run(config.job, checkpoint);
   if (saved == nullptr || !holds_out_examples(config.validation) ||
       saved->data.passage_bytes == spec_of(config.dataset).passage_bytes) {
@@ -97,19 +97,20 @@ void warn_of_other_passages(const fs::path& checkpoint, const TrainConfig& confi
   DatasetConfig before;
   read_saved_config(before, *saved);
   if (dataset_name(before) == dataset_name(config.dataset)) {
-    log_warning(
-        "the model was trained on this text in other passages, so its held-out scores are too optimistic. Set validation.path");
+    fail_usage(
+        "the model was trained on this text in other passages, so no part of it can be held out. Set validation.path, or "
+        "validation.enable=false");
   }
 }
 
 TrainedExamples trained_earlier(const RunData& run, const StartingPoint& start) {
   if (!start.checkpoints.empty()) {
-    warn_of_other_passages(start.checkpoints.front(), run.config);
+    reject_other_passages(start.checkpoints.front(), run.config);
     const bool continues_data = !start.model_only && std::ranges::count(start.exclude, "data") == 0;
     return trained_in(start.checkpoints.front(), run, continues_data);
   }
   const fs::path checkpoint = checkpoint_behind(run.config.base_model(), *saved_runs_of(run.config.job));
-  warn_of_other_passages(checkpoint, run.config);
+  reject_other_passages(checkpoint, run.config);
   return checkpoint.empty() ? TrainedExamples() : trained_in(checkpoint, run, /*has_same_data=*/false);
 }
 

@@ -223,6 +223,15 @@ void reject_earlier_stage(const TrainConfig& config, const ChangedSettings& sinc
   }
 }
 
+void reject_skips_of_trained_steps(const TrainConfig& now, const TrainConfig& saved, std::int64_t last_step) {
+  for (const double step : now.dataset.skip_steps) {
+    if (step <= static_cast<double>(last_step) && std::ranges::count(saved.dataset.skip_steps, step) == 0) {
+      fail_usage("dataset.skip_steps adds step {}, but the run continues after step {}. Go back with checkpoint.load_step", step,
+                 last_step);
+    }
+  }
+}
+
 }  // namespace
 
 StartingPoint RunFolder::find_own_start(const std::vector<std::int64_t>& steps) const {
@@ -261,6 +270,7 @@ StartingPoint RunFolder::find_own_start(const std::vector<std::int64_t>& steps) 
         "switch with checkpoint.exclude_from_loading=optimizer",
         folder_.string(), saved->optimizer.name, config_.optimizer.name);
   }
+  reject_skips_of_trained_steps(config_, *saved, index_of(start.checkpoints.front())->step);
   start.changes = changes_at(start.checkpoints.front());
   require_same_source(start.changes, config_);
   if (goes_back && is_pretraining(config_)) {
