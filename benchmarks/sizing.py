@@ -1,4 +1,4 @@
-"""Rewrites the tables of docs/sizing.md. Memory is the plan of `rhea validate`, and time comes from benchmarks/README.md.
+"""Rewrites the tables of docs/performance.md. Memory is the plan of `rhea validate`, and time comes from benchmarks/README.md.
 
 It trains and downloads nothing: a mock hub on loopback serves each model's shape.
 """
@@ -19,7 +19,7 @@ from measure import RHEA, ROOT, measure
 sys.path.insert(0, str(ROOT / "tests/parity"))
 from hub_server import Hub, Repository  # noqa: E402
 
-PAGE = ROOT / "docs/sizing.md"
+PAGE = ROOT / "docs/performance.md"
 METHODS = {
     "QLoRA": ["finetune/llama3.1_8b_lora", "model.quantize=q4_0"],
     "LoRA": ["finetune/llama3.1_8b_lora"],
@@ -91,11 +91,16 @@ def billions(count: float) -> str:
     return f"{count / 1e9:.{2 if count < 1e9 else 1}f}B"
 
 
-def memory_table(device: str) -> list[list[str]]:
+def planned_gib(model: str, method: str, device: str) -> str:
+    gib = number_in(validate(model, method, device), r"^memory .* ([\d.,]+) GiB at most")
+    return f"{gib:,.{1 if gib < 10 else 0}f}"
+
+
+def memory_table() -> list[list[str]]:
     rows = [["model", *METHODS]]
     for model in SHAPES:
-        planned = [number_in(validate(model, method, device), r"^memory .* ([\d.,]+) GiB at most") for method in METHODS]
-        rows.append([model, *(f"{gib:,.{1 if gib < 10 else 0}f}" for gib in planned)])
+        cells = [f"{planned_gib(model, method, 'cpu')} / {planned_gib(model, method, 'cuda')}" for method in METHODS]
+        rows.append([model, *cells])
     return rows
 
 
@@ -131,7 +136,7 @@ def markdown(rows: list[list[str]]) -> str:
 def main() -> None:
     argparse.ArgumentParser(description=__doc__).parse_args()
     with mock_hub():
-        tables = iter([memory_table("cpu"), memory_table("cuda"), time_table()])
+        tables = iter([memory_table(), time_table()])
     page = re.sub(r"^\| model .*\n(\|.*\n)+", lambda _: markdown(next(tables)), PAGE.read_text(encoding="utf-8"), flags=re.M)
     PAGE.write_text(page, encoding="utf-8")
 

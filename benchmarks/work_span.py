@@ -7,7 +7,7 @@ The speedup over one thread is at most bound / inflation. Waiting for the slowes
 itself is free, and memory bandwidth, cache coherence and NUMA are ignored, so real speedups are lower. Barriers include the
 end of each region. lora and peft measure one step, after one to warm up.
 
-DATA is a JSONL file of prompt and completion, such as the Snips queries of docs/performance.md.
+DATA is a JSONL file of prompt and completion, such as the Snips queries of benchmarks/README.md.
 """
 
 import argparse

@@ -77,7 +77,7 @@ void require_folder_renames(const fs::path& folder) {
     fs::remove_all(probe, ignored);
     fail(
         "{}: cannot rename a folder here ({}), so the run could not save its weights. Choose another job.dump_folder; see "
-        "docs/storage.md",
+        "docs/checkpoint_format.md#storage",
         folder.string(), std::strerror(error.code()));
   }
   fs::remove_all(probe, ignored);

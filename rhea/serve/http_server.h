@@ -1,4 +1,4 @@
-// The HTTP side of `rhea serve`: listens on its own threads from construction to destruction. docs/server_api.md has the API.
+// The HTTP side of `rhea serve`: listens on its own threads from construction to destruction. docs/serving.md has the API.
 #pragma once
 
 #include "rhea/config/serve_config.h"

@@ -141,7 +141,7 @@ std::string warning_of_field(const JsonView& field, const DatasetConfig& dataset
           picture_named_within(field, {.folder = folder, .listings = &listings, .takes_parts = !may_be_chance})) {
     return fmt::format(
         "the picture {:?}, which the model does not see. To show such pictures, {}", picture->name,
-        model_sees_pictures ? way_to_show(*picture, dataset, is_input) : "fine-tune a vision model (docs/pictures.md)");
+        model_sees_pictures ? way_to_show(*picture, dataset, is_input) : "fine-tune a vision model (docs/finetuning.md)");
   }
   const std::vector<std::string> names = lacks_pictures ? picture_references(field, rules) : std::vector<std::string>();
   return names.empty() ? "" : failure_of([&] { store_picture(names.front(), folder); }).value_or("");

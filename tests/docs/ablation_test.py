@@ -1,4 +1,4 @@
-"""The first section of docs/library.md at its full size. commands_test.py runs it in small."""
+"""The first section of docs/library.md at its full size."""
 
 import os
 import re
@@ -19,7 +19,7 @@ def test_the_changed_block_leads_and_chats(tmp_path):
     for language, info, body in FENCE.findall(section):
         if "file=" in info:
             (tmp_path / info.partition("file=")[2]).write_text(body)
-        for command in commands_of(body) if language == "bash" else []:
+        for command in commands_of(body) if language in ("bash", "sh") else []:
             outputs[command] = subprocess.check_output(command, shell=True, cwd=tmp_path, env=environment, text=True)
             edit_copy(command, section, tmp_path)
     report, reply = (next(text for command, text in outputs.items() if word in command) for word in ("rhea report", "rhea chat"))

@@ -8,7 +8,7 @@ that order; where one begins with ERROR the command must be refused. Blocks with
 first. Blocks marked diff are applied to the recipe that the page copies with `rhea cp`, so its commands run the edited recipe.
 
 What takes long or needs the network is replaced by a stand-in that checks what can be checked (see STAND_INS and
-RHEA). What cannot be run at all is listed in EXCEPTIONS and MEASUREMENTS, with the reason.
+RHEA). What cannot be run at all is listed in EXCEPTIONS, with the reason.
 """
 import contextlib
 import gzip
@@ -36,7 +36,6 @@ EXCEPTIONS = {
     r"pip install": "needs the network",
     r"^ollama ": "another program, which is not installed",
     r"^packaging/build_wheel.sh": "a full build takes minutes",
-    r"^hf upload ": "needs an account on the hub",
     r"^rhea track ": "needs a tracker; tests/python/trackers_test.py runs them",
     r"outputs/second": "needs the tutorial's run; tests/e2e/next_round_test.py has these commands",
     r"^sbatch ": "needs Slurm; the long suite starts one and submits this script",
@@ -44,16 +43,11 @@ EXCEPTIONS = {
     r"--config eval/": "needs the published data set; tests/parity/lm_eval_test.py runs the tasks on local files",
     r"my_flow\.cpp": "needs Fashion-MNIST; tests/e2e/flow_test.py runs the recipe and the guide's edit",
     r"outputs/reader": "needs the reader's pictures; tests/e2e/pictures_test.py has these commands",
-    r"python benchmarks/": "a measurement, which takes up to hours",
 }
-
-# Pages whose sh blocks reproduce measurements, on published data sets that the reader supplies.
-MEASUREMENTS = {ROOT / "benchmarks/README.md"}
 
 # Fine-tunes that a page takes for granted.
 GIVEN_RUNS = {
     "docs/serving.md": ["outputs/tuned"],
-    "docs/export.md": ["outputs/tuned"],
     "docs/evaluation.md": ["outputs/tuned", "outputs/other"],
     "rhea/eval/README.md": ["outputs/tuned"],
     "tests/docs/other_commands.md": ["outputs/tuned"],
@@ -334,11 +328,11 @@ def edit_copy(command, text, folder):
         (folder / copied[2]).write_text(edited_recipe(text, copied[1]), encoding="utf-8")
 
 
-def commands_of_block(page, language, body):
+def commands_of_block(language, body):
     """(command, lines it prints) of the blocks that are run."""
     if language == "console":
         return console_commands(body)
-    if language == "bash" or (language == "sh" and program.LONG and page not in MEASUREMENTS):
+    if language == "bash" or (language == "sh" and program.LONG):
         return [(command, []) for command in commands_of(body)]
     if language == "python" and DOCUMENTED_URL in body:
         return [(shlex.join([sys.executable, "-c", body]), [])]
@@ -392,7 +386,7 @@ def check_commands(page, cache):
                 (folder / file[1]).parent.mkdir(parents=True, exist_ok=True)
                 (folder / file[1]).write_text(body, encoding="utf-8")
         for language, _, body in blocks:
-            for command, expected in commands_of_block(page, language, body):
+            for command, expected in commands_of_block(language, body):
                 if not is_exception(command):
                     count += 1
                     found = terminal.check(command, expected)
@@ -471,7 +465,7 @@ def check_generated_page(documentation):
 
 def has_commands(page):
     blocks = FENCE.finditer(page.read_text(encoding="utf-8"))
-    return any(block[1] == "diff" or commands_of_block(page, block[1], block[3]) for block in blocks)
+    return any(block[1] == "diff" or commands_of_block(block[1], block[3]) for block in blocks)
 
 
 @pytest.fixture(scope="module")

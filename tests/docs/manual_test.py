@@ -1,14 +1,16 @@
-"""The README shows the real loop, and the pages that messages and comments name exist."""
+"""The README shows the real loop, the manual stays short, and the pages that messages and comments name exist."""
 
 import re
 import subprocess
 import textwrap
 
+import pytest
 from commands_test import FENCE, anchors_of
 from program import ROOT
 
 README = (ROOT / "README.md").read_text(encoding="utf-8")
 PAGE_NAME = r"\b((tests/)?docs|rhea|benchmarks|packaging|examples)/[A-Za-z_/]+\.md(#[a-z0-9-]+)?"
+WORD_LIMITS = {"docs/*.md": 22_000, "docs/limits.md": 2_000, "benchmarks/README.md": 3_500}
 
 
 def test_the_readme_shows_the_whole_loop_of_the_recipe():
@@ -19,6 +21,12 @@ def test_the_readme_shows_the_whole_loop_of_the_recipe():
 
 def test_the_readme_links_every_page():
     assert [page.name for page in ROOT.glob("docs/*.md") if f"(docs/{page.name})" not in README] == []
+
+
+@pytest.mark.parametrize(("pattern", "limit"), WORD_LIMITS.items())
+def test_the_manual_stays_short(pattern, limit):
+    pages = [page for page in ROOT.glob(pattern) if page.name != "config.md"]
+    assert 0 < sum(len(page.read_text(encoding="utf-8").split()) for page in pages) <= limit
 
 
 def test_pages_that_sources_name_exist():

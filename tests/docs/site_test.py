@@ -14,8 +14,8 @@ from browser import open_page, screenshot
 from playwright.sync_api import expect
 from program import ROOT
 
-PHONE_PAGES = ["index", "docs/concepts", "docs/sizing", "docs/config", "docs/limits", "benchmarks/README", "reference/python"]
-PHONE_PAGES += ["reference/cpp/train", "files/cmake/public_headers.txt"]
+PHONE_PAGES = ["index", "docs/getting_started", "docs/performance", "docs/config", "docs/limits", "benchmarks/README"]
+PHONE_PAGES += ["reference/python", "reference/cpp/train", "files/cmake/public_headers.txt"]
 
 
 def build(folder):

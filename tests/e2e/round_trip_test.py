@@ -111,7 +111,7 @@ def test_reasoning_and_the_tools_of_a_fine_tune():
 
 
 def test_an_apostrophe_before_a_formula_is_taken_for_its_guard():
-    """docs/limits.md states this."""
+    """rhea/data/README.md states this."""
     data = write_rows("drafts.jsonl", [{"prompt": "Q?", "response": "'=1", "prediction_note": None}])
     assert "\u203a=1" in trained_tokens("./base", data)[0]
 

@@ -1,4 +1,4 @@
-"""Trained weights survive failed saves, unreadable files and damage. docs/storage.md makes these promises."""
+"""Trained weights survive failed saves, unreadable files and damage. docs/checkpoint_format.md makes these promises."""
 
 import errno
 import json

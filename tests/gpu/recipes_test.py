@@ -79,4 +79,4 @@ def test_a_disabled_kernel_does_not_run(sides, tmp_path):
 def test_an_unknown_kernel_is_rejected_with_the_known_ones(sides):
     with pytest.raises(CaseError, match=f'RHEA_DISABLE_KERNELS has "flash"; expected some of {",".join(KERNELS)}\n'):
         cases.generate(sides[1](RHEA_DISABLE_KERNELS="flash"))
-    assert all(f"`{kernel}`" in (ROOT / "docs/limits.md").read_text() for kernel in KERNELS)
+    assert all(f"`{kernel}`" in (ROOT / "docs/installation.md").read_text() for kernel in KERNELS)

@@ -36,7 +36,7 @@ void check_is_text(std::string_view beginning, const std::string& path) {
   constexpr std::size_t kLooked = 8000;
   if (const std::size_t zero = beginning.substr(0, kLooked).find('\0'); zero != std::string_view::npos) {
     if (is_media_file(path)) {
-      fail_usage("{}: not text. To fine-tune on pictures, list them in a table with their responses (docs/pictures.md)", path);
+      fail_usage("{}: not text. To fine-tune on pictures, list them in a table with their responses (docs/finetuning.md)", path);
     }
     const std::string suffix = std::filesystem::path(path).extension().string();
     fail_usage(

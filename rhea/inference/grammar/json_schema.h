@@ -1,4 +1,4 @@
-// The part of JSON Schema that constrained decoding enforces. docs/server_api.md lists it.
+// The part of JSON Schema that constrained decoding enforces. docs/serving.md lists it.
 #pragma once
 
 #include <nlohmann/json_fwd.hpp>

@@ -1,4 +1,4 @@
-// RHEA_DISABLE_KERNELS=NAME,NAME turns off GPU kernels that have a slower replacement. docs/limits.md lists the names.
+// RHEA_DISABLE_KERNELS=NAME,NAME turns off GPU kernels that have a slower replacement. docs/installation.md lists the names.
 #pragma once
 
 #include <string_view>

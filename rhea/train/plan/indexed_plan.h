@@ -12,7 +12,7 @@
 //   run.context().objective = objective;  // of validation
 //
 // The loss is a sum over a microbatch's examples, and is divided by their number in the step. A microbatch may have none, and the
-// objective then runs all the same, for the sake of its collectives. docs/layouts.md has the contract.
+// objective then runs all the same, for the sake of its collectives. docs/library.md has the contract.
 //
 // With validation, best/ keeps the weights with the lowest validation loss, and end_run() loads them into the model. Repeating
 // the command of a finished run trains nothing, but reaches the code after end_run() again.
