@@ -27,19 +27,22 @@
 namespace rhea {
 namespace {
 
+// A run's config.toml also has the keep_best that was a default.
+bool asks_for_best(const FinetuneConfig& config) {
+  const auto origin = config.job.origins.find("eval.keep_best");
+  return config.eval.keep_best && (origin == config.job.origins.end() || origin->second >= ValueOrigin::kFile);
+}
+
 bool can_evaluate(const FinetuneConfig& config, const FinetuneParts& parts) {
-  if (!config.eval.enable) {
-    return false;
+  if (!config.eval.enable || parts.validation != nullptr) {
+    return config.eval.enable;
   }
-  if (parts.validation == nullptr) {
-    if (config.unsharded_models().generates && !config.eval.keep_best && config.eval.patience > 0) {
-      log_warning("no prompt is held out, so the run cannot stop when its reward stalls (eval.patience)");
-    } else if (config.eval.freq > 0 && (config.eval.keep_best || config.eval.patience > 0)) {
-      fail_usage("eval.keep_best and eval.patience need examples that the model was not trained on. Set validation.path");
-    }
-    return false;
+  if (config.unsharded_models().generates && !config.eval.keep_best && config.eval.patience > 0) {
+    log_warning("no prompt is held out, so the run cannot stop when its reward stalls (eval.patience)");
+  } else if (config.eval.freq > 0 && (asks_for_best(config) || config.eval.patience > 0)) {
+    fail_usage("eval.keep_best and eval.patience need examples that the model was not trained on. Set validation.path");
   }
-  return true;
+  return false;
 }
 
 // Validation by the recipe's metric takes the examples of the evaluation, unless validation.steps sets their number.

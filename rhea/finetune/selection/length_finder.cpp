@@ -10,6 +10,7 @@
 
 #include "rhea/config/finetune_config.h"
 #include "rhea/core/clock.h"
+#include "rhea/core/error.h"
 #include "rhea/core/log_details.h"
 #include "rhea/core/printable.h"
 #include "rhea/data/loader/data_loader.h"
@@ -115,11 +116,17 @@ LengthFinder::LengthFinder(HeldOutScorer& scorer) : scorer_(&scorer), training_(
 void LengthFinder::plan_epoch_checks() {
   constexpr std::int64_t kMostChecks = 8;
   const EvaluatorConfig& config = scorer_->config();
+  if (!config.keep_best || config.freq > 0) {
+    return;
+  }
   const std::int64_t epochs = epochs_of_fixed_run(*training_, parts_.state);
-  if (config.keep_best && config.freq == 0 && epochs > 1 && scorer_->task() &&
-      scorer_->num_documents() >= kFewestDecidingExamples) {
+  const ValueOrigins& origins = training_->job.origins;
+  if (epochs > 1 && scorer_->task() && scorer_->num_documents() >= kFewestDecidingExamples) {
     const std::int64_t checks = std::min(epochs, kMostChecks);
     check_interval_ = 1 + ((last_fixed_step(*training_, parts_.state) - 1) / checks);
+  } else if (origins.contains("eval.keep_best") && origins.at("eval.keep_best") == ValueOrigin::kCommandLine) {
+    fail_usage("eval.keep_best would have no effect: it needs eval.freq, or two epochs and {} held-out examples",
+               kFewestDecidingExamples);
   }
 }
 
