@@ -99,7 +99,7 @@ def test_gemini_may_give_its_finish_reason_as_an_enum(tmp_path):
 
 
 def test_a_cut_off_prediction_does_not_cost_the_own_answer(tmp_path):
-    rows = [["question", "answer", "guess", "prediction_note"], ["A?", "a", "So", "cut off"], ["B?", "b", "b", ""]]
+    rows = [["question", "answer", "guess", "prediction_note"], ["A?", "a", "So", "cut off: guess"], ["B?", "b", "b", ""]]
     path = write(tmp_path, "a.csv", as_csv(rows))
     inspect(tmp_path, 2, path)
     inspect(tmp_path, 1, path, "dataset.column_map=response=guess")

@@ -103,6 +103,12 @@ def test_a_cut_off_draft_is_named_after_its_note_has_moved(tmp_path):
     require_error(inspect(tmp_path, rows, check=False), "says that a draft was cut off")
 
 
+@pytest.mark.parametrize("note", ["cut off", "cut off: answer", "cut off: renamed"])
+def test_a_cut_off_draft_with_a_name_of_its_own_is_not_trained_on(tmp_path, note):
+    rows = [{"prompt": "Q?", "answer": "So", "checked": "y", "prediction_note": text} for text in ["", note]]
+    require_error(inspect(tmp_path, rows, check=False), "says that a draft was cut off")
+
+
 def test_a_moved_draft_does_not_lose_its_reasoning_without_a_word(tmp_path):
     rows = [{"prompt": "Q?", "response": "So", "checked": "y", "prediction_note": "", "prediction_reasoning": "MUSING"}]
     require_error(inspect(tmp_path, rows, check=False), "reasoning=prediction_reasoning")

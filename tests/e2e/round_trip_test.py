@@ -130,6 +130,13 @@ def test_a_cut_off_draft_is_named_after_its_columns_have_changed(header):
     assert done.returncode == 2 and "says that a draft was cut off" in done.stderr
 
 
+def test_a_note_names_the_column_that_was_cut_off():
+    data = write_rows("own.jsonl", [{"prompt": "Q?", "answer": "Mine."}])
+    rhea("predict", "./base", data, "predict.column=guess", "predict.max_new_tokens=1", "--output", "guessed.jsonl")
+    assert json.loads(Path("guessed.jsonl").read_text())["prediction_note"] == "cut off: guess"
+    assert trained_tokens("./base", "guessed.jsonl") == trained_tokens("./base", data)
+
+
 @pytest.mark.parametrize("cells", [["[0]", "[1]"], ["{}", "Some text"]])
 def test_strings_are_json_only_if_all_are_objects(cells):
     data = write_rows("rows.jsonl", [{"q": f"{i}?", "a": cells[i % 2], "b": "x"} for i in range(6)])

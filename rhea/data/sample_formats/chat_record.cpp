@@ -631,11 +631,8 @@ ChatRecord ChatRecordReader::read_unchecked(const JsonView& record) const {
   if (!chat.defect.empty()) {
     return chat;
   }
-  if (reads_answers && !schema.response.empty() && record.has(schema.response) &&
-      (!columns_.entries().empty() || record.names().back() == schema.response)) {
-    reject_unplaced_draft(record, std::string(schema.response));
-  }
   if (reads_answers) {
+    reject_unplaced_draft(record, std::string(schema.response));
     if (std::string defect = enclosing_reply_defect(record, schema.response); !defect.empty()) {
       return {.defect = std::move(defect)};
     }

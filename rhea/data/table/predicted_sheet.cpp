@@ -12,6 +12,8 @@
 namespace rhea {
 namespace {
 
+constexpr std::string_view kCutOffIn = "cut off: ";
+
 bool is_predicted_row(const JsonView& record) {
   return record.is_object() && record.find("prediction_note").has_value();
 }
@@ -34,9 +36,17 @@ std::string_view note_of_column(const JsonView& record, std::string_view column)
   return {};
 }
 
+// Tells whether a note says that a draft was cut off, but names none of the record's columns.
+bool is_unnamed_cut(const JsonView& record, std::string_view note) {
+  return note == "cut off" || (note.starts_with(kCutOffIn) && !record.find(note.substr(kCutOffIn.size())));
+}
+
 bool is_cut_off_column(const JsonView& record, const std::string& column) {
   const std::string_view note = is_predicted_row(record) ? note_of_column(record, column) : "";
-  return note.empty() ? is_cut_off_prediction(record) && is_named_as_draft(column) : table_cell(record, note) == "cut off";
+  if (note.empty()) {
+    return is_cut_off_prediction(record) && is_named_as_draft(column);
+  }
+  return table_cell(record, note) == cut_off_note(column) || is_unnamed_cut(record, table_cell(record, note));
 }
 
 }  // namespace
@@ -57,7 +67,11 @@ bool has_predicted_response(const JsonView& record) {
 }
 
 bool is_cut_off_prediction(const JsonView& record) {
-  return is_predicted_row(record) && table_cell(record, "prediction_note") == "cut off";
+  return is_predicted_row(record) && is_unnamed_cut(record, table_cell(record, "prediction_note"));
+}
+
+std::string cut_off_note(std::string_view column) {
+  return is_named_as_draft(column) ? "cut off" : fmt::format("{}{}", kCutOffIn, column);
 }
 
 bool is_predicted_text(const JsonView& record, std::string_view text) {
@@ -114,11 +128,12 @@ std::vector<std::string> labelled_cells(const JsonView& record, std::span<const 
 
 void reject_unplaced_draft(const JsonView& record, const std::string& column) {
   for (const auto& [note, value] : record.fields()) {
-    const bool is_cut_off = value.is_string() && value.string() == "cut off" && canonical_field_name(note) == "prediction_note";
-    if (!is_cut_off || table_cell(record, column).empty() || is_cut_off_column(record, column)) {
+    if (!value.is_string() || !canonical_field_name(note).ends_with("prediction_note")) {
       continue;
     }
-    if (note != "prediction_note" || std::ranges::none_of(record.names(), is_named_as_draft)) {
+    const bool is_placed = note.ends_with("prediction_note") && std::ranges::any_of(record.names(), is_named_as_draft);
+    const bool may_be_meant = is_unnamed_cut(record, value.string()) ? !is_placed : value.string() == cut_off_note(column);
+    if (may_be_meant && !table_cell(record, column).empty() && !is_cut_off_column(record, column)) {
       fail_usage("{0}: {1:?} says that a draft was cut off. If that is {2:?}, delete the row. Otherwise remove the column {1:?}",
                  record.file(), note, column);
     }

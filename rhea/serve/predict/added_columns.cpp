@@ -37,9 +37,6 @@ std::string prediction_note(const Prediction& prediction, const std::string& abo
   if (!prediction.problem.empty()) {
     return "no response: " + prediction.problem;
   }
-  if (prediction.is_cut_off) {
-    return "cut off";
-  }
   if (about_outputs.empty() && confidence != nullptr && !confidence->forced.empty()) {
     return fmt::format("forced by a constraint: {}", fmt::join(confidence->forced, ", "));
   }
@@ -155,7 +152,11 @@ std::vector<std::optional<std::string>> AddedColumns::cells(const ScoredPredicti
   if (about_outputs.empty() && !has_reasoning_ && !scored.reasoning_.empty()) {
     about_outputs = "its reasoning is left out";
   }
-  append(prediction_note(prediction, about_outputs, confidence));
+  if (prediction.is_cut_off && prediction.problem.empty()) {
+    append(cut_off_note(has_response_ ? names_.front() : "response"));
+  } else {
+    append(prediction_note(prediction, about_outputs, confidence));
+  }
   if (has_reasoning_) {
     append(scored.reasoning_);
   }
