@@ -42,15 +42,15 @@ std::vector<std::string> scorer_of(const Run& run) {
       {"reward_accuracy", {"model.path"}}};
   std::vector<std::string> values;
   const Evaluation& evaluation = *run.evaluation;
-  if (evaluation.primary == "win_rate") {
-    return {evaluation.judge};
+  if (!evaluation.scorer.empty()) {
+    return {evaluation.scorer};
   }
   if (run.settings.empty() && (evaluation.primary == "reward_accuracy" || evaluation.primary == "reward_margin")) {
     return {evaluation.models.front().name};
   }
   if (const auto found = keys.find(evaluation.primary); found != keys.end()) {
     if (run.settings.empty()) {
-      return {run.name};  // rhea eval records neither its reward nor its teacher, so no other is known to have the same
+      return {run.name};  // an earlier release recorded neither the reward nor the teacher
     }
     for (const std::string& key : found->second) {
       values.push_back(run.settings.contains(key) ? run.settings.at(key) : "");

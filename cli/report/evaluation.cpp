@@ -264,10 +264,12 @@ Evaluation read_results(const JsonView& results) {
     evaluation.general = read_general_questions(results["general_questions"]);
   }
   evaluation.is_prose = results.boolean("is_prose", evaluation.primary == "token_f1");
-  if (results.has("judge")) {
+  if (results.has("judge") && evaluation.primary == "win_rate") {
     const JsonView judge = results["judge"];
-    evaluation.judge =
+    evaluation.scorer =
         fmt::format("{}\n{}\n{}", judge.string("model", ""), judge.string("criterion", ""), judge.string("opponent", ""));
+  } else if (results.has("scorers")) {
+    evaluation.scorer = results["scorers"].string(evaluation.primary, "");
   }
   evaluation.has_rivals = results.has("best");
   if (evaluation.models.empty()) {

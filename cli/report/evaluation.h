@@ -138,7 +138,7 @@ struct Evaluation {
   std::optional<GeneralQuestions> general;
   std::vector<std::string> advice;
   bool is_table = false;
-  std::string judge;           // with its criterion and the opponent; empty: none
+  std::string scorer;          // the judge, reward or teacher of the primary score; empty: none is recorded
   std::string declared_kinds;  // of the columns that need not match literally
   bool is_prose = false;       // a response that differs from its reference is not wrong
   bool has_rivals = false;     // the models are alternatives, and not a base with its fine-tune

@@ -331,5 +331,8 @@ def evaluate(
                 changes.require_episode_callbacks(run, callbacks)
                 if callbacks is not None:
                     changes.warn_of_other_reward(run, callbacks)
-        rhea("run", "eval", *overrides(with_table(keys)), callbacks=callbacks)
+        with changes.reward_command(output, callbacks) as command:
+            rhea("run", "eval", *overrides(with_table(keys)), callbacks=callbacks)
+    if command is not None:
+        changes.record_reward(output / "results.json", command)
     return Run(output)

@@ -1,5 +1,6 @@
 """Turns what has changed since the last call on a run into settings, which the native programs compare with the saved ones."""
 import contextlib
+import json
 import tempfile
 import warnings
 from collections.abc import Iterable, Iterator
@@ -71,6 +72,14 @@ def reward_command(run: Path, callbacks: Callbacks | None) -> Iterator[str | Non
             yield f"{COMMAND} # Python function {original}"
         finally:
             FINGERPRINT_BEFORE_CALLS[fingerprint(functions)] = original
+
+
+def record_reward(path: Path, command: str) -> None:
+    """Adds the functions to the fingerprint of an evaluation's reward, whose program is the same for all functions."""
+    results = json.loads(path.read_text(encoding="utf-8"))
+    if "reward" in results["scorers"]:
+        results["scorers"]["reward"] += f" {command.split()[-1]}"
+        path.write_text(json.dumps(results, indent=2) + "\n", encoding="utf-8")
 
 
 def given_keys(run: Path) -> set[str]:

@@ -39,6 +39,7 @@
 #include "rhea/parallel/lockstep.h"
 #include "rhea/pretrained/inference_defaults.h"
 #include "rhea/pretrained/integer_inference.h"
+#include "rhea/pretrained/provenance.h"
 #include "rhea/pretrained/unbiased_weights.h"
 #include "rhea/train/mixed_precision.h"
 #include "rhea/train/run/held_out.h"
@@ -222,6 +223,7 @@ class LoadingHost : public ModelHost {
     for (const ComparedModel& model : models) {
       scored.push_back({.name = model.name, .outcomes = score_one(scored.size(), details)});
     }
+    add_scorers(details);
     teacher_.reset();
     if (std::ranges::any_of(scored, [](const ModelResults& model) { return model.outcomes.empty(); })) {
       return {};
@@ -285,6 +287,7 @@ class LoadingHost : public ModelHost {
     const at::ScalarType dtype = inference_dtype(dtype_name_, candidates_.front().source, world_->device());
     const auto load = [&] {
       teacher_ = load_eval_teacher(config, candidates_, dtype, sharded_.is_used() ? at::kCPU : world_->device());
+      teacher_name_ = config.eval.teacher;
       if (teacher_ && sharded_.is_used()) {
         sharded_.shard(*teacher_);
       }
@@ -296,6 +299,15 @@ class LoadingHost : public ModelHost {
         config.eval.teacher = teacher_of_run(models_.back().comparison.teacher, models_.back().model.description);
         load();
       });
+    }
+  }
+
+  void add_scorers(ResultDetails& details) const {
+    if (reward_) {
+      details.scorers["reward"] = reward_fingerprint(*reward_);
+    }
+    if (teacher_ && world_->rank() == 0) {
+      details.scorers["kl"] = weights_fingerprint(open_pretrained(teacher_name_), /*with_adapter=*/true);
     }
   }
 
@@ -380,6 +392,7 @@ class LoadingHost : public ModelHost {
   std::string dtype_name_;
   ShardedModels sharded_;
   std::unique_ptr<Model> teacher_;
+  std::string teacher_name_;
   std::optional<std::string> teacher_failure_;
   std::string precision_;  // of the model that was loaded last
   std::optional<Reward> reward_;

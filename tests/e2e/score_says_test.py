@@ -34,6 +34,11 @@ def evaluate(*arguments):
     return read_json("scores/results.json")
 
 
+def is_compared(first, second):
+    rhea("report", first, second, "--output", f"{second}.html")
+    return "Between runs" in Path(f"{second}.html").read_text()
+
+
 def objections(results, level):
     return [finding["text"] for finding in results["summary"]["findings"] if finding["level"] == level]
 
@@ -94,16 +99,24 @@ def test_each_column_of_free_text_must_beat_the_baselines():
 
 def test_a_report_compares_only_runs_with_the_same_reward():
     data = write("test.jsonl", range(12), lambda i: f"reply {i}")
-    Path("reward.sh").write_text("while read -r line; do echo 1; done")
-    with hosted_mock() as mock:
-        mock.answer = lambda _: "reply"
-        evaluate(mock.address, f"dataset.path={data}", "eval.reward_command=sh reward.sh")
-    for run, regex in {"one": "a", "same": "a", "other": "b"}.items():
-        shutil.copytree("scores", f"{run}/eval")
+    for folder, reward in {"one": 1, "same": 1, "other": 2}.items():
+        Path("reward.sh").write_text(f"while read -r line; do echo {reward}; done")
+        rhea("eval", "./base", data, "eval.reward_command=sh reward.sh", "eval.max_new_tokens=1", f"eval.output={folder}")
+    assert is_compared("one", "same") and not is_compared("one", "other")
+    for run, regex in {"first": "a", "alike": "a", "unlike": "b"}.items():
+        shutil.copytree("one", f"{run}/eval")
+        Path(run, "eval/results.json").write_text(json.dumps(read_json("one/results.json") | {"scorers": {}}))  # as a run's own
         Path(run, "config.toml").write_text(f'[grpo]\nregex = "{regex}"\n')
-    for run in ("same", "other"):
-        rhea("report", "one", run, "--output", f"{run}.html")
-        assert ("Between runs" in Path(f"{run}.html").read_text()) == (run == "same")
+    assert is_compared("first", "alike") and not is_compared("first", "unlike")
+
+
+def test_a_report_compares_only_evaluations_with_the_same_teacher():
+    data = write("test.jsonl", range(6), lambda i: f"reply {i}")
+    for folder, seed in {"one": 1, "same": 1, "other": 2}.items():
+        make_base("teacher", seed=seed)
+        rhea("eval", "./base", data, "eval.teacher=./teacher", "eval.max_new_tokens=1", f"eval.output={folder}")
+    assert read_json("one/results.json")["primary"] == "kl"
+    assert is_compared("one", "same") and not is_compared("one", "other")
 
 
 def test_a_report_compares_only_evaluations_against_the_same_model():
@@ -112,8 +125,6 @@ def test_a_report_compares_only_evaluations_against_the_same_model():
     write_records("pairs.jsonl", [{"prompt": f"{i}?", "chosen": "Yes.", "rejected": f"No {i}."} for i in range(6)])
     for folder, models in {"one": "ac", "same": "ab", "other": "bc", "three": "abc"}.items():
         rhea("eval", *(f"./{name}" for name in models), "dataset.path=pairs.jsonl", f"eval.output={folder}")
-    for folder in ("same", "other"):
-        rhea("report", "one", folder, "--output", f"{folder}.html")
-        assert ("Between runs" in Path(f"{folder}.html").read_text()) == (folder == "same")
+    assert is_compared("one", "same") and not is_compared("one", "other")
     metrics = json.loads(Path("three/results.json").read_text())["models"][1]["metrics"]
     assert next(iter(metrics)) == "reward_margin" and "reward_accuracy" not in metrics  # which would depend on the first model

@@ -31,6 +31,7 @@ struct ResultDetails {
   std::vector<std::string> caveats = {};
   std::shared_ptr<const Judgement> judgement = {};
   std::map<std::size_t, SeededTraining> trainings = {};  // by model, of those that a run here has trained
+  std::map<std::string, std::string> scorers = {};       // the fingerprints of the reward and the teacher, by their metrics
   // These are about the judged model.
   std::vector<Finding> findings = {};          // of the checks that need more than the scores
   std::vector<bool> overlap = {};              // whether each example repeats its training data

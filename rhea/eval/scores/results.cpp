@@ -301,6 +301,7 @@ nlohmann::ordered_json Results::details_json() const {
   if (!details().caveats.empty()) {
     json["caveats"] = details().caveats;
   }
+  json["scorers"] = details().scorers;
   json["is_prose"] = board.is_prose();
   return json;
 }

@@ -1,10 +1,14 @@
 #include "rhea/finetune/grpo/reward_sum.h"
 
 #include "rhea/core/error.h"
+#include "rhea/core/files.h"
+#include "rhea/core/hash.h"
+#include "rhea/core/storage.h"
 #include "rhea/finetune/grpo/reward_program.h"
 
 #include <algorithm>
 #include <cmath>
+#include <utility>
 
 namespace rhea {
 namespace {
@@ -15,7 +19,61 @@ std::vector<EpisodeScore> unnamed_scores(const std::vector<double>& rewards) {
   return scores;
 }
 
+// Splits at spaces outside of quotes, and drops the quotes.
+std::vector<std::string> words_of_command(std::string_view command) {
+  std::vector<std::string> words(1);
+  char quote = 0;
+  for (const char c : command) {
+    if (quote != 0 && c == quote) {
+      quote = 0;
+    } else if (quote == 0 && (c == '\'' || c == '"')) {
+      quote = c;
+    } else if (quote != 0 || (c != ' ' && c != '\t' && c != '\n')) {
+      words.back() += c;
+    } else if (!words.back().empty()) {
+      words.emplace_back();
+    }
+  }
+  return words;
+}
+
+// Empty: it is no script. A first line with #! may name another interpreter on each machine.
+std::string text_of_script(const std::filesystem::path& path) {
+  if (file_type_of(path) != std::filesystem::file_type::regular) {
+    return {};
+  }
+  if (const auto extension = path.extension(); extension == ".py" || extension == ".sh" || extension == ".js") {
+    return read_file(path);
+  }
+  if (read_beginning(path, 2) != "#!") {
+    return {};
+  }
+  const std::string text = read_file(path);
+  return text.substr(std::min(text.find('\n'), text.size()));
+}
+
 }  // namespace
+
+std::uint64_t hash_of_scripts(const GrpoSection& config) {
+  constexpr std::size_t kLongestName = 255;  // a longer word is a program's text, as after -c
+  const std::filesystem::path folder = std::filesystem::is_directory(config.reward_directory) ? config.reward_directory : ".";
+  std::string text;
+  bool is_module = false;
+  for (std::string word : words_of_command(config.reward_command)) {
+    if (std::exchange(is_module, word == "-m")) {
+      std::ranges::replace(word, '.', '/');
+      text += text_of_script(folder / (word + ".py")) + text_of_script(folder / word / "__main__.py");
+    } else if (std::filesystem::path(word).filename().native().size() <= kLongestName) {
+      text += text_of_script(folder / word);
+    }
+  }
+  return xxh64(text);
+}
+
+std::string reward_fingerprint(const Reward& reward) {
+  const RewardSum& sum = *reward.score.target<RewardSum>();
+  return fmt::format("{:016x}", xxh64(fmt::format("{} {}", sum.definition, sum.max_turns)));
+}
 
 std::vector<EpisodeScore> RewardSum::scores(std::span<const Rollout> batch) const {
   std::vector<EpisodeScore> sums(batch.size());

@@ -22,11 +22,18 @@ struct RewardSum {
   std::shared_ptr<RewardProgram> program = nullptr;
   std::int64_t max_turns = 1;
   double turn_timeout_seconds = 0;
-  std::int64_t context = 0;  // of an episode, where that is less than the model's; 0: it is not
+  std::int64_t context = 0;     // of an episode, where that is less than the model's; 0: it is not
+  std::string definition = {};  // the settings and the scripts that decide the rewards
 
   [[nodiscard]] std::vector<EpisodeScore> scores(std::span<const Rollout> batch) const;
   std::vector<double> operator()(std::span<const Rollout> rollouts) const;
 };
+
+// Hashes the scripts and Python modules that a reward command names. Its other files may be outputs.
+std::uint64_t hash_of_scripts(const GrpoSection& config);
+
+// Identifies a reward of build_reward() without showing its command, which may hold a key.
+std::string reward_fingerprint(const Reward& reward);
 
 bool plays_episodes(const Reward& reward);
 

@@ -8,6 +8,8 @@
 #include "rhea/finetune/grpo/reward_sum.h"
 #include "rhea/tokenizers/text/regex.h"
 
+#include <fmt/ranges.h>
+
 #include <algorithm>
 #include <cmath>
 #include <memory>
@@ -150,6 +152,8 @@ Reward reward_from(std::function<double(const Rollout&)> score) {
 Reward build_reward(const GrpoSection& config) {
   std::vector<Reward> parts;
   RewardSum sum{.max_turns = config.max_turns, .turn_timeout_seconds = config.turn_timeout_seconds};
+  sum.definition = fmt::format("{} {} {:?} {:?} {}", config.rewards, config.reward_weights, config.regex, config.reward_command,
+                               hash_of_scripts(config));
   for (const std::string& name : config.rewards) {
     const double weight = config.reward_weights.empty() ? 1 : config.reward_weights[parts.size()];
     sum.parts.push_back({.name = name, .weight = weight, .reward = parts.emplace_back(named_reward(name, config))});
