@@ -454,9 +454,9 @@ std::unique_ptr<Model> load_eval_teacher(const EvalConfig& config, std::span<con
   for (const Candidate& candidate : candidates) {  // a tokenizer may list more tokens than its model has, as Gemma's does
     require_same_vocabulary(config.eval.teacher, *tokenizer, candidate.name, *candidate.tokenizer,
                             std::max(vocab_size_of(source), vocab_size_of(candidate.source)));
-    if (has_responses(candidate.task) && has_learned_other_form(teacher.description, candidate.task)) {
-      log_warning("eval.teacher has learned another dataset.response_form than {} is scored in, which raises their KL divergence",
-                  candidate.name);
+    if (is_table(teacher.description.dataset) && has_responses(candidate.task) &&
+        has_learned_other_form(teacher.description, candidate.task)) {
+      fail_usage("eval.teacher has learned another dataset.response_form than {} is scored in. Leave it out", candidate.name);
     }
   }
   return load_model(source, dtype, device, config.eval.context);

@@ -9,7 +9,7 @@ import pytest
 from grpo_setup import write_records
 from program import rhea, tensors
 from ticket_runs import COLUMNS, read_json, scored_rows, train, write_tickets
-from tiny_base import make_base, read_lines, warnings_of
+from tiny_base import make_base, read_lines, require_error, warnings_of
 
 
 @pytest.fixture(scope="module", autouse=True)
@@ -151,9 +151,8 @@ def test_numbers_that_are_saved_again_are_the_same_rows(tmp_path):
 
 
 def test_a_student_is_prompted_as_its_teacher_was(tmp_path):
-    def distill(run, *settings):
-        result = train(tmp_path / run, "base", "batch.csv", "distill.teacher=parent", *settings, recipe="distill")
-        return read_json(tmp_path / run / "adapter/rhea.json")["system_prompt"], bool(warnings_of(result, "teacher is prompted"))
-
-    assert distill("same") == ("Go", False)
-    assert distill("other", "dataset.system_prompt=Stop") == ("Stop", True)
+    distill = ["base", "batch.csv", "distill.teacher=parent"]
+    train(tmp_path / "same", *distill, recipe="distill")
+    assert read_json(tmp_path / "same/adapter/rhea.json")["system_prompt"] == "Go"
+    other = train(tmp_path / "other", *distill, "dataset.system_prompt=Stop", recipe="distill", check=False)
+    require_error(other, "would be prompted with other settings")

@@ -102,10 +102,11 @@ def test_models_of_both_forms_cannot_share_pairs():
     assert metrics_of("pairs")["accuracy"] == 1
 
 
-def test_eval_warns_of_a_teacher_in_another_form():
+def test_eval_rejects_a_teacher_in_another_form():
     train("json_teacher", "base", "t.jsonl", *TABLE, JSON, "eval.enable=false")
     words = "eval.teacher has learned another dataset.response_form"
-    assert words in rhea("eval", "run", "eval.teacher=json_teacher", "eval.output=taught").stderr
+    done = rhea("eval", "run", "eval.teacher=json_teacher", "eval.output=taught", check=False)
+    assert done.returncode == 2 and words in done.stderr
     assert words not in rhea("eval", "run", "eval.teacher=run", "eval.output=taught").stderr
 
 

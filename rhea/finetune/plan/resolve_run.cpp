@@ -1,5 +1,6 @@
 #include "rhea/finetune/plan/resolve_run.h"
 
+#include "rhea/chat/prompt_settings.h"
 #include "rhea/config/child_keys.h"
 #include "rhea/config/pretrain_config.h"
 #include "rhea/config/recipes/classifier_config.h"
@@ -37,11 +38,20 @@ bool takes_rate_from_model(const FinetuneConfig& config) {
   return has_model && config.optimizer.lr == config.dependent_defaults.lora_lr;
 }
 
-// The teacher gets the student's prompts.
-void warn_of_other_teacher_prompts(DatasetConfig teacher, DatasetConfig student) {
-  const ChangedSettings changes = differing_keys(InChild::kForChats, key_table_of(teacher), key_table_of(student));
-  if (!changes.empty()) {
-    log_warning("distill.teacher is prompted with other settings than in its own training: {}", describe(changes));
+// The teacher gets the student's prompts. It may get a setting that it was trained without, as a pretrained one would.
+void require_prompts_of_teacher(DatasetConfig teacher, DatasetConfig student) {
+  for (DatasetConfig* dataset : {&teacher, &student}) {
+    dataset->tools = jinja::to_json(read_default_tools(dataset->tools, "dataset.tools"), {});
+  }
+  ChangedSettings lost = differing_keys(InChild::kForChats, key_table_of(teacher), key_table_of(student));
+  std::erase_if(lost, [](const ChangedSetting& change) {
+    return change.old_value == R"("")" || change.old_value == R"("null")" || change.name == "dataset.chat_date";
+  });
+  if (!lost.empty()) {
+    fail_usage(
+        "distill.teacher would be prompted with other settings than in its own training: {}. Give the student the same, or "
+        "fine-tune it on responses that the teacher writes with rhea predict",
+        describe(lost));
   }
 }
 
@@ -52,16 +62,13 @@ void inherit_prompts(DatasetConfig& dataset, const KeyTable& keys, const std::op
   if (!uses_chat_template(detected)) {
     return;
   }
-  if (teacher) {
-    ParentModel offered = *teacher;
-    offered.dataset.chat_template_kwargs.clear();  // the student's template may not read them
-    inherit_prompt(dataset, keys, offered);
-  }
-  if (parent) {
-    inherit_prompt(dataset, keys, *parent);
+  for (const std::optional<ParentModel>& model : {teacher, parent}) {
+    if (model) {
+      inherit_prompt(dataset, keys, *model);
+    }
   }
   if (teacher) {
-    warn_of_other_teacher_prompts(teacher->dataset, dataset);
+    require_prompts_of_teacher(teacher->dataset, dataset);
   }
 }
 
