@@ -207,10 +207,11 @@ void warn_of_unscored_texts(const EvalConfig& config, const Task& task) {
   }
 }
 
-void require_scoring_of_pictures(const EvalConfig& config, const Candidate& candidate) {
+void require_scoring_of_pictures(const EvalConfig& config, const Candidate& candidate, const Description& trained) {
   const bool can_see = open_image_encoder(candidate.source) != nullptr;
-  if (const std::string unseen = can_see ? find_unseen_picture(config.dataset, can_see).text : ""; !unseen.empty()) {
-    warn_about("data", "{}", unseen);
+  if (can_see) {
+    find_unseen_picture(config.dataset, can_see)
+        .report(may_need_pictures(trained), "To score the text alone, add dataset.read_pictures=false");
   }
   if (!reads_pictures(config.dataset) || has_task_templates(config) || !refers_to_pictures(config.dataset)) {
     return;
@@ -228,7 +229,7 @@ void require_scoring_of_pictures(const EvalConfig& config, const Candidate& cand
 Candidate build_candidate(const std::string& name, const DescribedModel& model, const EvalConfig& config) {
   const Pretrained& source = model.source;
   Candidate candidate{.name = name, .source = source};
-  require_scoring_of_pictures(config, candidate);
+  require_scoring_of_pictures(config, candidate, model.description);
   candidate.tokenizer = load_tokenizer(source.tokenizer);
   candidate.task = build_task(config, source, *candidate.tokenizer);
   if (!config.dataset.output_kinds.empty()) {

@@ -3,13 +3,11 @@
 #include "rhea/config/spec/dataset_spec.h"
 #include "rhea/core/failure.h"
 #include "rhea/core/pictures/picture_format.h"
+#include "rhea/core/process/outcome.h"
 #include "rhea/core/text.h"
 #include "rhea/data/pictures/picture_records.h"
 #include "rhea/data/pictures/picture_store.h"
 #include "rhea/data/resolved_dataset.h"
-#include "rhea/data/sample_formats/column_map.h"
-#include "rhea/data/sample_formats/detect_format.h"
-#include "rhea/data/table/table_dataset.h"
 #include "rhea/data/table/table_records.h"
 #include "rhea/tokenizers/text/pattern.h"
 
@@ -126,12 +124,13 @@ std::string way_to_show(const UnseenPicture& picture, const DatasetConfig& datas
   return steps.empty() ? "give the files their suffix, such as .png" : fmt::to_string(fmt::join(steps, ", and "));
 }
 
-// Returns what the field names; empty if that is no picture.
-std::string warning_of_field(const JsonView& field, const DatasetConfig& dataset, bool model_sees_pictures,
-                             FolderListings& listings) {
+// Where the model gets other pictures or can see none, only a cell that is a picture's path is certain to need it.
+UnseenFinding finding_in_field(const JsonView& field, const DatasetConfig& dataset, bool model_sees_pictures,
+                               FolderListings& listings) {
   const ReadOptions rules = read_options(dataset);
   const fs::path folder = folder_of_pictures(field, rules);
-  const bool is_input = dataset.inputs.empty() || std::ranges::count(dataset.inputs, field.key()) > 0;
+  const bool is_named = std::ranges::count(dataset.inputs, field.key()) > 0;
+  const bool is_input = dataset.inputs.empty() || is_named;
   const bool lacks_pictures = model_sees_pictures && !reads_pictures(dataset);
   if (!lacks_pictures && !is_input) {
     return {};
@@ -139,12 +138,14 @@ std::string warning_of_field(const JsonView& field, const DatasetConfig& dataset
   const bool may_be_chance = !model_sees_pictures && dataset.inputs.empty();  // as with an id, or code that saves a plot
   if (const auto picture =
           picture_named_within(field, {.folder = folder, .listings = &listings, .takes_parts = !may_be_chance})) {
-    return fmt::format(
-        "the picture {:?}, which the model does not see. To show such pictures, {}", picture->name,
-        model_sees_pictures ? way_to_show(*picture, dataset, is_input) : "fine-tune a vision model (docs/pictures.md)");
+    const bool is_needed = model_sees_pictures || is_named || field.key() == "prompt" || field.key() == "input";
+    return {.text = fmt::format(
+                "the picture {:?}, which the model does not see. To show such pictures, {}", picture->name,
+                model_sees_pictures ? way_to_show(*picture, dataset, is_input) : "fine-tune a vision model (docs/pictures.md)"),
+            .is_certain = lacks_pictures || (is_needed && field.is_string() && picture->remedy.empty())};
   }
   const std::vector<std::string> names = lacks_pictures ? picture_references(field, rules) : std::vector<std::string>();
-  return names.empty() ? "" : failure_of([&] { store_picture(names.front(), folder); }).value_or("");
+  return {.text = names.empty() ? "" : failure_of([&] { store_picture(names.front(), folder); }).value_or("")};
 }
 
 }  // namespace
@@ -152,35 +153,29 @@ std::string warning_of_field(const JsonView& field, const DatasetConfig& dataset
 UnseenFinding find_unseen_picture(const DatasetConfig& dataset, bool model_sees_pictures) {
   UnseenFinding found;
   FolderListings listings;
-  const ReadOptions rules = read_options(dataset);
   const auto search = [&](const JsonView& record) {
     for (const auto& [name, field] : record.fields()) {
-      const std::string what = warning_of_field(field, dataset, model_sees_pictures, listings);
-      if (what.empty()) {
-        continue;
-      }
-      const std::string cell = field.is_string() ? std::string(trimmed(field.string())) : "";
-      const bool is_input = std::ranges::count(dataset.inputs, name) > 0 || name == "prompt" || name == "input";
-      const bool is_certain = !reads_pictures(dataset) && (is_input || model_sees_pictures) &&
-                              is_picture_file(picture_path(cell, folder_of_pictures(field, rules)));
-      if (found.text.empty() || (is_certain && !found.is_certain)) {
-        found = {.text = fmt::format("{}: {:?} names {}", record.file(), name, what), .is_certain = is_certain};
+      const UnseenFinding own = finding_in_field(field, dataset, model_sees_pictures, listings);
+      const bool is_certain = own.is_certain && !has_picture(record.to_json());
+      if (!own.text.empty() && (found.text.empty() || (is_certain && !found.is_certain))) {
+        found = {.text = fmt::format("{}: {:?} names {}", record.file(), name, own.text), .is_certain = is_certain};
       }
     }
     return !found.is_certain;
   };
-  if (!dataset.read_pictures) {
-    return found;
+  if (dataset.read_pictures) {
+    failure_of([&] { table_records(dataset)->visit(search); });  // building the dataset reports it, with advice
   }
-  failure_of([&] {  // building the dataset reports it, with advice
-    if (is_table(dataset)) {
-      table_records(dataset)->visit(search);
-    } else {
-      visit_records(dataset_files(dataset, dataset.path),
-                    dataset.inputs.empty() ? mapped_columns(dataset.column_map) : dataset.inputs, search, rules);
-    }
-  });
   return found;
+}
+
+void UnseenFinding::report(bool may_stop, std::string_view otherwise) const {
+  if (is_certain && may_stop) {
+    fail_usage("{}. {}", text, otherwise);
+  }
+  if (!text.empty()) {
+    warn_about("data", "{}", text);
+  }
 }
 
 void reject_folder_of_pictures(const DatasetConfig& dataset) {

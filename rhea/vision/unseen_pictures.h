@@ -7,7 +7,10 @@ namespace rhea {
 
 struct UnseenFinding {
   std::string text = {};    // with its place and what to do; empty: there is none
-  bool is_certain = false;  // the model needs that picture
+  bool is_certain = false;  // the model needs that picture, and its record shows none
+
+  // Throws UsageError for a certain finding if `may_stop`, with `otherwise` as its last sentence. Warns of any other.
+  void report(bool may_stop, std::string_view otherwise) const;
 };
 
 // Searches all records, and returns the first certain finding or else the first. Only a file that exists is evidence.

@@ -10,7 +10,7 @@ from PIL import Image
 from program import rhea, tensors
 from server import serve
 from ticket_runs import QUIET, read_json
-from tiny_base import make_base, read_lines, require_error, warnings_of
+from tiny_base import make_base, read_lines, require_error
 from tiny_vision import COLUMNS, color_rows, make_vision_base, train, write_rows
 
 
@@ -74,4 +74,8 @@ def test_no_row_is_answered_without_its_picture_by_accident():
         assert "picture is missing" in server.error(400, "/v1/predict", {"row": {"image": None, "hint": "warm"}})
         assert "color" in server.call("/v1/predict", {"row": {"image": [], "hint": "warm"}})["cells"]
     write_records("chats.jsonl", [{"prompt": "What is in pictures/0.png then?", "response": "red"}])
-    assert warnings_of(rhea("eval", "./base", "dataset.path=chats.jsonl"), "which the model does not see")
+    require_error(rhea("eval", "./base", "dataset.path=chats.jsonl", check=False), "which the model does not see")
+    rhea("eval", "./base", "dataset.path=chats.jsonl", "dataset.read_pictures=false")
+    gaps = write_rows("gaps.csv", [{"image": cell, "hint": "warm"} for cell in ("", "[]")])
+    assert rhea("predict", "run", gaps, "--output", "gaps.jsonl", check=False).returncode == 1
+    assert ["is missing" in (row["prediction_note"] or "") for row in read_lines("gaps.jsonl")] == [True, False]

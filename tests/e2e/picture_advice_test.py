@@ -110,10 +110,10 @@ def test_the_command_converts_a_file(name, tool, count):
 
 def test_names_that_are_not_shown_are_reported(rows):
     ids = write_rows("ids.csv", renamed(rows, lambda name: name.removesuffix(".png")))
-    assert warnings_of(
-        attempt(write_rows("n.csv", [{"id": "pictures/0", "color": "red"}]), *COLUMNS, "dataset.inputs=id"), "add .png"
-    )
-    assert warnings_of(attempt(ids, *COLUMNS), "add .png to the names")
+    bare = attempt(write_rows("n.csv", [{"id": "pictures/0", "color": "red"}]), *COLUMNS, "dataset.inputs=id")
+    require_error(bare, "add .png")
+    require_error(attempt(ids, *COLUMNS), "add .png to the names")
+    assert attempt(ids, *COLUMNS, "dataset.read_pictures=false").returncode == 0
     require_seen(write_rows("t.csv", rows), *COLUMNS)
 
     wide = write_rows("wide.csv", [row | {"note": "Hi"} for row in rows])
@@ -121,7 +121,7 @@ def test_names_that_are_not_shown_are_reported(rows):
     require_seen(wide, *COLUMNS, "dataset.inputs=note,image")
 
     marked = [{"messages": exchange(f"See <|a|>{row['image']}<|b|>", row["color"])} for row in rows]
-    assert warnings_of(attempt(write_rows("c.jsonl", marked)), 'into a field "image"')
+    require_error(attempt(write_rows("c.jsonl", marked)), 'into a field "image"')
     for field in ("scan", "image"):
         chats = write_rows("c.jsonl", [{"messages": exchange("See", row["color"]), field: row["image"]} for row in rows])
         assert ('rename that field to "image"' in attempt(chats).stderr) == (field == "scan")
@@ -156,20 +156,16 @@ def test_pictures_that_were_saved_again_are_not_taken_for_held_out():
 def test_a_prediction_says_which_pictures_are_not_shown(rows):
     name = write_picture("Scan 1.png")
     cases = [
-        ("./base", {"scan": name, "prompt": "What?"}),
-        ("./base", {"prompt": "pictures/0"}),
-        (make_base("text"), {"prompt": name}),
+        ("./base", {"scan": name, "prompt": "What?"}, 2),
+        ("./base", {"prompt": "pictures/0"}, 2),
+        (make_base("text"), {"prompt": name}, 0),  # which may sort files by their names
     ]
-    for i, (model, row) in enumerate(cases):
-        command = [
-            "predict",
-            model,
-            f"dataset.path={write_rows('t.csv', [row])}",
-            "--output",
-            f"{i}.csv",
-            "predict.max_new_tokens=2",
-        ]
-        assert warnings_of(rhea(*command), "which the model does not see")
+    for i, (model, row, status) in enumerate(cases):
+        command = ["predict", model, write_rows("t.csv", [row]), "--output", f"{i}.csv", "predict.max_new_tokens=2"]
+        done = rhea(*command, check=False)
+        assert done.returncode == status and "which the model does not see" in done.stderr
+        if status != 0:
+            rhea(*command, "dataset.inputs=prompt")
 
 
 def test_other_media_leave_the_pictures(rows):

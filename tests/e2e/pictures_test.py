@@ -388,8 +388,7 @@ def test_no_response_is_blind_or_about_another_picture_without_a_word(unseen, tm
     require_error(rhea("predict", "tuned", f"dataset.path={moved}", "--output", "moved.csv", check=False), "there is no file")
     assert "has no picture" in rhea("chat", "tuned", input=unseen[0]["image"]).stderr
     data = write_rows("unnamed.jsonl", [{"messages": exchange("Color?", "")[:1], "file": unseen[0]["image"]}])
-    log = rhea("predict", "tuned", f"dataset.path={data}", "--output", "unnamed_out.jsonl").stderr
-    assert "has no picture" in log
+    require_error(rhea("predict", "tuned", f"dataset.path={data}", "--output", "unnamed_out.jsonl", check=False), "does not see")
 
 
 def test_a_renamed_copy_is_a_leak(rows, unseen, tmp_path):

@@ -2,6 +2,7 @@
 
 #include "rhea/data/readers/passages.h"
 #include "rhea/data/resolved_dataset.h"
+#include "rhea/data/sample_formats/column_map.h"
 
 namespace rhea {
 namespace {
@@ -31,7 +32,9 @@ void TableRecords::Close::operator()(std::FILE* file) const {
 }
 
 TableRecords::TableRecords(const DatasetConfig& dataset, Reads reads)
-    : files_(dataset_files(dataset, dataset.path)), header_(dataset.inputs), rules_(read_options(dataset)) {
+    : files_(dataset_files(dataset, dataset.path)),
+      header_(dataset.inputs.empty() ? mapped_columns(dataset.column_map) : dataset.inputs),
+      rules_(read_options(dataset)) {
   header_.insert(header_.end(), dataset.outputs.begin(), dataset.outputs.end());
   std::erase(header_, "*");
   if (reads == Reads::kOnce && std::cmp_less_equal(total_bytes(files_), kMostCopiedBytes) && !write_copy()) {

@@ -1,4 +1,4 @@
-// The records of a table, for the passes that derive its schema and measure its rows.
+// The records of a dataset, for the passes that derive a table's schema and measure the examples.
 #pragma once
 
 #include "rhea/config/dataset_config.h"

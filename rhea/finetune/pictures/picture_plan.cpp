@@ -12,8 +12,6 @@
 #include "rhea/data/pictures/picture_datasets.h"
 #include "rhea/data/pictures/picture_store.h"
 #include "rhea/data/resolved_dataset.h"
-#include "rhea/data/sample_formats/column_map.h"
-#include "rhea/data/sample_formats/detect_format.h"
 #include "rhea/data/table/table_dataset.h"
 #include "rhea/data/table/table_records.h"
 #include "rhea/eval/run_data.h"
@@ -78,11 +76,7 @@ Picture typical_picture(const DatasetConfig& dataset) {
     std::ranges::copy(pictures_in(record.to_json()), std::back_inserter(pictures));
     return pictures.size() < kEnough;
   };
-  if (is_table(dataset)) {
-    table_records(dataset)->visit(add);
-  } else {
-    visit_records(dataset_files(dataset, dataset.path), mapped_columns(dataset.column_map), add, read_options(dataset));
-  }
+  table_records(dataset)->visit(add);
   std::ranges::sort(pictures, {}, [](const Picture& picture) { return picture.width * picture.height; });
   return pictures.empty() ? Picture() : pictures[pictures.size() / 2];
 }
@@ -137,12 +131,9 @@ void check_unseen_pictures(const DatasetConfig& dataset, bool model_sees_picture
   if (dataset.streaming) {
     return;
   }
-  if (const UnseenFinding unseen = find_unseen_picture(dataset, model_sees_pictures); !unseen.text.empty()) {
-    if (unseen.is_certain) {
-      fail_usage("{}. To train on the text alone, add dataset.read_pictures=false", unseen.text);
-    }
-    warn_about("data", "{}", unseen.text);
-  } else if (model_sees_pictures && !reads_pictures(dataset)) {
+  const UnseenFinding unseen = find_unseen_picture(dataset, model_sees_pictures);
+  unseen.report(/*may_stop=*/true, "To train on the text alone, add dataset.read_pictures=false");
+  if (model_sees_pictures && !reads_pictures(dataset)) {
     reject_captions_beside_pictures(dataset);
     reject_folder_of_pictures(dataset);
   }

@@ -62,11 +62,7 @@ ExampleLengths measure_records(const DatasetConfig& dataset, std::int64_t most_t
     }
     return true;
   };
-  if (is_table(dataset)) {
-    table_records(dataset)->visit(add);
-  } else {
-    visit_records(dataset_files(dataset, dataset.path), mapped_columns(dataset.column_map), add, read_options(dataset));
-  }
+  table_records(dataset)->visit(add);
   JsonParser parser;
   for (auto& [bytes, record] : largest) {
     add_measured(parser.parse(record.first, record.second));

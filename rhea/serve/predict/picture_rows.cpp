@@ -86,7 +86,7 @@ std::vector<SourceFile> find_picture_files(const std::vector<std::string>& paths
   return pictures;
 }
 
-void warn_of_skipped_pictures(const std::vector<std::string>& paths) {
+void reject_skipped_pictures(const std::vector<std::string>& paths) {
   for (const std::string& path : paths) {
     const std::set<fs::path> files = fs::is_directory(path) ? files_named_by(path) : std::set<fs::path>();
     std::set<std::string> patterns;
@@ -95,8 +95,8 @@ void warn_of_skipped_pictures(const std::vector<std::string>& paths) {
     }
     const auto other = std::ranges::find_if_not(files, is_picture_file);
     if (!patterns.empty() && other != files.end() && std::ranges::none_of(files, is_image_folder_metadata)) {
-      log_warning("{} also has {}, so the rows come from such files, and not from its pictures. To answer the pictures, give {}",
-                  path, other->filename().string(), shell_setting("dataset.path", fmt::to_string(fmt::join(patterns, ","))));
+      fail_usage("{} also has {}. To answer such files, name them. To answer the pictures, give {}", path,
+                 other->filename().string(), shell_setting("dataset.path", fmt::to_string(fmt::join(patterns, ","))));
     }
   }
 }

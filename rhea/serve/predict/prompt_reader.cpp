@@ -260,6 +260,10 @@ ChatRecord PromptReader::read_chat(const JsonView& record) const {
   for (std::size_t i = 0; i < inputs_.size(); ++i) {
     if (task_.is_picture_column(input_names_[i])) {
       require_picture_cell(tagged, inputs_[i], task_.rules);
+      if (trimmed(field_text(tagged, inputs_[i])).empty()) {
+        return {.defect =
+                    fmt::format("the picture in {:?} is missing. To have the row answered without one, write []", inputs_[i])};
+      }
     } else if (const auto cell = find_field(tagged, inputs_[i]); cell && !task_.is_table()) {
       require_tagged(*cell, task_.rules);
     }

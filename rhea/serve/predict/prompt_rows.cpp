@@ -178,7 +178,7 @@ PromptRows::PromptRows(const PredictConfig& config, std::shared_ptr<KeptModel> k
   for (std::size_t i = 0; files_.size() > 1 && i < files_.size(); ++i) {
     require_inputs_in(files_[i]);
   }
-  warn_of_rows_pictures(config, reader_->task(), reader_->inputs());
+  check_rows_pictures(config, reader_->task(), reader_->inputs());
   if (reader_->task().takes_pictures) {
     require_readable_pictures();
   }

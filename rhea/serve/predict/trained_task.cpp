@@ -1,7 +1,7 @@
 #include "rhea/serve/predict/trained_task.h"
 
 #include "rhea/core/failure.h"
-#include "rhea/core/process/outcome.h"
+#include "rhea/data/pictures/picture_datasets.h"
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/data/table/derive_schema.h"
 #include "rhea/data/table/table_dataset.h"
@@ -84,22 +84,26 @@ bool TrainedTask::is_picture_column(const std::string& input) const {
   return spec != nullptr && std::ranges::count(spec->picture_columns, input) > 0;
 }
 
-void warn_of_rows_pictures(const PredictConfig& config, const TrainedTask& task, const std::vector<std::string>& inputs) {
+void check_rows_pictures(const PredictConfig& config, const TrainedTask& task, const std::vector<std::string>& inputs) {
+  if (!task.picture_files.empty()) {
+    return;
+  }
   DatasetConfig rows = dataset_of_rows(config);
   rows.inputs = inputs;
   set_has_pictures(rows, task.takes_pictures);
   rows.read_pictures = task.takes_pictures || task.description.dataset.read_pictures;
-  const bool can_see = !is_model_address(config.model) && open_image_encoder(task.source) != nullptr;
-  if (can_see && task.picture_files.empty()) {
-    warn_of_skipped_pictures(config.paths);
+  if (is_model_address(config.model)) {
+    find_unseen_picture(rows, /*model_sees_pictures=*/false)
+        .report(/*may_stop=*/true, "Rhea sends no pictures to a hosted model");
+    return;
   }
-  const UnseenFinding unseen = task.picture_files.empty() ? find_unseen_picture(rows, can_see) : UnseenFinding();
-  if (unseen.is_certain && is_model_address(config.model)) {
-    fail_usage("{}. Rhea sends no pictures to a hosted model", unseen.text);
+  const bool can_see = open_image_encoder(task.source) != nullptr;
+  const bool needs_pictures = can_see && may_need_pictures(task.description);
+  if (needs_pictures && !refers_to_pictures(rows)) {
+    reject_skipped_pictures(config.paths);
   }
-  if (!unseen.text.empty()) {
-    warn_about("data", "{}", unseen.text);
-  }
+  find_unseen_picture(rows, can_see)
+      .report(needs_pictures && inputs.empty(), "To answer from the text alone, name its columns in dataset.inputs");
 }
 
 }  // namespace rhea

@@ -27,7 +27,8 @@ struct TrainedTask : DescribedModel {
   Calibration calibration;  // raw if the settings change what the run's own responses were
 };
 
-// Warns of pictures that the rows name, but do not show to the model. `inputs` are the columns of a table's prompt, if it is one.
-void warn_of_rows_pictures(const PredictConfig& config, const TrainedTask& task, const std::vector<std::string>& inputs);
+// Throws UsageError if the rows name pictures that the model needs and would not get. `inputs` are the columns of a table's
+// prompt.
+void check_rows_pictures(const PredictConfig& config, const TrainedTask& task, const std::vector<std::string>& inputs);
 
 }  // namespace rhea
