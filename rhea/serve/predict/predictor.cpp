@@ -171,6 +171,11 @@ std::string Predictor::prompt_text(const PromptRow& row) const {
   if (hosted_) {
     return hosted_->request_of(asked_chat(json_schema_, row));
   }
+  if (model_->chat && row.tools.truth() && !model_->chat->shows_tools()) {
+    fail(
+        "the row has tools, but the model's chat template leaves them out. Remove them, or use a model that was trained with "
+        "tools");
+  }
   return model_->chat ? model_->chat->render(row.messages, row.tools, row.variables) : content_text(row.messages.back());
 }
 
@@ -179,11 +184,7 @@ void Predictor::show_prompt(const PromptRows& rows) const {
   rows.for_each_batch(0, 1, [&](const std::vector<PromptRow>& batch) {
     const PromptRow& row = batch.front();
     try {
-      const std::string text = prompt_text(row);
-      log_info("the prompt of {}: {:?}", row.place, shortened(text, kShownBytes));
-      if (model_ && model_->chat && row.tools.truth() && model_->chat->render(row.messages, jinja::Value::list({}), {}) == text) {
-        log_warning("the rows have tools, but the model's chat template leaves them out of the prompt");
-      }
+      log_info("the prompt of {}: {:?}", row.place, shortened(prompt_text(row), kShownBytes));
       return false;
     } catch (const Error&) {
       return true;  // the row is reported when its turn comes
