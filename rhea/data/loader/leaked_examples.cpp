@@ -112,7 +112,7 @@ HeldOutSet without_leaked_examples(const HeldOutSet& validation, const Corpora& 
     fail_usage("{}, so none can be scored. Name other conversations with validation.path, or set validation.enable=false",
                finding);
   }
-  warn_about("overlap", "{}, so their scores are too optimistic", finding);
+  warn_about("overlap", "{}, so they are scored as training data", finding);
   return validation;
 }
 

@@ -7,6 +7,7 @@
 #include "rhea/core/log_filter.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/data/loader/data_loader.h"
+#include "rhea/data/loader/leaked_examples.h"
 #include "rhea/distributed/world.h"
 #include "rhea/eval/comparison/start_model.h"
 #include "rhea/eval/example_records.h"
@@ -192,8 +193,10 @@ Task task_with_origin(const HeldOutScorer& scorer, const ComparedModel& tuned, M
                     .lines = table_of_lines(task)};
   if (!holds_out_examples(trained.validation) && scorer.parts().world.rank() == 0 &&
       !scorer.parts().state.loader.is_streaming()) {
-    const std::vector<std::uint64_t> hashes = host.trained_record(tuned).hashes;
-    origin.is_trained = find_documents(task, {hashes.begin(), hashes.end()});
+    const TrainedExamples record = host.trained_record(tuned);
+    std::set<std::uint64_t> documents = leaked_documents(origin.corpora, scorer.parts().state.loader.corpora(), record);
+    documents.insert(record.hashes.begin(), record.hashes.end());
+    origin.is_trained = find_documents(task, documents);
     origin.is_training_data = std::ranges::count(origin.is_trained, false) == 0;
   }
   task.origin = std::make_shared<const TaskOrigin>(std::move(origin));
