@@ -128,7 +128,8 @@ std::vector<std::string> labelled_cells(const JsonView& record, std::span<const 
 
 void reject_unplaced_draft(const JsonView& record, const std::string& column) {
   for (const auto& [note, value] : record.fields()) {
-    if (!value.is_string() || !canonical_field_name(note).ends_with("prediction_note")) {
+    if (!value.is_string() || !value.string().starts_with("cut off") ||
+        !canonical_field_name(note).ends_with("prediction_note")) {
       continue;
     }
     const bool is_placed = note.ends_with("prediction_note") && std::ranges::any_of(record.names(), is_named_as_draft);

@@ -137,7 +137,11 @@ TEST_F(Predictions, DoubtfulPromptsAreReported) {
              "exit 2*=ticket.messages");
   expect_has(report_on(R"({"prompt": "Hi", "Response": "Yes"})"), R"(exit 2*a column "response" already)");
   report_on(R"({"prompt": "Hi", "tools": [{"type": "function", "function": {"name": "f"}}]})");
-  expect_has(shown_prompt(), "leaves them out");
+  const PromptRows rows(config_);
+  rows.for_each_batch(0, 1, [&](const std::vector<PromptRow>& batch) {
+    expect_has(Predictor(config_, "", at::kCPU, rows).predict(batch, [] {})->front().problem, "leaves them out");
+    return false;
+  });
   config_.system = "Be brief";
   expect_has(report_on(R"({"System": "Mail", "Problem": "Full"})"), "exit 2*predict.system would have no effect");
 }
