@@ -293,15 +293,9 @@ RunExamples read_training_data(const DescribedModel& model, const Tokenizer& tok
     return data;
   }
   const DataLoaderOptions options = options_of_split(data, Split::kHeldOut, tokenizer);
-  const std::int64_t per_example = options.pairs ? 2 : 1;
-  for (const auto& corpus : data.all.origin->corpora) {
-    const CorpusSplit split(corpus, options);
-    for (std::int64_t document = 0; document < corpus->num_documents(); document += per_example) {
-      if (split.contains(document)) {
-        data.held_out.emplace(document / per_example, document_hash(*corpus, document));
-      }
-    }
-  }
+  visit_examples_of_split(data.all.origin->corpora, options, [&](const TokenCorpus& corpus, std::int64_t document) {
+    data.held_out.emplace(options.pairs ? document / 2 : document, document_hash(corpus, document));
+  });
   return data;
 }
 

@@ -74,7 +74,7 @@ bool is_json_settings(const fs::path& file) {
   }
   return !passes_if_readable([&file] {
     int records = 0;
-    visit_records(as_sources(file), [&records](const JsonView& /*record*/) { return ++records < 2; });
+    visit_records(as_sources(file), {}, [&records](const JsonView& /*record*/) { return ++records < 2; });
     return records > 1;
   });
 }
@@ -82,7 +82,7 @@ bool is_json_settings(const fs::path& file) {
 // Reading it will say what is wrong. Settings often have comments, and fixtures may be broken on purpose.
 bool is_broken_data(const DatasetRoot& root, const fs::path& file) {
   return file.extension() != ".json" && !is_below(root, file, holds_fixtures) && !passes_if_readable([&file] {
-           visit_records(as_sources(file), [](const JsonView& /*record*/) { return false; });
+           visit_records(as_sources(file), {}, [](const JsonView& /*record*/) { return false; });
            return true;
          });
 }

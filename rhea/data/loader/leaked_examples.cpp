@@ -15,18 +15,6 @@ std::uint64_t hash_of_record(const PromptHashes& record) {
   return record.example ^ std::rotl(record.system, 1);
 }
 
-// Of a pair, visits the chosen document.
-void visit_examples_of_split(const Corpora& corpora, const DataLoaderOptions& options, const auto& visit) {
-  for (const auto& corpus : corpora) {
-    const CorpusSplit split(corpus, options);
-    for (std::int64_t document = 0; document < corpus->num_documents(); document += options.pairs ? 2 : 1) {
-      if (split.contains(document)) {
-        visit(*corpus, document);
-      }
-    }
-  }
-}
-
 struct LeakedExamples {
   std::set<std::uint64_t> documents;
   bool are_duplicates = false;  // of whole training records

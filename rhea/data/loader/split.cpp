@@ -244,16 +244,23 @@ std::int64_t count_split_examples(const Corpora& corpora, const DataLoaderOption
   return options.pairs ? documents / 2 : documents;
 }
 
-std::set<std::uint64_t> example_hashes(const Corpora& corpora, const DataLoaderOptions& options) {
-  std::set<std::uint64_t> examples;
+void visit_examples_of_split(const Corpora& corpora, const DataLoaderOptions& options,
+                             const std::function<void(const TokenCorpus&, std::int64_t)>& visit) {
   for (const auto& corpus : corpora) {
     const CorpusSplit split(corpus, options);
-    for (std::int64_t document = 0; document < corpus->num_documents(); ++document) {
+    for (std::int64_t document = 0; document < corpus->num_documents(); document += options.pairs ? 2 : 1) {
       if (split.contains(document)) {
-        examples.insert(corpus->prompt_hashes(document).example);
+        visit(*corpus, document);
       }
     }
   }
+}
+
+std::set<std::uint64_t> example_hashes(const Corpora& corpora, const DataLoaderOptions& options) {
+  std::set<std::uint64_t> examples;
+  visit_examples_of_split(corpora, options, [&examples](const TokenCorpus& corpus, std::int64_t document) {
+    examples.insert(corpus.prompt_hashes(document).example);
+  });
   return examples;
 }
 

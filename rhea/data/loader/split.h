@@ -5,6 +5,7 @@
 #include "rhea/data/token_files/token_corpus.h"
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 
 namespace rhea {
@@ -56,7 +57,10 @@ std::int64_t total_of(const Corpora& corpora, std::int64_t (TokenCorpus::*count)
 // Counts the documents of the split that a loader with these options reads, or its pairs.
 std::int64_t count_split_examples(const Corpora& corpora, const DataLoaderOptions& options);
 
-// Returns the PromptHashes::example of each document of that split.
+// Visits each document of that split, or the chosen one of each pair.
+void visit_examples_of_split(const Corpora& corpora, const DataLoaderOptions& options,
+                             const std::function<void(const TokenCorpus&, std::int64_t)>& visit);
+// Returns the PromptHashes::example of each of those.
 std::set<std::uint64_t> example_hashes(const Corpora& corpora, const DataLoaderOptions& options);
 
 // Returns the held_out_share that holds out the options' fraction of the examples, but at most `most`. It does not leave

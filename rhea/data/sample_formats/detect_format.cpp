@@ -138,10 +138,6 @@ std::string_view layout_of_prompt(std::string_view field) {
 
 }  // namespace
 
-void visit_records(std::span<const SourceFile> files, const std::function<bool(const JsonView&)>& visit) {
-  visit_each_record(files, {}, ReadOptions(), /*as_stored=*/false, visit);
-}
-
 void visit_records(std::span<const SourceFile> files, const std::vector<std::string>& columns,
                    const std::function<bool(const JsonView&)>& visit, const ReadOptions& reading) {
   visit_each_record(files, columns, reading, /*as_stored=*/false, visit);

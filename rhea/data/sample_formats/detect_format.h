@@ -15,7 +15,6 @@ namespace rhea {
 void visit_stored_records(std::span<const SourceFile> files, const std::function<bool(const JsonView&)>& visit);
 
 // Calls `visit` with each record, until it returns false. Files of text, and records with the weight 0, are skipped.
-void visit_records(std::span<const SourceFile> files, const std::function<bool(const JsonView&)>& visit);
 // Finds the header of each table by the names of these columns.
 void visit_records(std::span<const SourceFile> files, const std::vector<std::string>& columns,
                    const std::function<bool(const JsonView&)>& visit, const ReadOptions& reading = {});

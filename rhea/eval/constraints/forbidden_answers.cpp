@@ -71,8 +71,6 @@ void drop_constraint(TableSpec& table, const ForbiddenAnswers& found) {
   }
 }
 
-}  // namespace
-
 std::string_view describe_constraint(TableConstraint constraint) {
   switch (constraint) {
     case TableConstraint::kLabels: return "it holds one of the known labels";
@@ -82,6 +80,8 @@ std::string_view describe_constraint(TableConstraint constraint) {
     default: return "its tokens spell the table's keys and types";
   }
 }
+
+}  // namespace
 
 AnswerChecker::AnswerChecker(const Tokenizer& tokenizer)
     : tokenizer_(&tokenizer),

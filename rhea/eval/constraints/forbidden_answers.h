@@ -10,9 +10,6 @@ namespace rhea {
 // kLayout is the form that a response needs in order to be read at all.
 enum class TableConstraint : std::uint8_t { kLabels, kSet, kCopy, kRequired, kLayout };
 
-// Returns a clause such as "it is never empty".
-std::string_view describe_constraint(TableConstraint constraint);
-
 struct ForbiddenAnswers {
   std::string column;  // empty: the response as a whole
   TableConstraint constraint = TableConstraint::kLayout;
