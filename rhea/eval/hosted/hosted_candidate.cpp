@@ -275,8 +275,7 @@ HostedOptions hosted_options_of(const EvalConfig& config, const std::string& add
   return {.address = address,
           .saved_replies = saved,
           .concurrency = config.eval.batch_size,
-          .request = {.extra_body = read_extra_body(config.eval.extra_body, "eval.extra_body")},
-          .warns_of_reuse = true};
+          .request = {.extra_body = read_extra_body(config.eval.extra_body, "eval.extra_body")}};
 }
 
 void forget_replies(const EvalConfig& config) {

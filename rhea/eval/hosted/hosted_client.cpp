@@ -90,14 +90,12 @@ HostedClient::HostedClient(HostedOptions options)
 }
 
 HostedClient::~HostedClient() {
-  std::error_code ignored;
-  const std::string reuse =
-      fmt::format("{} replies of {} are those that an earlier command has saved in {}", with_thousands(reused_replies_.load()),
-                  options_.address, std::filesystem::weakly_canonical(options_.saved_replies, ignored).string());
-  if (reused_replies_ > 0 && options_.warns_of_reuse) {
-    warn_about("saved_replies", "{}. They are out of date if the model at that address has changed", reuse);
-  } else if (reused_replies_ > 0) {
-    log_info("{}", reuse);
+  if (std::error_code ignored; reused_replies_ > 0) {
+    warn_about(
+        "saved_replies",
+        "{} replies of {} are those that an earlier command has saved in {}. They are out of date if that model has changed",
+        with_thousands(reused_replies_.load()), options_.address,
+        std::filesystem::weakly_canonical(options_.saved_replies, ignored).string());
   }
   if (replies_ > 0) {
     log_info("{} gave {} replies, for which it counted {} prompt tokens and {} completion tokens", options_.address,
@@ -115,7 +113,6 @@ void HostedClient::load_saved_replies() {
     add_keys_without_rows(replies);
   }
   saved_ = std::move(replies);
-  options_.warns_of_reuse = options_.warns_of_reuse || are_replies_older(options_.saved_replies, std::chrono::days(1));
 }
 
 std::string HostedClient::key_of(const AskedChat& chat) const {

@@ -24,7 +24,6 @@ struct HostedOptions {
   std::int64_t timeout_seconds = 300;
   std::int64_t concurrency = 1;
   RequestSettings request = {};
-  bool warns_of_reuse = false;  // else only of replies that are more than a day old
 };
 
 class HostedClient {
