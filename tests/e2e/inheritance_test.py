@@ -51,13 +51,8 @@ def test_a_round_that_lacks_a_label_trains_on_both_files():
     train("named", "parent", "all.csv,batch.csv")
     rhea("resume", "named", "training.steps=3")
     assert tensors("added/adapter") == tensors("named/adapter")
-
-
-def test_the_printed_command_trains_on_both_files():
-    (warning,) = warnings_of(train("lacking", "parent", "batch.csv", "adapter.replay=0"), "lack labels")
-    command = shlex.split(warning.partition("both files: rhea ")[2])
-    assert not warnings_of(rhea(*command), "lack labels")
-    assert scored_rows("lacking-both/eval") <= scored_rows("parent/eval") | set(range(500, 540))
+    assert scored_rows("added/eval") <= scored_rows("parent/eval") | set(range(500, 540))
+    assert warnings_of(train("lacking", "parent", "batch.csv", "adapter.replay=0"), "lack labels")
 
 
 def test_the_parents_rows_are_scored_unless_the_child_trained_on_them(tmp_path):

@@ -1,7 +1,6 @@
 #include "rhea/finetune/plan/table_plan.h"
 
 #include "rhea/config/finetune_config.h"
-#include "rhea/config/finetune_recipes.h"
 #include "rhea/config/run_config.h"
 #include "rhea/config/spec/run_spec.h"
 #include "rhea/core/files.h"
@@ -18,7 +17,6 @@
 #include "rhea/eval/constraints/forbidden_answers.h"
 #include "rhea/eval/run_data.h"
 #include "rhea/eval/scores/column_scores.h"
-#include "rhea/finetune/plan/earlier_rows.h"
 #include "rhea/train/builders/dataset.h"
 #include "rhea/train/run_folder.h"
 
@@ -44,40 +42,8 @@ std::string list_setting(std::string_view key, const std::vector<std::string>& v
   return columns_setting(key, std::vector<std::string_view>(values.begin(), values.end()));
 }
 
-// Returns what the user has given, apart from the model, the data and the folder.
-std::string other_given_settings(const FinetuneConfig& config) {
-  std::string text;
-  const KeyTable keys = keys_of(config);
-  for (const Key& key : keys.keys()) {
-    const std::string name = key.full_name();
-    const bool is_given = config.job.origins.contains(name) && config.job.origins.at(name) >= ValueOrigin::kFile;
-    const bool is_replaced = name == "model.path" || name == "dataset.path" || name == "dataset.weights" || key.section == "job";
-    if (!is_given || is_replaced || name == "checkpoint.exclude_from_loading" || key.saved == Saved::kNever) {
-      continue;
-    }
-    if (auto* const* list = std::get_if<std::vector<std::string>*>(&key.field)) {
-      text += " " + list_setting(name, **list);
-    } else {
-      auto* const* word = std::get_if<std::string*>(&key.field);
-      text += " " + shell_setting(name, word != nullptr ? **word : to_toml(key.field));
-    }
-  }
-  return text;
-}
-
-std::string command_for_both_tables(const FinetuneConfig& config, const RunFolder& folder) {
-  std::vector<std::string> paths = with_earlier_files(folder.spec().data.earlier.paths, config.dataset.path);
-  if (paths.size() == config.dataset.path.size()) {
-    paths.insert(paths.begin(), "THE_MODELS_TRAINING_FILE");
-  }
-  const std::string& run = config.job.dump_folder;
-  return fmt::format(
-      "rhea {} {} {} {}{}", find_finetune_recipe(config.job.recipe) != nullptr ? config.job.recipe : "finetune",
-      shell_setting("model.path", folder.start().resumes ? run : config.model.path), list_setting("dataset.path", paths),
-      shell_setting("job.dump_folder", run.substr(0, run.find_last_not_of('/') + 1) + "-both"), other_given_settings(config));
-}
-
-void warn_of_unseen_labels(const FinetuneConfig& config, const RunFolder& folder, const TableSpec& table) {
+// The user has chosen these rows, with adapter.replay=0 or several paths. Otherwise the earlier ones were added.
+void warn_of_unseen_labels(const FinetuneConfig& config, const TableSpec& table) {
   constexpr std::size_t kListedLabels = 5;
   EarlierTable earlier = spec_of(config.dataset).earlier;
   std::erase_if(earlier.table.outputs,
@@ -90,8 +56,8 @@ void warn_of_unseen_labels(const FinetuneConfig& config, const RunFolder& folder
     lists.push_back(fmt::format("{}: {:?}{}", column.name, fmt::join(listed, ", "), more));
   }
   if (!lists.empty()) {
-    log_warning("the new rows lack labels that the model has learned ({}), so it may forget them. To train on both files: {}",
-                printable(fmt::to_string(fmt::join(lists, "; "))), command_for_both_tables(config, folder));
+    log_warning("the new rows lack labels that the model has learned ({}), so it may forget them",
+                printable(fmt::to_string(fmt::join(lists, "; "))));
   }
 }
 
@@ -229,7 +195,7 @@ void plan_table(const FinetuneConfig& config, const RunFolder& folder, const Dat
   if (!resumed) {
     check_labels(config.dataset, table);
     log_repeated_inputs(dataset.corpora);
-    warn_of_unseen_labels(config, folder, table);
+    warn_of_unseen_labels(config, table);
   }
   if (!folder.start().resumes) {
     advise_on_response_form(config, table);
