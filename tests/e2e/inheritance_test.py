@@ -3,7 +3,6 @@
 import contextlib
 import json
 import pathlib
-import shlex
 
 import pytest
 from grpo_setup import write_records

@@ -60,6 +60,14 @@ std::string find_correction(const DatasetConfig& earlier, const DatasetConfig& o
   return place;
 }
 
+// Returns the earlier files that are not given, and then the given ones.
+std::vector<std::string> with_earlier_files(std::vector<std::string> earlier, const std::vector<std::string>& given) {
+  std::erase_if(earlier,
+                [&given](const std::string& path) { return std::ranges::any_of(given, std::bind_front(is_same_file, path)); });
+  earlier.insert(earlier.end(), given.begin(), given.end());
+  return earlier;
+}
+
 // Returns the dataset with the earlier rounds' files. Throws Error unless those still hold what was trained on.
 DatasetConfig with_earlier_rows(const FinetuneConfig& config, const ParentModel& parent) {
   const DatasetConfig& own = config.dataset;
@@ -91,13 +99,6 @@ DatasetConfig with_earlier_rows(const FinetuneConfig& config, const ParentModel&
 }
 
 }  // namespace
-
-std::vector<std::string> with_earlier_files(std::vector<std::string> earlier, const std::vector<std::string>& given) {
-  std::erase_if(earlier,
-                [&given](const std::string& path) { return std::ranges::any_of(given, std::bind_front(is_same_file, path)); });
-  earlier.insert(earlier.end(), given.begin(), given.end());
-  return earlier;
-}
 
 void add_earlier_rows(FinetuneConfig& config, const KeyTable& keys, const ParentModel& parent) {
   const DatasetConfig& own = config.dataset;

@@ -6,9 +6,6 @@
 
 namespace rhea {
 
-// Returns the earlier files that are not given, and then the given ones.
-std::vector<std::string> with_earlier_files(std::vector<std::string> earlier, const std::vector<std::string>& given);
-
 // Puts the earlier rounds' files before dataset.path, which must be surveyed. Changes nothing if adapter.replay=0 is given, or if
 // the user has chosen parts or proportions of the files. Throws UsageError if they are gone, have changed or contradict the new
 // rows.

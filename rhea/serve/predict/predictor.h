@@ -49,7 +49,7 @@ class Predictor {
   std::optional<std::vector<ScoredPrediction>> predict_scored(const std::vector<PromptRow>& rows,
                                                               const std::function<void()>& on_row) const;
 
-  // Logs the first prompt, and warns if the chat template leaves out its tools.
+  // Logs the first prompt.
   void show_prompt(const PromptRows& rows) const;
 
  private:

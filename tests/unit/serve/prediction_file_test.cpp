@@ -139,7 +139,8 @@ TEST_F(Predictions, DoubtfulPromptsAreReported) {
   report_on(R"({"prompt": "Hi", "tools": [{"type": "function", "function": {"name": "f"}}]})");
   const PromptRows rows(config_);
   rows.for_each_batch(0, 1, [&](const std::vector<PromptRow>& batch) {
-    expect_has(Predictor(config_, "", at::kCPU, rows).predict(batch, [] {})->front().problem, "leaves them out");
+    expect_has(Predictor(config_, "", at::kCPU, rows).predict_scored(batch, [] {})->front().prediction().problem,
+               "leaves them out");
     return false;
   });
   config_.system = "Be brief";
