@@ -31,10 +31,6 @@ std::unique_ptr<RecordReader> open_json(std::string path, InputBuffer input);
 // `may_be_wrapped`, a single object such as {"version": 1, "data": [...]} stands for the records in its array.
 std::unique_ptr<RecordReader> with_json_variants(std::unique_ptr<RecordReader> records, bool may_be_wrapped);
 
-// Parquet and Arrow, read by librhea_arrow.so (rhea/arrow), which is loaded for the first such file. It lies beside the program,
-// in ../lib of it, or beside librhea.so, and is built where the pyarrow wheel is (tools/setup.sh). `column` as in open_records().
-std::unique_ptr<RecordReader> open_arrow_records(const SourceFile& file, const std::string& column, const ReadOptions& rules);
-
 // A reader that changes or leaves out the records of another.
 class RecordFilter : public RecordReader {
  public:

@@ -15,18 +15,6 @@
 namespace rhea {
 namespace {
 
-ChatResponse response_before(const CorpusDocument& document, std::int64_t end) {
-  const TargetSpan targets = document.corpus->targets(document.number);
-  while (end > 0 && !targets[end - 1]) {
-    --end;
-  }
-  std::int64_t begin = end;
-  while (begin > 0 && targets[begin - 1]) {
-    --begin;
-  }
-  return {.document = document, .begin = begin, .end = end};
-}
-
 // Calls visit(response, hash), with a hash of the chat up to the end of the response.
 void visit_hashed_responses(std::span<const CorpusDocument> documents, const auto& visit) {
   for (const CorpusDocument& document : documents) {
@@ -94,18 +82,19 @@ std::vector<std::int32_t> CorpusDocument::tokens(std::int64_t begin, std::int64_
 }
 
 ChatResponse last_response_of(const CorpusDocument& document) {
-  return response_before(document, document.corpus->length(document.number));
+  return responses_of_chat(document).back();
 }
 
 std::vector<ChatResponse> responses_of_chat(const CorpusDocument& document) {
-  std::vector<ChatResponse> responses = {last_response_of(document)};
-  ChatResponse earlier = response_before(document, responses.back().begin);
-  while (earlier.end > 1) {  // the first token is never predicted
-    responses.emplace_back(earlier).is_last = false;
-    earlier = response_before(document, earlier.begin);
+  const std::vector<TargetRun> runs = target_runs(*document.corpus, document.number);
+  std::vector<ChatResponse> responses;
+  for (const TargetRun& run : runs) {
+    const bool is_last = &run == &runs.back();
+    if (run.end > 1 || is_last) {  // the first token is never predicted
+      responses.push_back({.document = document, .begin = run.begin, .end = run.end, .is_last = is_last});
+    }
   }
-  std::ranges::reverse(responses);
-  return responses;
+  return responses.empty() ? std::vector<ChatResponse>{{.document = document}} : responses;
 }
 
 ChatDocuments::ChatDocuments(const DataLoaderOptions& options, const Tokenizer& tokenizer, const Task& task)
