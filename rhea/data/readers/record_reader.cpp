@@ -37,8 +37,7 @@ std::unique_ptr<RecordReader> open_in_arrow_module(const SourceFile& file, const
   if (module == nullptr) {
     fail(
         "{}: this build of Rhea cannot read Parquet and Arrow files, because it was built without Arrow. Run tools/setup.sh, "
-        "then "
-        "build in a new folder (or pass cmake -DRHEA_ARROW_DIR=FOLDER, the folder of the pyarrow package)",
+        "then build in a new folder (or pass cmake -DRHEA_ARROW_DIR=FOLDER, the folder of the pyarrow package)",
         file.path.string());
   }
   static auto* const open = reinterpret_cast<Open*>(::dlsym(module, "rhea_open_arrow_reader"));

@@ -366,15 +366,6 @@ void warn_of_replaced_answer(const JsonView& record, const ChatSchema& schema, C
   }
 }
 
-// The note is about the column that `rhea predict` has added, not about the record's own answer.
-bool reads_cut_off_prediction(const JsonView& record, const ChatSchema& schema, std::string_view mapped) {
-  const std::string_view response = mapped.empty() ? schema.response : mapped;
-  if (response.empty() || !record.has(response) || trimmed(field_text(record, response)).empty()) {
-    return is_cut_off_prediction(record);
-  }
-  return record.find("prediction_note") && labelled_cells(record, std::vector{std::string(response)}).front().empty();
-}
-
 bool is_glaive_schema(const JsonView& record, const ChatSchema& schema) {
   return schema.messages == "chat" && is_glaive_record(record);
 }
@@ -616,7 +607,7 @@ ChatRecord ChatRecordReader::read_unchecked(const JsonView& record) const {
   const bool lacks_response = !schema.messages.empty() && !chat.messages.empty() && !is_assistant(chat.messages.back());
   const bool reads_answers = !reads_prompts_;
   std::string_view mapped = reads_answers && !schema.messages.empty() ? mapped_field(record, kResponseNames) : "";
-  if (reads_answers && reads_cut_off_prediction(record, schema, mapped)) {
+  if (reads_answers && is_cut_off_column(record, mapped.empty() ? schema.response : mapped)) {
     return {.defect = "its prediction_note says that the response was cut off"};
   }
   if (reads_answers && mapped.empty() && has_predicted_response(record)) {

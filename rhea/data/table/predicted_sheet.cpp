@@ -41,14 +41,6 @@ bool is_unnamed_cut(const JsonView& record, std::string_view note) {
   return note == "cut off" || (note.starts_with(kCutOffIn) && !record.find(note.substr(kCutOffIn.size())));
 }
 
-bool is_cut_off_column(const JsonView& record, const std::string& column) {
-  const std::string_view note = is_predicted_row(record) ? note_of_column(record, column) : "";
-  if (note.empty()) {
-    return is_cut_off_prediction(record) && is_named_as_draft(column);
-  }
-  return table_cell(record, note) == cut_off_note(column) || is_unnamed_cut(record, table_cell(record, note));
-}
-
 }  // namespace
 
 std::vector<std::string> prediction_columns(const JsonView& record) {
@@ -66,8 +58,15 @@ bool has_predicted_response(const JsonView& record) {
   return is_predicted_row(record) && record.find("response").has_value();
 }
 
-bool is_cut_off_prediction(const JsonView& record) {
-  return is_predicted_row(record) && is_unnamed_cut(record, table_cell(record, "prediction_note"));
+bool is_cut_off_column(const JsonView& record, std::string_view column) {
+  if (!is_predicted_row(record)) {
+    return false;
+  }
+  if (const std::string_view note = note_of_column(record, column); !note.empty() && !column.empty()) {
+    return table_cell(record, note) == cut_off_note(column) || is_unnamed_cut(record, table_cell(record, note));
+  }
+  return is_unnamed_cut(record, table_cell(record, "prediction_note")) &&
+         (is_named_as_draft(column) || table_cell(record, column).empty());
 }
 
 std::string cut_off_note(std::string_view column) {

@@ -17,7 +17,8 @@ std::vector<std::string> labelled_columns(const JsonView& record, const std::vec
                                           bool fills_empty_rows = true);
 
 bool has_predicted_response(const JsonView& record);
-bool is_cut_off_prediction(const JsonView& record);
+// Tells whether a note says that this column has a draft that was cut off. An empty or missing column may be meant too.
+bool is_cut_off_column(const JsonView& record, std::string_view column);
 // The note names a column of the user's choice, since nothing else tells it from one that was inserted later.
 std::string cut_off_note(std::string_view column);
 // Tells whether `rhea predict` has written this response. What else the record says of a call is then about an earlier one.

@@ -4,6 +4,7 @@
 #include "rhea/chat/normalize/code_fence.h"
 #include "rhea/chat/normalize/message_fields.h"
 #include "rhea/chat/thought_marks.h"
+#include "rhea/chat/tool_calls.h"
 #include "rhea/config/recipes/predict_config.h"
 #include "rhea/core/error.h"
 #include "rhea/core/hash.h"
