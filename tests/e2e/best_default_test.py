@@ -10,7 +10,7 @@ from PIL import Image
 from program import rhea, tensors
 from server import serve
 from ticket_runs import QUIET, read_json
-from tiny_base import make_base, read_lines, require_error, warnings_of
+from tiny_base import make_base, read_lines, require_error
 from tiny_vision import COLUMNS, color_rows, make_vision_base, train, write_rows
 
 
@@ -30,18 +30,18 @@ def overfit(run, *settings):
     return results["step"], results["models"][-1]["metrics"]["loss"]["value"]
 
 
-@pytest.mark.parametrize("length", ["dataset.epochs=40", "training.steps=160"])
+@pytest.mark.parametrize("length", [["dataset.epochs=40"], ["training.steps=160"], ["training.steps=160", "eval.freq=20"]])
 def test_a_run_of_several_epochs_keeps_its_best_weights(length):
     make_base("base")
     write_records("train.jsonl", [{"prompt": f"{i}?", "response": "It is aaaa bbbb."} for i in range(16)])
     write_records("test.jsonl", [{"prompt": f"{i}!", "response": f"It is {i}xyz {i}uvw."} for i in range(100, 200)])
-    best_step, best_loss = overfit("best", length)
-    last_step, last_loss = overfit("last", length, "eval.keep_best=false")
+    best_step, best_loss = overfit("best", *length)
+    last_step, last_loss = overfit("last", *length, "eval.keep_best=false")
     assert best_step < last_step and best_loss < last_loss
     history = [entry for entry in read_lines("best/eval/history.jsonl") if entry["step"] > 0]
     assert 4 <= len(history) <= 8
     weights = tensors("best/model")
-    assert overfit("best", length) == (best_step, best_loss) and tensors("best/model") == weights
+    assert overfit("best", *length) == (best_step, best_loss) and tensors("best/model") == weights
 
 
 @pytest.mark.parametrize(("side", "tiles_per_edge"), [(96, 1), (97, 2), (1000, 3)])
@@ -74,4 +74,8 @@ def test_no_row_is_answered_without_its_picture_by_accident():
         assert "picture is missing" in server.error(400, "/v1/predict", {"row": {"image": None, "hint": "warm"}})
         assert "color" in server.call("/v1/predict", {"row": {"image": [], "hint": "warm"}})["cells"]
     write_records("chats.jsonl", [{"prompt": "What is in pictures/0.png then?", "response": "red"}])
-    assert warnings_of(rhea("eval", "./base", "dataset.path=chats.jsonl"), "which the model does not see")
+    require_error(rhea("eval", "./base", "dataset.path=chats.jsonl", check=False), "which the model does not see")
+    rhea("eval", "./base", "dataset.path=chats.jsonl", "dataset.read_pictures=false")
+    gaps = write_rows("gaps.csv", [{"image": cell, "hint": "warm"} for cell in ("", "[]")])
+    assert rhea("predict", "run", gaps, "--output", "gaps.jsonl", check=False).returncode == 1
+    assert ["is missing" in (row["prediction_note"] or "") for row in read_lines("gaps.jsonl")] == [True, False]

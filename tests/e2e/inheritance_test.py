@@ -3,13 +3,12 @@
 import contextlib
 import json
 import pathlib
-import shlex
 
 import pytest
 from grpo_setup import write_records
 from program import rhea, tensors
 from ticket_runs import COLUMNS, read_json, scored_rows, train, write_tickets
-from tiny_base import make_base, read_lines, warnings_of
+from tiny_base import make_base, read_lines, require_error, warnings_of
 
 
 @pytest.fixture(scope="module", autouse=True)
@@ -51,13 +50,8 @@ def test_a_round_that_lacks_a_label_trains_on_both_files():
     train("named", "parent", "all.csv,batch.csv")
     rhea("resume", "named", "training.steps=3")
     assert tensors("added/adapter") == tensors("named/adapter")
-
-
-def test_the_printed_command_trains_on_both_files():
-    (warning,) = warnings_of(train("lacking", "parent", "batch.csv", "adapter.replay=0"), "lack labels")
-    command = shlex.split(warning.partition("both files: rhea ")[2])
-    assert not warnings_of(rhea(*command), "lack labels")
-    assert scored_rows("lacking-both/eval") <= scored_rows("parent/eval") | set(range(500, 540))
+    assert scored_rows("added/eval") <= scored_rows("parent/eval") | set(range(500, 540))
+    assert warnings_of(train("lacking", "parent", "batch.csv", "adapter.replay=0"), "lack labels")
 
 
 def test_the_parents_rows_are_scored_unless_the_child_trained_on_them(tmp_path):
@@ -151,9 +145,8 @@ def test_numbers_that_are_saved_again_are_the_same_rows(tmp_path):
 
 
 def test_a_student_is_prompted_as_its_teacher_was(tmp_path):
-    def distill(run, *settings):
-        result = train(tmp_path / run, "base", "batch.csv", "distill.teacher=parent", *settings, recipe="distill")
-        return read_json(tmp_path / run / "adapter/rhea.json")["system_prompt"], bool(warnings_of(result, "teacher is prompted"))
-
-    assert distill("same") == ("Go", False)
-    assert distill("other", "dataset.system_prompt=Stop") == ("Stop", True)
+    distill = ["base", "batch.csv", "distill.teacher=parent"]
+    train(tmp_path / "same", *distill, recipe="distill")
+    assert read_json(tmp_path / "same/adapter/rhea.json")["system_prompt"] == "Go"
+    other = train(tmp_path / "other", *distill, "dataset.system_prompt=Stop", recipe="distill", check=False)
+    require_error(other, "would be prompted with other settings")

@@ -4,6 +4,7 @@
 #include "rhea/chat/normalize/code_fence.h"
 #include "rhea/chat/normalize/message_fields.h"
 #include "rhea/chat/thought_marks.h"
+#include "rhea/chat/tool_calls.h"
 #include "rhea/config/recipes/predict_config.h"
 #include "rhea/core/error.h"
 #include "rhea/core/hash.h"
@@ -275,8 +276,7 @@ HostedOptions hosted_options_of(const EvalConfig& config, const std::string& add
   return {.address = address,
           .saved_replies = saved,
           .concurrency = config.eval.batch_size,
-          .request = {.extra_body = read_extra_body(config.eval.extra_body, "eval.extra_body")},
-          .warns_of_reuse = true};
+          .request = {.extra_body = read_extra_body(config.eval.extra_body, "eval.extra_body")}};
 }
 
 void forget_replies(const EvalConfig& config) {
