@@ -97,8 +97,9 @@ void chat(const ChatConfig& config) {
     }
     responses.prepare(*message, prompt, conversation.chat_template(), options);
     const std::int64_t limit = options.max_new_tokens;
-    AnswerStream answer(prompt.in_thought, conversation.answer_end().text,
-                        [&](std::string_view text, bool is_thought) { terminal.show(text, is_thought); });
+    AnswerStream answer(
+        prompt.in_thought, conversation.answer_end().text,
+        [&](std::string_view text, bool is_thought) { terminal.show(text, is_thought); }, conversation.response_format());
     options.max_new_tokens = std::min(limit, context - std::ssize(prompt.tokens));
     options.should_stop = [&] { return ChatTerminal::is_interrupted() || answer.has_ended(); };
     TokenDecoder decoder(*tokenizer);

@@ -31,7 +31,7 @@ AnswerStream::AnswerStream(bool in_thought, std::string end_text, Show show, con
       end_text_(std::move(end_text)),
       show_(std::move(show)),
       thought_marks_(kThoughtMarks.begin(), kThoughtMarks.end()),
-      answer_openings_(&format.answer_openings) {
+      format_(&format) {
   thought_marks_.push_back(format.thought());
 }
 
@@ -46,7 +46,8 @@ void AnswerStream::finish() {
     held_.insert(0, blank_);
     place_ = Place::kAnswer;
   }
-  if (place_ == Place::kThought || place_ == Place::kThoughtMessage || place_ == Place::kAnswer) {
+  if (place_ == Place::kThought || place_ == Place::kThoughtMessage ||
+      (place_ == Place::kAnswer && held_ != format_->answer_close)) {
     show(held_.size());
   }
 }
@@ -64,7 +65,7 @@ void AnswerStream::show(std::size_t bytes) {
 }
 
 // True once the mark was there: it is gone, and held_ is what follows it.
-bool AnswerStream::show_until(std::string_view mark) {
+bool AnswerStream::show_until(std::string_view mark, Place next) {
   const std::size_t found = held_.find(mark);
   if (found == std::string::npos) {
     show(held_.size() - begun(held_, mark));
@@ -72,6 +73,7 @@ bool AnswerStream::show_until(std::string_view mark) {
   }
   show(found);
   held_.erase(0, mark.size());
+  place_ = next;
   return true;
 }
 
@@ -105,10 +107,10 @@ bool AnswerStream::skip_answer_opening() {
   const auto may_follow = [this](const std::string& opening) {
     return opening.size() > held_.size() && opening.starts_with(held_);
   };
-  if (held_.empty() || std::ranges::any_of(*answer_openings_, may_follow)) {
+  if (held_.empty() || std::ranges::any_of(format_->answer_openings, may_follow)) {
     return false;
   }
-  const std::size_t end = match_spelling(*answer_openings_, held_);
+  const std::size_t end = match_spelling(format_->answer_openings, held_);
   if (end == std::string::npos) {
     held_.insert(0, blank_);
     place_ = Place::kAnswer;
@@ -144,25 +146,15 @@ bool AnswerStream::advance() {
     case Place::kBegin: return read_opening();
     case Place::kFirstHeader:
     case Place::kNextHeader: return read_header();
-    case Place::kThoughtMessage:
-      if (show_until(harmony::kEnd)) {
-        place_ = Place::kNextHeader;
-        return true;
-      }
-      return false;
-    case Place::kThought:
-      if (show_until(next_closing_mark(thought_marks_, held_))) {
-        place_ = Place::kAfterThought;
-        return true;
-      }
-      return false;
+    case Place::kThoughtMessage: return show_until(harmony::kEnd, Place::kNextHeader);
+    case Place::kThought: return show_until(next_closing_mark(thought_marks_, held_), Place::kAfterThought);
     case Place::kAfterThought: return skip_answer_opening();
     case Place::kAnswer:
-      if (end_text_.empty()) {
-        show(held_.size());
-      } else if (show_until(end_text_)) {
-        place_ = Place::kEnd;
+      if (!end_text_.empty()) {
+        return show_until(end_text_, Place::kEnd);
       }
+      show(held_.size() -
+           (held_.ends_with(format_->answer_close) ? format_->answer_close.size() : begun(held_, format_->answer_close)));
       return false;
     case Place::kEnd: return false;
   }

@@ -32,13 +32,13 @@ class AnswerStream {
   bool read_header();
   bool skip_answer_opening();
   void show(std::size_t bytes);
-  bool show_until(std::string_view mark);
+  bool show_until(std::string_view mark, Place next);
 
   Place place_;
   std::string end_text_;
   Show show_;
   std::vector<ThoughtMarks> thought_marks_;
-  const Spellings* answer_openings_;
+  const ResponseFormat* format_;
   TextStream characters_;
   std::string held_;   // not shown yet: it may become a mark
   std::string blank_;  // with which the response begins

@@ -1,9 +1,9 @@
 #include "rhea/chat/chat_renderer.h"
 
+#include "rhea/chat/answer_end.h"
 #include "rhea/chat/assistant_spans.h"
 #include "rhea/chat/find_template.h"
 #include "rhea/chat/messages.h"
-#include "rhea/chat/next_role.h"
 #include "rhea/chat/normalize/coverage.h"
 #include "rhea/chat/normalize/message_fields.h"
 #include "rhea/chat/prompt.h"
@@ -20,42 +20,10 @@
 namespace rhea {
 namespace {
 
-namespace fs = std::filesystem;
+using jinja::Value;
 
-constexpr const char* kOtherPromptWarning =
-    "the chat template renders a finished chat differently from the prompt for its last response, so the model is trained and "
-    "evaluated on another prompt than it gets in inference";
-
-ChatInput fixed_input(const ChatOptions& options, const Tokenizer& tokenizer, const fs::path& tokenizer_path) {
-  return {
-      .messages = {}, .variables = special_token_variables(tokenizer, tokenizer_path), .now = parse_chat_date(options.chat_date)};
-}
-
-ChatInput with_thinking(ChatInput input, const std::string& thinking) {
-  if (thinking == kThinkingOn || thinking == kThinkingOff) {
-    input.variables.emplace_back(kThinkingVariable, thinking == kThinkingOn);
-  }
-  return input;
-}
-
-// Verbatim chats keep the template's own generation prompt.
-ChatTemplate prompt_template_of(const ChatTemplate& chat, const std::string& thinking) {
-  const ChatTemplate alone(chat.name(), chat.source());
-  return with_prompt_settings(alone, {.thinking = thinking == kThinkingVerbatim ? "" : thinking}, /*tokenizer_path=*/{});
-}
-
-bool turns_thinking_off(const ChatTemplate& chat, const std::string& thinking) {
-  return thinking == kThinkingOff ||
-         (thinking == kThinkingOfTemplate && thinking_support(chat) == ThinkingSupport::kOffByDefault);
-}
-
-bool is_trained_response(const jinja::Value& message) {
+bool is_trained_response(const Value& message) {
   return is_assistant(message) && !is_masked(message);
-}
-
-// Counts what is not white space, of which a template that drops an inline thought leaves some behind.
-std::ptrdiff_t visible_bytes(std::string_view text) {
-  return std::ranges::count_if(text, [](char character) { return kSpaces.find(character) == std::string_view::npos; });
 }
 
 // Tells whether text such as a header stands between the prompt and the targets of its response.
@@ -64,8 +32,7 @@ bool has_header_after(const std::string& prompt, const Sample& sample) {
     return false;
   }
   const auto first = std::ranges::find_if(*sample.targets, [&prompt](const TextSpan& span) { return span.end > prompt.size(); });
-  return first != sample.targets->end() && first->begin > prompt.size() &&
-         visible_bytes(std::string_view(sample.text).substr(prompt.size(), first->begin - prompt.size())) > 0;
+  return first != sample.targets->end() && sample.text.find_first_not_of(kSpaces, prompt.size()) < first->begin;
 }
 
 bool begins_with_tokens(const Tokenizer& tokenizer, const std::string& text, const std::string& prompt) {
@@ -80,67 +47,67 @@ bool always_asks_for_response(const ProbeTurn& turn) {
   return tail.find("assistant") != std::string_view::npos && turn.finished.text.ends_with(tail);
 }
 
-bool finds_last_response(const ChatTemplate& chat, const ChatInput& input, const RenderedChat& rendered) {
-  try {
-    assistant_spans(chat, input, rendered, TrainOn::kLast);
-  } catch (const Error&) {
-    return false;
-  }
-  return true;
-}
-
-bool has_trained_calls(const jinja::Value& message) {
-  return is_trained_response(message) && get_field(message, "tool_calls").truth();
-}
-
-bool has_trained_reasoning(const jinja::Value& message) {
-  return is_trained_response(message) && has_reasoning(message);
+bool has_calls(const Value& message) {
+  return get_field(message, "tool_calls").truth();
 }
 
 // Masks these responses in `input`, and returns the chat that trains on them alone.
-std::vector<jinja::Value> set_aside(std::span<const std::size_t> responses, ChatInput& input) {
-  std::vector<jinja::Value> messages = jinja::iterate(input.messages);
-  std::vector<jinja::Value> rest;
+std::vector<Value> set_aside(std::span<const std::size_t> responses, ChatInput& input) {
+  std::vector<Value> messages = jinja::iterate(input.messages);
+  std::vector<Value> rest;
   for (std::size_t i = 0; !responses.empty() && i <= responses.back(); ++i) {
     rest.push_back(messages[i]);
     if (is_assistant(messages[i])) {
-      jinja::Value& masked = std::ranges::binary_search(responses, i) ? messages[i] : rest.back();
+      Value& masked = std::ranges::binary_search(responses, i) ? messages[i] : rest.back();
       masked = with_field(masked, "weight", 0);
     }
   }
-  input.messages = jinja::Value::list(std::move(messages));
+  input.messages = Value::list(std::move(messages));
   return rest;
 }
 
-std::vector<std::size_t> earlier_trained_responses(const std::vector<jinja::Value>& messages) {
-  std::vector<std::size_t> responses;
-  for (std::size_t i = 0; i + 1 < messages.size(); ++i) {
-    if (is_trained_response(messages[i])) {
-      responses.push_back(i);
-    }
+std::string roles_of_turns(const Value& messages) {
+  std::string roles;
+  for (const Value& message : jinja::iterate(messages)) {
+    roles += string_field(message, "role") == "system" ? "" : string_field(message, "role");
   }
-  return responses;
+  return roles;
 }
 
-std::ptrdiff_t count_turns(const jinja::Value& messages) {
-  return std::ranges::count_if(jinja::iterate(messages),
-                               [](const jinja::Value& each) { return string_field(each, "role") != "system"; });
+// Appends the token that begins the next turn if the chat ends with a response, and extends each target over the one after it.
+void add_next_roles(const Value& last_message, Sample& sample) {
+  if (is_assistant(last_message)) {
+    sample.text += has_calls(last_message) ? kToolRoleToken : kUserRoleToken;
+  }
+  for (TextSpan& target : sample.targets ? std::span(*sample.targets) : std::span<TextSpan>()) {
+    const std::string_view next = first_mark(std::string_view(sample.text).substr(target.end));
+    target.end += is_next_role_token(next) && sample.text[target.end] == '<' ? next.size() : 0;
+  }
 }
 
 }  // namespace
 
-ChatRenderer::ChatRenderer(const ChatOptions& options, const Tokenizer& tokenizer, const fs::path& tokenizer_path)
+ChatRenderer::ChatRenderer(const ChatOptions& options, const Tokenizer& tokenizer, const std::filesystem::path& tokenizer_path)
     : ChatRenderer(options, find_chat_template(options.chat_template, tokenizer_path, "dataset.chat_template"),
-                   fixed_input(options, tokenizer, tokenizer_path), tokenizer) {}
+                   {.messages = {},
+                    .variables = special_token_variables(tokenizer, tokenizer_path),
+                    .now = parse_chat_date(options.chat_date)},
+                   tokenizer) {}
 
-ChatRenderer::ChatRenderer(const ChatOptions& options, ChatTemplate chat, const ChatInput& fixed, const Tokenizer& tokenizer)
+ChatRenderer::ChatRenderer(const ChatOptions& options, ChatTemplate chat, ChatInput fixed, const Tokenizer& tokenizer)
     : options_(options),
       template_(std::move(chat)),
-      prompt_template_(prompt_template_of(template_, options.thinking)),
-      fixed_(with_thinking(fixed, options.thinking)),
+      prompt_template_(
+          with_prompt_settings({template_.name(), template_.source()},  // verbatim chats keep the template's own prompt
+                               {.thinking = options.thinking == kThinkingVerbatim ? "" : options.thinking}, {})),
+      fixed_(std::move(fixed)),
       checker_(tokenizer),
-      drops_reasoning_(turns_thinking_off(template_, options.thinking)),
+      drops_reasoning_(options.thinking == kThinkingOff || (options.thinking == kThinkingOfTemplate &&
+                                                            thinking_support(template_) == ThinkingSupport::kOffByDefault)),
       default_tools_(read_default_tools(options.tools, "dataset.tools")) {
+  if (options.thinking == kThinkingOn || options.thinking == kThinkingOff) {
+    fixed_.variables.emplace_back(kThinkingVariable, options.thinking == kThinkingOn);
+  }
   for (auto& variable : read_template_kwargs(options.chat_template_kwargs, "dataset.chat_template_kwargs", template_)) {
     fixed_.variables.push_back(std::move(variable));
   }
@@ -156,8 +123,7 @@ ChatRenderer::ChatRenderer(const ChatOptions& options, ChatTemplate chat, const 
     of_tools.chat_template_kwargs.clear();  // fixed_ has them
     ChatInput with_tools = fixed_;
     with_tools.tools = probe_tools();
-    tool_renderer_ = std::make_shared<const ChatRenderer>(
-        ChatRenderer(of_tools, ChatTemplate(tool_use->name(), tool_use->source()), with_tools, tokenizer));
+    tool_renderer_ = std::make_shared<const ChatRenderer>(ChatRenderer(of_tools, *tool_use, with_tools, tokenizer));
   }
 }
 
@@ -181,16 +147,8 @@ void ChatRenderer::check_template(const Tokenizer& tokenizer) {
   }
 }
 
-Sample ChatRenderer::render(Chat chat, const std::string& place, std::vector<jinja::Value>* rest) const {
-  return render_at(std::move(chat), place, options_.train_on, rest);
-}
-
-Sample ChatRenderer::render_all_responses(Chat chat, const std::string& place) const {
-  return render_at(std::move(chat), place, TrainOn::kAssistant, nullptr);
-}
-
 std::string ChatRenderer::render_prompt(Chat chat) const {
-  const ChatRenderer& renderer = renderer_for(tools_of(chat.tools));
+  const ChatRenderer& renderer = renderer_for(chat);
   std::set<std::string> warnings;
   try {
     return build_prompt(renderer.prompt_template_, renderer.prepare(std::move(chat), warnings));
@@ -212,19 +170,19 @@ bool ChatRenderer::is_rendered_prompt(std::string_view text) const {
   return request.find_first_of("<[") != std::string_view::npos && text.find(request) != std::string_view::npos;
 }
 
-jinja::Value ChatRenderer::tools_of(const jinja::Value& own_tools) const {
+Value ChatRenderer::tools_of(const Value& own_tools) const {
   if (own_tools.is_none()) {
     return default_tools_;
   }
-  return own_tools.truth() ? own_tools : jinja::Value();
+  return own_tools.truth() ? own_tools : Value();
 }
 
-const ChatRenderer& ChatRenderer::renderer_for(const jinja::Value& tools) const {
-  return tool_renderer_ && !tools.is_none() ? *tool_renderer_ : *this;
+const ChatRenderer& ChatRenderer::renderer_for(const Chat& chat) const {
+  return tool_renderer_ && !tools_of(chat.tools).is_none() ? *tool_renderer_ : *this;
 }
 
-Sample ChatRenderer::render_at(Chat chat, const std::string& place, TrainOn train_on, std::vector<jinja::Value>* rest) const {
-  const ChatRenderer& renderer = renderer_for(tools_of(chat.tools));
+Sample ChatRenderer::render_at(Chat chat, const std::string& place, TrainOn train_on, std::vector<Value>* rest) const {
+  const ChatRenderer& renderer = renderer_for(chat);
   try {
     return renderer.render_chat(std::move(chat), train_on, rest);
   } catch (const std::runtime_error& error) {  // an Error of the template, or a jinja::Problem of the values
@@ -232,19 +190,21 @@ Sample ChatRenderer::render_at(Chat chat, const std::string& place, TrainOn trai
   }
 }
 
-Sample ChatRenderer::render_chat(Chat chat, TrainOn train_on, std::vector<jinja::Value>* rest) const {
+Sample ChatRenderer::render_chat(Chat chat, TrainOn train_on, std::vector<Value>* rest) const {
   Sample sample{.text = "", .warnings = template_warnings_};
   ChatInput input = prepare(std::move(chat), sample.warnings);
   const RenderedChat rendered = render_or_repair(input, sample.warnings);
-  const std::vector<jinja::Value> messages = jinja::iterate(input.messages);
+  const std::vector<Value> messages = jinja::iterate(input.messages);
   std::vector<std::size_t> dropped = check_coverage(template_, input, sample.warnings);
   const bool drops_last = !dropped.empty() && dropped.back() + 1 == messages.size();
   dropped.resize(dropped.size() - (drops_last ? 1 : 0));
   const bool is_verbatim = options_.thinking == kThinkingVerbatim;
   const bool can_set_aside = rest != nullptr && train_on == TrainOn::kAssistant && !is_verbatim;
   sample.text = rendered.text;
-  sample.has_reasoning =
-      (!is_verbatim && std::ranges::any_of(messages, has_trained_reasoning)) || renders_reasoning(input, sample.text);
+  sample.has_reasoning = std::ranges::any_of(indices_of(messages, has_reasoning), [&](std::size_t i) {
+    const bool is_dropped = i + 1 == messages.size() ? drops_last : std::ranges::count(dropped, i) > 0;
+    return is_assistant(messages[i]) && (!is_dropped || (!is_verbatim && !is_masked(messages[i])));
+  });
   const bool trains_last = !is_verbatim && messages.size() > 1 && is_trained_response(messages.back());
   const std::string prompt = trains_last ? prompt_of(input, messages.size() - 1) : "";
   // gpt-oss's prompt has the reasoning before the calls of its turn, which the finished chat drops.
@@ -252,7 +212,8 @@ Sample ChatRenderer::render_chat(Chat chat, TrainOn train_on, std::vector<jinja:
   const bool needs_graft = !prompt.empty() && (can_set_aside || train_on == TrainOn::kLast) &&
                            !align_with_prompt(prompt, prompt_end(input), /*starts_turn=*/true, aligned);
   std::erase_if(dropped, [&](std::size_t i) { return train_on == TrainOn::kLast || is_masked(messages[i]); });
-  std::vector<std::size_t> others = earlier_trained_responses(messages);
+  std::vector<std::size_t> others = indices_of(messages, is_trained_response);
+  std::erase(others, messages.size() - 1);
   if (is_verbatim || train_on == TrainOn::kLast || options_.keeps_generation_prompt) {
     others = dropped;
   } else if (!needs_graft) {
@@ -284,13 +245,13 @@ Sample ChatRenderer::render_chat(Chat chat, TrainOn train_on, std::vector<jinja:
         "the chat template drops reasoning traces (all, or those of earlier turns), so they are not trained on");
   }
   if (ends_turns_with_next_role(template_) && !messages.empty()) {
-    add_next_roles(messages.back(), sample.text, sample.targets ? &*sample.targets : nullptr);
+    add_next_roles(messages.back(), sample);
   }
   return sample;
 }
 
 ChatInput ChatRenderer::prepare(Chat chat, std::set<std::string>& warnings) const {
-  std::vector<jinja::Value>& messages = chat.messages;
+  std::vector<Value>& messages = chat.messages;
   if (!options_.system_prompt.empty() && !messages.empty() && string_field(messages.front(), "role") != "system") {
     messages.insert(messages.begin(), make_message("system", options_.system_prompt));
   }
@@ -300,7 +261,7 @@ ChatInput ChatRenderer::prepare(Chat chat, std::set<std::string>& warnings) cons
     drops_reasoning = name == kThinkingVariable ? !value.truth() : drops_reasoning;
     input.variables.emplace_back(name, std::move(value));
   }
-  for (jinja::Value& message : messages) {
+  for (Value& message : messages) {
     if (drops_reasoning) {
       if (has_reasoning(message)) {
         warnings.emplace("reasoning traces are left out, because dataset.thinking is false or the chat template drops reasoning");
@@ -309,21 +270,20 @@ ChatInput ChatRenderer::prepare(Chat chat, std::set<std::string>& warnings) cons
     }
     const bool is_reference = options_.keeps_generation_prompt && is_assistant(message);  // which is not trained on
     checker_.check(is_reference ? with_field(message, "weight", 0) : message, warnings);
-    if (!format_->problem.empty() && has_trained_calls(message)) {
+    if (!format_->problem.empty() && is_trained_response(message) && has_calls(message)) {
       fail("{}. Choose another with dataset.chat_template", format_->problem);
     }
     if (options_.train_on == TrainOn::kAll && is_assistant(message) && is_masked(message)) {
       warnings.emplace("a response has weight 0, but dataset.train_on=all trains on it");
     }
   }
-  input.messages = jinja::Value::list(dialect_.adapt(std::move(messages)));
+  input.messages = Value::list(dialect_.adapt(std::move(messages)));
   input.tools = dialect_.adapt_tools(tools_of(chat.tools));
   return input;
 }
 
 RenderedChat ChatRenderer::render_or_repair(ChatInput& input, std::set<std::string>& warnings) const {
-  const jinja::Value given = input.messages;
-  const auto has_calls = [](const jinja::Value& message) { return get_field(message, "tool_calls").truth(); };
+  const Value given = input.messages;
   if (!dialect_.renders_tool_calls() && std::ranges::any_of(jinja::iterate(given), has_calls)) {
     try {
       return template_.render(input);
@@ -332,9 +292,7 @@ RenderedChat ChatRenderer::render_or_repair(ChatInput& input, std::set<std::stri
     }
   }
   RenderedChat rendered = render_arranged(template_, input);
-  if (count_turns(input.messages) != count_turns(given) ||
-      (input.messages.truth() && is_assistant(jinja::iterate(given).front()) &&
-       !is_assistant(jinja::iterate(input.messages).front()))) {
+  if (roles_of_turns(input.messages) != roles_of_turns(given)) {
     warnings.emplace(
         "the chat template needs alternating roles, so consecutive messages are merged and a leading response gets an empty user "
         "message");
@@ -346,34 +304,17 @@ std::vector<TextSpan> ChatRenderer::find_targets(const ChatInput& input, const R
   try {
     return assistant_spans(template_, input, rendered, train_on);
   } catch (const Error& error) {
+    const bool finds_last = !failure_of([&] { assistant_spans(template_, input, rendered, TrainOn::kLast); });
     fail("{}. Use {}dataset.train_on=all, or a template with {{% generation %}} marks (dataset.chat_template)", error.what(),
-         finds_last_response(template_, input, rendered) ? "dataset.train_on=last, " : "");
+         finds_last ? "dataset.train_on=last, " : "");
   }
 }
 
-bool ChatRenderer::renders_reasoning(ChatInput input, const std::string& text) const {
-  std::vector<jinja::Value> messages = jinja::iterate(input.messages);
-  if (std::ranges::none_of(messages, has_reasoning)) {
-    return false;
-  }
-  std::ranges::transform(messages, messages.begin(), without_reasoning);
-  input.messages = jinja::Value::list(std::move(messages));
-  try {
-    return visible_bytes(template_.render(input).text) < visible_bytes(text);
-  } catch (const Error&) {
-    return true;  // the template demands it
-  }
-}
-
-std::string ChatRenderer::prompt_of(ChatInput input, std::size_t response) const {
-  std::vector<jinja::Value> messages = jinja::iterate(input.messages);
-  messages.resize(response);
-  input.messages = jinja::Value::list(std::move(messages));
-  try {
-    return build_prompt(prompt_template_, std::move(input));
-  } catch (const Error&) {
-    return {};  // nobody can ask for this response, such as a leading one
-  }
+// Returns nothing if nobody can ask for this response, such as a leading one.
+std::string ChatRenderer::prompt_of(const ChatInput& input, std::size_t response) const {
+  std::string prompt;
+  failure_of([&] { prompt = build_prompt(prompt_template_, input.with_first_messages(response)); });
+  return prompt;
 }
 
 PromptEnd ChatRenderer::prompt_end(const ChatInput& input) const {
@@ -382,16 +323,14 @@ PromptEnd ChatRenderer::prompt_end(const ChatInput& input) const {
 }
 
 // The last mark does not count: some templates end only a finished chat with EOS.
-bool ChatRenderer::has_as_generated(const std::string& text, ChatInput input, std::size_t response) const {
+bool ChatRenderer::has_as_generated(const std::string& text, const ChatInput& input, std::size_t response) const {
   const std::string prompt = prompt_of(input, response);
-  std::vector<jinja::Value> messages = jinja::iterate(input.messages);
-  const bool starts_turn = response > 0 && string_field(messages[response - 1], "role") == "user";
-  messages.resize(response + 1);
-  input.messages = jinja::Value::list(std::move(messages));
   RenderedChat rendered;
-  if (response == 0 || prompt.empty() || failure_of([&] { rendered = template_.render(input); })) {
+  if (response == 0 || prompt.empty() ||
+      failure_of([&] { rendered = template_.render(input.with_first_messages(response + 1)); })) {
     return true;
   }
+  const bool starts_turn = string_field(input.messages.sequence()->items[response - 1], "role") == "user";
   Sample own{.text = std::move(rendered.text), .targets = std::move(rendered.generated)};
   const bool is_aligned =
       (starts_turn || !has_header_after(prompt, own)) && align_with_prompt(prompt, prompt_end(input), /*starts_turn=*/true, own);
@@ -417,14 +356,17 @@ bool ChatRenderer::align_last_response(const ChatInput& input, const std::string
   if (prompt.empty()) {
     return true;
   }
-  const std::vector<jinja::Value> messages = jinja::iterate(input.messages);
+  const std::vector<Value> messages = jinja::iterate(input.messages);
   const std::size_t last = messages.size() - 1;
   const bool starts_turn = string_field(messages[last - 1], "role") == "user";
   if (needs_graft) {
     graft_on_prompt(prompt, prompt_end(input), sample);
   } else if (!(starts_turn && template_.marks_generation() && has_header_after(prompt, sample)) &&
              !align_with_prompt(prompt, prompt_end(input), starts_turn, sample)) {
-    sample.warnings.emplace(kOtherPromptWarning);
+    sample.warnings.emplace(
+        "the chat template renders a finished chat differently from the prompt for its last response, so the model is trained "
+        "and "
+        "evaluated on another prompt than it gets in inference");
     return !lacks_reasoning;
   }
   if (lacks_reasoning && !options_.keeps_generation_prompt) {

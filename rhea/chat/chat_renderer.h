@@ -47,10 +47,14 @@ class ChatRenderer {
   //
   // Many templates rewrite earlier responses, such as by dropping a thought. With `rest`, those are no targets here. It gets the
   // chat up to the last of them, in which they alone are unmasked, or no messages.
-  Sample render(Chat chat, const std::string& place, std::vector<jinja::Value>* rest = nullptr) const;
+  Sample render(Chat chat, const std::string& place, std::vector<jinja::Value>* rest = nullptr) const {
+    return render_at(std::move(chat), place, options_.train_on, rest);
+  }
 
   // Does the same, but trains on every response that is not masked, whatever ChatOptions::train_on.
-  Sample render_all_responses(Chat chat, const std::string& place) const;
+  Sample render_all_responses(Chat chat, const std::string& place) const {
+    return render_at(std::move(chat), place, TrainOn::kAssistant, nullptr);
+  }
 
   // Returns the prompt that asks for the next response. Throws Error if the template rejects the messages.
   std::string render_prompt(Chat chat) const;
@@ -61,20 +65,19 @@ class ChatRenderer {
   std::string describe() const;
 
  private:
-  ChatRenderer(const ChatOptions& options, ChatTemplate chat, const ChatInput& fixed, const Tokenizer& tokenizer);
+  ChatRenderer(const ChatOptions& options, ChatTemplate chat, ChatInput fixed, const Tokenizer& tokenizer);
 
   jinja::Value tools_of(const jinja::Value& own_tools) const;  // an empty list stands for none
-  const ChatRenderer& renderer_for(const jinja::Value& tools) const;
+  const ChatRenderer& renderer_for(const Chat& chat) const;
   Sample render_at(Chat chat, const std::string& place, TrainOn train_on, std::vector<jinja::Value>* rest) const;
   Sample render_chat(Chat chat, TrainOn train_on, std::vector<jinja::Value>* rest) const;
   ChatInput prepare(Chat chat, std::set<std::string>& warnings) const;
   RenderedChat render_or_repair(ChatInput& input, std::set<std::string>& warnings) const;
   std::vector<TextSpan> find_targets(const ChatInput& input, const RenderedChat& rendered, TrainOn train_on) const;
-  bool renders_reasoning(ChatInput input, const std::string& text) const;
-  std::string prompt_of(ChatInput input, std::size_t response) const;
+  std::string prompt_of(const ChatInput& input, std::size_t response) const;
   void complete_generation_prompt(const ChatInput& input, Sample& sample) const;
   PromptEnd prompt_end(const ChatInput& input) const;
-  bool has_as_generated(const std::string& text, ChatInput input, std::size_t response) const;
+  bool has_as_generated(const std::string& text, const ChatInput& input, std::size_t response) const;
   // Leaves the responses up to the last one that `text` has otherwise than it is generated.
   void keep_rewritten_responses(const ChatInput& input, const std::string& text, std::span<const std::size_t> dropped,
                                 std::vector<std::size_t>& responses) const;

@@ -2,17 +2,20 @@
 
 #include "rhea/chat/jinja/parser.h"
 #include "rhea/chat/normalize/message_fields.h"
-#include "rhea/chat/normalize/picture_parts.h"
 #include "rhea/chat/prompt_settings.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/gguf.h"
 #include "rhea/core/json_view.h"
 #include "rhea/core/log.h"
+#include "rhea/core/pictures/picture.h"
 #include "rhea/core/random.h"
 #include "rhea/tokenizers/gguf/gguf_tokenizer.h"
 
+#include <fmt/ranges.h>
+
 #include <algorithm>
+#include <ranges>
 
 namespace rhea {
 namespace {
@@ -22,49 +25,37 @@ using jinja::Value;
 
 constexpr std::uint64_t kMaxFileBytes = std::uint64_t{64} << 20;
 
-bool is_prepared(const Value& message) {
-  const auto is_kept = [](const auto& item) {
-    return !item.second.is_none() && std::ranges::count(kReasoningKeys, item.first) == 0;
-  };
-  return message.dictionary() == nullptr || std::ranges::all_of(message.dictionary()->items, is_kept);
-}
-
-// The message without keys that have no value, and with its reasoning under the names that templates read.
+// Returns the message without keys that have no value, and with its reasoning under the names that templates read.
 Value prepared(const Value& message) {
-  const jinja::Dictionary* dictionary = message.dictionary();
-  if (is_prepared(message)) {
+  const auto is_empty = [](const auto& item) { return item.second.is_none(); };
+  const Value reasoning = first_field(message, {"reasoning_content", "thinking", "reasoning"});
+  if (message.dictionary() == nullptr || (reasoning.is_none() && std::ranges::none_of(message.dictionary()->items, is_empty))) {
     return message;
   }
-  std::vector<std::pair<std::string, Value>> items;
-  for (const auto& [key, value] : dictionary->items) {
-    if (!value.is_none()) {
-      items.emplace_back(key, value);
-    }
+  std::vector<std::pair<std::string, Value>> items = message.dictionary()->items;
+  if (get_field(message, "thinking").is_none()) {
+    items.emplace(items.begin(), "thinking", reasoning);
   }
-  for (const std::string_view name : kReasoningKeys) {  // the first one found counts
-    const Value* reasoning = dictionary->find(name);
-    if (reasoning != nullptr && !reasoning->is_none()) {
-      const Value* thinking = dictionary->find("thinking");
-      if (thinking == nullptr || thinking->is_none()) {
-        items.emplace(items.begin(), "thinking", *reasoning);
-      }
-      items.emplace_back("reasoning_content", *reasoning);
-      items.emplace_back("reasoning", *reasoning);
-      break;
-    }
-  }
+  items.emplace_back("reasoning_content", reasoning);
+  items.emplace_back("reasoning", reasoning);
+  std::erase_if(items, is_empty);
   return Value::dictionary(std::move(items));
 }
 
-Value prepared_messages(const Value& messages) {
-  if (messages.kind() == "list" && std::ranges::all_of(messages.sequence()->items, is_prepared)) {
-    return messages;
+// The template of a vision-language model expects a part {"type": "image"} before the tag of each picture.
+Value with_picture_parts(const Value& message, bool needs_parts) {
+  const bool is_string = get_field(message, "content").is_string();
+  const std::string text = is_string || has_text_parts(message) ? content_text(message) : "";
+  if (!has_picture(text) && !(is_string && needs_parts)) {
+    return message;
   }
-  std::vector<Value> list;
-  for (const Value& message : jinja::iterate(messages)) {
-    list.push_back(prepared(message));
-  }
-  return Value::list(std::move(list));
+  std::vector<Value> parts;
+  const auto add_text = [&parts](std::string_view part) { parts.push_back(make_text_part(part)); };
+  split_at_pictures(text, add_text, [&](const Picture& picture) {
+    parts.push_back(Value::dictionary({{"type", "image"}}));
+    add_text(picture.tag());
+  });
+  return with_field(message, "content", Value::list(parts.empty() ? std::vector{make_text_part("")} : parts));
 }
 
 // The templates that one file, or one folder of .jinja files, holds.
@@ -77,19 +68,13 @@ struct StoredTemplates {
 // "chat_template" of a JSON file: a text, or a list of {"name": ..., "template": ...}.
 StoredTemplates read_from_json(const std::string& place, const JsonView& top) {
   StoredTemplates stored{.place = place};
-  if (!top.has("chat_template")) {
-    return stored;
-  }
-  const JsonView found = top["chat_template"];
-  if (found.is_string()) {
-    if (!found.string().empty()) {
-      stored.sources["default"] = found.string();
+  stored.has_names = top.has("chat_template") && !top["chat_template"].is_string();
+  if (stored.has_names) {
+    for (const JsonView& each : top["chat_template"].items()) {
+      stored.sources.emplace(each["name"].string(), each["template"].string());
     }
-    return stored;
-  }
-  stored.has_names = true;
-  for (const JsonView& each : found.items()) {
-    stored.sources.emplace(each["name"].string(), each["template"].string());
+  } else if (const std::string_view source = top.string("chat_template", ""); !source.empty()) {
+    stored.sources["default"] = source;
   }
   return stored;
 }
@@ -133,17 +118,6 @@ StoredTemplates find_stored_templates(const fs::path& folder, const std::string&
   return best;
 }
 
-[[noreturn]] void fail_for_missing_name(const StoredTemplates& stored, const std::string& name) {
-  if (!stored.has_names) {
-    fail("{}: there is no template {:?}, only one without a name", stored.place, name);
-  }
-  std::string names;
-  for (const auto& [each, source] : stored.sources) {
-    names += fmt::format("{}{:?}", names.empty() ? "" : ", ", each);
-  }
-  fail("{}: there is no template {:?}; there are {}", stored.place, name, names.empty() ? "none" : names);
-}
-
 ChatTemplate parse_stored(const StoredTemplates& stored, const std::string& name) {
   const std::string label = name == "default" ? stored.place : fmt::format("{} ({})", stored.place, name);
   return {label, without_prompt_settings(stored.sources.at(name))};
@@ -151,48 +125,70 @@ ChatTemplate parse_stored(const StoredTemplates& stored, const std::string& name
 
 }  // namespace
 
+ChatInput ChatInput::with_messages(std::vector<Value> others) const {
+  ChatInput input = *this;
+  input.messages = Value::list(std::move(others));
+  return input;
+}
+
+ChatInput ChatInput::with_first_messages(std::size_t count) const {
+  std::vector<Value> first = jinja::iterate(messages);
+  first.resize(count);
+  return with_messages(std::move(first));
+}
+
+std::string_view ChatInput::text_variable(std::string_view name) const {
+  const auto found = std::ranges::find(variables, name, &TemplateVariables::value_type::first);
+  return found != variables.end() && found->second.is_string() ? *found->second.string() : std::string_view();
+}
+
 ChatTemplate::ChatTemplate(std::string name, std::string_view source)
     : name_(std::move(name)),
       source_(source),
       hash_(hash_name(source)),
-      tree_(std::make_unique<const jinja::SyntaxTree>(jinja::parse(name_, source))) {}
-ChatTemplate::ChatTemplate(ChatTemplate&&) noexcept = default;
-ChatTemplate& ChatTemplate::operator=(ChatTemplate&&) noexcept = default;
-ChatTemplate::~ChatTemplate() = default;
+      knows_pictures_(mentions("'image'") || mentions("\"image\"")),
+      takes_only_parts_(mentions("message['content'][0]['") && !mentions(" is string")),
+      tree_(std::make_shared<const jinja::SyntaxTree>(jinja::parse(name_, source))) {}
 
 bool ChatTemplate::marks_generation() const {
   return tree_->has_generation;
 }
 
-void ChatTemplate::set_tool_use(ChatTemplate tool_use) {
-  tool_use_ = std::make_unique<const ChatTemplate>(std::move(tool_use));
-}
-
 RenderedChat ChatTemplate::render(const ChatInput& input) const {
-  jinja::Run run(input.now);
-  jinja::NamedValues variables = {{"messages", with_picture_parts(prepared_messages(input.messages), source_)},
-                                  {"tools", input.tools},
-                                  {"documents", input.documents},
-                                  {"add_generation_prompt", input.add_generation_prompt}};
-  for (const auto& [name, value] : input.variables) {
-    variables[name] = value;
+  std::vector<Value> messages = jinja::iterate(input.messages);
+  for (Value& message : messages) {
+    message = knows_pictures_ ? with_picture_parts(prepared(message), takes_only_parts_) : prepared(message);
   }
-  execute(run, std::move(variables));
+  jinja::NamedValues named = {{"messages", Value::list(std::move(messages))},
+                              {"tools", input.tools},
+                              {"documents", input.documents},
+                              {"add_generation_prompt", input.add_generation_prompt}};
+  jinja::Run run(input.now);
+  execute(run, std::move(named), input.variables);
   return {run.take_text(), run.take_generated()};
 }
 
-std::string ChatTemplate::render_prompt(const std::vector<std::pair<std::string, Value>>& variables) const {
-  jinja::Run run({}, /*prints_undefined=*/false);
-  jinja::NamedValues named;
-  for (const auto& [name, value] : variables) {
-    named[name] = value;
+std::optional<std::string> ChatTemplate::try_render(const ChatInput& input, std::vector<Value> messages, bool asks) const {
+  ChatInput tried = input.with_messages(std::move(messages));
+  tried.add_generation_prompt = asks;
+  try {
+    return render(tried).text;
+  } catch (const Error&) {
+    return std::nullopt;
   }
-  execute(run, std::move(named));
+}
+
+std::string ChatTemplate::render_prompt(const TemplateVariables& variables) const {
+  jinja::Run run({}, /*prints_undefined=*/false);
+  execute(run, {}, variables);
   return run.take_text();
 }
 
-void ChatTemplate::execute(jinja::Run& run, jinja::NamedValues variables) const {
-  jinja::Scope scope{run, nullptr, std::move(variables)};
+void ChatTemplate::execute(jinja::Run& run, jinja::NamedValues named, const TemplateVariables& variables) const {
+  for (const auto& [name, value] : variables) {
+    named[name] = value;
+  }
+  jinja::Scope scope{run, nullptr, std::move(named)};
   try {
     jinja::execute(tree_->statements, scope);
   } catch (const jinja::Problem& problem) {
@@ -211,7 +207,10 @@ std::optional<ChatTemplate> find_chat_template(const fs::path& folder, std::stri
     return std::nullopt;
   }
   if (!stored.sources.contains(name)) {
-    fail_for_missing_name(stored, name);
+    const std::string names =
+        stored.sources.empty() ? "none" : fmt::format("{:?}", fmt::join(std::views::keys(stored.sources), ", "));
+    fail("{}: there is no template {:?}{}", stored.place, name,
+         stored.has_names ? "; there are " + names : ", only one without a name");
   }
   ChatTemplate chat = parse_stored(stored, name);
   if (variant.empty() && stored.sources.contains("tool_use")) {

@@ -6,7 +6,7 @@
 //   const ChatTemplate chat = load_chat_template("assets/llama3");
 //   const RenderedChat rendered = chat.render({.messages = jinja::Value::list({...})});
 //
-// A ChatTemplate never changes: any thread may call its members.
+// A ChatTemplate never changes: any thread may call its members, and copies share the parsed template.
 #pragma once
 
 #include "rhea/chat/jinja/value.h"
@@ -30,6 +30,8 @@ struct SyntaxTree;
 class Run;
 }  // namespace jinja
 
+using TemplateVariables = std::vector<std::pair<std::string, jinja::Value>>;
+
 // Variables of the template. A message is a dictionary with "role", "content" and what else the template reads; the keys of
 // messages whose value is None are left out, and a message's reasoning goes by all its names, as transformers has it.
 struct ChatInput {
@@ -37,8 +39,12 @@ struct ChatInput {
   jinja::Value tools = {};      // a list of JSON schemas, or None
   jinja::Value documents = {};  // or None
   bool add_generation_prompt = false;
-  std::vector<std::pair<std::string, jinja::Value>> variables = {};  // bos_token and the like, options of the template
-  std::tm now = {};                                                  // of strftime_now
+  TemplateVariables variables = {};  // bos_token and the like, options of the template
+  std::tm now = {};                  // of strftime_now
+
+  [[nodiscard]] ChatInput with_messages(std::vector<jinja::Value> others) const;
+  [[nodiscard]] ChatInput with_first_messages(std::size_t count) const;
+  [[nodiscard]] std::string_view text_variable(std::string_view name) const;  // empty if there is none
 };
 
 struct RenderedChat {
@@ -50,15 +56,14 @@ class ChatTemplate {
  public:
   // `name` is what messages call it. Throws Error "name:line: what" for what is wrong or not supported.
   ChatTemplate(std::string name, std::string_view source);
-  ChatTemplate(ChatTemplate&&) noexcept;
-  ChatTemplate& operator=(ChatTemplate&&) noexcept;
-  ~ChatTemplate();
 
   // Throws Error "name:line: what" for raise_exception(), for what Python would refuse, and for what is not supported.
   RenderedChat render(const ChatInput& input) const;
+  // Renders these messages in place of the input's. Returns nothing if the template rejects them.
+  std::optional<std::string> try_render(const ChatInput& input, std::vector<jinja::Value> messages, bool asks = false) const;
 
   // A prompt made of these variables alone. Printing one that is missing is an error; asking whether it is there is not.
-  std::string render_prompt(const std::vector<std::pair<std::string, jinja::Value>>& variables) const;
+  std::string render_prompt(const TemplateVariables& variables) const;
 
   const std::string& name() const { return name_; }
   const std::string& source() const { return source_; }
@@ -66,18 +71,22 @@ class ChatTemplate {
 
   // Whether it marks what the assistant says with {% generation %}.
   bool marks_generation() const;
+  // Tells whether it indexes the content even if that is a string, as SmolVLM's and LLaVA-NeXT's do.
+  bool takes_only_parts() const { return takes_only_parts_; }
+  bool mentions(std::string_view text) const { return source_.find(text) != std::string::npos; }
 
   // The model's template named "tool_use", which transformers takes for chats with tools; null if there is none.
   const ChatTemplate* tool_use() const { return tool_use_.get(); }
-  void set_tool_use(ChatTemplate tool_use);
+  void set_tool_use(ChatTemplate tool_use) { tool_use_ = std::make_shared<const ChatTemplate>(std::move(tool_use)); }
 
  private:
-  void execute(jinja::Run& run, jinja::NamedValues variables) const;
+  void execute(jinja::Run& run, jinja::NamedValues named, const TemplateVariables& variables) const;
 
   std::string name_, source_;
   std::uint64_t hash_;
-  std::unique_ptr<const jinja::SyntaxTree> tree_;
-  std::unique_ptr<const ChatTemplate> tool_use_;
+  bool knows_pictures_, takes_only_parts_;
+  std::shared_ptr<const jinja::SyntaxTree> tree_;
+  std::shared_ptr<const ChatTemplate> tool_use_;
 };
 
 // The template of a GGUF file, or of a model's folder: chat_template.jinja and additional_chat_templates/NAME.jinja, else those

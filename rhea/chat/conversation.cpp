@@ -25,14 +25,6 @@ std::tm local_time() {
   return time;
 }
 
-std::vector<std::int32_t> encode(const Tokenizer& tokenizer, std::string_view text) {
-  std::vector<std::int32_t> ids;
-  for (const LocatedToken& token : tokenizer.encode_located(text)) {
-    ids.push_back(token.id);
-  }
-  return ids;
-}
-
 }  // namespace
 
 Conversation::Conversation(ChatTemplate chat_template, const Tokenizer& tokenizer, ConversationOptions options)
@@ -47,6 +39,7 @@ Conversation::Conversation(ChatTemplate chat_template, const Tokenizer& tokenize
     turns_.clear();
   }
   end_ = find_answer_end(template_, tokenizer_, options_.variables);
+  format_ = ResponseFormat::of(template_, {.messages = {}, .variables = options_.variables});
 }
 
 std::string Conversation::render() const {
@@ -81,8 +74,10 @@ Conversation::Prompt Conversation::ask(std::string_view question) {
 
 Conversation::Prompt Conversation::make_prompt() {
   const auto encoded = [&] {
-    const std::string text = render();
-    return Prompt{.tokens = encode(tokenizer_, text), .in_thought = response_begins_in_thought(text), .text = text};
+    Prompt prompt{.tokens = {}, .text = render()};
+    std::ranges::transform(tokenizer_.encode_located(prompt.text), std::back_inserter(prompt.tokens), &LocatedToken::id);
+    prompt.in_thought = !format_.thought_opened_by(prompt.text).empty();
+    return prompt;
   };
   const std::int64_t most = options_.context - options_.answer_room;
   Prompt prompt = encoded();

@@ -8,6 +8,7 @@
 
 #include "rhea/chat/answer_end.h"
 #include "rhea/chat/chat_template.h"
+#include "rhea/chat/response_format.h"
 #include "rhea/tokenizers/tokenizer.h"
 
 #include <cstdint>
@@ -19,11 +20,11 @@
 namespace rhea {
 
 struct ConversationOptions {
-  std::vector<std::pair<std::string, jinja::Value>> variables = {};  // of the template: special_token_variables()
-  std::string system = {};                                           // what the model is told before all else; empty: nothing
-  bool thinking = true;                                              // false: asks the template for answers without thoughts
-  std::int64_t context = 0;      // how many tokens the model can have before it, the answer included
-  std::int64_t answer_room = 0;  // how many of these to leave for an answer, at least
+  TemplateVariables variables = {};  // of the template: special_token_variables()
+  std::string system = {};           // what the model is told before all else; empty: nothing
+  bool thinking = true;              // false: asks the template for answers without thoughts
+  std::int64_t context = 0;          // how many tokens the model can have before it, the answer included
+  std::int64_t answer_room = 0;      // how many of these to leave for an answer, at least
 };
 
 class Conversation {
@@ -46,6 +47,7 @@ class Conversation {
   void set_system(std::string text) { options_.system = std::move(text); }
 
   const AnswerEnd& answer_end() const { return end_; }
+  const ResponseFormat& response_format() const { return format_; }
   const ChatTemplate& chat_template() const { return template_; }
 
  private:
@@ -60,6 +62,7 @@ class Conversation {
   ConversationOptions options_;
   std::vector<Turn> turns_;  // the last one may still wait for its answer
   AnswerEnd end_;
+  ResponseFormat format_;
 };
 
 }  // namespace rhea

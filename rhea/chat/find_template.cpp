@@ -3,13 +3,15 @@
 #include "rhea/chat/answer_end.h"
 #include "rhea/chat/known_templates.h"
 #include "rhea/chat/normalize/template_dialect.h"
-#include "rhea/chat/tools_template.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/gguf.h"
 #include "rhea/core/json_view.h"
 
+#include <fmt/ranges.h>
+
 #include <map>
+#include <ranges>
 
 namespace rhea {
 namespace {
@@ -23,26 +25,19 @@ fs::path folder_of(const fs::path& tokenizer_path) {
 }
 
 std::string known_names() {
-  std::string names;
-  for (const KnownTemplate& each : known_templates()) {
-    names += fmt::format("{}{}", names.empty() ? "" : ", ", each.name);
-  }
-  return names;
+  return fmt::to_string(fmt::join(known_templates() | std::views::transform(&KnownTemplate::name), ", "));
 }
 
 // A template that has tools stays as it is, so that a later round can repeat the setting.
 ChatTemplate template_with_tools(const fs::path& tokenizer_path) {
-  std::optional<ChatTemplate> own = find_chat_template(folder_of(tokenizer_path));
+  const std::optional<ChatTemplate> own = find_chat_template(folder_of(tokenizer_path));
   if (!own) {
     return with_tools_prologue({"chatml", find_known_template("chatml")->source});
   }
   const ChatInput input{.messages = {},
                         .tools = probe_tools(),
                         .variables = special_token_variables(*load_tokenizer(tokenizer_path), tokenizer_path)};
-  if (own->tool_use() != nullptr || TemplateDialect(*own, input).renders_tool_calls()) {
-    return std::move(*own);
-  }
-  return with_tools_prologue(*own);
+  return own->tool_use() != nullptr || TemplateDialect(*own, input).renders_tool_calls() ? *own : with_tools_prologue(*own);
 }
 
 }  // namespace
@@ -89,8 +84,7 @@ std::string advise_template(const Tokenizer& tokenizer, const fs::path& tokenize
   return {};
 }
 
-std::vector<std::pair<std::string, jinja::Value>> special_token_variables(const Tokenizer& tokenizer,
-                                                                          const fs::path& tokenizer_path) {
+TemplateVariables special_token_variables(const Tokenizer& tokenizer, const fs::path& tokenizer_path) {
   std::map<std::string, jinja::Value> variables;  // in order: a data set's cache depends on them
   if (const auto bos = tokenizer.bos_id()) {
     variables["bos_token"] = tokenizer.token(*bos);

@@ -7,8 +7,6 @@
 #include <filesystem>
 #include <string>
 #include <string_view>
-#include <utility>
-#include <vector>
 
 namespace rhea {
 
@@ -22,7 +20,6 @@ ChatTemplate find_chat_template(const std::string& asked, const std::filesystem:
 std::string advise_template(const Tokenizer& tokenizer, const std::filesystem::path& tokenizer_path, std::string_view key);
 
 // The special tokens by the names under which templates read them: bos_token, pad_token, ...
-std::vector<std::pair<std::string, jinja::Value>> special_token_variables(const Tokenizer& tokenizer,
-                                                                          const std::filesystem::path& tokenizer_path);
+TemplateVariables special_token_variables(const Tokenizer& tokenizer, const std::filesystem::path& tokenizer_path);
 
 }  // namespace rhea

@@ -73,17 +73,21 @@ Value to_jinja(const JsonView& value) {
   }
 }
 
-const std::string* role_of(const Value& message) {
-  const Value* role = message.dictionary() != nullptr ? message.dictionary()->find("role") : nullptr;
-  return role != nullptr ? role->string() : nullptr;
-}
-
 bool is_assistant(const Value& message) {
   return string_field(message, "role") == "assistant";
 }
 
 Value make_message(std::string_view role, std::string_view content) {
   return Value::dictionary({{"role", role}, {"content", content}});
+}
+
+Value make_tool_call(const Value& id, const Value& name, const Value& arguments) {
+  return Value::dictionary(
+      {{"id", id}, {"type", "function"}, {"function", Value::dictionary({{"name", name}, {"arguments", arguments}})}});
+}
+
+Value make_calling_message(std::vector<Value> calls, std::string_view content) {
+  return with_field(make_message("assistant", content), "tool_calls", Value::list(std::move(calls)));
 }
 
 Value read_message(const JsonView& message) {

@@ -22,12 +22,18 @@ std::vector<jinja::Value> read_messages(const JsonView& list);
 // An array of tools, or one written as text.
 jinja::Value read_tools(const JsonView& tools);
 
-// The text of the message's "role"; null if there is none.
-const std::string* role_of(const jinja::Value& message);
 bool is_assistant(const jinja::Value& message);
 
 // {"role": role, "content": content}
 jinja::Value make_message(std::string_view role, std::string_view content);
+// A call in OpenAI's form, and a response that makes calls.
+jinja::Value make_tool_call(const jinja::Value& id, const jinja::Value& name, const jinja::Value& arguments);
+jinja::Value make_calling_message(std::vector<jinja::Value> calls, std::string_view content = "");
+
+// Returns the id for a call that came without one. It has nine letters and digits, as Mistral's templates demand.
+inline std::string tool_call_id(std::size_t number) {
+  return fmt::format("call{:05}", number);
+}
 
 // Any JSON. Throws Error with the place of what a template cannot hold: integers beyond 64 bits, nesting too deep.
 jinja::Value to_jinja(const JsonView& value);

@@ -5,37 +5,62 @@
 // 0.24 ignores repetition penalties for Qwen3, Qwen3.5, Gemma 3 and 4, LFM2 and Ministral 3.
 #include "rhea/chat/ollama_modelfile.h"
 
-#include "rhea/chat/chat_template.h"
-#include "rhea/chat/go_template.h"
 #include "rhea/chat/messages.h"
-#include "rhea/chat/ollama_tools.h"
 #include "rhea/chat/prompt.h"
+#include "rhea/chat/response_format.h"
 #include "rhea/core/error.h"
+#include "rhea/core/failure.h"
 #include "rhea/core/text.h"
+#include "rhea/core/utf8.h"
+#include "rhea/tokenizers/text/regex.h"
 
 #include <fmt/format.h>
 
 #include <array>
-#include <optional>
+#include <map>
 #include <span>
-#include <string>
 #include <string_view>
 #include <utility>
 
 namespace rhea {
 namespace {
 
+using jinja::Value;
+
+// Ollama's parser has no escapes, ends a value at """, and silently drops characters that Go does not call printable, such as
+// no-break spaces and zero-width joiners.
+bool survives_ollama_parser(std::string_view text) {
+  static const Regex dropped(R"([^\p{L}\p{M}\p{N}\p{P}\p{S} \t\n])");
+  return text.empty() || (valid_utf8_prefix(text) == text.size() && !dropped.find(text, 0));
+}
+
+// Prints any bytes from a string literal, so that Ollama takes none of them for syntax. It fits between triple quotes.
+std::string go_print(std::string_view text) {
+  const bool keeps_unicode = survives_ollama_parser(text);
+  std::string literal;
+  for (const char character : text) {
+    const auto byte = static_cast<unsigned char>(character);
+    if (character == '\n') {
+      literal += "\\n";
+    } else if (byte < ' ' || (byte > '~' && !keeps_unicode)) {
+      literal += fmt::format("\\x{:02x}", byte);
+    } else {
+      literal += character == '"' || character == '\\' ? "\\" : "";
+      literal += character;
+    }
+  }
+  return text.empty() ? "" : "{{ \"" + literal + "\" }}";
+}
+
+// Prints a field, such as ".Content". If it `trims`, the template must define "trim".
+std::string go_field(const std::string& name, bool trims) {
+  return (trims ? "{{- template \"trim\" " : "{{- ") + name + " }}";
+}
+
 // Returns whether Ollama reads `text` back unchanged from between triple quotes.
 bool fits_modelfile_quotes(std::string_view text) {
   return text.find(R"(""")") == std::string_view::npos && survives_ollama_parser(text);
 }
-
-struct OllamaTemplate {
-  std::string source;
-  // False if the Jinja template edits the default system prompt (SmolLM3 removes /no_think). `source` holds the edited prompt,
-  // and a SYSTEM line would override it.
-  bool keeps_system_verbatim = true;
-};
 
 // The contents of alternating user and assistant messages. The last is the user's.
 using TurnTexts = std::span<const std::string_view>;
@@ -84,16 +109,14 @@ struct JinjaPrompts {
   const ChatInput& fixed;
 
   std::string prompt(std::string_view system, TurnTexts turns) const {
-    std::vector<jinja::Value> messages;
+    std::vector<Value> messages;
     if (!system.empty()) {
       messages.push_back(make_message("system", system));
     }
     for (std::size_t i = 0; i < turns.size(); ++i) {
       messages.push_back(make_message(i % 2 == 0 ? "user" : "assistant", turns[i]));
     }
-    ChatInput input = fixed;
-    input.messages = jinja::Value::list(std::move(messages));
-    return build_prompt(chat, std::move(input));
+    return build_prompt(chat, fixed.with_messages(std::move(messages)));
   }
 
   // Returns the text before and after `probe`.
@@ -108,14 +131,6 @@ struct JinjaPrompts {
   std::string before_first_message(std::string_view system) const {
     return split(prompt(system, TurnTexts(kTurnProbes).first(1)), kTurnProbes[0]).first;
   }
-
-  bool has_system_role() const {
-    try {
-      return prompt(kSystemProbe, kTurnProbes).find(kSystemProbe) != std::string::npos;
-    } catch (const Error&) {  // raise_exception("System role not supported")
-      return false;
-    }
-  }
 };
 
 std::string padded_probe(std::string_view probe) {
@@ -128,14 +143,15 @@ void erase_prefix(std::string& text, std::string_view prefix) {
 
 void derive_system_block(const JinjaPrompts& jinja, const std::string& system, PromptLayout& layout) {
   layout.default_block = jinja.before_first_message(system);
-  layout.has_system_role = jinja.has_system_role();
+  std::string two_turns;
+  failure_of([&] { two_turns = jinja.prompt(kSystemProbe, kTurnProbes); });
+  layout.has_system_role = two_turns.find(kSystemProbe) != std::string::npos;
   if (!layout.has_system_role) {  // Ollama cannot reject a system message, so it joins the first user message
     layout.before_system = layout.default_block;
     layout.after_system = "\n\n";
     return;
   }
   std::tie(layout.before_system, layout.after_system) = jinja.split(jinja.before_first_message(kSystemProbe), kSystemProbe);
-  const std::string two_turns = jinja.prompt(kSystemProbe, kTurnProbes);
   layout.trims_system = jinja.prompt(padded_probe(kSystemProbe), kTurnProbes) == two_turns;
   layout.system_in_last_turn = two_turns.find(kSystemProbe) > two_turns.find(kTurnProbes[1]);
   if (layout.system_in_last_turn) {
@@ -176,17 +192,6 @@ void check_layout(const JinjaPrompts& jinja, const PromptLayout& layout, std::st
   }
 }
 
-// Returns the BOS token that Ollama prepends itself; empty: none.
-std::string added_bos(const ChatInput& input, std::optional<bool> adds_bos, const PromptLayout& layout) {
-  for (const auto& [name, value] : input.variables) {
-    if (name == "bos_token" && value.is_string() &&
-        adds_bos.value_or(layout.after_response.find(*value.string()) == std::string::npos)) {
-      return *value.string();
-    }
-  }
-  return "";
-}
-
 std::string go_source(const PromptLayout& layout) {
   const std::string block = "{{- if $.System }}" + go_print(layout.before_system) + go_field("$.System", layout.trims_system) +
                             go_print(layout.after_system) + "\n{{- else }}" + go_print(layout.default_block) + "{{ end }}\n";
@@ -204,33 +209,163 @@ std::string go_source(const PromptLayout& layout) {
   return text + "{{- if ne $previous \"assistant\" }}" + go_print(layout.generation_prompt) + "{{ end }}";
 }
 
-// Converts a Jinja chat template to Ollama's Go template language.
-// Derives the text around the messages from rendered probe chats, then checks it against the Jinja template on other chats of up
-// to three turns, with and without a system message. Throws Error if a prompt differs.
-// `input` has the template's variables and date. If options.adds_bos is unset, Ollama prepends BOS unless every turn starts with
-// it.
-OllamaTemplate to_ollama_template(const ChatTemplate& chat, const ChatInput& input, const ModelfileOptions& options) {
-  constexpr std::string_view kOtherSystem = "Be brief.\nSay \"yes\".";
-  const std::string& system = options.system;
-  const JinjaPrompts jinja{chat, input};
-  PromptLayout layout = derive_layout(jinja, system);
-  check_layout(jinja, layout, "", system);
-  if (layout.has_system_role) {
-    check_layout(jinja, layout, kOtherSystem, kOtherSystem);
+// Ollama's `json` writes no spaces, and escapes <, > and &. This writes what Jinja's tojson does.
+constexpr std::string_view kGoJson = R"(
+{{- define "tojson" }}{{ $text := json . }}{{ $quoted := false }}{{ $skip := "" }}
+{{- range $i := len $text }}{{ $rest := slice $text $i }}{{ $c := slice $rest 0 1 }}
+{{- if $skip }}{{ $skip = slice $skip 1 }}
+{{- else if eq $c "\\" }}{{ $escape := printf "%.6s" $rest }}{{ $skip = "u0000" }}
+{{- if eq $escape "\\u003c" }}<{{ else if eq $escape "\\u003e" }}>{{ else if eq $escape "\\u0026" }}&
+{{- else }}{{ slice $rest 0 2 }}{{ $skip = "n" }}{{ end }}
+{{- else }}{{ $c }}
+{{- if eq $c `"` }}{{ $quoted = not $quoted }}{{ else if and (not $quoted) (eq $c "," ":") }} {{ end }}
+{{- end }}{{ end }}{{ end }})";
+
+constexpr std::string_view kGoTool = R"({{- with .Function -}}
+{"type": "function", "function": {"name": {{ template "tojson" .Name }}
+{{- with .Description }}, "description": {{ template "tojson" . }}{{ end }}
+{{- with .Parameters }}{{ if .Type }}, "parameters": {"type": {{ template "tojson" .Type }}
+{{- if ne (json .Properties) "null" }}, "properties": {{ template "tojson" .Properties }}{{ end }}
+{{- with .Required }}, "required": {{ template "tojson" . }}{{ end }}}{{ end }}{{ end }}}}{{ end }})";
+
+constexpr std::string_view kGoCall = R"({{- with .Function -}}
+{"name": {{ template "tojson" .Name }}, "arguments": {{ if .Arguments }}{{ template "tojson" .Arguments }}{{ else }}{}{{ end }}}
+{{- end }})";
+
+// Ollama takes the first text under a condition on .ToolCalls for the beginning of a call.
+constexpr std::string_view kGoCallTag = "{{ if false }}{{ if .ToolCalls }}<tool_call>{{ end }}{{ end }}\n";
+
+constexpr std::string_view kGoIfTools =
+    R"({{- $calls := false }}{{ range .Messages }}{{ if .ToolCalls }}{{ $calls = true }}{{ end }}{{ end }}
+{{- if or $.Tools $calls }}
+)";
+
+// A prompt with tools is a sequence of parts with fixed text between them, which depends only on the kinds of the two neighbors.
+// The kinds of parts: System message, tool Definition, User message, Assistant's text, Call, and Result. ^ and $ are the ends.
+constexpr std::array<std::string_view, 7> kProbeChats = {"UCR",    "SUCRAU",         "DDU",        "SDUAU",
+                                                         "DUCCRR", "SDDUACRCRAUCRU", "DUCRACRAUAU"};
+
+using TextBetween = std::map<std::pair<char, char>, std::string>;
+
+struct Probe {
+  std::vector<Value> messages, tools;
+  std::vector<std::string> texts;  // of each part, as the prompt must show it
+};
+
+// Consecutive calls share a message, also with the text before them.
+Probe make_probe(std::string_view kinds, const std::string& system) {
+  const std::map<char, std::string_view> roles = {{'S', "system"}, {'U', "user"}, {'A', "assistant"}, {'R', "tool"}};
+  Probe probe;
+  if (!kinds.starts_with('S') && !system.empty()) {
+    probe.messages.push_back(make_message("system", system));
   }
-  const std::string bos = added_bos(input, options.adds_bos, layout);
+  std::string content;
+  std::vector<Value> calls;
+  for (std::size_t i = 0; i < kinds.size(); ++i) {
+    std::string text = fmt::format("PROBE{}TEXT", i);
+    const char kind = kinds[i];
+    const bool call_follows = kinds.substr(i + 1).starts_with('C');
+    if (kind == 'D') {
+      probe.tools.push_back(Value::dictionary({{"type", "function"}, {"function", Value::dictionary({{"name", text}})}}));
+      text = fmt::format(R"({{"type": "function", "function": {{"name": "{}"}}}})", text);
+    } else if (kind == 'C') {
+      calls.push_back(make_tool_call({}, text, Value::dictionary({{"a", "b"}})));
+      text = fmt::format(R"({{"name": "{}", "arguments": {{"a": "b"}}}})", text);
+      if (!call_follows) {
+        probe.messages.push_back(make_calling_message(std::exchange(calls, {}), std::exchange(content, "")));
+      }
+    } else if (kind == 'A' && call_follows) {
+      content = text;
+    } else {
+      probe.messages.push_back(make_message(roles.at(kind), text));
+    }
+    probe.texts.push_back(std::move(text));
+  }
+  return probe;
+}
+
+// Returns false if the prompt lacks a part, or contradicts `between`.
+bool read_probe(std::string_view kinds, const std::vector<std::string>& texts, std::string_view prompt, TextBetween& between) {
+  char previous = '^';
+  const auto agrees = [&](char kind, std::string_view text) {
+    return between.try_emplace({std::exchange(previous, kind), kind}, text).first->second == text;
+  };
+  for (std::size_t i = 0; i < kinds.size(); ++i) {
+    const std::size_t at = prompt.find(texts[i]);
+    if (at == std::string_view::npos || !agrees(kinds[i], prompt.substr(0, at))) {
+      return false;
+    }
+    prompt.remove_prefix(at + texts[i].size());
+  }
+  return agrees('$', prompt);
+}
+
+// Returns nothing unless the template writes calls as Hermes and Qwen do. Ollama prepends `bos` itself.
+std::optional<TextBetween> derive_text_between(const ChatTemplate& chat, ChatInput input, const std::string& system,
+                                               std::string_view bos) {
+  const ResponseFormat format = ResponseFormat::of(chat, input);
+  if (!format.has_common_calls || !format.calls || format.calls->openings.empty()) {
+    return std::nullopt;
+  }
+  TextBetween between;
+  for (const std::string_view kinds : kProbeChats) {
+    const Probe probe = make_probe(kinds, system);
+    input.tools = probe.tools.empty() ? Value() : Value::list(probe.tools);
+    std::string prompt;
+    failure_of([&] { prompt = build_prompt(chat, input.with_messages(probe.messages)); });
+    erase_prefix(prompt, bos);
+    if (!read_probe(kinds, probe.texts, prompt, between)) {
+      return std::nullopt;
+    }
+  }
+  return between;
+}
+
+// Prints the text between the previous part and one of this kind.
+std::string go_lead_in(const TextBetween& between, char kind) {
+  std::string text;
+  for (const auto& [kinds, literal] : between) {
+    if (kinds.second == kind) {
+      text += fmt::format("\n{{{{- if eq $last \"{}\" }}}}{}{{{{ end }}}}", kinds.first, go_print(literal));
+    }
+  }
+  return text + fmt::format("{{{{ $last = \"{}\" }}}}\n", kind);
+}
+
+// Ollama sorts a tool's properties and a call's arguments by name.
+std::string go_source_with_tools(const TextBetween& between, const PromptLayout& layout) {
+  const auto part = [&](char kind, std::string_view source) { return go_lead_in(between, kind).append(source); };
+  std::string text = "{{- $last := \"^\" }}\n";
+  text += "{{- if $.System }}" + part('S', "{{- $.System }}") + "{{ end }}\n";
+  text += "{{- range $.Tools }}" + part('D', kGoTool) + "{{ end }}\n";
+  text += "{{- range .Messages }}\n{{- if eq .Role \"user\" }}" + part('U', go_field(".Content", layout.trims_user)) + "\n";
+  text += "{{- else if eq .Role \"tool\" }}" + part('R', "{{- .Content }}") + "\n";
+  text += "{{- else if eq .Role \"assistant\" }}\n";
+  text += "{{- if or .Content (not .ToolCalls) }}" + part('A', go_field(".Content", layout.trims_response)) + "{{ end }}\n";
+  text += "{{- range .ToolCalls }}" + part('C', kGoCall) + "{{ end }}\n{{- end }}{{ end }}";
+  return fmt::format("{}{}{}{}{{{{- else -}}}}\n{}{{{{ end }}}}{}", kGoCallTag, kGoIfTools, text, go_lead_in(between, '$'),
+                     go_source(layout), kGoJson);
+}
+
+// Checks the layout on further chats, and removes the BOS that Ollama prepends itself: by default, unless every turn has it.
+std::string convert_template(const ChatTemplate& chat, const ChatInput& input, const ModelfileOptions& options,
+                             PromptLayout& layout) {
+  constexpr std::string_view kOtherSystem = "Be brief.\nSay \"yes\".";
+  check_layout({chat, input}, layout, "", options.system);
+  if (layout.has_system_role) {
+    check_layout({chat, input}, layout, kOtherSystem, kOtherSystem);
+  }
+  std::string_view bos = input.text_variable("bos_token");
+  bos = options.adds_bos.value_or(layout.after_response.find(bos) == std::string::npos) ? bos : "";
   for (std::string* start : {&layout.opening, &layout.before_system, &layout.default_block}) {
     erase_prefix(*start, bos);
   }
-  const std::optional<std::string> with_tools = add_ollama_tools(
-      go_source(layout), chat, input,
-      {.system = system, .added_bos = bos, .trims_user = layout.trims_user, .trims_response = layout.trims_response});
-  if (!with_tools && options.needs_tools) {
+  const std::optional<TextBetween> between = derive_text_between(chat, input, options.system, bos);
+  if (!between && options.needs_tools) {
     fail("{}: Rhea cannot convert this template's tool calls for Ollama. Use rhea serve for them", chat.name());
   }
-  std::string source = with_tools.value_or(go_source(layout));
-  source += layout.trims_system || layout.trims_user || layout.trims_response ? kGoTrim : "";
-  return {.source = source, .keeps_system_verbatim = layout.system_block(system) == layout.default_block};
+  std::string source = between ? go_source_with_tools(*between, layout) : go_source(layout);
+  return source.append(layout.trims_system || layout.trims_user || layout.trims_response ? kGoTrim : "");
 }
 
 // Uses `quote` if the value needs no more, else triple quotes.
@@ -268,11 +403,13 @@ std::string parameter_lines(const ModelfileOptions& options) {
 }  // namespace
 
 std::string ollama_modelfile(const ChatTemplate& chat, const ChatInput& input, const ModelfileOptions& options) {
-  const OllamaTemplate converted = to_ollama_template(chat, input, options);
-  std::string text = weight_lines(options) + modelfile_line("TEMPLATE", converted.source, "\"");
+  PromptLayout layout = derive_layout({chat, input}, options.system);
+  const std::string source = convert_template(chat, input, options, layout);
+  std::string text = weight_lines(options) + modelfile_line("TEMPLATE", source, "\"");
   text += options.parser.empty() ? "" : modelfile_line("PARSER", options.parser, "");
   if (!options.system.empty()) {
-    text += converted.keeps_system_verbatim && fits_modelfile_quotes(options.system)
+    // A template may edit the system prompt, as SmolLM3's removes /no_think. A SYSTEM line would override the edited one.
+    text += layout.system_block(options.system) == layout.default_block && fits_modelfile_quotes(options.system)
                 ? modelfile_line("SYSTEM", options.system, R"(""")")
                 : "# The default system prompt is in TEMPLATE, because a SYSTEM line cannot reproduce it exactly.\n";
   }

@@ -2,24 +2,24 @@
 
 #include "rhea/chat/messages.h"
 #include "rhea/chat/normalize/message_fields.h"
-#include "rhea/chat/normalize/template_dialect.h"
 #include "rhea/chat/tool_formats/literal_reader.h"
-#include "rhea/core/error.h"
+#include "rhea/core/failure.h"
 #include "rhea/core/text.h"
 
 #include <algorithm>
-#include <optional>
 
 namespace rhea {
 namespace {
 
-bool is_system(const jinja::Value& message) {
+using jinja::Value;
+
+bool is_system(const Value& message) {
   return string_field(message, "role") == "system";
 }
 
-std::vector<jinja::Value> with_one_system_message(std::vector<jinja::Value> messages) {
+std::vector<Value> with_one_system_message(std::vector<Value> messages) {
   std::string system;
-  for (const jinja::Value& message : messages) {
+  for (const Value& message : messages) {
     if (is_system(message)) {
       system += (system.empty() ? "" : "\n\n") + content_text(message);
     }
@@ -30,7 +30,7 @@ std::vector<jinja::Value> with_one_system_message(std::vector<jinja::Value> mess
   return messages;
 }
 
-bool drops_later_system_message(const std::vector<jinja::Value>& messages, const std::string& prompt) {
+bool drops_later_system_message(const std::vector<Value>& messages, const std::string& prompt) {
   for (std::size_t i = 1; i < messages.size(); ++i) {
     if (is_system(messages[i]) && prompt.find(trimmed(content_text(messages[i]))) == std::string::npos) {
       return true;
@@ -39,23 +39,29 @@ bool drops_later_system_message(const std::vector<jinja::Value>& messages, const
   return false;
 }
 
-// Returns nothing if the template rejects the messages or drops a system message. Else `input` gets them.
-std::optional<RenderedChat> try_messages(const ChatTemplate& chat, const std::vector<jinja::Value>& messages, ChatInput& input) {
-  if (messages.empty()) {
-    return std::nullopt;
-  }
-  ChatInput tried = input;
-  tried.messages = jinja::Value::list(messages);
-  try {
-    RenderedChat rendered = chat.render(tried);
-    if (drops_later_system_message(messages, rendered.text)) {
-      return std::nullopt;
+bool can_merge(const Value& first, const Value& second) {
+  const auto is_plain = [](const Value& message) {
+    const auto has = [&](std::string_view key) { return get_field(message, key).truth(); };
+    return string_field(message, "role") != "tool" && !has("tool_calls") && std::ranges::none_of(kReasoningKeys, has);
+  };
+  return string_field(first, "role") == string_field(second, "role") && is_masked(first) == is_masked(second) &&
+         is_plain(first) && is_plain(second);
+}
+
+// Merges consecutive messages of one role, and puts an empty user message before a leading response.
+std::vector<Value> with_alternating_roles(std::vector<Value> messages) {
+  std::vector<Value> result;
+  for (Value& message : messages) {
+    if (!result.empty() && can_merge(result.back(), message)) {
+      result.back() = with_field(result.back(), "content", content_text(result.back()) + "\n\n" + content_text(message));
+      continue;
     }
-    input = std::move(tried);
-    return rendered;
-  } catch (const Error&) {
-    return std::nullopt;
+    if (is_assistant(message) && std::ranges::all_of(result, is_system)) {
+      result.push_back(make_message("user", ""));
+    }
+    result.push_back(std::move(message));
   }
+  return result;
 }
 
 // Where a rendered chat parts from the prompt of its last response.
@@ -117,15 +123,18 @@ void move_targets(const Junction& junction, std::size_t prompt_size, bool starts
 }  // namespace
 
 RenderedChat render_arranged(const ChatTemplate& chat, ChatInput& input) {
-  const std::vector<jinja::Value> messages = jinja::iterate(input.messages);
-  std::optional<RenderedChat> rendered = try_messages(chat, messages, input);
-  if (!rendered) {
-    rendered = try_messages(chat, with_one_system_message(messages), input);
+  std::vector<Value> messages = jinja::iterate(input.messages);
+  const auto as_given = [](std::vector<Value> given) { return given; };
+  for (const auto arrange : {+as_given, with_one_system_message, with_alternating_roles}) {
+    messages = arrange(std::move(messages));
+    const ChatInput tried = input.with_messages(messages);
+    RenderedChat rendered;
+    if (!failure_of([&] { rendered = chat.render(tried); }) && !drops_later_system_message(messages, rendered.text)) {
+      input = tried;
+      return rendered;
+    }
   }
-  if (!rendered) {
-    rendered = try_messages(chat, make_roles_alternate(with_one_system_message(messages)), input);
-  }
-  return rendered ? std::move(*rendered) : chat.render(input);
+  return chat.render(input);
 }
 
 std::string build_prompt(const ChatTemplate& chat, ChatInput input) {

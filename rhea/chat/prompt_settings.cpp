@@ -3,7 +3,6 @@
 #include "rhea/chat/assistant_spans.h"
 #include "rhea/chat/messages.h"
 #include "rhea/chat/normalize/message_fields.h"
-#include "rhea/chat/normalize/picture_parts.h"
 #include "rhea/chat/normalize/template_dialect.h"
 #include "rhea/chat/thinking.h"
 #include "rhea/core/error.h"
@@ -13,9 +12,10 @@
 #include "rhea/tokenizers/text/pattern.h"
 #include "rhea/tokenizers/text/regex.h"
 
+#include <fmt/ranges.h>
+
 #include <algorithm>
 #include <array>
-#include <charconv>
 
 namespace rhea {
 namespace {
@@ -28,42 +28,29 @@ constexpr std::string_view kEpilogueBegin =
 constexpr std::string_view kEpilogueEnd = "{% else %}{{ rhea_text }}{% endif %}";
 
 // Uses only the escapes that llama.cpp's Jinja engine knows too.
-std::string jinja_string_literal(std::string_view text) {
-  std::string literal = "'";
-  for (const char character : text) {
-    switch (character) {
-      case '\n': literal += "\\n"; break;
-      case '\r': literal += "\\r"; break;
-      case '\'': literal += "\\'"; break;
-      case '\\': literal += "\\\\"; break;
-      default: literal += character;
-    }
+std::string jinja_string_literal(std::string text) {
+  for (const auto& [plain, escaped] : {std::pair("\\", R"(\\)"), {"\n", R"(\n)"}, {"\r", R"(\r)"}, {"'", R"(\')"}}) {
+    replace_all(text, plain, escaped);
   }
-  return literal + "'";
+  return "'" + text + "'";
 }
 
 std::string jinja_literal(const jinja::Value& value) {
   if (value.is_string()) {
     return jinja_string_literal(*value.string());
   }
-  std::string items;
+  std::vector<std::string> items;
   if (value.dictionary() != nullptr) {
     for (const auto& [name, item] : value.dictionary()->items) {
-      items += fmt::format("{}{}: {}", items.empty() ? "" : ", ", jinja_string_literal(name), jinja_literal(item));
+      items.push_back(jinja_string_literal(name) + ": " + jinja_literal(item));
     }
-    return "{ " + items + " }";
+    return fmt::format("{{ {} }}", fmt::join(items, ", "));
   }
   if (value.is_list_or_tuple()) {
-    for (const jinja::Value& item : value.sequence()->items) {
-      items += (items.empty() ? "" : ", ") + jinja_literal(item);
-    }
-    return "[" + items + "]";
+    std::ranges::transform(value.sequence()->items, std::back_inserter(items), jinja_literal);
+    return fmt::format("[{}]", fmt::join(items, ", "));
   }
   return value.is_none() ? "none" : jinja::to_json(value, {});
-}
-
-bool mentions(const ChatTemplate& chat, std::string_view name) {
-  return chat.source().find(name) != std::string::npos;
 }
 
 std::string default_statement(const std::string& name, const jinja::Value& value) {
@@ -74,8 +61,7 @@ std::string system_statement(const std::string& system, const ChatTemplate& chat
   if (system.empty()) {
     return {};
   }
-  const jinja::Value content =
-      takes_only_parts(chat.source()) ? jinja::Value::list({make_text_part(system)}) : jinja::Value(system);
+  const jinja::Value content = chat.takes_only_parts() ? jinja::Value::list({make_text_part(system)}) : jinja::Value(system);
   return "{% if messages and messages[0]['role'] != 'system' %}{% set messages = [{'role': 'system', 'content': " +
          jinja_literal(content) + "}] + messages %}{% endif %}";
 }
@@ -99,7 +85,7 @@ std::string date_statements(const ChatTemplate& chat, const std::tm& date, Templ
              jinja_string_literal(value.render({.messages = jinja::Value::list({}), .now = date}).text) + " }}";
   }
   std::string text = cases.empty() ? "" : "{% macro strftime_now(format) %}" + cases + "{% endif %}{% endmacro %}";
-  if (engine == TemplateEngine::kLlamaCpp && mentions(chat, "date_string")) {
+  if (engine == TemplateEngine::kLlamaCpp && chat.mentions("date_string")) {
     text += "{% set date_string = not_defined %}";
   }
   return text;
@@ -118,15 +104,6 @@ PromptEnding ending_until(const ProbeTurn& turn, std::size_t thought, std::size_
   }
   return {.generated = turn.prompt.substr(thought),
           .trained = turn.finished.text.substr(thought, std::max(thought, trained_end) - thought)};
-}
-
-// A template without a thinking switch opens a thought in any case.
-PromptEnding ending_without_thinking(const ChatTemplate& chat) {
-  const std::optional<ProbeTurn> turn = probe_turn(chat, probe_variables(false));
-  if (!turn || !ends_in_thought(turn->prompt)) {
-    return {};
-  }
-  return ending_until(*turn, turn->prompt.rfind(kThinkOpen), turn->answer);
 }
 
 // A token that spans the border, such as two line breaks, was trained on as part of the response.
@@ -164,13 +141,13 @@ PromptEnding verbatim_ending(const ChatTemplate& chat, bool with_reasoning, cons
 }
 
 PromptEnding trained_ending(const ChatTemplate& chat, const std::string& thinking, const std::filesystem::path& tokenizer_path) {
-  if (thinking == kThinkingOff) {
-    return ending_without_thinking(chat);
-  }
   if (thinking.starts_with(kThinkingVerbatim)) {
     return verbatim_ending(chat, thinking == kThinkingVerbatimWithReasoning, tokenizer_path);
   }
-  return {};
+  // A template without a thinking switch opens a thought in any case.
+  const std::optional<ProbeTurn> turn = thinking == kThinkingOff ? probe_turn(chat, probe_variables(false)) : std::nullopt;
+  return turn && ends_in_thought(turn->prompt) ? ending_until(*turn, turn->prompt.rfind(kThinkOpen), turn->answer)
+                                               : PromptEnding();
 }
 
 std::string thinking_statement(const std::string& thinking, TemplateEngine engine) {
@@ -203,20 +180,19 @@ std::string with_ending(std::string source, const PromptEnding& ending) {
 }
 
 std::string settings_comment(const PromptSettings& settings) {
-  std::vector<std::pair<std::string, jinja::Value>> fields = {{"system_prompt", settings.system_prompt},
-                                                              {"chat_date", settings.chat_date},
-                                                              {"thinking", settings.thinking},
-                                                              {"chat_template_kwargs", settings.chat_template_kwargs}};
+  TemplateVariables fields = {{"system_prompt", settings.system_prompt},
+                              {"chat_date", settings.chat_date},
+                              {"thinking", settings.thinking},
+                              {"chat_template_kwargs", settings.chat_template_kwargs}};
   if (!settings.tools.empty()) {
     fields.emplace_back("tools", settings.tools);
   }
-  const jinja::Value record = jinja::Value::dictionary(std::move(fields));
-  std::string json = jinja::to_json(record, {});
+  std::string json = jinja::to_json(jinja::Value::dictionary(std::move(fields)), {});
   replace_all(json, "#", "\\u0023");  // "#}" would end the comment
   return fmt::format("{}{}{}", kSettingsBegin, json, kSettingsEnd);
 }
 
-std::vector<std::pair<std::string, jinja::Value>> parse_kwargs(std::string json, std::string_view key) {
+TemplateVariables parse_kwargs(std::string json, std::string_view key) {
   if (json.empty()) {
     return {};
   }
@@ -235,7 +211,7 @@ std::vector<std::pair<std::string, jinja::Value>> parse_kwargs(std::string json,
 
 // transformers passes tools=none, but llama.cpp leaves the variable undefined and then cannot load such a template.
 std::string tools_statement(const ChatTemplate& chat, TemplateEngine engine) {
-  const bool expects_none = mentions(chat, "tools is not none") && !mentions(chat, "tools is defined");
+  const bool expects_none = chat.mentions("tools is not none") && !chat.mentions("tools is defined");
   return engine == TemplateEngine::kLlamaCpp && expects_none ? "{% if tools is not defined %}{% set tools = none %}{% endif %}"
                                                              : "";
 }
@@ -262,7 +238,7 @@ std::string source_with_settings(const ChatTemplate& chat, const PromptSettings&
   }
   const PromptEnding ending = trained_ending(chat, settings.thinking, tokenizer_path);
   const bool changes_ending = ending.generated != ending.trained;
-  if (changes_ending || mentions(chat, kThinkingVariable)) {
+  if (changes_ending || chat.mentions(kThinkingVariable)) {
     statements += thinking_statement(settings.thinking, engine);
   }
   if (changes_ending) {
@@ -324,8 +300,7 @@ std::string without_prompt_settings(std::string source) {
   return source;
 }
 
-std::vector<std::pair<std::string, jinja::Value>> read_template_kwargs(std::string json, std::string_view key,
-                                                                       const ChatTemplate& chat) {
+TemplateVariables read_template_kwargs(std::string json, std::string_view key, const ChatTemplate& chat) {
   constexpr std::array<std::string_view, 3> kReserved = {"messages", "tools", "add_generation_prompt"};
   static const Regex identifier(R"(\A[A-Za-z_][A-Za-z0-9_]*\z)");
   auto variables = parse_kwargs(std::move(json), key);
@@ -337,7 +312,7 @@ std::vector<std::pair<std::string, jinja::Value>> read_template_kwargs(std::stri
     if (std::ranges::count(kReserved, name) > 0 || name.ends_with("_token") || !identifier.find(name, 0)) {
       fail_usage("{}: {:?} cannot be set", key, name);
     }
-    if (!mentions(chat, name) && (chat.tool_use() == nullptr || !mentions(*chat.tool_use(), name))) {
+    if (!chat.mentions(name) && (chat.tool_use() == nullptr || !chat.tool_use()->mentions(name))) {
       fail_usage("{}: {:?} would have no effect, because {} never reads it", key, name, chat.name());
     }
   }
@@ -385,22 +360,14 @@ jinja::Value read_default_tools(std::string json, std::string_view key) {
 
 std::tm parse_chat_date(const std::string& text) {
   std::tm date{};
-  const auto number = [&](std::size_t at, std::size_t count, int least, int most) {
-    int value = -1;
-    const char* end = text.data() + at + count;
-    if (text.size() != 10 || std::from_chars(text.data() + at, end, value).ptr != end || value < least || value > most) {
-      fail_usage("dataset.chat_date = \"{}\": expected a date like 2024-07-26", text);
-    }
-    return value;
-  };
-  date.tm_year = number(0, 4, 1900, 9999) - 1900;
-  date.tm_mon = number(5, 2, 1, 12) - 1;
-  date.tm_mday = number(8, 2, 1, 31);
-  std::tm normal = date;
-  if (text[4] != '-' || text[7] != '-' || ::timegm(&normal) == -1 || normal.tm_mday != date.tm_mday) {
+  if (text.size() != 10 || ::strptime(text.c_str(), "%Y-%m-%d", &date) != text.c_str() + text.size() || date.tm_year < 0) {
+    fail_usage("dataset.chat_date = \"{}\": expected a date like 2024-07-26", text);
+  }
+  const int day = date.tm_mday;
+  if (::timegm(&date) == -1 || date.tm_mday != day) {
     fail_usage("dataset.chat_date = \"{}\": there is no such date; expected a date like 2024-07-26", text);
   }
-  return normal;
+  return date;
 }
 
 }  // namespace rhea

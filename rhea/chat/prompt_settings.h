@@ -12,8 +12,6 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <utility>
-#include <vector>
 
 namespace rhea {
 
@@ -26,8 +24,6 @@ inline constexpr const char* kThinkingVerbatim = "verbatim";
 inline constexpr const char* kThinkingVerbatimWithReasoning = "verbatim_with_reasoning";  // in rhea.json only
 
 class JsonView;
-
-using TemplateVariables = std::vector<std::pair<std::string, jinja::Value>>;
 
 // An empty member leaves the matter to the template.
 struct PromptSettings {
@@ -53,8 +49,7 @@ std::string without_prompt_settings(std::string source);
 
 // Parses a JSON object, or nothing, as template variables. Throws UsageError naming `key` for other text, and for a variable that
 // Rhea sets itself or that `chat` never reads.
-std::vector<std::pair<std::string, jinja::Value>> read_template_kwargs(std::string json, std::string_view key,
-                                                                       const ChatTemplate& chat);
+TemplateVariables read_template_kwargs(std::string json, std::string_view key, const ChatTemplate& chat);
 
 // Returns the template variables of a record or a request, from these members. Throws Error for a value of the wrong type.
 inline constexpr std::array<std::string_view, 2> kTemplateFields = {"reasoning_effort", "chat_template_kwargs"};

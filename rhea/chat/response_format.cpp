@@ -22,7 +22,7 @@ std::string_view ResponseFormat::thought_opened_by(std::string_view prompt) cons
 
 bool ResponseFormat::is_thought_mark(const Tokenizer& tokenizer, std::string_view token) const {
   const auto has_it = [token](const std::string& text) { return text.find(token) != std::string::npos; };
-  return is_thought_token(tokenizer, token) || has_it(thought_open) || has_it(thought_close) ||
+  return is_thought_token(tokenizer, token) || has_it(thought_open) || has_it(thought_close) || has_it(answer_close) ||
          std::ranges::any_of(answer_openings, has_it);
 }
 
@@ -81,6 +81,7 @@ std::string ResponseFormat::in_common_form(std::string_view response, const Text
     head += consume_mark(response, thought_close) ? common().thought_close : "";
   }
   skip_opening();
+  response.remove_suffix(response.ends_with(answer_close) ? answer_close.size() : 0);
   const std::optional<ToolCallResponse> read = has_common_calls ? ToolCallResponse() : read_calls(response, texts);
   if (read && !read->calls.empty()) {
     return head + read->content + write_tool_calls(read->calls);

@@ -14,6 +14,7 @@ struct ResponseFormat {
   std::string thought_open = "<think>";
   std::string thought_close = "</think>";
   Spellings answer_openings = {};  // headers before the answer's text
+  std::string answer_close = {};   // follows that text before the stop token, if it begins as the end of a thought
   std::optional<CallSyntax> calls = {};
   bool has_common_calls = true;  // the common reader suffices
   std::string call_stop = {};    // the mark that ends a response with calls, if an answer ends otherwise

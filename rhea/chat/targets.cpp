@@ -47,9 +47,7 @@ MaskResult encode_sample(const Tokenizer& tokenizer, const Sample& sample, std::
   if (std::none_of(marks.begin(), marks.end(), [](std::uint8_t mark) { return mark != 0; })) {
     return MaskResult::kNoTarget;
   }
-  for (const LocatedToken& token : tokens) {
-    ids.push_back(token.id);
-  }
+  std::ranges::transform(tokens, std::back_inserter(ids), &LocatedToken::id);
   targets.insert(targets.end(), marks.begin(), marks.end());
   return MaskResult::kExact;
 }

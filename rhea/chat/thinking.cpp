@@ -2,39 +2,23 @@
 
 #include "rhea/chat/messages.h"
 #include "rhea/chat/normalize/message_fields.h"
-#include "rhea/core/error.h"
+#include "rhea/core/failure.h"
 #include "rhea/core/text.h"
 
 namespace rhea {
-namespace {
-
-constexpr std::string_view kProbeQuestion = "Which probe?";
-constexpr std::string_view kProbeAnswer = "This probe.";
-
-}  // namespace
 
 bool ends_in_thought(std::string_view prompt) {
   return trimmed(prompt).ends_with(kThinkOpen);
 }
 
-std::optional<ProbeTurn> probe_turn(const ChatTemplate& chat, ChatInput fixed, bool with_reasoning) {
+std::optional<ProbeTurn> probe_turn(const ChatTemplate& chat, const ChatInput& fixed, bool with_reasoning) {
   const jinja::Value question = make_message("user", kProbeQuestion);
-  jinja::Value response = make_message("assistant", kProbeAnswer);
-  if (with_reasoning) {
-    response = with_field(response, "reasoning_content", "Let me see.");
-  }
-  ProbeTurn turn;
-  try {
-    fixed.messages = jinja::Value::list({question});
-    fixed.add_generation_prompt = true;
-    turn.prompt = chat.render(fixed).text;
-    fixed.messages = jinja::Value::list({question, response});
-    fixed.add_generation_prompt = false;
-    turn.finished = chat.render(fixed);
-  } catch (const Error&) {
-    return std::nullopt;
-  }
-  turn.input = std::move(fixed);
+  const jinja::Value reasoning = with_reasoning ? kProbeThought : jinja::Value();
+  ProbeTurn turn{.input = fixed.with_messages(
+                     {question, with_field(make_message("assistant", kProbeAnswer), "reasoning_content", reasoning)}),
+                 .prompt = chat.try_render(fixed, {question}, /*asks=*/true).value_or("")};
+  turn.input.add_generation_prompt = false;
+  failure_of([&] { turn.finished = chat.render(turn.input); });
   turn.answer = turn.finished.text.rfind(kProbeAnswer);
   const std::size_t asked = turn.prompt.rfind(kProbeQuestion);
   if (turn.answer == std::string::npos || asked == std::string::npos) {
@@ -53,20 +37,12 @@ ChatInput probe_variables(std::optional<bool> thinking) {
 }
 
 std::string generation_opening(const ChatTemplate& chat, const ChatInput& fixed) {
-  std::optional<ProbeTurn> turn = probe_turn(chat, fixed);
-  if (!turn) {
-    return {};
-  }
-  std::vector<jinja::Value> messages = jinja::iterate(turn->input.messages);
-  messages.push_back(make_message("user", "And now?"));
-  turn->input.messages = jinja::Value::list(std::move(messages));
-  try {
-    const std::string history = chat.render(turn->input).text;
-    const std::string_view header = std::string_view(history).substr(0, history.rfind(kProbeAnswer));
-    return turn->prompt.starts_with(header) ? turn->prompt.substr(header.size()) : "";
-  } catch (const Error&) {
-    return {};
-  }
+  const jinja::Value question = make_message("user", kProbeQuestion);
+  const std::string prompt = chat.try_render(fixed, {question}, /*asks=*/true).value_or("");
+  const std::string history =
+      chat.try_render(fixed, {question, make_message("assistant", kProbeAnswer), make_message("user", "And now?")}).value_or("");
+  const std::size_t answer = history.rfind(kProbeAnswer);
+  return answer != std::string::npos && prompt.starts_with(history.substr(0, answer)) ? prompt.substr(answer) : "";
 }
 
 ThinkingSupport thinking_support(const ChatTemplate& chat) {

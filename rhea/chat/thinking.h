@@ -10,21 +10,24 @@
 namespace rhea {
 
 inline constexpr const char* kThinkingVariable = "enable_thinking";
+inline constexpr std::string_view kProbeQuestion = "Which probe?";
+inline constexpr std::string_view kProbeThought = "Let me see.";
+inline constexpr std::string_view kProbeAnswer = "This probe.";
 
 // Tells whether the prompt leaves the model inside <think>.
 bool ends_in_thought(std::string_view prompt);
 
 // A chat of one question and one response.
 struct ProbeTurn {
-  ChatInput input;
-  RenderedChat finished;
+  ChatInput input = {};
+  RenderedChat finished = {};
   std::size_t answer = 0;       // where the response's content begins in finished.text
-  std::string prompt;           // what asks for that response
+  std::string prompt = {};      // what asks for that response
   std::size_t prompt_tail = 0;  // where the question ends in `prompt`
 };
 
 // `fixed` has the template's variables. Returns nothing if the template rejects such a chat or drops a message.
-std::optional<ProbeTurn> probe_turn(const ChatTemplate& chat, ChatInput fixed, bool with_reasoning = false);
+std::optional<ProbeTurn> probe_turn(const ChatTemplate& chat, const ChatInput& fixed, bool with_reasoning = false);
 
 // Returns variables for probes that need no tokenizer: stand-ins for BOS and EOS, and the thinking switch if it is set.
 ChatInput probe_variables(std::optional<bool> thinking);

@@ -10,6 +10,8 @@
 
 namespace rhea {
 
+class JsonView;
+
 struct ToolCall {
   std::string name;
   std::string arguments;  // a JSON object
@@ -24,6 +26,8 @@ struct ToolCallResponse {
 // The parameters whose schema allows strings, by the names of tool and parameter, and whether it allows null too. Qwen3.5's
 // format writes the string "5" as it writes the number.
 using TextParameters = std::map<std::pair<std::string, std::string>, bool>;
+// `function` has a tool's name and parameters. A malformed schema adds nothing.
+void add_text_parameters(const JsonView& function, TextParameters& parameters);
 
 inline constexpr std::string_view kHermesOpen = "<tool_call>";
 inline constexpr std::string_view kHermesClose = "</tool_call>";

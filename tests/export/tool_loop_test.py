@@ -21,7 +21,7 @@ CHAT = [
 STEPS = ["adapter.kind=none", "optimizer.lr=0.01", "training.steps=100", "dataset.epochs=0", "training.local_batch_size=2"]
 
 
-@pytest.mark.parametrize("name", ["gemma4_v10", "glm4_7", "deepseekv4_1_flash", "gptoss"])
+@pytest.mark.parametrize("name", ["gemma4_v10", "glm4_7", "deepseekv4_1_flash", "gptoss", "inkling"])
 def test_tool_loop(tmp_path, name):
     stand_ins.write_stand_in(stand_ins.published(name), tmp_path / "base")
     (tmp_path / "chats.jsonl").write_text(json.dumps({"messages": CHAT, "tools": TOOLS}) + "\n")

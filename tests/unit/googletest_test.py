@@ -6,7 +6,7 @@ import tempfile
 from xml.etree import ElementTree
 
 import pytest
-from program import BIN, ROOT
+from program import BIN, LONG, ROOT
 
 MODULES = sorted({path.parent.name for path in ROOT.glob("tests/unit/*/*_test.cpp")})
 
@@ -27,6 +27,14 @@ def run(program, **variables):
 @pytest.mark.parametrize("module", [pytest.param(name, marks=pytest.mark.named(f"unit.{name}")) for name in MODULES])
 def test_module(module):
     run(f"test_{module}")
+
+
+@pytest.mark.scalable
+@pytest.mark.named("unit.chat.templates")
+def test_every_template_of_trl():
+    """The tests' own TRL is newer, and ships nearly three times as many."""
+    folder = next(ROOT.glob(".venv/lib/*/site-packages")) if LONG else ROOT / ".venv/templates"
+    run("test_chat", GTEST_FILTER="ResponseFormat.*", RHEA_TEMPLATES=str(folder / "trl/chat_templates"))
 
 
 @pytest.mark.long

@@ -33,26 +33,25 @@ Value remove_suffix(Run& /*run*/, const Bound& arguments) {
   return text.ends_with(suffix) ? text.substr(0, text.size() - suffix.size()) : text;
 }
 
+// Counts how much longer the text gets if each occurrence gains a byte.
+Value count_substring(Run& run, const Bound& arguments) {
+  const std::string &text = arguments.string(0), &part = arguments.string(1);
+  return std::ssize(replace(run, text, part, part + ' ')) - std::ssize(text);
+}
+
 Value join_strings(Run& run, const Bound& arguments) {
-  std::string joined;
-  bool is_first = true;
-  for (const Value& item : run.iterate(arguments[1])) {
-    if (item.string() == nullptr) {
-      refuse("join: expected strings, not a {}", item.kind());
-    }
-    run.work(arguments.string(0).size() + item.string()->size());
-    joined += is_first ? "" : arguments.string(0);
-    joined += *item.string();
-    is_first = false;
+  const std::vector<Value> items = run.iterate(arguments[1]);
+  if (!std::ranges::all_of(items, &Value::is_string)) {
+    refuse("join: expected strings");
   }
-  return joined;
+  return find_filter("join").call(run, {.positional = {Value::list(items), arguments[0]}, .named = {}});
 }
 
 const std::vector<Builtin>& string_methods() {
   using B = const Bound&;
   static const std::vector<Builtin> methods = {
       {"capitalize", {"self"}, 1, [](Run&, B a) -> Value { return capitalize(a.string(0)); }},
-      {"count", {"self", "part"}, 2, [](Run&, B a) -> Value { return count_substring(a.string(0), a.string(1)); }},
+      {"count", {"self", "part"}, 2, count_substring},
       {"endswith", {"self", "suffix"}, 2, has_affix<false>},
       {"find", {"self", "part"}, 2, [](Run&, B a) -> Value { return find_substring(a.string(0), a.string(1)); }},
       {"join", {"self", "items"}, 2, join_strings},

@@ -59,7 +59,6 @@ Value variable(const Scope& scope, const std::string& name) {
   return Value::undefined(fmt::format("{:?} is undefined", name));
 }
 
-// One function for each level of Jinja's grammar, from the loosest operators to the tightest.
 struct Term {
   int line;
   std::string sign;
@@ -89,12 +88,13 @@ Value add_terms(Value sum, const std::vector<Term>& terms, Scope& scope) {
   return sum;
 }
 
+// One function for each level of Jinja's grammar, from the loosest operators to the tightest.
 class ExpressionParser {
  public:
   ExpressionParser(Tokens& tokens, Expressions& expressions) : tokens_(tokens), expressions_(expressions) {}
 
   Node expression(bool with_condition = true) {
-    begin_level();
+    tokens_.enter_level();
     const int line = tokens_.current().line;
     Node value = disjunction();
     while (with_condition && tokens_.skip("if")) {
@@ -108,7 +108,7 @@ class ExpressionParser {
                                     : Value::undefined("the inline if-expression has no else and its condition is false");
       });
     }
-    --level_;
+    tokens_.leave_level();
     return value;
   }
 
@@ -141,31 +141,15 @@ class ExpressionParser {
     return &expressions_.emplace_back(Expression{line, std::move(compute)});
   }
 
-  // The functions recurse once a level of nesting in the source.
-  void begin_level() {
-    constexpr int kDeepest = 100;
-    if (++level_ > kDeepest) {
-      refuse("the template is nested deeper than {}", kDeepest);
-    }
-  }
+  Node disjunction() { return logical("or", &ExpressionParser::conjunction); }
+  Node conjunction() { return logical("and", &ExpressionParser::negation); }
 
-  Node disjunction() {
-    Node left = conjunction();
-    while (const Token* token = tokens_.skip_any({"or"})) {
-      left = make(token->line, [left, right = conjunction()](Scope& scope) {
+  Node logical(std::string_view word, Node (ExpressionParser::*parse)()) {
+    Node left = (this->*parse)();
+    while (const Token* token = tokens_.skip_any({word})) {
+      left = make(token->line, [left, decisive = word == "or", right = (this->*parse)()](Scope& scope) {
         Value value = left->evaluate(scope);
-        return value.truth() ? value : right->evaluate(scope);
-      });
-    }
-    return left;
-  }
-
-  Node conjunction() {
-    Node left = negation();
-    while (const Token* token = tokens_.skip_any({"and"})) {
-      left = make(token->line, [left, right = negation()](Scope& scope) {
-        Value value = left->evaluate(scope);
-        return value.truth() ? right->evaluate(scope) : value;
+        return value.truth() == decisive ? value : right->evaluate(scope);
       });
     }
     return left;
@@ -176,9 +160,9 @@ class ExpressionParser {
     if (token == nullptr) {
       return comparison();
     }
-    begin_level();
+    tokens_.enter_level();
     const Node operand = negation();
-    --level_;
+    tokens_.leave_level();
     return make(token->line, [operand](Scope& scope) -> Value { return !operand->evaluate(scope).truth(); });
   }
 
@@ -242,9 +226,9 @@ class ExpressionParser {
     if (token == nullptr) {
       return postfix(primary());
     }
-    begin_level();
+    tokens_.enter_level();
     const Node operand = signed_operand();
-    --level_;
+    tokens_.leave_level();
     return make(token->line, [operand, sign = token->text](Scope& scope) -> Value {
       const Value value = operand->evaluate(scope);
       if (const double* number = value.get_if<double>()) {  // 0 - 0.0 would lose the sign
@@ -277,7 +261,9 @@ class ExpressionParser {
       return parenthesised(token.line);
     }
     if (token.is("[")) {
-      return sequence(token.line, SequenceKind::kList, items("]"));
+      std::vector<Node> items;
+      tokens_.read_list("]", [&] { items.push_back(expression()); });
+      return sequence(token.line, SequenceKind::kList, std::move(items));
     }
     if (token.is("{")) {
       return dictionary(token.line);
@@ -294,18 +280,6 @@ class ExpressionParser {
       return constant(token.line, Value());
     }
     return make(token.line, [name](Scope& scope) { return variable(scope, name); });
-  }
-
-  // a, b, c up to the closing bracket, which is passed over.
-  std::vector<Node> items(std::string_view end) {
-    std::vector<Node> items;
-    while (!tokens_.skip(end)) {
-      items.push_back(expression());
-      if (!tokens_.current().is(end)) {
-        tokens_.expect(",");
-      }
-    }
-    return items;
   }
 
   Node sequence(int line, SequenceKind kind, std::vector<Node> items) {
@@ -326,14 +300,11 @@ class ExpressionParser {
 
   Node dictionary(int line) {
     std::vector<std::pair<Node, Node>> items;
-    while (!tokens_.skip("}")) {
+    tokens_.read_list("}", [&] {
       const Node key = expression();
       tokens_.expect(":");
       items.emplace_back(key, expression());
-      if (!tokens_.current().is("}")) {
-        tokens_.expect(",");
-      }
-    }
+    });
     return make(line, [items](Scope& scope) {
       std::vector<std::pair<std::string, Value>> values;
       for (const auto& [key, item] : items) {
@@ -403,7 +374,7 @@ class ExpressionParser {
   // Behind the opening bracket.
   ArgumentList arguments() {
     ArgumentList list;
-    while (!tokens_.skip(")")) {
+    tokens_.read_list(")", [&] {
       if (tokens_.current().kind == TokenKind::kName && tokens_.following().is("=")) {
         const std::string& name = tokens_.next().text;
         tokens_.expect("=");
@@ -417,10 +388,7 @@ class ExpressionParser {
       } else {
         list.positional.push_back(expression());
       }
-      if (!tokens_.current().is(")")) {
-        tokens_.expect(",");
-      }
-    }
+    });
     return list;
   }
 
@@ -452,7 +420,6 @@ class ExpressionParser {
 
   Tokens& tokens_;
   Expressions& expressions_;
-  int level_ = 0;
 };
 
 }  // namespace

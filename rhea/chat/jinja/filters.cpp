@@ -143,14 +143,12 @@ Value to_json_filter(Run& run, const Bound& arguments) {
   JsonStyle style;
   style.ensure_ascii = arguments.truth(1);
   if (arguments.has(2) && arguments[2].is_string()) {
-    style.indent = 1;
-    style.indent_unit = arguments.text(2);
-    style.item_separator = ",";
+    style.indent = arguments.text(2);
   } else if (const auto indent = arguments.integer(2)) {
-    style.indent = static_cast<std::size_t>(std::clamp<std::int64_t>(*indent, 0, kWidest));
-    style.item_separator = ",";
+    style.indent = std::string(static_cast<std::size_t>(std::clamp<std::int64_t>(*indent, 0, kWidest)), ' ');
   }
-  if (arguments.has(3) && !arguments[3].is_none()) {
+  style.item_separator = style.indent ? "," : ", ";
+  if (arguments.is_set(3)) {
     const std::vector<Value> separators = run.iterate(arguments[3]);
     if (separators.size() != 2 || !separators[0].is_string() || !separators[1].is_string()) {
       refuse("tojson: separators must be two strings");
@@ -161,8 +159,7 @@ Value to_json_filter(Run& run, const Bound& arguments) {
   style.sort_keys = arguments.truth(4);
   run.work(arguments[0].weight());  // it is bounded from here on
   // Every item stands on a line of its own, behind as much as its depth asks for.
-  const std::size_t of_item =
-      style.indent.value_or(0) * style.indent_unit.size() * static_cast<std::size_t>(arguments[0].depth()) + 3;
+  const std::size_t of_item = style.indent.value_or("").size() * static_cast<std::size_t>(arguments[0].depth()) + 3;
   run.work(arguments[0].weight() * (of_item + style.item_separator.size() + style.key_separator.size()));
   return to_json(arguments[0], style);
 }
@@ -245,17 +242,12 @@ Value to_float(Run& /*run*/, const Bound& arguments) {
   return number ? Value(*number) : arguments.has(1) ? arguments[1] : Value(0.0);
 }
 
-Value first(Run& run, const Bound& arguments) {
-  const std::vector<Value> items = run.iterate(arguments[0]);
-  return items.empty() ? Value::undefined("there is no first item in an empty sequence") : items.front();
-}
-
-Value last(Run& run, const Bound& arguments) {
-  if (arguments[0].kind() == "generator") {
-    refuse("last: a {} has no last element; turn it into a list first with | list", arguments[0].kind());
+Value item_at_end(Run& run, const Value& value, bool is_first) {
+  if (!is_first && value.kind() == "generator") {
+    refuse("last: a generator has no last element; turn it into a list first with | list");
   }
-  const std::vector<Value> items = run.iterate(arguments[0]);
-  return items.empty() ? Value::undefined("there is no last item in an empty sequence") : items.back();
+  const std::vector<Value> items = run.iterate(value);
+  return items.empty() ? Value::undefined("there is no item in an empty sequence") : items[is_first ? 0 : items.size() - 1];
 }
 
 const std::vector<Builtin>& all_filters() {
@@ -267,14 +259,14 @@ const std::vector<Builtin>& all_filters() {
       {"d", {"value", "default_value", "boolean"}, 1, default_value},
       {"default", {"value", "default_value", "boolean"}, 1, default_value},
       {"dictsort", {"value", "case_sensitive", "by", "reverse"}, 1, sort_dictionary},
-      {"first", {"seq"}, 1, first},
+      {"first", {"seq"}, 1, [](Run& run, B a) { return item_at_end(run, a[0], true); }},
       {"float", {"value", "default"}, 1, to_float},
       {"from_json", {"value"}, 1, [](Run&, B a) -> Value { return parse_if_string(a[0], "from_json"); }},  // of llama.cpp
       {"indent", {"s", "width", "first", "blank"}, 1, indent_filter},
       {"int", {"value", "default", "base"}, 1, to_int},
       {"items", {"value"}, 1, [](Run& run, B a) { return Value::sequence(SequenceKind::kGenerator, items(run, a)); }},
       {"join", {"value", "d", "attribute"}, 1, join},
-      {"last", {"seq"}, 1, last},
+      {"last", {"seq"}, 1, [](Run& run, B a) { return item_at_end(run, a[0], false); }},
       {"length", {"value"}, 1, length},
       {"list", {"value"}, 1, [](Run& run, B a) { return Value::list(run.iterate(a[0])); }},
       {"lower", {"s"}, 1, [](Run&, B a) -> Value { return to_lower(a.text(0)); }},

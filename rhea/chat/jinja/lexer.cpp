@@ -1,37 +1,23 @@
 #include "rhea/chat/jinja/lexer.h"
 
-#include "rhea/chat/jinja/numbers.h"
 #include "rhea/chat/jinja/python_string.h"
 #include "rhea/core/error.h"
 #include "rhea/core/utf8.h"
+#include "rhea/tokenizers/text/regex.h"
 #include "rhea/tokenizers/text/unicode.h"
 
 #include <algorithm>
+#include <array>
 #include <charconv>
 
 namespace rhea::jinja {
 namespace {
 
-bool is_digit(char c) {
-  return c >= '0' && c <= '9';
-}
-bool begins_name(char c) {
-  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '_';
-}
-
 // With \n for every line end, and without the last one.
 std::string with_plain_newlines(std::string_view source) {
-  std::string plain;
-  plain.reserve(source.size());
-  for (std::size_t i = 0; i < source.size(); ++i) {
-    const bool is_return = source[i] == '\r';
-    plain += is_return ? '\n' : source[i];
-    i += is_return && i + 1 < source.size() && source[i + 1] == '\n' ? 1 : 0;
-  }
-  if (plain.ends_with('\n')) {
-    plain.pop_back();
-  }
-  return plain;
+  static const Regex line_end(R"(\r\n?)");
+  const std::string plain = line_end.replace_all(source, "\n");
+  return plain.substr(0, plain.size() - (plain.ends_with('\n') ? 1 : 0));
 }
 
 class Lexer {
@@ -70,12 +56,9 @@ class Lexer {
   std::string_view rest() const { return std::string_view(source_).substr(at_); }
 
   std::size_t next_brace() const {
-    std::size_t i = source_.find('{', at_);
-    while (i != std::string::npos &&
-           (i + 1 == source_.size() || std::string_view("{%#").find(source_[i + 1]) == std::string::npos)) {
-      i = source_.find('{', i + 1);
-    }
-    return i;
+    static const Regex opening(R"(\{[{%#])");
+    const std::optional<TextSpan> found = opening.find(source_, at_);
+    return found ? found->begin : std::string::npos;
   }
 
   // '-', '+' or, for neither, ' '.
@@ -126,15 +109,12 @@ class Lexer {
 
   // Advances to the end of the block if the block consists of this name alone.
   bool pass_tag(std::string_view name) {
-    std::string_view text = strip_left(rest(), {});
-    if (!text.starts_with(name)) {
+    const std::string_view text = strip_left(rest(), {});
+    const std::string_view end = text.starts_with(name) ? strip_left(text.substr(name.size()), {}) : "";
+    if (!end.starts_with("%}") && !end.starts_with("-%}") && !end.starts_with("+%}")) {
       return false;
     }
-    text = strip_left(text.substr(name.size()), {});
-    if (!text.starts_with("%}") && !text.starts_with("-%}") && !text.starts_with("+%}")) {
-      return false;
-    }
-    at_ = source_.size() - text.size();
+    at_ = source_.size() - end.size();
     return true;
   }
 
@@ -168,44 +148,34 @@ class Lexer {
       if (at_ >= source_.size()) {
         refuse("the template ends inside {}", is_print ? "{{ }}" : "{% %}");
       }
-      const char c = source_[at_];
       if (is_python_space(first_character(rest()).code)) {
         pass_spaces();
-      } else if (is_digit(c)) {
-        take(TokenKind::kNumber, number_literal_length(rest(), /*allow_float=*/source_[at_ - 1] != '.'));
-      } else if (begins_name(c)) {
-        const auto end = std::find_if(source_.begin() + static_cast<std::ptrdiff_t>(at_), source_.end(),
-                                      [](char letter) { return !begins_name(letter) && !is_digit(letter); });
-        take(TokenKind::kName, static_cast<std::size_t>(end - source_.begin()) - at_);
-      } else if (c == '\'' || c == '"') {
+      } else if (source_[at_] == '\'' || source_[at_] == '"') {
         cut_string();
       } else {
-        cut_operator();
-        open += std::string_view("([{").find(c) != std::string_view::npos   ? 1
-                : std::string_view(")]}").find(c) != std::string_view::npos ? -1
-                                                                            : 0;
+        const std::string& word = cut_word();
+        open += word.find_first_of("([{") == 0 ? 1 : 0;
+        open -= word.find_first_of(")]}") == 0 ? 1 : 0;
       }
     }
     add(is_print ? TokenKind::kPrintEnd : TokenKind::kBlockEnd, {});
   }
 
-  // The next `length` bytes as a token.
-  void take(TokenKind kind, std::size_t length) {
-    add(kind, source_.substr(at_, length));
-    at_ += length;
-  }
-
-  void cut_operator() {
-    for (const std::string_view spelling : {"//", "**", "==", "!=", ">=", "<="}) {
-      if (rest().starts_with(spelling)) {
-        take(TokenKind::kOperator, 2);
-        return;
+  // Adds a name, an operator or a number, and returns it. In a.0.1, the numbers are indices.
+  const std::string& cut_word() {
+    static const std::array<std::pair<TokenKind, Regex>, 3> words = {
+        {{TokenKind::kName, Regex(R"(\G[A-Za-z_][A-Za-z_0-9]*)")},
+         {TokenKind::kOperator, Regex(R"(\G(?://|\*\*|[=!<>]=|[-+/*%~\[\](){}><=.:|,]))")},
+         {TokenKind::kNumber,
+          Regex(R"(\G(?i:0[xob](?:_?[0-9a-f])*+|(?<=\.)(?1)|([0-9](?:_?[0-9])*+)(?:\.(?1))?(?:e[-+]?(?1))?))")}}};
+    for (const auto& [kind, pattern] : words) {
+      if (const std::optional<TextSpan> found = pattern.find(source_, at_)) {
+        add(kind, source_.substr(at_, found->end - at_));
+        at_ = found->end;
+        return tokens_.back().text;
       }
     }
-    if (std::string_view("+-/*%~[](){}><=.:|,").find(source_[at_]) == std::string_view::npos) {
-      refuse("unexpected character {:?}", first_character(rest()).bytes);
-    }
-    take(TokenKind::kOperator, 1);
+    refuse("unexpected character {:?}", first_character(rest()).bytes);
   }
 
   void cut_string() {
@@ -308,6 +278,22 @@ const Token& Tokens::expect(TokenKind kind, std::string_view what) {
     refuse("expected {}, not {:?}", what, current().text);
   }
   return next();
+}
+
+void Tokens::read_list(std::string_view end, const std::function<void()>& read) {
+  while (!skip(end)) {
+    read();
+    if (!current().is(end)) {
+      expect(",");
+    }
+  }
+}
+
+void Tokens::enter_level() {
+  constexpr int kDeepest = 100;
+  if (++level_ > kDeepest) {
+    refuse("the template is nested deeper than {}", kDeepest);
+  }
 }
 
 }  // namespace rhea::jinja

@@ -41,9 +41,16 @@ class Tokens {
   void expect(std::string_view spelling);
   const Token& expect(TokenKind kind, std::string_view what);
 
+  // Calls `read` for each item of a list with commas, up to and with `end`.
+  void read_list(std::string_view end, const std::function<void()>& read);
+  // Around what the parser reads by recursion.
+  void enter_level();
+  void leave_level() { --level_; }
+
  private:
   std::vector<Token> tokens_;  // the last one is kEnd
   std::size_t at_ = 0;
+  int level_ = 0;
 };
 
 }  // namespace rhea::jinja

@@ -1,7 +1,10 @@
 #include "rhea/chat/jinja/numbers.h"
 
 #include "rhea/chat/jinja/python_string.h"
+#include "rhea/tokenizers/text/regex.h"
+#include "rhea/tokenizers/text_stream.h"
 
+#include <array>
 #include <charconv>
 #include <cmath>
 #include <cstdlib>
@@ -9,38 +12,12 @@
 namespace rhea::jinja {
 namespace {
 
-constexpr std::string_view kDecimalDigits = "0123456789";
-
-bool has_any_at(std::string_view text, std::size_t at, std::string_view characters) {
-  return at < text.size() && characters.find(text[at]) != std::string_view::npos;
-}
-
-// Skips digits that may have single underscores between them.
-std::size_t skip_digits(std::string_view text, std::size_t at, std::string_view digits = kDecimalDigits) {
-  while (has_any_at(text, at, digits) || (has_any_at(text, at, "_") && has_any_at(text, at + 1, digits))) {
-    ++at;
-  }
-  return at;
-}
-
-int literal_base(std::string_view literal) {
-  if (!literal.starts_with('0')) {
-    return 10;
-  }
-  return has_any_at(literal, 1, "xX") ? 16 : has_any_at(literal, 1, "oO") ? 8 : has_any_at(literal, 1, "bB") ? 2 : 10;
-}
-
 // Removes what Python accepts and std::from_chars does not: white space, a plus sign and underscores between digits.
 std::string bare_number(std::string_view text) {
   text = strip(text, {});
   text.remove_prefix(text.starts_with('+') && !text.starts_with("+-") ? 1 : 0);
-  std::string bare;
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    if (text[i] != '_' || i == 0 || !has_any_at(text, i - 1, kDecimalDigits) || !has_any_at(text, i + 1, kDecimalDigits)) {
-      bare += text[i];
-    }
-  }
-  return bare;
+  static const Regex separator("(?<=[0-9])_(?=[0-9])");
+  return separator.replace_all(to_valid_text(text), "");
 }
 
 std::optional<double> read_float(const std::string& text) {
@@ -85,23 +62,10 @@ std::optional<std::int64_t> convert_to_integer(const Value& value) {
   return static_cast<std::int64_t>(*number);
 }
 
-std::size_t number_literal_length(std::string_view source, bool allow_float) {
-  if (literal_base(source) != 10) {
-    return skip_digits(source, 2, "0123456789abcdefABCDEF");
-  }
-  std::size_t end = skip_digits(source, 0);
-  if (!allow_float) {
-    return end;
-  }
-  if (has_any_at(source, end, ".") && has_any_at(source, end + 1, kDecimalDigits)) {
-    end = skip_digits(source, end + 1);
-  }
-  const std::size_t exponent = end + (has_any_at(source, end + 1, "+-") ? 2 : 1);
-  return has_any_at(source, end, "eE") && has_any_at(source, exponent, kDecimalDigits) ? skip_digits(source, exponent) : end;
-}
-
 Value parse_number_literal(std::string literal) {
-  const int base = literal_base(literal);
+  constexpr std::array kBases = {2, 8, 16};
+  const std::size_t prefix = std::string_view("boxBOX").find(literal[1]);
+  const int base = prefix == std::string_view::npos ? 10 : kBases.at(prefix % kBases.size());
   std::erase(literal, '_');
   if (base == 10 && literal.find_first_of(".eE") != std::string::npos) {
     return read_float(literal).value();

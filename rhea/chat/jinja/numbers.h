@@ -9,8 +9,6 @@ namespace rhea::jinja {
 std::optional<double> convert_to_float(const Value& value);
 std::optional<std::int64_t> convert_to_integer(const Value& value);
 
-// Returns the length of the number literal at the start of `source`, which begins with a digit.
-std::size_t number_literal_length(std::string_view source, bool allow_float);
 // Parses a literal such as 1_000, 0x1f or 1.5e-7.
 Value parse_number_literal(std::string literal);
 

@@ -44,10 +44,7 @@ Value calculate_floats(std::string_view operation, double left, double right) {
 
 Value integer_power(std::int64_t base, std::int64_t exponent) {
   if (exponent < 0) {
-    if (base == 0) {
-      refuse("division by zero");
-    }
-    return std::pow(static_cast<double>(base), static_cast<double>(exponent));
+    return calculate_floats("**", static_cast<double>(base), static_cast<double>(exponent));
   }
   if (base >= -1 && base <= 1) {
     return exponent == 0 || (base == -1 && exponent % 2 == 0) ? 1 : base;
@@ -86,28 +83,16 @@ Value calculate_integers(std::string_view operation, std::int64_t left, std::int
   return result;
 }
 
-std::string escape_html(std::string_view text) {
-  std::string escaped;
-  for (const char c : text) {
-    switch (c) {
-      case '&': escaped += "&amp;"; break;
-      case '<': escaped += "&lt;"; break;
-      case '>': escaped += "&gt;"; break;
-      case '\'': escaped += "&#39;"; break;
-      case '"': escaped += "&#34;"; break;
-      default: escaped += c;
-    }
+// Returns a string as it is added to a result of | safe.
+std::string as_markup(const Value& value) {
+  constexpr std::array<std::string_view, 5> kEntities = {"&amp;", "&lt;", "&gt;", "&#39;", "&#34;"};
+  const std::string_view escaped = value.kind() == "str" ? "&<>'\"" : "";
+  std::string text;
+  for (const char& character : *value.string()) {
+    const std::size_t found = escaped.find(character);
+    text += found == std::string_view::npos ? std::string_view(&character, 1) : kEntities.at(found);
   }
-  return escaped;
-}
-
-Value add_strings(const Value& left, const Value& right) {
-  const bool left_is_safe = left.get_if<Markup>() != nullptr, right_is_safe = right.get_if<Markup>() != nullptr;
-  if (!left_is_safe && !right_is_safe) {
-    return *left.string() + *right.string();
-  }
-  return Value::markup((left_is_safe ? *left.string() : escape_html(*left.string())) +
-                       (right_is_safe ? *right.string() : escape_html(*right.string())));
+  return text;
 }
 
 Value add_sequences(Run& run, const Sequence& left, const Sequence& right) {
@@ -170,7 +155,8 @@ Value calculate(Run& run, std::string_view operation, const Value& left, const V
   }
   if (operation == "+" && left.is_string() && right.is_string()) {
     run.work(left.weight() + right.weight());
-    return add_strings(left, right);
+    const bool is_plain = left.kind() == "str" && right.kind() == "str";
+    return is_plain ? *left.string() + *right.string() : Value::markup(as_markup(left) + as_markup(right));
   }
   if (operation == "+" && left.is_list_or_tuple() && right.is_list_or_tuple() && left.kind() == right.kind()) {
     return add_sequences(run, *left.sequence(), *right.sequence());

@@ -1,6 +1,5 @@
 #include "rhea/chat/jinja/parser.h"
 
-#include "rhea/chat/jinja/assignment.h"
 #include "rhea/chat/jinja/builtins.h"
 #include "rhea/core/error.h"
 
@@ -13,6 +12,37 @@ namespace {
 
 using Node = const Expression*;
 
+// The left side of an assignment in {% set %}, {% for %} and {% with %}: name, space.name, or a, (b, c).
+struct AssignmentTarget {
+  std::string name;
+  std::string attribute;                // set if `name` is a namespace
+  std::vector<AssignmentTarget> parts;  // set if the value is unpacked
+
+  void assign(Scope& scope, const Value& value) const {
+    if (!attribute.empty()) {
+      const Value* object = scope.find(name);
+      const auto* space = object == nullptr ? nullptr : object->get_if<std::shared_ptr<Namespace>>();
+      if (space == nullptr || (*space)->is_loop) {
+        refuse("{}.{} cannot be set: {} is not a namespace", name, attribute, name);
+      }
+      (*space)->values[attribute] = value;
+      return;
+    }
+    if (parts.empty()) {
+      scope.variables[name] = value;
+      return;
+    }
+    require_defined(value);
+    const std::vector<Value> values = scope.run.iterate(value);
+    if (values.size() != parts.size()) {
+      refuse("cannot unpack {} values into {} names", values.size(), parts.size());
+    }
+    for (std::size_t i = 0; i < parts.size(); ++i) {
+      parts[i].assign(scope, values[i]);
+    }
+  }
+};
+
 // What the statements print, as a text.
 std::string capture(const Statements& body, Scope& scope) {
   std::string text;
@@ -20,6 +50,12 @@ std::string capture(const Statements& body, Scope& scope) {
   execute(body, scope);
   scope.run.redirect(outer);
   return text;
+}
+
+Flow print_value(const Value& value, Run& run) {
+  run.work(value.weight());
+  run.print(to_text(value));
+  return Flow::kNext;
 }
 
 // The members of the variable `loop` that change. They are looked up once.
@@ -125,35 +161,56 @@ class Parser {
   Node expression() { return parse_expression(tokens_, tree_.expressions); }
   Node tuple(bool with_condition = true) { return parse_tuple(tokens_, tree_.expressions, with_condition); }
 
+  AssignmentTarget single_target(bool allow_attribute) {
+    AssignmentTarget single;
+    if (tokens_.skip("(")) {
+      tokens_.enter_level();
+      single = parse_target(allow_attribute);
+      tokens_.leave_level();
+      tokens_.expect(")");
+      return single;
+    }
+    single.name = tokens_.expect(TokenKind::kName, "a name").text;
+    if (allow_attribute && tokens_.skip(".")) {
+      single.attribute = tokens_.expect(TokenKind::kName, "a name behind the dot").text;
+    }
+    if (single.attribute.starts_with('_')) {
+      refuse("a namespace cannot hold {:?}: names that begin with an underscore are forbidden", single.attribute);
+    }
+    return single;
+  }
+
+  AssignmentTarget parse_target(bool allow_attribute) {
+    AssignmentTarget all{.name = {}, .attribute = {}, .parts = {single_target(allow_attribute)}};
+    const bool is_tuple = tokens_.current().is(",");
+    while (tokens_.skip(",") &&
+           (tokens_.current().is("(") || (tokens_.current().kind == TokenKind::kName && !tokens_.current().is("in")))) {
+      all.parts.push_back(single_target(allow_attribute));
+    }
+    return is_tuple ? all : all.parts.front();
+  }
+
   // Up to {% with one of the names, which is left to be read; of the whole template, to its end.
   Statements statements(std::initializer_list<std::string_view> ends) {
-    constexpr int kDeepest = 100;
-    if (++level_ > kDeepest) {
-      refuse("the template is nested deeper than {}", kDeepest);
-    }
+    tokens_.enter_level();
     Statements result;
-    for (bool at_end = false; !at_end;) {
-      const Token& token = tokens_.next();
-      if (token.kind == TokenKind::kText) {
-        result.push_back({token.line, [text = token.text](Scope& scope) {
+    const auto is_next = [this](std::string_view end) { return tokens_.current().is(end); };
+    for (const Token* token = &tokens_.next(); token->kind != TokenKind::kBlockBegin || std::ranges::none_of(ends, is_next);
+         token = &tokens_.next()) {
+      if (token->kind == TokenKind::kText) {
+        result.push_back({token->line, [text = token->text](Scope& scope) {
                             scope.run.print(text);
                             return Flow::kNext;
                           }});
-      } else if (token.kind == TokenKind::kPrintBegin) {
-        result.push_back({token.line, print()});
-      } else if (token.kind == TokenKind::kBlockBegin) {
-        at_end = std::any_of(ends.begin(), ends.end(), [&](std::string_view end) { return tokens_.current().is(end); });
-        if (!at_end) {
-          result.push_back({token.line, block()});
-        }
+      } else if (token->kind != TokenKind::kEnd) {
+        result.push_back({token->line, token->kind == TokenKind::kPrintBegin ? print() : block()});
+      } else if (ends.size() == 0) {
+        break;
       } else {
-        at_end = ends.size() == 0;
-        if (!at_end) {
-          refuse("the template ends, but {{% {} %}} is missing", *(ends.end() - 1));
-        }
+        refuse("the template ends, but {{% {} %}} is missing", *(ends.end() - 1));
       }
     }
-    --level_;
+    tokens_.leave_level();
     return result;
   }
 
@@ -167,9 +224,7 @@ class Parser {
       if (!scope.run.prints_undefined()) {
         require_defined(value);
       }
-      scope.run.work(value.weight());
-      scope.run.print(to_text(value));
-      return Flow::kNext;
+      return print_value(value, scope.run);
     };
   }
 
@@ -207,6 +262,16 @@ class Parser {
     return result;
   }
 
+  // Reads {% else %} and its body, if they are there, and the end tag.
+  Statements else_body(std::string_view end) {
+    if (tokens_.skip("else")) {
+      return body(end);
+    }
+    tokens_.expect(end);
+    block_end();
+    return {};
+  }
+
   // A body that no loop around it can be left from, with variables of its own.
   Statements own_body(std::string_view end) {
     const int loops = std::exchange(loops_, 0);
@@ -222,12 +287,7 @@ class Parser {
       block_end();
       branches.emplace_back(condition, statements({"elif", "else", "endif"}));
     } while (tokens_.skip("elif"));
-    if (tokens_.skip("else")) {
-      branches.emplace_back(nullptr, body("endif"));
-    } else {
-      tokens_.expect("endif");
-      block_end();
-    }
+    branches.emplace_back(nullptr, else_body("endif"));
     return [branches = std::move(branches)](Scope& scope) {
       for (const auto& [condition, body] : branches) {
         if (condition == nullptr || condition->evaluate(scope).truth()) {
@@ -240,7 +300,7 @@ class Parser {
 
   Execute for_block() {
     For loop;
-    loop.target = parse_target(tokens_, /*allow_attribute=*/false);
+    loop.target = parse_target(/*allow_attribute=*/false);
     tokens_.expect("in");
     loop.items = tuple(/*with_condition=*/false);
     loop.condition = tokens_.skip("if") ? expression() : nullptr;
@@ -248,12 +308,7 @@ class Parser {
     ++loops_;
     loop.body = statements({"else", "endfor"});
     --loops_;
-    if (tokens_.skip("else")) {
-      loop.otherwise = body("endfor");
-    } else {
-      tokens_.expect("endfor");
-      block_end();
-    }
+    loop.otherwise = else_body("endfor");
     return loop;
   }
 
@@ -284,7 +339,7 @@ class Parser {
 
   // {% set target = expression %} or {% set target | filters %} ... {% endset %}
   Execute set_block() {
-    AssignmentTarget target = parse_target(tokens_, /*allow_attribute=*/true);
+    AssignmentTarget target = parse_target(/*allow_attribute=*/true);
     std::function<Value(Scope&)> compute;
     if (tokens_.skip("=")) {
       compute = [value = tuple()](Scope& scope) { return value->evaluate(scope); };
@@ -300,17 +355,14 @@ class Parser {
 
   Execute filter_block() {
     return [compute = filtered_body(/*has_filter=*/true, "endfilter")](Scope& scope) {
-      const Value value = compute(scope);
-      scope.run.work(value.weight());
-      scope.run.print(to_text(value));
-      return Flow::kNext;
+      return print_value(compute(scope), scope.run);
     };
   }
 
   Execute with_block() {
     std::vector<std::pair<AssignmentTarget, Node>> assignments;
     for (bool more = tokens_.current().kind != TokenKind::kBlockEnd; more; more = tokens_.skip(",")) {
-      AssignmentTarget target = parse_target(tokens_, /*allow_attribute=*/false);
+      AssignmentTarget target = parse_target(/*allow_attribute=*/false);
       tokens_.expect("=");
       assignments.emplace_back(std::move(target), expression());
     }
@@ -327,13 +379,10 @@ class Parser {
     const auto macro = std::make_shared<Macro>();
     macro->name = tokens_.expect(TokenKind::kName, "the name of the macro").text;
     tokens_.expect("(");
-    while (!tokens_.skip(")")) {
+    tokens_.read_list(")", [&] {
       macro->parameters.push_back(tokens_.expect(TokenKind::kName, "the name of a parameter").text);
       macro->defaults.push_back(tokens_.skip("=") ? expression() : nullptr);
-      if (!tokens_.current().is(")")) {
-        tokens_.expect(",");
-      }
-    }
+    });
     macro->body = own_body("endmacro");
     return [macro](Scope& scope) {
       scope.run.keep(scope);
@@ -360,7 +409,7 @@ class Parser {
 
   Tokens& tokens_;
   SyntaxTree tree_;
-  int level_ = 0, loops_ = 0;  // around what is being parsed
+  int loops_ = 0;  // around what is being parsed
 };
 
 }  // namespace

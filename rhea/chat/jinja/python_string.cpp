@@ -191,18 +191,6 @@ std::string replace(Run& run, std::string_view text, std::string_view old, std::
   return out.append(text);
 }
 
-std::int64_t count_substring(std::string_view text, std::string_view part) {
-  if (part.empty()) {
-    return static_cast<std::int64_t>(count_characters(text)) + 1;
-  }
-  std::int64_t count = 0;
-  for (std::size_t at = find_bytes(text, part); at != std::string_view::npos; at = find_bytes(text, part)) {
-    text.remove_prefix(at + part.size());
-    ++count;
-  }
-  return count;
-}
-
 std::int64_t find_substring(std::string_view text, std::string_view part) {
   const std::size_t at = find_bytes(text, part);
   return at == std::string_view::npos ? -1 : static_cast<std::int64_t>(count_characters(text.substr(0, at)));

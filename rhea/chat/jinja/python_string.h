@@ -33,8 +33,7 @@ std::vector<Value> split_lines(Run& run, std::string_view text, bool keep_ends);
 
 std::string replace(Run& run, std::string_view text, std::string_view old, std::string_view by, std::int64_t at_most = -1);
 
-std::int64_t count_substring(std::string_view text, std::string_view part);  // str.count()
-std::int64_t find_substring(std::string_view text, std::string_view part);   // str.find()
+std::int64_t find_substring(std::string_view text, std::string_view part);  // str.find()
 std::string reverse_characters(std::string_view text);
 
 // Where `part` begins in the text, in bytes, or npos; in linear time.

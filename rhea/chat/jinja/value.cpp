@@ -75,21 +75,8 @@ Value Value::dictionary(std::vector<std::pair<std::string, Value>> items) {
 }
 
 const std::string* Value::string() const {
-  if (const auto* text = get_if<std::shared_ptr<const std::string>>()) {
-    return text->get();
-  }
   const auto* markup = get_if<Markup>();
-  return markup == nullptr ? nullptr : markup->text.get();
-}
-
-Sequence* Value::sequence() const {
-  const auto* pointer = get_if<std::shared_ptr<Sequence>>();
-  return pointer == nullptr ? nullptr : pointer->get();
-}
-
-const Dictionary* Value::dictionary() const {
-  const auto* pointer = get_if<std::shared_ptr<const Dictionary>>();
-  return pointer == nullptr ? nullptr : pointer->get();
+  return markup == nullptr ? shared<const std::string>() : markup->text.get();
 }
 
 bool Value::is_list_or_tuple() const {

@@ -90,8 +90,13 @@ class Value {
   bool is_list_or_tuple() const;
   // Null if the value is something else.
   const std::string* string() const;  // also of Markup
-  Sequence* sequence() const;
-  const Dictionary* dictionary() const;
+  Sequence* sequence() const { return shared<Sequence>(); }
+  const Dictionary* dictionary() const { return shared<const Dictionary>(); }
+  template <class T>
+  T* shared() const {
+    const auto* pointer = get_if<std::shared_ptr<T>>();
+    return pointer == nullptr ? nullptr : pointer->get();
+  }
   const Variant& variant() const { return variant_; }
 
   bool truth() const;             // Python's bool(value)
@@ -163,12 +168,11 @@ std::string to_text(const Value& value);
 
 // json.dumps(value, ...)
 struct JsonStyle {
-  std::optional<std::size_t> indent = {};  // spaces of one level; none: all on one line
+  std::optional<std::string> indent = {};  // of one level; none: all on one line
   std::string item_separator = ", ";
   std::string key_separator = ": ";
   bool sort_keys = false;
   bool ensure_ascii = false;
-  std::string indent_unit = " ";  // what `indent` counts
 };
 std::string to_json(const Value& value, const JsonStyle& style);
 

@@ -64,22 +64,11 @@ void check_message_coverage(const Value& message, std::size_t index, const Trace
   warnings.emplace("the chat template drops the text beside a tool call");
 }
 
-RenderedChat render_traced(const ChatTemplate& chat_template, ChatInput& input) {
-  std::vector<Value> traced = jinja::iterate(input.messages);
-  for (std::size_t i = 0; i < traced.size(); ++i) {
-    traced[i] = with_tracers(traced[i], i);
+std::vector<Value> traced_messages(std::vector<Value> messages) {
+  for (std::size_t i = 0; i < messages.size(); ++i) {
+    messages[i] = with_tracers(messages[i], i);
   }
-  input.messages = Value::list(std::move(traced));
-  return chat_template.render(input);
-}
-
-bool renders_tools(const ChatTemplate& chat_template, ChatInput input, const std::string& text_with_tools) {
-  input.tools = {};
-  try {
-    return chat_template.render(input).text != text_with_tools;
-  } catch (const Error&) {
-    return true;  // the template needs them
-  }
+  return messages;
 }
 
 }  // namespace
@@ -103,7 +92,8 @@ Value with_tracers(const Value& message, std::size_t index) {
 
 std::vector<std::size_t> check_coverage(const ChatTemplate& chat_template, ChatInput input, std::set<std::string>& warnings) {
   const std::vector<Value> messages = jinja::iterate(input.messages);
-  const std::string text = render_traced(chat_template, input).text;
+  const std::vector<Value> traced = traced_messages(messages);
+  const std::string text = chat_template.render(input.with_messages(traced)).text;
   const Tracers found = find_tracers(text);
   std::vector<std::size_t> without_their_reasoning;
   for (std::size_t i = 0; i < messages.size(); ++i) {
@@ -112,15 +102,16 @@ std::vector<std::size_t> check_coverage(const ChatTemplate& chat_template, ChatI
       without_their_reasoning.push_back(i);
     }
   }
-  if (input.tools.truth() && !renders_tools(chat_template, input, text)) {
+  const jinja::Value tools = std::exchange(input.tools, {});
+  if (tools.truth() && chat_template.try_render(input, traced) == text) {
     fail("{}", kNoPlaceForTools);
   }
   return without_their_reasoning;
 }
 
-std::vector<std::size_t> responses_of_marks(const ChatTemplate& chat_template, ChatInput input) {
+std::vector<std::size_t> responses_of_marks(const ChatTemplate& chat_template, const ChatInput& input) {
   const std::vector<Value> messages = jinja::iterate(input.messages);
-  const RenderedChat traced = render_traced(chat_template, input);
+  const RenderedChat traced = chat_template.render(input.with_messages(traced_messages(messages)));
   const std::string_view text = traced.text;
   std::vector<std::size_t> responses;
   std::size_t message = 0;

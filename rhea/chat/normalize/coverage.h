@@ -24,7 +24,7 @@ inline constexpr std::string_view kNoPlaceForTools =
 std::vector<std::size_t> check_coverage(const ChatTemplate& chat_template, ChatInput input, std::set<std::string>& warnings);
 
 // Returns the index of the response to which each {% generation %} mark belongs. A response may have any number of them.
-std::vector<std::size_t> responses_of_marks(const ChatTemplate& chat_template, ChatInput input);
+std::vector<std::size_t> responses_of_marks(const ChatTemplate& chat_template, const ChatInput& input);
 
 // Returns message number `index` with tracers in its content, reasoning and tool names.
 jinja::Value with_tracers(const jinja::Value& message, std::size_t index);

@@ -36,10 +36,7 @@ jinja::Value with_field(const jinja::Value& object, std::string_view key, const 
   if (object.dictionary() == nullptr) {
     jinja::refuse("expected an object with \"{}\", found {}", key, object.kind());
   }
-  const auto& own = object.dictionary()->items;
-  std::vector<std::pair<std::string, jinja::Value>> items;
-  items.reserve(own.size() + 1);
-  items.assign(own.begin(), own.end());
+  std::vector<std::pair<std::string, jinja::Value>> items = object.dictionary()->items;
   items.emplace_back(key, value);
   return jinja::Value::dictionary(std::move(items));
 }
@@ -109,6 +106,16 @@ jinja::Value without_reasoning(jinja::Value message) {
       content.substr(std::min(content.find_first_not_of(kSpaces, close + kThinkClose.size()), content.size()));
   return with_field(message, "content",
                     has_text_parts(message) ? jinja::Value::list({make_text_part(answer)}) : jinja::Value(answer));
+}
+
+std::vector<std::size_t> indices_of(const std::vector<jinja::Value>& messages, bool (*is_wanted)(const jinja::Value&)) {
+  std::vector<std::size_t> indices;
+  for (std::size_t i = 0; i < messages.size(); ++i) {
+    if (is_wanted(messages[i])) {
+      indices.push_back(i);
+    }
+  }
+  return indices;
 }
 
 bool is_masked(const jinja::Value& message) {

@@ -41,6 +41,8 @@ inline bool has_reasoning(const jinja::Value& message) {
 }
 jinja::Value without_reasoning(jinja::Value message);
 
+std::vector<std::size_t> indices_of(const std::vector<jinja::Value>& messages, bool (*is_wanted)(const jinja::Value&));
+
 // Tells whether the message has weight 0, which excludes it from the loss.
 bool is_masked(const jinja::Value& message);
 

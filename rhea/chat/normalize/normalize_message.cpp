@@ -13,28 +13,6 @@ namespace {
 
 using jinja::Value;
 
-constexpr std::pair<std::string_view, std::string_view> kRoleAliases[] = {{"user", "user"},
-                                                                          {"human", "user"},
-                                                                          {"prompter", "user"},
-                                                                          {"assistant", "assistant"},
-                                                                          {"gpt", "assistant"},
-                                                                          {"model", "assistant"},
-                                                                          {"chatgpt", "assistant"},
-                                                                          {"bing", "assistant"},
-                                                                          {"bard", "assistant"},
-                                                                          {"bot", "assistant"},
-                                                                          {"chatbot", "assistant"},
-                                                                          {"ai", "assistant"},
-                                                                          {"system", "system"},
-                                                                          {"developer", "system"},
-                                                                          {"tool", "tool"},
-                                                                          {"observation", "tool"},
-                                                                          {"function", "tool"},
-                                                                          {"function_response", "tool"},
-                                                                          {"tool_response", "tool"},
-                                                                          {"function_call", "function_call"},
-                                                                          {"tool_call", "function_call"}};
-
 Value normalize_call(const Value& call) {
   const bool is_nested = get_field(call, "function").dictionary() != nullptr;
   const Value function = is_nested ? get_field(call, "function") : call;
@@ -135,13 +113,16 @@ Value require_content(const Value& message) {
 }  // namespace
 
 std::string_view canonical_role(std::string_view role) {
+  static const std::vector<std::vector<std::string_view>> aliases = {
+      // of the first of each
+      {"user", "human", "prompter"},
+      {"assistant", "gpt", "model", "chatgpt", "bing", "bard", "bot", "chatbot", "ai"},
+      {"system", "developer"},
+      {"tool", "observation", "function", "function_response", "tool_response"},
+      {"function_call", "tool_call"}};
   const std::string name = lower_case(std::string(trimmed(role)));
-  for (const auto& [alias, canonical] : kRoleAliases) {
-    if (alias == name) {
-      return canonical;
-    }
-  }
-  return {};
+  const auto found = std::ranges::find_if(aliases, [&name](const auto& names) { return std::ranges::count(names, name) > 0; });
+  return found == aliases.end() ? std::string_view() : found->front();
 }
 
 std::vector<Value> normalize_message(Value message) {

@@ -40,10 +40,9 @@ void append_message_item(const JsonView& item, std::vector<jinja::Value>& messag
 }
 
 void append_call_item(const JsonView& item, std::vector<jinja::Value>& messages) {
-  const auto function = jinja::Value::dictionary({{"name", item["name"].string()}, {"arguments", item["arguments"].string()}});
   jinja::Value& response = open_response(messages);
   std::vector<jinja::Value> calls = list_field(response, "tool_calls");
-  calls.push_back(jinja::Value::dictionary({{"id", item["call_id"].string()}, {"type", "function"}, {"function", function}}));
+  calls.push_back(make_tool_call(item["call_id"].string(), item["name"].string(), item["arguments"].string()));
   response = with_field(response, "tool_calls", jinja::Value::list(std::move(calls)));
 }
 

@@ -19,12 +19,7 @@ using jinja::Value;
 constexpr const char* kProbeCallId = "a12345678";  // Mistral's templates demand nine characters
 
 Value probe_call(const Value& arguments, std::string_view id = kProbeCallId) {
-  const Value function = Value::dictionary({{"name", "lookup"}, {"arguments", arguments}});
-  return Value::dictionary({{"id", id}, {"type", "function"}, {"function", function}});
-}
-
-Value calling(std::vector<Value> calls, std::string_view text = "") {
-  return with_field(make_message("assistant", text), "tool_calls", Value::list(std::move(calls)));
+  return make_tool_call(id, "lookup", arguments);
 }
 
 // Returns the shortest conversation in which `role` has this content.
@@ -42,20 +37,10 @@ std::vector<Value> probe_conversation(std::string_view role, const Value& conten
   return {user, call, with_field(message, "tool_call_id", kProbeCallId)};
 }
 
-// Returns nothing if the template rejects the chat.
-std::optional<std::string> try_render(const ChatTemplate& chat_template, ChatInput input, std::vector<Value> messages) {
-  input.messages = Value::list(std::move(messages));
-  try {
-    return chat_template.render(input).text;
-  } catch (const Error&) {
-    return std::nullopt;
-  }
-}
-
 // Tells whether both probe words are rendered, and none of the `symptoms` of a wrong form.
 bool passes_probe(const ChatTemplate& chat_template, const ChatInput& input, std::vector<Value> messages,
                   std::initializer_list<std::string_view> symptoms = {}) {
-  const std::string text = try_render(chat_template, input, std::move(messages)).value_or("");
+  const std::string text = chat_template.try_render(input, std::move(messages)).value_or("");
   const auto occurs = [&](std::string_view word) { return text.find(word) != std::string::npos; };
   return occurs("probe_a") && occurs("probe_b") && std::ranges::none_of(symptoms, occurs);
 }
@@ -113,15 +98,6 @@ Value with_text_defaults(const Value& schema) {
   return Value::dictionary(std::move(members));
 }
 
-bool can_merge(const Value& first, const Value& second) {
-  const auto is_plain = [](const Value& message) {
-    const auto has = [&](std::string_view key) { return get_field(message, key).truth(); };
-    return string_field(message, "role") != "tool" && !has("tool_calls") && std::ranges::none_of(kReasoningKeys, has);
-  };
-  return string_field(first, "role") == string_field(second, "role") && is_masked(first) == is_masked(second) &&
-         is_plain(first) && is_plain(second);
-}
-
 }  // namespace
 
 Value probe_tools() {
@@ -136,10 +112,12 @@ TemplateDialect::TemplateDialect(const ChatTemplate& chat_template, const ChatIn
   const Value object = Value::dictionary({{"probe_a", "probe_b"}});
   const Value parts = Value::list({make_text_part("probe_a"), make_text_part("probe_b")});
   const Value user = make_message("user", "Hello");
-  takes_object_arguments_ = passes_probe(chat_template, fixed, {user, calling({probe_call(object)})}, {"{'probe_a'"});
+  takes_object_arguments_ =
+      passes_probe(chat_template, fixed, {user, make_calling_message({probe_call(object)})}, {"{'probe_a'"});
   takes_string_arguments_ =
-      passes_probe(chat_template, fixed, {user, calling({probe_call(jinja::to_json(object, {}))})}, {"\\\"probe_a"});
-  const Value call = calling({adapt_call(probe_call(Value::dictionary({{"query", "tea"}})))});  // it has no probe words
+      passes_probe(chat_template, fixed, {user, make_calling_message({probe_call(jinja::to_json(object, {}))})}, {"\\\"probe_a"});
+  const Value call =
+      make_calling_message({adapt_call(probe_call(Value::dictionary({{"query", "tea"}})))});  // it has no probe words
   for (const char* role : {"system", "user", "assistant", "tool", "ipython"}) {
     if (passes_probe(chat_template, fixed, probe_conversation(role, parts, call), {"'text'", "\"text\""})) {
       roles_with_parts_.emplace(role);
@@ -160,14 +138,14 @@ void TemplateDialect::probe_reasoning(const ChatTemplate& chat_template, ChatInp
   const Value user = make_message("user", "Hello");
   const Value thinking = with_field(make_message("assistant", "probe_b"), "reasoning_content", "probe_a");
   const bool reads_field = passes_probe(chat_template, fixed, {user, thinking});
-  const Value call =
-      with_field(calling({adapt_call(probe_call(Value::dictionary({{"query", "probe_b"}})))}), "reasoning_content", "probe_a");
-  const std::string answered = try_render(chat_template, fixed, {user, make_message("assistant", "So.")}).value_or("");
+  const Value call = with_field(make_calling_message({adapt_call(probe_call(Value::dictionary({{"query", "probe_b"}})))}),
+                                "reasoning_content", "probe_a");
+  const std::string answered = chat_template.try_render(fixed, {user, make_message("assistant", "So.")}).value_or("");
   const bool writes_empty_thought = answered.find(kThinkClose, answered.rfind("Hello")) != std::string::npos;
   separates_reasoning_ = reads_field || writes_empty_thought || passes_probe(chat_template, fixed, {user, call}) ||
                          thought_marks_in(chat_template.source()).close != kThinkClose;
   const std::string mention = "probe_a </think> probe_b";
-  const auto rendered = try_render(chat_template, fixed, {user, make_message("assistant", mention)});
+  const auto rendered = chat_template.try_render(fixed, {user, make_message("assistant", mention)});
   splits_mentions_ = reads_field && rendered && rendered->find(mention) == std::string::npos;
 }
 
@@ -175,17 +153,19 @@ void TemplateDialect::probe_calls(const ChatTemplate& chat_template, const ChatI
   const Value user = make_message("user", "Hello");
   const Value first = adapt_call(probe_call(Value::dictionary({{"query", "probe_a"}})));
   const Value second = adapt_call(probe_call(Value::dictionary({{"query", "probe_b"}}), "b12345678"));
-  takes_single_calls_ = !passes_probe(chat_template, fixed, {user, calling({first, second})});
-  const auto thinking = [&](std::string_view text) { return with_field(calling({first}, text), "reasoning_content", "probe_b"); };
+  takes_single_calls_ = !passes_probe(chat_template, fixed, {user, make_calling_message({first, second})});
+  const auto thinking = [&](std::string_view text) {
+    return with_field(make_calling_message({first}, text), "reasoning_content", "probe_b");
+  };
   thinks_beside_calls_ =
-      passes_probe(chat_template, fixed, {user, thinking("")}) && !try_render(chat_template, fixed, {user, thinking("So.")});
+      passes_probe(chat_template, fixed, {user, thinking("")}) && !chat_template.try_render(fixed, {user, thinking("So.")});
 }
 
 void TemplateDialect::probe_definitions(const ChatTemplate& chat_template, ChatInput fixed) {
   const Value function = get_field(jinja::iterate(probe_tools()).front(), "function");
   const auto renders = [&](const Value& definition) {
     fixed.tools = Value::list({Value::dictionary({{"type", "function"}, {"function", definition}})});
-    return try_render(chat_template, fixed, {make_message("user", "Hello")}).has_value();
+    return chat_template.try_render(fixed, {make_message("user", "Hello")}).has_value();
   };
   if (!renders(function)) {
     return;
@@ -246,13 +226,10 @@ Value TemplateDialect::adapt_message(Value message) const {
     message = with_field(message, "content", content_text(message));
   }
   std::vector<Value> calls = list_field(message, "tool_calls");
-  if (calls.empty()) {
-    return message;
-  }
   for (Value& call : calls) {
     call = adapt_call(call);
   }
-  return with_field(message, "tool_calls", Value::list(std::move(calls)));
+  return calls.empty() ? message : with_field(message, "tool_calls", Value::list(std::move(calls)));
 }
 
 // Text is parsed also for a template that takes text, so that both forms give the same tokens.
@@ -271,24 +248,6 @@ Value TemplateDialect::adapt_call(const Value& call) const {
   }
   const bool needs_text = takes_string_arguments_ && !takes_object_arguments_;
   return with_field(call, "function", with_field(function, "arguments", needs_text ? jinja::to_json(arguments, {}) : arguments));
-}
-
-std::vector<Value> make_roles_alternate(const std::vector<Value>& messages) {
-  std::vector<Value> result;
-  bool changed = false;
-  for (const Value& message : messages) {
-    if (!result.empty() && can_merge(result.back(), message)) {
-      result.back() = with_field(result.back(), "content", content_text(result.back()) + "\n\n" + content_text(message));
-      changed = true;
-      continue;
-    }
-    if (is_assistant(message) && (result.empty() || (result.size() == 1 && string_field(result[0], "role") == "system"))) {
-      result.push_back(make_message("user", ""));
-      changed = true;
-    }
-    result.push_back(message);
-  }
-  return changed ? result : std::vector<Value>();
 }
 
 }  // namespace rhea

@@ -45,10 +45,6 @@ class TemplateDialect {
   bool needs_text_defaults_ = false;
 };
 
-// Merges consecutive messages of one role and puts an empty user message before a leading response, for templates that demand
-// alternating roles. Returns no messages if there is nothing to change.
-std::vector<jinja::Value> make_roles_alternate(const std::vector<jinja::Value>& messages);
-
 // One tool, for probing how a template renders chats that have tools.
 jinja::Value probe_tools();
 

@@ -1,7 +1,6 @@
 // Derives a ResponseFormat from what a template renders between the sentinels of probe responses.
+#include "rhea/chat/answer_end.h"
 #include "rhea/chat/messages.h"
-#include "rhea/chat/next_role.h"
-#include "rhea/chat/normalize/call_ids.h"
 #include "rhea/chat/normalize/message_fields.h"
 #include "rhea/chat/normalize/normalize_message.h"
 #include "rhea/chat/normalize/template_dialect.h"
@@ -66,7 +65,7 @@ class FormatProbes {
   FormatProbes(const ChatTemplate& chat, ChatInput fixed) : chat_(&chat), input_(std::move(fixed)), dialect_(chat, input_) {
     for (const bool thinks : {false, true}) {
       input_.variables.emplace_back(kThinkingVariable, thinks);
-      prompts_.push_back(render({}, {}));
+      prompts_.push_back(render(input_, {}));
     }
     answer_end_ = trimmed(between(turn("", kText, {}), kText, "").value_or(""));
   }
@@ -81,6 +80,10 @@ class FormatProbes {
       return format;
     }
     derive_thought(format);
+    if (answer_end_.starts_with(format.thought_close)) {
+      format.answer_close =
+          answer_end_ == format.thought_close ? answer_end_ : without_suffix(answer_end_, last_mark(answer_end_));
+    }
     for (const std::string_view thought : {std::string_view(), kThought}) {
       for (const Calls& calls : {Calls(), one_call("7301")}) {
         const auto opening = between(said(turn(thought, kText, calls), format), "", kText);
@@ -99,29 +102,23 @@ class FormatProbes {
   static Calls one_call(std::string_view value) { return {{kName, fmt::format(R"({{"qzkey0":{}}})", value)}}; }
 
   // Returns what follows the user's message; nothing if the template rejects the chat. Without a response, it is the prompt.
-  [[nodiscard]] std::string render(const Value& response, const Value& tools) const {
-    ChatInput input = input_;
-    std::vector<Value> messages = {make_message("user", kUser), response};
-    input.add_generation_prompt = response.is_none();
-    messages.resize(response.is_none() ? 1 : 2);
-    input.messages = Value::list(dialect_.adapt(std::move(messages)));
-    input.tools = tools.is_none() ? input.tools : tools;
-    try {
-      const std::string text = chat_->render(input).text;
-      return text.substr(std::min(text.rfind(kUser), text.size() - kUser.size()) + kUser.size());
-    } catch (const Error&) {
-      return {};
-    }
+  [[nodiscard]] std::string render(const ChatInput& input, std::vector<Value> messages) const {
+    const bool asks = messages.empty();
+    messages.insert(messages.begin(), make_message("user", kUser));
+    const std::string text = chat_->try_render(input, dialect_.adapt(std::move(messages)), asks).value_or("");
+    const std::size_t asked = text.rfind(kUser);
+    return asked == std::string::npos ? "" : text.substr(asked + kUser.size());
   }
 
   [[nodiscard]] std::string turn(std::string_view thought, std::string_view text, const Calls& calls) const {
-    Value response = with_field(make_message("assistant", text), "reasoning_content", thought.empty() ? Value() : thought);
     std::vector<Value> written;
     for (const ToolCall& call : calls) {
-      const Value function = Value::dictionary({{"name", call.name}, {"arguments", parse_if_string(call.arguments, "a probe")}});
-      written.push_back(Value::dictionary({{"id", tool_call_id(written.size())}, {"type", "function"}, {"function", function}}));
+      written.push_back(make_tool_call(tool_call_id(written.size()), call.name, parse_if_string(call.arguments, "a probe")));
     }
-    return calls.empty() ? render(response, {}) : render(with_field(response, "tool_calls", Value::list(written)), probe_tools());
+    const Value response = calls.empty() ? make_message("assistant", text) : make_calling_message(written, text);
+    ChatInput input = input_;
+    input.tools = calls.empty() ? input.tools : probe_tools();
+    return render(input, {with_field(response, "reasoning_content", thought.empty() ? Value() : thought)});
   }
 
   // Returns what the model writes after its reasoning, without what ends an answer.
@@ -237,7 +234,7 @@ class FormatProbes {
     }
     format.calls = std::move(syntax);
     format.has_common_calls = first_failure(format).empty();
-    if (const std::string failure = first_failure(format); !failure.empty()) {
+    if (const std::string failure = format.has_common_calls ? "" : first_failure(format); !failure.empty()) {
       format.problem = fmt::format("{}: Rhea cannot parse the tool calls that this chat template writes, such as {:?}",
                                    chat_->name(), failure);
     }

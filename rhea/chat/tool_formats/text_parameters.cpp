@@ -1,4 +1,6 @@
-#include "rhea/chat/tool_formats/text_parameters.h"
+// Finds the parameters of tools that take strings, which some formats of calls cannot tell from other values.
+#include "rhea/chat/tool_calls.h"
+#include "rhea/core/json_view.h"
 
 #include <map>
 

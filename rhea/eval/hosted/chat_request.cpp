@@ -1,7 +1,6 @@
 #include "rhea/eval/hosted/chat_request.h"
 
 #include "rhea/chat/messages.h"
-#include "rhea/chat/normalize/call_ids.h"
 #include "rhea/chat/normalize/message_fields.h"
 #include "rhea/core/json_string.h"
 #include "rhea/core/lower_case.h"

@@ -1,6 +1,6 @@
 #include "rhea/finetune/replay/replay_plan.h"
 
-#include "rhea/chat/tools_template.h"
+#include "rhea/chat/known_templates.h"
 #include "rhea/config/spec/resolve.h"
 #include "rhea/config/spec/run_spec.h"
 #include "rhea/core/error.h"

@@ -2,7 +2,7 @@
 
 #include "rhea/chat/normalize/message_fields.h"
 #include "rhea/chat/thought_marks.h"
-#include "rhea/chat/tool_formats/text_parameters.h"
+#include "rhea/chat/tool_calls.h"
 #include "rhea/core/json_string.h"
 #include "rhea/core/log.h"
 #include "rhea/core/printable.h"

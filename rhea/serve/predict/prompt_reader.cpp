@@ -307,8 +307,7 @@ PromptRow PromptReader::read(const JsonView& record, std::set<std::string>* warn
     warnings->merge(chat.warnings);
   }
   chat.messages.resize(chat.messages.size() - chat.reference_messages);
-  const std::string* first_role = chat.messages.empty() ? nullptr : role_of(chat.messages.front());
-  if (!system_.empty() && first_role != nullptr && *first_role != "system") {
+  if (!system_.empty() && !chat.messages.empty() && string_field(chat.messages.front(), "role") != "system") {
     chat.messages.insert(chat.messages.begin(), make_message("system", system_));
   }
   if (chat.messages.empty() && chat.defect.empty()) {

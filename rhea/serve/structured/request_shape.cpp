@@ -2,7 +2,7 @@
 // response_format, the model sees a fine-tune's default tools but does not call them.
 #include "rhea/serve/structured/request_shape.h"
 
-#include "rhea/chat/tool_formats/text_parameters.h"
+#include "rhea/chat/tool_calls.h"
 #include "rhea/inference/grammar/json_schema.h"
 #include "rhea/serve/parameters.h"
 

@@ -1,5 +1,6 @@
 #include "rhea/chat/conversation.h"
 
+#include "rhea/chat/answer_stream.h"
 #include "rhea/chat/known_templates.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
@@ -74,6 +75,29 @@ TEST_F(ConversationTest, KnowsHowAnAnswerEnds) {
   const Conversation conversation(ChatTemplate("test", kShort), *without_marks, {.context = 100});
   EXPECT_FALSE(conversation.answer_end().token);
   EXPECT_EQ(conversation.answer_end().text, "<|im_end|>");
+}
+
+TEST_F(ConversationTest, TheEndOfAThoughtStopsNoResponse) {
+  const auto tokenizer = byte_tokenizer({"<muse>", "<end>", "<stop>"});
+  const auto ending_with = [](const std::string& stop) {
+    return ChatTemplate("test",
+                        "{% for m in messages %}<{{ m.role }}>{% if m.reasoning %}<muse>{{ m.reasoning }}<end>{% endif %}"
+                        "{{ m.content }}<end>" +
+                            stop + "{% endfor %}{% if add_generation_prompt %}<assistant>{% endif %}");
+  };
+  EXPECT_EQ(find_answer_end(ending_with("<stop>"), *tokenizer, {}).token, tokenizer->id_of("<stop>"));
+  EXPECT_FALSE(find_answer_end(ending_with(""), *tokenizer, {}).token);
+  EXPECT_EQ(find_answer_end(ending_with(""), *tokenizer, {}).text, "<end>");
+
+  const ResponseFormat format = ResponseFormat::of(ending_with("<stop>"), {});
+  const std::string response = "<muse>Hm.<end>Yes.<end>";
+  EXPECT_EQ(format.in_common_form(response), "<think>Hm.</think>Yes.");
+  AnswerStream stream(false, "", [](std::string_view, bool) {}, format);
+  for (const char& byte : response) {
+    stream.push({&byte, 1});
+  }
+  stream.finish();
+  EXPECT_EQ(stream.answer(), "Yes.");
 }
 
 TEST_F(ConversationTest, AsksForAnswersWithoutThoughts) {
