@@ -15,6 +15,7 @@
 #include "rhea/data/sample_formats/values/list_values.h"
 #include "rhea/data/table/table_dataset.h"
 #include "rhea/finetune/plan/parent_model.h"
+#include "rhea/pretrained/pretrained.h"
 
 #include <algorithm>
 
