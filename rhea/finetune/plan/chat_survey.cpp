@@ -1,12 +1,13 @@
 #include "rhea/finetune/plan/chat_survey.h"
 
 #include "rhea/chat/find_template.h"
+#include "rhea/chat/known_templates.h"
 #include "rhea/chat/normalize/message_fields.h"
-#include "rhea/chat/tools_template.h"
 #include "rhea/config/spec/run_spec.h"
 #include "rhea/core/failure.h"
 #include "rhea/core/log.h"
 #include "rhea/core/log_filter.h"
+#include "rhea/data/readers/field_names.h"
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/data/sample_formats/chat_record.h"
 #include "rhea/data/sample_formats/pair_record.h"
@@ -14,6 +15,7 @@
 #include "rhea/data/sample_formats/values/list_values.h"
 #include "rhea/data/table/table_dataset.h"
 #include "rhea/finetune/plan/parent_model.h"
+#include "rhea/pretrained/pretrained.h"
 
 #include <algorithm>
 
