@@ -181,7 +181,9 @@ bool accepts_fault_tolerance(const Recipe& recipe) {
 }
 
 bool asks_for_fault_tolerance(Arguments arguments) {
-  const auto has_section = [](const std::string& config) { return read_config_names(config).contains("fault_tolerance"); };
+  const auto has_section = [](const std::string& config) {
+    return read_config_names(load_config_file(config)).contains("fault_tolerance");
+  };
   try {
     return std::ranges::any_of(arguments, configures_fault_tolerance) ||
            std::ranges::any_of(take_values(arguments, "--config"), has_section);

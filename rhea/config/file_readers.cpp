@@ -51,19 +51,11 @@ void read_config_file(KeyTable& keys, const ConfigFile& file) {
   }
 }
 
-void read_config_file(KeyTable& keys, const std::filesystem::path& path) {
-  read_config_file(keys, load_config_file(path));
-}
-
 std::set<std::string> read_config_names(const ConfigFile& file) {
   if (is_toml(file.path)) {
     return read_toml_names(file.path.string(), file.text);
   }
   return read_yaml_names(file.path.string(), file.text);
-}
-
-std::set<std::string> read_config_names(const std::filesystem::path& path) {
-  return read_config_names(load_config_file(path));
 }
 
 std::map<std::string, std::string> read_toml_values(const std::filesystem::path& path) {

@@ -16,20 +16,19 @@ struct ConfigFile {
   std::string text;
 };
 
+// Throws UsageError for a file that cannot be read, is over 1 MiB or not UTF-8.
 ConfigFile load_config_file(const std::filesystem::path& path);
-void read_config_file(KeyTable& keys, const ConfigFile& file);
-std::set<std::string> read_config_names(const ConfigFile& file);
 
-// TOML or YAML, by the file's extension: .toml, .yaml or .yml. Throws UsageError for any other file, one that cannot be read, is
-// over 1 MiB or not UTF-8, a syntax error, and whatever KeyTable refuses.
-void read_config_file(KeyTable& keys, const std::filesystem::path& path);
+// TOML or YAML, by the file's extension: .toml, .yaml or .yml. Throws UsageError for any other file, a syntax error, and whatever
+// KeyTable refuses.
+void read_config_file(KeyTable& keys, const ConfigFile& file);
 
 // The same from the file's text; the path is for messages.
 void read_toml(KeyTable& keys, const std::string& path, const std::string& text);
 void read_yaml(KeyTable& keys, const std::string& path, const std::string& text);
 
 // Returns "section" and "section.key" for all that a file sets. Throws UsageError as read_config_file() does for its syntax.
-std::set<std::string> read_config_names(const std::filesystem::path& path);
+std::set<std::string> read_config_names(const ConfigFile& file);
 std::set<std::string> read_toml_names(const std::string& path, const std::string& text);
 std::set<std::string> read_yaml_names(const std::string& path, const std::string& text);
 

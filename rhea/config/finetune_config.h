@@ -106,11 +106,7 @@ struct SftConfig : FinetuneConfig {
 // Returns AdamW's learning rate for a LoRA adapter on a model of this hidden size.
 double lora_learning_rate(std::int64_t hidden_size);
 
-// Sets every default that depends on other settings, for the keys that were not given. A run that resumes keeps the values in
-// `saved`, so that new defaults never change it. parse_config() calls this function; calling it again is harmless.
-void resolve_defaults(FinetuneConfig& config, const KeyTable& keys, const std::optional<FinetuneConfig>& saved);
-
-// Writes what resolve_defaults() gives in typical cases into the table, for the help.
+// Writes what resolve_settings() gives in typical cases into the table, for the help.
 void describe_defaults(FinetuneConfig& config, KeyTable& keys);
 
 // Checks that the values fit together. Throws UsageError naming the keys and numbers.

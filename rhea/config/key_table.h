@@ -179,11 +179,10 @@ class KeyTable {
   void require_section(std::string_view section, const std::string& origin) const;
   Key& require_key(std::string_view section, std::string_view name, const std::string& origin);
 
-  // From now on files may have sections that this table does not know, such as those of another recipe. They are ignored.
-  void allow_other_sections() { allows_other_sections_ = true; }
-  bool ignores(std::string_view section) const { return allows_other_sections_ && !has_section(section); }
-  // Also allows unknown keys in known sections, which a recipe may have added.
-  void allow_other_keys() { allows_other_sections_ = allows_other_keys_ = true; }
+  // From now on files may have sections and keys that this table does not know, such as those of another recipe. They are
+  // ignored.
+  void allow_other_keys() { allows_other_keys_ = true; }
+  bool ignores(std::string_view section) const { return allows_other_keys_ && !has_section(section); }
   bool ignores(std::string_view section, std::string_view name) const;
 
  private:
@@ -193,7 +192,6 @@ class KeyTable {
   Invocation* invocation_ = nullptr;
   ValueOrigins* origins_ = nullptr;
   TrainConfig* train_config_ = nullptr;
-  bool allows_other_sections_ = false;
   bool allows_other_keys_ = false;
   DependentDefaults dependent_defaults_;
 };

@@ -66,27 +66,7 @@ bool parse_config(Config& config, const Program& program, int argc, char** argv)
   return true;
 }
 
-// Parses and checks the arguments as the program will, without starting it. Returns false after printing the help.
-template <class Config>
-bool check_arguments(const Program& program, std::span<const std::string> arguments, void (*check_config)(const Config&)) {
-  Config config;
-  KeyTable keys = key_table_of(config);
-  if (!parse_arguments(keys, program, arguments)) {
-    return false;
-  }
-  check_config(config);
-  return true;
-}
-
 // The whole configuration as a TOML file that reads back to the same values.
 std::string to_toml(const KeyTable& keys);
-template <class Config>
-std::string config_to_toml(Config config) {
-  return to_toml(key_table_of(config));
-}
-
-// Every section and key with default, limits and meaning: for --help, and as a Markdown page.
-std::string help_text(const KeyTable& keys, const Program& program);
-std::string help_markdown(const KeyTable& keys, const Program& program);
 
 }  // namespace rhea

@@ -79,7 +79,7 @@ int main(int argc, char** argv) {
       train_with_own_key(config);
     }
     if (WrappingConfig<DpoConfig> config; form == "dpo" && parse_config(config, program, argc, argv)) {
-      fmt::print("{}", config_to_toml(config));
+      fmt::print("{}", to_toml(key_table_of(config)));
     }
   });
 }

@@ -145,7 +145,7 @@ void read_template(const fs::path& path) {
 void read_config(const fs::path& path) {
   PretrainConfig config;
   KeyTable keys = key_table_of(config);
-  read_config_file(keys, path);
+  read_config_file(keys, load_config_file(path));
 }
 
 void read(const std::string& kind, const fs::path& path, const fs::path& tokenizer_path, const Tokenizer& tokenizer) {

@@ -1,4 +1,4 @@
-// The key table as people read it: --help and docs/config.md.
+// The key table as --help shows it.
 #include "rhea/config/help/help.h"
 
 #include "rhea/config/child_keys.h"
@@ -46,17 +46,13 @@ std::size_t longest_name(std::span<const Key> keys) {
   return longest;
 }
 
-std::vector<Key> keys_in(const SectionHelp& section, std::vector<Key> keys) {
-  std::erase_if(keys, [&section](const Key& key) { return key.section != section.name; });
-  return keys;
-}
-
-std::string section_help(const SectionHelp& section, std::span<const Key> keys, std::size_t name_width, std::size_t width) {
-  std::string text = fmt::format("\n[{}] {}\n", section.name, hanging(section.help, section.name.size() + 3, width));
+std::string section_help(const SectionHelp& section, std::span<const Key> keys) {
+  const std::size_t name_width = longest_name(keys);
+  std::string text = fmt::format("\n[{}] {}\n", section.name, hanging(section.help, section.name.size() + 3));
   for (const Key& key : keys) {
     const std::string help =
         fmt::format("{} ({}; default {}{})", key.help, expectation(key), key.default_value, key.default_note);
-    text += fmt::format("  {:<{}}  {}\n", key.name, name_width, hanging(help, name_width + 4, width));
+    text += fmt::format("  {:<{}}  {}\n", key.name, name_width, hanging(help, name_width + 4));
   }
   return text;
 }
@@ -64,8 +60,10 @@ std::string section_help(const SectionHelp& section, std::span<const Key> keys, 
 std::string help_of_keys(const KeyTable& table, const std::vector<Key>& chosen) {
   std::string text;
   for (const SectionHelp& section : table.sections()) {
-    if (const std::vector<Key> keys = keys_in(section, chosen); !keys.empty()) {
-      text += section_help(section, keys, longest_name(keys), kLineWidth);
+    std::vector<Key> keys = chosen;
+    std::erase_if(keys, [&section](const Key& key) { return key.section != section.name; });
+    if (!keys.empty()) {
+      text += section_help(section, keys);
     }
   }
   return text;
@@ -227,37 +225,6 @@ std::string requested_help(KeyTable& keys, const Program& program, std::span<con
   }
   text += main_settings_help(applicable, guide);
   return text + added_keys_help(applicable, guide, kMostHelpLines - std::ranges::count(text + end, '\n')) + end;
-}
-
-std::string help_text(const KeyTable& keys, const Program& program) {
-  const std::string first = keys.keys().empty() ? "section.key" : keys.keys().front().full_name();
-  std::string text = fmt::format(
-      "{}: {}\n\n"
-      "usage: rhea run {} [--nproc N] [--config CONFIG] [section.key=value ...]\n\n"
-      "CONFIG is a .toml or .yaml file, or a name from rhea ls. Settings on the command line override those in CONFIG. If\n"
-      "a setting is given twice, the last one counts. Write lists as a,b, and each setting below in one of these two ways:\n\n"
-      "  {}=VALUE   or   --{} VALUE\n",
-      program.name, program.summary, program.name, first, first);
-  constexpr std::size_t kWidth = 120;
-  for (const SectionHelp& section : keys.sections()) {
-    text += section_help(section, keys_in(section, keys.keys()), longest_name(keys.keys()), kWidth);
-  }
-  return text;
-}
-
-std::string help_markdown(const KeyTable& keys, const Program& program) {
-  std::string text = fmt::format("## {}\n\n{}\n", program.name, program.summary);
-  for (const SectionHelp& section : keys.sections()) {
-    text +=
-        fmt::format("\n### [{}]\n\n{}\n\n| key | default | accepts | meaning |\n|---|---|---|---|\n", section.name, section.help);
-    for (const Key& key : keys.keys()) {
-      if (key.section == section.name) {
-        text += fmt::format("| `{}` | `{}`{} | {} | {} |\n", key.name, key.default_value, key.default_note, expectation(key),
-                            key.help);
-      }
-    }
-  }
-  return text;
 }
 
 }  // namespace rhea

@@ -141,8 +141,4 @@ std::int64_t saved_batch_size(const fs::path& checkpoint) {
   }
 }
 
-void resolve_defaults(FinetuneConfig& config, const KeyTable& keys, const std::optional<FinetuneConfig>& saved) {
-  resolve_settings(config, keys, earlier_runs_with(config, saved));
-}
-
 }  // namespace rhea

@@ -5,6 +5,7 @@
 #include "rhea/config/finetune_recipes.h"
 #include "rhea/config/parse.h"
 #include "rhea/config/run_config.h"
+#include "rhea/config/spec/resolve.h"
 #include "rhea/core/files.h"
 
 #include <gtest/gtest.h>
@@ -116,7 +117,7 @@ TEST(Defaults, TheHelpShowsWhatARunGets) {
     const auto resolved = recipe.make_config();
     resolved->dependent_defaults.hidden_size = [] { return 576; };
     const KeyTable keys = key_table_of(*resolved);
-    resolve_defaults(*resolved, keys, std::nullopt);
+    resolve_settings(*resolved, keys, {});
     for (std::size_t i = 0; i < keys.keys().size(); ++i) {
       EXPECT_EQ(help.keys()[i].default_value, to_toml(keys.keys()[i].field)) << recipe.name << ": " << keys.keys()[i].full_name();
     }

@@ -17,6 +17,10 @@ inline bool parse(auto& config, const std::vector<std::string>& arguments) {
   return parse_arguments(keys, {"my_recipe", "train"}, arguments);
 }
 
+inline std::string config_to_toml(PretrainConfig config) {
+  return to_toml(key_table_of(config));
+}
+
 // A configuration file of this text; NAME's ending says which format.
 class ConfigFile {
  public:

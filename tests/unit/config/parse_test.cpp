@@ -167,8 +167,8 @@ TEST(Yaml, EveryTypeIsRead) {
 
 TEST(Files, EmptyOnesChangeNothing) {
   for (const char* name : {"run.toml", "run.yaml"}) {
-    EXPECT_EQ(config_to_toml(parsed(name, "")), config_to_toml(PretrainConfig()));
-    EXPECT_EQ(config_to_toml(parsed(name, "# nothing\n")), config_to_toml(PretrainConfig()));
+    EXPECT_EQ(testing::config_to_toml(parsed(name, "")), testing::config_to_toml(PretrainConfig()));
+    EXPECT_EQ(testing::config_to_toml(parsed(name, "# nothing\n")), testing::config_to_toml(PretrainConfig()));
   }
 }
 

@@ -352,7 +352,11 @@ TEST(Check, PassesWhatIsRight) {
 
 template <class Config>
 std::string told(const std::vector<std::string>& arguments) {
-  return testing::message_of<UsageError>([&] { check_arguments<Config>({}, arguments, check); });
+  return testing::message_of<UsageError>([&] {
+    Config config;
+    testing::parse(config, arguments);
+    check(config);
+  });
 }
 
 TEST(CheckArguments, WithoutStartingTheRecipe) {

@@ -1,4 +1,4 @@
-// What is written reads back: TOML, help, Markdown.
+// What is written reads back from TOML.
 #include "rhea/config/generate_config.h"
 #include "rhea/config/text_value.h"
 #include "tests/unit/config/parse_helpers.h"
@@ -14,8 +14,8 @@ namespace rhea {
 namespace {
 
 TEST(ToToml, TheDefaultsReadBack) {
-  const std::string text = config_to_toml(PretrainConfig());
-  EXPECT_EQ(config_to_toml(testing::parsed("run.toml", text)), text);
+  const std::string text = testing::config_to_toml(PretrainConfig());
+  EXPECT_EQ(testing::config_to_toml(testing::parsed("run.toml", text)), text);
 }
 
 TEST(ToToml, EveryTextReadsBack) {
@@ -23,7 +23,7 @@ TEST(ToToml, EveryTextReadsBack) {
                                  "naïve 日本語 😀", "[x] = # no comment", "true", "5", "\"\"\"", "'''", "trailing\\"}) {
     PretrainConfig config;
     config.job.description = text;
-    EXPECT_EQ(testing::parsed("run.toml", config_to_toml(config)).job.description, text) << text;
+    EXPECT_EQ(testing::parsed("run.toml", testing::config_to_toml(config)).job.description, text) << text;
   }
 }
 
@@ -40,7 +40,7 @@ TEST(ToToml, EveryDoubleReadsBack) {
   for (const double number : numbers) {
     PretrainConfig config;
     config.training.max_flops = number;
-    EXPECT_EQ(testing::parsed("run.toml", config_to_toml(config)).training.max_flops, number);
+    EXPECT_EQ(testing::parsed("run.toml", testing::config_to_toml(config)).training.max_flops, number);
   }
 }
 
@@ -49,7 +49,7 @@ TEST(ToToml, ListsAndExtremesReadBack) {
   config.checkpoint.exclude_from_loading = {"data", "optimizer"};
   config.training.max_tokens = std::numeric_limits<std::int64_t>::max();
   config.checkpoint.enable = true;
-  const auto back = testing::parsed("run.toml", config_to_toml(config));
+  const auto back = testing::parsed("run.toml", testing::config_to_toml(config));
   EXPECT_EQ(back.checkpoint.exclude_from_loading, config.checkpoint.exclude_from_loading);
   EXPECT_EQ(back.training.max_tokens, config.training.max_tokens);
   EXPECT_TRUE(back.checkpoint.enable);
@@ -83,94 +83,6 @@ void expect_sound_declarations() {
 TEST(Declarations, AreSound) {
   expect_sound_declarations<PretrainConfig>();
   expect_sound_declarations<GenerateConfig>();
-}
-
-struct SmallConfig {
-  std::int64_t width = 8;
-  double rate = 0.5;
-  bool deep = false;
-  std::string kind = "round";
-  std::vector<std::string> tags;
-  void declare(KeyTable& keys) {
-    keys.section("mine", "What this part does");
-    keys.add("width", &width, "columns of the output; more of them show finer detail, and every one of them takes its memory",
-             between(1, 64));
-    keys.add("rate", &rate, "how fast", greater_than(0));
-    keys.section("other", "The rest");
-    keys.add("deep", &deep, "more of it");
-    keys.add("kind", &kind, "its shape", one_of({"round", "square"}));
-    keys.add("tags", &tags, "notes");
-  }
-};
-
-TEST(Help, IsExactlyThis) {
-  SmallConfig config;
-  EXPECT_EQ(help_text(key_table_of(config), {"my_recipe", "what it does"}),
-            R"(my_recipe: what it does
-
-usage: rhea run my_recipe [--nproc N] [--config CONFIG] [section.key=value ...]
-
-CONFIG is a .toml or .yaml file, or a name from rhea ls. Settings on the command line override those in CONFIG. If
-a setting is given twice, the last one counts. Write lists as a,b, and each setting below in one of these two ways:
-
-  mine.width=VALUE   or   --mine.width VALUE
-
-[mine] What this part does
-  width  columns of the output; more of them show finer detail, and every one of them takes its memory (an integer from
-         1 to 64; default 8)
-  rate   how fast (a number above 0; default 0.5)
-
-[other] The rest
-  deep   more of it (true or false; default false)
-  kind   its shape (one of round, square; default "round")
-  tags   notes (a list of text; default [])
-)");
-}
-
-TEST(Help, HasEveryKeyOnLinesOf120Columns) {
-  PretrainConfig config;
-  const KeyTable keys = key_table_of(config);
-  const std::string help = help_text(keys, {"pretrain", "train"});
-  for (const Key& key : keys.keys()) {
-    EXPECT_NE(help.find("\n  " + key.name + " "), std::string::npos) << key.full_name();
-  }
-  for (std::size_t begin = 0; begin < help.size();) {
-    const std::size_t end = help.find('\n', begin);
-    EXPECT_LE(end - begin, 120U) << help.substr(begin, end - begin);
-    begin = end + 1;
-  }
-}
-
-TEST(Markdown, IsExactlyThis) {
-  SmallConfig config;
-  EXPECT_EQ(help_markdown(key_table_of(config), {"my_recipe", "what it does"}), R"(## my_recipe
-
-what it does
-
-### [mine]
-
-What this part does
-
-| key | default | accepts | meaning |
-|---|---|---|---|
-| `width` | `8` | an integer from 1 to 64 | columns of the output; more of them show finer detail, and every one of them takes its memory |
-| `rate` | `0.5` | a number above 0 | how fast |
-
-### [other]
-
-The rest
-
-| key | default | accepts | meaning |
-|---|---|---|---|
-| `deep` | `false` | true or false | more of it |
-| `kind` | `"round"` | one of round, square | its shape |
-| `tags` | `[]` | a list of text | notes |
-)");
-}
-
-TEST(Markdown, HasTheDefaults) {
-  PretrainConfig config;
-  EXPECT_NE(help_markdown(key_table_of(config), {"pretrain", "train"}).find("| `local_batch_size` | `8` |"), std::string::npos);
 }
 
 }  // namespace
