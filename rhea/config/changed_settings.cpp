@@ -98,10 +98,6 @@ std::string changes_of_model(const TrainConfig& before, const TrainConfig& now, 
   return changes.empty() ? std::string(otherwise) : describe(changes);
 }
 
-std::string differences(const std::string& own, const std::string& others) {
-  return differences(own, others, "here");
-}
-
 std::string differences(const std::string& own, const std::string& others, std::string_view place_of_own) {
   const auto values_of = [](const std::string& text) {
     std::map<std::string, std::string> values;

@@ -40,7 +40,6 @@ std::string describe(const ChangedSettings& changes);
 std::string changes_of_model(const TrainConfig& before, const TrainConfig& now, std::string_view otherwise);
 
 // "optimizer.lr = 0.0008 (here 0.0001)" for each line in which the settings of another rank or replica differ.
-std::string differences(const std::string& own, const std::string& others);
-std::string differences(const std::string& own, const std::string& others, std::string_view place_of_own);
+std::string differences(const std::string& own, const std::string& others, std::string_view place_of_own = "here");
 
 }  // namespace rhea

@@ -61,14 +61,6 @@ void adopt_tuned_keys(FinetuneConfig& config, const KeyTable& keys, const Finetu
   set_default(keys, "dataset.small_dataset_epochs", config.dataset.small_dataset_epochs, source.dataset.small_dataset_epochs);
 }
 
-// Sets those of the keys that are not given to what the run once derived for them.
-void keep_derived(const KeyTable& keys, const EarlierRuns& earlier, std::initializer_list<std::string_view> names) {
-  SavedSettings kept = earlier.derived;
-  std::erase_if(kept,
-                [&](const auto& entry) { return std::ranges::count(names, entry.first) == 0 || keys.is_given(entry.first); });
-  apply_settings(keys, kept);
-}
-
 bool is_asked_for(const KeyTable& keys, std::string_view name) {
   return std::ranges::any_of(keys.keys(), [name](const Key& key) {
     return key.is_given && key.full_name() == name && origin_of(key) != ValueOrigin::kSavedRun;
@@ -86,18 +78,18 @@ bool completes(std::span<const std::string> map, std::span<const std::string> gi
 void keep_inherited_settings(FinetuneConfig& config, const KeyTable& keys, const EarlierRuns& earlier) {
   for (const Key& key : keys.keys()) {
     if (is_inherited(keys, key)) {
-      keep_derived(keys, earlier, {key.full_name()});
+      keep_settings(keys, earlier.derived, {key.full_name()});
     }
   }
   if (!may_have_several_outputs(config.dataset)) {
     set_default(keys, "dataset.response_form", config.dataset.response_form, DatasetConfig().response_form);
   }
-  keep_derived(keys, earlier, {"dataset.split", "model.image_tokens"});
+  keep_settings(keys, earlier.derived, {"dataset.split", "model.image_tokens"});
   if (earlier.saved && completes(earlier.saved->dataset.column_map, config.dataset.column_map)) {
     config.dataset.column_map = earlier.saved->dataset.column_map;
   }
   if (config.validation.path.empty()) {
-    keep_derived(keys, earlier, {"validation.split", "validation.path"});
+    keep_settings(keys, earlier.derived, {"validation.split", "validation.path"});
   }
   if (earlier.saved && config.dataset.format == "prompt") {
     inherit_keys(InChild::kForChats, earlier.saved->dataset, keys, config.dataset);
@@ -246,13 +238,13 @@ void resolve_optimizer(FinetuneConfig& config, const KeyTable& keys, const Earli
   const FinetuneDefaults& defaults = config.dependent_defaults;
   if (!keys.is_given("optimizer.lr") && config.optimizer.lr == defaults.lora_lr) {
     config.optimizer.lr = config.adapter.is_none() ? defaults.full_lr : defaults.lora_lr;
-    keep_derived(keys, earlier, {"optimizer.lr"});
+    keep_settings(keys, earlier.derived, {"optimizer.lr"});
   }
   if (!config.dataset.weight_column.empty()) {  // clipping gives all steps the same norm, whatever their weights
     set_default(keys, "training.max_norm", config.training.max_norm, earlier.saved ? earlier.saved->training.max_norm : 0.0);
   }
   if (defaults.finds_length) {
-    keep_derived(keys, earlier, {"lr_scheduler.decay_ratio"});
+    keep_settings(keys, earlier.derived, {"lr_scheduler.decay_ratio"});
   }
   if (config.adapter.is_none() || !defaults.tunes_lora) {
     return;
@@ -349,7 +341,7 @@ void resolve_narrow_base(FinetuneConfig& config, const KeyTable& keys, const Ear
   constexpr double kRateFraction = 0.2;
   if (earlier.saved) {
     if (earlier.saved->adapter.is_none()) {
-      keep_derived(keys, earlier, {"adapter.kind", "optimizer.beta2", "dataset.small_dataset_epochs"});
+      keep_settings(keys, earlier.derived, {"adapter.kind", "optimizer.beta2", "dataset.small_dataset_epochs"});
     }
     return;
   }

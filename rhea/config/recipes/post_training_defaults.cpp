@@ -10,17 +10,8 @@
 namespace rhea {
 namespace {
 
-using SettingNames = std::initializer_list<std::string_view>;
-
-bool is_any_given(const KeyTable& keys, SettingNames names) {
+bool is_any_given(const KeyTable& keys, std::initializer_list<std::string_view> names) {
   return std::ranges::any_of(names, [&keys](std::string_view name) { return keys.is_given(name); });
-}
-
-void keep_saved(const KeyTable& keys, const EarlierRuns& earlier, SettingNames names) {
-  SavedSettings kept = earlier.settings;
-  std::erase_if(kept,
-                [&](const auto& entry) { return std::ranges::count(names, entry.first) == 0 || keys.is_given(entry.first); });
-  apply_settings(keys, kept);
 }
 
 void take_fraction_of_rate(FinetuneConfig& config, const KeyTable& keys, const std::function<double()>& rate, double fraction) {
@@ -44,11 +35,11 @@ void resolve_dpo(DpoConfig& config, const KeyTable& keys, const EarlierRuns& ear
   constexpr std::int64_t kEpochs = 1;
   constexpr double kHeldOutShare = 0.1;
   if (earlier.saved) {
-    keep_saved(keys, earlier, {"dpo.loss"});
+    keep_settings(keys, earlier.settings, {"dpo.loss"});
     if (config.dpo.is_supervised()) {
-      keep_saved(keys, earlier, {"dataset.small_dataset_epochs", "training.global_batch_size"});
+      keep_settings(keys, earlier.settings, {"dataset.small_dataset_epochs", "training.global_batch_size"});
       if (earlier.derived.contains("optimizer.lr")) {
-        keep_saved(keys, earlier, {"optimizer.lr"});
+        keep_settings(keys, earlier.settings, {"optimizer.lr"});
       }
     }
     return;
@@ -95,9 +86,9 @@ void resolve_grpo(GrpoConfig& config, const KeyTable& keys, const EarlierRuns& e
   constexpr double kHeldOutShare = 0.15;
   constexpr std::int64_t kMostHeldOut = 100;
   if (earlier.saved) {
-    keep_saved(keys, earlier,
-               {"optimizer.lr", "grpo.group_size", "training.seq_len", "dataset.overlong", "dataset.columns",
-                "grpo.max_new_tokens", "eval.freq", "eval.patience", "validation.freq"});
+    keep_settings(keys, earlier.settings,
+                  {"optimizer.lr", "grpo.group_size", "training.seq_len", "dataset.overlong", "dataset.columns",
+                   "grpo.max_new_tokens", "eval.freq", "eval.patience", "validation.freq"});
     return;
   }
   take_fraction_of_rate(config, keys, rate, kRateFraction);

@@ -33,13 +33,6 @@ const Key& key_named(const KeyTable& keys, std::string_view name) {
   return *std::ranges::find(keys.keys(), name, &Key::full_name);
 }
 
-void keep_saved_values(const KeyTable& keys, const RunSpec& saved, KeyNames names) {
-  SavedSettings kept = saved.settings;
-  std::erase_if(kept,
-                [&](const auto& entry) { return std::ranges::count(names, entry.first) == 0 || keys.is_given(entry.first); });
-  apply_settings(keys, kept);
-}
-
 void consume_seconds(PretrainConfig& config) {
   DatasetSpec spec = spec_of(config.dataset);
   spec.budget_milliseconds = std::llround(1000 * std::exchange(config.training.max_seconds, 0));
@@ -229,8 +222,8 @@ bool is_given_anew(const KeyTable& keys, std::string_view name) {
 
 // A new budget replaces the saved one, whatever their units.
 void resume_auto_run(PretrainConfig& config, const KeyTable& keys, const RunSpec& saved, const AutoFacts& facts) {
-  keep_saved_values(keys, saved, kModelKeys);
-  keep_saved_values(keys, saved, kTrainingKeys);
+  keep_settings(keys, saved.settings, {kModelKeys.begin(), kModelKeys.end()});
+  keep_settings(keys, saved.settings, {kTrainingKeys.begin(), kTrainingKeys.end()});
   TrainingConfig before;
   read_saved_config(before, saved);
   TrainingConfig& training = config.training;
@@ -253,7 +246,7 @@ void resume_auto_run(PretrainConfig& config, const KeyTable& keys, const RunSpec
 
 // The weights decide the shape, so it counts as given.
 KeyTable with_model_of(KeyTable keys, const RunSpec& parent) {
-  keep_saved_values(keys, parent, kModelKeys);
+  keep_settings(keys, parent.settings, {kModelKeys.begin(), kModelKeys.end()});
   for (const std::string_view name : kModelKeys) {
     keys.require_key("model", name.substr(name.find('.') + 1), "").is_given = true;
   }

@@ -133,4 +133,10 @@ void apply_settings(const KeyTable& keys, const SavedSettings& settings) {
   }
 }
 
+void keep_settings(const KeyTable& keys, SavedSettings settings, const std::vector<std::string_view>& names) {
+  std::erase_if(settings,
+                [&](const auto& entry) { return std::ranges::count(names, entry.first) == 0 || keys.is_given(entry.first); });
+  apply_settings(keys, settings);
+}
+
 }  // namespace rhea

@@ -91,6 +91,8 @@ RunSpec starting_spec(const TrainConfig& config);
 
 // Sets the fields of those keys that the table has, without marking them as given.
 void apply_settings(const KeyTable& keys, const SavedSettings& settings);
+// Does so for the keys with these names, unless they are given.
+void keep_settings(const KeyTable& keys, SavedSettings settings, const std::vector<std::string_view>& names);
 
 // Returns what the user has chosen and what decides what the run learns, its recipe included, but not debug.seed.
 SavedSettings settings_beside_seed(const RunSpec& spec);
