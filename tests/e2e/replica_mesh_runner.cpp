@@ -36,7 +36,7 @@ void run_rank(int replica, int port) {
                            .address = fmt::format("{}.{}", replica, world.rank()),
                            .gloo = {.addresses = {"127.0.0.1"}}};
   const auto store = open_store(place.store.host, port, place.rank, place.size, std::chrono::minutes(1));
-  mesh.meet(meet_ranks(place, [] {}));
+  mesh.meet(meet_quorum(place, /*workers=*/std::nullopt, [] {}, /*stride=*/1, std::chrono::seconds(5)));
   fmt::print("met {}: {}\n", mesh.met()->ranks.size(), fmt::join(mesh.met()->addresses, " "));
   mesh.alone([&] { fmt::print("alone {}\n", groups.ranks.size()); });
   print_collectives(groups.ranks);

@@ -86,16 +86,6 @@ void require_responsive(const std::shared_future<std::weak_ptr<PeerWatch>>& publ
 
 }  // namespace
 
-std::unique_ptr<MetRanks> meet_ranks(const MeetingPlace& place, const std::function<void()>& require_living) {
-  constexpr std::chrono::seconds kTimeout{5};
-  return meet_counterparts(place, require_living, /*stride=*/1, kTimeout);
-}
-
-std::unique_ptr<MetRanks> meet_counterparts(const MeetingPlace& place, const std::function<void()>& require_living, int stride,
-                                            std::chrono::seconds timeout) {
-  return meet_quorum(place, /*workers=*/std::nullopt, require_living, stride, timeout).all;
-}
-
 MetQuorum meet_quorum(const MeetingPlace& place, const std::optional<MeetingPlace>& workers,
                       const std::function<void()>& require_living, int stride, std::chrono::seconds timeout) {
   if (place.size == stride) {

@@ -13,7 +13,7 @@
 
 namespace rhea {
 
-// The only dimension of a mesh of meet_counterparts() that leaves ranks out.
+// The only dimension of a mesh of meet_quorum() that leaves ranks out.
 inline constexpr std::string_view kCounterpartDim = "counterpart";
 
 // The ranks of several replica groups that have met. Those of one group follow each other.
@@ -32,20 +32,16 @@ struct MeetingPlace {
   GlooOptions gloo = {};
 };
 
-// `require_living` is called at growing intervals, and throws when one of them has ended: the others would wait for it in vain.
-// Throws Error too when they do not come within seconds, or stop responding.
-std::unique_ptr<MetRanks> meet_ranks(const MeetingPlace& place, const std::function<void()>& require_living);
-
-// The same, but connects this rank only to every `stride`-th one: 1 gives all ranks, and the size of a replica gives one rank of
-// each replica. The peer watch covers all ranks either way.
-std::unique_ptr<MetRanks> meet_counterparts(const MeetingPlace& place, const std::function<void()>& require_living, int stride,
-                                            std::chrono::seconds timeout);
-
-// The same, but also connects the ranks of `workers` among themselves, if this rank is one of them. They are the
-// replicas that compute while others heal.
 struct MetQuorum {
   std::unique_ptr<MetRanks> all;
   std::unique_ptr<MetRanks> workers = {};
+
+  // Connects this rank to every `stride`-th one: 1 gives all ranks, and the size of a replica gives one rank of each replica. The
+  // peer watch covers all ranks either way. Also connects the ranks of `workers` among themselves, if this rank is one of them.
+  // They are the replicas that compute while others heal.
+  //
+  // `require_living` is called at growing intervals, and throws when a rank has ended: the others would wait for it in vain.
+  // Throws Error too when they do not come in time, or stop responding.
 };
 MetQuorum meet_quorum(const MeetingPlace& place, const std::optional<MeetingPlace>& workers,
                       const std::function<void()>& require_living, int stride, std::chrono::seconds timeout);

@@ -83,10 +83,6 @@ void ReplicaMesh::switch_to_quorum() {
   }
 }
 
-void ReplicaMesh::meet(std::unique_ptr<MetRanks> met) {
-  meet(MetQuorum{.all = std::move(met)});
-}
-
 void ReplicaMesh::meet(MetQuorum met) {
   leave();
   met_ = std::move(met.all);

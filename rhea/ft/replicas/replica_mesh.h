@@ -49,7 +49,7 @@ class ReplicaMesh {
   // Throws UsageError for replicas of several ranks in a flat mesh.
   ProcessGroup& counterparts();
 
-  void meet(std::unique_ptr<MetRanks> met);
+  void meet(MetQuorum met);
   void leave();
   const MetRanks* met() const { return met_.get(); }  // null: this group is alone
 
@@ -62,7 +62,6 @@ class ReplicaMesh {
 
   void switch_to(const ParallelGroups& groups, ProcessGroup* outer = nullptr);
   void switch_to_quorum();
-  void meet(MetQuorum met);
   // Runs it with the groups of the replicas that compute, which leave out those that heal.
   void among_workers(const std::function<void()>& work);
 

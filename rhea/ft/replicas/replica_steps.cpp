@@ -57,7 +57,7 @@ StepFunctions step_functions(RunContext& run, LrSchedule& schedule,
 }
 
 std::optional<StepTotals> compute_with_quorum(RunContext& run, Replicas& replicas, LrSchedule& schedule) {
-  while (replicas.begin_sharded_step()) {
+  while (replicas.begin_step()) {
     const DataPosition position = run.state.loader.position();
     const auto batches = begin_step(run, schedule);
     if (!batches) {

@@ -110,10 +110,6 @@ std::array<bool, count> on_any_rank(ProcessGroup& ranks, std::array<bool, count>
 
 }  // namespace
 
-ReplicaOptions replica_options(const FaultTolerantConfig& config) {
-  return replica_options(config, config.fault_tolerance);
-}
-
 ReplicaOptions replica_options(const TrainConfig& config, const FaultToleranceConfig& replica) {
   const char* named = std::getenv("TORCHFT_LIGHTHOUSE");
   const std::string& lighthouse = replica.lighthouse;
@@ -170,15 +166,6 @@ bool Replicas::all_say(bool yes) const {
 }
 
 bool Replicas::begin_step() {
-  if (!find_quorum()) {
-    return false;
-  }
-  state_.loader.skip_microbatches({});
-  step_position_ = state_.loader.position();
-  return true;
-}
-
-bool Replicas::begin_sharded_step() {
   if (!find_quorum()) {
     return false;
   }

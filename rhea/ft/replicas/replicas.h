@@ -73,7 +73,6 @@ struct ReplicaOptions {
   bool has_own_checkpoints = false;      // otherwise one group saves for all
 };
 
-ReplicaOptions replica_options(const FaultTolerantConfig& config);
 ReplicaOptions replica_options(const TrainConfig& config, const FaultToleranceConfig& replica);
 
 // A step of the recipe. A group that comes back replays the others' steps with `read` and `update`.
@@ -104,10 +103,8 @@ class Replicas {
   void allow_repeating_steps() { may_repeat_steps_ = true; }
 
   // Waits for the groups that train the next step together, if others than in the last one. False: the run is over, or this
-  // process was asked to stop.
+  // process was asked to stop. The state's loader then reads only the microbatches that attempt() uses on this rank.
   bool begin_step();
-  // The same, but the state's loader then reads only the microbatches that attempt() uses on this rank.
-  bool begin_sharded_step();
 
   // Computes this group's part of a step's batches. Nothing when a group was lost or outvoted; other errors pass through.
   std::optional<StepTotals> attempt(std::span<const Batch> batches);

@@ -40,7 +40,7 @@ std::string describe_updates(const RunContext& run) {
 }  // namespace
 
 TorchftOptions torchft_options(const FaultTolerantConfig& config) {
-  ReplicaOptions options = replica_options(config);
+  ReplicaOptions options = replica_options(config, config.fault_tolerance);
   return {.lighthouse = std::move(options.lighthouse),
           .name = std::move(options.name),
           .folder = std::move(options.folder),
