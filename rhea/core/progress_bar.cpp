@@ -52,11 +52,7 @@ std::string clock_text(double seconds) {
   return hours > 0 ? fmt::format("{}:{:02}:{:02}", hours, minutes, rest) : fmt::format("{}:{:02}", minutes, rest);
 }
 
-std::string progress_line(double share, std::string_view text, double seconds_left, int width) {
-  return progress_range_line(share, text, {.least = seconds_left, .most = seconds_left}, width);
-}
-
-std::string progress_range_line(double share, std::string_view text, TimeRange time_left, int width) {
+std::string progress_line(double share, std::string_view text, TimeRange time_left, int width) {
   const std::string least = clock_text(time_left.least), most = clock_text(time_left.most);
   share = std::isfinite(share) ? std::clamp(share, 0.0, 1.0) : 0.0;
   const std::string head = fmt::format("{:3}%", static_cast<int>(share * 100.0));
@@ -136,7 +132,7 @@ void ProgressBar::show(double share, std::string_view text, TimeRange time_left,
     return;
   }
   // The last column stays free: a full line makes some terminals scroll.
-  text_ = progress_range_line(share, text, time_left, std::min(terminal_width(descriptor_) - 1, kLineWidth));
+  text_ = progress_line(share, text, time_left, std::min(terminal_width(descriptor_) - 1, kLineWidth));
   write_line(text_);
   drawn_ = true;
   drawn_at_ = now;

@@ -14,19 +14,16 @@ namespace rhea {
 // Columns of the terminal, 80 if it does not say.
 int terminal_width(int descriptor);
 
-// One line of at most `width` columns, without an end of line:
-// " 42% ████▏      420/1000  loss 2.7475  2,330 tok/s  ETA 1:02:03". `share` of the work is done, 0 to 1; `text` says more. A
-// narrow line loses the bar first, then its middle.
-std::string progress_line(double share, std::string_view text, double seconds_left, int width);
-
 // Seconds; below 0: not known.
 struct TimeRange {
   double least = -1.0;
   double most = -1.0;
 };
 
-// The same with "ETA 1:02-9:40" where the two differ.
-std::string progress_range_line(double share, std::string_view text, TimeRange time_left, int width);
+// One line of at most `width` columns, without an end of line:
+// " 42% ████▏      420/1000  loss 2.7475  2,330 tok/s  ETA 1:02:03". `share` of the work is done, 0 to 1; `text` says more. A
+// narrow line loses the bar first, then its middle. A range of times reads "ETA 1:02-9:40".
+std::string progress_line(double share, std::string_view text, TimeRange time_left, int width);
 
 // 3723 as "1:02:03", 62 as "1:02", 200000 as "2d 7:33:20"; "--:--" when below 0 or not finite.
 std::string clock_text(double seconds);

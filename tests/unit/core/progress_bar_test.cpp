@@ -15,7 +15,7 @@ namespace rhea {
 namespace {
 
 constexpr const char* kText = "420/1000  loss 2.7475  2,330 tok/s";
-constexpr double kSecondsLeft = 3723.0;
+constexpr TimeRange kSecondsLeft{.least = 3723.0, .most = 3723.0};
 
 int columns_of(const std::string& line) {
   int count = 0;
