@@ -29,7 +29,7 @@ inline const FinetuneRecipe* find_finetuning(std::span<const std::string> files,
     found = setting.starts_with("model.path") ? &finetune_recipes().front() : found;
   }
   for (const std::string& file : files) {
-    if (const FinetuneRecipe* named = finetune_recipe_of(find_config(file))) {
+    if (const FinetuneRecipe* named = finetune_recipe_of(load_config_file(find_config(file)))) {
       found = found == nullptr || found == &finetune_recipes().front() ? named : found;
     }
   }
@@ -55,7 +55,7 @@ inline std::string recipe_of_settings(std::span<const std::string> files, std::s
   std::string declared;
   std::set<std::string> names;  // of sections and keys
   for (const std::string& name : files) {
-    const std::filesystem::path file = find_config(name);
+    const ConfigFile file = load_config_file(find_config(name));
     names.merge(read_config_names(file));
     if (const std::string recipe = declared_recipe(file); !recipe.empty()) {
       declared = recipe;

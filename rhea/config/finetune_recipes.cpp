@@ -19,19 +19,15 @@ std::unique_ptr<FinetuneConfig> make_config() {
   return std::make_unique<Config>();
 }
 
-FinetuneRecipe recipe_row(std::string_view name, std::string_view summary, std::unique_ptr<FinetuneConfig> (*make)()) {
-  return {name, summary, make, make()->dependent_defaults.full_lr};
-}
-
 }  // namespace
 
 std::span<const FinetuneRecipe> finetune_recipes() {
   static const std::array recipes = {
-      recipe_row("finetune", "fine-tune a pretrained model (LoRA or full)", make_config<SftConfig>),
-      recipe_row("dpo", "train a model on preference pairs (DPO, IPO, SimPO or ORPO)", make_config<DpoConfig>),
-      recipe_row("distill", "train a model to imitate a teacher model (knowledge distillation)", make_config<DistillConfig>),
-      recipe_row("grpo", "train a model on rewards for its own completions (GRPO)", make_config<GrpoConfig>),
-      recipe_row("classifier", "fit a classifier on a frozen model, for one column of labels", make_config<ClassifierConfig>),
+      FinetuneRecipe{"finetune", "fine-tune a pretrained model (LoRA or full)", make_config<SftConfig>},
+      FinetuneRecipe{"dpo", "train a model on preference pairs (DPO, IPO, SimPO or ORPO)", make_config<DpoConfig>},
+      FinetuneRecipe{"distill", "train a model to imitate a teacher model (knowledge distillation)", make_config<DistillConfig>},
+      FinetuneRecipe{"grpo", "train a model on rewards for its own completions (GRPO)", make_config<GrpoConfig>},
+      FinetuneRecipe{"classifier", "fit a classifier on a frozen model, for one column of labels", make_config<ClassifierConfig>},
   };
   return recipes;
 }
@@ -39,10 +35,6 @@ std::span<const FinetuneRecipe> finetune_recipes() {
 const FinetuneRecipe* find_finetune_recipe(std::string_view name) {
   const auto found = std::ranges::find(finetune_recipes(), name, &FinetuneRecipe::name);
   return found == finetune_recipes().end() ? nullptr : &*found;
-}
-
-const FinetuneRecipe* finetune_recipe_of(const std::filesystem::path& config) {
-  return finetune_recipe_of(load_config_file(config));
 }
 
 const FinetuneRecipe* finetune_recipe_of(const ConfigFile& config) {

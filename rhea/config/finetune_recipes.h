@@ -13,11 +13,12 @@
 
 namespace rhea {
 
+struct ConfigFile;
+
 struct FinetuneRecipe {
   std::string_view name;
   std::string_view summary;
   std::unique_ptr<FinetuneConfig> (*make_config)();
-  double full_lr;  // the default of optimizer.lr with adapter.kind=none
 };
 
 // The first is finetune.
@@ -28,6 +29,6 @@ const FinetuneRecipe* find_finetune_recipe(std::string_view name);
 
 // Returns the recipe that the file names in job.recipe or, without that key, by its sections. Null: the file configures something
 // else.
-const FinetuneRecipe* finetune_recipe_of(const std::filesystem::path& config);
+const FinetuneRecipe* finetune_recipe_of(const ConfigFile& config);
 
 }  // namespace rhea

@@ -123,10 +123,9 @@ struct Setting {
 
 // How a program was started, so that a run can say how to start it again.
 struct Invocation {
-  std::string command;                                        // "rhea run pretrain"
-  std::vector<std::pair<std::string, std::string>> sections;  // name and text of each, as TOML
-  std::vector<Setting> settings = {};                         // of all keys, also of those that a recipe adds
-  std::string source = {};                                    // the text of a recipe that `rhea run` compiled
+  std::string command;                 // "rhea run pretrain"
+  std::vector<Setting> settings = {};  // of all keys, also of those that a recipe adds
+  std::string source = {};             // the text of a recipe that `rhea run` compiled
 };
 
 struct TrainConfig;

@@ -8,14 +8,10 @@ namespace rhea {
 
 class KeyTable;
 struct ConfigFile;
-struct FinetuneRecipe;
 
 // Returns the file's job.recipe, or an empty string.
 std::string declared_recipe(const std::filesystem::path& config);
 std::string declared_recipe(const ConfigFile& config);
-
-// As in finetune_recipes.h.
-const FinetuneRecipe* finetune_recipe_of(const ConfigFile& config);
 
 // Sets job.recipe to `program` if that is a training recipe. Throws UsageError if the key names an unknown or unrelated one; the
 // pre-training recipes accept each other's configs.

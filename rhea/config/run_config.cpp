@@ -82,10 +82,6 @@ std::string to_toml(const KeyTable& keys) {
   return text_of(settings);
 }
 
-void read_saved_keys(KeyTable& keys, const fs::path& path) {
-  read_saved_keys(keys, read_run_spec(path));
-}
-
 void read_saved_keys(KeyTable& keys, const RunSpec& saved) {
   const fs::path& path = saved.config.path;
   apply_settings(keys, saved.implied);
@@ -168,7 +164,6 @@ void note_invocation(const KeyTable& keys, const std::string& program) {
   const char* command = std::getenv("RHEA_COMMAND");
   invocation->command = command != nullptr ? command : program;
   invocation->settings = settings_of(keys);
-  invocation->sections = section_texts(invocation->settings);
   if (const char* source = std::getenv("RHEA_RECIPE_SOURCE"); source != nullptr && fs::exists(source)) {
     invocation->source = read_file(source);
   }

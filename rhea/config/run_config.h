@@ -25,10 +25,9 @@ std::string run_config_text(const TrainConfig& config);
 // Reads the keys that the table has from a saved config, whichever recipe or release wrote it. Throws UsageError for a bad value,
 // and for a section that shares only its name with the table's, as the [model] sections of pretrain and finetune do.
 void read_saved_keys(KeyTable& keys, const RunSpec& saved);
-void read_saved_keys(KeyTable& keys, const std::filesystem::path& path);
 
-template <class Config, class SpecOrPath>
-void read_saved_config(Config& config, const SpecOrPath& saved) {
+template <class Config>
+void read_saved_config(Config& config, const RunSpec& saved) {
   KeyTable keys;
   config.declare(keys);
   read_saved_keys(keys, saved);

@@ -260,11 +260,6 @@ void log_learning_rate(const FinetuneConfig& config, const Pretrained& base) {
 
 }  // namespace
 
-Pretrained open_model_header(const std::string& name, bool needs_tokenizer) {
-  SavedRuns runs;
-  return open_model_header(name, needs_tokenizer, runs);
-}
-
 Pretrained open_model_header(const std::string& name, bool needs_tokenizer, SavedRuns& runs) {
   if (!looks_like_hub_name(name) || is_ollama_name(name) || !parse_model_name(name)) {
     return open_new_base(name, runs);

@@ -6,12 +6,13 @@
 namespace rhea {
 
 class RunFolder;
+class SavedRuns;
 struct Dataset;
 struct FinetuneConfig;
 
 // Opens a model without downloading its safetensors, and then has no `weights`. A GGUF file contains its tokenizer and an adapter
 // may use its base's, so these are opened in full.
-Pretrained open_model_header(const std::string& name, bool needs_tokenizer);
+Pretrained open_model_header(const std::string& name, bool needs_tokenizer, SavedRuns& runs);
 
 // Opens model.path, or only its header for a folder that is not written. A resumed run gets the checkpoint or hub commit that it
 // started from.

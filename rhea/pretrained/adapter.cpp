@@ -136,10 +136,6 @@ std::unique_ptr<Model> load_model(const Pretrained& source, at::ScalarType dtype
   return model;
 }
 
-void load_adapter(Model& model, const Pretrained& source) {
-  load_adapter(model, source, /*verifies_base=*/true);
-}
-
 void load_adapter(Model& model, const Pretrained& source, bool verifies_base) {
   if (source.adapter.empty()) {
     return;

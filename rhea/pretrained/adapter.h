@@ -12,7 +12,8 @@ namespace rhea {
 ModuleNames transformers_names(const Model& model, const Pretrained& source);
 
 // Attaches source.adapter to the model, whose weights are loaded. Without one it does nothing.
-void load_adapter(Model& model, const Pretrained& source);
+// With `verifies_base`, hashes the base and throws Error if it has changed.
+void load_adapter(Model& model, const Pretrained& source, bool verifies_base = true);
 
 // The whole model: its shape, weights and adapter, frozen, on the device. It computes in `dtype`. context: the longest text that
 // it will see; 0: all that it can. The model of a quantization-aware run is merged and quantized, as it was evaluated.

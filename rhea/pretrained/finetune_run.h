@@ -35,10 +35,7 @@ Pretrained open_finetune_run(const std::filesystem::path& path, SavedRuns& runs,
 
 void add_configured_lora(Model& model, const LoraConfig& lora, std::uint64_t seed);
 
-// Attaches the adapter of `source` to its loaded base model. With `verifies_base`, hashes the base and throws Error if it has
-// changed.
-void load_adapter(Model& model, const Pretrained& source, bool verifies_base);
-// Does the same for the adapter of a LoRA checkpoint.
+// Does what load_adapter() does, for the adapter of a LoRA checkpoint.
 void load_checkpoint_adapter(Model& model, const std::filesystem::path& checkpoint, bool verifies_base);
 
 }  // namespace rhea

@@ -196,10 +196,6 @@ at::Tensor fingerprinted_values(const at::Tensor& weight) {
   return weight.flatten().slice(0, 0, kValues);
 }
 
-std::string frozen_fingerprint(const Model& model) {
-  return frozen_fingerprint(model, /*with_checkpointed=*/false);
-}
-
 std::string frozen_fingerprint(const Model& model, bool with_checkpointed) {
   Xxh64 hash;
   bool has_frozen = false;

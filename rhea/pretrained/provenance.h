@@ -42,9 +42,8 @@ void apply_provenance(const Provenance& provenance, Pretrained& source);
 // Hashes every byte of the weights, and of the adapter on top if `with_adapter`.
 std::string weights_fingerprint(const Pretrained& source, bool with_adapter);
 // Hashes the first elements of each frozen tensor: the value "base" of a checkpoint.
-std::string frozen_fingerprint(const Model& model);
-// Earlier releases also hashed what a recipe had frozen, instead of saving it.
-std::string frozen_fingerprint(const Model& model, bool with_checkpointed);
+// `with_checkpointed`: earlier releases also hashed what a recipe had frozen, instead of saving it.
+std::string frozen_fingerprint(const Model& model, bool with_checkpointed = false);
 
 // Returns the part of a weight that frozen_fingerprint() reads.
 at::Tensor fingerprinted_values(const at::Tensor& weight);

@@ -209,10 +209,6 @@ Snapshot gather(const TrainingState& state, const std::string& request, bool mod
   return snapshot;
 }
 
-std::string fingerprint(const Model& model) {
-  return frozen_fingerprint(model);
-}
-
 std::int64_t weight_checksum(const Model& model) {
   // A wrapping integer sum runs on the tensor's device at memory speed; a wider accumulator would copy the tensor first.
   std::vector<at::Tensor> sums;

@@ -30,12 +30,10 @@ struct TrainingState {
   DataLoader& loader;
   MixedPrecision& precision;
   OutlierGuard* guard = nullptr;
-  std::string base = {};  // what the frozen weights are, which no checkpoint holds (fingerprint()); empty: there are none
+  std::string base = {};  // the frozen_fingerprint() of the weights that no checkpoint holds; empty: there are none
   Optimizer* outer_optimizer = nullptr;  // of weights that several models agree on from time to time; null: there is none
 };
 
-// Of the frozen weights: other ones have another. Reads a part of each.
-std::string fingerprint(const Model& model);
 // Covers every trained parameter shard of this rank. Any single flipped bit changes the result, which is never negative.
 std::int64_t weight_checksum(const Model& model);
 

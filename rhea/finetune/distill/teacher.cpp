@@ -91,8 +91,8 @@ Pretrained open_teacher(const FinetuneConfig& config, const Tokenizer& tokenizer
   }
   require_input_survives(config, "distill.teacher", name);
   const std::string pinned = pinned_teacher(name, config.dataset);
-  Pretrained source =
-      needs_weights ? open_pretrained(pinned, *saved_runs_of(config.job)) : open_model_header(pinned, /*needs_tokenizer=*/true);
+  const auto runs = saved_runs_of(config.job);
+  Pretrained source = needs_weights ? open_pretrained(pinned, *runs) : open_model_header(pinned, /*needs_tokenizer=*/true, *runs);
   source.name = name;
   const auto vocab_size = [](const auto& args) { return args.vocab_size; };
   const std::int64_t size =

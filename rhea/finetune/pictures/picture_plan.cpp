@@ -18,6 +18,7 @@
 #include "rhea/data/table/table_records.h"
 #include "rhea/eval/run_data.h"
 #include "rhea/eval/scores/task_progress.h"
+#include "rhea/finetune/base_model.h"
 #include "rhea/finetune/plan/parent_model.h"
 #include "rhea/hub/hub.h"
 #include "rhea/pretrained/described_model.h"

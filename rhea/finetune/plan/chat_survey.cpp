@@ -13,6 +13,7 @@
 #include "rhea/data/sample_formats/record_fields.h"
 #include "rhea/data/sample_formats/values/list_values.h"
 #include "rhea/data/table/table_dataset.h"
+#include "rhea/finetune/base_model.h"
 #include "rhea/finetune/plan/parent_model.h"
 
 #include <algorithm>

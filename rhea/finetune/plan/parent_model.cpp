@@ -57,7 +57,7 @@ std::optional<ParentModel> read_parent_model(const std::string& name, const JobC
   }
   const auto runs = saved_runs_of(job);
   if (looks_like_hub_name(name)) {
-    return parent_of_source(open_model_header(name, /*needs_tokenizer=*/true), runs);
+    return parent_of_source(open_model_header(name, /*needs_tokenizer=*/true, *runs), runs);
   }
   try {
     const LogFilter said_by_the_plan(LogFilter::Drops::kAll);

@@ -5,11 +5,6 @@
 
 namespace rhea {
 
-struct Pretrained;
-
-// As in base_model.h, with the runs that the job has read.
-Pretrained open_model_header(const std::string& name, bool needs_tokenizer, SavedRuns& runs);
-
 // Returns nothing for a model that Rhea has not fine-tuned, and for a local one that does not open, which the plan reports.
 std::optional<ParentModel> read_parent_model(const std::string& name, const JobConfig& job);
 

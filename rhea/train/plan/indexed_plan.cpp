@@ -77,7 +77,7 @@ TrainableModel build_model(const IndexedPlan& plan, std::unique_ptr<Module> modu
 }
 
 TrainableModel build_model(const IndexedPlan& plan, std::unique_ptr<Module> module, const ParallelGroups& groups) {
-  PreparedModel prepared = prepare_model(require_layers(module), plan.config(), plan.world(), groups);
+  PreparedModel prepared = prepare_model(require_layers(module), plan.config(), plan.world().device(), groups);
   require_matrices_in_layers(*module);
   IndexedModules::count(plan, *module);
   return {std::move(module), std::move(prepared)};

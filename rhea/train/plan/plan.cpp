@@ -115,7 +115,7 @@ TrainableModel build_model(const PretrainPlan& plan) {
 
 TrainableModel build_model(const PretrainPlan& plan, const ParallelGroups& groups) {
   auto model = build_model(plan.config(), plan.tokenizer().vocab_size());
-  PreparedModel prepared = prepare_model(*model, plan.config(), plan.world(), groups);
+  PreparedModel prepared = prepare_model(*model, plan.config(), plan.world().device(), groups);
   return {std::move(model), std::move(prepared)};
 }
 

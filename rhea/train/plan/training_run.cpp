@@ -13,6 +13,7 @@
 #include "rhea/core/storage.h"
 #include "rhea/ops/random/generator.h"
 #include "rhea/pretrained/added_parameters.h"
+#include "rhea/pretrained/provenance.h"
 #include "rhea/pretrained/result_step.h"
 #include "rhea/train/checks/non_finite.h"
 #include "rhea/train/checks/plain_architecture.h"
@@ -144,7 +145,7 @@ TrainingRun::TrainingRun(const TrainingPlan& plan, const DataLoaders& loaders, T
              .loader = loaders.training(),
              .precision = model.precision(),
              .guard = guard_.get(),
-             .base = plan.config().base_model().empty() ? "" : fingerprint(*model),
+             .base = plan.config().base_model().empty() ? "" : frozen_fingerprint(*model),
              .outer_optimizer = outer_optimizer},
       replay_(decide_replay(plan, *model)),
       mixing_(fit_data_to_model(plan, loaders, model)),

@@ -3,6 +3,7 @@
 #include "rhea/checkpoint/index.h"
 #include "rhea/checkpoint/step_folders.h"
 #include "rhea/config/run_config.h"
+#include "rhea/config/spec/run_spec.h"
 #include "rhea/config/train_config.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
@@ -37,7 +38,7 @@ fs::path final_checkpoint(const fs::path& path) {
   const fs::path run = folder_with_config(path);
   CheckpointConfig checkpoint;
   if (path_exists(run / kConfigName)) {
-    read_saved_config(checkpoint, run / kConfigName);
+    read_saved_config(checkpoint, read_run_spec(run / kConfigName));
   }
   constexpr std::string_view kShared = "../";
   if (!checkpoint.folder.starts_with(kShared)) {

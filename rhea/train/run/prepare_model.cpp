@@ -40,10 +40,6 @@ PreparedModel prepare_model(Model& model, const TrainConfig& config, const World
   return prepared;
 }
 
-PreparedModel prepare_model(Model& model, const TrainConfig& config, const World& world, const ParallelGroups& groups) {
-  return prepare_model(model, config, world.device(), groups);
-}
-
 PreparedModel prepare_model(Model& model, const TrainConfig& config, at::Device device, const ParallelGroups& groups) {
   PreparedModel prepared = configure_over(model, config, device, BackwardPrecision::kFastest, groups);
   model.materialize(device, static_cast<std::uint64_t>(config.debug.seed));

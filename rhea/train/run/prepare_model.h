@@ -17,7 +17,6 @@ struct PreparedModel {
 // Initializes the weights from debug.seed, identically on any number of ranks.
 PreparedModel prepare_model(Model& model, const TrainConfig& config, const World& world, const Mesh& mesh);
 // Does the same over process groups that the caller owns.
-PreparedModel prepare_model(Model& model, const TrainConfig& config, const World& world, const ParallelGroups& groups);
 PreparedModel prepare_model(Model& model, const TrainConfig& config, at::Device device, const ParallelGroups& groups);
 
 // Applies all that precedes the weights, for a caller that loads them itself.

@@ -2,6 +2,7 @@
 #include "rhea/config/run_config.h"
 
 #include "../core/temporary_folder.h"
+#include "rhea/config/file_readers.h"
 #include "rhea/config/finetune_config.h"
 #include "rhea/config/finetune_recipes.h"
 #include "rhea/config/parse.h"
@@ -76,7 +77,7 @@ TEST(RunConfig, TellsFineTuningFromPretraining) {
   const testing::TemporaryFolder folder;
   const auto configures = [&](const std::string& name, const std::string& text) {
     write_file_atomically(folder / name, text);
-    return finetune_recipe_of(folder / name) != nullptr;
+    return finetune_recipe_of(load_config_file(folder / name)) != nullptr;
   };
   EXPECT_TRUE(configures("a.toml", "[model]\npath = \"hf:a\"\n"));
   EXPECT_TRUE(configures("a.toml", "[training]\nsteps = 1\n[adapter]\nrank = 4\n"));
