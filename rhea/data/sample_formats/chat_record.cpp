@@ -567,6 +567,14 @@ std::optional<ChatSchema> ChatRecordReader::find_schema(const JsonView& record) 
   return schema;
 }
 
+bool ChatRecordReader::has_schema(const JsonView& record) const {
+  try {
+    return find_schema(record).has_value();
+  } catch (const Error&) {
+    return false;
+  }
+}
+
 ChatSchema ChatRecordReader::require_schema(const JsonView& record) const {
   if (const auto schema = find_schema(record)) {
     return *schema;

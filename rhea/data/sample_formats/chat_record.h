@@ -43,6 +43,8 @@ class ChatRecordReader {
 
   // Returns nothing if the record has neither messages nor a prompt and a response.
   std::optional<ChatSchema> find_schema(const JsonView& record) const;
+  // Also returns false if the record lacks a column of the map.
+  [[nodiscard]] bool has_schema(const JsonView& record) const;
   // Throws Error that proposes a column map instead.
   ChatSchema require_schema(const JsonView& record) const;
 

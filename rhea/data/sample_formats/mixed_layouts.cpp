@@ -6,23 +6,12 @@
 #include "rhea/data/sample_formats/detect_format.h"
 
 namespace rhea {
-namespace {
-
-bool has_chat_schema(const ChatRecordReader& reader, const JsonView& record) {
-  try {
-    return reader.find_schema(record).has_value();
-  } catch (const Error&) {
-    return false;  // it lacks a column of the map
-  }
-}
-
-}  // namespace
 
 bool begins_with_chat(std::span<const SourceFile> files, const std::vector<std::string>& column_map) {
   const ChatRecordReader reader(column_map);
   bool is_chat = true;
   visit_records(files, mapped_columns(column_map), [&](const JsonView& record) {
-    is_chat = has_chat_schema(reader, record);
+    is_chat = reader.has_schema(record);
     return false;
   });
   return is_chat;
@@ -50,7 +39,7 @@ void reject_chats_among_texts(std::span<const SourceFile> files, const std::vect
   std::int64_t records = 0;
   visit_records(files, mapped_columns(column_map), [&](const JsonView& record) {
     const bool has_text = find_field(record, text_field).has_value();
-    if (std::string& first = has_text ? text : chat; first.empty() && has_text != has_chat_schema(reader, record)) {
+    if (std::string& first = has_text ? text : chat; first.empty() && has_text != reader.has_schema(record)) {
       first = record.file();
     }
     return (chat.empty() || text.empty()) && ++records < kMostRecords;

@@ -47,14 +47,6 @@ ChatRecordReader reader_for(const JsonView& record, MapEntries map, const ReadOp
   return ChatRecordReader(map, /*reads_prompts=*/true, rules);
 }
 
-bool has_prompt_columns(const ChatRecordReader& reader, const JsonView& record) {
-  try {
-    return reader.find_schema(record).has_value();
-  } catch (const Error&) {  // a mapped column is missing
-    return false;
-  }
-}
-
 MapEntries with_trained_response(MapEntries map, const MapEntries& trained) {
   const auto response = std::ranges::find_if(trained, maps_response);
   if (response != trained.end() && std::ranges::none_of(map, maps_response) &&
@@ -90,11 +82,11 @@ void require_same_prompt(const JsonView& record, const MapEntries& usual, const 
 
 MapEntries choose_chat_columns(const JsonView& record, MapEntries trained) {
   std::erase_if(trained, [](const std::string& entry) { return entry.starts_with("chosen=") || entry.starts_with("rejected="); });
-  if (has_prompt_columns(reader_for(record, trained), record)) {
+  if (reader_for(record, trained).has_schema(record)) {
     return trained;
   }
   MapEntries usual = with_trained_response({}, trained);
-  if (has_prompt_columns(reader_for(record, usual), record)) {
+  if (reader_for(record, usual).has_schema(record)) {
     if (record.names().size() > 1) {
       require_same_prompt(record, usual, trained);
     }
@@ -285,7 +277,7 @@ ChatRecord PromptReader::read_tagged_chat(const JsonView& record) const {
     return {.messages = {make_message("user", prompt)}};
   }
   const ChatRecordReader reader = reader_for(record, column_map_, task_.rules);
-  return has_prompt_columns(reader, record) ? reader.read(record) : ChatRecord();
+  return reader.has_schema(record) ? reader.read(record) : ChatRecord();
 }
 
 void PromptReader::add_unreadable_pictures(const JsonView& record, UnreadablePictures& unreadable) const {
