@@ -10,7 +10,7 @@
 #include <rhea/core/error.h>
 #include <rhea/core/log_filter.h>
 #include <rhea/core/printable.h>
-#include <rhea/train/builders/loaders.h>
+#include <rhea/train/build.h>
 #include <rhea/train/training_state.h>
 
 #include <algorithm>

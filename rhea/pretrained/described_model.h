@@ -21,6 +21,7 @@ Pretrained open_pretrained(const std::string& model, SavedRuns& runs);
 // Opens the model under an adapter, or the model that a full fine-tuning run started from. Returns nothing for other models.
 // Throws Error if the base is gone.
 std::optional<Pretrained> open_base_model(const Pretrained& source, SavedRuns& runs);
+// Derives a description from the config.toml of run_of_model() alone.
 Description describe_run(const std::filesystem::path& model, SavedRuns& runs);
 
 }  // namespace rhea

@@ -168,11 +168,6 @@ fs::path run_of_model(const fs::path& model) {
   return is_result && holds_run(run) ? run : fs::path();
 }
 
-Description describe_run(const fs::path& model) {
-  SavedRuns runs;
-  return describe_run(model, runs);
-}
-
 Description describe_run(const fs::path& model, SavedRuns& runs) {
   Description description;
   description.run = run_of_model(model);

@@ -36,8 +36,6 @@ std::filesystem::path run_of_model(const std::filesystem::path& model);
 
 // Reads the description in the model's files. The rest comes from its run, as does everything for an earlier release's model.
 Description describe_model(const Pretrained& source);
-// Derives a description from the config.toml of run_of_model() alone.
-Description describe_run(const std::filesystem::path& model);
 
 // Returns what may be shared as a JSON object, without paths and examples. Empty if there is nothing to describe.
 std::string description_json(Description description, const Pretrained& source);

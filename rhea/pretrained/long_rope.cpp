@@ -5,7 +5,7 @@
 
 #include "rhea/config/finetune_config.h"
 #include "rhea/core/log.h"
-#include "rhea/pretrained/description.h"
+#include "rhea/pretrained/described_model.h"
 #include "rhea/pretrained/finetune_run.h"
 #include "rhea/pretrained/provenance.h"
 
@@ -58,10 +58,11 @@ void adopt_rope_factors(const fs::path& folder, Pretrained& source) {
     return;
   }
   const RopeFactors recorded = read_provenance(folder).value_or(Provenance()).rope_factors;
+  SavedRuns runs;
   if (recorded != RopeFactors::kByContext) {
     source.rope_factors = recorded;
-  } else if (const Description trained = describe_run(folder); trained.is_finetune()) {
-    source.rope_factors = factors_for_length(read_finetune_config(trained.run).training.seq_len, *limit);
+  } else if (const Description trained = describe_run(folder, runs); trained.is_finetune()) {
+    source.rope_factors = factors_for_length(read_finetune_config(trained.run, runs).training.seq_len, *limit);
   }
 }
 

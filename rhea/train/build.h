@@ -63,11 +63,13 @@ std::unique_ptr<Tokenizer> build_tokenizer(const TokenizerConfig& config, const 
 void require_embeddings(const Dataset& dataset, const Tokenizer& tokenizer, const Model& model);
 
 // This rank's part of the batch. Logs an example with its loss mask, and the fraction of truncated targets.
+// A pre-training run that goes on in the data of a checkpoint passes the `stream` of its DataPosition. If one of its datasets is
+// read again, the run holds out the same documents, whatever the size of the others and validation.path.
 std::unique_ptr<DataLoader> build_dataloader(const TrainConfig& config, const Dataset& dataset, const Tokenizer& tokenizer,
-                                             const BatchDimInfo& batch_dim);
+                                             const BatchDimInfo& batch_dim, std::string_view stream = {});
 // Null without [validation] enable.
 std::unique_ptr<DataLoader> build_validation_loader(const TrainConfig& config, const Dataset& dataset, const Tokenizer& tokenizer,
-                                                    const BatchDimInfo& batch_dim);
+                                                    const BatchDimInfo& batch_dim, std::string_view stream = {});
 
 // What can be told of the data without reading them.
 struct DataPlan {

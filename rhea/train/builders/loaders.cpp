@@ -1,5 +1,4 @@
 // Builds the training and validation loaders.
-#include "rhea/train/builders/loaders.h"
 
 #include "rhea/config/recipes/indexed_config.h"
 #include "rhea/config/run_config.h"
@@ -12,6 +11,7 @@
 #include "rhea/data/loader/split.h"
 #include "rhea/data/table/table_dataset.h"
 #include "rhea/data/token_files/token_cache.h"
+#include "rhea/train/build.h"
 #include "rhea/train/builders/copied_texts.h"
 #include "rhea/train/builders/dataset.h"
 #include "rhea/train/builders/epochs.h"
@@ -192,16 +192,6 @@ DataLoaderOptions with_split(DataLoaderOptions options, Split split, const Datas
     options.held_out_share = capped_share(corpora, options, validation.max_examples);
   }
   return options;
-}
-
-std::unique_ptr<DataLoader> build_dataloader(const TrainConfig& config, const Dataset& dataset, const Tokenizer& tokenizer,
-                                             const BatchDimInfo& batch_dim) {
-  return build_dataloader(config, dataset, tokenizer, batch_dim, {});
-}
-
-std::unique_ptr<DataLoader> build_validation_loader(const TrainConfig& config, const Dataset& dataset, const Tokenizer& tokenizer,
-                                                    const BatchDimInfo& batch_dim) {
-  return build_validation_loader(config, dataset, tokenizer, batch_dim, {});
 }
 
 std::unique_ptr<DataLoader> build_dataloader(const TrainConfig& config, const Dataset& dataset, const Tokenizer& tokenizer,

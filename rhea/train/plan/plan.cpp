@@ -7,7 +7,7 @@
 #include "rhea/core/unfinished_status.h"
 #include "rhea/models/decoder.h"
 #include "rhea/ops/random/generator.h"
-#include "rhea/train/builders/loaders.h"
+#include "rhea/train/build.h"
 #include "rhea/train/memory/memory_check.h"
 #include "rhea/train/plan/dry_run.h"
 #include "rhea/train/progress.h"
