@@ -10,7 +10,6 @@
 #include <rhea/eval/run_data.h>
 #include <rhea/finetune/export/quantized_export.h>
 #include <rhea/inference/program.h>
-#include <rhea/peft/lora.h>
 #include <rhea/pretrained/adapter.h>
 #include <rhea/pretrained/described_model.h>
 #include <rhea/pretrained/finetune_run.h>

@@ -10,7 +10,6 @@
 #include <rhea/data/loader/inspect.h>
 #include <rhea/data/streaming/window_cache.h>
 #include <rhea/finetune/plan/resolve_run.h>
-#include <rhea/finetune/tuned_defaults.h>
 #include <rhea/train/builders/dataset.h>
 #include <rhea/train/program.h>
 

@@ -1,6 +1,5 @@
 #include "rhea/config/changed_settings.h"
 
-#include "rhea/config/file_readers.h"
 #include "rhea/config/free_text.h"
 #include "rhea/config/run_config.h"
 #include "rhea/config/spec/run_spec.h"

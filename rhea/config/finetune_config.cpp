@@ -1,13 +1,9 @@
 #include "rhea/config/finetune_config.h"
 
-#include "rhea/config/finetune_recipes.h"
 #include "rhea/core/error.h"
 
 #include <algorithm>
-#include <optional>
-#include "rhea/config/run_config.h"
 #include "rhea/config/spec/earlier_runs.h"
-#include "rhea/core/files.h"
 
 namespace rhea {
 

@@ -4,13 +4,11 @@
 #include "rhea/config/parse.h"
 #include "rhea/config/spec/run_spec.h"
 #include "rhea/config/train_config.h"
-#include "rhea/core/error.h"
 #include "rhea/core/files.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
 #include <cstdlib>
 
 namespace rhea {

@@ -7,8 +7,6 @@ namespace rhea {
 
 class Model;
 struct LoraConfig;
-struct FinetuneConfig;
-struct Pretrained;
 
 // Adds an adapter beside the frozen weights, or makes all weights trainable (adapter.kind=none).
 void make_trainable(Model& model, const LoraConfig& config, std::uint64_t seed);

@@ -14,7 +14,6 @@
 #include "rhea/parallel/sharding.h"
 #include "rhea/peft/moe_lora.h"
 #include "rhea/pretrained/adapter.h"
-#include "rhea/pretrained/finetune_run.h"
 #include "rhea/pretrained/provenance.h"
 #include "rhea/pretrained/quantization/fake_quantization.h"
 #include "rhea/train/build.h"

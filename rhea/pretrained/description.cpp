@@ -3,7 +3,6 @@
 #include "rhea/checkpoint/index.h"
 #include "rhea/checkpoint/step_folders.h"
 #include "rhea/config/finetune_recipes.h"
-#include "rhea/config/recipe_name.h"
 #include "rhea/config/run_config.h"
 #include "rhea/config/spec/migrate.h"
 #include "rhea/core/files.h"

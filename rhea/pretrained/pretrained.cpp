@@ -25,7 +25,6 @@
 
 #include <algorithm>
 #include <vector>
-#include "rhea/core/stop_signal.h"
 #include "rhea/hub/hub_name.h"
 #include "rhea/hub/ollama_store.h"
 #include "rhea/pretrained/custom_model.h"

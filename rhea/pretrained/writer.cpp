@@ -1,6 +1,5 @@
 #include "rhea/pretrained/writer.h"
 
-#include "rhea/pretrained/adapter.h"
 #include "rhea/pretrained/description.h"
 #include "rhea/pretrained/finetune_run.h"
 #include "rhea/pretrained/inference_defaults.h"

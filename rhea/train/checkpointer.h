@@ -20,7 +20,6 @@ class RunFolder;
 class RunIdentity;
 class Tokenizer;
 class World;
-struct PretrainConfig;
 struct RunSpec;
 struct StartingPoint;
 struct TrainConfig;

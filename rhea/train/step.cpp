@@ -14,7 +14,6 @@
 
 #include <ATen/ops/tensor.h>
 
-#include <ATen/ops/zeros.h>
 #include <cmath>
 #include <limits>
 #include <string_view>

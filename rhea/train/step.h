@@ -17,7 +17,6 @@ class Model;
 class Optimizer;
 class OutlierGuard;
 class ProcessGroup;
-struct Layout;
 struct Progress;
 struct StepLosses;
 

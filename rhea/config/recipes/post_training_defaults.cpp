@@ -2,7 +2,6 @@
 #include "rhea/config/recipes/dpo_config.h"
 #include "rhea/config/recipes/grpo_config.h"
 #include "rhea/config/rules/rules.h"
-#include "rhea/config/run_config.h"
 #include "rhea/config/spec/resolve.h"
 
 #include <algorithm>

@@ -3,7 +3,6 @@
 #include "rhea/config/finetune_config.h"
 #include "rhea/config/parse.h"
 #include "rhea/config/pretrain_config.h"
-#include "rhea/config/run_config.h"
 #include "rhea/config/spec/migrate.h"
 #include "rhea/config/spec/recipe_files.h"
 #include "rhea/config/train_config.h"

@@ -2,7 +2,6 @@
 
 #include "rhea/checkpoint/index.h"
 #include "rhea/config/finetune_recipes.h"
-#include "rhea/config/recipe_name.h"
 #include "rhea/config/run_config.h"
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
@@ -13,7 +12,6 @@
 #include "rhea/finetune/grpo/reward_sum.h"
 #include "rhea/finetune/grpo/rollout_steps.h"
 #include "rhea/finetune/selection/reward_floor.h"
-#include "rhea/pretrained/described_model.h"
 
 #include <algorithm>
 

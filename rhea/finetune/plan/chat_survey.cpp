@@ -7,6 +7,7 @@
 #include "rhea/core/failure.h"
 #include "rhea/core/log.h"
 #include "rhea/core/log_filter.h"
+#include "rhea/data/readers/field_names.h"
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/data/sample_formats/chat_record.h"
 #include "rhea/data/sample_formats/pair_record.h"

@@ -5,7 +5,6 @@
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
 #include "rhea/core/log_filter.h"
-#include "rhea/core/stop_signal.h"
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/data/table/file_columns.h"
 #include "rhea/data/table/table_dataset.h"

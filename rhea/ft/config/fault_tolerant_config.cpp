@@ -5,16 +5,11 @@
 #include "rhea/config/scaling/auto_settings.h"
 #include "rhea/config/spec/own_settings.h"
 #include "rhea/core/error.h"
-#include "rhea/core/files.h"
 #include "rhea/core/log.h"
 
 #include <algorithm>
 #include <filesystem>
-#include <map>
-#include <sstream>
-#include <string_view>
 #include <utility>
-#include "rhea/config/recipe_name.h"
 #include "rhea/ft/config/replica_settings.h"
 
 namespace rhea {

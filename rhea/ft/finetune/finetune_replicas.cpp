@@ -3,9 +3,7 @@
 // that rejoins lacks the steps that it missed.
 #include "rhea/ft/finetune/finetune_replicas.h"
 
-#include "rhea/core/error.h"
 #include "rhea/core/files.h"
-#include "rhea/core/storage.h"
 #include "rhea/distributed/world.h"
 #include "rhea/finetune/grpo/rollout_steps.h"
 #include "rhea/finetune/plan/finetune_plan.h"

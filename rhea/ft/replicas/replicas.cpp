@@ -6,7 +6,6 @@
 #include "rhea/core/log.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/data/loader/data_loader.h"
-#include "rhea/distributed/pulse.h"
 #include "rhea/distributed/torch_error.h"
 #include "rhea/distributed/world.h"
 #include "rhea/ft/config/fault_tolerant_config.h"
@@ -36,7 +35,6 @@
 #include <cstdlib>
 #include <future>
 #include <iterator>
-#include <string_view>
 #include <thread>
 #include <utility>
 

@@ -23,7 +23,6 @@
 
 #include <ATen/ops/zeros_like.h>
 
-#include <algorithm>
 #include <cmath>
 #include <utility>
 

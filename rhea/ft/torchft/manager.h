@@ -30,7 +30,6 @@
 
 namespace rhea {
 
-class Model;
 class PeerWatch;
 class ProcessGroup;
 class Pulse;

@@ -1,4 +1,3 @@
-#include "rhea/chat/chat_template.h"
 #include "rhea/checkpoint/write_folder.h"
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"

@@ -15,9 +15,7 @@
 
 #include <algorithm>
 #include <bit>
-#include <charconv>
 #include <cstdlib>
-#include <cstring>
 #include <functional>
 #include <memory>
 #include <optional>

@@ -10,7 +10,6 @@
 #include "rhea/train/build.h"
 #include "rhea/train/memory/memory_check.h"
 #include "rhea/train/plan/dry_run.h"
-#include "rhea/train/progress.h"
 #include "rhea/train/run/data_stages.h"
 #include "rhea/train/training_state.h"
 

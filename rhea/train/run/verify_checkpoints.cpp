@@ -3,14 +3,11 @@
 #include "rhea/checkpoint/reader.h"
 #include "rhea/checkpoint/step_folders.h"
 #include "rhea/core/error.h"
-#include "rhea/core/files.h"
 #include "rhea/core/process/outcome.h"
 #include "rhea/distributed/world.h"
 #include "rhea/train/run/first_rank.h"
 
 #include <algorithm>
-#include <chrono>
-#include <thread>
 
 namespace rhea {
 namespace {
