@@ -35,14 +35,14 @@ struct MeetingPlace {
 struct MetQuorum {
   std::unique_ptr<MetRanks> all;
   std::unique_ptr<MetRanks> workers = {};
-
-  // Connects this rank to every `stride`-th one: 1 gives all ranks, and the size of a replica gives one rank of each replica. The
-  // peer watch covers all ranks either way. Also connects the ranks of `workers` among themselves, if this rank is one of them.
-  // They are the replicas that compute while others heal.
-  //
-  // `require_living` is called at growing intervals, and throws when a rank has ended: the others would wait for it in vain.
-  // Throws Error too when they do not come in time, or stop responding.
 };
+
+// Connects this rank to every `stride`-th one: 1 gives all ranks, and the size of a replica gives one rank of each replica. The
+// peer watch covers all ranks either way. Also connects the ranks of `workers` among themselves, if this rank is one of them.
+// They are the replicas that compute while others heal.
+//
+// `require_living` is called at growing intervals, and throws when a rank has ended: the others would wait for it in vain.
+// Throws Error too when they do not come in time, or stop responding.
 MetQuorum meet_quorum(const MeetingPlace& place, const std::optional<MeetingPlace>& workers,
                       const std::function<void()>& require_living, int stride, std::chrono::seconds timeout);
 
