@@ -1,6 +1,5 @@
 #include "rhea/config/changed_settings.h"
 
-#include "rhea/config/file_readers.h"
 #include "rhea/config/free_text.h"
 #include "rhea/config/run_config.h"
 #include "rhea/config/spec/run_spec.h"
@@ -96,10 +95,6 @@ std::string changes_of_model(const TrainConfig& before, const TrainConfig& now, 
     return !change.name.starts_with("model.") && !change.name.starts_with("adapter.");
   });
   return changes.empty() ? std::string(otherwise) : describe(changes);
-}
-
-std::string differences(const std::string& own, const std::string& others) {
-  return differences(own, others, "here");
 }
 
 std::string differences(const std::string& own, const std::string& others, std::string_view place_of_own) {

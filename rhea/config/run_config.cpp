@@ -4,13 +4,11 @@
 #include "rhea/config/parse.h"
 #include "rhea/config/spec/run_spec.h"
 #include "rhea/config/train_config.h"
-#include "rhea/core/error.h"
 #include "rhea/core/files.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
 #include <cstdlib>
 
 namespace rhea {
@@ -80,10 +78,6 @@ std::string to_toml(const KeyTable& keys) {
     settings.push_back({.name = key.full_name(), .value = to_toml(key.field), .default_value = key.default_value});
   }
   return text_of(settings);
-}
-
-void read_saved_keys(KeyTable& keys, const fs::path& path) {
-  read_saved_keys(keys, read_run_spec(path));
 }
 
 void read_saved_keys(KeyTable& keys, const RunSpec& saved) {
@@ -168,7 +162,6 @@ void note_invocation(const KeyTable& keys, const std::string& program) {
   const char* command = std::getenv("RHEA_COMMAND");
   invocation->command = command != nullptr ? command : program;
   invocation->settings = settings_of(keys);
-  invocation->sections = section_texts(invocation->settings);
   if (const char* source = std::getenv("RHEA_RECIPE_SOURCE"); source != nullptr && fs::exists(source)) {
     invocation->source = read_file(source);
   }

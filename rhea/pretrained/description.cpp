@@ -3,7 +3,6 @@
 #include "rhea/checkpoint/index.h"
 #include "rhea/checkpoint/step_folders.h"
 #include "rhea/config/finetune_recipes.h"
-#include "rhea/config/recipe_name.h"
 #include "rhea/config/run_config.h"
 #include "rhea/config/spec/migrate.h"
 #include "rhea/core/files.h"
@@ -166,11 +165,6 @@ fs::path run_of_model(const fs::path& model) {
   const fs::path run = result.parent_path();
   const bool is_result = result.filename() == kAdapterName || result.filename() == kModelName;
   return is_result && holds_run(run) ? run : fs::path();
-}
-
-Description describe_run(const fs::path& model) {
-  SavedRuns runs;
-  return describe_run(model, runs);
 }
 
 Description describe_run(const fs::path& model, SavedRuns& runs) {

@@ -3,7 +3,6 @@
 #include "rhea/config/finetune_config.h"
 #include "rhea/config/parse.h"
 #include "rhea/config/pretrain_config.h"
-#include "rhea/config/run_config.h"
 #include "rhea/config/spec/migrate.h"
 #include "rhea/config/spec/recipe_files.h"
 #include "rhea/config/train_config.h"
@@ -131,6 +130,12 @@ void apply_settings(const KeyTable& keys, const SavedSettings& settings) {
   for (const auto& [name, value] : settings) {
     read_toml(same_fields, kRunSpecName, fmt::format("{} = {}\n", name, value));
   }
+}
+
+void keep_settings(const KeyTable& keys, SavedSettings settings, const std::vector<std::string_view>& names) {
+  std::erase_if(settings,
+                [&](const auto& entry) { return std::ranges::count(names, entry.first) == 0 || keys.is_given(entry.first); });
+  apply_settings(keys, settings);
 }
 
 }  // namespace rhea

@@ -5,7 +5,6 @@
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
 #include "rhea/core/log_filter.h"
-#include "rhea/core/stop_signal.h"
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/data/table/file_columns.h"
 #include "rhea/data/table/table_dataset.h"
@@ -57,7 +56,7 @@ std::optional<ParentModel> read_parent_model(const std::string& name, const JobC
   }
   const auto runs = saved_runs_of(job);
   if (looks_like_hub_name(name)) {
-    return parent_of_source(open_model_header(name, /*needs_tokenizer=*/true), runs);
+    return parent_of_source(open_model_header(name, /*needs_tokenizer=*/true, *runs), runs);
   }
   try {
     const LogFilter said_by_the_plan(LogFilter::Drops::kAll);

@@ -6,7 +6,6 @@
 #include "rhea/core/log.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/data/loader/data_loader.h"
-#include "rhea/distributed/pulse.h"
 #include "rhea/distributed/torch_error.h"
 #include "rhea/distributed/world.h"
 #include "rhea/ft/config/fault_tolerant_config.h"
@@ -36,7 +35,6 @@
 #include <cstdlib>
 #include <future>
 #include <iterator>
-#include <string_view>
 #include <thread>
 #include <utility>
 
@@ -110,10 +108,6 @@ std::array<bool, count> on_any_rank(ProcessGroup& ranks, std::array<bool, count>
 
 }  // namespace
 
-ReplicaOptions replica_options(const FaultTolerantConfig& config) {
-  return replica_options(config, config.fault_tolerance);
-}
-
 ReplicaOptions replica_options(const TrainConfig& config, const FaultToleranceConfig& replica) {
   const char* named = std::getenv("TORCHFT_LIGHTHOUSE");
   const std::string& lighthouse = replica.lighthouse;
@@ -170,15 +164,6 @@ bool Replicas::all_say(bool yes) const {
 }
 
 bool Replicas::begin_step() {
-  if (!find_quorum()) {
-    return false;
-  }
-  state_.loader.skip_microbatches({});
-  step_position_ = state_.loader.position();
-  return true;
-}
-
-bool Replicas::begin_sharded_step() {
   if (!find_quorum()) {
     return false;
   }

@@ -23,7 +23,6 @@
 
 #include <ATen/ops/zeros_like.h>
 
-#include <algorithm>
 #include <cmath>
 #include <utility>
 
@@ -40,7 +39,7 @@ std::string describe_updates(const RunContext& run) {
 }  // namespace
 
 TorchftOptions torchft_options(const FaultTolerantConfig& config) {
-  ReplicaOptions options = replica_options(config);
+  ReplicaOptions options = replica_options(config, config.fault_tolerance);
   return {.lighthouse = std::move(options.lighthouse),
           .name = std::move(options.name),
           .folder = std::move(options.folder),

@@ -7,10 +7,9 @@
 #include "rhea/core/unfinished_status.h"
 #include "rhea/models/decoder.h"
 #include "rhea/ops/random/generator.h"
-#include "rhea/train/builders/loaders.h"
+#include "rhea/train/build.h"
 #include "rhea/train/memory/memory_check.h"
 #include "rhea/train/plan/dry_run.h"
-#include "rhea/train/progress.h"
 #include "rhea/train/run/data_stages.h"
 #include "rhea/train/training_state.h"
 
@@ -115,7 +114,7 @@ TrainableModel build_model(const PretrainPlan& plan) {
 
 TrainableModel build_model(const PretrainPlan& plan, const ParallelGroups& groups) {
   auto model = build_model(plan.config(), plan.tokenizer().vocab_size());
-  PreparedModel prepared = prepare_model(*model, plan.config(), plan.world(), groups);
+  PreparedModel prepared = prepare_model(*model, plan.config(), plan.world().device(), groups);
   return {std::move(model), std::move(prepared)};
 }
 
