@@ -19,6 +19,7 @@ namespace rhea {
 class Model;
 class Tokenizer;
 class World;
+struct GlobalLosses;
 struct HeldOutText;
 struct RunSpec;
 struct TrainConfig;

@@ -91,6 +91,11 @@ StepTotals compute_global_losses(const StepLosses& losses, const at::Tensor& gra
           .metrics = std::move(metrics)};
 }
 
+GlobalLosses compute_global_losses(const StepLosses& losses, const Layout& layout) {
+  const StepTotals totals = compute_global_losses(losses, /*gradient_norm=*/at::zeros({}), /*seconds=*/0.0, layout);
+  return {.mean = totals.loss, .max = totals.diverged_rank < 0 ? totals.max_loss : totals.loss};
+}
+
 bool stop_requested_anywhere(ProcessGroup& group) {
   return all_reduce(group, static_cast<std::int64_t>(stop_requested() ? 1 : 0), ReduceOp::kMax) != 0;
 }

@@ -1,4 +1,7 @@
 // A recipe's own held-out metric, by which its runs are compared and their best weights selected.
+//
+//   const RecipeMetric brevity = example_metric("length", /*higher_is_better=*/false,
+//                                               [](const Outcome& outcome) { return outcome.generated.size(); });
 #pragma once
 
 #include "rhea/eval/scores/run_task.h"
@@ -38,5 +41,8 @@ struct RecipeMetric {
   // Adds scores that are relative to the outcomes of the starting model. Empty: there are none.
   std::function<void(std::span<Outcome>, std::span<const Outcome> base)> compare = {};
 };
+
+// Returns the metric that is the mean of a function of each example's outcome.
+RecipeMetric example_metric(const std::string& name, bool higher_is_better, const std::function<double(const Outcome&)>& score);
 
 }  // namespace rhea
