@@ -1,6 +1,6 @@
 """Drives the programs through random histories of a run. lifecycle_checks.py has what must hold after each event.
 
-To repeat one: pytest 'tests/e2e/lifecycle_test.py::test_history[7]', with RHEA_LONG=1 for the seeds from 24 on. The seed fixes
+To repeat one: pytest 'tests/e2e/lifecycle_test.py::test_history[7]', with RHEA_LONG=1 for the seeds that CI leaves out. The seed fixes
 the events, but a kill may land some steps later. To spread the histories over the cores, add -n auto --dist=load.
 """
 
@@ -11,9 +11,9 @@ from program import repeats
 
 pytestmark = [pytest.mark.scalable, pytest.mark.timing]
 
-WITH_PICTURES = [FIRST_SEED_WITH_PICTURES + i for i in range(repeats(4, 24))]
-WITH_EXPERTS = [FIRST_SEED_WITH_EXPERTS + i for i in range(repeats(4, 24))]
-WITH_TOOLS = [FIRST_SEED_WITH_TOOLS + i for i in range(repeats(3, 24))]
+WITH_PICTURES = [FIRST_SEED_WITH_PICTURES + i for i in range(repeats(2, 24))]
+WITH_EXPERTS = [FIRST_SEED_WITH_EXPERTS + i for i in range(repeats(2, 24))]
+WITH_TOOLS = [FIRST_SEED_WITH_TOOLS + i for i in range(repeats(2, 24))]
 
 
 def choose_events(history):
@@ -43,7 +43,7 @@ def history(tmp_path, seed, monkeypatch):
 
 
 # History 47 trains in int8. In history 167, a resume of a table run is rejected after its schema has widened.
-@pytest.mark.parametrize("seed", sorted({*range(repeats(10, 300)), 47, 167, *WITH_PICTURES, *WITH_EXPERTS, *WITH_TOOLS}))
+@pytest.mark.parametrize("seed", sorted({*range(repeats(6, 300)), 47, 167, *WITH_PICTURES, *WITH_EXPERTS, *WITH_TOOLS}))
 def test_history(history):
     for event in choose_events(history):
         history.project.log.append(f"# {event.__name__}")

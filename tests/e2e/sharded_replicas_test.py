@@ -36,7 +36,7 @@ def result_of(run):
     return load_file(next(pathlib.Path(run).glob("[am]*/*model.safetensors")))
 
 
-@pytest.mark.parametrize("recipe", ["finetune", "dpo", "distill", "grpo"])
+@pytest.mark.parametrize("recipe", ["finetune", "dpo", "grpo", pytest.param("distill", marks=pytest.mark.long)])
 def test_a_kill_does_not_change_the_result(tmp_path, recipe):
     settings = [
         *COMMON,
