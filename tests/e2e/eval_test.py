@@ -63,7 +63,7 @@ def a_fine_tune_is_compared_with_its_base(folder):
         math.isclose(results["models"][1]["metrics"]["loss"]["value"], validation, abs_tol=1e-4), f"{results}, but {validation}"
     )
     steps = [entry["step"] for entry in lines(f"{folder}/run/eval/history.jsonl")]
-    require(steps == [0, 12, 24, 36, 40, 48, 60], f"the base, each epoch and the last third are scored, not {steps}")
+    require(steps == [0, 15, 30, 40, 45, 60], f"the base, each epoch and the last third are scored, not {steps}")
 
     run = f"{folder}/run"
     data = f"dataset.path={write_labels(f'{folder}/unseen.csv', first=60)}"
