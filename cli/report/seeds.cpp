@@ -219,6 +219,16 @@ std::vector<SeedGroup> group_by_settings(const SeededRuns& runs, const SeedMetri
 
 // Sets the standing of each other group, and returns the answer.
 std::string judge_groups(std::vector<SeedGroup>& groups) {
+  const auto has_idle_seeds = [](const SeedGroup& group) {
+    return group.scores.size() > 1 && std::ranges::min(group.scores) == std::ranges::max(group.scores);
+  };
+  if (const auto idle = std::ranges::find_if(groups, has_idle_seeds); idle != groups.end()) {
+    std::ranges::for_each(groups, [](SeedGroup& group) { group.standing = kMissing; });
+    return fmt::format(
+        "The seed changed nothing in {}, so the noise is unknown. Branches that keep their data's order need parents of other "
+        "seeds.",
+        fmt::join(idle->runs, ", "));
+  }
   const SeedGroup& best = groups.front();
   std::vector<std::string> close;
   for (SeedGroup& other : std::span(groups).subspan(1)) {

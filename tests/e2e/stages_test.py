@@ -312,6 +312,16 @@ def test_the_report_compares_only_like_with_like():
         assert words in program.rhea("report", *sorted(pathlib.Path().glob(pattern))).stdout
 
 
+def test_seeds_that_change_nothing_measure_no_noise():
+    program.write_texts(".", documents=600)
+    settings = ["validation.enable=true", "validation.share=0.2", "training.steps=2", "dataset.packing=greedy"]
+    pretrain("parent", *settings)
+    runs = {f"run-{lr}-{seed}": [f"optimizer.lr={lr}", f"debug.seed={seed}"] for lr in (0.01, 0.02) for seed in (1, 2)}
+    for run, own in runs.items():
+        pretrain(run, *settings, *own, "checkpoint.initial_load_path=parent")
+    assert "The seed changed nothing" in program.rhea("report", *runs).stdout
+
+
 def test_the_report_tells_settings_from_seeds():
     program.write_texts(".", documents=600)
     runs = {(lr, seed): f"run-{lr}-{seed}" for lr in (0.01, 0.0101, 0.0001) for seed in (1, 2)}
