@@ -136,6 +136,11 @@ def test_a_block_that_sees_the_next_token_does_not_train(block, layout):
     assert not list(pathlib.Path("run").glob("checkpoint/*"))
 
 
+def test_nor_is_it_validated_beside_a_loss_of_its_own():
+    own_loss = ["change.block=centered", "change.habit=head", "validation.enable=true", "validation.share=0.2"]
+    require_error(train("run", *own_loss, check=False), "is not causal")
+
+
 @pytest.mark.parametrize("block", ["gate", "residual"])
 def test_a_block_that_treats_tokens_alone_keeps_packing_and_its_cache(block):
     log = train("run", f"change.block={block}").stderr

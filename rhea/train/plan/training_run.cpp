@@ -263,12 +263,13 @@ void TrainingRun::check_token_mixing(bool is_next_token_loss) {
     }
   }
   constexpr const char* kCause = "the model is not causal: its output at a position depends on later tokens";
-  if (mixing_.sees_later_tokens && is_next_token_loss) {
+  const bool validates_next_token = context_.validation != nullptr && is_default_objective(context_.objective);
+  if (mixing_.sees_later_tokens && (is_next_token_loss || validates_next_token)) {
     fail_usage("{}, so it would copy the next token instead of predicting it. Check the padding and the masks of its blocks",
                kCause);
   }
   if (mixing_.sees_later_tokens && log_rank() == 0) {
-    warn_about("recipe", "{}. A loss on the next token, such as the default of validation, means nothing for it", kCause);
+    warn_about("recipe", "{}. A loss on the next token means nothing for it", kCause);
   }
 }
 

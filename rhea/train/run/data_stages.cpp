@@ -75,7 +75,8 @@ void report_fates(const std::vector<DatasetFate>& fates, const DataLoader& loade
     const char* cause =
         fates[i] == DatasetFate::kIsNew
             ? "it was read with other files or tokens before (dataset.weights makes each path a dataset of its own)"
-            : "its packing, framing or held-out share differs now, or its documents stay whole (as for a model that "
+            : "its packing, framing or held-out share differs now (validation.path holds nothing out), or its documents stay "
+              "whole (as for a model that "
               "crosses documents) and training.seq_len has changed";
     if (!may_start_again) {
       fail("{} cannot continue where it was: {}. To start it again, add checkpoint.exclude_from_loading=data", name, cause);
