@@ -133,6 +133,11 @@ def test_a_short_first_row_is_not_lost():
     require_error(rhea("predict", "base", "new.csv", "--output", "out.csv", check=False), "may be a prompt")
 
 
+def test_test_rows_among_unmarked_ones_stop():
+    Path("a.csv").write_text("text,label,set\n" + "".join(f"row {i},a,{'test' * (i % 3 == 1)}\n" for i in range(12)))
+    require_error(inspect("a.csv", *COLUMNS, check=False), "marks rows as test data")
+
+
 def test_splits_under_another_name_stop():
     require_error(inspect(write("a.csv", MARKED, "Set"), *COLUMNS, check=False), "marks rows as test data")
     for name in "train", "test", "more":

@@ -61,8 +61,7 @@ class InstructFormat : public SampleFormat {
       }
     }
     if (!output.empty()) {  // a row to predict has none
-      const std::string defect =
-          response_defect(std::string(output)) + marked_defect(row, sample.unused_fields, ColumnMap({}), {});
+      const std::string defect = response_defect(std::string(output)) + marked_defect(row, sample.unused_fields, columns_, {});
       if (!defect.empty()) {
         return skipped_record(defect);
       }

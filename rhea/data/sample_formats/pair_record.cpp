@@ -203,7 +203,7 @@ class PairReader {
       return "a logged body is cut short";
     }
     const std::string defect = reading_->checks_media ? media_defect(*record_, pair_.unused_fields, pair_.chats.front()) : "";
-    return defect.empty() ? ending_defect(*record_, pair_.unused_fields) : defect;
+    return defect.empty() ? failure_defect(*record_, pair_.unused_fields) : defect;
   }
 
   void read_chats(const PairPaths& paths) {

@@ -104,7 +104,7 @@ class PreferenceTextFormat : public SampleFormat {
   [[nodiscard]] RecordSamples read_samples(const JsonView& row) const override {
     TextPair pair = read_text_pair(row, columns_);
     if (pair.defect.empty()) {
-      pair.defect = ending_defect(row, pair.unused_fields);
+      pair.defect = failure_defect(row, pair.unused_fields);
     }
     if (!pair.defect.empty()) {
       return skipped_record(pair.defect);

@@ -43,7 +43,7 @@ bool tells_of_failure(const JsonView& record, const std::string& name) {
   if (is_spelling_of(name, {"error"})) {
     return !value.empty() && reports_api_error(record);
   }
-  return is_spelling_of(name, {"success", "ok"}) && is_spelling_of(value, {"false"});
+  return is_spelling_of(name, {"success", "ok"}) && (is_spelling_of(value, {"false"}) || value == "0");
 }
 
 // An application may append the whole reply to its messages.
@@ -137,16 +137,26 @@ std::string ending_defect(const JsonView& record, std::span<const std::string> u
   return found == unused.end() ? "" : fmt::format("{:?} says that the response was cut off or refused", *found);
 }
 
+std::string failure_defect(const JsonView& record, std::span<const std::string> unused) {
+  const auto found = std::ranges::find_if(unused, std::bind_front(tells_of_failure, record));
+  if (found == unused.end()) {
+    return ending_defect(record, unused);
+  }
+  return fmt::format("{:?} says that the call has failed. If that column means something else, rename it", *found);
+}
+
 std::string marked_defect(const JsonView& record, std::span<const std::string> unused, const ColumnMap& columns,
                           const ChatOrigin& origin) {
   const std::string_view named = columns.column_of("mark");
   for (const std::string& name : unused) {
-    const bool is_bad = is_one_of_fields(name, kPreferenceLabelNames) && preference_label(record) == false;
+    const bool is_label = is_one_of_fields(name, kPreferenceLabelNames);
+    const bool is_zero = is_label && field_text(record, name) == "0";  // which may also be a class
+    const bool is_bad = is_zero || (is_label && preference_label(record) == false);
     if (named.empty() || !(is_bad || tells_of_failure(record, name))) {
       continue;
     }
     const std::string_view says = is_bad ? "is false, which marks the response as bad" : "says that the call has failed";
-    if (origin.has_named_columns && named == "mark" && !origin.has_request && !origin.has_reply) {
+    if (named == "mark" && (is_zero || (origin.has_named_columns && !origin.has_request && !origin.has_reply))) {
       fail_usage("{}: {:?} {}, or is only data. To skip such rows, add {}. To train on them too, add {}", record.file(), name,
                  says, columns.setting_with({{"mark", name}}), columns.setting_with({{"mark", ""}}));
     }

@@ -3,6 +3,7 @@
 #include "rhea/core/failure.h"
 #include "rhea/core/files.h"
 #include "rhea/core/lower_case.h"
+#include "rhea/core/text.h"
 #include "rhea/data/files/byte_stream.h"
 #include "rhea/data/files/dataset_splits.h"
 #include "rhea/data/readers/field_names.h"
@@ -128,6 +129,18 @@ void reject_files_without_split(const DatasetConfig& dataset, const std::filesys
   }
 }
 
+// A row without a mark is a training row.
+std::string split_in_cell(const JsonView& cell) {
+  if (!cell.is_string()) {
+    return cell.is_null() ? "train" : "";
+  }
+  const std::string text(trimmed(cell.string()));
+  if (text.empty()) {
+    return "train";
+  }
+  return text.find(' ') == std::string::npos ? split_named_by(text) : "";
+}
+
 // A column of another name than "split" may hold nothing but splits.
 void reject_other_split_columns(const DatasetConfig& dataset) {
   std::map<std::string, std::set<std::string>> splits;
@@ -140,8 +153,7 @@ void reject_other_split_columns(const DatasetConfig& dataset) {
       const bool is_candidate = is_first ? !is_one_of_fields(name, kResponseNames) &&
                                                std::ranges::count(used, canonical_field_name(name), canonical_field_name) == 0
                                          : splits.contains(std::string(name));
-      if (const std::string split = is_candidate && value.is_string() ? split_named_by(std::string(value.string())) : "";
-          !split.empty() && value.string().find(' ') == std::string_view::npos) {
+      if (const std::string split = is_candidate ? split_in_cell(value) : ""; !split.empty()) {
         splits[std::string(name)].insert(split);
       } else if (is_candidate) {
         splits.erase(std::string(name));
