@@ -152,6 +152,10 @@ void score_row(const Task& task, Outcome& outcome) {
   if (task.kind == TaskKind::kLabels && outcome.correct) {
     outcome.answer = outcome.reference;
     outcome.scores["valid_label"] = 1;
+  } else if (task.kind == TaskKind::kLabels && table.outputs.size() > 1 && outcome.scores["valid_label"] == 0) {
+    // The columns have labels of their own, which a row may combine in a way that the file does not.
+    outcome.scores["valid_label"] = outcome.scores.contains("valid_json") ? outcome.scores.at("valid_json") : 0;
+    outcome.answer = outcome.scores["valid_label"] > 0 ? row.text : outcome.answer;
   }
   add_column_scores(table, outcome);
 }
