@@ -106,6 +106,21 @@ def test_a_trained_prompt_is_left_out_whatever_its_answer():
     pathlib.Path("v.csv").write_text("prompt,response\na,yes\nb,no\nc,new\n")
     train("run", "base", "t.csv", BRIEF, "validation.path=v.csv")
     assert scored("run/eval") == ["new"]
+    rhea("eval", "run", "v.csv", BRIEF, "dataset.cache_folder=cache", "eval.output=scores")
+    assert scored("scores") == ["new"]
+
+
+def test_a_row_may_combine_labels_as_no_scored_row_does():
+    def write_rows(name, numbers, priority):
+        rows = "".join(f"text {i},{'ab'[i % 2]},{priority(i)}\n" for i in numbers)
+        pathlib.Path(name).write_text("text,team,priority\n" + rows)
+        return name
+
+    trained = write_rows("t.csv", range(40), lambda i: "xy"[i % 2])
+    other = write_rows("v.csv", range(100, 140), lambda i: "yx"[i % 2])
+    train("run", "base", trained, "dataset.inputs=text", "dataset.outputs=*", "validation.enable=false")
+    rhea("eval", "run", other, "dataset.cache_folder=cache", "eval.output=scores")
+    assert read_json("scores/results.json")["models"][-1]["metrics"]["valid_label"]["value"] == 1
 
 
 def test_one_question_about_many_documents_is_no_leak():
