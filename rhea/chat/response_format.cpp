@@ -72,6 +72,7 @@ std::string ResponseFormat::in_common_form(std::string_view response, const Text
     response.remove_prefix(std::max<std::size_t>(match_spelling(answer_openings, response) + 1, 1) - 1);
   };
   skip_opening();
+  response.remove_suffix(response.ends_with(answer_close) ? answer_close.size() : 0);
   std::string head;
   if (std::ranges::count(kThoughtMarks, thought_close, &ThoughtMarks::close) > 0 || harmony::is_response(response)) {
     head = response.substr(0, has_unfinished_reasoning(response) ? response.size() : reasoning_length(response));
@@ -81,7 +82,6 @@ std::string ResponseFormat::in_common_form(std::string_view response, const Text
     head += consume_mark(response, thought_close) ? common().thought_close : "";
   }
   skip_opening();
-  response.remove_suffix(response.ends_with(answer_close) ? answer_close.size() : 0);
   const std::optional<ToolCallResponse> read = has_common_calls ? ToolCallResponse() : read_calls(response, texts);
   if (read && !read->calls.empty()) {
     return head + read->content + write_tool_calls(read->calls);
