@@ -9,6 +9,7 @@ import pytest
 from program import BIN, LONG, ROOT
 
 MODULES = sorted({path.parent.name for path in ROOT.glob("tests/unit/*/*_test.cpp")})
+HOSTILE_TEMPLATES = "ChatTemplate.SurvivesTemplatesThatMeanHarm"  # too slow for the core tier
 
 
 def run(program, **variables):
@@ -26,15 +27,15 @@ def run(program, **variables):
 @pytest.mark.core
 @pytest.mark.parametrize("module", [pytest.param(name, marks=pytest.mark.named(f"unit.{name}")) for name in MODULES])
 def test_module(module):
-    run(f"test_{module}")
+    run(f"test_{module}", GTEST_FILTER=f"-{HOSTILE_TEMPLATES}")
 
 
 @pytest.mark.scalable
 @pytest.mark.named("unit.chat.templates")
-def test_every_template_of_trl():
+def test_published_and_hostile_templates():
     """The tests' own TRL is newer, and ships nearly three times as many."""
     folder = next(ROOT.glob(".venv/lib/*/site-packages")) if LONG else ROOT / ".venv/templates"
-    run("test_chat", GTEST_FILTER="ResponseFormat.*", RHEA_TEMPLATES=str(folder / "trl/chat_templates"))
+    run("test_chat", GTEST_FILTER=f"ResponseFormat.*:{HOSTILE_TEMPLATES}", RHEA_TEMPLATES=str(folder / "trl/chat_templates"))
 
 
 @pytest.mark.long
