@@ -263,6 +263,9 @@ ChatRecord PromptReader::read_chat(const JsonView& record) const {
   ChatRecord chat = read_tagged_chat(tagged);
   if (reads_pictures(task_.description.dataset) && chat.defect.empty() &&
       std::ranges::none_of(chat.messages, has_picture, content_text)) {
+    if (inputs_.empty() && has_picture(tagged.to_json())) {
+      return {.defect = R"(the row names a picture that the model does not see. Rename that field to "image", or remove it)"};
+    }
     chat.warnings.emplace(kLacksPicture);
   }
   return chat;
