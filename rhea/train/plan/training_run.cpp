@@ -3,6 +3,7 @@
 #include "rhea/checkpoint/reader.h"
 #include "rhea/config/finetune_config.h"
 #include "rhea/config/recipes/indexed_config.h"
+#include "rhea/config/spec/dataset_spec.h"
 #include "rhea/core/error.h"
 #include "rhea/core/hash.h"
 #include "rhea/core/log.h"
