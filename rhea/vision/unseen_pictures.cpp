@@ -138,7 +138,8 @@ UnseenFinding finding_in_field(const JsonView& field, const DatasetConfig& datas
   const bool may_be_chance = !model_sees_pictures && dataset.inputs.empty();  // as with an id, or code that saves a plot
   if (const auto picture =
           picture_named_within(field, {.folder = folder, .listings = &listings, .takes_parts = !may_be_chance})) {
-    const bool is_needed = model_sees_pictures || is_named || field.key() == "prompt" || field.key() == "input";
+    const bool is_prompt = field.key() == "prompt" || field.key() == "input";  // a reader of pictures has its own errors for it
+    const bool is_needed = model_sees_pictures ? is_named || !is_prompt : is_named || is_prompt;
     return {.text = fmt::format(
                 "the picture {:?}, which the model does not see. To show such pictures, {}", picture->name,
                 model_sees_pictures ? way_to_show(*picture, dataset, is_input) : "fine-tune a vision model (docs/finetuning.md)"),

@@ -59,7 +59,7 @@ def test_a_zero_is_false_in_success_and_ambiguous_in_a_label(tmp_path):
 
 def test_a_failed_pair_is_skipped(tmp_path):
     pairs = [{"prompt": f"Q{i}", "chosen": "Yes.", "rejected": "No.", "status": "ok" if i else "error"} for i in range(4)]
-    inspect(tmp_path, 6, write(tmp_path, "a.jsonl", pairs), "dataset.format=preference")
+    inspect(tmp_path, 6, write(tmp_path, "a.jsonl", pairs), "job.recipe=dpo")
 
 
 def test_bare_text_among_replies_is_a_failed_call(tmp_path):
