@@ -218,9 +218,7 @@ std::vector<TextSpan> assistant_spans(const ChatTemplate& chat_template, const C
   } else if (harmony::is_template(chat_template.source())) {
     spans = harmony::find_turns(rendered.text);
   } else {
-    if (std::ranges::none_of(turns, [&](std::size_t i) { return i != last && is_trained(i); })) {  // as in a logged call
-      std::erase_if(turns, std::not_fn(is_trained));
-    }
+    std::erase_if(turns, std::not_fn(is_trained));
     spans = TurnFinder(chat_template, input, messages, rendered.text).find_all(turns);
   }
   if (spans.size() != turns.size()) {

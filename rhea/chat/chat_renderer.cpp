@@ -3,6 +3,7 @@
 #include "rhea/chat/answer_end.h"
 #include "rhea/chat/assistant_spans.h"
 #include "rhea/chat/find_template.h"
+#include "rhea/chat/harmony.h"
 #include "rhea/chat/messages.h"
 #include "rhea/chat/normalize/coverage.h"
 #include "rhea/chat/normalize/message_fields.h"
@@ -15,7 +16,8 @@
 #include "rhea/core/text.h"
 
 #include <algorithm>
-#include <span>
+#include <map>
+#include <ranges>
 
 namespace rhea {
 namespace {
@@ -51,19 +53,48 @@ bool has_calls(const Value& message) {
   return get_field(message, "tool_calls").truth();
 }
 
-// Masks these responses in `input`, and returns the chat that trains on them alone.
-std::vector<Value> set_aside(std::span<const std::size_t> responses, ChatInput& input) {
-  std::vector<Value> messages = jinja::iterate(input.messages);
-  std::vector<Value> rest;
-  for (std::size_t i = 0; !responses.empty() && i <= responses.back(); ++i) {
-    rest.push_back(messages[i]);
-    if (is_assistant(messages[i])) {
-      Value& masked = std::ranges::binary_search(responses, i) ? messages[i] : rest.back();
-      masked = with_field(masked, "weight", 0);
-    }
+// The field of a prepared response that tells its index, since render_arranged() moves and merges messages.
+constexpr std::string_view kPlaceField = "rhea_place";
+
+std::size_t place_of(const Value& response) {
+  return static_cast<std::size_t>(jinja::to_integer(get_field(response, kPlaceField)).value_or(0));
+}
+
+// Masks the responses that came before a system message which has joined the first one.
+void mask_before_moved_system(const std::vector<Value>& given, std::vector<Value>& arranged) {
+  const auto last_system = [](const std::vector<Value>& messages) {
+    const auto systems = indices_of(messages, [](const Value& each) { return string_field(each, "role") == "system"; });
+    return systems.empty() ? 0 : systems.back();
+  };
+  const std::size_t moved = last_system(arranged) == 0 ? last_system(given) : 0;
+  for (const std::size_t i : indices_of(arranged, is_assistant)) {
+    arranged[i] = place_of(arranged[i]) < moved ? with_field(arranged[i], "weight", 0) : arranged[i];
   }
-  input.messages = Value::list(std::move(messages));
-  return rest;
+}
+
+// Returns the beginning of `given` that trains on those responses alone which are masked only in `arranged`.
+std::vector<Value> untrained_rest(std::vector<Value> given, const std::vector<Value>& arranged) {
+  std::map<std::size_t, bool> is_trained_from;  // a merged response stands for several
+  for (const std::size_t i : indices_of(arranged, is_assistant)) {
+    is_trained_from[place_of(arranged[i])] = !is_masked(arranged[i]);
+  }
+  std::size_t end = 0;
+  for (const std::size_t i : indices_of(given, is_trained_response)) {
+    const bool is_done = std::prev(is_trained_from.upper_bound(i))->second;
+    given[i] = is_done ? with_field(given[i], "weight", 0) : given[i];
+    end = is_done ? end : i + 1;
+  }
+  given.resize(end);
+  return given;
+}
+
+// DeepSeek-V3's template opens only the first calls of a chat.
+bool opens_no_further_call(const ResponseFormat& format, std::string_view prompt, std::string_view text) {
+  const auto is_added = [&](const std::string& opening) {
+    const std::string_view mark = first_mark(opening);
+    return std::ranges::distance(std::views::split(text, mark)) > std::ranges::distance(std::views::split(prompt, mark));
+  };
+  return format.calls && !format.calls->openings.empty() && std::ranges::none_of(format.calls->openings, is_added);
 }
 
 std::string roles_of_turns(const Value& messages) {
@@ -193,10 +224,11 @@ Sample ChatRenderer::render_at(Chat chat, const std::string& place, TrainOn trai
 Sample ChatRenderer::render_chat(Chat chat, TrainOn train_on, std::vector<Value>* rest) const {
   Sample sample{.text = "", .warnings = template_warnings_};
   ChatInput input = prepare(std::move(chat), sample.warnings);
-  const RenderedChat rendered = render_or_repair(input, sample.warnings);
-  const std::vector<Value> messages = jinja::iterate(input.messages);
+  const std::vector<Value> given = jinja::iterate(input.messages);
+  RenderedChat rendered = render_or_repair(input, sample.warnings);
+  std::vector<Value> messages = jinja::iterate(input.messages);
   std::vector<std::size_t> dropped = check_coverage(template_, input, sample.warnings);
-  const bool drops_last = !dropped.empty() && dropped.back() + 1 == messages.size();
+  bool drops_last = !dropped.empty() && dropped.back() + 1 == messages.size();
   dropped.resize(dropped.size() - (drops_last ? 1 : 0));
   const bool is_verbatim = options_.thinking == kThinkingVerbatim;
   const bool can_set_aside = rest != nullptr && train_on == TrainOn::kAssistant && !is_verbatim;
@@ -205,6 +237,9 @@ Sample ChatRenderer::render_chat(Chat chat, TrainOn train_on, std::vector<Value>
     const bool is_dropped = i + 1 == messages.size() ? drops_last : std::ranges::count(dropped, i) > 0;
     return is_assistant(messages[i]) && (!is_dropped || (!is_verbatim && !is_masked(messages[i])));
   });
+  if (can_set_aside) {
+    mask_before_moved_system(given, messages);
+  }
   const bool trains_last = !is_verbatim && messages.size() > 1 && is_trained_response(messages.back());
   const std::string prompt = trains_last ? prompt_of(input, messages.size() - 1) : "";
   // gpt-oss's prompt has the reasoning before the calls of its turn, which the finished chat drops.
@@ -220,7 +255,11 @@ Sample ChatRenderer::render_chat(Chat chat, TrainOn train_on, std::vector<Value>
     keep_rewritten_responses(input, sample.text, dropped, others);
   }
   if (can_set_aside) {
-    *rest = set_aside(others, input);
+    for (const std::size_t i : others) {
+      messages[i] = with_field(messages[i], "weight", 0);
+    }
+    input.messages = Value::list(messages);
+    *rest = untrained_rest(given, messages);
     dropped.clear();
   } else if (others.size() > dropped.size()) {
     sample.warnings.emplace(
@@ -232,6 +271,12 @@ Sample ChatRenderer::render_chat(Chat chat, TrainOn train_on, std::vector<Value>
         "the chat template drops the reasoning of message {}, which is scored too. End the example with that response, or leave "
         "out all reasoning with dataset.thinking=false",
         dropped.front() + 1);
+  }
+  if (needs_graft && has_calls(messages.back()) && opens_no_further_call(*format_, prompt, sample.text)) {
+    input.messages = Value::list({make_message("user", kProbeQuestion), messages.back()});
+    rendered = template_.render(input);
+    sample.text = rendered.text;
+    drops_last = !check_coverage(template_, input, sample.warnings).empty();
   }
   if (train_on != TrainOn::kAll) {
     sample.targets = find_targets(input, rendered, train_on);
@@ -262,7 +307,7 @@ ChatInput ChatRenderer::prepare(Chat chat, std::set<std::string>& warnings) cons
     input.variables.emplace_back(name, std::move(value));
   }
   for (Value& message : messages) {
-    if (drops_reasoning) {
+    if (drops_reasoning && get_field(message, kPlaceField).is_none()) {  // a second pass would take text beside a call
       if (has_reasoning(message)) {
         warnings.emplace("reasoning traces are left out, because dataset.thinking is false or the chat template drops reasoning");
       }
@@ -277,7 +322,11 @@ ChatInput ChatRenderer::prepare(Chat chat, std::set<std::string>& warnings) cons
       warnings.emplace("a response has weight 0, but dataset.train_on=all trains on it");
     }
   }
-  input.messages = Value::list(dialect_.adapt(std::move(messages)));
+  messages = dialect_.adapt(std::move(messages));
+  for (const std::size_t i : indices_of(messages, is_assistant)) {
+    messages[i] = with_field(messages[i], kPlaceField, static_cast<std::int64_t>(i));
+  }
+  input.messages = Value::list(std::move(messages));
   input.tools = dialect_.adapt_tools(tools_of(chat.tools));
   return input;
 }
@@ -322,7 +371,7 @@ PromptEnd ChatRenderer::prompt_end(const ChatInput& input) const {
   return {.opening = is_usual ? opening_ : generation_opening(template_, input), .thought = format_->thought()};
 }
 
-// The last mark does not count: some templates end only a finished chat with EOS.
+// Some templates end only a finished chat with EOS, and train another stop token in earlier responses. Harmony has no other.
 bool ChatRenderer::has_as_generated(const std::string& text, const ChatInput& input, std::size_t response) const {
   const std::string prompt = prompt_of(input, response);
   RenderedChat rendered;
@@ -334,21 +383,33 @@ bool ChatRenderer::has_as_generated(const std::string& text, const ChatInput& in
   Sample own{.text = std::move(rendered.text), .targets = std::move(rendered.generated)};
   const bool is_aligned =
       (starts_turn || !has_header_after(prompt, own)) && align_with_prompt(prompt, prompt_end(input), /*starts_turn=*/true, own);
+  if (ends_turns_with_next_role(template_)) {
+    add_next_roles(input.messages.sequence()->items[response], own);
+  }
   const std::string_view written = std::string_view(own.text).substr(0, own.text.find_last_not_of(kSpaces) + 1);
-  return is_aligned && text.starts_with(written.substr(0, written.ends_with('>') ? written.rfind('<') : written.size()));
+  const std::string_view eos = input.text_variable("eos_token");
+  const bool may_lack_end = written.ends_with(eos) && (template_.marks_generation() || !harmony::is_template(template_.source()));
+  return is_aligned && text.starts_with(written.substr(0, written.size() - (may_lack_end ? eos.size() : 0)));
 }
 
-// Templates rewrite the oldest responses first, so most chats need two checks.
+// To keep the time linear, the first and the last response of each kind stand for those between them.
 void ChatRenderer::keep_rewritten_responses(const ChatInput& input, const std::string& text, std::span<const std::size_t> dropped,
                                             std::vector<std::size_t>& responses) const {
-  const auto is_kept = [&](std::size_t i) { return std::ranges::count(dropped, i) == 0 && has_as_generated(text, input, i); };
-  if (dropped.empty() && !responses.empty() && is_kept(responses.front()) &&
-      (responses.size() == 1 || is_kept(responses.back()))) {
-    responses.clear();
+  const std::vector<Value> messages = jinja::iterate(input.messages);
+  std::size_t end = dropped.empty() ? 0 : dropped.back() + 1;
+  std::map<std::string, std::vector<std::size_t>> kinds;
+  for (const std::size_t i : responses) {
+    const std::string_view before = i == 0 ? "" : string_field(messages[i - 1], "role");
+    const std::string_view behind = string_field(messages[i + 1], "role");
+    kinds[fmt::format("{} {} {} {}", before, has_calls(messages[i]), has_reasoning(messages[i]), behind)].push_back(i);
   }
-  while (!responses.empty() && is_kept(responses.back())) {
-    responses.pop_back();
+  const auto is_rewritten = [&](std::size_t i) { return i < end || !has_as_generated(text, input, i); };
+  for (const auto& alike : std::views::values(kinds)) {
+    if (is_rewritten(alike.back()) || (alike.size() > 1 && is_rewritten(alike.front()))) {
+      end = std::max(end, *std::find_if(alike.rbegin(), alike.rend(), is_rewritten) + 1);
+    }
   }
+  std::erase_if(responses, [end](std::size_t i) { return i >= end; });
 }
 
 bool ChatRenderer::align_last_response(const ChatInput& input, const std::string& prompt, bool needs_graft, bool lacks_reasoning,
@@ -365,8 +426,7 @@ bool ChatRenderer::align_last_response(const ChatInput& input, const std::string
              !align_with_prompt(prompt, prompt_end(input), starts_turn, sample)) {
     sample.warnings.emplace(
         "the chat template renders a finished chat differently from the prompt for its last response, so the model is trained "
-        "and "
-        "evaluated on another prompt than it gets in inference");
+        "and evaluated on another prompt than it gets in inference");
     return !lacks_reasoning;
   }
   if (lacks_reasoning && !options_.keeps_generation_prompt) {

@@ -3,6 +3,7 @@
 #include "rhea/chat/answer_end.h"
 #include "rhea/chat/known_templates.h"
 #include "rhea/chat/normalize/template_dialect.h"
+#include "rhea/chat/response_format.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/gguf.h"
@@ -37,7 +38,9 @@ ChatTemplate template_with_tools(const fs::path& tokenizer_path) {
   const ChatInput input{.messages = {},
                         .tools = probe_tools(),
                         .variables = special_token_variables(*load_tokenizer(tokenizer_path), tokenizer_path)};
-  return own->tool_use() != nullptr || TemplateDialect(*own, input).renders_tool_calls() ? *own : with_tools_prologue(*own);
+  const bool has_tools = own->tool_use() != nullptr || TemplateDialect(*own, input).renders_tool_calls() ||
+                         !ResponseFormat::of(*own, input).problem.empty();
+  return has_tools ? *own : with_tools_prologue(*own);
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 #include "rhea/chat/normalize/coverage.h"
 #include "rhea/chat/normalize/message_fields.h"
 #include "rhea/chat/normalize/normalize_message.h"
+#include "rhea/core/failure.h"
 #include "rhea/core/log.h"
 #include "rhea/core/text.h"
 #include "rhea/data/pictures/picture_records.h"
@@ -42,14 +43,6 @@ void reject_long_text(std::string_view field, const ServedModel& model, std::str
                      fmt::format("the prompt of {} bytes has more tokens than the maximum context length, which is {}{}",
                                  text.size(), model.context, cache_limit_note(model)),
                      "context_length_exceeded");
-  }
-}
-
-// A call that is required needs no description, since a grammar leads the model through it.
-void reject_dropped_tools(const JsonView& body, std::string_view prompt, const std::vector<std::string>& names) {
-  const bool is_required = body.has("tool_choice") && body["tool_choice"].to_json() != R"("auto")";
-  if (!names.empty() && !is_required && prompt.find(names.back()) == std::string_view::npos) {
-    reject_parameter("tools", kNoPlaceForTools, "unsupported_value");
   }
 }
 
@@ -166,6 +159,31 @@ std::string_view forced_answer_header(const JsonView& body, const ServedModel& m
   return skips_reasoning || body.has("guided_choice") ? header : std::string_view();
 }
 
+std::string system_text(const ServedModel& model, const std::vector<jinja::Value>& messages) {
+  std::string text;
+  for (const jinja::Value& message : messages) {
+    text += string_field(message, "role") == "system" ? content_text(message) + "\n" : "";
+  }
+  return text.empty() ? model.system_prompt : text;
+}
+
+// A call that is required needs no description, since a grammar leads the model through it.
+void reject_dropped_tools(const JsonView& body, const ServedModel& model, const std::vector<jinja::Value>& messages,
+                          std::string_view prompt, const std::vector<std::string>& names) {
+  const bool is_required = body.has("tool_choice") && body["tool_choice"].to_json() != R"("auto")";
+  const std::string system = system_text(model, messages);
+  if (is_required ||
+      std::ranges::all_of(names, [&](const std::string& name) { return system.find(name) != std::string::npos; })) {
+    return;
+  }
+  const jinja::Value no_tools = model.tools.empty() ? jinja::Value() : jinja::Value::list({});
+  std::string without;
+  failure_of([&] { without = model.chat->render(messages, no_tools, template_variables_of(body)); });
+  if (without == prompt) {
+    reject_parameter("tools", kNoPlaceForTools, "unsupported_value");
+  }
+}
+
 ChatPrompt read_chat_prompt(const JsonView& body, const ServedModel& model, OutputOptions& output) {
   if (!model.chat) {
     reject_parameter("model", fmt::format("{} serves /v1/completions only: {}", model.name, model.no_chat_reason));
@@ -192,7 +210,7 @@ ChatPrompt read_chat_prompt(const JsonView& body, const ServedModel& model, Outp
     reject_parameter("reasoning_effort", "this model's chat template always asks for reasoning", "unsupported_value");
   }
   reject_long_text("messages", model, text);
-  reject_dropped_tools(body, text, output.tool_names);
+  reject_dropped_tools(body, model, messages, text, output.tool_names);
   ChatPrompt prompt{
       {.tokens = encode_text(model, text, /*with_bos=*/false), .text = text, .template_text = model.chat->source()}};
   output.row = messages.empty() ? nullptr : read_row_output(body, model, output);

@@ -75,9 +75,11 @@ def test_the_server_sends_json_unless_the_response_is_cut_off():
 
 
 def test_the_server_sends_json_to_a_client_with_tools():
-    function = {"name": "m90", "parameters": {}}  # the template has no place for tools, so the message must name it
+    told = "dataset.system_prompt=look"  # the template has no place for tools, so the system prompt must name them
+    train("told", "base", "t.jsonl", *TABLE, told, "training.steps=120", "optimizer.lr=0.006")
+    function = {"name": "look", "parameters": {}}
     request = {"messages": user(prompt(90)), "tools": [{"type": "function", "function": function}]}
-    with serve("run") as server:
+    with serve("told") as server:
         assert json.loads(server.call(CHAT, request)["choices"][0]["message"]["content"]) == CELLS[0]
         assert server.call(CHAT, request | {"stop": "\n"})["choices"][0]["message"]["content"] == "team: pay"
 

@@ -117,9 +117,7 @@ def test_tokens_and_masks_are_those_of_transformers(base, oracle, tmp_path, name
     """TRL's copy of the template has {% generation %} marks, from which transformers makes a mask. It also has the
     <|end|> of each earlier answer."""
     effort = 'dataset.chat_template_kwargs={"reasoning_effort": "high"}'
-    whole = (
-        ["dataset.thinking=verbatim"] if name in ("turns", "answered") else []
-    )  # else earlier reasoning gets its own documents
+    whole = [] if name in ("a call", "calls") else ["dataset.thinking=verbatim"]  # else earlier answers get their own documents
     finetune(base, [{"messages": CHATS[name], "tools": TOOLS}], tmp_path / "run", effort, "result.answers=0", *whole)
     ids, targets = stand_ins.first_document(tmp_path / "run-cache")
     options = dict(tools=TOOLS, reasoning_effort="high", return_dict=True)

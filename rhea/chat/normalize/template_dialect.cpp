@@ -59,30 +59,30 @@ std::vector<Value> in_order_of_calls(const std::vector<Value>& calls, std::vecto
   return results;
 }
 
-// Gives each call a message of its own, which its result follows. The first keeps the text and the reasoning.
-std::vector<Value> with_single_calls(const std::vector<Value>& messages) {
-  std::vector<Value> single;
+// Most templates write no ids, so only its place ties a result to its call. `splits` gives each call a message of its own, which
+// its result follows. The first keeps the text and the reasoning.
+std::vector<Value> with_ordered_results(const std::vector<Value>& messages, bool splits) {
+  std::vector<Value> ordered;
   for (auto next = messages.begin(); next != messages.end();) {
     Value message = *next++;
     const std::vector<Value> calls = list_field(message, "tool_calls");
-    if (calls.size() < 2) {
-      single.push_back(std::move(message));
-      continue;
+    if (calls.empty() || !splits) {
+      ordered.push_back(message);
     }
     const auto end = std::find_if(next, messages.end(), [](const Value& each) { return string_field(each, "role") != "tool"; });
     const std::vector<Value> results = in_order_of_calls(calls, {next, end});
     for (std::size_t i = 0; i < std::max(calls.size(), results.size()); ++i) {
-      if (i < calls.size()) {
-        single.push_back(with_field(message, "tool_calls", Value::list({calls[i]})));
+      if (splits && i < calls.size()) {
+        ordered.push_back(with_field(message, "tool_calls", Value::list({calls[i]})));
         message = with_field(without_reasoning(message), "content", "");
       }
       if (i < results.size()) {
-        single.push_back(results[i]);
+        ordered.push_back(results[i]);
       }
     }
     next = end;
   }
-  return single;
+  return ordered;
 }
 
 // Writes the defaults of enums as text.
@@ -157,8 +157,12 @@ void TemplateDialect::probe_calls(const ChatTemplate& chat_template, const ChatI
   const auto thinking = [&](std::string_view text) {
     return with_field(make_calling_message({first}, text), "reasoning_content", "probe_b");
   };
-  thinks_beside_calls_ =
+  const bool rejects_both =
       passes_probe(chat_template, fixed, {user, thinking("")}) && !chat_template.try_render(fixed, {user, thinking("So.")});
+  // Gemma 4's template writes the text behind the result, where the model cannot have said it.
+  const Value result = with_field(make_message("tool", "probe_c"), "tool_call_id", kProbeCallId);
+  const std::string text = chat_template.try_render(fixed, {user, thinking("probe_d"), result}).value_or("");
+  thinks_beside_calls_ = rejects_both || text.find("probe_d", text.find("probe_c")) != std::string::npos;
 }
 
 void TemplateDialect::probe_definitions(const ChatTemplate& chat_template, ChatInput fixed) {
@@ -179,9 +183,7 @@ void TemplateDialect::probe_definitions(const ChatTemplate& chat_template, ChatI
 }
 
 std::vector<Value> TemplateDialect::adapt(std::vector<Value> messages) const {
-  if (takes_single_calls_) {
-    messages = with_single_calls(messages);
-  }
+  messages = with_ordered_results(messages, takes_single_calls_);
   for (Value& message : messages) {
     message = adapt_message(is_assistant(message) ? adapt_reasoning(message) : message);
   }

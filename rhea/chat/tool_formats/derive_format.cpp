@@ -7,6 +7,7 @@
 #include "rhea/chat/response_format.h"
 #include "rhea/chat/thinking.h"
 #include "rhea/chat/tool_formats/literal_reader.h"
+#include "rhea/core/failure.h"
 
 namespace rhea {
 namespace {
@@ -94,6 +95,10 @@ class FormatProbes {
     }
     if (turn("", "", one_call("7301")).find(kName) != std::string::npos) {
       derive_calls(format);
+    } else if (chat_->mentions("tool_calls")) {  // it has calls of its own, which may need more than the interpreter knows
+      const Value call = make_calling_message({make_tool_call(tool_call_id(0), kName, Value::dictionary({}))});
+      input_.tools = probe_tools();
+      format.problem = failure_of([&] { chat_->render(input_.with_messages({make_message("user", kUser), call})); }).value_or("");
     }
     return format;
   }

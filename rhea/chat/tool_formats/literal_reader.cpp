@@ -96,7 +96,8 @@ std::string take_literal(std::string_view& text, std::string_view quote, int dep
     json += json.empty() ? "" : ",";
     if (is_object) {
       const std::optional<std::string> key = take_quoted(text, quote);
-      json += (key ? *key : json_string(trimmed(take_before(text, ":")))) + ":";
+      const std::size_t colon = text.rfind(':', text.find_first_of(R"({["'<,})", text.find(':')));  // a bare key may have colons
+      json += (key ? *key : json_string(trimmed(take_bytes(text, colon)))) + ":";
       expect_mark(text, ":");
     }
     json += take_literal(text, quote, depth + 1);

@@ -22,6 +22,7 @@ namespace {
 constexpr const char* kTideTools = R"([{"type":"function","function":{"name":"tide","description":"Tides","parameters":
     {"type":"object","properties":{"port":{"type":"string","description":"Where"}},"required":["port"]}}}])";
 constexpr const char* kAsked = R"({"role":"user","content":"Tide?"})";
+constexpr const char* kBrief = R"({"role":"system","content":"Be brief."})";
 
 struct Written {
   std::string thought = {};
@@ -60,6 +61,7 @@ class TemplateUnderTest {
         *tokenizer_, tokenizer_->file());
     format_ = ResponseFormat::of({path, read_file(path, 1U << 20U)},
                                  {.messages = {}, .variables = {{"bos_token", "<s>"}, {"eos_token", "</s>"}}});
+    needs_tools_ = failure_of([&] { static_cast<void>(prompt(std::vector<std::string>{kAsked}, false)); }).has_value();
   }
 
   [[nodiscard]] const ResponseFormat& format() const { return format_; }
@@ -70,13 +72,18 @@ class TemplateUnderTest {
     return !error || (error->find(kNoToolSupport) == std::string::npos && error->find(kNoPlaceForTools) == std::string::npos);
   }
 
+  // Some templates have no role for it.
+  [[nodiscard]] bool takes_system_messages() const {
+    return !failure_of([&] { static_cast<void>(pieces({kBrief, kAsked, message_of({.text = "Yes."})}, false)); });
+  }
+
   [[nodiscard]] std::string prompt(std::span<const std::string> messages, bool has_tools) const {
-    return renderer_->render_prompt(chat_of(messages, has_tools));
+    return renderer_->render_prompt(chat_of(messages, has_tools || needs_tools_));
   }
 
   [[nodiscard]] std::vector<Sample> pieces(const std::vector<std::string>& messages, bool has_tools) const {
     std::vector<Sample> all;
-    for (Chat chat = chat_of(messages, has_tools); !chat.messages.empty();) {
+    for (Chat chat = chat_of(messages, has_tools || needs_tools_); !chat.messages.empty();) {
       std::vector<jinja::Value> rest;
       all.push_back(renderer_->render(chat, "a chat", &rest));
       chat.messages = rest;
@@ -87,7 +94,7 @@ class TemplateUnderTest {
   // Returns the targets behind the prompt of the last response.
   [[nodiscard]] std::string generated(const std::vector<std::string>& messages, bool has_tools) const {
     std::vector<jinja::Value> rest;
-    const Sample sample = renderer_->render(chat_of(messages, has_tools), "a chat", &rest);
+    const Sample sample = renderer_->render(chat_of(messages, has_tools || needs_tools_), "a chat", &rest);
     const std::string asked = prompt(std::span(messages).first(messages.size() - 1), has_tools);
     EXPECT_TRUE(sample.text.starts_with(asked)) << sample.text << "\ndoes not begin with\n" << asked;
     const std::size_t end = sample.targets.value().back().end;
@@ -123,6 +130,7 @@ class TemplateUnderTest {
   std::unique_ptr<Tokenizer> tokenizer_;
   std::optional<ChatRenderer> renderer_;
   ResponseFormat format_;
+  bool needs_tools_ = false;  // as a template named tool_use does, which only chats with tools get
 };
 
 void for_each_published_template(const std::function<void(const std::filesystem::path&)>& check) {
@@ -146,6 +154,7 @@ TEST(ResponseFormat, CallsAndReasoningSurviveTheRoundTrip) {
       {.thought = "I need the tide.", .calls = {tide}},
       {.calls = {{"set", R"({"a":false,"b":-0.25,"c":"12","e":0})"}}},
       {.calls = {{"fs-find.v3", R"({"rows":[{"k":"v"},[]],"where":{"ids":[4,5],"tag":"a, b"}})"}}},
+      {.calls = {{"set", R"({"node":{"dc:size":1,"xml:lang":"en:GB"}})"}}},
       {.calls = {{"run", R"({"code":"\tprint(\"a\\tb\", x[0] > 1)\n\n","file name":"o'clock.py"})"}}},
   };
   int templates = 0;
@@ -171,10 +180,13 @@ TEST(ResponseFormat, CallsAndReasoningSurviveTheRoundTrip) {
 // The response must stand behind its prompt in exactly one piece, as it does at the end of a chat.
 void expect_trained_as_generated(const TemplateUnderTest& chat, const std::vector<std::string>& messages, bool has_tools) {
   const std::vector<Sample> pieces = chat.pieces(messages, has_tools);
-  for (std::size_t i = 1; i < messages.size(); i += 2) {
+  for (std::size_t i = 1; i < messages.size(); ++i) {
+    if (!messages[i].starts_with(R"({"role":"assistant")")) {
+      continue;
+    }
     const std::string prompt = chat.prompt(std::span(messages).first(i), has_tools);
     std::string written = chat.generated({messages.begin(), messages.begin() + static_cast<std::ptrdiff_t>(i) + 1}, has_tools);
-    written.resize(written.ends_with('>') ? written.rfind('<') : written.size());  // EOS may stand for the end of a turn
+    written.resize(written.ends_with("</s>") ? written.rfind('<') : written.size());  // EOS may stand for the end of a turn
     const auto trains_it = [&](const Sample& sample) {
       const std::size_t begin = sample.text.find_first_not_of(kSpaces, prompt.size());
       std::size_t end = begin;
@@ -195,13 +207,48 @@ TEST(ResponseFormat, EachResponseIsTrainedAsItIsGenerated) {
       SCOPED_TRACE(fmt::format("thinking {}, thought {:?}", thinking, thought));
       const TemplateUnderTest chat(path, thinking);
       const std::string answer = message_of({.thought = thought, .text = "High."});
+      const std::string plain = message_of({.text = "Welcome."});
       expect_trained_as_generated(chat, {kAsked, answer, kAsked, answer, kAsked, answer}, false);
+      if (chat.takes_system_messages()) {
+        expect_trained_as_generated(chat, {kAsked, plain, kAsked, answer, kBrief, kAsked, plain, kAsked, answer}, false);
+      }
       if (chat.format().problem.empty() && chat.takes_tools()) {
         const std::string call = message_of({.thought = thought, .calls = {{"tide", R"({"port":"Cork"})"}}});
         expect_trained_as_generated(chat, {kAsked, call, result, call, result, answer, kAsked, answer}, true);
+        const std::string told = message_of({.thought = thought, .text = "Wait.", .calls = {{"tide", "{}"}}});
+        expect_trained_as_generated(chat, {kAsked, told, result, answer, kAsked, plain, kAsked, answer}, true);
       }
     }
   });
+}
+
+TEST(ResponseFormat, ResultsFollowTheOrderOfTheirCalls) {
+  const std::string calls = message_of({.calls = {{"tide", R"({"port":"Cork"})"}, {"tide", R"({"port":"Oslo"})"}}});
+  const std::string first = R"({"role":"tool","tool_call_id":"abcd00000","content":"high"})";
+  const std::string second = R"({"role":"tool","tool_call_id":"abcd00001","content":"low"})";
+  for_each_published_template([&](const std::filesystem::path& path) {
+    if (const TemplateUnderTest chat(path, "false"); chat.format().problem.empty() && chat.takes_tools()) {
+      EXPECT_EQ(chat.prompt(std::vector<std::string>{kAsked, calls, second, first}, true),
+                chat.prompt(std::vector<std::string>{kAsked, calls, first, second}, true));
+    }
+  });
+}
+
+TEST(ResponseFormat, ALaterRoundOfCallsIsWrittenLikeTheFirst) {
+  const TemplateUnderTest chat(".venv/templates/trl/chat_templates/deepseekv3.jinja", "false");
+  const std::string call = message_of({.calls = {{"tide", R"({"port":"Cork"})"}}});
+  const std::string result = R"({"role":"tool","tool_call_id":"abcd00000","content":"high"})";
+  const std::string answer = message_of({.text = "High."});
+  const std::string first = chat.generated({kAsked, call}, false);
+  EXPECT_EQ(chat.generated({kAsked, call, result, call}, false), first);
+  EXPECT_EQ(chat.generated({kAsked, call, result, answer, kAsked, call}, false), first);
+  expect_trained_as_generated(chat, {kAsked, call, result, call, result, answer, kAsked, call, result, answer}, false);
+}
+
+TEST(ResponseFormat, CallsThatCannotBeRenderedAreRejectedByName) {
+  const ChatTemplate chat("own.jinja", "{% for m in messages %}{{ m.content }}{{ [].append(1) if m.tool_calls }}{% endfor %}");
+  const std::string problem = ResponseFormat::of(chat, {.messages = {}}).problem;
+  EXPECT_TRUE(problem.starts_with("own.jinja:1:")) << problem;
 }
 
 }  // namespace

@@ -86,6 +86,8 @@ TEST_F(Replies, ToolCallsReplaceTheContent) {
   const std::string calls = numbered(R"(<tool_call>{\"name\": \"f\", \"arguments\": {\"x\": #}}</tool_call>)", 2);
   std::string request = R"("tools": [{"type": "function", "function": {"name": "f"}}], "guided_choice": [")" + calls + "\"]";
   expect_has(rejection_of([&] { std::ignore = chat(request); }), "400*has no place for");
+  const std::string named_by_user = request + R"(, "messages": [{"role": "user", "content": "Call f."}])";
+  expect_has(rejection_of([&] { std::ignore = chat(named_by_user); }), "400*has no place for");
   request += R"(, "messages": [{"role": "system", "content": "Call f."}, {"role": "user", "content": "Hi"}])";
   expect_has(respond(chat(request)),
              R"("content":null,*{"name":"f","arguments":"{\"x\":0}"}*{\"x\":1}*"finish_reason":"tool_calls")");
