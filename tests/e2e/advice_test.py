@@ -19,6 +19,7 @@ from record_files import assistant, run, scores, user, write
 from stand_ins import conversation, published, write_stand_in
 from ticket_runs import train
 from tiny_base import CHATML, make_base, prepare, read_lines, require_error
+from tiny_vision import color_rows, make_vision_base
 from user_data_test import write_workbook
 
 CHAT = [user("Tea?"), assistant("Yes.")]
@@ -467,6 +468,15 @@ def test_advice_on_a_lost_starting_adapter(tmp_path):
     shutil.rmtree(root / "borrowed")
     advice = advised(rhea("eval", "second", cwd=root, check=False), "To score it alone")
     assert "exact_match" in rhea("eval", "second", *advice, cwd=root).stdout
+
+
+def test_advice_on_pictures_that_an_evaluation_would_miss(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    make_vision_base("base")
+    records = [{"prompt": f"What color is {row['image']} in?", "response": row["color"]} for row in color_rows(range(3))]
+    settings = [write(tmp_path, "a.jsonl", records), "eval.max_new_tokens=1"]
+    advice = advised(run(tmp_path, "eval", *settings, check=False), "To score the text alone")
+    assert "exact_match" in run(tmp_path, "eval", *settings, *advice).stdout
 
 
 def test_all_advice_is_followed(whole_file):

@@ -1,6 +1,6 @@
 """Drives the programs through random histories of a run. lifecycle_checks.py has what must hold after each event.
 
-To repeat one: pytest 'tests/e2e/lifecycle_test.py::test_history[7]', with RHEA_LONG=1 for the seeds that CI leaves out. The seed fixes
+To repeat one: pytest 'tests/e2e/lifecycle_test.py::test_history[7]', with RHEA_LONG=1 for most seeds. The seed fixes
 the events, but a kill may land some steps later. To spread the histories over the cores, add -n auto --dist=load.
 """
 
