@@ -324,6 +324,10 @@ ChatInput ChatRenderer::prepare(Chat chat, std::set<std::string>& warnings) cons
   }
   messages = dialect_.adapt(std::move(messages));
   for (const std::size_t i : indices_of(messages, is_assistant)) {
+    if (drops_reasoning && has_reasoning(messages[i]) && template_.mentions(kThinkingVariable)) {
+      warnings.emplace("text beside a tool call is left out, because the chat template has only its thought for it");
+      messages[i] = without_reasoning(messages[i]);
+    }
     messages[i] = with_field(messages[i], kPlaceField, static_cast<std::int64_t>(i));
   }
   input.messages = Value::list(std::move(messages));

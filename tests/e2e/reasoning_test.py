@@ -45,6 +45,16 @@ def test_a_column_of_reasoning():
     assert "THOUGHT" not in inspect([record], "dataset.column_map=prompt=question,response=answer").stdout
 
 
+def test_gemma_4_names_results_without_ids_and_does_not_think_beside_a_call():
+    use_template("gemma4_v5")
+    calls = [{"type": "function", "function": {"name": name, "arguments": {}}} for name in ("tide", "wind")]
+    results = [{"role": "tool", "name": name, "content": "high"} for name in ("tide", "wind")]
+    record = {"messages": [user("Q"), assistant("Let me look.") | {"tool_calls": calls}, *results, assistant("A")]}
+    shown = inspect([record], "dataset.thinking=false")
+    assert re.findall(r"response:(\w+)", shown.stdout)[-2:] == ["tide", "wind"]
+    assert "Let me look" not in shown.stdout and "text beside a tool call" in shown.stderr
+
+
 def test_reasoning_may_begin_late():
     plain = [{"prompt": f"{i}?", "response": "Yes."} for i in range(600)]
     assert "THOUGHT0" in inspect([*plain, chat("late", 1)]).stdout

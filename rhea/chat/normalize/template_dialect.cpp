@@ -59,18 +59,29 @@ std::vector<Value> in_order_of_calls(const std::vector<Value>& calls, std::vecto
   return results;
 }
 
+// Gemma 4's template finds a result's call by its id, and takes all missing ids for the same one.
+void add_missing_ids(std::vector<Value>& calls, std::vector<Value>& results) {
+  for (std::size_t i = 0; i < std::min(calls.size(), results.size()) && calls.size() > 1; ++i) {
+    if (get_field(calls[i], "id").is_none() && get_field(results[i], "tool_call_id").is_none()) {
+      calls[i] = with_field(calls[i], "id", tool_call_id(i));
+      results[i] = with_field(results[i], "tool_call_id", tool_call_id(i));
+    }
+  }
+}
+
 // Most templates write no ids, so only its place ties a result to its call. `splits` gives each call a message of its own, which
 // its result follows. The first keeps the text and the reasoning.
 std::vector<Value> with_ordered_results(const std::vector<Value>& messages, bool splits) {
   std::vector<Value> ordered;
   for (auto next = messages.begin(); next != messages.end();) {
     Value message = *next++;
-    const std::vector<Value> calls = list_field(message, "tool_calls");
-    if (calls.empty() || !splits) {
-      ordered.push_back(message);
-    }
+    std::vector<Value> calls = list_field(message, "tool_calls");
     const auto end = std::find_if(next, messages.end(), [](const Value& each) { return string_field(each, "role") != "tool"; });
-    const std::vector<Value> results = in_order_of_calls(calls, {next, end});
+    std::vector<Value> results = in_order_of_calls(calls, {next, end});
+    add_missing_ids(calls, results);
+    if (calls.empty() || !splits) {
+      ordered.push_back(calls.empty() ? message : with_field(message, "tool_calls", Value::list(calls)));
+    }
     for (std::size_t i = 0; i < std::max(calls.size(), results.size()); ++i) {
       if (splits && i < calls.size()) {
         ordered.push_back(with_field(message, "tool_calls", Value::list({calls[i]})));

@@ -96,7 +96,7 @@ class FormatProbes {
     if (turn("", "", one_call("7301")).find(kName) != std::string::npos) {
       derive_calls(format);
     } else if (chat_->mentions("tool_calls")) {  // it has calls of its own, which may need more than the interpreter knows
-      const Value call = make_calling_message({make_tool_call(tool_call_id(0), kName, Value::dictionary({}))});
+      const Value call = make_calling_message({make_tool_call(tool_call_id(0), kName, Value::dictionary({}))}, kText);
       input_.tools = probe_tools();
       format.problem = failure_of([&] { chat_->render(input_.with_messages({make_message("user", kUser), call})); }).value_or("");
     }
