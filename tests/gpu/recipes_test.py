@@ -46,6 +46,7 @@ def test_an_old_gpu_agrees_with_the_cpu(sides, case):
     assert cases.compare(case, case.run(sides[1](MOCK_CUDA_CAPABILITY="75")), case.run(sides[0]())) <= case.tolerance
 
 
+@pytest.mark.long  # each side compiles the recipe for two commands
 def test_a_custom_architecture_trains_and_decodes_on_the_mock(sides):
     def run(side):
         values = side.train(
