@@ -149,14 +149,12 @@ std::string marked_defect(const JsonView& record, std::span<const std::string> u
                           const ChatOrigin& origin) {
   const std::string_view named = columns.column_of("mark");
   for (const std::string& name : unused) {
-    const bool is_label = is_one_of_fields(name, kPreferenceLabelNames);
-    const bool is_zero = is_label && field_text(record, name) == "0";  // which may also be a class
-    const bool is_bad = is_zero || (is_label && preference_label(record) == false);
+    const bool is_bad = is_one_of_fields(name, kPreferenceLabelNames) && preference_label(record) == false;
     if (named.empty() || !(is_bad || tells_of_failure(record, name))) {
       continue;
     }
     const std::string_view says = is_bad ? "is false, which marks the response as bad" : "says that the call has failed";
-    if (named == "mark" && (is_zero || (origin.has_named_columns && !origin.has_request && !origin.has_reply))) {
+    if (origin.has_named_columns && named == "mark" && !origin.has_request && !origin.has_reply) {
       fail_usage("{}: {:?} {}, or is only data. To skip such rows, add {}. To train on them too, add {}", record.file(), name,
                  says, columns.setting_with({{"mark", name}}), columns.setting_with({{"mark", ""}}));
     }

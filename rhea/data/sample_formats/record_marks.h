@@ -23,8 +23,8 @@ std::string ending_defect(const JsonView& record, std::span<const std::string> u
 // Also a status that says that the call has failed.
 std::string failure_defect(const JsonView& record, std::span<const std::string> unused);
 
-// Also a label that marks the response as bad. Throws UsageError for a label 0, or for any mark in a plain row of named columns,
-// if the column map does not say whether it is one.
+// Also a label that marks the response as bad. Throws UsageError for such a mark in a plain row, if the column map does not
+// say whether it is one.
 std::string marked_defect(const JsonView& record, std::span<const std::string> unused, const ColumnMap& columns,
                           const ChatOrigin& origin);
 
