@@ -87,16 +87,9 @@ class TrainedTexts {
     const std::uint64_t prompt = hash_of_ids(example.prompt, vocab_size_);
     by_answer_[answer_of(example)][question].insert(prompt);
     prompts_by_question_[question].insert(prompt);
-    if (!question.empty() && !example.prompt.empty()) {
-      ++times_asked_[prompt];
-    }
   }
 
   [[nodiscard]] bool contains(const Example& example) const {
-    if (const auto asked = times_asked_.find(hash_of_ids(example.prompt, vocab_size_));
-        asked != times_asked_.end() && asked->second == 1) {
-      return true;  // the prompt identifies its example, also with an edited reference
-    }
     const auto questions = by_answer_.find(answer_of(example));
     if (questions == by_answer_.end()) {
       return false;
@@ -126,7 +119,6 @@ class TrainedTexts {
   std::int64_t vocab_size_;
   std::unordered_map<std::string, std::unordered_map<std::string, Hashes>> by_answer_;
   std::unordered_map<std::string, Hashes> prompts_by_question_;
-  std::unordered_map<std::uint64_t, std::int64_t> times_asked_;
 };
 
 // With a record, examples that the file has gained since the training do not count.
