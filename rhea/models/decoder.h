@@ -1,7 +1,7 @@
 // A decoder whose layers are a token mixer (attention, short convolution, gated delta net) and a feed-forward block (MLP, mixture
 // of experts), each from blocks/. Model families differ only in their DecoderArgs.
 //
-// Touvron et al. 2023 (arXiv 2302.13971, 2307.09288), Llama 3: arXiv 2407.21783. Parameter names are torchtitan's.
+// Touvron et al. 2023 (arXiv 2302.13971, 2307.09288), Llama 3: arXiv 2407.21783. Parameter names are those of Meta's Llama code.
 #pragma once
 
 #include "rhea/models/decoder_args.h"
