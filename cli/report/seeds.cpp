@@ -217,18 +217,26 @@ std::vector<SeedGroup> group_by_settings(const SeededRuns& runs, const SeedMetri
   return groups;
 }
 
+// Returns why the groups get no verdict, or nothing.
+std::string obstacle_to_verdict(const SeededRuns& runs, const std::vector<SeedGroup>& groups) {
+  for (const SeededRun& one : runs) {
+    if (const std::string_view obstacle = obstacle_between(one, runs.front()); !obstacle.empty()) {
+      return std::string(obstacle);
+    }
+  }
+  for (const SeedGroup& group : groups) {
+    if (group.scores.size() > 1 && std::ranges::min(group.scores) == std::ranges::max(group.scores)) {
+      return fmt::format(
+          "The seed changed nothing in {}, so the noise is unknown. Branches that keep their data's order need parents of other "
+          "seeds.",
+          fmt::join(group.runs, ", "));
+    }
+  }
+  return {};
+}
+
 // Sets the standing of each other group, and returns the answer.
 std::string judge_groups(std::vector<SeedGroup>& groups) {
-  const auto has_idle_seeds = [](const SeedGroup& group) {
-    return group.scores.size() > 1 && std::ranges::min(group.scores) == std::ranges::max(group.scores);
-  };
-  if (const auto idle = std::ranges::find_if(groups, has_idle_seeds); idle != groups.end()) {
-    std::ranges::for_each(groups, [](SeedGroup& group) { group.standing = kMissing; });
-    return fmt::format(
-        "The seed changed nothing in {}, so the noise is unknown. Branches that keep their data's order need parents of other "
-        "seeds.",
-        fmt::join(idle->runs, ", "));
-  }
   const SeedGroup& best = groups.front();
   std::vector<std::string> close;
   for (SeedGroup& other : std::span(groups).subspan(1)) {
@@ -271,13 +279,11 @@ Ablation compare_seed_groups(std::span<const Run> runs) {
   if (std::ranges::all_of(ablation.groups, [](const SeedGroup& group) { return group.scores.size() < 2; })) {
     return {};
   }
-  const auto obstacle = [&](const SeededRun& one) { return obstacle_between(one, finished.front()); };
-  const auto odd = std::ranges::find_if_not(finished, &std::string_view::empty, obstacle);
-  if (odd == finished.end()) {
+  ablation.answer = obstacle_to_verdict(finished, ablation.groups);
+  if (ablation.answer.empty()) {
     ablation.answer = judge_groups(ablation.groups);
   } else {
     std::ranges::for_each(ablation.groups, [](SeedGroup& group) { group.standing = kMissing; });
-    ablation.answer = obstacle(*odd);
   }
   if (finished.size() < runs.size()) {
     ablation.answer +=
