@@ -107,13 +107,13 @@ def test_search_leads_to_the_right_place(url, query, place):
     with open_page(f"{url}/index.html") as page:
         page.fill(".sidebar-search", query)
         page.press(".sidebar-search", "Enter")
-        expect(page.locator(f'#search-results a[href*="{place}"]').first).to_be_visible(timeout=60_000)
+        expect(page.locator(f'#search-results a[href*="{place}"]').first).to_be_visible()
 
 
 def test_a_search_for_a_key_lands_on_it(url):
     with open_page(f"{url}/search.html?q=adapter.rank") as page:
         first = page.locator("#search-results a").first
-        expect(first).to_have_text("adapter.rank", timeout=60_000)
+        expect(first).to_have_text("adapter.rank")
         first.click()
         expect(page.locator("tr:target code").first).to_have_text("adapter.rank")
         expect(page.locator("tr:target")).to_be_in_viewport()

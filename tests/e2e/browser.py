@@ -14,11 +14,12 @@ import pathlib
 import shutil
 import urllib.parse
 
-from playwright.sync_api import sync_playwright
+from playwright.sync_api import expect, sync_playwright
 from program import require
 
 # Playwright's defaults already turn off background networking, component updates and sync.
 FLAGS = ["--disable-gpu", "--disable-quic"]
+expect.set_options(timeout=60_000)  # on a busy machine, a long page takes more than the default 5 s to load
 
 
 def origin_of(url):
