@@ -7,6 +7,7 @@
 #include "rhea/config/parse.h"
 #include "rhea/config/pretrain_config.h"
 #include "rhea/config/recipe_name.h"
+#include "rhea/config/recipes/classifier_config.h"
 #include "rhea/config/run_config.h"
 #include "rhea/config/shipped_files.h"
 #include "rhea/ft/config/finetune_replica_config.h"
@@ -107,7 +108,9 @@ void with_training_config(const Program& program, std::vector<std::string> argum
       use(config, keys);
     }
   };
-  if (const FinetuneRecipe* recipe = find_finetune_recipe(name)) {
+  if (name == "classifier") {
+    parse(ClassifierConfig());
+  } else if (const FinetuneRecipe* recipe = find_finetune_recipe(name)) {
     parse(*recipe->make_config());
   } else if (name == "finetune_fault_tolerant") {
     parse(FinetuneReplicaConfig());

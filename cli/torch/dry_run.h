@@ -24,11 +24,11 @@ inline DataLoaders checked_loaders(const PretrainPlan& plan) {
 inline DataLoaders checked_loaders(const FinetunePlan& plan) {
   DataLoaders loaders = build_loaders(plan);
   RecipeMetric metric;
-  if (const auto* config = dynamic_cast<const GrpoConfig*>(&plan.config())) {
-    GrpoSection rewards = config->grpo;
+  if (const GrpoSection* grpo = plan.config().rollouts()) {
+    GrpoSection rewards = *grpo;
     std::erase(rewards.rewards, "program");  // accepts any reference, so it is not started
     rewards.reward_weights.clear();
-    check_reward_evaluation(config->eval, check_references(plan, loaders, build_reward(rewards)));
+    check_reward_evaluation(plan.config().eval, check_references(plan, loaders, build_reward(rewards)));
     metric.name = "reward";
   } else if (!plan.config().teacher().empty()) {
     metric.name = "kl";

@@ -1,6 +1,5 @@
 #include "cli/torch/duration.h"
 
-#include <rhea/config/recipes/dpo_config.h>
 #include <rhea/config/recipes/grpo_config.h>
 #include <rhea/models/prefix_tree.h>
 #include <rhea/train/memory/memory_check.h>
@@ -66,9 +65,8 @@ double forward_flops(const Model& model, const StepSize& step) {
 }
 
 // Every completion counts with its longest length. A group shares its prompt.
-double grpo_flops(const GrpoConfig& config, const Model& model, const StepSize& prompts) {
-  const GrpoSection& grpo = config.grpo;
-  const auto length = static_cast<double>(config.longest_completion());
+double grpo_flops(const GrpoSection& grpo, std::int64_t seq_len, const Model& model, const StepSize& prompts) {
+  const auto length = static_cast<double>(grpo.longest_completion(seq_len));
   const double completions = prompts.rows * static_cast<double>(grpo.group_size);
   const double sampled = completions * length;
   StepSize step{.microbatches = prompts.rows, .rows = completions, .tokens = prompts.tokens + sampled, .targets = sampled};
@@ -78,11 +76,11 @@ double grpo_flops(const GrpoConfig& config, const Model& model, const StepSize& 
 }
 
 double step_flops(const FinetuneConfig& config, const FinetuneModels& models, const StepSize& step) {
-  if (const auto* grpo = dynamic_cast<const GrpoConfig*>(&config)) {
-    return grpo_flops(*grpo, *models.trained, step);
+  if (const GrpoSection* grpo = config.rollouts()) {
+    return grpo_flops(*grpo, config.training.seq_len, *models.trained, step);
   }
-  const auto* dpo = dynamic_cast<const DpoConfig*>(&config);
-  const Model* frozen = dpo != nullptr && dpo->dpo.needs_reference() ? models.trained : models.teacher;
+  const bool has_reference = config.unsharded_models().reference != UnshardedModels::Reference::kNone;
+  const Model* frozen = has_reference ? models.trained : models.teacher;
   return training_flops(*models.trained, step) + (frozen != nullptr ? forward_flops(*frozen, step) : 0);
 }
 

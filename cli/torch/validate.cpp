@@ -164,11 +164,9 @@ void print_examples(const DataLoader& training) {
   fmt::print("examples    {} per step, of {} for training\n", each, with_thousands(examples));
 }
 
-PlannedSteps check_loaders(const TrainingPlan& plan, const Model& model, const DataLoaders& loaders) {
-  std::optional<std::int64_t> fixed;
-  if (const auto* finetune = dynamic_cast<const FinetuneConfig*>(&plan.config())) {
-    fixed = steps_without_search(*finetune, loaders.training(), loaders.validation());
-  }
+// `fixed`: the steps of a fine-tune that does not search for its length.
+PlannedSteps check_loaders(const TrainingPlan& plan, const Model& model, const DataLoaders& loaders,
+                           std::optional<std::int64_t> fixed = {}) {
   const bool searches = plan.config().training.find_length && !fixed;
   const PlannedSteps steps = print_steps(plan, model, fixed ? fixed : loaders.training().steps_left(), searches);
   print_examples(loaders.training());
@@ -218,12 +216,10 @@ void validate(PretrainConfig& config, const World& world, const RunPlace& place,
   fmt::print("FLOPs       {} per token at length {} (torchtitan's formula), {} with causal attention\n",
              with_thousands(model->flops_per_token(seq_len)), seq_len, with_thousands(model->causal_flops_per_token(seq_len)));
   fmt::print("batch       {}\n", describe_batch(config.training, plan.batch_dim().size));
-  const auto memory = [&](const TrainConfig& candidate) {
-    return plan_memory(*model, memory_plan_options(candidate, *model, place.ranks, place.device));
-  };
-  fmt::print("memory      of a rank: {}\n", to_line(memory(config)));
+  const auto memory = [&] { return plan_memory(*model, memory_plan_options(config, *model, place.ranks, place.device)); };
+  fmt::print("memory      of a rank: {}\n", to_line(memory()));
   print_host_memory(config, place, plan_memory(*model, memory_plan_options(config, *model, place.ranks)), *model);
-  print_ranks(config, *model, place, [&](const TrainConfig& candidate) { return memory(candidate).peak; });
+  print_ranks(config, *model, place, [&] { return memory().peak; });
   print_data(config, data);
   if (is_corpus) {
     check_first_documents(config.dataset);
@@ -265,11 +261,11 @@ void print_inference(FinetuneConfig& config, const Model& base, const RunPlace& 
   }
 }
 
+void validate(ClassifierConfig& config, const World& /*world*/, const RunPlace& place, const DryRun& /*dry_run*/) {
+  fmt::print("{}", describe_classifier(config, place.ranks));
+}
+
 void validate(FinetuneConfig& config, const World& world, const RunPlace& place, const DryRun& dry_run) {
-  if (const auto* classifier = dynamic_cast<const ClassifierConfig*>(&config)) {
-    fmt::print("{}", describe_classifier(*classifier, place.ranks));
-    return;
-  }
   const FinetunePlan plan(config, world, &dry_run);
   std::unique_ptr<Model> teacher;
   if (!config.teacher().empty()) {
@@ -289,7 +285,9 @@ void validate(FinetuneConfig& config, const World& world, const RunPlace& place,
   data.tokenizer_entries = model->shape().vocab_size;
   print_data(config, data);
   const auto loaders = dry_run.reads_data ? std::optional(cli::checked_loaders(plan)) : std::nullopt;
-  const PlannedSteps steps = loaders ? check_loaders(plan, *model, *loaders) : PlannedSteps();
+  const PlannedSteps steps =
+      loaders ? check_loaders(plan, *model, *loaders, steps_without_search(config, loaders->training(), loaders->validation()))
+              : PlannedSteps();
   if (plan.base().weights == nullptr) {
     fmt::print("not checked the model's weights, which only a run downloads\n");
   }
@@ -307,12 +305,11 @@ void validate(FinetuneConfig& config, const World& world, const RunPlace& place,
           config, {.trained = trainable.get(), .teacher = teacher.get(), .replay = plan.replay()}, *loaders, place, steps.count);
     });
   }
-  print_ranks(config, *trainable, place, [&](const TrainConfig& candidate) {
-    const auto& finetune = dynamic_cast<const FinetuneConfig&>(candidate);
-    finetune.check_recipe();
-    check_rules(RunFeatures(finetune));
-    check_adapter_layout(*trainable, finetune);
-    return plan_finetuning(finetune, *model, place.ranks, place.device).peak;
+  print_ranks(config, *trainable, place, [&] {
+    config.check_recipe();
+    check_rules(RunFeatures(config));
+    check_adapter_layout(*trainable, config);
+    return plan_finetuning(config, *model, place.ranks, place.device).peak;
   });
   check_memory(config, *model, place);
 }

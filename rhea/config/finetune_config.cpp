@@ -116,7 +116,7 @@ void FinetuneConfig::declare(KeyTable& keys) {
            "find_length: with fewer held-out examples, noisy scores of short answers neither end the run nor replace its last "
            "weights",
            at_least(0));
-  keys.add("learned_probability", &learned_probability,
+  keys.add("learned_probability", &training.learned_probability,
            "find_length: end the run once both the held-out and the trained responses have this mean probability; a larger "
            "one trains longer; 0, a table's default: never",
            between(0, 1));

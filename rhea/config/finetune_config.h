@@ -14,6 +14,9 @@
 
 namespace rhea {
 
+struct EarlierRuns;
+struct GrpoSection;
+
 struct BaseModelConfig {
   std::string path;
   std::string quantize = "none";
@@ -47,13 +50,6 @@ struct ResultConfig {
   void declare(KeyTable& keys);
 };
 
-// When a recipe runs a model outside its training passes. For the memory plan.
-struct UnshardedModels {
-  enum class Reference : std::uint8_t { kNone, kBeforeTraining, kInEveryStep };
-  Reference reference = Reference::kNone;  // the frozen starting model
-  bool generates = false;                  // with the trained model, in every step
-};
-
 // The defaults of a recipe that depend on its other settings. They are not keys.
 struct FinetuneDefaults {
   double lora_lr = 5e-4;
@@ -78,7 +74,6 @@ struct FinetuneConfig : TrainConfig {
   std::int64_t extra_weight_bytes = 0;    // not a key: of a second model, for the memory plan
   std::int64_t extra_gathered_bytes = 0;  // not a key: of those, what it needs beside its shards; 0: it is never sharded
   FinetuneDefaults dependent_defaults;
-  double learned_probability = 0;  // eval.learned_probability
 
   FinetuneConfig();  // with defaults for small sets of chats
   void declare(KeyTable& keys) override;
@@ -87,11 +82,15 @@ struct FinetuneConfig : TrainConfig {
   std::string result_name() const override { return adapter.is_none() || result.merged_model ? "model" : "adapter"; }
   std::string base_model() const override { return model.path; }
   double result_bytes(double parameters, double trained_parameters) const override;
+  const LoraConfig* adapter_keys() const override { return &adapter; }
+  void add_features(RunFeatures& features) const override;
   // The part of check() that differs between the recipes of finetune_recipes.h. Throws UsageError.
   virtual void check_recipe() const { refuse_pairs(dataset); }
-  virtual UnshardedModels unsharded_models() const { return {}; }
-  // Returns the name of the recipe's teacher model, if it has one.
-  virtual std::string teacher() const { return {}; }
+  // Sets the recipe's own defaults, after the common ones.
+  virtual void resolve_recipe(const KeyTable& /*keys*/, const EarlierRuns& /*earlier*/) {}
+  virtual const GrpoSection* rollouts() const { return nullptr; }  // null: the recipe samples no completions for a reward
+  virtual bool learns_preferences() const { return false; }
+  virtual bool counts_pairs() const { return false; }  // a default step holds a number of pairs, instead of one sequence
   // Returns `eval` with the defaults that the recipe derives from its own keys.
   virtual EvaluatorConfig resolved_eval() const { return eval; }
   // Tells whether the gradient is a difference between similar responses, in which their rounding errors do not cancel.

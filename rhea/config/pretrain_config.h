@@ -38,6 +38,8 @@ struct PretrainConfig : TrainConfig {
   void declare(KeyTable& keys) override;
   std::unique_ptr<TrainConfig> with_defaults() const override { return std::make_unique<PretrainConfig>(); }
   std::string model_name() const override;
+  const ModelConfig* architecture() const override { return &model; }
+  void inherit_model(const KeyTable& keys, const RunSpec& loaded) override;
 };
 
 // Checks that the values fit together. Throws UsageError naming the keys and numbers.

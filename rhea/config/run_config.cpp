@@ -132,10 +132,14 @@ KeyTable keys_of(const TrainConfig& config) {
   return keys;
 }
 
-std::string run_config_text(const TrainConfig& config) {
+std::string run_config_text(const TrainConfig& config, const Setting& corrected) {
   const std::string& command = config.job.invocation.command;
   const std::string comment = command.empty() ? "" : fmt::format("# {}\n\n", command);
-  return comment + text_of(settings_of(config));
+  std::vector<Setting> settings = settings_of(config);
+  if (const auto found = std::ranges::find(settings, corrected.name, &Setting::name); found != settings.end()) {
+    found->value = corrected.value;
+  }
+  return comment + text_of(settings);
 }
 
 ValueOrigin origin_of(const Key& key) {

@@ -20,7 +20,8 @@ struct ValidationConfig;
 inline constexpr const char* kRecipeSourceName = "recipe.cpp";
 
 // The text of the file: how the run was started, as a comment, then all sections, including those that a recipe adds.
-std::string run_config_text(const TrainConfig& config);
+// `corrected` replaces the value of one key.
+std::string run_config_text(const TrainConfig& config, const Setting& corrected = {});
 
 // Reads the keys that the table has from a saved config, whichever recipe or release wrote it. Throws UsageError for a bad value,
 // and for a section that shares only its name with the table's, as the [model] sections of pretrain and finetune do.

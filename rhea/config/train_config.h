@@ -11,7 +11,11 @@
 
 namespace rhea {
 
+class RunFeatures;
 class SavedRuns;
+struct LoraConfig;
+struct ModelConfig;
+struct RunSpec;
 
 inline constexpr double kMostVocabSize = 1 << 30;  // ids are 32-bit integers
 
@@ -52,6 +56,7 @@ struct TrainingConfig {
   bool find_length = false;  // its key is eval.find_length, which only fine-tuning has
   bool merge_microbatches = false;
   std::string dtype = "float32";
+  double learned_probability = 0;  // its key is eval.learned_probability
   void declare(KeyTable& keys);
 };
 
@@ -163,6 +168,13 @@ struct DebugConfig {
   void declare(KeyTable& keys);
 };
 
+// When a recipe runs a model outside its training passes. For the memory plan.
+struct UnshardedModels {
+  enum class Reference : std::uint8_t { kNone, kBeforeTraining, kInEveryStep };
+  Reference reference = Reference::kNone;  // the frozen starting model
+  bool generates = false;                  // with the trained model, in every step
+};
+
 // The configuration of a training recipe: these sections, and the recipe's own (pretrain_config.h, finetune_config.h).
 struct TrainConfig {
   JobConfig job;
@@ -191,6 +203,16 @@ struct TrainConfig {
   virtual std::string base_model() const { return {}; }
   // Returns the bytes of weights that the run writes beside its checkpoints.
   virtual double result_bytes(double /*parameters*/, double /*trained_parameters*/) const { return 0; }
+  virtual std::string teacher() const { return {}; }  // the name of the recipe's teacher model, if it has one
+  virtual UnshardedModels unsharded_models() const { return {}; }
+  virtual bool is_indexed() const { return false; }                    // the recipe's examples are not tokens
+  virtual const ModelConfig* architecture() const { return nullptr; }  // null: no keys describe the model's shape
+  virtual const LoraConfig* adapter_keys() const { return nullptr; }   // null: the recipe cannot train an adapter
+  virtual void add_features(RunFeatures& /*features*/) const {}        // those that the recipe's own sections decide
+  // Takes the defaults of [model] from the run whose checkpoint is loaded.
+  virtual void inherit_model(const KeyTable& /*keys*/, const RunSpec& /*loaded*/) {}
+  // Tells whether the run trains a Module, and so has no tokenizer.
+  bool trains_module() const { return is_indexed() && base_model().empty(); }
 
  protected:
   void declare_training(KeyTable& keys, bool with_skip_steps = false);  // all of these sections but job

@@ -2,7 +2,6 @@
 
 #include "rhea/config/finetune_config.h"
 #include "rhea/config/finetune_recipes.h"
-#include "rhea/config/recipes/indexed_config.h"
 #include "rhea/config/run_config.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
@@ -251,7 +250,7 @@ void save_results(const FinetuneConfig& config, Model& model, const Pretrained& 
     const DetailScope shown(/*is_detail=*/false);
     log_info("other programs need the quantized weights that were evaluated: rhea export {} model.gguf", shell_word(folder));
   }
-  if (is_indexed(config)) {
+  if (config.is_indexed()) {
     return;  // only the recipe knows what the model is for
   }
   if (!config.dataset.outputs.empty()) {

@@ -2,7 +2,6 @@
 
 #include "rhea/checkpoint/safetensors.h"
 #include "rhea/checkpoint/spill.h"
-#include "rhea/config/recipes/indexed_config.h"
 #include "rhea/config/spec/run_spec.h"
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
@@ -161,7 +160,7 @@ void write_results(const FinetuneConfig& config, const Pretrained& base, const F
   if (parts.state.progress.stopped) {
     return;
   }
-  if (is_indexed(config)) {
+  if (config.is_indexed()) {
     fail_usage("write_results: a run on indexed examples has no evaluator. Call write_results(plan, run)");
   }
   evaluator.select_model();

@@ -149,7 +149,7 @@ std::optional<std::int64_t> Checkpointer::load(const TrainingState& state) {
     state.loader.begin_stage(DataPosition(state.loader.position()),
                              {.is_new_run = true, .restarts = true});  // it may be an export
     log_info("started from {} (weights only)", start.pretrained.string());
-  } else if (!start.resumes && !start.checkpoints.empty() && !trains_module(config_)) {
+  } else if (!start.resumes && !start.checkpoints.empty() && !config_.trains_module()) {
     require_own_architecture(start.checkpoints.front(), config_, state.model, layout_, world_.group());
   }
   complete_spec(folder_, config_, state);
@@ -200,13 +200,13 @@ void Checkpointer::add_file(const std::string& name, std::string contents) {
   text_.files[name] = std::move(contents);
 }
 
-void Checkpointer::correct_setting(const std::string& name, const std::string& value, const std::string& config_toml) {
+void Checkpointer::correct_setting(const std::string& name, const std::string& value) {
   folder_.spec().derived[name] = value;
-  text_.config_toml = config_toml;
+  text_.config_toml = run_config_text(config_, {.name = name, .value = value, .default_value = {}});
   add_file(kRunSpecName, run_spec_json(spec()));
   if (folder_.is_writer()) {
     const fs::path folder = config_.job.dump_folder;
-    retry_storage([&] { write_file_atomically(folder / "config.toml", config_toml); });
+    retry_storage([&] { write_file_atomically(folder / "config.toml", text_.config_toml); });
     retry_storage([&] { write_file_atomically(folder / kRunSpecName, run_spec_json(spec())); });
   }
 }
@@ -249,7 +249,7 @@ Snapshot Checkpointer::snapshot_of(const TrainingState& state, bool model_only) 
 // All ranks call it before they save.
 void Checkpointer::check_model(const TrainingState& state) {
   require_equal_replicas(state.model, world_.group(), state.progress.step);
-  if (trains_module(config_)) {
+  if (config_.trains_module()) {
     add_file(kCustomModelName, "it is not a language model\n");
     return;
   }

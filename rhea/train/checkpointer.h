@@ -61,7 +61,7 @@ class Checkpointer {
   void add_file(const std::string& name, std::string contents);
 
   // Replaces a derived setting in the run's folder, and in every checkpoint from now on.
-  void correct_setting(const std::string& name, const std::string& value, const std::string& config_toml);
+  void correct_setting(const std::string& name, const std::string& value);
 
   // Sets how long save_if_due() waits before it retries a failed save.
   void set_retry_pause(std::chrono::milliseconds pause) { retry_pause_ = pause; }

@@ -3,7 +3,7 @@
 #include "rhea/config/finetune_config.h"
 #include "rhea/config/free_text.h"
 #include "rhea/config/parse.h"
-#include "rhea/config/recipes/indexed_config.h"
+#include "rhea/config/rules/features.h"
 #include "rhea/config/run_config.h"
 #include "rhea/config/spec/run_spec.h"
 #include "rhea/config/train_config.h"
@@ -99,8 +99,7 @@ void warn_of_idle_frozen_weights(const std::string& mode, const Model& model) {
 
 void warn_of_idle_inference_weights(const TrainConfig& config, const Model& model) {
   const auto is_shard = [](const Parameter& parameter) { return parameter.is_sharded() || is_frozen_shard(parameter); };
-  const bool applies =
-      dynamic_cast<const FinetuneConfig*>(&config) != nullptr && std::ranges::any_of(model.parameters(), is_shard);
+  const bool applies = !config.base_model().empty() && std::ranges::any_of(model.parameters(), is_shard);
   if (config.parallelism.inference_weights != "auto" && !applies) {
     log_warning("parallelism.inference_weights has no effect: it is for a fine-tune whose model is sharded");
   }
@@ -133,8 +132,7 @@ bool is_step_line_detail(const TrainConfig& config, bool has_named_metrics) {
 }
 
 bool ends_with_scores(const TrainConfig& config) {
-  const auto* finetune = dynamic_cast<const FinetuneConfig*>(&config);
-  return finetune != nullptr && finetune->eval.enable;
+  return !config.base_model().empty() && !RunFeatures(config).has(RunFeature::kNoEvaluation);
 }
 
 std::string describe_limit(const Progress& progress, const Budget& budget) {
@@ -217,13 +215,13 @@ RunLog::RunLog(const TrainConfig& config, const World& world, const Model& model
                std::optional<std::int64_t> resumed_step)
     : config_(config),
       world_(world),
-      peak_flops_([&world, counts_flops = !is_indexed(config), dtype = model.compute_dtype(), formats = frozen_formats(model)] {
+      peak_flops_([&world, counts_flops = !config.is_indexed(), dtype = model.compute_dtype(), formats = frozen_formats(model)] {
         return world.rank() == 0 && counts_flops ? peak_of(world, dtype, formats) : -1.0;
       }),
-      plan_(is_indexed(config) ? MemoryPlan() : plan_run_memory(config, model, world.size(), world.device())),
+      plan_(config.is_indexed() ? MemoryPlan() : plan_run_memory(config, model, world.size(), world.device())),
       resumed_step_(resumed_step),
       meter_(monotonic_seconds()),
-      parameters_(is_indexed(config) ? 0 : model.num_parameters()) {
+      parameters_(config.is_indexed() ? 0 : model.num_parameters()) {
   if (world.rank() == 0) {
     require_writable_folder(config.job.dump_folder, "job.dump_folder");
     const fs::path folder = config.job.dump_folder;
@@ -238,8 +236,7 @@ RunLog::RunLog(const TrainConfig& config, const World& world, const Model& model
     log_detail("precision: {}", training_precision_name(model));
     warn_of_idle_frozen_weights(config.parallelism.frozen_weights, model);
     warn_of_idle_inference_weights(config, model);
-    const auto* finetune = dynamic_cast<const FinetuneConfig*>(&config);
-    const bool has_own_objective = refines_task(config.dataset) || (finetune != nullptr && !finetune->teacher().empty());
+    const bool has_own_objective = refines_task(config.dataset) || !config.teacher().empty();
     if (config.training.share_prefixes &&
         (model.shape().is_recurrent || (model.shape().has_auxiliary_loss && !has_own_objective))) {
       log_detail("prefix sharing is off: the model has {}", model.shape().is_recurrent ? "recurrent layers" : "load balancing");
@@ -249,7 +246,7 @@ RunLog::RunLog(const TrainConfig& config, const World& world, const Model& model
     log_into_folder(config);
   }
   logger_ = std::make_unique<Logger>(logger_options(config, world, resumed_step));
-  if (is_indexed(config)) {
+  if (config.is_indexed()) {
     logger_->count_examples();
   }
   if (world.rank() == 0) {
@@ -269,7 +266,7 @@ void RunLog::log_head(const Model& model) const {
   if (config_.job.print_config) {
     print_unwrapped(to_toml(keys_of(config_)));
   }
-  if (is_indexed(config_)) {
+  if (config_.is_indexed()) {
     log_indexed_head(config_, world_, model);
     return;
   }
@@ -352,7 +349,7 @@ std::function<void(double)> RunLog::show_activity(std::string activity) {
 }
 
 void RunLog::log_activations(std::int64_t measured_bytes) {
-  if (world_.rank() != 0 || measured_bytes <= 0 || is_indexed(config_) || std::exchange(has_logged_activations_, true)) {
+  if (world_.rank() != 0 || measured_bytes <= 0 || config_.is_indexed() || std::exchange(has_logged_activations_, true)) {
     return;
   }
   constexpr double kGib = 1 << 30;
@@ -447,7 +444,7 @@ void RunLog::finish(const Progress& progress, const Budget& budget, const std::s
     trackers_->mark_as_stopped();
   }
   log_info("training ended after step {}: {}, {} {} in {:.1f} s", progress.step, why, with_thousands(progress.tokens),
-           is_indexed(config_) ? "examples" : "tokens", progress.seconds);
+           config_.is_indexed() ? "examples" : "tokens", progress.seconds);
   if (resumed_step_ == progress.step && !progress.stopped && !config_.result_name().empty()) {
     log_info("the run had ended already, so nothing was trained now; its results are written again");
   } else if (resumed_step_ == progress.step && !progress.stopped) {
@@ -466,7 +463,7 @@ void RunLog::finish(const Progress& progress, const Budget& budget, const std::s
     log_info("validation loss {:.4f}{}", *validation_loss_, has_perplexity_ ? unit : "");
   }
   const fs::path folder = config_.job.dump_folder;
-  log_detail("written to {}: config.toml, metrics.jsonl{}{}", folder.string(), trains_module(config_) ? "" : ", tokenizer/",
+  log_detail("written to {}: config.toml, metrics.jsonl{}{}", folder.string(), config_.trains_module() ? "" : ", tokenizer/",
              last_checkpoint.empty() ? "" : ", the last checkpoint is " + last_checkpoint);
   if (progress.stopped && !config_.checkpoint.enable) {
     log_warning("nothing was saved, because checkpoint.enable=false");

@@ -27,6 +27,9 @@ struct DpoConfig : FinetuneConfig {
   void declare(KeyTable& keys) override;
   [[nodiscard]] std::unique_ptr<TrainConfig> with_defaults() const override { return std::make_unique<DpoConfig>(); }
   void check_recipe() const override;
+  void resolve_recipe(const KeyTable& keys, const EarlierRuns& earlier) override;
+  [[nodiscard]] bool learns_preferences() const override { return true; }
+  [[nodiscard]] bool counts_pairs() const override { return dpo.is_supervised(); }
   [[nodiscard]] UnshardedModels unsharded_models() const override;
   [[nodiscard]] bool subtracts_gradients() const override { return true; }
 };

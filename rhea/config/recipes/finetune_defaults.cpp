@@ -10,7 +10,6 @@
 
 #include "rhea/config/child_keys.h"
 #include "rhea/config/pretrain_config.h"
-#include "rhea/config/recipes/dpo_config.h"
 #include "rhea/config/rules/rules.h"
 #include "rhea/config/run_config.h"
 #include "rhea/config/scaling/auto_settings.h"
@@ -31,17 +30,6 @@ constexpr double kLearnedProbability = 0.95;
 bool quantizes_trained_adapter(const FinetuneConfig& config) {
   const auto& has_adapter = config.dependent_defaults.has_adapter;
   return config.model.qat != "none" && has_adapter && has_adapter();
-}
-
-double tuned_learning_rate(const FinetuneConfig& config) {
-  // A larger alpha than the default's scales the updates as a larger rate does.
-  const LoraConfig& adapter = config.adapter;
-  const double alpha = adapter.alpha * (adapter.rank_stabilized ? std::sqrt(static_cast<double>(adapter.rank)) : 1);
-  const double stronger = std::max(1.0, std::sqrt(alpha / LoraConfig().alpha * config.optimizer.loraplus_lr_ratio));
-  const double gentler = quantizes_trained_adapter(config) ? 10 : 1;
-  const double rate = lora_learning_rate(config.dependent_defaults.hidden_size()) / stronger / gentler;
-  const double scale = std::max(1e5, std::pow(10, 1 - std::floor(std::log10(rate))));
-  return std::round(rate * scale) / scale;  // keeps at least two digits
 }
 
 FinetuneConfig with_tuned_defaults(FinetuneConfig config, const KeyTable& keys) {
@@ -170,14 +158,14 @@ void resolve_search_limits(FinetuneConfig& config, const KeyTable& keys, const s
   if (config.dependent_defaults.finds_length) {
     const double learned = config.dataset.outputs.empty() ? kLearnedProbability : 0;
     set_default(keys, kReliable, config.eval.reliable_examples, saved ? saved->eval.reliable_examples : kReliableExamples);
-    set_default(keys, kLearned, config.learned_probability, saved ? saved->learned_probability : learned);
+    set_default(keys, kLearned, config.training.learned_probability, saved ? saved->training.learned_probability : learned);
   }
 }
 
 // A narrow model is no assistant, and the weights of an initial checkpoint are not those that replay would keep.
 bool replays_by_default(const FinetuneConfig& config, const KeyTable& keys) {
   const FinetuneDefaults& defaults = config.dependent_defaults;
-  const bool is_tuned = defaults.tunes_lora || dynamic_cast<const DpoConfig*>(&config) != nullptr;
+  const bool is_tuned = defaults.tunes_lora || config.learns_preferences();
   return is_tuned && !keys.is_given("optimizer.lr") && !config.adapter.is_none() && config.dataset.outputs.empty() &&
          config.checkpoint.initial_load_path.empty() && defaults.hidden_size && defaults.hidden_size() > kWidestNarrowModel;
 }
@@ -295,6 +283,17 @@ double lora_learning_rate(std::int64_t hidden_size) {
   return std::clamp(1.152 / static_cast<double>(hidden_size), 2e-4, 2e-3);
 }
 
+double tuned_learning_rate(const FinetuneConfig& config) {
+  // A larger alpha than the default's scales the updates as a larger rate does.
+  const LoraConfig& adapter = config.adapter;
+  const double alpha = adapter.alpha * (adapter.rank_stabilized ? std::sqrt(static_cast<double>(adapter.rank)) : 1);
+  const double stronger = std::max(1.0, std::sqrt(alpha / LoraConfig().alpha * config.optimizer.loraplus_lr_ratio));
+  const double gentler = quantizes_trained_adapter(config) ? 10 : 1;
+  const double rate = lora_learning_rate(config.dependent_defaults.hidden_size()) / stronger / gentler;
+  const double scale = std::max(1e5, std::pow(10, 1 - std::floor(std::log10(rate))));
+  return std::round(rate * scale) / scale;  // keeps at least two digits
+}
+
 void resolve_empty_share(ValidationConfig& validation) {
   if (validation.share == 0 && holds_out_examples(validation)) {
     validation.enable = false;
@@ -329,8 +328,7 @@ void resolve_settings(FinetuneConfig& config, const KeyTable& keys, const Earlie
   resolve_search_limits(config, keys, saved);
   resolve_optimizer(config, keys, earlier);
   resolve_replay(config, keys, saved);
-  const auto finetuning_rate = [&config] { return config.dependent_defaults.hidden_size ? tuned_learning_rate(config) : 0; };
-  resolve_post_training(config, keys, earlier, finetuning_rate);
+  config.resolve_recipe(keys, earlier);
   resolve_keep_best(config, keys, earlier);
   const bool selects = config.eval.keep_best || config.eval.patience > 0;
   if (saved && !selects && config.eval.metric == saved->eval.metric) {

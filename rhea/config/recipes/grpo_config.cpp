@@ -114,10 +114,6 @@ GrpoConfig::GrpoConfig() {
   dependent_defaults.fits_sequence_length = true;
 }
 
-std::int64_t GrpoConfig::longest_completion() const {
-  return grpo.max_new_tokens > 0 ? grpo.max_new_tokens : training.seq_len / 2;
-}
-
 void GrpoConfig::declare(KeyTable& keys) {
   FinetuneConfig::declare(keys);
   grpo.declare(keys);
@@ -135,7 +131,7 @@ EvaluatorConfig GrpoConfig::resolved_eval() const {
     resolved.kind = "generation";
   }
   if (resolved.max_new_tokens == 0) {
-    resolved.max_new_tokens = longest_completion();
+    resolved.max_new_tokens = grpo.longest_completion(training.seq_len);
   }
   return resolved;
 }

@@ -29,6 +29,10 @@ struct GrpoSection {
   std::int64_t max_turns = 1;
   double turn_timeout_seconds = 60;
   void declare(KeyTable& keys);
+  // Returns max_new_tokens, or the bound of the limit that the run measures.
+  [[nodiscard]] std::int64_t longest_completion(std::int64_t seq_len) const {
+    return max_new_tokens > 0 ? max_new_tokens : seq_len / 2;
+  }
 };
 
 // A new run takes the defaults of post_training_defaults.cpp.
@@ -39,11 +43,11 @@ struct GrpoConfig : FinetuneConfig {
   void declare(KeyTable& keys) override;
   std::unique_ptr<TrainConfig> with_defaults() const override { return std::make_unique<GrpoConfig>(); }
   void check_recipe() const override;
+  void resolve_recipe(const KeyTable& keys, const EarlierRuns& earlier) override;
+  [[nodiscard]] const GrpoSection* rollouts() const override { return &grpo; }
   [[nodiscard]] UnshardedModels unsharded_models() const override;
   [[nodiscard]] EvaluatorConfig resolved_eval() const override;
   [[nodiscard]] bool subtracts_gradients() const override { return true; }
-  // Returns grpo.max_new_tokens, or the bound of the limit that the run measures.
-  [[nodiscard]] std::int64_t longest_completion() const;
 };
 
 }  // namespace rhea

@@ -12,6 +12,7 @@ struct IndexedConfig : TrainConfig {
   void declare(KeyTable& keys) override;
   [[nodiscard]] std::unique_ptr<TrainConfig> with_defaults() const override { return std::make_unique<IndexedConfig>(); }
   [[nodiscard]] std::string model_name() const override { return "of the recipe"; }
+  [[nodiscard]] bool is_indexed() const override { return true; }
 };
 
 // The same for a recipe that fine-tunes a pretrained model on such examples. It adds [model], [adapter], [result] and model
@@ -20,15 +21,7 @@ struct IndexedFinetuneConfig : FinetuneConfig {
   IndexedFinetuneConfig();
   void declare(KeyTable& keys) override;
   [[nodiscard]] std::unique_ptr<TrainConfig> with_defaults() const override { return std::make_unique<IndexedFinetuneConfig>(); }
+  [[nodiscard]] bool is_indexed() const override { return true; }
 };
-
-inline bool is_indexed(const TrainConfig& config) {
-  return dynamic_cast<const IndexedConfig*>(&config) != nullptr || dynamic_cast<const IndexedFinetuneConfig*>(&config) != nullptr;
-}
-
-// Tells whether the run trains a Module, and so has no tokenizer.
-inline bool trains_module(const TrainConfig& config) {
-  return dynamic_cast<const IndexedConfig*>(&config) != nullptr;
-}
 
 }  // namespace rhea

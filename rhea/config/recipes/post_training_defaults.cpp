@@ -13,12 +13,10 @@ bool is_any_given(const KeyTable& keys, std::initializer_list<std::string_view> 
   return std::ranges::any_of(names, [&keys](std::string_view name) { return keys.is_given(name); });
 }
 
-void take_fraction_of_rate(FinetuneConfig& config, const KeyTable& keys, const std::function<double()>& rate, double fraction) {
-  if (keys.is_given("optimizer.lr") || config.adapter.is_none() || !config.optimizer.is_adamw()) {
-    return;
-  }
-  if (const double known = rate(); known > 0) {
-    config.optimizer.lr = fraction * known;
+void take_fraction_of_rate(FinetuneConfig& config, const KeyTable& keys, double fraction) {
+  if (!keys.is_given("optimizer.lr") && !config.adapter.is_none() && config.optimizer.is_adamw() &&
+      config.dependent_defaults.hidden_size) {
+    config.optimizer.lr = fraction * tuned_learning_rate(config);
   }
 }
 
@@ -26,30 +24,6 @@ void hold_out(ValidationConfig& validation, const KeyTable& keys, double share, 
   if (!keys.is_given("validation.share")) {
     validation.share = share;
     set_default(keys, "validation.max_examples", validation.max_examples, most);
-  }
-}
-
-void resolve_dpo(DpoConfig& config, const KeyTable& keys, const EarlierRuns& earlier, const std::function<double()>& rate) {
-  constexpr double kRateFraction = 0.5;
-  constexpr std::int64_t kEpochs = 1;
-  constexpr double kHeldOutShare = 0.1;
-  if (earlier.saved) {
-    keep_settings(keys, earlier.settings, {"dpo.loss"});
-    if (config.dpo.is_supervised()) {
-      keep_settings(keys, earlier.settings, {"dataset.small_dataset_epochs", "training.global_batch_size"});
-      if (earlier.derived.contains("optimizer.lr")) {
-        keep_settings(keys, earlier.settings, {"optimizer.lr"});
-      }
-    }
-    return;
-  }
-  hold_out(config.validation, keys, kHeldOutShare, EvaluatorConfig().max_examples);
-  if (!keys.is_given("dpo.loss")) {
-    config.dpo.loss = "sigmoid_sft";
-  }
-  if (config.dpo.is_supervised()) {
-    take_fraction_of_rate(config, keys, rate, kRateFraction);
-    set_default(keys, "dataset.small_dataset_epochs", config.dataset.small_dataset_epochs, kEpochs);
   }
 }
 
@@ -79,7 +53,33 @@ void choose_lengths(GrpoConfig& config, const KeyTable& keys) {
   }
 }
 
-void resolve_grpo(GrpoConfig& config, const KeyTable& keys, const EarlierRuns& earlier, const std::function<double()>& rate) {
+}  // namespace
+
+void DpoConfig::resolve_recipe(const KeyTable& keys, const EarlierRuns& earlier) {
+  constexpr double kRateFraction = 0.5;
+  constexpr std::int64_t kEpochs = 1;
+  constexpr double kHeldOutShare = 0.1;
+  if (earlier.saved) {
+    keep_settings(keys, earlier.settings, {"dpo.loss"});
+    if (dpo.is_supervised()) {
+      keep_settings(keys, earlier.settings, {"dataset.small_dataset_epochs", "training.global_batch_size"});
+      if (earlier.derived.contains("optimizer.lr")) {
+        keep_settings(keys, earlier.settings, {"optimizer.lr"});
+      }
+    }
+    return;
+  }
+  hold_out(validation, keys, kHeldOutShare, EvaluatorConfig().max_examples);
+  if (!keys.is_given("dpo.loss")) {
+    dpo.loss = "sigmoid_sft";
+  }
+  if (dpo.is_supervised()) {
+    take_fraction_of_rate(*this, keys, kRateFraction);
+    set_default(keys, "dataset.small_dataset_epochs", dataset.small_dataset_epochs, kEpochs);
+  }
+}
+
+void GrpoConfig::resolve_recipe(const KeyTable& keys, const EarlierRuns& earlier) {
   constexpr double kRateFraction = 0.1;
   constexpr std::int64_t kGroupSize = 4;
   constexpr double kHeldOutShare = 0.15;
@@ -90,32 +90,16 @@ void resolve_grpo(GrpoConfig& config, const KeyTable& keys, const EarlierRuns& e
                    "grpo.max_new_tokens", "eval.freq", "eval.patience", "validation.freq"});
     return;
   }
-  take_fraction_of_rate(config, keys, rate, kRateFraction);
+  take_fraction_of_rate(*this, keys, kRateFraction);
   if (!is_any_given(keys, {"grpo.group_size", "grpo.probe_size"})) {
-    config.grpo.group_size = kGroupSize;
+    grpo.group_size = kGroupSize;
   }
-  if (config.grpo.max_turns > 1) {
-    set_default(keys, "dataset.columns", config.dataset.columns, std::vector<std::string>{"*"});
+  if (grpo.max_turns > 1) {
+    set_default(keys, "dataset.columns", dataset.columns, std::vector<std::string>{"*"});
   }
-  choose_lengths(config, keys);
-  hold_out(config.validation, keys, kHeldOutShare, kMostHeldOut);
-  stop_when_reward_stalls(config, keys);
-}
-
-}  // namespace
-
-bool counts_pairs(const FinetuneConfig& config) {
-  const auto* dpo = dynamic_cast<const DpoConfig*>(&config);
-  return dpo != nullptr && dpo->dpo.is_supervised();
-}
-
-void resolve_post_training(FinetuneConfig& config, const KeyTable& keys, const EarlierRuns& earlier,
-                           const std::function<double()>& finetuning_rate) {
-  if (auto* dpo = dynamic_cast<DpoConfig*>(&config)) {
-    resolve_dpo(*dpo, keys, earlier, finetuning_rate);
-  } else if (auto* grpo = dynamic_cast<GrpoConfig*>(&config)) {
-    resolve_grpo(*grpo, keys, earlier, finetuning_rate);
-  }
+  choose_lengths(*this, keys);
+  hold_out(validation, keys, kHeldOutShare, kMostHeldOut);
+  stop_when_reward_stalls(*this, keys);
 }
 
 }  // namespace rhea

@@ -12,9 +12,7 @@ RunFeatures::RunFeatures(const TrainConfig& config) {
   using enum RunFeature;
   add_compute(config);
   add_data_and_length(config);
-  if (const auto* finetune = dynamic_cast<const FinetuneConfig*>(&config)) {
-    add_finetuning(*finetune);
-  }
+  config.add_features(*this);
   add(kAuxiliaryLoss, "a mixture of experts with load balancing");
   add(kFrozenEmbeddings, "a run that trains no embedding matrix");
   add(kCutMomentBlocks, "tensor parallelism that would cut blocks of 64 columns");
@@ -76,25 +74,26 @@ void RunFeatures::add_data_and_length(const TrainConfig& config) {
       (asks_for_status && config.job.fail_if_unfinished) || config.checkpoint.interval_minutes > 0);
 }
 
-void RunFeatures::add_finetuning(const FinetuneConfig& config) {
+void FinetuneConfig::add_features(RunFeatures& features) const {
   using enum RunFeature;
-  const LoraConfig& adapter = config.adapter;
-  add(kFullFinetune, "adapter.kind=none", adapter.is_none());
-  add(kAdapter, "an adapter", !adapter.is_none());
-  add(kDora, "adapter.kind=dora", adapter.is_dora());
-  add(kDropout, "adapter.dropout", adapter.dropout > 0);
-  add(kAdapterOptions, "adapter.targets or adapter.rank_stabilized", !adapter.targets.empty() || adapter.rank_stabilized);
+  features.add(kFullFinetune, "adapter.kind=none", adapter.is_none());
+  features.add(kAdapter, "an adapter", !adapter.is_none());
+  features.add(kDora, "adapter.kind=dora", adapter.is_dora());
+  features.add(kDropout, "adapter.dropout", adapter.dropout > 0);
+  features.add(kAdapterOptions, "adapter.targets or adapter.rank_stabilized",
+               !adapter.targets.empty() || adapter.rank_stabilized);
   const auto names_experts = [](const std::string& target) {
     return target == "experts" || target.find("experts.") != std::string::npos;
   };
-  add(kExpertAdapters, "adapters on experts", adapter.expert_rank > 0 || std::ranges::any_of(adapter.targets, names_experts));
-  add(kReplay, "adapter.replay", adapter.replay > 0);
-  add(kQuantizedBase, "model.quantize", config.model.quantize != "none");
-  add(kQat, "model.qat", config.model.qat != "none");
-  add(kMergedModel, "result.merged_model=true", config.result.merged_model);
-  add(kHalfResult, "a 16-bit result.dtype", config.result.dtype != "auto" && config.result.dtype != "float32");
-  add(kSelection, "eval.keep_best or eval.patience", config.eval.keep_best || config.eval.patience > 0);
-  add(kNoEvaluation, "eval.enable=false", !config.eval.enable);
+  features.add(kExpertAdapters, "adapters on experts",
+               adapter.expert_rank > 0 || std::ranges::any_of(adapter.targets, names_experts));
+  features.add(kReplay, "adapter.replay", adapter.replay > 0);
+  features.add(kQuantizedBase, "model.quantize", model.quantize != "none");
+  features.add(kQat, "model.qat", model.qat != "none");
+  features.add(kMergedModel, "result.merged_model=true", result.merged_model);
+  features.add(kHalfResult, "a 16-bit result.dtype", result.dtype != "auto" && result.dtype != "float32");
+  features.add(kSelection, "eval.keep_best or eval.patience", eval.keep_best || eval.patience > 0);
+  features.add(kNoEvaluation, "eval.enable=false", !eval.enable);
 }
 
 }  // namespace rhea

@@ -7,7 +7,6 @@
 
 namespace rhea {
 
-struct FinetuneConfig;
 struct TrainConfig;
 
 enum class RunFeature : std::uint8_t {
@@ -75,6 +74,7 @@ class RunFeatures {
   // Resolves those that the settings decide.
   explicit RunFeatures(const TrainConfig& config);
 
+  void add(RunFeature feature, std::string_view name, bool is_on = false) { states_[feature] = {name, is_on}; }
   void set(RunFeature feature, bool is_on) { states_.at(feature).is_on = is_on; }
   [[nodiscard]] bool has(RunFeature feature) const { return states_.contains(feature) && states_.at(feature).is_on; }
   // Returns the setting that a user knows the feature by.
@@ -86,10 +86,8 @@ class RunFeatures {
     bool is_on = false;
   };
 
-  void add(RunFeature feature, std::string_view name, bool is_on = false) { states_[feature] = {name, is_on}; }
   void add_compute(const TrainConfig& config);
   void add_data_and_length(const TrainConfig& config);
-  void add_finetuning(const FinetuneConfig& config);
 
   std::map<RunFeature, State> states_;
 };

@@ -256,8 +256,7 @@ KeyTable with_model_of(KeyTable keys, const RunSpec& parent) {
 }  // namespace
 
 bool has_auto_flavor(const TrainConfig& config) {
-  const auto* pretrain = dynamic_cast<const PretrainConfig*>(&config);
-  return pretrain != nullptr && pretrain->model.flavor == "auto";
+  return config.architecture() != nullptr && config.architecture()->flavor == "auto";
 }
 
 bool has_auto_flavor(const RunSpec& saved) {

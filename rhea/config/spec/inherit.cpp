@@ -83,15 +83,6 @@ void keep_batch_size(TrainConfig& config, KeyTable& keys, const RunSpec& saved) 
   keys.require_key("training", "local_batch_size", origin).set(std::gcd(local, batch / ranks), origin);
 }
 
-void inherit_model(TrainConfig& config, const KeyTable& keys, const RunSpec& loaded) {
-  auto* pretrain = dynamic_cast<PretrainConfig*>(&config);
-  if (pretrain != nullptr && loaded.settings.contains("model.flavor")) {
-    ModelConfig saved;
-    read_saved_config(saved, loaded);
-    inherit_keys(InChild::kFromCheckpoint, saved, keys, pretrain->model);
-  }
-}
-
 bool reads_a_path_of(const DatasetConfig& dataset, const DatasetConfig& saved) {
   return std::ranges::any_of(dataset.path, [&saved](const std::string& path) {
     return std::ranges::count(saved.path, std::filesystem::absolute(path).lexically_normal().string()) > 0;
@@ -125,12 +116,20 @@ std::optional<DatasetConfig> offered_columns(const DatasetConfig& trained, const
 
 }  // namespace
 
+void PretrainConfig::inherit_model(const KeyTable& keys, const RunSpec& loaded) {
+  if (loaded.settings.contains("model.flavor")) {
+    ModelConfig saved;
+    read_saved_config(saved, loaded);
+    inherit_keys(InChild::kFromCheckpoint, saved, keys, model);
+  }
+}
+
 void adopt_loaded_run(TrainConfig& config, KeyTable& keys, const LoadedRun& loaded) {
   DatasetSpec spec;
   if (loaded.spec != nullptr) {
     DatasetConfig saved;
     read_saved_config(saved, *loaded.spec);
-    inherit_model(config, keys, *loaded.spec);
+    config.inherit_model(keys, *loaded.spec);
     if (loaded.resumes) {
       keep_reading_rules(keys, saved, loaded.spec->config.path.string());
       keep_batch_size(config, keys, *loaded.spec);

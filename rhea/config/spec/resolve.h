@@ -57,13 +57,8 @@ void resolve_empty_share(ValidationConfig& validation);
 // Sets the defaults that depend on other settings, on the model's size and on earlier runs. Calling it again is harmless.
 void resolve_settings(FinetuneConfig& config, const KeyTable& keys, const EarlierRuns& earlier);
 
-// The last part of resolve_settings(), for DpoConfig and GrpoConfig. `finetuning_rate` returns the tuned learning rate
-// of a supervised LoRA run on this model, or 0 while that is not known.
-void resolve_post_training(FinetuneConfig& config, const KeyTable& keys, const EarlierRuns& earlier,
-                           const std::function<double()>& finetuning_rate);
-
-// Tells whether the default step of this run holds a number of pairs, instead of one sequence.
-bool counts_pairs(const FinetuneConfig& config);
+// Returns the rate of a supervised LoRA run on this model. Needs dependent_defaults.hidden_size.
+double tuned_learning_rate(const FinetuneConfig& config);
 
 // Call it before resolve_settings(). A narrow model from model.flavor=auto is fine-tuned in full by default, at a fraction of its
 // pre-training rate: its frozen head would limit what an adapter can learn. `base` is the run of model.path, or null.

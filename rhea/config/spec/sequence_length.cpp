@@ -22,13 +22,13 @@ std::int64_t length_of_small_steps(const ExampleLengths& rows, const FinetuneCon
   if (rows.examples == 0) {
     return INT64_MAX;
   }
-  const std::int64_t few_rows = (counts_pairs(config) ? kPairsPerStep : kRowsPerStep) * rows.tokens / rows.examples;
+  const std::int64_t few_rows = (config.counts_pairs() ? kPairsPerStep : kRowsPerStep) * rows.tokens / rows.examples;
   const std::int64_t length = std::max({kShortest, few_rows, rows.tokens / kEnoughStepsPerEpoch, 2 * rows.longest});
   return (length + kMultiple - 1) / kMultiple * kMultiple;
 }
 
 bool has_small_steps(const FinetuneConfig& config) {
-  return !config.dataset.outputs.empty() || counts_pairs(config);
+  return !config.dataset.outputs.empty() || config.counts_pairs();
 }
 
 // Whoever counts steps or sequences means those of the usual length, and a split sequence needs a length that its ranks divide.
@@ -82,7 +82,7 @@ void choose_sequence_length(FinetuneConfig& config, const KeyTable& keys, const 
       earlier.position ? length_at_position(config, earlier.position->seq_len, facts) : length_of_new_run(config, keys, facts);
   config.training.seq_len = length;
   DatasetSpec spec = spec_of(config.dataset);
-  const bool packs_examples = config.dataset.packing == "greedy" && !counts_pairs(config) && config.dataset.format != "prompt";
+  const bool packs_examples = config.dataset.packing == "greedy" && !config.counts_pairs() && config.dataset.format != "prompt";
   spec.filled_tokens = earlier.position ? earlier.position->filled_tokens : (packs_examples && length > usual ? usual : 0);
   set_spec(config.dataset, std::move(spec));
   if (earlier.saved || length == usual) {
@@ -92,7 +92,7 @@ void choose_sequence_length(FinetuneConfig& config, const KeyTable& keys, const 
     log_info("training.seq_len = {}, because examples are longer than the default {}", length, usual);
     return;
   }
-  if (counts_pairs(config)) {
+  if (config.counts_pairs()) {
     log_info("training.seq_len = {}, so that a step has fewer pairs", length);
     return;
   }
@@ -105,7 +105,7 @@ void choose_sequence_length(FinetuneConfig& config, const KeyTable& keys, const 
 
 // Returns the sequences that a default step needs; 0: the recipe's own default holds.
 std::int64_t sequences_per_step(const FinetuneConfig& config, const LengthFacts& facts) {
-  const ExampleLengths pairs = counts_pairs(config) ? facts.measure() : ExampleLengths();
+  const ExampleLengths pairs = config.counts_pairs() ? facts.measure() : ExampleLengths();
   if (pairs.examples == 0) {
     return 0;
   }

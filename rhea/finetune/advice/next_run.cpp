@@ -34,12 +34,12 @@ NextRun repeated_run(const TrainConfig& config, const std::string& suffix, const
 
 std::string setting_that_forgets_less(const TrainConfig& config) {
   constexpr double kFactor = 4;
-  const auto* finetune = dynamic_cast<const FinetuneConfig*>(&config);
-  if (finetune == nullptr || finetune->unsharded_models().generates ||
+  const LoraConfig* adapter = config.adapter_keys();
+  if (adapter == nullptr || config.unsharded_models().generates ||
       !obstacle_to(RunFeature::kReplay, RunFeatures(config)).empty()) {
     return fmt::format("optimizer.lr={:.2g}", config.optimizer.lr / kFactor);
   }
-  const double weight = finetune->adapter.replay;
+  const double weight = adapter->replay;
   return fmt::format("adapter.replay={:g}", weight == 0 ? kUsualReplayWeight : kFactor * std::max(weight, kUsualReplayWeight));
 }
 
@@ -72,8 +72,7 @@ NextRun run_on_all_rows(const TrainConfig& config, std::int64_t epochs) {
   if (epochs > 0) {
     settings.push_back(fmt::format("dataset.epochs={}", epochs));
   }
-  const auto* finetune = dynamic_cast<const FinetuneConfig*>(&config);
-  if (finetune != nullptr && (finetune->eval.keep_best || finetune->eval.patience > 0)) {  // these need held-out rows
+  if (RunFeatures(config).has(RunFeature::kSelection)) {  // which needs held-out rows
     settings.insert(settings.end(), {"eval.keep_best=false", "eval.patience=0", "eval.metric=auto"});
   }
   return repeated_run(config, "-all", settings);

@@ -51,16 +51,24 @@ std::vector<Rollout> merge_groups(std::vector<Rollout> first, std::vector<Rollou
   return merged;
 }
 
+const GrpoSection& rollouts_of(const FinetuneConfig& config) {
+  if (config.rollouts() == nullptr) {
+    fail_usage("EpisodeSampler: the plan must be that of a GrpoConfig");
+  }
+  return *config.rollouts();
+}
+
 }  // namespace
 
 EpisodeSampler::EpisodeSampler(const FinetunePlan& plan, TrainingRun& run, const Reward& reward)
     : plan_(&plan),
-      config_(&dynamic_cast<const GrpoConfig&>(plan.config())),
+      config_(&plan.config()),
+      grpo_(&rollouts_of(plan.config())),
       run_(&run),
       reward_(&reward),
-      options_(rollout_options(config_->grpo, plan.base(), run)),
+      options_(rollout_options(*grpo_, plan.base(), run)),
       environment_(find_environment(reward, config_->dataset, plan.tokenizer(), options_.end_tokens)) {
-  const GrpoSection& grpo = config_->grpo;
+  const GrpoSection& grpo = *grpo_;
   if (grpo.max_turns > 1 && environment_ == nullptr) {
     fail_usage("grpo.max_turns = {} needs the Reward of build_reward(), whose program replies to the model", grpo.max_turns);
   }
@@ -68,12 +76,12 @@ EpisodeSampler::EpisodeSampler(const FinetunePlan& plan, TrainingRun& run, const
     return;
   }
   if (environment_ != nullptr) {
-    options_.max_new_tokens = config_->longest_completion();
+    options_.max_new_tokens = grpo.longest_completion(config_->training.seq_len);
     return;
   }
   run.register_state("max_new_tokens", options_.max_new_tokens);
   if (options_.max_new_tokens == 0) {
-    options_.max_new_tokens = measure_completion_limit(run, options_, config_->longest_completion());
+    options_.max_new_tokens = measure_completion_limit(run, options_, grpo.longest_completion(config_->training.seq_len));
   }
   log_info("completions are cut off after {} tokens, going by the base's responses (grpo.max_new_tokens)",
            options_.max_new_tokens);
@@ -82,7 +90,7 @@ EpisodeSampler::EpisodeSampler(const FinetunePlan& plan, TrainingRun& run, const
 EpisodeSampler::~EpisodeSampler() = default;
 
 std::vector<Rollout> EpisodeSampler::play_and_score(Model& model, std::span<const Rollout> prompts, std::uint64_t seed) const {
-  const GrpoSection& grpo = config_->grpo;
+  const GrpoSection& grpo = *grpo_;
   RolloutOptions options = options_;
   options.engine = sampling_engine(*run_, options.engine);
   EpisodePlayer player(model, plan_->tokenizer(), options, environment_.get());
@@ -90,7 +98,7 @@ std::vector<Rollout> EpisodeSampler::play_and_score(Model& model, std::span<cons
     std::vector<Rollout> batch = player.play(chosen, members, seed);
     show_lines_as_json(*run_, batch);
     score_once_per_group(run_->context().layout, *reward_, batch);
-    if (options_.max_new_tokens < config_->longest_completion()) {
+    if (options_.max_new_tokens < grpo.longest_completion(config_->training.seq_len)) {
       mask_cut_offs(batch);
     }
     return batch;
@@ -106,7 +114,7 @@ std::vector<Rollout> EpisodeSampler::play_and_score(Model& model, std::span<cons
 // With a penalty, the loss measures it in every step. A full fine-tune and QAT have no memory planned for a second model.
 bool EpisodeSampler::is_kl_due() const {
   constexpr std::int64_t kInterval = 10;
-  if (config_->grpo.beta > 0 || config_->adapter.is_none() || config_->model.qat != "none") {
+  if (grpo_->beta > 0 || config_->adapter.is_none() || config_->model.qat != "none") {
     return false;
   }
   const Progress& progress = run_->progress();

@@ -50,7 +50,8 @@ class EpisodeSampler {
   [[nodiscard]] bool is_kl_due() const;
 
   const FinetunePlan* plan_;
-  const GrpoConfig* config_;
+  const FinetuneConfig* config_;
+  const GrpoSection* grpo_;
   TrainingRun* run_;
   const Reward* reward_;
   RolloutOptions options_;

@@ -33,7 +33,7 @@ std::int64_t items_of(const Rollout& rollout, const GrpoConfig& config) {
   if (config.grpo.loss == "dapo") {
     return sampled_tokens(rollout);
   }
-  return config.grpo.loss == "grpo" ? 1 : config.longest_completion();
+  return config.grpo.loss == "grpo" ? 1 : config.grpo.longest_completion(config.training.seq_len);
 }
 
 // An environment may begin the episodes of one group differently.

@@ -1,6 +1,5 @@
 #include "rhea/finetune/pictures/picture_plan.h"
 
-#include "rhea/config/recipes/dpo_config.h"
 #include "rhea/config/rules/rules.h"
 #include "rhea/config/run_config.h"
 #include "rhea/config/spec/earlier_runs.h"
@@ -50,7 +49,7 @@ std::string_view recipe_in_rules(const FinetuneConfig& config) {
   if (!config.teacher().empty()) {
     return "rhea distill";
   }
-  return dynamic_cast<const DpoConfig*>(&config) != nullptr ? "rhea dpo" : "";
+  return config.learns_preferences() ? "rhea dpo" : "";
 }
 
 void collect_pictures(const Corpora& corpora, const FinetuneConfig& config, std::set<TiledPicture>& pictures) {

@@ -39,13 +39,13 @@ std::string agreed_hash(const char* role, const Pretrained& source, const World&
 
 FinetunePlan::FinetunePlan(const FinetuneConfig& config, const World& world, const DryRun* dry_run)
     : TrainingPlan(config, world, dry_run) {
-  if (is_indexed(config)) {
+  if (config.is_indexed()) {
     fail_usage("FinetunePlan: with an IndexedFinetuneConfig, pass the number of examples and their hash too");
   }
   const RunFolder::Access access = dry_run != nullptr ? dry_run->access : RunFolder::Access::kWrite;
   folder_ = std::make_unique<RunFolder>(config, world, same_adapter_rule(config), result_rules(config), access);
-  if (const auto* grpo = dynamic_cast<const GrpoConfig*>(&config)) {
-    folder_->identity().set(RunIdentity::Part::kReward, hash_of_scripts(grpo->grpo));
+  if (const GrpoSection* grpo = config.rollouts()) {
+    folder_->identity().set(RunIdentity::Part::kReward, hash_of_scripts(*grpo));
   }
   base_ = open_base_model(config, *folder_);
   const auto shapes = build_model(base_, config.training.seq_len);

@@ -72,11 +72,11 @@ ExampleLengths measure_records(const DatasetConfig& dataset, std::int64_t most_t
 
 // In GRPO, a sequence holds a completion in place of the reference.
 std::int64_t completion_room(const FinetuneConfig& config) {
-  const auto* grpo = dynamic_cast<const GrpoConfig*>(&config);
+  const GrpoSection* grpo = config.rollouts();
   if (grpo == nullptr) {
     return 0;
   }
-  return grpo->grpo.max_new_tokens > 0 ? grpo->grpo.max_new_tokens : GrpoSection().max_new_tokens;
+  return grpo->max_new_tokens > 0 ? grpo->max_new_tokens : GrpoSection().max_new_tokens;
 }
 
 std::string_view text_before_reference(const Sample& sample) {
@@ -91,7 +91,7 @@ std::int64_t count_sample_tokens(const Tokenizer& tokenizer, std::string_view te
 ExampleLengths measure_examples(const FinetuneConfig& config) {
   const LogFilter said_by_the_plan(LogFilter::Drops::kAll);
   const DatasetConfig dataset = resolve_format(config.dataset);
-  const bool has_small_steps = is_table(dataset) || counts_pairs(config);
+  const bool has_small_steps = is_table(dataset) || config.counts_pairs();
   const std::int64_t room = completion_room(config);
   if (!has_small_steps && dataset.format == "text") {
     return {};  // plain text is split, and loses nothing

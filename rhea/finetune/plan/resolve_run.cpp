@@ -5,7 +5,6 @@
 #include "rhea/config/pretrain_config.h"
 #include "rhea/config/recipes/classifier_config.h"
 #include "rhea/config/recipes/grpo_config.h"
-#include "rhea/config/recipes/indexed_config.h"
 #include "rhea/config/run_config.h"
 #include "rhea/config/spec/earlier_runs.h"
 #include "rhea/config/spec/resolve.h"
@@ -105,9 +104,9 @@ void reject_classifier(std::string_view key, const std::optional<ParentModel>& m
 
 // Only a run that has moved falls back to the current directory, whose scripts are then compared with its own.
 void require_reward_directory(const FinetuneConfig& config) {
-  const auto* own = dynamic_cast<const GrpoConfig*>(&config);
-  if (own != nullptr && !own->grpo.reward_command.empty() && !std::filesystem::is_directory(own->grpo.reward_directory)) {
-    fail_usage("grpo.reward_directory = {} is not a directory", own->grpo.reward_directory);
+  const GrpoSection* own = config.rollouts();
+  if (own != nullptr && !own->reward_command.empty() && !std::filesystem::is_directory(own->reward_directory)) {
+    fail_usage("grpo.reward_directory = {} is not a directory", own->reward_directory);
   }
 }
 
@@ -276,7 +275,7 @@ void resolve_run(KeyTable& keys) {
     return;
   }
   set_log_rank(launched_rank());  // the ranks have not met yet
-  if (!is_indexed(*keys.train_config())) {
+  if (!keys.train_config()->is_indexed()) {
     resolve_run(keys, nullptr);
   }
 }

@@ -170,8 +170,7 @@ bool LengthFinder::can_end_run(const EvalEntry& check) const {
 }
 
 bool LengthFinder::has_learned_task(const EvalEntry& check) {
-  const auto* config = dynamic_cast<const FinetuneConfig*>(training_);
-  const double enough = config != nullptr ? config->learned_probability : 0;
+  const double enough = training_->training.learned_probability;
   const auto held_out = check.values.find(kReferenceProbability);
   if (enough == 0 || scorer_->omitted().texts > 0 || held_out == check.values.end() || held_out->second < enough) {
     return false;

@@ -186,16 +186,24 @@ void check(const FaultTolerantConfig& config) {
 
 void check_plan(const FaultTolerantConfig& config) {
   check_plan(static_cast<const PretrainConfig&>(config));
-  const auto* diloco = dynamic_cast<const DilocoConfig*>(&config);
-  const bool is_diloco = diloco != nullptr;
-  if (is_diloco && diloco->fragment_sync_delay >= config.fault_tolerance.sync_steps) {
-    fail_usage("fault_tolerance.fragment_sync_delay = {} must be less than fault_tolerance.sync_steps = {}",
-               diloco->fragment_sync_delay, config.fault_tolerance.sync_steps);
+  config.check_recipe();
+}
+
+void FaultTolerantConfig::check_recipe() const {
+  reject_auto_flavor(*this);
+  check_replica(fault_tolerance, optimizer, "pretrain");
+  check_rules(RunFeatures(*this), job.recipe, replica_rules());
+}
+
+void DilocoConfig::check_recipe() const {
+  if (fragment_sync_delay >= fault_tolerance.sync_steps) {
+    fail_usage("fault_tolerance.fragment_sync_delay = {} must be less than fault_tolerance.sync_steps = {}", fragment_sync_delay,
+               fault_tolerance.sync_steps);
   }
-  reject_auto_flavor(config);
-  // DiLoCo's replicas share only the outer update, which is elementwise.
-  check_replica(config.fault_tolerance, is_diloco ? OptimizerConfig() : config.optimizer, "pretrain");
-  check_rules(RunFeatures(config), is_diloco ? "pretrain_diloco" : config.job.recipe, replica_rules());
+  reject_auto_flavor(*this);
+  check_replica(fault_tolerance, OptimizerConfig(),
+                "pretrain");  // the replicas share only the outer update, which is elementwise
+  check_rules(RunFeatures(*this), "pretrain_diloco", replica_rules());
 }
 
 void adapt_to_group(FaultTolerantConfig& config, int ranks) {

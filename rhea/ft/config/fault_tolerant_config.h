@@ -26,6 +26,7 @@ struct FaultTolerantConfig : PretrainConfig {
   FaultToleranceConfig fault_tolerance;
   void declare(KeyTable& keys) override;
   std::unique_ptr<TrainConfig> with_defaults() const override { return std::make_unique<FaultTolerantConfig>(); }
+  virtual void check_recipe() const;  // the part of check() that differs between these recipes
 };
 
 // Of the pretrain_diloco recipe, where a step of the run is a round of steps.
@@ -39,6 +40,7 @@ struct DilocoConfig : FaultTolerantConfig {
   void declare(KeyTable& keys) override;
   std::unique_ptr<TrainConfig> with_defaults() const override { return std::make_unique<DilocoConfig>(); }
   int copies_of_weights() const override;
+  void check_recipe() const override;
 };
 
 // Of each rank, in a step that its group makes alone.

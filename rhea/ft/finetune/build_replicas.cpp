@@ -19,7 +19,7 @@ struct ReplicaParts {
   const FaultToleranceConfig* config;
   RunContext* run;
   ReplicaMesh* mesh;
-  std::string base = {};  // of a fine-tune, from describe_base()
+  const FinetunePlan* finetune = nullptr;
   ReplicaEvaluator* evaluator = nullptr;
 };
 
@@ -50,9 +50,11 @@ void require_parts_of_replica(const RunContext& run, ReplicaMesh& mesh) {
 
 // Each replica of a fine-tune decides from its own copy of the held-out examples which step is best, and when to end. One that
 // resumes a run of an earlier release can have another cap on its epochs than one that starts with an empty folder.
-std::string describe_finetune(const FinetuneConfig& config, const RunContext& run, const std::string& base) {
+std::string describe_finetune(const FinetunePlan& plan, const RunContext& run) {
+  const FinetuneConfig& config = plan.config();
   std::string text = evaluation_settings(config) + run.checkpointer.identity().describe();
-  text += fmt::format("{}training.mixed_precision_param = {}\n", base, training_precision_name(run.state.model));
+  text += fmt::format("{}training.mixed_precision_param = {}\n", describe_base(plan.provenance()),
+                      training_precision_name(run.state.model));
   if (config.dataset.epochs < 0) {
     text += fmt::format("the epochs chosen in the run's folder = {}\n", run.state.loader.options().epochs);
   }
@@ -102,15 +104,15 @@ void heal_with_validation(StepFunctions& functions, RunContext& run, ReplicaMesh
 std::unique_ptr<Replicas> connect_replicas(const ReplicaParts& parts, StepFunctions functions) {
   const RunContext& run = *parts.run;
   const TrainConfig& config = run.config;
-  const auto* finetune = dynamic_cast<const FinetuneConfig*>(&config);
+  const FinetunePlan* finetune = parts.finetune;
   require_update_without_collectives(run.state);
   ReplicaOptions options = replica_options(config, *parts.config);
-  options.settings += finetune != nullptr ? describe_finetune(*finetune, run, parts.base) : describe_training_inputs(run);
+  options.settings += finetune != nullptr ? describe_finetune(*finetune, run) : describe_training_inputs(run);
   options.settings += describe_recipe_source(run.world);
   options.has_own_checkpoints = finetune != nullptr;
   if (parts.evaluator != nullptr) {
     heal_with_evaluator(functions, *parts.evaluator);
-  } else if (finetune != nullptr && is_indexed(config)) {
+  } else if (finetune != nullptr && config.is_indexed()) {
     heal_with_validation(functions, *parts.run, *parts.mesh);
   }
   auto replicas = std::make_unique<Replicas>(options, run.world, *parts.mesh, run.layout, run.state, std::move(functions));
@@ -131,7 +133,7 @@ std::unique_ptr<Replicas> build_replicas(const FaultToleranceConfig& config, con
   require_parts_of_replica(run, mesh);
   ReplicaParts parts{.config = &config, .run = &run.context(), .mesh = &mesh, .evaluator = evaluator};
   if (!plan.config().base_model().empty()) {
-    parts.base = describe_base(static_cast<const FinetunePlan&>(plan).provenance());
+    parts.finetune = &static_cast<const FinetunePlan&>(plan);
   }
   return connect_replicas(parts, step_functions(run, run.schedule(), std::move(compute), std::move(update)));
 }

@@ -20,7 +20,7 @@ constexpr std::string_view kHistoryCopy = "history.copy";
 
 // Prompts have no loss.
 bool validates_by_metric(const TrainConfig& config) {
-  return dynamic_cast<const FinetuneConfig&>(config).unsharded_models().generates;
+  return config.unsharded_models().generates;
 }
 
 }  // namespace

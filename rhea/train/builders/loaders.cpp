@@ -1,6 +1,5 @@
 // Builds the training and validation loaders.
 
-#include "rhea/config/recipes/indexed_config.h"
 #include "rhea/config/run_config.h"
 #include "rhea/core/hash.h"
 #include "rhea/core/log_details.h"
@@ -45,7 +44,7 @@ DataLoaderOptions loader_options(const TrainConfig& config, const Dataset& datas
   DataLoaderOptions options;
   options.local_batch_size = config.training.local_batch_size;
   options.microbatches = microbatches_per_step(config.training, batch_dim.size);
-  options.seq_len = is_indexed(config) ? 1 : config.training.seq_len;
+  options.seq_len = config.is_indexed() ? 1 : config.training.seq_len;
   options.rank = batch_dim.rank;
   options.world = batch_dim.size;
   options.seed = static_cast<std::uint64_t>(config.debug.seed);
@@ -207,7 +206,7 @@ std::unique_ptr<DataLoader> build_dataloader(const TrainConfig& config, const Da
     log_info("{:.2g} % of the documents stay held out, as in the stage before", 100 * split.share);
   }
   options.epochs = epochs(config, dataset.corpora, options);
-  if (is_indexed(config)) {
+  if (config.is_indexed()) {
     return index_loader(options, dataset.corpora);
   }
   if (!is_table(config.dataset) && (!config.dataset.output_kinds.empty() || config.dataset.empty_rows != "auto")) {
@@ -235,7 +234,7 @@ std::unique_ptr<DataLoader> build_validation_loader(const TrainConfig& config, c
   if (holds_out_examples(section)) {
     const ValidationConfig split = continued_split(section, dataset.corpora, stream);
     options = with_split(options, Split::kHeldOut, config.dataset, split, dataset.corpora, tokenizer);
-    if (is_indexed(config)) {
+    if (config.is_indexed()) {
       return index_loader(options, dataset.corpora);
     }
     if (const std::int64_t bytes = spec_of(config.dataset).passage_bytes; bytes > 0) {

@@ -1,7 +1,7 @@
 #include "rhea/train/checks/plain_architecture.h"
 
-#include "rhea/config/finetune_config.h"
 #include "rhea/config/pretrain_config.h"
+#include "rhea/config/rules/features.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/process/outcome.h"
@@ -94,8 +94,7 @@ std::string difference_in_parameters(const Model& model, const Model& plain, boo
 
 std::vector<std::string> changes_of_recipe(const TrainConfig& config, Model& model, Model& plain, const Layout& layout) {
   std::vector<std::string> changes;
-  const auto* pretrain = dynamic_cast<const PretrainConfig*>(&config);
-  if (typeid(model) != typeid(plain) || (pretrain != nullptr && pretrain->model.custom) ||
+  if (typeid(model) != typeid(plain) || (config.architecture() != nullptr && config.architecture()->custom) ||
       model.shape().layers != plain.shape().layers) {
     changes.emplace_back("builds its own model");
   }
@@ -234,14 +233,14 @@ std::string difference_from_plain(const TrainConfig& config, Model& model, const
   if (plain == nullptr) {
     return config.base_model().empty() ? fmt::format("{} is none of Rhea's architectures", config.model_name()) : "";
   }
-  const auto* finetune = dynamic_cast<const FinetuneConfig*>(&config);
-  const bool ships_adapter = finetune != nullptr && !finetune->adapter.is_none();
+  const RunFeatures features(config);
+  const bool ships_adapter = features.has(RunFeature::kAdapter);
   if (std::string difference = std::ranges::max(all_gather(ranks, difference_in_parameters(model, *plain, ships_adapter)));
       !difference.empty()) {
     return difference;
   }
   release_weights(layout);  // which restores the hooks
-  const auto resume_qat = suspend_qat(model, finetune != nullptr && finetune->model.qat != "none");
+  const auto resume_qat = suspend_qat(model, features.has(RunFeature::kQat));
   const std::vector<std::string> changes = changes_of_recipe(config, model, *plain, layout);
   if (changes.empty()) {
     return {};

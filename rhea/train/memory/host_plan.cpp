@@ -1,7 +1,7 @@
 #include "rhea/train/memory/host_plan.h"
 
 #include "rhea/checkpoint/host_memory.h"
-#include "rhea/config/finetune_config.h"
+#include "rhea/config/train_config.h"
 #include "rhea/models/model.h"
 #include "rhea/train/memory/memory_plan.h"
 
@@ -17,9 +17,8 @@ constexpr double kHostGib = 1 << 30;
 }  // namespace
 
 HostPlan plan_host_memory(const TrainConfig& config, const MemoryPlan& on_cpu, const Model& model) {
-  constexpr std::int64_t kCudaProgram = std::int64_t{224} << 20;  // measured with torch's CUDA build, on the null runtime
-  const auto* finetune = dynamic_cast<const FinetuneConfig*>(&config);
-  const std::int64_t value_bytes = finetune != nullptr ? 2 : 4;  // most models are published in 16 bits, and new weights are fp32
+  constexpr std::int64_t kCudaProgram = std::int64_t{224} << 20;         // measured with torch's CUDA build, on the null runtime
+  const std::int64_t value_bytes = config.base_model().empty() ? 4 : 2;  // most models are published in 16 bits
   std::int64_t largest = 0;
   for (const Parameter& parameter : model.parameters()) {
     largest = std::max(largest, parameter.numel());

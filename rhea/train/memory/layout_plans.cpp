@@ -55,7 +55,7 @@ LayoutPlan plan_layout(const TrainConfig& config, const Model& model, int ranks,
   const std::int64_t microbatches = microbatches_per_step(config.training, data.size()), seq_len = config.training.seq_len;
   const std::int64_t tokens = config.training.local_batch_size * seq_len;
   const int shards = data.fsdp_size(degrees.context);
-  LayoutPlan plan{.parallelism = config.parallelism, .memory = memory(config)};
+  LayoutPlan plan{.parallelism = config.parallelism, .memory = memory()};
   plan.parallelism.data_parallel_replicate_degree = data.replicate;
   plan.parallelism.data_parallel_shard_degree = data.shard;
   plan.traffic = bytes_sent_in_step(model, {.replicas = data.size() * degrees.context / shards,

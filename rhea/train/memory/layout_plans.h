@@ -22,8 +22,8 @@ struct LayoutPlan {
   double slowdown = 1;            // a rough estimate of what traffic and bubble make of a step's time
 };
 
-// Returns a rank's peak bytes under a config.
-using PlannedMemory = std::function<std::int64_t(const TrainConfig&)>;
+// Returns a rank's peak bytes under the config as it is now.
+using PlannedMemory = std::function<std::int64_t()>;
 
 // `model` knows which of its parameters are trained. Throws UsageError if the config's layout does not suit it.
 LayoutPlan plan_layout(const TrainConfig& config, const Model& model, int ranks, at::Device device, const PlannedMemory& memory);

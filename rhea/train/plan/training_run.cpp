@@ -2,7 +2,6 @@
 
 #include "rhea/checkpoint/reader.h"
 #include "rhea/config/finetune_config.h"
-#include "rhea/config/recipes/indexed_config.h"
 #include "rhea/config/spec/dataset_spec.h"
 #include "rhea/core/error.h"
 #include "rhea/core/hash.h"
@@ -76,7 +75,7 @@ void warn_of_dropped_state(const Optimizer& optimizer, const RunFolder& folder) 
 }
 
 void require_validation_objective(const RunContext& run) {
-  if (is_indexed(run.config) && run.validation != nullptr && is_default_objective(run.objective)) {
+  if (run.config.is_indexed() && run.validation != nullptr && is_default_objective(run.objective)) {
     fail_usage("validation needs the recipe's objective: assign it to run.context().objective before the loop");
   }
 }
@@ -92,7 +91,7 @@ std::shared_ptr<const ReplayDecision> decide_replay(const TrainingPlan& plan, Mo
 }
 
 TokenMixing fit_data_to_model(const TrainingPlan& plan, const DataLoaders& loaders, TrainableModel& model) {
-  const TokenMixing mixing = is_indexed(plan.config()) ? TokenMixing() : find_token_mixing(*model, model.layout());
+  const TokenMixing mixing = plan.config().is_indexed() ? TokenMixing() : find_token_mixing(*model, model.layout());
   if (mixing.crosses_documents && refines_task(plan.config().dataset)) {
     fail_usage(
         "the model mixes tokens across documents, so it cannot train on pairs or completions, which share their sequences");
@@ -113,19 +112,18 @@ std::int64_t count_examples(std::span<const Microbatch> microbatches) {
 
 // No other program computes with them, so they must not go unmentioned.
 void announce_added_parameters(const TrainConfig& config, const Model& model) {
-  const auto* finetune = dynamic_cast<const FinetuneConfig*>(&config);
-  const std::vector<std::string> names = finetune != nullptr ? added_parameters(config, model) : std::vector<std::string>();
+  const auto names = config.base_model().empty() ? std::vector<std::string>() : added_parameters(config, model);
   if (names.empty()) {
     return;
   }
-  if (finetune->result.merged_model) {
+  if (RunFeatures(config).has(RunFeature::kMergedModel)) {
     fail_usage("result.merged_model cannot be used with the recipe's parameter {}: merge with rhea export afterwards", names[0]);
   }
   if (log_rank() == 0) {
     warn_about("recipe",
                "{}/ cannot hold the recipe's {}, so the result has them in {}. Rhea's commands run the language model alone",
                config.result_name(), fmt::join(names, ", "), kAddedParametersName);
-    if (const auto earlier = std::filesystem::path(finetune->model.path) / kAddedParametersName; path_exists(earlier)) {
+    if (const auto earlier = std::filesystem::path(config.base_model()) / kAddedParametersName; path_exists(earlier)) {
       warn_about("recipe", "{} is not loaded: {} began with the recipe's initial values, unless the recipe loads that file",
                  earlier.string(), fmt::join(names, ", "));
     }
@@ -254,7 +252,7 @@ void TrainingRun::require_replicated_state() {
 // A recipe may add hooks until its loop begins.
 void TrainingRun::check_token_mixing(bool is_next_token_loss) {
   const std::optional<std::size_t> probed = std::exchange(probed_hooks_, std::nullopt);
-  if (!probed || is_indexed(context_.config)) {
+  if (!probed || context_.config.is_indexed()) {
     return;
   }
   if (*probed != state_.model.hooks().size() && !mixing_.crosses_documents) {
@@ -276,7 +274,7 @@ void TrainingRun::check_token_mixing(bool is_next_token_loss) {
 
 std::string TrainingRun::explain_divergence() {
   const TrainConfig& config = context_.config;
-  if (is_indexed(config)) {
+  if (config.is_indexed()) {
     return {};
   }
   std::string command = fmt::format("To see this step's data: rhea data inspect {} --step {}.",
@@ -330,8 +328,7 @@ StepLosses compute_gradients(TrainingRun& run, std::span<const Microbatch> micro
   run.last_microbatches_.assign(microbatches.begin(), microbatches.end());
   const TrainingState& state = run.state_;
   const TrainConfig& config = run.context_.config;
-  const auto* finetune = dynamic_cast<const FinetuneConfig*>(&config);
-  const double dropout = finetune != nullptr ? finetune->adapter.dropout : 0;
+  const double dropout = config.adapter_keys() != nullptr ? config.adapter_keys()->dropout : 0;
   Regularizer replay;
   if (const Replay* chats = run.replay_->replay.get(); chats != nullptr && chats->is_due(run.progress_.step)) {
     replay = [chats, &run](Model& model) { return chats->loss(model, run.progress_.step); };
@@ -342,7 +339,7 @@ StepLosses compute_gradients(TrainingRun& run, std::span<const Microbatch> micro
   StepLosses losses = compute_regularized_gradients(
       state.model, microbatches, layout, state.precision,
       with_dropout(objective, state.model, dropout, config.debug.seed, state.progress.step), replay);
-  if (is_indexed(config)) {
+  if (config.is_indexed()) {
     losses.tokens = losses.computed_tokens = count_examples(microbatches);
   }
   return losses;

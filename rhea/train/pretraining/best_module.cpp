@@ -105,7 +105,7 @@ std::vector<std::filesystem::path> folders_of_job(const TrainConfig& config) {
 }
 
 void record_validation_measure(RunContext& run) {
-  if (is_indexed(run.config) && run.validation != nullptr) {
+  if (run.config.is_indexed() && run.validation != nullptr) {
     run.checkpointer.add_file(kMeasureName, measure_of(run));
   }
 }
@@ -171,7 +171,7 @@ std::int64_t step_of_selected_weights(RunContext& run) {
 }
 
 void restore_best_module(RunContext& run) {
-  if (!is_indexed(run.config) || !run.config.checkpoint.enable || run.validation == nullptr || run.state.progress.stopped) {
+  if (!run.config.is_indexed() || !run.config.checkpoint.enable || run.validation == nullptr || run.state.progress.stopped) {
     return;
   }
   const std::string weights = on_first_rank(run.world, [&] {

@@ -2,7 +2,6 @@
 
 #include "rhea/checkpoint/step_folders.h"
 #include "rhea/config/pretrain_config.h"
-#include "rhea/config/recipes/indexed_config.h"
 #include "rhea/config/scaling/auto_settings.h"
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
@@ -31,7 +30,7 @@ namespace {
 constexpr double kHarmlessPasses = 4;  // Muennighoff et al., "Scaling Data-Constrained Language Models", 2023
 
 bool keeps_best_weights(const TrainConfig& config) {
-  return (has_auto_flavor(config) || is_indexed(config)) && config.checkpoint.enable;
+  return (has_auto_flavor(config) || config.is_indexed()) && config.checkpoint.enable;
 }
 
 // They have no score on the new set, and may well be better on it.
@@ -58,7 +57,7 @@ bool is_lowest_loss(const RunContext& run, const ValidationResult& result) {
 }
 
 ValidationPoint best_point(const RunContext& run, std::span<const ValidationPoint> history) {
-  if (!is_indexed(run.config) || !keeps_best_weights(run.config)) {
+  if (!run.config.is_indexed() || !keeps_best_weights(run.config)) {
     return best_validation(history);
   }
   return score_of_best_module(run).value_or(history.back());
@@ -69,7 +68,7 @@ std::string score_text(const ValidationPoint& point) {
 }
 
 std::string_view name_of_data(const TrainConfig& config) {
-  return is_indexed(config) ? "examples" : "text";
+  return config.is_indexed() ? "examples" : "text";
 }
 
 void warn_of_rising_loss(const RunContext& run, const ValidationPoint& best, const ValidationPoint& last, double passes) {
@@ -146,7 +145,7 @@ void note_pretraining_validation(RunContext& run, const ValidationResult& result
   if (run.world.rank() == 0 && run.log.held_out_text() == nullptr && is_default_objective(run.objective)) {
     run.log.set_held_out_text(measure_held_out_text(*run.validation, run.config.validation.steps, run.tokenizer));
   }
-  if (keeps_best_weights(run.config) && is_indexed(run.config)) {
+  if (keeps_best_weights(run.config) && run.config.is_indexed()) {
     save_module_if_best(run, result.loss);
   } else if (keeps_best_weights(run.config) && is_true_on_first_rank(run.world, [&] { return is_lowest_loss(run, result); })) {
     save_as_best(run, {});
@@ -162,7 +161,7 @@ void report_pretraining(const RunContext& run) {
   const double passes = count_passes(run.state.loader, progress.tokens);
   log_bits_per_byte(run, history);
   if (passes > 0) {
-    log_info("passes over the {}: {:.3g}", is_indexed(run.config) ? "examples" : "corpus", passes);
+    log_info("passes over the {}: {:.3g}", run.config.is_indexed() ? "examples" : "corpus", passes);
   }
   warn_of_overfitting(run, history, passes);
 }

@@ -1,7 +1,5 @@
 #include "rhea/train/pretraining/timed_steps.h"
 
-#include "rhea/config/pretrain_config.h"
-#include "rhea/config/run_config.h"
 #include "rhea/config/scaling/scaling_laws.h"
 #include "rhea/config/spec/run_spec.h"
 #include "rhea/core/log.h"
@@ -26,12 +24,6 @@ std::int64_t within_most_passes(const RunContext& run, std::int64_t steps) {
   const double passes = count_passes(run.state.loader, steps * run.budget.step_tokens);
   const double allowed = static_cast<double>(steps) * scaling::kMostPasses / std::max(passes, scaling::kMostPasses);
   return std::llround(allowed);
-}
-
-void save_steps(RunContext& run, std::int64_t steps) {
-  PretrainConfig corrected = dynamic_cast<const PretrainConfig&>(run.config);
-  corrected.training.steps = steps;
-  run.checkpointer.correct_setting("training.steps", std::to_string(steps), run_config_text(corrected));
 }
 
 }  // namespace
@@ -60,7 +52,7 @@ void correct_timed_steps(RunContext& run, Budget& budget, const LrSchedule& sche
   }
   log_info("training.steps = {} instead of {}, now that the run has measured its speed and its text", steps, budget.steps);
   budget.steps = steps;
-  save_steps(run, steps);
+  run.checkpointer.correct_setting("training.steps", std::to_string(steps));
 }
 
 }  // namespace rhea

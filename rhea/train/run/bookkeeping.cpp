@@ -1,6 +1,5 @@
 #include "rhea/train/run/bookkeeping.h"
 
-#include "rhea/config/recipes/indexed_config.h"
 #include "rhea/config/spec/run_spec.h"
 #include "rhea/core/log.h"
 #include "rhea/core/log_details.h"
@@ -47,7 +46,7 @@ RunFolder& with_identity(RunFolder& folder, const RunParts& parts) {
 
 // Runs before the log measures the device's peak, which depends on the thread count.
 const RunParts& with_fitted_threads(const RunParts& parts) {
-  if (parts.world.device().is_cpu() && !is_indexed(parts.config)) {
+  if (parts.world.device().is_cpu() && !parts.config.is_indexed()) {
     const TrainingConfig& training = parts.config.training;
     const std::int64_t sequences = std::max(training.local_batch_size, training.global_batch_size / parts.world.size());
     log_detail("threads: {}", ops::cpu::fit_threads_to(parts.state.model.shape().dim, sequences * training.seq_len));
@@ -78,7 +77,7 @@ void plan_validations(RunContext& run) {
 
 // A fine-tune on text leaves its best weights and its report to its evaluator.
 bool has_no_evaluator(const RunContext& run) {
-  return run.config.base_model().empty() || is_indexed(run.config);
+  return run.config.base_model().empty() || run.config.is_indexed();
 }
 
 void run_validation(RunContext& run) {
@@ -243,7 +242,7 @@ void end_run(RunContext& run, bool saves) {
     report_pretraining(run);
     restore_best_module(run);
   }
-  const bool can_generate = run.config.result_name().empty() && !is_indexed(run.config);
+  const bool can_generate = run.config.result_name().empty() && !run.config.is_indexed();
   if (hides_details() && !progress.stopped && can_generate && !last_checkpoint.empty()) {
     log_info("to try it: rhea generate {} \"Once upon a time\"", shell_word(run.config.job.dump_folder));
   }

@@ -103,8 +103,8 @@ void pin_hub_names(DatasetSpec& data, const TrainConfig& config) {
     std::ranges::copy(config.validation.path, std::back_inserter(names));
   }
   std::erase_if(names, std::not_fn(is_hub_dataset));
-  if (const auto* finetune = dynamic_cast<const FinetuneConfig*>(&config)) {
-    names.push_back(finetune->teacher());
+  if (!config.teacher().empty()) {
+    names.push_back(config.teacher());
   }
   for (const std::string& name : names) {
     if (const std::string commit = data.hub_commits.contains(name) ? "" : hub_commit_of(name); !commit.empty()) {

@@ -1,7 +1,6 @@
 #include "rhea/train/run/data_stages.h"
 
 #include "rhea/checkpoint/index.h"
-#include "rhea/config/recipes/indexed_config.h"
 #include "rhea/config/run_config.h"
 #include "rhea/config/spec/run_spec.h"
 #include "rhea/core/error.h"
@@ -88,7 +87,7 @@ void report_fates(const std::vector<DatasetFate>& fates, const DataLoader& loade
 }  // namespace
 
 bool is_pretraining(const TrainConfig& config) {
-  return config.base_model().empty() && !is_indexed(config);
+  return config.base_model().empty() && !config.is_indexed();
 }
 
 bool begin_data_stage(DataLoader& loader, const DataPosition& saved, const StartingPoint& start, const TrainConfig& config) {

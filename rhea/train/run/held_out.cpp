@@ -2,7 +2,6 @@
 
 #include "rhea/checkpoint/index.h"
 #include "rhea/checkpoint/step_folders.h"
-#include "rhea/config/recipes/indexed_config.h"
 #include "rhea/config/run_config.h"
 #include "rhea/config/spec/run_spec.h"
 #include "rhea/config/train_config.h"
@@ -116,7 +115,7 @@ TrainedExamples trained_earlier(const RunData& run, const StartingPoint& start) 
 
 // An index names an example only among examples with the same content hash.
 bool has_other_examples(const TrainConfig& config, const Checkpointer& checkpointer) {
-  if (!is_indexed(config) || checkpointer.start().checkpoints.empty()) {
+  if (!config.is_indexed() || checkpointer.start().checkpoints.empty()) {
     return false;
   }
   const std::string name = "identity.input.the examples";
@@ -207,7 +206,7 @@ DataLoader* protect_held_out(const TrainConfig& config, const Tokenizer& tokeniz
   }
   if (validation != nullptr && !earlier.shares.empty()) {
     if (validation->options().split == Split::kHeldOut) {
-      validation = drop_trained(*validation, earlier, now, /*has_path_key=*/!is_indexed(config));
+      validation = drop_trained(*validation, earlier, now, /*has_path_key=*/!config.is_indexed());
     } else {
       drop_trained_of_named(*validation, earlier, now);
     }

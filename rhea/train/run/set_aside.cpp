@@ -1,7 +1,6 @@
 // Moves the files that a run would overwrite out of its way.
 #include "rhea/checkpoint/reader.h"
 #include "rhea/checkpoint/step_folders.h"
-#include "rhea/config/recipes/indexed_config.h"
 #include "rhea/config/run_config.h"
 #include "rhea/config/spec/recipe_files.h"
 #include "rhea/config/spec/run_spec.h"
@@ -92,7 +91,7 @@ void RunFolder::set_aside_steps(std::int64_t step) const {
     copy_contents(folder_ / "metrics.jsonl", aside / "metrics.jsonl");
   }
   // An indexed run's best weights carry their own score, and would compete with the steps that replace them.
-  if (is_indexed(config_) && config_.checkpoint.load_step == step) {
+  if (config_.is_indexed() && config_.checkpoint.load_step == step) {
     for (const fs::path& run : folders_of_job(config_)) {  // only one replica finds later checkpoints
       set_aside_best(run, step, run == config_.job.dump_folder ? aside : aside / run.filename());
     }

@@ -2,7 +2,6 @@
 #include "rhea/checkpoint/foreign/distributed_checkpoint.h"
 #include "rhea/checkpoint/reader.h"
 #include "rhea/checkpoint/step_folders.h"
-#include "rhea/config/recipes/indexed_config.h"
 #include "rhea/config/run_config.h"
 #include "rhea/config/scaling/auto_settings.h"
 #include "rhea/config/spec/earlier_runs.h"
@@ -64,7 +63,7 @@ std::string describe_changed_data(const RunIdentity& now, const fs::path& checkp
 
 // Returns the tokenizer that the checkpoint's model knows, unless it gets another one or has none.
 fs::path kept_tokenizer(const StartingPoint& start, const TrainConfig& config) {
-  const bool keeps_none = contains(start.exclude, "tokenizer") || trains_module(config);
+  const bool keeps_none = contains(start.exclude, "tokenizer") || config.trains_module();
   return keeps_none ? fs::path() : tokenizer_of_checkpoint(start.checkpoints.front());
 }
 
@@ -122,8 +121,8 @@ bool has_only_weights(const CheckpointIndex& index) {
 // Resolves checkpoint.initial_load_path on rank 0, because the search looks at every file of a checkpoint.
 fs::path resolve_initial_checkpoint(const TrainConfig& run, const World& world) {
   const CheckpointConfig& config = run.checkpoint;
-  const bool takes_best = (has_auto_flavor(run) || is_indexed(run)) && config.initial_load_model_only;
-  const auto find_best = is_indexed(run) ? best_module_or_newest : best_or_newest;
+  const bool takes_best = (has_auto_flavor(run) || run.is_indexed()) && config.initial_load_model_only;
+  const auto find_best = run.is_indexed() ? best_module_or_newest : best_or_newest;
   const std::string& path = config.initial_load_path;
   const std::string suffix = on_first_rank(world, [&] {
     try {
@@ -326,7 +325,7 @@ void RunFolder::select_newest(const std::vector<std::int64_t>& steps, StartingPo
   }
   const bool is_complete =
       has_only_weights(*index_of(newest)) && (!may_train_again(newest, config_) || !reason_to_end(newest).empty());
-  if (is_complete && (!config_.result_name().empty() || is_indexed(config_))) {
+  if (is_complete && (!config_.result_name().empty() || config_.is_indexed())) {
     start.exclude.emplace_back("optimizer");  // at most the results are left to write
   }
   const bool needs_optimizer = !contains(start.exclude, "optimizer");

@@ -63,7 +63,7 @@ TEST(Resolve, ReplayIsForNewAdaptersAtTheDefaultRate) {
   }
   const Resolving earlier({}, {.saved = FinetuneConfig()});
   EXPECT_EQ(earlier.config.adapter.replay, 0);
-  EXPECT_EQ(earlier.config.learned_probability, 0);
+  EXPECT_EQ(earlier.config.training.learned_probability, 0);
 }
 
 TEST(Resolve, ADataPositionKeepsItsLength) {
