@@ -50,7 +50,7 @@ std::vector<std::string> scorer_of(const Run& run) {
   }
   if (const auto found = keys.find(evaluation.primary); found != keys.end()) {
     if (run.settings.empty()) {
-      return {run.name};  // an earlier release recorded neither the reward nor the teacher
+      return {run.name};  // without settings, its reward and its teacher are unknown
     }
     for (const std::string& key : found->second) {
       values.push_back(run.settings.contains(key) ? run.settings.at(key) : "");

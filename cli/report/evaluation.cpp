@@ -48,7 +48,7 @@ SampleMean sample_mean(const Score& score) {
   return {.value = score.value.value_or(NAN), .standard_error = score.standard_error.value_or(NAN), .examples = score.examples};
 }
 
-// Earlier releases stored no intervals, but these follow from the mean, its standard error and the number of examples.
+// A stored score may lack its interval, which follows from the mean, its standard error and the number of examples.
 void read_interval(const JsonView& metric, Score& score) {
   if (metric.has("interval")) {
     const std::vector<JsonView> ends = metric["interval"].items();
@@ -277,7 +277,8 @@ Evaluation read_results(const JsonView& results) {
   }
   read_verdict(results, evaluation);
   const auto is_of_column = [](const Score& score) { return score.metric.find('.') != std::string::npos; };
-  const bool forgave_guesses = std::ranges::any_of(evaluation.models.back().scores, is_of_column);  // in an earlier release
+  const bool forgave_guesses =
+      std::ranges::any_of(evaluation.models.back().scores, is_of_column);  // such results lack declared_kinds
   evaluation.is_table = results.has("declared_kinds") || forgave_guesses;
   evaluation.declared_kinds = results.string("declared_kinds", forgave_guesses ? "all" : "");
   for (const JsonView& comparison : optional_items(results, "comparisons")) {

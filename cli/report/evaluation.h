@@ -133,7 +133,7 @@ struct Evaluation {
   std::vector<Example> examples;  // fewer than num_examples if examples.jsonl is missing or cut short
   std::optional<Majority> majority;
   std::vector<Score> nearest;      // of copying the nearest training example
-  std::string verdict;             // earlier releases stored none
+  std::string verdict;             // empty if results.json has none
   std::optional<Summary> summary;  // likewise
   std::optional<GeneralQuestions> general;
   std::vector<std::string> advice;

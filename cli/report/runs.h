@@ -18,7 +18,7 @@ struct Run {
   std::vector<ScoresAtStep> score_history;
   std::optional<Evaluation> evaluation;
   std::optional<Evaluation> parent_task;  // on the examples of the run that it started from
-  std::optional<CommandOutcome> outcome;  // earlier releases stored none
+  std::optional<CommandOutcome> outcome;  // none without outcome.jsonl
   std::vector<RecordedChange> changes = {};
   std::filesystem::path folder = {};
 };

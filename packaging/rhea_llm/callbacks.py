@@ -17,7 +17,7 @@ class Callbacks:
         self.plays_episodes = bool(tools) or factory is not None
 
     def identity(self) -> list[Any]:
-        """Returns what a run's fingerprint covers. For plain functions, that is the same as in earlier releases."""
+        """Returns what a run's fingerprint covers. For plain functions, stored fingerprints cover only those."""
         if self.plays_episodes or set(self.weights) != {1}:
             return [self.functions, self.weights, self.environments.tools, self.factory]
         return self.functions

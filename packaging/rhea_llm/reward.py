@@ -34,7 +34,7 @@ def accepted_arguments(function: Callable[..., Any], arguments: dict[str, Any]) 
 
 
 def single_completion(request: Request, prompt: object) -> object:
-    """The content keeps the text of its tool calls, in which the functions of earlier releases look for them."""
+    """The content keeps the text of its tool calls, so that a function can search it for them."""
     if "<|message|>" in request["completion"]:  # gpt-oss writes headers, between which its answer stands
         return request["messages"][:1] if isinstance(prompt, list) else request["messages"][0]["content"]
     if not isinstance(prompt, list):

@@ -111,7 +111,7 @@ class Run(os.PathLike[str]):
 
     @property
     def summary(self) -> dict[str, Any] | None:
-        """The verdict's standing, headline, scores and findings. None without scores, or if an earlier release wrote them."""
+        """The verdict's standing, headline, scores and findings. None without scores, or if results.json has no summary."""
         return run_files.read_results(self.folder).get("summary")
 
     @property

@@ -13,7 +13,7 @@
 namespace rhea {
 namespace {
 
-// Reads the values through the config's own keys, which brings those of earlier releases into today's form.
+// Reads the values through the config's own keys, which gives missing ones their defaults.
 SavedSettings saved_settings(SavedSettings settings, const TrainConfig& config) {
   const KeyTable keys = keys_of(config);
   for (const Key& key : keys.keys()) {
@@ -26,7 +26,7 @@ SavedSettings saved_settings(SavedSettings settings, const TrainConfig& config) 
 }
 
 bool is_same_in_effect(const ChangedSetting& change) {
-  // Earlier releases did not save the recipe, and had no format detection.
+  // A saved config may lack job.recipe, and may name the format "chat" that "auto" detects.
   const bool was_unnamed = change.name == "job.recipe" && change.old_value == R"("")";
   const bool was_chat = change.name == "dataset.format" && change.value == R"("auto")" && change.old_value == R"("chat")";
   return was_unnamed || was_chat || change.name == "job.dump_folder";

@@ -49,7 +49,7 @@ KeyTable keys_of(const TrainConfig& config);
 std::optional<std::filesystem::path> run_folder_of(const std::filesystem::path& config);
 
 // Call it after reading the table from `config`. If that belongs to a run, job.dump_folder becomes the run's present folder, and
-// keys that apply to a single start, which earlier versions saved, get their defaults.
+// keys that apply to a single start, if the file has any, get their defaults.
 void adopt_run_folder(KeyTable& keys, const std::filesystem::path& config);
 
 // A run's config.toml gives every key, whether the user has chosen it or not, so it is an origin of its own.

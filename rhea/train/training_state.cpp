@@ -124,7 +124,7 @@ void require_same_base(const TrainingState& state, const std::string& values_jso
   }
 }
 
-// Returns the tensors to restore. Earlier releases did not save what a recipe had frozen.
+// Returns the tensors to restore. A checkpoint may lack what a recipe had frozen.
 Snapshot destination_for(const TrainingState& state, const CheckpointIndex& index, bool model_only) {
   Snapshot snapshot = gather(state, {}, model_only);
   for (const Parameter& parameter : state.model.parameters()) {
@@ -135,7 +135,7 @@ Snapshot destination_for(const TrainingState& state, const CheckpointIndex& inde
   return snapshot;
 }
 
-// Earlier releases trained a parameter that was frozen before it was materialized.
+// A checkpoint may have optimizer state for a parameter that was frozen before it was materialized.
 void drop_state_of_frozen(const TrainingState& state, CheckpointIndex& index) {
   const TensorMap own = state.optimizer.state();
   for (const Parameter& parameter : state.model.parameters()) {

@@ -114,7 +114,7 @@ void resolve_find_length(FinetuneConfig& config, const KeyTable& keys, const std
   std::vector<std::string>& excluded = config.checkpoint.exclude_from_loading;
   const bool searches_on = saved && saved->training.find_length && config.dataset.epochs < 0 && config.checkpoint.load_step < 0;
   if (searches_on && RunFeatures(*saved).has(RunFeature::kRestartedData) && excluded == saved->checkpoint.exclude_from_loading) {
-    excluded.clear();  // release ead3562 has applied it, and went on with the search
+    excluded.clear();  // a saved run that has both has applied it, and goes on with the search
   }
   const RunFeatures features(config);
   const bool has_new_length = config.dataset.epochs >= 0 || features.has(RunFeature::kRestartedData);
@@ -304,7 +304,7 @@ void resolve_settings(FinetuneConfig& config, const KeyTable& keys, const Earlie
   const std::optional<FinetuneConfig>& saved = earlier.saved;
   std::string& precision = config.training.mixed_precision_param;
   if (saved && precision == "auto" && !keys.is_given("training.mixed_precision_param")) {
-    precision = saved->training.mixed_precision_param;  // earlier releases defaulted to bfloat16
+    precision = saved->training.mixed_precision_param;  // a saved run may have bfloat16 as its default
   }
   if (saved && saved->eval.patience > 0 && config.eval.patience == 0 && config.eval.freq > 0 &&
       !is_asked_for(keys, "eval.keep_best")) {

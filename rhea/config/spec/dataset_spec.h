@@ -1,5 +1,4 @@
-// What a run has decided about its data, beyond the keys of [dataset]. It travels in DatasetConfig::spec, because the public
-// functions take only that config.
+// What a run has decided about its data, beyond the keys of [dataset]. It travels in DatasetConfig::spec.
 //
 // To add a decision: give it a member, list it in spec_json.cpp, and set it in data/survey.cpp. Training, a resume, and the
 // Description of every result and export then have it. If its default does not hold for stored runs, set it in migrate.cpp.
@@ -83,7 +82,7 @@ struct DatasetSpec {
 DatasetSpec spec_of(const DatasetConfig& dataset);
 void set_spec(DatasetConfig& dataset, DatasetSpec spec);
 
-// Returns the config as a Description has it: with the spec, and its table in the public table_schema.
+// Returns the config as a Description has it: with the spec, and its table in table_schema.
 DatasetConfig as_trained(DatasetConfig dataset, const DatasetSpec& spec);
 // Returns the table of such a config.
 std::optional<TableSpec> trained_table(const DatasetConfig& dataset);

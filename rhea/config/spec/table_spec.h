@@ -50,10 +50,10 @@ struct TableSpec {
   std::vector<std::string> inputs = {};
   std::vector<OutputColumn> outputs = {};
   bool skips_empty_rows = true;          // a row without any output is unlabelled, and no example of {}
-  std::optional<NullSlots> nulls = {};   // none, as in earlier releases: slots follow the prompt's order, and no null is written
+  std::optional<NullSlots> nulls = {};   // none: slots follow the prompt's order, and no null is written
   std::vector<std::string> copied = {};  // the outputs whose values the training rows take from their inputs
   RowKey key = {};
-  std::map<std::string, ColumnRule> rules = {};  // by output; none in earlier releases, which score all by equality
+  std::map<std::string, ColumnRule> rules = {};  // by output; a schema without any scores all by equality
 
   bool writes_lines = false;  // of "name: value", instead of a JSON object; only with several outputs
   // Only a classifier has this: the number of training rows in its chat template. It writes each label and kLabelEnd as one
@@ -69,7 +69,7 @@ struct TableSpec {
   // Tells whether a row with these output cells writes the slot as null if it is empty.
   [[nodiscard]] bool writes_null(const std::string& slot, std::span<const std::string> cells) const;
 
-  // Marks the kinds that dataset.output_kinds names as declared, which the schemas of earlier releases do not record.
+  // Marks the kinds that dataset.output_kinds names as declared, which a stored schema may not record.
   void mark_declared(const std::vector<std::string>& output_kinds);
 };
 

@@ -33,7 +33,7 @@ ChangedSettings changed_result_settings(const ResultRecord& record, const fs::pa
   return affecting(compare_settings(record.settings, settings_of(config)), {Affects::kResults});
 }
 
-// Returns the results that an earlier release, which did not list them, must have written.
+// Returns the results that a run must have written, if its record lists none.
 std::vector<std::string> unlisted_files(const fs::path& checkpoint, const FinetuneConfig& config) {
   std::vector<std::string> files = {config.result_name()};
   if (!config.adapter.is_none()) {

@@ -24,7 +24,7 @@ struct EvalEntry {
   std::int64_t step = 0;
   std::string examples = {};                  // a hash of them
   std::map<std::string, double> values = {};  // the finite ones
-  std::string scorer = {};                    // a hash of all that decides the scores; earlier releases recorded none
+  std::string scorer = {};                    // a hash of all that decides the scores; a stored line may lack it
 };
 
 // Identifies how a run scores its model. Scores compare only if they have the same.

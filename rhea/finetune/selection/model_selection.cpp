@@ -30,7 +30,7 @@ bool stays_in_history(const EvalEntry& entry, const FoundSelection& found, const
   return entry.scorer.empty() ? !found.scoring_changed : entry.scorer == id.scorer;
 }
 
-// Scores of an earlier release are kept for the curves, but never decide about weights.
+// Scores without a scorer are kept for the curves, but never decide about weights.
 bool can_decide(const EvalEntry* entry, const FoundSelection& found, const ScorerId& id, const SelectionRule& rule) {
   return entry != nullptr && !found.scores_are_stale && entry->scorer == id.scorer && entry->values.contains(rule.metric.name);
 }

@@ -44,7 +44,7 @@ bool changes_scoring(const ChangedSetting& change, const RecipeMetric& metric) {
 bool is_same_score(const EvalEntry& a, const EvalEntry& b, const std::string& name) {
   constexpr double kTolerance = 1e-2;
   if (a.values.contains(kUnscoredShare) != b.values.contains(kUnscoredShare)) {
-    return false;  // an earlier release gave a null reward the mean of the others
+    return false;  // in an entry without it, a null reward counts as the mean of the others
   }
   if (!a.values.contains(name) || !b.values.contains(name)) {
     return true;
@@ -53,7 +53,7 @@ bool is_same_score(const EvalEntry& a, const EvalEntry& b, const std::string& na
 }
 
 constexpr const char* kFormerSuffix = ".earlier";
-constexpr const char* kFormerMarker = "former_best";  // an earlier release gave that suffix to abandoned weights too
+constexpr const char* kFormerMarker = "former_best";  // without it, that suffix may be of abandoned weights
 constexpr const char* kAbandonedSuffix = ".abandoned";
 
 std::optional<EvalEntry> scores_beside(const fs::path& weights) {
@@ -148,7 +148,7 @@ FoundSelection BestWeights::find_selection() const {
   found.settings_changed = !affecting(start.changes, {Affects::kTraining, Affects::kResults}).empty();
   found.scoring_changed = std::ranges::any_of(
       start.changes, [this](const ChangedSetting& change) { return changes_scoring(change, scorer_->metric()); });
-  // Texts of an earlier release have another hash, as they were framed differently. Other examples that differ are other data.
+  // In an entry without a scorer, texts are framed and hashed differently. Other examples that differ are other data.
   const auto has_other_examples = [this](const EvalEntry& entry) {
     return entry.scorer.empty() && entry.examples != scorer_->id().examples;
   };
@@ -157,7 +157,7 @@ FoundSelection BestWeights::find_selection() const {
   }
   for (EvalEntry& entry : found.history) {
     if (entry.scorer.empty() && scorer_->config().max_new_tokens == 0) {
-      entry.values.erase("token_f1");  // an earlier release cut each response at its reference's length
+      entry.values.erase("token_f1");  // there, each response was cut at its reference's length
     }
   }
   if (!keeps_best_) {

@@ -22,7 +22,7 @@ double entry_value(const EvalEntry& entry, const char* name) {
   return entry.values.contains(name) ? entry.values.at(name) : 0;
 }
 
-// The mean bounds a floor that an earlier release has not recorded.
+// The mean bounds a floor that the entry does not record.
 double floor_of_entry(const EvalEntry& entry) {
   return std::min(entry_value(entry, kRewardFloor), entry.values.at("reward"));
 }

@@ -10,7 +10,7 @@
 
 namespace rhea {
 
-// Members of a history's line, and of EvalEntry::values. Each is absent if it is 0, and in entries of earlier releases.
+// Members of a history's line, and of EvalEntry::values. Each is absent if it is 0 or was not measured.
 inline constexpr const char* kUnscoredShare = "unscored_share";
 inline constexpr const char* kRewardFloor = "reward_floor";
 

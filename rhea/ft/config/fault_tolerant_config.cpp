@@ -226,7 +226,7 @@ void share_job_folder(TrainConfig& config, const FaultToleranceConfig& replica, 
   }
   resolve_initial_run(config.checkpoint);
   if (!std::filesystem::exists(std::filesystem::path(config.job.dump_folder) / config.checkpoint.folder)) {
-    config.checkpoint.folder = "../" + config.checkpoint.folder;  // else an earlier version gave each group its own
+    config.checkpoint.folder = "../" + config.checkpoint.folder;  // a group that has checkpoints of its own keeps them
   }
   if (config.training.global_batch_size < 0) {
     config.training.global_batch_size =

@@ -49,7 +49,7 @@ void require_parts_of_replica(const RunContext& run, ReplicaMesh& mesh) {
 }
 
 // Each replica of a fine-tune decides from its own copy of the held-out examples which step is best, and when to end. One that
-// resumes a run of an earlier release can have another cap on its epochs than one that starts with an empty folder.
+// resumes keeps its stored cap on the epochs, which can differ from that of one that starts with an empty folder.
 std::string describe_finetune(const FinetunePlan& plan, const RunContext& run) {
   const FinetuneConfig& config = plan.config();
   std::string text = evaluation_settings(config) + run.checkpointer.identity().describe();

@@ -53,7 +53,7 @@ Corpora reopen_dataset(const DatasetConfig& dataset, const Tokenizer& tokenizer)
   }
 }
 
-// A checkpoint of an earlier release has no record, so its config has to tell what it was trained on.
+// If a checkpoint has no record, its config has to tell what it was trained on.
 TrainedExamples trained_in(const fs::path& checkpoint, const RunData& run, bool has_same_data) {
   if (auto recorded = read_trained_examples(checkpoint)) {
     return std::move(*recorded);

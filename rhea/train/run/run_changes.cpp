@@ -27,7 +27,7 @@ namespace {
 
 namespace fs = std::filesystem;
 
-// A run of a release that recorded no identity has kept its source, and perhaps its headers.
+// A run whose spec has no hash of its recipe has kept its source, and perhaps its headers.
 bool has_other_recipe(const fs::path& checkpoint, const RunSpec& saved, const RunSpec& now) {
   if (!saved.recipe.empty()) {
     return saved.recipe != now.recipe;

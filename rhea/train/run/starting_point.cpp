@@ -371,7 +371,7 @@ std::string RunFolder::changes_since_end(const fs::path& checkpoint, bool lacks_
   const ChangedSettings changes = training_changes(changes_at(checkpoint), config_, lacks_results || compares_inputs(checkpoint));
   const RunIdentity saved = RunIdentity::of_results(folder_);
   const RunIdentity::Check reward = identity_.check(RunIdentity::Part::kReward, saved);
-  RunIdentity no_script;  // earlier releases recognized fewer scripts
+  RunIdentity no_script;  // stored results may have missed a script that is recognized now
   no_script.set(RunIdentity::Part::kReward, xxh64(""));
   const bool knew_script = no_script.check(RunIdentity::Part::kReward, saved) == RunIdentity::Check::kFailed;
   const bool is_scored = !lacks_results || (read_result_step(folder_) == step_of(checkpoint.filename().string()) &&
