@@ -92,6 +92,15 @@ void carry_on(StagedDataset& dataset, const DataLoaderOptions& options) {
   dataset.seq_len = options.seq_len;
 }
 
+DatasetFate cause_of_new_start(const StagedDataset& before, const StagedDataset& now) {
+  if (!are_alike(before.description, now.description, ", BOS ")) {
+    return DatasetFate::kHasOtherSplit;
+  }
+  const auto is_whole = [](const StagedDataset& dataset) { return dataset.description.find("over-long") != std::string::npos; };
+  const bool has_other_rows = is_whole(before) && is_whole(now) && before.seq_len != now.seq_len;
+  return has_other_rows ? DatasetFate::kHasOtherLength : DatasetFate::kHasOtherPacking;
+}
+
 }  // namespace
 
 std::uint64_t first_document_seed(std::uint64_t seed, std::size_t index) {
@@ -114,7 +123,7 @@ NextStage next_stage(const DataPosition& earlier, const DataPosition& fresh, con
       dataset = *same;
       carry_on(dataset, options);
     } else if (same != known.end()) {
-      fate = DatasetFate::kStartsAgain;
+      fate = cause_of_new_start(*same, dataset);
       dataset.document_seed = dataset.row_seed = stream_key(same->document_seed, fmt::format("again {}", options.seed));
     }
     if (same != known.end()) {

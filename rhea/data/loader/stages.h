@@ -12,11 +12,8 @@ struct StageOptions {
   bool restarts = false;    // every dataset
 };
 
-enum class DatasetFate : std::uint8_t {
-  kIsNew,
-  kContinues,
-  kStartsAgain  // in another order, because it is packed, framed or split differently, or the stage restarts
-};
+// With the last three, it starts again in another order. So does every known dataset in a stage that restarts.
+enum class DatasetFate : std::uint8_t { kIsNew, kContinues, kHasOtherSplit, kHasOtherLength, kHasOtherPacking };
 
 struct NextStage {
   DataStage stage;

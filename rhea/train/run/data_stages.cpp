@@ -57,6 +57,15 @@ bool shares_a_path(const std::vector<std::string>& paths, const RunSpec& saved) 
   });
 }
 
+const char* cause_of_fate(DatasetFate fate) {
+  switch (fate) {
+    case DatasetFate::kHasOtherSplit: return "its held-out share or its order differs now (validation.path holds nothing out)";
+    case DatasetFate::kHasOtherLength: return "its documents stay whole, and training.seq_len has changed";
+    case DatasetFate::kHasOtherPacking: return "its packing or framing differs now";
+    default: return "it was read with other files or tokens before (dataset.weights makes each path a dataset of its own)";
+  }
+}
+
 void report_fates(const std::vector<DatasetFate>& fates, const DataLoader& loader, const StartingPoint& start,
                   const TrainConfig& config, bool may_start_again) {
   const auto saved = saved_run(config.job, start.checkpoints.front() / kConfigName);
@@ -71,12 +80,7 @@ void report_fates(const std::vector<DatasetFate>& fates, const DataLoader& loade
       log_info("{} is new, and starts at its beginning", name);
       continue;
     }
-    const char* cause =
-        fates[i] == DatasetFate::kIsNew
-            ? "it was read with other files or tokens before (dataset.weights makes each path a dataset of its own)"
-            : "its packing, framing or held-out share differs now (validation.path holds nothing out), or its documents stay "
-              "whole (as for a model that "
-              "crosses documents) and training.seq_len has changed";
+    const char* cause = cause_of_fate(fates[i]);
     if (!may_start_again) {
       fail("{} cannot continue where it was: {}. To start it again, add checkpoint.exclude_from_loading=data", name, cause);
     }

@@ -125,7 +125,17 @@ TEST_F(Stages, ADatasetThatIsPackedDifferentlyStartsAgain) {
   options.packing = Packing::kGreedy;
   options.weights = {1, 1};
   DataLoader loader({corpora_[1], corpora_[0]}, options);
-  EXPECT_EQ(loader.begin_stage(position_, {}), (std::vector{DatasetFate::kIsNew, DatasetFate::kStartsAgain}));
+  EXPECT_EQ(loader.begin_stage(position_, {}), (std::vector{DatasetFate::kIsNew, DatasetFate::kHasOtherPacking}));
+}
+
+TEST_F(Stages, WholeDocumentsStartAgainInRowsOfAnotherLengthOrOrder) {
+  DataLoaderOptions options{.local_batch_size = 1, .seq_len = 8, .document_mask = true};
+  options.packing = Packing::kGreedy;
+  position_ = DataLoader(corpora_[0], options).position();
+  options.seq_len = 16;
+  EXPECT_EQ(DataLoader(corpora_[0], options).begin_stage(position_, {}), std::vector{DatasetFate::kHasOtherLength});
+  options.shuffle = !options.shuffle;
+  EXPECT_EQ(DataLoader(corpora_[0], options).begin_stage(position_, {}), std::vector{DatasetFate::kHasOtherSplit});
 }
 
 }  // namespace
