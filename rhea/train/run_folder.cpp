@@ -89,9 +89,6 @@ void prepare_storage(const TrainConfig& config, const fs::path& checkpoints) {
 
 }  // namespace
 
-RunFolder::RunFolder(const TrainConfig& config, const World& world, RequireSameModel require_same_model)
-    : RunFolder(config, world, std::move(require_same_model), ResultRules()) {}
-
 RunFolder::RunFolder(const TrainConfig& config, const World& world, RequireSameModel require_same_model, ResultRules results,
                      Access access)
     : config_(config),

@@ -68,7 +68,6 @@ class RunFolder {
   // For another recipe. RequireSameModel throws UsageError unless a run with the configuration `before` trains the same model as
   // this one; `folder` holds that run, and `advice` ends the message.
   using RequireSameModel = std::function<void(const TrainConfig& before, const std::string& folder, std::string_view advice)>;
-  RunFolder(const TrainConfig& config, const World& world, RequireSameModel require_same_model);
   RunFolder(const TrainConfig& config, const World& world, RequireSameModel require_same_model, ResultRules results,
             Access access = Access::kWrite);
   RunFolder(const RunFolder&) = delete;

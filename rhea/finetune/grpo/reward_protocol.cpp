@@ -17,7 +17,6 @@ double reward_or_null(const JsonView& value) {
   return value.is_null() ? kNoReward : value.number();
 }
 
-// Programs of earlier releases may have a member "rewards" of their own beside "reward".
 std::optional<EpisodeScore> read_score(const JsonView& answer) {
   const std::optional<JsonView> total = answer.find("reward");
   const std::optional<JsonView> named = answer.find("rewards");
@@ -25,15 +24,11 @@ std::optional<EpisodeScore> read_score(const JsonView& answer) {
     return std::nullopt;
   }
   EpisodeScore score;
-  if (named && (!total || named->is_object())) {
+  if (named) {
     for (const auto& [name, value] : named->fields()) {
-      if (!total || value.is_null() || value.to_json().find_first_of("-0123456789") == 0) {
-        score.parts.emplace_back(name, reward_or_null(value));
-      }
+      score.parts.emplace_back(name, reward_or_null(value));
+      score.reward = add_reward(score.reward, reward_or_null(value));
     }
-  }
-  for (const auto& [name, value] : score.parts) {
-    score.reward = add_reward(score.reward, value);
   }
   if (total) {
     score.reward = reward_or_null(*total);
