@@ -20,7 +20,8 @@ struct ValidationConfig;
 inline constexpr const char* kRecipeSourceName = "recipe.cpp";
 
 // The text of the file: how the run was started, as a comment, then all sections, including those that a recipe adds.
-std::string run_config_text(const TrainConfig& config);
+// `corrected` replaces the value of one key.
+std::string run_config_text(const TrainConfig& config, const Setting& corrected = {});
 
 // Reads the keys that the table has from a saved config, whichever recipe or release wrote it. Throws UsageError for a bad value,
 // and for a section that shares only its name with the table's, as the [model] sections of pretrain and finetune do.
@@ -48,7 +49,7 @@ KeyTable keys_of(const TrainConfig& config);
 std::optional<std::filesystem::path> run_folder_of(const std::filesystem::path& config);
 
 // Call it after reading the table from `config`. If that belongs to a run, job.dump_folder becomes the run's present folder, and
-// keys that apply to a single start, which earlier versions saved, get their defaults.
+// keys that apply to a single start, if the file has any, get their defaults.
 void adopt_run_folder(KeyTable& keys, const std::filesystem::path& config);
 
 // A run's config.toml gives every key, whether the user has chosen it or not, so it is an origin of its own.

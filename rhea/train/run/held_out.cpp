@@ -2,7 +2,6 @@
 
 #include "rhea/checkpoint/index.h"
 #include "rhea/checkpoint/step_folders.h"
-#include "rhea/config/recipes/indexed_config.h"
 #include "rhea/config/run_config.h"
 #include "rhea/config/spec/run_spec.h"
 #include "rhea/config/train_config.h"
@@ -54,7 +53,7 @@ Corpora reopen_dataset(const DatasetConfig& dataset, const Tokenizer& tokenizer)
   }
 }
 
-// A checkpoint of an earlier release has no record, so its config has to tell what it was trained on.
+// If a checkpoint has no record, its config has to tell what it was trained on.
 TrainedExamples trained_in(const fs::path& checkpoint, const RunData& run, bool has_same_data) {
   if (auto recorded = read_trained_examples(checkpoint)) {
     return std::move(*recorded);
@@ -116,7 +115,7 @@ TrainedExamples trained_earlier(const RunData& run, const StartingPoint& start) 
 
 // An index names an example only among examples with the same content hash.
 bool has_other_examples(const TrainConfig& config, const Checkpointer& checkpointer) {
-  if (!is_indexed(config) || checkpointer.start().checkpoints.empty()) {
+  if (!config.is_indexed() || checkpointer.start().checkpoints.empty()) {
     return false;
   }
   const std::string name = "identity.input.the examples";
@@ -207,7 +206,7 @@ DataLoader* protect_held_out(const TrainConfig& config, const Tokenizer& tokeniz
   }
   if (validation != nullptr && !earlier.shares.empty()) {
     if (validation->options().split == Split::kHeldOut) {
-      validation = drop_trained(*validation, earlier, now, /*has_path_key=*/!is_indexed(config));
+      validation = drop_trained(*validation, earlier, now, /*has_path_key=*/!config.is_indexed());
     } else {
       drop_trained_of_named(*validation, earlier, now);
     }
