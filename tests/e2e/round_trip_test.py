@@ -153,7 +153,7 @@ def test_what_is_no_list_of_calls_is_trained_as_text(slip):
 
 def test_reasoning_without_a_column_gets_a_note():
     data = write_rows("chats.jsonl", [{"prompt": "Q?", "response": "<think>Hm.</think>A"}])
-    rhea("finetune", "model.path=base", f"dataset.path={data}", *COMMON, *LEARN, "training.steps=60", "job.dump_folder=run")
+    rhea("finetune", "model.path=base", f"dataset.path={data}", *COMMON, *LEARN, "training.steps=120", "job.dump_folder=run")
     rhea("predict", "run", f"dataset.path={write_rows('q.jsonl', [{'prompt': 'Q?'}])}", "--output", "out.jsonl")
     assert json.loads(Path("out.jsonl").read_text())["prediction_note"] == "its reasoning is left out"
 

@@ -5,7 +5,7 @@
 #include "rhea/chat/normalize/normalize_message.h"
 #include "rhea/chat/thinking.h"
 #include "rhea/chat/thought_marks.h"
-#include "rhea/core/text.h"
+#include "rhea/chat/tool_formats/literal_reader.h"
 
 #include <algorithm>
 #include <map>
@@ -218,14 +218,13 @@ Value TemplateDialect::adapt_tools(const Value& tools) const {
 
 Value TemplateDialect::adapt_reasoning(const Value& response) const {
   std::string thought = reasoning_of(response);
-  const bool has_inline_thought = inline_thought_end(content_text(response)) != std::string::npos;
-  if (!separates_reasoning_) {
-    const auto joined = [&] { return fmt::format("{}\n{}\n{}\n\n{}", kThinkOpen, thought, kThinkClose, content_text(response)); };
-    return thought.empty() || has_inline_thought ? response : with_field(without_reasoning(response), "content", joined());
-  }
   Value answer = without_reasoning(response);
   const std::string text = content_text(answer);
-  if (thinks_beside_calls_ && get_field(response, "tool_calls").truth()) {
+  if (!separates_reasoning_ && !thought.empty()) {
+    const std::string said = text.substr(after_spaces(text, 0));
+    return with_field(answer, "content", fmt::format("{}\n{}\n{}\n\n{}", kThinkOpen, thought, kThinkClose, said));
+  }
+  if (separates_reasoning_ && thinks_beside_calls_ && get_field(response, "tool_calls").truth()) {
     thought = std::string(trimmed(thought + "\n\n" + text));
     answer = with_field(answer, "content", "");
   }

@@ -80,6 +80,7 @@ TEST_F(PublishedTemplates, ReasoningIsTheSameInEachField) {
     for (const char* field : {"reasoning_content", "reasoning", "thinking"}) {
       EXPECT_EQ(shown(asked(fmt::format(R"("content":"High.","{}":"Look it up.")", field))), within);
     }
+    EXPECT_EQ(shown(asked(R"("content":"<think> Look it up.</think>High.")")), within);
   });
 }
 
