@@ -1,6 +1,8 @@
 #include "rhea/chat/known_templates.h"
 
+#include "rhea/chat/messages.h"
 #include "rhea/chat/prompt_settings.h"
+#include "rhea/chat/thinking.h"
 #include "rhea/core/error.h"
 
 #include <algorithm>
@@ -110,6 +112,13 @@ constexpr std::string_view kToolsPrologue = R"({%- macro rhea_text_of(content) -
 {%- set tools = none %}
 )";
 
+constexpr std::string_view kSystemAsUser =
+    R"({%- if messages[1:] and messages[0].role == 'system' and messages[1].role == 'user' -%}
+  {%- set rhea_first = rhea_text_of(messages[0].content) + '\n\n' + rhea_text_of(messages[1].content) -%}
+  {%- set messages = [{'role': 'user', 'content': rhea_first}] + messages[2:] -%}
+{%- endif %}
+)";
+
 }  // namespace
 
 std::span<const KnownTemplate> known_templates() {
@@ -126,7 +135,10 @@ ChatTemplate with_tools_prologue(const ChatTemplate& own) {
     fail_usage("{} cannot add tools to {}, which takes no plain text. Use another model, or a .jinja file of your own",
                kToolsTemplate, own.name());
   }
-  return {std::string(kToolsTemplate), std::string(kToolsPrologue) + without_prompt_settings(own.source())};
+  const bool has_system_role =
+      own.try_render(probe_variables({}), {make_message("system", "Be brief."), make_message("user", "Hello")}).has_value();
+  return {std::string(kToolsTemplate),
+          fmt::format("{}{}{}", kToolsPrologue, has_system_role ? "" : kSystemAsUser, without_prompt_settings(own.source()))};
 }
 
 }  // namespace rhea

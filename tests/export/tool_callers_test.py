@@ -139,6 +139,18 @@ def test_a_template_without_tools_gets_them(tmp_path, name):
     assert (again / "model/chat_template.jinja").read_text() == template
 
 
+@pytest.mark.parametrize("name", ["mistral_v2", "mistral_v3"])
+def test_mistral_v0_2_gets_tools(tmp_path, name):
+    """The first template mentions calls but writes none, and the second has no system role."""
+    stand_ins.write_stand_in(stand_ins.published(name), tmp_path / "base")
+    later = [{"role": "tool", "content": "Rain"}, {"role": "assistant", "content": "Dull."}]
+    (tmp_path / "a.jsonl").write_text(json.dumps(RECORD | {"messages": RECORD["messages"] + later}) + "\n")
+    command = ["data", "inspect", "finetune", "base", "a.jsonl", "validation.enable=false"]
+    require_error(rhea(*command, cwd=tmp_path, check=False), "dataset.chat_template=with_tools")
+    shown = rhea(*command, "dataset.chat_template=with_tools", cwd=tmp_path).stdout
+    assert "Oslo" in shown and "Dull." in shown
+
+
 def test_a_template_without_plain_text_is_rejected(tmp_path):
     stand_ins.write_stand_in(stand_ins.published("smolvlm"), tmp_path / "base")
     (tmp_path / "a.jsonl").write_text(json.dumps(RECORD) + "\n")

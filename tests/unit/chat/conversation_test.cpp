@@ -2,6 +2,8 @@
 
 #include "rhea/chat/answer_stream.h"
 #include "rhea/chat/known_templates.h"
+#include "rhea/chat/messages.h"
+#include "rhea/chat/normalize/template_dialect.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/tokenizers/training/train_bpe.h"
@@ -107,6 +109,14 @@ TEST_F(ConversationTest, AsksForAnswersWithoutThoughts) {
       "{% for m in messages %}{{ m.content }}.{% endfor %}{% if add_generation_prompt %}<think>\n{% endif %}";
   EXPECT_TRUE(make(1000, kAlways).ask("q").in_thought);
   EXPECT_THROW(make(1000, kAlways, /*thinking=*/false), UsageError);
+}
+
+TEST(KnownTemplates, ToolsJoinTheFirstMessageWithoutASystemRole) {
+  const ChatTemplate chat = with_tools_prologue(
+      {"own", "{% for m in messages %}{{ raise_exception('no') if m.role == 'system' }}[{{ m.content }}]{% endfor %}"});
+  const ChatInput input{.messages = {}, .tools = probe_tools()};
+  const std::string shown = chat.render(input.with_messages({make_message("system", "S"), make_message("user", "Q")})).text;
+  EXPECT_TRUE(shown.starts_with("[S\n\nYou have these tools:") && shown.ends_with("directly.\n\nQ]")) << shown;
 }
 
 TEST(KnownTemplates, WriteChatsAsTheirModelsReadThem) {
