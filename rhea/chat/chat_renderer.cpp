@@ -212,16 +212,17 @@ const ChatRenderer& ChatRenderer::renderer_for(const Chat& chat) const {
   return tool_renderer_ && !tools_of(chat.tools).is_none() ? *tool_renderer_ : *this;
 }
 
-Sample ChatRenderer::render_at(Chat chat, const std::string& place, TrainOn train_on, std::vector<Value>* rest) const {
+Sample ChatRenderer::render(Chat chat, const std::string& place, std::vector<Value>* rest) const {
   const ChatRenderer& renderer = renderer_for(chat);
   try {
-    return renderer.render_chat(std::move(chat), train_on, rest);
+    return renderer.render_chat(std::move(chat), rest);
   } catch (const std::runtime_error& error) {  // an Error of the template, or a jinja::Problem of the values
     fail("{}: {}", place, error.what());
   }
 }
 
-Sample ChatRenderer::render_chat(Chat chat, TrainOn train_on, std::vector<Value>* rest) const {
+Sample ChatRenderer::render_chat(Chat chat, std::vector<Value>* rest) const {
+  const TrainOn train_on = chat.trains_all_responses ? TrainOn::kAssistant : options_.train_on;
   Sample sample{.text = "", .warnings = template_warnings_};
   ChatInput input = prepare(std::move(chat), sample.warnings);
   const std::vector<Value> given = jinja::iterate(input.messages);
@@ -237,7 +238,7 @@ Sample ChatRenderer::render_chat(Chat chat, TrainOn train_on, std::vector<Value>
     const bool is_dropped = i + 1 == messages.size() ? drops_last : std::ranges::count(dropped, i) > 0;
     return is_assistant(messages[i]) && (!is_dropped || (!is_verbatim && !is_masked(messages[i])));
   });
-  if (can_set_aside) {
+  if (train_on == TrainOn::kAssistant) {
     mask_before_moved_system(given, messages);
   }
   const bool trains_last = !is_verbatim && messages.size() > 1 && is_trained_response(messages.back());
@@ -258,13 +259,17 @@ Sample ChatRenderer::render_chat(Chat chat, TrainOn train_on, std::vector<Value>
     for (const std::size_t i : others) {
       messages[i] = with_field(messages[i], "weight", 0);
     }
-    input.messages = Value::list(messages);
-    *rest = untrained_rest(given, messages);
     dropped.clear();
   } else if (others.size() > dropped.size()) {
     sample.warnings.emplace(
-        "the chat template renders earlier responses without the prompt that they get in inference, such as an empty thought. To "
-        "train only on responses that have it, end each pair with the first response that differs");
+        "the chat template renders earlier responses without the prompt or the stop token that they have in inference. To "
+        "train only on responses that have both, end each pair with the first response that differs");
+  }
+  input.messages = Value::list(messages);
+  if (rest != nullptr) {
+    *rest = untrained_rest(given, messages);
+  } else if (!untrained_rest(given, messages).empty()) {
+    fail("the chat template moves a later system message before a response that is scored. Make it the first message");
   }
   if (!dropped.empty() && train_on == TrainOn::kAssistant && !is_verbatim && !options_.keeps_generation_prompt) {
     fail(

@@ -33,8 +33,9 @@ struct ChatOptions {
 
 struct Chat {
   std::vector<jinja::Value> messages;
-  jinja::Value tools = {};           // None: ChatOptions::tools
-  TemplateVariables variables = {};  // they override those of ChatOptions
+  jinja::Value tools = {};            // None: ChatOptions::tools
+  TemplateVariables variables = {};   // they override those of ChatOptions
+  bool trains_all_responses = false;  // that are not masked, whatever ChatOptions::train_on
 };
 
 class ChatRenderer {
@@ -47,14 +48,7 @@ class ChatRenderer {
   //
   // Many templates rewrite earlier responses, such as by dropping a thought. With `rest`, those are no targets here. It gets the
   // chat up to the last of them, in which they alone are unmasked, or no messages.
-  Sample render(Chat chat, const std::string& place, std::vector<jinja::Value>* rest = nullptr) const {
-    return render_at(std::move(chat), place, options_.train_on, rest);
-  }
-
-  // Does the same, but trains on every response that is not masked, whatever ChatOptions::train_on.
-  Sample render_all_responses(Chat chat, const std::string& place) const {
-    return render_at(std::move(chat), place, TrainOn::kAssistant, nullptr);
-  }
+  Sample render(Chat chat, const std::string& place, std::vector<jinja::Value>* rest = nullptr) const;
 
   // Returns the prompt that asks for the next response. Throws Error if the template rejects the messages.
   std::string render_prompt(Chat chat) const;
@@ -69,8 +63,7 @@ class ChatRenderer {
 
   jinja::Value tools_of(const jinja::Value& own_tools) const;  // an empty list stands for none
   const ChatRenderer& renderer_for(const Chat& chat) const;
-  Sample render_at(Chat chat, const std::string& place, TrainOn train_on, std::vector<jinja::Value>* rest) const;
-  Sample render_chat(Chat chat, TrainOn train_on, std::vector<jinja::Value>* rest) const;
+  Sample render_chat(Chat chat, std::vector<jinja::Value>* rest) const;
   ChatInput prepare(Chat chat, std::set<std::string>& warnings) const;
   RenderedChat render_or_repair(ChatInput& input, std::set<std::string>& warnings) const;
   std::vector<TextSpan> find_targets(const ChatInput& input, const RenderedChat& rendered, TrainOn train_on) const;

@@ -55,9 +55,7 @@ class PreferenceFormat : public SampleFormat {
     lines_.rewrite_response(pair.chats[1]);
     const bool has_rounds = scores_from_parting_ && mask_shared_messages(pair);
     const auto render = [&](std::vector<jinja::Value>& messages) {
-      Chat chat{std::move(messages), pair.tools, template_variables_of(row)};
-      return has_rounds ? renderer_.render_all_responses(std::move(chat), row.file())
-                        : renderer_.render(std::move(chat), row.file());
+      return renderer_.render({std::move(messages), pair.tools, template_variables_of(row), has_rounds}, row.file());
     };
     Sample chosen = render(pair.chats[0]);
     Sample rejected = render(pair.chats[1]);

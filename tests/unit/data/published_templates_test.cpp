@@ -109,6 +109,26 @@ TEST_F(PublishedTemplates, AMentionedTagStaysInTheAnswer) {
   }
 }
 
+TEST_F(PublishedTemplates, NoResponseIsTrainedBehindALaterSystemMessage) {
+  use_template("gemma3");
+  const auto answered = [](std::string_view first) {
+    return fmt::format(R"([{{"role":"user","content":"Tide?"}},{{"role":"assistant","content":"{}"}},)"
+                       R"({{"role":"system","content":"Be brief."}},{{"role":"user","content":"Now?"}},)"
+                       R"({{"role":"assistant","content":"Soon."}}])",
+                       first);
+  };
+  for (const char* thinking : {"false", "verbatim"}) {
+    options_.thinking = thinking;
+    const std::string text = shown(fmt::format(R"({{"messages":{}}})", answered("High.")));
+    EXPECT_LT(text.find("¦High."), text.find("Be brief.")) << text;
+    EXPECT_THAT_SAYS(text, "¦Soon.");
+  }
+  format_ = "preference";
+  options_.train_on = TrainOn::kLast;
+  EXPECT_SAYS(read(fmt::format(R"({{"chosen":{},"rejected":{}}})", answered("High."), answered("Low."))),
+              "moves a later system message");
+}
+
 TEST_F(PublishedTemplates, ToolsWithoutAPlaceAreAnError) {
   use_template("gemma3");
   EXPECT_THAT_SAYS(shown(asked(R"("content":"High.")", fmt::format(R"(,"tools":{})", kTools))), "has no place for \"tools\"");
