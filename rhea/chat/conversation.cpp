@@ -1,10 +1,8 @@
 #include "rhea/chat/conversation.h"
 
-#include "rhea/chat/harmony.h"
 #include "rhea/chat/messages.h"
 #include "rhea/chat/prompt.h"
 #include "rhea/chat/thinking.h"
-#include "rhea/chat/thought_marks.h"
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
 #include "rhea/tokenizers/pictures/picture_tokens.h"
@@ -14,36 +12,18 @@
 #include <iterator>
 
 namespace rhea {
-namespace {
-
-using jinja::Value;
-
-std::tm local_time() {
-  const std::time_t now = std::time(nullptr);
-  std::tm time{};
-  localtime_r(&now, &time);
-  return time;
-}
-
-}  // namespace
 
 Conversation::Conversation(ChatTemplate chat_template, const Tokenizer& tokenizer, ConversationOptions options)
     : template_(std::move(chat_template)), tokenizer_(tokenizer), options_(std::move(options)) {
   if (!options_.thinking) {
     options_.variables.emplace_back(kThinkingVariable, false);
-    turns_ = {{"Hello", ""}};
-    if (response_begins_in_thought(render())) {
-      fail_usage("chat.thinking=false: this model always thinks before it answers, because its chat template says so ({})",
-                 template_.name());
-    }
-    turns_.clear();
   }
   end_ = find_answer_end(template_, tokenizer_, options_.variables);
   format_ = ResponseFormat::of(template_, {.messages = {}, .variables = options_.variables});
 }
 
 std::string Conversation::render() const {
-  std::vector<Value> messages;
+  std::vector<jinja::Value> messages;
   if (!options_.system.empty()) {
     messages.push_back(make_message("system", options_.system));
   }
@@ -53,12 +33,11 @@ std::string Conversation::render() const {
       messages.push_back(make_message("assistant", turn.answer));
     }
   }
-  std::string prompt = build_prompt(
-      template_, {.messages = Value::list(std::move(messages)), .variables = options_.variables, .now = local_time()});
-  if (!options_.thinking) {
-    prompt += harmony::answer_header(template_.source());
-  }
-  return prompt;
+  ChatInput input{.messages = jinja::Value::list(std::move(messages)), .variables = options_.variables};
+  const std::time_t now = std::time(nullptr);
+  localtime_r(&now, &input.now);
+  const std::string prompt = build_prompt(template_, std::move(input));
+  return prompt + (options_.thinking ? "" : text_before_answer(template_, format_, prompt));
 }
 
 Conversation::Prompt Conversation::ask(std::string_view question) {

@@ -29,7 +29,6 @@ struct ConversationOptions {
 
 class Conversation {
  public:
-  // Throws UsageError if the answers are to be without thoughts, and the template asks for them in any case.
   Conversation(ChatTemplate chat_template, const Tokenizer& tokenizer, ConversationOptions options);
 
   struct Prompt {

@@ -2,6 +2,7 @@
 
 #include "rhea/chat/messages.h"
 #include "rhea/chat/normalize/message_fields.h"
+#include "rhea/chat/thinking.h"
 #include "rhea/chat/tool_formats/literal_reader.h"
 #include "rhea/core/failure.h"
 #include "rhea/core/text.h"
@@ -152,6 +153,17 @@ bool align_with_prompt(const std::string& prompt, const PromptEnd& end, bool sta
     move_targets(junction, prompt.size(), starts_turn, *sample.targets);
   }
   return true;
+}
+
+std::string text_before_answer(const ChatTemplate& chat, const ResponseFormat& format, std::string_view prompt) {
+  if (format.thought_opened_by(prompt).empty()) {
+    return std::string(harmony::answer_header(chat.source()));
+  }
+  const PromptEnd end{.opening = "", .thought = format.thought()};
+  const ProbeTurn turn = probe_turn(chat, probe_variables(false)).value_or(ProbeTurn());
+  Sample trained{.text = turn.finished.text.substr(0, turn.answer)};
+  const bool is_aligned = end.is_in_thought(turn.prompt) && align_with_prompt(turn.prompt, end, /*starts_turn=*/true, trained);
+  return is_aligned ? trained.text.substr(turn.prompt.size()) : format.thought_close;
 }
 
 void graft_on_prompt(const std::string& prompt, const PromptEnd& end, Sample& sample) {

@@ -2,8 +2,8 @@
 #pragma once
 
 #include "rhea/chat/chat_template.h"
+#include "rhea/chat/response_format.h"
 #include "rhea/chat/targets.h"
-#include "rhea/chat/thought_marks.h"
 
 #include <string>
 #include <string_view>
@@ -32,7 +32,10 @@ std::string build_prompt(const ChatTemplate& chat, ChatInput input);
 // Returns false, and changes nothing, if the chat differs from the prompt in more than the beginning of that response.
 bool align_with_prompt(const std::string& prompt, const PromptEnd& end, bool starts_turn, Sample& sample);
 
-// Does the same for a chat whose history differs from the prompt's, by dropping that history. Only its last response has targets.
+// Returns what training puts between `prompt` and an answer without reasoning: the end of an open thought, or harmony's header.
+std::string text_before_answer(const ChatTemplate& chat, const ResponseFormat& format, std::string_view prompt);
+
+// Aligns a chat whose history differs from the prompt's, by dropping that history. Only its last response has targets.
 void graft_on_prompt(const std::string& prompt, const PromptEnd& end, Sample& sample);
 
 // Writes the reasoning of the last response, which the template has dropped. The sample is aligned with `prompt`.

@@ -17,7 +17,12 @@ const ResponseFormat& ResponseFormat::common() {
 }
 
 std::string_view ResponseFormat::thought_opened_by(std::string_view prompt) const {
-  return trimmed(prompt).ends_with(trimmed(thought_open)) ? thought_open : rhea::thought_opened_by(prompt);
+  const auto is_opened = [prompt](const ThoughtMarks& marks) { return trimmed(prompt).ends_with(trimmed(marks.open)); };
+  const auto* const usual = std::ranges::find_if(kThoughtMarks, is_opened);
+  if (is_opened(thought())) {
+    return thought_open;
+  }
+  return usual == kThoughtMarks.end() ? "" : usual->open;
 }
 
 bool ResponseFormat::is_thought_mark(const Tokenizer& tokenizer, std::string_view token) const {

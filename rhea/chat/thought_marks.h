@@ -68,19 +68,4 @@ inline bool has_unfinished_reasoning(std::string_view response) {
   return std::ranges::any_of(kThoughtMarks, opens) && reasoning_length(response) == 0;
 }
 
-// Returns the mark with which the prompt's end opens a thought, or an empty string.
-inline std::string_view thought_opened_by(std::string_view prompt) {
-  for (const ThoughtMarks& marks : kThoughtMarks) {
-    if (trimmed(prompt).ends_with(trimmed(marks.open))) {
-      return marks.open;
-    }
-  }
-  return {};
-}
-
-// Tells whether the response to this prompt begins inside a thought.
-inline bool response_begins_in_thought(std::string_view prompt) {
-  return !thought_opened_by(prompt).empty();
-}
-
 }  // namespace rhea

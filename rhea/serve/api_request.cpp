@@ -148,15 +148,13 @@ std::vector<jinja::Value> read_messages_with_pictures(const JsonView& body, cons
   return read_request_messages(parser.parse(body.file(), json)["messages"], model.chat->source());
 }
 
-// gpt-oss's template has no switch for reasoning, so the prompt itself begins the answer. That rules out a call.
-std::string_view forced_answer_header(const JsonView& body, const ServedModel& model, const OutputOptions& output) {
+// A template may have no switch for reasoning, so the prompt itself begins the answer. gpt-oss's header would rule out a call.
+bool begins_answer(const JsonView& body, const ChatFormat& chat, const OutputOptions& output) {
   const bool skips_reasoning = body.string("reasoning_effort", "") == "none";
-  const std::string_view header = harmony::answer_header(model.chat->source());
-  if (skips_reasoning && !header.empty() && !output.tool_names.empty()) {
-    reject_parameter("reasoning_effort", R"(with tools, this model cannot be kept from reasoning; use "low")",
-                     "unsupported_value");
+  if (!harmony::is_template(chat.source())) {
+    return skips_reasoning;
   }
-  return skips_reasoning || body.has("guided_choice") ? header : std::string_view();
+  return body.has("guided_choice") || (skips_reasoning && output.tool_names.empty());
 }
 
 std::string system_text(const ServedModel& model, const std::vector<jinja::Value>& messages) {
@@ -204,13 +202,10 @@ ChatPrompt read_chat_prompt(const JsonView& body, const ServedModel& model, Outp
   }
   check_reasoning_effort(body);
   std::string text = model.chat->render(messages, tools_in_prompt(body, model, output), template_variables_of(body));
-  text += forced_answer_header(body, model, output);
-  output.in_reasoning = !model.chat->responses()->thought_opened_by(text).empty() && !body.has("guided_choice");
-  if (output.in_reasoning && body.string("reasoning_effort", "") == "none") {
-    reject_parameter("reasoning_effort", "this model's chat template always asks for reasoning", "unsupported_value");
-  }
   reject_long_text("messages", model, text);
   reject_dropped_tools(body, model, messages, text, output.tool_names);
+  text += begins_answer(body, *model.chat, output) ? model.chat->text_before_answer(text) : "";
+  output.in_reasoning = !model.chat->responses()->thought_opened_by(text).empty() && !body.has("guided_choice");
   ChatPrompt prompt{
       {.tokens = encode_text(model, text, /*with_bos=*/false), .text = text, .template_text = model.chat->source()}};
   output.row = messages.empty() ? nullptr : read_row_output(body, model, output);

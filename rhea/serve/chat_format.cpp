@@ -56,4 +56,8 @@ std::string ChatFormat::render(std::vector<jinja::Value> messages, const jinja::
   return build_prompt(template_, std::move(input));
 }
 
+std::string ChatFormat::text_before_answer(std::string_view prompt) const {
+  return rhea::text_before_answer(template_, *responses_, prompt);
+}
+
 }  // namespace rhea::serve

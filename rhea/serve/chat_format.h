@@ -27,6 +27,9 @@ class ChatFormat {
   [[nodiscard]] std::string render(std::vector<jinja::Value> messages, const jinja::Value& tools,
                                    const TemplateVariables& options) const;
 
+  // Returns what must follow the prompt for a response without reasoning.
+  [[nodiscard]] std::string text_before_answer(std::string_view prompt) const;
+
   // Tells whether the template has a place for the tools of a request.
   [[nodiscard]] bool shows_tools() const { return shows_tools_; }
 

@@ -102,5 +102,3 @@ def keeps_thoughts_apart(model):
         options = [f"chat.template={thinker}", "chat.temperature=0", "chat.max_new_tokens=5"]
         said = rhea("chat", model, *options, input="Hello\n").stdout
         require(said == "\n", f"thoughts in a pipe: {said!r}")
-        refused = rhea("chat", model, *options, "chat.thinking=false", input="Hello\n", check=False)
-        require(refused.returncode == 2 and "always thinks before it answers" in refused.stderr, f"{refused}")

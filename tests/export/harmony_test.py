@@ -218,8 +218,8 @@ def test_without_reasoning_the_prompt_begins_the_answer(server, tuned, oracle):
     expected = oracle.encode(text, add_special_tokens=False)
     stand_ins.require_served_prompt(server, "tuned", expected, "without reasoning", reasoning_effort="none")
     assert stand_ins.chat_prompt_length(tuned, "chat.thinking=false") == len(expected)
-    body = {"model": "tuned", "messages": [user("Hi")], "tools": TOOLS, "reasoning_effort": "none"}
-    assert "with tools" in server.error(400, CHAT, body)
+    body = {"model": "tuned", "messages": [user("Hi")], "tools": TOOLS, "max_tokens": 1}  # the header would rule out a call
+    assert len({server.call(CHAT, body | more)["usage"]["prompt_tokens"] for more in ({}, {"reasoning_effort": "none"})}) == 1
 
 
 def test_commands_show_the_answer(tuned, tmp_path):

@@ -1,7 +1,7 @@
 #include "rhea/serve/predict/predictor.h"
 
 #include "rhea/chat/normalize/message_fields.h"
-#include "rhea/chat/thought_marks.h"
+#include "rhea/chat/response_format.h"
 #include "rhea/chat/tool_calls.h"
 #include "rhea/core/json_string.h"
 #include "rhea/core/log.h"
@@ -225,8 +225,8 @@ Request Predictor::request_of(const PromptRow& row, OpenRow& open) const {
   if (task_->has_confidence || task_->is_table()) {
     request_confidence(request, task_->decoder.fields);
   }
-  open.output.in_reasoning =
-      model_->chat ? !model_->chat->responses()->thought_opened_by(text).empty() : response_begins_in_thought(text);
+  const ResponseFormat& responses = model_->chat ? *model_->chat->responses() : ResponseFormat::common();
+  open.output.in_reasoning = !responses.thought_opened_by(text).empty();
   set_tool_options(row, model_->tools, open.output);
   open.has_default_tools = !row.tools.is_list_or_tuple();
   open.output.is_constrained = request.grammar != nullptr;

@@ -160,7 +160,7 @@ std::shared_ptr<const Grammar> read_grammar(const JsonView& body, const std::opt
     output.tool_names = {shape.tools.front().name};
     output.is_arguments_only = true;
   }
-  if (body.string("reasoning_effort", "") != "none") {
+  if (body.string("reasoning_effort", "") != "none" || prompt.ends_with(harmony::kStart)) {  // which still needs its header
     shape.thought = thought_shape(prompt, model.chat->source(), shape.format);
   }
   output.is_constrained = true;

@@ -1,7 +1,6 @@
 #include "rhea/serve/table/row_requests.h"
 
 #include "rhea/chat/messages.h"
-#include "rhea/chat/thought_marks.h"
 #include "rhea/core/failure.h"
 #include "rhea/core/log.h"
 #include "rhea/core/text.h"
@@ -74,7 +73,7 @@ void add_row_sequence(ApiRequest& request, const ChatFormat& chat, const JsonVie
   Request sequence = task.decoder.request(prompt, *model.grammars, task.limit, {.end_tokens = chat_end_tokens(model)});
   sequence.max_new_tokens = std::min(sequence.max_new_tokens, model.context - std::ssize(prompt.tokens) + 1);
   request_confidence(sequence, task.decoder.fields);
-  request.output.in_reasoning = response_begins_in_thought(text);
+  request.output.in_reasoning = !chat.responses()->thought_opened_by(text).empty();
   request.sequences.push_back(std::move(sequence));
 }
 

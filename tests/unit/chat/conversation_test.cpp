@@ -108,7 +108,7 @@ TEST_F(ConversationTest, AsksForAnswersWithoutThoughts) {
   constexpr std::string_view kAlways =
       "{% for m in messages %}{{ m.content }}.{% endfor %}{% if add_generation_prompt %}<think>\n{% endif %}";
   EXPECT_TRUE(make(1000, kAlways).ask("q").in_thought);
-  EXPECT_THROW(make(1000, kAlways, /*thinking=*/false), UsageError);
+  EXPECT_EQ(make(1000, kAlways, /*thinking=*/false).ask("q").text, "q.<think>\n</think>");
 }
 
 TEST(KnownTemplates, ToolsJoinTheFirstMessageWithoutASystemRole) {

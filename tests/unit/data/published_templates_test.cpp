@@ -84,6 +84,13 @@ TEST_F(PublishedTemplates, ReasoningIsTheSameInEachField) {
   });
 }
 
+TEST_F(PublishedTemplates, ARecordWithoutReasoningClosesTheOpenThought) {
+  use_template("deepseek_r1_distill");
+  options_.thinking = "true";
+  EXPECT_THAT_SAYS(shown(asked(R"("content":"High.","reasoning":"Hm.")", R"(,"reasoning_effort":"none")")),
+                   "<think>\n¦</think>High.");
+}
+
 TEST_F(PublishedTemplates, OrdinaryRecordsTrainGptOss) {
   use_template("gptoss");
   options_.thinking = "template";

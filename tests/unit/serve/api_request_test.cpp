@@ -42,6 +42,18 @@ TEST_F(Requests, PromptsAndEndTokensAreTheModels) {
   EXPECT_EQ(tokenizer.decode(texts.sequences.at(2).prompt), "<|unused|>");
 }
 
+TEST_F(Requests, WithoutReasoningAnOpenThoughtIsClosedAsInTraining) {
+  ServedModel& model = models_.front();
+  const ChatTemplate thinker("thinker",
+                             "{% for m in messages %}{{ '<think>\\n\\n</think>\\n\\n' if m.role == 'assistant' }}{{ m.content }};"
+                             "{% endfor %}{{ '<think>\\n' if add_generation_prompt }}");
+  model.chat.emplace(thinker, *model.tokenizer, TemplateVariables());
+  EXPECT_TRUE(chat(R"("reasoning_effort": "low")").output.in_reasoning);
+  const ApiRequest request = chat(R"("reasoning_effort": "none")");
+  EXPECT_EQ(model.tokenizer->decode(request.sequences.at(0).prompt), "Hi;<think>\n</think>\n\n");
+  EXPECT_FALSE(request.output.in_reasoning);
+}
+
 TEST_F(Requests, TheLengthIsLimitedByTheContext) {
   const auto length = [](const ApiRequest& request) { return request.sequences.at(0).max_new_tokens; };
   EXPECT_EQ(length(text(R"("n": 1)")), 16);
