@@ -30,7 +30,7 @@ bool is_trained_response(const Value& message) {
 
 // Tells whether text such as a header stands between the prompt and the targets of its response.
 bool has_header_after(const std::string& prompt, const Sample& sample) {
-  if (!sample.targets || !sample.text.starts_with(prompt) || ends_in_thought(prompt)) {
+  if (!sample.targets || !sample.text.starts_with(prompt) || trimmed(prompt).ends_with(kThinkOpen)) {
     return false;
   }
   const auto first = std::ranges::find_if(*sample.targets, [&prompt](const TextSpan& span) { return span.end > prompt.size(); });

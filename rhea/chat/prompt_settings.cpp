@@ -146,8 +146,8 @@ PromptEnding trained_ending(const ChatTemplate& chat, const std::string& thinkin
   }
   // A template without a thinking switch opens a thought in any case.
   const std::optional<ProbeTurn> turn = thinking == kThinkingOff ? probe_turn(chat, probe_variables(false)) : std::nullopt;
-  return turn && ends_in_thought(turn->prompt) ? ending_until(*turn, turn->prompt.rfind(kThinkOpen), turn->answer)
-                                               : PromptEnding();
+  const bool opens_thought = turn && trimmed(turn->prompt).ends_with(kThinkOpen);
+  return opens_thought ? ending_until(*turn, turn->prompt.rfind(kThinkOpen), turn->answer) : PromptEnding();
 }
 
 std::string thinking_statement(const std::string& thinking, TemplateEngine engine) {

@@ -7,10 +7,6 @@
 
 namespace rhea {
 
-bool ends_in_thought(std::string_view prompt) {
-  return trimmed(prompt).ends_with(kThinkOpen);
-}
-
 std::optional<ProbeTurn> probe_turn(const ChatTemplate& chat, const ChatInput& fixed, bool with_reasoning) {
   const jinja::Value question = make_message("user", kProbeQuestion);
   const jinja::Value reasoning = with_reasoning ? kProbeThought : jinja::Value();
@@ -52,7 +48,7 @@ ThinkingSupport thinking_support(const ChatTemplate& chat) {
   const std::string on = prompt_with(true);
   const std::string off = prompt_with(false);
   if (on == off) {
-    return ends_in_thought(on) ? ThinkingSupport::kOnByDefault : ThinkingSupport::kNone;
+    return trimmed(on).ends_with(kThinkOpen) ? ThinkingSupport::kOnByDefault : ThinkingSupport::kNone;
   }
   return prompt_with(std::nullopt) == off ? ThinkingSupport::kOffByDefault : ThinkingSupport::kOnByDefault;
 }

@@ -14,9 +14,6 @@ inline constexpr std::string_view kProbeQuestion = "Which probe?";
 inline constexpr std::string_view kProbeThought = "Let me see.";
 inline constexpr std::string_view kProbeAnswer = "This probe.";
 
-// Tells whether the prompt leaves the model inside <think>.
-bool ends_in_thought(std::string_view prompt);
-
 // A chat of one question and one response.
 struct ProbeTurn {
   ChatInput input = {};

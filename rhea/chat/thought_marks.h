@@ -45,8 +45,7 @@ inline bool is_thought_token(const Tokenizer& tokenizer, std::string_view token)
 }
 
 // Returns the length of the response's reasoning, up to and with the first closing mark; 0 if there is no such mark, or a mere
-// mention of one. In harmony,
-// it is the length of all that precedes the answer or the call.
+// mention of one. In harmony, it is the length of all that precedes the answer or the call.
 inline std::size_t reasoning_length(std::string_view response) {
   if (harmony::is_response(response)) {
     return harmony::find_answer(response).value_or(0);
