@@ -45,8 +45,7 @@ inline bool is_thought_token(const Tokenizer& tokenizer, std::string_view token)
 }
 
 // Returns the length of the response's reasoning, up to and with the first closing mark; 0 if there is no such mark, or a mere
-// mention of one. In harmony,
-// it is the length of all that precedes the answer or the call.
+// mention of one. In harmony, it is the length of all that precedes the answer or the call.
 inline std::size_t reasoning_length(std::string_view response) {
   if (harmony::is_response(response)) {
     return harmony::find_answer(response).value_or(0);
@@ -66,21 +65,6 @@ inline bool has_unfinished_reasoning(std::string_view response) {
   }
   const auto opens = [response](const ThoughtMarks& marks) { return trimmed(response).starts_with(trimmed(marks.open)); };
   return std::ranges::any_of(kThoughtMarks, opens) && reasoning_length(response) == 0;
-}
-
-// Returns the mark with which the prompt's end opens a thought, or an empty string.
-inline std::string_view thought_opened_by(std::string_view prompt) {
-  for (const ThoughtMarks& marks : kThoughtMarks) {
-    if (trimmed(prompt).ends_with(trimmed(marks.open))) {
-      return marks.open;
-    }
-  }
-  return {};
-}
-
-// Tells whether the response to this prompt begins inside a thought.
-inline bool response_begins_in_thought(std::string_view prompt) {
-  return !thought_opened_by(prompt).empty();
 }
 
 }  // namespace rhea

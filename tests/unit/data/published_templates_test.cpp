@@ -80,7 +80,15 @@ TEST_F(PublishedTemplates, ReasoningIsTheSameInEachField) {
     for (const char* field : {"reasoning_content", "reasoning", "thinking"}) {
       EXPECT_EQ(shown(asked(fmt::format(R"("content":"High.","{}":"Look it up.")", field))), within);
     }
+    EXPECT_EQ(shown(asked(R"("content":"<think> Look it up.</think>High.")")), within);
   });
+}
+
+TEST_F(PublishedTemplates, ARecordWithoutReasoningClosesTheOpenThought) {
+  use_template("deepseek_r1_distill");
+  options_.thinking = "true";
+  EXPECT_THAT_SAYS(shown(asked(R"("content":"High.","reasoning":"Hm.")", R"(,"reasoning_effort":"none")")),
+                   "<think>\n¦</think>High.");
 }
 
 TEST_F(PublishedTemplates, OrdinaryRecordsTrainGptOss) {
@@ -106,6 +114,26 @@ TEST_F(PublishedTemplates, AMentionedTagStaysInTheAnswer) {
     use_template(name);
     EXPECT_THAT_SAYS(shown(asked(R"("content":"It ends with </think> and goes on.")")), "It ends with </think> and goes on.");
   }
+}
+
+TEST_F(PublishedTemplates, NoResponseIsTrainedBehindALaterSystemMessage) {
+  use_template("gemma3");
+  const auto answered = [](std::string_view first) {
+    return fmt::format(R"([{{"role":"user","content":"Tide?"}},{{"role":"assistant","content":"{}"}},)"
+                       R"({{"role":"system","content":"Be brief."}},{{"role":"user","content":"Now?"}},)"
+                       R"({{"role":"assistant","content":"Soon."}}])",
+                       first);
+  };
+  for (const char* thinking : {"false", "verbatim"}) {
+    options_.thinking = thinking;
+    const std::string text = shown(fmt::format(R"({{"messages":{}}})", answered("High.")));
+    EXPECT_LT(text.find("¦High."), text.find("Be brief.")) << text;
+    EXPECT_THAT_SAYS(text, "¦Soon.");
+  }
+  format_ = "preference";
+  options_.train_on = TrainOn::kLast;
+  EXPECT_SAYS(read(fmt::format(R"({{"chosen":{},"rejected":{}}})", answered("High."), answered("Low."))),
+              "moves a later system message");
 }
 
 TEST_F(PublishedTemplates, ToolsWithoutAPlaceAreAnError) {
