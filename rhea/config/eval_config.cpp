@@ -127,7 +127,7 @@ void EvaluatorConfig::declare(KeyTable& keys) {
                    "kl", "reward"}));
   keys.add("keep_best", &keep_best,
            "keep the weights of the best evaluation in best/, and write the results from them. Without freq, they are compared "
-           "after epochs, which a new run of several epochs does by default");
+           "after epochs. A new run with freq or several epochs does so by default");
   keys.add(
       "patience", &patience,
       "stop early after this many evaluations in which neither the metric nor the loss improved; implies keep_best; 0: never",

@@ -40,6 +40,7 @@ class Checkpointer {
   const RunSpec& spec() const;
   // Returns the weight_checksum() of the run's newest checkpoint on this rank.
   std::int64_t saved_weights() const { return saved_weights_; }
+  [[nodiscard]] std::int64_t saved_step() const { return saved_step_; }  // of that checkpoint
 
   // The step and the checksum of the weights that end_run() has loaded from best/.
   void note_best_weights(std::int64_t step, std::int64_t checksum) { best_weights_ = {step, checksum}; }

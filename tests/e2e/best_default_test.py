@@ -30,18 +30,18 @@ def overfit(run, *settings):
     return results["step"], results["models"][-1]["metrics"]["loss"]["value"]
 
 
-@pytest.mark.parametrize("length", ["dataset.epochs=40", "training.steps=160"])
+@pytest.mark.parametrize("length", [["dataset.epochs=40"], ["training.steps=160"], ["training.steps=160", "eval.freq=20"]])
 def test_a_run_of_several_epochs_keeps_its_best_weights(length):
     make_base("base")
     write_records("train.jsonl", [{"prompt": f"{i}?", "response": "It is aaaa bbbb."} for i in range(16)])
     write_records("test.jsonl", [{"prompt": f"{i}!", "response": f"It is {i}xyz {i}uvw."} for i in range(100, 200)])
-    best_step, best_loss = overfit("best", length)
-    last_step, last_loss = overfit("last", length, "eval.keep_best=false")
+    best_step, best_loss = overfit("best", *length)
+    last_step, last_loss = overfit("last", *length, "eval.keep_best=false")
     assert best_step < last_step and best_loss < last_loss
     history = [entry for entry in read_lines("best/eval/history.jsonl") if entry["step"] > 0]
     assert 4 <= len(history) <= 8
     weights = tensors("best/model")
-    assert overfit("best", length) == (best_step, best_loss) and tensors("best/model") == weights
+    assert overfit("best", *length) == (best_step, best_loss) and tensors("best/model") == weights
 
 
 @pytest.mark.parametrize(("side", "tiles_per_edge"), [(96, 1), (97, 2), (1000, 3)])

@@ -65,6 +65,14 @@ def test_the_published_score_is_that_of_the_written_weights(root, overrides):
     assert not same_weights(exported(root, result), exported(root, root / "run/checkpoint/step-6"))
 
 
+def test_the_best_epoch_does_not_replace_the_average(root):
+    write_chats(root / "test.jsonl", 10, "Was {} good?", "Qq#Zz")  # which training makes worse
+    train(root, "default", "training.steps=12", "lr_scheduler.total_steps=12")
+    train(root, "last", "training.steps=12", "lr_scheduler.total_steps=12", "eval.keep_best=false")
+    assert len((root / "default/eval/history.jsonl").read_text().splitlines()) > 2
+    assert tensors(root / "default/adapter") == tensors(root / "last/adapter")
+
+
 def test_the_master_weights_of_a_rounded_result_are_the_average(root):
     train(root, "exact", *FULL)
     train(root, "rounded", *FULL, "result.dtype=bfloat16")

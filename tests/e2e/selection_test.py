@@ -142,7 +142,7 @@ def a_changed_metric_selects_by_the_new_one(folder):
     """The long label has most of the tokens, and so decides the loss. "yes" has most of the examples."""
     root, long_label = prepare_answers(folder), "not by a wide margin"
     write_answers(root / "test.csv", ["yes", "yes", long_label] * 3, question="Was {} fine?")
-    last = tensors(train_one_label_then_the_other(root, run="last") / "adapter")
+    last = tensors(train_one_label_then_the_other(root, "eval.keep_best=false", run="last") / "adapter")
     run = train_one_label_then_the_other(root, "eval.keep_best=true", "eval.metric=loss", run="run")
     accuracy = history(run, "accuracy")
     require(reported(run, "loss")[0] == 24 and accuracy[24] < accuracy[48], f"the metrics were to disagree: {accuracy}")

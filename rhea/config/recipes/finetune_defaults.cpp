@@ -149,13 +149,14 @@ void resolve_keep_best(FinetuneConfig& config, const KeyTable& keys, const Earli
   const bool has_epochs = dataset.epochs > 1 || (dataset.epochs < 0 && dataset.small_dataset_epochs != 1) ||
                           (dataset.epochs == 0 && keys.is_given("training.steps"));
   const bool is_wanted = !earlier.saved || earlier.derived.contains("eval.keep_best");
-  if (config.eval.freq > 0 || config.training.find_length || !is_wanted || is_asked_for(keys, "eval.keep_best")) {
+  if (config.training.find_length || !is_wanted || is_asked_for(keys, "eval.keep_best")) {
     return;
   }
   const bool is_declined = !earlier.saved && keys.is_given("eval.keep_best") && !config.eval.keep_best;
+  const bool has_checks = has_epochs || config.eval.freq > 0;
   const bool is_implied = config.eval.patience > 0;
   config.eval.keep_best =
-      has_epochs && !is_declined && !is_implied && obstacle_to(RunFeature::kSelection, RunFeatures(config)).empty();
+      has_checks && !is_declined && !is_implied && obstacle_to(RunFeature::kSelection, RunFeatures(config)).empty();
 }
 
 void resolve_search_limits(FinetuneConfig& config, const KeyTable& keys, const std::optional<FinetuneConfig>& saved) {

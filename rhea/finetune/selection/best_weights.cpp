@@ -1,6 +1,7 @@
 #include "rhea/finetune/selection/best_weights.h"
 
 #include "rhea/checkpoint/step_folders.h"
+#include "rhea/config/spec/run_spec.h"
 #include "rhea/core/error.h"
 #include "rhea/core/log_details.h"
 #include "rhea/core/process/outcome.h"
@@ -146,8 +147,19 @@ void BestWeights::warn_of_lost_best() const {
   }
 }
 
+// What a recipe puts into the model after its last checkpoint, such as an average, yields only to a selection that was asked for.
+bool BestWeights::has_weights_of_recipe() {
+  const Checkpointer& checkpointer = parts_.checkpointer;
+  const EvaluatorConfig& config = scorer_->config();
+  const SavedSettings& defaults = checkpointer.spec().derived;
+  const bool is_asked_for =
+      (config.keep_best && !defaults.contains("eval.keep_best")) || (config.patience > 0 && !defaults.contains("eval.patience"));
+  return !scorer_->model_has(checkpointer.saved_weights()) && !is_asked_for &&
+         checkpointer.saved_step() == parts_.state.progress.step;
+}
+
 bool BestWeights::restore() {
-  if (!best_) {
+  if (!best_ || has_weights_of_recipe()) {
     return false;
   }
   warn_of_lost_best();

@@ -18,7 +18,7 @@ class BestWeights {
   // Logs the scores of the weights in the model, adds them to the history, and saves the weights if they are the best to keep.
   void record(const ScoredWeights& evaluation);
   void add_to_history(const EvalEntry& entry);
-  // Loads the best weights. Returns false if the model has them already, or none are kept.
+  // Loads the best weights. Returns false if the model has them already, if none are kept, or if the recipe has chosen others.
   bool restore();
   // Saves the model as the selected weights, unless it is on disk as such.
   void keep_model();
@@ -37,6 +37,7 @@ class BestWeights {
   void keep_as_best(const EvalEntry& entry);
   void load_weights(const std::filesystem::path& checkpoint);
   void warn_of_lost_best() const;
+  bool has_weights_of_recipe();
 
   // resume_selection.cpp
   [[nodiscard]] FoundSelection find_selection() const;
