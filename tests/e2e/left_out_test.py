@@ -106,6 +106,8 @@ def test_a_trained_prompt_is_left_out_whatever_its_answer():
     pathlib.Path("v.csv").write_text("prompt,response\na,yes\nb,no\nc,new\n")
     train("run", "base", "t.csv", BRIEF, "validation.path=v.csv")
     assert scored("run/eval") == ["new"]
+    rhea("eval", "run", "v.csv", BRIEF, "dataset.cache_folder=cache", "eval.output=scores")
+    assert scored("scores") == ["new"]
 
 
 def test_a_row_may_combine_labels_as_no_scored_row_does():

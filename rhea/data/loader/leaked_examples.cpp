@@ -18,8 +18,7 @@ std::uint64_t hash_of_record(const PromptHashes& record) {
 struct LeakedExamples {
   std::set<std::uint64_t> documents;
   bool are_duplicates = false;  // of whole training records
-  // Single exchanges that give a trained prompt another response. Scored without the duplicates, they would bias the result.
-  std::set<std::uint64_t> with_other_response;
+  bool has_other_responses = false;
 };
 
 std::uint64_t hash_of_request(const PromptHashes& record) {
@@ -64,10 +63,12 @@ LeakedExamples find_leaked_examples(const HeldOutSet& validation, const Corpora&
     without_duplicate.erase(hash_of_record(record));
     requests.insert(hash_of_request(record));
   }
-  for (std::size_t i = 0; i < documents.size(); ++i) {
+  // Without the duplicates, the other responses to trained prompts would be only those that disagree with the training.
+  for (std::size_t i = 0; i < documents.size() && !leaked.documents.empty(); ++i) {
     const PromptHashes& record = records[trained + i];
     if (!is_leaked[i] && record.exchanges.size() == 1 && requests.contains(hash_of_request(record))) {
-      leaked.with_other_response.insert(documents[i]);
+      leaked.documents.insert(documents[i]);
+      leaked.has_other_responses = true;
     }
   }
   leaked.are_duplicates = without_duplicate.empty();
@@ -83,12 +84,10 @@ HeldOutSet without_leaked_examples(const HeldOutSet& validation, const Corpora& 
   }
   HeldOutSet rest = validation;
   rest.options.excluded = leaked.documents;
-  rest.options.excluded.insert(leaked.with_other_response.begin(), leaked.with_other_response.end());
   std::erase_if(rest.corpora, [&rest](const auto& corpus) { return CorpusSplit(corpus, rest.options).num_documents() == 0; });
   const std::int64_t all = validation.num_examples();
-  const std::string finding =
-      fmt::format("{} of {} validation examples end in an exchange{} that a training record holds too", all - rest.num_examples(),
-                  all, leaked.with_other_response.empty() ? "" : " or have a prompt");
+  const std::string finding = fmt::format("{} of {} validation examples end in an exchange{} that a training record holds too",
+                                          all - rest.num_examples(), all, leaked.has_other_responses ? " or have a prompt" : "");
   if (!rest.corpora.empty()) {
     warn_about("overlap", "{}, so they are not scored", finding);
     return rest;
