@@ -48,10 +48,17 @@ def test_the_record_says_that_the_call_failed(tmp_path):
     inspect(tmp_path, 1, write(tmp_path, "a.jsonl", calls))
 
 
-def test_a_zero_is_false_in_success_and_a_class_in_a_label(tmp_path):
+def test_a_zero_is_false_in_success_and_ambiguous_in_a_label(tmp_path):
     rows = [[f"Q{i}", "Yes.", int(i < 3)] for i in range(5)]
     inspect(tmp_path, 3, write(tmp_path, "a.csv", as_csv([["prompt", "completion", "success"], *rows])))
-    inspect(tmp_path, 5, write(tmp_path, "b.csv", as_csv([["prompt", "completion", "label"], *rows])))
+    header = ["prompt", "completion", "label"]
+    data = write(tmp_path, "b.csv", as_csv([header, *rows]))
+    refusal = run(tmp_path, "finetune", data, "job.dump_folder=run", check=False)
+    assert refusal.returncode == 2 and "dataset.column_map=mark=label" in refusal.stderr
+    inspect(tmp_path, 3, data, "dataset.column_map=mark=label")
+    inspect(tmp_path, 5, data, "dataset.column_map=mark=")
+    inspect(tmp_path, 5, data, "dataset.columns=label")
+    inspect(tmp_path, 6, write(tmp_path, "c.csv", as_csv([header, *rows, ["Q5", "Yes.", 2]])))
 
 
 def test_a_failed_pair_is_skipped(tmp_path):

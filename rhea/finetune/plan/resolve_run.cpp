@@ -148,6 +148,9 @@ void resolve_new_finetune(FinetuneConfig& config, const KeyTable& keys, const Ea
     survey_dataset(config.dataset);
   }
   reject_listed_responses(config.dataset);
+  if (!earlier.position) {
+    reject_unclear_labels(config.dataset);
+  }
   check_unseen_pictures(config.dataset, sees_pictures);
   choose_image_tokens(config, keys);
   if (teacher) {

@@ -1,14 +1,22 @@
 #include "rhea/finetune/plan/unmapped_columns.h"
 
 #include "rhea/config/spec/dataset_spec.h"
+#include "rhea/core/error.h"
+#include "rhea/core/failure.h"
 #include "rhea/core/log.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/resolved_dataset.h"
+#include "rhea/data/sample_formats/build_format.h"
+#include "rhea/data/sample_formats/chat_record.h"
+#include "rhea/data/sample_formats/column_advice.h"
 #include "rhea/data/sample_formats/column_map.h"
 #include "rhea/data/sample_formats/detect_format.h"
+#include "rhea/data/sample_formats/record_fields.h"
+#include "rhea/data/table/table_dataset.h"
 
 #include <algorithm>
 #include <map>
+#include <set>
 
 namespace rhea {
 namespace {
@@ -22,6 +30,23 @@ std::string part_of_prompt(std::string_view column) {
     return "system";
   }
   return canonical_field_name(column) == "history" ? "history" : "";
+}
+
+// Returns the record's column of labels, unless the run reads or keeps it.
+std::string idle_label_column(const DatasetConfig& dataset, const JsonView& record) {
+  std::vector<std::string> unused;
+  if (spec_of(dataset).format == DataFormat::kInstruct) {
+    const auto format = build_instruct_format({.prompt_template = dataset.prompt_template, .column_map = dataset.column_map});
+    unused = format->read_samples(record).samples.front().unused_fields;
+  } else {
+    unused = ChatRecordReader(dataset.column_map, /*reads_prompts=*/false, read_options(dataset)).read(record).unused_fields;
+  }
+  const auto found = std::ranges::find_if(unused, [&](const std::string& name) {
+    const auto keeps_it = [&](const std::string& kept) { return kept == "*" || match_field(record, kept) == name; };
+    return is_one_of_fields(name, kPreferenceLabelNames) && std::ranges::none_of(dataset.columns, keeps_it) &&
+           !keeps_it(dataset.weight_column);
+  });
+  return found == unused.end() ? "" : *found;
 }
 
 }  // namespace
@@ -58,6 +83,34 @@ bool complete_column_map(DatasetConfig& dataset) {
     dataset.column_map.push_back(part + "=");
   }
   return !unmapped.empty();
+}
+
+void reject_unclear_labels(const DatasetConfig& dataset) {
+  const DataFormat format = spec_of(dataset).format;
+  const auto decides = [](const std::string& entry) { return entry.starts_with("mark="); };
+  if ((format != DataFormat::kChat && format != DataFormat::kInstruct) || is_table(dataset) ||
+      std::ranges::any_of(dataset.column_map, decides)) {
+    return;
+  }
+  std::string column;
+  std::set<std::string> values;
+  const auto is_binary = [&](const JsonView& record) {
+    const auto has = [&record](std::string_view name) { return match_field(record, name).has_value(); };
+    if (values.empty() && std::ranges::any_of(kPreferenceLabelNames, has)) {
+      column = idle_label_column(dataset, record);
+    }
+    const std::string value = column.empty() ? "" : field_text(record, column);
+    values.insert(value);
+    return value == "0" || value == "1";
+  };
+  // Building the dataset reports a record that cannot be read, with advice.
+  failure_of([&] { visit_records(dataset_files(dataset, dataset.path), mapped_columns(dataset.column_map), is_binary); });
+  if (values == std::set<std::string>{"0", "1"}) {
+    const ColumnMap map(dataset.column_map);
+    fail_usage(
+        "a 0 in the column {:?} marks a bad response, or is a class. To skip such rows, add {}. To train on them too, add {}",
+        column, map.setting_with({{"mark", column}}), map.setting_with({{"mark", ""}}));
+  }
 }
 
 }  // namespace rhea
