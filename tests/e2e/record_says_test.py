@@ -116,7 +116,9 @@ def test_a_moved_draft_does_not_lose_its_reasoning_without_a_word(tmp_path):
     template = "dataset.chat_template=t.jinja"
     assert "MUSING" in inspect(tmp_path, rows, template, "dataset.column_map=reasoning=prediction_reasoning").stdout
     own = [{"prompt": "Q?", "answer": "No.", "guess": "So", "prediction_note": "", "prediction_reasoning": "MUSING"}]
-    assert "MUSING" not in inspect(tmp_path, own, template).stdout
+    require_error(inspect(tmp_path, own, template, check=False), "reasoning=prediction_reasoning")  # either may be the draft
+    beside = [{"prompt": "Q?", "answer": "No.", "response": "So", "prediction_note": "", "prediction_reasoning": "MUSING"}]
+    assert "MUSING" not in inspect(tmp_path, beside, template, "dataset.column_map=response=answer").stdout
 
 
 @pytest.mark.parametrize("cell", ["see scans/late.png now", "scans/late"])

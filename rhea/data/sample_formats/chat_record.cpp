@@ -418,8 +418,7 @@ std::string reasoning_column(const JsonView& record, const ChatSchema& schema, c
       usual != kReasoningKeys.end() && columns.entries().empty() && !schema.response.empty() && !schema.has_request;
   std::string column =
       is_own ? std::string(match_field(record, *usual).value_or("")) : reasoning_column_of(record, schema.response);
-  const bool may_be_draft = schema.response == "response" || (!columns.entries().empty() && !schema.response.empty());
-  if (column.empty() && may_be_draft && !field_text(record, "prediction_reasoning").empty() &&
+  if (column.empty() && !schema.response.empty() && !field_text(record, "prediction_reasoning").empty() &&
       reasoning_column_of(record, "response").empty()) {
     fail_usage("{}: \"prediction_reasoning\" may belong to {:?} or not. To train on it, add {}. Otherwise remove that column",
                record.file(), schema.response, columns.setting_with({{"reasoning", "prediction_reasoning"}}));
