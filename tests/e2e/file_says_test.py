@@ -231,6 +231,7 @@ def test_a_predicted_workbook_can_be_sorted(has_table):
         book.active.append(row)
     if has_table:
         book.active.add_table(Table(displayName="Rows", ref="A1:B6"))
+        book.active["D2"].number_format = "0.0"
         book.active["A11"], book.active["B11"] = "id", "prompt"
         book.active.add_table(Table(displayName="Below", ref="A11:B12"))
     else:
@@ -242,6 +243,10 @@ def test_a_predicted_workbook_can_be_sorted(has_table):
         assert sheet.tables["Rows"].column_names == [cell.value for cell in sheet[1]]
         assert sheet.tables["Below"].ref == "A11:B12"
     assert (sheet.tables["Rows"] if has_table else sheet.auto_filter).ref == f"A1:{sheet[1][-1].column_letter}6" != "A1:B6"
+    if has_table:
+        book.active["D1"] = "remark"
+        book.save("sheet.xlsx")
+        require_error(rhea("predict", "base", "sheet.xlsx", "--output", "apart.xlsx", check=False), "Extend the table")
 
 
 def evaluate(*arguments, output="scores", limit=("eval.max_new_tokens=2",)):

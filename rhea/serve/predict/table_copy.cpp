@@ -77,6 +77,9 @@ TableCopy::TableCopy(const PromptRows& rows, const AddedColumns& added, SourceKi
   }
   if (output == SourceKind::kXlsx && !keeps_workbook()) {
     require_xlsx_writer();
+  } else if (output == SourceKind::kXlsx) {
+    const AddedRows header = {{header_row_, std::vector<AddedCell>(added.names().size())}};
+    copy_xlsx_with_columns(rows.files().front().path, sheet_, header, /*copy=*/{});  // before any row is answered
   }
   const bool reads_workbook = std::ranges::count(rows.files(), SourceKind::kXlsx, &SourceFile::kind) > 0;
   if (reads_workbook && output == SourceKind::kXlsx && !keeps_workbook()) {
@@ -109,6 +112,7 @@ void TableCopy::visit_records_as_rows(const VisitRow& visit) const {
 void TableCopy::survey(const TableRow& row, RowRole role) {
   height_ = std::max<std::size_t>(height_ + 1, row.number);
   sheet_ = row.sheet;
+  header_row_ = header_row_ == 0 && role == RowRole::kHeader ? row.number : header_row_;
   has_semicolons_ = row.separator == ';';
   has_formulas_ = has_formulas_ || row.has_formula;
   if (valid_utf8_prefix(row.text) < row.text.size()) {  // a title is no record, but is copied

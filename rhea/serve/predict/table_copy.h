@@ -38,6 +38,7 @@ class TableCopy {
   SourceKind output_;
   std::vector<std::size_t> widths_;  // in characters, of each of the input's columns
   std::size_t height_ = 0;
+  std::uint32_t header_row_ = 0;  // the first; 0: none
   std::string sheet_;
   bool has_formulas_ = false;
   bool has_semicolons_ = false;

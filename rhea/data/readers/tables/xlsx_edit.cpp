@@ -103,14 +103,20 @@ class SheetEditor {
     return first;
   }
 
-  // For the part of a table instead of a sheet. Excel needs a name for each column, so it tells whether they adjoin the table.
-  bool add_to_table(const AddedRows& rows, std::size_t first) {
+  // For the part of a table instead of a sheet. Excel needs a name for each column, so they must adjoin the table.
+  void add_to_table(const AddedRows& rows, std::size_t first) {
     const pugi::xml_node table = document_.document_element();
     const std::string_view range = table.attribute("ref").value();
     const auto& [header_row, header] = *rows.begin();
     const std::string_view first_row = trimmed(range.substr(0, range.find(':')), "ABCDEFGHIJKLMNOPQRSTUVWXYZ");
-    if (last_column_of(range) + 1 != first || first_row != std::to_string(header_row)) {
-      return false;
+    if (first_row != std::to_string(header_row)) {
+      return;
+    }
+    if (last_column_of(range) + 1 != first) {
+      fail_usage(
+          "columns to the right of the table {} would keep the predictions from being sorted with it. Extend the table over "
+          "them, or write .csv or .jsonl",
+          range);
     }
     pugi::xml_node columns = section("tableColumns");
     unsigned id = 0;
@@ -127,7 +133,6 @@ class SheetEditor {
     columns.attribute("count").set_value(children(columns, "tableColumn").size());
     extend_range(table, first + header.size() - 1);
     extend_range(section("autoFilter"), first + header.size() - 1);
-    return true;
   }
 
   [[nodiscard]] std::string xml() const {
@@ -158,7 +163,7 @@ class SheetEditor {
     return cells;
   }
 
-  // Empty cells with a style count as used, unless they run far beyond the data, as in a row that was formatted as a whole.
+  // Empty cells with a style count as used, except beside a table, or far beyond the data as in a row that was formatted whole.
   [[nodiscard]] std::size_t first_free_column(std::size_t count) const {
     constexpr std::size_t kNear = 8;
     std::size_t filled = 0;
@@ -173,7 +178,7 @@ class SheetEditor {
       const std::size_t end = last_column_of(merged.attribute("ref").value());
       filled = std::max(filled, end < kXlsxColumns ? end : 0);
     }
-    std::size_t last = styled <= filled + kNear ? std::max(styled, filled) : filled;
+    std::size_t last = styled <= filled + kNear && section("tableParts").empty() ? std::max(styled, filled) : filled;
     for (const pugi::xml_node range : children(section("cols"), "col")) {
       const std::size_t end = range.attribute("max").as_uint();
       if (range.attribute("hidden").as_bool() && range.attribute("min").as_uint() <= last + count &&
@@ -284,15 +289,15 @@ void copy_xlsx_with_columns(const std::filesystem::path& source, const std::stri
   }
   SheetEditor editor(part->xml);
   const std::size_t first = editor.add(rows);
-  write_file(copy, read_file(source, std::filesystem::file_size(source)));
-  replace_archive_part(copy, part->name, editor.xml());
-  for (const std::string& table_name : part->tables) {
-    SheetEditor table(read_archive_part(source.string(), table_name));
-    if (table.add_to_table(rows, first)) {
-      replace_archive_part(copy, table_name, table.xml());
-    } else {
-      warn_about("data", "the added columns do not adjoin a table of the sheet: extend it before you sort, or they stay behind");
-    }
+  std::map<std::string, std::string> parts = {{part->name, editor.xml()}};
+  for (const std::string& name : part->tables) {
+    SheetEditor table(read_archive_part(source.string(), name));
+    table.add_to_table(rows, first);
+    parts[name] = table.xml();
+  }
+  if (!copy.empty()) {
+    write_file(copy, read_file(source, std::filesystem::file_size(source)));
+    std::ranges::for_each(parts, [&copy](const auto& each) { replace_archive_part(copy, each.first, each.second); });
   }
 }
 

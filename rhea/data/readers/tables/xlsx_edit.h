@@ -31,7 +31,7 @@ struct AddedCell {
 // The cells by their row, counted from 1. The first row is the header.
 using AddedRows = std::map<std::uint32_t, std::vector<AddedCell>>;
 
-// Writes a copy of `source` with the cells to the right of all that the sheet uses. Throws Error.
+// Writes a copy of `source` with the cells to the right of all that the sheet uses. Throws Error. An empty `copy` only checks.
 void copy_xlsx_with_columns(const std::filesystem::path& source, const std::string& sheet, const AddedRows& rows,
                             const std::filesystem::path& copy);
 
