@@ -11,7 +11,9 @@
 #include "rhea/data/loader/token_hash.h"
 #include "rhea/data/loader/trained_examples.h"
 #include "rhea/data/readers/passages.h"
+#include "rhea/data/sample_formats/build_format.h"
 #include "rhea/data/survey.h"
+#include "rhea/data/table/file_columns.h"
 #include "rhea/data/table/table_dataset.h"
 #include "rhea/eval/comparison/comparison.h"
 #include "rhea/eval/matching/json_answer.h"
@@ -36,6 +38,21 @@ bool has_same_columns(const DatasetConfig& a, const DatasetConfig& b) {
   const auto outputs = [](const DatasetConfig& dataset) { return parse_table_spec(dataset.table_schema).output_names(); };
   return !a.table_schema.empty() && !b.table_schema.empty() && a.inputs == b.inputs &&
          std::ranges::is_permutation(outputs(a), outputs(b));
+}
+
+// Tells whether a model would read the same records in its own way. All models read pairs alike.
+bool has_other_prompts(const DatasetConfig& trained, DatasetConfig scored) {
+  if (scored.format.starts_with("preference")) {
+    return false;
+  }
+  if (has_prompt_template(trained) &&
+      read_prompt_template(trained.prompt_template).hash() != read_prompt_template(scored.prompt_template).hash()) {
+    return true;
+  }
+  const bool has_other_map = std::exchange(scored.column_map, trained.column_map) != trained.column_map;
+  return (has_other_map && !trained.column_map.empty() && has_mapped_columns(scored)) ||
+         (!trained.table_schema.empty() && trained.inputs != scored.inputs &&
+          has_table_columns(scored, parse_table_spec(trained.table_schema)));
 }
 
 // Returns the size of the local files that are read for a path, a pattern or a sheet. Any other name may be on the hub, which is
@@ -217,10 +234,8 @@ std::vector<EvalConfig> on_validation_sets(const EvalConfig& config, const std::
         (!own.held_out && !has_same_files(own.dataset, first.dataset))) {
       fail_usage("{} and {} were validated on different data. Name the examples for both with dataset.path", *first_run, model);
     }
-    if (trained.is_finetune() &&
-        (trained.dataset.column_map != own.dataset.column_map || trained.dataset.inputs != own.dataset.inputs ||
-         trained.dataset.prompt_template != own.dataset.prompt_template)) {
-      log_warning("{} gets the prompts of {}, but was trained on others. For its own, set dataset.path", model, *first_run);
+    if (trained.is_finetune() && !is_run(model) && has_other_prompts(trained.dataset, own.dataset)) {
+      fail_usage("{} makes other prompts of this data than {}. Name the examples for both with dataset.path", model, *first_run);
     }
     if (has_same_columns(trained.dataset, own.dataset)) {
       TableSpec table = parse_table_spec(trained.dataset.table_schema);

@@ -145,6 +145,15 @@ def test_runs_are_compared_by_the_content_of_their_data(root):
     assert "validated on different data" in rhea("eval", "a", "c", cwd=root, check=False).stderr
 
 
+def test_an_export_is_not_scored_with_the_prompts_of_another_run(root):
+    write_records(root / "tickets.jsonl", [{"title": f"T{i}", "body": f"B{i}", "team": "a"} for i in range(24)])
+    for name, prompt in (("a", "body"), ("b", "title")):
+        data = [f"dataset.path={root}/tickets.jsonl", f"dataset.column_map=prompt={prompt},response=team"]
+        finetune(root, *data, "validation.share=0.2", "validation.split_by=position", f"job.dump_folder={root}/{name}")
+    shutil.copytree(root / "b/adapter", root / "copy")
+    assert "makes other prompts" in rhea("eval", "a", "copy", cwd=root, check=False).stderr
+
+
 def test_an_interrupted_extension_opens_only_by_its_parts(root):
     finetune(root)
     shutil.copytree(root / "run", root / "longer")
