@@ -11,6 +11,9 @@ struct DatasetConfig;
 inline constexpr std::string_view kPictureFolderHelp =
     "the folder in which relative names of pictures start; empty: that of the file which names them";
 
+inline constexpr std::string_view kReadPicturesHelp =
+    "false: show the model no pictures, and read their names and placeholders as text";
+
 struct ReadOptions {
   bool checks_media = true;         // skips records that need media which the model does not see
   bool reads_pictures = false;      // replaces the names of pictures by their tags

@@ -146,8 +146,7 @@ void DatasetConfig::declare(KeyTable& keys) {
            "streaming: MB of files, as stored, whose documents are shuffled together; the "
            "cache holds the tokens of four",
            between(1, 1 << 20));
-  keys.add(kForSameData, "read_pictures", &read_pictures,
-           "false: show the model no pictures, and read their names and placeholders as text");
+  keys.add(kForSameData, "read_pictures", &read_pictures, std::string(kReadPicturesHelp));
   keys.add(kForSameData, "picture_folder", &picture_folder, std::string(kPictureFolderHelp), {}, Saved::kAbsolutePath);
   keys.add(kOwn, "prefetch", &prefetch, "steps of data to prepare in advance; a larger number hides a slow disk but takes memory",
            between(1, 1024));

@@ -151,11 +151,14 @@ UnseenFinding finding_in_field(const JsonView& field, const DatasetConfig& datas
 
 }  // namespace
 
-UnseenFinding find_unseen_picture(const DatasetConfig& dataset, bool model_sees_pictures) {
+UnseenFinding find_unseen_picture(const DatasetConfig& dataset, bool model_sees_pictures, bool only_inputs) {
   UnseenFinding found;
   FolderListings listings;
   const auto search = [&](const JsonView& record) {
     for (const auto& [name, field] : record.fields()) {
+      if (only_inputs && !dataset.inputs.empty() && std::ranges::count(dataset.inputs, name) == 0) {
+        continue;
+      }
       const UnseenFinding own = finding_in_field(field, dataset, model_sees_pictures, listings);
       const bool is_certain = own.is_certain && !has_picture(record.to_json());
       if (!own.text.empty() && (found.text.empty() || (is_certain && !found.is_certain))) {

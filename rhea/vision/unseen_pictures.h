@@ -14,7 +14,8 @@ struct UnseenFinding {
 };
 
 // Searches all records, and returns the first certain finding or else the first. Only a file that exists is evidence.
-UnseenFinding find_unseen_picture(const DatasetConfig& dataset, bool model_sees_pictures);
+// With `only_inputs`, a dataset that names its inputs is searched in those alone.
+UnseenFinding find_unseen_picture(const DatasetConfig& dataset, bool model_sees_pictures, bool only_inputs = false);
 
 // Throws UsageError if a folder of the dataset has pictures.
 void reject_folder_of_pictures(const DatasetConfig& dataset);

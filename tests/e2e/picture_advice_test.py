@@ -165,7 +165,10 @@ def test_a_prediction_says_which_pictures_are_not_shown(rows):
         done = rhea(*command, check=False)
         assert done.returncode == status and "which the model does not see" in done.stderr
         if status != 0:
-            rhea(*command, "dataset.inputs=prompt")
+            named = rhea(*command, "dataset.inputs=prompt", check=False)
+            assert named.returncode == (0 if "scan" in row else 2)
+            if named.returncode != 0:
+                rhea(*command, "dataset.inputs=prompt", "dataset.read_pictures=false")
 
 
 def test_other_media_leave_the_pictures(rows):

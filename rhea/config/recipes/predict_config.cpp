@@ -48,6 +48,7 @@ void PredictConfig::declare(KeyTable& keys) {
   keys.add("subset", &subset, "the subset of a Hugging Face dataset, or the sheet of an .xlsx file; empty: the default");
   keys.add("split", &split, "the split of a Hugging Face dataset, such as test; empty: train, if the dataset has splits");
   keys.add("inputs", &inputs, "the columns that make the prompt, as in subject,body; empty: those of the model's fine-tuning");
+  keys.add("read_pictures", &read_pictures, std::string(kReadPicturesHelp));
   keys.add("picture_folder", &picture_folder, std::string(kPictureFolderHelp));
   keys.add("constrain_copies", &constrain_copies, std::string(kConstrainCopiesHelp));
   keys.add("column_map", &column_map,

@@ -41,6 +41,7 @@ struct PredictConfig {
   std::string extra_body = {};
 
   std::string picture_folder = {};  // [dataset]
+  bool read_pictures = true;
 
   void declare(KeyTable& keys);
 };

@@ -41,6 +41,7 @@ bool can_see_rows_pictures(const TrainedTask& task, const PredictConfig& config)
 
 ReadOptions rules_of_prompts(DatasetConfig trained, bool takes_pictures, const PredictConfig& config) {
   trained.picture_folder = config.picture_folder;
+  trained.read_pictures = trained.read_pictures && config.read_pictures;
   if (takes_pictures && !reads_pictures(trained)) {
     set_has_pictures(trained, true);
     trained.read_pictures = true;
@@ -65,7 +66,7 @@ TrainedTask::TrainedTask(const PredictConfig& config, DescribedModel model, cons
     decoder = RowDecoder::of_table(table, config.constrain_copies && !constrained_copies(dataset).empty(), spec_of(dataset));
   }
   picture_files = find_picture_files(config.paths);
-  takes_pictures = can_see_rows_pictures(*this, config);
+  takes_pictures = config.read_pictures && can_see_rows_pictures(*this, config);
   rules = rules_of_prompts(dataset, takes_pictures, config);
   has_confidence = config.confidence == "auto" ? is_table() : config.confidence == "true";
   const ModelUse use{.system_prompt = config.system,
@@ -85,7 +86,7 @@ bool TrainedTask::is_picture_column(const std::string& input) const {
 }
 
 void check_rows_pictures(const PredictConfig& config, const TrainedTask& task, const std::vector<std::string>& inputs) {
-  if (!task.picture_files.empty()) {
+  if (!task.picture_files.empty() || !config.read_pictures) {
     return;
   }
   DatasetConfig rows = dataset_of_rows(config);
@@ -102,8 +103,8 @@ void check_rows_pictures(const PredictConfig& config, const TrainedTask& task, c
   if (needs_pictures && !refers_to_pictures(rows)) {
     reject_skipped_pictures(config.paths);
   }
-  find_unseen_picture(rows, can_see)
-      .report(needs_pictures && inputs.empty(), "To answer from the text alone, name its columns in dataset.inputs");
+  find_unseen_picture(rows, can_see, /*only_inputs=*/true)
+      .report(needs_pictures, "To answer from the text alone, add dataset.read_pictures=false");
 }
 
 }  // namespace rhea
