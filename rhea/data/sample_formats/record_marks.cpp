@@ -46,12 +46,6 @@ bool tells_of_failure(const JsonView& record, const std::string& name) {
   return is_spelling_of(name, {"success", "ok"}) && (is_spelling_of(value, {"false"}) || value == "0");
 }
 
-constexpr std::string_view kSaysFailed = "says that the call has failed";
-
-std::string defect_by_mark(const std::string& name, std::string_view says) {
-  return fmt::format("{:?} {}. If that column means something else, rename it", name, says);
-}
-
 // An application may append the whole reply to its messages.
 bool is_unfinished_message(const jinja::Value& message) {
   if (first_field(message, {"finish_reason", "stop_reason", "status", "response_metadata"}).is_none()) {
@@ -145,27 +139,29 @@ std::string ending_defect(const JsonView& record, std::span<const std::string> u
 
 std::string failure_defect(const JsonView& record, std::span<const std::string> unused) {
   const auto found = std::ranges::find_if(unused, std::bind_front(tells_of_failure, record));
-  return found == unused.end() ? ending_defect(record, unused) : defect_by_mark(*found, kSaysFailed);
+  if (found == unused.end()) {
+    return ending_defect(record, unused);
+  }
+  return fmt::format("{:?} says that the call has failed. If that column means something else, rename it", *found);
 }
 
 std::string marked_defect(const JsonView& record, std::span<const std::string> unused, const ColumnMap& columns,
                           const ChatOrigin& origin) {
   const std::string_view named = columns.column_of("mark");
-  const auto is_bad = [&](const std::string& name) {
-    return is_one_of_fields(name, kPreferenceLabelNames) &&
-           (preference_label(record) == false || (name == named && field_text(record, name) == "0"));
-  };
-  const auto found =
-      std::ranges::find_if(unused, [&](const auto& name) { return is_bad(name) || tells_of_failure(record, name); });
-  if (named.empty() || found == unused.end()) {
-    return ending_defect(record, unused);
+  for (const std::string& name : unused) {
+    const bool is_bad = !named.empty() && is_one_of_fields(name, kPreferenceLabelNames) &&
+                        (preference_label(record) == false || (name == named && field_text(record, name) == "0"));
+    const bool is_unclear = origin.has_named_columns && named == "mark" && !origin.has_request && !origin.has_reply;
+    const std::string_view says = is_bad ? "is false, which marks the response as bad" : "says that the call has failed";
+    if (is_unclear && (is_bad || tells_of_failure(record, name))) {
+      fail_usage("{}: {:?} {}, or is only data. To skip such rows, add {}. To train on them too, add {}", record.file(), name,
+                 says, columns.setting_with({{"mark", name}}), columns.setting_with({{"mark", ""}}));
+    }
+    if (is_bad) {
+      return fmt::format("{:?} {}. If that column means something else, rename it", name, says);
+    }
   }
-  const std::string_view says = is_bad(*found) ? "is false, which marks the response as bad" : kSaysFailed;
-  if (origin.has_named_columns && named == "mark" && !origin.has_request && !origin.has_reply) {
-    fail_usage("{}: {:?} {}, or is only data. To skip such rows, add {}. To train on them too, add {}", record.file(), *found,
-               says, columns.setting_with({{"mark", *found}}), columns.setting_with({{"mark", ""}}));
-  }
-  return defect_by_mark(*found, says);
+  return named.empty() ? ending_defect(record, unused) : failure_defect(record, unused);
 }
 
 std::string chat_defect(const JsonView& record, std::span<const std::string> unused, std::span<const jinja::Value> messages,
