@@ -4,6 +4,7 @@
 #include "rhea/config/run_config.h"
 #include "rhea/config/spec/table_spec.h"
 #include "rhea/core/error.h"
+#include "rhea/core/failure.h"
 #include "rhea/core/files.h"
 #include "rhea/core/log.h"
 #include "rhea/core/text.h"
@@ -11,7 +12,7 @@
 #include "rhea/data/loader/token_hash.h"
 #include "rhea/data/loader/trained_examples.h"
 #include "rhea/data/readers/passages.h"
-#include "rhea/data/sample_formats/build_format.h"
+#include "rhea/data/sample_formats/template_variables.h"
 #include "rhea/data/survey.h"
 #include "rhea/data/table/file_columns.h"
 #include "rhea/data/table/table_dataset.h"
@@ -26,6 +27,7 @@
 
 #include <algorithm>
 #include <array>
+#include <numeric>
 #include <unordered_map>
 #include <unordered_set>
 
@@ -40,19 +42,14 @@ bool has_same_columns(const DatasetConfig& a, const DatasetConfig& b) {
          std::ranges::is_permutation(outputs(a), outputs(b));
 }
 
-// Tells whether a model would read the same records in its own way. All models read pairs alike.
+// Tells whether a model would read the same records in its own way.
 bool has_other_prompts(const DatasetConfig& trained, DatasetConfig scored) {
-  if (scored.format.starts_with("preference")) {
-    return false;
-  }
-  if (has_prompt_template(trained) &&
-      read_prompt_template(trained.prompt_template).hash() != read_prompt_template(scored.prompt_template).hash()) {
-    return true;
-  }
+  const auto text = [](const DatasetConfig& dataset) { return read_prompt_template(dataset.prompt_template).hash(); };
   const bool has_other_map = std::exchange(scored.column_map, trained.column_map) != trained.column_map;
-  return (has_other_map && !trained.column_map.empty() && has_mapped_columns(scored)) ||
-         (!trained.table_schema.empty() && trained.inputs != scored.inputs &&
-          has_table_columns(scored, parse_table_spec(trained.table_schema)));
+  const std::optional<TableSpec> table =
+      trained.inputs != scored.inputs && is_table(trained) ? trained_table(trained) : std::nullopt;
+  return (has_prompt_template(trained) && text(trained) != text(scored)) || (table && has_table_columns(scored, *table)) ||
+         (has_other_map && !trained.column_map.empty() && has_mapped_columns(scored));
 }
 
 // Returns the size of the local files that are read for a path, a pattern or a sheet. Any other name may be on the hub, which is
@@ -234,7 +231,8 @@ std::vector<EvalConfig> on_validation_sets(const EvalConfig& config, const std::
         (!own.held_out && !has_same_files(own.dataset, first.dataset))) {
       fail_usage("{} and {} were validated on different data. Name the examples for both with dataset.path", *first_run, model);
     }
-    if (trained.is_finetune() && !is_run(model) && has_other_prompts(trained.dataset, own.dataset)) {
+    const bool has_pairs = own.dataset.format.starts_with("preference");  // which all models read alike
+    if (trained.is_finetune() && !is_run(model) && !has_pairs && has_other_prompts(trained.dataset, own.dataset)) {
       fail_usage("{} makes other prompts of this data than {}. Name the examples for both with dataset.path", model, *first_run);
     }
     if (has_same_columns(trained.dataset, own.dataset)) {
@@ -281,15 +279,12 @@ bool is_small_and_local(const DatasetConfig& dataset) {
 }
 
 void keep_table_rows(DatasetConfig& trained) {
-  if (!is_table(trained) || trained.path.empty() || !is_small_and_local(trained)) {
-    return;
+  const DatasetSpec* spec = nullptr;
+  if (is_table(trained) && !trained.path.empty() && is_small_and_local(trained)) {
+    failure_of([&] { spec = current_spec(trained); });  // whoever needs the files reports it
   }
-  try {
-    if (const DatasetSpec* spec = current_spec(trained); spec != nullptr && spec->rows == nullptr) {
-      survey_dataset(trained);
-    }
-  } catch (const InputError&) {
-    return;  // whoever needs the files reports it
+  if (spec != nullptr && spec->rows == nullptr) {
+    failure_of([&] { survey_dataset(trained); });
   }
 }
 
@@ -316,14 +311,11 @@ RunExamples read_training_data(const DescribedModel& model, const Tokenizer& tok
 
 std::shared_ptr<const RunExamples> find_training_data(const DescribedModel& model, const Tokenizer& tokenizer,
                                                       const std::string& cache_folder) {
-  if (model.description.run.empty() || !is_small_and_local(model.description.dataset)) {
-    return nullptr;
+  std::shared_ptr<const RunExamples> data;
+  if (!model.description.run.empty() && is_small_and_local(model.description.dataset)) {
+    failure_of([&] { data = std::make_shared<const RunExamples>(read_training_data(model, tokenizer, cache_folder)); });
   }
-  try {
-    return std::make_shared<const RunExamples>(read_training_data(model, tokenizer, cache_folder));
-  } catch (const InputError&) {
-    return nullptr;
-  }
+  return data;
 }
 
 std::optional<std::vector<bool>> find_trained_examples(const DescribedModel& model, const RunExamples* data, const Task& task,
@@ -393,12 +385,9 @@ std::vector<bool> find_documents(const Task& task, const std::set<std::uint64_t>
 }
 
 Task without_examples(Task task, const std::vector<bool>& is_left_out) {
-  std::vector<std::int64_t> kept;
-  for (std::int64_t i = 0; i < task.size; ++i) {
-    if (!is_left_out.at(i)) {
-      kept.push_back(i);
-    }
-  }
+  std::vector<std::int64_t> kept(task.size);
+  std::iota(kept.begin(), kept.end(), 0);
+  std::erase_if(kept, [&is_left_out](std::int64_t i) { return is_left_out.at(i); });
   return with_examples(std::move(task), std::move(kept));
 }
 

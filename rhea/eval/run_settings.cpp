@@ -1,6 +1,7 @@
 #include "rhea/eval/run_settings.h"
 
 #include "rhea/core/error.h"
+#include "rhea/core/failure.h"
 #include "rhea/core/log.h"
 #include "rhea/data/survey.h"
 #include "rhea/data/table/file_columns.h"
@@ -33,11 +34,9 @@ void detect_preference_pairs(EvalConfig& config) {
 }
 
 bool holds_plain_text(const DatasetConfig& dataset) {
-  try {
-    return resolve_format(dataset).format == "text";
-  } catch (const InputError&) {
-    return false;  // prompts have layouts that only their own format knows
-  }
+  std::string format;  // prompts have layouts that only their own format knows
+  failure_of([&] { format = resolve_format(dataset).format; });
+  return format == "text";
 }
 
 // A run on prompts takes its references from other columns than chats do, and its responses may be much longer than those.
@@ -173,12 +172,10 @@ std::optional<EvalConfig> config_of_run(const std::string& run, const Descriptio
   } else if (!has_task_templates(config)) {
     survey_format(config.dataset);
   }
-  bool is_chat = config.task.chat;
+  bool is_chat = false;
   try {
     detect_preference_pairs(config);
-    if (!has_task_templates(config)) {
-      is_chat = uses_chat_template(resolve_format(config.dataset));
-    }
+    is_chat = has_task_templates(config) ? config.task.chat : uses_chat_template(resolve_format(config.dataset));
   } catch (const InputError&) {
     return std::nullopt;
   }
