@@ -149,18 +149,19 @@ std::string marked_defect(const JsonView& record, std::span<const std::string> u
                           const ChatOrigin& origin) {
   const std::string_view named = columns.column_of("mark");
   for (const std::string& name : unused) {
-    const bool is_bad = is_one_of_fields(name, kPreferenceLabelNames) && preference_label(record) == false;
-    if (named.empty() || !(is_bad || tells_of_failure(record, name))) {
-      continue;
-    }
+    const bool is_bad = !named.empty() && is_one_of_fields(name, kPreferenceLabelNames) &&
+                        (preference_label(record) == false || (name == named && field_text(record, name) == "0"));
+    const bool is_unclear = origin.has_named_columns && named == "mark" && !origin.has_request && !origin.has_reply;
     const std::string_view says = is_bad ? "is false, which marks the response as bad" : "says that the call has failed";
-    if (origin.has_named_columns && named == "mark" && !origin.has_request && !origin.has_reply) {
+    if (is_unclear && (is_bad || tells_of_failure(record, name))) {
       fail_usage("{}: {:?} {}, or is only data. To skip such rows, add {}. To train on them too, add {}", record.file(), name,
                  says, columns.setting_with({{"mark", name}}), columns.setting_with({{"mark", ""}}));
     }
-    return fmt::format("{:?} {}. If that column means something else, rename it", name, says);
+    if (is_bad) {
+      return fmt::format("{:?} {}. If that column means something else, rename it", name, says);
+    }
   }
-  return ending_defect(record, unused);
+  return named.empty() ? ending_defect(record, unused) : failure_defect(record, unused);
 }
 
 std::string chat_defect(const JsonView& record, std::span<const std::string> unused, std::span<const jinja::Value> messages,
