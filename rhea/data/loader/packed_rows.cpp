@@ -11,7 +11,8 @@
 // If documents are shuffled and some are split, the pieces of all documents are shuffled instead, so that a long document is
 // spread over the epoch.
 //
-// A preference pair is packed as one piece, of two documents.
+// A preference pair is packed as one piece, of two documents. The examples of one chat are shuffled as one, and stay in one row
+// as far as they fit, so that the model computes their common beginning once.
 //
 // A place is (epoch, index of the window's first document or piece in the epoch's order, row in the window, rows of the epoch
 // served in pieces): to go there costs the packing of one window. In the middle of an epoch without rows served in pieces, the
@@ -27,6 +28,7 @@
 #include "rhea/data/loader/preference_pairs.h"
 #include "rhea/data/loader/row_source.h"
 #include "rhea/data/loader/size_index.h"
+#include "rhea/data/sample_formats/prompt_hashes.h"
 
 #include <algorithm>
 #include <cmath>
@@ -163,6 +165,7 @@ class PackedRows : public RowSource {
   // Targets [first + 1, first + targets] of a framed document, and the tokens before each of them.
   struct Piece {
     std::int64_t number = 0, first = 0, targets = 0;
+    bool continues_chat = false;  // of the piece before it
   };
   struct Window {
     std::int64_t epoch = 0, first = 0, end = 0;  // documents or pieces [first, end) in the epoch's order
@@ -275,18 +278,37 @@ class PackedRows : public RowSource {
         add_pair(next);
         continue;
       }
-      for (std::int64_t piece = 0; piece < num_pieces(next); ++piece) {
-        add_piece(next, piece);
+      if (!continues_chat(next)) {
+        add_documents_from(next);
       }
     }
   }
 
-  void add_piece(std::int64_t number, std::int64_t piece) {
+  // Tells whether the document comes with the one before it, whose chat it holds with further responses.
+  bool continues_chat(std::int64_t number) const {
+    if (!options_.shuffle || options_.packing == Packing::kNone || number == 0 || number == documents_.num_places()) {
+      return false;
+    }
+    const PromptHashes before = documents_.split().corpus().prompt_hashes(number - 1);
+    const PromptHashes own = documents_.split().corpus().prompt_hashes(number);
+    return own.record == before.record && own.exchanges.size() > before.exchanges.size();
+  }
+
+  void add_documents_from(std::int64_t first) {
+    const std::size_t earlier = window_.pieces.size();
+    for (std::int64_t number = first; number == first || continues_chat(number); ++number) {
+      for (std::int64_t piece = 0; piece < num_pieces(number); ++piece) {
+        add_piece(number, piece, number > first && window_.pieces.size() > earlier);
+      }
+    }
+  }
+
+  void add_piece(std::int64_t number, std::int64_t piece, bool follows = false) {
     const std::int64_t first = piece * seq_len_;
     const std::int64_t targets = std::min(seq_len_, served_targets(number) - first);
     // A piece without a target would be computed for nothing.
     if (documents_.has_target(number, first + 1, targets)) {
-      window_.pieces.push_back({number, first, targets});
+      window_.pieces.push_back({number, first, targets, follows});
       window_.targets += targets;
     }
   }
@@ -305,14 +327,25 @@ class PackedRows : public RowSource {
 
   void pack() {
     std::vector<std::int64_t> lengths;
-    for (const Piece& piece : window_.pieces) {
-      lengths.push_back(options_.packing == Packing::kNone ? filled() : std::min(piece.targets, filled()));
+    PackedItems bundles;  // of pieces that go into one row
+    for (std::int32_t i = 0; i < std::ssize(window_.pieces); ++i) {
+      const Piece& piece = window_.pieces[i];
+      const std::int64_t length = options_.packing == Packing::kNone ? filled() : std::min(piece.targets, filled());
+      if (!piece.continues_chat || lengths.back() + length > filled()) {
+        lengths.push_back(0);
+        bundles.emplace_back();
+      }
+      lengths.back() += length;
+      bundles.back().push_back(i);
     }
-    PackedItems rows = pack_lengths(lengths, options_.packing, filled());
+    const PackedItems rows = pack_lengths(lengths, options_.packing, filled());
     const std::uint64_t key = stream_key(key_, fmt::format("{} {}", window_.epoch, window_.first));
     const Permutation order = options_.shuffle ? Permutation(key, std::ssize(rows)) : Permutation();
     for (std::int64_t i = 0; i < std::ssize(rows); ++i) {
-      window_.rows.push_back(std::move(rows[order(i)]));
+      std::vector<std::int32_t>& row = window_.rows.emplace_back();
+      for (const std::int32_t bundle : rows[order(i)]) {
+        row.insert(row.end(), bundles[bundle].begin(), bundles[bundle].end());
+      }
     }
   }
 

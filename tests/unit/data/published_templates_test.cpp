@@ -3,6 +3,7 @@
 #include "rhea/chat/messages.h"
 #include "rhea/chat/prompt_settings.h"
 #include "rhea/core/failure.h"
+#include "tests/unit/data/rows.h"
 #include "tests/unit/data/user_data.h"
 
 namespace rhea {
@@ -134,6 +135,41 @@ TEST_F(PublishedTemplates, NoResponseIsTrainedBehindALaterSystemMessage) {
   options_.train_on = TrainOn::kLast;
   EXPECT_SAYS(read(fmt::format(R"({{"chosen":{},"rejected":{}}})", answered("High."), answered("Low."))),
               "moves a later system message");
+}
+
+TEST_F(PublishedTemplates, TheExamplesOfAChatShareARow) {
+  use_template("qwen3");
+  options_.thinking = "true";
+  constexpr int kChats = 20;
+  std::string chats;
+  for (int i = 0; i < kChats; ++i) {
+    const std::string turn =
+        fmt::format(R"({{"role":"user","content":"Tide {}?"}},{{"role":"assistant","content":"High.","reasoning":"Moon."}})", i);
+    chats += fmt::format("{{\"messages\":[{0},{0},{0}]}}\n", turn);
+  }
+  read(chats);
+  ASSERT_EQ(corpus_->num_documents(), 3 * kChats);
+  DataLoaderOptions options;
+  options.packing = Packing::kGreedy;
+  options.seq_len = 1024;
+  options.local_batch_size = 1;
+  options.document_mask = true;
+  options.shuffle = true;
+  options.epochs = 1;
+  std::map<std::vector<std::int64_t>, std::vector<std::size_t>> rows_by_beginning;
+  const std::vector<test::Row> rows = test::global_rows(corpus_, options, test::kAllSteps);
+  for (std::size_t row = 0; row < rows.size(); ++row) {
+    const auto& [tokens, labels, starts] = rows[row];
+    for (const std::int32_t start : std::set(starts.begin(), starts.end())) {
+      if (tokens[start] == tokens[0]) {  // not padding
+        rows_by_beginning[{tokens.begin() + start, tokens.begin() + start + 30}].push_back(row);
+      }
+    }
+  }
+  ASSERT_EQ(rows_by_beginning.size(), kChats);
+  for (const auto& [beginning, places] : rows_by_beginning) {
+    EXPECT_EQ(places, std::vector(3, places.front()));
+  }
 }
 
 TEST_F(PublishedTemplates, ToolsWithoutAPlaceAreAnError) {

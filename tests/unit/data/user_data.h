@@ -24,6 +24,7 @@ class UserData : public ::testing::Test {
 
   // Sets text_ and log_, and returns the targets, with "|" after each run of them.
   std::string read(const std::string& bytes, const std::string& name = "data.jsonl") {
+    corpus_.reset();
     std::filesystem::remove_all(folder_ / "cache");
     SourceOptions sources{.paths = {folder_.write(name, bytes)}};
     options_.name = format_.empty() ? detect_format(find_sources(sources), options_.column_map).name : format_;
@@ -34,11 +35,11 @@ class UserData : public ::testing::Test {
       sources.format = build_sample_format(options_, *tokenizer_, folder_ / "model");
     }
     const LogCapture capture(log_);
-    const auto corpus = open_corpus(sources, *tokenizer_, folder_ / "cache");
+    corpus_ = open_corpus(sources, *tokenizer_, folder_ / "cache");
     text_.clear();
     std::string targets;
-    for (std::int64_t document = 0; document < corpus->num_documents(); ++document) {
-      decode(*corpus, document, targets);
+    for (std::int64_t document = 0; document < corpus_->num_documents(); ++document) {
+      decode(*corpus_, document, targets);
     }
     return targets;
   }
@@ -46,7 +47,8 @@ class UserData : public ::testing::Test {
   Folder folder_;
   std::unique_ptr<Tokenizer> tokenizer_;
   FormatOptions options_{.chat_template = "chatml"};
-  std::string format_;  // empty: detect it
+  std::string format_;                         // empty: detect it
+  std::shared_ptr<const TokenCorpus> corpus_;  // of the last read()
   std::string text_, log_;
 
  private:
