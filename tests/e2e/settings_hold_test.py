@@ -60,6 +60,19 @@ def test_the_directory_of_a_reward_must_exist():
     assert "starts in the current one" not in refusal.stderr
 
 
+def test_a_resume_does_not_take_the_reward_of_another_directory():
+    Path("rewards").mkdir()
+    Path("rewards/reward.sh").write_text("while read -r line; do echo 1; done")
+    Path("reward.sh").write_text("touch started; while read -r line; do echo 2; done")
+    reward = ["grpo.rewards=program", "grpo.reward_command=sh reward.sh", "grpo.reward_directory=rewards"]
+    brief = ["training.steps=1", "training.seq_len=64", "grpo.max_new_tokens=2", "result.answers=0"]
+    rhea("grpo", "base", "a.jsonl", *reward, *brief, "job.dump_folder=run")
+    Path("rewards").rename("moved")
+    require_error(rhea("resume", "run", "training.steps=2", check=False), "is not a directory")
+    rhea("resume", "run", "training.steps=2", "grpo.reward_directory=moved")
+    assert not Path("started").exists()
+
+
 def test_the_length_has_room_for_a_long_template():
     Path("long.jinja").write_text("x" * 2100 + CHATML)
     assert "documents   12\n" in inspect("dataset.chat_template=long.jinja").stdout

@@ -60,7 +60,7 @@ void GrpoSection::declare(KeyTable& keys) {
   keys.add("reward_command", &reward_command,
            "shell command of the program reward: reads one JSON object per completion, and prints its reward, or with max_turns "
            "the next messages");
-  keys.add("reward_directory", &reward_directory, "working directory of reward_command; a resumed run keeps it, if it exists", {},
+  keys.add("reward_directory", &reward_directory, "working directory of reward_command; a resumed run keeps it", {},
            Saved::kAbsolutePath);
   keys.add("reward_timeout_seconds", &reward_timeout_seconds,
            "longest wait for the next line of reward_command, after which the run saves and stops", between(0.001, 1e6));

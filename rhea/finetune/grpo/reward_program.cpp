@@ -39,7 +39,7 @@ Pipe open_pipe() {
   return {.reader = Descriptor(ends[0]), .writer = Descriptor(ends[1])};
 }
 
-// A run may have moved to a machine without that directory.
+// A run may be evaluated on a machine without that directory. Training stops earlier.
 std::string in_directory(const std::string& directory, const std::string& command) {
   if (!std::filesystem::is_directory(directory)) {
     log_warning("grpo.reward_directory = {} is not a directory, so grpo.reward_command starts in the current one", directory);

@@ -102,11 +102,12 @@ void reject_classifier(std::string_view key, const std::optional<ParentModel>& m
   }
 }
 
-// Only a run that has moved falls back to the current directory, whose scripts are then compared with its own.
+// Another directory may have another script of the same name.
 void require_reward_directory(const FinetuneConfig& config) {
   const GrpoSection* own = config.rollouts();
   if (own != nullptr && !own->reward_command.empty() && !std::filesystem::is_directory(own->reward_directory)) {
-    fail_usage("grpo.reward_directory = {} is not a directory", own->reward_directory);
+    fail_usage("grpo.reward_directory = {} is not a directory. Name the one in which grpo.reward_command starts",
+               own->reward_directory);
   }
 }
 
@@ -115,7 +116,6 @@ void resolve_new_finetune(FinetuneConfig& config, const KeyTable& keys, const Ea
   const std::optional<ParentModel> parent =
       read_parent_model(std::filesystem::exists(initial) ? initial : config.model.path, config.job);
   const std::optional<ParentModel> teacher = read_parent_model(config.teacher(), config.job);
-  require_reward_directory(config);
   reject_classifier("model.path", parent);
   reject_classifier("distill.teacher", teacher);
   // A student learns the table of its teacher.
@@ -183,6 +183,7 @@ void drop_what_does_not_fit(DatasetConfig& dataset, const KeyTable& keys) {
 }
 
 void resolve_finetune(FinetuneConfig& config, const KeyTable& keys, const RunPlace* place) {
+  require_reward_directory(config);
   if (takes_rate_from_model(config)) {
     provide_model_facts(config);
   }
