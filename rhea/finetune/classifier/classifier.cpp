@@ -101,7 +101,7 @@ FittedHead fit_layer(const ClassifierPlan& plan, const at::Tensor& residuals) {
 }  // namespace
 
 ClassifierRun::Parts::Parts(const ClassifierConfig& of_run, const World& world)
-    : config(&of_run), folder(of_run, world, reject_trained_run), plan(of_run, world.size()) {
+    : config(&of_run), folder(of_run, world, reject_trained_run, ResultRules()), plan(of_run, world.size()) {
   const Provenance provenance = provenance_of(of_run, plan);
   if (holds_finished_run(of_run, provenance)) {
     throw NothingToDo(fmt::format("nothing to do: {0} holds this classifier. For its scores: rhea report {0}",
