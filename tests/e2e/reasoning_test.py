@@ -7,7 +7,7 @@ import shutil
 import pytest
 from grpo_setup import write_records
 from hosted_mock import completion
-from program import ROOT, rhea
+from program import ROOT, losses, rhea
 from record_files import assistant, user
 from tiny_base import make_base, read_lines, require_error
 
@@ -70,6 +70,13 @@ def test_only_the_piece_that_does_not_fit_is_lost():
     record = chat("long", 8)
     record["messages"][3]["reasoning_content"] = "x" * 300
     assert sorted(re.findall(r"THOUGHT(\d)", inspect([record], "training.seq_len=128").stdout)) == list("0234567")
+
+
+def test_a_long_chat_takes_one_step_whatever_its_pieces():
+    write_records("data.jsonl", [chat(f"CHAT{i}", 11) for i in range(3)])
+    plain = ["validation.enable=false", "dataset.epochs=1", "result.answers=0", "metrics.log_freq=1"]
+    rhea("finetune", "base", "data.jsonl", *plain, "job.dump_folder=run")
+    assert list(losses("run")) == [1, 2, 3]
 
 
 def test_a_chat_stays_on_one_side_of_the_split():

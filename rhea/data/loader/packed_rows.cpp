@@ -330,14 +330,15 @@ class PackedRows : public RowSource {
     PackedItems bundles;  // of pieces that go into one row
     for (std::int32_t i = 0; i < std::ssize(window_.pieces); ++i) {
       const Piece& piece = window_.pieces[i];
-      const std::int64_t length = options_.packing == Packing::kNone ? filled() : std::min(piece.targets, filled());
-      if (!piece.continues_chat || lengths.back() + length > filled()) {
+      const std::int64_t length = options_.packing == Packing::kNone ? seq_len_ : piece.targets;
+      if (!piece.continues_chat || lengths.back() + length > seq_len_) {
         lengths.push_back(0);
         bundles.emplace_back();
       }
       lengths.back() += length;
       bundles.back().push_back(i);
     }
+    std::ranges::for_each(lengths, [this](std::int64_t& length) { length = std::min(length, filled()); });
     const PackedItems rows = pack_lengths(lengths, options_.packing, filled());
     const std::uint64_t key = stream_key(key_, fmt::format("{} {}", window_.epoch, window_.first));
     const Permutation order = options_.shuffle ? Permutation(key, std::ssize(rows)) : Permutation();

@@ -100,15 +100,16 @@ ExampleLengths measure_examples(const FinetuneConfig& config) {
   apply_image_tokens(config, header);
   const auto tokenizer = build_tokenizer(config.tokenizer, header.tokenizer);
   const auto format = build_format(dataset, *tokenizer);
-  const bool is_pair = dataset.format.starts_with("preference");
+  const bool packs_chats_whole = dataset.packing == "greedy" && dataset.shuffle && room == 0;
+  const bool shares_sequence = dataset.format.starts_with("preference") || packs_chats_whole;  // the samples of a record
   const auto tokens_of = [&](const JsonView& record) {
     const std::vector<Sample> samples = format->read_samples(record).samples;
     std::int64_t tokens = 0;
-    for (const Sample& sample : samples) {  // a pair shares one sequence, unlike the pieces of a chat
+    for (const Sample& sample : samples) {
       const std::int64_t own = room + count_sample_tokens(*tokenizer, room > 0 ? text_before_reference(sample) : sample.text);
-      tokens = is_pair ? tokens + own : std::max(tokens, own);
+      tokens = shares_sequence ? tokens + own : std::max(tokens, own);
     }
-    return std::pair(tokens, is_pair ? std::ssize(samples) : 1);
+    return std::pair(tokens, shares_sequence ? std::ssize(samples) : 1);
   };
   const std::int64_t small_table = has_small_steps ? kEnoughStepsPerEpoch * config.training.seq_len : 0;
   ExampleLengths lengths = measure_records(dataset, small_table, tokens_of);
