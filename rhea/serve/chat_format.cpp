@@ -3,12 +3,35 @@
 #include "rhea/chat/messages.h"
 #include "rhea/chat/normalize/message_fields.h"
 #include "rhea/chat/prompt.h"
+#include "rhea/chat/thinking.h"
 #include "rhea/core/error.h"
 #include "rhea/core/failure.h"
 
+#include <algorithm>
 #include <ctime>
 
 namespace rhea::serve {
+namespace {
+
+// A fine-tune's template has its mode as the default.
+bool is_thinking_off(const ChatTemplate& chat, const TemplateVariables& options) {
+  const auto given =
+      std::find_if(options.rbegin(), options.rend(), [](const auto& option) { return option.first == kThinkingVariable; });
+  return chat.mentions(kThinkingVariable) &&
+         (given == options.rend() ? thinking_support(chat) == ThinkingSupport::kOffByDefault : !given->second.truth());
+}
+
+// Training without thinking leaves out the text that the template would write as a thought.
+void drop_text_beside_calls(const TemplateDialect& dialect, std::vector<jinja::Value>& messages) {
+  for (jinja::Value& message : messages) {
+    const jinja::Value answer = without_reasoning(message);
+    if (is_assistant(message) && has_reasoning(dialect.adapt({answer}).front())) {
+      message = with_field(answer, "content", "");
+    }
+  }
+}
+
+}  // namespace
 
 ChatFormat::ChatFormat(ChatTemplate chat_template, const Tokenizer& tokenizer, TemplateVariables special_tokens)
     : template_(std::move(chat_template)),
@@ -46,6 +69,12 @@ std::string ChatFormat::render(std::vector<jinja::Value> messages, const jinja::
     if (!list_field(message, "tool_calls").empty() && !dialect.renders_tool_calls()) {
       fail("the messages contain tool calls, which this model's chat template would drop");
     }
+  }
+  const auto has_text_and_call = [](const jinja::Value& message) {
+    return get_field(message, "tool_calls").truth() && get_field(message, "content").truth();
+  };
+  if (std::ranges::any_of(messages, has_text_and_call) && is_thinking_off(template_, options)) {
+    drop_text_beside_calls(dialect, messages);
   }
   ChatInput input{.messages = jinja::Value::list(dialect.adapt(std::move(messages))),
                   .tools = dialect.adapt_tools(tools),

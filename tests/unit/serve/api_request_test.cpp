@@ -1,4 +1,6 @@
 // The parameters of a request: their meaning in OpenAI's API, their limits, and who may send them.
+#include "rhea/chat/messages.h"
+#include "rhea/core/files.h"
 #include "rhea/serve/access_policy.h"
 #include "rhea/serve/http/request_memory.h"
 #include "tests/unit/serve/served_llama.h"
@@ -40,6 +42,23 @@ TEST_F(Requests, PromptsAndEndTokensAreTheModels) {
   EXPECT_EQ(tokenizer.decode(texts.sequences.at(0).prompt), "<|endoftext|>a");
   EXPECT_EQ(tokenizer.decode(texts.sequences.at(1).prompt), "<|endoftext|>b");
   EXPECT_EQ(tokenizer.decode(texts.sequences.at(2).prompt), "<|unused|>");
+}
+
+TEST_F(Requests, TextBesideACallIsAThoughtOnlyWithThinking) {
+  const std::vector<jinja::Value> messages = {
+      make_message("user", "Tide?"),
+      make_calling_message({make_tool_call("c1", "tide", jinja::Value::dictionary({}))}, "Let me look."),
+      jinja::Value::dictionary({{"role", "tool"}, {"tool_call_id", "c1"}, {"content", "high"}})};
+  const auto has_text = [&](const std::string& name, const std::string& thinking, const TemplateVariables& options) {
+    const ChatTemplate published(name, read_file(".venv/templates/trl/chat_templates/" + name + ".jinja", 1U << 20U));
+    const ChatFormat format(with_prompt_settings(published, {.thinking = thinking}, {}), *models_.front().tokenizer,
+                            {{"bos_token", "<s>"}, {"eos_token", "</s>"}});
+    return format.render(messages, {}, options).find("Let me look.") != std::string::npos;
+  };
+  EXPECT_FALSE(has_text("gemma4_v5", "false", {}));
+  EXPECT_FALSE(has_text("gemma4_v5", "true", {{"enable_thinking", false}}));
+  EXPECT_TRUE(has_text("gemma4_v5", "true", {}));
+  EXPECT_TRUE(has_text("qwen3", "false", {}));
 }
 
 TEST_F(Requests, WithoutReasoningAnOpenThoughtIsClosedAsInTraining) {
