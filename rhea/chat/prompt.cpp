@@ -32,12 +32,8 @@ std::vector<Value> with_one_system_message(std::vector<Value> messages) {
 }
 
 bool drops_later_system_message(const std::vector<Value>& messages, const std::string& prompt) {
-  for (std::size_t i = 1; i < messages.size(); ++i) {
-    if (is_system(messages[i]) && prompt.find(trimmed(content_text(messages[i]))) == std::string::npos) {
-      return true;
-    }
-  }
-  return false;
+  const auto is_dropped = [&](std::size_t i) { return i > 0 && prompt.find(trimmed(content_text(messages[i]))) == prompt.npos; };
+  return std::ranges::any_of(indices_of(messages, is_system), is_dropped);
 }
 
 bool can_merge(const Value& first, const Value& second) {

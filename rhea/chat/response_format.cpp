@@ -36,17 +36,10 @@ bool ResponseFormat::is_call_mark(std::string_view token) const {
   const auto has_it = [token](const Spellings& spellings) {
     return std::ranges::any_of(spellings, [token](const std::string& text) { return text.find(token) != std::string::npos; });
   };
-  return token == kHermesOpen || token == kHermesClose ||
-         std::ranges::any_of(std::initializer_list<Spellings>{syntax.openings,
-                                                              syntax.first_openings,
-                                                              syntax.arguments,
-                                                              syntax.separator,
-                                                              syntax.literal_open,
-                                                              syntax.string_open,
-                                                              {syntax.quote, syntax.string_close},
-                                                              syntax.after_arguments.next,
-                                                              syntax.after_arguments.last},
-                             has_it);
+  return has_it(syntax.openings) || has_it(syntax.first_openings) || has_it(syntax.arguments) || has_it(syntax.separator) ||
+         has_it(syntax.literal_open) || has_it(syntax.string_open) || has_it({syntax.quote, syntax.string_close}) ||
+         has_it(syntax.after_arguments.next) || has_it(syntax.after_arguments.last) || token == kHermesOpen ||
+         token == kHermesClose;
 }
 
 Spellings ResponseFormat::call_markers() const {
