@@ -22,19 +22,9 @@ struct CalledTool {
   JsonAnswer arguments;
 };
 
-// Bare JSON is a call only in Llama's form, since many extraction tasks have a field "name".
-bool is_plain_json(std::string_view response) {
-  const std::optional<JsonAnswer> json = read_json_answer(response);
-  return json && json->keys != std::vector<std::string>{"name", "parameters"} &&
-         json->keys != std::vector<std::string>{"arguments", "name"};
-}
-
 // Returns the calls in a canonical order, since parallel calls have none; nothing if one is malformed.
 std::optional<std::vector<CalledTool>> called_tools(std::string_view response) {
   std::vector<CalledTool> tools;
-  if (is_plain_json(response)) {
-    return tools;
-  }
   const std::optional<ToolCallResponse> parsed = read_tool_calls(response);
   if (!parsed) {
     return std::nullopt;

@@ -1,6 +1,8 @@
 #include "rhea/chat/answer_stream.h"
 #include "rhea/chat/response_format.h"
 #include "rhea/core/clock.h"
+#include "rhea/core/files.h"
+#include "rhea/core/json_view.h"
 
 #include <gtest/gtest.h>
 
@@ -53,6 +55,63 @@ TEST(ToolCallFormats, TheSchemaTellsTextsFromOtherValues) {
   EXPECT_EQ(arguments("null", text), R"({"a":"null"})");
   EXPECT_EQ(arguments("null", text_or_null), R"({"a":null})");
   EXPECT_FALSE(format.read_calls("<tool_call><function=f><parameter=a>\n5\n</parameter>").has_value()) << "more may follow";
+}
+
+TextParameters parameters_of_f(const std::string& schema) {
+  const std::string place = "a tool";
+  std::string function = R"({"name": "f", "parameters": )" + schema + "}";
+  TextParameters parameters;
+  add_text_parameters(JsonParser().parse(place, function), parameters);
+  return parameters;
+}
+
+TEST(ToolCallFormats, AValueTakesAnyTypeThatItsSchemaAllows) {
+  const ResponseFormat format = format_with(kXmlCall);
+  const auto value_of = [&format](const std::string& text, const std::string& schema) {
+    const TextParameters texts = parameters_of_f(R"({"$defs": {"n": {"type": "number"}}, "properties": {"a": )" + schema + "}}");
+    const std::string call = "<tool_call><function=f><parameter=a>\n" + text + "\n</parameter></function>";
+    return format.read_calls(call, texts).value().calls.at(0).arguments;
+  };
+  const std::string one_or_more = R"({"anyOf": [{"type": "string"}, {"type": "array", "items": {"type": "string"}}]})";
+  EXPECT_EQ(value_of(R"(["x", "y"])", one_or_more), R"({"a":["x","y"]})");
+  EXPECT_EQ(value_of("5", one_or_more), R"({"a":"5"})");
+  EXPECT_EQ(value_of("5", R"({"type": ["string", "integer"]})"), R"({"a":5})");
+  EXPECT_EQ(value_of("2.5", R"({"type": ["string", "integer"]})"), R"({"a":"2.5"})");
+  EXPECT_EQ(value_of("False", R"({"enum": ["auto", false]})"), R"({"a":false})");
+  EXPECT_EQ(value_of("5", R"({"oneOf": [{"const": "all"}, {"$ref": "#/$defs/n"}]})"), R"({"a":5})");
+  EXPECT_EQ(value_of("2.50", R"({"type": "number"})"), R"({"a":2.5})");
+}
+
+TEST(ToolCallFormats, WithoutASchemaAVersionKeepsItsZero) {
+  EXPECT_EQ(format_with(kXmlCall).in_common_form("<tool_call><function=f><parameter=a>\n3.10\n</parameter><parameter=b>\n3.1\n"
+                                                 "</parameter><parameter=c>\n30\n</parameter></function></tool_call>"),
+            R"(<tool_call>{"name":"f","arguments":{"a":"3.10","b":3.1,"c":30}}</tool_call>)");
+}
+
+TEST(ToolCallFormats, OnlyADeclaredKeyEndsAnUnescapedQuote) {
+  const ResponseFormat python =
+      ResponseFormat::of({"lfm", read_file(".venv/templates/trl/chat_templates/lfm2_2_5_v2.jinja", 1U << 20U)}, {.messages = {}});
+  const std::string properties = R"({"properties": {"a": {"type": "string"}, "n": {"type": "integer"}})";
+  const TextParameters closed = parameters_of_f(properties + "}");
+  const std::string call = "<|tool_call_start|>[f(a='SET b='x', c='y'', n=1)]<|tool_call_end|>";
+  EXPECT_EQ(python.read_calls(call, closed).value().calls.at(0).arguments, R"({"a":"SET b='x', c='y'","n":1})");
+  const TextParameters open = parameters_of_f(properties + R"(, "additionalProperties": true})");
+  EXPECT_EQ(python.read_calls(call, open).value().calls.at(0).arguments, R"({"a":"SET b='x","c":"y'","n":1})");
+  const std::string tagged = "<tool_call><function=f><parameter=a>\nx\n</parameter><parameter=c>\ny\n</parameter></function>";
+  EXPECT_EQ(format_with(kXmlCall).read_calls(tagged, closed).value().calls.at(0).arguments, R"({"a":"x","c":"y"})");
+}
+
+TEST(ToolCallFormats, BareJsonIsACallOnlyWithTheFieldsOfOne) {
+  for (const char* answer : {R"({"name": "f"})", R"({"name": "f", "description": "Deletes"})", R"({"a": "<tool_call>"})",
+                             R"({"name": "f", "description": "Deletes", "parameters": {}})"}) {
+    const ToolCallResponse read = read_tool_calls(answer).value();
+    EXPECT_TRUE(read.calls.empty()) << answer;
+    EXPECT_EQ(read.content, answer);
+  }
+  for (const char* call : {R"({"name": "f", "arguments": {}})", R"({"type": "function", "name": "f", "parameters": {}})",
+                           R"(<|python_tag|>{"name": "f"})"}) {
+    EXPECT_EQ(read_tool_calls(call).value().calls.size(), 1U) << call;
+  }
 }
 
 // Quadratic time would take minutes.
