@@ -130,7 +130,7 @@ def workbook(root):
     sheet = book.active
     for row in [["subject", "body", "cost <&>", "twice"], *([f"m{i}", "aaaaaa", i / 8, f"=2*C{i}"] for i in range(2, 6))]:
         sheet.append(row)
-    sheet["A1"].font = Font(bold=True)
+    sheet["A1"].font = sheet["G1"].font = Font(bold=True)  # G1 is empty, so the predictions still begin in E
     sheet["A2"].comment = Comment("Check this", "")
     sheet["C2"].number_format = "0.00%"
     sheet.column_dimensions["C"].hidden = sheet.row_dimensions[3].hidden = True

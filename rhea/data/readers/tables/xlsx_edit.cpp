@@ -163,22 +163,18 @@ class SheetEditor {
     return cells;
   }
 
-  // Empty cells with a style count as used, except beside a table, or far beyond the data as in a row that was formatted whole.
+  // An empty cell with a style is free: a blank column would keep the predictions from being sorted with their rows.
   [[nodiscard]] std::size_t first_free_column(std::size_t count) const {
-    constexpr std::size_t kNear = 8;
-    std::size_t filled = 0;
-    std::size_t styled = 0;
+    std::size_t last = 0;
     for (const pugi::xml_node row : children(section("sheetData"), "row")) {
       for (const auto& [column, cell] : cells_by_column(row)) {
-        std::size_t& last = cell.first_child().empty() ? styled : filled;
-        last = std::max(last, column);
+        last = std::max(last, cell.first_child().empty() ? 0 : column);
       }
     }
     for (const pugi::xml_node merged : children(section("mergeCells"), "mergeCell")) {
       const std::size_t end = last_column_of(merged.attribute("ref").value());
-      filled = std::max(filled, end < kXlsxColumns ? end : 0);
+      last = std::max(last, end < kXlsxColumns ? end : 0);
     }
-    std::size_t last = styled <= filled + kNear && section("tableParts").empty() ? std::max(styled, filled) : filled;
     for (const pugi::xml_node range : children(section("cols"), "col")) {
       const std::size_t end = range.attribute("max").as_uint();
       if (range.attribute("hidden").as_bool() && range.attribute("min").as_uint() <= last + count &&
