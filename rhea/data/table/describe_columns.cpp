@@ -57,16 +57,20 @@ bool TableSurvey::Column::has_class_numbers() const {
     return type_of_text(entry.first) == CellType::kInteger || entry.first.ends_with(".0");
   };
   const auto singletons = std::ranges::count(values, 1, &ValueCounts::value_type::second);
-  return values.size() > 1 && value_bytes <= kClosedSetBytes && !trained.is_extracted() &&
-         std::ranges::all_of(values, is_whole) &&
-         trained.filled >= std::max(kRowsPerClass * std::ssize(values), kRowsPerSingleton * singletons);
+  const bool are_classes = are_numeric_codes(values, trained.filled) ||
+                           (std::ranges::all_of(values, is_whole) && trained.filled >= kRowsPerClass * std::ssize(values));
+  return values.size() > 1 && value_bytes <= kClosedSetBytes && !trained.is_extracted() && are_classes &&
+         trained.filled >= std::max(kRowsOfEvidence, kRowsPerSingleton * singletons);
 }
 
-// Beyond is_closed(): typos do not open a set, and a few recurring integers are classes.
+// Beyond is_closed(): typos do not open a set, and recurring codes or a few recurring integers are classes.
 bool TableSurvey::Column::is_label(CellType type) const {
   constexpr std::int64_t kMostClasses = 20;  // more are closed all the same, and get the scores of an amount too
   if (value_bytes > kClosedSetBytes) {
     return false;
+  }
+  if (are_numeric_codes(values, trained.filled)) {
+    return has_class_numbers();
   }
   if (type == CellType::kInteger) {
     return std::ssize(values) <= kMostClasses && has_class_numbers();

@@ -262,6 +262,17 @@ TEST_F(DerivedTable, ManyClassNumbersAreClosedUnlessDeclaredAmounts) {
   EXPECT_EQ(derive(csv).outputs.at(0).values, Names());
 }
 
+TEST_F(DerivedTable, RecurringCodesAreLabelsButAgesAreNot) {
+  std::string csv = "q,account,zip,age\n";
+  for (int i = 0; i < 155; ++i) {
+    csv += fmt::format("a{0},40{1},021{1},{1}\n", i, 20 + (i % 31));
+  }
+  const TableSpec table = derive(csv);
+  EXPECT_EQ(table.outputs.at(0).values.size(), 31);
+  EXPECT_EQ(table.outputs.at(1).values.size(), 31);
+  EXPECT_EQ(table.outputs.at(2).values, Names());
+}
+
 TEST_F(DerivedTable, ADeclaredKindOutlastsFurtherTraining) {
   earlier_ = derive("q,team,code\n" + numbered("to K#,post,K#\n", 60));
   earlier_.mark_declared({"Code=copy"});
