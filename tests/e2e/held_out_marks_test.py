@@ -138,6 +138,21 @@ def test_test_rows_among_unmarked_ones_stop():
     require_error(inspect("a.csv", *COLUMNS, check=False), "marks rows as test data")
 
 
+@pytest.mark.parametrize(
+    ("column", "cells", "stops"),
+    [
+        ("Set", ["Training set", "Test set"], True),
+        ("Set", ["exclude", "Train", "Test"], True),
+        ("is_test", [False, True], True),
+        ("passed_test", [False, True], False),
+        ("topic", ["train", "test", "bus", "car", "blood test"], False),
+    ],
+)
+def test_other_marks_of_test_rows_stop(column, cells, stops):
+    result = inspect(write("a.csv", [row for cell in cells for row in rows("row", 4, cell)], column), *COLUMNS, check=False)
+    assert (result.returncode, "marks rows as test data" in result.stderr) == (2 * stops, stops), result.stderr
+
+
 def test_splits_under_another_name_stop():
     require_error(inspect(write("a.csv", MARKED, "Set"), *COLUMNS, check=False), "marks rows as test data")
     for name in "train", "test", "more":

@@ -12,6 +12,7 @@
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/data/sample_formats/column_map.h"
 #include "rhea/data/sample_formats/detect_format.h"
+#include "rhea/data/sample_formats/record_fields.h"
 #include "rhea/data/table/table_records.h"
 #include "rhea/hub/hub.h"
 #include "rhea/hub/split_names.h"
@@ -129,43 +130,75 @@ void reject_files_without_split(const DatasetConfig& dataset, const std::filesys
   }
 }
 
-// A row without a mark is a training row.
-std::string split_in_cell(const JsonView& cell) {
-  if (!cell.is_string()) {
-    return cell.is_null() ? "train" : "";
+// "Test set" names a split, and "blood test" does not. In a column such as "is_test", true and false name one each.
+std::string split_in_cell(const std::string& column, const std::string& cell) {
+  constexpr std::size_t kLongest = 64;
+  if (const std::vector<std::string> words = singular_words(column); words.size() > 1 && words.front() == "is") {
+    const std::string split = split_named_by(fmt::to_string(fmt::join(std::span(words).subspan(1), "")));
+    if (split.empty() || !is_spelling_of(cell, {"true", "yes", "1", "false", "no", "0"})) {
+      return "";
+    }
+    const std::string other = split == "train" ? "test" : "train";
+    return is_spelling_of(cell, {"true", "yes", "1"}) ? split : other;
   }
-  const std::string text(trimmed(cell.string()));
-  if (text.empty()) {
-    return "train";
-  }
-  return text.find(' ') == std::string::npos ? split_named_by(text) : "";
+  const std::size_t space = cell.find(' ');
+  const bool is_name = space == std::string::npos || is_spelling_of(cell.substr(space + 1), {"set", "data", "split"});
+  return is_name && cell.size() <= kLongest ? split_named_by(cell) : "";
 }
 
-// A column of another name than "split" may hold nothing but splits.
+struct SplitCells {
+  std::set<std::string> splits;
+  std::int64_t marks = 0;
+  std::int64_t others = 0;
+  bool has_blanks = false;
+
+  void add(const std::string& column, const std::string& cell) {
+    if (cell.empty()) {
+      has_blanks = true;
+    } else if (const std::string split = split_in_cell(column, cell); split.empty()) {
+      ++others;
+    } else {
+      ++marks;
+      splits.insert(split);
+    }
+  }
+
+  [[nodiscard]] bool is_hopeless() const { return others > marks + 1000; }
+
+  // Among nothing but marks, a row without one is a training row.
+  [[nodiscard]] bool mark_test_rows() const {
+    return splits.contains("test") && marks > others && (splits.contains("train") || (has_blanks && others == 0));
+  }
+};
+
+// A column of another name than "split" may hold splits too.
 void reject_other_split_columns(const DatasetConfig& dataset) {
-  std::map<std::string, std::set<std::string>> splits;
+  std::map<std::string, SplitCells> columns;
   std::vector<std::string> used = mapped_columns(dataset.column_map);
+  used.insert(used.end(), dataset.inputs.begin(), dataset.inputs.end());
   used.insert(used.end(), dataset.outputs.begin(), dataset.outputs.end());
   used.emplace_back(kSplitColumn);
   bool is_first = true;
-  table_records(dataset)->visit([&](const JsonView& record) {
-    for (const auto& [name, value] : record.fields()) {
+  const auto add = [&](const JsonView& record) {
+    for (const auto& [key, value] : record.fields()) {
+      const std::string name(key);
       const bool is_candidate = is_first ? !is_one_of_fields(name, kResponseNames) &&
                                                std::ranges::count(used, canonical_field_name(name), canonical_field_name) == 0
-                                         : splits.contains(std::string(name));
-      if (const std::string split = is_candidate ? split_in_cell(value) : ""; !split.empty()) {
-        splits[std::string(name)].insert(split);
-      } else if (is_candidate) {
-        splits.erase(std::string(name));
+                                         : columns.contains(name);
+      if (is_candidate && !value.is_array() && !value.is_object()) {
+        columns[name].add(name, std::string(trimmed(field_text(record, name))));
       }
     }
     is_first = false;
-    return !splits.empty();
-  });
-  for (const auto& [name, found] : splits) {
-    if (found.contains("train") && found.contains("test")) {
+    std::erase_if(columns, [](const auto& entry) { return entry.second.is_hopeless(); });
+    return !columns.empty();
+  };
+  failure_of([&] { table_records(dataset)->visit(add); });  // building the dataset reports a damaged record, with advice
+  for (const auto& [name, cells] : columns) {
+    if (cells.mark_test_rows()) {
       fail_usage(
-          "the column {:?} marks rows as test data. To hold them out, call it {:?}. To train on all, add an empty dataset.split=",
+          "the column {:?} marks rows as test data. To hold them out, write train or test in a column {:?} instead. To train on "
+          "all, add an empty dataset.split=",
           name, kSplitColumn);
     }
   }
