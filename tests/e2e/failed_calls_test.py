@@ -61,6 +61,24 @@ def test_a_zero_is_false_in_success_and_ambiguous_in_a_label(tmp_path):
     inspect(tmp_path, 6, write(tmp_path, "c.csv", as_csv([header, *rows, ["Q5", "Yes.", 2]])))
 
 
+@pytest.mark.parametrize(
+    "settings", [[], ["dataset.column_map=response=response"], ["dataset.inputs=prompt", "dataset.outputs=response"]]
+)
+def test_a_status_means_the_same_however_the_columns_are_named(tmp_path, settings):
+    def log(name, *statuses):
+        return write(tmp_path, name, as_csv([["prompt", "response", "status"], *([f"Q {s}", "Yes.", s] for s in statuses)]))
+
+    inspect(tmp_path, 1, log("calls.csv", "ok", "error", "errored"), *settings)
+    refusal = run(tmp_path, "data inspect", log("orders.csv", "shipped", "cancelled"), *settings, check=False)
+    assert refusal.returncode == 2 and "or is only data" in refusal.stderr
+
+
+def test_a_status_that_is_an_input_is_data(tmp_path):
+    data = write(tmp_path, "a.csv", as_csv([["prompt", "response", "status"], ["A?", "a", "error"], ["B?", "b", "cancelled"]]))
+    inspect(tmp_path, 2, data, "dataset.inputs=prompt,status", "dataset.outputs=response")
+    inspect(tmp_path, 2, data, "dataset.column_map=mark=")
+
+
 def test_a_failed_pair_is_skipped(tmp_path):
     pairs = [{"prompt": f"Q{i}", "chosen": "Yes.", "rejected": "No.", "status": "ok" if i else "error"} for i in range(4)]
     inspect(tmp_path, 6, write(tmp_path, "a.jsonl", pairs), "job.recipe=dpo")
@@ -140,7 +158,7 @@ def test_a_reply_beside_its_text_tells_how_it_ended(tmp_path):
 
 
 def test_a_status_may_be_a_word_or_a_float(tmp_path):
-    statuses = [200.0, 429.0, "429.0", "incomplete", "cancelled"]
+    statuses = [200.0, 429.0, "429.0", "incomplete", "cancelled", "expired"]
     inspect(tmp_path, 1, write(tmp_path, "a.jsonl", [call(i, "Oops", status=status) for i, status in enumerate(statuses)]))
 
 

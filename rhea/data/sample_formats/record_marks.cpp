@@ -34,16 +34,34 @@ bool tells_of_early_end(const JsonView& record, const std::string& name) {
   return metadata && states_early_end(*metadata) && read_api_reply(*metadata).ending == ReplyEnding::kNotAReply;
 }
 
+bool is_status_column(const std::string& name) {
+  return is_spelling_of(name, {"status", "status_code", "http_status"});
+}
+
+// An order or a ticket may have such a status too, so it is a call's only beside an envelope.
+bool has_unclear_status(const JsonView& record, const std::string& name) {
+  return is_status_column(name) &&
+         is_spelling_of(field_text(record, name), {"failed", "failure", "incomplete", "cancelled", "canceled", "expired"});
+}
+
 bool tells_of_failure(const JsonView& record, const std::string& name) {
   const std::string value = field_text(record, name);
-  if (is_spelling_of(name, {"status", "status_code", "http_status"})) {
-    return is_spelling_of(value, {"error", "failed", "failure", "timeout", "incomplete", "cancelled", "canceled"}) ||
-           (parse_number<double>(value) && reports_api_error(record));
+  if (is_status_column(name)) {
+    return has_unclear_status(record, name) || is_spelling_of(value, {"error", "errored", "timeout"}) ||
+           (parse_number<double>(value).value_or(0) >= 400 && reports_api_error(record));
   }
   if (is_spelling_of(name, {"error"})) {
     return !value.empty() && reports_api_error(record);
   }
   return is_spelling_of(name, {"success", "ok"}) && (is_spelling_of(value, {"false"}) || value == "0");
+}
+
+std::string defect_of_call(const JsonView& record, std::span<const std::string> unused) {
+  const auto found = std::ranges::find_if(unused, std::bind_front(tells_of_failure, record));
+  if (found == unused.end()) {
+    return ending_defect(record, unused);
+  }
+  return fmt::format("{:?} says that the call has failed. If that column means something else, rename it", *found);
 }
 
 // An application may append the whole reply to its messages.
@@ -137,12 +155,13 @@ std::string ending_defect(const JsonView& record, std::span<const std::string> u
   return found == unused.end() ? "" : fmt::format("{:?} says that the response was cut off or refused", *found);
 }
 
+// For tables and pairs, which have no mark in a column map.
 std::string failure_defect(const JsonView& record, std::span<const std::string> unused) {
-  const auto found = std::ranges::find_if(unused, std::bind_front(tells_of_failure, record));
-  if (found == unused.end()) {
-    return ending_defect(record, unused);
+  if (const auto found = std::ranges::find_if(unused, std::bind_front(has_unclear_status, record)); found != unused.end()) {
+    fail_usage("{}: {:?} says that the call has failed, or is only data. Remove such rows, or rename the column to train on them",
+               record.file(), *found);
   }
-  return fmt::format("{:?} says that the call has failed. If that column means something else, rename it", *found);
+  return defect_of_call(record, unused);
 }
 
 std::string marked_defect(const JsonView& record, std::span<const std::string> unused, const ColumnMap& columns,
@@ -151,9 +170,10 @@ std::string marked_defect(const JsonView& record, std::span<const std::string> u
   for (const std::string& name : unused) {
     const bool is_bad = !named.empty() && is_one_of_fields(name, kPreferenceLabelNames) &&
                         (preference_label(record) == false || (name == named && field_text(record, name) == "0"));
-    const bool is_unclear = origin.has_named_columns && named == "mark" && !origin.has_request && !origin.has_reply;
+    const bool is_unclear = is_status_column(name) ? has_unclear_status(record, name)
+                                                   : origin.has_named_columns && (is_bad || tells_of_failure(record, name));
     const std::string_view says = is_bad ? "is false, which marks the response as bad" : "says that the call has failed";
-    if (is_unclear && (is_bad || tells_of_failure(record, name))) {
+    if (is_unclear && named == "mark" && !origin.has_request && !origin.has_reply) {
       fail_usage("{}: {:?} {}, or is only data. To skip such rows, add {}. To train on them too, add {}", record.file(), name,
                  says, columns.setting_with({{"mark", name}}), columns.setting_with({{"mark", ""}}));
     }
@@ -161,7 +181,7 @@ std::string marked_defect(const JsonView& record, std::span<const std::string> u
       return fmt::format("{:?} {}. If that column means something else, rename it", name, says);
     }
   }
-  return named.empty() ? ending_defect(record, unused) : failure_defect(record, unused);
+  return named.empty() ? ending_defect(record, unused) : defect_of_call(record, unused);
 }
 
 std::string chat_defect(const JsonView& record, std::span<const std::string> unused, std::span<const jinja::Value> messages,

@@ -3,6 +3,7 @@
 #include "rhea/chat/messages.h"
 #include "rhea/chat/normalize/content_checks.h"
 #include "rhea/core/text.h"
+#include "rhea/data/readers/field_names.h"
 #include "rhea/data/readers/split_records.h"
 #include "rhea/data/sample_formats/logs/logged_reply.h"
 #include "rhea/data/sample_formats/prompt_hashes.h"
@@ -48,7 +49,11 @@ std::string mark_of_row(const JsonView& record, std::vector<std::string> inputs,
   if (outputs.size() == 1) {
     reject_unplaced_draft(record, outputs.front());
   }
-  return ending_defect(record, other_columns(record, inputs));
+  // Beside a response, the marks count as in a chat. Beside other outputs, a status is about the row's subject.
+  const bool has_response =
+      outputs.size() == 1 && is_one_of_fields(outputs.front(), kResponseNames) && !field_text(record, outputs.front()).empty();
+  const std::vector<std::string> unused = other_columns(record, inputs);
+  return has_response ? failure_defect(record, unused) : ending_defect(record, unused);
 }
 
 TableFormat::TableFormat(TableSpec spec, const TableSpec& in_file, ChatRenderer renderer)
