@@ -175,3 +175,13 @@ def test_a_run_is_known_by_its_rows_and_not_by_its_folder():
     scored = rhea("eval", "run", write("d/gold.csv", rows("GOLDROW", 6)), "eval.with_base=false")
     assert "was trained on" not in scored.stdout + scored.stderr
     require_error(second_round(rows("NEWROW", 30, labels=["repair"])), "gold.csv is newer than the model")
+    two = "dataset.path=new.csv," + write("more.csv", rows("MOREROW", 9, labels=["repair"]))
+    require_error(rhea("data", "inspect", "finetune", "run", two, check=False), "gold.csv is newer than the model")
+
+
+def test_a_second_round_keeps_the_labels_of_an_open_column():
+    first = write("first.csv", rows("TRAINROW", 40) + rows("RAREROW", 2, labels=["roofing", "glazing"]))
+    rhea("finetune", "base", first, *COLUMNS, "training.steps=2", "job.dump_folder=run")
+    Path(first).touch()
+    new = write("new.csv", rows("NEWROW", 30, labels=["repair"]))
+    assert "TRAINROW" in rhea("data", "inspect", "finetune", "run", new, "--rows", 300, "--tokens", 10**4).stdout

@@ -156,13 +156,20 @@ void require_table_columns(const TableRecords& rows, const TableSpec& schema) {
 
 std::vector<OutputColumn> unseen_labels(const TableRecords& rows, const TableSpec& schema) {
   std::vector<OutputColumn> columns = schema.outputs;
+  for (OutputColumn& column : columns) {
+    column.values = column.values.empty() ? schema.rule(column.name).labels : column.values;
+  }
   const auto has_none = [](const OutputColumn& column) { return column.values.empty(); };
   const ColumnNames outputs = schema.output_names();
   rows.visit([&](const JsonView& record) {
     const std::vector<std::string> cells = labelled_cells(record, labelled_columns(record, outputs));
     for (std::size_t i = 0; i < columns.size(); ++i) {
-      const std::string cell = lower_case(cells[i]);
-      std::erase_if(columns[i].values, [&cell](const std::string& label) { return lower_case(label) == cell; });
+      const ColumnRule& rule = schema.rule(columns[i].name);
+      const std::string cell = plain_label(cells[i]);
+      for (const std::string& own : rule.kind == ColumnKind::kSet ? labels_of_cell(cell, rule.separator) : std::set{cell}) {
+        const std::string lower = lower_case(own);
+        std::erase_if(columns[i].values, [&lower](const std::string& label) { return lower_case(plain_label(label)) == lower; });
+      }
     }
     return !std::ranges::all_of(columns, has_none);
   });

@@ -9,10 +9,13 @@
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/data/survey.h"
 #include "rhea/data/table/derive_schema.h"
+#include "rhea/data/table/label_checks.h"
 #include "rhea/data/table/predicted_sheet.h"
+#include "rhea/data/table/row_key.h"
 #include "rhea/data/table/table_dataset.h"
 #include "rhea/data/table/table_example.h"
 #include "rhea/data/table/table_records.h"
+#include "rhea/train/run/held_out.h"
 
 #include <fmt/ranges.h>
 
@@ -22,13 +25,45 @@
 namespace rhea {
 namespace {
 
-std::size_t count_unseen_labels(const DatasetConfig& dataset) {
-  const DatasetSpec spec = spec_of(dataset);
-  TableSpec earlier = spec.earlier.table;
-  std::erase_if(earlier.outputs,
+// Returns nothing unless the column holds labels. Rare ones leave it open, and a set is open if it has too many.
+std::vector<std::string> labels_of_open_column(const DatasetConfig& earlier, TableSpec table, const OutputColumn& column) {
+  const ColumnRule rule = table.rule(column.name);
+  const bool is_set = rule.kind == ColumnKind::kSet;
+  table.outputs = {column};
+  const auto rows = table_records(earlier);
+  if (!is_set && (rule.kind != ColumnKind::kExact || column.is_slot || find_rare_labels(*rows, table).empty())) {
+    return {};
+  }
+  std::set<std::string> labels;
+  rows->visit([&](const JsonView& record) {
+    const std::string cell = plain_label(labelled_cells(record, labelled_columns(record, table.output_names())).front());
+    labels.merge(is_set ? labels_of_cell(cell, rule.separator) : std::set{cell});
+    return true;
+  });
+  labels.erase("");
+  return {labels.begin(), labels.end()};
+}
+
+// Returns the earlier outputs that this round has too. Where the schema lists no labels, the earlier rows give them if they can.
+TableSpec learned_labels(const DatasetConfig& own, const ParentModel& parent) {
+  const DatasetSpec spec = spec_of(own);
+  TableSpec table = spec.earlier.table;
+  std::erase_if(table.outputs,
                 [&spec](const OutputColumn& column) { return spec.table.value().find_output(column.name) == nullptr; });
+  DatasetConfig earlier = own;
+  earlier.path = spec.earlier.paths;
+  earlier.subset = parent.dataset.subset;
+  for (OutputColumn& column : table.outputs) {
+    if (!earlier.path.empty() && column.values.empty() && table.rule(column.name).labels.empty()) {
+      failure_of([&] { column.values = labels_of_open_column(earlier, table, column); });
+    }
+  }
+  return table;
+}
+
+std::size_t count_unseen_labels(const DatasetConfig& dataset, const TableSpec& learned) {
   std::size_t count = 0;
-  for (const OutputColumn& column : unseen_labels(*table_records(dataset), earlier)) {
+  for (const OutputColumn& column : unseen_labels(*table_records(dataset), learned)) {
     count += column.values.size();
   }
   return count;
@@ -68,8 +103,19 @@ std::vector<std::string> with_earlier_files(std::vector<std::string> earlier, co
   return earlier;
 }
 
+// A file that was saved again or corrected is still the model's, unlike one that is new or has other rows.
+bool is_mostly_trained(const TableRecords& rows, std::size_t file, const FinetuneConfig& config) {
+  const TrainedExamples trained = recorded_examples(config.model.path, *saved_runs_of(config.job)).value_or(TrainedExamples());
+  std::int64_t balance = 0;
+  rows.visit_file(file, [&](const JsonView& record) {
+    balance += std::ranges::binary_search(trained.hashes, hash_of_cells(record, config.dataset.inputs)) ? 1 : -1;
+    return true;
+  });
+  return balance > 0;
+}
+
 // Returns the dataset with the earlier rounds' files. Throws Error unless those still hold what was trained on.
-DatasetConfig with_earlier_rows(const FinetuneConfig& config, const ParentModel& parent) {
+DatasetConfig with_earlier_rows(const FinetuneConfig& config, const ParentModel& parent, const TableSpec& learned) {
   const DatasetConfig& own = config.dataset;
   DatasetConfig both = own;
   both.path = with_earlier_files(spec_of(own).earlier.paths, own.path);
@@ -83,9 +129,12 @@ DatasetConfig with_earlier_rows(const FinetuneConfig& config, const ParentModel&
   const auto run = find_saved_run(config.job, config.model.path);
   const auto began =
       std::filesystem::last_write_time(run != nullptr ? run->config.path : std::filesystem::path(config.model.path));
-  for (const SourceFile& file : dataset_files(earlier, earlier.path)) {
-    if (std::filesystem::last_write_time(file.path) > began) {
-      fail("{} is newer than the model", file.path.string());
+  const auto rows = table_records(earlier);
+  for (std::size_t file = 0; file < rows->files().size(); ++file) {
+    const std::filesystem::path& path = rows->files()[file].path;
+    if (std::filesystem::last_write_time(path) > began &&
+        (!is_mostly_trained(*rows, file, config) || count_unseen_labels(both, learned) > 0)) {
+      fail("{} is newer than the model, and does not hold what it was trained on", path.string());
     }
   }
   if (const std::string place = find_correction(earlier, own); !place.empty()) {
@@ -107,14 +156,16 @@ void add_earlier_rows(FinetuneConfig& config, const KeyTable& keys, const Parent
     return;
   }
   std::size_t unseen = 0;
+  TableSpec learned;
   DatasetConfig both;
   const std::optional<std::string> obstacle = failure_of([&] {
     const LogFilter said_by_the_plan(LogFilter::Drops::kAll);
-    unseen = count_unseen_labels(own);
-    both = unseen > 0 ? with_earlier_rows(config, parent) : own;
+    learned = learned_labels(own, parent);
+    unseen = count_unseen_labels(own, learned);
+    both = unseen > 0 ? with_earlier_rows(config, parent, learned) : own;
   });
-  if (unseen == 0 || (obstacle && own.path.size() > 1)) {
-    return;  // with several paths, the user has chosen which earlier rows to add
+  if (unseen == 0) {
+    return;
   }
   if (obstacle) {
     fail_usage(
@@ -122,7 +173,7 @@ void add_earlier_rows(FinetuneConfig& config, const KeyTable& keys, const Parent
         "dataset.path=OLD,NEW. To train on the new rows alone, add adapter.replay=0",
         unseen, *obstacle);
   }
-  if (const LogFilter said_by_the_plan(LogFilter::Drops::kAll); count_unseen_labels(both) == unseen) {
+  if (const LogFilter said_by_the_plan(LogFilter::Drops::kAll); count_unseen_labels(both, learned) == unseen) {
     return;
   }
   log_info("the new rows lack labels that the model has learned, so it trains on {}. adapter.replay=0 takes the new rows alone",

@@ -42,7 +42,7 @@ std::string list_setting(std::string_view key, const std::vector<std::string>& v
   return columns_setting(key, std::vector<std::string_view>(values.begin(), values.end()));
 }
 
-// The user has chosen these rows, with adapter.replay=0 or several paths. Otherwise the earlier ones were added.
+// The user has chosen these rows, as with adapter.replay=0. Otherwise the earlier ones were added.
 void warn_of_unseen_labels(const FinetuneConfig& config, const TableSpec& table) {
   constexpr std::size_t kListedLabels = 5;
   EarlierTable earlier = spec_of(config.dataset).earlier;

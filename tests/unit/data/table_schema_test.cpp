@@ -68,6 +68,12 @@ TEST_F(DerivedTable, ASetHasItsLabelsAndSeparator) {
   EXPECT_EQ(rule.separator, "; ");
 }
 
+TEST_F(DerivedTable, TheLabelsOfASetMayBeUnseen) {
+  const TableSpec trained = derive("q,tags\n" + numbered("a#,y; x\nb#,x; z\nc#,y\nd#,x\ne#,z\n", 20));
+  derive("q,tags\na,X; y\n");
+  EXPECT_EQ(unseen_labels(rows(), trained).at(0).values, Names{"z"});
+}
+
 TEST_F(DerivedTable, AnAmountHasOneDecimalMarkAndAMedian) {
   dataset_.output_kinds = {"price=amount"};
   EXPECT_EQ(derive("q;price\na;1.300.000 €\nb;950,50 €\nc;1.200 €\n").rule("price").median, 1200);
