@@ -14,6 +14,7 @@
 #include "rhea/data/sample_formats/detect_format.h"
 #include "rhea/data/sample_formats/record_fields.h"
 #include "rhea/data/table/table_records.h"
+#include "rhea/hub/bodies/members.h"
 #include "rhea/hub/hub.h"
 #include "rhea/hub/split_names.h"
 
@@ -133,7 +134,8 @@ void reject_files_without_split(const DatasetConfig& dataset, const std::filesys
 // "Test set" names a split, and "blood test" does not. In a column such as "is_test", true and false name one each.
 std::string split_in_cell(const std::string& column, const std::string& cell) {
   constexpr std::size_t kLongest = 64;
-  if (const std::vector<std::string> words = singular_words(column); words.size() > 1 && words.front() == "is") {
+  const std::vector<std::string> words = singular_words(column);
+  if (words.size() > 1 && words.front() == "i") {  // "is" has lost its s
     const std::string split = split_named_by(fmt::to_string(fmt::join(std::span(words).subspan(1), "")));
     if (split.empty() || !is_spelling_of(cell, {"true", "yes", "1", "false", "no", "0"})) {
       return "";
