@@ -56,14 +56,6 @@ bool tells_of_failure(const JsonView& record, const std::string& name) {
   return is_spelling_of(name, {"success", "ok"}) && (is_spelling_of(value, {"false"}) || value == "0");
 }
 
-std::string defect_of_call(const JsonView& record, std::span<const std::string> unused) {
-  const auto found = std::ranges::find_if(unused, std::bind_front(tells_of_failure, record));
-  if (found == unused.end()) {
-    return ending_defect(record, unused);
-  }
-  return fmt::format("{:?} says that the call has failed. If that column means something else, rename it", *found);
-}
-
 // An application may append the whole reply to its messages.
 bool is_unfinished_message(const jinja::Value& message) {
   if (first_field(message, {"finish_reason", "stop_reason", "status", "response_metadata"}).is_none()) {
@@ -155,13 +147,15 @@ std::string ending_defect(const JsonView& record, std::span<const std::string> u
   return found == unused.end() ? "" : fmt::format("{:?} says that the response was cut off or refused", *found);
 }
 
-// For tables and pairs, which have no mark in a column map.
 std::string failure_defect(const JsonView& record, std::span<const std::string> unused) {
-  if (const auto found = std::ranges::find_if(unused, std::bind_front(has_unclear_status, record)); found != unused.end()) {
-    fail_usage("{}: {:?} says that the call has failed, or is only data. Remove such rows, or rename the column to train on them",
-               record.file(), *found);
+  const auto found = std::ranges::find_if(unused, std::bind_front(tells_of_failure, record));
+  if (found == unused.end()) {
+    return ending_defect(record, unused);
   }
-  return defect_of_call(record, unused);
+  if (has_unclear_status(record, *found)) {  // tables and pairs have no mark in a column map
+    fail_usage("{}: {:?} says that the call has failed, or is only data. Remove such rows, or rename it", record.file(), *found);
+  }
+  return fmt::format("{:?} says that the call has failed. If that column means something else, rename it", *found);
 }
 
 std::string marked_defect(const JsonView& record, std::span<const std::string> unused, const ColumnMap& columns,
@@ -170,18 +164,18 @@ std::string marked_defect(const JsonView& record, std::span<const std::string> u
   for (const std::string& name : unused) {
     const bool is_bad = !named.empty() && is_one_of_fields(name, kPreferenceLabelNames) &&
                         (preference_label(record) == false || (name == named && field_text(record, name) == "0"));
-    const bool is_unclear = is_status_column(name) ? has_unclear_status(record, name)
-                                                   : origin.has_named_columns && (is_bad || tells_of_failure(record, name));
+    if (named.empty() || (!is_bad && !tells_of_failure(record, name))) {
+      continue;
+    }
+    const bool is_unclear = is_status_column(name) ? has_unclear_status(record, name) : origin.has_named_columns;
     const std::string_view says = is_bad ? "is false, which marks the response as bad" : "says that the call has failed";
     if (is_unclear && named == "mark" && !origin.has_request && !origin.has_reply) {
       fail_usage("{}: {:?} {}, or is only data. To skip such rows, add {}. To train on them too, add {}", record.file(), name,
                  says, columns.setting_with({{"mark", name}}), columns.setting_with({{"mark", ""}}));
     }
-    if (is_bad) {
-      return fmt::format("{:?} {}. If that column means something else, rename it", name, says);
-    }
+    return fmt::format("{:?} {}. If that column means something else, rename it", name, says);
   }
-  return named.empty() ? ending_defect(record, unused) : defect_of_call(record, unused);
+  return ending_defect(record, unused);
 }
 
 std::string chat_defect(const JsonView& record, std::span<const std::string> unused, std::span<const jinja::Value> messages,

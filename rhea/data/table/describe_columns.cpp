@@ -69,11 +69,8 @@ bool TableSurvey::Column::is_label(CellType type) const {
   if (value_bytes > kClosedSetBytes) {
     return false;
   }
-  if (are_numeric_codes(values, trained.filled)) {
-    return has_class_numbers();
-  }
-  if (type == CellType::kInteger) {
-    return std::ssize(values) <= kMostClasses && has_class_numbers();
+  if (const bool are_codes = are_numeric_codes(values, trained.filled); are_codes || type == CellType::kInteger) {
+    return (are_codes || std::ssize(values) <= kMostClasses) && has_class_numbers();
   }
   Column clean;
   clean.trained = trained;
