@@ -138,6 +138,21 @@ def test_test_rows_among_unmarked_ones_stop():
     require_error(inspect("a.csv", *COLUMNS, check=False), "marks rows as test data")
 
 
+@pytest.mark.parametrize(
+    ("column", "cells", "stops"),
+    [
+        ("Set", ["Training set", "Test set"], True),
+        ("Set", ["exclude", "Train", "Test"], True),
+        ("is_test", [False, True], True),
+        ("passed_test", [False, True], False),
+        ("topic", ["train", "test", "bus", "car", "blood test"], False),
+    ],
+)
+def test_other_marks_of_test_rows_stop(column, cells, stops):
+    result = inspect(write("a.csv", [row for cell in cells for row in rows("row", 4, cell)], column), *COLUMNS, check=False)
+    assert (result.returncode, "marks rows as test data" in result.stderr) == (2 * stops, stops), result.stderr
+
+
 def test_splits_under_another_name_stop():
     require_error(inspect(write("a.csv", MARKED, "Set"), *COLUMNS, check=False), "marks rows as test data")
     for name in "train", "test", "more":
@@ -160,3 +175,13 @@ def test_a_run_is_known_by_its_rows_and_not_by_its_folder():
     scored = rhea("eval", "run", write("d/gold.csv", rows("GOLDROW", 6)), "eval.with_base=false")
     assert "was trained on" not in scored.stdout + scored.stderr
     require_error(second_round(rows("NEWROW", 30, labels=["repair"])), "gold.csv is newer than the model")
+    two = "dataset.path=new.csv," + write("more.csv", rows("MOREROW", 9, labels=["repair"]))
+    require_error(rhea("data", "inspect", "finetune", "run", two, check=False), "gold.csv is newer than the model")
+
+
+def test_a_second_round_keeps_the_labels_of_an_open_column():
+    first = write("first.csv", rows("TRAINROW", 40) + rows("RAREROW", 2, labels=["roofing", "glazing"]))
+    rhea("finetune", "base", first, *COLUMNS, "training.steps=2", "job.dump_folder=run")
+    Path(first).touch()
+    new = write("new.csv", rows("NEWROW", 30, labels=["repair"]))
+    assert "TRAINROW" in rhea("data", "inspect", "finetune", "run", new, "--rows", 300, "--tokens", 10**4).stdout

@@ -68,6 +68,12 @@ TEST_F(DerivedTable, ASetHasItsLabelsAndSeparator) {
   EXPECT_EQ(rule.separator, "; ");
 }
 
+TEST_F(DerivedTable, TheLabelsOfASetMayBeUnseen) {
+  const TableSpec trained = derive("q,tags\n" + numbered("a#,y; x\nb#,x; z\nc#,y\nd#,x\ne#,z\n", 20));
+  derive("q,tags\na,X; y\n");
+  EXPECT_EQ(unseen_labels(rows(), trained).at(0).values, Names{"z"});
+}
+
 TEST_F(DerivedTable, AnAmountHasOneDecimalMarkAndAMedian) {
   dataset_.output_kinds = {"price=amount"};
   EXPECT_EQ(derive("q;price\na;1.300.000 €\nb;950,50 €\nc;1.200 €\n").rule("price").median, 1200);
@@ -134,9 +140,10 @@ TEST_F(DerivedTable, TheWildcardLeavesOutWeightsAndPredictions) {
 
 TEST_F(DerivedTable, DirtyCellsAreNamedWithTheirRow) {
   EXPECT_EQ(checked(check_dirty_cells, teams_), "");
+  EXPECT_EQ(checked(check_dirty_cells, "q,state\n" + numbered("a#,Todo\nb#,Doing\nc#,Done\n", 20)), "");
   for (const auto& [row, warning] : {std::pair{"c,Post\n", R"(t.csv:62*"Post" in 1 of its rows and "post" in 30)"},
                                      {"c,bilsl\n", R"(t.csv:62*"bilsl" in 1 of its rows and "bills" in 30)"},
-                                     {"c,TODO\n", R"(t.csv:62*"TODO". If the value is missing)"}}) {
+                                     {"c,NaN\n", R"(t.csv:62*"NaN". If the value is missing)"}}) {
     expect_has(checked(check_dirty_cells, teams_ + row), warning);
   }
 }
@@ -212,7 +219,7 @@ TEST_F(DerivedTable, BorderlineCasesGetTheirKinds) {
                                    {numbered("to K#,K#\n", 9), "exact"},
                                    {numbered("to K#,K#\n", 12) + "b,typo\n", "copy"},
                                    {numbered("to K#,K#\n", 12) + numbered("b#,other#\n", 4), "exact"},
-                                   {numbered("a#,bills\n", 40) + "b,bilsl\nc,Bills\nd,bils\ne,NaN\nf,todo\n", "label"},
+                                   {numbered("a#,bills\n", 40) + "b,bilsl\nc,Bills\nd,bils\ne,NaN\nf,null\n", "label"},
                                    {numbered("a#,x; y\nb#,z; w\n", 30), "label"}}) {
     EXPECT_EQ(name_of(derive("q,out\n" + rows).rule("out").kind), kind) << rows;
   }
@@ -259,6 +266,17 @@ TEST_F(DerivedTable, ManyClassNumbersAreClosedUnlessDeclaredAmounts) {
   EXPECT_EQ(derive("q,n\na,77\n").outputs.at(0).values.size(), 26);
   dataset_.output_kinds = {"n=amount"};
   EXPECT_EQ(derive(csv).outputs.at(0).values, Names());
+}
+
+TEST_F(DerivedTable, RecurringCodesAreLabelsButAgesAreNot) {
+  std::string csv = "q,account,zip,age\n";
+  for (int i = 0; i < 155; ++i) {
+    csv += fmt::format("a{0},40{1},021{1},{1}\n", i, 20 + (i % 31));
+  }
+  const TableSpec table = derive(csv);
+  EXPECT_EQ(table.outputs.at(0).values.size(), 31);
+  EXPECT_EQ(table.outputs.at(1).values.size(), 31);
+  EXPECT_EQ(table.outputs.at(2).values, Names());
 }
 
 TEST_F(DerivedTable, ADeclaredKindOutlastsFurtherTraining) {
