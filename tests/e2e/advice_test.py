@@ -383,7 +383,7 @@ def test_advice_on_tables(tmp_path):
     unlabelled = ["q,k,n", *(f"a{i} b{i},a{i},b{i}" for i in range(20)), *(f"{i},," for i in range(20))]
     cases = [
         (stray, [], "correct the cell or", "one of ask again"),
-        (["q,k", "odd,NaN", *stray[2:]], [], "If it is an answer", "NaN"),
+        (["q,k", "odd,TODO", *stray[2:]], [], "If it is an answer", "TODO"),
         (unique, ["dataset.output_kinds=k=label"], "too many for a label", "exact text"),
         (["q,k,n", *(f"{i},x,{'y' * (i < 20)}" for i in range(40))], [], "their right answer", "step 1"),
         (unlabelled, [], "not labelled yet,", "the row has no output"),

@@ -132,11 +132,11 @@ def test_values_that_all_recur_are_labels():
 
 
 def test_a_word_for_a_missing_value_is_ambiguous():
-    rows = [{"text": f"ticket {i}", "team": f"t{i % 3}" if i else "NaN"} for i in range(30)]
+    rows = [{"text": f"ticket {i}", "team": f"t{i % 3}" if i else "TODO"} for i in range(30)]
     table = [write("sheet.csv", rows), "dataset.inputs=text", "dataset.outputs=team"]
     refusal = inspect(*table, check=False)
-    require_error(refusal, 'sheet.csv:2: the column "team" has "NaN"')
-    assert "NaN" in inspect(*table, re.search(r"dataset.output_kinds=\S+", refusal.stderr)[0]).stdout
+    require_error(refusal, 'sheet.csv:2: the column "team" has "TODO"')
+    assert "TODO" in inspect(*table, re.search(r"dataset.output_kinds=\S+", refusal.stderr)[0]).stdout
 
 
 def test_an_unknown_role_is_ambiguous():

@@ -36,7 +36,7 @@ bool looks_like_code(std::string_view cell) {
 }  // namespace
 
 bool is_missing_value(const std::string& cell) {
-  constexpr auto kMissing = std::to_array<std::string_view>({"nan", "nat", "<na>", "null"});
+  constexpr auto kMissing = std::to_array<std::string_view>({"nan", "nat", "<na>", "null", "todo", "tbd", "?"});
   return std::ranges::count(kMissing, lower_case(cell)) > 0;
 }
 

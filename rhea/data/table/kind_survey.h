@@ -12,7 +12,7 @@ using ValueCounts = std::map<std::string, std::int64_t>;
 // Returns the common value that this one probably stands for: it is rarer and differs only in case, or is rare and one typo away.
 std::optional<std::string> intended_label(const std::string& value, const ValueCounts& counts);
 
-// Tells whether the cell is how a program writes a missing value. "None" and "N/A" are common labels.
+// Tells whether the cell may stand for a missing value, as TODO does. "None" and "N/A" are common labels.
 bool is_missing_value(const std::string& cell);
 
 class KindSurvey {

@@ -140,10 +140,9 @@ TEST_F(DerivedTable, TheWildcardLeavesOutWeightsAndPredictions) {
 
 TEST_F(DerivedTable, DirtyCellsAreNamedWithTheirRow) {
   EXPECT_EQ(checked(check_dirty_cells, teams_), "");
-  EXPECT_EQ(checked(check_dirty_cells, "q,state\n" + numbered("a#,Todo\nb#,Doing\nc#,Done\n", 20)), "");
   for (const auto& [row, warning] : {std::pair{"c,Post\n", R"(t.csv:62*"Post" in 1 of its rows and "post" in 30)"},
                                      {"c,bilsl\n", R"(t.csv:62*"bilsl" in 1 of its rows and "bills" in 30)"},
-                                     {"c,NaN\n", R"(t.csv:62*"NaN". If the value is missing)"}}) {
+                                     {"c,TODO\n", R"(t.csv:62*"TODO". If the value is missing)"}}) {
     expect_has(checked(check_dirty_cells, teams_ + row), warning);
   }
 }
@@ -219,7 +218,7 @@ TEST_F(DerivedTable, BorderlineCasesGetTheirKinds) {
                                    {numbered("to K#,K#\n", 9), "exact"},
                                    {numbered("to K#,K#\n", 12) + "b,typo\n", "copy"},
                                    {numbered("to K#,K#\n", 12) + numbered("b#,other#\n", 4), "exact"},
-                                   {numbered("a#,bills\n", 40) + "b,bilsl\nc,Bills\nd,bils\ne,NaN\nf,null\n", "label"},
+                                   {numbered("a#,bills\n", 40) + "b,bilsl\nc,Bills\nd,bils\ne,NaN\nf,todo\n", "label"},
                                    {numbered("a#,x; y\nb#,z; w\n", 30), "label"}}) {
     EXPECT_EQ(name_of(derive("q,out\n" + rows).rule("out").kind), kind) << rows;
   }
