@@ -146,9 +146,8 @@ def test_mistral_v0_2_gets_tools(tmp_path, name):
     later = [{"role": "tool", "content": "Rain"}, {"role": "assistant", "content": "Dull."}]
     (tmp_path / "a.jsonl").write_text(json.dumps(RECORD | {"messages": RECORD["messages"] + later}) + "\n")
     command = ["data", "inspect", "finetune", "base", "a.jsonl", "validation.enable=false"]
-    require_error(rhea(*command, cwd=tmp_path, check=False), "dataset.chat_template=with_tools")
-    shown = rhea(*command, "dataset.chat_template=with_tools", cwd=tmp_path).stdout
-    assert "Oslo" in shown and "Dull." in shown
+    shown = rhea(*command, cwd=tmp_path).stdout
+    assert "You have these tools" in shown and "Oslo" in shown and "Dull." in shown
 
 
 def test_a_template_without_plain_text_is_rejected(tmp_path):
