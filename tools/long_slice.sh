@@ -12,8 +12,12 @@ day=${1:-$(($(date +%s) / 86400))}
 seconds=${RHEA_SLICE_SECONDS:-300}
 cut_off=124
 
-mapfile -t files < <(grep -lE 'mark\.(long|scalable)' tests/*/*_test.py | grep -vE '^tests/(build|install|harness)/' |
-  xargs grep -L 'mark\.network' | LC_ALL=C sort)
+long_files() {
+  grep -lE 'mark\.(long|scalable)' tests/*/*_test.py
+  sed -nE 's|^([^#].*\.py)::.*|tests/\1|p' tests/harness/long_cases.txt
+}
+
+mapfile -t files < <(long_files | grep -vE '^tests/(build|install|harness)/' | xargs grep -L 'mark\.network' | LC_ALL=C sort -u)
 ((seconds > 0)) || echo "no time is left for the long slice"
 failed=0
 for ((i = 0; i < ${#files[@]} && SECONDS < seconds; i++)); do

@@ -95,6 +95,18 @@ def test_selection(outcomes, arguments, long, expected):
     assert outcomes(*arguments, long=long).keys() == expected
 
 
+def test_a_listed_case_moves_to_the_long_suite(outcomes, tmp_path):
+    (tmp_path / "tests/harness/long_cases.txt").write_text("# Slow\n\ne2e/some_test.py::test_(fast|scales)\n")
+    assert outcomes("-k", "fast or scales or inherits").keys() == {"inherits_nothing"}
+    assert outcomes(long="1").keys() == {"test_fast", "test_scales", "test_long"}
+
+
+def test_the_listed_long_cases_exist():
+    listed = re.findall(r"^(\S+\.py)::(\w+)", (ROOT / "tests/harness/long_cases.txt").read_text(), re.MULTILINE)
+    assert listed
+    assert [name for path, name in listed if f"def {name}(" not in (ROOT / "tests" / path).read_text()] == []
+
+
 def test_the_core_imports_no_other_file(outcomes, tmp_path):
     (tmp_path / "tests/e2e/new_test.py").write_text("import a_package_that_is_not_installed")
     assert outcomes("-L", "core") == {"test_fast": "PASSED"}

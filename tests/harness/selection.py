@@ -1,12 +1,14 @@
 """A pytest plugin that selects tests by suite, name and label.
 
 tests/AREA/FILE_test.py has the name AREA.FILE, unless a marker `named` gives another. With RHEA_LONG=1, pytest runs the long
-suite instead of the short one, and names begin with "long.".
+suite instead of the short one, and names begin with "long.". long_cases.txt moves single cases there.
 
 The short suite has three tiers, which -L selects. A test is in "full" unless it has the marker `core` or `timing`.
 """
 
 import argparse
+import functools
+import pathlib
 import re
 
 from program import LONG
@@ -60,8 +62,14 @@ def has_selected_name(name, option):
     return option.tests_regex is None or bool(option.tests_regex.search(full_name))
 
 
+@functools.cache
+def long_cases():
+    lines = pathlib.Path(__file__).with_name("long_cases.txt").read_text().splitlines()
+    return [re.compile(f"tests/{line}") for line in lines if line and not line.startswith("#")]
+
+
 def is_in_suite(item):
-    if item.get_closest_marker("long"):
+    if item.get_closest_marker("long") or any(case.match(item.nodeid) for case in long_cases()):
         return LONG
     return not LONG or bool(item.get_closest_marker("scalable"))
 
