@@ -18,6 +18,8 @@
 #include <unistd.h>
 
 #include <cstdlib>
+#include <nlohmann/json.hpp>
+#include "rhea/core/json_text.h"
 
 namespace rhea::cli {
 namespace {
@@ -238,10 +240,11 @@ int encode(const Tokenizer& tokenizer, const Options& options) {
 
 // tokenizer_config.json, with which transformers loads the folder.
 std::string tokenizer_config(const std::string& bos, const std::string& eos) {
-  return fmt::format(
-      "{{\n  \"tokenizer_class\": \"PreTrainedTokenizerFast\",\n  \"bos_token\": \"{}\",\n  \"eos_token\": \"{}\",\n"
-      "  \"clean_up_tokenization_spaces\": false\n}}\n",
-      bos, eos);
+  const nlohmann::ordered_json config = {{"tokenizer_class", "PreTrainedTokenizerFast"},
+                                         {"bos_token", bos},
+                                         {"eos_token", eos},
+                                         {"clean_up_tokenization_spaces", false}};
+  return dump_json(config, /*indent=*/2) + "\n";
 }
 
 int train(const Options& options) {

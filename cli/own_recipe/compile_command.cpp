@@ -3,15 +3,16 @@
 #include "cli/installation.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
-#include "rhea/core/json_string.h"
 #include "rhea/core/json_view.h"
 #include "rhea/core/log.h"
 #include "rhea/core/shell_word.h"
 #include "rhea/tokenizers/text/pattern.h"
 
 #include <cstdlib>
+#include <nlohmann/json.hpp>
 #include <set>
 #include <sstream>
+#include "rhea/core/json_text.h"
 
 namespace rhea::cli {
 namespace {
@@ -84,13 +85,14 @@ void add_to_compilation_database(const fs::path& source) {
   try {
     std::set<std::string> names = fs::exists(fs::symlink_status(database)) ? recipes_in(database) : std::set<std::string>();
     names.insert(source.filename());
-    std::string entries;
+    nlohmann::ordered_json entries;
     for (const std::string& name : names) {
-      entries += entries.empty() ? "" : ",\n";
-      entries += fmt::format(R"(  {{"directory": {}, "file": {}, "output": "{}", "command": {}}})", json_string(folder.string()),
-                             json_string(name), kRecipeOutput, json_string(compile + " -c " + shell_word(name)));
+      entries.push_back({{"directory", folder.string()},
+                         {"file", name},
+                         {"output", kRecipeOutput},
+                         {"command", compile + " -c " + shell_word(name)}});
     }
-    write_file_atomically(database, "[\n" + entries + "\n]\n");
+    write_file_atomically(database, dump_json(entries, /*indent=*/2, InvalidUtf8::kReplace) + "\n");
   } catch (const Error& error) {
     log_warning("{}. It stays as it is; give your editor this command: {}", error.what(), compile);
   }

@@ -1,13 +1,14 @@
 #include "rhea/hub/repository_files.h"
 
 #include "rhea/core/files.h"
-#include "rhea/core/json_string.h"
 #include "rhea/core/log.h"
 #include "rhea/hub/checksum.h"
 
 #include <algorithm>
 #include <cctype>
 #include <limits>
+#include <nlohmann/json.hpp>
+#include "rhea/core/json_text.h"
 
 namespace rhea {
 namespace {
@@ -93,27 +94,21 @@ std::optional<std::vector<RepositoryFile>> read_file_list(const fs::path& path) 
 }
 
 void write_file_list(const fs::path& path, const std::vector<RepositoryFile>& files) {
-  std::string json = fmt::format("{{\n \"format_version\": {},\n \"files\": {{", kFormat);
-  const auto add = [&](const char* key, const std::string& text) {
-    json += fmt::format(",\n   \"{}\": ", key);
-    append_json_string(text, json);
-  };
-  for (std::size_t i = 0; i < files.size(); ++i) {
-    const RepositoryFile& file = files[i];
-    json += i == 0 ? "\n  " : ",\n  ";
-    append_json_string(file.path, json);
-    json += fmt::format(": {{\n   \"size\": {}", file.size);
-    add("blob_id", file.blob_id);
+  nlohmann::ordered_json::object_t entries;
+  entries.reserve(files.size());
+  for (const RepositoryFile& file : files) {
+    nlohmann::ordered_json entry = {{"size", file.size}, {"blob_id", file.blob_id}};
     if (!file.sha256.empty()) {
-      add("lfs_sha256", file.sha256);
-      json += fmt::format(",\n   \"lfs_size\": {}", file.size);
+      entry["lfs_sha256"] = file.sha256;
+      entry["lfs_size"] = file.size;
     }
     if (!file.xet_hash.empty()) {
-      add("xet_hash", file.xet_hash);
+      entry["xet_hash"] = file.xet_hash;
     }
-    json += "\n  }";
+    entries.emplace_back(file.path, std::move(entry));  // operator[] would search all earlier names
   }
-  write_file_atomically(path, json + "\n }\n}");
+  const nlohmann::ordered_json list = {{"format_version", kFormat}, {"files", std::move(entries)}};
+  write_file_atomically(path, dump_json(list, /*indent=*/1));
 }
 
 }  // namespace rhea

@@ -1,7 +1,6 @@
 #include "rhea/core/process/outcome.h"
 
 #include "rhea/core/files.h"
-#include "rhea/core/json_string.h"
 #include "rhea/core/json_text.h"
 #include "rhea/core/json_view.h"
 #include "rhea/core/printable.h"
@@ -18,6 +17,7 @@
 #include <cstdlib>
 #include <fstream>
 #include <mutex>
+#include <nlohmann/json.hpp>
 #include <set>
 #include <sstream>
 
@@ -95,14 +95,18 @@ Ending ending_of_status(const OutcomeState& outcome, int status) {
   }
 }
 
+std::string event_line(const nlohmann::ordered_json& event) {
+  return dump_json(event, kNoIndent, InvalidUtf8::kReplace) + "\n";
+}
+
 std::string end_event(const OutcomeState& outcome, int status) {
   const Ending ending = ending_of_status(outcome, status);
   if (ending == Ending::kFinished && (outcome.is_launcher || log_rank() != 0)) {
     return {};
   }
-  return fmt::format(R"({{"event":"end","ending":"{}","reason":{}}})", kEndingNames.at(static_cast<std::size_t>(ending)),
-                     json_string(outcome.ending == ending ? outcome.reason : "")) +
-         "\n";
+  return event_line({{"event", "end"},
+                     {"ending", kEndingNames.at(static_cast<std::size_t>(ending))},
+                     {"reason", outcome.ending == ending ? outcome.reason : ""}});
 }
 
 // The user may have data of that name.
@@ -148,12 +152,11 @@ void record_message(LogLevel level, std::string_view kind, std::string_view text
   constexpr std::size_t kMostWarnings = 1000;  // a server logs without end
   constexpr std::size_t kMostMessages = kMostWarnings + 100;
   const bool is_error = level == LogLevel::kError;
-  const std::string line = fmt::format(R"({{"event":"{}","kind":{},"text":{}}})", is_error ? "error" : "warning",
-                                       json_string(kind), json_string(printable(text)));
+  const std::string line = event_line({{"event", is_error ? "error" : "warning"}, {"kind", kind}, {"text", printable(text)}});
   OutcomeState& outcome = outcome_state();
   const std::lock_guard lock(outcome.mutex);
   if (outcome.messages.size() < (is_error ? kMostMessages : kMostWarnings) && outcome.messages.insert(line).second) {
-    add_outcome_event(outcome, line + "\n");
+    add_outcome_event(outcome, line);
   }
 }
 

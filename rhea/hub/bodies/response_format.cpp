@@ -1,4 +1,5 @@
-#include "rhea/core/json_string.h"
+#include <nlohmann/json.hpp>
+#include "rhea/core/json_text.h"
 #include "rhea/hub/api_reply.h"
 #include "rhea/hub/bodies/members.h"
 
@@ -9,9 +10,11 @@ constexpr std::string_view kAnyJsonFormat = R"({"type":"json_object"})";
 
 std::string format_of_schema(const JsonView& schema, const JsonView& described) {
   const std::string name = scalar_member(described, {"name"});
-  return fmt::format(R"({{"type":"json_schema","json_schema":{{"name":{},"schema":{}{}}}}})",
-                     json_string(name.empty() ? "response" : name), schema.to_json(),
-                     scalar_member(described, {"strict"}) == "true" ? R"(,"strict":true)" : "");
+  nlohmann::ordered_json format = {{"name", name.empty() ? "response" : name}, {"schema", parse_ordered_json(schema.to_json())}};
+  if (scalar_member(described, {"strict"}) == "true") {
+    format["strict"] = true;
+  }
+  return dump_json(nlohmann::ordered_json{{"type", "json_schema"}, {"json_schema", format}});
 }
 
 // The Responses API has no level "json_schema", and Ollama takes the bare schema.
