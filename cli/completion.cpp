@@ -108,13 +108,11 @@ void add_key_completions(const Key& key, std::string_view word, Arguments& found
 
 Arguments setting_completions(const Recipe& recipe, std::string_view word) {
   Arguments found;
-  recipe.with_keys([&](KeyTable& keys) {
-    const KeyTable applicable = applicable_keys(keys);
-    for (const Key& key : applicable.keys()) {
-      add_key_completions(key, word, found);
-    }
-    return false;
-  });
+  const auto keys = recipe.new_keys();
+  const KeyTable applicable = applicable_keys(*keys);
+  for (const Key& key : applicable.keys()) {
+    add_key_completions(key, word, found);
+  }
   return found;
 }
 

@@ -124,12 +124,9 @@ std::string data_setting(const Arguments& paths) {
 }
 
 void name_model_and_data(std::string_view recipe, Arguments& arguments) {
-  find_recipe(recipe)->with_keys([&arguments](KeyTable& keys) {
-    if (keys.has_key("model.path")) {
-      name_operands_with(keys, arguments);
-    }
-    return false;
-  });
+  if (const auto keys = find_recipe(recipe)->new_keys(); keys->has_key("model.path")) {
+    name_operands_with(*keys, arguments);
+  }
 }
 
 void name_training_operands(Arguments& arguments) {

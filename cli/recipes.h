@@ -5,6 +5,7 @@
 
 #include <filesystem>
 #include <functional>
+#include <memory>
 #include <set>
 #include <span>
 #include <string>
@@ -16,11 +17,11 @@ namespace rhea::cli {
 struct Recipe {
   Program program;
   bool trains;  // and calls install_stop_signals(); otherwise it generates text
-  // Calls `use` with the keys of a new config, and checks that config if `use` returns true.
-  std::function<void(const std::function<bool(KeyTable&)>& use)> with_keys;
-
+  // Returns the keys of a new config, which lives as long as they do.
+  std::function<std::shared_ptr<KeyTable>()> new_keys;
   // Parses and checks arguments as the recipe does.
-  void check(std::span<const std::string> arguments) const;
+  std::function<void(std::span<const std::string> arguments)> check;
+
   // Returns the help that the arguments ask for, which begins with `usage` if that is given.
   [[nodiscard]] std::string help(std::span<const std::string> arguments, std::string_view usage = {}) const;
 };

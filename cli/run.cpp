@@ -171,15 +171,6 @@ void infer_recipe(Arguments& arguments) {
   arguments.insert(arguments.begin(), recipe);
 }
 
-bool accepts_fault_tolerance(const Recipe& recipe) {
-  bool accepts = false;
-  recipe.with_keys([&accepts](KeyTable& keys) {
-    accepts = keys.has_section("fault_tolerance") || keys.ignores("fault_tolerance");
-    return false;
-  });
-  return accepts;
-}
-
 bool asks_for_fault_tolerance(Arguments arguments) {
   const auto has_section = [](const std::string& config) {
     return read_config_names(load_config_file(config)).contains("fault_tolerance");
@@ -196,11 +187,8 @@ void check_settings(const Recipe& recipe, const Arguments& arguments) {
   try {
     recipe.check(arguments);
   } catch (const UsageError& error) {
-    if (accepts_fault_tolerance(recipe) || !asks_for_fault_tolerance(arguments)) {
-      throw;
-    }
     const std::string variant = recipe.program.name + "_fault_tolerant";
-    if (find_recipe(variant) == nullptr) {
+    if (find_recipe(variant) == nullptr || !asks_for_fault_tolerance(arguments)) {
       throw;
     }
     fail_usage("{}\nThe fault-tolerant form of this recipe is: rhea run {} (docs/fault_tolerance.md)", error.what(), variant);

@@ -168,12 +168,8 @@ bool is_accepted(const Recipe& recipe, Arguments arguments) {
   try {
     take_launch_counts(arguments);
     prepare_settings(recipe, arguments);
-    bool has_inputs = false;
-    recipe.with_keys([&](KeyTable& keys) {
-      has_inputs = parse_arguments(keys, recipe.program, arguments) && std::ranges::none_of(keys.keys(), names_missing_input);
-      return false;
-    });
-    return has_inputs;
+    const auto keys = recipe.new_keys();
+    return parse_arguments(*keys, recipe.program, arguments) && std::ranges::none_of(keys->keys(), names_missing_input);
   } catch (const std::exception&) {
     return false;
   }
@@ -181,11 +177,7 @@ bool is_accepted(const Recipe& recipe, Arguments arguments) {
 
 // Returns whether it has printed the command. `head` names the recipe.
 bool print_if_accepted(const Recipe& recipe, const Arguments& head, const Arguments& words, const Arguments& typed) {
-  Arguments settings;
-  recipe.with_keys([&](KeyTable& keys) {
-    settings = rename_settings(keys, words);
-    return false;
-  });
+  const Arguments settings = rename_settings(*recipe.new_keys(), words);
   Arguments command = head;
   command.insert(command.end(), settings.begin(), settings.end());
   if (command == typed || !is_accepted(recipe, settings)) {
@@ -201,15 +193,13 @@ bool print_if_accepted(const Recipe& recipe, const Arguments& head, const Argume
 
 void append_to_outcome(const char* file, const Recipe& recipe, const Arguments& words) {
   nlohmann::ordered_json settings;
-  recipe.with_keys([&](KeyTable& keys) {
-    rename_settings(keys, words);
-    for (const Key& key : keys.keys()) {
-      if (key.is_given) {
-        std::visit([&](const auto* value) { settings[key.full_name()] = *value; }, key.field);
-      }
+  const auto keys = recipe.new_keys();
+  rename_settings(*keys, words);
+  for (const Key& key : keys->keys()) {
+    if (key.is_given) {
+      std::visit([&](const auto* value) { settings[key.full_name()] = *value; }, key.field);
     }
-    return false;
-  });
+  }
   if (!settings.empty()) {
     const nlohmann::ordered_json event = {{"event", "suggestion"}, {"settings", settings}};
     std::ofstream(file, std::ios::app) << without_credentials(dump_json(event, kNoIndent, InvalidUtf8::kReplace)) + "\n";
