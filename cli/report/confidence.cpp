@@ -57,21 +57,18 @@ std::string coverage_table(const ModelScores& model, std::int64_t examples) {
          table("numbers", {"confidence", "share of the rows", "right", "wrong rows that pass", "mean confidence"}, rows);
 }
 
+std::string coverage_tables(const Evaluation& evaluation) {
+  std::string tables;
+  for (const ModelScores& model : evaluation.models) {
+    tables += coverage_table(model, evaluation.num_examples);
+  }
+  return tables;
+}
+
 }  // namespace
 
 std::string confidence_section(std::span<const Run> runs) {
-  std::string html;
-  for (const Run& run : runs) {
-    if (!run.evaluation) {
-      continue;
-    }
-    std::string tables;
-    for (const ModelScores& model : run.evaluation->models) {
-      tables += coverage_table(model, run.evaluation->num_examples);
-    }
-    html += tables.empty() ? "" : run_heading(run, runs) + tables;
-  }
-  return section("confidence", "Which responses to trust", html);
+  return section("confidence", "Which responses to trust", for_each_evaluation(runs, coverage_tables));
 }
 
 }  // namespace rhea::cli::report

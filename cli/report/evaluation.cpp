@@ -182,13 +182,10 @@ Example read_example(const JsonView& line, const Evaluation& evaluation) {
   Example example{.index = count_of(line["index"]),
                   .prompt = std::string(line["prompt"].string()),
                   .reference = optional_text(line, "reference"),
-                  .choices = {},
+                  .choices = optional_texts(line, "choices"),
                   .outputs = {},
                   .row = line.has("row") ? count_of(line["row"]) : 0,
                   .input = line.has("input") ? std::optional(count_of(line["input"])) : std::nullopt};
-  for (const JsonView& choice : optional_items(line, "choices")) {
-    example.choices.emplace_back(choice.string());
-  }
   if (line.has("columns") && example.reference && !evaluation.is_table) {
     example.tool_turns = tool_turns_before(line["columns"], example.prompt, *example.reference);
   }

@@ -48,6 +48,14 @@ std::string wrong_field_html(const WrongField& field) {
   return fmt::format("{} is {}, not {}", name, field_text(field.predicted), field_text(field.expected));
 }
 
+std::string field_tables(const Evaluation& evaluation) {
+  std::string tables;
+  for (const ModelScores& model : evaluation.tuned_models()) {
+    tables += field_table(model);
+  }
+  return evaluation.models.back().fields.empty() ? "" : tables;
+}
+
 }  // namespace
 
 std::string wrong_fields_html(const Output& output) {
@@ -62,16 +70,7 @@ std::string wrong_fields_html(const Output& output) {
 }
 
 std::string fields_section(std::span<const Run> runs) {
-  std::string html;
-  for (const Run& run : runs) {
-    if (run.evaluation && !run.evaluation->models.back().fields.empty()) {
-      html += run_heading(run, runs);
-      for (const ModelScores& model : run.evaluation->tuned_models()) {
-        html += field_table(model);
-      }
-    }
-  }
-  return section("fields", "Errors by field", html);
+  return section("fields", "Errors by field", for_each_evaluation(runs, field_tables));
 }
 
 }  // namespace rhea::cli::report

@@ -40,17 +40,16 @@ std::string parent_task_html(const Evaluation& parent) {
   return element("div", "parent", element("p", "", caption) + score_table(parent));
 }
 
+std::string earlier_skills_html(const Run& run) {
+  const std::string lost =
+      run.evaluation && run.evaluation->general ? lost_answers_html(*run.evaluation->general) + remedy_html(run) : "";
+  return lost + (run.parent_task ? parent_task_html(*run.parent_task) : "");
+}
+
 }  // namespace
 
 std::string forgetting_section(std::span<const Run> runs) {
-  std::string html;
-  for (const Run& run : runs) {
-    std::string own =
-        run.evaluation && run.evaluation->general ? lost_answers_html(*run.evaluation->general) + remedy_html(run) : "";
-    own += run.parent_task ? parent_task_html(*run.parent_task) : "";
-    html += own.empty() ? "" : run_heading(run, runs) + own;
-  }
-  return section("forgetting", "What it could do before", html);
+  return section("forgetting", "What it could do before", for_each_run(runs, earlier_skills_html));
 }
 
 }  // namespace rhea::cli::report

@@ -53,12 +53,8 @@ std::string ending_html(const Run& run) {
 }
 
 std::string warnings_section(std::span<const Run> runs) {
-  std::string html;
-  for (const Run& run : runs) {
-    const std::string warnings = run.outcome ? warnings_html(run) : "";
-    html += warnings.empty() ? "" : run_heading(run, runs) + warnings;
-  }
-  return section("warnings", "Warnings", html);
+  return section("warnings", "Warnings",
+                 for_each_run(runs, [](const Run& run) { return run.outcome ? warnings_html(run) : ""; }));
 }
 
 }  // namespace rhea::cli::report

@@ -39,8 +39,17 @@ std::vector<LinkedSection> filled_sections(std::span<const Run> runs, std::size_
 
 }  // namespace
 
-std::string run_heading(const Run& run, std::span<const Run> runs) {
-  return runs.size() > 1 ? element("h3", "", text(run.name)) : "";
+std::string for_each_run(std::span<const Run> runs, const std::function<std::string(const Run&)>& html_of) {
+  std::string html;
+  for (const Run& run : runs) {
+    const std::string own = html_of(run);
+    html += own.empty() || runs.size() == 1 ? own : element("h3", "", text(run.name)) + own;
+  }
+  return html;
+}
+
+std::string for_each_evaluation(std::span<const Run> runs, const std::function<std::string(const Evaluation&)>& html_of) {
+  return for_each_run(runs, [&html_of](const Run& run) { return run.evaluation ? html_of(*run.evaluation) : ""; });
 }
 
 bool is_report(std::string_view content) {

@@ -141,6 +141,20 @@ std::string confusion_table(const ModelScores& model) {
   return rows.empty() ? "" : table("confusions", {"expected", "predicted by " + text(model.name), "count"}, rows);
 }
 
+std::string confusion_tables(const Evaluation& evaluation) {
+  std::string tables;
+  for (const ModelScores& model : evaluation.models) {
+    tables.insert(0, confusion_table(model));  // the tuned model first
+  }
+  return tables.empty() ? "" : element("div", "columns", tables);
+}
+
+std::string scores_html(const Evaluation& evaluation) {
+  const std::string caveats = evaluation.summary ? caveats_html(evaluation) : "";  // otherwise the page leads with them
+  return element("p", "muted", describe(evaluation)) + score_table(evaluation) + majority_html(evaluation) +
+         nearest_html(evaluation) + caveats;
+}
+
 }  // namespace
 
 std::string score_html(const Score* score) {
@@ -208,32 +222,14 @@ std::string best_score(std::span<const Run> runs) {
 }
 
 std::string scores_section(std::span<const Run> runs) {
-  std::string html = between_runs(runs);
-  for (const Run& run : runs) {
-    if (run.evaluation) {
-      html += run_heading(run, runs) + element("p", "muted", describe(*run.evaluation)) + score_table(*run.evaluation) +
-              majority_html(*run.evaluation) + nearest_html(*run.evaluation);
-      html += run.evaluation->summary ? caveats_html(*run.evaluation) : "";  // otherwise the page leads with them
-    }
-  }
+  const std::string html = between_runs(runs) + for_each_evaluation(runs, scores_html);
   constexpr std::string_view kLegend =
       "[ ] is a 95% interval, and ± one standard error. Differences are paired by example; “within noise” means p ≥ 0.05.";
   return section("scores", "Scores", html.empty() ? "" : html + element("p", "muted", kLegend));
 }
 
 std::string confusions_section(std::span<const Run> runs) {
-  std::string html;
-  for (const Run& run : runs) {
-    if (!run.evaluation) {
-      continue;
-    }
-    std::string tables;
-    for (const ModelScores& model : run.evaluation->models) {
-      tables.insert(0, confusion_table(model));  // the tuned model first
-    }
-    html += tables.empty() ? "" : run_heading(run, runs) + element("div", "columns", tables);
-  }
-  return section("confusions", "Commonest confusions", html);
+  return section("confusions", "Commonest confusions", for_each_evaluation(runs, confusion_tables));
 }
 
 }  // namespace rhea::cli::report

@@ -1,6 +1,7 @@
 // The report's HTML, section by section. A section that no run has data for is empty.
 #pragma once
 
+#include <functional>
 #include "cli/report/runs.h"
 
 namespace rhea::cli::report {
@@ -25,8 +26,9 @@ std::string confidence_section(std::span<const Run> runs);
 std::string settings_section(std::span<const Run> runs);
 std::string examples_section(std::span<const Run> runs, std::size_t max_examples);
 
-// Returns a heading with the run's name if there are several runs, else nothing.
-std::string run_heading(const Run& run, std::span<const Run> runs);
+// Join the HTML of the runs that have any. If there are several runs, each part gets its run's name as a heading.
+std::string for_each_run(std::span<const Run> runs, const std::function<std::string(const Run&)>& html_of);
+std::string for_each_evaluation(std::span<const Run> runs, const std::function<std::string(const Evaluation&)>& html_of);
 // Returns a list of the fields in which a structured answer differs from its reference.
 std::string wrong_fields_html(const Output& output);
 // Returns the expected and the predicted cells of a table's row; nothing for another example.

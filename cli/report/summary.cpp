@@ -126,12 +126,7 @@ Summary read_summary(const JsonView& json) {
 }
 
 std::string summaries(std::span<const Run> runs) {
-  std::string html;
-  for (const Run& run : runs) {
-    const std::string lead = ending_html(run) + (run.evaluation ? lead_of(*run.evaluation) : "");
-    html += lead.empty() ? "" : run_heading(run, runs) + lead;
-  }
-  return html;
+  return for_each_run(runs, [](const Run& run) { return ending_html(run) + (run.evaluation ? lead_of(*run.evaluation) : ""); });
 }
 
 }  // namespace rhea::cli::report
