@@ -102,9 +102,6 @@ struct SftConfig : FinetuneConfig {
   SftConfig();
 };
 
-// Returns AdamW's learning rate for a LoRA adapter on a model of this hidden size.
-double lora_learning_rate(std::int64_t hidden_size);
-
 // Writes what resolve_settings() gives in typical cases into the table, for the help.
 void describe_defaults(FinetuneConfig& config, KeyTable& keys);
 

@@ -99,9 +99,4 @@ std::vector<const ForeignNames*> find_foreign_names(std::string_view name) {
   return found;
 }
 
-const ForeignNames* find_foreign_name(std::string_view name) {
-  const std::vector<const ForeignNames*> found = find_foreign_names(name);
-  return found.empty() ? nullptr : found.front();
-}
-
 }  // namespace rhea

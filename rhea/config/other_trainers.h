@@ -19,9 +19,8 @@ struct ForeignNames {
 
 std::span<const ForeignNames> foreign_names();
 
-// The entry with that name, however it is written (learning-rate, Learning_Rate); null if there is none.
-const ForeignNames* find_foreign_name(std::string_view name);
-// All such entries, the likeliest first: "model" is model.path in fine-tuning, and model.flavor in pre-training.
+// The entries with that name, however it is written (learning-rate, Learning_Rate). The likeliest comes first: "model" is
+// model.path in fine-tuning, and model.flavor in pre-training.
 std::vector<const ForeignNames*> find_foreign_names(std::string_view name);
 
 }  // namespace rhea

@@ -59,13 +59,9 @@ void PretrainConfig::declare(KeyTable& keys) {
 }
 
 void check(const PretrainConfig& config) {
-  check_data(config);
-  refuse_pairs(config.dataset);
-}
-
-void check_data(const PretrainConfig& config) {
   check_dataset(config.dataset);
   check_plan(config);
+  refuse_pairs(config.dataset);
 }
 
 void check_plan(const PretrainConfig& config) {

@@ -44,8 +44,6 @@ struct PretrainConfig : TrainConfig {
 
 // Checks that the values fit together. Throws UsageError naming the keys and numbers.
 void check(const PretrainConfig& config);
-// The same, but accepts data that only other recipes can train on.
-void check_data(const PretrainConfig& config);
 // The same, but dataset.path may be empty: for planning a run.
 void check_plan(const PretrainConfig& config);
 

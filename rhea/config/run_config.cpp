@@ -153,6 +153,12 @@ ValueOrigin origin_of(const Key& key) {
   return run_folder_of(file) ? ValueOrigin::kSavedRun : ValueOrigin::kFile;
 }
 
+bool is_asked_for(const KeyTable& keys, std::string_view name) {
+  return std::ranges::any_of(keys.keys(), [name](const Key& key) {
+    return key.is_given && key.full_name() == name && origin_of(key) != ValueOrigin::kSavedRun;
+  });
+}
+
 void note_invocation(const KeyTable& keys, const std::string& program) {
   if (keys.origins() != nullptr) {
     for (const Key& key : keys.keys()) {

@@ -54,6 +54,8 @@ void adopt_run_folder(KeyTable& keys, const std::filesystem::path& config);
 
 // A run's config.toml gives every key, whether the user has chosen it or not, so it is an origin of its own.
 ValueOrigin origin_of(const Key& key);
+// Tells whether the key is given, and not just by a run's config.toml.
+bool is_asked_for(const KeyTable& keys, std::string_view name);
 
 // Tells whether validation takes a share of the training data.
 bool holds_out_examples(const ValidationConfig& validation);

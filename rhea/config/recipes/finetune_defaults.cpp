@@ -26,6 +26,11 @@ constexpr double kTunedBeta2 = 0.95;
 constexpr std::int64_t kReliableExamples = 100;  // at which the noise of a check is about the gain that the search looks for
 constexpr double kLearnedProbability = 0.95;
 
+// Measured at 576 and 960. Beyond them it falls as 1 / width, to the customary 2e-4 for the largest models.
+double lora_learning_rate(std::int64_t hidden_size) {
+  return std::clamp(1.152 / static_cast<double>(hidden_size), 2e-4, 2e-3);
+}
+
 // Such a run only has to adapt to the rounding. The full rate would undo what the decay of the first run has gained.
 bool quantizes_trained_adapter(const FinetuneConfig& config) {
   const auto& has_adapter = config.dependent_defaults.has_adapter;
@@ -47,12 +52,6 @@ void adopt_tuned_keys(FinetuneConfig& config, const KeyTable& keys, const Finetu
   set_default(keys, "optimizer.beta2", config.optimizer.beta2, source.optimizer.beta2);
   set_default(keys, "lr_scheduler.decay_ratio", config.lr_scheduler.decay_ratio, source.lr_scheduler.decay_ratio);
   set_default(keys, "dataset.small_dataset_epochs", config.dataset.small_dataset_epochs, source.dataset.small_dataset_epochs);
-}
-
-bool is_asked_for(const KeyTable& keys, std::string_view name) {
-  return std::ranges::any_of(keys.keys(), [name](const Key& key) {
-    return key.is_given && key.full_name() == name && origin_of(key) != ValueOrigin::kSavedRun;
-  });
 }
 
 // Tells whether a column map only adds empty entries to another, as a new run does with the given one.
@@ -278,11 +277,6 @@ std::map<std::string, std::string> defaults_in(const HelpCase& scenario, Finetun
 }
 
 }  // namespace
-
-// Measured at 576 and 960. Beyond them it falls as 1 / width, to the customary 2e-4 for the largest models.
-double lora_learning_rate(std::int64_t hidden_size) {
-  return std::clamp(1.152 / static_cast<double>(hidden_size), 2e-4, 2e-3);
-}
 
 double tuned_learning_rate(const FinetuneConfig& config) {
   // A larger alpha than the default's scales the updates as a larger rate does.

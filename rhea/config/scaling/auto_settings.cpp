@@ -29,10 +29,6 @@ constexpr auto kTrainingKeys = std::to_array<std::string_view>(
 constexpr double kDefaultSeconds = 300;
 constexpr double kMostSteps = 1e9;
 
-const Key& key_named(const KeyTable& keys, std::string_view name) {
-  return *std::ranges::find(keys.keys(), name, &Key::full_name);
-}
-
 void consume_seconds(PretrainConfig& config) {
   DatasetSpec spec = spec_of(config.dataset);
   spec.budget_milliseconds = std::llround(1000 * std::exchange(config.training.max_seconds, 0));
@@ -188,7 +184,7 @@ class RunChooser {
     std::vector<std::string> chosen;
     for (const KeyNames names : {KeyNames(kModelKeys), KeyNames(kTrainingKeys)}) {
       for (const std::string_view name : names) {
-        const Key& key = key_named(*keys_, name);
+        const Key& key = *std::ranges::find(keys_->keys(), name, &Key::full_name);
         if (!key.is_given && (key.section == "training" || origin_of(key) == ValueOrigin::kDerived)) {
           chosen.push_back(fmt::format("{}={}", name, to_toml(key.field)));
         }
@@ -215,11 +211,6 @@ class RunChooser {
   StepLimits limits_;
 };
 
-bool is_given_anew(const KeyTable& keys, std::string_view name) {
-  const Key& key = key_named(keys, name);
-  return key.is_given && origin_of(key) != ValueOrigin::kSavedRun;
-}
-
 // A new budget replaces the saved one, whatever their units.
 void resume_auto_run(PretrainConfig& config, const KeyTable& keys, const RunSpec& saved, const AutoFacts& facts) {
   keep_settings(keys, saved.settings, {kModelKeys.begin(), kModelKeys.end()});
@@ -231,11 +222,11 @@ void resume_auto_run(PretrainConfig& config, const KeyTable& keys, const RunSpec
   const bool has_new_seconds = training.max_seconds > 0 && training.max_seconds != before.max_seconds &&
                                std::llround(1000 * training.max_seconds) != saved_milliseconds;
   const bool has_new_tokens = training.max_tokens > 0 && training.max_tokens != before.max_tokens;
-  const bool has_steps = is_given_anew(keys, "training.steps");
+  const bool has_steps = is_asked_for(keys, "training.steps");
   if (!has_new_seconds && saved_milliseconds > 0) {
     training.max_seconds = 0;
   }
-  if ((has_new_seconds || has_steps) && !is_given_anew(keys, "training.max_tokens")) {
+  if ((has_new_seconds || has_steps) && !is_asked_for(keys, "training.max_tokens")) {
     training.max_tokens = 0;
   }
   if (!has_steps && (has_new_seconds || has_new_tokens)) {

@@ -91,19 +91,6 @@ std::optional<PositionSettings> initial_position(const FinetuneConfig& config) {
   return PositionSettings{.dataset = dataset, .seq_len = training.seq_len, .filled_tokens = spec->data.filled_tokens};
 }
 
-EarlierRuns earlier_runs_with(const FinetuneConfig& config, const std::optional<FinetuneConfig>& saved) {
-  if (!saved) {
-    return {.position = initial_position(config), .parent = parent_on_same_data(config)};
-  }
-  const auto spec = find_saved_run(config.job, config.job.dump_folder);
-  return {.saved = saved,
-          .derived = spec != nullptr ? derived_of(*spec) : SavedSettings(),
-          .settings = spec != nullptr ? spec->settings : SavedSettings(),
-          .position = PositionSettings{.dataset = saved->dataset,
-                                       .seq_len = saved->training.seq_len,
-                                       .filled_tokens = spec != nullptr ? spec->data.filled_tokens : 0}};
-}
-
 }  // namespace
 
 LoadedRun find_loaded_run(const TrainConfig& config) {
@@ -127,10 +114,17 @@ std::optional<std::string_view> other_recipe_of(const RunSpec& saved, const JobC
 
 EarlierRuns read_earlier_runs(const FinetuneConfig& config) {
   const auto spec = find_saved_run(config.job, config.job.dump_folder);
-  if (spec != nullptr && other_recipe_of(*spec, config.job)) {
-    return earlier_runs_with(config, std::nullopt);  // the RunFolder rejects it, which its settings must not prevent
+  // The RunFolder rejects a run of another recipe, which its settings must not prevent.
+  const bool is_own = spec != nullptr && !other_recipe_of(*spec, config.job);
+  const auto saved = is_own ? resumable_finetune(config.job, config.job.dump_folder) : std::nullopt;
+  if (!saved) {
+    return {.position = initial_position(config), .parent = parent_on_same_data(config)};
   }
-  return earlier_runs_with(config, resumable_finetune(config.job, config.job.dump_folder));
+  return {.saved = saved,
+          .derived = derived_of(*spec),
+          .settings = spec->settings,
+          .position = PositionSettings{
+              .dataset = saved->dataset, .seq_len = saved->training.seq_len, .filled_tokens = spec->data.filled_tokens}};
 }
 
 std::int64_t saved_batch_size(const fs::path& checkpoint) {

@@ -20,7 +20,8 @@ void reject_untranslated_trainer(const ConfigFile& file, const std::set<std::str
   }
   std::string counterparts;
   for (const std::string& name : names) {
-    if (const ForeignNames* own = find_foreign_name(name)) {
+    if (const auto found = find_foreign_names(name); !found.empty()) {
+      const ForeignNames* own = found.front();
       counterparts +=
           fmt::format("\n  {}: {}{}", name, own->key(), own->setting == own->key() ? ", with another kind of value" : "");
     }

@@ -12,6 +12,7 @@
 #include <algorithm>
 #include <array>
 #include <sstream>
+#include "rhea/config/parse.h"
 
 namespace rhea {
 namespace {
@@ -150,21 +151,6 @@ void Translation::differs(const std::string& how) {
   }
 }
 
-std::string Translation::given_keys_toml() const {
-  std::string text;
-  std::string section;
-  for (const Key& key : keys_.keys()) {
-    if (!key.is_given) {
-      continue;
-    }
-    if (std::exchange(section, key.section) != key.section) {
-      text += fmt::format("\n[{}]\n", section);
-    }
-    text += fmt::format("{} = {}\n", key.name, to_toml(key.field));
-  }
-  return text;
-}
-
 TranslatedConfig Translation::finish() {
   for (const auto& [name, texts] : values_) {
     needs_edit(fmt::format("{} = {} is not known to Rhea, and may change the run", name, fmt::join(texts, ", ")));
@@ -175,7 +161,8 @@ TranslatedConfig Translation::finish() {
     std::ranges::replace_if(difference, [](unsigned char c) { return std::iscntrl(c) != 0; }, ' ');
     toml += fmt::format("# - {}\n", difference);
   }
-  toml += given_keys_toml();
+  keys_.remove_if([](const Key& key) { return !key.is_given; });
+  toml += "\n" + to_toml(keys_);
   if (!result_.edits.empty()) {
     toml += "\n# Rhea rejects this section. Settle what it lists, and then delete it.\n[untranslated]\n";
   }

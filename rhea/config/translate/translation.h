@@ -49,7 +49,6 @@ class Translation {
 
  private:
   void with_key(const std::string& key, const std::function<void(Key&)>& use);
-  [[nodiscard]] std::string given_keys_toml() const;
 
   ForeignValues values_;
   std::unique_ptr<TrainConfig> config_;
