@@ -117,6 +117,19 @@ std::vector<Setting> settings_of(const TrainConfig& config) {
   return settings;
 }
 
+std::string describe_own_settings(const TrainConfig& config) {
+  const KeyTable declared = keys_of(config);
+  std::string lines;
+  for (const Setting& setting : config.job.invocation.settings) {
+    const bool is_learned = setting.affects == Affects::kTraining || setting.affects == Affects::kLength;
+    const bool is_path = setting.value.starts_with("\"/") || setting.value.starts_with("[\"/");
+    if (is_learned && !is_path && !declared.has_key(setting.name)) {
+      lines += fmt::format("{} = {}\n", setting.name, setting.value);
+    }
+  }
+  return lines;
+}
+
 std::string saved_command(const ConfigFile& config) {
   constexpr std::string_view kComment = "# ";
   const std::string& text = config.text;

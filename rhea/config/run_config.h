@@ -38,6 +38,9 @@ void read_saved_config(Config& config, const RunSpec& saved) {
 std::vector<Setting> settings_of(const KeyTable& keys);
 // Also returns those that the recipe has declared beside the config's.
 std::vector<Setting> settings_of(const TrainConfig& config);
+// Returns "section.key = value" on a line for each of those added keys that changes what is learned. Paths are left out, since
+// machines may differ in them.
+std::string describe_own_settings(const TrainConfig& config);
 
 // Returns the command that started the run of this config.toml, such as "rhea run pretrain"; empty if it does not say.
 std::string saved_command(const ConfigFile& config);

@@ -2,7 +2,6 @@
 
 #include "rhea/core/files.h"
 #include "rhea/core/ggml_decode.h"
-#include "rhea/core/gguf_split.h"
 #include "rhea/core/storage.h"
 #include "rhea/core/text.h"
 

@@ -75,7 +75,7 @@ struct GgufTensor {
 class GgufFile {
  public:
   // Maps the file and reads its header. Throws Error naming the file and what is wrong; sizes are checked before they are
-  // believed. Any part of a split model (gguf_split.h) opens the full model, without the split.* keys.
+  // believed. Any part of a split model opens the full model, without the split.* keys.
   explicit GgufFile(const std::filesystem::path& path);
   GgufFile(GgufFile&&) = delete;
   ~GgufFile();
@@ -106,5 +106,15 @@ bool is_partial_gguf_header(const std::string& file, std::string_view bytes);
 
 // Whether the file begins as a GGUF file does. False for what cannot be read.
 bool is_gguf(const std::filesystem::path& path);
+
+// llama-gguf-split names the parts of a split model MODEL-00001-of-00003.gguf.
+// Returns the paths of all parts in order, given any of them. Returns just `path` if it is not named like a part.
+std::vector<std::string> gguf_split_paths(const std::string& path);
+
+// Removes the part numbers: "MODEL.gguf".
+std::string gguf_unsplit_path(const std::string& path);
+
+// Returns true for the second and later parts, which a list of models leaves out.
+bool is_later_gguf_part(const std::string& path);
 
 }  // namespace rhea

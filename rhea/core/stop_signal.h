@@ -27,6 +27,12 @@ class Stopped : public Error {
   explicit Stopped(const std::string& message) : Error(message, kExitDone) {}
 };
 
+// Ends a command whose work is done already. Any other Stopped leaves it unfinished.
+class NothingToDo : public Stopped {
+ public:
+  using Stopped::Stopped;
+};
+
 // Throws Stopped after the first request. For long work that has nothing to save.
 void throw_if_stop_requested();
 

@@ -1,7 +1,7 @@
 #include "rhea/hub/model_files.h"
 
 #include "rhea/core/error.h"
-#include "rhea/core/gguf_split.h"
+#include "rhea/core/gguf.h"
 #include "rhea/core/lower_case.h"
 
 #include <fmt/ranges.h>

@@ -2,7 +2,6 @@
 
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
-#include "rhea/core/process/nothing_to_do.h"
 #include "rhea/core/process/outcome.h"
 #include "rhea/core/process/recipe_lines.h"
 #include "rhea/core/stop_signal.h"

@@ -6,7 +6,6 @@
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/gguf.h"
-#include "rhea/core/gguf_split.h"
 #include "rhea/core/json_view.h"
 #include "rhea/core/log.h"
 #include "rhea/hub/hub.h"

@@ -3,7 +3,6 @@
 #include "rhea/config/key_table.h"
 #include "rhea/config/run_config.h"
 #include "rhea/config/scaling/auto_settings.h"
-#include "rhea/config/spec/own_settings.h"
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
 

@@ -3,7 +3,6 @@
 #include "rhea/checkpoint/step_folders.h"
 #include "rhea/core/error.h"
 #include "rhea/core/log.h"
-#include "rhea/core/process/nothing_to_do.h"
 #include "rhea/core/stop_signal.h"
 #include "rhea/distributed/world.h"
 #include "rhea/train/run/first_rank.h"

@@ -2,7 +2,6 @@
 
 #include "rhea/config/changed_settings.h"
 #include "rhea/config/run_config.h"
-#include "rhea/config/spec/own_settings.h"
 #include "rhea/config/train_config.h"
 #include "rhea/core/error.h"
 #include "rhea/distributed/world.h"

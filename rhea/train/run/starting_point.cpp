@@ -10,7 +10,6 @@
 #include "rhea/core/files.h"
 #include "rhea/core/hash.h"
 #include "rhea/core/log.h"
-#include "rhea/core/process/nothing_to_do.h"
 #include "rhea/core/process/outcome.h"
 #include "rhea/core/shell_word.h"
 #include "rhea/core/stop_signal.h"
