@@ -96,20 +96,9 @@ std::string read_file_once(const fs::path& path, std::uint64_t max_bytes) {
   }
   reject_lfs_pointer(file, size, path);
   check_fits_into_memory(size, path);
-  std::string bytes(size, '\0');
-  std::size_t done = 0;
-  while (done < bytes.size()) {
-    const ssize_t count = read(file.get(), bytes.data() + done, bytes.size() - done);
-    if (count < 0 && errno == EINTR) {
-      continue;
-    }
-    if (count < 0) {
-      fail_errno(path, "cannot read");
-    }
-    if (count == 0) {
-      fail("{}: the file shrank while it was being read", path.string());
-    }
-    done += static_cast<std::size_t>(count);
+  std::string bytes = read_next_block(file, path, size);
+  if (bytes.size() < size) {
+    fail("{}: the file shrank while it was being read", path.string());
   }
   return bytes;
 }

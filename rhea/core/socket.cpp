@@ -46,10 +46,6 @@ void keep_alive(const Socket& socket) {
 
 }  // namespace
 
-Socket listen_at(const std::string& address) {
-  return listen_at(address, /*port=*/0);
-}
-
 Socket listen_at(const std::string& address, int port) {
   const auto place = numeric(address, port);
   Socket socket(::socket(place->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0));

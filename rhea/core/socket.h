@@ -11,9 +11,8 @@ namespace rhea {
 
 using Socket = Descriptor;
 
-// Listens on a port that the kernel chooses. Addresses are numeric.
-Socket listen_at(const std::string& address);
-Socket listen_at(const std::string& address, int port);
+// With the port 0, the kernel chooses one. Addresses are numeric.
+Socket listen_at(const std::string& address, int port = 0);
 // Binds a port on all addresses without listening, for a server that starts later. While the socket is open, the kernel assigns
 // the port to nobody else, but a server with SO_REUSEADDR, such as c10d's store, can listen on it.
 Socket reserve_port();

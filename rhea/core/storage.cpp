@@ -20,24 +20,6 @@ namespace {
 
 namespace fs = std::filesystem;
 
-std::string read_next_block(const Descriptor& file, const fs::path& path, std::size_t bytes) {
-  std::string block(bytes, '\0');
-  std::size_t done = 0;
-  while (done < bytes) {
-    const ssize_t count = ::read(file.get(), block.data() + done, bytes - done);
-    if (count == 0) {
-      break;
-    }
-    if (count > 0) {
-      done += static_cast<std::size_t>(count);
-    } else if (const int code = errno; code != EINTR) {
-      fail_io(code, fmt::format("{}: cannot read: {}", path.string(), std::strerror(code)));
-    }
-  }
-  block.resize(done);
-  return block;
-}
-
 void rename_once(const fs::path& from, const fs::path& to, bool is_retry) {
   std::error_code error;
   fs::rename(from, to, error);
@@ -146,6 +128,24 @@ void rename_path(const fs::path& from, const fs::path& to) {
   } catch (const StorageError& error) {
     throw RenameError(error.what(), error.code());
   }
+}
+
+std::string read_next_block(const Descriptor& file, const fs::path& path, std::size_t bytes) {
+  std::string block(bytes, '\0');
+  std::size_t done = 0;
+  while (done < bytes) {
+    const ssize_t count = ::read(file.get(), block.data() + done, bytes - done);
+    if (count == 0) {
+      break;
+    }
+    if (count > 0) {
+      done += static_cast<std::size_t>(count);
+    } else if (const int code = errno; code != EINTR) {
+      fail_io(code, fmt::format("{}: cannot read: {}", path.string(), std::strerror(code)));
+    }
+  }
+  block.resize(done);
+  return block;
 }
 
 std::string read_beginning(const fs::path& path, std::size_t bytes) {

@@ -10,6 +10,7 @@
 #include <functional>
 #include <string>
 #include <string_view>
+#include "rhea/core/descriptor.h"
 
 namespace rhea {
 
@@ -57,6 +58,9 @@ bool is_same_file(const std::filesystem::path& a, const std::filesystem::path& b
 
 // Retries, and then throws RenameError. Throws Error if `from` is missing or `to` is in the way.
 void rename_path(const std::filesystem::path& from, const std::filesystem::path& to);
+
+// Returns the next bytes of an open file; fewer only at its end. `path` is for messages. Does not retry.
+std::string read_next_block(const Descriptor& file, const std::filesystem::path& path, std::size_t bytes);
 
 // Returns the first bytes of a file; fewer if it is shorter.
 std::string read_beginning(const std::filesystem::path& path, std::size_t bytes);

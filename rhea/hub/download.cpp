@@ -153,6 +153,19 @@ std::uint64_t check_space(const std::string& name, const std::vector<BlobDownloa
   return missing;
 }
 
+[[noreturn]] void fail_download(HubApi& api, const RepositoryFile& file, const HttpReply& reply) {
+  constexpr std::uint64_t kLargestHttpFile = 50'000'000'000;
+  if (!reply.problem.empty()) {
+    fail("{}: the connection breaks again and again ({}). Run the same command later: the download continues", file.path,
+         reply.problem);
+  }
+  if (file.size > kLargestHttpFile) {
+    log_warning("{}: the hub may serve files above 50 GB only through Xet. Fetch it with `hf download`, whose cache Rhea shares",
+                file.path);
+  }
+  api.refuse(reply);
+}
+
 // Ends the transfer from a server that ignores Range.
 struct RangeComplete : std::exception {};
 
@@ -228,19 +241,6 @@ std::unique_ptr<FileLock> lock_in_hub_cache(const fs::path& path, const std::str
   }
   log_info("waiting for another program that {}", activity);
   return std::make_unique<FileLock>(path);
-}
-
-void fail_download(HubApi& api, const RepositoryFile& file, const HttpReply& reply) {
-  constexpr std::uint64_t kLargestHttpFile = 50'000'000'000;
-  if (!reply.problem.empty()) {
-    fail("{}: the connection breaks again and again ({}). Run the same command later: the download continues", file.path,
-         reply.problem);
-  }
-  if (file.size > kLargestHttpFile) {
-    log_warning("{}: the hub may serve files above 50 GB only through Xet. Fetch it with `hf download`, whose cache Rhea shares",
-                file.path);
-  }
-  api.refuse(reply);
 }
 
 void fail_checksum(const RepositoryFile& file) {

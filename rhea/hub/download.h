@@ -21,9 +21,6 @@ struct BlobDownload {
 // Takes the lock. If that takes long, says that another program does `activity` ("downloads a.json").
 std::unique_ptr<FileLock> lock_in_hub_cache(const std::filesystem::path& path, const std::string& activity);
 
-// Reports a failed request for a file by throwing Error.
-[[noreturn]] void fail_download(HubApi& api, const RepositoryFile& file, const HttpReply& reply);
-
 [[noreturn]] void fail_checksum(const RepositoryFile& file);
 
 struct DownloadedRange {
