@@ -1,5 +1,7 @@
 #include "rhea/core/hash.h"
 
+#include "rhea/core/counting_hash.h"
+
 #define XXH_INLINE_ALL  // the header is the whole library
 #include <xxhash.h>
 

@@ -10,8 +10,6 @@ namespace rhea {
 
 // For names and small files (FNV-1a with a finalizer): keys of random streams, names of caches.
 std::uint64_t hash_name(std::string_view name);
-// Returns hash_name() of the numbers 0 to `last` as little-endian 64-bit words. It takes a few nanoseconds per number.
-std::uint64_t hash_name_of_counting(std::uint32_t last);
 
 // For files of any size, at memory speed: xxHash's 64-bit hash with seed 0.
 std::uint64_t xxh64(std::string_view bytes);

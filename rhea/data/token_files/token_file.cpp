@@ -1,7 +1,7 @@
 #include "rhea/data/token_files/token_file.h"
 
+#include "rhea/core/counting_hash.h"
 #include "rhea/core/error.h"
-#include "rhea/core/hash.h"
 #include "rhea/core/log.h"
 #include "rhea/core/stop_signal.h"
 
