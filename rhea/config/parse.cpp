@@ -131,6 +131,14 @@ void apply_override(KeyTable& keys, std::span<const std::string> arguments, std:
   }
 }
 
+// Whoever names a validation set wants it scored. A run that resumes keeps what it began with.
+void enable_named_validation(ValidationConfig& validation, const KeyTable& keys, const LoadedRun& loaded) {
+  const bool began_without = loaded.resumes && loaded.spec != nullptr && loaded.spec->setting("validation.enable") == "false";
+  if (!began_without && !(validation.path.empty() && validation.split.empty())) {
+    set_default(keys, "validation.enable", validation.enable, true);
+  }
+}
+
 }  // namespace
 
 bool asks_for_help(std::span<const std::string> arguments) {
@@ -200,7 +208,9 @@ bool parse_arguments(KeyTable& keys, const Program& program, std::span<const std
   settle_recipe(keys, program.name);
   if (training != nullptr) {
     training->job.saved_runs->bundled_configs() = reconcile_bundled_configs(*training, keys, files);
-    adopt_loaded_run(*training, keys, find_loaded_run(*training));
+    const LoadedRun loaded = find_loaded_run(*training);
+    adopt_loaded_run(*training, keys, loaded);
+    enable_named_validation(training->validation, keys, loaded);
     resolve_empty_share(training->validation);
   }
   keys.resolve_defaults();

@@ -361,7 +361,7 @@ void ActivationCheckpointConfig::declare(KeyTable& keys) {
 
 void ValidationConfig::declare(KeyTable& keys) {
   keys.section("validation", "The loss on data that the model is not trained on");
-  keys.add("enable", &enable, "validate every freq steps and at the end");
+  keys.add("enable", &enable, "validate every freq steps and at the end; a new run does so if path or split is given");
   keys.add("path", &path, "datasets to validate on, each with a loss of its own; empty: hold out a fraction of dataset.path", {},
            Saved::kPathOrList);
   keys.add("split", &split,

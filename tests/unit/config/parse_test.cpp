@@ -24,6 +24,13 @@ TEST(CommandLine, AllForms) {
   EXPECT_EQ(from_arguments({}).training.steps, 10000);
 }
 
+TEST(CommandLine, AValidationSetTurnsValidationOn) {
+  EXPECT_FALSE(from_arguments({}).validation.enable);
+  EXPECT_TRUE(from_arguments({"validation.path=a.txt"}).validation.enable);
+  EXPECT_TRUE(from_arguments({"validation.split=test"}).validation.enable);
+  EXPECT_FALSE(from_arguments({"validation.path=a.txt", "validation.enable=false"}).validation.enable);
+}
+
 TEST(CommandLine, SpacesAroundTheEqualsSign) {
   for (const std::vector<std::string>& arguments : std::vector<std::vector<std::string>>{{"training.steps", "=", "5"},
                                                                                          {"training.steps=", "5"},
