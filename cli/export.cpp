@@ -1,10 +1,10 @@
 #include "cli/commands.h"
 #include "cli/installation.h"
 #include "rhea/core/error.h"
-#include "rhea/core/log.h"
 #include "rhea/core/lower_case.h"
 
-#include <cctype>
+#include <algorithm>
+#include <array>
 #include <filesystem>
 
 namespace rhea::cli {
@@ -26,10 +26,9 @@ constexpr std::string_view kExportUsage =
     "  --recipe FILE        the source of a custom model, which becomes a folder or a safetensors file\n\n"
     "Beside a GGUF file lies a .Modelfile for `ollama create`.\n";
 
-// Such as gguf or q4_k_m.
-bool is_named_like_gguf_type(const std::string& name) {
-  const bool is_quantized = name.size() > 1 && name[0] == 'q' && std::isdigit(static_cast<unsigned char>(name[1])) != 0;
-  return name == "gguf" || (is_quantized && name.find_first_of("./") == std::string::npos);
+bool names_gguf_type(const std::string& name) {
+  constexpr auto kNames = std::to_array<std::string_view>({"gguf", "q4_0", "q4_k_m", "q5_k_m", "q6_k", "q8_0"});
+  return std::ranges::count(kNames, lower_case(name)) > 0;
 }
 
 int export_model(Arguments& arguments) {
@@ -42,9 +41,11 @@ int export_model(Arguments& arguments) {
   if (std::filesystem::exists(arguments[1])) {
     fail_usage("{} exists already; name a new file or folder, which Rhea will make", arguments[1]);
   }
-  if (is_named_like_gguf_type(lower_case(arguments[1]))) {
-    log_warning("{} will be an unquantized Hugging Face folder. For a GGUF file, write NAME.gguf, and give its type with --type",
-                arguments[1]);
+  if (names_gguf_type(arguments[1])) {
+    fail_usage(
+        "{0} is a format, not a destination. For a GGUF file, write NAME.gguf, and give its type with --type. For an unquantized "
+        "Hugging Face folder of this name, write {0}/",
+        arguments[1]);
   }
   exec_program(sibling_program("export"),
                {arguments[0], arguments[1], type, calibration, skips_eval ? "no-eval" : "eval", with_rows ? "rows" : "no-rows"});

@@ -82,9 +82,11 @@ def test_another_recipe_is_told_that_the_folder_is_taken(folder, tmp_path):
     assert "holds a run of the finetune recipe" in rhea("dpo", folder / "base", "pairs.jsonl", cwd=tmp_path, check=False).stderr
 
 
-@pytest.mark.parametrize(("name", "warns"), [("gguf", True), ("Q4_K_M", True), ("bf16", False)])
-def test_a_folder_that_is_named_like_a_format(folder, tmp_path, name, warns):
-    assert ("unquantized Hugging Face folder" in rhea("export", folder / "run", name, cwd=tmp_path).stderr) == warns
+@pytest.mark.parametrize(("name", "is_rejected"), [("gguf", True), ("Q4_K_M", True), ("q4_k_m/", False)])
+def test_a_folder_that_is_named_like_a_format(folder, tmp_path, name, is_rejected):
+    result = rhea("export", folder / "run", name, cwd=tmp_path, check=False)
+    assert ("is a format, not a destination" in result.stderr) == is_rejected
+    assert (tmp_path / name / "config.json").exists() != is_rejected
 
 
 def test_data_may_be_a_list(folder):
