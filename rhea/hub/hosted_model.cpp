@@ -26,11 +26,6 @@ std::string_view host_of_url(std::string_view url) {
   return rest.substr(0, rest.starts_with('[') ? rest.find(']') + 1 : rest.find_first_of(":/"));
 }
 
-bool is_loopback_url(std::string_view url) {
-  const std::string_view host = host_of_url(url);
-  return host == "localhost" || host == "127.0.0.1" || host == "[::1]";
-}
-
 // Returns "https://host:port".
 std::string origin_of_url(std::string_view url) {
   return lower_case(std::string(url.substr(0, url.find_first_of("/?#", url.find("//") + 2))));
@@ -173,7 +168,7 @@ HostedAnswer HostedModel::complete(HttpClient& client, const std::string& reques
   const HttpRequest post{.url = url_,
                          .token = key_,
                          .receive = receive,
-                         .is_internal = is_loopback_url(url_),
+                         .is_internal = is_loopback_host(host_of_url(url_)),
                          .json_body = request,
                          .silence_seconds = timeout_seconds_,
                          .header = has_key_header ? "api-key: " + key_ : ""};

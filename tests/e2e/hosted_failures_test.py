@@ -129,6 +129,14 @@ def test_a_versioned_address_gets_its_key_and_answers_keep_that_word(mock):
     assert responses()[0] == KEY
 
 
+def test_a_key_for_any_loopback_address_bypasses_the_proxy(mock):
+    with hosted_mock(host="127.0.0.2") as server:
+        proxy = {"http_proxy": f"http://127.0.0.1:{mock.server_port}", "no_proxy": "", "NO_PROXY": ""}
+        predict(server.address, env={"RHEA_API_KEY": KEY} | proxy)
+    assert server.requests[0][1] == f"Bearer {KEY}"
+    assert not mock.requests
+
+
 def test_text_beside_a_call_is_trained_with_it(mock):
     tools = [{"type": "function", "function": {"name": "stock", "parameters": {"type": "object", "properties": {}}}}]
     write_records("in.jsonl", [{"messages": [{"role": "user", "content": "Hi"}], "tools": tools}])

@@ -64,10 +64,10 @@ class Server(http.server.ThreadingHTTPServer):
 
 
 @contextlib.contextmanager
-def hosted_mock(port=0):
-    with Server(("127.0.0.1", port), Handler) as server:
+def hosted_mock(port=0, host="127.0.0.1"):
+    with Server((host, port), Handler) as server:
         server.requests, server.asked, server.released = [], collections.Counter(), threading.Event()
-        server.address = f"http://127.0.0.1:{server.server_port}/v1#teacher"
+        server.address = f"http://{host}:{server.server_port}/v1#teacher"
         server.answer = lambda request: f"<think>Hm.</think> Re: {request['messages'][-1]['content']}"
         server.rejects_schemas = False
         threading.Thread(target=server.serve_forever, args=[0.02], daemon=True).start()
