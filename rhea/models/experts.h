@@ -19,12 +19,8 @@ struct Experts {
   Parameter *w1 = nullptr, *w3 = nullptr;  // [experts, hidden_dim, dim]
   Parameter* w2 = nullptr;                 // [experts, dim, hidden_dim]
 
-  // tokens [rows, dim] are sorted by expert, and counts has the rows of each. Returns [rows, dim] in the same order. The
-  // parameters' tensors may hold only some of the experts, as many as there are counts. An expert without rows gets a zero
-  // gradient. The activation is SiLU, and adapters are not applied.
-  [[nodiscard]] at::Tensor compute(const ops::Recomputable& tokens, std::span<const std::int64_t> counts) const;
-
-  // If set, the layer calls this in place of compute(), with the counts of all experts. For expert parallelism.
+  // Runs the experts in place of the layer; set by expert parallelism. Tokens [rows, dim] are sorted by expert, and counts has
+  // the rows of each. Returns [rows, dim] in the same order.
   std::function<at::Tensor(const ops::Recomputable& tokens, std::span<const std::int64_t> counts)> dispatch = {};
 
   // Is called before the experts run, with tokens [batch, seq, dim] and their choices [batch, seq, top_k].

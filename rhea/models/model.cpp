@@ -1,7 +1,6 @@
 #include "rhea/models/model.h"
 
 #include "rhea/core/error.h"
-#include "rhea/models/blocks/attend.h"
 #include "rhea/models/blocks/handover.h"
 #include "rhea/models/pictures/picture_inputs.h"
 #include "rhea/models/recompute.h"
@@ -107,11 +106,6 @@ at::Tensor Model::hidden_states_with(std::shared_ptr<const PassPictures> picture
   const at::Tensor hidden = run(tokens, context, std::move(pictures)).hidden_states;
   cache.length += tokens.size(1);
   return hidden;
-}
-
-at::Tensor Model::attend(std::int64_t layer, const at::Tensor& query, const at::Tensor& key, const at::Tensor& value,
-                         const Context& context, std::int64_t window) {
-  return attend_in_context({.layer = layer, .query = query, .key = key, .value = value, .window = window}, context);
 }
 
 at::Tensor Model::logits(const at::Tensor& hidden_states) const {

@@ -76,6 +76,16 @@ struct AuxiliaryLoss {
   at::Tensor gradient = {};  // of loss_sum(), a scalar; set when backward begins
 };
 
+// What a layer attends with. The tensors are [batch, seq, heads, head_dim].
+struct AttentionCall {
+  std::int64_t layer = 0;
+  at::Tensor query;
+  at::Tensor key;
+  at::Tensor value;
+  std::int64_t window = 0;
+  at::Tensor sinks = {};  // [heads] (ops/sinks.h); undefined: none
+};
+
 class Handover;
 class PassPictures;
 class PictureFeatures;
@@ -214,9 +224,7 @@ class Model {
     at::Tensor positions = {};       // as in ModelInputs; replaces document_starts and first_position() for position encoding
     std::int64_t num_positions = 0;  // 1 + the largest of them
     // Replaces causal attention in attend().
-    std::function<at::Tensor(std::int64_t layer, const at::Tensor& query, const at::Tensor& key, const at::Tensor& value,
-                             std::int64_t window)>
-        attention = {};
+    std::function<at::Tensor(const AttentionCall&)> attention = {};
     at::Tensor output_tokens = {};                 // [n] int64, ascending: the only hidden states that are needed; undefined: all
     std::int64_t batch = 0, seq = 0;               // the shape of the pass's tokens
     at::Tensor tokens = {};                        // [batch, seq]
@@ -229,7 +237,7 @@ class Model {
   // Causal attention of a layer's queries, keys and values [batch, seq, heads, head_dim], after those in the cache. A token sees
   // the last `window` tokens, itself included; 0: all. Returns [batch, seq, heads * head_dim].
   static at::Tensor attend(std::int64_t layer, const at::Tensor& query, const at::Tensor& key, const at::Tensor& value,
-                           const Context& context, std::int64_t window = 0);
+                           const Context& context, std::int64_t window = 0, const at::Tensor& sinks = {});
 
   // Hooks change how the model runs without changing the model (rhea/parallel). Each is optional, and calls `next` to go on.
   using Block = std::function<at::Tensor(const ops::Recomputable& x)>;

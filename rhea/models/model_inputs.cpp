@@ -1,6 +1,5 @@
 // How ModelInputs become the Context of a forward pass: as they are, as a prefix tree, or as a ragged batch.
 #include "rhea/core/error.h"
-#include "rhea/models/blocks/attend.h"
 #include "rhea/models/model.h"
 #include "rhea/models/moe_linear.h"
 #include "rhea/models/pictures/picture_inputs.h"
@@ -124,9 +123,9 @@ Model::Outputs Model::forward_where(const ModelInputs& inputs, const at::Tensor&
   const at::Tensor output_of = ops::to_device(at::tensor(tree->output_of, at::kLong), device);
   context.node_of_token = context.output_tokens.index_select(0, output_of).view(inputs.tokens.sizes());
   const auto layout = device.is_cuda() ? ops::batch_of_tree(tree->parents, device) : nullptr;
-  context.attention = PassAttention{[tree, layout](const AttentionCall& call) {
+  context.attention = [tree, layout](const AttentionCall& call) {
     return ops::tree_attention(call.query, call.key, call.value, tree->parents, call.window, layout, call.sinks);
-  }};
+  };
   auto [hidden, head] = run(ops::to_device(at::tensor(tree->tokens, at::kLong).unsqueeze(0), device), context, pictures);
   if (!hidden.defined()) {
     return {};  // on an earlier pipeline stage
@@ -164,9 +163,9 @@ at::Tensor Model::hidden_states_with(std::shared_ptr<const PassPictures> picture
   if (shape_.is_recurrent) {
     context.recurrent = cache.advance_states();
   }
-  context.attention = PassAttention{[&cache](const AttentionCall& call) {
+  context.attention = [&cache](const AttentionCall& call) {
     return cache.attend(call.layer, call.query, call.key, call.value, call.window, call.sinks);
-  }};
+  };
   return run(inputs.tokens, context, std::move(pictures)).hidden_states;
 }
 

@@ -1,6 +1,5 @@
 #include "rhea/parallel/context_parallel.h"
 
-#include "rhea/models/blocks/attend.h"
 #include "rhea/models/decoder.h"
 #include "rhea/models/model.h"
 #include "rhea/models/moe_split.h"
@@ -85,7 +84,7 @@ void split_inputs(const Chunks& chunks, at::Tensor& tokens, Model::Context& cont
   const at::Device device = tokens.device();
   context.positions = ops::to_device(chunks.split(ops::on_host(context.positions)), device);
   context.document_starts.reset();
-  context.attention = PassAttention{[chunks, starts](const AttentionCall& call) { return attend_to_all(chunks, starts, call); }};
+  context.attention = [chunks, starts](const AttentionCall& call) { return attend_to_all(chunks, starts, call); };
   tokens = ops::to_device(chunks.split(ops::on_host(tokens)), device);
 }
 

@@ -1,6 +1,4 @@
-#include "rhea/models/blocks/attend.h"
-
-#include "rhea/core/error.h"
+#include "rhea/models/model.h"
 #include "rhea/ops/attention.h"
 
 #include <ATen/ops/empty.h>
@@ -28,28 +26,20 @@ at::Tensor append(at::Tensor& buffer, std::int64_t length, const at::Tensor& fre
   return buffer.narrow(1, 0, total);
 }
 
-at::Tensor attend_after(KeyValueCache& cache, const AttentionCall& call) {
-  const at::Tensor keys = append(cache.keys[call.layer], cache.length, call.key);
-  const at::Tensor values = append(cache.values[call.layer], cache.length, call.value);
-  return ops::cached_attention(call.query, keys, values, call.window, call.sinks);
-}
-
 }  // namespace
 
-at::Tensor attend_in_context(const AttentionCall& call, const Model::Context& context) {
-  if (const auto* attention = context.attention.target<PassAttention>()) {
-    return attention->run(call).flatten(2);
-  }
+at::Tensor Model::attend(std::int64_t layer, const at::Tensor& query, const at::Tensor& key, const at::Tensor& value,
+                         const Context& context, std::int64_t window, const at::Tensor& sinks) {
   if (context.attention) {
-    if (call.sinks.defined()) {
-      fail_usage("a recipe's own Context::attention would skip this model's attention sinks");
-    }
-    return context.attention(call.layer, call.query, call.key, call.value, call.window).flatten(2);
+    return context.attention({.layer = layer, .query = query, .key = key, .value = value, .window = window, .sinks = sinks})
+        .flatten(2);
   }
-  if (context.cache != nullptr) {
-    return attend_after(*context.cache, call).flatten(2);
+  if (KeyValueCache* cache = context.cache) {
+    const at::Tensor keys = append(cache->keys[layer], cache->length, key);
+    const at::Tensor values = append(cache->values[layer], cache->length, value);
+    return ops::cached_attention(query, keys, values, window, sinks).flatten(2);
   }
-  return ops::causal_attention(call.query, call.key, call.value, context.document_starts, call.window, call.sinks).flatten(2);
+  return ops::causal_attention(query, key, value, context.document_starts, window, sinks).flatten(2);
 }
 
 }  // namespace rhea

@@ -1,5 +1,4 @@
 // Grouped-query attention with rotary positions.
-#include "rhea/models/blocks/attend.h"
 #include "rhea/models/blocks/block.h"
 #include "rhea/models/blocks/handover.h"
 #include "rhea/models/blocks/rotation.h"
@@ -70,7 +69,7 @@ class AttentionBlock {
     projected.clear();
     // A layer that shares keys and values also shares their cache.
     const at::Tensor attended =
-        attend_in_context({kv_source_, scaled(query, context), kv[0], kv[1], kind_->window, own_sinks()}, context);
+        Model::attend(kv_source_, scaled(query, context), kv[0], kv[1], context, kind_->window, own_sinks());
     return (*wo_)(gate.defined() ? attended * gate : attended);
   }
 

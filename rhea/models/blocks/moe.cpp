@@ -3,7 +3,6 @@
 // The load-balancing loss is per sequence, whereas transformers pools it over the microbatch and the layers. Its coefficient is
 // 0.01 in pre-training. In SFT it is router_aux_loss_coef if config.json sets output_router_logits, and otherwise 0. DPO,
 // distillation and GRPO apply none. A model with a choice bias pre-trains without that loss: see router_statistics.h.
-#include "rhea/core/error.h"
 #include "rhea/models/blocks/block.h"
 #include "rhea/models/blocks/expert_mlps.h"
 #include "rhea/models/blocks/router_statistics.h"
@@ -141,13 +140,6 @@ class MoeBlock {
  private:
   // Returns [batch, seq, top_k, dim], with zeros for the experts of other tensor-parallel ranks.
   [[nodiscard]] at::Tensor outputs_of_choices(const ops::Recomputable& x, const at::Tensor& chosen) const {
-    const bool has_own_dispatch = experts_->dispatch && experts_->w1->placement.size == 1;
-    if (has_own_dispatch && (gate_up_->addition || down_->addition)) {
-      fail_usage("a recipe's own Experts::dispatch would skip the adapters on the experts");
-    }
-    if (has_own_dispatch && args_->moe.has_biases) {
-      fail_usage("a recipe's own Experts::dispatch would skip the experts' biases");
-    }
     const at::Tensor order = chosen.flatten().argsort(/*stable=*/true, 0, /*descending=*/false);
     const at::Tensor counts =
         at::bincount(chosen.flatten().cpu(), {}, args_->moe.experts);  // on a GPU it synchronizes twice more
