@@ -308,8 +308,8 @@ class Engine::Scheduler {
                              .document_starts = {},
                              .positions = row(pass.positions, at::kInt),
                              .sequence_ids = row(pass.sequence_ids, at::kInt)};
-    kv_cache_.store(hidden_states_,
-                    model_.hidden_states_with(pass.pictures->is_empty() ? nullptr : pass.pictures, inputs, kv_cache_, slots)[0]);
+    kv_cache_.store(hidden_states_, model_.hidden_states_cached(inputs, kv_cache_, slots,
+                                                                pass.pictures->is_empty() ? nullptr : pass.pictures)[0]);
     computed_tokens_ += std::ssize(pass.tokens);
   }
 

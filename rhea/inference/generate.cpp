@@ -55,7 +55,7 @@ at::Tensor read(Model& model, std::span<const std::int32_t> tokens, const Sequen
     numbered.push_back(pass->add(token, pictures, std::ssize(cache.tokens) + std::ssize(numbered)));
   }
   const at::Tensor ids = ops::to_device(at::tensor(numbered, at::kLong).unsqueeze(0), model.device());
-  const at::Tensor hidden = model.hidden_states_with(pass->is_empty() ? nullptr : pass, ids, cache.values);
+  const at::Tensor hidden = model.hidden_states_cached(ids, cache.values, pass->is_empty() ? nullptr : pass);
   cache.tokens.insert(cache.tokens.end(), tokens.begin(), tokens.end());
   return hidden.narrow(1, hidden.size(1) - 1, 1);
 }

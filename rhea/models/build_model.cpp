@@ -4,6 +4,7 @@
 #include "rhea/core/error.h"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 namespace rhea {
@@ -34,13 +35,6 @@ DecoderArgs llama3(std::int64_t dim, std::int64_t layers, std::int64_t heads, st
           .kinds = {{.rope = ops::RopeOptions{.scaling = kLlama31Scaling}}}};
 }
 
-DecoderArgs llama2(std::int64_t dim, std::int64_t layers, std::int64_t heads) {
-  DecoderArgs args = llama3(dim, layers, heads, heads, 1.0, 256);
-  args.vocab_size = 32000;
-  args.kinds[0].rope = ops::RopeOptions{.theta = 10000.0};
-  return args;
-}
-
 DecoderArgs debug(std::int64_t layers, std::int64_t kv_heads = 16) {
   DecoderArgs args = llama3(256, layers, 16, kv_heads, 1.0, 256);
   args.vocab_size = 2048;
@@ -63,6 +57,12 @@ DecoderArgs without_rope_scaling(DecoderArgs args) {
   return args;
 }
 
+DecoderArgs llama2(std::int64_t dim, std::int64_t layers, std::int64_t heads) {
+  DecoderArgs args = without_rope_scaling(llama3(dim, layers, heads, heads, 1.0, 256));
+  args.vocab_size = 32000;
+  return args;
+}
+
 DecoderArgs base_134m() {
   DecoderArgs args = llama3(768, 12, 12, 12, 1.0, 256);
   args.vocab_size = 32000;
@@ -70,8 +70,8 @@ DecoderArgs base_134m() {
   return args;
 }
 
-const Sizes<DecoderArgs>& llama_sizes() {
-  static const Sizes<DecoderArgs> sizes = {
+Sizes<DecoderArgs> llama_sizes() {
+  return {
       {"debugmodel", debug(6)},  // 6,163,712 parameters
       {"debugmodel_2l", debug(2)},
       {"debugmodel_tiny", debug_tiny()},
@@ -87,7 +87,6 @@ const Sizes<DecoderArgs>& llama_sizes() {
       {"70B", llama3(8192, 80, 64, 8, 1.3, 4096)},
       {"405B", llama3(16384, 126, 128, 8, 1.2, 4096)},
   };
-  return sizes;
 }
 
 // Qwen3-MoE's layer: QK-norm, and the chosen experts' probabilities rescaled.
@@ -99,12 +98,11 @@ DecoderArgs mixture_of_experts(DecoderArgs args, std::int64_t hidden_dim, std::i
   return args;
 }
 
-const Sizes<DecoderArgs>& moe_sizes() {
-  static const Sizes<DecoderArgs> sizes = {
+Sizes<DecoderArgs> moe_sizes() {
+  return {
       {"debugmodel", mixture_of_experts(debug(6), 256, 8, 2)},
       {"debugmodel_tiny", mixture_of_experts(debug_tiny(), 32, 8, 2)},
   };
-  return sizes;
 }
 
 DecoderArgs qwen3_shape(std::int64_t dim, std::int64_t layers, std::int64_t heads, std::int64_t kv_heads, std::int64_t hidden_dim,
@@ -121,8 +119,8 @@ DecoderArgs qwen3_shape(std::int64_t dim, std::int64_t layers, std::int64_t head
           .kinds = {{.rope = ops::RopeOptions{.theta = 1e6}}}};
 }
 
-const Sizes<DecoderArgs>& qwen3_sizes() {
-  static const Sizes<DecoderArgs> sizes = {
+Sizes<DecoderArgs> qwen3_sizes() {
+  return {
       {"debugmodel", tied(qwen3_shape(256, 8, 16, 8, 3072, /*vocab_size=*/2048))},
       {"0.6B", tied(qwen3_shape(1024, 28, 16, 8, 3072))},
       {"1.7B", tied(qwen3_shape(2048, 28, 16, 8, 6144))},
@@ -133,7 +131,6 @@ const Sizes<DecoderArgs>& qwen3_sizes() {
       {"debugmodel_moe", mixture_of_experts(qwen3_shape(256, 8, 16, 8, 0, /*vocab_size=*/2048), 768, 64, 8)},
       {"30B-A3B", mixture_of_experts(qwen3_shape(2048, 48, 32, 4, 0), 768, 128, 8)},
   };
-  return sizes;
 }
 
 struct DeepseekSize {
@@ -173,8 +170,8 @@ DecoderArgs deepseek_v3(const DeepseekSize& size) {
 }
 
 // torchtitan's, apart from the tiny one.
-const Sizes<DecoderArgs>& deepseek_sizes() {
-  static const Sizes<DecoderArgs> sizes = {
+Sizes<DecoderArgs> deepseek_sizes() {
+  return {
       {"debugmodel", deepseek_v3({.dim = 256,
                                   .layers = 6,
                                   .hidden_dim = 1024,
@@ -210,7 +207,6 @@ const Sizes<DecoderArgs>& deepseek_sizes() {
                                     .shared_dim = 2048,
                                     .groups = {.count = 8, .chosen = 4}}})},
   };
-  return sizes;
 }
 
 const Sizes<Gpt2Args>& gpt2_sizes() {
@@ -248,8 +244,20 @@ Args args_of(const Sizes<Args>& sizes, const ModelOptions& options) {
   return args;
 }
 
-DecoderArgs decoder_args_of(const Sizes<DecoderArgs>& sizes, const ModelOptions& options) {
-  DecoderArgs args = args_of(sizes, options);
+const Sizes<DecoderArgs>& decoder_sizes(const std::string& family) {
+  static const std::map<std::string, Sizes<DecoderArgs>> sizes = {
+      {"llama3", llama_sizes()}, {"qwen3", qwen3_sizes()}, {"qwen3_moe", moe_sizes()}, {"deepseek_v3", deepseek_sizes()}};
+  if (!sizes.contains(family)) {
+    fail_usage(
+        "model.name: there is no model family \"{}\"{} (a model of your own works only in the program that defines it: "
+        "docs/library.md)",
+        family, did_you_mean(family, model_families()));
+  }
+  return sizes.at(family);
+}
+
+DecoderArgs decoder_args_of(const ModelOptions& options) {
+  DecoderArgs args = args_of(decoder_sizes(options.family), options);
   args.depth_init = options.depth_init;
   args.qk_norm = options.qk_norm ? QkNorm::kEachHead : args.qk_norm;
   args.tied = options.tied.value_or(args.tied);
@@ -276,25 +284,10 @@ std::unique_ptr<Model> build_model(const ModelArgs& args) {
 }
 
 ModelArgs model_args(const ModelOptions& options) {
-  if (options.family == "llama3") {
-    return decoder_args_of(llama_sizes(), options);
-  }
-  if (options.family == "qwen3") {
-    return decoder_args_of(qwen3_sizes(), options);
-  }
-  if (options.family == "qwen3_moe") {
-    return decoder_args_of(moe_sizes(), options);
-  }
-  if (options.family == "deepseek_v3") {
-    return decoder_args_of(deepseek_sizes(), options);
-  }
   if (options.family == "gpt2") {
     return gpt2_args(options);
   }
-  fail_usage(
-      "model.name: there is no model family \"{}\"{} (a model of your own works only in the program that defines it: "
-      "docs/library.md)",
-      options.family, did_you_mean(options.family, model_families()));
+  return decoder_args_of(options);
 }
 
 std::vector<std::string> model_families() {
@@ -302,13 +295,7 @@ std::vector<std::string> model_families() {
 }
 
 std::vector<std::string> model_sizes(const std::string& family) {
-  if (family == "qwen3") {
-    return names_of(qwen3_sizes());
-  }
-  if (family == "deepseek_v3") {
-    return names_of(deepseek_sizes());
-  }
-  return family == "gpt2" ? names_of(gpt2_sizes()) : names_of(family == "qwen3_moe" ? moe_sizes() : llama_sizes());
+  return family == "gpt2" ? names_of(gpt2_sizes()) : names_of(decoder_sizes(family));
 }
 
 }  // namespace rhea

@@ -8,11 +8,12 @@
 #include <cstdint>
 #include <optional>
 #include <vector>
+#include "rhea/ops/experts/gated.h"
 
 namespace rhea {
 
+using Gate = ops::GatedActivation;
 enum class QkNorm { kNone, kEachHead, kWhole };          // RMSNorm of queries and keys before the rotation
-enum class Gate { kSilu, kGeluTanh, kClampedSilu };      // the last is gpt-oss's: see ops/experts/gated.h
 enum class Mixer { kAttention, kShortConv, kDeltaNet };  // the block through which tokens see earlier ones
 
 // What layers of one model may differ in.

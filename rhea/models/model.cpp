@@ -82,12 +82,8 @@ Model::Outputs Model::forward(const ModelInputs& inputs) {
   return {.hidden_states = hidden, .head = full_head(head)};
 }
 
-at::Tensor Model::hidden_states_cached(const at::Tensor& tokens, KeyValueCache& cache) {
-  return hidden_states_with(nullptr, tokens, cache);
-}
-
-at::Tensor Model::hidden_states_with(std::shared_ptr<const PassPictures> pictures, const at::Tensor& tokens,
-                                     KeyValueCache& cache) {
+at::Tensor Model::hidden_states_cached(const at::Tensor& tokens, KeyValueCache& cache,
+                                       std::shared_ptr<const PassPictures> pictures) {
   const c10::NoGradGuard no_grad;
   if (needs_full_passes_) {
     cache.tokens = cache.length > 0 ? at::cat({cache.tokens.narrow(1, 0, cache.length), tokens}, 1) : tokens;

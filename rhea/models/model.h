@@ -111,19 +111,19 @@ class Model {
   // Tells whether ModelInputs::share_prefixes applies.
   bool can_share_prefixes(const ModelInputs& inputs) const;
 
-  // Hidden states of the next tokens [batch, new] after those in the cache, which grows by them. No gradients.
-  at::Tensor hidden_states_cached(const at::Tensor& tokens, KeyValueCache& cache);
+  // Hidden states of the next tokens [batch, new] after those in the cache, which grows by them. No gradients. `pictures` has
+  // numbered the ids of any pictures among them.
+  at::Tensor hidden_states_cached(const at::Tensor& tokens, KeyValueCache& cache,
+                                  std::shared_ptr<const PassPictures> pictures = nullptr);
 
   // Returns the hidden states [1, tokens, dim] of a ragged batch: prefill chunks and decode steps of many sequences in one row,
   // with positions and sequence_ids. No gradients.
-  at::Tensor hidden_states_cached(const ModelInputs& inputs, PagedKvCache& cache, PagedKvCache::Sequences sequences);
+  at::Tensor hidden_states_cached(const ModelInputs& inputs, PagedKvCache& cache, PagedKvCache::Sequences sequences,
+                                  std::shared_ptr<const PassPictures> pictures = nullptr);
 
-  // The frozen image encoder, which may be null, and the same two passes on ids that `pictures` has numbered.
+  // The frozen image encoder, which may be null.
   PictureFeatures* image_encoder() const { return image_encoder_.get(); }
   void set_image_encoder(std::shared_ptr<PictureFeatures> encoder) { image_encoder_ = std::move(encoder); }
-  at::Tensor hidden_states_with(std::shared_ptr<const PassPictures> pictures, const at::Tensor& tokens, KeyValueCache& cache);
-  at::Tensor hidden_states_with(std::shared_ptr<const PassPictures> pictures, const ModelInputs& inputs, PagedKvCache& cache,
-                                PagedKvCache::Sequences sequences);
 
   // Returns whether the model follows Context::positions and mixes tokens only in attend() or along Context::recurrent. Ragged
   // batches and prefix sharing need both.

@@ -141,12 +141,8 @@ at::Tensor Model::needed_tokens(std::int64_t layer, const at::Tensor& x, const C
   return layer == shape_.layers - 1 && context.output_tokens.defined() ? x.index_select(1, context.output_tokens) : x;
 }
 
-at::Tensor Model::hidden_states_cached(const ModelInputs& inputs, PagedKvCache& cache, PagedKvCache::Sequences sequences) {
-  return hidden_states_with(nullptr, inputs, cache, sequences);
-}
-
-at::Tensor Model::hidden_states_with(std::shared_ptr<const PassPictures> pictures, const ModelInputs& inputs, PagedKvCache& cache,
-                                     PagedKvCache::Sequences sequences) {
+at::Tensor Model::hidden_states_cached(const ModelInputs& inputs, PagedKvCache& cache, PagedKvCache::Sequences sequences,
+                                       std::shared_ptr<const PassPictures> pictures) {
   if (!inputs.positions.defined() || !inputs.sequence_ids.defined() || inputs.tokens.size(0) != 1) {
     fail("hidden_states_cached: expected tokens, positions and sequence_ids, each [1, tokens]");
   }

@@ -33,22 +33,6 @@ ops::StackedProjection local_projection(const MoeLinear& layer, RowRange experts
   return projection;
 }
 
-ops::GatedActivation activation_of(Gate gate) {
-  switch (gate) {
-    case Gate::kGeluTanh: return ops::GatedActivation::kGeluTanh;
-    case Gate::kClampedSilu: return ops::GatedActivation::kClampedSilu;
-    default: return ops::GatedActivation::kSilu;
-  }
-}
-
-Gate gate_of(ops::GatedActivation activation) {
-  switch (activation) {
-    case ops::GatedActivation::kGeluTanh: return Gate::kGeluTanh;
-    case ops::GatedActivation::kClampedSilu: return Gate::kClampedSilu;
-    default: return Gate::kSilu;
-  }
-}
-
 // Returns [rows], on the host.
 at::Tensor expert_of_row(std::span<const std::int64_t> counts) {
   return at::repeat_interleave(at::tensor(at::IntArrayRef(counts.data(), counts.size())));
@@ -88,10 +72,8 @@ ops::ExpertWeights local_experts(const MoeLinear& gate_up, const MoeLinear& down
   const Parameter& stack = *down.parts.front();
   const std::int64_t count = stack.tensor.dim() == 3 ? stack.tensor.size(0) : stack.tensor.size(0) / down.part_rows();
   const RowRange own = count < down.experts() ? stack.placement.range(down.experts()) : RowRange{0, count};
-  return {.experts = count,
-          .gate_up = local_projection(gate_up, own),
-          .down = local_projection(down, own),
-          .activation = activation_of(activation)};
+  return {
+      .experts = count, .gate_up = local_projection(gate_up, own), .down = local_projection(down, own), .activation = activation};
 }
 
 at::Tensor run_sorted(const ops::ExpertWeights& experts, const ops::Recomputable& tokens, std::span<const std::int64_t> counts) {
@@ -100,7 +82,7 @@ at::Tensor run_sorted(const ops::ExpertWeights& experts, const ops::Recomputable
     return ops::routed_experts(tokens, experts, chosen, at::ones(chosen.sizes(), at::kFloat));
   }
   const std::vector<at::Tensor> inner = grouped_projection(experts.gate_up, tokens, counts);
-  return grouped_projection(experts.down, apply_gate(gate_of(experts.activation), inner[0], inner[1]), counts).front();
+  return grouped_projection(experts.down, apply_gate(experts.activation, inner[0], inner[1]), counts).front();
 }
 
 }  // namespace rhea
