@@ -116,10 +116,6 @@ bool needs_merging(const Pretrained& tuned) {
   return !tuned.qat_type.empty() || tuned.rope_factors == RopeFactors::kLong;
 }
 
-ModuleNames transformers_names(const Model& model, const Pretrained& source) {
-  return module_names(model, source, hf_family(source));
-}
-
 std::unique_ptr<Model> load_model(const Pretrained& source, at::ScalarType dtype, at::Device device, std::int64_t context) {
   auto model = build_model(source, context);
   warn_of_long_context(source, context);
@@ -161,8 +157,9 @@ void load_adapter(Model& model, const Pretrained& source, bool verifies_base) {
 
 void save_adapter(const fs::path& folder, const Model& model, const Pretrained& source, double dropout,
                   const std::string& description) {
-  ModuleNames names = transformers_names(model, source);
-  const HfFormat& format = hf_family(source).hf;
+  const Family& family = hf_family(source);
+  const HfFormat& format = family.hf;
+  ModuleNames names = module_names(model, source, family);
   if (source.sees_images) {  // there, the part that reads text is one of several
     names = [names = std::move(names), &format](const std::string& layer) {
       ModulePart part = names(layer);

@@ -8,9 +8,6 @@
 
 namespace rhea {
 
-// How transformers, and so PEFT, names the model's layers.
-ModuleNames transformers_names(const Model& model, const Pretrained& source);
-
 // Attaches source.adapter to the model, whose weights are loaded. Without one it does nothing.
 // With `verifies_base`, hashes the base and throws Error if it has changed.
 void load_adapter(Model& model, const Pretrained& source, bool verifies_base = true);

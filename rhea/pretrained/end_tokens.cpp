@@ -62,7 +62,7 @@ void read_generation_config(const JsonView& config, Pretrained& source) {
 // every generation_config.json lists.
 void add_end_token_of_tokenizer(const fs::path& folder, std::vector<std::int32_t>& ids) {
   const fs::path config_path = folder / "tokenizer_config.json", tokenizer_path = folder / "tokenizer.json";
-  if (!fs::exists(config_path)) {
+  if (!fs::exists(config_path) || !fs::exists(tokenizer_path)) {
     return;
   }
   const JsonFile config(config_path);
@@ -71,9 +71,6 @@ void add_end_token_of_tokenizer(const fs::path& folder, std::vector<std::int32_t
   }
   const JsonView eos = config.top()["eos_token"];
   const std::string_view text = eos.is_object() ? eos["content"].string() : eos.string();
-  if (!fs::exists(tokenizer_path)) {
-    return;
-  }
   const JsonFile tokenizer(tokenizer_path);
   if (!tokenizer.top().has("added_tokens")) {
     return;

@@ -66,8 +66,4 @@ PromptSettings prompt_settings_of(const Pretrained& source) {
   return settings;
 }
 
-ChatTemplate with_training_defaults(const ChatTemplate& chat, const Pretrained& source) {
-  return with_prompt_settings(chat, prompt_settings_of(source), source.tokenizer);
-}
-
 }  // namespace rhea

@@ -29,7 +29,4 @@ std::tm prompt_date(const Pretrained& source);
 // Returns how the model was prompted in fine-tuning.
 PromptSettings prompt_settings_of(const Pretrained& source);
 
-// Returns `chat` with those settings written into its source, so that any Jinja engine applies them.
-ChatTemplate with_training_defaults(const ChatTemplate& chat, const Pretrained& source);
-
 }  // namespace rhea

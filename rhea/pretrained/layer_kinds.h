@@ -12,6 +12,7 @@
 namespace rhea {
 
 // Gives each layer its kind: kind_of(index). Kinds are in the order of the layers, each once.
+// kind_of still sees the old kinds.
 template <class KindOf>
 void set_layer_kinds(DecoderArgs& args, const KindOf& kind_of) {
   std::vector<LayerKind> kinds;
@@ -28,11 +29,20 @@ void set_layer_kinds(DecoderArgs& args, const KindOf& kind_of) {
   args.kinds = std::move(kinds);
 }
 
+// Resets what no file says: how weights began and were trained, and the orders that an export changes.
+inline void reset_unstored_args(DecoderArgs& args) {
+  set_layer_kinds(args, [&args](std::size_t i) { return args.kind(static_cast<std::int64_t>(i)); });
+  args.rope_layout = ops::RopeLayout::kHalves;
+  args.depth_init = true;
+  args.delta_net.tiled = false;
+  args.moe.balance_coefficient = 0;
+  args.moe.balances_by_bias = false;
+}
+
 // In a mixture of experts, the first layers may have an MLP.
 inline void set_dense_layers(DecoderArgs& args, std::int64_t count) {
-  const DecoderArgs before = args;
   set_layer_kinds(args, [&](std::size_t i) {
-    LayerKind kind = before.kind(static_cast<std::int64_t>(i));
+    LayerKind kind = args.kind(static_cast<std::int64_t>(i));
     kind.is_dense = static_cast<std::int64_t>(i) < count;
     return kind;
   });

@@ -24,12 +24,34 @@ namespace {
 
 namespace fs = std::filesystem;
 
-std::vector<std::int32_t> read_token_list(const JsonView& json, std::string_view name) {
-  std::vector<std::int32_t> ids;
-  for (const JsonView& id : json.has(name) ? json[name].items() : std::vector<JsonView>()) {
+// Calls visit(name, member) for the texts and token lists of rhea.json, in the order of the file.
+void for_each_recorded(auto& provenance, const auto& visit) {
+  visit("base", provenance.base);
+  visit("pinned_base", provenance.pinned_base);
+  visit("base_start", provenance.base_start);
+  visit("base_fingerprint", provenance.base_fingerprint);
+  visit("base_architecture", provenance.base_architecture);
+  visit("encoder_fingerprint", provenance.encoder_fingerprint);
+  visit("system_prompt", provenance.system_prompt);
+  visit("chat_date", provenance.chat_date);
+  visit("thinking", provenance.thinking);
+  visit("chat_template_kwargs", provenance.chat_template_kwargs);
+  visit("tools", provenance.tools);
+  visit("qat_type", provenance.qat_type);
+  visit("stop_tokens", provenance.stop_tokens);
+  visit("trained_tokens", provenance.trained_tokens);
+  visit("data_fingerprint", provenance.data_fingerprint);
+  visit("quantization", provenance.quantization);
+}
+
+void read_recorded(const JsonView& json, std::string& text) {
+  text = json.string();
+}
+
+void read_recorded(const JsonView& json, std::vector<std::int32_t>& ids) {
+  for (const JsonView& id : json.items()) {
     ids.push_back(static_cast<std::int32_t>(id.integer(0, std::numeric_limits<std::int32_t>::max())));
   }
-  return ids;
 }
 
 RopeFactors read_rope_factors(const JsonView& json) {
@@ -43,14 +65,13 @@ RopeFactors read_rope_factors(const JsonView& json) {
   return value.string() == "long" ? RopeFactors::kLong : RopeFactors::kShort;
 }
 
-std::string read_thinking(const JsonView& json) {
+void check_thinking(const JsonView& json) {
   constexpr std::array kModes = {
       "", kThinkingOn, kThinkingOff, kThinkingOfTemplate, kThinkingVerbatim, kThinkingVerbatimWithReasoning};
-  std::string mode(json.string("thinking", ""));
+  const std::string mode(json.string("thinking", ""));
   if (std::ranges::count(kModes, mode) == 0) {
     json["thinking"].refuse(R"(expected "true", "false", "template" or "verbatim", found {:?})", mode);
   }
-  return mode;
 }
 
 // Empty for a model that no config.json describes. Such a model is a checkpoint or a GGUF file, which nobody edits.
@@ -105,27 +126,11 @@ std::string change_of_base(const Provenance& recorded, const Pretrained& base, c
 
 std::string provenance_json(const Provenance& provenance) {
   nlohmann::ordered_json json = nlohmann::ordered_json::object();
-  const auto add = [&json](const char* name, const auto& value) {
+  for_each_recorded(provenance, [&json](const char* name, const auto& value) {
     if (!value.empty()) {
       json[name] = value;
     }
-  };
-  add("base", provenance.base);
-  add("pinned_base", provenance.pinned_base);
-  add("base_start", provenance.base_start);
-  add("base_fingerprint", provenance.base_fingerprint);
-  add("base_architecture", provenance.base_architecture);
-  add("encoder_fingerprint", provenance.encoder_fingerprint);
-  add("system_prompt", provenance.system_prompt);
-  add("chat_date", provenance.chat_date);
-  add("thinking", provenance.thinking);
-  add("chat_template_kwargs", provenance.chat_template_kwargs);
-  add("tools", provenance.tools);
-  add("qat_type", provenance.qat_type);
-  add("stop_tokens", provenance.stop_tokens);
-  add("trained_tokens", provenance.trained_tokens);
-  add("data_fingerprint", provenance.data_fingerprint);
-  add("quantization", provenance.quantization);
+  });
   if (provenance.rope_factors != RopeFactors::kByContext) {
     json["rope_factors"] = provenance.rope_factors == RopeFactors::kLong ? "long" : "short";
   }
@@ -137,24 +142,14 @@ std::optional<Provenance> read_provenance(const fs::path& folder) {
     return std::nullopt;
   }
   const JsonFile file(folder / kProvenanceName);
-  const auto text = [&file](std::string_view name) { return std::string(file.top().string(name, "")); };
-  return Provenance{.base = text("base"),
-                    .pinned_base = text("pinned_base"),
-                    .base_fingerprint = text("base_fingerprint"),
-                    .system_prompt = text("system_prompt"),
-                    .chat_date = text("chat_date"),
-                    .stop_tokens = read_token_list(file.top(), "stop_tokens"),
-                    .trained_tokens = read_token_list(file.top(), "trained_tokens"),
-                    .data_fingerprint = text("data_fingerprint"),
-                    .quantization = text("quantization"),
-                    .rope_factors = read_rope_factors(file.top()),
-                    .thinking = read_thinking(file.top()),
-                    .chat_template_kwargs = text("chat_template_kwargs"),
-                    .tools = text("tools"),
-                    .qat_type = text("qat_type"),
-                    .base_architecture = text("base_architecture"),
-                    .encoder_fingerprint = text("encoder_fingerprint"),
-                    .base_start = text("base_start")};
+  Provenance provenance{.rope_factors = read_rope_factors(file.top())};
+  for_each_recorded(provenance, [&file](const char* name, auto& value) {
+    if (file.top().has(name)) {
+      read_recorded(file.top()[name], value);
+    }
+  });
+  check_thinking(file.top());
+  return provenance;
 }
 
 void apply_provenance(const Provenance& provenance, Pretrained& source) {

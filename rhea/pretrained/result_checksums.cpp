@@ -18,6 +18,7 @@
 #include <map>
 #include <optional>
 #include <sstream>
+#include "rhea/core/failure.h"
 
 namespace rhea {
 namespace {
@@ -38,16 +39,6 @@ std::string checksum_of_result(const fs::path& file) {
   return fmt::format("{:016x}", digest);
 }
 
-// Returns whether `parse` accepts its file.
-bool parses_as_result(const std::function<void()>& parse) {
-  try {
-    parse();
-    return true;
-  } catch (const InputError&) {
-    return false;
-  }
-}
-
 fs::path damaged_record_of(const fs::path& run) {
   return run / fmt::format("{}.damaged", kResultName);
 }
@@ -66,7 +57,7 @@ ResultChecksums read_result_checksums(const fs::path& run) {
   constexpr std::size_t kDigits = 16;
   ResultRecord record;
   const auto read_record = [&] { record = read_result_record(run).value_or(ResultRecord()); };
-  if (!path_exists(run / kChecksumsName) || !parses_as_result(read_record) || !lists_checksums(record)) {
+  if (!path_exists(run / kChecksumsName) || failure_of(read_record) || !lists_checksums(record)) {
     return {};
   }
   ResultChecksums checksums;
@@ -154,7 +145,7 @@ void drop_from_backup(const fs::path& backup, const std::string& name) {
 // Tells whether a changed file can be the work of a text editor.
 bool looks_edited(const fs::path& file) {
   if (file.extension() == ".json") {
-    return parses_as_result([&file] { const JsonFile json(file); });
+    return !failure_of([&file] { const JsonFile json(file); });
   }
   if (file.extension() != ".jinja" && file.extension() != ".txt") {
     return false;
@@ -257,7 +248,7 @@ void settle_backup(const fs::path& run, const fs::path& backup, bool (*is_own_ca
 }
 
 void set_aside_damaged_record(const fs::path& run) {
-  if (!parses_as_result([&run] { read_result_record(run); })) {
+  if (failure_of([&run] { read_result_record(run); })) {
     rename_path(run / kResultName, damaged_record_of(run));
     log_warning("{} is damaged, so the results are written again", (run / kResultName).string());
   }

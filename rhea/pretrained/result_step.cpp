@@ -57,10 +57,7 @@ std::optional<ResultRecord> read_result_record(const std::filesystem::path& run)
 
 std::optional<std::int64_t> read_result_step(const std::filesystem::path& run) {
   const auto record = read_result_record(run);
-  if (!record) {
-    return std::nullopt;
-  }
-  return record->step;
+  return record ? std::optional(record->step) : std::nullopt;
 }
 
 }  // namespace rhea

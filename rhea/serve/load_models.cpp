@@ -71,7 +71,8 @@ std::vector<NamedSource> open_sources(const ServeConfig& config) {
 // A model whose own template is missing or broken still serves /v1/completions.
 void load_chat_format(const ServeConfig& config, const Pretrained& source, std::string_view template_key, ServedModel& served) {
   try {
-    served.chat.emplace(with_training_defaults(chat_template_of(source, config.chat_template, template_key), source),
+    served.chat.emplace(with_prompt_settings(chat_template_of(source, config.chat_template, template_key),
+                                             prompt_settings_of(source), source.tokenizer),
                         *served.tokenizer, special_token_variables(*served.tokenizer, source.tokenizer));
   } catch (const InputError& error) {
     if (!config.chat_template.empty()) {

@@ -134,7 +134,6 @@ EncoderWeights::EncoderWeights(const std::filesystem::path& folder, const std::v
     for (const auto& [name, entry] : shard.entries()) {
       if (const std::string common = common_encoder_name(name, config["vision_config"]); !common.empty()) {
         tensors_[common] = shard.view(name);
-        published_.push_back({name, tensors_[common]});
       }
     }
   }

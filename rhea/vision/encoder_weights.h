@@ -30,8 +30,7 @@ class EncoderWeights {
   // Returns the layers with a DeepStack merger, ascending.
   [[nodiscard]] std::vector<std::int64_t> deepstack_layers() const;
 
-  [[nodiscard]] const std::vector<NamedTensor>& published() const { return published_; }
-  // Returns the same tensors under llama.cpp's names, which the families share.
+  // Returns the tensors under llama.cpp's names, which the families share.
   [[nodiscard]] const std::map<std::string, at::Tensor>& tensors() const { return tensors_; }
   [[nodiscard]] const at::Tensor& tensor(const std::string& name) const;
 
@@ -43,7 +42,6 @@ class EncoderWeights {
   std::shared_ptr<const ImageProcessor> processor_;
   EncoderShape shape_;
   std::optional<RopeSections> decoder_rope_;
-  std::vector<NamedTensor> published_;
   std::map<std::string, at::Tensor> tensors_;
 };
 

@@ -28,13 +28,6 @@ void set_gpt_oss_layers(DecoderArgs& args) {
   args.moe.has_biases = true;
 }
 
-// llama.cpp has these numbers built in.
-void expect_gate_setting(ConfigKeys& keys, const char* name, double value) {
-  if (const auto found = keys.find(name); found && found->number() != value) {
-    found->refuse("{} is not supported, only {}", found->number(), value);
-  }
-}
-
 ops::RopeOptions gpt_oss_rope(DecoderConfig& config) {
   ops::RopeOptions rope = config.rope();
   if (!config.keys.find("rope_scaling") && !config.keys.find("rope_parameters")) {
@@ -47,8 +40,8 @@ ops::RopeOptions gpt_oss_rope(DecoderConfig& config) {
 void read_gpt_oss(DecoderConfig& config) {
   DecoderArgs& args = config.args;
   ConfigKeys& keys = config.keys;
-  expect_gate_setting(keys, "swiglu_limit", 7);
-  expect_gate_setting(keys, "swiglu_alpha", 1.702);
+  keys.expect_number("swiglu_limit", 7);  // llama.cpp has both numbers built in
+  keys.expect_number("swiglu_alpha", 1.702);
   args.qkv_bias = args.attention_out_bias = keys.boolean("attention_bias", true);
   args.moe = read_experts(keys, {.experts = 128, .top_k = 4, .normalize = true, .balance_coefficient = 0.001});
   set_gpt_oss_layers(args);

@@ -18,9 +18,7 @@ constexpr DecoderDefaults kMixtralDefaults = {.vocab_size = 32000,
                                               .theta = 1e6};
 
 void read_mixtral(DecoderConfig& config) {
-  if (const auto noise = config.keys.find("router_jitter_noise"); noise && noise->number() != 0) {
-    noise->refuse("{} is not supported, only 0", noise->number());
-  }
+  config.keys.expect_number("router_jitter_noise", 0);
   config.args.moe = read_experts(config.keys, {.experts = 8, .top_k = 2, .normalize = true, .balance_coefficient = 0.001});
   config.args.kinds = {{.window = config.window(0), .rope = config.rope()}};
 }

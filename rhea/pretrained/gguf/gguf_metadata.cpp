@@ -122,13 +122,7 @@ DecoderArgs as_stored(DecoderArgs args) {
       }
     }
   }
-  const DecoderArgs rounded = args;
-  set_layer_kinds(args, [&](std::size_t i) { return rounded.kind(static_cast<std::int64_t>(i)); });
-  args.rope_layout = ops::RopeLayout::kHalves;
-  args.depth_init = true;
-  args.delta_net.tiled = false;
-  args.moe.balance_coefficient = 0;
-  args.moe.balances_by_bias = false;
+  reset_unstored_args(args);
   round(args.moe.scale);
   return args;
 }

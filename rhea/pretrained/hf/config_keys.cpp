@@ -1,6 +1,5 @@
 #include "rhea/pretrained/hf/config_keys.h"
 
-#include <algorithm>
 #include <utility>
 
 namespace rhea {
@@ -11,9 +10,6 @@ constexpr std::int64_t kLargestCount = std::int64_t{1} << 24;  // more than any 
 }  // namespace
 
 std::optional<JsonView> ConfigKeys::find(std::string_view name) const {
-  if (std::ranges::any_of(ignored_, [name](const std::string& prefix) { return name.starts_with(prefix); })) {
-    return std::nullopt;
-  }
   auto found = object_.find(name);
   return found && !found->is_null() ? std::move(found) : std::nullopt;
 }
@@ -21,10 +17,6 @@ std::optional<JsonView> ConfigKeys::find(std::string_view name) const {
 bool ConfigKeys::is_null(std::string_view name) const {
   const auto found = object_.find(name);
   return found && found->is_null();
-}
-
-JsonView ConfigKeys::required(std::string_view name) const {
-  return object_[name];
 }
 
 std::int64_t ConfigKeys::count(std::string_view name, std::int64_t otherwise, std::int64_t least) const {
@@ -44,20 +36,16 @@ double ConfigKeys::positive(std::string_view name, std::optional<double> otherwi
   return value.number();
 }
 
-bool ConfigKeys::boolean(std::string_view name, bool otherwise) const {
-  const auto found = find(name);
-  return found ? found->boolean() : otherwise;
-}
-
-std::string ConfigKeys::string(std::string_view name, std::string_view otherwise) const {
-  const auto found = find(name);
-  return std::string(found ? found->string() : otherwise);
-}
-
 void ConfigKeys::expect(std::string_view name, std::string_view json) const {
   const auto found = find(name);
   if (found && found->to_json() != json) {
     found->refuse("{} is not supported, only {}", found->to_json(), json);
+  }
+}
+
+void ConfigKeys::expect_number(std::string_view name, double value) const {
+  if (const auto found = find(name); found && found->number() != value) {
+    found->refuse("{} is not supported, only {}", found->number(), value);
   }
 }
 

@@ -17,17 +17,10 @@ Json config_of(const ModelArgs& args, const Family& family) {
   return config;
 }
 
-// Without what a folder cannot say: the order of numbers inside heads is changed for it, and how weights began is of the past.
 ModelArgs as_published(ModelArgs args, const Family& family) {
   if (auto* decoder = std::get_if<DecoderArgs>(&args)) {
-    const DecoderArgs written = *decoder;
-    set_layer_kinds(*decoder, [&](std::size_t i) { return written.kind(static_cast<std::int64_t>(i)); });
-    decoder->rope_layout = ops::RopeLayout::kHalves;
-    decoder->norm_offset = family.hf.norm_offset.value_or(written.norm_offset);
-    decoder->depth_init = DecoderArgs{}.depth_init;
-    decoder->delta_net.tiled = false;
-    decoder->moe.balance_coefficient = 0;
-    decoder->moe.balances_by_bias = false;
+    reset_unstored_args(*decoder);
+    decoder->norm_offset = family.hf.norm_offset.value_or(decoder->norm_offset);
   }
   return args;
 }
