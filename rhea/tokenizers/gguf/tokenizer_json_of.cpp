@@ -12,24 +12,15 @@
 #include <unordered_map>
 
 #include <fmt/ranges.h>
+#include <iterator>
 
 namespace rhea {
 namespace {
 
-// Appends "[first, second, ...]" or the like, a string for each element.
-template <class Range, class Append>
-void append_list(const Range& range, std::string& json, const Append& append) {
-  bool is_first = true;
-  for (const auto& each : range) {
-    json += std::exchange(is_first, false) ? "" : ",";
-    append(each);
-  }
-}
-
-void append_added_tokens(const GgufFile& file, const GgufVocabulary& vocabulary, std::string& json) {
+std::string added_tokens_json(const GgufFile& file, const GgufVocabulary& vocabulary) {
   const GgufValue* name = file.find("general.name");
   const bool strips = name != nullptr && is_name_of_phi3(name->string());
-  bool is_first = true;
+  std::vector<std::string> entries;
   for (std::size_t id = 0; id < vocabulary.tokens.size(); ++id) {
     const std::string_view token = vocabulary.tokens[id];
     const GgufTokenType type = vocabulary.types[id];
@@ -38,20 +29,26 @@ void append_added_tokens(const GgufFile& file, const GgufVocabulary& vocabulary,
       continue;
     }
     const bool strips_here = strips && token != "<unk>" && token != "<s>" && token != "<|endoftext|>";
-    json += (std::exchange(is_first, false) ? "" : ",") + added_token_json(id, token, is_special, strips_here);
+    entries.push_back(added_token_json(id, token, is_special, strips_here));
   }
+  return fmt::to_string(fmt::join(entries, ","));
 }
 
 // Unused ids are places that were left free, under names such as [PAD151700].
-void append_vocabulary(const GgufVocabulary& vocabulary, std::string& json) {
-  bool is_first = true;
+std::string vocab_and_merges(const GgufVocabulary& vocabulary, const std::vector<std::string>& merges) {
+  std::vector<std::string> entries;
   for (std::size_t id = 0; id < vocabulary.tokens.size(); ++id) {
     if (vocabulary.types[id] != GgufTokenType::kUnused && !vocabulary.tokens[id].empty()) {
-      json += std::exchange(is_first, false) ? "" : ",";
-      append_json_string(vocabulary.tokens[id], json);
-      json += fmt::format(":{}", id);
+      entries.push_back(fmt::format("{}:{}", json_string(vocabulary.tokens[id]), id));
     }
   }
+  return fmt::format(R"("vocab":{{{}}},"merges":[{}]}})", fmt::join(entries, ","), fmt::join(merges, ","));
+}
+
+std::vector<std::string> listed_merges(const GgufFile& file) {
+  std::vector<std::string> merges;
+  std::ranges::transform(file["tokenizer.ggml.merges"].strings(), std::back_inserter(merges), json_string);
+  return merges;
 }
 
 struct ScoredMerge {
@@ -103,22 +100,15 @@ void append_sentencepiece(const GgufFile& file, const GgufVocabulary& vocabulary
   json += R"(]},"model":{"type":"BPE","dropout":null,"unk_token":)" + json_string(vocabulary.tokens[*vocabulary.unknown]);
   json +=
       R"(,"continuing_subword_prefix":null,"end_of_word_suffix":null,"fuse_unk":true,"byte_fallback":true,"ignore_merges":false,)";
-  json += R"("vocab":{)";
-  append_vocabulary(vocabulary, json);
-  json += R"(},"merges":[)";
   if (file["tokenizer.ggml.model"].string() == "gemma4") {  // its scores are all equal
-    append_list(file["tokenizer.ggml.merges"].strings(), json, [&](std::string_view merge) { append_json_string(merge, json); });
-    json += "]}";
+    json += vocab_and_merges(vocabulary, listed_merges(file));
     return;
   }
-  append_list(merges_by_score(file, vocabulary), json, [&](const ScoredMerge& merge) {
-    json += '[';
-    append_json_string(merge.left, json);
-    json += ',';
-    append_json_string(merge.right, json);
-    json += ']';
-  });
-  json += "]}";
+  std::vector<std::string> merges;
+  for (const ScoredMerge& merge : merges_by_score(file, vocabulary)) {
+    merges.push_back(fmt::format("[{},{}]", json_string(merge.left), json_string(merge.right)));
+  }
+  json += vocab_and_merges(vocabulary, merges);
 }
 
 const Splitter& require_splitter(const GgufFile& file) {
@@ -144,11 +134,8 @@ const Splitter& require_splitter(const GgufFile& file) {
 void append_byte_level(const GgufFile& file, const GgufVocabulary& vocabulary, std::string& json) {
   const Splitter& splitter = require_splitter(file);
   const GgufValue* nfc = file.find("tokenizer.ggml.normalizer.nfc");
-  json += byte_level_stages(splitter, nfc == nullptr ? splitter.composes : nfc->boolean()) + R"("vocab":{)";
-  append_vocabulary(vocabulary, json);
-  json += R"(},"merges":[)";
-  append_list(file["tokenizer.ggml.merges"].strings(), json, [&](std::string_view merge) { append_json_string(merge, json); });
-  json += "]}";
+  json += byte_level_stages(splitter, nfc == nullptr ? splitter.composes : nfc->boolean());
+  json += vocab_and_merges(vocabulary, listed_merges(file));
 }
 
 // <s> ... </s>
@@ -224,7 +211,7 @@ std::string byte_level_stages(const Splitter& splitter, bool composes) {
 std::string tokenizer_json_of(const GgufFile& file) {
   const GgufVocabulary vocabulary = read_gguf_vocabulary(file);
   std::string json = R"({"version":"1.0","truncation":null,"padding":null,"added_tokens":[)";
-  append_added_tokens(file, vocabulary, json);
+  json += added_tokens_json(file, vocabulary);
   json += fmt::format(R"(],"post_processor":{},)", post_processor(vocabulary));
   vocabulary.is_sentencepiece ? append_sentencepiece(file, vocabulary, json) : append_byte_level(file, vocabulary, json);
   json += "}\n";
