@@ -1,6 +1,7 @@
 // The data that describes a Decoder. A model family is one way to fill it in.
 #pragma once
 
+#include "rhea/ops/experts/gated.h"
 #include "rhea/ops/recurrent/delta_heads.h"
 #include "rhea/ops/rotary_embedding.h"
 
@@ -8,7 +9,6 @@
 #include <cstdint>
 #include <optional>
 #include <vector>
-#include "rhea/ops/experts/gated.h"
 
 namespace rhea {
 

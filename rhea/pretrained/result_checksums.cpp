@@ -2,6 +2,7 @@
 
 #include "rhea/checkpoint/step_folders.h"
 #include "rhea/core/error.h"
+#include "rhea/core/failure.h"
 #include "rhea/core/files.h"
 #include "rhea/core/hash.h"
 #include "rhea/core/json_view.h"
@@ -18,7 +19,6 @@
 #include <map>
 #include <optional>
 #include <sstream>
-#include "rhea/core/failure.h"
 
 namespace rhea {
 namespace {

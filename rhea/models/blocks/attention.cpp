@@ -1,7 +1,6 @@
 // Grouped-query attention with rotary positions.
 #include "rhea/models/blocks/block.h"
 #include "rhea/models/blocks/handover.h"
-#include "rhea/models/blocks/rotation.h"
 #include "rhea/ops/norm.h"
 
 #include <ATen/TensorOperators.h>

@@ -54,6 +54,9 @@ class LayerBuilder {
 // Applies layers to the same input, fused where they allow it. Skips null pointers.
 std::vector<at::Tensor> apply_linears(const ops::Recomputable& x, std::initializer_list<const Linear*> layers);
 
+// Applies RoPE at the positions of a forward pass. `heads` are queries or keys, [batch, seq, heads, head_dim].
+at::Tensor rotate_heads(const at::Tensor& heads, const RopeTables& tables, ops::RopeLayout layout, const Model::Context& context);
+
 using DecoderBlock = std::function<at::Tensor(const ops::Recomputable& x, const Model::Context& context)>;
 
 // Token mixers.

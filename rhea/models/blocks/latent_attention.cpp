@@ -1,7 +1,6 @@
 // Multi-head latent attention (DeepSeek-V2, arXiv 2405.04434). The latent vector is expanded to ordinary keys and values, so all
 // attention kernels and caches apply. Values are padded to the size of the keys.
 #include "rhea/models/blocks/block.h"
-#include "rhea/models/blocks/rotation.h"
 
 #include <ATen/TensorOperators.h>
 #include <ATen/ops/cat.h>

@@ -1,5 +1,5 @@
-#include "rhea/models/blocks/rotation.h"
-
+// RoPE for the attention blocks.
+#include "rhea/models/blocks/block.h"
 #include "rhea/models/blocks/handover.h"
 #include "rhea/models/pictures/picture_inputs.h"
 

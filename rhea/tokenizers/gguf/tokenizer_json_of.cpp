@@ -9,10 +9,10 @@
 #include "rhea/tokenizers/subword/subword_model.h"
 
 #include <algorithm>
+#include <iterator>
 #include <unordered_map>
 
 #include <fmt/ranges.h>
-#include <iterator>
 
 namespace rhea {
 namespace {
