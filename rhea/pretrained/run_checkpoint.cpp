@@ -8,7 +8,6 @@
 #include "rhea/config/spec/run_spec.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
-#include "rhea/core/log.h"
 #include "rhea/core/process/outcome.h"
 #include "rhea/core/shell_word.h"
 #include "rhea/metrics/validation_history.h"
@@ -127,8 +126,8 @@ fs::path best_or_newest(const fs::path& run, const fs::path& newest) {
   const std::int64_t step = best_validation(history).step;
   const fs::path best = run / kBestFolderName / step_folder_name(step);
   if (!why_incomplete(best).empty()) {
-    log_warning("the best weights of {}, of step {}, are missing: using its last ones", run.string(), step);
-    return newest;
+    fail("the best weights of {}, those of step {}, are missing or damaged. To use its last ones, which scored worse, name {}",
+         run.string(), step, newest.string());
   }
   return best;
 }
@@ -157,13 +156,13 @@ bool is_run(const fs::path& path) {
 
 Pretrained open_run(const fs::path& path) {
   const fs::path newest = resolve_checkpoint(path, checkpoint_folder_name(path));
-  const fs::path checkpoint = best_or_newest(path, newest);
-  if (fs::exists(checkpoint / kCustomModelName) && read_run_spec(checkpoint / kConfigName).setting("model.flavor").empty()) {
-    reject_custom_model(checkpoint);  // a Module
+  if (fs::exists(newest / kCustomModelName) && read_run_spec(newest / kConfigName).setting("model.flavor").empty()) {
+    reject_custom_model(newest);  // a Module
   }
   if (is_unfinished_run(path)) {
     reject_unfinished_run(path, newest);
   }
+  const fs::path checkpoint = best_or_newest(path, newest);
   const PretrainConfig config = read_run_config(checkpoint / kConfigName);
   Pretrained source{.name = path.string(), .weights = checkpoint_weights(checkpoint)};
   if (fs::exists(checkpoint / kCustomModelName) || !is_built_in(config.model)) {

@@ -26,6 +26,7 @@ std::shared_ptr<const WeightSource> checkpoint_weights(const std::filesystem::pa
                                                        const std::filesystem::path& encoder_folder = {});
 
 // Returns the weights in a pre-training run's best/ if its later validations were worse, and else `newest`, its last checkpoint.
+// Throws Error if best/ has other weights than those.
 std::filesystem::path best_or_newest(const std::filesystem::path& run, const std::filesystem::path& newest);
 
 bool is_run(const std::filesystem::path& path);

@@ -138,6 +138,9 @@ def test_a_run_that_overfits_warns_and_is_used_with_its_best_weights():
     child = [*AUTO, "training.steps=1", "checkpoint.initial_load_path=run"]
     require_error(rhea(*child, "job.dump_folder=cut", check=False), "in other passages")
     assert f"started from run/best/step-{best}" in rhea(*child, "validation.path=other.txt", "job.dump_folder=child").stderr
+    misplaced = pathlib.Path(f"run/best/step-{best}").rename("run/best/step-1")
+    require_error(rhea("export", "run", "worse", check=False), "name run/checkpoint/step-150")
+    misplaced.rename(f"run/best/step-{best}")
     write_text("third.txt", 60, seed=2)
     assert warnings_of(rhea("resume", "run", "training.steps=160", "validation.path=third.txt"), "chosen anew")
     assert tensors(f"run/best/step-{best}")
