@@ -1,4 +1,5 @@
-// Hugging Face's tokenizer.json.
+// Hugging Face's tokenizer.json. Its "truncation" and "padding" are left over from the last call before it was saved, and are
+// ignored, as in transformers.
 #include "rhea/tokenizers/pipeline.h"
 
 namespace rhea {
@@ -48,11 +49,6 @@ AddedToken read_added_token(const JsonView& entry, const Vocabulary& vocabulary)
 }  // namespace
 
 std::unique_ptr<TokenizerPipeline> read_tokenizer_json(const JsonView& top) {
-  for (const char* name : {"truncation", "padding"}) {
-    if (top.has(name)) {
-      top[name].refuse("is not supported; set it to null");
-    }
-  }
   auto pipeline = std::make_unique<TokenizerPipeline>();
   pipeline->normalizer = read_normalizer(stages_of(top, "normalizer", "normalizers"));
   const bool for_bpe = subword_model_type(top["model"]) == "BPE";

@@ -56,6 +56,14 @@ TEST(Tokenizer, MergesInTheOrderLearned) {
   EXPECT_THAT_SAYS(test::message_of([&] { tokenizer->decode(Ids{-1}); }), "id -1");
 }
 
+TEST(Tokenizer, IgnoresSavedTruncationAndPadding) {
+  const Folder folder;
+  Json file = byte_level_file({});
+  file["truncation"]["max_length"] = 2;
+  file["padding"]["strategy"]["Fixed"] = 8;
+  EXPECT_EQ(folder.load(file.dump())->encode("abc"), (Ids{'a', 'b', 'c'}));
+}
+
 TEST(Tokenizer, BothWrittenFormsOfMerges) {
   const Folder folder;
   Json file = byte_level_file({{"h", "e"}, {"l", "l"}, {"he", "ll"}});
@@ -315,7 +323,6 @@ INSTANTIATE_TEST_SUITE_P(
         Wrong{
             R"({"post_processor": {"type": "TemplateProcessing", "single": [{"Sequence": {"id": "A", "type_id": 0}}, {"Sequence": {"id": "A", "type_id": 0}}], "pair": [], "special_tokens": {}}})",
             "a template that contains the text twice is not supported"},
-        Wrong{R"({"truncation": {"max_length": 5}})", "truncation: is not supported; set it to null"},
         Wrong{R"({"model": {"type": "Trigram"}})",
               "model: \"Trigram\" is not supported; supported are \"BPE\", \"WordPiece\", \"WordLevel\" and \"Unigram\""},
         Wrong{R"({"model": {"dropout": 0.1}})", "model.dropout: is not supported"},
