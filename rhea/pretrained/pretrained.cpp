@@ -90,6 +90,9 @@ Pretrained open_adapter(const fs::path& folder) {
   }
   Pretrained source = open_adapter_base(folder, base);
   source.adapter = folder;
+  if (has_trained_encoder(source)) {
+    source.multimodal_folder.clear();  // with the base's encoders, an export would be another model
+  }
   // Whoever trains an adapter may have changed the chat template.
   if (!tokenizer_file_in(folder).empty()) {
     source.tokenizer = folder;

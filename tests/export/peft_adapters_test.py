@@ -54,6 +54,14 @@ def peft_adapters_of_multimodal_models_load(root):
         model = get_peft_model(model, LoraConfig(r=2, lora_alpha=1, target_modules="all-linear", init_lora_weights=False))
         model.save_pretrained(f"{root}/{name}-adapter")
         require_close(merged_by_rhea(f"{root}/{name}-adapter"), logits(model), before, name)
+        config = pathlib.Path(root, f"{name}-adapter-merged/config.json").read_text()
+        require("vision_config" not in config, "the export has the base's encoder in place of the adapted one")
+        for key, weight in model.named_parameters():
+            if "lora_B" in key and ".language_model." not in key:
+                weight.data.zero_()  # as after training on text alone
+        model.save_pretrained(f"{root}/{name}-text")
+        export(f"{root}/{name}-text", f"{root}/{name}-whole")
+        require("vision_config" in pathlib.Path(root, f"{name}-whole/config.json").read_text(), "the encoder is lost")
     model = get_peft_model(model.unload(), LoraConfig(r=2, target_modules=r".*embed_audio\.embedding_projection"))
     model.save_pretrained(f"{root}/audio")
     require_error(export(f"{root}/audio", f"{root}/out", check=False), "only layers outside the text model")

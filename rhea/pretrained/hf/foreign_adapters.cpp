@@ -1,9 +1,11 @@
 #include "rhea/pretrained/hf/foreign_adapters.h"
 
+#include "rhea/checkpoint/safetensors.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/json_view.h"
 #include "rhea/pretrained/hf/hf_folder.h"
+#include "rhea/pretrained/hf/tensor_names.h"
 
 #include <algorithm>
 
@@ -59,6 +61,24 @@ bool has_merged_adapter(const fs::path& folder) {
   }
   const fs::path base = config.top().string("base_model_name_or_path", "");
   return base.empty() || !has_full_weights(base) || !has_equal_weights(open_hf_folder(folder), open_hf_folder(base));
+}
+
+bool has_trained_encoder(const Pretrained& source) {
+  constexpr std::string_view kPeftPrefix = "base_model.model.";
+  const fs::path weights = source.adapter / "adapter_model.safetensors";
+  if (source.multimodal_folder.empty() || !fs::exists(weights)) {
+    return false;
+  }
+  const HfFormat& format = hf_family(source).hf;
+  const SafetensorsFile adapter(weights);
+  return std::ranges::any_of(adapter.entries(), [&](const auto& entry) {
+    const std::string& name = entry.first;
+    if (!name.starts_with(kPeftPrefix) || !name.ends_with(".lora_B.weight")) {
+      return false;
+    }
+    return is_of_encoder(common_name(name.substr(kPeftPrefix.size()), format), format, source.args) &&
+           adapter.view(name).any().is_nonzero();
+  });
 }
 
 }  // namespace rhea

@@ -15,6 +15,10 @@ bool has_weights_and_adapter(const std::filesystem::path& folder);
 // that the adapter names may lack.
 bool has_merged_adapter(const std::filesystem::path& folder);
 
+// Tells whether source.adapter changes an image or audio encoder, which Rhea cannot merge. Training on text alone leaves the
+// matrices B of those layers at zero.
+bool has_trained_encoder(const Pretrained& source);
+
 // Opens the adapter of a folder on the base that it names, whatever else is there. It is defined in pretrained.cpp.
 Pretrained open_as_adapter(const std::filesystem::path& folder);
 

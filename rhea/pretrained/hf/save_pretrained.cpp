@@ -167,8 +167,7 @@ void add_encoder_targets(const Pretrained& source, const HfFormat& format, std::
     for (const auto& [name, entry] : file.entries()) {
       const std::string common = common_name(name, format);
       names_in_base[common] = name;
-      const bool is_of_decoder = common.starts_with(format.names.layers.theirs) || common.starts_with("mtp.");
-      if (!is_of_decoder && is_skipped(common, format, source.args)) {
+      if (is_of_encoder(common, format, source.args)) {
         const at::Tensor stored = file.view(name);
         encoders.push_back({.name = name, .bytes = stored.nbytes(), .unchanged = stored});
       }

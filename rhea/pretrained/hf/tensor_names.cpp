@@ -119,6 +119,10 @@ bool is_skipped(std::string_view name, const HfFormat& format, const ModelArgs& 
   return is_needless || (format.is_unused != nullptr && format.is_unused(name, args));
 }
 
+bool is_of_encoder(std::string_view name, const HfFormat& format, const ModelArgs& args) {
+  return !name.starts_with(format.names.layers.theirs) && !name.starts_with("mtp.") && is_skipped(name, format, args);
+}
+
 at::Tensor change_rope_layout(const at::Tensor& rows, std::int64_t head_dim, std::int64_t rotated, ops::RopeLayout to) {
   const at::Tensor heads = rows.unflatten(0, {-1, head_dim});
   const std::int64_t pairs = (rotated > 0 ? rotated : head_dim) / 2;

@@ -52,6 +52,9 @@ std::string common_name(std::string_view in_file, const HfFormat& format);
 // Tells whether loading skips a tensor: it can be computed, belongs to the image encoder, or is unused by the text model.
 bool is_skipped(std::string_view common_name, const HfFormat& format, const ModelArgs& args);
 
+// Tells whether it is skipped, and no part of the decoder.
+bool is_of_encoder(std::string_view common_name, const HfFormat& format, const ModelArgs& args);
+
 // Rows [heads * head_dim, ...] of heads whose first `rotated` numbers are paired one way, reordered for the other.
 at::Tensor change_rope_layout(const at::Tensor& rows, std::int64_t head_dim, std::int64_t rotated, ops::RopeLayout to);
 

@@ -83,7 +83,8 @@ bool is_trained_on_pictures(const Pretrained& source) {
 
 std::optional<EncoderWeights> exported_encoder(const Pretrained& source) {
   const std::filesystem::path folder = encoder_folder_of(source);
-  if (folder.empty() || read_image_processor(folder) == nullptr || gguf_family(source, source.args).model_type != source.family) {
+  if (folder.empty() || source.multimodal_folder.empty() || read_image_processor(folder) == nullptr ||
+      gguf_family(source, source.args).model_type != source.family) {
     return std::nullopt;
   }
   return EncoderWeights(folder, weight_files_in(folder));
