@@ -1,6 +1,7 @@
 // The data that describes a Decoder. A model family is one way to fill it in.
 #pragma once
 
+#include "rhea/ops/experts/gated.h"
 #include "rhea/ops/recurrent/delta_heads.h"
 #include "rhea/ops/rotary_embedding.h"
 
@@ -11,8 +12,8 @@
 
 namespace rhea {
 
+using Gate = ops::GatedActivation;
 enum class QkNorm { kNone, kEachHead, kWhole };          // RMSNorm of queries and keys before the rotation
-enum class Gate { kSilu, kGeluTanh, kClampedSilu };      // the last is gpt-oss's: see ops/experts/gated.h
 enum class Mixer { kAttention, kShortConv, kDeltaNet };  // the block through which tokens see earlier ones
 
 // What layers of one model may differ in.

@@ -1,7 +1,6 @@
 #include "rhea/models/model.h"
 
 #include "rhea/core/error.h"
-#include "rhea/models/blocks/attend.h"
 #include "rhea/models/blocks/handover.h"
 #include "rhea/models/pictures/picture_inputs.h"
 #include "rhea/models/recompute.h"
@@ -83,12 +82,8 @@ Model::Outputs Model::forward(const ModelInputs& inputs) {
   return {.hidden_states = hidden, .head = full_head(head)};
 }
 
-at::Tensor Model::hidden_states_cached(const at::Tensor& tokens, KeyValueCache& cache) {
-  return hidden_states_with(nullptr, tokens, cache);
-}
-
-at::Tensor Model::hidden_states_with(std::shared_ptr<const PassPictures> pictures, const at::Tensor& tokens,
-                                     KeyValueCache& cache) {
+at::Tensor Model::hidden_states_cached(const at::Tensor& tokens, KeyValueCache& cache,
+                                       std::shared_ptr<const PassPictures> pictures) {
   const c10::NoGradGuard no_grad;
   if (needs_full_passes_) {
     cache.tokens = cache.length > 0 ? at::cat({cache.tokens.narrow(1, 0, cache.length), tokens}, 1) : tokens;
@@ -107,11 +102,6 @@ at::Tensor Model::hidden_states_with(std::shared_ptr<const PassPictures> picture
   const at::Tensor hidden = run(tokens, context, std::move(pictures)).hidden_states;
   cache.length += tokens.size(1);
   return hidden;
-}
-
-at::Tensor Model::attend(std::int64_t layer, const at::Tensor& query, const at::Tensor& key, const at::Tensor& value,
-                         const Context& context, std::int64_t window) {
-  return attend_in_context({.layer = layer, .query = query, .key = key, .value = value, .window = window}, context);
 }
 
 at::Tensor Model::logits(const at::Tensor& hidden_states) const {

@@ -76,6 +76,16 @@ struct AuxiliaryLoss {
   at::Tensor gradient = {};  // of loss_sum(), a scalar; set when backward begins
 };
 
+// What a layer attends with. The tensors are [batch, seq, heads, head_dim].
+struct AttentionCall {
+  std::int64_t layer = 0;
+  at::Tensor query;
+  at::Tensor key;
+  at::Tensor value;
+  std::int64_t window = 0;
+  at::Tensor sinks = {};  // [heads] (ops/sinks.h); undefined: none
+};
+
 class Handover;
 class PassPictures;
 class PictureFeatures;
@@ -101,19 +111,19 @@ class Model {
   // Tells whether ModelInputs::share_prefixes applies.
   bool can_share_prefixes(const ModelInputs& inputs) const;
 
-  // Hidden states of the next tokens [batch, new] after those in the cache, which grows by them. No gradients.
-  at::Tensor hidden_states_cached(const at::Tensor& tokens, KeyValueCache& cache);
+  // Hidden states of the next tokens [batch, new] after those in the cache, which grows by them. No gradients. `pictures` has
+  // numbered the ids of any pictures among them.
+  at::Tensor hidden_states_cached(const at::Tensor& tokens, KeyValueCache& cache,
+                                  std::shared_ptr<const PassPictures> pictures = nullptr);
 
   // Returns the hidden states [1, tokens, dim] of a ragged batch: prefill chunks and decode steps of many sequences in one row,
   // with positions and sequence_ids. No gradients.
-  at::Tensor hidden_states_cached(const ModelInputs& inputs, PagedKvCache& cache, PagedKvCache::Sequences sequences);
+  at::Tensor hidden_states_cached(const ModelInputs& inputs, PagedKvCache& cache, PagedKvCache::Sequences sequences,
+                                  std::shared_ptr<const PassPictures> pictures = nullptr);
 
-  // The frozen image encoder, which may be null, and the same two passes on ids that `pictures` has numbered.
+  // The frozen image encoder, which may be null.
   PictureFeatures* image_encoder() const { return image_encoder_.get(); }
   void set_image_encoder(std::shared_ptr<PictureFeatures> encoder) { image_encoder_ = std::move(encoder); }
-  at::Tensor hidden_states_with(std::shared_ptr<const PassPictures> pictures, const at::Tensor& tokens, KeyValueCache& cache);
-  at::Tensor hidden_states_with(std::shared_ptr<const PassPictures> pictures, const ModelInputs& inputs, PagedKvCache& cache,
-                                PagedKvCache::Sequences sequences);
 
   // Returns whether the model follows Context::positions and mixes tokens only in attend() or along Context::recurrent. Ragged
   // batches and prefix sharing need both.
@@ -214,9 +224,7 @@ class Model {
     at::Tensor positions = {};       // as in ModelInputs; replaces document_starts and first_position() for position encoding
     std::int64_t num_positions = 0;  // 1 + the largest of them
     // Replaces causal attention in attend().
-    std::function<at::Tensor(std::int64_t layer, const at::Tensor& query, const at::Tensor& key, const at::Tensor& value,
-                             std::int64_t window)>
-        attention = {};
+    std::function<at::Tensor(const AttentionCall&)> attention = {};
     at::Tensor output_tokens = {};                 // [n] int64, ascending: the only hidden states that are needed; undefined: all
     std::int64_t batch = 0, seq = 0;               // the shape of the pass's tokens
     at::Tensor tokens = {};                        // [batch, seq]
@@ -229,7 +237,7 @@ class Model {
   // Causal attention of a layer's queries, keys and values [batch, seq, heads, head_dim], after those in the cache. A token sees
   // the last `window` tokens, itself included; 0: all. Returns [batch, seq, heads * head_dim].
   static at::Tensor attend(std::int64_t layer, const at::Tensor& query, const at::Tensor& key, const at::Tensor& value,
-                           const Context& context, std::int64_t window = 0);
+                           const Context& context, std::int64_t window = 0, const at::Tensor& sinks = {});
 
   // Hooks change how the model runs without changing the model (rhea/parallel). Each is optional, and calls `next` to go on.
   using Block = std::function<at::Tensor(const ops::Recomputable& x)>;

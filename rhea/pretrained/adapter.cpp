@@ -116,10 +116,6 @@ bool needs_merging(const Pretrained& tuned) {
   return !tuned.qat_type.empty() || tuned.rope_factors == RopeFactors::kLong;
 }
 
-ModuleNames transformers_names(const Model& model, const Pretrained& source) {
-  return module_names(model, source, hf_family(source));
-}
-
 std::unique_ptr<Model> load_model(const Pretrained& source, at::ScalarType dtype, at::Device device, std::int64_t context) {
   auto model = build_model(source, context);
   warn_of_long_context(source, context);
@@ -149,20 +145,21 @@ void load_adapter(Model& model, const Pretrained& source, bool verifies_base) {
   }
   const Family& family = family_of_adapter(model, source);
   load_adapter(model, source.adapter, module_names(model, source, family), [&](std::string_view module) {
-    const bool is_of_encoder = is_skipped(common_name(fmt::format("{}{}", module, kWeight), family.hf), family.hf, source.args);
-    if (is_of_encoder && model.image_encoder() != nullptr) {
+    const bool is_unused = is_skipped(common_name(fmt::format("{}{}", module, kWeight), family.hf), family.hf, source.args);
+    if (is_unused && model.image_encoder() != nullptr) {
       log_warning("{} also adapts the image encoder, so Rhea shows it no pictures. Merge it with PEFT first",
                   source.adapter.string());
       model.set_image_encoder(nullptr);
     }
-    return is_of_encoder;
+    return is_unused;
   });
 }
 
 void save_adapter(const fs::path& folder, const Model& model, const Pretrained& source, double dropout,
                   const std::string& description) {
-  ModuleNames names = transformers_names(model, source);
-  const HfFormat& format = hf_family(source).hf;
+  const Family& family = hf_family(source);
+  const HfFormat& format = family.hf;
+  ModuleNames names = module_names(model, source, family);
   if (source.sees_images) {  // there, the part that reads text is one of several
     names = [names = std::move(names), &format](const std::string& layer) {
       ModulePart part = names(layer);
