@@ -131,33 +131,41 @@ void reject_files_without_split(const DatasetConfig& dataset, const std::filesys
   }
 }
 
-// "Test set" names a split, and "blood test" does not. In a column such as "is_test", true and false name one each.
-std::string split_in_cell(const std::string& column, const std::string& cell) {
-  constexpr std::size_t kLongest = 64;
-  const std::vector<std::string> words = singular_words(column);
-  if (words.size() > 1 && words.front() == "i") {  // "is" has lost its s
-    const std::string split = split_named_by(fmt::to_string(fmt::join(std::span(words).subspan(1), "")));
-    if (split.empty() || !is_spelling_of(cell, {"true", "yes", "1", "false", "no", "0"})) {
-      return "";
-    }
-    const std::string other = split == "train" ? "test" : "train";
-    return is_spelling_of(cell, {"true", "yes", "1"}) ? split : other;
+// Returns the split that true stands for in a column such as "is_test"; empty for any other column.
+std::string split_of_flag(const std::string& column) {
+  const std::string name = canonical_field_name(column);
+  return name.starts_with("is") ? split_named_by(fmt::to_string(fmt::join(singular_words(name.substr(2)), ""))) : "";
+}
+
+std::string split_in_flag(const std::string& split_if_true, const std::string& cell) {
+  if (is_spelling_of(cell, {"false", "no", "0"})) {
+    return split_if_true == "train" ? "test" : "train";
   }
+  return is_spelling_of(cell, {"true", "yes", "1"}) ? split_if_true : "";
+}
+
+// "Test set" names a split, and "blood test" does not.
+std::string split_in_cell(const std::string& cell) {
+  constexpr std::size_t kLongest = 64;
   const std::size_t space = cell.find(' ');
   const bool is_name = space == std::string::npos || is_spelling_of(cell.substr(space + 1), {"set", "data", "split"});
   return is_name && cell.size() <= kLongest ? split_named_by(cell) : "";
 }
 
 struct SplitCells {
+  explicit SplitCells(const std::string& column) : split_if_true(split_of_flag(column)) {}
+
+  std::string split_if_true;
   std::set<std::string> splits;
   std::int64_t marks = 0;
   std::int64_t others = 0;
   bool has_blanks = false;
 
-  void add(const std::string& column, const std::string& cell) {
+  void add(const std::string& cell) {
+    const std::string split = split_if_true.empty() ? split_in_cell(cell) : split_in_flag(split_if_true, cell);
     if (cell.empty()) {
       has_blanks = true;
-    } else if (const std::string split = split_in_cell(column, cell); split.empty()) {
+    } else if (split.empty()) {
       ++others;
     } else {
       ++marks;
@@ -188,7 +196,7 @@ void reject_other_split_columns(const DatasetConfig& dataset) {
                                                std::ranges::count(used, canonical_field_name(name), canonical_field_name) == 0
                                          : columns.contains(name);
       if (is_candidate && !value.is_array() && !value.is_object()) {
-        columns[name].add(name, std::string(trimmed(field_text(record, name))));
+        columns.try_emplace(name, name).first->second.add(std::string(trimmed(field_text(record, name))));
       }
     }
     is_first = false;
