@@ -56,6 +56,12 @@ bool tells_of_failure(const JsonView& record, const std::string& name) {
   return is_spelling_of(name, {"success", "ok"}) && (is_spelling_of(value, {"false"}) || value == "0");
 }
 
+constexpr std::string_view kSaysFailed = "says that the call has failed";
+
+std::string defect_by_mark(const std::string& name, std::string_view says) {
+  return fmt::format("{:?} {}. If that column means something else, rename it", name, says);
+}
+
 // An application may append the whole reply to its messages.
 bool is_unfinished_message(const jinja::Value& message) {
   if (first_field(message, {"finish_reason", "stop_reason", "status", "response_metadata"}).is_none()) {
@@ -153,9 +159,9 @@ std::string failure_defect(const JsonView& record, std::span<const std::string> 
     return ending_defect(record, unused);
   }
   if (has_unclear_status(record, *found)) {  // tables and pairs have no mark in a column map
-    fail_usage("{}: {:?} says that the call has failed, or is only data. Remove such rows, or rename it", record.file(), *found);
+    fail_usage("{}: {:?} {}, or is only data. Remove such rows, or rename it", record.file(), *found, kSaysFailed);
   }
-  return fmt::format("{:?} says that the call has failed. If that column means something else, rename it", *found);
+  return defect_by_mark(*found, kSaysFailed);
 }
 
 std::string marked_defect(const JsonView& record, std::span<const std::string> unused, const ColumnMap& columns,
@@ -168,12 +174,12 @@ std::string marked_defect(const JsonView& record, std::span<const std::string> u
       continue;
     }
     const bool is_unclear = is_status_column(name) ? has_unclear_status(record, name) : origin.has_named_columns;
-    const std::string_view says = is_bad ? "is false, which marks the response as bad" : "says that the call has failed";
+    const std::string_view says = is_bad ? "is false, which marks the response as bad" : kSaysFailed;
     if (is_unclear && named == "mark" && !origin.has_request && !origin.has_reply) {
       fail_usage("{}: {:?} {}, or is only data. To skip such rows, add {}. To train on them too, add {}", record.file(), name,
                  says, columns.setting_with({{"mark", name}}), columns.setting_with({{"mark", ""}}));
     }
-    return fmt::format("{:?} {}. If that column means something else, rename it", name, says);
+    return defect_by_mark(name, says);
   }
   return ending_defect(record, unused);
 }

@@ -16,7 +16,8 @@ struct TableExample {
   std::string mark = {};           // why its other columns say that it is skipped
 };
 
-// Returns why a finish reason beside or around the outputs speaks against the row; empty if none does.
+// Returns why the row's own marks speak against it; empty if none does. A finish reason beside or around the outputs counts, and
+// beside a single response a status too. Throws UsageError if a mark may also be data.
 std::string mark_of_row(const JsonView& record, std::vector<std::string> inputs, std::span<const std::string> outputs);
 
 using RowVisitor = std::function<void(const TableExample& row, const std::string& place)>;
