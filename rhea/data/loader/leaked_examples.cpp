@@ -33,8 +33,8 @@ std::vector<PromptHashes> trained_records(const HeldOutSet& validation, const Co
     if (only != nullptr && !std::ranges::binary_search(only->hashes, document_hash(corpus, document))) {
       return;
     }
-    if (PromptHashes record = corpus.prompt_hashes(document); !record.exchanges.empty()) {
-      records.push_back(std::move(record));
+    if (const PromptHashes& record = corpus.prompt_hashes(document); !record.exchanges.empty()) {
+      records.push_back(record);
     }
   });
   return records;

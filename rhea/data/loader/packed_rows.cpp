@@ -289,8 +289,8 @@ class PackedRows : public RowSource {
     if (!options_.shuffle || options_.packing == Packing::kNone || number == 0 || number == documents_.num_places()) {
       return false;
     }
-    const PromptHashes before = documents_.split().corpus().prompt_hashes(number - 1);
-    const PromptHashes own = documents_.split().corpus().prompt_hashes(number);
+    const PromptHashes& before = documents_.split().corpus().prompt_hashes(number - 1);
+    const PromptHashes& own = documents_.split().corpus().prompt_hashes(number);
     return own.record == before.record && own.exchanges.size() > before.exchanges.size();
   }
 

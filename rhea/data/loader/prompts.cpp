@@ -92,7 +92,7 @@ std::vector<std::uint64_t> distinctive_system_hashes(const TokenCorpus& corpus, 
 std::uint64_t hash_of_part(const TokenCorpus& corpus, std::int64_t document, std::uint64_t PromptHashes::* part,
                            const PromptTexts& texts) {
   constexpr std::size_t kBeginningBytes = 1024;
-  if (const PromptHashes hashes = corpus.prompt_hashes(document); hashes.example != 0) {
+  if (const PromptHashes& hashes = corpus.prompt_hashes(document); hashes.example != 0) {
     return hashes.*part;
   }
   return texts.hash_of_text(corpus, document, part == &PromptHashes::prompt ? kBeginningBytes : std::string::npos);
@@ -102,7 +102,7 @@ std::uint64_t hash_of_part(const TokenCorpus& corpus, std::int64_t document, std
 void replace_by_row_hashes(const TokenCorpus& corpus, std::vector<std::uint64_t>& hashes) {
   std::unordered_map<std::uint64_t, std::uint64_t> of_prompt;
   for (std::int64_t document = 0; document < corpus.num_documents(); ++document) {
-    const PromptHashes own = corpus.prompt_hashes(document);
+    const PromptHashes& own = corpus.prompt_hashes(document);
     std::uint64_t& hash = of_prompt.try_emplace(own.prompt, own.row).first->second;
     if (own.row == 0 || hash != own.row) {
       hash = own.prompt;

@@ -34,7 +34,7 @@ using DocumentNames = std::array<std::uint64_t, 4>;
 
 DocumentNames names_of_document(const TokenCorpus& corpus, std::int64_t document, std::optional<std::uint64_t> split_hash) {
   const std::uint64_t tokens = document_hash(corpus, document);
-  const PromptHashes record = corpus.prompt_hashes(document);
+  const PromptHashes& record = corpus.prompt_hashes(document);
   if (record.inputs != 0) {
     return {tokens, record.prompt, record.inputs, record.text_key != 0 ? record.text_key : tokens};
   }

@@ -25,7 +25,7 @@ class DocumentColumns {
   [[nodiscard]] std::uint64_t hash_of_weights() const;
   [[nodiscard]] std::string_view columns(std::int64_t document) const { return file_ ? entries_[document].columns : "{}"; }
   [[nodiscard]] double weight(std::int64_t document) const { return file_ ? entries_[document].weight : 1; }
-  [[nodiscard]] PromptHashes hashes(std::int64_t document) const { return file_ ? entries_[document].hashes : PromptHashes(); }
+  [[nodiscard]] const PromptHashes& hashes(std::int64_t document) const { return file_ ? entries_[document].hashes : no_hashes_; }
 
  private:
   struct Entry {
@@ -36,6 +36,7 @@ class DocumentColumns {
 
   std::unique_ptr<const MappedFile> file_;
   std::vector<Entry> entries_;
+  PromptHashes no_hashes_;
   bool is_weighted_ = false;
 };
 

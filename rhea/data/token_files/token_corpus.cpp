@@ -91,7 +91,7 @@ double TokenCorpus::weight(std::int64_t document) const {
   return files_[file]->columns().weight(document - first_document_[file]);
 }
 
-PromptHashes TokenCorpus::prompt_hashes(std::int64_t document) const {
+const PromptHashes& TokenCorpus::prompt_hashes(std::int64_t document) const {
   const std::int64_t file = file_of(document);
   return files_[file]->columns().hashes(document - first_document_[file]);
 }

@@ -67,7 +67,7 @@ class TokenCorpus {
   std::string_view columns(std::int64_t document) const;
   double weight(std::int64_t document) const;  // 1 without a weight column
   bool is_weighted() const;
-  PromptHashes prompt_hashes(std::int64_t document) const;
+  const PromptHashes& prompt_hashes(std::int64_t document) const;
   std::int64_t num_targets() const { return num_targets_; }
   std::uint64_t fingerprint() const { return fingerprint_; }      // of lengths and targets: tells whether a position fits
   const EncodingReport& report() const;                           // of text; of shards it is empty

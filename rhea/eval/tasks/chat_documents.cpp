@@ -34,7 +34,7 @@ class ChatEndings {
  public:
   explicit ChatEndings(std::span<const CorpusDocument> chats) {
     for (const auto& [corpus, number] : chats) {
-      const std::vector<std::uint64_t> exchanges = corpus->prompt_hashes(number).exchanges;
+      const std::vector<std::uint64_t>& exchanges = corpus->prompt_hashes(number).exchanges;
       for (std::size_t count = 1; count <= exchanges.size(); ++count) {
         endings_.insert(hash_of(std::span(exchanges).last(count)));
       }
@@ -42,7 +42,7 @@ class ChatEndings {
   }
 
   [[nodiscard]] bool has_beginning_of(const CorpusDocument& chat, std::size_t responses) const {
-    const std::vector<std::uint64_t> exchanges = chat.corpus->prompt_hashes(chat.number).exchanges;
+    const std::vector<std::uint64_t>& exchanges = chat.corpus->prompt_hashes(chat.number).exchanges;
     return responses < exchanges.size() && endings_.contains(hash_of(std::span(exchanges).first(responses))) &&
            responses_of_chat(chat).size() == exchanges.size();  // else some are masked or left out
   }
