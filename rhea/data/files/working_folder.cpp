@@ -1,7 +1,6 @@
 #include "rhea/data/files/working_folder.h"
 
 #include "rhea/core/error.h"
-#include "rhea/core/failure.h"
 #include "rhea/core/process/outcome.h"
 #include "rhea/data/files/byte_stream.h"
 #include "rhea/data/files/data_formats.h"
@@ -21,8 +20,11 @@ using FolderFiles = std::vector<fs::path>;
 
 // What cannot be read is not what `test` looks for.
 bool passes_if_readable(const std::function<bool()>& test) {
-  bool passes = false;
-  return !failure_of([&] { passes = test(); }) && passes;
+  try {
+    return test();
+  } catch (const InputError&) {
+    return false;
+  }
 }
 
 std::string first_bytes_of(const fs::path& file) {

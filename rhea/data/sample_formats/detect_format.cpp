@@ -240,7 +240,9 @@ void reject_unpaired_preferences(std::span<const SourceFile> files, const std::v
     const auto label = find_pair_fields(record, columns) ? std::nullopt : preference_label(record);
     marked += label ? 1 : 0;
     bad += label == false ? 1 : 0;
-    label_field = label ? std::string(preference_label_field(record)) : label_field;
+    if (label) {
+      label_field = preference_label_field(record);
+    }
     return label.has_value();
   });
   if (marked > 0 && column_map.empty()) {

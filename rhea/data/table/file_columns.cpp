@@ -1,7 +1,6 @@
 #include "rhea/data/table/file_columns.h"
 
 #include "rhea/core/error.h"
-#include "rhea/core/failure.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/data/resolved_dataset.h"
 #include "rhea/data/sample_formats/build_format.h"
@@ -16,8 +15,12 @@ namespace rhea {
 namespace {
 
 bool has_known_layout(const DatasetConfig& dataset) {
-  return !failure_of([&] { resolve_dataset(dataset); }) ||
-         has_preference_fields(dataset_files(dataset, dataset.path), dataset.column_map);
+  try {
+    resolve_dataset(dataset);
+    return true;
+  } catch (const InputError&) {
+    return has_preference_fields(dataset_files(dataset, dataset.path), dataset.column_map);
+  }
 }
 
 }  // namespace
