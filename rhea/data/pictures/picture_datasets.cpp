@@ -74,20 +74,6 @@ PictureInputs picture_inputs(const DatasetConfig& dataset) {
   return inputs;
 }
 
-void check_picture_column(const TableRecords& rows, const std::string& column, const ReadOptions& rules) {
-  std::vector<std::string> empty;
-  rows.visit([&](const JsonView& record) {
-    require_picture_cell(record, column, rules);
-    if (!has_picture(field_text(record, column))) {
-      empty.push_back(record.file());
-    }
-    return true;
-  });
-  if (!empty.empty()) {
-    warn_about("data", "{} rows have no picture in {:?} (see {})", empty.size(), column, empty.front());
-  }
-}
-
 // Asking whether data has pictures takes the rules that would read them.
 ReadOptions rules_with_pictures(const DatasetConfig& dataset) {
   ReadOptions rules = read_options(dataset);
@@ -189,11 +175,13 @@ void check_pictures(const DatasetConfig& dataset) {
   if (!is_table(dataset)) {
     return;
   }
-  const auto rows = table_records(dataset);
-  for (const std::string& column : picture_inputs(dataset).in_file) {
-    check_picture_column(*rows, column, read_options(dataset));
-  }
-  rows->visit([outputs = with_file_columns(table_spec_of(dataset), dataset).output_names()](const JsonView& record) {
+  const ReadOptions rules = read_options(dataset);
+  const std::vector<std::string> inputs = picture_inputs(dataset).in_file;
+  const std::vector<std::string> outputs = with_file_columns(table_spec_of(dataset), dataset).output_names();
+  table_records(dataset)->visit([&](const JsonView& record) {
+    for (const std::string& input : inputs) {
+      require_picture_cell(record, input, rules);
+    }
     for (const std::string& output : outputs) {
       if (has_picture(field_text(record, output))) {
         record.refuse("the output {:?} is a picture, which a model cannot write", output);

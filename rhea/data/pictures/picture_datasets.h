@@ -16,7 +16,7 @@ bool refers_to_pictures(const DatasetConfig& dataset);
 // Throws Error that counts the pictures which cannot be read. Returns the inputs of a table that hold pictures.
 std::vector<std::string> require_readable_pictures(const DatasetConfig& dataset);
 
-// Also rejects an output that is a picture, and warns of rows without one.
+// Also rejects an output that is a picture.
 void check_pictures(const DatasetConfig& dataset);
 
 // Returns a hash of the records with their pictures, which are in the store afterwards. `columns` tell a table's header.

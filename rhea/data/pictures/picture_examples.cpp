@@ -32,17 +32,6 @@ bool awaits_picture(const jinja::Value& message) {
          std::ranges::any_of(list_field(message, "content"), is_placeholder_part);
 }
 
-// Such a record may be meant as plain chat, or may have lost its picture.
-void warn_of_empty_picture_field(const JsonView& record, ChatRecord& chat) {
-  for (const auto& [name, field] : record.fields()) {
-    const std::string text = field_text(record, name);
-    if (is_picture_field(field) && (trimmed(text).empty() || text == "[]")) {
-      chat.warnings.insert(fmt::format("there is no picture in {:?}, so the model gets only the text", name));
-      std::erase(chat.unused_fields, name);
-    }
-  }
-}
-
 // Beside the usual field, another such as "mask_image" may give the answer away.
 bool is_shown_field(const JsonView& record, const JsonView& field) {
   constexpr auto kUsual = std::to_array<std::string_view>({"image", "images"});
@@ -75,7 +64,9 @@ std::vector<Picture> take_attached_pictures(const JsonView& record, const ReadOp
       pictures.insert(pictures.end(), own.begin(), own.end());
       continue;
     }
-    if (!is_picture_field(field) || picture_references(field, rules).empty()) {  // else it names the origin
+    const std::string text = field_text(record, name);
+    const bool is_other_text = !trimmed(text).empty() && text != "[]" && picture_references(field, rules).empty();
+    if (!is_picture_field(field) || is_other_text) {  // else it is empty, or names the origin
       chat.unused_fields.push_back(name);
     }
   }
@@ -157,9 +148,6 @@ void place_pictures(const JsonView& record, const ReadOptions& rules, ChatRecord
   } else if (placeholders != pictures.size() && (!pictures.empty() || std::ranges::any_of(chat.messages, awaits_picture))) {
     record.refuse(R"(its messages have {} times {}, but its field "images" or "image" has {} pictures)", placeholders,
                   kPicturePlaceholder, pictures.size());
-  }
-  if (std::ranges::none_of(chat.messages, has_picture, content_text)) {
-    warn_of_empty_picture_field(record, chat);
   }
   for (const jinja::Value& message : chat.messages) {
     if (is_assistant(message) && has_picture(content_text(message))) {
