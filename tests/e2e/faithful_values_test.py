@@ -167,7 +167,6 @@ def test_weights_as_people_write_them(work):
     chat = {"prompt": "?", "response": "Yes."}
     result = inspect(work, [chat, chat | {"w": "0,5"}, chat | {"w": "0,000"}], "dataset.weight_column=w")
     assert targets(result) == ["Yes."] * 2
-    assert "get the weight 1" in result.stderr
     for record, message in (chat, 'no column "w"'), (chat | {"w": "1,500"}, "expected a number"):
         result = inspect(work, [record], "dataset.weight_column=w", check=False)
         assert result.returncode != 0

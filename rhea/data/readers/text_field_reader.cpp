@@ -92,9 +92,6 @@ class TextFieldReader : public DocumentReader {
 
   std::vector<std::string> warnings() const override {
     std::vector<std::string> all = records_->warnings();
-    if (unweighted_ > 0) {
-      all.push_back(fmt::format("{}. Such records ({}) get the weight 1", first_unweighted_, unweighted_));
-    }
     if (left_out_ > 0) {
       all.push_back(
           fmt::format("{} records are left out: they have the weight 0. One of them is {}", left_out_, first_left_out_));
@@ -120,7 +117,7 @@ class TextFieldReader : public DocumentReader {
         first_left_out_ = part.place;
       }
     }
-    if (unweighted_ > 0 && !has_weights_) {
+    if (!has_weights_ && !first_unweighted_.empty()) {
       fail_usage("{}", first_unweighted_);
     }
     return false;
@@ -133,7 +130,7 @@ class TextFieldReader : public DocumentReader {
       has_weights_ = true;
       return record_weight(record, column);
     }
-    if (unweighted_++ == 0) {
+    if (first_unweighted_.empty()) {
       first_unweighted_ = fmt::format("{}: the record has no column {:?} (dataset.weight_column); it has {}", record.file(),
                                       column, list_fields(record));
     }
@@ -167,7 +164,6 @@ class TextFieldReader : public DocumentReader {
   std::int64_t left_out_ = 0;
   std::string first_left_out_;
   bool has_weights_ = false;
-  std::int64_t unweighted_ = 0;
   std::string first_unweighted_;
 };
 
