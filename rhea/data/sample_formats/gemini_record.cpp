@@ -8,7 +8,7 @@ namespace rhea {
 namespace {
 
 // Returns the part as normalize_message() knows it. The REST API writes names in camel case, and the Python SDK in snake case.
-jinja::Value gemini_content_part(const JsonView& written, bool reads_part_types) {
+jinja::Value gemini_content_part(const JsonView& written) {
   jinja::Value part = to_jinja(written);
   if (part.is_string()) {
     return part;
@@ -19,7 +19,7 @@ jinja::Value gemini_content_part(const JsonView& written, bool reads_part_types)
   if (!get_field(part, "text").is_string()) {
     written.refuse("this part has no text; only text can be trained on");
   }
-  const bool is_thought = get_field(part, "thought").truth() || (reads_part_types && string_field(part, "type") == "reasoning");
+  const bool is_thought = get_field(part, "thought").truth() || string_field(part, "type") == "reasoning";
   return with_field(part, "type", is_thought ? "thinking" : "text");
 }
 
@@ -45,14 +45,14 @@ bool is_gemini_chat(const JsonView& list) {
   return !items.empty() && is_gemini_message(items.front());
 }
 
-std::vector<jinja::Value> read_gemini_message(const JsonView& message, bool reads_part_types) {
+std::vector<jinja::Value> read_gemini_message(const JsonView& message) {
   const JsonView written = message["parts"];
   std::vector<jinja::Value> messages;
   std::vector<jinja::Value> parts;
   for (const JsonView& part : written.is_array() ? written.items() : std::vector{written}) {
     const jinja::Value result = first_field(to_jinja(part), {"functionResponse", "function_response"});
     if (result.is_none()) {
-      parts.push_back(gemini_content_part(part, reads_part_types));
+      parts.push_back(gemini_content_part(part));
       continue;
     }
     const std::string content = jinja::to_json(get_field(result, "response"), {});
@@ -62,8 +62,8 @@ std::vector<jinja::Value> read_gemini_message(const JsonView& message, bool read
     return messages;
   }
   try {
-    const jinja::Value own = reads_part_types ? with_other_keys(message) : make_message(message.string("role", "user"), "");
-    const auto normalized = normalize_message(with_field(own, "content", jinja::Value::list(std::move(parts))));
+    const auto normalized =
+        normalize_message(with_field(with_other_keys(message), "content", jinja::Value::list(std::move(parts))));
     messages.push_back(with_field(normalized.back(), "content", content_text(normalized.back())));
   } catch (const jinja::Problem& problem) {
     message.refuse("{}", problem.what());

@@ -15,8 +15,8 @@ bool is_gemini_message(const JsonView& message);
 bool is_gemini_chat(const JsonView& list);
 
 // Returns normalized messages: one for each function response, and one for the other parts. Throws Error for images and files.
-// With `reads_part_types`, a part of the type "reasoning" is reasoning, as in Vercel's AI SDK.
-std::vector<jinja::Value> read_gemini_message(const JsonView& message, bool reads_part_types = false);
+// A part of the type "reasoning" is reasoning, as in Vercel's AI SDK.
+std::vector<jinja::Value> read_gemini_message(const JsonView& message);
 
 // Returns normalized tools with each of the function declarations as a tool of its own. Other tools stay as they are.
 jinja::Value with_gemini_functions(const jinja::Value& tools);

@@ -141,7 +141,7 @@ std::vector<jinja::Value> read_conversation(const JsonView& field) {
   }
   std::vector<jinja::Value> messages;
   for (const JsonView& message : list.items()) {
-    std::ranges::move(read_gemini_message(message, /*reads_part_types=*/true), std::back_inserter(messages));
+    std::ranges::move(read_gemini_message(message), std::back_inserter(messages));
   }
   return messages;
 }
