@@ -49,11 +49,11 @@ LeakedExamples find_leaked_examples(const HeldOutSet& validation, const Corpora&
     records.push_back(corpus.prompt_hashes(document));
     documents.push_back(document_hash(corpus, document));
   });
-  const std::vector<bool> is_leaked = find_trained_exchanges(records, trained);
+  const std::vector<std::size_t> new_exchanges = count_new_exchanges(records, trained);
   LeakedExamples leaked;
   std::set<std::uint64_t> without_duplicate;
   for (std::size_t i = 0; i < documents.size(); ++i) {
-    if (is_leaked[i]) {
+    if (new_exchanges[i] == 0 && !records[trained + i].exchanges.empty()) {
       leaked.documents.insert(documents[i]);
       without_duplicate.insert(hash_of_record(records[trained + i]));
     }
@@ -66,7 +66,7 @@ LeakedExamples find_leaked_examples(const HeldOutSet& validation, const Corpora&
   // Without the duplicates, the other responses to trained prompts would be only those that disagree with the training.
   for (std::size_t i = 0; i < documents.size() && !leaked.documents.empty(); ++i) {
     const PromptHashes& record = records[trained + i];
-    if (!is_leaked[i] && record.exchanges.size() == 1 && requests.contains(hash_of_request(record))) {
+    if (new_exchanges[i] > 0 && record.exchanges.size() == 1 && requests.contains(hash_of_request(record))) {
       leaked.documents.insert(documents[i]);
       leaked.has_other_responses = true;
     }

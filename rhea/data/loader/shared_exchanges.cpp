@@ -126,12 +126,4 @@ std::vector<std::size_t> count_new_exchanges(std::span<const PromptHashes> recor
   return counts;
 }
 
-std::vector<bool> find_trained_exchanges(std::span<const PromptHashes> records, std::size_t trained) {
-  std::vector<bool> is_trained;
-  for (const std::size_t count : count_new_exchanges(records, trained)) {
-    is_trained.push_back(count == 0 && !records[trained + is_trained.size()].exchanges.empty());
-  }
-  return is_trained;
-}
-
 }  // namespace rhea

@@ -13,10 +13,8 @@ namespace rhea {
 // divided, since it could not be held out.
 void join_conversations(std::span<const PromptHashes> records, std::span<std::uint64_t> split_hashes);
 
-// The first `trained` records are trained on. Tells of each other record whether they hold its last exchange, which is scored.
-std::vector<bool> find_trained_exchanges(std::span<const PromptHashes> records, std::size_t trained);
-
-// Returns for each of those other records how many exchanges follow the last one that is trained on.
+// The first `trained` records are trained on. Returns for each other record how many of its exchanges follow the last one that
+// they hold.
 std::vector<std::size_t> count_new_exchanges(std::span<const PromptHashes> records, std::size_t trained);
 
 }  // namespace rhea

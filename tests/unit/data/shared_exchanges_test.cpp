@@ -40,7 +40,7 @@ std::string conversations_of_letters(const std::string& text) {
 
 bool is_exchange_trained(const std::string& training, const std::string& held_out) {
   const std::vector<PromptHashes> records = records_of_letters(training + " " + held_out);
-  return find_trained_exchanges(records, records.size() - 1).at(0);
+  return count_new_exchanges(records, records.size() - 1).at(0) == 0 && !records.back().exchanges.empty();
 }
 
 TEST(SharedExchanges, WindowsTakeTheSplitOfTheirBeginning) {
