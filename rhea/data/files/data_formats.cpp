@@ -16,27 +16,27 @@ namespace fs = std::filesystem;
 struct DataExtension {
   std::string_view suffix;
   std::string_view format;
-  bool has_records = false;
+  SourceKind kind = SourceKind::kText;
 };
 
 // The first wins a tie. Formats that Rhea cannot read are listed so that they are rejected, not passed over for a stray file.
 constexpr auto kDataExtensions = std::to_array<DataExtension>({
-    {".parquet", "parquet", true},
-    {".arrow", "arrow", true},
-    {".jsonl", "json", true},
-    {".json", "json", true},
-    {".csv", "csv", true},
-    {".zip", "zip", false},
-    {".xml", "xml", false},
-    {".txt", "text", false},
-    {".tsv", "csv", true},
-    {".tar", "tar", false},
-    {".pdf", "pdf", false},
-    {".ndjson", "json", true},
-    {".bin", "tokens", false},
-    {".xlsx", "xlsx", true},
-    {".xlsm", "xlsx", true},
-    {".md", "markdown", false},
+    {".parquet", "parquet", SourceKind::kParquet},
+    {".arrow", "arrow", SourceKind::kArrow},
+    {".jsonl", "json", SourceKind::kJsonLines},
+    {".json", "json", SourceKind::kJson},
+    {".csv", "csv", SourceKind::kCsv},
+    {".zip", "zip"},
+    {".xml", "xml"},
+    {".txt", "text"},
+    {".tsv", "csv", SourceKind::kTsv},
+    {".tar", "tar"},
+    {".pdf", "pdf"},
+    {".ndjson", "json", SourceKind::kJsonLines},
+    {".bin", "tokens", SourceKind::kTokenShard},
+    {".xlsx", "xlsx", SourceKind::kXlsx},
+    {".xlsm", "xlsx", SourceKind::kXlsx},
+    {".md", "markdown"},
 });
 
 // Returns the last one in the name, which a compression's may follow, or null.
@@ -55,6 +55,11 @@ const DataExtension* data_extension_of(const fs::path& file) {
 std::string format_suffix(const fs::path& file) {
   const std::string suffix = lower_case(file.extension().string());
   return suffix.find("-of-") == std::string::npos ? suffix : suffix.substr(0, suffix.find('-'));
+}
+
+SourceKind kind_of_suffix(std::string_view suffix) {
+  const auto found = std::ranges::find(kDataExtensions, suffix, &DataExtension::suffix);
+  return found == kDataExtensions.end() ? SourceKind::kText : found->kind;
 }
 
 void keep_data_formats(std::vector<fs::path>& files) {
@@ -89,7 +94,7 @@ bool has_data_format(const fs::path& file) {
 
 bool has_record_format(const fs::path& file) {
   const DataExtension* extension = data_extension_of(file);
-  return extension != nullptr && extension->has_records;
+  return extension != nullptr && is_records(extension->kind);
 }
 
 }  // namespace rhea

@@ -1,6 +1,8 @@
 // Tells a repository's data files from its scripts and notes by their extensions, as the datasets library does.
 #pragma once
 
+#include "rhea/data/files/find_sources.h"
+
 #include <filesystem>
 #include <string>
 #include <vector>
@@ -9,6 +11,8 @@ namespace rhea {
 
 // Returns the last extension in lower case, without the shard number that Apache Beam appends: ".jsonl-00000-of-00002".
 std::string format_suffix(const std::filesystem::path& file);
+
+SourceKind kind_of_suffix(std::string_view suffix);
 
 // Removes the files without the extension of a data format, unless that would leave none.
 void keep_data_formats(std::vector<std::filesystem::path>& files);

@@ -21,7 +21,6 @@
 #include "rhea/hub/snapshot.h"
 
 #include <algorithm>
-#include <array>
 #include <chrono>
 #include <set>
 #include <utility>
@@ -284,16 +283,6 @@ void require_subset_applied(const SourceOptions& options, const FolderSelection&
 }  // namespace
 
 SourceKind kind_of(const fs::path& path) {
-  constexpr std::array<std::pair<std::string_view, SourceKind>, 10> kKinds = {{{".jsonl", SourceKind::kJsonLines},
-                                                                               {".ndjson", SourceKind::kJsonLines},
-                                                                               {".json", SourceKind::kJson},
-                                                                               {".csv", SourceKind::kCsv},
-                                                                               {".tsv", SourceKind::kTsv},
-                                                                               {".xlsx", SourceKind::kXlsx},
-                                                                               {".xlsm", SourceKind::kXlsx},
-                                                                               {".parquet", SourceKind::kParquet},
-                                                                               {".arrow", SourceKind::kArrow},
-                                                                               {".bin", SourceKind::kTokenShard}}};
   if (path.extension() == kUnfinishedSuffix) {
     fail_usage(
         "{}: this file is incomplete, because the program that writes it was stopped or is still running. Let the program "
@@ -314,8 +303,7 @@ SourceKind kind_of(const fs::path& path) {
   if (suffix == ".idx") {
     fail_usage("{}: this is the index of a Megatron dataset, but the .bin file of the same name is missing", path.string());
   }
-  const auto found = std::find_if(kKinds.begin(), kKinds.end(), [&](const auto& kind) { return kind.first == suffix; });
-  const SourceKind kind = found == kKinds.end() ? SourceKind::kText : found->second;
+  const SourceKind kind = kind_of_suffix(suffix);
   const bool is_mapped = kind == SourceKind::kParquet || kind == SourceKind::kArrow || kind == SourceKind::kTokenShard;
   if (compressed && (is_mapped || kind == SourceKind::kXlsx)) {
     fail_usage("{}: compressed {} files are not supported; decompress the file first", path.string(), suffix);
