@@ -488,18 +488,13 @@ DataLoaderOptions with_framing(DataLoaderOptions options, const Tokenizer& token
   return options;
 }
 
-std::unique_ptr<DataLoader> build_dataloader(const Corpora& corpora, const Tokenizer& tokenizer, FramingOptions framing,
-                                             DataLoaderOptions options) {
-  return std::make_unique<DataLoader>(corpora, with_framing(std::move(options), tokenizer, framing));
-}
-
 std::unique_ptr<DataLoader> build_validation_loader(const Corpora& corpora, const Tokenizer& tokenizer, FramingOptions framing,
                                                     DataLoaderOptions options) {
   options.epochs = 1;
   options.shuffle = false;
   options.microbatches = 1;
   options.weights = {};
-  return build_dataloader(corpora, tokenizer, framing, options);
+  return std::make_unique<DataLoader>(corpora, with_framing(std::move(options), tokenizer, framing));
 }
 
 }  // namespace rhea

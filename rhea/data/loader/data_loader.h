@@ -145,8 +145,6 @@ struct FramingOptions {
 };
 // Returns the options with the tokens that `framing` asks for.
 DataLoaderOptions with_framing(DataLoaderOptions options, const Tokenizer& tokenizer, FramingOptions framing);
-std::unique_ptr<DataLoader> build_dataloader(const Corpora& corpora, const Tokenizer& tokenizer, FramingOptions framing,
-                                             DataLoaderOptions options);
 
 // A validation pass: one epoch of each corpus in file order, without weights, one microbatch a step, the same number of steps on
 // every rank. Use: while (auto step = loader->next_step()) ...; loader->rewind().

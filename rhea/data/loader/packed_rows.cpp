@@ -55,7 +55,7 @@ class PackedRows : public RowSource {
         options_(options),
         seq_len_(options.seq_len),
         key_(stream_key(options.seed, "order of packed rows")) {
-    options.pairs ? survey_pairs() : survey();
+    survey();
     open_window(0, 0, pieces_.total() > 0);
     const auto rows_a_target = static_cast<double>(window_.rows.size()) / static_cast<double>(window_.targets);
     rows_per_epoch_ = std::llround(static_cast<double>(counts_.targets - counts_.targets_left_out) * rows_a_target);
@@ -211,6 +211,11 @@ class PackedRows : public RowSource {
   }
 
   void survey() {
+    if (options_.pairs) {
+      pair_counts_ = count_pairs(documents_, options_);
+      counts_.targets = pair_counts_.positions;
+      return;
+    }
     if (documents_.split().corpus().holds_indices() && documents_.length(0) == 2) {
       counts_.targets = documents_.split().num_documents();
       return;
@@ -222,11 +227,6 @@ class PackedRows : public RowSource {
       pieces_ =
           SizeIndex(documents_.num_places(), [this](std::int64_t number) { return num_pieces(number); }, Permutation(), cache);
     }
-  }
-
-  void survey_pairs() {
-    pair_counts_ = count_pairs(documents_, options_);
-    counts_.targets = pair_counts_.positions;
   }
 
   // How many of a document's targets are in rows.
@@ -350,21 +350,15 @@ class PackedRows : public RowSource {
     }
   }
 
-  // Returns the number of valid labels.
-  std::int64_t copy_piece(const Piece& piece, std::span<std::int64_t> tokens, std::span<std::int64_t> labels) {
-    tokens_.resize(static_cast<std::size_t>(piece.targets) + 1);
-    documents_.copy(piece.number, piece.first, tokens_);
-    std::copy(tokens_.begin(), tokens_.end() - 1, tokens.begin());
-    std::copy(tokens_.begin() + 1, tokens_.end(), labels.begin());
-    return piece.targets - documents_.ignore_non_targets(piece.number, piece.first + 1, labels);
-  }
-
   std::int64_t write_piece(const Piece& piece, std::int64_t at, Batch& batch, std::int64_t row) {
     const std::int64_t first = row * seq_len_ + at;
-    const auto tokens = std::span(batch.tokens).subspan(first, piece.targets);
     const auto labels = std::span(batch.labels).subspan(first, piece.targets);
+    tokens_.resize(static_cast<std::size_t>(piece.targets) + 1);
+    documents_.copy(piece.number, piece.first, tokens_);
+    std::copy(tokens_.begin(), tokens_.end() - 1, batch.tokens.begin() + first);
+    std::copy(tokens_.begin() + 1, tokens_.end(), labels.begin());
     std::fill_n(batch.document_starts.begin() + first, piece.targets, static_cast<std::int32_t>(at));
-    batch.valid_labels += copy_piece(piece, tokens, labels);
+    batch.valid_labels += piece.targets - documents_.ignore_non_targets(piece.number, piece.first + 1, labels);
     documents_.add_example(piece.number, batch, first, piece.targets);
     return at + piece.targets;
   }
