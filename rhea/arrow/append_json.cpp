@@ -164,11 +164,6 @@ std::string printed(const arrow::Array& array, std::int64_t row) {
   return text;
 }
 
-// As Arrow prints dates, times, decimals and intervals.
-void append_printed(const arrow::Array& array, std::int64_t row, std::string& json) {
-  append_json_string(printed(array, row), json);
-}
-
 void append_timestamp(const arrow::Array& array, std::int64_t row, std::string& json) {
   std::string text = printed(array, row);
   if (const std::size_t space = text.find(' '); space != std::string::npos) {
@@ -259,12 +254,8 @@ void append_json(const arrow::Array& array, std::int64_t row, std::string& json,
     case Type::EXTENSION: append_extension(as<arrow::ExtensionArray>(array), row, json, options); return;
     case Type::TIMESTAMP: append_timestamp(array, row, json); return;
     case Type::DURATION: append_duration(as<arrow::DurationArray>(array), row, json); return;
-    default: append_printed(array, row, json);
+    default: append_json_string(printed(array, row), json);  // dates, times, decimals and intervals
   }
-}
-
-void append_json(const arrow::Array& array, std::int64_t row, std::string& json) {
-  append_json(array, row, json, {});
 }
 
 }  // namespace rhea

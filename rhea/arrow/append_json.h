@@ -38,7 +38,6 @@ bool has_json_form(const arrow::DataType& type);
 
 // The array must have passed check_structure() and have a type with a form in JSON. Throws std::runtime_error for text that is
 // not UTF-8, dates that no calendar has, and when `json` gets longer than kMostJsonBytes.
-void append_json(const arrow::Array& array, std::int64_t row, std::string& json, CellOptions options);
-void append_json(const arrow::Array& array, std::int64_t row, std::string& json);
+void append_json(const arrow::Array& array, std::int64_t row, std::string& json, CellOptions options = {});
 
 }  // namespace rhea

@@ -61,8 +61,9 @@ struct ParquetInput {
   std::function<std::int64_t(std::int64_t num_rows)> first_row;         // called once, while opening
 };
 
-// Reads the footer, and then one column's pages as they are needed, from the row group of the first row on.
-std::unique_ptr<RecordReader> open_parquet_records(const SourceFile& file, const std::string& column, const ParquetInput& input,
+// Reads a Parquet or Arrow file. With `input`, it reads Parquet's footer from there, and then one column's pages as they are
+// needed, from the row group of the first row on.
+std::unique_ptr<RecordReader> open_in_arrow_module(const SourceFile& file, const std::string& column, const ParquetInput* input,
                                                    const ReadOptions& rules);
 
 using OpenRecords = std::function<std::unique_ptr<RecordReader>(const std::string& column)>;

@@ -124,8 +124,8 @@ class ParquetSlices final : public RecordReader {
       row_ = row_at(file_->slice().begin);
       return row_;
     };
-    records_ =
-        open_parquet_records(file.source(), column, {.size = file.source().size, .read = read, .first_row = first_row}, rules);
+    const ParquetInput input{.size = file.source().size, .read = read, .first_row = first_row};
+    records_ = open_in_arrow_module(file.source(), column, &input, rules);
   }
 
   bool next(std::string& json) override {

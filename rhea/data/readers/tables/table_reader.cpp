@@ -101,7 +101,7 @@ class TableReader : public RecordReader {
       fail("{}: the file is empty; expected the names of the columns on the first line", path);
     }
     std::ptrdiff_t above = find_header(leading_);
-    if (rows_->may_group_columns() && above + 1 < std::ssize(leading_) && groups_columns(leading_[above], leading_[above + 1])) {
+    if (rows_->is_worksheet() && above + 1 < std::ssize(leading_) && groups_columns(leading_[above], leading_[above + 1])) {
       ++above;
     }
     above = find_named_header(leading_, options.names, above);
@@ -129,7 +129,7 @@ class TableReader : public RecordReader {
         report(RowRole::kSkipped);
         continue;
       }
-      if (!rows_->is_ragged()) {
+      if (!rows_->is_worksheet()) {
         check_width();
       }
       report(RowRole::kRecord);

@@ -59,10 +59,9 @@ class TableRows {
  public:
   virtual ~TableRows() = default;
   virtual bool next(TableRow& row) = 0;
-  // Tells whether rows may differ in length. In CSV that is a sign of wrong quoting.
-  virtual bool is_ragged() const { return false; }
-  // Tells whether a row of titles that each span several columns may stand above the header.
-  [[nodiscard]] virtual bool may_group_columns() const { return false; }
+  // A worksheet's rows may differ in length, which in CSV is a sign of wrong quoting. And a row of titles that each span several
+  // columns may stand above its header.
+  [[nodiscard]] virtual bool is_worksheet() const { return false; }
   [[nodiscard]] virtual bool hides_column(std::size_t /*column*/) const { return false; }
   virtual std::vector<std::string> warnings() const { return {}; }
 };

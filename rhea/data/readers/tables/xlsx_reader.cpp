@@ -354,7 +354,7 @@ class WorksheetRows : public TableRows {
     return !document_.child("worksheet").child("cols").find_child(hides).empty();
   }
 
-  [[nodiscard]] bool may_group_columns() const override { return true; }
+  [[nodiscard]] bool is_worksheet() const override { return true; }
 
   bool next(TableRow& row) override {
     if (!next_) {
@@ -372,8 +372,6 @@ class WorksheetRows : public TableRows {
     }
     return true;
   }
-
-  bool is_ragged() const override { return true; }
 
   std::vector<std::string> warnings() const override {
     std::vector<std::string> all;
