@@ -27,10 +27,6 @@ bool read_sized(std::FILE* file, std::string& text, std::int64_t& offset) {
 
 }  // namespace
 
-void TableRecords::Close::operator()(std::FILE* file) const {
-  std::ignore = std::fclose(file);
-}
-
 TableRecords::TableRecords(const DatasetConfig& dataset, Reads reads)
     : files_(dataset_files(dataset, dataset.path)),
       header_(dataset.inputs.empty() ? mapped_columns(dataset.column_map) : dataset.inputs),

@@ -27,16 +27,12 @@ class TableRecords {
   void visit_file(std::size_t file, const Visitor& visitor) const;
 
  private:
-  struct Close {
-    void operator()(std::FILE* file) const;
-  };
-
   bool write_copy();
 
   std::vector<SourceFile> files_;
   std::vector<std::string> header_;
   ReadOptions rules_;
-  std::unique_ptr<std::FILE, Close> copy_;
+  std::unique_ptr<std::FILE, int (*)(std::FILE*)> copy_{nullptr, &std::fclose};
   std::vector<std::int64_t> offsets_ = {0};  // of each file in the copy, and its end
 };
 
