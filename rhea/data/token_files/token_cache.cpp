@@ -131,14 +131,9 @@ std::unique_ptr<FileLock> lock_unless_found_or_stopped(const fs::path& path, con
   });
 }
 
-struct TokenCounts {
-  std::int64_t documents = 0;
-  std::int64_t tokens = 0;
-};
-
-TokenCounts write_cache(const fs::path& path, std::uint64_t key, const OpenDocuments& open, const SourceOptions& options,
-                        const Tokenizer& tokenizer, int threads, bool stores_framing,
-                        const std::map<std::string, Envelopes>& envelopes = {}) try {
+void write_cache(const fs::path& path, std::uint64_t key, const OpenDocuments& open, const SourceOptions& options,
+                 const Tokenizer& tokenizer, int threads, bool stores_framing,
+                 const std::map<std::string, Envelopes>& envelopes = {}) try {
   const fs::path unfinished = fs::path(path) += kUnfinishedSuffix;
   TokenFileWriter writer(unfinished, end_of_ids(tokenizer), key);
   const auto columns = has_columns_file(options) ? std::make_unique<DocumentColumnsWriter>(columns_of(path)) : nullptr;
@@ -162,9 +157,8 @@ TokenCounts write_cache(const fs::path& path, std::uint64_t key, const OpenDocum
   write_block_checksums(unfinished, block_checksums_of(path, ChecksummedFile::kCached));
   rename_path(unfinished, path);
   sync_folder(path.parent_path());
-  return {.documents = writer.num_documents(), .tokens = writer.num_tokens()};
 } catch (const LateEnvelopes& late) {
-  return write_cache(path, key, open, options, tokenizer, threads, stores_framing, late.of_files);
+  write_cache(path, key, open, options, tokenizer, threads, stores_framing, late.of_files);
 }
 
 struct CorpusFile {
@@ -197,10 +191,11 @@ CorpusFile open_or_make(std::span<const SourceFile> files, const SourceOptions& 
   const auto start = std::chrono::steady_clock::now();
   log_info("tokenizing {} ({} file{}) into {}", name_of(options), files.size(), files.size() == 1 ? "" : "s", path.string());
   const auto open = [&] { return open_documents(files, options, rules, passage_bytes); };
-  const TokenCounts counts = write_cache(path, key, open, options, tokenizer, threads, stores_framing);
+  write_cache(path, key, open, options, tokenizer, threads, stores_framing);
   const std::chrono::duration<double> seconds = std::chrono::steady_clock::now() - start;
-  log_info("{} documents, {} tokens in {:.1f} s", counts.documents, counts.tokens, seconds.count());
-  return {open_cached(path, key, options, cache), cache.with_file(path)};
+  auto file = open_cached(path, key, options, cache);
+  log_info("{} documents, {} tokens in {:.1f} s", file->num_documents(), file->num_tokens(), seconds.count());
+  return {std::move(file), cache.with_file(path)};
 }
 
 CorpusFile open_indexed_shard(const fs::path& path, std::span<const std::int32_t> separators, IndexCache cache) {

@@ -110,9 +110,6 @@ class TokenFileWriter : public TokenWriter {
   void append(std::span<const std::int32_t> ids, std::span<const std::uint8_t> targets) override;
   void end_document() override;  // an empty one is left out
   void close(const EncodingReport& report = {});
-  std::int64_t num_tokens() const { return static_cast<std::int64_t>(num_tokens_); }
-  std::int64_t num_documents() const { return static_cast<std::int64_t>(bounds_.size()) - 1; }
-  std::int64_t num_targets() const { return static_cast<std::int64_t>(num_targets_); }
 
  private:
   void append_targets(std::size_t count, std::span<const std::uint8_t> targets);

@@ -305,7 +305,6 @@ TEST(TokenFile, MaskedAndUnmaskedPartsJoin) {
   writer.append(ids, targets);
   writer.append(ids, {});
   writer.close();
-  EXPECT_EQ(writer.num_targets(), 7);
   std::vector<std::unique_ptr<const TokenFile>> files;
   files.push_back(std::make_unique<const TokenFile>(folder / "a.tokens", 1));
   const TokenCorpus corpus("a", 100, std::move(files));
