@@ -2,6 +2,7 @@
 
 #include "rhea/core/did_you_mean.h"
 #include "rhea/core/error.h"
+#include "rhea/core/shell_word.h"
 #include "rhea/data/readers/field_advice.h"
 #include "rhea/data/readers/field_names.h"
 #include "rhea/tokenizers/text/pattern.h"
@@ -33,12 +34,7 @@ bool is_optional_field(std::string_view name) {
 }  // namespace
 
 std::string shell_setting(std::string_view key, std::string_view value) {
-  const auto is_safe = [](unsigned char c) {
-    return std::isalnum(c) != 0 || c == '_' || c == '=' || c == ',' || c == '-' || c == '.';
-  };
-  std::string escaped(value);
-  replace_all(escaped, "'", "'\\''");
-  return fmt::format("{0}{1}={2}{0}", std::ranges::all_of(value, is_safe) ? "" : "'", key, escaped);
+  return shell_word(fmt::format("{}={}", key, value));
 }
 
 std::vector<std::string> mapped_columns(const std::vector<std::string>& column_map) {
