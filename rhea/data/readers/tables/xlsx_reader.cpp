@@ -7,6 +7,7 @@
 #include "rhea/data/readers/tables/table_reader.h"
 #include "rhea/data/readers/tables/xlsx_edit.h"
 #include "rhea/hub/split_names.h"
+#include "rhea/tokenizers/text/pattern.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
