@@ -6,6 +6,8 @@
 #include "rhea/data/readers/record_formats.h"
 #include "rhea/data/readers/tables/table_reader.h"
 #include "rhea/data/readers/tables/xlsx_edit.h"
+#include "rhea/hub/split_names.h"
+#include "rhea/tokenizers/text/pattern.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -353,7 +355,7 @@ class WorksheetRows : public TableRows {
     return !document_.child("worksheet").child("cols").find_child(hides).empty();
   }
 
-  [[nodiscard]] bool may_group_columns() const override { return true; }
+  [[nodiscard]] bool is_worksheet() const override { return true; }
 
   bool next(TableRow& row) override {
     if (!next_) {
@@ -371,8 +373,6 @@ class WorksheetRows : public TableRows {
     }
     return true;
   }
-
-  bool is_ragged() const override { return true; }
 
   std::vector<std::string> warnings() const override {
     std::vector<std::string> all;
@@ -573,6 +573,11 @@ SheetSurvey survey_sheets(const std::shared_ptr<const Workbook>& book, std::span
   }
   if (!ranked.empty()) {
     sheets.likeliest = ranked.rbegin()->second;
+  }
+  // As among the files of a folder, the default of several splits is that for training.
+  const auto split_of_sheet = [](const std::string& name) { return split_keyword(lower_case(name)); };
+  if (sheets.likeliest.size() > 1 && std::ranges::count(sheets.likeliest, "", split_of_sheet) == 0) {
+    std::erase_if(sheets.likeliest, [&](const std::string& name) { return split_of_sheet(name) != "train"; });
   }
   return sheets;
 }
