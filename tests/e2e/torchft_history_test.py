@@ -4,7 +4,7 @@ import signal
 
 import pytest
 from program import tensors
-from replica_job import Job
+from replica_job import LIMIT, Job
 
 pytestmark = pytest.mark.timing
 
@@ -50,7 +50,7 @@ def test_a_replica_warns_if_the_others_finish_before_it_heals(folder):
         job.processes = [job.start(number)]
         job.wait_for_exits()
     job = QuicklyRestartingJob(folder, "job", 2, steps=4, min_replicas=2, started=1)
-    job.processes.append(job.start(1, "training.steps=5"))  # with the same length, it would learn that its job has finished
+    job.processes.append(job.start(1, "checkpoint.load_step=3"))  # otherwise it would learn that its job has finished
     job.wait_for(lambda: job.processes[0].poll() == 0, "the winner's end")
     job.lighthouse.kill()
     job.lighthouse.wait()
@@ -60,12 +60,17 @@ def test_a_replica_warns_if_the_others_finish_before_it_heals(folder):
     assert "no replica is left to heal from" in job.log(1)
 
 
-def test_replicas_name_the_settings_that_make_them_diverge(folder):
-    job = TorchftJob(folder, "job", 2, steps=2, min_replicas=2, started=0)
-    job.processes = [job.start(0, "optimizer.lr=0.02"), job.start(1, "optimizer.lr=0.01", "debug.seed=7")]
-    job.wait_for_exits()
-    assert "replica-1 has optimizer.lr = 0.01 (here 0.02). " in job.log(0)
-    assert "replica-0 has optimizer.lr = 0.02 (here 0.01). " in job.log(1)
+def test_a_replica_with_other_updates_is_rejected_and_the_job_goes_on(folder):
+    job = TorchftJob(folder, "job", 2, started=1, optimizer__lr=0.02)
+    job.wait_for_steps()
+    stranger = job.start(1, "optimizer.lr=0.01", "debug.seed=7")
+    try:
+        assert stranger.wait(LIMIT) == 2
+    finally:
+        stranger.kill()
+    assert "replica-0 has optimizer.lr = 0.02 (here 0.01), so " in job.log(1)
+    job.wait_for_steps()
+    job.end()
 
 
 def test_a_joiner_does_not_train_alone_under_a_restarted_lighthouse(folder):

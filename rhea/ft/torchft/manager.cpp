@@ -101,6 +101,8 @@ bool TorchftManager::begin_step() {
   if (quorum->id != quorum_id_ || !group_) {
     try {
       meet(*quorum, own);
+    } catch (const UsageError&) {
+      throw;  // the others go on without it
     } catch (const std::exception& error) {
       leave(error);
       if (!stop_requested()) {

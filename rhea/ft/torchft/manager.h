@@ -59,7 +59,7 @@ class TorchftManager {
   TorchftManager(const TorchftManager&) = delete;
   TorchftManager& operator=(const TorchftManager&) = delete;
 
-  // In each new quorum, heals those of Rhea's replicas whose weights differ, and warns of settings that make them differ.
+  // In each new quorum, heals those of Rhea's replicas whose weights differ, and rejects one with other update settings.
   // The run must outlive this object.
   void compare_with_peers(const RunContext& run);
 

@@ -1,5 +1,6 @@
 #include "rhea/ft/torchft/rendezvous.h"
 
+#include "rhea/core/error.h"
 #include "rhea/core/log.h"
 #include "rhea/distributed/store.h"
 #include "rhea/ft/replicas/checksums.h"
@@ -29,14 +30,21 @@ std::vector<std::optional<std::string>> values_of_members(c10d::Store& store, st
   return find_values(store, keys);
 }
 
-void warn_of_other_settings(c10d::Store& store, const ft::Quorum& quorum, const std::string& own) {
+// The furthest of Rhea's replicas decides, and of several the first. So a job that is running outlasts a newcomer.
+void require_settings_of_job(c10d::Store& store, const ft::Quorum& quorum, const std::string& own) {
   const auto settings = values_of_members(store, quorum.members.size(), settings_key);
+  const ft::Member* leader = nullptr;
+  std::string expected;
   for (std::size_t rank = 0; rank < quorum.members.size(); ++rank) {
     const std::string other = settings[rank].value_or("");
-    if (!own.empty() && !other.empty() && other != own) {
-      log_warning("{} has {}. The replicas will train different models unless they get the same settings",
-                  ft::name_of(quorum.members[rank].replica_id), settings_conflicts(own, other));
+    if (!other.empty() && (leader == nullptr || quorum.members[rank].step > leader->step)) {
+      leader = &quorum.members[rank];
+      expected = other;
     }
+  }
+  if (leader != nullptr && !own.empty() && own != expected) {
+    fail_usage("{} has {}, so the replicas would train different models. Give all the same settings",
+               ft::name_of(leader->replica_id), settings_conflicts(own, expected));
   }
 }
 
@@ -83,7 +91,7 @@ TorchftRendezvous connect_torchft_quorum(const ft::Quorum& quorum, const ft::Ass
     set_value(*store, settings_key(own.rank), settings);
   }
   auto group = make_gloo_group(store, "0", static_cast<int>(own.rank), static_cast<int>(replicas), gloo);
-  warn_of_other_settings(*store, quorum, settings);
+  require_settings_of_job(*store, quorum, settings);
   return {.group = std::move(group), .is_outvoted = loses_vote(read_ballots(*store, replicas), own.rank)};
 }
 

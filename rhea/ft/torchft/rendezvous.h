@@ -16,6 +16,7 @@ struct TorchftRendezvous {
 };
 
 // With kNoChecksum, this replica does not vote. Empty settings are not compared. Blocks until all members have connected.
+// Throws UsageError if this replica must leave for its settings.
 TorchftRendezvous connect_torchft_quorum(const ft::Quorum& quorum, const ft::Assignment& own, const GlooOptions& gloo,
                                          std::int64_t checksum, const std::string& settings);
 
