@@ -35,7 +35,8 @@ struct RegressionConfig : IndexedConfig {
     keys.add("offset", &offset, "is added to each example's loss");
     keys.add("wrong_from", &wrong_from, "the step from which training has the opposite targets");
     keys.add("slope", &slope, "of the targets");
-    keys.add("misuse", &misuse, "a matrix outside its layer, or a second model", one_of({"none", "next", "last", "twin"}));
+    keys.add("misuse", &misuse, "a matrix outside its layer, or a second model",
+             one_of({"none", "next", "last", "twin", "idle_twin", "registered_twin"}));
     keys.add("input", &input, "how an earlier pass changes the input", one_of({"plain", "chained", "probed", "second_order"}));
     keys.set_affects(Affects::kNothing, {"slope"});  // it is the content hash
   }
@@ -116,14 +117,21 @@ void train_regressor(const RegressionConfig& config) {
   const IndexedPlan plan(config, world, count_rows(), config.slope);
   const DataLoaders loaders = build_loaders(plan);
   TrainableModel model = build_model(plan, build_regressor(config.misuse));
-  if (config.misuse == "twin") {
-    build_model(plan, build_regressor(config.misuse));
+  std::vector<NamedTensor> twin;
+  if (config.misuse.ends_with("twin")) {
+    twin = trained_parameters(*build_model(plan, build_regressor(config.misuse)));
   }
   const auto optimizer = build_optimizer(config.optimizer, trained_parameters(*model));
   TrainingRun run(plan, loaders, model, *optimizer);
   run.context().objective = regression_objective(config, run);
+  if (config.misuse == "registered_twin") {
+    run.register_state("twin", twin);
+  }
   log_indices(run, {});
   while (should_continue_training(run)) {
+    if (!twin.empty() && config.misuse != "idle_twin") {
+      twin.front().tensor.detach().add_(1);
+    }
     const auto microbatches = begin_step(run);
     if (microbatches.empty()) {
       break;

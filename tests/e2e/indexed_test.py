@@ -61,8 +61,11 @@ def test_noise_outside_the_objective_is_new_in_each_step():
     assert len({round(float(noise), 2) for noise in re.findall(r"outside the objective: (\S+)", log)}) == 3
 
 
-def test_a_second_trained_module_gets_a_warning():
-    assert warnings_of(train("test.misuse=twin", "training.steps=1"), "a run saves one model")
+def test_a_second_module_is_rejected_if_a_resume_would_reset_it():
+    require_error(train("test.misuse=twin", "training.steps=2", check=False), "a run saves one model")
+    for harmless in ("idle_twin", "registered_twin"):
+        result = train(f"test.misuse={harmless}", "training.steps=2", f"job.dump_folder={harmless}")
+        assert "a run saves one model" not in result.stderr
 
 
 def test_fsdp_rejects_a_matrix_outside_its_layer():

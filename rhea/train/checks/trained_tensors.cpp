@@ -15,16 +15,15 @@
 namespace rhea {
 namespace {
 
-std::vector<NamedTensor> tensors_outside_model(const TrainingState& state) {
+std::vector<NamedTensor> tensors_outside_model(const TrainingState& state, std::vector<NamedTensor> tensors) {
   std::set<const void*> own;
   for (const Parameter& parameter : state.model.parameters()) {
     own.insert(parameter.kept().unsafeGetTensorImpl());
   }
-  std::vector<NamedTensor> outside = state.optimizer.parameters();
-  std::erase_if(outside, [&own](const NamedTensor& each) {
+  std::erase_if(tensors, [&own](const NamedTensor& each) {
     return !each.tensor.requires_grad() || own.contains(each.tensor.unsafeGetTensorImpl());
   });
-  return outside;
+  return tensors;
 }
 
 bool is_registered(const at::Tensor& tensor, const Optimizer& optimizer) {
@@ -70,6 +69,19 @@ void require_one_optimizer(const TrainingState& state, std::map<std::string, std
   }
 }
 
+void require_one_module(const TrainingState& state, std::span<const NamedTensor> parameters,
+                        std::map<const void*, std::int64_t>& versions) {
+  for (const auto& [name, tensor] : tensors_outside_model(state, {parameters.begin(), parameters.end()})) {
+    const std::int64_t first = versions.try_emplace(tensor.unsafeGetTensorImpl(), tensor._version()).first->second;
+    if (first != tensor._version() && !is_registered(tensor, state.optimizer)) {
+      fail_usage(
+          "the recipe trains {:?} of a second Module, but a run saves one model, so a resume would reset it. Put both networks "
+          "into one Module, or pass the second one's parameters to register_state()",
+          name);
+    }
+  }
+}
+
 void require_balancing_rule(const TrainingState& state) {
   const auto* decoder = dynamic_cast<const Decoder*>(&state.model);
   if (decoder == nullptr || !decoder->args().moe.balances_by_bias) {
@@ -87,7 +99,7 @@ void require_balancing_rule(const TrainingState& state) {
 }
 
 void require_saved_tensors(const TrainingState& state, bool is_unreduced) {
-  for (const NamedTensor& outside : tensors_outside_model(state)) {
+  for (const NamedTensor& outside : tensors_outside_model(state, state.optimizer.parameters())) {
     if (is_unreduced || !is_registered(outside.tensor, state.optimizer)) {
       fail_usage(
           "the optimizer trains {:?}, which is not a parameter of the model, so it would not be all-reduced or saved. Create it "
@@ -98,7 +110,7 @@ void require_saved_tensors(const TrainingState& state, bool is_unreduced) {
 }
 
 void clear_outside_gradients(const TrainingState& state) {
-  for (const NamedTensor& outside : tensors_outside_model(state)) {
+  for (const NamedTensor& outside : tensors_outside_model(state, state.optimizer.parameters())) {
     outside.tensor.mutable_grad().reset();
   }
 }

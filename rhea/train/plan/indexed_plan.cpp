@@ -1,11 +1,11 @@
 #include "rhea/train/plan/indexed_plan.h"
 
 #include "rhea/core/error.h"
-#include "rhea/core/process/outcome.h"
 #include "rhea/core/random.h"
 #include "rhea/data/token_files/token_cache.h"
 #include "rhea/ops/device/host_copy.h"
 #include "rhea/tokenizers/no_tokenizer.h"
+#include "rhea/train/gradients.h"
 
 #include <ATen/ops/empty.h>
 
@@ -44,18 +44,6 @@ void require_matrices_in_layers(const Module& module) {
 
 }  // namespace
 
-class IndexedModules {
- public:
-  // A run saves the one model that it is given.
-  static void count(const IndexedPlan& plan, const Module& module) {
-    if (std::ranges::any_of(module.parameters(), &Parameter::is_trained) && ++plan.trained_modules_ == 2) {
-      warn_about("recipe",
-                 "a run saves one model, so a resume would reset a second trained Module. Put both networks into one Module, "
-                 "or freeze the second before build_model() and pass what changes of it to register_state()");
-    }
-  }
-};
-
 IndexedPlan::IndexedPlan(const IndexedConfig& config, const World& world, std::int64_t examples, std::uint64_t content_hash)
     : TrainingPlan(config, world, /*dry_run=*/nullptr) {
   check_training(config, /*has_tokenizer=*/false);
@@ -69,17 +57,21 @@ void TrainingPlan::plan_indices(std::int64_t examples, std::uint64_t content_has
   dataset_.corpora = {open_index_corpus(examples, config_->dataset.cache_folder)};
 }
 
+void TrainingPlan::note_module(const Model& module) const {
+  std::ranges::move(trained_parameters(module), std::back_inserter(module_parameters_));
+}
+
 TrainableModel build_model(const IndexedPlan& plan, std::unique_ptr<Module> module) {
   PreparedModel prepared = prepare_model(require_layers(module), plan.config(), plan.world(), plan.mesh());
   require_matrices_in_layers(*module);
-  IndexedModules::count(plan, *module);
+  plan.note_module(*module);
   return {std::move(module), std::move(prepared)};
 }
 
 TrainableModel build_model(const IndexedPlan& plan, std::unique_ptr<Module> module, const ParallelGroups& groups) {
   PreparedModel prepared = prepare_model(require_layers(module), plan.config(), plan.world().device(), groups);
   require_matrices_in_layers(*module);
-  IndexedModules::count(plan, *module);
+  plan.note_module(*module);
   return {std::move(module), std::move(prepared)};
 }
 

@@ -29,10 +29,6 @@ class IndexedPlan : public TrainingPlan {
   // `content_hash` covers all that the objective fetches, so that a resumed run or a replica with other examples is rejected.
   IndexedPlan(const IndexedConfig& config, const World& world, std::int64_t examples, std::uint64_t content_hash);
   IndexedPlan(const IndexedConfig&, World&&, std::int64_t, std::uint64_t) = delete;
-
- private:
-  friend class IndexedModules;
-  mutable int trained_modules_ = 0;
 };
 
 // Shards and initializes the module: over the plan's mesh, or over groups of the caller's.

@@ -4,6 +4,7 @@
 
 #include "rhea/config/rules/features.h"
 #include "rhea/models/model.h"
+#include "rhea/optim/named_tensor.h"
 #include "rhea/train/build.h"
 #include "rhea/train/run/prepare_model.h"
 #include "rhea/train/run_folder.h"
@@ -32,6 +33,10 @@ class TrainingPlan {
   [[nodiscard]] const std::map<std::string, std::string>& checkpoint_files() const { return checkpoint_files_; }
   [[nodiscard]] const ReplayPlan* replay() const { return replay_.get(); }  // of adapter.replay; null: none
 
+  // A run saves one model, and checks that no other Module of its plan is trained in vain. These are their trainable parameters.
+  void note_module(const Model& module) const;
+  [[nodiscard]] const std::vector<NamedTensor>& module_parameters() const { return module_parameters_; }
+
  protected:
   TrainingPlan(const TrainConfig& config, const World& world, const DryRun* dry_run);
   void check_model(const Model& shapes);
@@ -49,6 +54,7 @@ class TrainingPlan {
   Dataset dataset_;
   std::map<std::string, std::string> checkpoint_files_;
   std::shared_ptr<const ReplayPlan> replay_;
+  mutable std::vector<NamedTensor> module_parameters_;
 };
 
 class PretrainPlan : public TrainingPlan {

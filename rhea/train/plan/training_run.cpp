@@ -134,7 +134,7 @@ void announce_added_parameters(const TrainConfig& config, const Model& model) {
 
 TrainingRun::TrainingRun(const TrainingPlan& plan, const DataLoaders& loaders, TrainableModel& model, Optimizer& optimizer,
                          Optimizer* outer_optimizer)
-    : folder_(&plan.folder()),
+    : plan_(&plan),
       schedule_(build_lr_schedule(plan.config().lr_scheduler, plan.config().training.steps)),
       guard_(build_outlier_guard(plan.config().optimizer)),
       budget_(budget_of(plan.config(), *model, loaders.training())),
@@ -225,7 +225,7 @@ void TrainingRun::add_state(const std::string& name, const std::function<TensorM
   });
   require_replicated_state();
   const StartingPoint& start = context_.checkpointer.start();
-  if (!start.checkpoints.empty() && !start.model_only && !restore_recipe_state(state_, *folder_, suffix)) {
+  if (!start.checkpoints.empty() && !start.model_only && !restore_recipe_state(state_, plan_->folder(), suffix)) {
     warn_about("recipe", "{} has no state {:?}, which starts from its initial values", start.checkpoints.front().string(), name);
   }
 }
@@ -293,7 +293,7 @@ bool should_continue_training(TrainingRun& run) {
   run.batches_of_step_ = 0;
   if (run.updated_step_ >= 0 && !std::exchange(run.has_compared_state_, true)) {
     run.require_replicated_state();  // which may have started from zeros
-    warn_of_dropped_state(run.state_.optimizer, *run.folder_);
+    warn_of_dropped_state(run.state_.optimizer, run.plan_->folder());
   }
   return should_continue_training(run.progress(), run.context().budget);
 }
@@ -354,6 +354,9 @@ StepTotals compute_global_losses(TrainingRun& run, const StepLosses& losses) {
 Update run_optimizer_step(TrainingRun& run, double lr, const StepTotals& totals) {
   require_saved_tensors(run.state_, /*is_unreduced=*/run.context_.layout.ranks != &run.context_.world.group());
   require_one_optimizer(run.state_, run.unoptimized_versions_);
+  if (run.context_.config.checkpoint.enable) {
+    require_one_module(run.state_, run.plan_->module_parameters(), run.other_module_versions_);
+  }
   run.updated_step_ = run.progress_.step;
   run.batches_of_step_ = 0;
   const std::string cause = totals.diverged_rank >= 0 && totals.valid_labels > 0 ? run.explain_divergence() : "";

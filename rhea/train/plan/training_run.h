@@ -49,7 +49,7 @@ class TrainingRun {
   void check_token_mixing(bool is_next_token_loss);
   std::string explain_divergence();
 
-  const RunFolder* folder_;
+  const TrainingPlan* plan_;
   LrSchedule schedule_;
   std::unique_ptr<OutlierGuard> guard_;
   Progress progress_;
@@ -64,6 +64,7 @@ class TrainingRun {
   std::int64_t batches_of_step_ = 0;
   bool has_compared_state_ = false;
   std::map<std::string, std::int64_t> unoptimized_versions_;
+  std::map<const void*, std::int64_t> other_module_versions_;
 };
 
 // Returns false at a limit of the run, or after a stop signal.
