@@ -29,6 +29,11 @@ def pretrain(folder, *overrides, run=None, ranks=1, model=tiny, **options):
     return run if options.get("check", True) else result
 
 
+def test_more_microbatches_than_bf16_can_sum_are_rejected(folder):
+    result = pretrain(folder, BF16, "training.local_batch_size=1", "training.global_batch_size=257", check=False)
+    require_error(result, "sums the gradients of 257 microbatches")
+
+
 def require_close(found, expected, tolerance):
     found, expected = losses(found), losses(expected)
     require(found.keys() == expected.keys(), f"steps {list(found)} instead of {list(expected)}")

@@ -80,7 +80,17 @@ void require_validation_objective(const RunContext& run) {
   }
 }
 
-// Padding fills the last step of the epochs.
+// bf16 has eight significant bits, so 256 + 1 is 256. A run that has begun keeps its batch.
+void require_summable_gradients(const RunContext& run, std::size_t microbatches) {
+  constexpr std::size_t kMostInBfloat16 = 256;
+  if (run.config.training.dtype == "bfloat16" && microbatches > kMostInBfloat16 && run.state.progress.step == 0) {
+    fail_usage(
+        "each rank sums the gradients of {} microbatches, but in bfloat16 those after the first {} are rounded away. Raise "
+        "training.local_batch_size, lower training.global_batch_size, or leave out training.dtype",
+        microbatches, kMostInBfloat16);
+  }
+}
+
 std::shared_ptr<const ReplayDecision> decide_replay(const TrainingPlan& plan, Model& base) {
   if (plan.replay() == nullptr) {
     return std::make_shared<const ReplayDecision>();
@@ -102,6 +112,7 @@ TokenMixing fit_data_to_model(const TrainingPlan& plan, const DataLoaders& loade
   return mixing;
 }
 
+// Padding fills the last step of the epochs.
 std::int64_t count_examples(std::span<const Microbatch> microbatches) {
   std::int64_t count = 0;
   for (const Microbatch& microbatch : microbatches) {
@@ -336,6 +347,7 @@ StepLosses compute_gradients(TrainingRun& run, std::span<const Microbatch> micro
   const Layout& layout = run.context_.layout;
   clear_outside_gradients(state);
   require_validation_objective(run.context_);
+  require_summable_gradients(run.context_, microbatches.size());
   StepLosses losses = compute_regularized_gradients(
       state.model, microbatches, layout, state.precision,
       with_dropout(objective, state.model, dropout, config.debug.seed, state.progress.step), replay);
