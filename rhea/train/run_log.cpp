@@ -452,10 +452,7 @@ void RunLog::finish(const Progress& progress, const Budget& budget, const std::s
   }
   const bool trained = progress.skipped_steps < progress.step;
   if (!trained && progress.step > 0) {
-    warn_about("training",
-               "nothing was trained: all {} steps were skipped. If they had no targets, try a larger training.seq_len, "
-               "dataset.packing=greedy, more steps, or another dataset.train_on",
-               progress.step);
+    warn_about("training", "nothing was trained: all {} steps were skipped", progress.step);
   }
   if (validation_loss_) {
     const DetailScope details(ends_with_scores(config_));

@@ -164,15 +164,16 @@ def budgets_end_the_run(folder):
 
 @pytest.mark.core
 def says_when_nothing_was_trained(folder):
-    """Rows so short that none of the first steps' has a target: warned of, and no line speaks of a loss."""
+    """Rows so short that none of the first steps' has a target: an error, and no line speaks of a loss."""
     path = pathlib.Path(folder) / "long.jsonl"
     rhea("tokenize", "--train", 300, "--output", f"{folder}/tokenizer", f"{folder}/texts.jsonl")
     path.write_text(json.dumps({"question": "word " * 3000, "answer": "yes"}) + "\n")
     values = tiny(folder, training__steps=3, training__seq_len=8, dataset__path=path, dataset__format="instruct", dataset__column_map="output=answer",
                    dataset__prompt_template="{{ question }}", dataset__packing="concat", job__dump_folder=f"{folder}/untrained",
                    tokenizer__path=f"{folder}/tokenizer", metrics__final_plot="true")
-    result = rhea("run", "pretrain", *values)
+    result = rhea("run", "pretrain", *values, check=False)
     said = result.stdout + result.stderr
+    require(result.returncode == 2, said)
     require("nothing was trained: all 3 steps were skipped" in said and "update skipped: no token of this step is a target" in said, said)
     require("loss: " not in said and "nan" not in said, said)
     require(not losses(f"{folder}/untrained"), "metrics.jsonl has losses of steps without a target")

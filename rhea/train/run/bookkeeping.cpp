@@ -129,6 +129,16 @@ void remove_targets(std::vector<Batch>& batches) {
   }
 }
 
+// A step that is skipped for an overflow has a loss.
+void require_some_target(const Progress& progress) {
+  if (progress.step > 0 && progress.skipped_steps >= progress.step && !std::isfinite(progress.loss) && !progress.stopped) {
+    fail_usage(
+        "nothing was trained: all {} steps were skipped, because they had no targets. Try a larger training.seq_len, "
+        "dataset.packing=greedy, more steps, or another dataset.train_on",
+        progress.step);
+  }
+}
+
 // If the stream fails on any rank, all ranks stop before this step, so that they can save.
 std::optional<std::vector<Batch>> next_streamed_step(RunContext& run) {
   DataLoader& loader = run.state.loader;
@@ -229,6 +239,7 @@ void end_step(RunContext& run, const StepLosses& losses, const StepTotals& total
 
 void end_run(RunContext& run, bool saves) {
   const Progress& progress = run.state.progress;
+  require_some_target(progress);
   const std::string last_checkpoint = saves ? run.checkpointer.finish(run.state, /*run_is_complete=*/!progress.stopped) : "";
   if (!is_validation_step(run) || lacks_last_validation(run)) {
     run_validation(run);
