@@ -16,7 +16,6 @@
 #include "rhea/pretrained/architecture.h"
 #include "rhea/train/build.h"
 #include "rhea/train/gradients.h"
-#include "rhea/train/losses.h"
 #include "rhea/train/memory/memory_check.h"
 #include "rhea/train/program.h"
 #include "rhea/train/run/bookkeeping.h"

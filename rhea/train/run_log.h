@@ -19,7 +19,6 @@ namespace rhea {
 class Model;
 class Tokenizer;
 class World;
-struct GlobalLosses;
 struct HeldOutText;
 struct RunSpec;
 struct TrainConfig;

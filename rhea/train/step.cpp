@@ -17,7 +17,6 @@
 #include <cmath>
 #include <limits>
 #include <string_view>
-#include "rhea/train/losses.h"
 
 namespace rhea {
 namespace {
@@ -89,11 +88,6 @@ StepTotals compute_global_losses(const StepLosses& losses, const at::Tensor& gra
           .seconds = most[2],
           .stop_requested = most[3] != 0,
           .metrics = std::move(metrics)};
-}
-
-GlobalLosses compute_global_losses(const StepLosses& losses, const Layout& layout) {
-  const StepTotals totals = compute_global_losses(losses, /*gradient_norm=*/at::zeros({}), /*seconds=*/0.0, layout);
-  return {.mean = totals.loss, .max = totals.diverged_rank < 0 ? totals.max_loss : totals.loss};
 }
 
 bool stop_requested_anywhere(ProcessGroup& group) {

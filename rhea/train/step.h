@@ -2,6 +2,8 @@
 // progress.
 #pragma once
 
+#include "rhea/parallel/layout.h"
+
 #include <ATen/core/Tensor.h>
 
 #include <cstdint>
@@ -32,6 +34,10 @@ struct StepTotals {
   bool stop_requested = false;      // of any rank (SIGINT, SIGTERM): all leave the loop after the same step
   std::vector<std::pair<std::string, double>> metrics = {};  // an Objective's, as means over the whole step
 };
+
+// All-reduces the loss together with everything else that run_optimizer_step() and advance() need, at no extra collective.
+// `seconds` is TrainingClock::seconds().
+StepTotals compute_global_losses(const StepLosses& losses, const at::Tensor& gradient_norm, double seconds, const Layout& layout);
 
 // Whether any rank was asked to stop. For work between steps that takes long.
 bool stop_requested_anywhere(ProcessGroup& group);

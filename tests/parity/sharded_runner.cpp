@@ -11,7 +11,6 @@
 #include "rhea/optim/optimizer.h"
 #include "rhea/parallel/layout.h"
 #include "rhea/train/gradients.h"
-#include "rhea/train/losses.h"
 #include "rhea/train/mixed_precision.h"
 #include "rhea/train/program.h"
 #include "rhea/train/progress.h"

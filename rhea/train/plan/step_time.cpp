@@ -9,12 +9,12 @@
 #include "rhea/ops/peak_speed.h"
 #include "rhea/train/build.h"
 #include "rhea/train/gradients.h"
-#include "rhea/train/losses.h"
 #include "rhea/train/memory/memory_check.h"
 #include "rhea/train/memory/memory_plan.h"
 #include "rhea/train/mixed_precision.h"
 #include "rhea/train/progress.h"
 #include "rhea/train/run/prepare_model.h"
+#include "rhea/train/step.h"
 
 #include <ATen/Parallel.h>
 

@@ -18,11 +18,11 @@
 #include "rhea/train/checks/non_finite.h"
 #include "rhea/train/checks/plain_architecture.h"
 #include "rhea/train/checks/trained_tensors.h"
-#include "rhea/train/losses.h"
 #include "rhea/train/objectives/replay.h"
 #include "rhea/train/objectives/step_counts.h"
 #include "rhea/train/pretraining/timed_steps.h"
 #include "rhea/train/run_length.h"
+#include "rhea/train/step.h"
 
 #include <ATen/ops/from_blob.h>
 #include <fmt/ranges.h>

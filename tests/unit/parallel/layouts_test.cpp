@@ -8,7 +8,6 @@
 #include "rhea/models/build_model.h"
 #include "rhea/optim/optimizer.h"
 #include "rhea/train/gradients.h"
-#include "rhea/train/losses.h"
 #include "rhea/train/mixed_precision.h"
 #include "rhea/train/progress.h"
 #include "rhea/train/step.h"

@@ -7,7 +7,6 @@
 #include "rhea/distributed/process_group.h"
 #include "rhea/models/build_model.h"
 #include "rhea/optim/optimizer.h"
-#include "rhea/train/losses.h"
 #include "rhea/train/memory/memory_plan.h"
 #include "rhea/train/mixed_precision.h"
 #include "rhea/train/step.h"

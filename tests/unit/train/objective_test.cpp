@@ -3,7 +3,6 @@
 
 #include "rhea/core/error.h"
 #include "rhea/train/gradients.h"
-#include "rhea/train/losses.h"
 #include "rhea/train/mixed_precision.h"
 #include "rhea/train/step.h"
 #include "tests/unit/models/tiny_models.h"

@@ -8,7 +8,6 @@
 #include "rhea/optim/optimizer.h"
 #include "rhea/optim/outlier_guard.h"
 #include "rhea/train/gradients.h"
-#include "rhea/train/losses.h"
 #include "rhea/train/mixed_precision.h"
 #include "rhea/train/progress.h"
 
