@@ -102,8 +102,7 @@ void try_to_make_room(const CheckpointOptions& options, std::int64_t step, std::
   }
 }
 
-void write(const CheckpointOptions& options, std::int64_t step, Snapshot snapshot) {
-  snapshot.shard_bytes = options.shard_bytes;
+void write(const CheckpointOptions& options, std::int64_t step, const Snapshot& snapshot) {
   const bool is_first = options.writers->rank() == 0;
   try {
     const double bytes = all_reduce(*options.writers, static_cast<double>(bytes_of(snapshot)), ReduceOp::kSum);

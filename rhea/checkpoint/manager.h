@@ -23,7 +23,6 @@ struct CheckpointOptions {
   bool async = true;                // save() returns after copying to the host; false: after writing
   // Those that save together, from a thread of their own; null: save() does nothing on this rank.
   std::shared_ptr<ProcessGroup> writers = single_rank_group();
-  std::uint64_t shard_bytes = kDefaultShardBytes;  // overrides Snapshot::shard_bytes
 };
 
 class CheckpointManager {

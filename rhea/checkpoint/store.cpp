@@ -26,14 +26,15 @@ namespace {
 namespace fs = std::filesystem;
 
 // Leaves out tensors without elements, such as those of other pipeline stages.
-std::vector<std::vector<NamedTensor>> cut_into_shards(const TensorMap& tensors, std::uint64_t shard_bytes) {
+std::vector<std::vector<NamedTensor>> cut_into_shards(const TensorMap& tensors) {
+  constexpr std::uint64_t kShardBytes = std::uint64_t{4} << 30;
   std::vector<std::vector<NamedTensor>> shards;
   std::uint64_t bytes = 0;
   for (const auto& [name, tensor] : tensors) {
     if (tensor.numel() == 0) {
       continue;
     }
-    if (shards.empty() || bytes + tensor.nbytes() > shard_bytes) {
+    if (shards.empty() || bytes + tensor.nbytes() > kShardBytes) {
       shards.emplace_back();
       bytes = 0;
     }
@@ -52,7 +53,7 @@ SavedTensors write_tensors(const fs::path& folder, std::string_view section, con
     records[name] = {
         .dtype = tensor.scalar_type(), .shape = place_of(name, tensor, snapshot).full_shape, .slices = pool.intern({})};
   }
-  const auto shards = cut_into_shards(tensors, snapshot.shard_bytes);
+  const auto shards = cut_into_shards(tensors);
   for (std::size_t i = 0; i < shards.size(); ++i) {
     const std::string file = fmt::format("{}-{:05}-of-{:05}.safetensors", section, i + 1, shards.size());
     files[file] = write_safetensors(folder / file, shards[i]);

@@ -22,16 +22,13 @@ struct SomeRows {
   bool is_copy = false;                            // another rank has the same elements, and writes them
 };
 
-inline constexpr std::uint64_t kDefaultShardBytes = std::uint64_t{4} << 30;
-
 struct Snapshot {
   TensorMap model = {};                          // parameters and buffers by name
   TensorMap optimizer = {};                      // Optimizer::state(); empty: a model-only checkpoint
   std::map<std::string, SomeRows> sharded = {};  // the tensors of both that are parts of larger ones
   std::string values_json = "{}";  // one JSON object: progress, data position, random state, ...; numbers must be finite
   std::string config_toml = {};    // the run's resolved configuration
-  std::map<std::string, std::string> files = {};   // the tokenizer's, name -> contents, so that the model is never parted from it
-  std::uint64_t shard_bytes = kDefaultShardBytes;  // maximum size of a tensor file
+  std::map<std::string, std::string> files = {};  // the tokenizer's, name -> contents, so that the model is never parted from it
 };
 
 // The size of the tensors, in memory as on disk.
