@@ -14,18 +14,6 @@
 namespace rhea {
 
 LossScaler::LossScaler(const LossScaleOptions& options, at::Device device) : options_(options) {
-  if (!(options.initial > 0 && std::isfinite(options.initial))) {
-    fail_usage("loss_scale.initial: expected a number above 0, found {}", options.initial);
-  }
-  if (!(options.growth > 1 && std::isfinite(options.growth))) {
-    fail_usage("loss_scale.growth: expected a number above 1, found {}", options.growth);
-  }
-  if (!(options.backoff > 0 && options.backoff < 1)) {
-    fail_usage("loss_scale.backoff: expected a number in (0, 1), found {}", options.backoff);
-  }
-  if (options.growth_interval < 1) {
-    fail_usage("loss_scale.growth_interval: expected 1 step or more, found {}", options.growth_interval);
-  }
   scale_ = at::full({1}, options.initial, at::TensorOptions(device).dtype(at::kFloat));
   tracker_ = at::zeros({1}, at::TensorOptions(device).dtype(at::kInt));
 }

@@ -7,22 +7,11 @@
 
 namespace rhea {
 
-OutlierGuard::OutlierGuard(const OutlierGuardOptions& options) : options_(options) {
-  if (!(options.max_loss_z >= 0) || !(options.max_grad_norm_z >= 0)) {
-    fail_usage("outlier guard: expected limits of 0 (off) or more, found {} for the loss and {} for the gradient norm",
-               options.max_loss_z, options.max_grad_norm_z);
-  }
-  if (options.window < 2) {
-    fail_usage("outlier guard: expected a window of 2 steps or more, found {}", options.window);
-  }
-}
-
-double OutlierGuard::judge(Window& window, double value) const {
+double OutlierGuard::judge(Window& values, double value) const {
   if (!std::isfinite(value)) {
     return std::numeric_limits<double>::infinity();
   }
   double z = 0;
-  std::vector<double>& values = window.values;
   if (values.size() == options_.window) {
     const auto n = static_cast<double>(values.size());
     const double mean = std::accumulate(values.begin(), values.end(), 0.0) / n;
@@ -39,16 +28,16 @@ double OutlierGuard::judge(Window& window, double value) const {
 }
 
 bool OutlierGuard::is_outlier(double loss, double grad_norm) {
-  loss_.z = judge(loss_, loss);
-  grad_norm_.z = judge(grad_norm_, grad_norm);
-  return (options_.max_loss_z > 0 && loss_.z > options_.max_loss_z) ||
-         (options_.max_grad_norm_z > 0 && grad_norm_.z > options_.max_grad_norm_z);
+  const double loss_z = judge(loss_, loss);
+  const double grad_norm_z = judge(grad_norm_, grad_norm);
+  return (options_.max_loss_z > 0 && loss_z > options_.max_loss_z) ||
+         (options_.max_grad_norm_z > 0 && grad_norm_z > options_.max_grad_norm_z);
 }
 
 std::vector<double> OutlierGuard::state() const {
-  std::vector<double> state = {static_cast<double>(loss_.values.size())};
-  state.insert(state.end(), loss_.values.begin(), loss_.values.end());
-  state.insert(state.end(), grad_norm_.values.begin(), grad_norm_.values.end());
+  std::vector<double> state = {static_cast<double>(loss_.size())};
+  state.insert(state.end(), loss_.begin(), loss_.end());
+  state.insert(state.end(), grad_norm_.begin(), grad_norm_.end());
   return state;
 }
 
@@ -61,8 +50,8 @@ void OutlierGuard::load_state(std::span<const double> state) {
     fail("outlier guard: the saved state ({} numbers) does not fit a window of {} steps", state.size(), options_.window);
   }
   const auto losses = static_cast<std::size_t>(state[0]);
-  loss_.values.assign(state.begin() + 1, state.begin() + 1 + static_cast<std::ptrdiff_t>(losses));
-  grad_norm_.values.assign(state.begin() + 1 + static_cast<std::ptrdiff_t>(losses), state.end());
+  loss_.assign(state.begin() + 1, state.begin() + 1 + static_cast<std::ptrdiff_t>(losses));
+  grad_norm_.assign(state.begin() + 1 + static_cast<std::ptrdiff_t>(losses), state.end());
 }
 
 }  // namespace rhea

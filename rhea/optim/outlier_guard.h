@@ -18,25 +18,18 @@ struct OutlierGuardOptions {
 
 class OutlierGuard {
  public:
-  explicit OutlierGuard(const OutlierGuardOptions& options);
+  explicit OutlierGuard(const OutlierGuardOptions& options) : options_(options) {}
 
   // Once a step. Judges both values and remembers those that are finite; one that is not finite is an outlier.
   bool is_outlier(double loss, double grad_norm);
-
-  // Of the last call; 0 while the window fills or when it has no spread.
-  double loss_z() const { return loss_.z; }
-  double grad_norm_z() const { return grad_norm_.z; }
 
   std::vector<double> state() const;
   // Throws Error if the state is not one that state() gave under the same window.
   void load_state(std::span<const double> state);
 
  private:
-  struct Window {
-    std::vector<double> values;  // oldest first
-    double z = 0;
-  };
-  double judge(Window& window, double value) const;
+  using Window = std::vector<double>;  // oldest first
+  double judge(Window& values, double value) const;
 
   OutlierGuardOptions options_;
   Window loss_, grad_norm_;

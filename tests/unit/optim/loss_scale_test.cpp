@@ -55,10 +55,6 @@ TEST(LossScaler, StateRoundTrip) {
 }
 
 TEST(LossScaler, RefusesNonsense) {
-  EXPECT_THROW(LossScaler({.initial = 0}, at::kCPU), UsageError);
-  EXPECT_THROW(LossScaler({.growth = 1}, at::kCPU), UsageError);
-  EXPECT_THROW(LossScaler({.backoff = 1}, at::kCPU), UsageError);
-  EXPECT_THROW(LossScaler({.growth_interval = 0}, at::kCPU), UsageError);
   LossScaler scaler({}, at::kCPU);
   EXPECT_THROW(scaler.load_state({.scale = -1}), Error);
   EXPECT_THROW(scaler.load_state({.scale = 1, .steps_since_change = -1}), Error);

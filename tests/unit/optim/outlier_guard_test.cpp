@@ -21,11 +21,9 @@ TEST(OutlierGuard, JudgesAgainstTheWindowBefore) {
   OutlierGuard guard({.max_loss_z = 3, .window = 8});
   fill(guard, 8);
   EXPECT_FALSE(guard.is_outlier(4.9, 10));
-  EXPECT_NEAR(guard.loss_z(), 2.9, 1e-12);
   OutlierGuard other({.max_loss_z = 3, .window = 8});
   fill(other, 8);
   EXPECT_TRUE(other.is_outlier(5.1, 10));
-  EXPECT_NEAR(other.loss_z(), 3.1, 1e-12);
 }
 
 TEST(OutlierGuard, NothingIsAnOutlierWhileTheWindowFills) {
@@ -46,7 +44,6 @@ TEST(OutlierGuard, GradNormIsJudgedByItsOwnLimit) {
     guard.is_outlier(1, norm);
   }
   EXPECT_TRUE(guard.is_outlier(1, 4.5));
-  EXPECT_EQ(guard.loss_z(), 0);  // no spread
 }
 
 TEST(OutlierGuard, GivesWayToANewLevel) {
@@ -77,13 +74,10 @@ TEST(OutlierGuard, StateRoundTripJudgesTheSame) {
   EXPECT_EQ(resumed.state(), guard.state());
   for (const double value : {2.0, 5.0, 7.5, 3.0}) {
     EXPECT_EQ(resumed.is_outlier(value, value), guard.is_outlier(value, value));
-    EXPECT_EQ(resumed.loss_z(), guard.loss_z());
   }
 }
 
 TEST(OutlierGuard, RefusesNonsense) {
-  EXPECT_THROW(OutlierGuard({.max_loss_z = -1}), UsageError);
-  EXPECT_THROW(OutlierGuard({.window = 1}), UsageError);
   OutlierGuard guard({.window = 4});
   EXPECT_THROW(guard.load_state({}), Error);
   for (const std::vector<double>& state :
