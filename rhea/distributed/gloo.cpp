@@ -562,12 +562,7 @@ c10::intrusive_ptr<c10d::Backend> make_gloo_backend(const std::shared_ptr<c10d::
 
 std::shared_ptr<ProcessGroup> make_gloo_group(const std::shared_ptr<c10d::Store>& store, const std::string& name, int rank,
                                               int size, const GlooOptions& options) {
-  return make_gloo_group(store, name, rank, size, options, StoreLifetime::kSetup);
-}
-
-std::shared_ptr<ProcessGroup> make_gloo_group(const std::shared_ptr<c10d::Store>& store, const std::string& name, int rank,
-                                              int size, const GlooOptions& options, StoreLifetime lifetime) {
-  const bool is_lazy = lifetime == StoreLifetime::kJob && size > kMostMeshRanks;
+  const bool is_lazy = options.store_lifetime == StoreLifetime::kJob && size > kMostMeshRanks;
   try {
     const auto backend = connect_backend(store, name, rank, size, options, is_lazy);
     if (is_lazy) {

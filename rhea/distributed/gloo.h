@@ -25,12 +25,16 @@ std::shared_ptr<c10d::Store> open_store(const std::string& address, int port, in
 std::shared_ptr<c10d::Store> connect_store(const std::string& address, int port, const std::string& prefix,
                                            std::chrono::seconds timeout);
 
+// If the store lives as long as the job, two ranks of a large group connect only once they have a message.
+enum class StoreLifetime : std::uint8_t { kSetup, kJob };
+
 struct GlooOptions {
   std::vector<std::string> addresses = {};     // of this host, numeric; collectives take turns using them
   std::chrono::seconds timeout{100};           // of one collective
   std::shared_ptr<PeerWatch> watch = nullptr;  // of the world that the group belongs to
   bool waits_for_ever = false;                 // for messages; the timeout is then that of connecting
   bool collectives_wait_too = false;           // with waits_for_ever: all-reduce and broadcast have no timeout either
+  StoreLifetime store_lifetime = StoreLifetime::kSetup;
 };
 
 // The backend alone, for a native group (native_group.h).
@@ -40,10 +44,5 @@ c10::intrusive_ptr<c10d::Backend> make_gloo_backend(const std::shared_ptr<c10d::
 // A group of `size` ranks in which this one is number `rank`. All members call it with the same name.
 std::shared_ptr<ProcessGroup> make_gloo_group(const std::shared_ptr<c10d::Store>& store, const std::string& name, int rank,
                                               int size, const GlooOptions& options);
-
-// If the store lives as long as the job, two ranks of a large group connect only once they have a message.
-enum class StoreLifetime : std::uint8_t { kSetup, kJob };
-std::shared_ptr<ProcessGroup> make_gloo_group(const std::shared_ptr<c10d::Store>& store, const std::string& name, int rank,
-                                              int size, const GlooOptions& options, StoreLifetime lifetime);
 
 }  // namespace rhea

@@ -24,11 +24,7 @@ Ranks::Ranks() : all_(single_rank_group()) {}
 
 Ranks::Ranks(std::shared_ptr<c10d::Store> store, int rank, int size, GlooOptions gloo, std::chrono::seconds to_meet,
              std::optional<at::Device> native)
-    : Ranks(std::move(store), StoreLifetime::kSetup, rank, size, std::move(gloo), to_meet, native) {}
-
-Ranks::Ranks(std::shared_ptr<c10d::Store> store, StoreLifetime lifetime, int rank, int size, GlooOptions gloo,
-             std::chrono::seconds to_meet, std::optional<at::Device> native)
-    : store_(std::move(store)), store_lifetime_(lifetime), gloo_(std::move(gloo)), native_(native) {
+    : store_(std::move(store)), gloo_(std::move(gloo)), native_(native) {
   if (!gloo_.watch) {
     gloo_.watch = connect_peer_watch(*store_, rank, size, gloo_, to_meet);
   }
@@ -36,7 +32,7 @@ Ranks::Ranks(std::shared_ptr<c10d::Store> store, StoreLifetime lifetime, int ran
 }
 
 std::shared_ptr<ProcessGroup> Ranks::make_group(const std::string& name, int rank, int size) const {
-  auto group = make_gloo_group(store_, name, rank, size, gloo_, store_lifetime_);
+  auto group = make_gloo_group(store_, name, rank, size, gloo_);
   if (!native_) {
     return group;
   }
@@ -66,7 +62,7 @@ std::shared_ptr<ProcessGroup> Ranks::background_group(const std::string& name) c
   }
   GlooOptions options = gloo_;
   options.waits_for_ever = options.collectives_wait_too = true;
-  return make_gloo_group(store_, name, rank(), size(), options, store_lifetime_);
+  return make_gloo_group(store_, name, rank(), size(), options);
 }
 
 }  // namespace rhea

@@ -24,10 +24,6 @@ class Ranks {
   Ranks(std::shared_ptr<c10d::Store> store, int rank, int size, GlooOptions gloo, std::chrono::seconds to_meet,
         std::optional<at::Device> native = std::nullopt);
 
-  // The same, for a store that may outlive the setup.
-  Ranks(std::shared_ptr<c10d::Store> store, StoreLifetime lifetime, int rank, int size, GlooOptions gloo,
-        std::chrono::seconds to_meet, std::optional<at::Device> native);
-
   int rank() const { return all_->rank(); }
   int size() const { return all_->size(); }
   ProcessGroup& group() const { return *all_; }                 // of all
@@ -44,7 +40,6 @@ class Ranks {
   std::shared_ptr<ProcessGroup> make_group(const std::string& name, int rank, int size) const;
 
   std::shared_ptr<c10d::Store> store_;
-  StoreLifetime store_lifetime_ = StoreLifetime::kSetup;
   GlooOptions gloo_;
   std::shared_ptr<ProcessGroup> all_;
   std::optional<at::Device> native_;

@@ -162,13 +162,13 @@ void World::meet_others(const WorldOptions& options, const std::string& device_p
   const std::optional<at::Device> native = choose_collectives(*store, *this, options);
   // Before Gloo starts its threads, which inherit the settings.
   prepare_device(device_, count_ranks_on_same_cores(*store, host_name(), ops::cpu::usable_cpus(), size_, options.init_timeout));
-  GlooOptions gloo{.timeout = options.train_timeout};
+  GlooOptions gloo{.timeout = options.train_timeout, .store_lifetime = StoreLifetime::kJob};
   for (const Interface& own : find_own_interfaces(*store, size_, address, options.init_timeout)) {
     log_info("{} ranks; this one talks to the others from {}{}", size_, own.address,
              own.name.empty() ? "" : " (" + own.name + ")");
     gloo.addresses.push_back(own.address);
   }
-  ranks_ = std::make_unique<Ranks>(store, StoreLifetime::kJob, rank_, size_, std::move(gloo), options.init_timeout, native);
+  ranks_ = std::make_unique<Ranks>(store, rank_, size_, std::move(gloo), options.init_timeout, native);
 }
 
 World::~World() = default;

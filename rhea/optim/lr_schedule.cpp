@@ -27,8 +27,6 @@ void check(const LrScheduleOptions& options, std::int64_t total_steps) {
 
 }  // namespace
 
-LrSchedule::LrSchedule(const LrScheduleOptions& options, std::int64_t total_steps) : LrSchedule(options, total_steps, false) {}
-
 LrSchedule::LrSchedule(const LrScheduleOptions& options, std::int64_t total_steps, bool starts_at_zero)
     : options_(options), starts_at_zero_(starts_at_zero) {
   check(options, total_steps);

@@ -28,9 +28,8 @@ class LrSchedule {
  public:
   // total_steps >= 1. A warmup longer than that is cut to it, and a decay that does not fit beside the warmup is
   // shortened, each with a warning. Throws UsageError for values out of range, naming the [lr_scheduler] key.
-  LrSchedule(const LrScheduleOptions& options, std::int64_t total_steps);
   // With `starts_at_zero`, the warmup is s / warmup_steps instead, however short the run is.
-  LrSchedule(const LrScheduleOptions& options, std::int64_t total_steps, bool starts_at_zero);
+  LrSchedule(const LrScheduleOptions& options, std::int64_t total_steps, bool starts_at_zero = false);
 
   // step0 >= 0. In (0, 1], or [min_lr_factor, 1] once it decays.
   double factor(std::int64_t step0) const;

@@ -223,7 +223,7 @@ double auxiliary_weight(const Model& model, std::span<const Microbatch> microbat
   if (!model.shape().has_auxiliary_loss) {
     return 0;
   }
-  const std::vector<std::int64_t> counts = count_items(Objective(), microbatches, *layout.ranks);
+  const std::vector<std::int64_t> counts = count_globally(Objective(), microbatches, *layout.ranks).items;
   const std::int64_t labels = std::reduce(counts.begin(), counts.end()) / layout.model_parallel_size();
   return static_cast<double>(losses.global_valid_labels) / static_cast<double>(std::max<std::int64_t>(labels, 1));
 }

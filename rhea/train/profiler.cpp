@@ -41,11 +41,6 @@ Profiler::~Profiler() {
   }
 }
 
-void Profiler::start_trace() {
-  ops::start_kineto_trace();
-  running_ = true;
-}
-
 void Profiler::begin_step(std::int64_t step) {
   begin_trace(step);
   // The first step makes buffers and reads files for the first time.
@@ -90,7 +85,8 @@ void Profiler::begin_trace(std::int64_t step) {
     running_ = false;
   }
   if (!running_ && left <= options_.active + options_.warmup) {
-    start_trace();
+    ops::start_kineto_trace();
+    running_ = true;
   }
 }
 

@@ -39,7 +39,6 @@ class Profiler {
   void finish(c10::ScalarType dtype);
 
  private:
-  void start_trace();
   void begin_trace(std::int64_t step);
   void end_trace(std::int64_t step);
 

@@ -206,10 +206,6 @@ void DilocoConfig::check_recipe() const {
   check_rules(RunFeatures(*this), "pretrain_diloco", replica_rules());
 }
 
-void adapt_to_group(FaultTolerantConfig& config, int ranks) {
-  share_job_folder(config, config.fault_tolerance, ranks);
-}
-
 void share_job_folder(TrainConfig& config, const FaultToleranceConfig& replica, int ranks) {
   const std::string folder = fmt::format("replica-{}", replica.replica_id);
   const fs::path given = config.job.dump_folder;

@@ -63,10 +63,10 @@ void check_replica(const FaultToleranceConfig& config, const OptimizerConfig& op
 
 // As one of the groups runs it, which has so many ranks: it logs to job.dump_folder/replica-N, shares the checkpoints with the
 // others, and a step has a microbatch for each rank of each group unless training.global_batch_size says otherwise.
-void adapt_to_group(FaultTolerantConfig& config, int ranks);
+void share_job_folder(TrainConfig& config, const FaultToleranceConfig& replica, int ranks);
 template <class Config>
 Config for_this_group(Config config, int ranks) {
-  adapt_to_group(config, ranks);
+  share_job_folder(config, config.fault_tolerance, ranks);
   return config;
 }
 

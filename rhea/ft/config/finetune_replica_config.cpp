@@ -1,15 +1,9 @@
 #include "rhea/ft/config/finetune_replica_config.h"
 
-#include "rhea/config/key_table.h"
 #include "rhea/core/error.h"
 #include "rhea/ft/config/replica_settings.h"
 
 namespace rhea {
-
-void FinetuneReplicaConfig::declare(KeyTable& keys) {
-  FinetuneConfig::declare(keys);
-  fault_tolerance.declare(keys);
-}
 
 void FinetuneReplicaConfig::check_recipe() const {
   FinetuneConfig::check_recipe();
@@ -17,11 +11,6 @@ void FinetuneReplicaConfig::check_recipe() const {
     fail_usage("job.recipe = {0}, but this is the finetune_fault_tolerant recipe: use rhea run {0}_fault_tolerant", job.recipe);
   }
   check_for_replicas(*this, fault_tolerance);
-}
-
-FinetuneReplicaConfig for_this_replica(FinetuneReplicaConfig config, int ranks) {
-  adapt_to_replica(config, config.fault_tolerance, ranks);
-  return config;
 }
 
 }  // namespace rhea

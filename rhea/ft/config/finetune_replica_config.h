@@ -6,16 +6,9 @@
 
 namespace rhea {
 
-struct FinetuneReplicaConfig : SftConfig {
-  FaultToleranceConfig fault_tolerance;
-
-  void declare(KeyTable& keys) override;
+struct FinetuneReplicaConfig : WithReplicas<SftConfig> {
   [[nodiscard]] std::unique_ptr<TrainConfig> with_defaults() const override { return std::make_unique<FinetuneReplicaConfig>(); }
   void check_recipe() const override;
 };
-
-// Returns the config with a microbatch for each replica in a step, unless training.global_batch_size is set. Throws UsageError
-// for several ranks.
-FinetuneReplicaConfig for_this_replica(FinetuneReplicaConfig config, int ranks);
 
 }  // namespace rhea

@@ -6,9 +6,6 @@
 
 namespace rhea {
 
-// Does what adapt_to_group() does, for any config.
-void share_job_folder(TrainConfig& config, const FaultToleranceConfig& replica, int ranks);
-
 // Throws UsageError for settings that replicas cannot train with.
 void check_for_replicas(const TrainConfig& config, const FaultToleranceConfig& replica);
 void reject_auto_flavor(const TrainConfig& config);  // a part of it

@@ -27,8 +27,20 @@ std::string initial_weights_key(const std::string& settings) {
   return settings.substr(begin, settings.find(" = ", begin) - begin);
 }
 
-// Lists what differs. Initial weights are comparable only between replicas that started at the same step with the same sharding.
-std::string conflicts(const std::string& own, const std::string& other) {
+const ft::Member* find_majority_member(const std::vector<const ft::Member*>& leaders) {
+  for (const ft::Member* candidate : leaders) {
+    const auto agrees = [&](const ft::Member* other) { return settings_conflicts(candidate->settings, other->settings).empty(); };
+    if (2 * std::ranges::count_if(leaders, agrees) > std::ssize(leaders)) {
+      return candidate;
+    }
+  }
+  return nullptr;
+}
+
+}  // namespace
+
+// Initial weights are comparable only between replicas that started at the same step with the same sharding.
+std::string settings_conflicts(const std::string& own, const std::string& other) {
   if (own == other) {
     return "";
   }
@@ -40,18 +52,6 @@ std::string conflicts(const std::string& own, const std::string& other) {
   }
   return differences(own.substr(0, own.rfind(kInitialWeights)), other.substr(0, other.rfind(kInitialWeights)));
 }
-
-const ft::Member* find_majority_member(const std::vector<const ft::Member*>& leaders) {
-  for (const ft::Member* candidate : leaders) {
-    const auto agrees = [&](const ft::Member* other) { return conflicts(candidate->settings, other->settings).empty(); };
-    if (2 * std::ranges::count_if(leaders, agrees) > std::ssize(leaders)) {
-      return candidate;
-    }
-  }
-  return nullptr;
-}
-
-}  // namespace
 
 std::string describe_inputs(const std::filesystem::path& tokenizer, const TrainingState& state, const World& world,
                             const Layout& layout, bool compares_weights) {
@@ -79,7 +79,7 @@ void require_same_inputs(const std::string& own_settings, const std::vector<cons
                          const std::vector<ft::Member>& members) {
   const ft::Member* reference = find_majority_member(leaders);
   for (const ft::Member* other : reference != nullptr ? std::vector{reference} : leaders) {
-    if (const std::string found = conflicts(own_settings, other->settings); !found.empty()) {
+    if (const std::string found = settings_conflicts(own_settings, other->settings); !found.empty()) {
       fail_usage(
           "{} trains with different settings or inputs: {}. Give all replicas the same settings, dataset, tokenizer and "
           "starting weights (model.path or checkpoint.initial_load_path)",
@@ -88,14 +88,10 @@ void require_same_inputs(const std::string& own_settings, const std::vector<cons
   }
   const std::string& expected = (reference != nullptr ? reference : leaders.front())->settings;
   for (const ft::Member& member : members) {
-    if (const std::string found = conflicts(expected, member.settings); !found.empty()) {
+    if (const std::string found = settings_conflicts(expected, member.settings); !found.empty()) {
       fail("{} is rejected for its different settings or inputs: {}", ft::name_of(member.replica_id), found);
     }
   }
-}
-
-std::string settings_conflicts(const std::string& own, const std::string& other) {
-  return conflicts(own, other);
 }
 
 std::uint64_t job_hash(const std::string& handshake) {

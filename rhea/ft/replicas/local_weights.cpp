@@ -200,17 +200,6 @@ void LocalWeights::set_gradients(const Average& average) {
   }
 }
 
-StepLosses LocalWeights::average_changes(ProcessGroup& replicas) {
-  if (delay_ > 0) {
-    fail_usage("fault_tolerance.fragment_sync_delay needs a recipe that passes its microbatches to compute_pseudo_gradients()");
-  }
-  for (const at::Tensor& weight : weights_) {
-    weight.mutable_grad().reset();  // makes room
-  }
-  set_gradients(all_reduce_changes(replicas, losses_.global_valid_labels));
-  return losses_;
-}
-
 // When another replica is lost, only some ranks of this one may have learned that their round is over.
 bool LocalWeights::agree_on_retry(std::int64_t round, ReplicaMesh& mesh) {
   bool all_have_trained = trained_ == round;
@@ -248,21 +237,23 @@ void LocalWeights::update() {
   changes_.clear();
 }
 
-StepLosses LocalWeights::compute_pseudo_gradients(std::int64_t round, ReplicaMesh& mesh,
-                                                  const std::function<StepLosses()>& make_steps) {
-  agree_on_retry(round, mesh);
-  train(round, [&] { return train_alone(mesh, make_steps); });
-  return with_labels_of_quorum(average_changes(quantizes_ ? mesh.counterparts() : mesh.groups().replicas), mesh);
+StepLosses LocalWeights::average_changes(ProcessGroup& replicas) {
+  for (const at::Tensor& weight : weights_) {
+    weight.mutable_grad().reset();  // makes room
+  }
+  set_gradients(all_reduce_changes(replicas, losses_.global_valid_labels));
+  return losses_;
 }
 
 StepLosses LocalWeights::compute_pseudo_gradients(std::int64_t round, ReplicaMesh& mesh, std::span<const Microbatch> microbatches,
                                                   std::size_t per_step, const LocalSteps& make_steps) {
+  const bool is_retry = agree_on_retry(round, mesh);
   if (delay_ == 0) {
-    return compute_pseudo_gradients(round, mesh, [&] { return make_steps(microbatches); });
+    train(round, [&] { return train_alone(mesh, [&] { return make_steps(microbatches); }); });
+    return with_labels_of_quorum(average_changes(quantizes_ ? mesh.counterparts() : mesh.groups().replicas), mesh);
   }
   const std::size_t steps = (microbatches.size() + per_step - 1) / per_step;
   const std::size_t early = steps > delay_ ? (steps - delay_) * per_step : microbatches.size();
-  const bool is_retry = agree_on_retry(round, mesh);
   train(round, [&] { return train_alone(mesh, [&] { return make_steps(microbatches.first(early)); }); });
   std::future<Average> average = std::async(std::launch::async, &LocalWeights::all_reduce_changes, this,
                                             std::ref(mesh.counterparts()), losses_.global_valid_labels);

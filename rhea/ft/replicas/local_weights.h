@@ -1,9 +1,8 @@
 // The weights of a replica group that trains alone for some steps, beside those that all groups agree on: DiLoCo
 // (arXiv:2311.08105) and, with fragments, its streaming form (arXiv:2501.18512).
 //
-//   weights.train(round, [&] { ... });            // from the group's own weights; then the model has the agreed ones again
-//   losses = weights.average_changes(replicas);   // .grad(): how far the groups went from the agreed weights, on average
-//   weights.update();                             // new agreed weights, also of a group that has only listened
+//   losses = weights.compute_pseudo_gradients(...);  // .grad(): how far the groups went from the agreed weights, on average
+//   weights.update();                                // new agreed weights, also of a group that has only listened
 //
 // In round r, only fragment r mod n of the model's n is averaged; the groups' weights of the others stay apart.
 #pragma once
@@ -34,17 +33,9 @@ class LocalWeights {
   LocalWeights(const LocalWeights&) = delete;
   LocalWeights& operator=(const LocalWeights&) = delete;
 
-  // `make_steps` returns the losses of all its steps together. After a round that failed because another group was lost, it is
-  // not called again: what this one has done counts.
-  void train(std::int64_t round, const std::function<StepLosses()>& make_steps);
-
-  // `replicas`: the ranks that have the same part of the other groups' models. Waits for all of them. A group counts as much as
-  // the labels that it has learned from. Returns the losses of this one; none if it has not trained in the others' round.
-  StepLosses average_changes(ProcessGroup& replicas);
-  // Does both: trains without the other groups, then averages with the mesh's current quorum.
-  StepLosses compute_pseudo_gradients(std::int64_t round, ReplicaMesh& mesh, const std::function<StepLosses()>& make_steps);
-  // The same for a round's microbatches, of which a local step takes `per_step`. The last fault_tolerance.fragment_sync_delay
-  // steps run during the all-reduce, and their changes are added to the new agreed weights. The other forms reject that key.
+  // Trains on a round's microbatches without the other groups, `per_step` in each local step, then averages with the mesh's
+  // current quorum. The last fault_tolerance.fragment_sync_delay steps run during the all-reduce, and their changes are added to
+  // the new agreed weights.
   using LocalSteps = std::function<StepLosses(std::span<const Microbatch>)>;
   StepLosses compute_pseudo_gradients(std::int64_t round, ReplicaMesh& mesh, std::span<const Microbatch> microbatches,
                                       std::size_t per_step, const LocalSteps& make_steps);
@@ -58,6 +49,13 @@ class LocalWeights {
     std::vector<at::Tensor> gradients;  // undefined outside the round's fragment
   };
 
+  // `make_steps` returns the losses of all its steps together. After a round that failed because another group was lost, it is
+  // not called again: what this one has done counts.
+  void train(std::int64_t round, const std::function<StepLosses()>& make_steps);
+
+  // `replicas`: the ranks that have the same part of the other groups' models. Waits for all of them. A group counts as much as
+  // the labels that it has learned from. Returns the losses of this one; none if it has not trained in the others' round.
+  StepLosses average_changes(ProcessGroup& replicas);
   [[nodiscard]] Average all_reduce_changes(ProcessGroup& replicas, std::int64_t labels) const;
   void set_gradients(const Average& average);
   bool agree_on_retry(std::int64_t round, ReplicaMesh& mesh);

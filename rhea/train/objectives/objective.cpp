@@ -42,10 +42,6 @@ NamedMetrics mean_metrics(NamedMetrics sums, std::int64_t items, ProcessGroup& r
   return sums;
 }
 
-std::vector<std::int64_t> count_items(const Objective& objective, std::span<const Microbatch> microbatches, ProcessGroup& ranks) {
-  return count_globally(objective, microbatches, ranks).items;
-}
-
 GlobalCounts count_globally(const Objective& objective, std::span<const Microbatch> microbatches, ProcessGroup& ranks,
                             std::uint16_t tag) {
   const std::size_t size = microbatches.size();

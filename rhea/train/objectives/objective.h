@@ -66,7 +66,4 @@ void add_metrics(NamedMetrics& totals, const ObjectiveSums& sums);
 // All-reduces the sums and divides them by `items`.
 NamedMetrics mean_metrics(NamedMetrics sums, std::int64_t items, ProcessGroup& ranks);
 
-// Returns the items of each microbatch, summed over the ranks.
-std::vector<std::int64_t> count_items(const Objective& objective, std::span<const Microbatch> microbatches, ProcessGroup& ranks);
-
 }  // namespace rhea
