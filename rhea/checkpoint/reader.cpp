@@ -1,9 +1,9 @@
 #include "rhea/checkpoint/reader.h"
 
 #include "rhea/checkpoint/mapped_pages.h"
+#include "rhea/checkpoint/safetensors.h"
 #include "rhea/checkpoint/shard_place.h"
 #include "rhea/checkpoint/step_folders.h"
-#include "rhea/checkpoint/streamed_safetensors.h"
 #include "rhea/checkpoint/write_folder.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"

@@ -2,7 +2,6 @@
 
 #include "rhea/checkpoint/host_memory.h"
 #include "rhea/checkpoint/mapped_pages.h"
-#include "rhea/checkpoint/streamed_safetensors.h"
 #include "rhea/core/error.h"
 #include "rhea/core/files.h"
 #include "rhea/core/hash.h"

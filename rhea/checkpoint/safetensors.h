@@ -9,6 +9,7 @@
 
 #include <cstdint>
 #include <filesystem>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -38,6 +39,11 @@ struct FileRecord {
 // Writes and fsyncs the file. The tensors' names differ; any device and any strides will do, and one tensor at a time is copied
 // to the host. They are sorted by element size, largest first, then by name, so that each is aligned. Throws Error.
 FileRecord write_safetensors(const std::filesystem::path& path, std::vector<NamedTensor> tensors);
+
+// The same for tensors that are never in memory together. They give only shapes and dtypes, and may be on the meta device.
+// values_of() returns the values of each when it is its turn.
+FileRecord stream_safetensors(const std::filesystem::path& path, std::vector<NamedTensor> tensors,
+                              const std::function<at::Tensor(const NamedTensor&)>& values_of);
 
 // A mapped file with a valid header: every shape fits its byte range, and the ranges cover the file without gaps or overlap.
 // load() reads the data.

@@ -1,7 +1,6 @@
 #include "rhea/pretrained/custom_model.h"
 
 #include "rhea/checkpoint/safetensors.h"
-#include "rhea/checkpoint/streamed_safetensors.h"
 #include "rhea/config/pretrain_config.h"
 #include "rhea/config/run_config.h"
 #include "rhea/config/spec/run_spec.h"

@@ -1,7 +1,6 @@
 #include "rhea/train/budget.h"
 
 #include "rhea/train/progress.h"
-#include "rhea/train/run/reached_limit.h"
 #include "rhea/train/run_length.h"
 
 #include <fmt/format.h>

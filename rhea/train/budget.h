@@ -24,7 +24,13 @@ struct Budget {
 // True while no limit is reached and nobody has asked to stop. All ranks must give the same progress.
 bool should_continue_training(const Progress& progress, const Budget& budget);
 
-// Which limit was reached, for people: "training.steps = 100".
+struct ReachedLimit {
+  std::string key;   // the setting that would let the run continue
+  std::string text;  // for people; it names the key: "training.steps = 100"
+};
+
+// Both members are empty if no limit is reached. reason_to_stop() returns the text alone.
+ReachedLimit reached_limit(const Progress& progress, const Budget& budget);
 std::string reason_to_stop(const Progress& progress, const Budget& budget);
 
 // Whether the budget of seconds has become a number of steps: progress.last_step.

@@ -29,7 +29,6 @@
 #include "rhea/train/mixed_precision.h"
 #include "rhea/train/plan/step_time.h"
 #include "rhea/train/pretraining/held_out_text.h"
-#include "rhea/train/run/log_into_folder.h"
 #include "rhea/train/run/run_tokenizer.h"
 #include "rhea/train/step.h"
 #include "rhea/train/validate.h"

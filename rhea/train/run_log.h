@@ -25,6 +25,9 @@ struct TrainConfig;
 struct StepTotals;
 struct ValidationResult;
 
+// Writes the log and the command's outcome into the run's folder from now on.
+void log_into_folder(const TrainConfig& config);
+
 class RunLog {
  public:
   // Makes job.dump_folder, writes config.toml and a copy of the tokenizer into it (so that the folder is enough to

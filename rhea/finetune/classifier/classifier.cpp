@@ -26,7 +26,7 @@
 #include "rhea/pretrained/result_checksums.h"
 #include "rhea/pretrained/result_step.h"
 #include "rhea/train/mixed_precision.h"
-#include "rhea/train/run/log_into_folder.h"
+#include "rhea/train/run_log.h"
 
 #include <ATen/TensorOperators.h>
 #include <ATen/ops/tensor.h>

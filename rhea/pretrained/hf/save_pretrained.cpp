@@ -25,7 +25,6 @@
 #include <array>
 #include <map>
 #include <utility>
-#include "rhea/checkpoint/streamed_safetensors.h"
 #include "rhea/core/json_text.h"
 #include "rhea/models/experts.h"
 #include "rhea/ops/stochastic_rounding.h"

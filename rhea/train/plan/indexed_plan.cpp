@@ -2,12 +2,15 @@
 
 #include "rhea/core/error.h"
 #include "rhea/core/random.h"
+#include "rhea/data/loader/data_loader.h"
 #include "rhea/data/token_files/token_cache.h"
 #include "rhea/ops/device/host_copy.h"
 #include "rhea/tokenizers/no_tokenizer.h"
 #include "rhea/train/gradients.h"
 
 #include <ATen/ops/empty.h>
+
+#include <algorithm>
 
 namespace rhea {
 namespace {
@@ -78,6 +81,17 @@ TrainableModel build_model(const IndexedPlan& plan, std::unique_ptr<Module> modu
 at::Tensor example_indices(const Microbatch& microbatch) {
   at::Tensor indices = at::empty({std::ssize(microbatch.examples)}, at::kLong);
   std::ranges::transform(microbatch.examples, indices.mutable_data_ptr<std::int64_t>(), &ExampleRecord::document);
+  return indices;
+}
+
+at::Tensor next_example_indices(RunContext& run) {
+  DataLoader& loader = run.state.loader;
+  if (std::ranges::none_of(loader.corpora(), &TokenCorpus::holds_indices)) {
+    fail_usage("next_example_indices: this run reads tokens, which its loader prefetches. It needs a run on indexed examples");
+  }
+  const std::vector<std::int64_t> documents = loader.next_documents();
+  at::Tensor indices = at::empty({std::ssize(documents)}, at::kLong);
+  std::ranges::copy(documents, indices.mutable_data_ptr<std::int64_t>());
   return indices;
 }
 
