@@ -29,7 +29,6 @@
 #include "rhea/train/mixed_precision.h"
 #include "rhea/train/plan/step_time.h"
 #include "rhea/train/pretraining/held_out_text.h"
-#include "rhea/train/run/log_into_folder.h"
 #include "rhea/train/run/run_tokenizer.h"
 #include "rhea/train/step.h"
 #include "rhea/train/validate.h"
@@ -452,10 +451,7 @@ void RunLog::finish(const Progress& progress, const Budget& budget, const std::s
   }
   const bool trained = progress.skipped_steps < progress.step;
   if (!trained && progress.step > 0) {
-    warn_about("training",
-               "nothing was trained: all {} steps were skipped. If they had no targets, try a larger training.seq_len, "
-               "dataset.packing=greedy, more steps, or another dataset.train_on",
-               progress.step);
+    warn_about("training", "nothing was trained: all {} steps were skipped", progress.step);
   }
   if (validation_loss_) {
     const DetailScope details(ends_with_scores(config_));

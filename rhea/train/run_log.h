@@ -19,12 +19,14 @@ namespace rhea {
 class Model;
 class Tokenizer;
 class World;
-struct GlobalLosses;
 struct HeldOutText;
 struct RunSpec;
 struct TrainConfig;
 struct StepTotals;
 struct ValidationResult;
+
+// Writes the log and the command's outcome into the run's folder from now on.
+void log_into_folder(const TrainConfig& config);
 
 class RunLog {
  public:

@@ -18,11 +18,11 @@
 #include "rhea/train/checks/non_finite.h"
 #include "rhea/train/checks/plain_architecture.h"
 #include "rhea/train/checks/trained_tensors.h"
-#include "rhea/train/losses.h"
 #include "rhea/train/objectives/replay.h"
 #include "rhea/train/objectives/step_counts.h"
 #include "rhea/train/pretraining/timed_steps.h"
 #include "rhea/train/run_length.h"
+#include "rhea/train/step.h"
 
 #include <ATen/ops/from_blob.h>
 #include <fmt/ranges.h>
@@ -80,7 +80,17 @@ void require_validation_objective(const RunContext& run) {
   }
 }
 
-// Padding fills the last step of the epochs.
+// bf16 has eight significant bits, so 256 + 1 is 256. A run that has begun keeps its batch.
+void require_summable_gradients(const RunContext& run, std::size_t microbatches) {
+  constexpr std::size_t kMostInBfloat16 = 256;
+  if (run.config.training.dtype == "bfloat16" && microbatches > kMostInBfloat16 && run.state.progress.step == 0) {
+    fail_usage(
+        "each rank sums the gradients of {} microbatches, but in bfloat16 those after the first {} are rounded away. Raise "
+        "training.local_batch_size, lower training.global_batch_size, or leave out training.dtype",
+        microbatches, kMostInBfloat16);
+  }
+}
+
 std::shared_ptr<const ReplayDecision> decide_replay(const TrainingPlan& plan, Model& base) {
   if (plan.replay() == nullptr) {
     return std::make_shared<const ReplayDecision>();
@@ -102,6 +112,7 @@ TokenMixing fit_data_to_model(const TrainingPlan& plan, const DataLoaders& loade
   return mixing;
 }
 
+// Padding fills the last step of the epochs.
 std::int64_t count_examples(std::span<const Microbatch> microbatches) {
   std::int64_t count = 0;
   for (const Microbatch& microbatch : microbatches) {
@@ -134,7 +145,7 @@ void announce_added_parameters(const TrainConfig& config, const Model& model) {
 
 TrainingRun::TrainingRun(const TrainingPlan& plan, const DataLoaders& loaders, TrainableModel& model, Optimizer& optimizer,
                          Optimizer* outer_optimizer)
-    : folder_(&plan.folder()),
+    : plan_(&plan),
       schedule_(build_lr_schedule(plan.config().lr_scheduler, plan.config().training.steps)),
       guard_(build_outlier_guard(plan.config().optimizer)),
       budget_(budget_of(plan.config(), *model, loaders.training())),
@@ -225,7 +236,7 @@ void TrainingRun::add_state(const std::string& name, const std::function<TensorM
   });
   require_replicated_state();
   const StartingPoint& start = context_.checkpointer.start();
-  if (!start.checkpoints.empty() && !start.model_only && !restore_recipe_state(state_, *folder_, suffix)) {
+  if (!start.checkpoints.empty() && !start.model_only && !restore_recipe_state(state_, plan_->folder(), suffix)) {
     warn_about("recipe", "{} has no state {:?}, which starts from its initial values", start.checkpoints.front().string(), name);
   }
 }
@@ -293,7 +304,7 @@ bool should_continue_training(TrainingRun& run) {
   run.batches_of_step_ = 0;
   if (run.updated_step_ >= 0 && !std::exchange(run.has_compared_state_, true)) {
     run.require_replicated_state();  // which may have started from zeros
-    warn_of_dropped_state(run.state_.optimizer, *run.folder_);
+    warn_of_dropped_state(run.state_.optimizer, run.plan_->folder());
   }
   return should_continue_training(run.progress(), run.context().budget);
 }
@@ -336,6 +347,7 @@ StepLosses compute_gradients(TrainingRun& run, std::span<const Microbatch> micro
   const Layout& layout = run.context_.layout;
   clear_outside_gradients(state);
   require_validation_objective(run.context_);
+  require_summable_gradients(run.context_, microbatches.size());
   StepLosses losses = compute_regularized_gradients(
       state.model, microbatches, layout, state.precision,
       with_dropout(objective, state.model, dropout, config.debug.seed, state.progress.step), replay);
@@ -354,6 +366,9 @@ StepTotals compute_global_losses(TrainingRun& run, const StepLosses& losses) {
 Update run_optimizer_step(TrainingRun& run, double lr, const StepTotals& totals) {
   require_saved_tensors(run.state_, /*is_unreduced=*/run.context_.layout.ranks != &run.context_.world.group());
   require_one_optimizer(run.state_, run.unoptimized_versions_);
+  if (run.context_.config.checkpoint.enable) {
+    require_one_module(run.state_, run.plan_->module_parameters(), run.other_module_versions_);
+  }
   run.updated_step_ = run.progress_.step;
   run.batches_of_step_ = 0;
   const std::string cause = totals.diverged_rank >= 0 && totals.valid_labels > 0 ? run.explain_divergence() : "";
