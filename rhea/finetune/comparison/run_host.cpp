@@ -43,8 +43,8 @@ std::filesystem::path newest_checkpoint(const TrainConfig& config) {
 
 class RunHost : public ModelHost {
  public:
-  RunHost(const TrainConfig& config, const FinetuneParts& parts, const RunModels* models, HeldOutScorer* scorer)
-      : config_(&config), parts_(&parts), models_(models), scorer_(scorer) {}
+  RunHost(const RunModels& models, const FinetuneParts& parts, HeldOutScorer* scorer)
+      : config_(&models.config), parts_(&parts), models_(&models), scorer_(scorer) {}
 
   std::vector<ModelResults> score(std::span<const ComparedModel> models, ResultDetails& details) override {
     std::vector<Outcome> before = score_start(models.front());
@@ -70,13 +70,10 @@ class RunHost : public ModelHost {
   }
 
   void use_weights(const ComparedModel& compared, const Work& work) override {
-    if (models_ == nullptr) {
-      fail("this recipe does not call write_results()");
-    }
     Model& model = compared.name == kTunedName ? models_->tuned : models_->untuned;
     const auto integers = use_scoring_precision(model);
-    const UnbiasedWeights unbiased(model, /*was_trained=*/&model == &models_->tuned && models_->config.adapter.is_none());
-    const std::int64_t batch_size = models_->config.eval.batch_size;
+    const UnbiasedWeights unbiased(model, /*was_trained=*/&model == &models_->tuned && config_->adapter.is_none());
+    const std::int64_t batch_size = config_->eval.batch_size;
     work(model, {.batch_size = batch_size,
                  .cache_tokens = training_cache_tokens(model, {.max_requests = batch_size}),
                  .title = "evaluating " + compared.name,
@@ -110,11 +107,8 @@ class RunHost : public ModelHost {
 
  private:
   std::vector<Outcome> score_start(const ComparedModel& start) {
-    const bool has_own_tokens = start.task.origin->has_own_tokens;
-    if (models_ != nullptr && !has_own_tokens) {
+    if (!start.task.origin->has_own_tokens) {
       scorer_->score_base(models_->untuned);
-    }
-    if (!has_own_tokens) {
       return scorer_->base().outcomes;
     }
     std::vector<Outcome> outcomes;
@@ -132,8 +126,7 @@ class RunHost : public ModelHost {
 
   // Tells whether it has scored the model again. A run with a reward always has a limit of its own.
   bool let_finish(const ComparedModel& compared, std::vector<Outcome>& outcomes) {
-    if (models_ == nullptr || scorer_->config().max_new_tokens > 0 ||
-        find_cut_short(compared.task, outcomes, /*is_graded=*/false).empty()) {
+    if (scorer_->config().max_new_tokens > 0 || find_cut_short(compared.task, outcomes, /*is_graded=*/false).empty()) {
       return false;
     }
     std::optional<Task> task;
@@ -147,25 +140,25 @@ class RunHost : public ModelHost {
     return task.has_value();
   }
 
-  const TrainConfig* config_;
+  const FinetuneConfig* config_;
   const FinetuneParts* parts_;
   const RunModels* models_;
   HeldOutScorer* scorer_;
 };
 
 // Describes the model as its folder does, without reading that again.
-ComparedModel tuned_of_run(const TrainConfig& config, const FinetuneParts& parts, const RunModels* models) {
+ComparedModel tuned_of_run(const RunModels& models, const FinetuneParts& parts) {
+  const FinetuneConfig& config = models.config;
   const Description trained{.recipe = "finetune",
                             .dataset = as_trained(config.dataset, parts.checkpointer.spec().data),
                             .validation = config.validation,
                             .eval = {},
                             .run = config.job.dump_folder};
-  ComparedModel tuned{.name = kTunedName, .model = {{}, trained, saved_runs_of(config.job)}, .tokenizer = &parts.tokenizer};
-  if (models != nullptr) {
-    tuned.model.source = models->base;
-    tuned.model.source.tokenizer = trained.run / "tokenizer";
-    tuned.comparison = plan_comparison(models->config);
-  }
+  ComparedModel tuned{.name = kTunedName,
+                      .model = {models.base, trained, saved_runs_of(config.job)},
+                      .tokenizer = &parts.tokenizer,
+                      .comparison = plan_comparison(config)};
+  tuned.model.source.tokenizer = trained.run / "tokenizer";
   return tuned;
 }
 
@@ -261,57 +254,52 @@ Comparison plan_comparison(const FinetuneConfig& config) {
   return plan_comparison(config.dataset, config.resolved_eval(), config.model.path, config.teacher());
 }
 
-Results compare_run(HeldOutScorer& scorer, const ShippedAnswers& answers, const RunModels* models, ResultDetails details) {
+Results compare_run(HeldOutScorer& scorer, const ShippedAnswers& answers, const RunModels& models) {
   const World& world = scorer.parts().world;
-  RunHost host(scorer.training(), scorer.parts(), models, &scorer);
-  ComparedModel tuned = tuned_of_run(scorer.training(), scorer.parts(), models);
+  RunHost host(models, scorer.parts(), &scorer);
+  ComparedModel tuned = tuned_of_run(models, scorer.parts());
   tuned.model.description.has_exact_answers = answers.are_exact;
   tuned.comparison.metric = scorer.metric().name;
   tuned.comparison.higher_is_better = scorer.metric().higher_is_better;
   tuned.task = task_with_origin(scorer, tuned, host);
-  ComparedModel start{.name = kStartName, .model = {}, .tokenizer = tuned.tokenizer, .task = tuned.task};
+  ResultDetails details{.main_metric = answers.main_metric, .compares_with_base = true};
+  ComparedModel start;
   Candidate own;
   const auto prepare = [&] {
-    if (models != nullptr) {
-      own = start_beside(tuned, scorer.metric(), *models, details);
-      start = {.name = kStartName, .model = *own.task.origin->model, .tokenizer = own.tokenizer.get(), .task = own.task};
-    }
+    own = start_beside(tuned, scorer.metric(), models, details);
+    start = {.name = kStartName, .model = *own.task.origin->model, .tokenizer = own.tokenizer.get(), .task = own.task};
     if (world.rank() == 0) {
       add_details_of_run(tuned, scorer.latest(), answers, details);
-    }
-    if (world.rank() == 0 && models != nullptr) {
-      save_comparison(scorer.training().job.dump_folder, tuned.comparison);
+      save_comparison(models.config.job.dump_folder, tuned.comparison);
     }
     return true;
   };
   Results results;
   const auto compare = [&] {
-    details.compares_with_base = true;
-    details.main_metric = answers.main_metric;
     results = execute_comparison(std::array{start, tuned}, host, details, {.runs_checks = world.rank() == 0});
-    if (world.rank() == 0 && models != nullptr && !results.models().empty() && scorer.omitted().texts > 0) {
+    if (world.rank() == 0 && !results.models().empty() && scorer.omitted().texts > 0) {
       add_mixed_in_texts(scorer, std::array{start, tuned}, host, results);
     }
   };
   const auto execute = [&] {
-    if (models != nullptr && scorer.omitted().texts > 0) {
-      scorer.score_base(models->untuned);  // validates it in its layout, so not in lockstep
+    if (scorer.omitted().texts > 0) {
+      scorer.score_base(models.untuned);  // validates it in its layout, so not in lockstep
       if (scorer.base().outcomes.empty()) {
         return false;
       }
     }
-    run_in_lockstep(models != nullptr ? models->both() : std::vector<Model*>(), compare);
+    run_in_lockstep(models.both(), compare);
     return !results.models().empty();
   };
   return is_stopped_during(world.group(), prepare) || is_stopped_during(world.group(), execute) ? Results() : results;
 }
 
 void report_general_questions(const RunModels& models, const FinetuneParts& parts) {
-  RunHost host(models.config, parts, &models, nullptr);
+  RunHost host(models, parts, nullptr);
   ResultDetails details;
   const auto ask = [&] {
     const ComparedModel start{.name = kStartName, .model = start_of_run(models, details)};
-    ComparedModel tuned = tuned_of_run(models.config, parts, &models);
+    ComparedModel tuned = tuned_of_run(models, parts);
     tuned.task.end_tokens = models.base.end_tokens;
     check_general_questions(start, tuned, host, details);
   };

@@ -19,9 +19,8 @@ struct RunModels {
 
 Comparison plan_comparison(const FinetuneConfig& config);
 
-// Saves the run's comparison and executes it. Without `models`, the base must have been scored, and no check runs a model. A
-// collective. Returns no models if a signal came.
-Results compare_run(HeldOutScorer& scorer, const ShippedAnswers& answers, const RunModels* models, ResultDetails details);
+// Saves the run's comparison and executes it. A collective. Returns no models if a signal came.
+Results compare_run(HeldOutScorer& scorer, const ShippedAnswers& answers, const RunModels& models);
 
 // For a run without held-out examples, whose comparison has only the general questions. Runs on one rank.
 void report_general_questions(const RunModels& models, const FinetuneParts& parts);

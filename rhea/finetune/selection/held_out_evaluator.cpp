@@ -134,7 +134,7 @@ bool HeldOutEvaluator::is_out_of_patience() const {
 }
 
 bool HeldOutEvaluator::compare_and_print(const RunModels& models) {
-  Results results = compare_run(*scorer_, *answers_, &models, {});
+  Results results = compare_run(*scorer_, *answers_, models);
   run_in_lockstep(models.both(), [&] {
     if (parts_.world.rank() == 0) {
       print_held_out_answers(results, models, *scorer_);
