@@ -124,7 +124,7 @@ FinetuneParts finetune_parts(RunContext& run) {
 }
 
 HeldOutEvaluator build_evaluator(const FinetunePlan& plan, TrainingRun& run, RecipeMetric metric) {
-  HeldOutEvaluator evaluator = build_held_out_evaluator(plan.config(), plan.base(), finetune_parts(run), std::move(metric));
+  HeldOutEvaluator evaluator(plan.config(), plan.base(), finetune_parts(run), std::move(metric));
   evaluator.follow_objective(run.context().objective);
   if (plan.config().unsharded_models().generates) {
     run.context().validation = nullptr;  // prompts have no loss, so the evaluator validates by its metric

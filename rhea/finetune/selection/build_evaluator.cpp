@@ -112,9 +112,4 @@ EvaluatorSetup evaluator_setup(const FinetuneConfig& config, const Pretrained& b
   return setup;
 }
 
-HeldOutEvaluator build_held_out_evaluator(const FinetuneConfig& config, const Pretrained& base, const FinetuneParts& parts,
-                                          RecipeMetric metric) {
-  return {config, evaluator_setup(config, base, parts, std::move(metric)), parts};
-}
-
 }  // namespace rhea

@@ -1,5 +1,6 @@
 #include "rhea/finetune/selection/held_out_evaluator.h"
 
+#include "rhea/config/finetune_config.h"
 #include "rhea/core/clock.h"
 #include "rhea/core/log.h"
 #include "rhea/core/storage.h"
@@ -20,9 +21,10 @@
 
 namespace rhea {
 
-HeldOutEvaluator::HeldOutEvaluator(const TrainConfig& training, EvaluatorSetup setup, const FinetuneParts& parts)
+HeldOutEvaluator::HeldOutEvaluator(const FinetuneConfig& config, const Pretrained& base, const FinetuneParts& parts,
+                                   RecipeMetric metric)
     : parts_(parts),
-      scorer_(std::make_shared<HeldOutScorer>(training, std::move(setup), parts)),
+      scorer_(std::make_shared<HeldOutScorer>(config, evaluator_setup(config, base, parts, std::move(metric)), parts)),
       length_(std::make_shared<LengthFinder>(*scorer_)),
       best_(std::make_shared<BestWeights>(*scorer_, length_->searches(), length_->checks_epochs())),
       answers_(std::make_shared<ShippedAnswers>()) {}
@@ -33,7 +35,7 @@ void HeldOutEvaluator::follow_objective(const Objective& objective) {
 
 void HeldOutEvaluator::resume() {
   Progress& progress = parts_.state.progress;
-  if (!task() || progress.stopped || std::exchange(has_resumed_, true)) {
+  if (!task() || progress.stopped) {
     return;
   }
   parts_.log.expect_scoring(length_->expected_scoring());

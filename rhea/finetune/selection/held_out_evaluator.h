@@ -27,39 +27,24 @@ class BestWeights;
 class HeldOutScorer;
 class LengthFinder;
 struct FinetuneConfig;
-struct GeneralAnswers;
 struct Objective;
 struct Pretrained;
 struct RunModels;
-struct ScoringCost;
 struct ShippedAnswers;
-
-// What an evaluator scores, and how.
-struct EvaluatorSetup {
-  EvaluatorConfig config;
-  std::optional<Task> task = {};  // without one, nothing is evaluated
-  RecipeMetric metric = {};
-  std::function<std::unique_ptr<Model>()> load_base = {};  // for RecipeMetric::compare; empty: the caller calls score_base()
-  std::function<Task()> validation_task = {};              // for validate_if_due(); empty: there is no validation set
-};
-
-// Returns the setup for the validation set of a fine-tune. It has no task without one, with eval.enable=false, or if the
-// unsharded model would not fit in memory. `base` must outlive it. A collective.
-EvaluatorSetup evaluator_setup(const FinetuneConfig& config, const Pretrained& base, const FinetuneParts& parts,
-                               RecipeMetric metric);
 
 // All non-const member functions are collectives.
 class HeldOutEvaluator {
  public:
-  // `training` must outlive the evaluator. Throws UsageError if neither the task nor the recipe has the metric that is asked for.
-  HeldOutEvaluator(const TrainConfig& training, EvaluatorSetup setup, const FinetuneParts& parts);
+  // `config` and `base` must outlive the evaluator. Throws UsageError if neither the task nor the recipe has the metric that is
+  // asked for.
+  HeldOutEvaluator(const FinetuneConfig& config, const Pretrained& base, const FinetuneParts& parts, RecipeMetric metric);
 
   // Lets the objective of the run's validation decide, whenever that is not cross entropy. It must outlive the
   // evaluator.
   void follow_objective(const Objective& objective);
 
   // Takes up the history and the best weights of a run that resumes, and makes up for an evaluation that a kill prevented. If the
-  // scorer has changed, the saved weights are scored again. The model is as before afterwards. A second call does nothing.
+  // scorer has changed, the saved weights are scored again. The model is as before afterwards.
   void resume();
 
   // Evaluates if the step is due, and saves the weights to best/ if they are the best so far and are to be kept.
@@ -102,12 +87,7 @@ class HeldOutEvaluator {
   std::shared_ptr<LengthFinder> length_;
   std::shared_ptr<BestWeights> best_;
   std::shared_ptr<ShippedAnswers> answers_;
-  bool has_resumed_ = false;
   bool was_interrupted_ = false;
 };
-
-// Returns the evaluator for evaluator_setup(). `config` must outlive it too.
-HeldOutEvaluator build_held_out_evaluator(const FinetuneConfig& config, const Pretrained& base, const FinetuneParts& parts,
-                                          RecipeMetric metric = {});
 
 }  // namespace rhea

@@ -293,7 +293,7 @@ void HeldOutScorer::score_base(Model& base) {
 }
 
 bool HeldOutScorer::score_base_if_needed() {
-  if (!metric().compare || !setup_.load_base || !base_.outcomes.empty()) {
+  if (!metric().compare || !base_.outcomes.empty()) {
     return true;
   }
   score_base(*setup_.load_base());

@@ -8,6 +8,20 @@
 
 namespace rhea {
 
+// What an evaluator scores, and how.
+struct EvaluatorSetup {
+  EvaluatorConfig config;
+  std::optional<Task> task = {};  // without one, nothing is evaluated
+  RecipeMetric metric = {};
+  std::function<std::unique_ptr<Model>()> load_base = {};  // for RecipeMetric::compare
+  std::function<Task()> validation_task = {};              // for validate_if_due(); empty: there is no validation set
+};
+
+// Returns the setup for the validation set of a fine-tune. It has no task without one, or with eval.enable=false. `base` must
+// outlive it. A collective.
+EvaluatorSetup evaluator_setup(const FinetuneConfig& config, const Pretrained& base, const FinetuneParts& parts,
+                               RecipeMetric metric);
+
 // Returns the task of a validation set. Throws UsageError for settings that do not fit it.
 Task held_out_task(const EvaluatorConfig& config, const Pretrained& base, const DataLoader& validation,
                    const Tokenizer& tokenizer, bool keeps_prompts = false, const DocumentScoring& scoring = {});

@@ -41,7 +41,7 @@ ReplicaEvaluator::ReplicaEvaluator(const FinetunePlan& plan, TrainingRun& run, R
 
 void ReplicaEvaluator::resume() {
   mesh_->alone([this] {
-    evaluator_ = std::make_unique<HeldOutEvaluator>(build_held_out_evaluator(*config_, *base_, parts_, metric_));
+    evaluator_ = std::make_unique<HeldOutEvaluator>(*config_, *base_, parts_, metric_);
     if (objective_ != nullptr) {
       evaluator_->follow_objective(*objective_);
     }
